@@ -1,7 +1,7 @@
-# `make lint`, for every Go module of the repository. integration/tools/go.mod pins the version.
+# Configures `make lint` for every Go module in the repository. integration/tools/go.mod pins the version.
 version: "2"
 run:
-  allow-serial-runners: true # wait for the run of another checkout
+  allow-serial-runners: true # wait for a run in another checkout
 linters:
   enable:
     - bodyclose
@@ -16,8 +16,8 @@ linters:
     - unparam
   settings:
     errcheck:
-      # Nothing is lost by what these fail to do: sockets and bodies that are done with, and words for a
-      # person. The closing of a file that was written is not among them.
+      # These errors are safe to ignore: closing finished sockets and bodies, and printing messages. Closing a
+      # written file must still be checked.
       exclude-functions:
         - (io.ReadCloser).Close
         - (net.Conn).Close
@@ -33,23 +33,23 @@ linters:
     revive:
       rules:
         - name: exported
-          arguments: [disableChecksOnConstants] # a block of them reads better without each name twice
+          arguments: [disableChecksOnConstants] # const blocks read better without repeating each name
         - name: package-comments
         - name: context-as-argument
         - name: error-strings
     sloglint:
-      # What a line of the log says of the same thing it calls the same, so that one search finds all. A new key is
-      # for something that none of these is: node writes the line, peer is another one, addr is a peer's, from a client's.
+      # Use one log key per concept, so that one search finds every line. Add a key only if none of these fits. node
+      # is the logging node, peer is another node, addr is a peer's address, from is a client's address.
       allowed-keys:
         [room, session, client, from, partition, node, peer, addr, error, reason, code, panic, stack, count, failures,
          sockets, listen, admin, url, redis, store, setting, version,
-         # each of one line
+         # each used by a single log line
          api, at, before, by, dropped, endpoint, epoch, folder, for, id, lowered_to, max_connections, name, of, open_files,
          operation, retry_in, secret, status, text, tries, ttl, unsaved]
       key-naming-case: snake
       no-mixed-args: true
     staticcheck:
-      # golangci-lint's own choice, less two matters of taste: De Morgan's law, and leaving out the names of embedded fields.
+      # The golangci-lint defaults, minus two matters of taste: De Morgan's law and omitting embedded field names.
       checks: [all, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -QF1001, -QF1008]
   exclusions:
     rules:
@@ -59,19 +59,19 @@ linters:
       - path: example_test\.go
         linters: [gocritic]
         text: exitAfterDefer
-      # What the server sends to a test is as long as the test made it.
+      # Tests control the size of the frames that the server sends them.
       - path: _test\.go
         linters: [staticcheck]
         text: ReadFrame is deprecated
-      # Programs that run as long as a test or a benchmark does.
+      # Programs that live only as long as a test or benchmark.
       - path: ^(integration|internal/program|cluster/internal/clustertest)/
         linters: [noctx, unparam]
-      # Nobody tells such an error apart, and it may be nil.
+      # No caller inspects these errors, and they may be nil.
       - path: ^integration/
         linters: [errorlint]
         text: non-wrapping format verb
 formatters:
   enable: [gofmt]
-issues: # all of them
+issues: # report all
   max-issues-per-linter: 0
   max-same-issues: 0

@@ -16,13 +16,13 @@ DOCKER_TESTS := integration/docker
 CHART_TESTS := integration/chart
 KUBE_TESTS := integration/kube
 NPM_CI     := npm ci --no-audit --no-fund --loglevel=error
-# Those below KUBE_TESTS build programs of others, which takes minutes, and have next to no code.
+# Skip the modules under KUBE_TESTS: they have almost no code and take minutes to build third-party programs.
 GO_MODULES  = $(filter-out $(KUBE_TESTS)/%/,$(dir $(shell git ls-files go.mod '*/go.mod' 2>/dev/null)))
 GO_FILES    = $(shell git ls-files '*.go' '*.lua' go.mod go.sum 2>/dev/null)
 WEB_FILES   = $(shell git ls-files '$(PLAYGROUND)' 2>/dev/null | grep -v /dist/)
 
-# What this checkout is: v1.2.3, the commit, and the commit's time. Builds say it, and of one commit
-# they are the same bytes.
+# The checkout's version (v1.2.3), commit and commit time. Builds report them, and builds of the same commit
+# are byte-identical.
 CHECKOUT          := $(shell $(TOOLS)/version.sh)
 VERSION           := $(word 1,$(CHECKOUT))
 COMMIT            := $(word 2,$(CHECKOUT))
@@ -40,7 +40,7 @@ run: build ## build everything and serve the playground on http://localhost:8080
 	./$(BIN) serve --dev
 
 .PHONY: build
-build: playground $(BIN) ## build bin/weft with the playground in it
+build: playground $(BIN) ## build bin/weft with the playground embedded
 
 $(BIN): $(BINARY_NEEDS)
 	$(GO_BUILD) -o $@ ./cmd/weft
@@ -48,7 +48,7 @@ $(BIN): $(BINARY_NEEDS)
 $(OUT)/linux-%/weft: $(BINARY_NEEDS)
 	GOOS=linux GOARCH=$* $(GO_BUILD) -o $@ ./cmd/weft
 
-# Changes when the version does, and then what has it is built anew.
+# Rewritten only when the version changes, which rebuilds everything that embeds it.
 $(OUT)/version: ALWAYS
 	@mkdir -p $(@D)
 	@echo '$(VERSION) $(COMMIT)' | cmp -s - $@ || echo '$(VERSION) $(COMMIT)' > $@
@@ -63,11 +63,11 @@ $(PLAYGROUND)/dist/index.html: $(WEB_FILES)
 
 .PHONY: test
 test: lint docker-deps test-go test-integration ## run every test (installs what they need)
-	@# The tests in containers mostly wait for faults to pass, so others may use the time.
+	@# The container tests mostly wait out faults, so run other tests alongside them.
 	$(MAKE) --no-print-directory --jobs=2 --output-sync=target test-docker chart-test test-release
 
 .PHONY: lint
-lint: bin/golangci-lint ## gofmt, and golangci-lint (with go vet) over every Go module, as .golangci.yml has it
+lint: bin/golangci-lint ## run gofmt and golangci-lint (with go vet) on every Go module; see .golangci.yml
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	status=0; for module in $(GO_MODULES); do \
 	  (cd $$module && $(abspath bin/golangci-lint) run --config $(abspath .golangci.yml) --timeout 15m ./...) || status=1; \
@@ -77,23 +77,23 @@ bin/golangci-lint: $(TOOLS)/go.mod
 	cd $(TOOLS) && go build -trimpath -o $(abspath $@) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
 .PHONY: vulncheck
-vulncheck: ## govulncheck over every Go module (needs its database on the network)
+vulncheck: ## run govulncheck on every Go module (needs network access)
 	cd $(TOOLS) && go build -trimpath -o $(abspath bin/govulncheck) golang.org/x/vuln/cmd/govulncheck
 	for module in $(GO_MODULES); do (cd $$module && $(abspath bin/govulncheck) ./...); done
 
 .PHONY: docker-deps
-docker-deps: ## install Docker, redis-server and haproxy where they are missing
+docker-deps: ## install Docker, redis-server and haproxy if missing
 	./$(DOCKER_TESTS)/deps.sh
 
 .PHONY: test-go
-test-go: ## the Go tests, those of the cluster beside a redis-server, and every benchmark once
+test-go: ## run the Go tests (cluster tests use redis-server) and every benchmark once
 	go test -race -shuffle=on -timeout 20m ./...
 	go test -run TestSimulation -timeout 10m ./cluster/internal/replog
 	cd $(KUBE_TESTS) && go test ./images ./withkube
 	go test -run '^$$' -bench . -benchtime 1x -timeout 10m ./... > /dev/null
 
 .PHONY: test-release
-test-release: playground ## check that a release is right, and the same bytes wherever it is made
+test-release: playground ## check that a release is correct and reproducible
 	cd $(TOOLS) && nice go test -count=1 -timeout 20m ./...
 
 .PHONY: test-deps
@@ -102,17 +102,17 @@ test-deps: ## install what the integration tests need: npm packages, Chromium, R
 	cd $(NODE_TESTS) && $(NPM_CI)
 
 .PHONY: test-integration
-test-integration: test-deps build ## against the published client and server, and in a browser
+test-integration: test-deps build ## test against the published client and server, and in a browser
 	cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m ./...
 
 .PHONY: pictures
-pictures: test-deps build ## take the README's pictures of the admin page anew (redis-server)
+pictures: test-deps build ## retake the README's screenshots of the admin page (needs redis-server)
 	cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -run '^TestAdminPage$$' .
 	cp integration/screenshots/admin-killed.png $(ADMIN_PAGE)/picture.png
 	cp integration/screenshots/admin-390-dark.png $(ADMIN_PAGE)/phone.png
 
 .PHONY: test-docker
-test-docker: test-deps docker-deps build ## with Redis, several nodes and a load balancer in containers
+test-docker: test-deps docker-deps build ## test with Redis, several nodes and a load balancer in containers
 	cd $(DOCKER_TESTS) && WEFT_BIN=$(abspath $(BIN)) ./with-docker.sh go test -count=1 -timeout 20m ./...
 
 .PHONY: chart-test
@@ -120,15 +120,15 @@ chart-test: ## test the Helm chart, rendered over a matrix of values (no cluster
 	cd $(CHART_TESTS) && go vet ./... && nice go test -count=1 -timeout 15m ./...
 
 .PHONY: chart-docs
-chart-docs: ## write the chart's README from its template and values.yaml
+chart-docs: ## generate the chart's README from its template and values.yaml
 	cd $(CHART_TESTS) && go test -count=1 -run TestReadmeIsCurrent . -update
 
 .PHONY: chaos
-chaos: test-deps docker-deps build ## the faults of test-docker at full load and length, with a table of what was measured (25 min)
+chaos: test-deps docker-deps build ## run test-docker's faults at full load and length, and print the measurements (25 min)
 	cd $(DOCKER_TESTS) && WEFT_CHAOS=long WEFT_BIN=$(abspath $(BIN)) ./with-docker.sh go test -count=1 -timeout 60m -v -run '^TestFaults$$' .
 
 .PHONY: kube-test
-kube-test: bin/ca-certificates.crt ## install the chart into a Kubernetes made here (root), under 200 clients; see bin/kube-report.md
+kube-test: bin/ca-certificates.crt ## test the chart in a local Kubernetes with 200 clients (needs root); see bin/kube-report.md
 	./$(KUBE_TESTS)/deps.sh
 	cd $(NODE_TESTS) && $(NPM_CI)
 	cd $(KUBE_TESTS) && go build -o $(abspath bin/withkube) ./withkube
@@ -144,19 +144,19 @@ fuzz: ## fuzz every target for FUZZTIME (default 30s)
 	done
 
 .PHONY: bench
-bench: build test-deps ## measure Weft beside the published server (BENCH='--rounds 1' for options)
+bench: build test-deps ## benchmark Weft against the published server (BENCH='--rounds 1' for options)
 	cd integration && go run ./bench --weft $(abspath $(BIN)) $(BENCH)
 
 .PHONY: size
-size: build ## measure what sockets, rooms and edits take, for planning (3 min)
+size: build ## measure the cost of sockets, rooms and edits, for capacity planning (3 min)
 	cd integration && go run ./size --weft $(abspath $(BIN))
 
 .PHONY: cluster
-cluster: build ## run Redis, three nodes and a load balancer here, with the playground (redis-server, haproxy)
+cluster: build ## run Redis, three nodes and a load balancer locally, with the playground (needs redis-server, haproxy)
 	cd integration && go run ./cluster --weft $(abspath $(BIN)) $(CLUSTER)
 
 .PHONY: bench-cluster
-bench-cluster: build ## measure three nodes that share a Redis (BENCH='--rounds 1' for options)
+bench-cluster: build ## benchmark three nodes that share a Redis (BENCH='--rounds 1' for options)
 	cd integration && go run ./benchcluster --weft $(abspath $(BIN)) $(BENCH)
 
 .PHONY: image
@@ -175,7 +175,7 @@ version: ## print the version of this checkout
 	@echo '$(VERSION)'
 
 .PHONY: release
-release: $(OUT)/linux-amd64/weft $(OUT)/linux-arm64/weft ## fill dist/: static binaries, checksums, and an SBOM
+release: $(OUT)/linux-amd64/weft $(OUT)/linux-arm64/weft ## write static binaries, checksums and an SBOM to dist/
 	rm -rf '$(DIST)'
 	mkdir -p '$(DIST)'
 	for arch in amd64 arm64; do cp $(OUT)/linux-$$arch/weft '$(DIST)/weft-$(VERSION)-linux-'$$arch; done
@@ -185,9 +185,9 @@ release: $(OUT)/linux-amd64/weft $(OUT)/linux-arm64/weft ## fill dist/: static b
 	@cat '$(DIST)/SHA256SUMS'
 
 .PHONY: docs
-docs: ## write docs/settings.md from the settings themselves
+docs: ## generate docs/settings.md from the setting definitions
 	go run ./cmd/weft config reference > docs/settings.md
 
 .PHONY: clean
-clean: ## remove what was built
+clean: ## remove build output
 	rm -rf bin $(DIST) $(PLAYGROUND)/node_modules $(NODE_TESTS)/node_modules

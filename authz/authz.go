@@ -1,24 +1,22 @@
 // Package authz decides who may open a room and what they may do in it.
 //
-// An [Authorizer] is asked once when a session connects and again each time
-// the session sends a newer token. It answers with a [room.Grant], with a
-// [*Denied] whose reason the client is told, or with any other error, of which
-// the client learns only that authorization failed.
+// An [Authorizer] is called when a session connects and again each time the session sends a new
+// token. It returns a [room.Grant], a [*Denied] whose reason is sent to the client, or any other
+// error, in which case the client learns only that authorization failed.
 //
-// There are these, and any function is another; who brings their own links none of them:
+// The following authorizers are provided. A program that brings its own links none of them.
 //
-//   - package jwtauth verifies tokens signed with a shared secret, with the private half
-//     of a given public key, or with a key from a JWKS URL, and makes tokens
-//     that it accepts.
-//   - package webhook asks an HTTP endpoint of the application.
+//   - package jwtauth verifies tokens against a shared secret, a public key, or keys from a JWKS
+//     URL. It can also mint tokens.
+//   - package webhook calls an HTTP endpoint of the application.
 //   - [Insecure] lets everyone write: for development only.
 //   - [AuthorizerFunc] turns a function into an Authorizer.
 //
-// [RememberRefusals] keeps clients that are refused, and come back again and
-// again, from asking any of them each time.
+// [RememberRefusals] caches refusals, so that a refused client that keeps retrying does not reach
+// the authorizer each time.
 //
-// No error and no log line of these packages holds a token, a claim's value, or
-// the user information, path or query of a URL.
+// Errors and log lines from these packages never contain a token, a claim's value, or the user
+// information, path or query of a URL.
 package authz
 
 import (
@@ -33,27 +31,26 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// MaxReason is the greatest length in bytes of a reason that fits into a
-// WebSocket close frame.
+// MaxReason is the maximum length in bytes of the reason in a WebSocket close frame.
 const MaxReason = protocol.MaxCloseReason
 
-// Info is what an Authorizer gets to know about a session.
+// Info describes a session to an Authorizer.
 //
-// It holds the token, so printing and logging it shows the room and the client
-// only. The request's URL holds the token too: do not log it.
+// Because it contains the token, printing or logging it shows only the room and the client. The
+// request's URL also contains the token: do not log it.
 type Info struct {
-	// RoomID, ClientID and Token are as the client sent them; only the server
-	// in front has made sure that they are not empty.
+	// RoomID, ClientID and Token are as the client sent them. The calling server has only checked
+	// that they are not empty.
 	RoomID, ClientID, Token string
-	// SessionID is the id that the session has, or will have when it is there.
+	// SessionID is the session's id, even if the session does not exist yet.
 	SessionID string
-	// Refresh says that the session is there and its client has sent a new token.
+	// Refresh is true if an existing session has sent a new token.
 	Refresh bool
-	// Request is the HTTP request that opened the connection, without a body
-	// to read. It is nil on a refresh, and where a socket came without one.
+	// Request is the HTTP request that opened the connection. It has no body to read. It is nil on
+	// a refresh, or if the socket was accepted without a request.
 	Request *http.Request
-	// Address is where the client is, by what trusted proxies say; of IPv6 the /64 that it
-	// shares with others of its home or machine. It is the zero value where that is not known.
+	// Address is the client's address, as reported by trusted proxies. For IPv6 it is the /64
+	// shared by the client's home or machine. It is the zero value if unknown.
 	Address netip.Addr
 }
 
@@ -70,14 +67,13 @@ func (i Info) GoString() string { return "authz.Info{" + i.String() + "}" }
 
 // Authorizer decides what a session may do.
 type Authorizer interface {
-	// Authorize is called when a session connects and at each refresh, by many
-	// sessions at once. It must return soon after ctx ends. A refusal is a
-	// *Denied, anywhere in the error's chain; any other error means that no
-	// answer was to be had. Either way the grant is ignored.
+	// Authorize is called when a session connects and at each refresh, concurrently for many
+	// sessions. It must return soon after ctx ends. A refusal is a *Denied anywhere in the error's
+	// chain; any other error means that no decision could be made. Either way the grant is ignored.
 	Authorize(ctx context.Context, info Info) (room.Grant, error)
 }
 
-// AuthorizerFunc lets a function be an Authorizer.
+// AuthorizerFunc adapts a function to an Authorizer.
 type AuthorizerFunc func(ctx context.Context, info Info) (room.Grant, error)
 
 // Authorize calls f.
@@ -85,43 +81,41 @@ func (f AuthorizerFunc) Authorize(ctx context.Context, info Info) (room.Grant, e
 	return f(ctx, info)
 }
 
-// Kind is what a refusal is about. Before a WebSocket is open it decides the
-// HTTP status, of which a client's own code can tell whether a new token helps.
+// Kind classifies a refusal. Before the WebSocket is open it determines the HTTP status, from which
+// client code can tell whether a new token would help.
 type Kind string
 
 const (
-	// Refused: whoever this is may not do that. 403. The zero Kind means it, too.
+	// Refused: the client is not permitted. 403. The zero Kind means the same.
 	Refused Kind = "refused"
 	// BadToken: the token is missing, malformed, or not genuine. 401.
 	BadToken Kind = "bad_token"
-	// ExpiredToken: the token was good once. 401.
+	// ExpiredToken: the token has expired. 401.
 	ExpiredToken Kind = "expired_token"
-	// WrongRoom: the token is good, but for another room. 403.
+	// WrongRoom: the token is valid, but for another room. 403.
 	WrongRoom Kind = "wrong_room"
-	// Limited: too many of a client, an address or a session; it may work
-	// later. 429. Such a refusal is not remembered by [RememberRefusals].
+	// Limited: a client, address or session is over a limit; a retry may succeed. 429.
+	// [RememberRefusals] does not cache these refusals.
 	Limited Kind = "limited"
 )
 
-// Denied is a refusal that the client is told about.
+// Denied is a refusal that is reported to the client.
 type Denied struct {
-	// Kind is what it is about; empty means Refused.
+	// Kind classifies the refusal; empty means Refused.
 	Kind Kind
-	// Reason is a sentence for the person at the other end. It becomes the
-	// reason of a close frame: at most MaxReason bytes of valid UTF-8, as Deny
-	// makes sure.
+	// Reason is a sentence for the user. It is sent in a close frame, so it must be at most
+	// MaxReason bytes of valid UTF-8. Deny ensures this.
 	Reason string
 }
 
 // Error returns the reason, marked as a refusal.
 func (d *Denied) Error() string { return "authorization denied: " + d.Reason }
 
-// ClientReason is what the client is told: the reason.
+// ClientReason returns the reason to send to the client.
 func (d *Denied) ClientReason() string { return d.Reason }
 
-// Deny returns a *Denied of kind Refused with the reason made fit for a close
-// frame: valid UTF-8 without control characters, cut between characters to
-// MaxReason bytes.
+// Deny returns a *Denied of kind Refused. The reason is sanitized for a close frame: valid UTF-8
+// without control characters, truncated to MaxReason bytes at a rune boundary.
 func Deny(reason string) error { return DenyAs(Refused, reason) }
 
 // DenyAs is [Deny] for a refusal of another kind.
@@ -130,7 +124,7 @@ func DenyAs(kind Kind, reason string) error { return &Denied{Kind: kind, Reason:
 func badToken(reason string) error { return DenyAs(BadToken, reason) }
 
 func fitReason(s string) string {
-	if len(s) > 4*MaxReason { // what follows need not look at a megabyte
+	if len(s) > 4*MaxReason { // avoid scanning a huge string below
 		s = s[:4*MaxReason]
 	}
 	s = strings.Map(func(r rune) rune {
@@ -142,14 +136,14 @@ func fitReason(s string) string {
 	return strings.TrimSpace(protocol.CutReason(strings.TrimSpace(s)))
 }
 
-// Insecure lets every session with a token that is not empty read and write
-// every room, and one whose token is [InsecureReader] only read. It is for development on one's own machine.
+// Insecure gives any non-empty token read and write access to every room, except that
+// [InsecureReader] gets read-only access. It is for local development.
 type Insecure struct{}
 
-// InsecureReader is the token with which [Insecure] lets somebody only read.
+// InsecureReader is the token that gets read-only access from [Insecure].
 const InsecureReader = "reader"
 
-// Authorize grants read and write, or less, unless the token is empty.
+// Authorize grants access unless the token is empty.
 func (Insecure) Authorize(_ context.Context, info Info) (room.Grant, error) {
 	if info.Token == "" {
 		return room.Grant{}, badToken(reasonNoToken)
@@ -165,7 +159,7 @@ const (
 	reasonLongToken = "token is too long; send one of at most 16 KiB"
 )
 
-// CheckToken refuses what no authorizer needs to look at: a token that is missing or far too long.
+// CheckToken refuses a token that is missing or far too long, which no authorizer needs to examine.
 func CheckToken(token string) error {
 	switch {
 	case token == "":

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Who brings their own authorizer links neither JWT nor a client for webhooks.
+// A program with its own authorizer links neither the JWT library nor the webhook client.
 func TestDependencies(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", ".", "../wsconn").Output()
 	if err != nil {

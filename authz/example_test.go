@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// An application's own rule, asked at connect and at every refresh. At connect
-// it has the HTTP request; on a refresh, metadata left nil stays what it was.
+// An application's own rule, called at connect and at every refresh. At connect it gets the HTTP
+// request. On a refresh, nil metadata keeps the previous value.
 func ExampleAuthorizerFunc() {
 	members := map[string]room.Permission{"ada": room.ReadWrite, "bob": room.ReadOnly}
 	var authorizer authz.Authorizer = authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {

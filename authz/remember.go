@@ -13,30 +13,25 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// maxRemembered bounds the refusals that are remembered; the oldest go.
+// maxRemembered bounds the number of cached refusals; the oldest are evicted first.
 const maxRemembered = 10_000
 
-// RememberRefusals returns an authorizer that repeats a refusal of inner for
-// ttl, to anybody who comes with the same token for the same room, without
-// asking inner again. Those who come while inner is being asked wait for what
-// it says: a refusal is theirs too, after anything else each asks for itself.
-// So a thousand tabs with one expired token cost one question every ttl, not a
-// thousand every few seconds.
+// RememberRefusals returns an authorizer that caches inner's refusals for ttl, by token and room.
+// Callers that arrive while inner is deciding the same request wait for the result. They share a
+// refusal; after any other result, each calls inner itself. A thousand tabs with the same expired
+// token thus cost one call per ttl, not a thousand every few seconds.
 //
-// Grants are not remembered, nor are an authorizer's errors, nor refusals of
-// kind [Limited]. What has changed meanwhile, such as a user's rights, is noticed
-// at most ttl late by those who were refused before; new secrets of a [JWT], and a
-// new key set, at once. At most 10 000
-// refusals are remembered, by a hash of token and room. A ttl of 0 or less is
-// off: it returns inner.
+// Grants, authorizer errors and refusals of kind [Limited] are not cached. For a refused client, a
+// change such as new user rights takes effect up to ttl late; new jwtauth secrets or a new key set
+// take effect immediately. At most 10 000 refusals are cached, keyed by a hash of token and room.
+// If ttl is 0 or less, RememberRefusals returns inner.
 //
-// A refusal must therefore follow from the token and the room. That is so for
-// [JWT], as long as its keys are the same. For a [Webhook] the headers that it passes on count as part of the
-// token; the client's id and its address do not, so do not put this around a
-// webhook that refuses somebody because of these while it lets others in with the
-// same token.
+// A refusal must therefore depend only on the token and the room. That holds for package jwtauth as
+// long as its keys do not change. For package webhook, forwarded headers count as part of the
+// token, but the client's id and address do not. Do not wrap a webhook that refuses a client by id
+// or address while admitting others with the same token.
 //
-// It is safe for concurrent use, and runs no goroutine.
+// The authorizer is safe for concurrent use and starts no goroutines.
 func RememberRefusals(inner Authorizer, ttl time.Duration) Authorizer {
 	if ttl <= 0 {
 		return inner
@@ -54,7 +49,7 @@ type memory struct {
 
 	mu     sync.Mutex
 	known  map[questionKey]*list.Element
-	oldest list.List // of *remembered, in the order in which they end
+	oldest list.List // of *remembered, in order of expiry
 	asking map[questionKey]*asking
 }
 
@@ -64,12 +59,11 @@ type remembered struct {
 	until  time.Time
 }
 
-// asking is a question that inner is being asked. What came of it is set before
-// done closes.
+// asking is an in-flight call to inner. Its result is set before done is closed.
 type asking struct {
 	done   chan struct{}
-	denied *Denied // nil: something else came of it
-	ended  bool    // who asked went away before there was an answer
+	denied *Denied // nil for any other result
+	ended  bool    // the caller gave up before there was a result
 }
 
 func keyOf(inner Authorizer, info Info) questionKey {
@@ -90,7 +84,7 @@ func keyOf(inner Authorizer, info Info) questionKey {
 	return questionKey(h.Sum(nil))
 }
 
-// Authorize repeats a refusal, or asks.
+// Authorize returns a cached refusal, or calls inner.
 func (m *memory) Authorize(ctx context.Context, info Info) (room.Grant, error) {
 	key := keyOf(m.inner, info)
 	for {
@@ -115,8 +109,8 @@ func (m *memory) Authorize(ctx context.Context, info Info) (room.Grant, error) {
 	}
 }
 
-// begin returns a refusal that is remembered, or the question that is being
-// asked, or neither: then the caller is the one to ask it.
+// begin returns a cached refusal or the in-flight call. If there is neither, the caller must call
+// ask.
 func (m *memory) begin(key questionKey) (*Denied, *asking) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -131,7 +125,7 @@ func (m *memory) begin(key questionKey) (*Denied, *asking) {
 	return nil, nil
 }
 
-// ask asks inner, and tells those who wait.
+// ask calls inner and wakes the waiters.
 func (m *memory) ask(ctx context.Context, key questionKey, info Info) (grant room.Grant, err error) {
 	var denied *Denied
 	defer func() { // inner may panic
@@ -147,7 +141,7 @@ func (m *memory) ask(ctx context.Context, key questionKey, info Info) (grant roo
 	}()
 	grant, err = m.inner.Authorize(ctx, info)
 	if d := (*Denied)(nil); errors.As(err, &d) && d.Kind != Limited {
-		denied = &Denied{Kind: d.Kind, Reason: d.Reason} // and not what wraps it
+		denied = &Denied{Kind: d.Kind, Reason: d.Reason} // drop any wrapping errors
 	}
 	return grant, err
 }
@@ -159,7 +153,7 @@ func (m *memory) rememberLocked(key questionKey, denied *Denied) {
 	m.known[key] = m.oldest.PushBack(&remembered{key, denied, time.Now().Add(m.ttl)})
 }
 
-// forgetLocked drops what is too old.
+// forgetLocked drops expired refusals.
 func (m *memory) forgetLocked(now time.Time) {
 	for e := m.oldest.Front(); e != nil && !now.Before(e.Value.(*remembered).until); e = m.oldest.Front() {
 		m.dropLocked(e)

@@ -18,7 +18,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// oracle answers as the token says and counts who asks.
+// oracle returns the result named by the token and counts its calls.
 type oracle struct {
 	asked atomic.Int64
 	takes time.Duration
@@ -71,7 +71,7 @@ func TestRememberRefusals(t *testing.T) {
 		expect(1)
 		expectExpired(t, ask(a, "s", "old"))
 		expectExpired(t, ask(a, "r", "older"))
-		expectExpired(t, ask(a, "ro", "ld")) // which together are as many letters
+		expectExpired(t, ask(a, "ro", "ld")) // concatenates to the same string as "r" and "old"
 		expect(3)
 		time.Sleep(10*time.Second - 1)
 		expectExpired(t, ask(a, "r", "old"))
@@ -96,7 +96,7 @@ func TestRememberRefusalsOff(t *testing.T) {
 	}
 }
 
-// The oldest goes when there are too many.
+// The oldest refusal is evicted when the cache is full.
 func TestRememberRefusalsBound(t *testing.T) {
 	inner := &oracle{}
 	a := authz.RememberRefusals(inner, time.Hour)
@@ -113,7 +113,7 @@ func TestRememberRefusalsBound(t *testing.T) {
 	}
 }
 
-// Those who come at once share a refusal. A grant or an error is for who asked.
+// Concurrent callers share a refusal, but not a grant or an error.
 func TestRememberRefusalsAtOnce(t *testing.T) {
 	for token, want := range map[string]int64{"old": 1, "good": 1000, "broken": 1000} {
 		synctest.Test(t, func(t *testing.T) {
@@ -137,7 +137,7 @@ func TestRememberRefusalsAtOnce(t *testing.T) {
 	}
 }
 
-// Who is asking may go away: the next asks. Nobody waits longer than he wants.
+// If the first caller gives up, the next one calls inner. No caller waits past its own deadline.
 func TestRememberRefusalsAskerGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner := &oracle{takes: time.Minute}
@@ -173,7 +173,7 @@ func TestRememberRefusalsAskerGone(t *testing.T) {
 	})
 }
 
-// A panic of who asks does not leave the others waiting.
+// A panic in the first caller does not leave the others waiting.
 func TestRememberRefusalsPanic(t *testing.T) {
 	calls := 0
 	a := authz.RememberRefusals(authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) {
@@ -195,8 +195,8 @@ func TestRememberRefusalsPanic(t *testing.T) {
 	}
 }
 
-// A webhook may decide by a cookie: one who is refused for his does not keep out
-// another who has the same token.
+// A webhook may decide by cookie. A client refused for its cookie does not lock out another with
+// the same token.
 func TestRememberRefusalsOfAWebhook(t *testing.T) {
 	var calls atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -227,8 +227,8 @@ func TestRememberRefusalsOfAWebhook(t *testing.T) {
 	}
 }
 
-// A thousand clients with a token each that has expired, which come back like
-// the published client: after 500 ms, then twice as long, up to 10 s.
+// A thousand clients, each with an expired token, retry like the published client: after 500 ms,
+// doubling up to 10 s.
 func TestRememberRefusalsHerd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner := &oracle{takes: 20 * time.Millisecond}
@@ -252,8 +252,7 @@ func TestRememberRefusalsHerd(t *testing.T) {
 	})
 }
 
-// Who was refused for a secret that has come meanwhile is not kept out by what is
-// remembered of the old ones.
+// A cached refusal does not lock out a client whose secret has since been added.
 func TestRememberRefusalsUntilSecretsChange(t *testing.T) {
 	before, after := []byte("secret number one, 32 bytes long"), []byte("secret number two, 32 bytes long")
 	j, err := jwtauth.New(t.Context(), jwtauth.Config{Secret: before})

@@ -72,7 +72,7 @@ func joinFor(t *testing.T, addr string, change func(*Config)) *Node {
 	return n
 }
 
-// sizeOfFiles is how much there is in a folder of append-only files.
+// sizeOfFiles returns the total size of the append-only files in dir.
 func sizeOfFiles(t *testing.T, dir string) (n int64) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "appendonlydir", "*.aof"))
@@ -89,8 +89,8 @@ func sizeOfFiles(t *testing.T, dir string) (n int64) {
 	return n
 }
 
-// Small edits all over a large room cost about what their log costs: the room is
-// not written again and again.
+// Small edits scattered over a large room cost about as much as their log entries: the room is not
+// rewritten repeatedly.
 func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -134,7 +134,7 @@ func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 			acks++
 			socket.await(t, acks)
 		}
-		time.Sleep(60 * time.Millisecond) // a save could begin
+		time.Sleep(60 * time.Millisecond) // give a save time to start
 	}
 	time.Sleep(200 * time.Millisecond)
 	wrote := sizeOfFiles(t, dir) - before
@@ -144,8 +144,8 @@ func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 	}
 }
 
-// dear is a room whose changes are not saved so soon: a page has a value of 2 MiB
-// beside what is edited.
+// dear creates a room that is expensive to save, so its saves are postponed: the edited page also
+// holds a 2 MiB value.
 func dear(t *testing.T, n *Node, r *redis.Client) (s room.Session, edit func(times int)) {
 	t.Helper()
 	socket := &ackSocket{}
@@ -166,7 +166,7 @@ func dear(t *testing.T, n *Node, r *redis.Client) (s room.Session, edit func(tim
 	}
 }
 
-// untrimmed is how many bytes the log of that room has.
+// untrimmed returns the size in bytes of the dear room's log.
 func untrimmed(t *testing.T, n *Node, r *redis.Client) int {
 	t.Helper()
 	meta, err := r.HGetAll(t.Context(), n.life.Load().Keys.Meta(replog.PartitionOf("dear"))).Result()
@@ -178,7 +178,7 @@ func untrimmed(t *testing.T, n *Node, r *redis.Client) int {
 	return put - cut
 }
 
-// A room that nobody uses any more is saved whatever that costs.
+// An unused room is saved regardless of cost.
 func TestARoomThatIsDearToSaveLeavesTheMemory(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
@@ -188,7 +188,7 @@ func TestARoomThatIsDearToSaveLeavesTheMemory(t *testing.T) {
 	s, edit := dear(t, n, r)
 	edit(3)
 	saves := n.Stats().Saves
-	time.Sleep(200 * time.Millisecond) // saves could begin
+	time.Sleep(200 * time.Millisecond) // give saves time to start
 	if got := n.Stats().Saves; got != saves {
 		t.Errorf("a few edits were saved %d times", got-saves)
 	}
@@ -199,7 +199,7 @@ func TestARoomThatIsDearToSaveLeavesTheMemory(t *testing.T) {
 	}
 }
 
-// Who gets a partition need not replay a long log.
+// A partition's new owner does not have to replay a long log.
 func TestALongLogIsSavedBeforeItsPartitionIsHandedOver(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
 	r := redis.NewClient(&redis.Options{Addr: addr})

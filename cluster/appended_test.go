@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 )
 
-// An owner that is told what edges append does not wait for Redis.
+// An owner that receives appended batches from the edges does not wait for Redis.
 func TestOwnersAreToldWhatEdgesAppend(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -17,7 +17,7 @@ func TestOwnersAreToldWhatEdgesAppend(t *testing.T) {
 	w := visit(t, edge, name, "w")
 	w.drawn("first")
 	clustertest.Eventually(t, "the link", func() bool { return linked(edge) })
-	w.drawn("told") // from here on the owner need not read
+	w.drawn("told") // from here on the owner need not read the log
 	reads := holdCommands(func(cmd redis.Cmder) bool { return cmd.Name() == "xread" })
 	owner.life.Load().Reading.AddHook(reads)
 	defer reads.release()

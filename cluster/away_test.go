@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// away is a master of a Redis Cluster that does not answer: that of every second partition.
+// away simulates an unresponsive Redis Cluster master that holds every other partition.
 type away struct{ is atomic.Bool }
 
 var errMasterAway = errors.New("dial tcp: connection refused")
@@ -62,12 +62,13 @@ func (a *away) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Process
 	}
 }
 
-// One master of several is away. What is at the others is taken over, and a lease that has lapsed is renewed.
+// While one of several masters is down, partitions on the others are still taken over and a lapsed
+// lease is renewed.
 func TestAMasterThatIsAwayConcernsItsPartitionsOnly(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	a, b, _ := pair(t, addr, nil, nil)
-	rooms := [2]string{} // at the master that is there, and at the other, both the first node's
+	rooms := [2]string{} // one on the healthy master, one on the other; a owns both
 	for i := 0; rooms[0] == "" || rooms[1] == ""; i++ {
 		name := fmt.Sprint("room", i)
 		if n := replog.PartitionOf(name); a.life.Load().ownership.Owns(n) {

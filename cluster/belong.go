@@ -13,13 +13,14 @@ import (
 	"github.com/weftsync/weft/cluster/internal/pace"
 )
 
-// belongInterval is between two looks at who lives.
+// belongInterval is how often belong polls the leases.
 const belongInterval = 100 * time.Millisecond
 
-// belong waits until this node is known to be one of those that live in its Redis: one of them is in its gossip, or none
-// lives there, or it has the cluster's id. Two clusters that were given the same Redis by mistake would share their rooms
-// otherwise. It is for a node that has no lease yet: if it had one, the others could not start again beside it.
-// After the time for which the lease of a node that has just died may last, waits hears what is the matter.
+// belong waits until this node is known to belong with the live nodes in its Redis: one of them is
+// in its gossip, there are none, or it has the cluster id. Otherwise two clusters given the same
+// Redis by mistake would share their rooms. The node must not hold a lease yet, because that lease
+// would keep the other nodes from restarting. Once the lease of a node that just died would have
+// expired, belong reports the reason for the delay to waits.
 func (i *incarnation) belong(ctx context.Context, waits func(error)) error {
 	if i.config.ClusterID != "" {
 		return nil
@@ -47,7 +48,7 @@ func (i *incarnation) belong(ctx context.Context, waits func(error)) error {
 	}
 }
 
-// strangersError is why a node does not take part yet.
+// strangersError explains why a node has not joined yet.
 type strangersError struct {
 	living []string
 	prefix string

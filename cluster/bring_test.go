@@ -19,14 +19,14 @@ import (
 
 // heldLoads keeps loads of some rooms from reaching Redis.
 type heldLoads struct {
-	part string // of a key
+	part string // substring of a key
 
 	mu      sync.Mutex
 	waiting int
 	free    chan struct{}
 }
 
-// holdLoads lets no room whose name begins with a text be loaded by a node.
+// holdLoads blocks n from loading rooms whose names start with name.
 func holdLoads(n *Node, name string) *heldLoads {
 	h := &heldLoads{part: "}:r:" + name, free: make(chan struct{})}
 	n.life.Load().Storing.AddHook(h)
@@ -64,7 +64,7 @@ func (h *heldLoads) held(n int) func() bool {
 	}
 }
 
-// leave ends a node like one that is asked to.
+// leave shuts a node down gracefully.
 func leave(t *testing.T, n *Node) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -74,8 +74,7 @@ func leave(t *testing.T, n *Node) {
 	}
 }
 
-// However long it takes to load one room, others of its partition go on: their edits and
-// their first visitors.
+// A room that is slow to load does not delay edits or first joins in other rooms of its partition.
 func TestRoomsDoNotWaitForALargeOneThatIsLoaded(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -88,7 +87,8 @@ func TestRoomsDoNotWaitForALargeOneThatIsLoaded(t *testing.T) {
 	visit(t, first, large, "w").drawn("one")
 	visit(t, first, small, "w").drawn("two")
 	leave(t, first)
-	// Else the next owner reads the room at once, since it was just used, and perhaps before anybody holds that up.
+	// Otherwise the next owner preloads the recently used room, possibly before the test can block
+	// the load.
 	if err := r.HDel(t.Context(), schema.Keys{Prefix: "weft:"}.Own(replog.PartitionOf(large)), "recent").Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestRoomsDoNotWaitForALargeOneThatIsLoaded(t *testing.T) {
 	slow.gets(`"one"`)
 	slow.drawn("six")
 
-	// What waited is in the log for whoever comes.
+	// The waiting items are in the log for the next owner.
 	crash(n)
 	third := startNode(t, r.Addr, func(c *Config) { c.NodeName = "c" })
 	v := visit(t, third, large, "v")
@@ -120,7 +120,7 @@ func TestRoomsDoNotWaitForALargeOneThatIsLoaded(t *testing.T) {
 	visit(t, third, small, "v").gets(`"five"`)
 }
 
-// However long it takes to apply a large message, or what is asked of a large room, the others go on.
+// Other rooms keep working while a large message, or a request to a large room, is being applied.
 func TestRoomsDoNotWaitForALargeOneThatIsWorkedOn(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -156,7 +156,7 @@ func TestRoomsDoNotWaitForALargeOneThatIsWorkedOn(t *testing.T) {
 	deleted.Wait()
 }
 
-// Nor does who takes over from a dead node, whose sessions leave all live rooms.
+// The same holds after a takeover, when the dead node's sessions leave all live rooms.
 func TestRoomsDoNotWaitForLargeOnesThatADeadNodeLeaves(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)

@@ -15,8 +15,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// A message breaks the engine when the log has just been trimmed and its owner has not heard of it. What came after
-// the checkpoint is there all the same.
+// A message breaks the engine just after a trim, before the owner learns of the trim. Changes made
+// after the checkpoint must survive.
 func TestABrokenRoomIsWholeAlthoughItsLogHasJustBeenTrimmed(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)

@@ -20,8 +20,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Whoever reaches a gossip without a key can say there that a later life of each node has
-// begun, and of nodes that there are not.
+// Anyone who can reach an unencrypted gossip can announce newer incarnations of real nodes, and
+// nodes that do not exist.
 func TestForgedGossipMovesNothing(t *testing.T) {
 	t.Parallel()
 	a, b, _ := pair(t, clustertest.StartRealRedis(t), nil, nil)
@@ -60,7 +60,7 @@ func TestForgedGossipMovesNothing(t *testing.T) {
 		if len(members) != 2 || members[0].Incarnation != a.life.Load().ID || members[1].Incarnation != b.life.Load().ID {
 			t.Errorf("%s gives rooms to %v", i.ID, members)
 		}
-		if least, _ := i.versions.read(); least != format.Newest { // the forged ones say that they read none
+		if least, _ := i.versions.read(); least != format.Newest { // the forged members claim to support no version
 			t.Errorf("%s would write version %d", i.ID, least)
 		}
 	}
@@ -71,8 +71,8 @@ func TestForgedGossipMovesNothing(t *testing.T) {
 	}
 }
 
-// Redis remembers few of the dead. A stranger could have the nodes fill that up with some that never lived, and who was
-// declared dead before would take itself for alive again.
+// Redis keeps only a few tombstones. If an attacker could fill them with nodes that never existed,
+// a node declared dead earlier would consider itself alive again.
 func TestForgedGossipLeavesNoTombstones(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
@@ -80,7 +80,7 @@ func TestForgedGossipLeavesNoTombstones(t *testing.T) {
 	i := a.life.Load()
 	gossiper(t, gossip.Config{Incarnation: "stranger.1", Join: []string{i.gossip.Address().String()}})
 	clustertest.Eventually(t, "the stranger to be heard of", func() bool { return len(i.gossip.Members()) == 2 })
-	i.ownership.Alone() // the node has looked at the gossip from here on
+	i.ownership.Alone() // ensures that the node has read the gossip
 
 	r := redis.NewClient(&redis.Options{Addr: addr})
 	defer r.Close()
@@ -96,7 +96,7 @@ func TestForgedGossipLeavesNoTombstones(t *testing.T) {
 	}
 }
 
-// gossiper is in the gossip on this machine and has no lease.
+// gossiper starts a local gossip member that has no lease.
 func gossiper(t *testing.T, c gossip.Config) *gossip.Membership {
 	t.Helper()
 	c.Listen, c.Name = "127.0.0.1:0", gossip.NameOf(c.Incarnation)
@@ -112,13 +112,13 @@ func gossiper(t *testing.T, c gossip.Config) *gossip.Membership {
 	return m
 }
 
-// Another application was given the same Redis: it does not get the rooms, and disturbs nobody who has them.
+// Another application given the same Redis gets no rooms and does not disturb their owners.
 func TestASecondClusterDoesNotTakePart(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	a := startNode(t, addr, func(c *Config) { c.ClusterID = "" })
 	visit(t, a, "r", "w").drawn("k")
-	for _, name := range []string{"a", "b"} { // the first has the same name by chance
+	for _, name := range []string{"a", "b"} { // the first name collides with the running node's
 		ctx, cancel := context.WithCancel(t.Context())
 		c := joinConfig(addr)
 		c.NodeName, c.OnWait = name, func(err error) {
@@ -136,7 +136,7 @@ func TestASecondClusterDoesNotTakePart(t *testing.T) {
 	}
 }
 
-// The node that the others were told to join crashes, and starts again without a word about them.
+// The seed node crashes and restarts without any join addresses.
 func TestTheFirstNodeIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	addr, at := clustertest.StartRealRedis(t), clustertest.FreeAddr(t)
@@ -149,7 +149,7 @@ func TestTheFirstNodeIsFoundAgain(t *testing.T) {
 	clustertest.Eventually(t, "both to own", func() bool { return shared(a, b) })
 }
 
-// Two clusters that start at the same moment, or have one id, find each other by their leases.
+// Two clusters that start simultaneously, or share an id, detect each other through their leases.
 func TestNodesThatDoNotKnowEachOtherSaySo(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
@@ -163,7 +163,7 @@ func TestNodesThatDoNotKnowEachOtherSaySo(t *testing.T) {
 
 func TestClustersHaveIDs(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
-	startNode(t, addr, func(c *Config) { c.ClusterID = "" }) // as one that was there before there were ids
+	startNode(t, addr, func(c *Config) { c.ClusterID = "" }) // like a node that predates cluster ids
 	startNode(t, addr, func(c *Config) { c.NodeName, c.ClusterID = "b", "maps" })
 	startNode(t, addr, func(c *Config) { c.NodeName, c.ClusterID = "c", "maps" })
 	for id, want := range map[string]string{"": "says nothing of its own", "notes": `"notes"`} {
@@ -204,7 +204,7 @@ func TestGossipWithoutAKeyIsWarnedOf(t *testing.T) {
 	}
 }
 
-// A Redis that stops for longer than a lease lasts is waited for.
+// A leaving node waits out a Redis pause longer than the lease.
 func TestLeavingWaitsForTheLease(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
 	n := startNode(t, addr, func(c *Config) { c.LeaseTTL = 300 * time.Millisecond })

@@ -20,145 +20,141 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// Config says how a node takes part in a cluster. Only Redis must be set. All
-// nodes of a cluster must have the same Redis, Prefix, first of GossipKeys and LeaseTTL.
+// Config configures a node of a cluster. Only Redis is required. All nodes of a cluster must agree
+// on Redis, Prefix, LeaseTTL and the first of GossipKeys.
 type Config struct {
-	// Redis is where rooms live; see [ParseRedisURL]. Who Redis is and how to
-	// get in is all that is used of it. Its CredentialsProvider, if set, says the
-	// user and the password for each new connection, so that they can change
-	// while the node runs; see [Credentials].
+	// Redis is where rooms are stored; see [ParseRedisURL]. Only the options for locating Redis and
+	// authenticating are used. Its CredentialsProvider, if set, supplies the user and password for
+	// each new connection, so they can change while the node runs; see [Credentials].
 	Redis *redis.UniversalOptions
-	// Prefix begins the names of all keys in Redis. Default "weft:".
+	// Prefix is prepended to all Redis keys. Default "weft:".
 	Prefix string
-	// ClusterID is what all nodes of this cluster call it. The first one that has
-	// an id writes it into Redis, and from then on no node with another, or without one,
-	// takes part under the same Prefix. Default: none; then [Join] waits until a node that lives
-	// under the Prefix is in the gossip, if there are any.
+	// ClusterID identifies the cluster. The first node that has an id writes it to Redis. From then
+	// on, a node with a different id or none cannot join under the same Prefix. Default: none, in
+	// which case [Join] waits until one of the live nodes under Prefix, if there are any, appears
+	// in the gossip.
 	ClusterID string
 
-	// NodeName tells the nodes apart. A node that is restarted in place had better
-	// keep its name, and so its share of the rooms; one that replaces another, as
-	// a pod of a Deployment does, has its own. Default: the host's name.
+	// NodeName identifies the node. A node restarted in place should keep its name, and with it its
+	// share of the rooms. A node that replaces another, like a pod of a Deployment, has its own
+	// name. Default: the host name.
 	NodeName string
-	// Version is what the node says that it runs, for [Node.Nodes]. If the node's name is long, 24 bytes of it are told.
+	// Version is the version the node reports in [Node.Nodes]. It is truncated to 24 bytes if the
+	// node's name is long.
 	Version string
 	// GossipListen is where the nodes find each other, host:port for TCP and
 	// UDP. Default ":7946".
 	GossipListen string
-	// GossipAdvertise is the address under which the others reach GossipListen.
-	// Default: the machine's private address.
+	// GossipAdvertise is the address at which other nodes reach GossipListen. Default: the
+	// machine's private address.
 	GossipAdvertise string
-	// PeerListen is where this node's death watch listens, host:port for TCP:
-	// every node holds a connection to every other one's, whose end proves a
-	// death sooner than a lease ends. Port 0 takes a free one. Default ":7947".
+	// PeerListen is the TCP host:port of this node's death watch. Every node keeps a connection to
+	// every other node's death watch, because a closed connection proves a death sooner than a
+	// lease expires. Port 0 picks a free port. Default ":7947".
 	PeerListen string
-	// PeerAdvertise is the address, IP or IP:port, under which the others reach
-	// PeerListen; it must lead to this node alone. What is left out is the
-	// gossip's advertised address, and the port of PeerListen. Another IP than the
-	// gossip's needs GossipKeys.
+	// PeerAdvertise is the address, IP or IP:port, at which other nodes reach PeerListen. It must
+	// route to this node only. The IP defaults to the advertised gossip address, and the port to
+	// that of PeerListen. An IP different from the gossip's requires GossipKeys.
 	PeerAdvertise string
-	// GossipKeys encrypt the gossip, each 16, 24 or 32 bytes in base64: the first
-	// encrypts, and what any of them has encrypted can be read. [Node.SetGossipKeys]
-	// changes them. Default: no encryption.
+	// GossipKeys encrypt the gossip. Each is 16, 24 or 32 bytes, base64-encoded. The first key
+	// encrypts and any of them decrypts. [Node.SetGossipKeys] changes them. Default: no encryption.
 	GossipKeys []string
-	// GossipInsecure says that it is meant so if there are no GossipKeys. Without it, a
-	// gossip that is not on loopback is warned of.
+	// GossipInsecure confirms that GossipKeys is empty on purpose. Without it, unencrypted gossip
+	// on a non-loopback address logs a warning.
 	GossipInsecure bool
-	// Join lists addresses, host:port, of nodes of the cluster, at least one of
-	// which should be running. A DNS name stands for all its addresses and is
-	// resolved again and again. A node without any, or which finds nobody,
-	// begins alone.
+	// Join lists host:port addresses of nodes in the cluster, at least one of which should be
+	// running. A DNS name stands for all its addresses and is re-resolved periodically. A node that
+	// has no addresses, or finds no other node, starts alone.
 	Join []string
 
-	// LeaseTTL is how long a node that is silent still owns its rooms. Default 2s.
+	// LeaseTTL is how long a silent node keeps ownership of its rooms. Default 2s.
 	LeaseTTL time.Duration
-	// SaveInterval is how often it is looked whether changed rooms should be
-	// checkpointed: that is put off while it would write much for few bytes of log,
-	// in which the changes are kept. Default 2s.
+	// SaveInterval is how often changed rooms are considered for a checkpoint. A checkpoint is
+	// postponed while it would be large compared to the log that holds the changes. Default 2s.
 	SaveInterval time.Duration
 	// RoomIdleTimeout is how long a room without sessions stays in the memory of
 	// its owner. Default 60s.
 	RoomIdleTimeout time.Duration
 	// AuthorizeTimeout bounds one token refresh. Default 10s.
 	AuthorizeTimeout time.Duration
-	// DrainRate is how many sockets a second close when the node leaves; more if the
-	// time for that would not be enough. Default 1000.
+	// DrainRate is how many sockets are closed per second when the node leaves. The rate is raised
+	// if needed to finish in time. Default 1000.
 	DrainRate int
-	// Rebalance lets a node with more than 1.25 times the mean of all nodes' sockets
-	// close up to 1 % of its own a minute (1012), so that their clients come back
-	// to others; not while a node comes or goes. It takes a load balancer that prefers
-	// nodes with few sockets, or none in particular.
+	// Rebalance lets a node with more than 1.25 times the mean socket count close up to 1% of its
+	// sockets per minute (code 1012), so that those clients reconnect to other nodes. It pauses
+	// while a node joins or leaves. The load balancer must either prefer nodes with few sockets or
+	// have no preference.
 	Rebalance bool
 	// Limits bounds what a room holds.
 	Limits room.Limits
-	// Budget is the memory of the process, for which large diffs wait; nil means no
-	// limit.
+	// Budget is the process's memory budget, which large diffs wait for. Nil means no limit.
 	Budget *budget.Budget
 
-	// MaxSessionBytes is how much of one session may wait for Redis and its
-	// room's owner before its socket is read no more. Default 1 MiB.
+	// MaxSessionBytes is how much data from one session may be waiting for Redis and the room's
+	// owner before the node stops reading its socket. Default 1 MiB.
 	MaxSessionBytes int
-	// MaxBufferBytes is the same for all sessions of a node; messages of more than 128 KiB may
-	// have as much again. Default 64 MiB.
+	// MaxBufferBytes is the same limit for all sessions of a node together. Messages over 128 KiB
+	// have a separate allowance of the same size. Default 64 MiB.
 	MaxBufferBytes int
-	// MaxLogBytes bounds the log of one of the 271 partitions in Redis; if an owner stalls so long that it is
-	// full, the sessions wait. Messages of more than 128 KiB are beside the log, in as much again and a few messages more.
-	// Default 32 MiB.
+	// MaxLogBytes limits the log of each of the 271 partitions in Redis. If an owner stalls until
+	// the log is full, sessions wait. Messages over 128 KiB are stored outside the log and may use
+	// the same amount again, plus a few messages. Default 32 MiB.
 	MaxLogBytes int
-	// MaxOutBytes bounds what is kept in Redis for a node that does not read it, but
-	// for one entry of up to 1 MiB;
-	// beyond, it is dropped, and the node's sockets concerned close. Default 64 MiB.
+	// MaxOutBytes limits the unread output kept in Redis for a node, not counting one entry of up
+	// to 1 MiB. Beyond the limit, output is dropped and the node's affected sockets close. Default
+	// 64 MiB.
 	MaxOutBytes int
 
-	// OnTokenRefresh authorizes sessions anew that were connected without a
-	// function for it; see [room.Config].
+	// OnTokenRefresh reauthorizes sessions that were connected without a refresh function of their
+	// own; see [room.Config].
 	OnTokenRefresh func(room.TokenRefresh) (room.Grant, error)
 
-	// OnSessionJoined, OnSessionRemoved and OnDocumentPatch, if set, are called as those of a [room.Config], by
-	// the node that owns the room. All nodes should have them. What the last calls of a node told that died may be told again by its
-	// successor: a change has the same timestamp then. Nothing is left out.
+	// OnSessionJoined, OnSessionRemoved and OnDocumentPatch, if set, are called as in
+	// [room.Config], on the node that owns the room. Set them on all nodes. When a node dies, its
+	// successor may repeat the last calls; a repeated change has the same timestamp. No call is
+	// skipped.
 	OnSessionJoined  func(room.SessionAdded)
 	OnSessionRemoved func(room.SessionRemoved)
 	OnDocumentPatch  func(room.DocumentPatch)
-	// Webhooks, if set, sends what happens to the rooms that this node owns. All nodes must have it, with the same
-	// endpoints. See also [Node.Refused].
+	// Webhooks, if set, sends the events of the rooms this node owns. All nodes must set it, with
+	// the same endpoints. See also [Node.Refused].
 	Webhooks *webhook.Sender
-	// NoticeInterval is how often at most a room tells that its document has changed. Default 5s.
+	// NoticeInterval is the minimum time between a room's notices that its document changed.
+	// Default 5s.
 	NoticeInterval time.Duration
-	// FilterPatch, if set, decides about every change that a session of this node makes to a document, before
-	// it is in the log.
+	// FilterPatch, if set, vets every document change made by a session of this node before it is
+	// appended to the log.
 	FilterPatch room.PatchFilter
 
-	// OnWait, if set, is called while [Join] waits, with what for: a sentence,
-	// after each attempt that has failed. One call is made at a time, from the
-	// goroutine of Join.
+	// OnWait, if set, is called with a readable reason after each failed attempt while [Join]
+	// waits. Calls are made one at a time, from Join's goroutine.
 	OnWait func(error)
 
-	// Journal is told what matters, for [Node.Events]. Whoever else has something to tell there, as a [wsconn.Server], has the
-	// same. Nil means one of its own.
+	// Journal records notable events for [Node.Events]. Other event sources, such as a
+	// [wsconn.Server], share the same journal. If nil, the node creates its own.
 	//
 	// [wsconn.Server]: https://pkg.go.dev/github.com/weftsync/weft/wsconn#Server
 	Journal *journal.Journal
-	// Logger gets what an operator should know; nil means nothing is logged.
+	// Logger receives messages for operators. Nil disables logging.
 	Logger *slog.Logger
-	// Registerer gets the metrics, weft_cluster_…; nil means none.
+	// Registerer registers the weft_cluster_… metrics. Nil disables metrics.
 	Registerer prometheus.Registerer
-	// Spans, if set, is told where the time of edits went, as far as this node has a part in them.
+	// Spans, if set, records the timing of this node's part in each edit.
 	Spans span.Recorder
 
-	keyring *memberlist.Keyring // of GossipKeys; nil: the gossip is not encrypted
-	tracer  *trace.Tracer       // of the node
-	// rejoin is how often lost nodes are looked for, for tests.
+	keyring *memberlist.Keyring // built from GossipKeys; nil if the gossip is unencrypted
+	tracer  *trace.Tracer       // one per node
+	// rejoin is how often to search for lost nodes, for tests.
 	rejoin time.Duration
-	// noLinks lets nodes tell each other everything by streams, for tests.
+	// noLinks makes nodes communicate through streams only, for tests.
 	noLinks bool
-	// onLink is told of each link that another node is told by, for tests.
+	// onLink is called for each link used to send to another node, for tests.
 	onLink func(*peer.Link)
 	// beforeApply breaks the engine, for tests.
 	beforeApply func(room.Event)
-	// stalledAfter is that of a [headroom.Config]; tests change it.
+	// stalledAfter is passed to [headroom.Config]; tests change it.
 	stalledAfter time.Duration
-	// endless is for how many seconds one item may be applied; tests change it.
+	// endless is the time limit for applying one item, in seconds; tests change it.
 	endless int
 }
 

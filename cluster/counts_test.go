@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// The clients of an edge are told how many there are, and not every number on the way.
+// An edge's clients receive the client count, but not every intermediate value.
 func TestACrowdAtAnEdgeIsCountedAtAPace(t *testing.T) {
 	t.Parallel()
 	const people = 500

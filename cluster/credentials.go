@@ -8,16 +8,15 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Credentials are a user and a password of Redis that may change while a node
-// runs. It is safe for concurrent use.
+// Credentials holds a Redis user and password that may change while a node runs. It is safe for
+// concurrent use.
 type Credentials struct{ now atomic.Pointer[login] }
 
 type login struct{ user, password string }
 
-// NewCredentials makes the options of a Redis take what it returns, which begins
-// with the user and the password that they have. They are used by the connections
-// that are made after they were set; those that are there stay, which Redis
-// allows. The login of Sentinels, which is another, cannot change.
+// NewCredentials returns Credentials initialized with o's user and password, and makes o use them.
+// A change applies to new connections; existing ones stay open, which Redis allows. The Sentinel
+// login is separate and cannot change.
 func NewCredentials(o *redis.UniversalOptions) *Credentials {
 	c := &Credentials{}
 	c.Set(o.Username, o.Password)
@@ -33,8 +32,8 @@ func (c *Credentials) get() (user, password string) {
 	return l.user, l.password
 }
 
-// TrustOnly makes connections to Redis with TLS (rediss://) trust the
-// certificates in PEM of one or more authorities, and no others.
+// TrustOnly makes TLS connections to Redis (rediss://) trust only the given PEM-encoded CA
+// certificates.
 func TrustOnly(o *redis.UniversalOptions, pem []byte) error {
 	if o.TLSConfig == nil {
 		return errors.New("means nothing without TLS: begin the URL of Redis with rediss://")

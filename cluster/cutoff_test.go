@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// cable leads to Redis, until it is cut.
+// cable is a path to Redis that can be cut.
 type cable struct {
 	mu    sync.Mutex
 	cut   bool
@@ -41,12 +41,13 @@ func (c *cable) setCut(cut bool) {
 	c.conns = nil
 }
 
-// One node does not reach Redis, the other does. Its clients have to go there, and not to wait until Redis is back.
+// When only one node loses Redis, its clients must move to the other node instead of waiting for
+// Redis to return.
 func TestANodeThatAloneDoesNotReachRedisSendsItsClientsAway(t *testing.T) {
 	t.Parallel()
 	redis := &cable{}
 	a, b, _ := pair(t, clustertest.StartRealRedis(t), nil, func(c *Config) { c.Redis.Dialer = redis.dial })
-	name := roomOf(b) // nobody else knows of its clients
+	name := roomOf(b) // no other node knows about its clients
 	client := visit(t, b, name, "client")
 	client.drawn("before")
 	redis.setCut(true)

@@ -15,7 +15,7 @@ func isBomb(e room.Event) bool {
 	return e.Kind == room.Received && strings.Contains(string(e.Message.Document.Raw), "bomb")
 }
 
-// mortal starts a node that dies of a bomb. The context ends with it.
+// mortal starts a node that crashes on a "bomb" message. The context ends when it does.
 func mortal(t *testing.T, redisAddr, name string) (*Node, context.Context) {
 	alive, die := context.WithCancel(t.Context())
 	self := make(chan *Node, 1)
@@ -40,7 +40,7 @@ func mortal(t *testing.T, redisAddr, name string) (*Node, context.Context) {
 	return n, alive
 }
 
-// A message kills its owner, and each that takes over, until one knows what it was.
+// A message kills its owner and each successor, until one of them identifies it.
 func TestAMessageThatKillsItsOwners(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -52,7 +52,7 @@ func TestAMessageThatKillsItsOwners(t *testing.T) {
 	for deaths := 1; ; deaths++ {
 		n, alive := mortal(t, r.Addr, fmt.Sprint("next", deaths))
 		_, err := n.Connect(alive, "room", room.ConnectOptions{Client: "v", Socket: &witness{t: t}})
-		if err == nil { // the room has all that was in the log
+		if err == nil { // the room has applied the whole log
 			v := visit(t, n, "room", "v")
 			v.gets(`"kept"`)
 			if v.has(`"bomb"`) {
@@ -67,12 +67,12 @@ func TestAMessageThatKillsItsOwners(t *testing.T) {
 	}
 }
 
-// A message that the engine never comes back from costs its sender the session, and a processor.
+// A message that hangs the engine ends its sender's session and ties up a processor.
 func TestAMessageWithoutEnd(t *testing.T) {
 	t.Parallel()
 	for name, send := range map[string]func(*witness){
 		"small": func(w *witness) { w.draw("bomb") },
-		"large": func(w *witness) { w.scrawl("bomb", 200_000) }, // which is applied beside the partition's goroutine
+		"large": func(w *witness) { w.scrawl("bomb", 200_000) }, // applied outside the partition's goroutine
 	} {
 		t.Run(name, func(t *testing.T) { testAMessageWithoutEnd(t, send) })
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Those who join a large room through another node than its owner cost Redis nothing, and the room's
-// neighbours go on meanwhile.
+// Joining a large room through a node other than its owner puts no load on Redis and does not block
+// neighbouring rooms.
 func TestJoinsOfALargeRoomPassByRedis(t *testing.T) {
 	t.Parallel()
 	const megabytes, joins = 20, 10

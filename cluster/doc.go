@@ -1,25 +1,28 @@
-// Package cluster lets several nodes share rooms: Redis orders and keeps, the
-// owner computes, the edges deliver. [Join] makes a [Node], which takes the place
-// of a [room.Manager]: any client may be connected to any node. DESIGN.md beside
-// this file says why it is as it is.
+// Package cluster lets several nodes share rooms: Redis orders and stores, the owner computes, and
+// the edges deliver. [Join] returns a [Node], which replaces a [room.Manager]: any client may
+// connect to any node. DESIGN.md in this directory explains the design.
 //
-// This package is the face of it, and wires the parts together. They are packages under internal, each of which knows only
-// those below it. The way of a frame goes through three of them:
+// This package is the public API and wires the components together. They are packages under
+// internal, and each depends only on those below it. A frame passes through three of them:
 //
-//   - edge takes what a socket sends, and puts it into the log of the room's partition.
-//   - owner, on the node that owns the partition, applies the log to a [replog.Replica], which computes the rooms, and gathers what
-//     comes of it in one [replog.Bundle] for each edge.
-//   - delivery brings the bundles to other nodes, by a link (peer) or a stream in Redis. Their edges hand them to the sockets.
+//   - edge appends what a socket sends to the log of the room's partition.
+//   - owner, on the node that owns the partition, applies the log to a [replog.Replica], which
+//     computes the rooms, and collects the outputs in one [replog.Bundle] per edge.
+//   - delivery sends the bundles to other nodes over a link (peer) or a Redis stream. Their edges
+//     pass them to the sockets.
 //
-// These stand on life: what one life of a node is called, how it reaches Redis (redisx; schema has the keys and the scripts), whether it
-// may speak as an owner (lease), whether Redis has space (headroom), and what its errors mean (fitness). Who owns what is up to the
-// ring of the nodes that are in the gossip and have a lease; company holds the two against each other, and guests keeps
-// strangers at the ports between nodes few. checkpoint and hookqueue are what an owner stores beside the log. What decides is in
-// replog, without I/O and time, and a simulator tries it.
+// All three build on life, which holds an incarnation's id, its Redis clients (redisx; schema has
+// the keys and scripts), whether it may act as an owner (lease), whether Redis has space
+// (headroom), and what Redis errors mean (fitness). Ownership is decided by the ring of nodes that
+// are in the gossip and hold a lease. company compares those two sets, and guests limits unknown
+// connections on the ports between nodes. checkpoint and hookqueue hold what an owner stores
+// besides the log. The decision logic is in replog, which uses no I/O or clocks and is tested by a
+// simulator.
 //
-// Here, join.go waits for the first incarnation of a node, incarnation.go is one, wiring.go makes its parts, and node.go begins another
-// when the others took it for dead. version.go agrees with the other nodes on the version of all that they share. A backend asks by
-// host.go, and what it asks takes the way of a frame; roomids.go knows which rooms there are. rebalance.go moves sockets, not rooms, and
-// nodes.go lists the nodes, which hold.go lets an operator cordon and drain. events.go remembers what has mattered, and trace.go
-// shows frames to who looks.
+// In this package, join.go waits for a node's first incarnation, incarnation.go implements an
+// incarnation, wiring.go builds its components, and node.go starts a new one when the node is
+// declared dead. version.go negotiates the version of the shared formats. host.go handles backend
+// requests, which follow the same path as frames, and roomids.go lists the rooms. rebalance.go
+// moves sockets, not rooms. nodes.go lists the nodes, and hold.go lets an operator cordon and drain
+// them. events.go records notable events, and trace.go traces frames on request.
 package cluster

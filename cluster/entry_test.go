@@ -58,7 +58,7 @@ func TestConnectToARealRoom(t *testing.T) {
 	}
 }
 
-// politeSocket belongs to a client that sends an edit before it answers that it goes.
+// politeSocket is a client that sends one more edit before it acknowledges the close.
 type politeSocket struct {
 	quietSocket
 	session chan room.Session
@@ -72,7 +72,7 @@ func (s politeSocket) CloseGently(protocol.Close) {
 	}()
 }
 
-// What clients have sent before they hear that their node leaves still counts.
+// Edits that clients send before they learn that their node is leaving are still applied.
 func TestLastWordsCount(t *testing.T) {
 	a, b := twoNodes(t)
 	rooms := []string{"one", "two", "three", "four"} // some are a's, some b's

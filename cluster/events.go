@@ -13,7 +13,8 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// What mattered stands in one stream in Redis, for all nodes, so that any of them can tell of all, and of those that are gone.
+// All nodes write their events to one Redis stream, so any node can report the events of all,
+// including nodes that are gone.
 
 const (
 	journalInterval = time.Second
@@ -21,7 +22,7 @@ const (
 	eventsAtOnce = 1000
 )
 
-// keepJournal moves what the node notes into Redis until it leaves.
+// keepJournal flushes the node's journal to Redis until the node leaves.
 func (n *Node) keepJournal() {
 	var waiting []journal.Entry
 	for pace.Every(n.ctx, journalInterval, nil) {
@@ -32,7 +33,8 @@ func (n *Node) keepJournal() {
 	}
 }
 
-// writeEvents returns those that Redis does not take now, the newest of them if there are many.
+// writeEvents writes events to Redis and returns those not yet written. After a failure it keeps
+// only the newest if there are many.
 func (n *Node) writeEvents(ctx context.Context, events []journal.Entry) (left []journal.Entry) {
 	if len(events) == 0 {
 		return nil
@@ -44,7 +46,7 @@ func (n *Node) writeEvents(ctx context.Context, events []journal.Entry) (left []
 	for _, e := range some {
 		text, err := json.Marshal(e)
 		if err != nil {
-			panic(err) // texts and numbers
+			panic(err) // only strings and numbers
 		}
 		pipe.XAdd(ctx, &redis.XAddArgs{Stream: n.life.Load().Keys.Events(), MaxLen: journal.Most, Approx: true, Values: []any{"e", text}})
 	}
@@ -54,8 +56,8 @@ func (n *Node) writeEvents(ctx context.Context, events []journal.Entry) (left []
 	return events[max(0, len(events)-eventsAtOnce):]
 }
 
-// Events lists what has mattered to any node since the event with an id, or, if that is empty, for a day; not all at once if
-// it is much. It is some seconds old.
+// Events lists the events of all nodes after the given event id, or for the last day if after is
+// empty. A long list takes several calls. The list lags by a few seconds.
 func (n *Node) Events(ctx context.Context, after string) ([]journal.Entry, error) {
 	from := strconv.FormatInt(time.Now().Add(-journal.Kept).UnixMilli(), 10)
 	if after != "" {
@@ -70,7 +72,7 @@ func (n *Node) Events(ctx context.Context, after string) ([]journal.Entry, error
 		text, _ := entry.Values["e"].(string)
 		var e journal.Entry
 		if json.Unmarshal([]byte(text), &e) != nil {
-			e = journal.Entry{Kind: journal.LeftOut, Count: 1} // of a version that is not known here
+			e = journal.Entry{Kind: journal.LeftOut, Count: 1} // written by an unknown version
 		}
 		e.ID = entry.ID
 		events = append(events, e)

@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Whichever node is asked tells of all, and of those that are gone.
+// Any node reports the events of all nodes, including those that are gone.
 func TestEveryNodeTellsWhatHasHappened(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t)

@@ -11,7 +11,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// Somebody lets Redis throw things away for a while. It says nothing of what is gone, so the nodes write again all that they have.
+// Eviction is enabled in Redis for a while. Redis does not report what it evicted, so the nodes
+// rewrite everything they have.
 func TestWhatRedisHasThrownAwayIsWrittenAgain(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)

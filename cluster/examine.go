@@ -14,34 +14,34 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
-// ErrUnfit is wrapped by errors about a Redis that answers and cannot be used as it is: another password, version, certificate
-// or setting is needed, and trying again before somebody has seen to that fails alike. Errors that may pass by themselves do not
-// wrap it: Redis cannot be reached, loads, is full, or is a replica just now.
+// ErrUnfit is wrapped by errors about a Redis that responds but is unusable: it needs a different
+// password, version, certificate or setting, and retries fail until that is fixed. Transient errors
+// do not wrap it: Redis is unreachable, loading, full, or currently a replica.
 var ErrUnfit = fitness.ErrUnfit
 
-// Remark is something about a Redis that a person should see to. Its text continues a sentence that begins with the server,
-// and says what to do after the first colon.
+// Remark is a finding about a Redis server that needs an operator's attention. Its text continues a
+// sentence whose subject is the server, and gives the remedy after the first colon.
 type Remark struct {
-	About string // version, policy, persistence, or kind, which is what sort of server it is
+	About string // version, policy, persistence, or kind (the type of server)
 	Text  string
-	Unfit bool // no node can use it like that
+	Unfit bool // no node can use the server as it is
 }
 
-// Examined is what is known of one server of a Redis.
+// Examined describes one Redis server.
 type Examined struct {
 	Address string
-	Info    map[string]string // what it answers to INFO; empty if the user may not ask
+	Info    map[string]string // the INFO reply; empty if the user lacks permission
 	Remarks []Remark
-	Latency time.Duration // of a command, there and back, as it mostly is
-	// Ahead is by how much its clock is ahead of this machine's, give or take half of the latency.
+	Latency time.Duration // median round trip of a command
+	// Ahead is how far the server's clock is ahead of the local one, give or take half the latency.
 	Ahead time.Duration
 }
 
 // probes is how many commands are timed.
 const probes = 11
 
-// Examine looks at every master of a Redis as [Join] does, but changes nothing there. The errors are those of
-// Join, and sentences.
+// Examine checks every Redis master as [Join] does, but writes nothing. It returns the same
+// readable errors as Join.
 func Examine(ctx context.Context, o *redis.UniversalOptions) (list []Examined, err error) {
 	client := redisx.NewClient(o, redisx.ClientControl, &redisx.OpenConns{})
 	defer client.Close() //nolint:errcheck // it was only read
@@ -82,7 +82,7 @@ func examine(ctx context.Context, c *redis.Client, where string, clustered bool)
 	}
 	slices.SortFunc(times, func(a, b probe) int { return cmp.Compare(a.took, b.took) })
 	e.Latency, e.Ahead = times[probes/2].took, times[0].ahead
-	if text, err := c.Info(ctx).Result(); err == nil { // managed servers do not let everybody ask
+	if text, err := c.Info(ctx).Result(); err == nil { // managed servers may restrict INFO
 		e.Info = redisx.ParseInfo(text)
 	}
 	if e.Info["role"] == "slave" && e.Info["redis_mode"] != "sentinel" {

@@ -16,8 +16,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// A node of a cluster within another server: it takes the place of the room
-// manager.
+// This example embeds a cluster node in another server, in place of the room manager.
 func ExampleJoin() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -29,7 +28,7 @@ func ExampleJoin() {
 	}
 	node, err := cluster.Join(ctx, cluster.Config{
 		Redis:  redis,
-		Join:   []string{"weft.internal:7946"}, // a name that stands for all nodes
+		Join:   []string{"weft.internal:7946"}, // a name that resolves to all nodes
 		Logger: slog.Default(),
 	})
 	if err != nil {
@@ -45,7 +44,7 @@ func ExampleJoin() {
 	go func() { _ = server.ListenAndServe() }()
 
 	<-ctx.Done()
-	// The others take the rooms over first, and then the clients.
+	// The rooms move to the other nodes first, then the clients.
 	leaving, cancel := context.WithTimeout(context.Background(), 45*time.Second)
 	defer cancel()
 	_ = server.Shutdown(leaving)

@@ -20,7 +20,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// witness is a client whose socket keeps all that it gets.
+// witness is a client whose socket records everything it receives.
 type witness struct {
 	t       *testing.T
 	session room.Session
@@ -57,7 +57,7 @@ func (w *witness) say(format string, args ...any) {
 	w.session.Receive(fmt.Appendf(nil, format, args...))
 }
 
-// draw sends an edit that creates a key, which is its messageId, too.
+// draw sends an edit that creates key, using key as the messageId too.
 func (w *witness) draw(key string) {
 	w.say(`{"type":"patch","messageId":%q,"documentPatches":[{%q:{"_exists":true}}]}`, key, key)
 }
@@ -68,7 +68,7 @@ func (w *witness) drawn(key string) {
 	w.gets(fmt.Sprintf(`"ack","messageId":%q`, key))
 }
 
-// visit joins a room and gets what there is.
+// visit joins a room and receives its content.
 func visit(t *testing.T, n *Node, roomID, client string) *witness {
 	t.Helper()
 	w := &witness{t: t}
@@ -82,12 +82,12 @@ func visit(t *testing.T, n *Node, roomID, client string) *witness {
 	return w
 }
 
-// startNode joins with quick saves; the node leaves when the test ends.
+// startNode starts a node with a short save interval. It leaves when the test ends.
 func startNode(t *testing.T, redisAddr string, change func(*Config)) *Node {
 	t.Helper()
 	config := joinConfig(redisAddr)
 	config.SaveInterval, config.RoomIdleTimeout = 300*time.Millisecond, time.Millisecond
-	config.ClusterID = "tests" // so that they need not be in one gossip
+	config.ClusterID = "tests" // so that the nodes need not share a gossip
 	if change != nil {
 		change(&config)
 	}
@@ -112,8 +112,8 @@ func besides(roomID string) string {
 	}
 }
 
-// A room is quiet after an edit that was acknowledged. Its checkpoint is written, and
-// the log trimmed, and Redis forgets both. Then only its neighbours are used.
+// A room goes quiet after an acknowledged edit. It is checkpointed and the log is trimmed, and
+// Redis loses both writes. After that only its neighbours are used.
 func TestACheckpointThatRedisForgets(t *testing.T) {
 	for name, wait := range map[string]bool{"and the next room to be used is another": false, "and nothing is used": true} {
 		t.Run(name, func(t *testing.T) {
@@ -143,7 +143,7 @@ func TestACheckpointThatRedisForgets(t *testing.T) {
 				x, err := r.XLen(t.Context(), k.Log(p)).Result()
 				return err == nil && x == 0
 			})
-			r.Forget(acked) // what was acknowledged is in the log then, and not in the checkpoint
+			r.Forget(acked) // the acknowledged edit is now in the log but not in the checkpoint
 			if wait {
 				clustertest.Eventually(t, "the owner to notice", func() bool { return n.stats.owner.Restored.Load() > 0 })
 			} else {
@@ -163,7 +163,7 @@ func TestACheckpointThatRedisForgets(t *testing.T) {
 	}
 }
 
-// failures lets a client's next commands fail before Redis has them.
+// failures fails a client's next commands before they reach Redis.
 type failures struct{ left atomic.Int64 }
 
 func (f *failures) fail() error {
@@ -197,8 +197,8 @@ func (f *failures) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 	}
 }
 
-// What Redis has forgotten is written again although the first tries fail, and long before the
-// next save would be due.
+// Data that Redis lost is restored long before the next save is due, even if the first attempts
+// fail.
 func TestWhatIsForgottenIsSavedThoughTheFirstTriesFail(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -229,7 +229,8 @@ func trimmed(t *testing.T, r *clustertest.ForgetfulRedis, roomID string) {
 	})
 }
 
-// A room is saved, and its entries are trimmed. Then its partition is handed over, and Redis forgets all that.
+// A room is saved, its entries are trimmed and its partition is handed over. Then Redis loses all
+// of that.
 func TestAnEditThatIsForgottenAfterAHandover(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)

@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Checkpoints keep which timestamps are forgotten.
+// Checkpoints record which timestamps are forgotten.
 func TestForgottenIsKept(t *testing.T) {
 	options := &redis.UniversalOptions{Addrs: []string{clustertest.StartRealRedis(t)}}
 	live := func(last, wait string) {
@@ -48,7 +48,7 @@ func TestForgottenIsKept(t *testing.T) {
 	live("4", `{"type":"resync","since":0}`)
 }
 
-// returns is what a client gets that comes back with a timestamp, up to that it is synced.
+// returns reconnects a client with a timestamp and records what it receives until it is synced.
 func returns(t *testing.T, n *Node, roomID string, last int) *witness {
 	t.Helper()
 	w := &witness{t: t}
@@ -62,8 +62,8 @@ func returns(t *testing.T, n *Node, roomID string, last int) *witness {
 	return w
 }
 
-// The owner dies together with a Redis that forgets what a room had told last, or all of it. Newcomers write as
-// much as was lost before anybody comes back who has seen it.
+// The owner dies while Redis loses a room's latest changes, or the whole room. New clients write as
+// many changes as were lost before any client that saw them reconnects.
 func TestNothingIsGivenOutAgainThatTheOwnerAndRedisHaveLost(t *testing.T) {
 	for name, kept := range map[string]int{"a part": 3, "the whole room": 0} {
 		t.Run(name, func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestNothingIsGivenOutAgainThatTheOwnerAndRedisHaveLost(t *testing.T) {
 	}
 }
 
-// A Redis that has lost nothing changes nothing, whoever dies.
+// If Redis loses nothing, a node's death does not affect timestamps.
 func TestTimestampsGoOnWhenOnlyTheOwnerDies(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
@@ -125,7 +125,7 @@ func TestTimestampsGoOnWhenOnlyTheOwnerDies(t *testing.T) {
 	back.gets(`"ack","messageId":"k3","timestamp":3}`)
 }
 
-// quietAuthor makes two edits, and returns the moment between them. It does nothing more.
+// quietAuthor makes two edits, then goes idle. It returns the moment between the edits.
 func quietAuthor(t *testing.T, r *clustertest.ForgetfulRedis, n *Node, roomID string) (author *witness, moment int64) {
 	t.Helper()
 	author = visit(t, n, roomID, "author")
@@ -135,7 +135,7 @@ func quietAuthor(t *testing.T, r *clustertest.ForgetfulRedis, n *Node, roomID st
 	return author, moment
 }
 
-// asked waits until a client that does nothing is to come back, and say what it has.
+// asked waits until an idle client is asked to reconnect and resend what it has.
 func (w *witness) asked() {
 	w.t.Helper()
 	clustertest.Eventually(w.t, "a quiet client to be asked", func() bool {
@@ -145,7 +145,8 @@ func (w *witness) asked() {
 	})
 }
 
-// An owner and Redis lose together what they have acknowledged. Its author, who is connected to another node, does nothing more.
+// The owner and Redis both lose an acknowledged edit. Its author is connected to another node and
+// stays idle.
 func TestAQuietAuthorIsAskedForWhatTheOwnerAndRedisHaveLost(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -156,7 +157,8 @@ func TestAQuietAuthorIsAskedForWhatTheOwnerAndRedisHaveLost(t *testing.T) {
 	author.asked()
 }
 
-// A partition is handed over, and Redis forgets what was saved last, while the next owner is still reading it. Its author does nothing more.
+// After a handover, Redis loses the last save while the new owner is still reading it. The author
+// stays idle.
 func TestAQuietAuthorIsAskedForWhatTheNextOwnerHasNotRead(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)

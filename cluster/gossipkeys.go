@@ -5,14 +5,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/gossip"
 )
 
-// A node has one keyring, which its incarnations use one after the other.
+// A node has one keyring, shared by its successive incarnations.
 
-// SetGossipKeys changes the keys of the gossip while the node runs, as
-// [Config.GossipKeys] says. To replace a key without cutting nodes off from each
-// other, give all nodes first the old and the new one, then the new and the old
-// one, then the new one alone, each time waiting until all have them. After an
-// error, which does not repeat the keys, the old ones hold. A gossip that has
-// begun without encryption, or with it, stays so.
+// SetGossipKeys replaces the gossip keys of a running node; see [Config.GossipKeys]. To rotate a
+// key without cutting nodes off from each other, give all nodes the keys (old, new), then (new,
+// old), then only the new one, and wait for every node after each step. On error the old keys stay
+// in effect. Errors never contain keys. Encryption cannot be turned on or off while the node runs.
 func (n *Node) SetGossipKeys(texts []string) error {
 	keys, err := gossip.ParseKeys(texts)
 	if err != nil {

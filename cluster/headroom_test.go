@@ -28,8 +28,8 @@ func setMaxMemory(t *testing.T, db *redis.Client, bytes int64) {
 	}
 }
 
-// While Redis is full, leases, checkpoints, trims, claims, releases and what nodes tell each
-// other go on; what clients send waits.
+// While Redis is full, leases, checkpoints, trims, claims, releases and messages between nodes keep
+// working. Client messages wait.
 func TestAFullRedisTakesAllButAppends(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
@@ -60,7 +60,7 @@ func TestAFullRedisTakesAllButAppends(t *testing.T) {
 		t.Errorf("the room is not saved: %d %v", n, err)
 	}
 
-	// A node comes, gets its part from the other, and goes.
+	// A second node joins, takes its share and leaves.
 	config := joinConfig(addr)
 	config.NodeName, config.ClusterID, config.Join = "b", a.config.ClusterID, []string{gossip}
 	joining, joined := context.WithTimeout(t.Context(), 20*time.Second)
@@ -95,7 +95,7 @@ func TestAFullRedisTakesAllButAppends(t *testing.T) {
 	clustertest.Eventually(t, "the node to notice", func() bool { return len(a.Troubles()) == 0 })
 }
 
-// leaseEnds is until when a node lives, as Redis has it.
+// leaseEnds returns the expiry of a node's lease according to Redis.
 func leaseEnds(t *testing.T, db *redis.Client, n *Node) time.Duration {
 	t.Helper()
 	ms, err := db.ZScore(t.Context(), schema.Keys{Prefix: "weft:"}.Leases(), n.Stats().Node).Result()
@@ -105,7 +105,7 @@ func leaseEnds(t *testing.T, db *redis.Client, n *Node) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// pourer is a client that sends much.
+// pourer is a client that sends a lot of data.
 type pourer struct {
 	session room.Session
 	acked   atomic.Int64
@@ -117,9 +117,9 @@ func (p *pourer) Send(f protocol.Frame) {
 	p.acked.Add(int64(bytes.Count(f.Text(), []byte(`"type":"ack"`))))
 }
 
-// Clients pour much more into Redis than it may have. When they overwrite what they drew,
-// the cluster gets out of that alone; when the rooms themselves do not fit, as soon as
-// there is memory. No socket closes.
+// Clients send far more than Redis can hold. If they overwrite their own data, the cluster recovers
+// by itself. If the rooms themselves do not fit, it recovers once memory is available. No socket
+// closes.
 func TestASpikeThatFillsRedis(t *testing.T) {
 	t.Parallel()
 	const clients, messages, size = 8, 60, 100_000

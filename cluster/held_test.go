@@ -7,13 +7,13 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// held is a hook that keeps some commands from reaching Redis until they are let go.
+// held is a hook that keeps matching commands from reaching Redis until they are released.
 type held struct {
 	is      func(redis.Cmder) bool
-	refused error         // what they fail with meanwhile; nil: they wait
-	reached chan struct{} // closed when there is one
+	refused error         // error for held commands; if nil, they block
+	reached chan struct{} // closed at the first matching command
 	free    chan struct{}
-	passed  chan error // what came of each that was let go, for who wants to know; else nil
+	passed  chan error // receives the result of each released command; may be nil
 	once    sync.Once
 	freeing sync.Once
 }
@@ -53,5 +53,5 @@ func (h *held) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	}
 }
 
-// release lets them go; it may be called again.
+// release releases the held commands. It is idempotent.
 func (h *held) release() { h.freeing.Do(func() { close(h.free) }) }

@@ -14,24 +14,26 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// An operator tells a node what to take part in through Redis, from any other node. The node looks there for its
-// name, keeps what it was told for as long as the process lives, and shows by gossip what it does. The others take a node
-// that is held for one that leaves: nobody gives it partitions.
+// An operator requests a state for a node through Redis, from any other node. The node polls the
+// key for its name, keeps the requested state for the life of the process, and gossips its actual
+// state. Other nodes treat a held node as leaving and give it no partitions.
 
 const (
-	// holdInterval is how often a node looks what it was told.
+	// holdInterval is how often a node polls for its requested state.
 	holdInterval = 500 * time.Millisecond
-	// toldFor is how long that stays in Redis, for a node that cannot look at once.
+	// toldFor is how long the request stays in Redis, in case the node cannot read it right away.
 	toldFor = time.Hour
-	// obeyedAfter bounds how long somebody waits until it is done.
+	// obeyedAfter limits how long a caller waits for the request to take effect.
 	obeyedAfter = 10 * time.Second
 	obeyedPoll  = 20 * time.Millisecond
 )
 
-// SetNodeState tells a node, by its id or its name, to be cordoned, drained, or active again, and returns when it has
-// begun with that. A cordoned node keeps what it has and takes no new partitions. One that is drained hands its partitions over,
-// closes its sockets, Config.DrainRate a second, and takes no new ones; what nobody else can take it keeps. Both hold until the
-// process ends. The errors are [room.ErrNoNode], [room.ErrNotObeyed], the context's and Redis's.
+// SetNodeState cordons, drains or reactivates the node with the given id or name, and returns once
+// the node has started to comply. A cordoned node keeps what it has and takes no new partitions. A
+// drained node hands over its partitions, closes its sockets at Config.DrainRate per second, and
+// accepts no new ones; it keeps partitions that no other node can take. Both states last until the
+// process exits. The error is [room.ErrNoNode], [room.ErrNotObeyed], a context error or a Redis
+// error.
 func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) (room.NodeInfo, error) {
 	if !s.CanBeTold() {
 		return room.NodeInfo{}, fmt.Errorf("a node cannot be told to be %q", s)
@@ -46,13 +48,13 @@ func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) 
 		return info, fitness.ExplainAt(ctx, n.config.Redis, err)
 	}
 	select {
-	case n.toldSomething <- struct{}{}: // it may have been this one
+	case n.toldSomething <- struct{}{}: // the target may be this node
 	default:
 	}
 	late := time.NewTimer(obeyedAfter)
 	defer late.Stop()
 	for {
-		info, err := n.findNode(ctx, name) // it may begin anew meanwhile
+		info, err := n.findNode(ctx, name) // by name, as the incarnation may change
 		if err == nil && (info.State == s || info.State == room.NodeDraining && s == room.NodeDrained) {
 			return info, nil
 		}
@@ -66,7 +68,7 @@ func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) 
 	}
 }
 
-// findNode finds a node by its id, or the newest by its name.
+// findNode returns the node with the given id, or the newest node with that name.
 func (n *Node) findNode(ctx context.Context, node string) (found room.NodeInfo, err error) {
 	list, err := n.Nodes(ctx)
 	if err != nil {
@@ -86,19 +88,19 @@ func (n *Node) findNode(ctx context.Context, node string) (found room.NodeInfo, 
 	return found, err
 }
 
-// State is what this node takes part in.
+// State returns this node's state.
 func (n *Node) State() room.NodeState {
 	if n.ctx.Err() != nil {
 		return room.NodeDraining
 	}
 	shown := n.life.Load().gossip.Shown()
 	if told := n.told(); shown == room.NodeActive && told != room.NodeActive {
-		return told // the others are about to hear of it
+		return told // not gossiped yet
 	}
 	return shown
 }
 
-// told is what the node was told last.
+// told returns the most recently requested state.
 func (n *Node) told() room.NodeState {
 	if s := n.toldState.Load(); s != nil {
 		return *s
@@ -106,7 +108,7 @@ func (n *Node) told() room.NodeState {
 	return room.NodeActive
 }
 
-// obey does what the node is told until it leaves.
+// obey applies the requested state until the node leaves.
 func (n *Node) obey() {
 	h := newHold(n.ctx, n.life.Load(), room.NodeActive)
 	defer func() { h.end() }()
@@ -125,7 +127,7 @@ func (n *Node) obey() {
 	}
 }
 
-// listen looks what the node was told. While Redis cannot say, nothing changes.
+// listen reads the requested state from Redis. If the read fails, the state is unchanged.
 func (n *Node) listen() {
 	text, err := n.clients.Control.Get(n.ctx, n.life.Load().Keys.Told(n.config.NodeName)).Result()
 	if s := room.NodeState(text); err == nil && s.CanBeTold() {
@@ -133,12 +135,12 @@ func (n *Node) listen() {
 	}
 }
 
-// hold is what an incarnation does of what its node was told.
+// hold applies a requested state to one incarnation.
 type hold struct {
 	inc    *incarnation
 	told   room.NodeState
 	cancel context.CancelFunc
-	closed chan struct{} // closed when no more sockets will be
+	closed chan struct{} // closed when the hold is done closing sockets
 }
 
 func newHold(ctx context.Context, i *incarnation, told room.NodeState) *hold {
@@ -149,11 +151,12 @@ func newHold(ctx context.Context, i *incarnation, told room.NodeState) *hold {
 		close(h.closed)
 		return h
 	}
-	h.show() // before it is looked who else should own what
+	h.show() // before ownership is recomputed
 	go func() {
 		defer close(h.closed)
 		defer context.AfterFunc(i.Ctx, h.cancel)()
-		// The others need the partitions first, or who comes to them would have to wait.
+		// Hand over the partitions first, or clients that reconnect to other nodes would have to
+		// wait.
 		for i.ownership.Surplus() > 0 {
 			if !pace.Sleep(ctx, holdInterval, nil) {
 				return
@@ -164,13 +167,13 @@ func newHold(ctx context.Context, i *incarnation, told room.NodeState) *hold {
 	return h
 }
 
-// end lets the node do something else.
+// end stops the hold so that another state can be applied.
 func (h *hold) end() {
 	h.cancel()
 	<-h.closed
 }
 
-// show tells the others how far it is.
+// show gossips the hold's progress.
 func (h *hold) show() {
 	state := h.told
 	if state == room.NodeDrained {
@@ -192,7 +195,7 @@ func (h *hold) show() {
 	h.inc.ownership.WakeUp()
 }
 
-// hold lets the incarnation take only what a state allows.
+// hold restricts the incarnation to the sockets and partitions that the state allows.
 func (i *incarnation) hold(told room.NodeState) {
 	i.edge.Refuse(told == room.NodeDrained)
 	i.ownership.SetState(told)

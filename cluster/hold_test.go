@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// twoNodes is two nodes of one cluster, a and b, that have shared the partitions.
+// twoNodes starts a cluster of nodes a and b and waits until they have split the partitions.
 func twoNodes(t *testing.T) (a, b *Node) {
 	t.Helper()
 	redis := clustertest.StartRealRedis(t)
@@ -36,7 +36,7 @@ func tell(t *testing.T, by *Node, node string, s room.NodeState) room.NodeInfo {
 	return info
 }
 
-// signalSocket tells how it was closed.
+// signalSocket reports how it was closed.
 type signalSocket struct{ closed chan protocol.Close }
 
 func (signalSocket) Send(protocol.Frame)      {}
@@ -64,7 +64,7 @@ func TestACordonedNodeKeepsWhatItHasAndTakesNothingNew(t *testing.T) {
 		t.Error("who is ready is not who takes something new")
 	}
 
-	// c comes and goes: b has what it had, and a the rest.
+	// c joins and leaves: b keeps its partitions and a has the rest.
 	c := startNode(t, a.config.Redis.Addrs[0], func(c *Config) {
 		c.NodeName, c.Join = "c", []string{a.life.Load().gossip.Address().String()}
 	})
@@ -82,7 +82,7 @@ func TestACordonedNodeKeepsWhatItHasAndTakesNothingNew(t *testing.T) {
 	default:
 	}
 
-	// One life of it ends, and the next takes nothing either.
+	// b's next incarnation takes no partitions either.
 	id := b.life.Load().ID
 	b.life.Load().End(lease.ErrDeclaredDead)
 	clustertest.Eventually(t, "b begins anew, and a has everything", func() bool {
@@ -123,7 +123,8 @@ func TestADrainedNodeGivesEverythingAwayAndStays(t *testing.T) {
 	}
 }
 
-// Nobody could take the rooms of the last node, so they stay. A process that starts is active, whatever was said of its name.
+// The last node keeps its rooms, since no other node can take them. A new process starts active,
+// regardless of the state requested for its name.
 func TestTheLastNodeKeepsTheRooms(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)

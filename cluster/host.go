@@ -17,13 +17,13 @@ import (
 
 var _ room.Host = (*Node)(nil)
 
-// A node asks the owner of a room through the log, as sessions do, so that whoever is told of something finds it done
-// for everybody. Only what is in no memory is read from Redis.
+// Requests reach a room's owner through the log, like session messages, so an acknowledged change
+// is visible to everyone. Only rooms that no node has in memory are read from Redis.
 
-// longRequest is from which size on a request waits until Redis has space, whatever it is for.
+// longRequest is the size at which a request of any kind has to wait for space in Redis.
 const longRequest = 16 << 10
 
-// request asks a room. What changes nothing if it comes twice is asked again when the answer got lost.
+// request sends a request to a room. Idempotent requests are retried if the answer is lost.
 func (n *Node) request(ctx context.Context, id string, q *room.Request) (*room.Answer, error) {
 	if q.TakesSpace() && n.life.Load().Headroom.Of(ctx, replog.PartitionOf(id)).Scarce(int64(len(q.Text))) {
 		return nil, room.ErrNoSpace
@@ -37,7 +37,7 @@ func (n *Node) request(ctx context.Context, id string, q *room.Request) (*room.A
 		case errors.Is(err, ErrNoAnswer) && again:
 			asked = true
 			continue
-		case err != nil && asked: // whatever has come of the last try
+		case err != nil && asked: // regardless of how the last attempt failed
 			return nil, fmt.Errorf("%w; then: %v", ErrNoAnswer, err) //nolint:errorlint // that alone would say that nothing has changed
 		case err != nil:
 			return nil, err
@@ -58,12 +58,12 @@ func (n *Node) request(ctx context.Context, id string, q *room.Request) (*room.A
 
 var errNotAnswered = errors.New("the room cannot be loaded, or failed; the log of its owner says why")
 
-// ownerOf is the name of the node that has told something of a room's partition last.
+// ownerOf returns the name of the node that last sent output for the room's partition.
 func (n *Node) ownerOf(id string) string {
 	return gossip.NameOf(n.life.Load().edge.OwnerOf(replog.PartitionOf(id)))
 }
 
-// Info is that of [room.Host].
+// Info implements [room.Host].
 func (n *Node) Info(ctx context.Context, id string) (room.Info, error) {
 	infos, err := n.infos(ctx, []string{id})
 	if err == nil && len(infos) == 0 {
@@ -75,9 +75,9 @@ func (n *Node) Info(ctx context.Context, id string) (room.Info, error) {
 	return infos[0], nil
 }
 
-// infos says what is known of rooms, in order, without those that do not exist. Nothing is loaded for it.
+// infos describes the given rooms in order, omitting any that do not exist. It loads no rooms.
 func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
-	answers := make([]*room.Answer, len(ids)) // of rooms that are in memory
+	answers := make([]*room.Answer, len(ids)) // set for rooms in memory
 	g, asking := errgroup.WithContext(ctx)
 	g.SetLimit(infosAtOnce)
 	for at, id := range ids {
@@ -117,10 +117,10 @@ func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
 	return infos, nil
 }
 
-// infosAtOnce bounds how many owners are asked at the same time.
+// infosAtOnce limits the number of concurrent requests to owners.
 const infosAtOnce = 100
 
-// Document is that of [room.Host].
+// Document implements [room.Host].
 func (n *Node) Document(ctx context.Context, id string, keys ...string) (*room.Snapshot, error) {
 	a, err := n.request(ctx, id, room.NewRead(keys))
 	if err != nil {
@@ -129,7 +129,8 @@ func (n *Node) Document(ctx context.Context, id string, keys ...string) (*room.S
 	return a.Snapshot, nil
 }
 
-// Write is that of [room.Host]. After [ErrNoAnswer] the change may have been made, or may yet be; one with a key is tried again.
+// Write implements [room.Host]. After [ErrNoAnswer], the change may have been applied or may be
+// applied later. A write with a key is retried.
 func (n *Node) Write(ctx context.Context, id string, w room.Write) (timestamp int64, err error) {
 	q, err := room.NewWrite(w, n.config.Limits.Limits)
 	if err != nil {
@@ -142,7 +143,7 @@ func (n *Node) Write(ctx context.Context, id string, w room.Write) (timestamp in
 	return a.Info.Timestamp, nil
 }
 
-// Say is that of [room.Host].
+// Say implements [room.Host].
 func (n *Node) Say(ctx context.Context, id string, event json.RawMessage) error {
 	q, err := room.NewSay(event)
 	if err == nil {
@@ -151,7 +152,7 @@ func (n *Node) Say(ctx context.Context, id string, event json.RawMessage) error 
 	return err
 }
 
-// Create is that of [room.Host].
+// Create implements [room.Host].
 func (n *Node) Create(ctx context.Context, id string, s *room.Snapshot) (room.Info, error) {
 	q, err := room.NewCreate(s)
 	if err != nil {
@@ -164,19 +165,19 @@ func (n *Node) Create(ctx context.Context, id string, s *room.Snapshot) (room.In
 	return a.Info, nil
 }
 
-// Delete is that of [room.Host].
+// Delete implements [room.Host].
 func (n *Node) Delete(ctx context.Context, id string, closedFor time.Duration) error {
 	_, err := n.request(ctx, id, room.NewDelete(closedFor))
 	return err
 }
 
-// Ban is that of [room.Host].
+// Ban implements [room.Host].
 func (n *Node) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
 	_, err := n.request(ctx, id, room.NewBan(client, d, reason))
 	return err
 }
 
-// Bans is that of [room.Host].
+// Bans implements [room.Host].
 func (n *Node) Bans(ctx context.Context, id string) ([]room.Ban, error) {
 	a, err := n.request(ctx, id, &room.Request{Kind: room.AskBans})
 	if err != nil && !errors.Is(err, room.ErrNoRoom) {
@@ -185,10 +186,10 @@ func (n *Node) Bans(ctx context.Context, id string) ([]room.Ban, error) {
 	return a.Bans, nil
 }
 
-// Flush is that of [room.Host]: all that was acknowledged is in Redis already.
+// Flush implements [room.Host]. Everything acknowledged is already in Redis.
 func (n *Node) Flush(context.Context, string) error { return nil }
 
-// List is that of [room.Host].
+// List implements [room.Host].
 func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info, more bool, err error) {
 	limit := cmp.Or(o.Limit, 100)
 	ids := newRoomIDs(n.life.Load(), o.Prefix, o.After, limit)

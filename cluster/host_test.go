@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/room/hosttest"
 )
 
-// Whichever node is asked, and whichever owns the room.
+// The results do not depend on which node is asked or which one owns the room.
 func TestNodesAreAHost(t *testing.T) {
 	t.Parallel()
 	hosttest.Run(t, func(t *testing.T, app *hosttest.App) []room.Host {

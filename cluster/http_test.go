@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/room/roomhttp"
 )
 
-// Whichever node is asked, the API answers for every room.
+// The API of any node serves every room.
 func TestAPIOfAnyNode(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
@@ -50,7 +50,7 @@ func TestAPIOfAnyNode(t *testing.T) {
 		}
 	}
 	const jsonPatch = "application/json-patch+json"
-	for _, id := range []string{"/one", "/two", "/three"} { // each node owns some of them, or either may
+	for _, id := range []string{"/one", "/two", "/three"} { // either node may own each of them
 		is(do(0, "PATCH", id+"/document", `{"documentPatches":[]}`), 404, "no such room")
 		is(do(0, "PUT", id, ""), 201, `"owner":"`)
 		is(do(1, "PUT", id, "", "If-None-Match", "*"), 412, "exists")

@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/room/roomhttp"
 )
 
-// Sessions, bans and presence are those of the room, whichever node is asked.
+// Every node reports the same sessions, bans and presence for a room.
 func TestSessionsOverHTTPOfAnyNode(t *testing.T) {
 	redis := clustertest.StartRealRedis(t)
 	var nodes []*Node
@@ -47,7 +47,7 @@ func TestSessionsOverHTTPOfAnyNode(t *testing.T) {
 		t.Fatalf("%+v, %v", list, err)
 	}
 
-	// Presence that is told to one node and then to another is there once.
+	// Presence sent to one node and then to another appears only once.
 	const cursor = `{"ephemeralPatches":[{"bot/Cursor":{"_exists":true,"x":1}}]}`
 	do(0, "PUT", "/presence/bot?count=true", cursor, 204)
 	do(1, "PUT", "/presence/bot?count=true", cursor, 204)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Whoever embeds rooms chooses what takes their spans.
+// Programs that embed rooms choose their own span recorder.
 func TestLinksNoOpenTelemetry(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".", "github.com/weftsync/weft/wsconn").Output()
 	if err != nil || !strings.Contains(string(out), "weft/room/span\n") {
@@ -18,9 +18,9 @@ func TestLinksNoOpenTelemetry(t *testing.T) {
 	}
 }
 
-// The packages under internal are a ladder: each may know those that stand before it here.
+// ladder orders the packages under internal. Each may import only those listed before it.
 var ladder = []string{
-	"badconfig", "format", "guests", "pace", "replog", "ring", "gossip", "peer", "company", // know no Redis
+	"badconfig", "format", "guests", "pace", "replog", "ring", "gossip", "peer", "company", // no Redis dependency
 	"redisx", "checkpoint", "schema", "hookqueue", "headroom", "fitness", "lease", "life", "interrupt", "edge", "delivery", "owner",
 }
 
@@ -45,7 +45,7 @@ func TestImportsGoDown(t *testing.T) {
 			}
 		}
 	}
-	for _, dep := range deps(weft + "store") { // who keeps rooms in files links no Redis
+	for _, dep := range deps(weft + "store") { // users of the file store must not link Redis
 		if strings.HasPrefix(dep, redis) || strings.HasPrefix(dep, weft+"cluster") {
 			t.Errorf("store reaches %s", dep)
 		}

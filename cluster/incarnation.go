@@ -26,13 +26,13 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// incarnation is one life of a node: what it is called in Redis and in the
-// gossip, the sockets it serves, and the partitions it owns. A node that was
-// taken for dead begins another.
+// incarnation is one life of a node: its id in Redis and in the gossip, the sockets it serves, and
+// the partitions it owns. A node that is declared dead starts a new incarnation.
 //
-// Its parts are packages under internal, made in wiring.go, each of which knows only those below it: see the package comment. Each says
-// in which order its locks are taken. Between them this holds, from the first to the last: those of delivery.Inbox, of owner, of edge,
-// of delivery.Outbox, of lease. No lock is held while Redis or another node is waited for, but those that are for that.
+// Its components are packages under internal, built in wiring.go. Each depends only on those below
+// it (see the package comment) and documents its own lock order. The lock order across packages is
+// delivery.Inbox, owner, edge, delivery.Outbox, lease. No lock is held while waiting for Redis or
+// another node, except locks meant for that purpose.
 type incarnation struct {
 	life.Life
 	config   *Config
@@ -51,15 +51,14 @@ type incarnation struct {
 	cancel context.CancelFunc
 }
 
-// newIncarnationID is the node's name with something that no other run has.
+// newIncarnationID returns the node's name with a unique suffix.
 func newIncarnationID(name string) string {
 	return name + "." + strconv.FormatInt(time.Now().UnixMicro(), 36) + strings.ToLower(rand.Text()[:6])
 }
 
-// begin starts an incarnation: it has a lease, has joined the gossip, and
-// contends for partitions when begin returns, if its node was told to be active.
-// A node that begins for the first time has to belong here; waits hears of it while
-// that is not sure.
+// begin starts an incarnation. On return it holds a lease, has joined the gossip and, if told is
+// active, contends for partitions. A node's first incarnation must also verify that it belongs to
+// this cluster, and calls waits while that is in doubt.
 func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, told room.NodeState, waits func(error)) (_ *incarnation, err error) {
 	i := &incarnation{
 		Life:   life.Life{ID: newIncarnationID(c.NodeName), Start: time.Now(), Keys: schema.Keys{Prefix: c.Prefix}, Clients: clients, Spans: c.Spans, Ended: make(chan error, 1)},
@@ -121,23 +120,22 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, tol
 	return i, nil
 }
 
-// members are the nodes of the gossip of which Redis has, or had, a lease. What the gossip
-// says of others counts for nothing, and nobody connects to them.
+// members returns the gossip members that hold or once held a lease in Redis. All others are
+// ignored and never dialed.
 func (i *incarnation) members() []gossip.Member {
 	return slices.DeleteFunc(i.gossip.Members(), func(m gossip.Member) bool {
 		return m.Incarnation != i.ID && !i.Lease.Others.Leased(m.Incarnation)
 	})
 }
 
-// abandon stops everything at once, as a crash does, but for the sockets, which
-// are closed.
+// abandon stops everything at once, like a crash, except that it closes the sockets.
 func (i *incarnation) abandon() {
 	i.edge.CloseAll(protocol.CloseRestart)
 	i.stop()
 }
 
-// handOver closes the sockets and gives away what this incarnation owns, before it is abandoned. Redis has forgotten something, and
-// of these partitions nobody else may know what.
+// handOver closes the sockets and hands over the partitions before the incarnation is abandoned.
+// Redis has lost data, and for these partitions this node may have the only copy.
 func (i *incarnation) handOver(ctx context.Context) {
 	i.edge.CloseAll(protocol.CloseRestart)
 	if err := i.gossip.SetState(gossip.Draining); err != nil {
@@ -150,7 +148,7 @@ func (i *incarnation) handOver(ctx context.Context) {
 	}
 }
 
-// handOverTimeout is how long that may take: until Redis has been written what it has forgotten.
+// handOverTimeout limits handOver, which has to restore the lost data to Redis.
 const handOverTimeout = 10 * time.Second
 
 // stop ends all goroutines, then the gossip.
@@ -171,9 +169,9 @@ func (i *incarnation) stop() {
 	}
 }
 
-// leave hands everything over and ends: the partitions first, for the others
-// need them, then the sockets, then the lease. The last node closes its sockets
-// first, for nobody else can take their sessions out of the rooms.
+// leave shuts the incarnation down gracefully. It gives up the partitions first, because the other
+// nodes need them, then the sockets, then the lease. The last node closes its sockets first,
+// because no other node can remove their sessions from the rooms.
 func (i *incarnation) leave(ctx context.Context, c protocol.Close) error {
 	if err := i.gossip.SetState(gossip.Draining); err != nil {
 		i.Log.Warn("the others do not know yet that this node leaves", "error", err)
@@ -184,7 +182,7 @@ func (i *incarnation) leave(ctx context.Context, c protocol.Close) error {
 		err = i.ownership.Drain(ctx)
 	}
 	i.edge.ClosePaced(ctx, c)
-	if err := i.edge.Depart(ctx); err != nil { // which loses nothing
+	if err := i.edge.Depart(ctx); err != nil { // no data is lost if this fails
 		i.Log.Warn("sessions of this node stay in their rooms until the other nodes, or the next that starts, remove them", "error", err)
 	}
 	if alone {
@@ -198,7 +196,7 @@ func (i *incarnation) leave(ctx context.Context, c protocol.Close) error {
 	return err
 }
 
-// removeFromRedis removes what Redis has of this incarnation.
+// removeFromRedis deletes this incarnation's records from Redis.
 func (i *incarnation) removeFromRedis(ctx context.Context) {
 	if err := i.Lease.GiveUp(ctx); err != nil {
 		i.Log.Warn("what Redis has of this node stays there until the others remove it", "error", err)

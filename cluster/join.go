@@ -19,16 +19,15 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// Join checks Redis, joins the cluster, and returns when the node takes part.
-// ctx bounds only that.
+// Join checks Redis, joins the cluster, and returns once the node is a member. ctx applies only to
+// joining.
 //
-// What may pass by itself is waited for until ctx ends: a Redis that cannot be
-// reached or looked up, that loads, is full, or is a replica just now; Sentinels
-// that know no master; nodes that live in that Redis and are not in the gossip; the first lease.
-// [Config.OnWait] hears of it. The error
-// says then what was last waited for, and wraps the context's. What a person must
-// see to ends it at once: the error wraps [ErrUnfit], or says which address cannot
-// be listened at. The errors are sentences that say what to do.
+// Join waits out transient conditions until ctx ends: Redis is unreachable, unresolvable, loading,
+// full, or currently a replica; the Sentinels know no master; the live nodes in that Redis are not
+// in the gossip; the first lease is pending. It reports these to [Config.OnWait]. If ctx ends, the
+// error names the last condition and wraps the context's error. Problems that need an operator fail
+// immediately: the error wraps [ErrUnfit] or names the address the node cannot listen on. Error
+// messages say what to do.
 func Join(ctx context.Context, c Config) (*Node, error) {
 	c, err := c.withDefaults()
 	if err != nil {
@@ -55,7 +54,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	var i *incarnation
 	if err == nil {
 		err = w.until(ctx, func() (err error) {
-			// What an earlier process was told is over.
+			// Clear any state requested for an earlier process.
 			if err := n.clients.Control.Del(ctx, schema.Keys{Prefix: c.Prefix}.Told(c.NodeName)).Err(); err != nil {
 				return fitness.ExplainAt(ctx, c.Redis, err)
 			}
@@ -76,34 +75,33 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	n.tasks.Go(n.live)
 	n.tasks.Go(n.obey)
 	n.tasks.Go(n.keepJournal)
-	n.showTraces(nil) // before there is anything to be seen
+	n.showTraces(nil) // before any frame arrives
 	n.tasks.Go(n.keepTraces)
 	n.tasks.Go(n.lookAfterHooks)
 	c.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "joined", Subject: i.ID})
 	return n, nil
 }
 
-// hereError is an error of this machine, as of a port that is taken, for which
-// it is no use to wait.
+// hereError is a local error, such as a port in use, that retrying will not fix.
 type hereError struct{ err error }
 
 func (e *hereError) Error() string { return e.err.Error() }
 func (e *hereError) Unwrap() error { return e.err }
 
-// waiting repeats what fails for a reason that may pass by itself.
+// waiting retries after transient failures.
 type waiting struct {
 	onWait func(error) // may be nil
 	log    *slog.Logger
 
-	last       error  // what it waits for
-	reported   string // what was logged last
+	last       error  // the current reason for waiting
+	reported   string // the last message logged
 	reportedAt time.Time
 }
 
 const (
 	firstWait   = 100 * time.Millisecond
 	longestWait = 2 * time.Second
-	reportAgain = 10 * time.Second // to log the same once more
+	reportAgain = 10 * time.Second // before the same message is logged again
 )
 
 // until calls attempt until it succeeds, fails for good, or the context ends.
@@ -117,11 +115,11 @@ func (w *waiting) until(ctx context.Context, attempt func() error) error {
 		if w.last == nil {
 			w.last = err
 		}
-		if ctx.Err() == nil { // else it may only say that the context has ended
+		if ctx.Err() == nil { // otherwise err may just be the context's error
 			w.report(err)
 			select {
 			case <-ctx.Done():
-			case <-time.After(wait/2 + rand.N(wait)): // nodes that started together do not ask together
+			case <-time.After(wait/2 + rand.N(wait)): // jitter spreads out nodes that started together
 			}
 		}
 		if ctx.Err() != nil {
@@ -130,7 +128,7 @@ func (w *waiting) until(ctx context.Context, attempt func() error) error {
 	}
 }
 
-// waitError is what was waited for when the context ended.
+// waitError reports what the node was waiting for when the context ended.
 type waitError struct{ last, ended, cause error }
 
 func (e *waitError) Error() string {
@@ -138,7 +136,7 @@ func (e *waitError) Error() string {
 }
 func (e *waitError) Unwrap() []error { return []error{e.last, e.ended, e.cause} }
 
-// ownPort is what differs each time in what the system says of a connection.
+// ownPort matches the local port in a connection error, which differs on each attempt.
 var ownPort = regexp.MustCompile(`:\d+->`)
 
 func (w *waiting) report(err error) {

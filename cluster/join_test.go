@@ -24,8 +24,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// What is waited for is told each time, and logged when it changes and every
-// few seconds.
+// The reason for waiting is reported on every attempt, and logged when it changes and every few
+// seconds.
 func TestJoinWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
@@ -62,8 +62,7 @@ func TestJoinEndsAtOnce(t *testing.T) {
 	}
 }
 
-// The error says what was waited for, even if the context's end cut the last
-// attempt short.
+// The error names the reason for waiting, even if the context cut the last attempt short.
 func TestJoinSaysWhatItWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Minute, errors.New("a minute is over"))
@@ -83,7 +82,7 @@ func TestJoinSaysWhatItWaitedFor(t *testing.T) {
 	})
 }
 
-// joinConfig is a node on this machine.
+// joinConfig returns the config for a local node.
 func joinConfig(addr string) Config {
 	return Config{
 		Redis: &redis.UniversalOptions{Addrs: []string{addr}}, NodeName: "a",
@@ -148,7 +147,7 @@ func TestJoinOfAFakeRedis(t *testing.T) {
 	}
 }
 
-// A certificate that is not trusted, or for another name, is for a person to mend.
+// A certificate that is untrusted or has the wrong name needs an operator.
 func TestJoinOfARedisWithAnotherCertificate(t *testing.T) {
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
@@ -178,7 +177,7 @@ func TestJoinOfARedisWithAnotherCertificate(t *testing.T) {
 	}
 }
 
-// A port that is taken does not become free by waiting.
+// Join does not wait for a port that is in use.
 func TestJoinWithAPortThatIsTaken(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -199,8 +198,7 @@ func TestJoinWithAPortThatIsTaken(t *testing.T) {
 	}
 }
 
-// A node that is started before its Redis takes part when that is there; new
-// connections use the password as it is then.
+// A node started before its Redis joins once Redis is up. New connections use the current password.
 func TestJoinOfARedisThatComesLater(t *testing.T) {
 	clustertest.NoLeaks(t)
 	path, err := exec.LookPath("redis-server")
@@ -237,8 +235,7 @@ func TestJoinOfARedisThatComesLater(t *testing.T) {
 	}
 }
 
-// A user that may not use Weft's keys, or a Redis that throws rooms away, is for a
-// person to mend.
+// A user without access to Weft's keys, or a Redis that evicts rooms, needs an operator.
 func TestJoinOfARealRedisThatIsUnfit(t *testing.T) {
 	addr := clustertest.StartRealRedis(t, "--user", "weft", "on", ">secret", "~other:*", "+@all", "--maxmemory", "100mb")
 	admin := redis.NewClient(&redis.Options{Addr: addr})
@@ -252,7 +249,7 @@ func TestJoinOfARealRedisThatIsUnfit(t *testing.T) {
 		if err := admin.Do(t.Context(), "acl", "setuser", "weft", rule).Err(); err != nil {
 			t.Fatal(err)
 		}
-		if rule[0] == '-' { // the first is of a command, the other of one in a script
+		if rule[0] == '-' { // the first denies a direct command, the second one used in a script
 			if _, err := Join(t.Context(), config); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "run "+rule[1:]+", which Weft needs: permit it by ACL SETUSER weft +"+rule[1:]) {
 				t.Errorf("%s: %v", rule, err)
 			}

@@ -34,7 +34,7 @@ func TestBatchWithALargeMessage(t *testing.T) {
 	}
 }
 
-// larges lists the large messages that are beside the logs.
+// larges lists the large messages stored outside the logs.
 func larges(t *testing.T, n *Node) (keys []string) {
 	clustertest.Eventually(t, "Redis to answer, which may be busy with them", func() bool {
 		var err error
@@ -44,7 +44,7 @@ func larges(t *testing.T, n *Node) (keys []string) {
 	return keys
 }
 
-// elsewhere finds a room of another partition that a node owns.
+// elsewhere finds a room that n owns in a different partition.
 func elsewhere(n *Node, roomID string) string {
 	for i := 0; ; i++ {
 		name := fmt.Sprint("elsewhere", i)
@@ -54,7 +54,8 @@ func elsewhere(n *Node, roomID string) string {
 	}
 }
 
-// A large message takes seconds to Redis, and seconds from there. Small edits pass it on both ways.
+// A large message takes seconds to reach Redis and seconds to read back. Small edits overtake it in
+// both directions.
 func TestSmallEditsPassALargeMessage(t *testing.T) {
 	t.Parallel()
 	const size, bytesPerSecond = 12 << 20, 8_000_000
@@ -85,8 +86,8 @@ func TestSmallEditsPassALargeMessage(t *testing.T) {
 	clustertest.Eventually(t, "the large message to go when its room is saved", func() bool { return len(larges(t, n)) == 0 })
 }
 
-// The largest messages of five rooms of one partition come at once, and wait on their way to Redis, and then for their
-// owner. Whoever says little goes on, in the same partition and elsewhere.
+// Five rooms of one partition get maximum-size messages at once, which wait first for Redis and
+// then for their owner. Small edits keep flowing, in that partition and in others.
 func TestFiveOfTheLargestMessagesAtOnce(t *testing.T) {
 	t.Parallel()
 	const size = 31 << 20
@@ -144,7 +145,8 @@ func TestFiveOfTheLargestMessagesAtOnce(t *testing.T) {
 	})
 }
 
-// scrawlAtOnce lets all send a large message, much, at the same time. acked waits until each has been acknowledged.
+// scrawlAtOnce has all clients send a large message, "much", concurrently. acked waits for all the
+// acks.
 func scrawlAtOnce(list []*witness, size int) (acked func()) {
 	var sent sync.WaitGroup
 	for _, w := range list {
@@ -158,7 +160,8 @@ func scrawlAtOnce(list []*witness, size int) (acked func()) {
 	}
 }
 
-// Two of the largest messages are on their way over a slow link. One that is just large enough to go beside the log passes them both.
+// Two maximum-size messages are in flight on a slow link. A message just large enough to be stored
+// outside the log overtakes both.
 func TestLittlePassesTheLargestMessages(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -178,7 +181,8 @@ func TestLittlePassesTheLargestMessages(t *testing.T) {
 	acked()
 }
 
-// Large messages that Redis does not take, as when one master of a Redis Cluster is away, keep none of the others waiting.
+// Large messages that Redis rejects, as when one Redis Cluster master is down, do not block the
+// others.
 func TestLargeMessagesThatCannotGoStopNoOthers(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -200,7 +204,7 @@ func TestLargeMessagesThatCannotGoStopNoOthers(t *testing.T) {
 	acked()
 }
 
-// A message takes its text along when its session goes before it is in the log.
+// A large message's text is deleted if its session ends before the message is in the log.
 func TestASenderThatHasGoneTakesItsLargeMessageAlong(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -217,8 +221,8 @@ func TestASenderThatHasGoneTakesItsLargeMessageAlong(t *testing.T) {
 	}
 }
 
-// The text of a large message stays with its entry of the log: for the next owner, for a Redis that
-// has forgotten some of it, and for who appends it again.
+// A large message's text is kept as long as its log entry, so it is available to the next owner,
+// after Redis loses part of it, and for a retransmit.
 func TestALargeMessageIsWholeForTheNextOwner(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -237,15 +241,16 @@ func TestALargeMessageIsWholeForTheNextOwner(t *testing.T) {
 	v.gets(`"two"`)
 }
 
-// Redis forgets some of a message's text before the entry is in the log: it is put again.
+// If Redis loses part of a message's text before the entry is in the log, the text is uploaded
+// again.
 func TestALargeMessageOfWhichSomeIsForgotten(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
-	n := startNode(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour }) // a log that is cut to nothing is full no more
+	n := startNode(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour }) // a trimmed log would no longer be full
 	w := visit(t, n, "large", "l")
 	i := n.life.Load()
 	key := i.Keys.Large(replog.PartitionOf("large"), i.ID, 1)
-	// The log is full for as long as it takes.
+	// Keep the log full for as long as needed.
 	meta := i.Keys.Meta(replog.PartitionOf("large"))
 	put, err := i.Control.HGet(t.Context(), meta, "put").Int64()
 	if err != nil {
@@ -261,7 +266,7 @@ func TestALargeMessageOfWhichSomeIsForgotten(t *testing.T) {
 	visit(t, n, "large", "v").gets(strings.Repeat("x", 300<<10))
 }
 
-// Redis has lost the text of a message that its owner has applied. The log is trimmed all the same.
+// The log is still trimmed if Redis has lost the text of an applied message.
 func TestALogIsTrimmedWithoutTheTextOfALargeMessage(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)

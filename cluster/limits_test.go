@@ -64,12 +64,12 @@ func TestTakeoverWithOtherLimits(t *testing.T) {
 	for n := range 10 {
 		socket.want(t, fmt.Sprintf(`"k%d":`, n))
 	}
-	// What it takes itself is another matter.
+	// New edits are subject to the node's own limits.
 	session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true}}]}`))
 	socket.want(t, "closed 1008 document is full: it may have 5000 bytes")
 }
 
-// recorder is a socket that keeps what it gets.
+// recorder is a socket that records what it receives.
 type recorder struct {
 	mu   sync.Mutex
 	told []string
@@ -86,7 +86,7 @@ func (r *recorder) add(text string) {
 	r.told = append(r.told, text)
 }
 
-// want waits until the socket has got a text.
+// want waits until the socket has received text that contains part.
 func (r *recorder) want(t *testing.T, part string) {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
@@ -102,7 +102,7 @@ func (r *recorder) want(t *testing.T, part string) {
 	}
 }
 
-// quietSocket is a socket that nobody looks at.
+// quietSocket is a socket that discards everything.
 type quietSocket struct{}
 
 func (quietSocket) Send(protocol.Frame)  {}

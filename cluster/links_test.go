@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// pair is two nodes, and a room that the first owns.
+// pair returns two nodes and a room that the first one owns.
 func pair(t *testing.T, addr string, first, second func(*Config)) (a, b *Node, name string) {
 	t.Helper()
 	a = startNode(t, addr, first)
@@ -37,16 +37,16 @@ func roomOf(n *Node) string {
 	}
 }
 
-// shared reports whether two nodes own all partitions between them, each those that it should.
+// shared reports whether two nodes own all partitions between them, each with its proper share.
 func shared(a, b *Node) bool {
 	mine, theirs := a.Stats().OwnedPartitions, b.Stats().OwnedPartitions
 	return mine > 0 && theirs > 0 && mine+theirs == replog.Partitions && a.life.Load().ownership.Surplus()+b.life.Load().ownership.Surplus() == 0
 }
 
-// linked reports whether a node tells the other one by a link.
+// linked reports whether n has a link to the other node.
 func linked(n *Node) bool { return n.life.Load().outbox.Links() == 1 }
 
-// What owners tell other nodes does not go through Redis while there is a link.
+// An owner's output to other nodes bypasses Redis while there is a link.
 func TestEdgesAreToldByLinks(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -66,7 +66,7 @@ func TestEdgesAreToldByLinks(t *testing.T) {
 	clustertest.Eventually(t, "all to be confirmed", func() bool { return quiet(owner) })
 }
 
-// Nodes whose peer ports do not reach each other serve everybody through Redis.
+// Nodes that cannot reach each other's peer ports serve all clients through Redis.
 func TestEdgesWithoutALinkAreToldByStreams(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -82,8 +82,8 @@ func TestEdgesWithoutALinkAreToldByStreams(t *testing.T) {
 	}
 }
 
-// A link that breaks costs nobody anything: what the edge has not confirmed goes through Redis, until
-// there is another.
+// A broken link loses nothing: output that the edge has not confirmed goes through Redis until
+// there is a new link.
 func TestALinkThatBreaksCostsNobodyAnything(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)

@@ -16,8 +16,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// Living lists the names of the nodes that live in a Redis under a prefix ([Config.Prefix]), for those who want it for
-// themselves. It takes as long as the lease of a node that has just died lasts. The errors are sentences, as those of [Join].
+// Living lists the names of the live nodes in a Redis under a prefix ([Config.Prefix]), for callers
+// that need exclusive access. If a node has just died, Living blocks until its lease expires. It
+// returns readable errors, as [Join] does.
 func Living(ctx context.Context, o *redis.UniversalOptions, prefix string) (names []string, err error) {
 	client := redisx.NewClient(o, redisx.ClientControl, &redisx.OpenConns{})
 	defer client.Close() //nolint:errcheck // it was only read
@@ -35,7 +36,7 @@ func Living(ctx context.Context, o *redis.UniversalOptions, prefix string) (name
 				first[id] = until
 			}
 			names = append(names, gossip.NameOf(id))
-			unsure = unsure || first[id] == until // else it has been renewed
+			unsure = unsure || first[id] == until // not renewed yet
 		}
 		if !unsure {
 			slices.Sort(names)
@@ -47,5 +48,5 @@ func Living(ctx context.Context, o *redis.UniversalOptions, prefix string) (name
 	}
 }
 
-// livingInterval is between two looks at leases that may be renewed or not.
+// livingInterval is how often Living polls for lease renewals.
 const livingInterval = 50 * time.Millisecond

@@ -23,7 +23,7 @@ func TestLiving(t *testing.T) {
 	want()
 	n := startNode(t, addr, func(c *Config) { c.NodeName = "a.b" })
 	want("a.b")
-	// One that was killed has left a lease that nobody renews.
+	// A killed node leaves a lease that is never renewed.
 	c := redis.NewClient(&redis.Options{Addr: addr})
 	defer c.Close()
 	if err := c.ZAdd(t.Context(), "weft:leases", redis.Z{Member: "killed.1", Score: float64(time.Now().Add(300 * time.Millisecond).UnixMilli())}).Err(); err != nil {

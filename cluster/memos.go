@@ -10,11 +10,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
-// Now is the time by a clock that all nodes share, whatever their own say: that of Redis.
+// Now returns the time on Redis's clock, which all nodes share regardless of their local clocks.
 func (n *Node) Now() time.Time { return time.UnixMicro(n.life.Load().Lease.Now()) }
 
-// Memos returns small texts that all nodes know, by name, and their version; nil if that is the known one. A Redis that loses its
-// last seconds loses memos, too: then the version is one that was not known, or an earlier one.
+// Memos returns the small named strings shared by all nodes, and their version. The map is nil if
+// the version equals known. If Redis loses its last seconds of writes it loses memos too, and the
+// version is then an unseen or earlier one.
 func (n *Node) Memos(ctx context.Context, known string) (memos map[string]string, version string, err error) {
 	i := n.life.Load()
 	version, err = i.Control.HGet(ctx, i.Keys.Memos(), memosVersion).Result()
@@ -38,13 +39,13 @@ func (n *Node) Memos(ctx context.Context, known string) (memos map[string]string
 }
 
 const (
-	// memosVersion is the field that is another after each change; no memo has this name.
+	// memosVersion is the hash field that changes on every write. No memo has this name.
 	memosVersion = "version"
 	noMemos      = "none"
 )
 
-// SetMemo lets all nodes know a text, also by a Redis that is full; an empty one removes the memo. After an error it may be known or
-// not.
+// SetMemo shares a string with all nodes, even if Redis is full. An empty text deletes the memo.
+// After an error the write may or may not have happened.
 func (n *Node) SetMemo(ctx context.Context, name, text string) error {
 	i := n.life.Load()
 	set := redisx.Write{"HSET", i.Keys.Memos(), name, text}

@@ -19,9 +19,9 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Node is one process of a cluster. It takes the place of a [room.Manager]: a
-// socket handler connects sessions to it, whoever owns their rooms. Make it
-// with [Join]. It is safe for concurrent use.
+// Node is one process of a cluster. It replaces a [room.Manager]: a socket handler connects
+// sessions to it no matter which node owns their rooms. Create one with [Join]. It is safe for
+// concurrent use.
 type Node struct {
 	config  Config
 	clients redisx.Clients
@@ -39,18 +39,18 @@ type Node struct {
 	left          bool
 }
 
-// Errors of a node.
+// Errors returned by a Node.
 var (
-	// ErrLeft: the node has left its cluster.
+	// ErrLeft means that the node has left its cluster.
 	ErrLeft = edge.ErrLeft
-	// ErrOverloaded: the node buffers as much as it may; Redis is slow, or away.
+	// ErrOverloaded means that the node's buffers are full because Redis is slow or unavailable.
 	ErrOverloaded = edge.ErrOverloaded
-	// ErrNoAnswer: what another node has answered got lost. What was asked of it
-	// may have been done, and may be asked again.
+	// ErrNoAnswer means that another node's answer was lost. The request may have been applied, and
+	// may be retried.
 	ErrNoAnswer = edge.ErrNoAnswer
 )
 
-// live begins a new incarnation whenever one has to end.
+// live starts a new incarnation whenever the current one has to end.
 func (n *Node) live() {
 	for {
 		i := n.life.Load()
@@ -86,15 +86,15 @@ func (n *Node) live() {
 	}
 }
 
-// Connect adds a session to a room, wherever its owner is, and returns when the
-// room has it: what the socket gets from then on may come before Connect returns.
-// While Redis is away it waits. If ctx ends before, the session leaves.
+// Connect adds a session to a room owned by any node, and returns once the session has joined. The
+// socket may receive messages before Connect returns. Connect blocks while Redis is unavailable. If
+// ctx ends first, the session leaves.
 //
-// The errors are the context's, [room.ErrFull], [ErrOverloaded], [ErrLeft], one
-// that has a method CloseSocket() protocol.Close if the session had to end before
-// the room had it (the client may come back at once), which is a [room.ErrClosed]
-// if its node had to, and another if the room cannot be loaded.
-// After an error the socket has got nothing, and has not been closed.
+// It returns a context error, [room.ErrFull], [ErrOverloaded], [ErrLeft], or another error if the
+// room cannot be loaded. If the session had to end before it joined, the error has a method
+// CloseSocket() protocol.Close and the client may reconnect at once; if the node itself had to end,
+// that error is a [room.ErrClosed]. After an error the socket has received nothing and has not been
+// closed.
 func (n *Node) Connect(ctx context.Context, roomID string, o room.ConnectOptions) (room.Session, error) {
 	if o.OnTokenRefresh == nil {
 		o.OnTokenRefresh = n.config.OnTokenRefresh
@@ -102,14 +102,14 @@ func (n *Node) Connect(ctx context.Context, roomID string, o room.ConnectOptions
 	return n.life.Load().edge.Connect(ctx, roomID, o)
 }
 
-// Sessions lists the sessions of a room, on all nodes, sorted by their ids. The
-// errors are the context's, [ErrLeft], [ErrOverloaded] and [ErrNoAnswer].
+// Sessions lists a room's sessions on all nodes, sorted by id. The error is a context error,
+// [ErrLeft], [ErrOverloaded] or [ErrNoAnswer].
 func (n *Node) Sessions(ctx context.Context, roomID string) ([]room.SessionInfo, error) {
 	r, err := n.life.Load().edge.Ask(ctx, replog.Item{Kind: replog.ItemSessions, Room: roomID})
 	if err != nil {
 		return nil, err
 	}
-	var edges []string // an owner of an earlier version does not tell
+	var edges []string // older owners do not send these
 	if json.Unmarshal(r.Answer, &edges) == nil && len(edges) == len(r.Sessions) {
 		for i, edge := range edges {
 			r.Sessions[i].Node = gossip.NameOf(edge)
@@ -118,14 +118,14 @@ func (n *Node) Sessions(ctx context.Context, roomID string) ([]room.SessionInfo,
 	return r.Sessions, nil
 }
 
-// SetPermission changes what a session may do, whichever node it is connected
-// to, and returns when that holds. The errors are [room.ErrNoSession], the
-// context's, [ErrLeft], [ErrOverloaded] and [ErrNoAnswer].
+// SetPermission changes the permission of a session on any node, and returns once the change is in
+// effect. The error is [room.ErrNoSession], a context error, [ErrLeft], [ErrOverloaded] or
+// [ErrNoAnswer].
 func (n *Node) SetPermission(ctx context.Context, roomID, session string, p room.Permission) error {
 	return n.change(ctx, replog.Item{Kind: replog.ItemRegrant, Room: roomID, Session: session, Grant: room.Grant{Permission: p}})
 }
 
-// SetMetadata replaces a session's metadata, nil leaving none; else it is like
+// SetMetadata replaces a session's metadata; nil clears it. Otherwise it behaves like
 // [Node.SetPermission].
 func (n *Node) SetMetadata(ctx context.Context, roomID, session string, metadata json.RawMessage) error {
 	if metadata == nil {
@@ -134,8 +134,8 @@ func (n *Node) SetMetadata(ctx context.Context, roomID, session string, metadata
 	return n.change(ctx, replog.Item{Kind: replog.ItemRegrant, Room: roomID, Session: session, Grant: room.Grant{Metadata: metadata}})
 }
 
-// Disconnect closes a session's socket, whichever node it is connected to, and
-// removes the session; else it is like [Node.SetPermission].
+// Disconnect removes a session on any node and closes its socket. Otherwise it behaves like
+// [Node.SetPermission].
 func (n *Node) Disconnect(ctx context.Context, roomID, session string, c protocol.Close) error {
 	return n.change(ctx, replog.Item{Kind: replog.ItemDisconnect, Room: roomID, Session: session, Close: c})
 }
@@ -148,19 +148,20 @@ func (n *Node) change(ctx context.Context, it replog.Item) error {
 	return err
 }
 
-// Ready reports whether the node should have new clients: it has a valid lease, is not leaving, and was not told to
-// take nothing new; see [Node.SetNodeState].
+// Ready reports whether the node should receive new clients: it has a valid lease, is not leaving,
+// and is neither cordoned nor drained; see [Node.SetNodeState].
 func (n *Node) Ready() bool {
 	return n.ctx.Err() == nil && n.told() == room.NodeActive && n.life.Load().Lease.Valid()
 }
 
-// RedisTrouble is what Redis, or the way there, last answered instead of doing what this node
-// needs, explained; nil if the lease has been renewed since.
+// RedisTrouble returns the last error from Redis or the connection to it, with an explanation. It
+// returns nil if the lease has been renewed since.
 func (n *Node) RedisTrouble() error {
 	return n.life.Load().Trouble.Last()
 }
 
-// Troubles says, a sentence each, what somebody should see to although the node may take part.
+// Troubles lists problems that need attention but do not keep the node from serving, one sentence
+// each.
 func (n *Node) Troubles() []string {
 	i := n.life.Load()
 	stalled, all := i.stalled()
@@ -170,9 +171,10 @@ func (n *Node) Troubles() []string {
 	return slices.Concat(i.Headroom.Full(), i.Headroom.Evicting(), stalled, i.ownership.Troubles(), i.company.Troubles())
 }
 
-// Stalled says why new clients should not come although the node is [Node.Ready]: nothing that clients say has got into
-// Redis for half a minute, not even that they join. It says nothing if only some masters of a Redis Cluster take nothing,
-// since the other rooms are well; that is in [Node.Troubles].
+// Stalled explains why the node should get no new clients even though it is [Node.Ready]: no client
+// message, not even a join, has reached Redis for half a minute. It returns nil if only some
+// masters of a Redis Cluster are stalled, since the other rooms still work; [Node.Troubles] reports
+// that case.
 func (n *Node) Stalled() []string {
 	if list, all := n.life.Load().stalled(); all {
 		return list
@@ -180,7 +182,8 @@ func (n *Node) Stalled() []string {
 	return nil
 }
 
-// stalled says at which Redis nothing has been appended for long, a sentence each, and whether that is so at all of them.
+// stalled returns a sentence for each Redis server where appends have long been stalled, and
+// whether all servers are affected.
 func (i *incarnation) stalled() (list []string, all bool) {
 	stalls, all := i.Headroom.Stalled(time.Now())
 	for _, s := range stalls {
@@ -193,10 +196,10 @@ func (i *incarnation) stalled() (list []string, all bool) {
 	return list, all
 }
 
-// Leave hands the node's partitions over to the others, closes its sockets with
-// c, Config.DrainRate a second or as fast as ctx demands, and takes the node out of the cluster. Everything
-// acknowledged is in Redis all the time, so an error, which says what was not
-// done before ctx ended, means that the others need some seconds to notice.
+// Leave hands the node's partitions over to other nodes, closes its sockets with c, and removes the
+// node from the cluster. Sockets close at Config.DrainRate per second, or faster if ctx requires
+// it. An error says what was unfinished when ctx ended. Everything acknowledged is always in Redis,
+// so an error only means that the other nodes need a few seconds to notice.
 func (n *Node) Leave(ctx context.Context, c protocol.Close) error {
 	n.leaving.Lock()
 	defer n.leaving.Unlock()

@@ -12,7 +12,7 @@ func (i *incarnation) about() gossip.About {
 	return gossip.About{Rooms: i.stats.owner.Rooms.Sum(), Partitions: i.ownership.Partitions(), Version: i.config.Version}
 }
 
-// census tells the others when what there is to tell of a node has changed notably.
+// census gossips a node's room and partition counts when they change significantly.
 type census struct {
 	inc  *incarnation
 	told gossip.About
@@ -32,7 +32,8 @@ func (c *census) announce() {
 	}
 }
 
-// Nodes lists the nodes that take part, as they have told by gossip some seconds ago, sorted by their ids.
+// Nodes lists the cluster's nodes, sorted by id. The data comes from the gossip and is a few
+// seconds old.
 func (n *Node) Nodes(context.Context) ([]room.NodeInfo, error) {
 	i := n.life.Load()
 	var list []room.NodeInfo

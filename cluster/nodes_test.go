@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Every node knows of all: who they are, and before long what they have.
+// Every node lists all nodes, and soon their counts too.
 func TestNodesKnowOfEachOther(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)

@@ -8,8 +8,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// Owners returns the incarnation that owns each partition, as Redis has it; it is empty where none does. One that has died
-// stands there until another has taken over.
+// Owners returns the incarnation that owns each partition according to Redis, or "" if it has no
+// owner. A dead owner stays listed until another node takes over.
 func (n *Node) Owners(ctx context.Context) ([]string, error) {
 	i := n.life.Load()
 	pipe := i.Control.Pipeline()

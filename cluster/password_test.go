@@ -9,7 +9,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 )
 
-// Somebody changes Redis's password before the nodes have the new one, and takes that back. Edits wait, and that is all.
+// Redis's password is changed before the nodes have the new one, then changed back. Edits are only
+// delayed.
 func TestARedisThatRefusesThePassword(t *testing.T) {
 	t.Parallel()
 	const password = "hunter2"
@@ -40,7 +41,7 @@ func TestARedisThatRefusesThePassword(t *testing.T) {
 		}
 		_, refused, _ := strings.Cut(errors, "errorstat_WRONGPASS:count=")
 		count, _, _ := strings.Cut(refused, "\r")
-		return len(count) > 2 // a hundred
+		return len(count) > 2 // at least 100
 	})
 	set(password)
 	client.gets(`"ack","messageId":"meanwhile"`)

@@ -15,19 +15,20 @@ import (
 	"github.com/weftsync/weft/cluster/internal/peer"
 )
 
-// Reached is whether the ports of a node can be reached from here, and nil where they can.
+// Reached holds the results of probing a node's ports. A nil field means that the port is
+// reachable.
 type Reached struct {
 	GossipTCP error
-	// GossipUDP is about both ways: the node's answer comes to a port of its own here.
+	// GossipUDP covers both directions: the node's reply arrives on a separate local port.
 	GossipUDP error
 	Peer      error
 }
 
-// reachTimeout is for each connection, and for the answer to a packet.
+// reachTimeout applies to each connection and to the reply to a packet.
 const reachTimeout = 2 * time.Second
 
-// Reach tries the ports of a node, each host:port, without taking part in its cluster. keys are [Config.GossipKeys]. The error is
-// about these, or about this machine.
+// Reach probes a node's ports, given as host:port, without joining its cluster. keys are the
+// [Config.GossipKeys]. An error means invalid keys or a local failure.
 func Reach(ctx context.Context, gossipAt, peerAt string, keys []string) (r Reached, err error) {
 	keyring, err := gossip.Keyring(keys)
 	if err != nil {
@@ -47,8 +48,8 @@ func Reach(ctx context.Context, gossipAt, peerAt string, keys []string) (r Reach
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.BindPort, c.Keyring = "weft-reach", 0, keyring
 	c.ProbeTimeout, c.EnableCompression = reachTimeout, false
-	c.ProbeInterval, c.GossipInterval, c.PushPullInterval = reachTimeout, 0, 0 // nobody is told anything
-	c.UDPBufferSize = 1                                                        // so that no packet has space for news, such as that there is another member
+	c.ProbeInterval, c.GossipInterval, c.PushPullInterval = reachTimeout, 0, 0 // disable gossiping
+	c.UDPBufferSize = 1                                                        // leaves no room in a packet for updates, such as a new member
 	c.Logger = log.New(io.Discard, "", 0)
 	if to.IP.IsLoopback() {
 		c.BindAddr = "127.0.0.1"

@@ -12,37 +12,36 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Sockets stay where the load balancer has put them, so that a node that was
-// added later has few. Every node tells by gossip how many it has; one that has
-// many more than the mean closes some, whose clients come back to any node.
+// Sockets stay where the load balancer put them, so a node added later has few. Every node gossips
+// its socket count. A node well above the mean closes some sockets, and those clients reconnect to
+// any node.
 
 const (
-	// overMean is from which multiple of the mean on a node has too many sockets.
+	// overMean is the multiple of the mean above which a node has too many sockets.
 	overMean = 1.25
-	// rebalanceShare is how much of its sockets a node closes a minute, at most: with
-	// fewer than 100, one every few minutes.
+	// rebalanceShare is the largest fraction of its sockets a node closes per minute. With fewer
+	// than 100 sockets, that is one every few minutes.
 	rebalanceShare = 0.01
-	// rebalanceSettles is how long all nodes must have been the same before: those
-	// that have just come get clients anyway, and counts may be on their way.
+	// rebalanceSettles is how long membership must be stable before rebalancing. New nodes get
+	// clients anyway, and counts may still be in flight.
 	rebalanceSettles = 10 * time.Second
 
 	balanceTick = time.Second
-	// announceEvery bounds how often the gossip is told of another count, tellShare from
-	// which change on, as a share; or tellLeast sockets.
+	// announceEvery limits how often a new count is gossiped. The change must reach both the
+	// fraction announceShare and announceLeast sockets; see notable.
 	announceEvery = 3 * time.Second
 	announceShare = 0.02
 	announceLeast = 10
 )
 
-// toMove says how many of a node's sockets to close within a minute, so that the
-// others get their share. members are all nodes with what they tell, of which self,
-// an incarnation, has sockets; settled is since when they are what they are. None
-// are closed while a node comes or goes, or does not say how many it has, and
-// never so many that fewer than the mean would be left.
+// toMove returns how many sockets a node should close in the next minute so that other nodes get
+// their share. self is the node's incarnation and sockets its count. members lists all nodes as
+// gossiped, and settled is how long they have been unchanged. The result is 0 while any node is
+// joining, leaving or not reporting a count, and never takes the node below the mean.
 func toMove(self string, sockets int64, members []gossip.Member, settled time.Duration) int64 {
 	sum, nodes := sockets, int64(1)
 	for _, m := range gossip.NewestOf(members) {
-		if shown := m.Shown(); shown == room.NodeCordoned || shown == room.NodeDrained { // it is no node to come to, and may stay so for long
+		if shown := m.Shown(); shown == room.NodeCordoned || shown == room.NodeDrained { // takes no clients, possibly for a long time
 			if m.Incarnation == self {
 				return 0
 			}
@@ -64,15 +63,15 @@ func toMove(self string, sockets int64, members []gossip.Member, settled time.Du
 	return min(most, sockets-int64(math.Ceil(mean)))
 }
 
-// balancer tells how many sockets a node has, and closes those that are too many.
+// balancer gossips a node's socket count and closes excess sockets.
 type balancer struct {
 	self    string // incarnation
-	move    bool   // or it only tells
+	move    bool   // if false, only gossip the count
 	sockets func() int64
 	members func() []gossip.Member
-	tell    func(sockets int64) error // the gossip
-	close   func(n int)               // so many sockets, chosen at random
-	also    func()                    // tells what else there is to tell
+	tell    func(sockets int64) error // gossips the count
+	close   func(n int)               // closes n random sockets
+	also    func()                    // gossips the node's other counts
 
 	announced   int64
 	announcedAt time.Time
@@ -89,7 +88,7 @@ func newBalancer(i *incarnation) *balancer {
 	}
 }
 
-// run does so until the context ends.
+// run announces and rebalances until ctx ends.
 func (b *balancer) run(ctx context.Context) {
 	b.lastTick, b.since = time.Now(), time.Now()
 	tick := time.NewTicker(balanceTick)
@@ -109,27 +108,27 @@ func (b *balancer) run(ctx context.Context) {
 	}
 }
 
-// announce tells the others if the number is notably another.
+// announce gossips the count if it has changed significantly.
 func (b *balancer) announce(sockets int64) {
 	if time.Since(b.announcedAt) < announceEvery || !notable(sockets, b.announced) {
 		return
 	}
 	b.announcedAt = time.Now()
-	if b.tell(sockets) == nil { // else the next exchange of everything tells it, or this again
+	if b.tell(sockets) == nil { // on failure, the next full sync or announce sends it
 		b.announced = sockets
 	}
 }
 
-// notable reports whether a number is so much another that the others should know.
+// notable reports whether a count has changed enough to be gossiped.
 func notable(now, before int64) bool {
 	change := math.Abs(float64(now - before))
 	return change > 0 && (change >= max(announceLeast, announceShare*float64(before)) || before < announceLeast || now == 0)
 }
 
-// rebalance closes what is due by now.
+// rebalance closes the sockets that are due.
 func (b *balancer) rebalance(sockets int64) {
 	now := time.Now()
-	elapsed := min(now.Sub(b.lastTick), 2*balanceTick) // what a pause has missed is not made up for
+	elapsed := min(now.Sub(b.lastTick), 2*balanceTick) // do not catch up after a pause
 	b.lastTick = now
 	members := b.members()
 	var known []string

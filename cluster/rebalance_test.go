@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// ready are nodes with so many sockets, called 0.1, 1.1 and so on.
+// ready returns ready members named 0.1, 1.1 and so on, with the given socket counts.
 func ready(sockets ...int64) (list []gossip.Member) {
 	for n, s := range sockets {
 		list = append(list, gossip.Member{Name: fmt.Sprint(n), Incarnation: fmt.Sprintf("%d.1", n), State: gossip.Ready, Sockets: s})
@@ -64,13 +64,12 @@ func TestToMove(t *testing.T) {
 	}
 }
 
-// Of three nodes with a third each, and one that is new, the three give away what
-// the fourth should have, slowly, and stop then.
+// Three equally loaded nodes slowly give a new fourth node its share, then stop.
 func TestRebalancing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		now := []int64{4000, 4000, 4000, 0} // the sockets
-		told := []int64{0, 0, 0, 0}         // by gossip
+		now := []int64{4000, 4000, 4000, 0} // actual socket counts
+		told := []int64{0, 0, 0, 0}         // gossiped counts
 		tells := 0
 		most := 0 // closed by a node within a second
 		closed, minute := 0, 0
@@ -90,7 +89,7 @@ func TestRebalancing(t *testing.T) {
 				},
 				close: func(k int) {
 					now[n] -= int64(k)
-					now[3] += int64(k) // the load balancer prefers who has few
+					now[3] += int64(k) // the load balancer prefers the least loaded node
 					most = max(most, k)
 					closed += k
 				},
@@ -163,7 +162,7 @@ func TestFewSocketsMoveSlowly(t *testing.T) {
 	})
 }
 
-// Small changes are not worth telling, and nothing is told often.
+// Small changes are not gossiped, and announcements are rate-limited.
 func TestSocketsAreTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got []int64

@@ -15,8 +15,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// A node that was taken for dead begins anew at its ports, and with the gossip keys
-// that it has by then.
+// A node declared dead starts a new incarnation on the same ports, with its current gossip keys.
 func TestANodeThatBeginsAnewKeepsItsPortsAndKeys(t *testing.T) {
 	clustertest.NoLeaks(t)
 	redisAddr := clustertest.StartRealRedis(t)
@@ -77,8 +76,8 @@ func TestANodeThatBeginsAnewKeepsItsPortsAndKeys(t *testing.T) {
 	}
 }
 
-// An owner and Redis have lost together what another node's clients had said, so that node begins anew. It owns partitions
-// itself, of which Redis has just forgotten something, too.
+// An owner and Redis both lose messages from another node's clients, so that node starts a new
+// incarnation. Redis has just lost data from that node's own partitions too.
 func TestANodeThatBeginsAnewWritesWhatRedisHasForgotten(t *testing.T) {
 	r := clustertest.StartForgetfulRedis(t)
 	a, b, name := pair(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour }, nil)
@@ -86,10 +85,10 @@ func TestANodeThatBeginsAnewWritesWhatRedisHasForgotten(t *testing.T) {
 	w.drawn("k1")
 	moment := r.Moment()
 	w.drawn("k2")
-	w.session.Leave() // so nobody can say it again
+	w.session.Leave() // so no client can resend it
 	var f failures
 	a.clients.Storing.AddHook(&f)
-	f.left.Store(1) // a has not written everything again when it has to begin anew
+	f.left.Store(1) // a's restore is unfinished when its incarnation ends
 	r.Forget(moment)
 	a.life.Load().End(edge.ErrLost)
 	clustertest.Eventually(t, "another life", func() bool { return a.Stats().Rebirths == 1 })

@@ -13,23 +13,22 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// ParseRedisURL reads where Redis is, and how to get in:
+// ParseRedisURL parses a Redis address and credentials:
 //
-//	redis://user:password@host:6379/0        one Redis; rediss:// with TLS
-//	unix://user:password@/run/redis.sock     one Redis, by its socket; ?db=1 for another database
-//	redis://:password@host1,host2,host3      a Redis Cluster, by some of its nodes
-//	redis://host?cluster=true                a Redis Cluster, by one of its nodes
+//	redis://user:password@host:6379/0      a single server; rediss:// for TLS
+//	unix://user:password@/run/redis.sock   a single server on a Unix socket; ?db=1 selects a database
+//	redis://:password@host1,host2,host3    a Redis Cluster, given some of its nodes
+//	redis://host?cluster=true              a Redis Cluster, given one of its nodes
 //	redis+sentinel://:password@host1,host2/mymaster/0
-//	                                         the Redis that Sentinels call mymaster; rediss+sentinel:// with TLS
+//	                                       the Sentinel master mymaster; rediss+sentinel:// for TLS
 //
-// Ports that are left out are 6379, and 26379 of Sentinels. User and password
-// are Redis's own, percent-encoded where need be; those of Sentinels are the
-// options sentinel_username and sentinel_password. The option server_name is
-// the name to expect in Redis's certificate if it is not the host's own, as
-// where the nodes of a Redis Cluster tell each other's bare IP addresses.
+// The default port is 6379, or 26379 for Sentinels. The user and password are for Redis itself,
+// percent-encoded where needed. Sentinel credentials go in the options sentinel_username and
+// sentinel_password. The option server_name sets the name to expect in Redis's certificate if it
+// differs from the host, for example when Redis Cluster nodes advertise bare IP addresses.
 //
-// Everything else of the result is unset. An error never quotes the URL, and so
-// holds no password.
+// All other fields of the result are unset. Errors never quote the URL, so they cannot leak a
+// password.
 func ParseRedisURL(s string) (*redis.UniversalOptions, error) {
 	scheme, rest, ok := strings.Cut(s, "://")
 	if !ok {
@@ -120,7 +119,7 @@ func parseLogin(o *redis.UniversalOptions, login string) error {
 	return nil
 }
 
-// queryOptions are what may follow the question mark, by scheme.
+// queryOptions lists the query options allowed for each scheme.
 var queryOptions = map[string][]string{
 	"redis":           {"cluster"},
 	"rediss":          {"cluster", "server_name"},
@@ -137,7 +136,7 @@ func parseQuery(scheme, query string) (map[string]string, error) {
 	options := map[string]string{}
 	for name, texts := range values {
 		known, ok := queryOptions[scheme]
-		if ok && !slices.Contains(known, name) { // not quoted: it may be half of a password
+		if ok && !slices.Contains(known, name) { // not quoted: it may be part of a password
 			return nil, fmt.Errorf("has an option that %s:// does not have: there is %s, and a ? in a password must be percent-encoded", scheme, strings.Join(known, ", "))
 		}
 		if len(texts) > 1 {

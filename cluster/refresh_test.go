@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// A new token changes what a session may do, in the order of its messages; one
-// that is refused ends it, and one about which nobody decides changes nothing.
+// A new token changes a session's permissions, in order with its messages. A refused token ends the
+// session, and an undecided one changes nothing.
 func TestTokenRefreshThroughANode(t *testing.T) {
 	t.Parallel()
 	var asked atomic.Int64
@@ -23,7 +23,7 @@ func TestTokenRefreshThroughANode(t *testing.T) {
 		switch r.Token {
 		case "read":
 			return room.Grant{Permission: room.ReadOnly}, nil
-		case "hang": // whatever its context says
+		case "hang": // ignores its context
 			asked.Add(1)
 			<-hangs
 		}
@@ -48,7 +48,7 @@ func TestTokenRefreshThroughANode(t *testing.T) {
 		info, err := reader.session.Info()
 		return err == nil && info.Permission == room.ReadOnly
 	})
-	reader.drawn("after") // acknowledged, and not applied
+	reader.drawn("after") // acknowledged but not applied
 	if again := visit(t, n, "r", "again"); !again.has(`"before"`) || again.has(`"after"`) {
 		t.Errorf("the room has %q", again.frames)
 	}

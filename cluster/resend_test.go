@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// gate is a way to Redis that can be held shut for a while.
+// gate is a proxy to Redis that can be paused.
 type gate struct {
 	mu    sync.Mutex
 	open  sync.Cond
@@ -86,8 +86,7 @@ func (g *gate) pass(from, to net.Conn) {
 	}
 }
 
-// Redis forgets what an owner has told another node before that has read it, and
-// nothing more happens in the room.
+// Redis loses an owner's output before the other node has read it, and the room then stays idle.
 func TestWhatWasToldAndIsForgottenIsToldAgain(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
@@ -124,7 +123,7 @@ func TestWhatWasToldAndIsForgottenIsToldAgain(t *testing.T) {
 	viewer.drawn("answer")
 }
 
-// quiet reports whether a node has nothing to tell.
+// quiet reports whether a node's outbox is flushed.
 func quiet(n *Node) bool {
 	select {
 	case <-n.life.Load().outbox.Flushed():

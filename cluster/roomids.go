@@ -8,13 +8,13 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// roomIDs yields the ids of all rooms that somebody has ever entered or made, in order. Every partition has its own
-// sorted set of them, of which a few are read at a time.
+// roomIDs yields, in order, the ids of all rooms ever joined or created. Each partition has its own
+// sorted set of ids, which is read a few ids at a time.
 type roomIDs struct {
 	inc    *incarnation
 	prefix string
 	few    int64
-	from   [replog.Partitions]string // the range's beginning, in the notation of ZRANGEBYLEX
+	from   [replog.Partitions]string // start of the range, in ZRANGEBYLEX notation
 	heads  [replog.Partitions][]string
 	done   [replog.Partitions]bool
 }
@@ -52,7 +52,7 @@ func (r *roomIDs) next(ctx context.Context, n int) (ids []string, err error) {
 	return ids, nil
 }
 
-// refill reads on for every partition of which nothing is left, if it is one.
+// refill reads more ids for each unfinished partition whose buffer is empty.
 func (r *roomIDs) refill(ctx context.Context) error {
 	pipe := r.inc.Storing.Pipeline()
 	cmds := map[int]*redis.StringSliceCmd{}
@@ -76,11 +76,11 @@ func (r *roomIDs) refill(ctx context.Context) error {
 			r.from[n] = "(" + r.heads[n][last]
 		}
 	}
-	r.few *= 2 // who has many ids in few partitions need not come often
+	r.few *= 2 // saves round trips when a few partitions hold many ids
 	return nil
 }
 
-// lexEnd is the end of the range of all that begin with a prefix.
+// lexEnd returns the end of the range of strings that start with prefix.
 func lexEnd(prefix string) string {
 	b := []byte(prefix)
 	for len(b) > 0 && b[len(b)-1] == 0xff {

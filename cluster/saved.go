@@ -10,9 +10,9 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Saved reads a room as it is in a Redis that no node uses, nil if there is none: the last node that leaves
-// saves all rooms. While nodes run it may be some seconds old. prefix is [Config.Prefix]. The errors are Redis's,
-// and [room.ErrBadSnapshot].
+// Saved reads a room from a Redis that no node is using, or returns nil if the room does not exist.
+// The last node to leave saves all rooms; while nodes are running, the result may be a few seconds
+// old. prefix is [Config.Prefix]. The error is a Redis error or [room.ErrBadSnapshot].
 func Saved(ctx context.Context, client redis.UniversalClient, prefix, roomID string) (*room.Snapshot, error) {
 	store := checkpoint.New(checkpoint.Config{Client: client, Prefix: prefix})
 	c, _, err := store.Load(ctx, replog.PartitionOf(roomID), roomID)

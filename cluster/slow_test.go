@@ -16,8 +16,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// slowLink passes connections on to an address, all of them together at so many bytes
-// a second in each direction.
+// slowLink proxies connections to an address, limited to a total of bytesPerSecond in each
+// direction.
 func slowLink(t *testing.T, to string, bytesPerSecond int) (addr string) {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -61,7 +61,7 @@ func slowLink(t *testing.T, to string, bytesPerSecond int) (addr string) {
 				_ = near.Close()
 				continue
 			}
-			for _, c := range []net.Conn{near, far} { // what waits must not be all in buffers
+			for _, c := range []net.Conn{near, far} { // the buffers must not absorb the whole backlog
 				_ = c.(*net.TCPConn).SetWriteBuffer(piece)
 				_ = c.(*net.TCPConn).SetReadBuffer(2 * loopbackSegment) // with less the kernel stalls for seconds
 			}
@@ -73,22 +73,21 @@ func slowLink(t *testing.T, to string, bytesPerSecond int) (addr string) {
 	return listener.Addr().String()
 }
 
-// crash ends a node like a process that is killed.
+// crash stops a node as if its process were killed.
 func crash(n *Node) {
 	n.cancel()
 	n.tasks.Wait()
 	n.life.Load().abandon()
-	n.left = true // or the test would wait at its end for the node to depart in order
+	n.left = true // otherwise cleanup would wait for a graceful leave
 	_ = n.clients.Close()
 }
 
-// scrawl sends an edit of so many bytes.
+// scrawl sends an edit with size bytes of text.
 func (w *witness) scrawl(key string, size int) {
 	w.say(`{"type":"patch","messageId":%q,"documentPatches":[{%q:{"_exists":true,"text":%q}}]}`, key, key, strings.Repeat("x", size))
 }
 
-// Redis stalls for a moment. Then everything that has waited comes at once, and the owner
-// needs seconds to read it all.
+// Redis stalls briefly. The whole backlog then arrives at once and takes the owner seconds to read.
 func TestMuchToReadOverASlowLink(t *testing.T) {
 	t.Parallel()
 	const rooms, messages, size, bytesPerSecond = 40, 9, 110 << 10, 10_000_000
@@ -97,10 +96,10 @@ func TestMuchToReadOverASlowLink(t *testing.T) {
 	clustertest.Eventually(t, "the only node to own all", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })
 	edge := startNode(t, r.Addr, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{owner.life.Load().gossip.Address().String()}
-		c.MaxSessionBytes = rooms * messages * size * 2 // so that all of it waits here, and not in the clients
+		c.MaxSessionBytes = rooms * messages * size * 2 // so that the backlog is here, not in the clients
 	})
 
-	// What the new node takes over is not what this is about.
+	// The partitions that move to the new node are not under test.
 	var clients []*witness
 	taken := map[int]bool{}
 	for i := 0; len(clients) < rooms; i++ {
@@ -132,7 +131,7 @@ func TestMuchToReadOverASlowLink(t *testing.T) {
 	}
 }
 
-// A log that is not trimmed yet is read by who takes over, however slowly it comes.
+// A new owner reads the whole untrimmed log, however slow the link.
 func TestTakingOverALargeLogOverASlowLink(t *testing.T) {
 	t.Parallel()
 	const messages, size, bytesPerSecond = 48, 512 << 10, 8_000_000

@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 )
 
-// Redis takes the leases, but nothing that clients say.
+// Redis accepts lease renewals but no client messages.
 func TestNothingCanBeAppended(t *testing.T) {
 	t.Parallel()
 	for name, config := range map[string][2]string{

@@ -21,25 +21,25 @@ type stats struct {
 	owner    owner.Counts
 	leases   lease.Counts
 	rebirths atomic.Int64
-	times    []prometheus.Collector // fixed after the start
+	times    []prometheus.Collector // read-only after startup
 }
 
-// Stats is what a node does, beside what [room.Stats] counts: its sessions are
-// those with a socket here, its rooms those that it owns and has in memory.
+// Stats extends [room.Stats] with a node's cluster statistics. Sessions counts sessions with a
+// socket on this node, and Rooms counts rooms that it owns and has in memory.
 type Stats struct {
 	room.Stats
 	Node            string // incarnation
 	LeaseValid      bool
 	OwnedPartitions int
-	BufferedBytes   int64 // of sessions, waiting for Redis and the owners
+	BufferedBytes   int64 // session data waiting for Redis and the owners
 	Takeovers       int64 // partitions claimed from a dead owner
 	HandOvers       int64 // partitions given to another node
 	Fenced          int64 // partitions lost to another node
-	StaleSaves      int64 // checkpoints refused because another node owns
-	Rebirths        int64 // how often the node had to begin anew
+	StaleSaves      int64 // checkpoints refused because another node is the owner
+	Rebirths        int64 // times the node had to start a new incarnation
 }
 
-// Stats returns the numbers of the moment.
+// Stats returns the current statistics.
 func (n *Node) Stats() Stats {
 	s, i := &n.stats, n.life.Load()
 	return Stats{
@@ -57,14 +57,14 @@ func (n *Node) Stats() Stats {
 	}
 }
 
-// metric is one number that is shown.
+// metric is one exported value.
 type metric struct {
 	desc  *prometheus.Desc
 	kind  prometheus.ValueType
 	value func() float64
 }
 
-// metrics shows a node's stats to Prometheus.
+// metrics exports a node's stats to Prometheus.
 type metrics []metric
 
 func (m metrics) Describe(ch chan<- *prometheus.Desc) {

@@ -35,8 +35,8 @@ func otherPartition(roomID string) string {
 	}
 }
 
-// An entry of a version that no node reads is not passed over: its partition stops there, and
-// nothing else does. When it is gone, all that waited goes through.
+// An entry with a version that no node supports is not skipped: its partition stops there, and only
+// that partition. Once the entry is removed, the backlog is applied.
 func TestAnEntryOfAnUnknownVersionStopsItsPartitionAlone(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)

@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/internal/histogram"
 )
 
-// time begins to measure; [Node.register] shows the result.
+// time sets up the latency histograms, which [Node.register] exports.
 func (n *Node) time() {
 	var all []prometheus.Collector
 	seconds := func(name, help string, labels ...string) *prometheus.HistogramVec {
@@ -68,7 +68,8 @@ func (t redisTimer) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pr
 	}
 }
 
-// oldestChange is when the oldest change was made to a room of this node that no checkpoint has; zero: they have all.
+// oldestChange returns the time of the oldest change to this node's rooms that is not checkpointed
+// yet, or zero if there is none.
 func (i *incarnation) oldestChange() time.Time {
 	ms := i.ownership.Oldest()
 	if ms == 0 {

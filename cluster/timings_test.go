@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// told is how often each histogram was told something, by its name and label.
+// told returns each histogram's sample count, by name and label.
 func told(t *testing.T, reg *prometheus.Registry) map[string]uint64 {
 	t.Helper()
 	families, err := reg.Gather()
@@ -33,7 +33,7 @@ func told(t *testing.T, reg *prometheus.Registry) map[string]uint64 {
 	return all
 }
 
-// owned is a room whose partition a node owns.
+// owned returns a room whose partition n owns.
 func owned(n *Node) string {
 	for i := 0; ; i++ {
 		if name := fmt.Sprint("room", i); n.life.Load().ownership.Owns(replog.PartitionOf(name)) {
@@ -56,7 +56,7 @@ func TestTimings(t *testing.T) {
 	here, there := visit(t, b, roomID, "here"), visit(t, a, roomID, "there")
 	here.drawn("x")
 	there.drawn("y")
-	there.say(`{"type":"patch","messageId":"cursor","ephemeralPatches":[{"c":{"_exists":true}}]}`) // nobody measures that
+	there.say(`{"type":"patch","messageId":"cursor","ephemeralPatches":[{"c":{"_exists":true}}]}`) // presence is not measured
 	there.gets(`"ack","messageId":"cursor"`)
 	there.drawn("z")
 
@@ -88,13 +88,13 @@ func TestTimings(t *testing.T) {
 	atLeastOnce(atA, "weft_takeover_seconds")
 }
 
-// A change is as old as its entry in the log, also to the next owner, until a checkpoint has it.
+// Until it is checkpointed, a change's age is that of its log entry, even for the next owner.
 func TestOldestChange(t *testing.T) {
 	t.Parallel()
 	redisAddr := clustertest.StartRealRedis(t)
 	lost := func(n *Node) {
 		crash(n)
-		n.left = true // and nobody waits for it to leave
+		n.left = true // skip the graceful leave
 		_ = n.clients.Close()
 	}
 	never := func(c *Config) { c.SaveInterval = time.Hour }

@@ -17,17 +17,18 @@ import (
 	"github.com/weftsync/weft/room/trace"
 )
 
-// Whoever looks at the frames of a room says so in Redis, where all nodes look. They put the frames that they see into
-// a short stream, which he reads, and say until when they do so. He begins when all have said it. All of it goes soon after he does.
+// A reader that traces a room registers it in Redis, which all nodes poll. Each node appends the
+// frames it sees to a short stream and records how long it will keep tracing. The reader starts on
+// the stream once all nodes have done so. Everything expires soon after the reader stops.
 
 const (
 	traceInterval = 500 * time.Millisecond
-	tracedFor     = 5 * time.Second // after somebody has looked
+	tracedFor     = 5 * time.Second // after the last read
 	traceKept     = time.Minute
 	traceEntries  = 100 // in a room's stream
 )
 
-// keepTraces lets the frames be seen that somebody looks for, until the node leaves.
+// keepTraces publishes the frames of traced rooms until the node leaves.
 func (n *Node) keepTraces() {
 	for next := map[string]int(nil); ; {
 		next = n.showTraces(next)
@@ -37,13 +38,14 @@ func (n *Node) keepTraces() {
 	}
 }
 
-// showTraces shows the frames that have come since the last time, and returns the numbers of those that come next, by room.
+// showTraces publishes the frames seen since the last call and returns the next frame number for
+// each room.
 func (n *Node) showTraces(from map[string]int) (next map[string]int) {
 	i := n.life.Load()
 	now := i.Lease.Now() / 1000
 	rooms, err := i.Control.ZRangeByScore(n.ctx, i.Keys.Tracing(), &redis.ZRangeBy{Min: strconv.FormatInt(now, 10), Max: "+inf", Count: trace.MaxRooms}).Result()
 	if err != nil {
-		return from // the lease's renewal tells of Redis
+		return from // lease renewal reports Redis errors
 	}
 	pipe := i.Control.Pipeline()
 	for _, id := range rooms {
@@ -63,17 +65,17 @@ func (n *Node) showTraces(from map[string]int) (next map[string]int) {
 		}
 		text, err := json.Marshal(frames)
 		if err != nil {
-			panic(err) // texts and numbers
+			panic(err) // only strings and numbers
 		}
 		pipe.XAdd(n.ctx, &redis.XAddArgs{Stream: i.Keys.Trace(id), MaxLen: traceEntries, Values: []any{"f", text}})
 		pipe.PExpire(n.ctx, i.Keys.Trace(id), traceKept)
 	}
-	_, _ = pipe.Exec(n.ctx) // who looks sees that there is a gap in time
+	_, _ = pipe.Exec(n.ctx) // on failure the reader sees a gap in time
 	return next
 }
 
-// Trace is that of [room.Manager], for a room of any node. The first call returns when all nodes note the frames. The errors are those
-// of Redis, too, and [room.ErrNotObeyed].
+// Trace is like the [room.Manager] method, for a room on any node. The first call returns once all
+// nodes are recording frames. It can also return Redis errors and [room.ErrNotObeyed].
 func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Frame, next string, err error) {
 	i := n.life.Load()
 	now := i.Lease.Now() / 1000
@@ -86,7 +88,7 @@ func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Fram
 	}
 	if after == "" {
 		if rooms.Val() > trace.MaxRooms {
-			_ = i.Control.ZRem(ctx, i.Keys.Tracing(), id).Err() // it goes by itself
+			_ = i.Control.ZRem(ctx, i.Keys.Tracing(), id).Err() // it expires anyway
 			return nil, after, room.ErrTraced
 		}
 		if err := n.awaitTracers(ctx, id, now); err != nil {
@@ -105,7 +107,7 @@ func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Fram
 	for _, entry := range entries {
 		var some []trace.Frame
 		text, _ := entry.Values["f"].(string)
-		_ = json.Unmarshal([]byte(text), &some) // that of a later version may be another
+		_ = json.Unmarshal([]byte(text), &some) // a newer version may use a different format
 		frames, after = append(frames, some...), entry.ID
 	}
 	if err != nil {
@@ -114,7 +116,8 @@ func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Fram
 	return frames, after, err
 }
 
-// awaitTracers waits until every node notes the frames of a room, and has said so after a moment, in ms.
+// awaitTracers waits until every node has confirmed, at or after since (in ms), that it is
+// recording the room's frames.
 func (n *Node) awaitTracers(ctx context.Context, id string, since int64) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, obeyedAfter, room.ErrNotObeyed)
 	defer cancel()

@@ -21,7 +21,7 @@ func TestAnyNodeShowsTheFramesOfAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	edit := []byte(`{"type":"patch","messageId":"1","documentPatches":[{"a":{"_exists":true}}]}`)
-	s.Receive(edit) // is seen, for who looks has been answered
+	s.Receive(edit) // traced, since the first Trace call has returned
 	ways := map[trace.Way]int{}
 	clustertest.Eventually(t, "a shows what goes through b", func() bool {
 		frames, next, err := a.Trace(t.Context(), "r", after)

@@ -17,7 +17,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// When a Redis is full of rooms, only who deletes some makes space, and that must not need any.
+// When Redis is full of rooms, deleting some is the only way to free space, so deleting must not
+// need any.
 func TestPeopleCanSeeToARedisThatIsFull(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
@@ -47,7 +48,7 @@ func TestPeopleCanSeeToARedisThatIsFull(t *testing.T) {
 
 	setMaxMemory(t, db, 1)
 	clustertest.Eventually(t, "the nodes to notice", func() bool { return len(a.Troubles()) > 0 && len(b.Troubles()) > 0 })
-	w.draw("waits") // before all that follows, at the same edge
+	w.draw("waits") // queued ahead of everything below, on the same edge
 	v.draw("waits, too")
 	for _, n := range []*Node{a, b} {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -74,7 +75,7 @@ func TestPeopleCanSeeToARedisThatIsFull(t *testing.T) {
 	clustertest.Eventually(t, "the room's document to be gone", func() bool { return stored() < 100_000 })
 }
 
-// A backend that makes one large room after the other fills most of Redis, but leaves what edits need.
+// A backend that keeps creating large rooms fills most of Redis but leaves space for edits.
 func TestRoomsDoNotFillRedis(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)

@@ -13,9 +13,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/gossip"
 )
 
-// Validate says what is wrong with the config, in a [room.ConfigError] for each
-// field concerned, all joined; nil if nothing is. Fields that are not set are
-// right, except Redis. It connects to nothing. [Join] calls it.
+// Validate returns a [room.ConfigError] for each invalid field, joined into one error, or nil.
+// Unset fields are valid, except Redis. It opens no connections. [Join] calls it.
 func (c Config) Validate() error {
 	var wrong []error
 	add := func(problem error) {
@@ -58,7 +57,7 @@ func (c Config) Validate() error {
 const (
 	maxName  = 100 // bytes
 	minLease = 200 * time.Millisecond
-	maxTime  = 10_000 * time.Hour // longer ones are slips
+	maxTime  = 10_000 * time.Hour // anything longer is a typo
 )
 
 func notNegative[T int | time.Duration](v T) error {
@@ -68,8 +67,7 @@ func notNegative[T int | time.Duration](v T) error {
 	return nil
 }
 
-// checkName is about what becomes a part of keys in Redis, where braces have a
-// meaning.
+// checkName validates text that becomes part of Redis keys, where braces are special.
 func checkName(text, others string) error {
 	if len(text) > maxName {
 		return fmt.Errorf("has more than %d bytes", maxName)

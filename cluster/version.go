@@ -20,28 +20,28 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// versions agrees with the other nodes on the version in which all write what they share.
-// It stands in Redis, and is one that all members read.
+// versions negotiates the format version in which all nodes write shared data. The version is
+// stored in Redis, and every member supports it.
 //
-// It goes up when all members have read a later one for a while. It goes down
-// when a node wants to join that does not read it: that node asks for it, and waits until the others
-// have written everything anew, see rewrite.go. So a cluster can be upgraded, and go back,
-// node by node.
+// It is raised once all members have supported a newer version for a while. It is lowered when a
+// joining node does not support it: that node requests a downgrade and waits until the others have
+// rewritten everything; see internal/owner/rewrite.go. A cluster can thus be upgraded and rolled
+// back one node at a time.
 type versions struct {
 	inc     *incarnation
 	current atomic.Int64
 
-	able   time.Time // since when all members have read a later version; zero: they do not
-	behind bool      // it has been logged that the others write what this build does not read
+	able   time.Time // when all members began to support a newer version; zero if they do not
+	behind bool      // already logged that this build cannot read the cluster's version
 }
 
 const (
-	// riseAfter is longer than it takes until a new node is known by its lease and by the gossip.
+	// riseAfter exceeds the time a new node takes to appear in the leases and the gossip.
 	riseAfter = 5 * time.Second
-	// askFor is how long the others go on writing an earlier version after they were last asked to,
-	// by when who asked is a member.
+	// askFor is how long nodes keep writing an older version after the last downgrade request. By
+	// then the requester is a member.
 	askFor = 10 * time.Second
-	// heardAfter is by when all others have heard that they are asked.
+	// heardAfter is how long it takes for all nodes to see a downgrade request.
 	heardAfter = 3 * format.LookInterval
 )
 
@@ -54,8 +54,8 @@ func newVersions(i *incarnation) *versions {
 // written is the version that this node writes.
 func (v *versions) written() int { return int(v.current.Load()) }
 
-// prepare finds out what to write before the node takes part. An error that is not Redis's says
-// what the node waits for, or that it never can take part.
+// prepare picks the version to write before the node joins. Any error not from Redis says what the
+// node is waiting for, or that it can never join.
 func (v *versions) prepare(ctx context.Context) error {
 	cluster, asked, err := v.look(ctx)
 	switch {
@@ -75,8 +75,8 @@ func (v *versions) prepare(ctx context.Context) error {
 	return nil
 }
 
-// look reads the cluster's version, 0 if there is none, and the one to which the nodes are asked
-// to go down, or else the newest.
+// look returns the cluster's version (0 if unset) and the requested downgrade version (the newest
+// version if there is no request).
 func (v *versions) look(ctx context.Context) (cluster, asked int, err error) {
 	k := v.inc.Keys
 	pipe := v.inc.Control.Pipeline()
@@ -94,7 +94,7 @@ func (v *versions) look(ctx context.Context) (cluster, asked int, err error) {
 	return numbers[0], max(numbers[1], format.Oldest), nil
 }
 
-// run keeps to what the cluster writes until the context ends.
+// run follows the cluster's version until ctx ends.
 func (v *versions) run(ctx context.Context) {
 	for pace.Every(ctx, format.LookInterval, nil) {
 		if err := v.update(ctx); err != nil && ctx.Err() == nil {
@@ -108,10 +108,10 @@ func (v *versions) update(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if cluster == 0 { // Redis has forgotten it
+	if cluster == 0 { // Redis lost it
 		return fitness.Agree(ctx, v.inc.Control, v.inc.Keys.Prefix, ring.Parameters(v.written()))
 	}
-	if cluster > format.Newest { // the others went up while this node joined
+	if cluster > format.Newest { // the cluster upgraded while this node was joining
 		err := v.goBack(ctx, cluster)
 		if waits := (*fitness.Error)(nil); errors.As(err, &waits) {
 			if !v.behind {
@@ -123,7 +123,7 @@ func (v *versions) update(ctx context.Context) error {
 	}
 	v.behind = false
 	least, all := v.read()
-	v.turn(max(format.Oldest, min(cluster, asked, least))) // without a key, anybody may say of a member that it reads less
+	v.turn(max(format.Oldest, min(cluster, asked, least))) // without a gossip key, anyone can understate a member's version
 	switch {
 	case least <= cluster || !all || asked < format.Newest:
 		v.able = time.Time{}
@@ -135,8 +135,7 @@ func (v *versions) update(ctx context.Context) error {
 	return nil
 }
 
-// read is the newest version that all members read, and whether all nodes that live are
-// members.
+// read returns the newest version that all members support, and whether all live nodes are members.
 func (v *versions) read() (least int, all bool) {
 	least = format.Newest
 	members := map[string]bool{v.inc.ID: true}
@@ -152,20 +151,20 @@ func (v *versions) read() (least int, all bool) {
 	return least, true
 }
 
-// turn begins to write a version.
+// turn switches this node to writing the given version.
 func (v *versions) turn(version int) {
 	before := int(v.current.Swap(int64(version)))
 	if before == version {
 		return
 	}
 	v.inc.Log.Info("what the nodes share is written in another format version from now on", "version", version, "before", before)
-	v.inc.ownership.WakeUp() // the ring may be another
+	v.inc.ownership.WakeUp() // the ring may have changed
 	if err := v.inc.gossip.TellAgain(); err != nil {
 		v.inc.Log.Warn("the others hear later of this node's format version", "error", err)
 	}
 }
 
-// move lets all nodes write another version, unless somebody was faster.
+// move changes the cluster's version, unless another node changed it first.
 func (v *versions) move(ctx context.Context, from, to int) error {
 	args := []any{from}
 	ring := ring.Parameters(to)
@@ -175,8 +174,8 @@ func (v *versions) move(ctx context.Context, from, to int) error {
 	return schema.MoveScript.Run(ctx, v.inc.Control, []string{v.inc.Keys.Cfg()}, args...).Err()
 }
 
-// goBack lets the cluster go back to what this build reads. The error says for what it waits: the
-// others must have written anew all that this build does not read.
+// goBack downgrades the cluster to a version this build supports. Until the other nodes have
+// rewritten all newer data, it returns an error that says what it is waiting for.
 func (v *versions) goBack(ctx context.Context, cluster int) error {
 	asked, err := schema.LowerScript.Run(ctx, v.inc.Control, []string{v.inc.Keys.Lower()}, format.Newest, askFor.Milliseconds()).Int64()
 	if err != nil {
@@ -193,7 +192,7 @@ func (v *versions) goBack(ctx context.Context, cluster int) error {
 	return v.move(ctx, cluster, format.Newest)
 }
 
-// later counts the partitions of which Redis has something that this build does not read.
+// later counts the partitions with data in Redis that this build cannot read.
 func (v *versions) later(ctx context.Context, cluster int) (left int, err error) {
 	k := v.inc.Keys
 	pipe := v.inc.Control.Pipeline()

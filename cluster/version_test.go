@@ -16,8 +16,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// A node joins a cluster that writes a later version when nothing is left in Redis that it does not
-// read, says meanwhile what it waits for, and then the cluster writes what it reads.
+// A node joins a cluster on a newer version once Redis holds nothing it cannot read, and reports
+// what it is waiting for until then. The cluster then writes a version the node supports.
 func TestANodeWaitsUntilTheClusterHasGoneBack(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
@@ -41,7 +41,7 @@ func TestANodeWaitsUntilTheClusterHasGoneBack(t *testing.T) {
 			}
 			asked, _ := db.HGet(t.Context(), k.Lower(), "since").Int64()
 			if now, _ := db.Time(t.Context()).Result(); now.UnixMilli()-asked > heardAfter.Milliseconds() {
-				db.Del(t.Context(), left) // it waited for nothing else
+				db.Del(t.Context(), left) // the only thing it was still waiting for
 			}
 		}
 	})
@@ -57,7 +57,8 @@ func TestANodeWaitsUntilTheClusterHasGoneBack(t *testing.T) {
 	visit(t, a, "r", "w").drawn("k")
 }
 
-// Nodes write no more than every member reads, and go up only when all that live are members.
+// Nodes write only a version that every member supports, and upgrade only when all live nodes are
+// members.
 func TestVersionsFollowTheMembers(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)

@@ -11,10 +11,11 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// hooksInterval is how often a node looks for what others have put into its queues.
+// hooksInterval is how often a node polls for entries that other nodes added to its queues.
 const hooksInterval = 500 * time.Millisecond
 
-// lookAfterHooks looks at the queues of this node's partitions when others ask for it, until the node leaves.
+// lookAfterHooks checks the queues of this node's partitions when other nodes request it, until the
+// node leaves.
 func (n *Node) lookAfterHooks() {
 	for n.config.Webhooks != nil && pace.Every(n.ctx, hooksInterval, nil) {
 		i := n.life.Load()
@@ -24,13 +25,13 @@ func (n *Node) lookAfterHooks() {
 			err = hookqueue.Rest(n.ctx, i.Storing, n.config.Prefix, woken)
 		}
 		if err != nil {
-			continue // Redis is away, of which others tell
+			continue // Redis is unavailable, which is reported elsewhere
 		}
 		i.ownership.LookForRefusals(n.ctx, woken)
 	}
 }
 
-// Refused tells webhooks of clients that did not get into a room.
+// Refused notifies webhooks of clients that were refused entry to a room.
 func (n *Node) Refused(ctx context.Context, id string, r webhook.Refusals) error {
 	if n.config.Webhooks == nil {
 		return nil
@@ -46,7 +47,7 @@ func (n *Node) webhookQueue(partition int) *hookqueue.Queue {
 	return hookqueue.New(n.life.Load().Storing, n.config.Prefix, partition)
 }
 
-// WebhookQueues are those of all partitions, whoever owns them.
+// WebhookQueues returns the queues of all partitions, regardless of owner.
 func (n *Node) WebhookQueues() []webhook.Queue {
 	queues := make([]webhook.Queue, replog.Partitions)
 	for i := range queues {

@@ -20,14 +20,14 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// application is told by webhooks.
+// application receives webhooks.
 type application struct {
 	*httptest.Server
 	mu    sync.Mutex
 	seen  map[string]bool
 	lines map[string][]string // by room
-	upto  map[string]int64    // of documents
-	last  map[string]int64    // sequences
+	upto  map[string]int64    // document timestamps
+	last  map[string]int64    // sequence numbers
 }
 
 func newApplication(t *testing.T) *application {
@@ -81,13 +81,14 @@ func (a *application) sender(t *testing.T) *webhook.Sender {
 	return s
 }
 
-// told waits until the application was told all of this of a room, and that its document has a timestamp.
+// told waits until the application has received the wanted events for a room, and document changes
+// up to timestamp.
 func (a *application) told(t *testing.T, id string, timestamp int64, want ...string) {
 	t.Helper()
 	deadline := time.Now().Add(30 * time.Second)
 	for {
 		a.mu.Lock()
-		// A node that a test crashes may still get out that its sockets close.
+		// A node crashed by a test may still manage to report that its sockets closed.
 		got, upto := strings.ReplaceAll(strings.Join(a.lines[id], "\n"), "drained", "node_died"), a.upto[id]
 		a.mu.Unlock()
 		if got == strings.Join(want, "\n") && upto == timestamp {
@@ -100,7 +101,8 @@ func (a *application) told(t *testing.T, id string, timestamp int64, want ...str
 	}
 }
 
-// Whichever node owns a room, and whoever dies: an application is told all of it, once, and in order.
+// The application receives every event once and in order, no matter which node owns the room or
+// dies.
 func TestWebhooksOfACluster(t *testing.T) {
 	t.Parallel()
 	app, addr := newApplication(t), clustertest.StartRealRedis(t)
@@ -142,7 +144,8 @@ func TestWebhooksOfACluster(t *testing.T) {
 	}
 }
 
-// A change is in a checkpoint, and nothing of it in the log, when its owner dies before anybody was told.
+// The owner dies when a change is checkpointed and trimmed from the log, but its webhook is not yet
+// sent.
 func TestWebhooksOutliveTheOwner(t *testing.T) {
 	t.Parallel()
 	app, addr := newApplication(t), clustertest.StartRealRedis(t)
@@ -165,7 +168,7 @@ func TestWebhooksOutliveTheOwner(t *testing.T) {
 	app.told(t, "r", 2, "room.created", "room.occupied", "session.joined ada", "session.left ada node_died", "room.vacated")
 }
 
-// What any node puts into a queue is sent as soon as what its owner does.
+// Events queued by any node are sent as promptly as those queued by the owner.
 func TestWebhooksOfOtherNodes(t *testing.T) {
 	t.Parallel()
 	app, addr := newApplication(t), clustertest.StartRealRedis(t)
@@ -174,7 +177,8 @@ func TestWebhooksOfOtherNodes(t *testing.T) {
 		return startNode(t, addr, func(c *Config) { c.NodeName, c.Webhooks = name, sender })
 	}
 	nodes := []*Node{node("a"), node("b")}
-	// The queues are looked at anyway, though each only twice a minute: not all of them in this time.
+	// Each queue is also polled twice a minute, but this timeout is too short for that to cover
+	// them all.
 	ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second)
 	defer cancel()
 	await := func(id string, want string) {

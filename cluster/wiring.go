@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/owner"
 )
 
-// The parts of an incarnation, from the last to the first that a frame passes.
+// Constructors for the components of an incarnation.
 
 func newEdge(i *incarnation) *edge.Edge {
 	c := i.config
@@ -47,7 +47,7 @@ func newLease(i *incarnation) *lease.Lease {
 	return lease.New(lease.Config{
 		ID: i.ID, TTL: i.config.LeaseTTL, Control: i.Control, Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal,
 		Trouble: i.Trouble, Owner: i.ownership, Counts: &i.stats.leases, End: i.End,
-		TellDead: func(incarnation string) { i.gossip.TellDead(incarnation) }, // the gossip comes later
+		TellDead: func(incarnation string) { i.gossip.TellDead(incarnation) }, // i.gossip is set later
 	})
 }
 
@@ -58,16 +58,17 @@ func newHeadroom(i *incarnation) *headroom.Headroom {
 	})
 }
 
-// owners are the owners of partitions as the parts below see them, which are made before it is known who owns what.
+// owners exposes the partition owners to the lower layers, which are built before ownership is
+// known.
 type owners struct{ i *incarnation }
 
-// Alone, Owns and Appended are those of [edge.Owners].
+// Alone, Owns and Appended implement [edge.Owners].
 func (o owners) Alone() bool             { return o.i.ownership.Alone() }
 func (o owners) Owns(partition int) bool { return o.i.ownership.Owns(partition) }
 
 func (o owners) Appended(partition int, owner, id string, batch []byte) {
 	id, before, _ := strings.Cut(id, " ")
-	_, clustered := o.i.Reading.(*redis.ClusterClient) // where each log has a reader of its own
+	_, clustered := o.i.Reading.(*redis.ClusterClient) // there, each log has its own reader
 	switch {
 	case owner == "" || clustered:
 	case owner == o.i.ID:
@@ -77,7 +78,7 @@ func (o owners) Appended(partition int, owner, id string, batch []byte) {
 	}
 }
 
-// Hear, Offer and Taken are those of [delivery.Owners].
+// Hear, Offer and Taken implement [delivery.Owners].
 func (o owners) Hear(partition int, id, before string, batch []byte) {
 	o.i.ownership.Hear(partition, id, before, batch)
 }
@@ -86,7 +87,7 @@ func (o owners) Offer(partition int, epoch uint64, from string) {
 }
 func (o owners) Taken(partition int) { o.i.ownership.Taken(partition) }
 
-// nodes are the other nodes as the owner sees them; see [owner.Nodes].
+// nodes is the owner's view of the other nodes; see [owner.Nodes].
 type nodes struct{ i *incarnation }
 
 func (n nodes) Gossiped() []gossip.Member          { return n.i.gossip.Members() }

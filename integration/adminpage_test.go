@@ -8,8 +8,8 @@ import (
 	"github.com/weftsync/weft/integration/local"
 )
 
-// TestAdminPage runs node/admin.test.mjs: the admin page in headless Chromium, of one node and of three. It leaves pictures in
-// screenshots/.
+// TestAdminPage runs node/admin.test.mjs: the admin page in headless Chromium, with one node and
+// with three. It saves images to screenshots/.
 func TestAdminPage(t *testing.T) {
 	t.Parallel()
 	if *subjectFlag != "weft" {
@@ -22,7 +22,7 @@ func TestAdminPage(t *testing.T) {
 	defer cluster.Close()
 	type node struct {
 		Name    string `json:"name"`
-		Clients string `json:"clients"` // where they connect
+		Clients string `json:"clients"` // client address
 		Admin   string `json:"admin"`
 		PID     int    `json:"pid"`
 	}

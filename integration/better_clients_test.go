@@ -7,8 +7,8 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 )
 
-// On the published server the edits of one who may only read are acknowledged and lost, and its
-// client shows them for ever. Weft tells it, and nobody else, what is true.
+// The published server acks and drops a read-only client's edits, so the client shows them forever.
+// Weft sends the actual state to that client only.
 func TestBetterReaderIsToldWhatIsTrue(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t))
@@ -30,10 +30,10 @@ func TestBetterReaderIsToldWhatIsTrue(t *testing.T) {
 	if ts := reader.mustPatch(t, "mine", edits); ts != 1 {
 		t.Errorf("acknowledged at %v", ts)
 	}
-	// The client passes over what comes before the ack.
+	// The client ignores what arrives before the ack.
 	check("after the ack", reader.mustSee(t, "patch"))
 	reader.send(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0,"documentPatches":` + edits + `}`)
-	reader.mustSee(t, "patch") // what has changed since
+	reader.mustSee(t, "patch") // the diff
 	check("on coming back", reader.mustSee(t, "patch"))
 	reader.mustSee(t, "synced")
 	if frames := writer.mustSettle(t); len(frames) > 0 {
@@ -79,7 +79,7 @@ func TestBetterPresenceBelongsToItsMaker(t *testing.T) {
 	}
 }
 
-// On the published server, all presence of a client goes with any of its tabs.
+// On the published server, closing any of a client's tabs removes all of its presence.
 func TestBetterPresenceGoesWithItsTab(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t))

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// join connects a writer to a room and waits until it is in.
+// join connects a writer to a room and waits until it has joined.
 func join(t testing.TB, s endpoint, room, client string) *wsClient {
 	t.Helper()
 	c := mustDial(t, s.url(room, client, token(room, true, time.Hour)))
@@ -15,7 +15,7 @@ func join(t testing.TB, s endpoint, room, client string) *wsClient {
 	return c
 }
 
-// awaitCount waits for the frame that tells how many clients are in the room.
+// awaitCount waits for a clientCount frame that reports n clients.
 func (c *wsClient) awaitCount(t testing.TB, n int) {
 	t.Helper()
 	c.mustSeeWhere(t, fmt.Sprintf("clientCount %d", n), func(f frame) bool {
@@ -23,8 +23,8 @@ func (c *wsClient) awaitCount(t testing.TB, n int) {
 	})
 }
 
-// On the published server such a frame ends the whole process. Weft closes the socket it came from,
-// says where the fault is, and nobody else notices.
+// A malformed frame crashes the published server. Weft closes the sender's socket and reports where
+// the error is. Other clients are unaffected.
 func TestBetterMalformedMessageClosesOnlyItsSocket(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t), "--max-buffer-length", "1000")
@@ -77,7 +77,7 @@ func TestBetterMalformedMessageClosesOnlyItsSocket(t *testing.T) {
 			if frames := neighbour.mustSettle(t); len(frames) > 0 {
 				t.Errorf("the neighbour got %v", texts(frames))
 			}
-			// Nothing of the frame was applied, not even what came before its fault.
+			// No part of the frame was applied, not even the part before the error.
 			if ts := neighbour.mustPatch(t, "after", `[{"n/A":{"_exists":true}}]`); ts != 1 {
 				t.Errorf("the neighbour's patch is number %v of the room", ts)
 			}

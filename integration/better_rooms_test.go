@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// On the published server two first joins at once make two rooms, and one of them is lost.
+// On the published server two concurrent first joins create two rooms, and one of them is lost.
 func TestBetterFirstJoinsAtOnceShareOneRoom(t *testing.T) {
 	t.Parallel()
 	const rooms = 60
@@ -40,7 +40,7 @@ func TestBetterFirstJoinsAtOnceShareOneRoom(t *testing.T) {
 	for i, pair := range pairs {
 		pair[0].awaitCount(t, 2)
 		pair[1].awaitCount(t, 2)
-		pair[1].mustSync(t, 0) // until it asks, changes are held back for a second
+		pair[1].mustSync(t, 0) // before a sync, changes are held back for a second
 		if ts := pair[0].mustPatch(t, "m", `[{"new/A":{"_exists":true}}]`); ts != 2 {
 			t.Errorf("room %d: the patch has timestamp %v, want 2", i, ts)
 		}
@@ -51,7 +51,7 @@ func TestBetterFirstJoinsAtOnceShareOneRoom(t *testing.T) {
 	}
 }
 
-// On the published server a roomId with ../ leaves the data folder.
+// On the published server a roomId with ../ escapes the data folder.
 func TestBetterRoomIDsStayInTheDataFolder(t *testing.T) {
 	t.Parallel()
 	outer := t.TempDir()
@@ -137,7 +137,7 @@ func TestBetterUnreadableSnapshotIsKept(t *testing.T) {
 		}
 	}
 	join(t, s, "fine", "c").mustPatch(t, "m", `[{"b/B":{"_exists":true}}]`)
-	for room := range bad { // again: the refusal lasts
+	for room := range bad { // a second attempt is refused too
 		if why := mustDial(t, s.url(room, "c", token(room, true, time.Hour))).mustEnd(t); !strings.Contains(why.Reason, "unreadable") {
 			t.Errorf("%s: the second time %v", room, why)
 		}
@@ -204,7 +204,7 @@ func TestBetterFailedSaveIsShownAndRepaired(t *testing.T) {
 	waitFor(t, "saves to go on", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":4`)) })
 }
 
-// The published server's data folder opens as it is, and the other way round.
+// Weft opens the published server's data folder unchanged, and vice versa.
 func TestDataFolderMovesBothWays(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -230,8 +230,8 @@ func TestDataFolderMovesBothWays(t *testing.T) {
 	}
 }
 
-// The published server gives out timestamps again that it has forgotten: a client that had seen the
-// forgotten ones, and comes back when the room has as many again, misses what they stand for now.
+// The published server reuses timestamps that it has lost. A client that saw the originals and
+// reconnects after the room has reached them again misses the new changes.
 func TestBetterForgottenTimestampsAreNotGivenOutAgain(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t))
@@ -273,13 +273,13 @@ func TestBetterForgottenTimestampsAreNotGivenOutAgain(t *testing.T) {
 		if diff, resync := asked(join(t, s, "r", "cem"), 3); resync || len(diff) != 3 {
 			t.Errorf("cem, who has seen 3, is asked: %v; and gets %s", resync, compact(diff))
 		}
-		s.stop(t) // and the room remembers
+		s.stop(t) // this must survive a restart
 		s = startNodes(t, s.data)
 	}
 }
 
-// The same if nobody says what was forgotten before others go on: after a crash a room that was not
-// saved since knows by itself.
+// Timestamps are not reused even if others keep editing before any client reports the loss. A room
+// that has not been saved since a crash detects this itself.
 func TestBetterNothingIsGivenOutAgainAfterACrash(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -298,7 +298,7 @@ func TestBetterNothingIsGivenOutAgainAfterACrash(t *testing.T) {
 	if diff, at := join(t, s, "r", "new").mustSync(t, 0); len(diff) != 3 || at != 3 {
 		t.Fatalf("the room is at %v with %s", at, compact(diff))
 	}
-	see(join(t, s, "r", "cem"), 6, 8) // as many as were lost, and more
+	see(join(t, s, "r", "cem"), 6, 8) // more than were lost
 	ann := join(t, s, "r", "ann")
 	ann.send(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":5}`)
 	if since := ann.mustSee(t, "resync").value["since"]; since != 3.0 {
@@ -310,7 +310,7 @@ func TestBetterNothingIsGivenOutAgainAfterACrash(t *testing.T) {
 	}
 	s.stop(t)
 
-	// Now it is saved, and a clean stop is no crash.
+	// Now the room is saved, and a clean stop does not count as a crash.
 	s = startWeft(t, dir)
 	cem := join(t, s, "r", "cem")
 	_, before := cem.mustSync(t, 0)
@@ -319,7 +319,8 @@ func TestBetterNothingIsGivenOutAgainAfterACrash(t *testing.T) {
 	}
 }
 
-// A room that the crash has taken as a whole is as careful as one that has only gone back.
+// A room lost entirely in a crash avoids reusing timestamps, just like a room that was only rolled
+// back.
 func TestBetterNothingIsGivenOutAgainWhenARoomWasNeverSaved(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -51,7 +51,7 @@ func TestBetterLateCloseKeepsPresence(t *testing.T) {
 	}
 }
 
-// On the published server half-open sockets stay for ever.
+// On the published server half-open sockets stay open forever.
 func TestBetterHalfOpenSocketIsDropped(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t), "--ping-interval", "100ms", "--pong-timeout", "300ms")
@@ -88,7 +88,7 @@ func TestBetterSlowConsumerIsClosedAlone(t *testing.T) {
 	fast.awaitCount(t, 3)
 	writer.awaitCount(t, 3)
 
-	// Until the kernel's buffers and the queue are full.
+	// Send until the kernel's buffers and the queue are full.
 	text := strings.Repeat("x", 32<<10)
 	sent := 0
 	for dropped := false; !dropped; {
@@ -104,7 +104,8 @@ func TestBetterSlowConsumerIsClosedAlone(t *testing.T) {
 	if n := s.metric(t, `weft_closes_total{reason="slow_consumer"}`); n != 1 {
 		t.Errorf("the metric counts %v slow consumers", n)
 	}
-	// All that was sent before is delivered when it reads again, then the reason, in order.
+	// When the client resumes reading, it gets everything already sent, in order, then the close
+	// reason.
 	slow.upgraded(t)
 	got, why := slow.closing(t)
 	if why.Code != 1013 || why.Reason != "slow consumer" {
@@ -113,7 +114,7 @@ func TestBetterSlowConsumerIsClosedAlone(t *testing.T) {
 	if got > sent {
 		t.Errorf("the slow one got %d frames of %d", got, sent)
 	}
-	// It comes back and gets what it missed.
+	// The client reconnects and gets what it missed.
 	back := join(t, s, room, "slow")
 	if diff, ts := back.mustSync(t, 0); ts != float64(sent) || diff["k/A"].(map[string]any)["n"] != float64(sent) {
 		t.Errorf("back again it got timestamp %v of %d", ts, sent)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// TestBrowser runs node/browser.test.mjs: two pages of the playground in headless Chromium. It leaves
-// pictures in screenshots/.
+// TestBrowser runs node/browser.test.mjs: two playground pages in headless Chromium. It saves
+// images to screenshots/.
 func TestBrowser(t *testing.T) {
 	t.Parallel()
 	if *subjectFlag != "weft" {
@@ -16,7 +16,7 @@ func TestBrowser(t *testing.T) {
 	runNode(t, 4*time.Minute, []string{"CHROMIUM=" + need(t, chromium)}, "--test", "--test-force-exit", "--test-reporter", "spec", "browser.test.mjs")
 }
 
-// TestDraft runs node/draft.test.mjs: people who write on one note at once lose no letter.
+// TestDraft runs node/draft.test.mjs: concurrent typing in one note loses no characters.
 func TestDraft(t *testing.T) {
 	t.Parallel()
 	runNode(t, time.Minute, nil, "--test", "--test-reporter", "spec", "draft.test.mjs")

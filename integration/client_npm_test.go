@@ -16,8 +16,8 @@ func TestClient(t *testing.T) {
 	runNode(t, 3*time.Minute, nil, "--test", "--test-force-exit", "--test-reporter", "spec", "client.test.mjs")
 }
 
-// runNode runs Node in the folder node, with Weft's binary in WEFT_BIN, and fails the test, showing
-// what Node said, unless it exits with 0. It is ended after the given time.
+// runNode runs Node in the node directory, with Weft's binary in WEFT_BIN, and kills it after
+// limit. Unless Node exits with 0, the test fails and shows its output.
 func runNode(t *testing.T, limit time.Duration, env []string, args ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
@@ -29,7 +29,7 @@ func runNode(t *testing.T, limit time.Duration, env []string, args ...string) {
 		cmd.Env = append(cmd.Env, "WEFT_BIN="+need(t, weftBinary))
 	}
 	cmd.Env = append(cmd.Env, env...)
-	// The tests start servers; a group of their own lets an impatient end reach them as well.
+	// The tests start servers. A separate process group lets a timeout kill those too.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	out, err := cmd.CombinedOutput()

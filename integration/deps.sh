@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs what the integration tests need and the machine lacks, where that
-# is possible: Debian packages, as root. Says what to install where it is not.
+# Installs the integration tests' missing dependencies as Debian packages. Without root or apt, prints what to
+# install.
 set -euo pipefail
 
 missing=()

@@ -16,12 +16,13 @@ var (
 	subjectFlag   = flag.String("subject", "weft", "what the published server is held against: weft, or published to check the tests")
 )
 
-// TestDifferential plays random sequences on the published server and on Weft, each sequence in a
-// room of its own, and compares every frame that every client gets. After two thirds of every
-// sequence both servers are stopped, what they have saved is compared, and both are started again.
+// TestDifferential plays random sequences on the published server and on Weft, each in its own
+// room, and compares every frame that every client receives. Two thirds of the way through, it
+// stops both servers, compares their saved state, and restarts them.
 //
-// If Weft is three nodes, the clients of a room are spread over them, and their frames are the same
-// still: a frame with document and presence stays one, and everybody hears of everything in one order.
+// If Weft runs as three nodes, a room's clients are spread over them and the frames must still
+// match: a frame with both document and presence patches is not split, and all clients see the same
+// order.
 func TestDifferential(t *testing.T) {
 	var seeds []uint64
 	for i := range *sequencesFlag {
@@ -76,9 +77,9 @@ func TestDifferential(t *testing.T) {
 	d.start()
 	for i, p := range plays {
 		p.restart(d.servers[0], d.servers[1])
-		// Everybody is new after the restart, so the watcher has to come first again.
+		// The restart disconnected all clients, so the watcher must join first again.
 		second := append([]step{sequences[i][0]}, sequences[i][pause:]...)
-		// And at the end some who were never there ask for everything, one at each of three nodes.
+		// Finally, new clients request the whole document, one on each of three nodes.
 		for slot := 1; slot <= 3; slot++ {
 			second = append(second,
 				step{Kind: stepLeave, Slot: slot},
@@ -92,7 +93,7 @@ func TestDifferential(t *testing.T) {
 	d.stop(seeds)
 }
 
-// duel is a pair of servers, each over its own data.
+// duel is a pair of servers, each with its own data.
 type duel struct {
 	t       *testing.T
 	data    [2]string
@@ -115,8 +116,8 @@ func (d *duel) start() {
 	}
 }
 
-// stop ends both servers and compares what they have saved. A room that was never written may be saved
-// or not.
+// stop stops both servers and compares their saved state. Saving a room that was never written is
+// optional.
 func (d *duel) stop(seeds []uint64) {
 	d.servers[0].stop(d.t)
 	if sharedRedis != "" && *subjectFlag == "weft" {
@@ -130,8 +131,8 @@ func (d *duel) stop(seeds []uint64) {
 	d.compareSaved(seeds)
 }
 
-// compareSaved compares what is saved of the rooms. Nodes leave to others what is not saved yet, for it is
-// in the log; the last one saves everything.
+// compareSaved compares the saved rooms. A stopping node leaves unsaved changes to the other nodes,
+// since they are in the log. The last node saves everything.
 func (d *duel) compareSaved(seeds []uint64) {
 	for _, seed := range seeds {
 		room := fmt.Sprintf("seed-%d", seed)
@@ -155,8 +156,9 @@ func (d *duel) saved(i int, room string) any {
 	return v
 }
 
-// shrink drops steps while the rest, played in a fresh room, still ends in a difference. Only the
-// first failure is worth it, and only one from before the restart can be had again in a fresh room.
+// shrink drops steps as long as the rest still produce a difference in a fresh room. Only the first
+// failure is worth shrinking, and only a failure before the restart can be reproduced in a fresh
+// room.
 func (d *duel) shrink(steps []step, found *difference, from int) (report string) {
 	report = "(not cut down)"
 	if from > 0 {

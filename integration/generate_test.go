@@ -8,11 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// A sequence is made in full before it is played, from its seed alone, so that it can be played
-// again, and cut down, step by step. What only the play knows (the room's timestamp, who is
-// connected) is filled in or skipped there, alike on both servers.
+// A sequence is generated up front from its seed, so that it can be replayed and shrunk step by
+// step. Anything that depends on run-time state (the room's timestamp, who is connected) is filled
+// in or skipped during play, identically on both servers.
 
-// Slots are the clients of a sequence. Slot 0 is there from the beginning to the end, to watch.
+// Slots are the clients of a sequence. Slot 0 stays connected throughout as an observer.
 const (
 	watcher = 0
 	slots   = 5
@@ -34,20 +34,20 @@ type step struct {
 
 	// Join: the identity, and what is wrong with the request ("" for nothing).
 	Client string
-	Write  bool // may the token write; for a refresh, too
+	Write  bool // whether the token allows writes; also for a refresh
 	Path   string
 	Defect string // "room", "client", "token": missing. "forged": a token with a wrong signature
 
-	// Send, and join: these frames go out at once, without waiting for anything. In them, @ts±N@
-	// stands for the room's timestamp plus N, and @me@ for the clientId.
+	// Send and join: frames sent back to back. @ts±N@ stands for the room's timestamp plus N, and
+	// @me@ for the clientId.
 	Frames []string
 	Split  bool // the frames go out in fragments
-	// Mismatches counts those of Frames that the servers answer with `version-mismatch`.
+	// Mismatches is how many of Frames the servers answer with `version-mismatch`.
 	Mismatches int
-	// Presence tells that Frames may set presence.
+	// Presence is true if Frames may set presence.
 	Presence bool
 
-	// Leave: without a goodbye, or thrown out for text that is not UTF-8.
+	// Leave: without a close frame, or closed by the server for invalid UTF-8.
 	Cut, Broken bool
 }
 
@@ -66,7 +66,7 @@ func (s step) String() string {
 
 type generator struct{ *rand.Rand }
 
-// generate makes the sequence of a seed.
+// generate returns the sequence for a seed.
 func generate(seed uint64, steps int) []step {
 	g := generator{rand.New(rand.NewPCG(seed, 0x77656674))}
 	out := []step{
@@ -153,8 +153,8 @@ func (g generator) addFrame(s *step) {
 
 var (
 	messageIDs = []string{"m1", "client-1-17", "", "ü€😀", "\xed\xa0\x80", "a\"b\\c\x00\n", strings.Repeat("long", 300)}
-	// Whole numbers a little beyond the room's timestamp are left out: to Weft they say that the room has
-	// forgotten something. TestBetterForgottenTimestampsAreNotGivenOutAgain has them.
+	// Integers slightly above the room's timestamp are omitted, because Weft takes them as evidence
+	// of lost data. TestBetterForgottenTimestampsAreNotGivenOutAgain covers them.
 	sinces = []string{
 		"", "0", "0", "0", "@ts+0@", "@ts+0@", "@ts-1@", "@ts-3@", "@ts-3@", "@ts-10@", "@ts-0.5@", "@ts+0.5@",
 		"@ts+1000.5@", "1e16", "-1", "-0", "-3.5e2", "1e300", "0.5", "9007199254740993", "1e-320",
@@ -178,8 +178,8 @@ func (g generator) lists(s *step) []string {
 	return members
 }
 
-// patches makes a list of patches. Every key but a singleton's begins with the prefix: in presence,
-// Weft lets nobody change the keys of others.
+// patches generates a patch list. All keys except singletons start with prefix, because Weft does
+// not let a client change another client's presence keys.
 func (g generator) patches(keys []string, prefix string) string {
 	if g.chance(5) {
 		return "[]"
@@ -200,16 +200,17 @@ func (g generator) patches(keys []string, prefix string) string {
 	return "[" + strings.Join(list, g.space()+",") + "]"
 }
 
-// Few keys and fields, so that patches meet; strange ones, so that nothing leans on their form.
-// Names that JavaScript's prototypes know are left out: what the published server does with them is
-// an accident.
+// Keys and fields are few so that patches collide, and odd so that nothing depends on their form.
+// Names on JavaScript prototypes are omitted, because the published server's handling of them is
+// accidental.
 var (
 	documentKeys = []string{
 		"a/Block", "a/Block", "a/Block", "b/Block", "b/Block", "a/Pen", "a/Pen", "SINGLETON/camera",
 		"", "a/b/c", "no slash", "é/ü", "\xed\xa0\x80/lone", "😀/face", "\x00", "\"quoted\\\"/x", "17", "\u2028/<&>",
 	}
 	presenceKeys = []string{"p/Cursor", "p/Cursor", "q/Cursor", "r/Cursor", "SINGLETON/me", "", "a/Block", "é/ü"}
-	// A value with a "__buf" of 1 but no runs ends the published process, so nested names have no "__buf".
+	// A value with a "__buf" of 1 but no runs crashes the published server, so nested names omit
+	// "__buf".
 	nestedNames = []string{"x", "len", "runs", "_exists", "", "ü", "\xed\xb0\x80", "3"}
 	fields      = []string{"x", "x", "y", "pts", "pts", "pts", "buf", "_version", "", "ü", "\xed\xb0\x80", "3", "__buf", "_Exists"}
 )
@@ -285,8 +286,8 @@ func (g generator) numbers(n int) string {
 	return "[" + strings.Join(list, ",") + "]"
 }
 
-// Too big numbers (1e400) are left out: JavaScript reads them as Infinity and writes that as null;
-// no JavaScript client can send one.
+// Overflowing numbers (1e400) are omitted. JavaScript parses them as Infinity and serializes that
+// as null, so no JavaScript client can send one.
 var plainValues = []string{
 	"0", "-0", "1", "1.0", "-1.5e-7", "1E+2", "123456789012345678901234567890", "0.1", "5e-324", "1e-400",
 	"1.7976931348623157e308", "9007199254740993", "1e21", "-123456789.123456789",
@@ -345,7 +346,7 @@ func (g generator) junk() string {
 	})
 }
 
-// object writes members in any order, sometimes with a name twice: the last counts.
+// object writes members in random order, sometimes with a duplicate name, where the last one wins.
 func (g generator) object(members []string) string {
 	members = append([]string(nil), members...)
 	g.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })

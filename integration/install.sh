@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# install.sh WHO PACKAGE...: installs Debian packages, as root, or says what to install for whom. Starts nothing.
+# install.sh WHO PACKAGE...: installs Debian packages as root, or prints that WHO needs them. Starts nothing.
 set -euo pipefail
 
 who=$1
@@ -9,7 +9,7 @@ if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null; then
   exit 1
 fi
 
-# Only the programs are wanted: apt must not start a Redis, a load balancer or a daemon.
+# Only the binaries are needed: keep apt from starting Redis, a load balancer or a daemon.
 policy=/usr/sbin/policy-rc.d
 if [ ! -e "$policy" ]; then
   printf '#!/bin/sh\nexit 101\n' >"$policy"
@@ -19,7 +19,7 @@ fi
 export DEBIAN_FRONTEND=noninteractive
 apt-get update -qq
 case " $* " in *" docker.io "*)
-  # Newer Debians pack the client on its own.
+  # Newer Debian releases package the client separately.
   if apt-cache show docker-cli >/dev/null 2>&1; then set -- "$@" docker-cli; fi ;;
 esac
 apt-get install -y -qq --no-install-recommends "$@" >/dev/null

@@ -10,12 +10,12 @@ import (
 	"unicode/utf8"
 )
 
-// parseJS reads JSON the way JavaScript's JSON.parse does: numbers are float64 (too big ones
-// infinite), the last of equal names wins, lone surrogates stay what they are. Strings come as Go
-// strings in which a lone surrogate is its three bytes, so equal means equal in JavaScript.
-// Values are nil, bool, float64, string, []any (never nil) and map[string]any.
+// parseJS parses JSON like JavaScript's JSON.parse: numbers are float64 (infinite on overflow), the
+// last duplicate name wins, and lone surrogates are preserved. A lone surrogate is encoded as three
+// bytes, so Go string equality matches JavaScript's. Values are nil, bool, float64, string, []any
+// (never nil) and map[string]any.
 //
-// encoding/json cannot be used for this: it turns lone surrogates into U+FFFD and refuses big numbers.
+// encoding/json is unsuitable: it turns lone surrogates into U+FFFD and rejects large numbers.
 func parseJS(text []byte) (any, error) {
 	if !utf8.Valid(text) {
 		return nil, errors.New("not UTF-8")
@@ -27,7 +27,7 @@ func parseJS(text []byte) (any, error) {
 	return p.value(), nil
 }
 
-// sameJS tells whether JavaScript would call two parsed values deeply equal (-0 and 0 are).
+// sameJS reports whether two parsed values are deeply equal in JavaScript, with -0 equal to 0.
 func sameJS(a, b any) bool { return reflect.DeepEqual(a, b) }
 
 // jsParser walks text that is known to be valid JSON, so it checks nothing.
@@ -36,7 +36,7 @@ type jsParser struct {
 	pos  int
 }
 
-// next skips white space, commas and colons, and looks at the byte that follows.
+// next skips white space, commas and colons, and peeks at the next byte.
 func (p *jsParser) next() byte {
 	for {
 		switch c := p.text[p.pos]; c {
@@ -93,7 +93,7 @@ func (p *jsParser) number() any {
 		}
 		break
 	}
-	f, _ := strconv.ParseFloat(string(p.text[start:p.pos]), 64) // the error is of range: f is ±Inf
+	f, _ := strconv.ParseFloat(string(p.text[start:p.pos]), 64) // on a range error f is ±Inf
 	return f
 }
 

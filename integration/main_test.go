@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// patience bounds every single wait of these tests. It is long because the machine may be busy; no
-// test waits this long unless it fails.
+// patience bounds every wait in these tests. It is long because the machine may be busy. Only a
+// failing test waits this long.
 const patience = 20 * time.Second
 
 func TestMain(m *testing.M) {
@@ -59,7 +59,7 @@ var (
 	})
 )
 
-// need gives a tool's path, or fails the test with the sentence that says how to get it.
+// need returns a tool's path, or fails the test with installation instructions.
 func need(t testing.TB, tool func() (string, error)) string {
 	t.Helper()
 	path, err := tool()

@@ -20,23 +20,23 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// These tests hold much memory of a server, and want to know how much it then has at most, and
-// whether a bystander in another room is served meanwhile.
+// These tests put a server under memory pressure. They check its peak memory, and that a bystander
+// in another room is still served.
 
 const (
 	memoryLimit = "1GiB"
-	// mostMemory is what the whole process may take under that limit.
+	// mostMemory bounds the whole process's memory under that limit.
 	mostMemory = 1536 << 20
-	// strangersMemory is what it may take for those who have no grant.
+	// strangersMemory bounds its memory for connections without a grant.
 	strangersMemory = 128 << 20
-	// mostWait is for how long nearly all edits of a bystander may wait. It should be a quarter of a
-	// second; the rest is for a machine that has other things to do.
+	// mostWait bounds the latency of nearly all of a bystander's edits. The target is a quarter of
+	// a second; the rest is slack for a busy machine.
 	mostWait = 2 * time.Second
-	// attackFor is how long the others go on.
+	// attackFor is the duration of an attack.
 	attackFor = 12 * time.Second
 )
 
-// peak is the most memory that a process has had, in bytes.
+// peak returns a process's peak memory in bytes.
 func peak(t testing.TB, s *server) int {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
@@ -53,7 +53,7 @@ func peak(t testing.TB, s *server) int {
 	return 0
 }
 
-// bystander edits another room until it is told to stop. Every edit must be acknowledged, and nearly all soon.
+// bystander edits another room until stopped. Every edit must be acked, and nearly all promptly.
 func bystander(t *testing.T, s *server) (stop func()) {
 	c := join(t, s, "elsewhere", "bystander")
 	done := make(chan struct{})
@@ -103,7 +103,7 @@ func expectPeak(t *testing.T, s *server, most int) {
 	}
 }
 
-// largeRoom writes a room of so many MiB into a data folder.
+// largeRoom writes a room of the given size to a data folder.
 func largeRoom(t *testing.T, dir, room string, mib int) {
 	t.Helper()
 	f, err := os.Create(filepath.Join(dir, room+".json"))
@@ -127,7 +127,7 @@ func largeRoom(t *testing.T, dir, room string, mib int) {
 	}
 }
 
-// crowd runs n attackers until the time is over.
+// crowd runs n attackers for attackFor.
 func crowd(n int, attack func(i int, until time.Time)) {
 	var all sync.WaitGroup
 	until := time.Now().Add(attackFor)
@@ -141,14 +141,14 @@ func crowd(n int, attack func(i int, until time.Time)) {
 	all.Wait()
 }
 
-// connect is a socket that is upgraded, or nil if the server refuses it or the connection breaks.
+// connect returns an upgraded socket, or nil if the server refuses it or the connection breaks.
 func connect(t testing.TB, url string, until time.Time, frames ...string) *rawConn {
 	c := rawDial(t, url, frames...)
 	_ = c.SetDeadline(until.Add(time.Second))
 	response, err := http.ReadResponse(c.in, nil)
 	if err != nil || response.StatusCode != http.StatusSwitchingProtocols {
 		c.Close()
-		time.Sleep(100 * time.Millisecond) // as any client waits before it tries again
+		time.Sleep(100 * time.Millisecond) // back off like a real client
 		return nil
 	}
 	return c
@@ -181,7 +181,7 @@ func TestMemoryReadersOfALargeRoomThatHardlyRead(t *testing.T) {
 func unfinished(c *rawConn, until time.Time) {
 	go io.Copy(io.Discard, c.in) // ends with the connection
 	piece := appendFrame(nil, 0, make([]byte, 1<<20))
-	piece[0] = 0 // more is to come
+	piece[0] = 0 // not the final fragment
 	first := append([]byte{1}, piece[1:]...)
 	for i := range 31 {
 		if i > 0 {
@@ -260,7 +260,7 @@ func TestMemoryManyLargeMessagesAtOnce(t *testing.T) {
 		}
 		defer c.Close()
 		go io.Copy(io.Discard, c.in)
-		_, _ = c.Write(message) // if it fails, so does the next
+		_, _ = c.Write(message) // on failure the next write fails too
 		for time.Now().Before(until) {
 			if _, err := c.Write(appendFrame(nil, 10, nil)); err != nil {
 				return
@@ -272,7 +272,7 @@ func TestMemoryManyLargeMessagesAtOnce(t *testing.T) {
 	expectPeak(t, s, mostMemory)
 }
 
-// Each question is short, and each answer a quarter of a megabyte that is built for it alone.
+// Each request is short, but needs its own quarter-megabyte response.
 func TestMemoryManyAnswersThatNobodyReads(t *testing.T) {
 	dir := t.TempDir()
 	f, err := os.Create(filepath.Join(dir, "small.json"))
@@ -303,8 +303,8 @@ func TestMemoryManyAnswersThatNobodyReads(t *testing.T) {
 	expectPeak(t, s, mostMemory)
 }
 
-// More connections than the process may have files: who looks after it is still answered, rooms are
-// still saved, and clients still come in.
+// With more connections than the open file limit, admin requests are still answered, rooms are
+// still saved, and clients can still join.
 func TestStrangersLeaveFilesForOthers(t *testing.T) {
 	dir := t.TempDir()
 	addr, admin := freeAddr(t), freeAddr(t)

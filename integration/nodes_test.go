@@ -15,20 +15,20 @@ import (
 	"github.com/weftsync/weft/cluster"
 )
 
-// sharedRedis is where Redis is, for the tests that hold three nodes, which share their rooms by it, to
-// what one is held to; empty if it is one. The tests in docker/ run them so.
+// sharedRedis is a Redis URL. If it is set, tests run against three nodes that share this Redis
+// instead of a single node. The tests in docker/ set it.
 var sharedRedis = os.Getenv("WEFT_TEST_REDIS")
 
-// nodes are what clients take for one server: a Weft with its own data folder, or three that share
-// their rooms. Other such nodes can follow them over the same data.
+// nodes appears to clients as one server: a single Weft with a data folder, or three nodes that
+// share their rooms. Later instances can reuse the data.
 type nodes struct {
 	all []*server
-	// data is the data folder, or what the names of all keys in Redis begin with.
+	// data is the data folder or the Redis key prefix.
 	data string
 	next atomic.Int64
 }
 
-// newData makes room for the data of nodes.
+// newData returns a fresh data folder or key prefix.
 func newData(t testing.TB) string {
 	t.Helper()
 	if sharedRedis == "" {
@@ -37,8 +37,8 @@ func newData(t testing.TB) string {
 	return "weft-test-" + rand.Text() + ":"
 }
 
-// startNodes runs nodes over data, with short saves. args follow the usual flags, so they can say them
-// again with other values.
+// startNodes starts nodes on data, with a short save interval. args come after the default flags
+// and can override them.
 func startNodes(t testing.TB, data string, args ...string) *nodes {
 	t.Helper()
 	if sharedRedis == "" {
@@ -62,7 +62,7 @@ func startNodes(t testing.TB, data string, args ...string) *nodes {
 	for _, s := range n.all {
 		awaitReady(t, s)
 	}
-	// The first one may have taken all partitions of rooms before it found the others.
+	// The first node may have claimed all partitions before it discovered the others.
 	waitFor(t, "every node to own its part", func() bool {
 		sum := 0.0
 		for _, s := range n.all {
@@ -77,7 +77,7 @@ func startNodes(t testing.TB, data string, args ...string) *nodes {
 	return n
 }
 
-// partitions is how many parts the rooms fall into, each of which has an owner.
+// partitions is the number of partitions in a cluster.
 const partitions = 271
 
 // endpoint is what clients connect to: a server, or nodes.
@@ -85,7 +85,7 @@ type endpoint interface {
 	url(room, client, token string) string
 }
 
-// url is where a client of this room connects: every time at another node.
+// url returns a client's URL for a room, rotating through the nodes.
 func (n *nodes) url(room, client, token string) string {
 	i := int(n.next.Add(1)) % len(n.all)
 	return n.all[i].url(room, client, token)
@@ -103,7 +103,7 @@ func (n *nodes) metric(t testing.TB, name string) float64 {
 	return sum
 }
 
-// stop ends the nodes, one after the other.
+// stop stops the nodes one at a time.
 func (n *nodes) stop(t testing.TB) {
 	t.Helper()
 	for _, s := range n.all {
@@ -114,7 +114,7 @@ func (n *nodes) stop(t testing.TB) {
 	}
 }
 
-// saved is the room as it is saved, in the form of the published server's data file; nil if it is not.
+// saved returns the saved room in the published server's file format, or nil if it was not saved.
 func (n *nodes) saved(t testing.TB, room string) []byte {
 	t.Helper()
 	if sharedRedis == "" || n.name() != "weft" {

@@ -24,10 +24,10 @@ type side struct {
 type play struct {
 	room     string
 	sides    [2]*side
-	identity [slots]string // who is connected, "" for nobody; alike on both sides
+	identity [slots]string // connected client id or ""; same on both sides
 	canWrite [slots]bool
 	presence map[string]bool // which clients may have presence
-	ts       float64         // the room's timestamp, as frames have told
+	ts       float64         // the room's timestamp, as seen in frames
 }
 
 func newPlay(room string, a, b *nodes) *play {
@@ -38,8 +38,8 @@ func newPlay(room string, a, b *nodes) *play {
 	}
 }
 
-// restart forgets the sockets, which the servers' end has closed, and goes on with new servers over
-// the same data.
+// restart drops the sockets that the shutdown closed, and continues with new servers on the same
+// data.
 func (p *play) restart(a, b *nodes) {
 	p.drop()
 	p.sides[0].srv, p.sides[1].srv = a, b
@@ -58,7 +58,7 @@ func (p *play) drop() {
 	}
 }
 
-// difference is what a play stops at.
+// difference is a mismatch between the servers. It ends a play.
 type difference struct {
 	at   int
 	step step
@@ -79,8 +79,8 @@ func (p *play) run(steps []step, from, to int) *difference {
 	return nil
 }
 
-// step plays one step on both sides and says how they differ, if they do. Steps that make no sense
-// now (an empty slot speaks, a full one joins) are passed over, so that any part of a sequence is one.
+// step plays one step on both sides and describes any difference. Inapplicable steps (an empty slot
+// sends, an occupied slot joins) are skipped, so that any subsequence is valid.
 func (p *play) step(s step) string {
 	present := p.identity[s.Slot] != ""
 	if present == (s.Kind == stepJoin) {
@@ -111,7 +111,7 @@ func (p *play) step(s step) string {
 	return ""
 }
 
-// note keeps what later steps depend on.
+// note records the state that later steps depend on.
 func (p *play) note(s step, got *outcome, ends bool) {
 	switch {
 	case s.Kind == stepJoin && s.Defect == "":
@@ -139,7 +139,7 @@ func (p *play) note(s step, got *outcome, ends bool) {
 	}
 }
 
-// shared tells whether another slot is connected under the same clientId.
+// shared reports whether another slot is connected under the same clientId.
 func (p *play) shared(slot int) bool {
 	for other := range slots {
 		if other != slot && p.identity[other] == p.identity[slot] {
@@ -155,8 +155,8 @@ func (p *play) hasTwinWithPresence(slot int) bool {
 
 var placeholder = regexp.MustCompile(`@ts([+-][0-9.]+)@`)
 
-// withoutTruth leaves out what Weft tells, on purpose, to one who may only read and has tried to
-// write: TestBetterReaderIsToldWhatIsTrue has it.
+// withoutTruth removes the corrections that Weft deliberately sends to a read-only client that
+// tried to write. TestBetterReaderIsToldWhatIsTrue covers them.
 func withoutTruth(published, weft []frame) (out []frame) {
 	for _, f := range weft {
 		more := len(out) < len(published) && sameJS(published[len(out)].value, f.value)
@@ -168,15 +168,15 @@ func withoutTruth(published, weft []frame) (out []frame) {
 	return out
 }
 
-// fill writes the room's timestamp and the clientId where the frames ask for them.
+// fill substitutes the room's timestamp and the clientId for their placeholders.
 func (p *play) fill(frames []string, client string) []string {
 	out := make([]string, len(frames))
 	for i, text := range frames {
-		text = strings.ReplaceAll(text, "@me@", client) // none needs escapes in JSON
+		text = strings.ReplaceAll(text, "@me@", client) // client ids need no JSON escaping
 		out[i] = placeholder.ReplaceAllStringFunc(text, func(m string) string {
 			n, err := strconv.ParseFloat(placeholder.FindStringSubmatch(m)[1], 64)
 			if err != nil {
-				panic(err) // the expression admits numbers only
+				panic(err) // the regexp matches only numbers
 			}
 			return strconv.FormatFloat(p.ts+n, 'g', -1, 64)
 		})
@@ -225,7 +225,7 @@ func (o *outcome) compare(other *outcome, name, otherName string) string {
 // act plays a step on this side and collects what everybody got from it.
 func (s *side) act(st step, frames []string, identity [slots]string, canWrite [slots]bool) (*outcome, error) {
 	got := &outcome{}
-	gone := false // somebody who was counted has left
+	gone := false // a client in the client count has left
 	c := s.clients[st.Slot]
 	switch st.Kind {
 	case stepJoin:
@@ -264,7 +264,7 @@ func (s *side) act(st step, frames []string, identity [slots]string, canWrite [s
 		}
 	}
 	if gone {
-		// Leaving has no answer. It is done when the watcher has heard of it.
+		// Leaving has no reply. It is complete once the watcher sees it.
 		if st.Slot == watcher {
 			return got, errors.New("the watcher must not leave")
 		}
@@ -280,9 +280,9 @@ func (s *side) act(st step, frames []string, identity [slots]string, canWrite [s
 	return got, s.collect(st, got, identity)
 }
 
-// refusedAs tells how the published server would have closed a socket that was
-// not upgraded. That one upgrades first and then closes with 1008: a difference
-// on purpose, but for the words.
+// refusedAs maps a refused upgrade to the close that the published server would send. That server
+// upgrades first and then closes with 1008. The difference is deliberate, but the message must
+// match.
 func refusedAs(st step, err error) (*canvas.End, error) {
 	want := map[string]int{"room": http.StatusBadRequest, "client": http.StatusBadRequest, "token": http.StatusUnauthorized, "forged": http.StatusUnauthorized}
 	var no *canvas.Refusal
@@ -290,12 +290,12 @@ func refusedAs(st step, err error) (*canvas.End, error) {
 		return nil, errors.New("the upgrade failed")
 	}
 	if st.Defect == "forged" {
-		no.Text = "" // everyone has their own words for it
+		no.Text = "" // the wording differs between servers
 	}
 	return &canvas.End{Code: 1008, Reason: no.Text}, nil
 }
 
-// collect passes barriers, the actor first, and takes everybody's frames.
+// collect sends a barrier on each client, the actor first, and takes their frames.
 func (s *side) collect(st step, got *outcome, identity [slots]string) error {
 	order := []int{st.Slot}
 	for slot := range slots {
@@ -325,10 +325,10 @@ func (s *side) collect(st step, got *outcome, identity [slots]string) error {
 		}
 		switch {
 		case st.Broken || st.Kind == stepJoin && st.Defect == "forged":
-			got.closed[slot] = &canvas.End{Code: closed.Code} // everyone has their own words for it
+			got.closed[slot] = &canvas.End{Code: closed.Code} // the wording differs between servers
 		case st.Kind == stepLeave || st.Kind == stepRefresh:
-			// One who leaves hears the echo of his own goodbye, or nothing; and with which code a refused
-			// refresh closes the socket is not part of the protocol.
+			// A leaving client sees the echo of its close frame, or nothing. The close code for a
+			// refused refresh is not part of the protocol.
 			got.frames[slot], got.closed[slot] = nil, &canvas.End{}
 		}
 	}
@@ -366,7 +366,7 @@ func (s *side) write(c *wsClient, frames []string, split bool) {
 			c.send(text)
 			continue
 		}
-		// In the middle of a character, if there is one to be in the middle of.
+		// Split inside a multibyte character, if there is one.
 		cut := len(text) / 2
 		for i := 1; i < len(text); i++ {
 			if !utf8.RuneStart(text[i]) {
@@ -378,8 +378,8 @@ func (s *side) write(c *wsClient, frames []string, split bool) {
 	}
 }
 
-// awaitPermission asks, without changing anything, until the session's permission has changed: only
-// a session that may write is asked for what the room has lost. The answers are thrown away.
+// awaitPermission polls, without side effects, until the session's permission changes. It relies on
+// only writable sessions being asked to resync. The replies are discarded.
 func awaitPermission(c *wsClient, write bool) error {
 	deadline := time.Now().Add(patience)
 	for time.Now().Before(deadline) {

@@ -22,8 +22,8 @@ func TestRefusalsSayWhy(t *testing.T) {
 	cases := []struct {
 		name, url string
 		status    int
-		label     string // of the Weft-Reason header
-		words     string // "" for any, as long as there are some
+		label     string // Weft-Reason header value
+		words     string // "" matches any non-empty text
 	}{
 		{"no room", s.url("", "c", good), 400, "bad_request", "Missing roomId query parameter"},
 		{"no client", s.url("r", "", good), 400, "bad_request", "Missing clientId query parameter"},
@@ -47,8 +47,8 @@ func TestRefusalsSayWhy(t *testing.T) {
 	}
 }
 
-// The published client sends its first frame in the same instant the socket opens, and a proxy may
-// hand over the upgrade request and the frame as one.
+// The published client sends its first frame as soon as the socket opens, and a proxy may deliver
+// the upgrade request and the frame together.
 func TestFramesSentWithTheHandshakeAreKept(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t))
@@ -77,7 +77,7 @@ func TestFramesSentWithTheHandshakeAreKept(t *testing.T) {
 func TestExpiredTokenEndsTheSessionUnlessRefreshed(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t), "--token-grace", "100ms")
-	// exp counts whole seconds: these are good for one to two more.
+	// exp is in whole seconds, so these expire in one to two seconds.
 	lazy := mustDial(t, s.url("r", "lazy", token("r", true, 2*time.Second)))
 	keen := mustDial(t, s.url("r", "keen", token("r", true, 2*time.Second)))
 	keen.awaitCount(t, 2)
@@ -122,8 +122,8 @@ func TestShutdownSavesAndSaysComeBack(t *testing.T) {
 	}
 }
 
-// `timeout` sends its signal twice. Whoever sends one later is told what is not saved, and only the
-// next ends weft with that.
+// `timeout` sends its signal twice. A later signal makes weft report what is unsaved, and only the
+// next one forces an exit.
 func TestOnlyTheThirdSignalEndsAtOnce(t *testing.T) {
 	t.Parallel()
 	s := startWeft(t, filepath.Join(t.TempDir(), "data"), "--save-interval", "1h")
@@ -207,7 +207,7 @@ func TestBadSettingsAreOneLineAndExitCodeTwo(t *testing.T) {
 	}
 }
 
-// A folder that cannot be used is no bad setting, but weft must not start, and must say which folder.
+// An unusable folder is not an invalid setting, but weft must refuse to start and name the folder.
 func TestUnusableDataFolderIsSaid(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "a-file")

@@ -92,7 +92,7 @@ func (c *rawConn) readFrame() (opcode byte, payload []byte, err error) {
 	return head[0] & 0x0f, payload, err
 }
 
-// closing reads on until the server's close frame, and counts the text frames before it.
+// closing reads up to the server's close frame and counts the text frames before it.
 func (c *rawConn) closing(t testing.TB) (texts int, why canvas.End) {
 	t.Helper()
 	for {

@@ -22,7 +22,7 @@ import (
 // secret signs every token of these tests.
 const secret = "integration-secret-of-enough-bytes-for-hs256"
 
-// token mints what both servers take: an HS256 JWT for one room, good for ttl from now.
+// token mints an HS256 JWT for one room, valid for ttl. Both servers accept it.
 func token(room string, canWrite bool, ttl time.Duration) string {
 	claims, err := json.Marshal(map[string]any{
 		"roomId":   room,
@@ -39,7 +39,7 @@ func token(room string, canWrite bool, ttl time.Duration) string {
 	return signed + "." + enc.EncodeToString(mac.Sum(nil))
 }
 
-// server is one running server process. Its data folder outlives it, so that another can follow.
+// server is a running server process. Its data folder outlives it and can be reused.
 type server struct {
 	*program.Process
 	addr  string // host:port of the WebSocket side
@@ -52,7 +52,7 @@ func (s *server) url(room, client, token string) string {
 	return canvas.URL("ws://"+s.addr+"/", room, client, token)
 }
 
-// startPublished runs the published server over dir.
+// startPublished runs the published server with its data in dir.
 func startPublished(t testing.TB, dir string) *server {
 	t.Helper()
 	cmd := exec.Command(need(t, node), "published-server.mjs", "--port", "0", "--data", dir)
@@ -67,8 +67,8 @@ func startPublished(t testing.TB, dir string) *server {
 	return s
 }
 
-// startWeft runs Weft over dir with file storage and short saves. args follow the usual flags, so
-// they can say them again with other values.
+// startWeft runs Weft with file storage in dir and a short save interval. args come after the
+// default flags and can override them.
 func startWeft(t testing.TB, dir string, args ...string) *server {
 	t.Helper()
 	s := launchWeft(t, dir, args...)
@@ -84,7 +84,7 @@ func launchWeft(t testing.TB, dir string, args ...string) *server {
 	return s
 }
 
-// launchWeftIn runs Weft with short saves and what the flags say of where its rooms are.
+// launchWeftIn runs Weft with a short save interval. args select the storage.
 func launchWeftIn(t testing.TB, args ...string) *server {
 	t.Helper()
 	addr, admin := freeAddr(t), freeAddr(t)
@@ -131,7 +131,7 @@ func launch(t testing.TB, name string, cmd *exec.Cmd, dir string) *server {
 		if t.Failed() {
 			t.Logf("log of %s:\n%s", name, s.Log.Tail(8000))
 		}
-		// Every JWT begins like this, whatever it claims.
+		// Every JWT starts with this prefix.
 		if strings.Contains(s.Log.String(), "eyJ") {
 			t.Errorf("the log of %s holds a token:\n%s", name, s.Log.Tail(8000))
 		}
@@ -139,7 +139,7 @@ func launch(t testing.TB, name string, cmd *exec.Cmd, dir string) *server {
 	return s
 }
 
-// stop ends the server as an orchestrator would, and waits for it. It may be called again.
+// stop terminates the server as an orchestrator would, and waits for it. It is idempotent.
 func (s *server) stop(t testing.TB) {
 	t.Helper()
 	if !s.Stop(patience) {
@@ -147,7 +147,7 @@ func (s *server) stop(t testing.TB) {
 	}
 }
 
-// exitCode waits for the end and tells how it went; -1 if a signal ended it.
+// exitCode waits for the process and returns its exit code, or -1 if a signal killed it.
 func (s *server) exitCode(t testing.TB) int {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -177,7 +177,7 @@ func get(url string) (code int, body string, err error) {
 	return program.Get(ctx, url)
 }
 
-// freeAddr finds a loopback address nobody listens on, and which is nobody's while its server restarts.
+// freeAddr returns an unused loopback address that stays reserved while its server restarts.
 func freeAddr(t testing.TB) string {
 	t.Helper()
 	addr, err := program.FreeAddr()

@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// toldOf is an application that checks what it is told of documents: each room's changes follow each other.
+// toldOf is a webhook receiver that checks that each room's document changes are consecutive.
 type toldOf struct {
 	mu    sync.Mutex
 	upto  map[string]int
@@ -46,7 +46,8 @@ func (l *toldOf) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	l.upto[e.Data.Room] = e.Data.To
 }
 
-// Nodes are killed and Redis restarts while rooms are written: the application hears of every change, in order, and of none that was not.
+// Nodes are killed and Redis restarts while rooms are written. The application receives every
+// change in order, and no spurious ones.
 func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 	t.Parallel()
 	redis, err := exec.LookPath("redis-server")
@@ -74,7 +75,7 @@ func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 	}
 	store := startRedis()
 	all := []*server{startNode(0), startNode(1)}
-	defer func() { // while there is a Redis
+	defer func() { // before Redis stops
 		for _, s := range all {
 			s.stop(t)
 		}
@@ -93,10 +94,10 @@ func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 			return 0, ""
 		}
 		defer answer.Body.Close()
-		text, _ := io.ReadAll(answer.Body) // the node may be killed meanwhile: then it does not read as an answer
+		text, _ := io.ReadAll(answer.Body) // if the node is killed, the body fails to parse
 		return answer.StatusCode, string(text)
 	}
-	written, last := 0, [rooms]int{} // how often each room was changed, and the timestamp that its last change got
+	written, last := 0, [rooms]int{} // changes per room; each room's last timestamp
 	write := func(s *server, times int) {
 		t.Helper()
 		for range times {

@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// The application of docs/webhooks.md believes what Weft tells it, and nobody else.
+// The example application in docs/webhooks.md accepts webhooks only from Weft.
 func TestWebhookExample(t *testing.T) {
 	t.Parallel()
 	const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"

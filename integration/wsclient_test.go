@@ -14,12 +14,12 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 )
 
-// barrier is a frame that the server answers with `version-mismatch`, to its sender alone, and that
-// changes nothing. Frames of one socket are answered in order, so once the answer is there,
-// everything sent before has been handled.
+// barrier is a frame without side effects that the server answers with `version-mismatch`, to the
+// sender only. A socket's frames are answered in order, so the reply means that all earlier frames
+// have been handled.
 const barrier = `{"type":"reconnect","protocolVersion":99,"lastTimestamp":0}`
 
-// wsClient is a WebSocket client that keeps every frame it gets, in order, until someone takes it.
+// wsClient is a WebSocket client that buffers received frames, in order, until they are taken.
 type wsClient struct {
 	conn *canvas.Conn
 
@@ -29,7 +29,7 @@ type wsClient struct {
 	changed chan struct{} // closed and replaced whenever one of the above changes
 }
 
-// frame is one text frame, as it came and as JavaScript reads it.
+// frame is one text frame, both raw and as JavaScript parses it.
 type frame struct {
 	text  string
 	value map[string]any
@@ -40,8 +40,7 @@ func (f frame) kind() string {
 	return s
 }
 
-// dial opens a socket. The caller says goodbye by leave or drop. The error may
-// be a *canvas.Refusal.
+// dial opens a socket. The caller closes it with leave or drop. The error may be a *canvas.Refusal.
 func dial(url string) (*wsClient, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -54,7 +53,7 @@ func dial(url string) (*wsClient, error) {
 	return c, nil
 }
 
-// mustDial is dial for a test that cannot go on without; the socket is dropped when the test ends.
+// mustDial is like dial but fails the test on error. The socket is dropped when the test ends.
 func mustDial(t testing.TB, url string) *wsClient {
 	t.Helper()
 	c, err := dial(url)
@@ -65,7 +64,7 @@ func mustDial(t testing.TB, url string) *wsClient {
 	return c
 }
 
-// read ends with the socket: whoever made the client drops it at the latest when the test ends.
+// read runs until the socket closes. The client's creator must close it by the end of the test.
 func (c *wsClient) read() {
 	for {
 		typ, text, err := c.conn.Read(context.Background())
@@ -99,7 +98,8 @@ func (c *wsClient) read() {
 	}
 }
 
-// send writes one text frame. An error means that the socket is gone, which reading tells better.
+// send writes one text frame. An error means that the socket is closed, which read reports in more
+// detail.
 func (c *wsClient) send(text string) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -122,7 +122,7 @@ func (c *wsClient) sendPieces(pieces []string) {
 	_ = w.Close()
 }
 
-// leave says goodbye and waits until the server has, too.
+// leave performs the close handshake.
 func (c *wsClient) leave() { _ = c.conn.Leave() }
 
 // drop cuts the connection.
@@ -130,8 +130,8 @@ func (c *wsClient) drop() { _ = c.conn.CloseNow() }
 
 var errPatience = errors.New("waited in vain")
 
-// await waits until holds says yes to the frames that nobody took yet, or the socket is closed. It
-// reports whether holds said yes; the error says that neither happened.
+// await waits until holds is true for the buffered frames or the socket closes, and reports whether
+// holds was true. It returns an error on timeout.
 func (c *wsClient) await(holds func(frames []frame) bool) (bool, error) {
 	timeout := time.NewTimer(patience)
 	defer timeout.Stop()
@@ -150,7 +150,7 @@ func (c *wsClient) await(holds func(frames []frame) bool) (bool, error) {
 	}
 }
 
-// take removes and returns what has come so far, and tells whether the socket has ended.
+// take removes and returns the buffered frames, and the close status if the socket has closed.
 func (c *wsClient) take() ([]frame, *canvas.End) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -169,8 +169,8 @@ func countKind(frames []frame, kind string) int {
 	return n
 }
 
-// settle sends a barrier and takes all frames up to its answer, which is left out. mismatches tells
-// how many `version-mismatch` frames are still due for what was sent before.
+// settle sends a barrier and takes all frames up to but excluding its reply. mismatches is the
+// number of `version-mismatch` replies still due for earlier frames.
 func (c *wsClient) settle(mismatches int) ([]frame, *canvas.End, error) {
 	c.send(barrier)
 	done, err := c.await(func(frames []frame) bool {
@@ -222,7 +222,7 @@ func (c *wsClient) mustSeeWhere(t testing.TB, what string, match func(frame) boo
 	return f
 }
 
-// mustEnd waits for the end of the socket.
+// mustEnd waits for the socket to close.
 func (c *wsClient) mustEnd(t testing.TB) canvas.End {
 	t.Helper()
 	if _, err := c.await(func([]frame) bool { return false }); err != nil {
@@ -233,7 +233,7 @@ func (c *wsClient) mustEnd(t testing.TB) canvas.End {
 	return *closed
 }
 
-// mustSettle passes a barrier and returns what came before its answer.
+// mustSettle sends a barrier and returns the frames before its reply.
 func (c *wsClient) mustSettle(t testing.TB) []frame {
 	t.Helper()
 	frames, closed, err := c.settle(0)
@@ -253,8 +253,8 @@ func (c *wsClient) mustPatch(t testing.TB, messageID, documentPatches string) fl
 	return ack.value["timestamp"].(float64)
 }
 
-// mustSync asks for everything since the timestamp; the answer is the merged diff (nil if there is
-// none) and the room's timestamp.
+// mustSync requests all changes since a timestamp. It returns the merged diff (nil if none) and the
+// room's timestamp.
 func (c *wsClient) mustSync(t testing.TB, since float64) (diff map[string]any, timestamp float64) {
 	t.Helper()
 	c.send(fmt.Sprintf(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":%v}`, since))

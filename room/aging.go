@@ -6,30 +6,32 @@ import (
 	"time"
 )
 
-// A tombstone tells clients that were away of a deletion. Who has never been there needs none,
-// and a document has ever more of them. So those that are older than Limits.TombstoneTTL are not
-// told to somebody new. They are never forgotten, whatever their age: a client that was away
-// for a year would otherwise go on showing what is long gone, and edit it. Only the name of a component makes it let go of that.
+// A tombstone tells a returning client about a deletion. A new client needs none, and tombstones
+// only accumulate, so those older than Limits.TombstoneTTL are not sent to new clients. They are
+// never dropped, however old they are: a client that was offline for a year would otherwise keep
+// showing and editing components that are long gone. A client only removes a component when it
+// receives that component's key.
 //
-// The room's timestamps only count, so it notes now and then when it was at which.
+// Room timestamps are only counters, so the room periodically records which timestamp it had at
+// what time.
 
-// Written says that all up to a timestamp was written before a moment, a [Clock].
+// Written records that everything up to timestamp Upto was written before the [Clock] time Before.
 type Written struct{ Upto, Before int64 }
 
 const (
-	// agingSteps is how many notes there are for the time that a tombstone lives.
+	// agingSteps is the number of Written entries per tombstone TTL.
 	agingSteps = 16
-	// maxWritten bounds them when that time has changed.
+	// maxWritten bounds the number of entries in case the TTL has changed.
 	maxWritten = 64
-	// fewTombstones are told to everybody, for ever, if the room is kept in a file: what is
-	// noted is not worth a member in it.
+	// A room stored in a file with fewer than fewTombstones tombstones sends them to every client
+	// forever: its Written entries are not worth a JSON member.
 	fewTombstones = 100
 )
 
-// inClock is a length of time in the units of a [Clock].
+// inClock converts a duration to [Clock] units.
 func inClock(d time.Duration) int64 { return int64(d / (10 * time.Microsecond)) }
 
-// age notes, before a change, when what is there was written.
+// age records when the current content was written. It is called before a change.
 func (d *Document) age(now int64, ttl time.Duration) {
 	if now <= 0 || now < d.writtenBefore {
 		return
@@ -39,7 +41,7 @@ func (d *Document) age(now int64, ttl time.Duration) {
 		before = now
 	}
 	if d.timestamp > 0 && d.timestamp < before {
-		list := slices.Clone(d.written) // a snapshot may have it
+		list := slices.Clone(d.written) // a snapshot may share it
 		for len(list) > 1 && list[1].Before <= now-inClock(ttl) || len(list) >= maxWritten {
 			list = list[1:]
 		}
@@ -49,13 +51,13 @@ func (d *Document) age(now int64, ttl time.Duration) {
 	d.writtenBefore = now + max(1, inClock(ttl)/agingSteps)
 }
 
-// old returns the last timestamp of which it is certain that it is older than ttl; 0: none is.
+// old returns the latest timestamp known to be older than ttl, or 0 if there is none.
 func (d *Document) old(now int64, ttl time.Duration) (timestamp int64) {
 	if now <= 0 {
 		return 0
 	}
 	if d.writtenBefore == 0 {
-		d.writtenBefore = now // it comes from where nothing was noted
+		d.writtenBefore = now // loaded from a source without write times
 	}
 	since := now - inClock(ttl)
 	if d.writtenBefore <= since {
@@ -69,15 +71,15 @@ func (d *Document) old(now int64, ttl time.Duration) (timestamp int64) {
 	return timestamp
 }
 
-// Written returns what is known of when the document was written, in order.
+// Written returns the document's known write times, in order.
 func (s *Snapshot) Written() []Written {
-	if s.writtenBefore <= s.timestamp { // not known, or a clock has gone back far
+	if s.writtenBefore <= s.timestamp { // unknown, or a clock jumped far back
 		return nil
 	}
 	return append(slices.Clip(s.written), Written{s.timestamp, s.writtenBefore})
 }
 
-// WithWritten returns the snapshot with what [Snapshot.Written] has returned.
+// WithWritten returns the snapshot with the write times from [Snapshot.Written].
 func (s *Snapshot) WithWritten(list []Written) *Snapshot {
 	t := *s
 	t.written, t.writtenBefore = nil, 0
@@ -87,8 +89,8 @@ func (s *Snapshot) WithWritten(list []Written) *Snapshot {
 	return &t
 }
 
-// appendWritten appends the member that lists it, if the document has tombstones enough. The
-// published server passes over it.
+// appendWritten appends the "written" member if the document has enough tombstones. The published
+// server ignores it.
 func (s *Snapshot) appendWritten(b []byte) []byte {
 	if !s.hasTombstones(fewTombstones) {
 		return b
@@ -119,7 +121,7 @@ func (s *Snapshot) hasTombstones(n int) bool {
 	return false
 }
 
-// expired reports whether the component is a tombstone of that timestamp or an earlier one.
+// expired reports whether the component is a tombstone written at or before timestamp.
 func (c *component) expired(timestamp int64) bool {
 	return c.kind == tombstone && len(c.fields) > 0 && c.fields[0].timestamp <= timestamp
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Who has never been there is not told of what was deleted long ago; who was away is,
-// however long.
+// A new client does not receive old tombstones. A returning client does, no matter how long it was
+// away.
 func TestOldTombstonesAreNotToldToNewcomers(t *testing.T) {
 	const ttl = 30 * 24 * time.Hour
 	at := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
@@ -63,8 +63,8 @@ func TestOldTombstonesAreNotToldToNewcomers(t *testing.T) {
 	}
 }
 
-// A room that comes from where nothing was noted, a clock that is not known or goes back, and
-// a time that changes: in doubt a tombstone is young.
+// When in doubt, a tombstone counts as young: the room has no write times, the clock is unknown or
+// goes backwards, or the TTL changes.
 func TestAgeIsNotGuessed(t *testing.T) {
 	const ttl = time.Hour
 	d := parseSnapshot(t, `{"timestamp":7,"state":{},"timestamps":{}}`).Document()
@@ -82,7 +82,7 @@ func TestAgeIsNotGuessed(t *testing.T) {
 	if d.age(now-inClock(ttl), ttl); len(d.written) > maxWritten {
 		t.Errorf("%d notes", len(d.written))
 	}
-	d.timestamp = now + inClock(100*ttl) // it went on from a clock that was ahead
+	d.timestamp = now + inClock(100*ttl) // resumed from a clock that was ahead
 	if got := d.Snapshot().Written(); got != nil {
 		t.Errorf("%v", got)
 	}

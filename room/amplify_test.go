@@ -11,14 +11,14 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// mostFor is how many bytes may come of one that was sent: to be kept by the room, or to be
-// received by anybody else.
+// mostFor is the amplification limit: the bytes that the room may store, or another client may
+// receive, per byte sent.
 const mostFor = 64
 
-// sent counts what comes of what is sent to a room.
+// sent measures the amplification of the messages sent to a room.
 type sent struct {
 	t      testing.TB
-	before int // bytes of the heap
+	before int // heap bytes
 	s      *State
 	p      *protocol.Parser
 	bytes  int
@@ -28,13 +28,13 @@ type sent struct {
 func newSent(t testing.TB) *sent {
 	x := &sent{t: t, s: NewState(nil, Limits{MaxPresenceBytes: 64 << 20}), p: protocol.NewParser(protocol.Limits{})}
 	for _, id := range []string{"a", "b", "watcher"} {
-		client := id + strings.Repeat("\x01", (2*protocol.MaxID-len(id))/6) // which everybody is told each time
+		client := id + strings.Repeat("\x01", (2*protocol.MaxID-len(id))/6) // included in every broadcast
 		if protocol.IsLongID(client) || !protocol.IsLongID(client+"\x01") {
 			t.Fatal("there are longer ids")
 		}
 		x.s.Apply(Event{Kind: Join, Session: id, Client: client, Grant: Grant{Permission: ReadWrite}})
 	}
-	for x.before = heap(); ; { // what other tests have left in pools goes with the second collection
+	for x.before = heap(); ; { // pool contents left by other tests take two collections to free
 		before := x.before
 		if x.before = heap(); x.before > before-1<<10 {
 			return x
@@ -49,8 +49,8 @@ func heap() int {
 	return int(m.HeapAlloc)
 }
 
-// message sends one, and checks what the others get for it and how long it takes. It reports
-// whether its sender stays; if not, it comes back.
+// message sends a message, and checks what the others receive and how long it takes. It reports
+// whether the sender stays connected; if not, the sender rejoins.
 func (x *sent) message(session, text string) bool {
 	x.t.Helper()
 	x.bytes += len(text)
@@ -66,8 +66,9 @@ func (x *sent) message(session, text string) bool {
 			x.t.Fatalf("%d bytes are sent on as %d: %.300s", len(text), e.Frame.Len(), text)
 		}
 	}
-	// The room is locked meanwhile. Two seconds are promised for a megabyte, which takes a tenth of
-	// one; what is done in the plain way takes minutes. So this holds on a busy machine, too.
+	// The room is locked during this time. The guarantee is two seconds per megabyte, the actual
+	// time is a tenth of a second, and a naive implementation takes minutes. So this bound also
+	// holds on a busy machine.
 	if took := time.Since(begin); took > 10*time.Second {
 		x.t.Fatalf("%d bytes took %v: %.300s", len(text), took, text)
 	}
@@ -78,7 +79,7 @@ func (x *sent) message(session, text string) bool {
 	return stays
 }
 
-// check checks what the room counts as kept, and what somebody who joins is told.
+// check verifies the room's memory accounting and how much a joining client receives.
 func (x *sent) check() {
 	x.t.Helper()
 	x.join++
@@ -96,7 +97,7 @@ func (x *sent) check() {
 	m, _ := x.p.Parse([]byte(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`))
 	tell(x.s.Apply(Event{Kind: Received, Session: id, Message: m}))
 	x.s.Apply(Event{Kind: Leave, Session: id})
-	const joining = 200 // the request, and what is told of an empty room
+	const joining = 200 // the request, plus the response for an empty room
 	if told > mostFor*(x.bytes+joining) {
 		x.t.Fatalf("%d bytes sent are told as %d", x.bytes, told)
 	}
@@ -105,16 +106,16 @@ func (x *sent) check() {
 	}
 }
 
-// counted is what the limits are held against.
+// counted returns the size that the limits apply to.
 func (x *sent) counted() int { return x.s.doc.memory + x.s.presenceSize }
 
-// kept is how many bytes of the heap the room takes. It checks that they are not many more than were sent, and than
-// are counted.
+// kept returns the room's heap use in bytes. It checks that this does not far exceed the bytes sent
+// or the bytes accounted for.
 func (x *sent) kept() int {
 	x.t.Helper()
-	x.s.Apply(Event{Kind: Leave, Session: "nobody"}) // lets go of the last effects
+	x.s.Apply(Event{Kind: Leave, Session: "nobody"}) // releases the last effects
 	x.p.Done()
-	const alone = 256 << 10 // what a room takes that has nothing, and its parser
+	const alone = 256 << 10 // an empty room and its parser
 	kept := heap() - x.before
 	if kept > mostFor*x.bytes+alone || kept > 2*x.counted()+alone {
 		x.t.Errorf("%d bytes sent are counted as %d and take %d", x.bytes, x.counted(), kept)
@@ -130,7 +131,7 @@ func times(n int, part func(i int) string) string {
 	return strings.Join(parts, ",")
 }
 
-// each is the same for every i, but for a number in it.
+// each returns a function that replaces # in part with i.
 func each(part string) func(i int) string {
 	return func(i int) string { return strings.ReplaceAll(part, "#", strconv.FormatInt(int64(i), 36)) }
 }
@@ -139,7 +140,7 @@ var lists = []string{"documentPatches", "ephemeralPatches"}
 
 func patch(list, patches string) string { return `{"type":"patch","` + list + `":[` + patches + `]}` }
 
-// Small messages that used to make much: each is sent again and again.
+// Small messages that used to be amplified. Each is sent repeatedly.
 func TestNothingComesOfLittle(t *testing.T) {
 	for _, list := range lists {
 		for name, next := range map[string]func(i int) string{
@@ -187,8 +188,8 @@ func TestNothingComesOfLittle(t *testing.T) {
 	}
 }
 
-// What the limits are held against is what the heap has, within a factor of two, whatever a room consists of and
-// whatever it has let go of.
+// Accounted memory matches heap use within a factor of two, whatever the room holds or has
+// released.
 func TestWhatIsCountedIsInMemory(t *testing.T) {
 	long, list := strings.Repeat("x", 20_000), "[1"+strings.Repeat(",1", 10_000)+"]"
 	component := func(fields string) string { return `{"k":{"_exists":true,` + fields + `}}` }
@@ -241,8 +242,8 @@ func TestWhatIsCountedIsInMemory(t *testing.T) {
 	}
 }
 
-// A megabyte of anything holds the room for a short time only. Each of these took minutes, or
-// would if it were done in the plain way.
+// Any one-megabyte message locks the room only briefly. Each of these used to take minutes, or
+// would in a naive implementation.
 func TestMessagesTakeTimeByTheirLength(t *testing.T) {
 	text := `"` + strings.Repeat("x", 1<<20) + `"`
 	for name, c := range map[string]struct{ before, head, part, tail string }{
@@ -264,7 +265,8 @@ func TestMessagesTakeTimeByTheirLength(t *testing.T) {
 	}
 }
 
-// megabyte makes a message that says the same over and over, of the same keys and fields or of ever new ones.
+// megabyte builds a message that repeats the same patches, with either the same keys and fields or
+// new ones each time.
 func (d *dice) megabyte(list string) string {
 	what := d.patches(true)
 	if what = what[1 : len(what)-1]; what == "" {
@@ -282,7 +284,8 @@ func (d *dice) megabyte(list string) string {
 	return patch(list, b.String())
 }
 
-// FuzzAmplify sends anything at all, and holds the bytes in against the time, and the bytes that are kept and told.
+// FuzzAmplify sends arbitrary messages and checks the time taken, bytes stored and bytes sent
+// against the input size.
 func FuzzAmplify(f *testing.F) {
 	for seed := range uint64(10) {
 		f.Add(seeded(seed, 400).b)

@@ -10,36 +10,34 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// array holds a buffer field: a JSON array to which deltas are applied. Its
-// elements are kept as they came, as text, in chunks of chunkLen, so that a
-// delta costs what it touches: appending ten points to a stroke of four
-// thousand rewrites one chunk.
+// array holds a buffer field: a JSON array to which deltas are applied. Its elements are stored
+// verbatim as text, in chunks of chunkLen, so a delta only pays for the chunks it touches:
+// appending ten points to a stroke of four thousand rewrites one chunk.
 //
-// Like everything that a [Snapshot] shares with the live document, an array
-// and its chunks are changed in place only by the epoch that made them.
+// Like everything a [Snapshot] shares with the live document, an array and its chunks are changed
+// in place only in the epoch that created them.
 type array struct {
 	epoch  uint64
 	chunks []*chunk
 	n      int // elements
 	size   int // bytes of text, with a comma after each chunk
-	memory int // about how many bytes the chunks take
+	memory int // approximate bytes used by the chunks
 }
 
 const chunkLen = 128
 
-// longElement is from which length an element is kept beside its chunk's text, so
-// that no edit has to copy more than 4 KiB, however long the others are. Numbers
-// are shorter.
+// longElement is the length at which an element is stored outside its chunk's text, so that no edit
+// copies more than 4 KiB, however long the other elements are. Numbers are shorter than this.
 const longElement = 32
 
 type chunk struct {
 	epoch uint64
-	text  []byte   // the elements, with commas between them; nothing in the place of a long one
-	lens  []uint8  // of the elements; 0 for a long one
+	text  []byte   // comma-separated elements; a long one leaves an empty slot
+	lens  []uint8  // element lengths; 0 for a long one
 	long  []string // in order
 }
 
-// size is how many bytes the elements take, with the commas between them.
+// size returns the length of the elements in bytes, including the commas between them.
 func (c *chunk) size() int {
 	n := len(c.text)
 	for _, text := range c.long {
@@ -48,8 +46,8 @@ func (c *chunk) size() int {
 	return n
 }
 
-// memory is about how many bytes the chunk takes in memory. One that all arrays share counts as what
-// others are told of it.
+// memory estimates the chunk's memory use in bytes. A chunk shared by all arrays counts as its size
+// on the wire.
 func (c *chunk) memory() int {
 	const itself, perLong = 88, 24
 	if c.epoch == 0 {
@@ -62,7 +60,7 @@ func (c *chunk) memory() int {
 	return n
 }
 
-// count adds what a chunk takes to what the array does, or with -1 takes it away.
+// count adds a chunk's size and memory to the array's totals, or subtracts them if times is -1.
 func (a *array) count(c *chunk, times int) {
 	a.size += times * (c.size() + len(","))
 	a.memory += times * c.memory()
@@ -83,8 +81,7 @@ func (c *chunk) appendJSON(b []byte) []byte {
 	return pieces.Append(b, c.text[from:])
 }
 
-// fill are the chunks that hold one element over and over; every array shares
-// them, since no epoch owns them.
+// Filler chunks repeat a single element. No epoch owns them, so all arrays share them.
 var (
 	zeros = repeated("0")
 	nulls = repeated("null")
@@ -98,8 +95,8 @@ func repeated(element string) *chunk {
 	return d.fill(&chunk{})
 }
 
-// draft is a chunk in the making. It has room for any, so that a chunk's memory is taken
-// when it is known how much that is.
+// draft is a chunk under construction. It is large enough for any chunk, so the chunk is allocated
+// only once its size is known.
 type draft struct {
 	text [chunkLen * longElement]byte // each element with a comma after it
 	size int
@@ -127,10 +124,10 @@ func (d *draft) write(text []byte) {
 	d.size++
 }
 
-// take adds the first elements of a chunk, as many as there are values, but for those that
-// have a value, which is added instead.
+// take adds the first len(values) elements of c. A non-nil value replaces the corresponding
+// element.
 func (d *draft) take(c *chunk, values [][]byte) {
-	from, at, long := 0, 0, 0 // from is where the text begins that is still to be copied
+	from, at, long := 0, 0, 0 // from is the start of the text not yet copied
 	for i, v := range values {
 		n := c.lens[i]
 		switch {
@@ -157,8 +154,8 @@ func (d *draft) take(c *chunk, values [][]byte) {
 	}
 }
 
-// put makes a chunk hold the draft, or another in its stead if it is not the epoch's, or one
-// that all share says the same.
+// put stores the draft in c, or in a new chunk if epoch does not own c. It returns a shared chunk
+// instead if one has the same content.
 func (d *draft) put(c *chunk, epoch uint64) *chunk {
 	for _, shared := range [...]*chunk{zeros, nulls} {
 		if d.n == chunkLen && len(d.long) == 0 && bytes.Equal(d.text[:d.size-1], shared.text) {
@@ -176,10 +173,10 @@ func (d *draft) fill(c *chunk) *chunk {
 	return c
 }
 
-// refill returns a copy of b, in old's memory unless that is too little, or much too large.
+// refill returns a copy of b, reusing old unless it is too small or much too large.
 func refill(old, b []byte) []byte {
 	switch {
-	case cap(old) < len(b) && cap(old) > 0: // it grows, and will again
+	case cap(old) < len(b) && cap(old) > 0: // it is growing, so leave headroom
 		old = make([]byte, 0, len(b)+len(b)/4)
 	case cap(old) < len(b) || cap(old) > 2*len(b)+64:
 		old = make([]byte, 0, len(b))
@@ -200,7 +197,7 @@ func (a *array) apply(d *protocol.Delta, filler *chunk, epoch uint64) *array {
 		e.overwrite(d.Runs[i].Offset, d.Runs[i].Values)
 	}
 	e.flush()
-	for _, e.at = range [2]int{end, len(a.chunks) - 1} { // what has another length now, unless a run has seen to it
+	for _, e.at = range [2]int{end, len(a.chunks) - 1} { // fix chunks whose length changed, unless a run already did
 		if e.at >= 0 && e.at < len(a.chunks) && len(a.chunks[e.at].lens) != a.lenAt(e.at) {
 			e.rewrite()
 		}
@@ -208,11 +205,11 @@ func (a *array) apply(d *protocol.Delta, filler *chunk, epoch uint64) *array {
 	return a
 }
 
-// lenAt is how many elements chunk i is to have.
+// lenAt returns the number of elements chunk i should have.
 func (a *array) lenAt(i int) int { return min(chunkLen, a.n-i*chunkLen) }
 
-// resize gives the array as many chunks as n elements take. The last one, and the one that was
-// last before, may then have too many elements, or too few.
+// resize gives the array the number of chunks needed for n elements. The old and the new last chunk
+// may then have too many or too few elements.
 func (a *array) resize(n int, filler *chunk) {
 	keep := (n + chunkLen - 1) / chunkLen
 	for i := keep; i < len(a.chunks); i++ {
@@ -232,12 +229,13 @@ func (a *array) resize(n int, filler *chunk) {
 	a.n = n
 }
 
-// rewriting gathers what runs write to a chunk, which is copied once for all that follow each other.
+// rewriting collects the writes of consecutive runs to one chunk, so that the chunk is copied only
+// once.
 type rewriting struct {
 	a      *array
 	filler *chunk
-	at     int              // the chunk
-	values [chunkLen][]byte // nil: the element stays
+	at     int              // chunk index
+	values [chunkLen][]byte // nil keeps the old element
 	some   bool
 }
 
@@ -271,7 +269,7 @@ func (e *rewriting) flush() {
 	}
 }
 
-// rewrite writes the chunk anew, with the elements that it is to have.
+// rewrite rebuilds the chunk with its new elements.
 func (e *rewriting) rewrite() {
 	old, n := e.a.chunks[e.at], e.a.lenAt(e.at)
 	stay := min(n, len(old.lens))
@@ -283,26 +281,26 @@ func (e *rewriting) rewrite() {
 	e.a.count(e.a.chunks[e.at], 1)
 }
 
-// maxUnnamed is how many elements a delta may make that no run writes to, if they are zeros:
-// otherwise a few bytes could make megabytes, for the room to keep and for everybody who
-// joins to receive. The published client writes to every element that it adds; a few are
-// left when others have cut the array meanwhile. Who joins gets presence twice, so a delta in
-// presence may leave half as many.
+// maxUnnamed limits how many zeros a delta may add without a run writing to them. Otherwise a few
+// bytes could create megabytes that the room must store and send to every joining client. The
+// published client writes every element it adds, but a few stay unwritten if another client has
+// truncated the array in the meantime. A joining client receives presence twice, so the limit for
+// presence is half this.
 const maxUnnamed = 1024
 
-// mayApply reports whether a delta on so many elements leaves at most so many others, or fewer if the
-// filler is longer than a zero, that no run writes to.
+// mayApply reports whether applying d to n elements adds no more than most unwritten elements. The
+// limit is lower if the filler is longer than a zero.
 func mayApply(d *protocol.Delta, n int, filler *chunk, most int) bool {
 	most = most * len("0,") / int(filler.lens[0]+1)
 	return d.Len-n <= most || unnamed(d, int64(n)) <= int64(most)
 }
 
-// unnamed counts the elements from a place on to which no run of a delta writes.
+// unnamed counts the elements at or after from that no run of d writes to.
 func unnamed(d *protocol.Delta, from int64) (n int64) {
 	runs := d.Runs
 	byOffset := func(a, b protocol.Run) int { return cmp.Compare(a.Offset, b.Offset) }
 	if !slices.IsSortedFunc(runs, byOffset) {
-		runs = slices.Clone(runs) // their order says which of them counts
+		runs = slices.Clone(runs) // their order decides which run wins
 		slices.SortFunc(runs, byOffset)
 	}
 	for i := range runs {
@@ -332,7 +330,7 @@ func (a *array) push(d *draft) {
 	a.n += d.n
 }
 
-// newArray makes an array of the first elements, at most so many.
+// newArray builds an array from elements, taking no more than most.
 func newArray(elements iter.Seq[[]byte], most int, epoch uint64) *array {
 	a := &array{epoch: epoch}
 	var d draft

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// plainApply is what a delta does to a plain list.
+// plainApply applies a delta to a plain list.
 func plainApply(old []string, d *protocol.Delta, filler string) []string {
 	out := make([]string, d.Len)
 	for i := copy(out, old); i < d.Len; i++ {
@@ -95,7 +95,7 @@ func TestArrayAgainstAPlainList(t *testing.T) {
 	}
 }
 
-// What becomes of a value that is no list was read off the published server.
+// The expected results for non-list values come from the published server.
 func TestDeltaOnOtherValues(t *testing.T) {
 	for old, want := range map[string]string{
 		``:                     `[0,5,0,0]`,
@@ -124,7 +124,7 @@ func TestDeltaOnOtherValues(t *testing.T) {
 		if got := string(v.appendJSON(nil)); got != want || v.len() != len(want) {
 			t.Errorf("%s becomes %s, want %s (len %d)", old, got, want, v.len())
 		}
-		// And once more, on what is a list now.
+		// Apply another delta, now that the value is a list.
 		v, _ = v.applyDelta(&protocol.Delta{Len: 6}, maxUnnamed, 2)
 		if got := string(v.appendJSON(nil)); got != want[:len(want)-1]+",0,0]" {
 			t.Errorf("%s becomes %s", old, got)
@@ -132,7 +132,7 @@ func TestDeltaOnOtherValues(t *testing.T) {
 	}
 }
 
-// A short delta on a long value must not cost what the value is long.
+// The cost of a short delta must not depend on the value's length.
 func TestDeltaOnALongValueCostsItsOwnLength(t *testing.T) {
 	delta := &protocol.Delta{Len: 2}
 	for name, raw := range map[string]string{

@@ -45,7 +45,7 @@ type nowhere struct{}
 func (nowhere) Send(protocol.Frame)  {}
 func (nowhere) Close(protocol.Close) {}
 
-// The same through a live room, to 49 sockets that cost nothing.
+// The same through a live room, with 49 no-op sockets receiving.
 func BenchmarkReceivePatch(b *testing.B) {
 	m := NewManager(Config{})
 	defer m.CloseAll(b.Context(), protocol.CloseNormal)
@@ -64,9 +64,9 @@ func BenchmarkReceivePatch(b *testing.B) {
 	}
 }
 
-// Ten points appended to strokes of different lengths: cut again after each so
-// that the length stays. A snapshot before each would be the worst case, and is
-// measured too: it costs one copy of a pointer for every 128 points.
+// Appends ten points to strokes of different lengths, truncating each time to keep the length
+// constant. The worst case, a snapshot before each append, is measured too: it copies one pointer
+// per 128 points.
 func BenchmarkAppendToStroke(b *testing.B) {
 	for _, points := range []int{40, 4000} {
 		for _, snapshot := range []bool{false, true} {
@@ -82,7 +82,7 @@ func BenchmarkAppendToStroke(b *testing.B) {
 				ten := strings.TrimSuffix(strings.Repeat("1204.5,", 20), ",")
 				grow := parsed(b, fmt.Sprintf(`{"type":"patch","documentPatches":[{"s/Stroke":{"points":{"__buf":1,"len":%d,"runs":[[%d,[%s]]]}}}]}`, n+20, n, ten)).Document.Patches[0]
 				cut := parsed(b, fmt.Sprintf(`{"type":"patch","documentPatches":[{"s/Stroke":{"points":{"__buf":1,"len":%d,"runs":[]}}}]}`, n)).Document.Patches[0]
-				doc.apply(grow, 2) // now it is taken apart
+				doc.apply(grow, 2) // the list is now split into elements
 				b.ReportAllocs()
 				for b.Loop() {
 					if snapshot {
@@ -127,8 +127,7 @@ func BenchmarkJoinDiff(b *testing.B) {
 	}
 }
 
-// What a save costs the room: the snapshot, and the edits after it that have to
-// copy what it shares.
+// What a save costs the room: the snapshot, plus copy-on-write in the edits that follow.
 func BenchmarkSnapshot(b *testing.B) {
 	doc := hundred().Document()
 	patch := parsed(b, `{"type":"patch","documentPatches":[{"00001000-93d7-4e7c-8a5d-2f6b1e9c0d3a/Block":{"position":[1,2]}}]}`).Document.Patches[0]

@@ -6,20 +6,20 @@ import (
 	"sync"
 )
 
-// Callbacks calls an application back in order, one call at a time, with nothing locked, so that a callback
-// may use the room. It is for who has rooms: a [Manager] for each of them, a node of a cluster for each partition. The zero
-// value is ready for use, by several goroutines.
+// Callbacks runs application callbacks in order, one at a time, with no lock held, so a callback
+// may use the room. A [Manager] has one per room, and a cluster node has one per partition. The
+// zero value is ready to use and is safe for concurrent use.
 type Callbacks struct {
 	mu      sync.Mutex
 	due     []func()
 	running bool
-	space   chan struct{} // closed when due is short again; nil: nobody waits
+	space   chan struct{} // closed when due is short again; nil if there are no waiters
 }
 
-// maxDue is how many callbacks may be due before messages have to wait.
+// maxDue is how many callbacks may be pending before messages block.
 const maxDue = 1000
 
-// Wait waits, in front of a message, for a slow application to catch up.
+// Wait blocks until a slow application catches up. It is called before a message is handled.
 func (c *Callbacks) Wait(done <-chan struct{}) {
 	for {
 		c.mu.Lock()
@@ -40,14 +40,14 @@ func (c *Callbacks) Wait(done <-chan struct{}) {
 	}
 }
 
-// Add lets a call come after those that are due; Run makes it.
+// Add queues f for Run to call.
 func (c *Callbacks) Add(f func()) {
 	c.mu.Lock()
 	c.due = append(c.due, f)
 	c.mu.Unlock()
 }
 
-// Run calls what is due, unless another goroutine is at it.
+// Run calls the pending callbacks, unless another goroutine is already doing so.
 func (c *Callbacks) Run(log *slog.Logger) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -69,7 +69,7 @@ func (c *Callbacks) Run(log *slog.Logger) {
 	c.running = false
 }
 
-// call calls f and survives its panic.
+// call calls f and recovers if it panics.
 func call(f func(), log *slog.Logger) {
 	defer func() {
 		if p := recover(); p != nil {

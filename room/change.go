@@ -7,9 +7,10 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// change applies and broadcasts what a message changes. What it leaves is what counts: if
-// that is more than the room may hold, and not less than before, nothing is changed, and
-// the session closes. So whatever is full can be emptied. It reports whether the session stays.
+// change applies and broadcasts a message's changes. Limits apply to the result: if it is over the
+// limit and larger than before, the change is rolled back and the session is closed. A full
+// document or presence can therefore always be emptied. change reports whether the session stays
+// open.
 func (s *State) change(id string, x *session, m *protocol.Message, limits *Limits, now int64) bool {
 	c := x.client
 	presence := s.withoutForeign(c, &m.Presence)
@@ -46,8 +47,8 @@ func (s *State) change(id string, x *session, m *protocol.Message, limits *Limit
 	return true
 }
 
-// applyDocument applies a list of patches as one change. It reports false if a delta among them is not taken: see
-// [Document.apply].
+// applyDocument applies a list of patches as one change. It returns false if a delta is rejected;
+// see [Document.apply].
 func (s *State) applyDocument(l *protocol.List, limits *Limits, now int64) bool {
 	s.doc.age(now, limits.TombstoneTTL)
 	s.doc.count()
@@ -55,15 +56,15 @@ func (s *State) applyDocument(l *protocol.List, limits *Limits, now int64) bool 
 		return false
 	}
 	s.doc.changed = now
-	if r := s.doc.noted(); r.Deleted != 0 { // and that is over, or nobody could write
+	if r := s.doc.noted(); r.Deleted != 0 { // the lockout has ended, or nobody could write
 		r.Deleted = 0
 		s.doc.note(r)
 	}
 	return true
 }
 
-// before is the document, and the presence of a client if it has any, before a message that
-// may have to be undone.
+// before holds the document and the client's presence, if any, from before a message that may need
+// to be rolled back.
 type before struct{ doc, presence *Snapshot }
 
 func (s *State) goBack(c *client, to *before) {
@@ -74,7 +75,8 @@ func (s *State) goBack(c *client, to *before) {
 	}
 }
 
-// judge says why what a message has left may not stay; nil if it may. Unless all of it was taken, it may not.
+// judge returns why a message must be rolled back, or nil if it is accepted. A message that was not
+// fully applied is always rolled back.
 func (s *State) judge(c *client, was *before, taken bool, l *Limits) *protocol.Close {
 	document, size, grown := s.doc.memory, 0, false
 	if was.presence != nil {
@@ -97,12 +99,12 @@ func (s *State) judge(c *client, was *before, taken bool, l *Limits) *protocol.C
 	return &why
 }
 
-// roomPresence is how many bytes the presence of all clients of a room may take together. Beyond
-// that, only those who have less than their part of it may announce more, so that nobody can
-// take the others their cursors.
+// roomPresence returns the byte limit for the combined presence of a room's clients. Above it, only
+// clients using less than their share may add presence, so no client can crowd out the others'
+// cursors.
 func (l *Limits) roomPresence() int { return 4 * min(l.MaxPresenceBytes, math.MaxInt/4) }
 
-// presenceLeft is how large a client's presence can surely become.
+// presenceLeft returns a size that the client's presence is guaranteed to be allowed to reach.
 func (s *State) presenceLeft(c *client, l *Limits) int {
 	left := l.roomPresence() - s.presenceSize
 	if c.presence != nil {
@@ -111,15 +113,15 @@ func (s *State) presenceLeft(c *client, l *Limits) int {
 	return min(l.MaxPresenceBytes, left)
 }
 
-// mayExceed reports whether a list might make of a document more than so many bytes, or have a
-// delta that leaves more than it may. It errs on the side of yes, and costs little for the
-// messages of an honest client.
+// mayExceed reports whether l might grow the document beyond most bytes, or contain a delta that
+// leaves too many unwritten elements. It errs on the side of true and is cheap for a well-behaved
+// client's messages.
 func (d *Document) mayExceed(l *protocol.List, most int) bool {
 	if len(l.Patches) == 0 {
 		return false
 	}
-	const perByte = 24    // that a field, a component or a part of an array takes at most for each of its bytes in the message
-	const perElement = 12 // that a delta makes without naming it: zeros, or what was text
+	const perByte = 24    // most memory a field, component or array part uses per message byte
+	const perElement = 12 // per element a delta adds without writing it: zeros, or former text
 	size := d.memory + perByte*len(l.Raw) + perElement*maxUnnamed*l.Deltas
 	if size > most || l.Deltas == 0 {
 		return size > most
@@ -140,8 +142,8 @@ func (d *Document) mayExceed(l *protocol.List, most int) bool {
 	return false
 }
 
-// surelyTakes reports whether a delta certainly leaves no more than it may, given whether
-// the value will still be what it is now.
+// surelyTakes reports whether d is certain not to leave too many unwritten elements. stays
+// indicates that v will not change before d is applied.
 func (v value) surelyTakes(d *protocol.Delta, stays bool) bool {
 	n := 0
 	if v.arr != nil && stays {
@@ -154,7 +156,7 @@ func (v value) surelyTakes(d *protocol.Delta, stays bool) bool {
 	return unnamed(d, int64(n)) <= int64(fewest)
 }
 
-// value returns the value of a field, none if the component is not there.
+// value returns a field's value, or the zero value if the component does not exist.
 func (d *Document) value(key, name []byte) value {
 	if at, known := d.index[string(key)]; known {
 		if c := d.at(at); c.kind == live {
@@ -166,7 +168,7 @@ func (d *Document) value(key, name []byte) value {
 	return value{}
 }
 
-// mark takes a snapshot to which the document may go back by restore, until unmark.
+// mark takes a snapshot that restore can roll back to until unmark is called.
 func (d *Document) mark() *Snapshot {
 	d.marked = true
 	return d.Snapshot()
@@ -174,10 +176,10 @@ func (d *Document) mark() *Snapshot {
 
 func (d *Document) unmark() { d.marked, d.added = false, nil }
 
-// restore makes the document what it was when it was marked.
+// restore rolls the document back to the snapshot taken by mark.
 func (d *Document) restore(s *Snapshot) {
 	if len(d.index) > 2*s.Len() {
-		d.index = s.positions() // a map never becomes smaller
+		d.index = s.positions() // maps never shrink
 	}
 	for i := len(d.index) - 1; i >= s.Len(); i-- {
 		delete(d.index, d.at(uint32(i)).key)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// full is a room whose document has come to its limit: no component more fits.
+// full returns a room whose document has no space for another component.
 func full(t *testing.T, most int, component string) (s *State, n int) {
 	t.Helper()
 	s = NewState(nil, Limits{MaxDocumentBytes: most, MaxPresenceBytes: most})
@@ -18,8 +18,8 @@ func full(t *testing.T, most int, component string) (s *State, n int) {
 	}
 }
 
-// What a patch leaves is what counts, not how long it is: whoever has filled a room can
-// make space again.
+// The limit applies to a patch's result, not its length, so a client can always free space in a
+// full room.
 func TestAFullDocumentCanBeEmptied(t *testing.T) {
 	for _, component := range []string{`{"_exists":true}`, `{"_exists":true,"x":"` + strings.Repeat("x", 300) + `"}`} {
 		s, n := full(t, 20_000, component)
@@ -48,7 +48,7 @@ func TestAFullDocumentCanBeEmptied(t *testing.T) {
 	}
 }
 
-// A message that is refused has changed nothing, wherever in it the fault is.
+// A refused message changes nothing, no matter which part of it is at fault.
 func TestRefusedMessagesLeaveNoTrace(t *testing.T) {
 	long := strings.Repeat("x", 11_000)
 	for name, message := range map[string]string{
@@ -85,7 +85,8 @@ func TestRefusedMessagesLeaveNoTrace(t *testing.T) {
 	}
 }
 
-// The presence of all clients is bounded, and those who fill it take nobody else the cursor.
+// A room's total presence is bounded, and clients that fill it cannot crowd out other clients'
+// cursors.
 func TestPresenceOfARoomIsBounded(t *testing.T) {
 	const most = 10_000
 	s := NewState(nil, Limits{MaxPresenceBytes: most})
@@ -116,7 +117,7 @@ func TestPresenceOfARoomIsBounded(t *testing.T) {
 	}
 }
 
-// All who join are told the presence of the others by one text.
+// All joining clients share one message with the others' presence.
 func TestPresenceIsMergedOnceForAllWhoJoin(t *testing.T) {
 	s := NewState(nil, Limits{})
 	for _, id := range []string{"a", "b", "c"} {

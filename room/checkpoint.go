@@ -9,21 +9,21 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// SessionState is a session as a checkpoint keeps it.
+// SessionState is a session as stored in a checkpoint.
 type SessionState struct {
 	ID, Client string
 	Grant      Grant
-	// Presence is the client's merged presence, an object; it comes with one
-	// of the client's sessions and is nil with the others.
+	// Presence is the client's merged presence as a JSON object. It is set on one of the client's
+	// sessions and nil on the others.
 	Presence json.RawMessage
-	// Keys are those of the client's presence that the session has announced, as canonical
-	// JSON strings, if the client has several sessions; nil if it has one.
+	// Keys lists the presence keys this session has announced, as canonical JSON strings. It is nil
+	// if the client has only one session.
 	Keys []string
 }
 
-// Checkpoint is the sessions with their presence: with a snapshot of the
-// document, all that a state consists of. Clients with presence come first, in
-// the order that decides whose counts where two announced the same key.
+// Checkpoint returns the sessions and their presence. Together with a document snapshot, they make
+// up the whole state. Clients with presence come first, in the order that decides which wins when
+// two have announced the same key.
 func (s *State) Checkpoint() []SessionState {
 	byClient := map[*client][]string{}
 	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
@@ -55,8 +55,8 @@ func (s *State) Checkpoint() []SessionState {
 	return list
 }
 
-// RestoreState is the state that had the snapshot, nil meaning an empty one,
-// and the checkpoint.
+// RestoreState rebuilds a state from a snapshot and a checkpoint. A nil snapshot means an empty
+// document.
 func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *State {
 	s := NewState(snapshot, limits)
 	parser := protocol.NewParser(s.limits.Limits)
@@ -82,14 +82,14 @@ func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *S
 	return s
 }
 
-// restorePresence reads merged presence the way it came in: as a patch. What
-// is there exists, also without saying so.
+// restorePresence parses merged presence the way it arrived, as a patch. A component without
+// _exists is treated as existing.
 func restorePresence(parser *protocol.Parser, presence []byte) *Document {
 	d := newPresence()
 	text := pieces.Append([]byte(`{"type":"patch","ephemeralPatches":[`), presence)
 	m, err := parser.Parse(append(text, "]}"...))
 	if err != nil {
-		return d // it was written by Checkpoint, so this is not reached
+		return d // unreachable: Checkpoint wrote the text
 	}
 	for _, p := range m.Presence.Patches {
 		for i := range p {

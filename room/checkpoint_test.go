@@ -7,8 +7,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// A state that is restored from its checkpoint and snapshot goes on like the one
-// that was not.
+// A state restored from its checkpoint and snapshot behaves like the original.
 func TestRestoreState(t *testing.T) {
 	message := func(s *State, session, text string) []string {
 		m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(text))
@@ -54,8 +53,7 @@ func told(effects []Effect) (list []string) {
 	return list
 }
 
-// What is restored has the size that it had: a limit means the same before and
-// after.
+// A restored state has the same size as the original, so limits apply the same way.
 func TestRestoredSizes(t *testing.T) {
 	parser := protocol.NewParser(testLimits.Limits)
 	for seed := range uint64(60) {

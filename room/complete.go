@@ -2,9 +2,9 @@ package room
 
 import "github.com/weftsync/weft/room/protocol"
 
-// complete gives a document that somebody has written by hand, or exported without its timestamps, what clients
-// need to be told of it: a component says that it exists, and each field that has a value has a timestamp. What
-// lacks it counts as written at the document's, or at 1, which nobody has seen who comes for the first time.
+// complete prepares a document that was written by hand, or exported without timestamps, for
+// sending to clients: every component gets _exists, and every field with a value gets a timestamp.
+// A missing timestamp defaults to the document's, or to 1, which a new client has not yet seen.
 func (d *Document) complete() {
 	timestamp := max(1, d.timestamp)
 	lacks := func(f *field) bool { return !f.value.isZero() && f.timestamp <= 0 }

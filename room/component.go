@@ -12,10 +12,9 @@ type component struct {
 	epoch uint64
 	key   string // canonical JSON string
 	kind  kind
-	size  uint32 // of the fields: about how many bytes they take in JSON
-	// fields holds the values in the order in which they came, and the
-	// timestamps, up to fewFields; many has the rest. A tombstone's fields have a
-	// timestamp and, but for _exists, no value.
+	size  uint32 // approximate JSON size of the fields, in bytes
+	// fields holds the first fewFields values and their timestamps, in arrival order; many holds
+	// the rest. A tombstone's fields have a timestamp but no value, except for _exists.
 	fields []field
 	many   *manyFields
 }
@@ -28,8 +27,8 @@ type field struct {
 
 const noTimestamp = -1
 
-// size is about how many bytes the field takes in JSON. Whether the component exists
-// takes the same either way, so that nothing grows by being deleted.
+// size estimates the field's JSON size in bytes. _exists counts the same whether true or false, so
+// a deletion never increases the size.
 func (f *field) size() int {
 	n := f.value.len()
 	if f.name == existsName {
@@ -38,10 +37,10 @@ func (f *field) size() int {
 	return len(f.name) + perField + n
 }
 
-// memory is about how many bytes the field takes in memory.
+// memory estimates the field's memory use in bytes.
 func (f *field) memory() int { return memoryPerField + len(f.name) + f.value.memory() }
 
-// kind says what the document state has for a key.
+// kind describes what the document state holds for a key.
 type kind uint8
 
 const (
@@ -52,10 +51,10 @@ const (
 
 const existsName = `"_exists"`
 
-// textSize is about how many bytes the component takes in JSON, with its key and its timestamps.
+// textSize estimates the component's JSON size in bytes, including its key and timestamps.
 func (c *component) textSize() int { return 2*len(c.key) + perField + int(c.size) }
 
-// memory is about how many bytes the component takes in memory.
+// memory estimates the component's memory use in bytes.
 func (c *component) memory() int {
 	n := memoryPerKey + len(c.key)
 	if c.many != nil {
@@ -69,7 +68,8 @@ func (c *component) memory() int {
 	return n
 }
 
-// count adds what a field takes to what the component and the document do, or with -1 takes it away.
+// count adds a field's size and memory to the component and document totals, or subtracts them if
+// times is -1.
 func (c *component) count(d *Document, f *field, times int) {
 	size := times * f.size()
 	c.size = uint32(int(c.size) + size)
@@ -77,8 +77,8 @@ func (c *component) count(d *Document, f *field, times int) {
 	d.memory += times * f.memory()
 }
 
-// set applies one field of a patch. It reports false if that is a delta that leaves more than it may: then the document
-// is to go back to what it was.
+// set applies one field of a patch. It returns false for a delta that leaves too many unwritten
+// elements, in which case the document must be rolled back.
 func (c *component) set(d *Document, f *protocol.Field, timestamp int64) bool {
 	i := c.find(d, f.Name)
 	if i < 0 {
@@ -125,8 +125,8 @@ func (c *component) delete(d *Document, fields []protocol.Field, timestamp int64
 	}
 }
 
-// dropValues forgets a tombstone's values, keeping the timestamps, before the
-// component is created anew.
+// dropValues clears a tombstone's values before the component is recreated. It keeps the
+// timestamps.
 func (c *component) dropValues(d *Document) {
 	for i := range c.len() {
 		if f := c.field(i); !f.value.isZero() {
@@ -138,8 +138,8 @@ func (c *component) dropValues(d *Document) {
 	}
 }
 
-// merge writes a patch's fields over the component's, up to one that [component.set]
-// refuses; then it reports false.
+// merge writes a patch's fields over the component's. It stops and returns false if [component.set]
+// rejects one.
 func (c *component) merge(d *Document, fields []protocol.Field, timestamp int64) bool {
 	if c.fields == nil {
 		c.fields = make([]field, 0, min(len(fields), fewFields))
@@ -152,7 +152,7 @@ func (c *component) merge(d *Document, fields []protocol.Field, timestamp int64)
 	return true
 }
 
-// appendState appends the component as the document state has it.
+// appendState appends the component as it appears in the document state.
 func (c *component) appendState(b []byte) []byte {
 	b = append(b, '{')
 	first := true
@@ -206,8 +206,8 @@ func (c *component) changedAfter(timestamp int64) bool {
 	return false
 }
 
-// appendDiff appends the fields written after since, if any was. A field that
-// has a timestamp but no value is left out, though it counts.
+// appendDiff appends the fields written after since, if any. A field with a timestamp but no value
+// counts as written but is omitted.
 func (c *component) appendDiff(b []byte, since float64, first bool) (_ []byte, some bool) {
 	if c.kind == absent {
 		return b, false
@@ -237,7 +237,7 @@ func (c *component) appendDiff(b []byte, since float64, first bool) (_ []byte, s
 	return b, some
 }
 
-// sizeAfter is about how many bytes [component.appendDiff] appends, or more.
+// sizeAfter estimates how many bytes [component.appendDiff] appends. It may overestimate.
 func (c *component) sizeAfter(since float64) (size int) {
 	for fields := range c.after(since) {
 		for i := range fields {

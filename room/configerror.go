@@ -1,16 +1,15 @@
 package room
 
-// ConfigError says what is wrong with a field of a config. The packages of this
-// module return it, some of them several that are joined, before they do anything
-// with the config.
+// ConfigError describes an invalid config field. The packages in this module return it before they
+// use the config. Some return several, joined.
 type ConfigError struct {
-	// Field is where the value is, such as "cluster.Config.LeaseTTL".
+	// Field names the field, such as "cluster.Config.LeaseTTL".
 	Field string
 	// Problem completes a sentence that begins with the field or its value, such
 	// as "is negative". It does not quote the value, which may be a secret.
 	Problem error
-	// Temporary says that the same value may do later, such as an address that
-	// another process listens at.
+	// Temporary indicates that the same value may work later, such as an address that another
+	// process is listening on.
 	Temporary bool
 }
 

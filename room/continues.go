@@ -1,6 +1,7 @@
 package room
 
-// Continues reports whether a document may have come from an earlier one by edits: what was not written since is the same.
+// Continues reports whether s could have resulted from editing earlier: everything not written
+// since then is unchanged.
 func (s *Snapshot) Continues(earlier *Snapshot) bool {
 	if s.timestamp < earlier.timestamp {
 		return false
@@ -26,7 +27,7 @@ func (c *component) continues(was *component, since int64) bool {
 		}
 	}
 	if e := fields[existsName]; e != nil && e.timestamp > since {
-		return true // it was deleted since, or made
+		return true // deleted or created since then
 	}
 	for list := range was.all() {
 		for i := range list {

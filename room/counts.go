@@ -7,23 +7,24 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Counts keeps a crowd that comes or goes from telling each of its clients every number: clients
-// only show the last. The zero value is ready. Whoever delivers a room's messages has one for each room.
+// Counts coalesces client count messages while many clients join or leave, since clients only
+// display the latest count. The code that delivers a room's messages keeps one per room. The zero
+// value is ready to use.
 type Counts struct {
-	next    time.Time      // not before this is the next number told
-	waiting protocol.Frame // the number that will be; zero: none
+	next    time.Time      // earliest time to send the next count
+	waiting protocol.Frame // the pending count; zero if none
 }
 
 const (
-	// crowd is from how many clients on numbers are told at a pace.
+	// crowd is the number of clients at which counts become rate-limited.
 	crowd = 64
-	// perNumber is how much later the next number is told for each client that gets one: a room's numbers are
-	// at most 20 000 messages a second.
+	// perNumber is the delay before the next count, per recipient. It limits a room to 20,000 count
+	// messages a second.
 	perNumber = 50 * time.Microsecond
 )
 
-// Hold reports whether a message for all clients, whose number is given, is a count that is better told later.
-// If d is not 0, the caller calls [Counts.Take] after that time.
+// Hold reports whether f, a broadcast to the given number of clients, is a count that should be
+// deferred. If d is not 0, the caller must call [Counts.Take] after d.
 func (c *Counts) Hold(f protocol.Frame, clients int, now time.Time) (d time.Duration, held bool) {
 	switch {
 	case !f.IsClientCount():
@@ -35,12 +36,12 @@ func (c *Counts) Hold(f protocol.Frame, clients int, now time.Time) (d time.Dura
 		c.waiting = f
 		return c.next.Sub(now), true
 	}
-	c.waiting = protocol.Frame{} // what is told now is newer
+	c.waiting = protocol.Frame{} // superseded by f
 	c.next = now.Add(time.Duration(clients) * perNumber)
 	return 0, false
 }
 
-// Take is the count that has waited; the zero Frame if a newer one was told meanwhile.
+// Take returns the deferred count, or the zero Frame if a newer one has since been sent.
 func (c *Counts) Take(clients int, now time.Time) protocol.Frame {
 	f := c.waiting
 	c.waiting = protocol.Frame{}
@@ -50,7 +51,7 @@ func (c *Counts) Take(clients int, now time.Time) protocol.Frame {
 	return f
 }
 
-// holdCount reports whether a message for all is told later.
+// holdCount reports whether a broadcast is deferred.
 func (r *Room) holdCount(f protocol.Frame) bool {
 	if r.closed {
 		return false
@@ -62,7 +63,7 @@ func (r *Room) holdCount(f protocol.Frame) bool {
 	return held
 }
 
-// tellCount tells everybody how many there are by now.
+// tellCount broadcasts the current client count.
 func (r *Room) tellCount() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

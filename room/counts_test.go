@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Whoever comes with a crowd is told how many there are, and not every number on the way.
+// When many clients join at once, they get the final count but not every intermediate one.
 func TestACrowdIsCountedAtAPace(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		const people = 1000
@@ -40,7 +40,7 @@ func TestACrowdIsCountedAtAPace(t *testing.T) {
 			sessions, sockets = sessions[1:], sockets[1:]
 		}
 		told(crowd, true)
-		for len(sessions) > 2 { // the last that waited must not come after a newer one
+		for len(sessions) > 2 { // a deferred count must not arrive after a newer one
 			sessions[0].Leave()
 			sessions, sockets = sessions[1:], sockets[1:]
 		}

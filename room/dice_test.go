@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// dice decides what happens in a test: from bytes, so that a fuzzer can hold
-// them, or from a seed. Without bytes left it always says 0.
+// dice makes a test's random choices, either from bytes that a fuzzer controls or from a seed. Once
+// the bytes run out, it always rolls 0.
 type dice struct{ b []byte }
 
 func seeded(seed uint64, n int) *dice {
@@ -20,7 +20,7 @@ func seeded(seed uint64, n int) *dice {
 	return &dice{b}
 }
 
-// roll is a number from 0 to n-1, n at most 256.
+// roll returns a number from 0 to n-1. n must be at most 256.
 func (d *dice) roll(n int) int {
 	if len(d.b) == 0 {
 		return 0
@@ -61,7 +61,7 @@ func (d *dice) value() string {
 	}
 }
 
-// delta makes buffer deltas with lengths about the borders of chunks.
+// delta generates buffer deltas with lengths near chunk boundaries.
 func (d *dice) delta() string {
 	n := pick(d, 0, 1, 3, 10, 127, 128, 129, 130, 255, 256, 257, 300)
 	runs := []string{}
@@ -69,7 +69,7 @@ func (d *dice) delta() string {
 		offset := pick(d, -300, -2, -1, 0, 0, 1, 2, 120, 126, 127, 128, 129, 250, n-1, n, n+1, 1<<30)
 		values := make([]string, d.roll(pick(d, 4, 4, 140)))
 		for i := range values {
-			if i > 3 { // enough was rolled for
+			if i > 3 { // reuse earlier rolls
 				values[i] = values[i-4]
 				continue
 			}
@@ -130,7 +130,8 @@ func (d *dice) patches(existsOften bool) string {
 	return "[" + strings.Join(patches, ",") + "]"
 }
 
-// shorter is for presence, in which a delta may leave less than the model knows of.
+// shorter shortens deltas for presence, whose lower limit on unwritten elements the model does not
+// implement.
 var shorter = strings.NewReplacer(`"len":255`, `"len":125`, `"len":256`, `"len":126`, `"len":257`, `"len":127`, `"len":300`, `"len":130`)
 
 // message makes the text of a patch or a reconnect.

@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// large is a document beyond the size at which a diff is built on the spot.
+// large returns a storage with a document too large for inline diffs.
 func large(t testing.TB) *fakeStorage {
 	t.Helper()
 	s, err := ParseSnapshot([]byte(`{"timestamp":5,"state":{"big":{"x":"` + strings.Repeat("x", smallDocument) + `"},"a":{"_exists":true}},"timestamps":{"big":{"x":5},"a":{"_exists":1}}}`))
@@ -62,7 +62,7 @@ func TestLargeDiffKeepsTheOrder(t *testing.T) {
 		release := hold(m)
 		defer release()
 		receive(a, reconnect)
-		receive(b, `{"type":"patch","messageId":"m","documentPatches":[{"a":{"n":6}}]}`) // in no diff of before
+		receive(b, `{"type":"patch","messageId":"m","documentPatches":[{"a":{"n":6}}]}`) // not in any earlier diff
 		receive(a, put)
 		receive(a, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":5}`) // a second diff behind the first
 		receive(b, `{"type":"patch","messageId":"m","documentPatches":[{"a":{"n":8}}]}`)
@@ -71,7 +71,7 @@ func TestLargeDiffKeepsTheOrder(t *testing.T) {
 		change := func(n string) string {
 			return `{"type":"patch","clientId":"bob","documentPatches":[{"a":{"n":` + n + `}}],"timestamp":` + n + `}`
 		}
-		// The other is not held up.
+		// The other session is not blocked.
 		wantSent(t, bs, ack("6"), `{"type":"patch","clientId":"alice","documentPatches":[{"a":{"_exists":true}}],"timestamp":7}`, ack("8"))
 		release()
 		synctest.Wait()
@@ -84,7 +84,7 @@ func TestLargeDiffKeepsTheOrder(t *testing.T) {
 			`{"type":"synced","timestamp":7}`,
 			change("8"))
 		receive(b, `{"type":"patch","messageId":"m","documentPatches":[{"a":{"n":9}}]}`)
-		wantSent(t, as, change("9")) // at once again
+		wantSent(t, as, change("9")) // delivered immediately again
 	})
 }
 
@@ -123,7 +123,7 @@ func TestWaitingForADiffIsBounded(t *testing.T) {
 		if sent := as.take(); len(sent) > 0 {
 			t.Errorf("%d messages after the close", len(sent))
 		}
-		a.Leave() // as its socket's owner does
+		a.Leave() // as the socket handler would
 		bs.take()
 		receive(b, put)
 		if n := len(bs.take()); n != 1 {
@@ -138,7 +138,7 @@ func TestWaitingForADiffIsBounded(t *testing.T) {
 	})
 }
 
-// Diffs that wait for a diff count as what they hold on to.
+// Diffs queued behind another diff are charged for the memory they retain.
 func TestWaitingDiffsAreBounded(t *testing.T) {
 	managed(t, Config{Storage: large(t), MaxWaitingBytes: 1 << 20}, func(t *testing.T, m *Manager) {
 		b, _ := connect(t, m, "r", "bob", ReadWrite)
@@ -153,8 +153,8 @@ func TestWaitingDiffsAreBounded(t *testing.T) {
 	})
 }
 
-// The same without virtual time: many sessions join a large room while others
-// write, and each sees a gapless row of changes after its diff.
+// The same in real time: many sessions join a large room while others write, and each sees a
+// gapless sequence of changes after its diff.
 func TestLargeDiffsUnderLoad(t *testing.T) {
 	m := NewManager(Config{Storage: large(t)})
 	defer m.CloseAll(context.Background(), protocol.CloseRestart)
@@ -201,7 +201,7 @@ func TestLargeDiffsUnderLoad(t *testing.T) {
 						}
 					case message["type"] != "patch":
 					case message["clientId"] == "":
-						if diffed = true; last != 0 && at != last { // all that was sent before is in it
+						if diffed = true; last != 0 && at != last { // the diff includes everything sent before it
 							t.Errorf("a diff at %d after %d", at, last)
 						}
 						last = at
@@ -218,13 +218,13 @@ func TestLargeDiffsUnderLoad(t *testing.T) {
 	all.Wait()
 }
 
-// Who asks in a loop for all that there is gets it, but not while the others wait.
+// A client that requests the whole document in a loop gets it without blocking the others.
 func TestAskingInALoopHoldsNobodyUp(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		a, as := connect(t, m, "r", "a", ReadWrite)
 		receive(a, put)
 		wantSent(t, as, one, ack("1"))
-		release := hold(m) // whoever builds without the room
+		release := hold(m) // blocks background builds
 		const times = 100
 		for range times {
 			receive(a, reconnectAt(0))
@@ -237,7 +237,8 @@ func TestAskingInALoopHoldsNobodyUp(t *testing.T) {
 	})
 }
 
-// A diff takes as much memory as it is long, and not as what it is of: a client may ask for one after the other.
+// A diff's memory use depends on its own length, not the component's, since a client may request
+// many in a row.
 func TestASmallDiffOfALargeComponentIsSmall(t *testing.T) {
 	doc := newDocument()
 	var fields strings.Builder

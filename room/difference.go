@@ -7,9 +7,10 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Difference returns the list of patches, for [Write], that makes of one document another, as new edits: clients that
-// are connected follow, and those that come back do not undo it. What the other lacks is deleted. The list is [] if
-// both say the same.
+// Difference returns a list of patches, for [Write], that turns the document from into the document
+// to. The patches are new edits, so connected clients follow them and reconnecting clients do not
+// undo them. Anything missing in to is deleted. The list is [] if the documents have the same
+// content.
 func Difference(from, to *Snapshot) json.RawMessage {
 	wanted := make(map[string]*component, to.Len())
 	for _, c := range to.components() {
@@ -29,7 +30,7 @@ func Difference(from, to *Snapshot) json.RawMessage {
 			continue
 		}
 		deleted = append(append(comma(deleted, len(deleted) == 1), old.key...), `:{"_exists":false}`...)
-		if c != nil { // no patch takes a single field away, so it is made anew; the published client would keep the field
+		if c != nil { // no patch can remove one field, so recreate the component; the published client would keep the field
 			changed = c.appendNew(changed)
 		}
 	}
@@ -51,7 +52,7 @@ func Difference(from, to *Snapshot) json.RawMessage {
 	return append(list, ']')
 }
 
-// values returns the component's fields that have a value, but for _exists.
+// values returns the component's fields that have a value, except _exists.
 func (c *component) values() map[string]value {
 	values := make(map[string]value, c.len())
 	for fields := range c.all() {
@@ -64,7 +65,7 @@ func (c *component) values() map[string]value {
 	return values
 }
 
-// hasAll reports whether the component has every field that another has.
+// hasAll reports whether c has every field that old has.
 func (c *component) hasAll(old *component) bool {
 	values := c.values()
 	for name := range old.values() {
@@ -81,7 +82,8 @@ func (c *component) appendNew(b []byte) []byte {
 	return append(c.appendValues(b, nil, false), '}')
 }
 
-// appendChanged appends a member of a patch with the fields that another does not have, or has otherwise, if there are any.
+// appendChanged appends a patch member with the fields that are missing or different in old, if
+// there are any.
 func (c *component) appendChanged(b []byte, old *component) []byte {
 	start := len(b)
 	b = append(append(comma(b, len(b) == 1), c.key...), `:{`...)
@@ -92,7 +94,7 @@ func (c *component) appendChanged(b []byte, old *component) []byte {
 	return append(b, '}')
 }
 
-// appendValues appends the fields, but for those that are as they were.
+// appendValues appends the fields, skipping unchanged ones.
 func (c *component) appendValues(b []byte, were map[string]value, first bool) []byte {
 	for fields := range c.all() {
 		for i := range fields {
@@ -107,7 +109,7 @@ func (c *component) appendValues(b []byte, were map[string]value, first bool) []
 	return b
 }
 
-// same reports whether two values mean the same, however they are written.
+// same reports whether two values are equal, ignoring how they are encoded.
 func (v value) same(other value) bool {
 	if other.isZero() || v.isZero() {
 		return v.isZero() == other.isZero()

@@ -25,7 +25,7 @@ func TestDifference(t *testing.T) {
 	}
 }
 
-// What is written makes the other document, whatever the two are, and then there is no difference left.
+// For any two documents, writing the difference turns one into the other and leaves no difference.
 func TestDifferenceMakesTheOther(t *testing.T) {
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -45,10 +45,11 @@ func TestDifferenceMakesTheOther(t *testing.T) {
 	}
 }
 
-// randomDocument is one of few keys and values, made by patches, so that two have much in common.
+// randomDocument builds a document from patches with few distinct keys and values, so that any two
+// have much in common.
 func randomDocument(t *testing.T, random *rand.Rand) *Snapshot {
 	s := NewState(nil, Limits{})
-	s.doc.timestamp = 1 // it exists
+	s.doc.timestamp = 1 // make the room exist
 	for range 40 {
 		key, field := string(rune('a'+random.IntN(20))), string(rune('x'+random.IntN(3)))
 		patch := fmt.Sprintf(`[{%q:{"_exists":true,%q:%d}}]`, key, field, random.IntN(3))
@@ -74,7 +75,7 @@ func snapshotOf(t *testing.T, text string) *Snapshot {
 	return s
 }
 
-// liveState is the document without what was deleted, each object in order of its names.
+// liveState returns the document without tombstones, with object members sorted by name.
 func liveState(t *testing.T, s *Snapshot) string {
 	t.Helper()
 	var all struct{ State map[string]map[string]any }

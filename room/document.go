@@ -6,50 +6,50 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Document is what a room's clients edit: components by key, with a timestamp
-// for every field. It is not safe for concurrent use; a [Snapshot] of it is.
+// Document is what a room's clients edit: components by key, with a timestamp for every field. It
+// is not safe for concurrent use; a [Snapshot] of it is.
 //
-// Components lie in pages, in the order in which their keys first came, and
-// stay there for good: a deleted component leaves a tombstone. A page is the
-// unit of sharing: a snapshot holds the pages as they are, and the document
-// copies a page, a component or an array before it changes one that a
-// snapshot might see. So a snapshot costs a pointer for every pageLen keys
-// however large the document, and a room goes on while its snapshot is saved
-// or sent. Every page knows the latest timestamp in it, so what changed after
-// a timestamp is found without looking at the rest.
+// Components are stored in pages, in the order their keys first appeared, and are never removed: a
+// deleted component leaves a tombstone. The page is the unit of sharing. A snapshot references the
+// current pages, and the document copies a page, component or array before changing one that a
+// snapshot might see. A snapshot therefore costs one pointer per pageLen keys, however large the
+// document is, and a room keeps running while its snapshot is saved or sent. Each page records its
+// latest timestamp, so changes after a given timestamp can be found without scanning the other
+// pages.
 type Document struct {
 	timestamp int64
 	forgotten []Forgotten // in order; shared with snapshots
-	// written is when the document came to which timestamp, and all of it was written before
-	// writtenBefore; 0: that is not known. See age.
+	// written records when the document reached which timestamp. The whole document was written
+	// before writtenBefore, which is 0 if unknown. See age.
 	written       []Written // shared with snapshots
 	writtenBefore int64
-	changed       int64   // when it was written last, a [Clock]; 0: that is not known
-	record        *Record // nil: there is none
+	changed       int64   // [Clock] time of the last write; 0 if unknown
+	record        *Record // nil if none
 	noticed       NoticeMark
-	epoch         uint64 // of what may be changed in place; see Snapshot
+	epoch         uint64 // data from this epoch may be changed in place; see Snapshot
 	index         map[string]uint32
 	pages         []*page
-	shared        []*page // those of the last snapshot; nil: they are others now
-	size          int     // about the bytes of its JSON
-	memory        int     // about the bytes that it takes in memory
+	shared        []*page // the last snapshot's pages; nil if they have changed since
+	size          int     // approximate JSON size in bytes
+	memory        int     // approximate memory use in bytes
 	names         map[string]string
-	presence      bool // no timestamps are kept: what a tombstone was, it has forgotten
+	presence      bool // keeps no timestamps, and tombstones keep no field names
 	owner         *owner
 
-	marked bool    // it may go back
-	added  []added // since then, to components with many fields
+	marked bool    // may be rolled back
+	added  []added // fields added since mark to components with many fields
 }
 
 const (
-	// pageLen is few, since a page is what a checkpoint writes anew for an edit.
+	// pageLen is small because a checkpoint rewrites a whole page for each edit.
 	pageLen = 16
-	// perField is about what a field takes in JSON beside its name, twice, and value.
+	// perField is a field's approximate JSON size, excluding its value and the two copies of its
+	// name.
 	perField = 16
-	// maxNames and maxNameLen bound the field names that are kept once for all components.
+	// maxNames and maxNameLen bound the interned field names.
 	maxNames, maxNameLen = 1024, 64
-	// What there is takes about so many bytes in memory, beside its text. A field is indexed if it is one
-	// of many.
+	// Approximate memory overhead in bytes, excluding text. Fields are indexed if their component
+	// has many.
 	memoryPerKey, memoryPerField, memoryPerIndexed = 112, 56, 40
 )
 
@@ -63,25 +63,25 @@ func newDocument() *Document {
 	return &Document{epoch: 1, index: map[string]uint32{}, owner: new(owner)}
 }
 
-// newPresence is for a client's presence, which is a function of what it shows
-// to others, in every respect: a checkpoint has no more of it.
+// newPresence returns a document for a client's presence. Its state is fully determined by what
+// other clients can see, because that is all a checkpoint stores.
 func newPresence() *Document {
 	d := newDocument()
 	d.presence = true
 	return d
 }
 
-// Timestamp is the number of frames that changed the document, as long as it has
-// forgotten none.
+// Timestamp returns the number of frames that have changed the document, provided no timestamps
+// were forgotten.
 func (d *Document) Timestamp() int64 { return d.timestamp }
 
 // Len is the number of keys, tombstones included.
 func (d *Document) Len() int { return len(d.index) }
 
-// Size is about the length of the document's JSON, in bytes.
+// Size returns the approximate length of the document's JSON, in bytes.
 func (d *Document) Size() int { return d.size }
 
-// intern returns the one string that d keeps for a name.
+// intern returns d's shared string for a name.
 func (d *Document) intern(name []byte) string {
 	if s, ok := d.names[string(name)]; ok {
 		return s
@@ -96,8 +96,8 @@ func (d *Document) intern(name []byte) string {
 	return s
 }
 
-// apply applies one patch: each key's fields get the timestamp. It reports false, and stops there, at a delta that
-// leaves more than it may: then the document is to go back to what it was.
+// apply applies one patch and stamps its fields with timestamp. It stops and returns false at a
+// delta that leaves too many unwritten elements, in which case the document must be rolled back.
 func (d *Document) apply(patch protocol.ComponentPatches, timestamp int64) bool {
 	for i := range patch {
 		p := &patch[i]
@@ -111,7 +111,7 @@ func (d *Document) apply(patch protocol.ComponentPatches, timestamp int64) bool 
 			was = d.at(at).kind
 		}
 		if was != live && p.Exists != protocol.Creates {
-			continue // neither there nor created: dropped
+			continue // drop an update to a missing component
 		}
 		c := d.writable(at, known, p.Key, timestamp)
 		if was != live {
@@ -125,7 +125,7 @@ func (d *Document) apply(patch protocol.ComponentPatches, timestamp int64) bool 
 	return true
 }
 
-// applyAll applies a list of patches, up to one that [Document.apply] stops at; then it reports false.
+// applyAll applies a list of patches. It stops and returns false if [Document.apply] fails.
 func (d *Document) applyAll(l *protocol.List, timestamp int64) bool {
 	for _, p := range l.Patches {
 		if !d.apply(p, timestamp) {
@@ -139,8 +139,8 @@ func (d *Document) at(i uint32) *component {
 	return d.pages[i/pageLen].components[i%pageLen]
 }
 
-// writable returns the component at a place, or a new one, to be changed at
-// the timestamp.
+// writable returns the component at the given position, or a new one, ready to be changed at
+// timestamp.
 func (d *Document) writable(at uint32, known bool, key []byte, timestamp int64) *component {
 	if !known {
 		return d.insert(string(key), timestamp)
@@ -178,9 +178,9 @@ func (d *Document) writablePage(i int, timestamp int64) *page {
 	return p
 }
 
-// Snapshot returns the document as it is now. It costs little, and nothing is
-// copied until the document changes. Until then all snapshots share the list of its pages,
-// which is long: many clients may be waiting for a large document.
+// Snapshot returns the document's current state. It is cheap: nothing is copied until the document
+// changes. Until then all snapshots also share one page list, because the list is long and many
+// clients may be waiting for a large document.
 func (d *Document) Snapshot() *Snapshot {
 	d.epoch++
 	if d.shared == nil {
@@ -193,9 +193,9 @@ func (d *Document) Snapshot() *Snapshot {
 	}
 }
 
-// SizeAfter is about the length of the JSON, in bytes, of the pages that changed
-// after the timestamp; see [Snapshot.Pages]. It looks at every component of them,
-// but stops counting when it is more than enough.
+// SizeAfter estimates the JSON size in bytes of the pages changed after timestamp; see
+// [Snapshot.Pages]. It visits every component in those pages, but stops once the total exceeds
+// enough.
 func (d *Document) SizeAfter(timestamp int64, enough int) (n int) {
 	for _, p := range d.pages {
 		if p.latest <= timestamp {

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// recount checks everything that a document keeps in step with something else.
+// recount verifies all of a document's derived state.
 func recount(t testing.TB, d *Document) {
 	t.Helper()
 	size, memory, n := 0, 0, 0
@@ -70,8 +70,8 @@ func edit(t testing.TB, d *Document, patches string) {
 	}
 }
 
-// many keeps snapshots of a document in the course of random edits, while
-// others read them, and checks at the end that none has changed.
+// Takes snapshots of a document during random edits, reads them concurrently, and checks at the end
+// that none has changed.
 func TestSnapshotsNeverChange(t *testing.T) {
 	type kept struct {
 		s    *Snapshot
@@ -98,7 +98,7 @@ func TestSnapshotsNeverChange(t *testing.T) {
 					}
 				})
 			}
-			if d.roll(16) == 0 { // two documents of one snapshot know nothing of each other
+			if d.roll(16) == 0 { // two documents from one snapshot are independent
 				other := s.Document()
 				readers.Go(func() {
 					for at, c := range s.components() {
@@ -126,8 +126,7 @@ func wide(fields int, name string) string {
 	return string(b) + "}}]"
 }
 
-// A component with many fields finds them by an index, which two documents made
-// of one snapshot must not share.
+// Two documents created from one snapshot must not share a large component's field index.
 func TestDocumentsOfOneSnapshotShareNoIndex(t *testing.T) {
 	doc := newDocument()
 	edit(t, doc, wide(2*fewFields, "f"))
@@ -183,7 +182,7 @@ func TestPagesAreThoseWithChanges(t *testing.T) {
 	}
 	compare(t, "pages", any(object{"timestamp": num(s.Timestamp()), "state": state, "timestamps": stamps}), decode(t, []byte(snapshotText(t, s))))
 	for range s.Pages(-1) {
-		break // may be left
+		break // stopping early is allowed
 	}
 	if s.Len() != doc.Len() || doc.Timestamp() != s.Timestamp() || doc.Size() != s.Size() {
 		t.Errorf("a document of %d keys, a snapshot of %d", doc.Len(), s.Len())

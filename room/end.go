@@ -11,32 +11,29 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// ErrStillSaving says that a manager was closed and some of its rooms were still being
-// loaded or saved when there was no time left. That goes on for as long as the process
-// lives, so their storage must not be closed.
+// ErrStillSaving means that closing a manager timed out while rooms were still being loaded or
+// saved. That work continues as long as the process runs, so their storage must not be closed.
 var ErrStillSaving = errors.New("rooms were still being loaded or saved")
 
 const (
-	// lateness is for how long after its context has ended CloseAll waits for storages
-	// to heed that.
+	// lateness is how long CloseAll waits for storage to react after its context ends.
 	lateness = time.Second
-	// shutPatience is how long saving waits for rooms that do not let go of a message.
+	// shutPatience is how long saving waits for rooms that are busy with a message.
 	shutPatience = time.Second
-	// firstAgain and longestAgain are between two tries to save a room at the end.
+	// firstAgain and longestAgain bound the backoff between save attempts at shutdown.
 	firstAgain   = 50 * time.Millisecond
 	longestAgain = time.Second
 )
 
-// CloseAll closes every socket with c and then saves every room, in parallel; a room that
-// cannot be saved does not keep the others from it, and is tried again until the context's
-// deadline, if it has one: a disk may be full for a moment, and descriptors become free when
-// sockets have ended. No message is
-// applied once the sockets close, so whatever was acknowledged is in what is
-// saved. After it the manager takes no more sessions.
+// CloseAll closes every socket with c and then saves all rooms in parallel. A failed save does not
+// block the others and is retried until the context's deadline, if there is one: a disk may be full
+// only briefly, and closing sockets frees file descriptors. No message is applied once the sockets
+// close, so every acknowledged change is included in the save. Afterwards the manager accepts no
+// new sessions.
 //
-// It returns a second after the context has ended at the latest, whatever a room or a storage
-// does. The error joins those of the rooms that were not saved, or is an [ErrStillSaving]. It may be
-// called again to try again.
+// CloseAll returns at most one second after the context ends, whatever a room or storage does. It
+// returns the joined errors of the unsaved rooms, or an [ErrStillSaving]. It may be called again to
+// retry.
 func (m *Manager) CloseAll(ctx context.Context, c protocol.Close) error {
 	ended := make(chan error, 1)
 	go func() { ended <- m.closeAll(ctx, c) }()
@@ -99,7 +96,7 @@ func (m *Manager) closeAll(ctx context.Context, c protocol.Close) error {
 	return errors.Join(errs...)
 }
 
-// flushUntil saves the room, and tries again until the context's deadline.
+// flushUntil saves the room, retrying until the context's deadline.
 func (r *Room) flushUntil(ctx context.Context) error {
 	err := r.Flush(ctx)
 	if _, ends := ctx.Deadline(); !ends {
@@ -111,15 +108,15 @@ func (r *Room) flushUntil(ctx context.Context) error {
 			return err
 		case <-time.After(wait):
 		}
-		if again := r.Flush(ctx); again == nil || ctx.Err() == nil { // else the last says no more than that time is over
+		if again := r.Flush(ctx); again == nil || ctx.Err() == nil { // do not replace the real error with a timeout
 			err = again
 		}
 	}
 	return err
 }
 
-// Unsaved lists the rooms whose storage does not have all of their changes yet, sorted. A room
-// that is busy with a message counts as one.
+// Unsaved returns the sorted ids of the rooms with unsaved changes. A room that is busy with a
+// message counts as unsaved.
 func (m *Manager) Unsaved() (ids []string) {
 	for _, r := range m.live() {
 		if !r.mu.TryLock() {

@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// A disk that is full for a moment costs nothing while there is time left.
+// A briefly full disk loses no data as long as there is time to retry.
 func TestCloseAllTriesAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		free := time.Now().Add(10 * time.Second)
@@ -39,7 +39,7 @@ func TestCloseAllTriesAgain(t *testing.T) {
 	})
 }
 
-// The error says why, and not only that there was no more time.
+// The error gives the cause, not just the timeout.
 func TestCloseAllSaysWhyAtItsDeadline(t *testing.T) {
 	storage := &fakeStorage{save: func(context.Context, string, *Snapshot) error { return errDisk }}
 	synctest.Test(t, func(t *testing.T) {
@@ -54,8 +54,8 @@ func TestCloseAllSaysWhyAtItsDeadline(t *testing.T) {
 	})
 }
 
-// A room that is busy with a message, and a storage that does not heed its context, keep
-// neither the other rooms from being saved nor the process from its end.
+// Neither a room busy with a message nor a storage that ignores its context stops the other rooms
+// from being saved or the process from exiting.
 func TestCloseAllDoesNotWaitForEver(t *testing.T) {
 	busy, release := make(chan struct{}), make(chan struct{})
 	storage := &fakeStorage{}
@@ -77,7 +77,7 @@ func TestCloseAllDoesNotWaitForEver(t *testing.T) {
 	if got := m.Unsaved(); !slices.Equal(got, []string{"r", "stuck"}) {
 		t.Errorf("unsaved: %q", got)
 	}
-	if got := m.Stats().Rooms; got != 2 { // does not wait for it, either
+	if got := m.Stats().Rooms; got != 2 { // Stats does not block either
 		t.Errorf("%d rooms", got)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)

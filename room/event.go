@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// EventKind tells events apart.
+// EventKind is the type of an event.
 type EventKind uint8
 
 const (
@@ -19,46 +19,47 @@ const (
 	Leave
 	// Received is a patch or a reconnect that a session sent: Session, Message.
 	Received
-	// Regrant changes a session's permission and, unless it is nil, its
-	// metadata, of which empty text leaves none: Session, Grant.
+	// Regrant changes a session's permission and metadata: Session, Grant. Nil metadata leaves it
+	// unchanged, and empty metadata clears it.
 	Regrant
-	// Asked is a request of nobody who is in the room: Request. One effect has the Answer.
+	// Asked is a request from outside the room: Request. One effect carries the Answer.
 	Asked
 )
 
-// Event is something that happens to a room. What a room does is a function of
-// the events it has applied, in order, and of nothing else.
+// Event is something that happens to a room. A room's behavior depends only on the sequence of
+// events it has applied.
 type Event struct {
 	Kind    EventKind
 	Session string
 	Client  string
 	Grant   Grant
-	Message *protocol.Message // good only during Apply
+	Message *protocol.Message // valid only during Apply
 	Request *Request
-	// Cause is why a session leaves; empty: the room itself has closed it, or its client has.
+	// Cause is why a session leaves. It is empty if the room itself or the client closed the
+	// session.
 	Cause Cause
-	// Now is when the event happened, as a [Clock] has it, by whoever put it in
-	// order; 0 if it is not known. The room learns from it how far it may have counted
-	// if a client has seen more than the room has, and how old its tombstones are.
+	// Now is the event's [Clock] time, assigned when the event was ordered, or 0 if unknown. The
+	// room uses it to age its tombstones and, when a client is ahead of the room, to bound the
+	// timestamps it may have issued.
 	Now int64
-	// Limits is what the event may make of the room; nil means the state's own.
-	// Where events are kept and applied again, as in a cluster's log, the limits
-	// are kept with them: whoever applies an event must find the same.
+	// Limits holds the limits for this event; nil means the state's own. Where events are stored
+	// and replayed, as in a cluster's log, the limits are stored with them, because every replay
+	// must give the same result.
 	Limits *Limits
 }
 
-// Effect is something that an event makes a room do.
+// Effect is an action that a room takes in response to an event.
 type Effect struct {
-	// To is the session that gets it; if empty, every session does but Except.
+	// To is the receiving session. If it is empty, the effect goes to every session but Except.
 	To, Except string
 	// One of these is set.
 	Frame  protocol.Frame
 	Diff   *Diff
 	Close  *protocol.Close
-	Answer *Answer // is for who has asked
+	Answer *Answer // for the requester
 }
 
-// held is about how many bytes an effect keeps in memory until it is carried out.
+// held estimates the bytes of memory an effect retains until it is carried out.
 func (e *Effect) held() int {
 	if e.Diff != nil {
 		const itself, perPage = 512, 8
@@ -67,22 +68,22 @@ func (e *Effect) held() int {
 	return e.Frame.Len()
 }
 
-// Diff is a patch message that is too large to be built on the spot: all that
-// was written after a timestamp. Whoever carries out effects builds it where
-// it stops nobody, and keeps what follows for the same session behind it.
+// Diff is a patch message too large to build inline: everything written after a timestamp. The code
+// that carries out effects builds it without blocking other sessions, and queues the same session's
+// later messages behind it.
 type Diff struct {
 	snapshot *Snapshot
 	since    float64
 	expired  int64  // tombstones up to this timestamp are left out
 	presence []byte // an object, or nil
-	whole    bool   // the snapshot's JSON is wanted, and no message
-	// components, if there are any, are told instead: see tells.
+	whole    bool   // build the snapshot's JSON instead of a message
+	// components, if any, are sent instead; see tells.
 	components []*component
 	told       func() protocol.Frame
 }
 
-// tells is the message that tells some components as they are, and that they do not exist if they do not. It is built once,
-// however many get it. For presence there is noTimestamp.
+// tells returns a message with the current state of the given components, marking missing ones as
+// deleted. It is built once for all recipients. For presence, timestamp is noTimestamp.
 func tells(components []*component, timestamp int64) *Diff {
 	size := 0
 	for _, c := range components {
@@ -114,7 +115,8 @@ func (d *Diff) tell() protocol.Frame {
 	return seal(append(b, '}'))
 }
 
-// seal makes a frame of a buffer, which it copies if much of that is unused: the frame may wait for a slow socket.
+// seal turns b into a frame. It copies b if much of its capacity is unused, because the frame may
+// be queued for a slow socket.
 func seal(b []byte) protocol.Frame {
 	if cap(b) > 2*len(b)+4096 {
 		b = slices.Clone(b)
@@ -122,23 +124,23 @@ func seal(b []byte) protocol.Frame {
 	return protocol.Seal(b)
 }
 
-// WholeDiff is the JSON of a snapshot, built where large diffs are.
+// WholeDiff returns a Diff for a snapshot's JSON, so that it is built the same way as large diffs.
 func WholeDiff(s *Snapshot) *Diff { return &Diff{snapshot: s, whole: true} }
 
-// Frame builds the message. It is the zero Frame if there is nothing to say.
+// Frame builds the message. It returns the zero Frame if there is nothing to send.
 func (d *Diff) Frame() protocol.Frame {
 	if d.told != nil {
 		return d.told()
 	}
 	if d.whole {
 		w := appender{b: protocol.Begin(d.snapshot.size + 64)}
-		_, _ = d.snapshot.WriteTo(&w) // to memory
+		_, _ = d.snapshot.WriteTo(&w) // writing to memory cannot fail
 		return protocol.Seal(w.b)
 	}
 	return diffFrame(d.snapshot.pages, d.snapshot.timestamp, d.changed(), d.since, d.expired, d.presence)
 }
 
-// Size is about how many bytes the message will have, or more.
+// Size estimates the message's size in bytes. It may overestimate.
 func (d *Diff) Size() int {
 	if d.told != nil || d.whole {
 		return d.snapshot.size
@@ -146,11 +148,12 @@ func (d *Diff) Size() int {
 	return max(1, d.changed()+len(d.presence))
 }
 
-// fewPages is of how many changed pages every field is looked at to know the size of a diff.
+// fewPages is the most changed pages for which a diff's size is computed field by field.
 const fewPages = 8
 
-// changed is about how many bytes take what was written after since, or more. If that is in many pages, it is what these take if all pages
-// are alike. If it is in few it is found out, since one field of a component may have changed that has a hundred thousand.
+// changed estimates the bytes written after since, and may overestimate. If many pages changed, it
+// assumes all pages are the same size. If few did, it adds up the fields, because only one of a
+// component's hundred thousand fields may have changed.
 func (d *Diff) changed() (size int) {
 	s, changed := d.snapshot, 0
 	for range pagesAfter(s.pages, d.since) {
@@ -167,7 +170,8 @@ func (d *Diff) changed() (size int) {
 	return size
 }
 
-// Same reports whether another diff of the same room is the same message, so that one has to be built for both.
+// Same reports whether another diff of the same room yields the same message, so that it need only
+// be built once.
 func (d *Diff) Same(other *Diff) bool {
 	if d.told != nil || other.told != nil || d.whole != other.whole {
 		return d == other
@@ -176,10 +180,10 @@ func (d *Diff) Same(other *Diff) bool {
 		!d.whole && d.snapshot.timestamp == other.snapshot.timestamp && d.since == other.since && bytes.Equal(d.presence, other.presence)
 }
 
-var nobody = []byte(`""`) // the clientId of what comes from the server itself
+var nobody = []byte(`""`) // the clientId of the server's own messages
 
 func diffFrame(pages []*page, timestamp int64, size int, since float64, expired int64, presence []byte) protocol.Frame {
-	b := protocol.BeginPatch(nobody, size+size/16+len(presence)) // or it would be copied for the last bytes
+	b := protocol.BeginPatch(nobody, size+size/16+len(presence)) // headroom avoids a copy for the last few bytes
 	empty := len(b)
 	b = append(b, `,"documentPatches":[`...)
 	b, some := appendDiff(b, pages, since, expired)

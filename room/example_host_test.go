@@ -15,7 +15,7 @@ func stamp(ctx context.Context, rooms room.Host, board string) error {
 	if err != nil {
 		return err
 	}
-	// With the same key it may be written again without harm, after an error that leaves open what has happened.
+	// The key makes it safe to retry after an error that leaves the outcome unknown.
 	timestamp, err := rooms.Write(ctx, board, room.Write{
 		Patches: json.RawMessage(`[{"stamp/Position":{"_exists":true,"x":10,"y":20}}]`), Client: "stamp-bot", Key: "stamp " + board,
 	})

@@ -27,13 +27,13 @@ func (name printSocket) Close(c protocol.Close) {
 	fmt.Printf("close %s: %d %s\n", name, c.Code, c.Reason)
 }
 
-// quietSocket is a client of whom nothing is shown.
+// quietSocket is a client that prints nothing.
 type quietSocket struct{}
 
 func (quietSocket) Send(protocol.Frame)  {}
 func (quietSocket) Close(protocol.Close) {}
 
-// connect adds a session that may write, of a client of whom nothing is shown.
+// connect adds a read-write session that prints nothing.
 func connect(rooms *room.Manager, id, client string) room.Session {
 	session, err := rooms.Connect(context.Background(), id, room.ConnectOptions{
 		Socket: quietSocket{}, Client: client, Grant: room.Grant{Permission: room.ReadWrite},
@@ -44,7 +44,7 @@ func connect(rooms *room.Manager, id, client string) room.Session {
 	return session
 }
 
-// open returns a room, which is loaded if need be.
+// open returns a room, loading it if necessary.
 func open(rooms *room.Manager, id string) *room.Room {
 	r, err := rooms.Room(context.Background(), id)
 	if err != nil {
@@ -55,14 +55,14 @@ func open(rooms *room.Manager, id string) *room.Room {
 
 const drawBlock = `{"type":"patch","messageId":"1","documentPatches":[{"a/Block":{"_exists":true,"x":3}}]}`
 
-// The low-level path: read the URL, authorize, connect, and pass on messages
-// and the end by hand. Package wsconn does all this for WebSockets; this is
-// for those who have another transport, or their own ideas.
+// The low-level path: parse the URL, authorize, connect, and forward messages and the disconnect by
+// hand. Package wsconn does all this for WebSockets; use this path for other transports or custom
+// handling.
 func ExampleRoom_Connect() {
 	ctx := context.Background()
 	rooms := room.NewManager(room.Config{})
 
-	// A client comes.
+	// A client connects.
 	u, err := url.Parse("/canvas/sketch?user=ada&key=open-sesame")
 	if err != nil || u.Query().Get("key") != "open-sesame" {
 		log.Fatal("go away")
@@ -81,7 +81,7 @@ func ExampleRoom_Connect() {
 		log.Fatal(err) // room.ErrFull, or room.ErrClosed: ask the manager again
 	}
 
-	// It sends messages. One of the wrong shape closes its socket.
+	// It sends messages. A malformed one closes its socket.
 	session.Receive([]byte(`{"type":"reconnect","lastTimestamp":0,"protocolVersion":2}`))
 	session.Receive([]byte(drawBlock))
 	session.Receive([]byte(`{"type":"patch","documentPatches":[null]}`))
@@ -97,8 +97,8 @@ func ExampleRoom_Connect() {
 	// 0 sessions, 1 key
 }
 
-// A manager loads a room when it is asked for, once however many ask, and lets
-// go of it when nobody has been there for a while.
+// A manager loads a room on demand, once for all callers, and evicts it after it has been empty for
+// a while.
 func ExampleManager() {
 	rooms := room.NewManager(room.Config{
 		Storage:     &store.Memory{},
@@ -120,8 +120,8 @@ func ExampleManager() {
 	// loaded: 1 change
 }
 
-// twoStorages is a [room.Storage] of one's own: it reads what an older one has
-// and writes to a newer one.
+// twoStorages is a custom [room.Storage]. It writes to a newer storage and falls back to an older
+// one for reads.
 type twoStorages struct{ older, newer room.Storage }
 
 func (s twoStorages) Load(ctx context.Context, id string) (*room.Snapshot, error) {
@@ -129,14 +129,14 @@ func (s twoStorages) Load(ctx context.Context, id string) (*room.Snapshot, error
 	if snapshot == nil && err == nil { // there is no such room yet
 		return s.older.Load(ctx, id)
 	}
-	return snapshot, err // an error keeps the room from opening, and what is stored as it is
+	return snapshot, err // on error, the room stays closed and its stored data is untouched
 }
 
 func (s twoStorages) Save(ctx context.Context, id string, snapshot *room.Snapshot) error {
 	return s.newer.Save(ctx, id, snapshot)
 }
 
-// Rooms are kept by a Memory, a File, or any type with Load and Save.
+// Rooms can be stored in a Memory, a File, or any type with Load and Save methods.
 func ExampleStorage() {
 	ctx := context.Background()
 	dir, err := os.MkdirTemp("", "weft")
@@ -175,8 +175,8 @@ func ExampleStorage() {
 	// {"timestamp":2,"state":{"a/Block":{"_exists":true,"x":3}},"timestamps":{"a/Block":{"_exists":2,"x":2}}}
 }
 
-// What a session may do can be changed at any time, from its next message on.
-// A reader's edits are acknowledged and not applied.
+// A session's permission can be changed at any time and applies from its next message. A read-only
+// session's edits are acknowledged but not applied.
 func ExampleRoom_SetPermission() {
 	rooms := room.NewManager(room.Config{})
 	session := connect(rooms, "sketch", "ada")
@@ -203,8 +203,8 @@ func ExampleRoom_SetPermission() {
 	// true
 }
 
-// A session carries metadata, JSON of the application's own: from its grant,
-// set by hand, or replaced on a refresh whose grant has some.
+// A session carries application-defined JSON metadata. It comes from the grant, can be set
+// directly, and is replaced by a token refresh whose grant has metadata.
 func ExampleRoom_SetMetadata() {
 	rooms := room.NewManager(room.Config{
 		OnTokenRefresh: func(r room.TokenRefresh) (room.Grant, error) {
@@ -233,7 +233,7 @@ func ExampleRoom_SetMetadata() {
 
 	session.Receive([]byte(`{"type":"auth-refresh","token":"newer"}`))
 	for info, _ := session.Info(); strings.Contains(string(info.Metadata), "Ada"); info, _ = session.Info() {
-		time.Sleep(time.Millisecond) // the authorizer may take its time
+		time.Sleep(time.Millisecond) // the authorizer runs asynchronously
 	}
 	show()
 	// Output:
@@ -242,7 +242,7 @@ func ExampleRoom_SetMetadata() {
 	// {"name":"Countess"} <nil>
 }
 
-// Sessions come in the order in which they joined. One client may have many.
+// Sessions are listed in the order they joined. One client may have several.
 func ExampleRoom_Sessions() {
 	rooms := room.NewManager(room.Config{})
 	connect(rooms, "sketch", "ada")
@@ -268,9 +268,8 @@ func ExampleRoom_Sessions() {
 	// 2 of 3 sessions are in sketch
 }
 
-// The application is called back, one call at a time for each room, when a
-// document has changed, when a client sends a new token, and when a session
-// has left.
+// Callbacks run when a document changes, when a client sends a new token, and when a session
+// leaves. Each room makes one call at a time.
 func ExampleConfig_callbacks() {
 	var left sync.WaitGroup
 	left.Add(1)
@@ -300,9 +299,8 @@ func ExampleConfig_callbacks() {
 	// sketch: ada has left, 0 remain
 }
 
-// A snapshot is the document as it is now, in memory: taking one costs next to
-// nothing, and it stays as it is. Flush saves it, CloseAll closes all sockets
-// and saves every room.
+// A snapshot is an immutable in-memory view of the current document, and is very cheap to take.
+// Flush saves the document. CloseAll closes all sockets and saves every room.
 func ExampleManager_CloseAll() {
 	ctx := context.Background()
 	memory := &store.Memory{}

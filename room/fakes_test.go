@@ -12,12 +12,12 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// fakeSocket remembers what a session is sent.
+// fakeSocket records the messages sent to a session.
 type fakeSocket struct {
 	mu     sync.Mutex
 	sent   []string
 	closes []protocol.Close
-	onSend func(text string) // if set, with the room locked
+	onSend func(text string) // optional; called with the room locked
 }
 
 func (s *fakeSocket) Send(f protocol.Frame) {
@@ -69,7 +69,7 @@ func wantClosed(t *testing.T, s *fakeSocket, want ...protocol.Close) {
 	}
 }
 
-// fakeStorage keeps rooms in a map. Its functions, if set, come first.
+// fakeStorage keeps rooms in a map. Its hooks, if set, run first.
 type fakeStorage struct {
 	load func(ctx context.Context, room string) error
 	save func(ctx context.Context, room string, s *Snapshot) error
@@ -148,7 +148,7 @@ func (f *fakeStorage) attempts() int {
 	return len(f.saves)
 }
 
-// logs is what was logged.
+// logs collects log output.
 type logs struct {
 	mu sync.Mutex
 	b  strings.Builder
@@ -179,7 +179,7 @@ func managed(t *testing.T, c Config, test func(t *testing.T, m *Manager)) {
 	})
 }
 
-// pass lets virtual time pass and everything that is due happen.
+// pass advances virtual time and waits for everything that is due.
 func pass(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()

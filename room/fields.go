@@ -9,9 +9,9 @@ import (
 	"github.com/weftsync/weft/internal/pieces"
 )
 
-// A component with many fields keeps those after the first fewFields in blocks. Like
-// a page, a block is copied before it is changed if a snapshot might see it: an edit of
-// one field among many thousands costs a block and a pointer to each other.
+// A component stores any fields beyond the first fewFields in blocks. Like a page, a block is
+// copied on write if a snapshot might see it, so editing one field among many thousands copies one
+// block and a pointer to each of the others.
 
 const (
 	fewFields = 24
@@ -21,7 +21,8 @@ const (
 type manyFields struct {
 	blocks []*fieldBlock
 	n      int // fields in blocks
-	// index is written by whoever looks for a field first, and documents that come of one snapshot may do so at once.
+	// index is built on the first lookup. Documents created from the same snapshot may do that
+	// concurrently.
 	index atomic.Pointer[fieldIndex]
 }
 
@@ -31,13 +32,13 @@ type fieldBlock struct {
 	fields []field
 }
 
-// fieldIndex finds the fields of a component that has many. It is its document's alone:
-// several documents may come from one snapshot, and each adds fields of its own. Since a
-// document may also go back to what it was, a place that the index says is to be checked.
+// fieldIndex locates the fields of a component that has many. It belongs to one document, because
+// several documents may come from one snapshot and each adds its own fields. A document can also be
+// rolled back, so positions from the index must be verified.
 type fieldIndex struct {
 	owner     *owner
 	at        map[string]int
-	forgotten int // names that were just taken out
+	forgotten int // number of names just removed
 }
 
 // owner is the identity of a document.
@@ -50,7 +51,7 @@ func (c *component) len() int {
 	return len(c.fields) + c.many.n
 }
 
-// field returns a field to be read.
+// field returns field i for reading.
 func (c *component) field(i int) *field {
 	if i < len(c.fields) {
 		return &c.fields[i]
@@ -59,8 +60,7 @@ func (c *component) field(i int) *field {
 	return &c.many.blocks[i/blockLen].fields[i%blockLen]
 }
 
-// change returns a field of a component that is the document's to change, to be written
-// at a timestamp.
+// change returns field i for writing at timestamp. The component must be writable by d.
 func (c *component) change(d *Document, i int, timestamp int64) *field {
 	if i < len(c.fields) {
 		return &c.fields[i]
@@ -79,8 +79,7 @@ func (m *manyFields) writable(d *Document, i int, timestamp int64) *fieldBlock {
 	return b
 }
 
-// after yields the fields in order, some at a time, but for blocks that were all written at
-// since or before.
+// after yields the fields in order, in batches, skipping blocks with no writes after since.
 func (c *component) after(since float64) iter.Seq[[]field] {
 	return func(yield func([]field) bool) {
 		if !yield(c.fields) || c.many == nil {
@@ -94,7 +93,7 @@ func (c *component) after(since float64) iter.Seq[[]field] {
 	}
 }
 
-// all yields all fields in order, some at a time.
+// all yields all fields in order, in batches.
 func (c *component) all() iter.Seq[[]field] { return c.after(noTimestamp - 1) }
 
 // find returns the field's position, or -1.
@@ -123,7 +122,7 @@ func (c *component) indexed(d *Document) *fieldIndex {
 	return x
 }
 
-// positions says where each field is.
+// positions maps each field name to its position.
 func (c *component) positions() map[string]int {
 	at := make(map[string]int, c.len())
 	i := 0
@@ -136,21 +135,21 @@ func (c *component) positions() map[string]int {
 	return at
 }
 
-// added is a field that a component has got since the document was marked; see [Document.mark].
+// added is a field added to a component since the document was marked; see [Document.mark].
 type added struct {
 	to   *fieldIndex
 	name string
 }
 
-// forget takes names out of the indexes to which they were added. That costs as much as they did, however many fields there
-// are.
+// forget removes names from the indexes they were added to. It costs as much as adding them did,
+// regardless of the total number of fields.
 func forget(list []added) {
 	for _, a := range list {
 		delete(a.to.at, a.name)
 		a.to.forgotten++
 	}
 	for _, a := range list {
-		if x := a.to; x.forgotten > len(x.at) { // a map never becomes smaller
+		if x := a.to; x.forgotten > len(x.at) { // maps never shrink
 			x.at = maps.Collect(maps.All(x.at))
 		}
 		a.to.forgotten = 0
@@ -183,8 +182,8 @@ func (c *component) add(d *Document, name string) int {
 	return c.len() - 1
 }
 
-// clone returns a copy that the document may change. If the document may go back to the component as it was, that has the
-// index first: it would be made anew for every change that is undone.
+// clone returns a copy that d may change. If d may be rolled back, the original is indexed first.
+// Otherwise the index would be rebuilt after every rollback.
 func (c *component) clone(d *Document) *component {
 	clone := *c
 	clone.epoch, clone.fields = d.epoch, slices.Clone(c.fields)

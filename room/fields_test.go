@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// One component with many fields is changed, deleted and made anew by several documents that
-// come from each other's snapshots, and goes back, and none sees the others.
+// Several documents, created from each other's snapshots, change, delete, recreate and roll back
+// one component with many fields. None sees the others' changes.
 func TestComponentOfManyFields(t *testing.T) {
 	type branch struct {
 		d    *Document
@@ -75,7 +75,7 @@ func TestComponentOfManyFields(t *testing.T) {
 	}
 }
 
-// An edit after a snapshot copies a little of a large component, not all of it.
+// An edit after a snapshot copies only a small part of a large component.
 func TestEditOfALargeComponentCopiesLittle(t *testing.T) {
 	var fields strings.Builder
 	const n = 300_000
@@ -101,8 +101,8 @@ func TestEditOfALargeComponentCopiesLittle(t *testing.T) {
 	}
 }
 
-// A message that is undone costs as much as it is long, and not as the component that it was about: the index of the fields is
-// neither made anew nor keeps their names.
+// The cost of a rollback depends on the message's length, not the component's size. The field index
+// is not rebuilt and does not keep the rolled-back names.
 func TestUndoingDoesNotIndexAgain(t *testing.T) {
 	d := newDocument()
 	var fields []string

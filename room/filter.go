@@ -13,16 +13,17 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// PatchFilter decides about a change that a session makes to its room's document, before anybody hears of it. patches is the
-// list as the client sent it, good until the call returns. What the filter returns counts instead: the same list, another, or none. After
-// an error nothing counts. The client is told that its message is done, and what is true of every component that it
-// wanted to change, so that it shows that.
+// PatchFilter vets a session's change to its room's document before anyone else sees it. patches is
+// the list as the client sent it and is valid only during the call. The returned list is applied in
+// its place; it may be the same list, a different one, or empty. If the filter returns an error, no
+// patches are applied. The client gets an ack, followed by the actual state of every component it
+// tried to change, so that it displays that state.
 //
-// The messages of a session wait for it, and those of others do not. The context ends after Config.AuthorizeTimeout. Sessions that may only
-// read are not asked about. What a backend writes by [Host.Write] is not asked about either.
+// The filter blocks only that session's messages. The context ends after Config.AuthorizeTimeout.
+// The filter is not called for read-only sessions or for backend writes through [Host.Write].
 type PatchFilter func(ctx context.Context, s SessionInfo, patches json.RawMessage) (json.RawMessage, error)
 
-// filter lets the filter see a message, and returns it as it counts.
+// filter runs a message through the filter and returns the message to apply.
 func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
 	info, err := s.Info()
 	if err != nil || info.Permission != ReadWrite {
@@ -47,13 +48,13 @@ func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte
 	return text, m, err
 }
 
-// askFilter survives a filter that panics.
+// askFilter calls the filter and recovers if it panics.
 func (in *Inbound) askFilter(info SessionInfo, patches []byte) (_ json.RawMessage, err error) {
 	ctx, cancel := context.WithTimeout(in.ctx, in.config.AuthorizeTimeout)
 	defer cancel()
 	defer func() {
 		if p := recover(); p != nil {
-			// Not the panic's own words: they may quote the document.
+			// Omit the panic value: it may quote the document.
 			in.config.Logger.Error("the filter panicked", "room", info.Room, "session", info.ID, "panic", fmt.Sprintf("%T", p))
 			err = fmt.Errorf("the filter panicked: %T", p)
 		}
@@ -61,8 +62,8 @@ func (in *Inbound) askFilter(info SessionInfo, patches []byte) (_ json.RawMessag
 	return in.config.FilterPatch(ctx, info, patches)
 }
 
-// rewrite is a message with other patches, whose sender is told what is true of all that it wanted to change, and
-// of all that was changed instead.
+// rewrite returns m with its patches replaced. The new message makes the room send the sender the
+// actual state of everything named in the original or the replacement patches.
 func rewrite(m *protocol.Message, patches *protocol.List) []byte {
 	b := pieces.Make(len(patches.Raw) + len(m.Presence.Raw) + 256)
 	if m.Kind == protocol.Reconnect {

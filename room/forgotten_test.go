@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// now is a moment long after what a room in a test has counted.
+// now is a Clock value far beyond any timestamp a test room reaches.
 const now = 1_000_000
 
-// forgetful is a room that has come to timestamp 3, and has forgotten 4 and 5.
+// forgetful returns a room at timestamp 3 that has lost 4 and 5.
 func forgetful(t testing.TB) *State {
 	s := NewState(parseSnapshot(t, `{"timestamp":3,"state":{"k/C":{"_exists":true,"x":1,"y":3}},"timestamps":{"k/C":{"_exists":1,"x":1,"y":3}}}`), Limits{})
 	for _, id := range []string{"a", "b", "c", "d", "e"} {
@@ -30,7 +30,7 @@ func parseSnapshot(t testing.TB, text string) *Snapshot {
 	return s
 }
 
-// says is what a session gets for a message.
+// says sends a message and returns what the session receives.
 func says(t *testing.T, s *State, session, text string) string {
 	t.Helper()
 	return saysAt(t, s, session, text, now)
@@ -51,9 +51,8 @@ func reconnectAt(last any) string {
 	return fmt.Sprintf(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":%v}`, last)
 }
 
-// A room that knows less than a client gives out no timestamp again, and whoever
-// comes later from what was forgotten is asked for it, and is told all that has
-// come since.
+// A room that is behind a client never reissues a timestamp. A client that later reconnects with a
+// forgotten timestamp is asked for the lost changes and receives everything written since.
 func TestForgottenTimestampsAreNotGivenOutAgain(t *testing.T) {
 	s := forgetful(t)
 	check := func(s *State, session, text, want string) {
@@ -87,7 +86,7 @@ func TestForgottenTimestampsAreNotGivenOutAgain(t *testing.T) {
 	}
 }
 
-// The patches of the one who tells the room come after what was forgotten.
+// The patches of the client that reveals the loss are ordered after the forgotten range.
 func TestPatchesOfAReconnectAfterWhatWasForgotten(t *testing.T) {
 	s := forgetful(t)
 	got := says(t, s, "a", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":5,"documentPatches":[{"k/C":{"x":7}}]}`)
@@ -98,7 +97,8 @@ func TestPatchesOfAReconnectAfterWhatWasForgotten(t *testing.T) {
 	}
 }
 
-// What no room can have given out moves no counter, and gets what it always got.
+// A timestamp that no room could have issued does not advance the counter and gets the usual
+// response.
 func TestTimestampsThatNoRoomHasGivenOut(t *testing.T) {
 	for _, c := range []struct {
 		last any
@@ -115,8 +115,8 @@ func TestTimestampsThatNoRoomHasGivenOut(t *testing.T) {
 	}
 }
 
-// Whoever says again and again that the room has forgotten something does not make it forget what it has
-// really lost: of two ranges becomes one where the fewest timestamps lie between.
+// A client that repeatedly claims the room has lost changes cannot push out a real forgotten range:
+// the two ranges with the smallest gap are merged instead.
 func TestForgottenIsBounded(t *testing.T) {
 	s := forgetful(t)
 	says(t, s, "a", reconnectAt(5))
@@ -129,7 +129,7 @@ func TestForgottenIsBounded(t *testing.T) {
 	crash := Forgotten{3, now}
 	for i := range int64(3 * maxForgotten) {
 		s.doc.forget(now*(i+2) - 5)
-		s.doc.forget(now * (i + 2)) // nothing has come between: it is the same
+		s.doc.forget(now * (i + 2)) // no change in between, so the same range
 		s.doc.forget(7)
 		edit(1)
 	}
@@ -151,8 +151,8 @@ func TestForgottenIsBounded(t *testing.T) {
 	}
 }
 
-// Reading changes nothing: who may only read, or is not even a client, gets the whole document if it says a timestamp
-// that the room has not given out, and the next change is counted as if nobody had come.
+// Reading changes nothing. A read-only client or a backend that reports a timestamp the room has
+// not issued gets the whole document, and the next change's timestamp is unaffected.
 func TestReadersDoNotMakeARoomForget(t *testing.T) {
 	s := forgetful(t)
 	backend := NewHiddenSessionID()
@@ -177,8 +177,8 @@ func TestReadersDoNotMakeARoomForget(t *testing.T) {
 	}
 }
 
-// The published server reads a snapshot in which something is forgotten like any
-// other, by its three members.
+// The published server reads a snapshot with forgotten ranges like any other, using its three
+// standard members.
 func TestForgottenInASnapshot(t *testing.T) {
 	s := forgetful(t)
 	before := snapshotText(t, s.doc.Snapshot())

@@ -9,8 +9,8 @@ import (
 type Permission string
 
 const (
-	// ReadOnly sessions see everything; what they send is acknowledged and not applied, and
-	// they are told what is true of it.
+	// ReadOnly sessions see everything. Their changes are acknowledged but not applied, and they
+	// are sent the actual state of what they tried to change.
 	ReadOnly Permission = "readonly"
 	// ReadWrite sessions may change the document and announce presence.
 	ReadWrite Permission = "readwrite"
@@ -26,10 +26,10 @@ type Grant struct {
 	// as JSON: a user id, a display name. Nil means none; on a refresh it
 	// means that the session keeps what it has.
 	Metadata json.RawMessage
-	// Expires is when the grant ends; zero means never. Who holds the socket
-	// closes it some time after, unless the client has sent a newer token.
+	// Expires is when the grant ends; zero means never. The socket handler closes the socket some
+	// time after that, unless the client has sent a newer token.
 	Expires time.Time
-	// Subject and TokenID say whose token it was, and which, for who revokes tokens; empty if
-	// that is not known. They stay where the socket is.
+	// Subject and TokenID identify the token's holder and the token, for revocation. They are empty
+	// if unknown, and stay on the node that holds the socket.
 	Subject, TokenID string
 }

@@ -13,23 +13,24 @@ import (
 	"github.com/weftsync/weft/room/trace"
 )
 
-// ErrDrained says that the node was told to take no sockets. It is an [ErrClosed], so that the client goes to another.
+// ErrDrained means that the node was told to accept no sockets. It wraps [ErrClosed], so the client
+// tries another node.
 var ErrDrained = fmt.Errorf("the node is drained: %w", ErrClosed)
 
-// CloseDrained is told to sockets that had better be at another node.
+// CloseDrained is sent to sockets that should move to another node.
 var CloseDrained = protocol.Close{Code: protocol.CloseRestart.Code, Reason: "this node is being drained; connect again"}
 
-// holding is what a manager was told to take part in.
+// holding is the node state that a manager was put in.
 type holding struct {
 	refusing atomic.Bool
 
 	mu    sync.Mutex
-	state NodeState          // empty: active
-	stop  context.CancelFunc // of closing sockets; may be nil
+	state NodeState          // empty means active
+	stop  context.CancelFunc // cancels the drain; may be nil
 }
 
-// State is what the node of this manager takes part in. Unless it is active it should have no new clients, which is for
-// whoever serves them to say.
+// State returns the state of the manager's node. A node that is not active should get no new
+// clients; enforcing that is up to the code that serves them.
 func (m *Manager) State() NodeState {
 	m.hold.mu.Lock()
 	defer m.hold.mu.Unlock()
@@ -39,8 +40,9 @@ func (m *Manager) State() NodeState {
 	return m.hold.state
 }
 
-// SetState tells the node to be cordoned, drained, or active again. If it is drained, its sockets close, Config.DrainRate
-// a second, and it takes no others; nobody else has its rooms, so they stay. The error is [ErrClosed].
+// SetState cordons, drains or reactivates the node. Draining closes its sockets at Config.DrainRate
+// per second and refuses new ones. Its rooms stay, since no other node has them. It may return
+// [ErrClosed].
 func (m *Manager) SetState(s NodeState) error {
 	if !s.CanBeTold() {
 		return fmt.Errorf("a node cannot be told to be %q", s)
@@ -49,7 +51,7 @@ func (m *Manager) SetState(s NodeState) error {
 	m.hold.mu.Lock()
 	defer m.hold.mu.Unlock()
 	if s == NodeDrained && m.hold.refusing.Load() {
-		return nil // it is on its way
+		return nil // already draining or drained
 	}
 	if m.hold.stop != nil {
 		m.hold.stop()
@@ -71,7 +73,8 @@ func (m *Manager) SetState(s NodeState) error {
 	return nil
 }
 
-// Events lists what has mattered since the event with an id, or, if that is empty, for a day. The error is [ErrClosed].
+// Events lists the journal entries that follow the id after, or the last day's entries if after is
+// empty. It may return [ErrClosed].
 func (m *Manager) Events(ctx context.Context, after string) ([]journal.Entry, error) {
 	if m.ctx.Err() != nil {
 		return nil, ErrClosed
@@ -79,8 +82,9 @@ func (m *Manager) Events(ctx context.Context, after string) ([]journal.Entry, er
 	return m.config.Journal.Events(ctx, after)
 }
 
-// Trace shows the frames of a room, without their content, that came after what an earlier call has returned as next, or,
-// if that is empty, that come from now on. It must be called every few seconds. The errors are [ErrClosed] and [ErrTraced].
+// Trace returns a room's frames, without their content. after is the next value from an earlier
+// call, or empty to start tracing now. Trace must be called every few seconds. It may return
+// [ErrClosed] or [ErrTraced].
 func (m *Manager) Trace(_ context.Context, room, after string) (frames []trace.Frame, next string, err error) {
 	if m.ctx.Err() != nil {
 		return nil, after, ErrClosed
@@ -96,13 +100,13 @@ func (m *Manager) Trace(_ context.Context, room, after string) (frames []trace.F
 	return frames, strconv.Itoa(number), nil
 }
 
-// drain closes the sockets that there are.
+// drain closes the open sockets.
 func (m *Manager) drain(ctx context.Context) {
 	var open []func()
 	for _, r := range m.live() {
 		for _, s := range r.Sessions() {
 			if !s.Hidden() {
-				open = append(open, func() { _ = r.expel(s.ID, CloseDrained, CauseOf(CloseDrained)) }) // the error is that it has left
+				open = append(open, func() { _ = r.expel(s.ID, CloseDrained, CauseOf(CloseDrained)) }) // fails only if the session has left
 			}
 		}
 	}

@@ -13,101 +13,113 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Host has rooms, and lets a backend read and change them without a session of its own. A [Manager] is one for the
-// rooms of its process. A node of a cluster is one for all rooms, whichever node owns them. So what is written against a
-// Host runs on one node and on many.
+// Host holds rooms and lets a backend read and change them without a session. A [Manager] is a Host
+// for the rooms in its process. A cluster node is a Host for all rooms, whichever node owns them.
+// Code written against Host therefore runs on one node or many.
 //
-// Besides those that a method names, errors are the context's, those of [Manager.Room], and in a
-// cluster those of its node.
+// In addition to the errors it lists, a method may return errors from the context, from
+// [Manager.Room] and, in a cluster, from the node.
 type Host interface {
 	// Connect adds a session to a room.
 	Connect(ctx context.Context, room string, o ConnectOptions) (Session, error)
-	// List lists rooms, those that only lie in the storage included, sorted by their ids, byte by byte. more says that
-	// there are others after the last. The error is [ErrNotListed] if the storage cannot tell which rooms it has.
+	// List lists rooms in bytewise id order, including rooms that are only in storage. more reports
+	// whether further rooms follow. List returns [ErrNotListed] if the storage cannot list its
+	// rooms.
 	List(ctx context.Context, o ListOptions) (rooms []Info, more bool, err error)
-	// Info says what is known of a room; the error is [ErrNoRoom].
+	// Info describes a room. It may return [ErrNoRoom].
 	Info(ctx context.Context, room string) (Info, error)
-	// Document reads a room's document, or, if there are any keys, only what that has of those. The error is [ErrNoRoom].
+	// Document reads a room's document, limited to keys if any are given. It may return
+	// [ErrNoRoom].
 	Document(ctx context.Context, room string, keys ...string) (*Snapshot, error)
-	// Write changes a document as one change that everybody in the room hears of like any other, and returns the
-	// document's timestamp after it. Once it has returned without an error the change is as safe as one that a client has been
-	// told of. The errors are [ErrNoRoom], [ErrChanged], [ErrKeyReused], [ErrTooLarge], [ErrNoSpace] and one that wraps [ErrBadPatch].
+	// Write applies w as a single change, broadcasts it like any other, and returns the document's
+	// new timestamp. After a successful return, the change is as durable as one acknowledged to a
+	// client. Write may return [ErrNoRoom], [ErrChanged], [ErrKeyReused], [ErrTooLarge],
+	// [ErrNoSpace] or an error wrapping [ErrBadPatch].
 	Write(ctx context.Context, room string, w Write) (timestamp int64, err error)
-	// Say sends a message of the application's own to everybody in a room: {"type":"event","event":…} with any JSON. The published client
-	// passes over it; an application hears it at the WebSocket. Who is not there never hears of it. The errors are [ErrNoRoom] and
-	// one that wraps [ErrBadPatch] if it is not JSON.
+	// Say broadcasts an application-defined message to a room: {"type":"event","event":…} with any
+	// JSON value. The published client ignores it, so applications read it from the WebSocket.
+	// Clients that are not connected never receive it. Say may return [ErrNoRoom], or an error
+	// wrapping [ErrBadPatch] if event is not JSON.
 	Say(ctx context.Context, room string, event json.RawMessage) error
-	// Create makes a room, with the document of a snapshot unless that is nil; the errors are [ErrExists], [ErrTooLarge] and
-	// [ErrNoSpace].
+	// Create creates a room, initialized from s if s is not nil. It may return [ErrExists],
+	// [ErrTooLarge] or [ErrNoSpace].
 	Create(ctx context.Context, room string, s *Snapshot) (Info, error)
-	// Delete deletes a room: its sessions close, and nobody can enter for a while, or until it is made anew. The error
-	// is [ErrNoRoom].
+	// Delete deletes a room and closes its sessions. No client can join until closedFor has passed
+	// or the room is recreated. Delete may return [ErrNoRoom].
 	Delete(ctx context.Context, room string, closedFor time.Duration) error
 	// Sessions lists a room's sessions.
 	Sessions(ctx context.Context, room string) ([]SessionInfo, error)
-	// SetPermission changes what a session may do. The error is [ErrNoSession], as for the next two.
+	// SetPermission changes what a session may do. Like the next two methods, it may return
+	// [ErrNoSession].
 	SetPermission(ctx context.Context, room, session string, p Permission) error
-	// SetMetadata replaces a session's metadata, nil leaving none.
+	// SetMetadata replaces a session's metadata; nil clears it.
 	SetMetadata(ctx context.Context, room, session string, metadata json.RawMessage) error
 	// Disconnect closes a session's socket, and removes the session.
 	Disconnect(ctx context.Context, room, session string, c protocol.Close) error
-	// Ban closes the sessions of a client and keeps it out of the room for a while, on every node. No time at all lifts a ban.
+	// Ban closes a client's sessions and keeps it out of the room for d, on every node. A zero
+	// duration lifts the ban.
 	Ban(ctx context.Context, room, client string, d time.Duration, reason string) error
-	// Bans lists who is kept out of a room.
+	// Bans lists a room's bans.
 	Bans(ctx context.Context, room string) ([]Ban, error)
-	// Flush returns when all that is known of a room is where it outlives the process.
+	// Flush returns once the room's current state is stored where it outlives the process.
 	Flush(ctx context.Context, room string) error
 }
 
-// NotAsked is the error of a [Host] whose room was never asked, so that nothing has changed. After any other error that says nothing of the
-// room, what was asked may have been done.
+// NotAsked is the error a [Host] returns when a request never reached the room, so nothing has
+// changed. After any other error that does not come from the room, the request may have taken
+// effect.
 type NotAsked struct{ Why error }
 
 func (e *NotAsked) Error() string { return e.Why.Error() }
 func (e *NotAsked) Unwrap() error { return e.Why }
 
-// ErrNotListed says that the storage cannot tell which rooms it has.
+// ErrNotListed means that the storage cannot list its rooms.
 var ErrNotListed = errors.New("the storage cannot list its rooms")
 
-// ListOptions says which rooms are listed: those whose ids begin with Prefix, after the id After, and at most Limit
-// (default 100).
+// ListOptions selects up to Limit rooms (default 100) whose ids start with Prefix and sort after
+// After.
 type ListOptions struct {
 	Prefix, After string
 	Limit         int
 }
 
-// Info is what is known of a room.
+// Info describes a room.
 type Info struct {
 	ID        string `json:"id"`
-	Timestamp int64  `json:"timestamp"` // of its document
-	Keys      int    `json:"keys"`      // components, without deleted ones
-	Bytes     int    `json:"bytes"`     // of its document, about
+	Timestamp int64  `json:"timestamp"` // document timestamp
+	Keys      int    `json:"keys"`      // components, excluding deleted ones
+	Bytes     int    `json:"bytes"`     // approximate document size
 	Sessions  int    `json:"sessions"`
-	// LastChange is when its document was changed last; nil if that is not known.
+	// LastChange is when the document last changed, or nil if unknown.
 	LastChange *time.Time `json:"lastChange"`
-	// Owner is the name of the node that has it; empty if none has, or there is only one.
+	// Owner names the node that owns the room. It is empty if there is no owner or only one node.
 	Owner string `json:"owner"`
 }
 
 // Write is a change to a document by a backend.
 type Write struct {
-	// Patches is a list of patches as a client sends it, the member documentPatches of a message. They are one change.
+	// Patches is a list of patches, as in the documentPatches member of a client message. They are
+	// applied as one change.
 	Patches json.RawMessage
-	// Client is the clientId under which others see the change. It need not be anybody's. Default "server".
+	// Client is the clientId that the change is attributed to. It need not belong to a real client.
+	// Default "server".
 	Client string
-	// If, unless it is nil, is the timestamp that the document must have. If there are Keys, it is enough that these have not changed since.
+	// If, when not nil, is the timestamp the document must have. With Keys set, it is enough that
+	// those keys have not changed since then.
 	If   *int64
 	Keys []string
-	// Key, unless it is empty, makes it safe to write again what may have been written: for a day, a write with the same
-	// key has no other effect than to return the timestamp of the first. A room remembers 4096: of more it forgets the first, but none for
-	// five minutes. Until then the error is [ErrManyKeys], and nothing is written.
+	// Key is an optional idempotency key that makes retries safe: for a day, another write with the
+	// same key only returns the first write's timestamp. A room remembers 4096 keys and evicts the
+	// oldest to make space, but keeps each for at least five minutes. If none can be evicted yet,
+	// the write fails with [ErrManyKeys] and nothing is written.
 	Key string
-	// Body tells a write that comes again from another, which may not have its key. Empty stands for all the rest of it.
+	// Body distinguishes a retry from a different write, which must not reuse the key. If empty, it
+	// is derived from the rest of the write.
 	Body string
 }
 
-// NewWrite is the request for a write. The error wraps [ErrBadPatch] if the patches are of the wrong
-// shape, or exceed the limits.
+// NewWrite returns the request for a write. The error wraps [ErrBadPatch] if the patches are
+// malformed or exceed the limits.
 func NewWrite(w Write, limits protocol.Limits) (*Request, error) {
 	if _, err := ParsePatches(w.Patches, limits); err != nil {
 		return nil, err
@@ -129,7 +141,7 @@ func NewWrite(w Write, limits protocol.Limits) (*Request, error) {
 	return r, nil
 }
 
-// digest tells lists of texts apart in few characters.
+// digest returns a short hash of a list of strings.
 func digest(texts ...string) string {
 	h := sha256.New()
 	for _, t := range texts {
@@ -138,7 +150,7 @@ func digest(texts ...string) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:12])
 }
 
-// NewSay is the request to send something to everybody.
+// NewSay returns a request to broadcast an event.
 func NewSay(event json.RawMessage) (*Request, error) {
 	if !json.Valid(event) {
 		return nil, fmt.Errorf("%w: this is not JSON", ErrBadPatch)
@@ -146,7 +158,7 @@ func NewSay(event json.RawMessage) (*Request, error) {
 	return &Request{Kind: AskSay, Text: event}, nil
 }
 
-// NewRead is the request for a document, or for what that has of some keys.
+// NewRead returns a request to read a document, or only the given keys.
 func NewRead(keys []string) *Request {
 	return &Request{Kind: AskRead, Keys: quotedKeys(keys)}
 }
@@ -158,7 +170,7 @@ func quotedKeys(keys []string) (quoted []string) {
 	return quoted
 }
 
-// NewCreate is the request for a room with the document of a snapshot, or, if that is nil, an empty one.
+// NewCreate returns a request to create a room from s, or an empty room if s is nil.
 func NewCreate(s *Snapshot) (*Request, error) {
 	r := &Request{Kind: AskCreate}
 	if s == nil {
@@ -171,30 +183,31 @@ func NewCreate(s *Snapshot) (*Request, error) {
 	return r, err
 }
 
-// NewBan is the request that keeps a client out, or lets it in again.
+// NewBan returns a request to ban a client or lift its ban.
 func NewBan(client string, d time.Duration, reason string) *Request {
 	return &Request{Kind: AskBan, Client: client, For: clockUnits(d), Reason: protocol.CutReason(reason)}
 }
 
-// NewDelete is the request for the end of a room.
+// NewDelete returns a request to delete a room.
 func NewDelete(closedFor time.Duration) *Request {
 	return &Request{Kind: AskDelete, For: clockUnits(closedFor)}
 }
 
-// clockUnits is a time in the units of a [Clock].
+// clockUnits converts a duration to [Clock] units.
 func clockUnits(d time.Duration) int64 { return d.Microseconds() / 10 }
 
-// FromClock is the moment of a [Clock].
+// FromClock converts a [Clock] value to a time.
 func FromClock(c int64) time.Time { return time.UnixMicro(c * 10).UTC() }
 
-// info is what the room says of itself.
+// info describes the room.
 func (s *State) info() Info {
 	i := s.doc.info()
 	i.Sessions = len(s.sessions) - s.hidden
 	return i
 }
 
-// StoredInfo is what is known of a room that is not in memory, and whether it exists for a backend.
+// StoredInfo describes a room that is not in memory, and reports whether it exists from a backend's
+// point of view.
 func StoredInfo(s *Snapshot, sessions []SessionState) (Info, bool) {
 	state := State{doc: &Document{timestamp: s.timestamp, changed: s.changed, record: s.record, pages: s.pages, size: s.size}}
 	i := state.doc.info()

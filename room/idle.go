@@ -7,8 +7,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// after runs f in a goroutine of its own, d from now. Who stops the manager
-// waits for it.
+// after runs f in its own goroutine after d. Closing the manager waits for it.
 func (m *Manager) after(d time.Duration, f func()) *time.Timer {
 	m.tasks.Add(1)
 	return time.AfterFunc(d, func() {
@@ -30,7 +29,7 @@ func (m *Manager) rearm(t *time.Timer, d time.Duration, f func()) *time.Timer {
 	return m.after(d, f)
 }
 
-// touch puts off the closing of a room that is asked for.
+// touch postpones the eviction of a room that was just requested.
 func (r *Room) touch() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -39,8 +38,8 @@ func (r *Room) touch() {
 	}
 }
 
-// idled runs when a room has had no session for a while. What cannot be saved
-// stays in memory.
+// idled runs when a room has had no sessions for a while. A room that cannot be saved stays in
+// memory.
 func (r *Room) idled() {
 	if r.SessionCount() > 0 {
 		return

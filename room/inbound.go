@@ -16,49 +16,48 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Inbound takes what the sockets of sessions send, wherever their rooms are: it
-// reads messages, closes who sends one of the wrong shape, and authorizes
-// sessions anew. Rooms use it, and so does a node of a cluster for the sessions
-// of rooms that other nodes own. It is safe for concurrent use.
+// Inbound handles the messages that sessions send, wherever their rooms are. It parses messages,
+// closes sessions that send malformed ones, and reauthorizes sessions. Rooms use it, and so does a
+// cluster node for sessions in rooms that other nodes own. It is safe for concurrent use.
 type Inbound struct {
 	ctx     context.Context
 	config  InboundConfig
 	parsers sync.Pool
-	parsing chan struct{} // bounds how many long messages are parsed at once, so that short ones find a processor
-	// misfits and refusals are how often it is told of messages of the wrong shape, and of tokens that are refused: clients
-	// come back, and say the same again.
+	parsing chan struct{} // limits concurrent parsing of long messages, to leave CPU for short ones
+	// misfits and refusals rate-limit the logging of malformed messages and refused tokens, because
+	// clients reconnect and send them again.
 	misfits, refusals rate.Sometimes
 }
 
-// InboundConfig says how an [Inbound] reads and authorizes. All must be set.
+// InboundConfig configures an [Inbound]. All fields are required unless noted.
 type InboundConfig struct {
 	Limits           protocol.Limits
 	AuthorizeTimeout time.Duration
 	Logger           *slog.Logger
-	Violations       *atomic.Int64 // counts messages of the wrong shape
-	// FilterPatch is that of a [Config], and may be nil.
+	Violations       *atomic.Int64 // counts malformed messages
+	// FilterPatch is as in [Config]. It may be nil.
 	FilterPatch PatchFilter
 }
 
 // InboundSession is a session as an [Inbound] sees it.
 type InboundSession interface {
-	// Describe says whose session it is.
+	// Describe returns the room, session and client ids.
 	Describe() (roomID, session, client string)
-	// Info describes the session; the error says that it has left.
+	// Info describes the session. It returns an error if the session has left.
 	Info() (SessionInfo, error)
-	// Handle handles a message, which is good only until it returns and has come
-	// at a moment, and reports whether the session takes it.
+	// Handle handles a message that arrived at time came, and reports whether the session accepted
+	// it. m is valid only during the call.
 	Handle(m *protocol.Message, came time.Time) bool
-	// Regrant changes the session's grant, and reports whether it is still there.
+	// Regrant changes the session's grant and reports whether the session is still in the room.
 	Regrant(g Grant) bool
-	// Refuse closes the session's socket, and the session leaves.
+	// Refuse closes the session's socket and removes the session.
 	Refuse(c protocol.Close)
-	// Go runs a task that the session's room or node waits for before it ends. It
-	// reports false, and does nothing, if the session has left.
+	// Go runs a task that the session's room or node waits for before shutting down. If the session
+	// has left, Go does nothing and returns false.
 	Go(task func()) bool
 }
 
-// NewInbound returns an Inbound whose authorizations end with a context.
+// NewInbound returns an Inbound whose authorizations are canceled when ctx ends.
 func NewInbound(ctx context.Context, c InboundConfig) *Inbound {
 	in := &Inbound{ctx: ctx, config: c, parsing: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	in.misfits, in.refusals = rate.Sometimes{First: 5, Interval: time.Second}, rate.Sometimes{First: 5, Interval: time.Second}
@@ -66,7 +65,7 @@ func NewInbound(ctx context.Context, c InboundConfig) *Inbound {
 	return in
 }
 
-// longMessage is from which length on a message waits for its turn to be parsed.
+// longMessage is the length at which a message must wait for a parsing slot.
 const longMessage = 16 << 10
 
 func (in *Inbound) parse(p *protocol.Parser, text []byte) (*protocol.Message, error) {
@@ -77,9 +76,9 @@ func (in *Inbound) parse(p *protocol.Parser, text []byte) (*protocol.Message, er
 	return p.Parse(text)
 }
 
-// Receive reads the text of one message of a session, which it does not keep, and
-// sees to it. If it was one for the room that the session took, it returns the text, or what the
-// filter has made of it; else nil.
+// Receive parses and handles one message from a session. It does not retain text. If the message is
+// for the room and the session accepts it, Receive returns the text, as rewritten by the filter if
+// there is one. Otherwise it returns nil.
 func (in *Inbound) Receive(s InboundSession, r *Refresher, text []byte) (taken []byte) {
 	came := time.Now()
 	parser := in.parsers.Get().(*protocol.Parser)
@@ -107,11 +106,10 @@ func (in *Inbound) Receive(s InboundSession, r *Refresher, text []byte) (taken [
 	return taken
 }
 
-// TokenRefresh is a client's request to be authorized anew.
+// TokenRefresh is a client's request to be reauthorized.
 type TokenRefresh struct {
-	// Context ends when the manager or node closes, or the time for
-	// authorization is over. The answer counts for nothing after that, and
-	// nobody waits for it.
+	// Context ends when the manager or node closes or the authorization times out. After that, the
+	// result is ignored and nothing waits for it.
 	Context context.Context
 	Room    string
 	Session string
@@ -120,31 +118,32 @@ type TokenRefresh struct {
 	Token string
 }
 
-// Refresher is the authorization of one session. One runs at a time; of the
-// tokens that come meanwhile the last is used.
+// Refresher reauthorizes one session. It runs one authorization at a time; if several tokens arrive
+// in the meantime, only the last is used.
 type Refresher struct {
-	// Authorize is asked for a new grant; nil means that tokens are passed over.
-	// It is set before the session receives anything.
+	// Authorize is called to get a new grant; if it is nil, tokens are ignored. It is set before
+	// the session receives anything.
 	Authorize func(TokenRefresh) (Grant, error)
 
 	mu      sync.Mutex // taken before any lock of the session's room or node
 	running bool
-	tries   int32 // with the token of again
+	tries   int32 // attempts with the token being retried
 	next    *string
-	again   *time.Timer // asks again with a token that could not be decided; nil: none is left
+	again   *time.Timer // retries an undecided token; nil if there is none
 }
 
-// ErrUndecided is wrapped by errors of an authorizer that does not refuse: it
-// could not decide, as while it is down. A session keeps its grant then, until that
-// expires, and its token is tried again.
+// ErrUndecided is wrapped by an authorizer's error when it could not reach a decision, for example
+// because it is down. This is not a refusal: the session keeps its grant until it expires, and the
+// token is retried.
 var ErrUndecided = errors.New("the authorizer could not decide")
 
 const (
-	firstAsk   = time.Second // until an authorizer that could not decide is asked again
+	firstAsk   = time.Second // delay before retrying an undecided token
 	longestAsk = 30 * time.Second
 )
 
-// MaxToken is how many bytes a new token may have. It may have to wait, and in a message there is space for megabytes.
+// MaxToken is the maximum size of a new token in bytes. A token may be held while it waits, and a
+// message could carry megabytes.
 const MaxToken = 16 << 10
 
 var closeLongToken = protocol.PolicyViolation("token is too long; send one of at most 16 KiB")
@@ -169,7 +168,7 @@ func (r *Refresher) refresh(in *Inbound, s InboundSession, token string) {
 	r.running = s.Go(func() { r.run(in, s, token) })
 }
 
-// forgetLocked lets go of a token that was to be tried again.
+// forgetLocked cancels a pending token retry.
 func (r *Refresher) forgetLocked() {
 	if r.again != nil {
 		r.again.Stop()
@@ -177,8 +176,8 @@ func (r *Refresher) forgetLocked() {
 	r.again, r.tries = nil, 0
 }
 
-// later tries a token again after a while, unless there is a newer one then, or the
-// session has left.
+// later retries a token after a delay, unless a newer token has arrived or the session has left by
+// then.
 func (r *Refresher) later(in *Inbound, s InboundSession, token string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -198,7 +197,7 @@ func (r *Refresher) later(in *Inbound, s InboundSession, token string) {
 	r.again = timer
 }
 
-// run asks until no newer token has come, or nobody is left to be authorized.
+// run authorizes tokens until none is pending or the session is gone.
 func (r *Refresher) run(in *Inbound, s InboundSession, token string) {
 	for {
 		stays := r.authorize(in, s, token)
@@ -215,7 +214,8 @@ func (r *Refresher) run(in *Inbound, s InboundSession, token string) {
 	}
 }
 
-// authorize asks once and carries out the answer. It reports whether the session stays.
+// authorize calls the authorizer once and applies the result. It reports whether the session stays
+// open.
 func (r *Refresher) authorize(in *Inbound, s InboundSession, token string) bool {
 	t := TokenRefresh{Token: token}
 	t.Room, t.Session, t.Client = s.Describe()
@@ -246,9 +246,8 @@ func (in *Inbound) refuseToken(s InboundSession, why protocol.Close) {
 	s.Refuse(why)
 }
 
-// ask asks once. It survives an authorizer that panics, and does not wait for one
-// that does not heed its context's end: whoever has the session must be able to
-// close.
+// ask calls the authorizer once. It recovers from panics and does not wait for an authorizer that
+// ignores cancellation, because the session's manager or node must be able to close.
 func (r *Refresher) ask(in *Inbound, t TokenRefresh) (Grant, error) {
 	ctx, cancel := context.WithTimeout(in.ctx, in.config.AuthorizeTimeout)
 	defer cancel()
@@ -262,7 +261,7 @@ func (r *Refresher) ask(in *Inbound, t TokenRefresh) (Grant, error) {
 		var a answer
 		defer func() {
 			if p := recover(); p != nil {
-				// Not the panic's own words: they may quote the token.
+				// Omit the panic value: it may quote the token.
 				a = answer{err: fmt.Errorf("the authorizer panicked: %T", p)}
 				in.config.Logger.Error("an authorizer panicked", "room", t.Room, "session", t.Session, "panic", fmt.Sprintf("%T", p))
 			}
@@ -278,9 +277,9 @@ func (r *Refresher) ask(in *Inbound, t TokenRefresh) (Grant, error) {
 	}
 }
 
-// ClientReason is what a client is told of an authorizer's error. Only words
-// that were made for it are shown, by a method ClientReason() string of an
-// error in the chain; anything else might say more than a client should know.
+// ClientReason returns the text to show a client for an authorizer's error. It only exposes text
+// meant for clients, from a ClientReason() string method on an error in the chain. Anything else
+// might reveal more than a client should know.
 func ClientReason(err error) string {
 	var told interface{ ClientReason() string }
 	if errors.As(err, &told) {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// However many send messages that take long to read, short ones find a processor.
+// Short messages still get CPU time, however many long ones are waiting to be parsed.
 func TestMessagesThatAreNotShortTakeTurns(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		s, socket := connect(t, m, "r", "c", ReadWrite)
@@ -38,7 +38,7 @@ func TestMessagesThatAreNotShortTakeTurns(t *testing.T) {
 	})
 }
 
-// Clients that come back with the same mistake, again and again, do not fill the log.
+// Clients that keep reconnecting with the same error do not flood the log.
 func TestMistakesAreLoggedNowAndThen(t *testing.T) {
 	var log bytes.Buffer
 	managed(t, Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, m *Manager) {

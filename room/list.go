@@ -9,21 +9,21 @@ import (
 	"time"
 )
 
-// Lister is a [Storage] that can tell which rooms it has.
+// Lister is a [Storage] that can list its rooms.
 type Lister interface {
-	// ListRooms returns the rooms whose ids begin with a prefix and come after another, sorted by id, byte by
-	// byte, and at most limit of them.
+	// ListRooms returns up to limit rooms, in bytewise id order, whose ids start with prefix and
+	// are greater than after.
 	ListRooms(ctx context.Context, prefix, after string, limit int) ([]Stored, error)
 }
 
-// Stored is a room that lies in a storage.
+// Stored describes a room in storage.
 type Stored struct {
 	ID      string
-	Changed time.Time // when it was saved last; zero: that is not known
+	Changed time.Time // time of the last save; zero if unknown
 }
 
-// List is that of [Host]. Of a room that is not in memory it reads what is stored, and lets go of it again; the next time it reads it
-// only if it was saved since.
+// List implements [Host]. A room that is not in memory is read from storage but not kept loaded.
+// Later calls reread it only if it has been saved since.
 func (m *Manager) List(ctx context.Context, o ListOptions) (rooms []Info, more bool, err error) {
 	o.Limit = cmp.Or(o.Limit, 100)
 	after := o.After
@@ -55,7 +55,8 @@ func (m *Manager) List(ctx context.Context, o ListOptions) (rooms []Info, more b
 	}
 }
 
-// candidates are the ids of the next rooms, in memory or stored, and when those were saved. full says that there may be more.
+// candidates returns the ids of the next rooms, in memory or stored, and when the stored ones were
+// saved. full reports that there may be more.
 func (m *Manager) candidates(ctx context.Context, prefix, after string, limit int) (ids []string, changed map[string]time.Time, full bool, err error) {
 	for _, r := range m.live() {
 		if strings.HasPrefix(r.id, prefix) && r.id > after {
@@ -85,7 +86,7 @@ func (m *Manager) candidates(ctx context.Context, prefix, after string, limit in
 	return ids, changed, false, nil
 }
 
-// seen is what was found of a room that is not in memory.
+// seen is cached information about a room that is not in memory.
 type seen struct {
 	changed time.Time // when it was saved
 	info    Info
@@ -93,13 +94,14 @@ type seen struct {
 }
 
 const (
-	// maxSeen is of how many rooms that is remembered.
+	// maxSeen bounds the number of cached rooms.
 	maxSeen = 100_000
-	// clockStep is less than what a file system takes for the same moment.
+	// clockStep allows for the coarse resolution of file modification times.
 	clockStep = 2 * time.Second
 )
 
-// look says what is known of a room, which was saved last at some time, without keeping it in memory if it was not there.
+// look describes a room that was last saved at time changed. If the room was not in memory, it is
+// not kept there.
 func (m *Manager) look(ctx context.Context, id string, changed time.Time) (Info, error) {
 	if _, ok := m.Existing(id); ok || m.config.Storage == nil {
 		return m.Info(ctx, id)
@@ -118,7 +120,7 @@ func (m *Manager) look(ctx context.Context, id string, changed time.Time) (Info,
 			known.info, known.exists = StoredInfo(s, nil)
 		}
 		known.info.ID = id
-		if time.Since(changed) > clockStep { // else it may be saved again without a trace
+		if time.Since(changed) > clockStep { // otherwise another save could have the same time
 			m.remember(id, known)
 		}
 	}

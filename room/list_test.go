@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// listing is a storage that can tell what it has.
+// listing is a storage that can list its rooms.
 type listing struct {
 	*fakeStorage
 	saved map[string]time.Time
@@ -21,7 +21,7 @@ func (l *listing) ListRooms(context.Context, string, string, int) (list []Stored
 	return list, nil
 }
 
-// A document is read for a list once, until it is saved again.
+// List reads a document only once until it is saved again.
 func TestAListReadsWhatIsNew(t *testing.T) {
 	storage := &listing{&fakeStorage{rooms: map[string]*Snapshot{}, busy: map[string]bool{}}, map[string]time.Time{}}
 	managed(t, Config{Storage: storage}, func(t *testing.T, m *Manager) {
@@ -44,7 +44,7 @@ func TestAListReadsWhatIsNew(t *testing.T) {
 		put("b", 2)
 		put("empty", 0)
 		expect(3, 1, 2)
-		expect(3, 1, 2) // they may be saved again at what a disk takes for the same moment
+		expect(3, 1, 2) // another save could still have the same modification time
 		pass(time.Minute)
 		expect(3, 1, 2)
 		expect(0, 1, 2)

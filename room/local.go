@@ -12,7 +12,7 @@ import (
 
 var _ Host = (*Manager)(nil)
 
-// ask asks a room, which is loaded if need be.
+// ask sends a request to a room, loading the room if necessary.
 func (m *Manager) ask(ctx context.Context, id string, r *Request) (*Answer, error) {
 	if storage, knows := m.config.Storage.(Spacious); knows && r.TakesSpace() && !storage.HasSpace(int64(len(r.Text))) {
 		return nil, ErrNoSpace
@@ -26,8 +26,8 @@ func (m *Manager) ask(ctx context.Context, id string, r *Request) (*Answer, erro
 			a.Info.ID = id
 			return a, a.Err()
 		}
-		// The room went idle in between: the next call loads it, or learns
-		// that the manager is closed.
+		// The room was evicted in the meantime. The next call reloads it or finds the manager
+		// closed.
 	}
 }
 
@@ -41,13 +41,13 @@ func (r *Room) ask(q *Request) (a *Answer) {
 	}
 	r.answer = nil
 	r.applyLocked(Event{Kind: Asked, Request: q, Now: Clock(time.Now())})
-	if r.answer == nil { // it broke the engine
+	if r.answer == nil { // the engine panicked
 		return &Answer{Refused: "the room failed; its log says how"}
 	}
 	return r.answer
 }
 
-// Info is that of [Host].
+// Info implements [Host].
 func (m *Manager) Info(ctx context.Context, id string) (Info, error) {
 	a, err := m.ask(ctx, id, &Request{Kind: AskInfo})
 	if err != nil {
@@ -56,7 +56,7 @@ func (m *Manager) Info(ctx context.Context, id string) (Info, error) {
 	return a.Info, nil
 }
 
-// Document is that of [Host].
+// Document implements [Host].
 func (m *Manager) Document(ctx context.Context, id string, keys ...string) (*Snapshot, error) {
 	a, err := m.ask(ctx, id, NewRead(keys))
 	if err != nil {
@@ -65,7 +65,8 @@ func (m *Manager) Document(ctx context.Context, id string, keys ...string) (*Sna
 	return a.Snapshot, nil
 }
 
-// Write is that of [Host]. The change is in memory when it returns, and is saved like any other; see [Manager.Flush].
+// Write implements [Host]. On return the change is in memory, and it is saved like any other; see
+// [Manager.Flush].
 func (m *Manager) Write(ctx context.Context, id string, w Write) (timestamp int64, err error) {
 	r, err := NewWrite(w, m.config.Limits.Limits)
 	if err != nil {
@@ -78,7 +79,7 @@ func (m *Manager) Write(ctx context.Context, id string, w Write) (timestamp int6
 	return a.Info.Timestamp, nil
 }
 
-// Say is that of [Host].
+// Say implements [Host].
 func (m *Manager) Say(ctx context.Context, id string, event json.RawMessage) error {
 	q, err := NewSay(event)
 	if err == nil {
@@ -87,7 +88,7 @@ func (m *Manager) Say(ctx context.Context, id string, event json.RawMessage) err
 	return err
 }
 
-// Create is that of [Host].
+// Create implements [Host].
 func (m *Manager) Create(ctx context.Context, id string, s *Snapshot) (Info, error) {
 	r, err := NewCreate(s)
 	if err != nil {
@@ -100,19 +101,19 @@ func (m *Manager) Create(ctx context.Context, id string, s *Snapshot) (Info, err
 	return a.Info, nil
 }
 
-// Delete is that of [Host].
+// Delete implements [Host].
 func (m *Manager) Delete(ctx context.Context, id string, closedFor time.Duration) error {
 	_, err := m.ask(ctx, id, NewDelete(closedFor))
 	return err
 }
 
-// Ban is that of [Host].
+// Ban implements [Host].
 func (m *Manager) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
 	_, err := m.ask(ctx, id, NewBan(client, d, reason))
 	return err
 }
 
-// Bans is that of [Host].
+// Bans implements [Host].
 func (m *Manager) Bans(ctx context.Context, id string) ([]Ban, error) {
 	a, err := m.ask(ctx, id, &Request{Kind: AskBans})
 	if a == nil || err != nil && !errors.Is(err, ErrNoRoom) {
@@ -121,7 +122,7 @@ func (m *Manager) Bans(ctx context.Context, id string) ([]Ban, error) {
 	return a.Bans, nil
 }
 
-// Sessions is that of [Host], in the order in which they joined.
+// Sessions implements [Host]. Sessions are listed in the order they joined.
 func (m *Manager) Sessions(_ context.Context, id string) ([]SessionInfo, error) {
 	r, ok := m.Existing(id)
 	if !ok {
@@ -130,17 +131,17 @@ func (m *Manager) Sessions(_ context.Context, id string) ([]SessionInfo, error) 
 	return r.Sessions(), nil
 }
 
-// SetPermission is that of [Host].
+// SetPermission implements [Host].
 func (m *Manager) SetPermission(_ context.Context, id, session string, p Permission) error {
 	return m.session(id, session, func(r *Room) error { return r.SetPermission(session, p) })
 }
 
-// SetMetadata is that of [Host].
+// SetMetadata implements [Host].
 func (m *Manager) SetMetadata(_ context.Context, id, session string, metadata json.RawMessage) error {
 	return m.session(id, session, func(r *Room) error { return r.SetMetadata(session, metadata) })
 }
 
-// Disconnect is that of [Host].
+// Disconnect implements [Host].
 func (m *Manager) Disconnect(_ context.Context, id, session string, c protocol.Close) error {
 	return m.session(id, session, func(r *Room) error { return r.Disconnect(session, c) })
 }
@@ -153,8 +154,8 @@ func (m *Manager) session(id, session string, do func(*Room) error) error {
 	return do(r)
 }
 
-// Flush saves a room now, if it is in memory and has changed. When it returns no error, all that was acknowledged
-// before the call is saved.
+// Flush saves a room now if it is in memory and has changed. If it returns nil, every change
+// acknowledged before the call is saved.
 func (m *Manager) Flush(ctx context.Context, id string) error {
 	r, ok := m.Existing(id)
 	if !ok {

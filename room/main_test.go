@@ -11,8 +11,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// The engine must be usable where there is no network, and nothing of how its
-// sockets or stores are made may become its concern.
+// The engine must work without a network and must not depend on how sockets or stores are
+// implemented.
 func TestReachesNoNetwork(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "github.com/weftsync/weft/room", "github.com/weftsync/weft/room/protocol").CombinedOutput()
 	if err != nil {

@@ -22,18 +22,16 @@ import (
 	"github.com/weftsync/weft/room/trace"
 )
 
-// Config says how a manager keeps its rooms. The zero value is useful: rooms
-// in memory, with the defaults below.
+// Config configures a manager. The zero value keeps rooms in memory and uses the defaults below.
 type Config struct {
-	// Storage keeps the rooms; nil means memory only, and that a room is
-	// forgotten when it closes.
+	// Storage persists the rooms. If it is nil, rooms live only in memory and are lost when they
+	// close.
 	Storage Storage
-	// SaveInterval is how long after a change a room is saved; a large one, which is saved
-	// as a whole, after a second for every 32 MiB at least. Default 2s.
+	// SaveInterval is how long after a change a room is saved. Rooms are saved whole, so a large
+	// room waits at least one second per 32 MiB. Default 2s.
 	SaveInterval time.Duration
-	// SavesAtOnce is how many rooms are being saved at the same time while
-	// nobody waits for it. Default 2, which leaves a disk and the processors
-	// to the clients; a storage behind a network may want more.
+	// SavesAtOnce limits concurrent background saves. Default 2, which leaves disk and CPU capacity
+	// for clients; network storage may need more.
 	SavesAtOnce int
 	// StorageTimeout bounds one load or save. Default 30s.
 	StorageTimeout time.Duration
@@ -42,52 +40,51 @@ type Config struct {
 	IdleTimeout time.Duration
 	// AuthorizeTimeout bounds one token refresh. Default 10s.
 	AuthorizeTimeout time.Duration
-	// MaxWaitingBytes bounds what waits, for one session, for a large diff
-	// to be built; beyond it the session is closed as a slow consumer, and
-	// gets a diff when it comes back. Default 8 MiB.
+	// MaxWaitingBytes bounds the bytes queued for one session while a large diff is built. A
+	// session that exceeds it is closed as a slow consumer and gets a diff when it reconnects.
+	// Default 8 MiB.
 	MaxWaitingBytes int
-	// DrainRate is how many sockets a second close when [Manager.SetState] drains the node. Default 1000.
+	// DrainRate is the number of sockets closed per second when [Manager.SetState] drains the node.
+	// Default 1000.
 	DrainRate int
 	// Limits bounds what a room holds.
 	Limits Limits
-	// Budget is the memory of the process, for which large diffs wait; nil means no
-	// limit.
+	// Budget is the process's memory budget, which large diffs wait on; nil means no limit.
 	Budget *budget.Budget
-	// Journal is told what matters, for [Manager.Events]. Nil means one of its own.
+	// Journal records notable events for [Manager.Events]. If it is nil, the manager creates its
+	// own.
 	Journal *journal.Journal
-	// Logger gets what an operator should know; nil means nothing is logged.
+	// Logger receives messages for operators; nil disables logging.
 	Logger *slog.Logger
-	// Timings are told how long things take.
+	// Timings receives latency measurements.
 	Timings Timings
-	// Spans, if set, is told where the time of edits went.
+	// Spans, if set, records where edits spend their time.
 	Spans span.Recorder
 
-	// The callbacks of one room are called one at a time, in the order of what
-	// they tell, and may use the room. Clients of a room whose callbacks are a
-	// thousand calls behind wait until they have caught up.
+	// A room's callbacks are called one at a time, in event order, and may use the room. If they
+	// fall a thousand calls behind, the room's clients wait until they catch up.
 
-	// OnSessionJoined, if set, is called after a session has entered, and OnSessionRemoved after one has left.
+	// OnSessionJoined and OnSessionRemoved, if set, are called after a session joins or leaves.
 	OnSessionJoined  func(SessionAdded)
 	OnSessionRemoved func(SessionRemoved)
 	// OnDocumentPatch, if set, is called after a document has changed.
 	OnDocumentPatch func(DocumentPatch)
-	// OnTokenRefresh, if set, authorizes a session whose client sends a new
-	// token. An error refuses the token, which closes the session; the client is
-	// told its ClientReason() string, if it has that method. One that wraps
-	// [ErrUndecided], or no answer in time, refuses nothing. Without the function new
-	// tokens are passed over.
+	// OnTokenRefresh, if set, authorizes a session whose client sends a new token. Returning an
+	// error refuses the token and closes the session; if the error has a ClientReason() string
+	// method, its result is sent to the client. A timeout or an error wrapping [ErrUndecided] is
+	// not a refusal. If OnTokenRefresh is nil, new tokens are ignored.
 	OnTokenRefresh func(TokenRefresh) (Grant, error)
 
-	// Notices, if set, keeps what a backend may want to hear of: see [Notice].
+	// Notices, if set, stores events of interest to a backend; see [Notice].
 	Notices NoticeLog
-	// NoticeInterval is how often at most a room tells that its document has changed. Default 5s.
+	// NoticeInterval is the minimum time between a room's document change notices. Default 5s.
 	NoticeInterval time.Duration
 
-	// FilterPatch, if set, decides about every change that a session makes to a document.
+	// FilterPatch, if set, vets every change that a session makes to a document.
 	FilterPatch PatchFilter
 
-	// PerRoom, if set, may change the config of one room before it is
-	// loaded: another storage, other callbacks. It must not set PerRoom.
+	// PerRoom, if set, may adjust a room's config before the room is loaded, for example to use
+	// different storage or callbacks. It must not set PerRoom.
 	PerRoom func(room string, c *Config)
 }
 
@@ -107,27 +104,26 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Manager keeps the live rooms of one process: it loads each room once however
-// many ask for it, and lets go of it when it has been idle. It is safe for
-// concurrent use.
+// Manager holds the live rooms of one process. It loads each room once, however many callers
+// request it, and evicts it when idle. It is safe for concurrent use.
 type Manager struct {
 	config  Config
 	inbound *Inbound
 	stats   stats
-	// builders, savers and flushers bound how many rooms at once build a
-	// large diff, and are being saved in the background or while somebody waits.
+	// builders, savers and flushers limit concurrent large diff builds, background saves, and saves
+	// that a caller waits for.
 	builders chan struct{}
 	savers   saveSlots
 	flushers saveSlots
 	hold     holding
 	tracer   trace.Tracer
-	unloaded rate.Sometimes // how often it is told of rooms that cannot be loaded, whose clients try again and again
+	unloaded rate.Sometimes // rate-limits logging of load failures, since clients keep retrying
 
 	ctx    context.Context // ends when the manager has closed
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup // goroutines and timers of the manager and its rooms
 
-	early       func(atMost time.Duration) time.Duration // by which a save comes before its time
+	early       func(atMost time.Duration) time.Duration // jitter: how early a save starts
 	beforeApply func(Event)                              // tests break the engine here
 
 	mu     sync.Mutex
@@ -136,16 +132,15 @@ type Manager struct {
 	closed bool
 }
 
-// loading is a room that is there or on its way.
+// loading is a room that is loaded or being loaded.
 type loading struct {
 	done chan struct{} // closed when room or err is set
 	room *Room
 	err  error
 }
 
-// flushesAtOnce is how many rooms are saved at the same time when somebody waits
-// for it, as at the end: enough to keep a disk busy, few enough not to take a
-// thread for every room.
+// flushesAtOnce limits concurrent saves that a caller waits for, such as at shutdown. It is enough
+// to keep a disk busy without using a thread per room.
 const flushesAtOnce = 16
 
 // NewManager returns a manager without rooms.
@@ -176,15 +171,14 @@ func (m *Manager) inboundConfig(c Config) InboundConfig {
 	return InboundConfig{FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout, Logger: c.Logger, Violations: &m.stats.violations}
 }
 
-// sharesInbound reports whether a room with a config of its own reads messages as the others do.
+// sharesInbound reports whether a room with its own config can use the manager's Inbound.
 func (m *Manager) sharesInbound(c Config) bool {
 	return c.FilterPatch == nil && m.config.FilterPatch == nil && c.Limits.Limits == m.config.Limits.Limits &&
 		c.AuthorizeTimeout == m.config.AuthorizeTimeout && c.Logger == m.config.Logger
 }
 
-// Room returns a room, loaded if need be. The errors are the context's,
-// [ErrClosed], and the storage's: a room that cannot be loaded is not opened,
-// and the next call tries again.
+// Room returns a room, loading it if necessary. It may return [ErrClosed] or an error from the
+// context or storage. A room that fails to load is not opened, and the next call retries.
 func (m *Manager) Room(ctx context.Context, id string) (*Room, error) {
 	m.mu.Lock()
 	if m.closed {
@@ -213,12 +207,12 @@ func (m *Manager) Room(ctx context.Context, id string) (*Room, error) {
 func (m *Manager) load(id string, l *loading) {
 	defer close(l.done)
 	config, snapshot, claim, err := m.read(id, true)
-	defer claim.Free() // the room is counted by then
+	defer claim.Free() // the budget accounts for the room by then
 	var state *State
 	if err == nil {
-		state = config.restore(id, snapshot) // before the lock: it takes a while for a large document
+		state = config.restore(id, snapshot) // outside the lock: slow for a large document
 	}
-	if err != nil && !errors.Is(err, errNoMemory) { // before the lock: a log may be slow
+	if err != nil && !errors.Is(err, errNoMemory) { // outside the lock: logging may be slow
 		failures := m.stats.loadFailures.Add(1)
 		m.unloaded.Do(func() {
 			config.Logger.Error("the room cannot be loaded; it stays closed and what is stored stays as it is", "room", id, "error", err, "failures", failures)
@@ -238,8 +232,9 @@ func (m *Manager) load(id string, l *loading) {
 	}
 }
 
-// read finds out a room's config and reads what is stored, as soon as there is memory for that, and if it is to stay, for the
-// room. The claim is to be given back when the snapshot is not used any more, also after an error.
+// read resolves a room's config and loads its snapshot. It first waits for enough memory to read
+// the room and, if stays is set, to keep it. The caller must free the claim when done with the
+// snapshot, even after an error.
 func (m *Manager) read(id string, stays bool) (config Config, s *Snapshot, claim *budget.Claim, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -263,8 +258,8 @@ func (m *Manager) read(id string, stays bool) (config Config, s *Snapshot, claim
 	return config, s, claim, err
 }
 
-// Connect adds a session to a room, which is loaded if need be. The errors are
-// those of [Manager.Room] and [Room.Connect].
+// Connect adds a session to a room, loading the room if necessary. It returns the same errors as
+// [Manager.Room] and [Room.Connect].
 func (m *Manager) Connect(ctx context.Context, id string, o ConnectOptions) (Session, error) {
 	for {
 		r, err := m.Room(ctx, id)
@@ -275,8 +270,8 @@ func (m *Manager) Connect(ctx context.Context, id string, o ConnectOptions) (Ses
 		if !errors.Is(err, ErrClosed) || errors.Is(err, ErrDrained) {
 			return s, err
 		}
-		// The room went idle in between: the next call loads it, or learns
-		// that the manager is closed.
+		// The room was evicted in the meantime. The next call reloads it or finds the manager
+		// closed.
 	}
 }
 
@@ -313,8 +308,8 @@ func (m *Manager) live() []*Room {
 	return rooms
 }
 
-// CloseRoom closes a room's sockets, saves it, and lets go of it. If saving
-// fails the room stays in memory, is open again, and the error says so.
+// CloseRoom closes a room's sockets, then saves and evicts it. If saving fails, the room stays in
+// memory and open, and CloseRoom returns the error.
 func (m *Manager) CloseRoom(ctx context.Context, id string) error {
 	r, ok := m.Existing(id)
 	if !ok {
@@ -328,11 +323,11 @@ func (m *Manager) CloseRoom(ctx context.Context, id string) error {
 	return nil
 }
 
-// evict lets go of a room, unless someone uses it or it has changes to save.
+// evict removes a room from memory, unless it is in use or has unsaved changes.
 func (m *Manager) evict(r *Room) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !r.mu.TryLock() { // somebody uses it, and might keep all others waiting
+	if !r.mu.TryLock() { // in use; waiting here could block all other rooms
 		return false
 	}
 	defer r.mu.Unlock()

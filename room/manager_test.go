@@ -87,7 +87,7 @@ func TestLoadThatFails(t *testing.T) {
 	}
 }
 
-// The clients of a room that cannot be loaded come back twice a second, each of them.
+// Every client of a room that cannot be loaded retries twice a second.
 func TestLoadsThatFailAreLoggedOnceASecond(t *testing.T) {
 	out := &logs{}
 	storage := &fakeStorage{load: func(context.Context, string) error { return errDisk }}
@@ -104,7 +104,7 @@ func TestLoadsThatFailAreLoggedOnceASecond(t *testing.T) {
 	}
 }
 
-// Who gives up waiting for a room does not take it from those who wait on.
+// A caller that gives up waiting for a room does not cancel the load for the others.
 func TestLoadOutlivesACaller(t *testing.T) {
 	storage := &fakeStorage{load: func(context.Context, string) error { time.Sleep(3 * time.Second); return nil }}
 	managed(t, Config{Storage: storage}, func(t *testing.T, m *Manager) {
@@ -142,7 +142,7 @@ func TestIdleRoomCloses(t *testing.T) {
 		}
 		s.Leave()
 		pass(59 * time.Second)
-		if _, err := m.Room(t.Context(), "r"); err != nil { // puts it off
+		if _, err := m.Room(t.Context(), "r"); err != nil { // postpones eviction
 			t.Fatal(err)
 		}
 		pass(59 * time.Second)
@@ -186,8 +186,7 @@ func TestIdleRoomStaysUntilSaved(t *testing.T) {
 	})
 }
 
-// Sessions come and go while rooms close for being idle: no session is lost and
-// no edit that was acknowledged.
+// Sessions join and leave while idle rooms are evicted. No session or acknowledged edit is lost.
 func TestConnectRacesWithEviction(t *testing.T) {
 	storage := &fakeStorage{}
 	m := NewManager(Config{Storage: storage, IdleTimeout: time.Microsecond, SaveInterval: time.Microsecond})
@@ -241,7 +240,7 @@ func TestCloseAll(t *testing.T) {
 			}
 		}
 		saving.Add(1)
-		time.Sleep(time.Second) // all at once, or this takes long
+		time.Sleep(time.Second) // slow unless the saves run in parallel
 		switch room {
 		case "r1":
 			return errDisk
@@ -291,13 +290,13 @@ func TestCloseAll(t *testing.T) {
 		if _, err := m.Connect(t.Context(), "r0", ConnectOptions{Socket: &fakeSocket{}}); !errors.Is(err, ErrClosed) {
 			t.Errorf("a new session: %v", err)
 		}
-		if err := m.CloseAll(t.Context(), protocol.CloseRestart); !errors.Is(err, errDisk) { // again: tries again
+		if err := m.CloseAll(t.Context(), protocol.CloseRestart); !errors.Is(err, errDisk) { // a second call retries
 			t.Errorf("closing again: %v", err)
 		}
 	})
 }
 
-// Messages come in while everything closes: what was acknowledged is saved.
+// Messages arrive during shutdown. Every acknowledged change is saved.
 func TestCloseAllUnderLoad(t *testing.T) {
 	storage := &fakeStorage{}
 	m := NewManager(Config{Storage: storage, SaveInterval: time.Millisecond})
@@ -386,7 +385,7 @@ func TestCloseRoom(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 		wantClosed(t, socket, protocol.CloseNormal)
-		s, socket = connect(t, m, "r", "c", ReadWrite) // it is open
+		s, socket = connect(t, m, "r", "c", ReadWrite) // the room is still open
 		receive(s, put)
 		wantSent(t, socket, one, ack("2"))
 		fail.Store(false)

@@ -8,8 +8,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// waits ends the waiting for memory of one whose diff nobody wants any more. The room
-// is locked.
+// waits cancels the wait for memory when a diff is no longer needed. It is guarded by the room's
+// lock.
 type waits struct{ over chan struct{} }
 
 func (w *waits) begin() <-chan struct{} {
@@ -24,9 +24,8 @@ func (w *waits) end() {
 	}
 }
 
-// frame builds a diff as soon as there is memory for it, and a builder free. Unless
-// done is closed before: then it returns none. The claim is to be freed when others
-// have counted the frame.
+// frame builds a diff once memory and a builder slot are available. It returns the zero Frame if
+// done is closed first. The caller must free the claim once the frame is accounted for elsewhere.
 func (m *Manager) frame(room string, d *Diff, done <-chan struct{}) (protocol.Frame, *budget.Claim) {
 	claim := m.config.Budget.Claim(budget.Sending).For(room)
 	if !claim.Grow(done, d.Size()) {
@@ -37,16 +36,16 @@ func (m *Manager) frame(room string, d *Diff, done <-chan struct{}) (protocol.Fr
 	return d.Frame(), claim
 }
 
-// weigh tells the budget by how much the document and the presence have grown. The room is
-// locked.
+// weigh reports changes in document and presence size to the budget. The caller holds the room's
+// lock.
 func (r *Room) weigh(document, presence int) {
 	r.config.Budget.Keep(budget.Documents, document-r.document)
 	r.config.Budget.Keep(budget.Presence, presence-r.presence)
 	r.document, r.presence = document, presence
 }
 
-// stays is how long the room stays in memory when the last session has left: not for
-// long when memory is scarce and the room is kept elsewhere.
+// stays returns how long the room stays in memory after its last session leaves. The time is short
+// if memory is scarce and the room has storage.
 func (r *Room) stays() time.Duration {
 	if r.config.Storage != nil && r.config.Budget.Excess() > 0 {
 		return min(r.config.IdleTimeout, time.Second)
@@ -54,28 +53,30 @@ func (r *Room) stays() time.Duration {
 	return r.config.IdleTimeout
 }
 
-// Sizer is a [Storage] that knows how large a room is without reading it. Rooms of another are loaded however little
-// memory there is.
+// Sizer is a [Storage] that can report a room's size without reading it. With any other storage,
+// rooms are loaded regardless of available memory.
 type Sizer interface {
-	// StoredSize is about how many bytes Load reads for a room.
+	// StoredSize estimates how many bytes Load reads for a room.
 	StoredSize(room string) int64
 }
 
-// Spacious is a [Storage] that knows whether there is space for so many bytes beside what clients may still need. A backend that writes more
-// than a little gets [ErrNoSpace] if there is none.
+// Spacious is a [Storage] that can report whether it has space for the given bytes beyond what
+// clients may still need. If it does not, all but small backend writes fail with [ErrNoSpace].
 type Spacious interface {
 	HasSpace(bytes int64) bool
 }
 
 const (
-	// smallLoad is up to how many stored bytes a room is loaded without waiting.
+	// smallLoad is the largest stored size, in bytes, that is loaded without waiting.
 	smallLoad = 1 << 20
-	// perStored is how many bytes of memory a stored one takes at most, in a document of many small components.
+	// perStored is the most memory used per stored byte, reached by documents with many small
+	// components.
 	perStored = 4
 )
 
-// affordLoad waits until a large room may be read. One that is to stay in memory must fit beside the others. Whoever has been in
-// many could otherwise come back to all of them at once, and each takes its text beside what becomes of it.
+// affordLoad waits until there is memory to read a large room. A room that will stay in memory must
+// also fit alongside the others. Otherwise a client could reconnect to many rooms at once, each
+// needing memory for both its text and its parsed document.
 func (c *Config) affordLoad(ctx context.Context, id string, stays bool) (*budget.Claim, error) {
 	storage, knows := c.Storage.(Sizer)
 	if !knows || c.Budget == nil {
@@ -90,20 +91,20 @@ func (c *Config) affordLoad(ctx context.Context, id string, stays bool) (*budget
 	switch {
 	case !claim.Grow(ctx.Done(), size+becomes):
 		return claim, ctx.Err()
-	case stays && !c.Budget.Fits(becomes): // those before it have taken what there was
+	case stays && !c.Budget.Fits(becomes): // earlier loads used up the memory
 		return claim, errNoMemory
 	}
 	return claim, nil
 }
 
-// errNoMemory is for who wants to enter a room that does not fit into the memory beside the others.
+// errNoMemory is returned on joining a room that does not fit in memory alongside the others.
 var errNoMemory error = noMemory{}
 
 type noMemory struct{}
 
 func (noMemory) Error() string { return "there is no memory left for a room as large as this" }
 
-// CloseSocket is what a socket handler tells the client.
+// CloseSocket returns the close that a socket handler sends to the client.
 func (noMemory) CloseSocket() protocol.Close {
 	return protocol.Close{Code: protocol.CodeTryLater, Reason: "server has no memory left for this room; come back later"}
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// A diff waits for memory, nothing overtakes it, and who leaves does not wait on.
+// A diff waits for memory, no message overtakes it, and the wait ends if the session leaves.
 func TestLargeDiffsWaitForMemory(t *testing.T) {
-	b := budget.New(16 << 20) // 4 MiB of which for frames
+	b := budget.New(16 << 20) // including 4 MiB for frames
 	managed(t, Config{Budget: b}, func(t *testing.T, m *Manager) {
 		writer, _ := connect(t, m, "r", "writer", ReadWrite)
 		receive(writer, fmt.Sprintf(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"t":%q}}]}`, strings.Repeat("x", 3<<20)))
@@ -46,9 +46,9 @@ func TestLargeDiffsWaitForMemory(t *testing.T) {
 	})
 }
 
-// Those who join a large room do not keep others from joining a smaller one.
+// Clients joining a large room do not block clients joining a smaller one.
 func TestJoinsTakeTurnsByRoom(t *testing.T) {
-	b := budget.New(16 << 20) // 4 MiB of which for frames
+	b := budget.New(16 << 20) // including 4 MiB for frames
 	managed(t, Config{Budget: b}, func(t *testing.T, m *Manager) {
 		for room, size := range map[string]int{"large": 3 << 20, "smaller": 3 << 19} {
 			writer, _ := connect(t, m, room, "writer", ReadWrite)
@@ -121,10 +121,10 @@ func TestRoomsGoSoonerWhenMemoryIsScarce(t *testing.T) {
 	}
 }
 
-// sizedStorage says how large its rooms are, and loads one when it may.
+// sizedStorage reports its rooms' size and blocks each load until it is released.
 type sizedStorage struct {
 	size  int64
-	loads chan struct{} // one for each load that may end
+	loads chan struct{} // each value releases one load
 	begun atomic.Int32
 }
 
@@ -148,8 +148,8 @@ func (s *sizedStorage) ListRooms(_ context.Context, _, after string, _ int) (lis
 	return list, nil
 }
 
-// Whoever comes to many large rooms at once has them loaded one after the other, and only as many as there is memory for. A list
-// reads them one after the other, too, but keeps none.
+// Large rooms requested at the same time are loaded one by one, and only as many as fit in memory.
+// List also reads them one by one, but keeps none.
 func TestLargeRoomsAreLoadedWhenThereIsMemory(t *testing.T) {
 	const mib = 1 << 20
 	s := &sizedStorage{size: 2 * mib}

@@ -26,7 +26,7 @@ type model struct {
 type modelSession struct {
 	client     string
 	permission Permission
-	keys       map[string]bool // of presence, that it has announced
+	keys       map[string]bool // presence keys it has announced
 }
 
 // said is one effect with its message decoded.
@@ -79,7 +79,7 @@ func (m *model) count() {
 	m.say("", "", object{"type": "clientCount", "count": num(int64(len(m.sessions)))})
 }
 
-// maker is the client to which a key of presence belongs, if to any.
+// maker returns the client that owns a presence key, if any.
 func (m *model) maker(key string) string {
 	for client, of := range m.presence {
 		if data, ok := of[key]; ok && data["_exists"] != false && !strings.HasPrefix(key, "SINGLETON/") {
@@ -141,7 +141,7 @@ func (m *model) leave(id string) {
 	m.count()
 }
 
-// truth tells one who may only read what is there of all that it tried to change.
+// truth sends a read-only session the actual state of everything it tried to change.
 func (m *model) truth(id string, message object) {
 	truth := object{}
 	for _, p := range list(message, "documentPatches") {
@@ -338,8 +338,8 @@ func merged(old, data object) object {
 	return out
 }
 
-// modelDelta is what the published server makes of a delta. To it the length of
-// text is a number of UTF-16 units, a number has none, and then all is holes.
+// modelDelta applies a delta as the published server does. A string's length is counted in UTF-16
+// units. A number has no length, which leaves only holes.
 func modelDelta(old any, delta object) []any {
 	n := int(float(delta["len"]))
 	out := make([]any, n)
@@ -380,7 +380,7 @@ func modelDelta(old any, delta object) []any {
 	return out
 }
 
-// snapshot is the model's document as a snapshot's JSON decodes.
+// snapshot returns the model's document in the form of decoded snapshot JSON.
 func (m *model) snapshot() object {
 	state, stamps := object{}, object{}
 	for key, data := range m.state {

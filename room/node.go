@@ -5,35 +5,36 @@ import (
 	"time"
 )
 
-// NodeInfo is what is known of a node that serves rooms. Of other nodes than the one that is asked, the numbers are some seconds old.
+// NodeInfo describes a node that serves rooms. For nodes other than the one queried, the numbers
+// are a few seconds old.
 type NodeInfo struct {
-	ID         string    `json:"id"` // another one each time that it starts
+	ID         string    `json:"id"` // changes on every start
 	Name       string    `json:"name"`
 	State      NodeState `json:"state"`
 	Sockets    int64     `json:"sockets"`
-	Rooms      int64     `json:"rooms"`      // in its memory
-	Partitions int       `json:"partitions"` // of 271 that it owns; 0 if it is alone
+	Rooms      int64     `json:"rooms"`      // in memory
+	Partitions int       `json:"partitions"` // owned, out of 271; 0 on a standalone node
 	Version    string    `json:"version"`
 	StartedAt  time.Time `json:"startedAt"`
 }
 
-// NodeState says what a node takes part in.
+// NodeState describes what work a node accepts.
 type NodeState string
 
 // The states of a node.
 const (
 	NodeActive   NodeState = "active"
-	NodeCordoned NodeState = "cordoned" // takes nothing new
-	NodeDraining NodeState = "draining" // gives away what it has
-	NodeDrained  NodeState = "drained"  // has nothing
+	NodeCordoned NodeState = "cordoned" // accepts nothing new
+	NodeDraining NodeState = "draining" // is handing off its work
+	NodeDrained  NodeState = "drained"  // has no work left
 )
 
-// Errors of who tells a node what to take part in.
+// Errors returned by node control operations.
 var (
 	ErrNoNode    = errors.New("there is no such node")
 	ErrTraced    = errors.New("people look at the frames of as many rooms as they may")
 	ErrNotObeyed = errors.New("the node does not answer; it may do yet what it was told")
 )
 
-// CanBeTold reports whether it is a state that somebody can tell a node to be in.
+// CanBeTold reports whether a node can be asked to enter state s.
 func (s NodeState) CanBeTold() bool { return s == NodeActive || s == NodeCordoned || s == NodeDrained }

@@ -6,35 +6,37 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Notice is something that has happened to a room and that a backend may want to hear of. A [State] yields
-// notices once [State.Notify] was called; see [State.Notices]. They are a function of the events, as all that a room does:
-// who applies the same events to the same checkpoint finds the same notices with the same numbers, and can tell by those
-// what was told before.
+// Notice is a room event of interest to a backend. A [State] produces notices once [State.Notify]
+// has been called; see [State.Notices]. Like everything a room does, notices are deterministic:
+// applying the same events to the same checkpoint gives the same notices with the same sequence
+// numbers, which can be used to detect duplicates.
 //
-// Sessions that clients do not count make none; see [NewHiddenSessionID].
+// Hidden sessions produce no notices; see [NewHiddenSessionID].
 type Notice struct {
 	Kind NoticeKind `json:"kind"`
-	// Sequence rises from notice to notice of a room, with gaps. It does not begin again when the room is loaded
-	// again, nor when it was deleted and made anew.
+	// Sequence increases with each of a room's notices, with gaps. It is not reset when the room is
+	// reloaded, or deleted and recreated.
 	Sequence int64 `json:"sequence"`
-	At       int64 `json:"at"` // when it happened, a [Clock]; 0: that is not known
-	// Session is who has joined or left.
+	At       int64 `json:"at"` // [Clock] time of the event; 0 if unknown
+	// Session is the session that joined or left.
 	Session *SessionInfo `json:"session,omitempty"`
-	Cause   Cause        `json:"cause,omitempty"` // of SessionLeft
-	// From and To are the timestamps before and after what has changed in a document.
+	Cause   Cause        `json:"cause,omitempty"` // for SessionLeft
+	// From and To are the document's timestamps before and after the changes.
 	From int64 `json:"from,omitempty"`
 	To   int64 `json:"to,omitempty"`
-	// Sessions is how many there are in the room after it.
+	// Sessions is the number of sessions in the room after the event.
 	Sessions int `json:"sessions"`
-	// Untold is how many have joined since the last notice of which there is none; see [NoticeMark].
+	// Untold counts the joins since the previous notice whose notices were suppressed; see
+	// [NoticeMark].
 	Untold int `json:"untold,omitempty"`
 }
 
-// NoticeKind tells notices apart.
+// NoticeKind is the type of a notice.
 type NoticeKind string
 
-// What a room tells. Who enters an empty room makes it tell RoomCreated, if it is new, RoomOccupied and SessionJoined, in this
-// order; the last to leave SessionLeft, RoomVacated and, if the room was deleted, RoomDeleted.
+// The kinds of notice. Joining an empty room produces RoomCreated (if the room is new),
+// RoomOccupied and SessionJoined, in that order. The last session to leave produces SessionLeft,
+// RoomVacated and, if the room was deleted, RoomDeleted.
 const (
 	RoomCreated     NoticeKind = "room.created"
 	RoomOccupied    NoticeKind = "room.occupied"
@@ -42,24 +44,25 @@ const (
 	RoomDeleted     NoticeKind = "room.deleted"
 	SessionJoined   NoticeKind = "session.joined"
 	SessionLeft     NoticeKind = "session.left"
-	DocumentChanged NoticeKind = "document.changed" // is only told when a request asks; see [AskTell]
+	DocumentChanged NoticeKind = "document.changed" // produced only on request; see [AskTell]
 )
 
 // Cause is why a session has left.
 type Cause string
 
-// The causes. An [Event] that lets a session leave says which it is, unless the room itself closed the session.
+// The causes. The [Event] that removes a session carries the cause, unless the room itself closed
+// the session.
 const (
-	CauseClosed   Cause = "closed"    // by the client, or nobody knows
+	CauseClosed   Cause = "closed"    // by the client, or unknown
 	CauseKicked   Cause = "kicked"    // by the application: disconnected, banned, or the room was deleted
-	CauseRefused  Cause = "refused"   // for a message of the wrong shape, or a token that is no longer good
+	CauseRefused  Cause = "refused"   // malformed message, or a token that is no longer valid
 	CauseTimeout  Cause = "timeout"   // the client did not answer
-	CauseLimit    Cause = "limit"     // it had too much of something, or was too slow
-	CauseDrained  Cause = "drained"   // its node went away in good order
-	CauseNodeDied Cause = "node_died" // or without a word
+	CauseLimit    Cause = "limit"     // it exceeded a limit or was too slow
+	CauseDrained  Cause = "drained"   // its node left gracefully
+	CauseNodeDied Cause = "node_died" // its node died
 )
 
-// CauseOf is why a session leaves whose socket the server itself closes.
+// CauseOf returns the cause for a session whose socket the server closes with c.
 func CauseOf(c protocol.Close) Cause {
 	switch c.Code {
 	case protocol.CodeRestart:
@@ -74,32 +77,36 @@ func CauseOf(c protocol.Close) Cause {
 	return CauseClosed
 }
 
-// NoticeMark is how far a room has told. The zero NoticeMark is that of a room that has told nothing.
+// NoticeMark records a room's progress in producing notices. The zero value means it has produced
+// none.
 type NoticeMark struct {
-	Last    int64 `json:"last"`              // sequence of the last notice, or where the first goes on from
-	Changed int64 `json:"changed"`           // up to which timestamp changes of the document were told
-	Created bool  `json:"created,omitempty"` // RoomCreated was told, and RoomDeleted was not since
+	Last    int64 `json:"last"`              // sequence of the last notice, or the base for the first
+	Changed int64 `json:"changed"`           // document changes are reported up to this timestamp
+	Created bool  `json:"created,omitempty"` // RoomCreated was reported, with no RoomDeleted since
 
-	// Visits is a [Clock] ahead of which are those who have joined lately; see [NoticeMark.mayTell].
+	// Visits is a [Clock] value that recent joins push into the future; see [NoticeMark.mayTell].
 	Visits int64 `json:"visits,omitempty"`
-	// Untold is how many have joined of whom there is no notice, since the last. That the room was made or deleted counts, too.
+	// Untold counts the joins suppressed since the last notice. Suppressed room creations and
+	// deletions count too.
 	Untold int `json:"untold,omitempty"`
 }
 
-// Somebody who comes and goes all the time, or makes a room and deletes it, must not keep an application from hearing of other rooms. So there
-// are notices of 1000 who join at once, and two of each who is there, and then of two a second. Of the others there is none, neither that they
-// join nor that they leave.
+// A client that keeps joining and leaving, or creating and deleting a room, must not crowd out
+// notices from other rooms. Join notices are therefore limited to a burst of 1000 plus two per
+// current session, and then to two a second. Sessions over the limit produce neither a join nor a
+// leave notice.
 const (
 	visitTakes = clockSecond / 2
 	visitsEver = 1000
 )
 
-// mayTell reports whether there is a notice of somebody who joins now, as one of so many.
+// mayTell reports whether the rate limit allows a notice for a join at time now, given the number
+// of sessions.
 func (m *NoticeMark) mayTell(now int64, sessions int) bool {
 	if now == 0 {
 		return true
 	}
-	if m.Visits-now > 24*3600*clockSecond { // the clock has gone back
+	if m.Visits-now > 24*3600*clockSecond { // the clock went backwards
 		m.Visits = now
 	}
 	if m.Visits-now >= int64(visitsEver+2*sessions)*visitTakes {
@@ -110,42 +117,43 @@ func (m *NoticeMark) mayTell(now int64, sessions int) bool {
 	return true
 }
 
-// Notify makes the room yield notices from the next event on, after those that a mark is of. Without a call the room makes
-// none, and they cost nothing. [Snapshot.Noticed] has the mark of a checkpoint.
+// Notify enables notices from the next event on, continuing from the given mark. Until it is
+// called, the room produces no notices and pays nothing for them. [Snapshot.Noticed] returns a
+// checkpoint's mark.
 func (s *State) Notify(after NoticeMark) {
 	if after.Last == 0 {
 		after = NoticeMark{Last: 1, Changed: s.doc.timestamp}
 	}
-	after.Changed = min(after.Changed, s.doc.timestamp) // or the document has lost something
+	after.Changed = min(after.Changed, s.doc.timestamp) // in case the document lost changes
 	s.notifies, s.doc.noticed = true, after
 }
 
-// Notices is what the last Apply had to tell, in order, good until the next call.
+// Notices returns the notices from the last Apply, in order. They are valid until the next Apply.
 func (s *State) Notices() []Notice { return s.notices }
 
-// Noticed is how far the room has told.
+// Noticed returns the room's notice mark.
 func (s *State) Noticed() NoticeMark { return s.doc.noticed }
 
-// Noticed is how far the room had told. It is a part of [Snapshot.Record], for a checkpoint that goes with a log of
-// notices, but not of the snapshot's JSON.
+// Noticed returns the room's notice mark as of the snapshot. The mark is included in
+// [Snapshot.Record], for checkpoints paired with a notice log, but not in the snapshot's JSON.
 func (s *Snapshot) Noticed() NoticeMark { return s.noticed }
 
-// Untold reports whether the document has changed and nobody was told. Who applies the events then sends the request
-// [AskTell] as one of them, as often as it wants to be told at most.
+// Untold reports whether the document has changes that no notice covers yet. If so, the caller
+// applies an [AskTell] request as an event, no more often than it wants notices.
 func (s *State) Untold() bool { return s.notifies && s.doc.noticed.Changed != s.doc.timestamp }
 
-// Untold reports whether the document had changed and nobody was told.
+// Untold reports whether the document had changes that no notice covered.
 func (s *Snapshot) Untold() bool { return s.noticed.Last != 0 && s.noticed.Changed != s.timestamp }
 
 // visible is the number of sessions that clients see.
 func (s *State) visible() int { return len(s.sessions) - s.hidden }
 
-// noticing applies an event and finds out what there is to tell.
+// noticing applies an event and collects the resulting notices.
 func (s *State) noticing(e Event) []Effect {
 	clear(s.notices)
 	s.notices = s.notices[:0]
 	existed, before, unheard := s.exists(), s.visible(), s.unheard
-	x, known := s.sessions[e.Session] // which the event may remove
+	x, known := s.sessions[e.Session] // the event may remove it
 	effects := s.apply(e)
 	after := s.visible()
 	joined := e.Kind == Join && after > before
@@ -156,7 +164,7 @@ func (s *State) noticing(e Event) []Effect {
 
 	if !existed && s.exists() && !s.doc.noticed.Created {
 		s.doc.noticed.Created = true
-		if e.Kind == Asked { // the document that it began with is no change
+		if e.Kind == Asked { // the initial document is not a change
 			s.doc.noticed.Changed = s.doc.timestamp
 		}
 		if e.Kind != Asked || s.doc.noticed.mayTell(e.Now, after) {
@@ -185,7 +193,7 @@ func (s *State) noticing(e Event) []Effect {
 			s.doc.noticed.Changed = s.doc.timestamp
 		}
 	}
-	if s.ending && after == 0 { // those who were there have left by now
+	if s.ending && after == 0 { // all sessions have now left
 		s.ending = false
 		s.doc.noticed.Created, s.doc.noticed.Changed = false, s.doc.timestamp
 		if s.doc.noticed.mayTell(e.Now, 0) {

@@ -10,7 +10,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// noticed applies an event as whoever runs a state does, lets those leave whom the room closes, and returns what there is to tell.
+// noticed applies an event as a real caller would, removes the sessions that the room closes, and
+// returns the notices.
 func noticed(s *State, e Event) []Notice {
 	effects := s.Apply(e)
 	list := append([]Notice(nil), s.Notices()...)
@@ -102,7 +103,8 @@ func TestARoomTellsWhatHappensToIt(t *testing.T) {
 	}
 }
 
-// A room that was there before anybody wanted notices is no new one, and what it has is no change.
+// A room that existed before notices were enabled is not reported as new, and its content is not
+// reported as a change.
 func TestNoticesBeginWhereTheRoomIs(t *testing.T) {
 	old, err := ParseSnapshot([]byte(`{"timestamp":3,"state":{"a":{"_exists":true}},"timestamps":{"a":{"_exists":3}}}`))
 	if err != nil {
@@ -118,7 +120,7 @@ func TestNoticesBeginWhereTheRoomIs(t *testing.T) {
 	}
 }
 
-// Whoever applies the events after a checkpoint finds the notices and numbers that were found before.
+// Replaying the events after a checkpoint gives the same notices and sequence numbers.
 func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 	total := map[NoticeKind]int{}
 	for seed := range uint64(40) {
@@ -197,7 +199,8 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 	}
 }
 
-// Of somebody who comes and goes all the time there is not always a notice, but never of half a visit.
+// Notices for a client that keeps joining and leaving may be suppressed, but always for both the
+// join and the leave.
 func TestNoticesOfWhoComesAndGoesAllTheTime(t *testing.T) {
 	s := NewState(nil, Limits{})
 	s.Notify(NoticeMark{})
@@ -245,7 +248,7 @@ func TestNoticesOfWhoComesAndGoesAllTheTime(t *testing.T) {
 	if n := visits(100); n != 20 || untold != 498 {
 		t.Errorf("told of %d of 100 after ten seconds, and of %d that they were not told of", n, untold)
 	}
-	visit("quiet", true) // who is there for longer
+	visit("quiet", true) // this one stays longer
 	now += second
 	if visit("heard", true); !occupied || !in["heard"] || in["quiet"] {
 		t.Errorf("in the room are %v, occupied %v", in, occupied)
@@ -255,7 +258,7 @@ func TestNoticesOfWhoComesAndGoesAllTheTime(t *testing.T) {
 		t.Error("nobody is told of after the clock has gone back")
 	}
 
-	// Many who come at once, as after a restart, stay.
+	// Many clients join at once and stay, as after a restart.
 	crowd := NewState(nil, Limits{})
 	crowd.Notify(NoticeMark{})
 	for i := range 5000 {

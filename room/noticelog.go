@@ -2,24 +2,26 @@ package room
 
 import "time"
 
-// NoticeLog keeps what the rooms of a [Manager] tell, and outlives the process. What a client hears of has been appended before,
-// but for changes of documents, which are told in intervals: they are found again by what is saved.
+// NoticeLog stores the notices of a [Manager]'s rooms and outlives the process. A notice is
+// appended before any client sees its event. Document changes are the exception: they are reported
+// at intervals and can be recovered from the saved document.
 //
-// Its methods are called with a room locked, so they must not wait for more than a file. They have no errors: it is for the log to try
-// again, and to say so.
+// Its methods are called with a room locked, so they must not block on anything slower than file
+// I/O. They return no errors; the log itself must retry and report failures.
 type NoticeLog interface {
-	// Begin returns, when a room comes into memory, what was appended last of it unless the room was forgotten since: its mark, and
-	// who had joined and not left.
+	// Begin is called when a room is loaded. It returns the last mark appended for the room and the
+	// sessions that joined but did not leave, unless the room has been forgotten since.
 	Begin(room string) (NoticeMark, []SessionInfo)
-	// Append keeps notices of a room, and its mark after them.
+	// Append stores a room's notices and the mark that follows them.
 	Append(room string, after NoticeMark, notices []Notice)
-	// Forget is called when a room goes from memory, which has told all that it has to tell.
+	// Forget is called when a room is unloaded, after its last notice.
 	Forget(room string)
-	// Left lists the rooms that were not forgotten when the process before this one ended.
+	// Left lists the rooms that had not been forgotten when the previous process ended.
 	Left() []string
 }
 
-// restore makes the state of a room that was loaded. Those who were there when the process before ended have left with it.
+// restore builds the state of a loaded room. Sessions that were open when the previous process
+// ended are reported as having left.
 func (c *Config) restore(id string, s *Snapshot) *State {
 	state := NewState(s, c.Limits)
 	if c.Notices == nil {
@@ -38,7 +40,7 @@ func (c *Config) restore(id string, s *Snapshot) *State {
 	return state
 }
 
-// notice applies an event whose effects are for nobody, and keeps what there is to tell.
+// notice applies an event, discards its effects and stores its notices.
 func (c *Config) notice(id string, s *State, e Event) {
 	s.Apply(e)
 	if n := s.Notices(); len(n) > 0 {
@@ -46,7 +48,7 @@ func (c *Config) notice(id string, s *State, e Event) {
 	}
 }
 
-// goOn tells, after a crash, of rooms to which nobody comes back.
+// goOn produces the outstanding notices after a crash, even for rooms that no client reconnects to.
 func (m *Manager) goOn() {
 	for _, id := range m.config.Notices.Left() {
 		if _, err := m.Room(m.ctx, id); m.ctx.Err() != nil || err == ErrClosed { //nolint:errorlint // it is not wrapped
@@ -55,7 +57,8 @@ func (m *Manager) goOn() {
 	}
 }
 
-// tellLocked tells of changes to the document, now or when the interval since the last time is over. The room is locked.
+// tellLocked reports document changes, either now or once the notice interval has passed. The
+// caller holds r.mu.
 func (r *Room) tellLocked() {
 	if r.telling != nil || !r.state.Untold() {
 		return
@@ -71,17 +74,17 @@ func (r *Room) tellLocked() {
 		return
 	}
 	r.told = time.Now()
-	_, _ = r.tryApply(Event{Kind: Asked, Request: &Request{Kind: AskTell}, Now: Clock(r.told)}) // it does nothing that could fail
+	_, _ = r.tryApply(Event{Kind: Asked, Request: &Request{Kind: AskTell}, Now: Clock(r.told)}) // cannot fail
 }
 
-// tellAllLocked tells at once what there is to tell, since the room closes.
+// tellAllLocked reports pending changes immediately because the room is closing.
 func (r *Room) tellAllLocked() {
 	r.manager.stop(r.telling)
 	r.telling, r.told = nil, time.Time{}
 	r.tellLocked()
 }
 
-// forgetLocked lets go of what is known for a room that closes, if it is saved.
+// forgetLocked releases the budget and notice state of a closing room that has been saved.
 func (r *Room) forgetLocked() {
 	r.weigh(0, 0)
 	if r.config.Notices != nil {

@@ -7,18 +7,20 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// An onlooker is a hidden session that may only read: a program that follows a room. It is told who is there, in its place among all
-// that it is told, so that it knows of every change whose it is, though the client may have left right after it:
+// An onlooker is a hidden read-only session: a program that follows a room. It receives membership
+// updates in order with its other messages, so it can attribute every change, even if the client
+// left right after making it:
 //
 //	{"type":"sessions","joined":[{"clientId":"…","metadata":…}]}
 //	{"type":"sessions","left":"…"}
 //
-// The first has everybody when the onlooker comes, and then whoever joins or gets other metadata, null if it has none. The second comes
-// with the last session of a client.
+// When the onlooker joins, the first message lists every session that has metadata. It is also sent
+// when a session joins with metadata or its metadata changes (null if cleared). The second is sent
+// when a client's last session leaves.
 
 func looksOn(id string, g granted) bool { return isHidden(id) && g.Permission == ReadOnly }
 
-// introduce tells some sessions, all of them onlookers, of others.
+// introduce announces the sessions in others to the given onlookers.
 func (s *State) introduce(to []string, others ...*session) {
 	if len(to) == 0 || len(others) == 0 {
 		return
@@ -27,7 +29,7 @@ func (s *State) introduce(to []string, others ...*session) {
 	for i, x := range others {
 		b = append(append(comma(b, i == 0), `{"clientId":`...), x.client.quoted...)
 		b = append(b, `,"metadata":`...)
-		if json.Valid(x.grant.Metadata) { // an application may have given anything
+		if json.Valid(x.grant.Metadata) { // the application may have supplied anything
 			b = append(b, x.grant.Metadata...)
 		} else {
 			b = append(b, "null"...)
@@ -40,7 +42,7 @@ func (s *State) introduce(to []string, others ...*session) {
 	}
 }
 
-// welcome lets a session that has joined, and the onlookers, know of each other.
+// welcome announces a new session to the onlookers, and the existing sessions to a new onlooker.
 func (s *State) welcome(id string, x *session) {
 	if x.grant.Metadata != nil {
 		s.introduce(slices.DeleteFunc(slices.Clone(s.onlookers), func(other string) bool { return other == id }), x)
@@ -56,7 +58,7 @@ func (s *State) welcome(id string, x *session) {
 			}
 		}
 	}
-	slices.SortStableFunc(others, func(a, b *session) int { return slices.Compare(a.client.quoted, b.client.quoted) }) // the same in every replay
+	slices.SortStableFunc(others, func(a, b *session) int { return slices.Compare(a.client.quoted, b.client.quoted) }) // keep replays deterministic
 	s.introduce([]string{id}, others...)
 }
 

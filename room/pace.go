@@ -7,31 +7,29 @@ import (
 )
 
 const (
-	// paceStep is how often a paced drain closes sockets: what is due within it
-	// goes together.
+	// paceStep is how often a paced drain closes sockets. Sockets due within one step close
+	// together.
 	paceStep = 10 * time.Millisecond
-	// paceCatchUp is the pause between two steps of a drain that is late.
+	// paceCatchUp is the pause between steps when a drain is behind schedule.
 	paceCatchUp = 2 * time.Millisecond
-	// paceShare is the share of the time left in which the last socket is to be
-	// closed; the rest is for what was late, and for clients to leave in order.
+	// paceShare is the fraction of the remaining time within which all sockets should be closed.
+	// The rest allows for delays and for clients to leave cleanly.
 	paceShare = 0.8
 )
 
-// CloseAtPace calls closeNth with 0, 1 … n-1, rate times a second, or faster if
-// the context's deadline would come first: so fast that the last call is made
-// when four fifths of the time left are over. The calls are spread evenly, in
-// steps of 10 ms, because clients come back a fixed time after their sockets
-// close: what closes at once comes back at once.
+// CloseAtPace calls closeNth with 0, 1 … n-1, at rate calls per second. If the context's deadline
+// requires it, the pace increases so that the last call comes after four fifths of the remaining
+// time. The calls are spread evenly, in steps of 10 ms, because clients reconnect after a fixed
+// delay: sockets that close together reconnect together.
 //
-// A rate below 1 leaves the pace to the deadline; without a deadline either, all
-// is closed at once. A drain that was held up makes up for it, at most five
-// times as fast.
+// If rate is below 1, the deadline alone sets the pace; with no deadline either, everything is
+// closed at once. A drain that falls behind catches up at no more than five times its pace.
 //
-// It returns how many calls it made: all n, or fewer with the context's error.
+// It returns the number of calls made: n, or fewer along with the context's error.
 func CloseAtPace(ctx context.Context, rate, n int, closeNth func(i int)) (closed int, err error) {
 	deadline, limited := ctx.Deadline()
-	pace := max(0, float64(rate)) // calls a second; never falls
-	due := 1.0                    // how many calls should have been made by now, beyond those that were
+	pace := max(0, float64(rate)) // calls per second; never decreases
+	due := 1.0                    // calls that are due but not yet made
 	if rate < 1 && !limited {
 		pace, due = math.MaxInt32, float64(n)
 	}

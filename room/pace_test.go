@@ -77,7 +77,7 @@ func TestCloseAtPace(t *testing.T) {
 	}
 }
 
-// A drain that was held up goes faster, not all at once, and ends in time.
+// A delayed drain speeds up and finishes on time, without closing everything at once.
 func TestCloseAtPaceHeldUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()

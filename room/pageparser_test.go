@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// parsePages puts together what a snapshot's pages are written as.
+// parsePages assembles a snapshot from serialized pages.
 func parsePages(t *testing.T, timestamp int64, texts []string) (*Snapshot, bool) {
 	t.Helper()
 	var p PageParser
@@ -32,7 +32,7 @@ func TestPageParser(t *testing.T) {
 	for _, keys := range []int{0, 1, pageLen - 1, pageLen, pageLen + 1, 3 * pageLen} {
 		var state, stamps []string
 		for i := range keys {
-			switch i % 3 { // a component, a tombstone, and a key that only timestamps know
+			switch i % 3 { // a component, a tombstone, and a key with only timestamps
 			case 0:
 				state = append(state, fmt.Sprintf(`"k%d":{"_exists":true,"x":%d}`, i, i))
 				stamps = append(stamps, fmt.Sprintf(`"k%d":{"_exists":%d,"x":%d}`, i, i, i))
@@ -60,8 +60,8 @@ func TestPageParser(t *testing.T) {
 	}
 }
 
-// A key without anything to write leaves its page with one key less, and the
-// keys of the next would move up.
+// A key with nothing to write leaves its page one key short, which shifts the keys of the next
+// page.
 func TestPageParserTellsThatPagesHaveMoved(t *testing.T) {
 	var state []string
 	for i := range pageLen + 10 {

@@ -18,10 +18,9 @@ import (
 // ErrBadSnapshot is wrapped by the errors of [ParseSnapshot].
 var ErrBadSnapshot = errors.New("unreadable snapshot")
 
-// ParseSnapshot reads a snapshot's JSON. It keeps nothing of data. Members that
-// it does not know are passed over; without a timestamp, or with anything of
-// the wrong type, the error wraps [ErrBadSnapshot] and names the place by byte
-// offset.
+// ParseSnapshot parses a snapshot's JSON. It does not retain data, and it ignores unknown members.
+// If the timestamp is missing or a value has the wrong type, the error wraps [ErrBadSnapshot] and
+// includes the byte offset.
 func ParseSnapshot(data []byte) (*Snapshot, error) {
 	l := &loader{doc: newDocument()}
 	if err := l.load(data, l.snapshot); err != nil {
@@ -30,17 +29,15 @@ func ParseSnapshot(data []byte) (*Snapshot, error) {
 	return l.doc.Snapshot(), nil
 }
 
-// PageParser puts a snapshot together from its pages. The zero value waits for
-// the first.
+// PageParser assembles a snapshot from its pages. The zero value is ready for the first page.
 type PageParser struct {
 	loader loader
 	parsed int
 	moved  bool
 }
 
-// Parse reads the next page, in the form of [Page.AppendJSON]. It keeps nothing
-// of data. The errors are those of [ParseSnapshot]; after one there is no
-// snapshot.
+// Parse parses the next page, in the format of [Page.AppendJSON]. It does not retain data. It
+// returns the same errors as [ParseSnapshot]; after an error there is no usable snapshot.
 func (p *PageParser) Parse(data []byte) error {
 	l := &p.loader
 	if l.doc == nil {
@@ -51,10 +48,9 @@ func (p *PageParser) Parse(data []byte) error {
 	return l.load(data, l.page)
 }
 
-// Snapshot returns the document of the pages parsed, and whether the snapshot
-// has the same pages under the same numbers. If it has not, since a page was
-// written with more or fewer keys than it could have, they must all be saved
-// anew: to replace some would leave keys in two of them.
+// Snapshot returns the document built from the parsed pages, and reports whether it has the same
+// pages with the same numbers. They differ if a page was written with too many or too few keys. All
+// pages must then be saved again, because replacing only some would leave a key in two pages.
 func (p *PageParser) Snapshot(timestamp int64, forgotten ...Forgotten) (s *Snapshot, samePages bool) {
 	doc := p.loader.doc
 	if doc == nil {
@@ -64,7 +60,7 @@ func (p *PageParser) Snapshot(timestamp int64, forgotten ...Forgotten) (s *Snaps
 	return doc.Snapshot(), !p.moved && len(doc.pages) == p.parsed
 }
 
-// newDecoder takes JSON apart as leniently as messages are: see [protocol.Parser].
+// newDecoder returns a decoder as lenient as the message parser; see [protocol.Parser].
 func newDecoder(text []byte) *jsontext.Decoder {
 	return jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
@@ -75,10 +71,10 @@ type loader struct {
 	doc  *Document
 
 	fields      []protocol.Field // of the component being read
-	writtenUpto int64            // of the last note read
+	writtenUpto int64            // from the last Written entry read
 }
 
-// load reads a text into the document.
+// load parses data into the document.
 func (l *loader) load(data []byte, read func() error) error {
 	l.data, l.dec = data, newDecoder(data)
 	err := read()
@@ -135,8 +131,7 @@ func (l *loader) member(name []byte) error {
 	}
 }
 
-// reason keeps the text of the document out of a syntax error, which is what
-// will stand in the log.
+// reason strips document text from a syntax error, because the error will be logged.
 func reason(err error) error {
 	var syntax *jsontext.SyntacticError
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
@@ -148,7 +143,7 @@ func reason(err error) error {
 	return err
 }
 
-// object reads an object; each reads the value of a name.
+// object reads an object, calling each to read every member's value.
 func (l *loader) object(what string, each func(name []byte) error) error {
 	if l.dec.PeekKind() != '{' {
 		if _, err := l.dec.ReadToken(); err != nil {
@@ -181,14 +176,13 @@ func (l *loader) value() ([]byte, error) {
 	return l.data[end-len(v) : end], nil
 }
 
-// component returns the component of a key, new or not.
+// component returns the component for key, creating it if necessary.
 func (l *loader) component(key []byte) *component {
 	at, known := l.doc.index[string(key)]
 	return l.doc.writable(at, known, key, 0)
 }
 
-// state reads one component's data. It may come after its timestamps, which
-// then stay.
+// state reads one component's data, preserving any timestamps read earlier.
 func (l *loader) state(key []byte) error {
 	c := l.component(key)
 	c.kind = live
@@ -196,7 +190,7 @@ func (l *loader) state(key []byte) error {
 	err := l.object("a component", func(name []byte) error {
 		v, err := l.value()
 		l.fields = append(pieces.Longer(l.fields), protocol.Field{Name: name, Value: v})
-		if string(name) == existsName { // if said again, the last counts
+		if string(name) == existsName { // the last duplicate wins
 			c.kind = live
 			if string(v) == "false" {
 				c.kind = tombstone
@@ -269,14 +263,14 @@ func (l *loader) forgotten() error {
 	})
 }
 
-// written reads when the document came to which timestamp.
+// written reads the document's write times.
 func (l *loader) written() error {
 	l.doc.written, l.doc.writtenBefore = nil, 0
 	return l.pairs("written", "a note of when it was written", func(upto, before int64) {
 		if l.doc.writtenBefore != 0 {
 			l.doc.written = append(l.doc.written, Written{l.writtenUpto, l.doc.writtenBefore})
 		}
-		l.writtenUpto, l.doc.writtenBefore = upto, before // the last is of the present
+		l.writtenUpto, l.doc.writtenBefore = upto, before // the last pair is for the current timestamp
 	})
 }
 
@@ -292,7 +286,7 @@ func (l *loader) record() error {
 	return nil
 }
 
-// pairs reads a list of pairs of timestamps, the lesser first.
+// pairs reads a list of timestamp pairs, each in ascending order.
 func (l *loader) pairs(what, one string, each func(a, b int64)) error {
 	return l.list(what, func() error {
 		var pair []int64
@@ -311,7 +305,7 @@ func (l *loader) pairs(what, one string, each func(a, b int64)) error {
 	})
 }
 
-// list reads a list; each reads an element.
+// list reads a list, calling each to read every element.
 func (l *loader) list(what string, each func() error) error {
 	if l.dec.PeekKind() != '[' {
 		if _, err := l.dec.ReadToken(); err != nil {
@@ -331,5 +325,5 @@ func (l *loader) list(what string, each func() error) error {
 	return err
 }
 
-// maxTimestamp is the last whole number that JavaScript counts without a gap.
+// maxTimestamp is JavaScript's largest safe integer.
 const maxTimestamp = 1<<53 - 1

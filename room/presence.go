@@ -8,16 +8,17 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Presence belongs to a client, not to a session, and goes with the last of its sessions; what
-// only one of several has announced goes with that one. A key belongs to the client that made it,
-// until it deletes it or goes: what others say of it is passed over.
+// Presence belongs to a client, not a session, and is removed when the client's last session
+// leaves. A key announced by only one of several sessions is removed with that session. A key
+// belongs to the client that created it until that client deletes it or leaves; patches to it from
+// other clients are ignored.
 
-// client is what the sessions of one clientId share.
+// client is the state shared by all sessions with the same clientId.
 type client struct {
 	id       string
 	quoted   []byte // as JSON
 	sessions []*session
-	presence *Document // nil until there is any
+	presence *Document // nil until first announced
 }
 
 // enter adds a session to its client, which may be new.
@@ -64,7 +65,7 @@ func (c *client) announced() func(yield func(*component) bool) {
 	}
 }
 
-// leave removes a session, with the presence that nobody has announced but it.
+// leave removes a session and any presence that only it announced.
 func (s *State) leave(id string, x *session) {
 	delete(s.sessions, id)
 	if isHidden(id) {
@@ -83,7 +84,7 @@ func (s *State) leave(id string, x *session) {
 	s.tellCount(id)
 }
 
-// goodbye deletes the presence that goes with a session.
+// goodbye deletes a departing session's presence.
 func (s *State) goodbye(c *client, x *session) {
 	s.greets = nil
 	var gone [][]byte
@@ -129,11 +130,11 @@ func (s *State) goodbye(c *client, x *session) {
 
 var deleted = []protocol.Field{{Name: []byte(existsName), Value: []byte("false")}}
 
-// shared reports whether a key is everybody's: a singleton is the same thing for all clients.
+// shared reports whether key is a singleton, which all clients share.
 func shared(key string) bool { return strings.HasPrefix(key, `"SINGLETON/`) }
 
-// withoutForeign takes out of a list what concerns keys that other clients have made, and
-// returns its text, nil if it has no patch.
+// withoutForeign removes changes to other clients' keys from l. It returns l's text, or nil if l
+// has no patches.
 func (s *State) withoutForeign(c *client, l *protocol.List) []byte {
 	foreign := func(p protocol.ComponentPatch) bool {
 		maker := s.makers[string(p.Key)]
@@ -159,8 +160,8 @@ func (s *State) withoutForeign(c *client, l *protocol.List) []byte {
 	return append(b, ']')
 }
 
-// announced notes who has announced what a session has just said, and is no more to be
-// told of what it has deleted.
+// announced records which client and session announced the keys in l, and clears that for deleted
+// keys.
 func (s *State) announced(x *session, l *protocol.List) {
 	s.greets = nil
 	for _, patch := range l.Patches {
@@ -189,14 +190,15 @@ func (s *State) announced(x *session, l *protocol.List) {
 	}
 }
 
-// greeting tells somebody who comes the presence of all other clients; nil if there is none. It is one message for all who
-// have none themselves, built once. Of a singleton that two clients announced, the later client's counts.
+// greeting returns the message that gives a joining client the presence of all other clients, or
+// nil if there is none. It is built once and shared by all clients with no presence of their own.
+// If two clients announced the same singleton, the later client wins.
 func (s *State) greeting(to *client) *Diff {
 	if to.presence == nil && s.greets != nil {
 		return s.greets
 	}
 	var shown []*component
-	var seen map[string]bool // of the keys that several may have
+	var seen map[string]bool // keys that several clients may hold
 	for _, c := range slices.Backward(s.present) {
 		if c == to {
 			continue
@@ -212,7 +214,7 @@ func (s *State) greeting(to *client) *Diff {
 					}
 					seen[component.key] = true
 				} else if maker != c {
-					continue // it has been made anew by another
+					continue // another client has recreated it
 				}
 				shown = append(shown, component)
 			}
@@ -224,7 +226,7 @@ func (s *State) greeting(to *client) *Diff {
 	d := tells(shown, noTimestamp)
 	if d.Size() > smallDocument {
 		for _, c := range s.present {
-			c.presence.epoch++ // what the diff holds is not to be changed in place
+			c.presence.epoch++ // the diff's data must not be changed in place
 		}
 	}
 	if to.presence == nil {
@@ -233,8 +235,8 @@ func (s *State) greeting(to *client) *Diff {
 	return d
 }
 
-// othersPresence is the greeting again, for who comes back. It is nil if that is large: then who came was told it, and has
-// heard of every change.
+// othersPresence returns the greeting again, for a reconnecting client. It returns nil if the
+// greeting is large: the client already received it on joining, along with every change since.
 func (s *State) othersPresence(but *client) *Diff {
 	if s.presenceSize > smallDocument {
 		return nil
@@ -242,7 +244,7 @@ func (s *State) othersPresence(but *client) *Diff {
 	return s.greeting(but)
 }
 
-// greeted is the presence that a greeting tells, as an object.
+// greeted returns a greeting's presence as a JSON object.
 func (d *Diff) greeted() []byte {
 	if d == nil {
 		return nil

@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// Record is what a room remembers beside its document. It goes wherever the document's snapshots
-// go, and never changes: a room that has something else to remember has another. Moments are each a [Clock].
+// Record is the state a room keeps in addition to its document. It travels with the document's
+// snapshots and is immutable: a room updates it by replacing it. All times are [Clock] values.
 type Record struct {
-	// Created says that the room was made though it has no document yet.
+	// Created indicates that the room was created but has no document yet.
 	Created bool `json:"created,omitempty"`
-	// Deleted is until when nobody may enter, for the room was deleted; 0: it was not, or was made anew.
+	// Deleted is the time until which a deleted room refuses joins. It is 0 if the room was never
+	// deleted or has been recreated.
 	Deleted int64 `json:"deleted,omitempty"`
 	Bans    []Ban `json:"bans,omitempty"`
-	// Writes are those that had a key, the latest last.
+	// Writes lists the writes that had an idempotency key, oldest first.
 	Writes []KeyedWrite `json:"writes,omitempty"`
 }
 
@@ -26,23 +27,24 @@ type Ban struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// KeyedWrite is a write that may come again, and then has the same result.
+// KeyedWrite records a write so that a retry gets the same result.
 type KeyedWrite struct {
-	Key       string `json:"k"` // of the write, see [Write]
-	Body      string `json:"b"` // tells it from another with the same key
+	Key       string `json:"k"` // idempotency key; see [Write]
+	Body      string `json:"b"` // distinguishes different writes with the same key
 	Timestamp int64  `json:"t"` // the result
-	Until     int64  `json:"u"` // for how long it is remembered
+	Until     int64  `json:"u"` // when the entry expires
 }
 
 const (
-	// maxBans bounds the bans of a room, and maxKeyed how many writes it remembers; who was longest there goes.
+	// maxBans and maxKeyed bound a room's bans and remembered writes. The oldest entry is evicted
+	// first.
 	maxBans, maxKeyed = 1000, 4096
-	// keyedFor is for how long a write is remembered, and keyedLeast for how long if there are many: it is better to refuse one more than to
-	// forget one that may still come again.
+	// keyedFor is how long a write is remembered, and keyedLeast is the minimum when there are
+	// many. It is better to refuse a new write than to forget one that may still be retried.
 	keyedFor, keyedLeast = 24 * 3600 * clockSecond, 5 * 60 * clockSecond
 )
 
-// noted returns the room's record; the zero one if it has none.
+// noted returns the room's record, or the zero Record if it has none.
 func (d *Document) noted() Record {
 	if d.record == nil {
 		return Record{}
@@ -53,7 +55,7 @@ func (d *Document) noted() Record {
 // note replaces the record.
 func (d *Document) note(r Record) { d.record = &r }
 
-// ban returns the ban that keeps a client out now.
+// ban returns the client's active ban, if any.
 func (r *Record) ban(client string, now int64) (Ban, bool) {
 	for _, b := range r.Bans {
 		if b.Client == client && b.Until > now {
@@ -63,7 +65,7 @@ func (r *Record) ban(client string, now int64) (Ban, bool) {
 	return Ban{}, false
 }
 
-// banned returns the bans that hold now, but that of a client.
+// banned returns the active bans, excluding the given client's.
 func (r *Record) banned(but string, now int64) []Ban {
 	return slices.DeleteFunc(slices.Clone(r.Bans), func(b Ban) bool { return b.Client == but || b.Until <= now })
 }
@@ -73,7 +75,7 @@ func (r *Record) mayWrite(now int64) bool {
 	return len(r.Writes) < maxKeyed || r.Writes[0].Until-keyedFor+keyedLeast <= now
 }
 
-// written notes a write that had a key.
+// written records a write that had a key.
 func (r *Record) written(w KeyedWrite, now int64) {
 	list := r.Writes
 	for len(list) > 0 && (len(list) >= maxKeyed || list[0].Until <= now) {
@@ -82,13 +84,13 @@ func (r *Record) written(w KeyedWrite, now int64) {
 	r.Writes = append(slices.Clone(list), w)
 }
 
-// keptRecord is a record with what only a checkpoint keeps.
+// keptRecord is a record plus the fields that only a checkpoint stores.
 type keptRecord struct {
 	Record
 	Noticed *NoticeMark `json:"noticed,omitempty"`
 }
 
-// Record returns the room's record as JSON, with its [NoticeMark], nil if it never had either.
+// Record returns the room's record and [NoticeMark] as JSON, or nil if the room never had either.
 func (s *Snapshot) Record() json.RawMessage {
 	var r keptRecord
 	if s.record != nil {
@@ -99,21 +101,21 @@ func (s *Snapshot) Record() json.RawMessage {
 	} else if s.record == nil {
 		return nil
 	}
-	b, _ := json.Marshal(r) // of texts and numbers
+	b, _ := json.Marshal(r) // strings and numbers cannot fail
 	return b
 }
 
-// Deleted reports whether the room was deleted, and not made anew.
+// Deleted reports whether the room was deleted and not recreated.
 func (s *Snapshot) Deleted() bool { return s.record != nil && s.record.Deleted != 0 }
 
-// WithChanged returns the snapshot with the moment when the document was changed last.
+// WithChanged returns a copy of s with the given time of last change.
 func (s *Snapshot) WithChanged(at time.Time) *Snapshot {
 	t := *s
 	t.changed = Clock(at)
 	return &t
 }
 
-// WithRecord returns the snapshot with what [Snapshot.Record] has returned. The error wraps
+// WithRecord returns a copy of s with a record from [Snapshot.Record]. Any error wraps
 // [ErrBadSnapshot].
 func (s *Snapshot) WithRecord(text json.RawMessage) (*Snapshot, error) {
 	t := *s

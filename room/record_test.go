@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A key that may still come again is not forgotten for others: rather, these are refused.
+// A key that may still be retried is not evicted. New keys are refused instead.
 func TestManyWritesWithKeys(t *testing.T) {
 	s := NewState(nil, Limits{})
 	now := int64(1_000_000)
@@ -45,7 +45,7 @@ func TestManyWritesWithKeys(t *testing.T) {
 	}
 }
 
-// How long a ban or a deletion holds is counted by the clock of the room's events, whatever that of who asks says.
+// Bans and deletions expire by the clock of the room's events, not the requester's.
 func TestBansLastAsLongAsTheyShould(t *testing.T) {
 	const second = 100_000
 	s, now := NewState(nil, Limits{}), int64(1000*second) // long ago

@@ -15,14 +15,14 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// authorizer answers refreshes after a while, each by its token.
+// authorizer answers refreshes after a delay, based on the token.
 type authorizer struct {
 	takes time.Duration
 	mu    sync.Mutex
 	asked []string
 	last  TokenRefresh
 	busy  int
-	clash bool // two asked at once
+	clash bool // two calls overlapped
 }
 
 type toldError struct{ reason string }
@@ -91,7 +91,7 @@ func TestTokenRefresh(t *testing.T) {
 	})
 }
 
-// A long one is not kept until it is its turn.
+// An overlong token is refused without being queued.
 func TestLongTokenClosesTheSessionAtOnce(t *testing.T) {
 	a := &authorizer{takes: time.Second}
 	managed(t, Config{OnTokenRefresh: a.authorize}, func(t *testing.T, m *Manager) {
@@ -135,8 +135,8 @@ func TestRefusedTokenClosesTheSession(t *testing.T) {
 	}
 }
 
-// An authorizer that is down, or too slow, refuses nobody: the token is tried again, ever
-// less often, until there is an answer, a newer token, or no session.
+// An authorizer that is down or too slow does not cause a refusal. The token is retried with
+// backoff until there is an answer or a newer token, or the session leaves.
 func TestUndecidedTokenKeepsTheGrant(t *testing.T) {
 	for _, how := range []string{"undecided", "slow"} {
 		a := &authorizer{}
@@ -175,7 +175,7 @@ func TestNewestTokenWins(t *testing.T) {
 		for _, text := range []string{"write", "no", "told", "write", "read"} {
 			receive(s, token(text))
 		}
-		pass(1500 * time.Millisecond) // in the midst of the second
+		pass(1500 * time.Millisecond) // during the second call
 		receive(s, token("write"))
 		receive(s, token("read"))
 		pass(10 * time.Second)
@@ -222,7 +222,7 @@ func TestSessionsOwnAuthorizer(t *testing.T) {
 			t.Errorf("asked %q and %q", rooms.asked, own.asked)
 		}
 	})
-	managed(t, Config{}, func(t *testing.T, m *Manager) { // nobody to ask: passed over
+	managed(t, Config{}, func(t *testing.T, m *Manager) { // no authorizer: tokens are ignored
 		s, socket := connect(t, m, "r", "c", ReadWrite)
 		receive(s, token("no"))
 		synctest.Wait()
@@ -247,8 +247,8 @@ func TestCloseAllEndsAnAuthorization(t *testing.T) {
 	})
 }
 
-// An authorizer that does not heed its context keeps its session waiting no
-// longer than the time for it, and the manager's end not at all.
+// An authorizer that ignores its context delays its session only until the timeout, and does not
+// delay the manager's shutdown at all.
 func TestNobodyWaitsForAnAuthorizerThatIgnoresItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hangs := make(chan struct{})

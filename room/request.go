@@ -14,45 +14,47 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Request is something that is asked of a room by nobody who is in it. It has its place among what sessions
-// say, and what becomes of it is a function of the room and of itself, so that it may be kept in a log.
+// Request is an operation on a room that does not come from a session. It is ordered with the
+// sessions' messages, and its outcome depends only on the room and the request, so it can be stored
+// in a log.
 type Request struct {
 	Kind RequestKind `json:"kind"`
-	// Client is as whose the others see a write, or who is banned.
+	// Client is the client that a write is attributed to, or the client to ban.
 	Client string `json:"client,omitempty"`
-	// If is the timestamp that the document must have for a write; nil: any.
+	// If is the timestamp the document must have for a write; nil means any.
 	If *int64 `json:"if,omitempty"`
-	// Key and Body tell a write that comes again; see [Write].
+	// Key and Body identify a retried write; see [Write].
 	Key  string `json:"key,omitempty"`
 	Body string `json:"body,omitempty"`
-	// For is how long a ban lasts, or nobody can enter a room that is deleted, in the units of a [Clock]. It begins when the room
-	// hears of it, by the clock of its events: that of whoever asks may be wrong.
+	// For is how long a ban lasts or a deleted room refuses joins, in [Clock] units. It is measured
+	// from the time of the room's event, because the requester's clock may be wrong.
 	For    int64  `json:"for,omitempty"`
 	Reason string `json:"reason,omitempty"`
-	// Keys are those of a document that are read, or that must not have changed for a write, as canonical JSON strings; nil: all.
+	// Keys lists the keys to read, or the keys that must be unchanged for a write, as canonical
+	// JSON strings; nil means all.
 	Keys []string `json:"keys,omitempty"`
-	// Text is the list of patches to be written, or the snapshot that a room begins with, or nothing.
+	// Text holds the patches to write or a new room's initial snapshot, if any.
 	Text []byte `json:"-"`
 }
 
-// RequestKind tells requests apart.
+// RequestKind is the type of a request.
 type RequestKind string
 
-// What may be asked of a room.
+// The kinds of request.
 const (
 	AskInfo   RequestKind = "info"
 	AskRead   RequestKind = "read"   // Keys
 	AskWrite  RequestKind = "write"  // Client, If, Keys, Key, Body, Text
 	AskCreate RequestKind = "create" // Text
 	AskDelete RequestKind = "delete" // For
-	AskBan    RequestKind = "ban"    // Client, For, Reason; no time at all lifts it
+	AskBan    RequestKind = "ban"    // Client, For, Reason; a zero For lifts the ban
 	AskBans   RequestKind = "bans"
 	AskSay    RequestKind = "say"  // Text
-	AskTell   RequestKind = "tell" // what [State.Untold] is of; a [Notice] tells it, and the answer nothing
+	AskTell   RequestKind = "tell" // reports [State.Untold] changes in a [Notice], not in the answer
 )
 
-// TakesSpace reports whether a request adds more than a little to what is kept. Then it is refused with [ErrNoSpace] while what is left is for
-// clients.
+// TakesSpace reports whether a request adds a significant amount of stored data. Such a request is
+// refused with [ErrNoSpace] while the remaining space is reserved for clients.
 func (r *Request) TakesSpace() bool {
 	return (r.Kind == AskWrite || r.Kind == AskCreate) && len(r.Text) > 4<<10
 }
@@ -60,9 +62,9 @@ func (r *Request) TakesSpace() bool {
 // Reads reports whether a request changes nothing.
 func (k RequestKind) Reads() bool { return k == AskInfo || k == AskRead || k == AskBans || k == AskSay }
 
-// Answer is what a room answers to a request.
+// Answer is a room's response to a request.
 type Answer struct {
-	// Refused is why nothing was done, one of those that [Answer.Err] knows.
+	// Refused is why the request was refused, as a reason that [Answer.Err] recognizes.
 	Refused string `json:"refused,omitempty"`
 	Detail  string `json:"detail,omitempty"`
 	Info    Info   `json:"info"`
@@ -72,7 +74,7 @@ type Answer struct {
 	Patches  json.RawMessage `json:"-"`
 }
 
-// Why a request is refused.
+// Reasons for refusing a request.
 var (
 	ErrNoRoom    = errors.New("there is no such room")
 	ErrExists    = errors.New("the room exists already")
@@ -82,9 +84,9 @@ var (
 	ErrKeyReused = errors.New("the key was used for another write")
 	ErrTooLarge  = errors.New("the room cannot hold that")
 	ErrNoSpace   = errors.New("there is not enough space where rooms are kept; what is left is for what clients edit")
-	// ErrManyKeys says that nothing was written, since the room could not remember the key.
+	// ErrManyKeys means that nothing was written because the room could not remember another key.
 	ErrManyKeys = errors.New("there were too many writes with a key in the last minutes")
-	// ErrBadPatch is wrapped by an error that names the place.
+	// ErrBadPatch is wrapped by an error that gives the location.
 	ErrBadPatch = errors.New("malformed patches")
 )
 
@@ -93,7 +95,7 @@ var refusals = map[string]error{
 	"bad patch": ErrBadPatch, "bad snapshot": ErrBadSnapshot,
 }
 
-// Err is why the request was refused, nil if it was not.
+// Err returns why the request was refused, or nil if it was not.
 func (a *Answer) Err() error {
 	err := refusals[a.Refused]
 	switch {
@@ -107,13 +109,13 @@ func (a *Answer) Err() error {
 	return err
 }
 
-// Encode returns the request as one text.
+// Encode serializes the request.
 func (r *Request) Encode() []byte {
-	head, _ := json.Marshal(r) // of texts and numbers
+	head, _ := json.Marshal(r) // strings and numbers cannot fail
 	return pieces.Append(append(head, '\n'), r.Text)
 }
 
-// ParseRequest reads what [Request.Encode] has returned, and keeps the text.
+// ParseRequest parses the output of [Request.Encode]. It retains text.
 func ParseRequest(text []byte) (*Request, error) {
 	head, rest, ok := bytes.Cut(text, []byte("\n"))
 	r := &Request{Text: rest}
@@ -123,16 +125,17 @@ func ParseRequest(text []byte) (*Request, error) {
 	return r, json.Unmarshal(head, r)
 }
 
-// noLimits is for what was checked before.
+// noLimits is for input that has already been validated.
 var noLimits = protocol.Limits{MaxBufferLength: min(math.MaxInt, maxTimestamp)}
 
-// exists reports whether the room is one for a backend: it has a document, was created, or somebody is there.
+// exists reports whether the room exists from a backend's point of view: it has a document, was
+// created, or is occupied.
 func (s *State) exists() bool {
 	r := s.doc.noted()
 	return r.Deleted == 0 && (s.doc.timestamp > 0 || r.Created) || len(s.sessions) > s.hidden
 }
 
-// answer carries out a request. What it has to say of the room is as of after it.
+// answer carries out a request. The answer describes the room after the request.
 func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 	a := &Answer{}
 	switch exists := s.exists(); {
@@ -161,7 +164,7 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 	return a
 }
 
-// write applies patches, as a message of a session that nobody sees.
+// write applies patches as if an invisible session had sent them.
 func (s *State) write(a *Answer, r *Request, limits *Limits, now int64) {
 	record := s.doc.noted()
 	if r.Key != "" {
@@ -194,7 +197,8 @@ func (s *State) write(a *Answer, r *Request, limits *Limits, now int64) {
 	}
 }
 
-// changedAfter reports whether any of some keys was written after a timestamp, or the document has not come to that.
+// changedAfter reports whether any of keys was written after timestamp, or the document has not
+// reached timestamp.
 func (d *Document) changedAfter(timestamp int64, keys []string) bool {
 	for _, key := range keys {
 		if at, known := d.index[key]; known && d.at(at).changedAfter(timestamp) {
@@ -204,7 +208,7 @@ func (d *Document) changedAfter(timestamp int64, keys []string) bool {
 	return timestamp > d.timestamp
 }
 
-// edit applies a list of patches and tells everybody. It reports whether the room could take them.
+// edit applies and broadcasts a list of patches. It reports whether the room accepted them.
 func (s *State) edit(a *Answer, client string, patches []byte, limits *Limits, now int64) bool {
 	m, err := ParsePatches(patches, noLimits)
 	if err != nil {
@@ -232,8 +236,8 @@ func (s *State) edit(a *Answer, client string, patches []byte, limits *Limits, n
 	return true
 }
 
-// create lets a room begin, with a snapshot if there is one. If it was deleted before, what the snapshot has is new: a client
-// that comes back learns of it.
+// create initializes a room, from a snapshot if there is one. If the room was previously deleted,
+// the snapshot is applied as a new change so that reconnecting clients receive it.
 func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 	record := s.doc.noted()
 	snapshot := new(Snapshot)
@@ -253,7 +257,7 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 		s.doc = snapshot.Document()
 		s.doc.complete()
 		s.doc.changed, s.doc.noticed = now, was.noticed
-		if was.passes() { // there may have been such a room before, which nobody knows any more
+		if was.passes() { // an earlier room with this id may have been lost
 			s.doc.forget(was.next())
 		}
 	case !s.edit(a, "", snapshot.asPatches(), limits, now):
@@ -263,8 +267,8 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 	s.doc.note(record)
 }
 
-// delete deletes every component, and lets nobody in for a while. Tombstones stay, so that no client that was away
-// brings anything back.
+// delete deletes every component and refuses joins for a while. Tombstones remain so that a client
+// that was offline cannot bring anything back.
 func (s *State) delete(r *Request, now int64) {
 	s.doc.count()
 	for at, c := range s.doc.Snapshot().components() {
@@ -293,8 +297,9 @@ func (s *State) ban(r *Request, now int64) {
 	s.doc.note(record)
 }
 
-// Barred is the error for who may not enter a room, given how its session was closed: [ErrDeleted] or [ErrBanned]. Whoever holds
-// the socket learns from its CloseSocket method how to close that.
+// Barred returns the error for a client that may not join a room: [ErrDeleted] or [ErrBanned],
+// depending on how its session was closed. The error's CloseSocket method tells the socket handler
+// how to close the socket.
 func Barred(why protocol.Close) error { return &barred{why} }
 
 type barred struct{ why protocol.Close }
@@ -322,7 +327,7 @@ func banClose(reason string) protocol.Close {
 	return protocol.PolicyViolation(reason)
 }
 
-// closeAll closes the sessions of some clients.
+// closeAll closes the sessions of all matching clients.
 func (s *State) closeAll(of func(client string) bool, why protocol.Close) {
 	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
 		if of(s.sessions[id].client.id) {
@@ -332,8 +337,8 @@ func (s *State) closeAll(of func(client string) bool, why protocol.Close) {
 	}
 }
 
-// ParsePatches reads a list of patches, the member documentPatches of a message. The error wraps
-// [ErrBadPatch] and names the place.
+// ParsePatches parses a list of patches, as in a message's documentPatches member. Any error wraps
+// [ErrBadPatch] and gives the location.
 func ParsePatches(text []byte, limits protocol.Limits) (*protocol.Message, error) {
 	text = bytes.TrimSpace(text)
 	b := pieces.Append([]byte(`{"type":"patch","documentPatches":`), text)
@@ -347,7 +352,7 @@ func ParsePatches(text []byte, limits protocol.Limits) (*protocol.Message, error
 	return m, nil
 }
 
-// asPatches is the document as a list of one patch that makes it.
+// asPatches returns a list with a single patch that creates the document.
 func (s *Snapshot) asPatches() []byte {
 	b := make([]byte, 0, s.size)
 	b = append(b, "[{"...)
@@ -368,7 +373,7 @@ func (s *Snapshot) asPatches() []byte {
 	return append(b, "}]"...)
 }
 
-// only is the part of a document that some keys have, as a snapshot without a record; nil stands for all.
+// only returns a snapshot of the given keys, without the record. Nil means all keys.
 func (d *Document) only(keys []string) *Snapshot {
 	s := d.Snapshot()
 	s.record = nil

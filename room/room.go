@@ -14,14 +14,14 @@ import (
 	"github.com/weftsync/weft/room/trace"
 )
 
-// Errors of rooms and their manager.
+// Errors returned by rooms and their manager.
 var (
-	// ErrClosed: the room or the manager is closed. A room closes when it has
-	// been idle, so ask the manager again.
+	// ErrClosed means that the room or the manager is closed. Idle rooms close, so request the room
+	// from the manager again.
 	ErrClosed = errors.New("room is closed")
-	// ErrFull: the room has as many sessions as it takes.
+	// ErrFull means that the room has reached its session limit.
 	ErrFull = errors.New("room is full")
-	// ErrNoSession: the room does not have the session.
+	// ErrNoSession means that the session is not in the room.
 	ErrNoSession = errors.New("no such session")
 )
 
@@ -36,14 +36,14 @@ type Socket interface {
 	Close(c protocol.Close)
 }
 
-// ClosesGently is a [Socket] that can let a client finish what it is saying. CloseGently is a Close after which the
-// client is still heard, for some seconds at most, until it has answered; only then does the socket let its session leave.
-// It is for clients that are to come back elsewhere: the published one forgets edits that it sent just before
-// it heard of the close, if others have made some, too.
+// ClosesGently is a [Socket] that can let a client finish sending. CloseGently is like Close, but
+// keeps reading until the client replies, for a few seconds at most, and only then removes the
+// session. It is for clients that will reconnect elsewhere: the published client loses edits it
+// sent just before receiving the close if other clients were also editing.
 type ClosesGently interface{ CloseGently(c protocol.Close) }
 
-// Room is one live room: a [State], the sockets of its sessions, and its
-// saving. It is safe for concurrent use.
+// Room is one live room: a [State], its sessions' sockets, and the logic that saves it. It is safe
+// for concurrent use.
 type Room struct {
 	id      string
 	config  Config
@@ -53,29 +53,29 @@ type Room struct {
 	mu          sync.Mutex
 	state       *State
 	subscribers map[string]*subscriber
-	order       []*subscriber // in the order of joining
+	order       []*subscriber // in join order
 	closed      bool
 	idle        *time.Timer // runs while there is no session
 
 	counts   Counts
-	counting *time.Timer // runs while a count waits
+	counting *time.Timer // runs while a count is pending
 
-	document, presence int // bytes, as the budget knows them
+	document, presence int // bytes last reported to the budget
 
 	saver     saver
 	callbacks Callbacks
-	answer    *Answer     // to the request that is being carried out
-	telling   *time.Timer // until the document's changes are told; nil: there are none, or they are
-	told      time.Time   // when they were told last
-	applied   time.Time   // when the last event was, if there are Spans
+	answer    *Answer     // answer to the current request
+	telling   *time.Timer // fires the next document change notice; nil if none is pending
+	told      time.Time   // time of the last document change notice
+	applied   time.Time   // when the last event was applied, if Spans is set
 }
 
-// subscriber is a session's place in a room.
+// subscriber is a session's connection state in a room.
 type subscriber struct {
 	id        string
 	socket    Socket
 	backlog   Backlog[Effect]
-	closed    bool // its socket is; what comes until it leaves is dropped
+	closed    bool // the socket is closed; messages are dropped until it leaves
 	waits     waits
 	refresher Refresher
 }
@@ -99,20 +99,21 @@ func newRoom(m *Manager, id string, config Config, state *State) *Room {
 // ID is the room's id.
 func (r *Room) ID() string { return r.id }
 
-// ConnectOptions describes a session to be.
+// ConnectOptions describes a new session.
 type ConnectOptions struct {
-	// ID is the session's id, by [NewSessionID], for who must know it before; empty for a
-	// new one.
+	// ID is a session id from [NewSessionID], for callers that need it in advance. If it is empty,
+	// one is generated.
 	ID     string
 	Socket Socket
 	Client string // the clientId
 	Grant  Grant
-	// OnTokenRefresh authorizes the session anew when its client sends a new
-	// token; nil means what the config says. See [Config].
+	// OnTokenRefresh reauthorizes the session when its client sends a new token. If it is nil, the
+	// function in [Config] is used.
 	OnTokenRefresh func(TokenRefresh) (Grant, error)
 }
 
-// Connect adds a session. The errors are [ErrClosed], [ErrDrained], [ErrFull], [ErrDeleted] and [ErrBanned].
+// Connect adds a session. It may return [ErrClosed], [ErrDrained], [ErrFull], [ErrDeleted] or
+// [ErrBanned].
 func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	s := &subscriber{id: cmp.Or(o.ID, NewSessionID()), socket: o.Socket}
 	s.refresher.Authorize = o.OnTokenRefresh
@@ -145,14 +146,14 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	return &localSession{r, s}, nil
 }
 
-// unlock unlocks the room and then calls the callbacks that have come due.
+// unlock unlocks the room and then runs the pending callbacks.
 func (r *Room) unlock() {
 	r.mu.Unlock()
 	r.callbacks.Run(r.config.Logger)
 }
 
-// applyLocked applies an event and carries out its effects. What it finds
-// broken ends the session that sent it and nothing else.
+// applyLocked applies an event and carries out its effects. A panic in the engine ends only the
+// session that caused it.
 func (r *Room) applyLocked(e Event) {
 	before, record := r.state.doc.timestamp, r.state.doc.record
 	effects, err := r.tryApply(e)
@@ -161,11 +162,11 @@ func (r *Room) applyLocked(e Event) {
 	}
 	if err != nil {
 		r.manager.stats.panics.Add(1)
-		r.callbacks.Add(func() { // a log may be slow, and the room is locked
+		r.callbacks.Add(func() { // logging may be slow, and the room is locked
 			r.config.Logger.Error("a message broke the room's engine; its sender is closed", "room", r.id, "session", e.Session, "panic", err)
 		})
 		if r.state.doc.timestamp != before {
-			r.saver.changed() // what was applied before it broke is in what others get
+			r.saver.changed() // changes applied before the panic are visible to others
 		}
 		if s := r.subscribers[e.Session]; s != nil {
 			s.socket.Close(protocol.CloseInternal)
@@ -199,7 +200,7 @@ func (r *Room) applyLocked(e Event) {
 func (r *Room) tryApply(e Event) (effects []Effect, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			// Not the panic's own words: they may quote the document.
+			// Omit the panic value: it may quote the document.
 			effects, err = nil, fmt.Errorf("%T at %s", p, debug.Stack())
 		}
 	}()
@@ -208,14 +209,14 @@ func (r *Room) tryApply(e Event) (effects []Effect, err error) {
 	}
 	effects = r.state.Apply(e)
 	r.weigh(r.state.doc.memory, r.state.presenceSize)
-	if n := r.state.Notices(); len(n) > 0 { // before anybody hears of it
+	if n := r.state.Notices(); len(n) > 0 { // before any client sees the event
 		r.config.Notices.Append(r.id, r.state.Noticed(), n)
 	}
 	return effects, nil
 }
 
-// carryOut does what one effect says. Deliveries are counted once for all who
-// receive it: the number is every room's, and the processors' to fight over.
+// carryOut performs one effect. It updates the delivery counter once for all recipients, because
+// all rooms share the counter and CPUs contend for it.
 func (r *Room) carryOut(e *Effect) {
 	if e.Answer != nil {
 		r.answer = e.Answer
@@ -236,9 +237,8 @@ func (r *Room) carryOut(e *Effect) {
 	r.manager.stats.deliveries.Add(sent)
 }
 
-// deliver hands one effect to a session's socket, or keeps it while a diff
-// that must go first is being built. It returns the number of messages that the
-// socket got.
+// deliver passes one effect to a session's socket, or queues it behind a diff that is being built.
+// It returns the number of messages sent.
 func (r *Room) deliver(s *subscriber, e *Effect) int64 {
 	switch {
 	case s.closed:
@@ -252,7 +252,7 @@ func (r *Room) deliver(s *subscriber, e *Effect) int64 {
 	case e.Diff != nil:
 		s.backlog.Begin()
 		over := s.waits.begin()
-		d := e.Diff // e is the state's, to be used again for the next event
+		d := e.Diff // the state reuses e for the next event
 		r.manager.tasks.Go(func() { r.build(s, d, over) })
 	default:
 		r.manager.tracer.Note(r.id, s.id, trace.Out, e.Frame.Text())
@@ -262,7 +262,7 @@ func (r *Room) deliver(s *subscriber, e *Effect) int64 {
 	return 0
 }
 
-// close closes the socket, instead of whatever waits.
+// close closes the socket and discards the backlog.
 func (s *subscriber) close(c protocol.Close) {
 	s.closed = true
 	s.backlog.End()
@@ -270,10 +270,10 @@ func (s *subscriber) close(c protocol.Close) {
 	s.socket.Close(c)
 }
 
-// build builds a diff with the room unlocked, then lets out what waits for it.
+// build builds a diff without holding the room's lock, then sends it and the backlog.
 func (r *Room) build(s *subscriber, d *Diff, over <-chan struct{}) {
 	frame, claim := r.manager.frame(r.id, d, over)
-	defer claim.Free() // the socket has counted what it was sent
+	defer claim.Free() // the socket accounts for the frame by then
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -324,7 +324,7 @@ func (r *Room) leaveLocked(s *subscriber, why Cause) {
 	}
 }
 
-// Snapshot is the document as it is now.
+// Snapshot returns the document's current state.
 func (r *Room) Snapshot() *Snapshot {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -350,7 +350,7 @@ func (r *Room) Sessions() []SessionInfo {
 	return list
 }
 
-// Session describes one session; the error is [ErrNoSession].
+// Session describes one session. It may return [ErrNoSession].
 func (r *Room) Session(id string) (SessionInfo, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -365,14 +365,13 @@ func (r *Room) infoLocked(id string) (SessionInfo, error) {
 	return SessionInfo{Room: r.id, ID: id, Client: client, Permission: grant.Permission, Metadata: grant.Metadata}, nil
 }
 
-// SetPermission changes what a session may do from its next message on; the
-// error is [ErrNoSession].
+// SetPermission changes what a session may do, starting with its next message. It may return
+// [ErrNoSession].
 func (r *Room) SetPermission(id string, p Permission) error {
 	return r.regrant(id, func(g *Grant) { g.Permission = p })
 }
 
-// SetMetadata replaces a session's metadata, nil leaving none; the error is
-// [ErrNoSession].
+// SetMetadata replaces a session's metadata; nil clears it. It may return [ErrNoSession].
 func (r *Room) SetMetadata(id string, metadata json.RawMessage) error {
 	if metadata == nil {
 		metadata = json.RawMessage{}
@@ -392,8 +391,7 @@ func (r *Room) regrant(id string, change func(*Grant)) error {
 	return nil
 }
 
-// Disconnect closes a session's socket and removes the session; the error is
-// [ErrNoSession].
+// Disconnect closes a session's socket and removes the session. It may return [ErrNoSession].
 func (r *Room) Disconnect(id string, c protocol.Close) error {
 	return r.expel(id, c, CauseKicked)
 }
@@ -422,7 +420,7 @@ func (r *Room) shut(c protocol.Close) {
 	r.manager.stop(r.idle)
 	r.manager.stop(r.counting)
 	for _, s := range r.order {
-		s.close(c) // all of them first: nobody is told who leaves
+		s.close(c) // close all first, so no client sees the others leave
 	}
 	r.tellAllLocked()
 	for _, s := range slices.Clone(r.order) {

@@ -34,7 +34,7 @@ func TestOrderOfWhatSessionsAreSent(t *testing.T) {
 		wantSent(t, as, two, ack("1"), broadcast("bob", "2"))
 		wantSent(t, bs, broadcast("alice", "1"), ack("2"))
 		a.Leave()
-		a.Leave() // again is nothing
+		a.Leave() // a second call is a no-op
 		receive(a, put)
 		wantSent(t, as)
 		wantSent(t, bs, `{"type":"patch","clientId":"alice","ephemeralPatches":[{"p":{"_exists":false}}]}`, one)
@@ -183,13 +183,13 @@ func TestLimitsCloseTheSender(t *testing.T) {
 	}
 }
 
-// Whatever a session does, the document's own measure stays under the limit.
+// Whatever a session does, the document's reported size stays under the limit.
 func TestDocumentStaysWithinItsLimit(t *testing.T) {
 	const most = 50_000
 	s := NewState(nil, Limits{MaxDocumentBytes: most})
 	s.Apply(Event{Kind: Join, Session: "1", Grant: Grant{Permission: ReadWrite}})
 	for i := range 100 {
-		// The delta of a value that is no list fills with nulls, the longest filler.
+		// A delta on a non-list value fills with nulls, the longest filler.
 		s.Apply(Event{Kind: Received, Session: "1", Message: parsed(t, fmt.Sprintf(`{"type":"patch","documentPatches":[{"k%d":{"_exists":true,"x":true}}]}`, i))})
 		s.Apply(Event{Kind: Received, Session: "1", Message: parsed(t, fmt.Sprintf(`{"type":"patch","documentPatches":[{"k%d":{"x":{"__buf":1,"len":20000,"runs":[]}}}]}`, i))})
 		if n := s.doc.Size(); n > most {
@@ -198,8 +198,8 @@ func TestDocumentStaysWithinItsLimit(t *testing.T) {
 	}
 }
 
-// The limit bounds memory only if a short value does not keep a long one alive
-// that came in the same message and is gone.
+// The limit bounds memory only if a short value does not retain a long, since removed value from
+// the same message.
 func TestShortValuesKeepNoLongOnes(t *testing.T) {
 	doc := newDocument()
 	long := strings.Repeat("x", 256<<10)
@@ -244,7 +244,7 @@ func TestCallbacks(t *testing.T) {
 		OnDocumentPatch: func(p DocumentPatch) {
 			r, _ := m.Existing(p.Room)
 			told = append(told, fmt.Sprintf("patch %s %d %s", p.Client, p.Timestamp, p.Patches))
-			if p.Timestamp == 1 { // a callback may use the room, and what comes of that is told after it
+			if p.Timestamp == 1 { // a callback may use the room; the resulting callbacks run after it
 				if err := r.Disconnect(p.Session, protocol.CloseNormal); err != nil {
 					t.Error(err)
 				}

@@ -7,42 +7,42 @@ import (
 	"time"
 )
 
-// Storage keeps rooms. Its methods are safe for concurrent use; for one room
-// they are called one at a time.
+// Storage persists rooms. Its methods are safe for concurrent use; calls for the same room are
+// serialized.
 type Storage interface {
 	// Load returns a room's snapshot, or nil and no error if there is none. A
 	// snapshot that cannot be read is an error: the room must not start empty.
 	Load(ctx context.Context, room string) (*Snapshot, error)
-	// Save keeps a snapshot in place of the room's last. When it returns no
-	// error, the snapshot outlives a crash of the process.
+	// Save replaces the room's stored snapshot. If it returns nil, the snapshot survives a process
+	// crash.
 	Save(ctx context.Context, room string, s *Snapshot) error
 }
 
-// saver saves a room some time after it changed: at the latest when the interval
-// is over, a little earlier by chance so that rooms which changed together are
-// not saved together, but later if it is large or takes long to save, so that it
-// does not do little else. A save that fails is tried again, ever less often.
+// saver saves a room within the save interval after a change. Jitter makes the save slightly early,
+// so that rooms that changed together are not saved together. A room that is large or slow to save
+// waits longer, so that it does not spend most of its time saving. Failed saves are retried with
+// backoff.
 type saver struct {
 	room *Room
-	// busy is held by who saves; it guards saved.
+	// busy is held during a save; it guards saved.
 	busy   chan struct{}
 	saved  int64
-	record *Record // that was saved
+	record *Record // the last record saved
 
 	// guarded by room.mu
 	timer  *time.Timer
-	queued bool          // to be saved in its turn
-	saving bool          // and who saves sees to what changes meanwhile
-	took   time.Duration // by the last save
-	next   time.Time     // of the oldest change after the save that is under way; zero: there is none
+	queued bool          // waiting for its turn to be saved
+	saving bool          // the running save reschedules for any new changes
+	took   time.Duration // duration of the last save
+	next   time.Time     // time of the first change during the running save; zero if none
 
-	trouble atomic.Pointer[UnsavedRoom] // nil: the last save did not fail; set with room.mu locked
-	oldest  atomic.Pointer[time.Time]   // when the oldest change was made that is not saved; nil: there is none; the same
+	trouble atomic.Pointer[UnsavedRoom] // nil unless the last save failed; set with room.mu held
+	oldest  atomic.Pointer[time.Time]   // time of the oldest unsaved change, or nil; set with room.mu held
 }
 
 const (
-	// savingShare bounds the share of time that a room spends saving: after a
-	// save it rests for this many times as long as that took.
+	// savingShare bounds the share of time a room spends saving: after a save, it waits this
+	// multiple of the save's duration.
 	savingShare  = 4
 	firstRetry   = time.Second
 	longestRetry = 30 * time.Second
@@ -53,7 +53,7 @@ func (s *saver) init(r *Room) {
 	s.busy = make(chan struct{}, 1)
 }
 
-// changed sees to it that a change will be saved. The room is locked.
+// changed schedules a save. The caller holds the room's lock.
 func (s *saver) changed() {
 	s.noteChange()
 	if s.timer == nil && !s.saving && !s.queued && s.room.config.Storage != nil {
@@ -61,14 +61,14 @@ func (s *saver) changed() {
 	}
 }
 
-// interval is how long after a change the room is to be saved. The room is locked.
+// interval returns the delay between a change and its save. The caller holds the room's lock.
 func (s *saver) interval() time.Duration {
 	c := &s.room.config
 	wait := max(c.SaveInterval-s.room.manager.early(c.SaveInterval/4), savingShare*s.took)
 	return max(wait, saveTime(s.room.state.doc.Size()))
 }
 
-// noteChange notes when the oldest change was made that is not saved. The room is locked.
+// noteChange records the time of the oldest unsaved change. The caller holds the room's lock.
 func (s *saver) noteChange() {
 	switch {
 	case s.room.config.Storage == nil:
@@ -84,35 +84,33 @@ func (s *saver) due() {
 	r := s.room
 	r.mu.Lock()
 	s.timer = nil
-	closed := r.closed // then who closes it saves it
+	closed := r.closed // if so, the closer saves it
 	s.queued = !closed
 	r.mu.Unlock()
 	if closed {
 		return
 	}
-	_ = s.save(r.manager.ctx, &r.manager.savers) // logged, and tried again
+	_ = s.save(r.manager.ctx, &r.manager.savers) // errors are logged and retried
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.queued = false
 	s.rearm()
 }
 
-// rearm sees to it that what has changed during a save will be saved. The room
-// is locked.
+// rearm schedules a save for changes made during the last one. The caller holds the room's lock.
 func (s *saver) rearm() {
 	if !s.hasLocked() && !s.room.closed {
 		s.changed()
 	}
 }
 
-// hasLocked reports whether the storage has what the room has now. The room is locked.
+// hasLocked reports whether the storage is up to date. The caller holds the room's lock.
 func (s *saver) hasLocked() bool {
 	doc := s.room.state.doc
 	return doc.timestamp == s.saved && doc.record == s.record
 }
 
-// save saves what has changed since the last save, as one of as many at once as
-// there are slots.
+// save saves the room if it has changed since the last save. slots limits concurrent saves.
 func (s *saver) save(ctx context.Context, slots *saveSlots) error {
 	r := s.room
 	if r.config.Storage == nil {
@@ -161,8 +159,8 @@ func (s *saver) write(ctx context.Context, snapshot *Snapshot) (err error) {
 	return s.room.config.Storage.Save(ctx, s.room.id, snapshot)
 }
 
-// finished notes how a save ended, and only then logs it: who reads the log finds
-// in Stats what it says.
+// finished records the result of a save before logging it, so Stats already reflects what the log
+// says.
 func (s *saver) finished(snapshot *Snapshot, took time.Duration, err error) {
 	r, log := s.room, s.room.config.Logger
 	r.manager.config.Journal.Saved(r.id, took, err)
@@ -179,7 +177,7 @@ func (s *saver) finished(snapshot *Snapshot, took time.Duration, err error) {
 		now.Failures, now.Since = last.Failures+1, last.Since
 	}
 	closed := s.failed(now, took)
-	if !closed || now.Failures&(now.Failures-1) == 0 { // at the end it is tried often
+	if !closed || now.Failures&(now.Failures-1) == 0 { // retries are frequent at shutdown
 		log.Error("the room was not saved; its changes are in memory only", "room", r.id, "error", err, "failures", now.Failures)
 	}
 }
@@ -213,8 +211,8 @@ func (s *saver) failed(now *UnsavedRoom, took time.Duration) (closed bool) {
 	return r.closed
 }
 
-// Flush saves the room now, if it has changed. When it returns no error, all
-// that was acknowledged before the call is saved.
+// Flush saves the room now if it has changed. If it returns nil, every change acknowledged before
+// the call is saved.
 func (r *Room) Flush(ctx context.Context) error {
 	if err := r.saver.save(ctx, &r.manager.flushers); err != nil {
 		return fmt.Errorf("save room %q: %w", r.id, err)
@@ -222,7 +220,7 @@ func (r *Room) Flush(ctx context.Context) error {
 	return nil
 }
 
-// savedLocked reports whether the storage has everything. The room is locked.
+// savedLocked reports whether all changes are saved. The caller holds r.mu.
 func (r *Room) savedLocked() bool {
 	if r.config.Storage == nil {
 		return true

@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// since are the seconds from a start at which saves began.
+// since returns when each save began, in seconds after start.
 func (f *fakeStorage) since(start time.Time) (list []float64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -56,7 +56,7 @@ func TestSavesAreThrottled(t *testing.T) {
 	})
 }
 
-// A room that takes long to save rests for as long again and more.
+// After a slow save, a room waits longer than the save took.
 func TestSlowSavesRest(t *testing.T) {
 	storage := &fakeStorage{save: func(context.Context, string, *Snapshot) error { time.Sleep(5 * time.Second); return nil }}
 	managed(t, Config{Storage: storage}, func(t *testing.T, m *Manager) {
@@ -81,16 +81,16 @@ func TestSlowSavesRest(t *testing.T) {
 	})
 }
 
-// fill makes a room whose document has so many bytes.
+// fill creates a room with a document of the given size in bytes.
 func fill(t *testing.T, m *Manager, room string, size int) {
 	t.Helper()
 	s, _ := connect(t, m, room, "c", ReadWrite)
 	receive(s, fmt.Sprintf(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"t":%q}}]}`, strings.Repeat("x", size)))
 }
 
-// Large rooms that take long to save keep no small one waiting, and are saved in the end.
+// Slow saves of large rooms do not delay small rooms, and still complete eventually.
 func TestSmallRoomsAreSavedFirst(t *testing.T) {
-	for atOnce := range 4 { // 0 is the usual number
+	for atOnce := range 4 { // 0 means the default
 		storage := &fakeStorage{save: func(_ context.Context, room string, _ *Snapshot) error {
 			if strings.HasPrefix(room, "large") {
 				time.Sleep(10 * time.Second)
@@ -101,7 +101,7 @@ func TestSmallRoomsAreSavedFirst(t *testing.T) {
 			for i := range 5 {
 				fill(t, m, fmt.Sprint("large", i), 2<<20)
 			}
-			pass(3 * time.Second) // all are to be saved
+			pass(3 * time.Second) // all saves are due
 			fill(t, m, "small", 1)
 			pass(3 * time.Second)
 			if atOnce != 1 && storage.saved("small") != 1 {
@@ -120,7 +120,7 @@ func TestSmallRoomsAreSavedFirst(t *testing.T) {
 	}
 }
 
-// What is changed all the time is saved the less often the larger it is.
+// The larger a constantly changing room is, the less often it is saved.
 func TestLargeRoomsAreSavedLessOften(t *testing.T) {
 	storage := &fakeStorage{}
 	managed(t, Config{Storage: storage, SaveInterval: 10 * time.Millisecond}, func(t *testing.T, m *Manager) {
@@ -165,7 +165,7 @@ func TestFailedSavesAreTriedAgain(t *testing.T) {
 		if len(u) != 1 || u[0].Room != "r" || u[0].Failures != 8 || !errors.Is(u[0].Err, errDisk) || u[0].Since.Sub(start) != 2*time.Second {
 			t.Errorf("unsaved %+v", u)
 		}
-		for range 100 { // edits do not make it try more often
+		for range 100 { // edits do not speed up retries
 			receive(s, put)
 			pass(100 * time.Millisecond)
 		}
@@ -188,8 +188,8 @@ func TestFailedSavesAreTriedAgain(t *testing.T) {
 	}
 }
 
-// A storage that hangs until its time is over is tried again as soon as one
-// that fails at once, though the room changes all the while.
+// A save that hangs until its timeout gets the same backoff as one that fails immediately, even
+// though the room keeps changing.
 func TestHangingSavesAreTriedAgain(t *testing.T) {
 	var broken atomic.Bool
 	broken.Store(true)
@@ -207,7 +207,7 @@ func TestHangingSavesAreTriedAgain(t *testing.T) {
 			receive(s, put)
 			pass(time.Second)
 		}
-		// 30 s of trying, then 1, 2, 4… of waiting.
+		// Each attempt takes 30 s, followed by a backoff of 1, 2, 4… s.
 		if got := storage.since(start); !slices.Equal(got, []float64{2, 33, 65, 99, 137}) {
 			t.Errorf("tried at %v", got)
 		}
@@ -253,7 +253,7 @@ func TestChangeDuringASave(t *testing.T) {
 		socket.take()
 		receive(s, put)
 		pass(2*time.Second + 50*time.Millisecond)
-		receive(s, put) // it is not held up
+		receive(s, put) // not blocked by the save
 		wantSent(t, socket, ack("1"), ack("2"))
 		pass(100 * time.Millisecond)
 		if storage.saved("r") != 1 {
@@ -266,9 +266,8 @@ func TestChangeDuringASave(t *testing.T) {
 	})
 }
 
-// A flush does not wait for rooms that are saved in the background, but for
-// other flushes; one that runs out of time leaves the room to be saved in its
-// turn.
+// A flush waits for other flushes but not for background saves. If it times out, the room is still
+// saved on its normal schedule.
 func TestFlushWaitsForFlushes(t *testing.T) {
 	storage := &fakeStorage{save: func(_ context.Context, room string, _ *Snapshot) error {
 		if room != "r" {
@@ -325,7 +324,7 @@ func TestFlush(t *testing.T) {
 			t.Errorf("%d saves of nothing, %v", storage.attempts(), err)
 		}
 		receive(s, put)
-		pass(2*time.Second + 500*time.Millisecond) // in the midst of a save
+		pass(2*time.Second + 500*time.Millisecond) // during a save
 		receive(s, put)
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
@@ -365,7 +364,7 @@ func TestSavesContinueFromWhatWasLoaded(t *testing.T) {
 		}
 		receive(s, put)
 		pass(2 * time.Second)
-		if got := storage.saved("r"); got != Clock(time.Now().Add(-2*time.Second)) { // 42 to 50 were given out before
+		if got := storage.saved("r"); got != Clock(time.Now().Add(-2*time.Second)) { // 42 to 50 were already issued
 			t.Errorf("saved %d", got)
 		}
 	})

@@ -9,40 +9,39 @@ import (
 )
 
 const (
-	// savePace is about how many bytes of a room a second are to be saved, so that one that is changed all the
-	// time leaves the disk to the others.
+	// savePace is the approximate limit on bytes saved per second for one room, so that a
+	// constantly changing room does not monopolize the disk.
 	savePace = 32 << 20
-	// largeSave is from how many bytes on a save leaves a slot free for smaller ones.
+	// largeSave is the size in bytes at which a save must leave a slot free for smaller ones.
 	largeSave = 1 << 20
-	// saveCosts is as how many bytes more a save counts, however small: else what is a little larger would wait for thousands of empty
-	// rooms.
+	// saveCosts is a fixed overhead in bytes charged to every save. Without it, a slightly larger
+	// room would wait behind thousands of empty ones.
 	saveCosts = 64 << 10
 )
 
-// saveTime is how long it may take until a room is saved because of its size.
+// saveTime returns how long a room's size may delay its save.
 func saveTime(size int) time.Duration {
 	return time.Duration(float64(size) / savePace * float64(time.Second))
 }
 
-// saveSlots bounds how many rooms are being saved at once. They go in the order in which
-// they would be done if all were saved at the same pace: so small ones go first, but
-// none waits for ever.
+// saveSlots limits concurrent saves. Saves start in the order they would finish if all progressed
+// at the same rate, so small rooms go first but none starves.
 type saveSlots struct {
 	most int
 
 	mu          sync.Mutex
-	busy, large int         // that are being saved, and how many of them are large
-	waiting     []*saveTurn // in their order
-	pace        int         // how many bytes each that has waited all the time would have been saved
+	busy, large int         // running saves, and how many of them are large
+	waiting     []*saveTurn // in start order
+	pace        int         // virtual time: bytes saved for a room that had been waiting all along
 }
 
 type saveTurn struct {
 	size int
-	done int           // the pace at which it would be
-	let  chan struct{} // closed when it is its turn
+	done int           // value of pace at which it would finish
+	let  chan struct{} // closed when the save may start
 }
 
-// take waits for a slot, which is to be given back with free.
+// take waits for a slot. The caller must release it with free.
 func (s *saveSlots) take(ctx context.Context, size int) (free func(), err error) {
 	w := &saveTurn{size: size, let: make(chan struct{})}
 	free = func() {
@@ -68,7 +67,7 @@ func (s *saveSlots) take(ctx context.Context, size int) (free func(), err error)
 		s.waiting = slices.Delete(s.waiting, i, i+1)
 	}
 	s.mu.Unlock()
-	if i < 0 { // it was let in the same moment
+	if i < 0 { // the slot was granted concurrently
 		free()
 	}
 	return nil, ctx.Err()

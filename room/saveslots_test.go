@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Somebody makes empty rooms faster than they can be saved. Another room, a little larger, is saved about when it would be in the order in
-// which they came.
+// Empty rooms are created faster than they can be saved. A slightly larger room is still saved in
+// roughly first-come, first-served order.
 func TestEmptyRoomsKeepNoRoomFromBeingSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slots := &saveSlots{most: 4}

@@ -11,36 +11,34 @@ import (
 	"github.com/weftsync/weft/room/trace"
 )
 
-// Session is one client's connection to a room, as whoever holds the socket
-// sees it. It is safe for concurrent use, but messages take effect in the order
-// in which Receive is called with them.
+// Session is one client's connection to a room, as seen by the socket handler. It is safe for
+// concurrent use, but messages take effect in the order they are passed to Receive.
 type Session interface {
-	// ID is the session's id, unique among all that ever were.
+	// ID returns the session's id, which is unique and never reused.
 	ID() string
-	// Receive handles the text of one message, which it does not keep. A
-	// message of the wrong shape closes the socket.
+	// Receive handles one message. It does not retain text. A malformed message closes the socket.
 	Receive(text []byte)
-	// Info describes the session; the error says that it has left.
+	// Info describes the session. It returns an error if the session has left.
 	Info() (SessionInfo, error)
-	// Leave removes the session from the room. It may be called again.
+	// Leave removes the session from the room. It may be called more than once.
 	Leave()
 }
 
-// NewSessionID returns an id that no session has had. It says when the session began; see [SessionBegan].
+// NewSessionID returns a unique session id that encodes the start time; see [SessionBegan].
 func NewSessionID() string {
 	return strconv.FormatInt(time.Now().UnixMilli(), 36) + "-" + strings.ToLower(rand.Text()[:20])
 }
 
-// NewHiddenSessionID is the same for a session that clients do not count, as that of a program which
-// looks on. It is part of the id, so that it holds wherever that goes. One that may only read is told who is there, by messages of the
-// type sessions.
+// NewHiddenSessionID is like NewSessionID, but for a session that clients do not count, such as a
+// program observing the room. The flag is part of the id, so it applies wherever the id is used. A
+// hidden read-only session receives membership updates as messages of type "sessions".
 func NewHiddenSessionID() string { return hiddenMark + NewSessionID() }
 
 const hiddenMark = "."
 
 func isHidden(session string) bool { return strings.HasPrefix(session, hiddenMark) }
 
-// SessionBegan is when a session began, as its id says; the zero time if it does not say.
+// SessionBegan returns the start time encoded in a session id, or the zero time if there is none.
 func SessionBegan(id string) time.Time {
 	ms, _, ok := strings.Cut(strings.TrimPrefix(id, hiddenMark), "-")
 	n, err := strconv.ParseInt(ms, 36, 64)
@@ -50,7 +48,8 @@ func SessionBegan(id string) time.Time {
 	return time.UnixMilli(n)
 }
 
-// LeavesFor is a [Session] that can say why it leaves. One that cannot leaves for [CauseClosed].
+// LeavesFor is a [Session] that can give a cause when it leaves. Other sessions leave with
+// [CauseClosed].
 type LeavesFor interface{ LeaveFor(why Cause) }
 
 type localSession struct {
@@ -68,9 +67,9 @@ func (s *localSession) Receive(text []byte) {
 	s.room.inbound.Receive(s, &s.subscriber.refresher, text)
 }
 
-// The methods of an [InboundSession].
+// The following methods implement [InboundSession].
 
-// Describe says whose session it is; after it has left, of no client.
+// Describe returns the room, session and client ids. client is empty once the session has left.
 func (s *localSession) Describe() (roomID, session, client string) {
 	s.room.mu.Lock()
 	defer s.room.mu.Unlock()
@@ -116,7 +115,7 @@ func (s *localSession) Refuse(c protocol.Close) {
 	_ = s.room.expel(s.subscriber.id, c, CauseOf(c)) // it may have left
 }
 
-// Go runs a task of the manager's, unless the session has left.
+// Go runs task as a manager task, unless the session has left.
 func (s *localSession) Go(task func()) bool {
 	s.room.mu.Lock()
 	defer s.room.mu.Unlock()
@@ -131,15 +130,15 @@ func (s *localSession) hereLocked() bool {
 	return !s.room.closed && s.room.subscribers[s.subscriber.id] == s.subscriber
 }
 
-// SessionAdded says which session has entered a room.
+// SessionAdded describes a session that has joined a room.
 type SessionAdded struct {
 	Room    string
 	Session string
 	Client  string
-	Present int // sessions, with this one
+	Present int // sessions, including this one
 }
 
-// SessionRemoved says which session has left a room.
+// SessionRemoved describes a session that has left a room.
 type SessionRemoved struct {
 	Room      string
 	Session   string
@@ -147,12 +146,12 @@ type SessionRemoved struct {
 	Remaining int // sessions
 }
 
-// DocumentPatch is a change to a document, after it was applied.
+// DocumentPatch is a change that has been applied to a document.
 type DocumentPatch struct {
 	Room      string
-	Session   string // empty if a backend has made it
+	Session   string // empty for a backend write
 	Client    string
 	Timestamp int64
-	// Patches is the list of patches as it came, JSON.
+	// Patches is the JSON list of patches, as received.
 	Patches json.RawMessage
 }

@@ -9,20 +9,20 @@ import (
 	"github.com/weftsync/weft/internal/pieces"
 )
 
-// Snapshot is a document at one moment. It is immutable, shares its memory
-// with the document it came from, and is safe for concurrent use.
+// Snapshot is a document at one point in time. It is immutable, shares memory with the document it
+// came from, and is safe for concurrent use.
 //
-// Its JSON is the published server's:
+// It uses the published server's JSON format:
 //
 //	{"timestamp":n,"state":{key:data},"timestamps":{key:{field:n}}}
 //
-// with tombstones included, and "forgotten":[[n,n],…] at the end if there is
-// something [Forgotten], "written":[[n,n],…] if there are many tombstones, see
-// [Written], and "record":{…} if the room has a [Record]. The zero Snapshot is an empty document.
+// Tombstones are included. Up to three more members follow: "forgotten":[[n,n],…] if there are
+// [Forgotten] ranges, "written":[[n,n],…] if there are many tombstones (see [Written]), and
+// "record":{…} if the room has a [Record]. The zero Snapshot is an empty document.
 type Snapshot struct {
 	timestamp int64
 	forgotten []Forgotten
-	epoch     uint64 // the last of those that made anything in pages
+	epoch     uint64 // latest epoch that created anything in pages
 	pages     []*page
 	size      int
 	memory    int
@@ -46,10 +46,10 @@ func (s *Snapshot) Len() int {
 	return last*pageLen + len(s.pages[last].components)
 }
 
-// Size is about the length of the JSON, in bytes.
+// Size returns the approximate length of the JSON, in bytes.
 func (s *Snapshot) Size() int { return s.size }
 
-// Document returns a document that begins as the snapshot.
+// Document returns a new document initialized from the snapshot.
 func (s *Snapshot) Document() *Document {
 	d := newDocument()
 	d.timestamp, d.forgotten, d.epoch = s.timestamp, s.forgotten, s.epoch+1
@@ -61,7 +61,7 @@ func (s *Snapshot) Document() *Document {
 	return d
 }
 
-// positions says where each key is.
+// positions maps each key to its position.
 func (s *Snapshot) positions() map[string]uint32 {
 	at := make(map[string]uint32, s.Len())
 	for i, c := range s.components() {
@@ -82,7 +82,8 @@ func (s *Snapshot) components() iter.Seq2[int, *component] {
 	}
 }
 
-// WithoutTombstones returns the document as it is for a room in which nobody has been: it has nothing of what was deleted.
+// WithoutTombstones returns the document without its deleted components, for a room that no client
+// has seen.
 func (s *Snapshot) WithoutTombstones() *Snapshot {
 	t := *s
 	t.pages, t.size, t.memory = nil, 0, 0
@@ -94,7 +95,7 @@ func (s *Snapshot) WithoutTombstones() *Snapshot {
 	return &t
 }
 
-// add adds a component to a snapshot that is being made.
+// add adds a component to a snapshot under construction.
 func (s *Snapshot) add(c *component) {
 	if s.Len()%pageLen == 0 {
 		s.pages = append(s.pages, &page{epoch: s.epoch})
@@ -120,7 +121,7 @@ func (p Page) AppendJSON(b []byte) []byte {
 	for _, c := range p.p.components {
 		size += c.textSize()
 	}
-	b = pieces.Grow(b, size+size/8+64) // or it would be copied for the last bytes
+	b = pieces.Grow(b, size+size/8+64) // headroom avoids a copy for the last few bytes
 	b = append(b, `{"state":{`...)
 	b, _ = appendStates(b, p.p.components, true)
 	b = append(b, `},"timestamps":{`...)
@@ -140,8 +141,8 @@ func (s *Snapshot) Pages(after int64) iter.Seq2[int, Page] {
 	}
 }
 
-// WriteTo writes the JSON, component by component, so that a large document is never in
-// memory as text as a whole.
+// WriteTo writes the JSON one component at a time, so the full text of a large document is never
+// held in memory.
 func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	out := &counter{w: w}
 	b := make([]byte, 0, 64<<10)
@@ -153,7 +154,7 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	b = s.writePages(out, b, appendAllTimestamps)
 	b = s.appendWritten(s.appendForgotten(append(b, '}')))
 	if s.record != nil {
-		if record, _ := json.Marshal(s.record); len(record) > len("{}") { // of texts and numbers
+		if record, _ := json.Marshal(s.record); len(record) > len("{}") { // strings and numbers cannot fail
 			b = append(append(b, `,"record":`...), record...)
 		}
 	}
@@ -166,7 +167,7 @@ type appendComponents func(b []byte, list []*component, first bool) ([]byte, boo
 func (s *Snapshot) writePages(out *counter, b []byte, each appendComponents) []byte {
 	first := true
 	for _, p := range s.pages {
-		for i := range p.components { // a page of a few long texts is as long as the document may be
+		for i := range p.components { // a page with a few long strings can be as large as a whole document
 			b, first = each(b, p.components[i:i+1], first)
 			if len(b) >= 48<<10 {
 				out.write(b)
@@ -197,14 +198,14 @@ func appendAllTimestamps(b []byte, list []*component, first bool) ([]byte, bool)
 	return b, first
 }
 
-// MarshalJSON is the JSON as one text.
+// MarshalJSON returns the JSON in a single buffer.
 func (s *Snapshot) MarshalJSON() ([]byte, error) {
 	w := appender{b: make([]byte, 0, s.size+64)}
 	_, err := s.WriteTo(&w)
 	return w.b, err
 }
 
-// UnmarshalJSON makes s the snapshot that data describes; see [ParseSnapshot].
+// UnmarshalJSON parses data into s; see [ParseSnapshot].
 func (s *Snapshot) UnmarshalJSON(data []byte) error {
 	parsed, err := ParseSnapshot(data)
 	if err == nil {
@@ -235,8 +236,7 @@ func (c *counter) write(b []byte) {
 	}
 }
 
-// pagesAfter yields the pages in which something was written after since, none
-// if that is NaN.
+// pagesAfter yields the pages written to after since. It yields none if since is NaN.
 func pagesAfter(pages []*page, since float64) iter.Seq[*page] {
 	return func(yield func(*page) bool) {
 		for _, p := range pages {
@@ -247,8 +247,8 @@ func pagesAfter(pages []*page, since float64) iter.Seq[*page] {
 	}
 }
 
-// appendDiff appends the object of all that was written after since, but for
-// tombstones up to expired, and reports whether anything was.
+// appendDiff appends an object with everything written after since, except tombstones up to
+// expired. It reports whether the object is non-empty.
 func appendDiff(b []byte, pages []*page, since float64, expired int64) (_ []byte, some bool) {
 	b = append(b, '{')
 	for p := range pagesAfter(pages, since) {

@@ -85,7 +85,7 @@ func TestParseSnapshot(t *testing.T) {
 		compare(t, text, decode(t, []byte(snapshotText(t, s))), decode(t, []byte(want)))
 		recount(t, s.Document())
 	}
-	// A component that was said to be gone and then not to be is there.
+	// A component with _exists false followed by _exists true exists.
 	s, err := ParseSnapshot([]byte(`{"timestamp":1,"state":{"a":{"_exists":false,"_exists":true,"x":1}}}`))
 	if err != nil {
 		t.Fatal(err)
@@ -97,8 +97,8 @@ func TestParseSnapshot(t *testing.T) {
 	}
 }
 
-// Other servers may have left data in a tombstone; who creates the component anew
-// does not get it back, but its timestamps stay.
+// Other servers may have left data in a tombstone. Recreating the component drops that data but
+// keeps its timestamps.
 func TestTombstoneWithData(t *testing.T) {
 	s, err := ParseSnapshot([]byte(`{"timestamp":4,"state":{"a":{"_exists":false,"old":1,"kept":2}},"timestamps":{"a":{"_exists":4,"old":3,"kept":4}}}`))
 	if err != nil {
@@ -233,7 +233,7 @@ func TestDiffSinceAnyNumber(t *testing.T) {
 		if doc.hasAfter(c.since) != some {
 			t.Errorf("since %v: hasAfter %v", c.since, !some)
 		}
-		// What the background builds is what is built on the spot.
+		// A diff built in the background matches one built inline.
 		f := (&Diff{snapshot: s, since: c.since}).Frame()
 		if f.IsZero() == some {
 			t.Errorf("since %v: a frame of %d bytes", c.since, f.Len())
@@ -315,7 +315,7 @@ func sortedState(c *component) string {
 	return strings.Join(lines, "\n")
 }
 
-// longestWrite notes how much was written at a time at most.
+// longestWrite records the size of the largest write.
 type longestWrite struct{ bytes int }
 
 func (l *longestWrite) Write(b []byte) (int, error) {
@@ -323,7 +323,7 @@ func (l *longestWrite) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Who saves a document of a few long texts never has more than one of them in memory once more.
+// Saving a document with a few long strings holds an extra copy of at most one at a time.
 func TestLongTextsAreWrittenOneByOne(t *testing.T) {
 	const long = 100 << 10
 	d := newDocument()
@@ -340,7 +340,7 @@ func TestLongTextsAreWrittenOneByOne(t *testing.T) {
 	}
 }
 
-// Clients that ask for a large document and have to wait for it take no memory for each question.
+// Pending requests for a large document do not each use extra memory.
 func TestSnapshotsOfTheSameShareTheirPages(t *testing.T) {
 	d := newDocument()
 	for i := range 100 * pageLen {

@@ -6,7 +6,8 @@ import (
 	"github.com/weftsync/weft/room/span"
 )
 
-// recordLocked says where the time of an edit went that has just changed the document. It was read when it came.
+// recordLocked records the spans of an edit that has just changed the document. came is when the
+// edit was read.
 func (r *Room) recordLocked(session string, came time.Time) {
 	now := time.Now()
 	s := span.Span{Trace: span.Of(r.id, r.state.doc.timestamp, uint64(came.UnixNano())), Room: r.id, Session: session}

@@ -11,16 +11,15 @@ import (
 // Limits bounds what one room may hold. The zero value means the defaults.
 type Limits struct {
 	protocol.Limits
-	// MaxDocumentBytes is about how many bytes a document may take in memory. A
-	// patch that leaves more closes its sender with 1008. Default 256 MiB.
+	// MaxDocumentBytes is the approximate limit on a document's memory use. A patch that exceeds it
+	// closes its sender with 1008. Default 256 MiB.
 	MaxDocumentBytes int
 	// MaxPresenceBytes is the same for the presence of one client. Default 4 MiB.
 	MaxPresenceBytes int
-	// MaxSessions is how many sessions a room takes. Default 10 000.
+	// MaxSessions limits the number of sessions in a room. Default 10,000.
 	MaxSessions int
-	// TombstoneTTL is for how long who has never been in the room is told of a
-	// component that was deleted. Who was away is told of it however long that
-	// was. Default 30 days.
+	// TombstoneTTL is how long a deleted component's tombstone is still sent to clients new to the
+	// room. Returning clients receive it no matter how long they were away. Default 30 days.
 	TombstoneTTL time.Duration
 }
 
@@ -42,48 +41,48 @@ func (l Limits) WithDefaults() Limits {
 	return l
 }
 
-// State is a room as a pure function of its events: the document, and the
-// sessions with their presence. Apply it to the same events and it does the
-// same things, wherever and whenever. It starts no goroutine, reads no clock
-// and does no I/O. It is not safe for concurrent use.
+// State is a room as a pure function of its events. It holds the document and the sessions with
+// their presence. The same events always produce the same effects. It starts no goroutines, reads
+// no clock and does no I/O. It is not safe for concurrent use.
 type State struct {
 	limits   Limits
 	doc      *Document
 	sessions map[string]*session
-	hidden   int // of them; see [NewHiddenSessionID]
-	// onlookers are those of them that are told who is there.
+	hidden   int // number of hidden sessions; see [NewHiddenSessionID]
+	// onlookers lists the hidden sessions that receive membership updates.
 	onlookers []string
 	clients   map[string]*client
 	effects   []Effect
 
-	present      []*client          // those with presence, in the order in which they first had any
-	presenceSize int                // of all of them, in bytes
-	makers       map[string]*client // who has made which key of presence
-	greets       *Diff              // tells all presence, as of the last join; nil if that is out of date
+	present      []*client          // clients with presence, in order of first announcement
+	presenceSize int                // total, in bytes
+	makers       map[string]*client // creator of each presence key
+	greets       *Diff              // greeting cached at the last join; nil if stale
 
-	notifies bool // somebody wants notices
+	notifies bool // notices are enabled
 	notices  []Notice
-	ending   bool // the room was deleted, and some of its sessions have still to leave
-	unheard  bool // there is no notice of any of those who are in the room
+	ending   bool // the room was deleted, but some sessions have yet to leave
+	unheard  bool // none of the current sessions produced a notice
 }
 
 type session struct {
 	client *client
 	grant  granted
-	// keys are those of the client's presence that this session has announced. They are
-	// only known while the client has several; nil stands for all.
+	// keys holds the presence keys this session has announced. It is tracked only while the client
+	// has several sessions; nil means all keys.
 	keys map[string]bool
-	// answered is how often it was told on the spot what it has missed.
+	// answered counts the session's catch-up diffs; see mostAnswered.
 	answered int
-	// told is by how many bytes it was told more of what is true than its questions deserve.
+	// told is the number of correction bytes sent beyond the session's allowance; see plainAnswer.
 	told int
 	// cause is why the room itself has closed the session.
 	cause Cause
-	// untold says that there is no notice of it. A checkpoint does not keep that: then there is one of its end.
+	// untold means that the join notice was suppressed. Checkpoints do not store it, so a restored
+	// session does produce a leave notice.
 	untold bool
 }
 
-// granted is what a room knows of a [Grant]: the rest is for who holds the socket.
+// granted is the part of a [Grant] that a room keeps. The rest is for the socket handler.
 type granted struct {
 	Permission Permission
 	Metadata   json.RawMessage
@@ -91,7 +90,7 @@ type granted struct {
 
 func (g granted) whole() Grant { return Grant{Permission: g.Permission, Metadata: g.Metadata} }
 
-// NewState returns a room that begins with a document, nil meaning an empty one.
+// NewState returns a room initialized from s, or an empty room if s is nil.
 func NewState(s *Snapshot, limits Limits) *State {
 	doc := newDocument()
 	if s != nil {
@@ -106,16 +105,17 @@ func NewState(s *Snapshot, limits Limits) *State {
 	}
 }
 
-// Document is the room's document, to be read and not kept.
+// Document returns the room's document. The caller must not modify or retain it.
 func (s *State) Document() *Document { return s.doc }
 
-// Memory is about how many bytes the document and the presence take.
+// Memory estimates the memory used by the document and by presence, in bytes.
 func (s *State) Memory() (document, presence int) { return s.doc.memory, s.presenceSize }
 
 // Sessions is the number of sessions.
 func (s *State) Sessions() int { return len(s.sessions) }
 
-// Session returns a session's client and grant, without what is for who holds the socket.
+// Session returns a session's client and grant. The grant omits the fields meant for the socket
+// handler.
 func (s *State) Session(id string) (client string, grant Grant, ok bool) {
 	if x, ok := s.sessions[id]; ok {
 		return x.client.id, x.grant.whole(), true
@@ -123,9 +123,8 @@ func (s *State) Session(id string) (client string, grant Grant, ok bool) {
 	return "", Grant{}, false
 }
 
-// Apply applies an event and returns what must be done, in this order, good
-// until the next call. An event of a session that the room does not have does
-// nothing.
+// Apply applies an event and returns the effects to carry out, in order. They are valid until the
+// next call. Events from unknown sessions are ignored.
 func (s *State) Apply(e Event) []Effect {
 	if s.notifies {
 		return s.noticing(e)
@@ -179,7 +178,8 @@ func (s *State) send(to string, f protocol.Frame) {
 	s.effects = append(s.effects, Effect{To: to, Frame: f})
 }
 
-// tell tells a session a diff: at once, or where that stops nobody.
+// tell sends a diff to a session. Unless atOnce is set, the diff is built later, without blocking
+// the room.
 func (s *State) tell(to string, d *Diff, atOnce bool) {
 	if atOnce {
 		s.send(to, d.Frame())
@@ -192,7 +192,7 @@ func (s *State) broadcast(except string, f protocol.Frame) {
 	s.effects = append(s.effects, Effect{Except: except, Frame: f})
 }
 
-// close closes a session, which has had too much of something unless another cause is noted.
+// close closes a session. Its cause defaults to CauseLimit.
 func (s *State) close(session string, c protocol.Close) {
 	if x := s.sessions[session]; x != nil && x.cause == "" {
 		x.cause = CauseLimit
@@ -220,7 +220,8 @@ func (s *State) join(e Event, limits *Limits) {
 	s.welcome(e.Session, x)
 }
 
-// tellCount tells how many sessions there are after one has come or gone, unless nobody sees that one.
+// tellCount broadcasts the session count after a session joins or leaves, unless that session is
+// hidden.
 func (s *State) tellCount(session string) {
 	if !isHidden(session) {
 		s.broadcast("", protocol.ClientCount(len(s.sessions)-s.hidden))
@@ -263,13 +264,13 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 		}
 	} else if lost {
 		s.rightReader(id, m.LastTimestamp, since)
-		since = 0 // it gets all that there is
+		since = 0 // send the whole document
 	}
 	if !s.mayAsk(id, x, m) {
 		return
 	}
 	expired := int64(0)
-	if !(m.LastTimestamp > 0) { // it has seen nothing that could have been deleted since; it may be NaN
+	if !(m.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
 		expired = s.doc.old(now, limits.TombstoneTTL)
 	}
 	if s.catchUp(id, x, since, expired) && !writes {
@@ -279,17 +280,16 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 	s.send(id, protocol.Synced(s.doc.timestamp))
 }
 
-// smallDocument is up to which size a diff is built on the spot. Beyond it,
-// building one would keep the others of the room waiting.
+// smallDocument is the largest size for which a diff is built inline. A larger one would block the
+// room's other sessions.
 const smallDocument = 256 << 10
 
-// mostAnswered is how many diffs a session gets that way. A client asks once for each connection; one that asks in a
-// loop must not keep the others waiting, either.
+// mostAnswered limits the inline diffs per session. A client normally asks once per connection, and
+// one that asks in a loop must not block the others.
 const mostAnswered = 8
 
-// catchUp tells a session all that was written after a timestamp, and the
-// presence of the others. It leaves out tombstones up to the timestamp expired, and
-// reports whether anything was written.
+// catchUp sends a session everything written after since, and the other clients' presence. It omits
+// tombstones up to the timestamp expired, and reports whether anything was written.
 func (s *State) catchUp(id string, x *session, since float64, expired int64) (written bool) {
 	others := s.othersPresence(x.client)
 	if !s.doc.hasAfter(since) {
@@ -310,7 +310,7 @@ func (s *State) catchUp(id string, x *session, since float64, expired int64) (wr
 	return true
 }
 
-// bars says why a client may not enter; nil if it may.
+// bars returns why a client may not join, or nil if it may.
 func (s *State) bars(client string, now int64) *protocol.Close {
 	if s.doc.record == nil {
 		return nil
@@ -325,7 +325,8 @@ func (s *State) bars(client string, now int64) *protocol.Close {
 	return nil
 }
 
-// Changed says what an event has changed in the document, after it was applied; answer is that to a request.
+// Changed describes the document change made by an event that was just applied. If the event was a
+// request, answer is its answer.
 func (s *State) Changed(room string, e Event, answer *Answer) DocumentPatch {
 	p := DocumentPatch{Room: room, Session: e.Session, Timestamp: s.doc.timestamp}
 	if e.Request != nil {
@@ -337,14 +338,14 @@ func (s *State) Changed(room string, e Event, answer *Answer) DocumentPatch {
 	return p
 }
 
-// SessionInfo is what can be said of a session.
+// SessionInfo describes a session.
 type SessionInfo struct {
 	Room       string          `json:"-"`
 	ID         string          `json:"sessionId"`
 	Client     string          `json:"clientId"`
 	Permission Permission      `json:"permissions"`
 	Metadata   json.RawMessage `json:"metadata,omitempty"`
-	Node       string          `json:"node,omitempty"` // has its socket; empty if there is only one
+	Node       string          `json:"node,omitempty"` // node holding the socket; empty if there is only one
 }
 
 // Hidden reports whether clients neither see nor count the session; see [NewHiddenSessionID].

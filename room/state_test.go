@@ -11,8 +11,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// happening is an event that can be applied more than once: the message is
-// parsed anew each time.
+// happening is an event that can be applied more than once: its message is reparsed each time.
 type happening struct {
 	Event
 	text string
@@ -20,7 +19,8 @@ type happening struct {
 
 var testLimits = Limits{Limits: protocol.Limits{MaxBufferLength: 400}}
 
-// event is h's, with its message. It is false for what never reaches a State.
+// event returns h's event with its parsed message. It returns false for messages that never reach a
+// State.
 func (h happening) event(p *protocol.Parser) (Event, bool) {
 	if h.Kind != Received {
 		return h.Event, true
@@ -34,7 +34,7 @@ func (h happening) event(p *protocol.Parser) (Event, bool) {
 	return e, true
 }
 
-// happen makes up what happens next.
+// happen generates the next event.
 func (d *dice) happen() happening {
 	session := fmt.Sprint("s", d.roll(5))
 	permission := pick(d, ReadWrite, ReadWrite, ReadOnly)
@@ -50,9 +50,9 @@ func (d *dice) happen() happening {
 			grant.Metadata = json.RawMessage(`{"n":1}`)
 		}
 		return happening{Event: Event{Kind: Regrant, Session: session, Grant: grant}}
-	case kind == 6: // anything at all
+	case kind == 6: // arbitrary bytes
 		return happening{Event{Kind: Received, Session: session}, string(d.take(d.roll(pick(d, 2, 16, 256))))}
-	case kind == 7: // something almost right
+	case kind == 7: // a slightly corrupted message
 		text := []byte(d.message())
 		for range d.roll(3) {
 			text[(d.roll(256)*256+d.roll(256))%len(text)] = byte(d.roll(256))
@@ -63,8 +63,8 @@ func (d *dice) happen() happening {
 	}
 }
 
-// plain reports whether the model's JSON library sees in a text what JavaScript
-// and the engine see: it keeps neither lone surrogates nor faulty UTF-8.
+// plain reports whether the model's JSON library parses text the same way as JavaScript and the
+// engine. It preserves neither lone surrogates nor invalid UTF-8.
 func plain(text string) bool {
 	return utf8.ValidString(text) && !surrogate.MatchString(pair.ReplaceAllString(text, ""))
 }
@@ -74,7 +74,7 @@ var (
 	surrogate = regexp.MustCompile(`(?i)\\ud[89a-f]`)
 )
 
-// effectsOf are effects as text, to be compared and decoded after the next Apply.
+// effectsOf returns effects as text, so they can be compared and decoded after the next Apply.
 func effectsOf(effects []Effect) (list []string) {
 	for _, e := range effects {
 		switch {
@@ -100,10 +100,9 @@ func snapshotText(t testing.TB, s *Snapshot) string {
 	return string(text)
 }
 
-// play plays what the dice say on a State and on the model, and then, from the
-// log, on further States. The model drops out at the first text that it cannot
-// judge, unless those are to be left out. It returns how many events the model
-// has seen.
+// play runs the events from d against a State and the model, then replays the log on further
+// States. The model drops out at the first text it cannot handle, unless plainOnly skips such
+// texts. play returns how many events the model saw.
 func play(t testing.TB, d *dice, begin *Snapshot, plainOnly bool) (compared int) {
 	parser := protocol.NewParser(testLimits.Limits)
 	state, m := NewState(begin, testLimits), newModel()
@@ -122,7 +121,7 @@ func play(t testing.TB, d *dice, begin *Snapshot, plainOnly bool) (compared int)
 	checkpointAt := d.roll(100)
 	var checkpoint *Snapshot
 	var checkpointText string
-	var logged int // events that the checkpoint has; sessions are no part of it
+	var logged int // events covered by the checkpoint, which excludes sessions
 	var log []happening
 	var effects [][]string
 	for i := 0; !d.over(); i++ {
@@ -221,8 +220,7 @@ func TestStateDoesWhatTheProtocolSays(t *testing.T) {
 	}
 }
 
-// The same beyond the size at which diffs are no longer built on the spot, and
-// with a document that comes from a file.
+// The same with a document that is loaded from a file and too large for inline diffs.
 func TestStateOnALargeDocument(t *testing.T) {
 	text := fmt.Sprintf(`{"timestamp":7,"state":{"a/B":{"_exists":true,"x":%q},"c/D":{"_exists":false},"old":{"_exists":true,"f1":1}},"timestamps":{"a/B":{"_exists":2,"x":7},"c/D":{"_exists":3,"x":3}}}`,
 		strings.Repeat("x", smallDocument))

@@ -11,20 +11,19 @@ type stats struct {
 	loads, loadFailures, saves, saveFailures, saveNanos      atomic.Int64
 }
 
-// Stats is what a manager's rooms have done since it began, and hold now.
+// Stats holds a manager's current gauges and its totals since it started.
 type Stats struct {
-	Rooms, Sessions int64 // now
-	// Received counts patches and reconnects, Deliveries what was broadcast,
-	// once for every session.
+	Rooms, Sessions int64 // current
+	// Received counts patches and reconnects. Deliveries counts messages sent, once per receiving
+	// session.
 	Received, Deliveries int64
-	// Violations counts messages of the wrong shape, Slow the sessions closed
-	// while they waited for a diff, Panics the messages that broke the engine;
-	// each ended its session.
+	// Violations counts malformed messages, Slow counts sessions closed while waiting for a diff,
+	// and Panics counts messages that made the engine panic. Each of these ended a session.
 	Violations, Slow, Panics int64
 	Loads, LoadFailures      int64
 	Saves, SaveFailures      int64
-	SaveTime                 time.Duration // of all successful saves together
-	// OldestChange is when the oldest change was made that is not saved yet; zero: all is saved.
+	SaveTime                 time.Duration // total for all successful saves
+	// OldestChange is the time of the oldest unsaved change, or zero if everything is saved.
 	OldestChange time.Time
 	// Unsaved lists the rooms whose last save failed.
 	Unsaved []UnsavedRoom
@@ -34,11 +33,11 @@ type Stats struct {
 type UnsavedRoom struct {
 	Room     string
 	Err      error
-	Failures int // in a row
+	Failures int // consecutive
 	Since    time.Time
 }
 
-// Stats returns the numbers of the moment.
+// Stats returns the current statistics.
 func (m *Manager) Stats() Stats {
 	s := &m.stats
 	out := Stats{
@@ -52,7 +51,7 @@ func (m *Manager) Stats() Stats {
 		if at := r.saver.oldest.Load(); at != nil && (out.OldestChange.IsZero() || at.Before(out.OldestChange)) {
 			out.OldestChange = *at
 		}
-		if u := r.saver.trouble.Load(); u != nil { // without the room's lock: a message may hold it for long
+		if u := r.saver.trouble.Load(); u != nil { // avoid the room's lock: a message may hold it for a long time
 			out.Unsaved = append(out.Unsaved, *u)
 		}
 	}

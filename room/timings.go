@@ -2,19 +2,19 @@ package room
 
 import "time"
 
-// Observer takes how long something took, in seconds. It is called often, sometimes with a room
-// locked, and must return at once, as a histogram of Prometheus does.
+// Observer records a duration in seconds. It is called often, sometimes with a room locked, and
+// must return immediately, as a Prometheus histogram does.
 type Observer interface{ Observe(seconds float64) }
 
-// Timings are told how long a manager's rooms take. Those that are nil are not told.
+// Timings holds the latency observers for a manager's rooms. Nil observers are skipped.
 type Timings struct {
-	// Ack is told of each patch with document patches: from when it was read until its ack was
-	// handed to its sender's socket.
+	// Ack observes each message with document patches, from when it is read until its ack is handed
+	// to the sender's socket.
 	Ack Observer
-	// Broadcast is told of each patch that changed a document of which other sessions had to
-	// hear: from when it was read until it was handed to the sockets of all of them.
+	// Broadcast observes each patch that changes a document shared with other sessions, from when
+	// it is read until it is handed to all their sockets.
 	Broadcast Observer
-	// Save is told of each room that was saved: how long the storage took.
+	// Save observes how long the storage took for each successful save.
 	Save Observer
 }
 

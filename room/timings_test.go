@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// observed remembers what it was told, in seconds.
+// observed records its observations, in seconds.
 type observed []float64
 
 func (o *observed) Observe(seconds float64) { *o = append(*o, seconds) }
@@ -19,14 +19,14 @@ func TestTimingsAreOfEdits(t *testing.T) {
 	storage := &fakeStorage{save: func(context.Context, string, *Snapshot) error { time.Sleep(3 * time.Second); return nil }}
 	managed(t, Config{Storage: storage, Timings: Timings{Ack: &acks, Broadcast: &broadcasts, Save: &saves}}, func(t *testing.T, m *Manager) {
 		s, _ := connect(t, m, "r", "c", ReadWrite)
-		receive(s, put) // nobody else hears of it
+		receive(s, put) // no other session to broadcast to
 		other, socket := connect(t, m, "r", "d", ReadOnly)
 		socket.onSend = func(string) { time.Sleep(time.Second) }
 		receive(s, put)
 		receive(s, `{"type":"patch","ephemeralPatches":[{"a":{"_exists":true}}]}`)
 		receive(s, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`)
 		socket.onSend = nil
-		receive(other, put) // may only read: acknowledged, and nobody hears of it
+		receive(other, put) // read-only: acknowledged but not broadcast
 		if !slices.Equal(acks, []float64{0, 1, 0}) || !slices.Equal(broadcasts, []float64{1}) {
 			t.Errorf("acks %v, broadcasts %v", acks, broadcasts)
 		}
@@ -62,7 +62,7 @@ func TestOldestChangeThatIsNotSaved(t *testing.T) {
 		s, _ := connect(t, m, "r", "c", ReadWrite)
 		want(-1)
 		receive(s, put)
-		pass(2500 * time.Millisecond) // a save has begun and goes on
+		pass(2500 * time.Millisecond) // a save is in progress
 		receive(s, put)
 		want(2500 * time.Millisecond)
 		pass(time.Second) // it has failed
@@ -70,7 +70,7 @@ func TestOldestChangeThatIsNotSaved(t *testing.T) {
 		well.Store(true)
 		pass(time.Second) // another has begun
 		receive(s, put)
-		pass(700 * time.Millisecond) // it is over, and has all but the last
+		pass(700 * time.Millisecond) // it has finished, with all but the last change
 		want(700 * time.Millisecond)
 		pass(time.Minute)
 		want(-1)

@@ -6,27 +6,30 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// A session that may only read is told what the components that it tried to change really
-// are: its client has changed them already, and would show them like that for ever. The
-// client passes over what it hears of a field before its own change is acknowledged, so
-// this comes after the ack.
+// A read-only session is sent a correction: the actual state of the components it tried to change.
+// Its client has already applied the changes locally and would otherwise show them forever. The
+// client ignores updates to a field until its own change is acknowledged, so the correction follows
+// the ack.
 //
-// What a client has changed while it was away it says twice: when it comes back, and then in
-// a patch like any other, unless it has been told something of the document before. So on
-// coming back it is told what is true only together with other news.
+// A client sends its offline changes twice: on reconnect, and then in an ordinary patch, unless it
+// has received a document update first. So on reconnect, a correction is only sent together with
+// other updates.
 
 const (
-	// plainAnswer is up to how many times as long as the question an answer is no matter.
+	// plainAnswer is the allowance for a correction, as a multiple of the size of the patches that
+	// prompted it.
 	plainAnswer = 64
-	// A session that has been told so many bytes more than that is told of large components only the
-	// fields that it names, and at last has to come back before it is told more.
+	// A session that exceeds its allowance by longAnswers bytes gets only the fields it names, not
+	// whole components. Beyond mostAnswers it must reconnect to get further corrections.
 	longAnswers, mostAnswers = 1 << 20, 4 << 20
 )
 
-// closeAsksMuch is before the ack, so that the client says again what it has said, and is told then.
+// closeAsksMuch is sent before the ack, so the client retransmits its message and gets the
+// correction then.
 var closeAsksMuch = protocol.Close{Code: protocol.CodeTryLater, Reason: "too much of the document was asked for"}
 
-// mayAsk reports whether a session may still be told what is true of what a message names, and closes it if not.
+// mayAsk reports whether a session may still be sent the corrections that m calls for, and closes
+// the session if not.
 func (s *State) mayAsk(id string, x *session, m *protocol.Message) bool {
 	asks := len(m.Tell.Patches) > 0 || x.grant.Permission != ReadWrite && len(m.Document.Patches) > 0
 	if asks && x.told > mostAnswers {
@@ -36,8 +39,8 @@ func (s *State) mayAsk(id string, x *session, m *protocol.Message) bool {
 	return true
 }
 
-// tellTruth tells a session what is true of the components that a list names, and that they do
-// not exist if they do not.
+// tellTruth sends a session the actual state of the components that l names, marking missing ones
+// as deleted.
 func (s *State) tellTruth(id string, x *session, l *protocol.List) {
 	named := s.doc.named(l, x.told <= longAnswers)
 	if named == nil {
@@ -47,16 +50,17 @@ func (s *State) tellTruth(id string, x *session, l *protocol.List) {
 	x.told = max(0, x.told+d.Size()-plainAnswer*len(l.Raw))
 	atOnce := d.Size() <= smallDocument
 	if !atOnce {
-		s.doc.epoch++ // what the diff holds is not to be changed in place
+		s.doc.epoch++ // the diff's data must not be changed in place
 	}
 	s.tell(id, d, atOnce)
 }
 
-// named returns the components that a list names, each once. Unless they are wanted whole, one that is there has only the
-// fields that the list names, or all if _exists is among them, since then a client has made or deleted it.
+// named returns the components that l names, without duplicates. Unless whole is set, a live
+// component includes only the named fields. If _exists is among them, the client has created or
+// deleted the component, so all fields are included.
 func (d *Document) named(l *protocol.List, whole bool) (list []*component) {
 	parts := map[string]*component{}
-	type place struct { // no text is copied: a key may be long, and have many fields
+	type place struct { // avoids copying text: a key may be long and have many fields
 		in   *component
 		name string
 	}
@@ -77,7 +81,7 @@ func (d *Document) named(l *protocol.List, whole bool) (list []*component) {
 			if whole || c.kind != live || slices.ContainsFunc(p.Fields, isExists) {
 				*part = *c
 			}
-			if part.epoch != 0 { // it is whole
+			if part.epoch != 0 { // already the whole component
 				continue
 			}
 			for k := range p.Fields {

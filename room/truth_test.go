@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// A reader that asks for much by little is told less, and at last has to come back. It never shows for long what is
-// not true.
+// A read-only client whose small messages trigger large corrections gets reduced ones, and must
+// eventually reconnect. It never shows incorrect state for long.
 func TestLittleQuestionsAskForNoMoreThanThat(t *testing.T) {
 	long := strings.Repeat("x", 200_000)
 	whole := `{"k":{"_exists":true,"x":1,"long":"` + long + `"}`
@@ -48,7 +48,7 @@ func TestLittleQuestionsAskForNoMoreThanThat(t *testing.T) {
 	}
 }
 
-// Each field that a session asks for costs what its name does, however long the key is under which it stands.
+// The cost of each requested field depends on its name, not on the length of its key.
 func TestAskingForManyFieldsOfALongKey(t *testing.T) {
 	d := newDocument()
 	var fields []string

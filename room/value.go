@@ -11,24 +11,25 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// value is what a field holds: JSON as it came, or a long list, taken apart for the deltas
-// that may come. The zero value is no value.
+// value is a field's content: verbatim JSON, or a long list split into elements for future deltas.
+// The zero value means no value.
 type value struct {
 	raw string
 	arr *array
 }
 
-// longList is from which length a list is taken apart: when it comes, which costs no more than it is
-// long, and not when a few bytes change it. A shorter one would take several times as much memory.
+// longList is the length at which a list is split into elements. This happens on arrival, when the
+// cost is proportional to the message, rather than when a small delta changes the list. Splitting a
+// shorter list would use several times as much memory.
 const longList = 256
 
-// newValue keeps a value that a message has. It copies each by itself: one that is left when the
-// others are gone must not keep their text in memory.
+// newValue stores a value from a message. Each value is copied separately, so one that outlives the
+// others does not keep their text in memory.
 func newValue(text []byte, epoch uint64) value {
 	if len(text) >= longList && text[0] == '[' {
 		return listed(newArray(elements(text), math.MaxInt, epoch))
 	}
-	switch string(text) { // what most components say costs nothing
+	switch string(text) { // avoid allocating for the most common values
 	case "true":
 		return value{raw: "true"}
 	case "false":
@@ -37,8 +38,8 @@ func newValue(text []byte, epoch uint64) value {
 	return value{raw: pieces.String(text)}
 }
 
-// listed is an array as a value. A short one is text, however it came to be, so that it is the same after
-// it was saved and loaded.
+// listed converts an array to a value. A short array is always stored as text, so that it is the
+// same after a save and load.
 func listed(a *array) value {
 	v := value{arr: a}
 	if v.len() < longList {
@@ -56,7 +57,7 @@ func (v value) len() int {
 	return len(v.raw)
 }
 
-// memory is about how many bytes the value takes in memory.
+// memory estimates the value's memory use in bytes.
 func (v value) memory() int {
 	const shortest, perArray = 8, 64
 	switch {
@@ -75,17 +76,16 @@ func (v value) appendJSON(b []byte) []byte {
 	return pieces.Append(b, v.raw)
 }
 
-// applyDelta returns the array that a delta makes of the value.
+// applyDelta returns the array that results from applying d to v.
 //
-// Only arrays and values that JavaScript takes for false are old arrays in
-// earnest. For the others this does what the published server does, so that a
-// document means the same under both: text is a list of its UTF-16 units, and
-// anything else has no length, which leaves holes that JSON writes as null. (An
-// object with a member length, which that server would copy from, is the
-// exception: here it has none either.)
+// Only arrays and values that are falsy in JavaScript are meaningful bases for a delta. For other
+// values it matches the published server, so that a document means the same on both: a string is a
+// list of its UTF-16 code units, and anything else has no length, which leaves holes that JSON
+// encodes as null. (The exception is an object with a length member. That server would copy from
+// it, but here it has no length either.)
 //
-// It reports false if the delta would leave more elements than it may that neither
-// it nor an old array has: see maxUnnamed.
+// It returns false if the result would have too many elements that come from neither the delta nor
+// the old array; see maxUnnamed.
 func (v value) applyDelta(d *protocol.Delta, unnamed int, epoch uint64) (_ value, ok bool) {
 	old, filler, n := v.arr, zeros, 0
 	switch {
@@ -109,8 +109,7 @@ func (v value) applyDelta(d *protocol.Delta, unnamed int, epoch uint64) (_ value
 	return listed(old.apply(d, filler, epoch)), true
 }
 
-// isFalsy reports whether JavaScript takes a JSON value that is no string, list
-// or object for false.
+// isFalsy reports whether a JSON value other than a string, list or object is falsy in JavaScript.
 func isFalsy(raw string) bool {
 	switch raw[0] {
 	case 'n', 'f':
@@ -141,8 +140,9 @@ func elements(list []byte) iter.Seq[[]byte] {
 	}
 }
 
-// valueLen is how long the JSON value is with which a text begins. It must be valid, and within a
-// list. Much may be taken apart for a short message, so this only looks for the end.
+// valueLen returns the length of the JSON value at the start of text. The value must be valid and
+// inside a list. A short message may cause a lot of text to be split, so valueLen only scans for
+// the end.
 func valueLen(text []byte) int {
 	depth := 0
 	for i := 0; ; i++ {

@@ -67,7 +67,7 @@ func BenchmarkFile(b *testing.B) {
 			}
 		}
 	})
-	b.Run("Read", func(b *testing.B) { // what of Load is the disk's
+	b.Run("Read", func(b *testing.B) { // the disk's share of Load
 		b.SetBytes(info.Size())
 		for b.Loop() {
 			if _, err := os.ReadFile(filepath.Join(dir, "room.json")); err != nil {

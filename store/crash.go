@@ -10,21 +10,20 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// A process that ends without closing its File may have told clients of changes that
-// it has not saved. So the lock file says whether the folder is in use, and when it was
-// last found to be left like that. What is in a room's file since before then may be
-// older than what clients have seen; see [room.Forgotten].
+// A process that exits without closing its File may have sent clients changes that it never saved.
+// The lock file therefore records whether the folder is in use, and when a crash was last detected.
+// A room file written before that time may be older than what clients have seen; see
+// [room.Forgotten].
 
-// usage is what the lock file says.
+// usage is the content of the lock file.
 type usage struct {
 	Open bool `json:"open"`
-	// Crashed is when a process found that the one before had not closed the
-	// folder; zero: never.
+	// Crashed is when a process found that its predecessor had not closed the folder. Zero means
+	// never.
 	Crashed time.Time `json:"crashed,omitzero"`
 }
 
-// readUsage reads the lock file. One that cannot be understood is of a process that
-// ended while it wrote.
+// readUsage reads the lock file. If it cannot be parsed, a process died while writing it.
 func readUsage(file *os.File) (u usage, err error) {
 	const most = 4096
 	text, err := io.ReadAll(io.NewSectionReader(file, 0, most))
@@ -52,7 +51,7 @@ func writeUsage(file *os.File, u usage) error {
 	return file.Sync()
 }
 
-// beginUse notes that the folder is in use, and finds out whether it was left in use.
+// beginUse marks the folder as in use and detects whether the previous process left it that way.
 func (f *File) beginUse() error {
 	u, err := readUsage(f.lock)
 	if err != nil {
@@ -69,16 +68,15 @@ func (f *File) beginUse() error {
 	return nil
 }
 
-// NotAllSaved tells that there are changes which could not even be tried to be saved, and
-// that Close is to leave the folder like a crash.
+// NotAllSaved records that there are changes for which no save could even be attempted. Close then
+// leaves the folder as a crash would.
 func (f *File) NotAllSaved() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.lost = true
 }
 
-// endUse notes that the folder is not in use any more, unless there is something
-// that was not saved.
+// endUse marks the folder as no longer in use, unless there are unsaved changes.
 func (f *File) endUse() error {
 	f.mu.Lock()
 	lost := f.lost || len(f.unsaved) > 0
@@ -92,9 +90,10 @@ func (f *File) endUse() error {
 	return nil
 }
 
-// lastSave is when a room's file was written, zero if that cannot be told, and whether that was before a
-// process ended without closing the folder, so that the room may have forgotten something. So may a room without a
-// file: it may have been lost before it was first saved. crashed is when the end was found; zero: there was none.
+// lastSave returns when a room's file was written (zero if unknown) and whether that was before a
+// crash, in which case the room may have lost changes. The same goes for a room without a file,
+// which may have been lost before its first save. crashed is when the crash was detected, or zero
+// if there was none.
 func lastSave(path string, crashed time.Time) (at time.Time, forgetful bool) {
 	info, err := os.Lstat(path)
 	if err != nil {
@@ -103,7 +102,7 @@ func lastSave(path string, crashed time.Time) (at time.Time, forgetful bool) {
 	return info.ModTime(), !info.ModTime().After(crashed)
 }
 
-// noteSaved notes whether a room's last save has failed.
+// noteSaved records whether a room's last save failed.
 func (f *File) noteSaved(id string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -117,6 +116,5 @@ func (f *File) noteSaved(id string, err error) {
 	f.unsaved[id] = true
 }
 
-// forget is the snapshot of a room that may have given out timestamps which the
-// snapshot does not know.
+// forget returns s marked to show that its room may have issued timestamps that s does not contain.
 func forget(s *room.Snapshot) *room.Snapshot { return s.Forget(room.Clock(time.Now())) }

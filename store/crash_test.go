@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// crash leaves the folder as the end of a process does.
+// crash leaves the folder as a dying process would.
 func crash(t *testing.T, f *File) {
 	t.Helper()
 	if err := f.lock.Close(); err != nil {
@@ -36,7 +36,7 @@ func TestAfterACrashRoomsMayHaveForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// The clocks of a file system may be some milliseconds behind.
+	// File system timestamps may lag by a few milliseconds.
 	longAgo := func(id string) {
 		t.Helper()
 		then := time.Now().Add(-time.Minute)
@@ -87,7 +87,7 @@ func TestAfterACrashRoomsMayHaveForgotten(t *testing.T) {
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
-	f = newFile(t, dir) // it was closed, and remembers
+	f = newFile(t, dir) // closed cleanly, but the earlier crash is remembered
 	wants(f, "a", false)
 	wants(f, "b", true)
 	crash(t, f)
@@ -141,7 +141,7 @@ func TestClosedWithChangesThatSaveDidNotGet(t *testing.T) {
 	}
 }
 
-// A lock file that is half written is that of a process which has crashed.
+// A partly written lock file indicates a crash.
 func TestLockFileThatCannotBeUnderstood(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, lockName), []byte(`{"open`), 0o600); err != nil {
@@ -152,7 +152,8 @@ func TestLockFileThatCannotBeUnderstood(t *testing.T) {
 	}
 }
 
-// A room that was never saved is as forgetful as one that was: nobody knows whether it was there.
+// After a crash, a room without a file may have lost changes too: there is no way to know whether
+// it existed.
 func TestAfterACrashARoomWithoutAFileMayHaveBeen(t *testing.T) {
 	dir := t.TempDir()
 	f := newFile(t, dir)

@@ -18,14 +18,13 @@ const (
 	fileMode   = 0o600
 	folderMode = 0o700
 
-	// What is not a room's file begins with a dot, as no room's file does, and
-	// ends otherwise than one.
+	// Unlike room files, the store's own files start with a dot and do not end in ".json".
 	lockName   = ".weft.lock"
 	tempPrefix = ".weft-"
 	tempSuffix = ".tmp"
 )
 
-// disk is what File does with the file system; tests make it fail.
+// disk holds File's file system operations, so that tests can make them fail.
 type disk struct {
 	read       func(ctx context.Context, path string) ([]byte, error)
 	createTemp func(dir string) (tempFile, error) // mode fileMode
@@ -50,9 +49,8 @@ var osDisk = disk{
 	syncFolder: syncFolder,
 }
 
-// replace writes what w has to say to a temporary file beside path, and when it
-// is safe puts it in path's place. After an error there is no temporary file,
-// and path is what it was.
+// replace writes w to a temporary file next to path, syncs it, and renames it to path. On error,
+// the temporary file is removed and path is unchanged.
 func (d *disk) replace(ctx context.Context, path string, w io.WriterTo) error {
 	temp, err := d.createTemp(filepath.Dir(path))
 	if err != nil {
@@ -66,7 +64,7 @@ func (d *disk) replace(ctx context.Context, path string, w io.WriterTo) error {
 		err = d.rename(temp.Name(), path)
 	}
 	if err != nil {
-		// The name is still ours: without an error it might be another's by now.
+		// The name is still ours. After a successful rename it might have been reused.
 		return errors.Join(err, os.Remove(temp.Name()))
 	}
 	return nil
@@ -80,7 +78,7 @@ func write(ctx context.Context, file tempFile, w io.WriterTo) error {
 	}
 	if err == nil {
 		if err = file.Sync(); notOffered(err) {
-			err = nil // File has told so
+			err = nil // already reported by File.Notes
 		}
 	}
 	if closeErr := file.Close(); err == nil {
@@ -89,7 +87,7 @@ func write(ctx context.Context, file tempFile, w io.WriterTo) error {
 	return err
 }
 
-// patientWriter writes as long as the context lasts, and all or an error.
+// patientWriter fails once its context is done, and treats short writes as errors.
 type patientWriter struct {
 	ctx context.Context
 	w   io.Writer
@@ -106,7 +104,7 @@ func (p patientWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// read reads a file as long as the context lasts.
+// read reads a file, stopping if ctx is done.
 func read(ctx context.Context, path string) ([]byte, error) {
 	file, info, err := openRegular(path, os.O_RDONLY)
 	if err != nil {
@@ -119,13 +117,13 @@ func read(ctx context.Context, path string) ([]byte, error) {
 	text := bytes.NewBuffer(pieces.Make(int(info.Size()) + bytes.MinRead))
 	_, err = text.ReadFrom(io.LimitReader(patientReader{ctx, file}, maxFile+1))
 	if err == nil && text.Len() > maxFile {
-		err = errTooLarge // it grows
+		err = errTooLarge // the file grew while being read
 	}
 	return text.Bytes(), err
 }
 
-// maxFile is the largest file that is read, in bytes: many times the largest document that fits
-// into a usual memory.
+// maxFile is the largest file that is read, in bytes. It is many times the largest document that
+// fits in a typical server's memory.
 const maxFile = 2 << 30
 
 var (
@@ -133,8 +131,8 @@ var (
 	errNotRegular = errors.New("it is no ordinary file, and symbolic links, devices and pipes are not followed: put the file itself there")
 )
 
-// openRegular opens a file, unless it is something else. Whoever can write to the folder could
-// otherwise have any other file read or written, or a save wait for ever.
+// openRegular opens path only if it is a regular file. Otherwise anyone who can write to the folder
+// could make the store read or write any other file, or block a save forever.
 func openRegular(path string, flags int) (*os.File, os.FileInfo, error) {
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, nil, errNotRegular
@@ -144,7 +142,7 @@ func openRegular(path string, flags int) (*os.File, os.FileInfo, error) {
 		return nil, nil, err
 	}
 	info, err := file.Stat()
-	if err == nil && !info.Mode().IsRegular() { // it has been replaced meanwhile
+	if err == nil && !info.Mode().IsRegular() { // replaced since the Lstat
 		err = errNotRegular
 	}
 	if err != nil {
@@ -180,7 +178,7 @@ func syncFolder(dir string) error {
 	return d.Sync()
 }
 
-// makeFolder creates a folder and those above it that are missing, for good.
+// makeFolder durably creates a folder and any missing parents.
 func makeFolder(dir string) error {
 	info, err := os.Stat(dir)
 	switch {
@@ -207,13 +205,13 @@ func makeFolder(dir string) error {
 	return nil
 }
 
-// notOffered reports whether an error says that a file system does not have something at all,
-// rather than that it went wrong.
+// notOffered reports whether err means that the file system does not support an operation, rather
+// than that the operation failed.
 func notOffered(err error) bool {
 	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTTY)
 }
 
-// removeLeftovers removes our own temporary files, and no other's.
+// removeLeftovers removes our own temporary files and leaves all others alone.
 func removeLeftovers(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -237,8 +235,8 @@ func isTemp(name string) bool {
 	return ok && ok2 && number != "" && strings.Trim(number, "0123456789") == ""
 }
 
-// tryWriting does in a folder all that a save does. lacks is what its file system does not
-// offer, and a save can do without.
+// tryWriting performs every step of a save in dir. lacks lists the optional steps that the file
+// system does not support.
 func (d *disk) tryWriting(dir string) (lacks []string, err error) {
 	file, err := d.createTemp(dir)
 	if err != nil {
@@ -255,7 +253,7 @@ func (d *disk) tryWriting(dir string) (lacks []string, err error) {
 	if err = errors.Join(err, file.Close()); err != nil {
 		return nil, err
 	}
-	other := strings.TrimSuffix(file.Name(), tempSuffix) + "0" + tempSuffix // is removed like the first after a crash
+	other := strings.TrimSuffix(file.Name(), tempSuffix) + "0" + tempSuffix // also cleaned up after a crash
 	if err := d.rename(file.Name(), other); err != nil {
 		return nil, err
 	}

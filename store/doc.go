@@ -1,9 +1,9 @@
-// Package store keeps rooms. Two implementations of [room.Storage] come with Weft:
+// Package store provides two implementations of [room.Storage]:
 //
-//   - [Memory] keeps them as long as the process lives, at no cost.
-//   - [File] keeps each room as one JSON file in a folder, in the format of the
-//     published server, so that the folder of such a server opens as it is.
+//   - [Memory] keeps rooms for the life of the process, at no cost.
+//   - [File] keeps each room as a JSON file in a folder. It uses the published server's format, so
+//     that server's folder can be opened as is.
 //
-// Any type with Load and Save is another storage. Package storetest holds the suite
-// that all of them pass; run it on yours.
+// Any type with Load and Save methods can be a storage. Package storetest has the conformance
+// suite; run it on yours.
 package store

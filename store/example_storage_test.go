@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/store/storetest"
 )
 
-// What the example shows is a storage to rely on.
+// The example's storage passes the conformance suite.
 func TestCustomStorageOfTheExample(t *testing.T) {
 	storetest.Run(t, func(*testing.T) room.Storage { return new(texts) })
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// texts is a custom storage: any place that keeps text by a key will do.
+// texts is a custom storage. Any key-value store will do.
 type texts struct{ byRoom sync.Map }
 
 func (s *texts) Load(ctx context.Context, id string) (*room.Snapshot, error) {
-	if err := ctx.Err(); err != nil { // who asks has given up
+	if err := ctx.Err(); err != nil { // the caller has given up
 		return nil, err
 	}
 	text, ok := s.byRoom.Load(id)

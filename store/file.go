@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Errors of [File], besides those of the file system and [room.ErrBadSnapshot].
+// Errors returned by [File], in addition to file system errors and [room.ErrBadSnapshot].
 var (
 	// ErrInUse: another process, or another File, uses the folder.
 	ErrInUse = errors.New("another process is using it")
@@ -28,54 +28,48 @@ var (
 
 var errLocked = errors.New("locked")
 
-// File keeps each room in a JSON file of its own, in one folder. Make it with
-// [NewFile]. It is safe for concurrent use.
+// File stores each room in its own JSON file, all in one folder. Create one with [NewFile]. It is
+// safe for concurrent use.
 //
 // # Names
 //
-// A room's file is its id with ".json", as the published server has it, so that
-// the folder of such a server opens as it is. Bytes that mean something to a
-// file system are escaped, each as % and two hexadecimal digits: the separators
-// and reserved characters % / \ : * ? " < > |, control characters, what is not
-// UTF-8, a dot at the beginning, and the first letter of a name that is a
-// device on Windows. An id whose file name would have more than 255 bytes is
-// cut and ends in %~ and its SHA-256; its file begins with a member that has the whole name. Two ids never have the same name, and no
-// id leads out of the folder.
+// A room's file name is its id plus ".json", as with the published server, so that server's folder
+// can be opened as is. Bytes that are special to a file system are escaped as % and two hexadecimal
+// digits: the separators and reserved characters % / \ : * ? " < > |, control characters, invalid
+// UTF-8, a leading dot, and the first letter of a Windows device name. A name that would exceed 255
+// bytes is truncated and ends in %~ and the id's SHA-256; the file then starts with a member that
+// holds the full name. Two ids never share a name, and no id leads out of the folder.
 //
-// The published server escapes nothing, so that what looks escaped in a folder that it has
-// filled is the id itself: team%2Fsketch.json is of the room team%2Fsketch, and not of team/sketch. When
-// a File opens a folder for the first time (there is no .weft.lock in it) it gives such files the names
-// that it would. The file .weft.renamed lists them.
+// The published server escapes nothing, so in its folders a name that looks escaped is the literal
+// id: team%2Fsketch.json belongs to the room team%2Fsketch, not team/sketch. The first time a File
+// opens a folder (when there is no .weft.lock), it renames such files to its own scheme and lists
+// them in .weft.renamed.
 //
-// If a room whose id needs escaping has no file yet, the name under which the
-// published server would have kept it is tried too, provided that it is in the
-// folder itself and could not be another room's; the next save goes to the
-// escaped name and leaves the old file where it is. An id with a slash led the
-// published server out of its folder or into one below; such a file is not
-// looked for. Move it.
+// If a room whose id needs escaping has no file yet, File also tries the name that the published
+// server would have used, provided that it is directly in the folder and cannot belong to another
+// room. The next save uses the escaped name and leaves the old file in place. For an id with a
+// slash, the published server wrote outside its folder or into a subfolder. File does not look
+// there, so move such files yourself.
 //
-// A file system that ignores case or Unicode normalization (the usual ones of
-// macOS and Windows; not those of Linux) gives ids that differ only by it the
-// same file. File does nothing about that: there, hand out ids of one case.
+// On a file system that ignores case or Unicode normalization (the usual ones on macOS and Windows,
+// but not on Linux), ids that differ only in that way share a file. File does not prevent this, so
+// use single-case ids there.
 //
 // # After a crash
 //
-// A File that was not closed may have had rooms whose last changes were not saved, or
-// that were not saved at all. The next File on the folder tells so of each room that it loads and that was
-// not saved since, and of each that has no file: see [room.Forgotten].
+// If a File was not closed, rooms may have lost their last changes or may never have been saved.
+// The next File on the folder reports this when it loads a room that has not been saved since or
+// has no file: see [room.Forgotten].
 //
 // # Guarantees
 //
-// A save writes a temporary file, syncs it, renames it over the room's file,
-// and syncs the folder. Whatever fails, and whenever the machine stops, the
-// file holds one whole snapshot, the old one or the new. Files have mode 0600
-// and folders that NewFile creates 0700, for documents are nobody else's
-// business; an existing folder keeps its mode. Nothing but ordinary files is read, none of more
-// than 2 GiB.
+// A save writes a temporary file, syncs it, renames it over the room's file, and syncs the folder.
+// Whatever fails, and whenever the machine stops, the file holds one complete snapshot, either the
+// old or the new. Documents are private, so files have mode 0600 and folders created by NewFile
+// have mode 0700. An existing folder keeps its mode. Only regular files of at most 2 GiB are read.
 //
-// One process at a time may use a folder: NewFile locks the file .weft.lock in
-// it, by flock, and says in it whether the folder is in use. On systems without flock (Windows among them) there is no such
-// guard.
+// Only one process may use a folder at a time. NewFile locks .weft.lock with flock and records in
+// it that the folder is in use. Systems without flock, including Windows, have no such protection.
 type File struct {
 	// fixed after construction
 	dir   string
@@ -83,7 +77,7 @@ type File struct {
 	lock  *os.File
 	disk  disk
 	spare spare
-	// crashed is when the folder was last found to be left in use; zero: never.
+	// crashed is when a crash was last detected in this folder. Zero means never.
 	crashed time.Time
 
 	notes []string // see Notes
@@ -96,19 +90,19 @@ type File struct {
 	mu      sync.Mutex
 	closed  bool
 	unsaved map[string]bool // rooms whose last save has failed
-	lost    bool            // there were changes that Save was not called with
+	lost    bool            // some changes were never passed to Save
 }
 
-// HasSpace is that of [room.Spacious]: a twentieth of the disk stays free for the rooms that there are.
+// HasSpace implements [room.Spacious]. It keeps 5% of the disk free for existing rooms.
 func (s *File) HasSpace(bytes int64) bool {
 	free, all := spaceIn(s.dir)
 	return all == 0 || free-bytes >= all/20
 }
 
-// NewFile opens a folder of rooms, which it creates if need be, locks it, makes
-// sure that files can be written there, and removes the temporary files that a
-// process which ended in mid-save has left. The errors are sentences that name
-// the folder; one wraps [ErrInUse]. The caller must close the File.
+// NewFile opens a folder of rooms, creating it if necessary. It locks the folder, checks that it is
+// writable, and removes temporary files left by a process that died during a save. Errors are
+// sentences that name the folder, and wrap [ErrInUse] if it is already locked. The caller must
+// close the File.
 func NewFile(dir string) (*File, error) {
 	if dir == "" {
 		return nil, errors.New("the data folder has no name")
@@ -119,7 +113,7 @@ func NewFile(dir string) (*File, error) {
 	if err := f.open(); err != nil {
 		f.spare.close()
 		if f.lock != nil {
-			_ = f.lock.Close() // the first error tells more
+			_ = f.lock.Close() // the first error is more useful
 		}
 		return nil, err
 	}
@@ -164,14 +158,13 @@ func (f *File) open() (err error) {
 	return f.beginUse()
 }
 
-// Notes says what an operator should know of the folder, a sentence each: what its file system
-// does not offer, and which files of the published server have been renamed.
+// Notes returns one-sentence notes for the operator: features that the folder's file system lacks,
+// and files of the published server that were renamed.
 func (f *File) Notes() []string { return f.notes }
 
-// Close waits for the loads and saves under way, bounded by their contexts, and
-// lets others use the folder. That is no crash, unless the last save of a room has
-// failed; see also [File.NotAllSaved]. Afterwards the File's methods fail with
-// [ErrClosed]; Close itself may be called again.
+// Close waits for loads and saves in progress, bounded by their contexts, and unlocks the folder.
+// The shutdown counts as clean unless a room's last save failed; see also [File.NotAllSaved].
+// Afterwards the File's methods fail with [ErrClosed], but Close may be called again.
 func (f *File) Close() error {
 	f.mu.Lock()
 	closed := f.closed
@@ -199,8 +192,7 @@ func (f *File) begin(ctx context.Context) error {
 	return nil
 }
 
-// checkFolder keeps a folder that was unmounted from looking like one without
-// rooms.
+// checkFolder keeps an unmounted folder from being mistaken for an empty one.
 func (f *File) checkFolder() error {
 	now, err := os.Stat(f.dir)
 	if err == nil && os.SameFile(f.info, now) {
@@ -209,11 +201,10 @@ func (f *File) checkFolder() error {
 	return fmt.Errorf("the data folder %q: %w", f.dir, ErrFolderGone)
 }
 
-// Load reads a room's file; nil and no error means that there is none. After a crash, an empty
-// snapshot means the same; it says that there may have been one. A file
-// that cannot be understood, an empty one included, is an error that names it
-// and wraps [room.ErrBadSnapshot]; one that cannot be read is an error too. The
-// file stays as it is.
+// Load reads a room's file. If there is none it returns nil, nil or, after a crash, an empty
+// snapshot that indicates the room may have existed. For a malformed or empty file, the error names
+// the file and wraps [room.ErrBadSnapshot]. An unreadable file is also an error. The file is never
+// modified.
 func (f *File) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	if err := f.begin(ctx); err != nil {
 		return nil, err
@@ -263,14 +254,12 @@ func (f *File) StoredSize(id string) int64 {
 	return 0
 }
 
-// Save puts the snapshot in place of the room's file. Saves of one room happen
-// one at a time in the order of the calls, so that the last call is the one
-// that stays; different rooms do not wait for each other. The context is looked
-// at between steps, and no part of a save goes on after Save has returned.
+// Save replaces the room's file with the snapshot. Saves of one room run one at a time in call
+// order, so the last call wins. Different rooms do not wait for each other. The context is checked
+// between steps, and no work continues after Save returns.
 //
-// After an error the old file is whole and in its place, but for one case: if
-// only the folder could not be synced, the new file is in its place and might
-// not survive a power failure.
+// On error the old file is intact, with one exception: if only the folder sync failed, the new file
+// is in place but might not survive a power failure.
 func (f *File) Save(ctx context.Context, id string, s *room.Snapshot) (err error) {
 	defer func() { f.noteSaved(id, err) }()
 	if err := f.begin(ctx); err != nil {
@@ -289,7 +278,7 @@ func (f *File) Save(ctx context.Context, id string, s *room.Snapshot) (err error
 		return fmt.Errorf("%s is not saved: %w", path, err)
 	}
 	f.rooms.add(id)
-	if err := f.disk.syncFolder(f.dir); err != nil && !notOffered(err) { // that, Notes has told
+	if err := f.disk.syncFolder(f.dir); err != nil && !notOffered(err) { // Notes already reports missing support
 		return fmt.Errorf("%s is written, but might not survive a power failure: %w", path, err)
 	}
 	return nil

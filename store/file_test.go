@@ -30,7 +30,7 @@ func newFile(t *testing.T, dir string) *File {
 	return f
 }
 
-// snapshot is a small one; n is its timestamp.
+// snapshot returns a small snapshot with timestamp n.
 func snapshot(t *testing.T, n int) *room.Snapshot {
 	t.Helper()
 	s, err := room.ParseSnapshot([]byte(text(n)))
@@ -65,7 +65,7 @@ func wantLoaded(t *testing.T, f *File, id string, n int) {
 	}
 }
 
-// listing is what a folder has, but for the lock.
+// listing returns a folder's files, except for the lock file.
 func listing(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -112,8 +112,8 @@ func TestFileOpensPublishedFolder(t *testing.T) {
 		if err != nil || s == nil {
 			t.Fatalf("room %q: %v, %v", id, s, err)
 		}
-		// The keys and fields have an order already in which nothing moves, and
-		// there is no room for another spelling, so the text is the same.
+		// The keys and fields are already in output order and have only one spelling, so the text
+		// is identical.
 		if got, err := s.MarshalJSON(); err != nil || string(got) != before[id+".json"] {
 			t.Errorf("room %q is %s, %v; want %s", id, got, err, before[id+".json"])
 		}
@@ -124,7 +124,7 @@ func TestFileOpensPublishedFolder(t *testing.T) {
 	if s, err := f.Load(t.Context(), "room-2"); s != nil || err != nil {
 		t.Errorf("a room that is not there: %v, %v", s, err)
 	}
-	wantListing(t, dir, before) // its temporary file too: that is not ours
+	wantListing(t, dir, before) // including its temporary file, which is not ours
 }
 
 func TestFileReadsPublishedNames(t *testing.T) {
@@ -137,7 +137,7 @@ func TestFileReadsPublishedNames(t *testing.T) {
 		put(t, dir, id+".json", text(i))
 	}
 	put(t, dir, "%2Fetc.json", text(99)) // our name for /etc
-	put(t, dir, lockName, "{}")          // since this has been our folder
+	put(t, dir, lockName, "{}")          // marks the folder as already ours
 	f := newFile(t, dir)
 	for i, id := range ids {
 		wantLoaded(t, f, id, i)
@@ -203,7 +203,7 @@ func TestFileRefusesUnreadableFiles(t *testing.T) {
 	if s != nil || err == nil || errors.Is(err, room.ErrBadSnapshot) || !strings.Contains(err.Error(), "folder.json") {
 		t.Errorf("a folder: %v, %v", s, err)
 	}
-	// Root may read everything, so the permission is refused here.
+	// Root can read everything, so fake the permission error.
 	f.disk.read = func(_ context.Context, path string) ([]byte, error) {
 		return nil, &fs.PathError{Op: "open", Path: path, Err: fs.ErrPermission}
 	}
@@ -248,12 +248,12 @@ func TestNewFileRemovesOnlyItsLeftovers(t *testing.T) {
 		put(t, dir, name, name)
 	}
 	put(t, dir, ".weft-123.tmp", `{"timestamp":`)
-	put(t, dir, lockName, "{}") // it is not the first process here
+	put(t, dir, lockName, "{}") // the folder has been used before
 	put(t, dir, ".weft-0987654321.tmp", "")
 	if err := os.Mkdir(filepath.Join(dir, ".weft-5.tmp"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	// What a crash leaves is what createTemp makes.
+	// A crash leaves behind a file made by createTemp.
 	temp, err := osDisk.createTemp(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -284,7 +284,7 @@ func TestNewFileLocks(t *testing.T) {
 		}
 	}
 	wantListing(t, f.dir, map[string]string{".weft-1.tmp": "being written"})
-	save(t, f, "room", 1) // it does not matter to the first
+	save(t, f, "room", 1) // the first File is unaffected
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -306,7 +306,7 @@ func TestNewFileErrors(t *testing.T) {
 			t.Fatal(err)
 		}
 		bad[readOnly] = "cannot be written"
-	} else if runtime.GOOS == "linux" { // one that not even root can write
+	} else if runtime.GOOS == "linux" { // not even root can write here
 		bad["/proc"] = "cannot be written"
 	}
 	for path, want := range bad {
@@ -334,7 +334,7 @@ func TestFileNoticesAnotherFolder(t *testing.T) {
 		}
 	}
 	check()
-	if err := os.Mkdir(dir, 0o700); err != nil { // as an unmounted one looks
+	if err := os.Mkdir(dir, 0o700); err != nil { // like an unmounted folder
 		t.Fatal(err)
 	}
 	check()
@@ -366,8 +366,8 @@ func TestFileClosed(t *testing.T) {
 	wantListing(t, f.dir, map[string]string{"room.json": text(1)})
 }
 
-// FuzzFileRoomID saves and loads a room of any id in a folder where a file of
-// any name and content lies.
+// FuzzFileRoomID saves and loads a room with an arbitrary id in a folder that holds a file with an
+// arbitrary name and content.
 func FuzzFileRoomID(f *testing.F) {
 	f.Add("room", "room.json", []byte(text(1)))
 	f.Add("../x", "x.json", []byte("{}"))

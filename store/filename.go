@@ -11,15 +11,15 @@ import (
 
 const (
 	extension = ".json"
-	// longestName is what file systems take, in bytes.
+	// longestName is the longest name that file systems accept, in bytes.
 	longestName = 255
-	// marker begins what no escape begins: after a % there are otherwise two
-	// hexadecimal digits, since a % in an id is escaped itself.
+	// marker cannot be confused with an escape. Any other % is followed by two hexadecimal digits,
+	// since a % in an id is itself escaped.
 	marker = "%~"
 )
 
-// fileName is the name of a room's file: one path element that begins with no
-// dot. Different ids have different names.
+// fileName returns the name of a room's file: a single path element without a leading dot.
+// Different ids have different names.
 func fileName(id string) string {
 	if id == "" {
 		return marker + extension
@@ -33,9 +33,8 @@ func fileName(id string) string {
 	return stem + extension
 }
 
-// escape writes what may mean something to a file system, or to a person
-// looking at a listing, as % and two digits for each byte. Since the extension
-// follows, a dot or a space at the end means nothing.
+// escape percent-encodes bytes that are special to a file system or could mislead someone reading a
+// listing. A trailing dot or space is harmless, since the extension follows.
 func escape(id string) string {
 	device := isDevice(id)
 	var b strings.Builder
@@ -58,8 +57,8 @@ func escape(id string) string {
 	return b.String()
 }
 
-// cut returns the longest beginning of an escaped text that has at most most
-// bytes and splits neither an escape nor a character.
+// cut returns the longest prefix of an escaped name that fits in most bytes and splits neither an
+// escape nor a character.
 func cut(stem string, most int) string {
 	end := most
 	for !utf8.RuneStart(stem[end]) {
@@ -71,8 +70,8 @@ func cut(stem string, most int) string {
 	return stem[:end]
 }
 
-// isDevice reports whether Windows takes a file of that name for a device,
-// which it does whatever the extension.
+// isDevice reports whether Windows treats the name as a device, which it does regardless of the
+// extension.
 func isDevice(id string) bool {
 	base, _, _ := strings.Cut(id, ".")
 	base = strings.ToUpper(strings.TrimRight(base, " "))
@@ -87,22 +86,21 @@ func isDevice(id string) bool {
 	return ok && utf8.RuneCountInString(port) == 1 && strings.ContainsAny(port, "0123456789¹²³")
 }
 
-// publishedName is the name under which the published server kept a room, if
-// that differs from fileName, lies in the folder itself, and is not the name of
-// another room's file; otherwise it is empty.
+// publishedName returns the file name that the published server used for a room. It returns "" if
+// that name equals fileName, is not directly in the folder, or could belong to another room.
 func publishedName(id string) string {
 	name := id + extension
 	switch {
 	case name == fileName(id), len(name) > longestName, strings.ContainsAny(id, "/\x00"), mayBeEscaped(id):
 		return ""
-	case filepath.Separator == '\\': // there : and \ would have meant another place
+	case filepath.Separator == '\\': // on Windows, : and \ would point elsewhere
 		return ""
 	}
 	return name
 }
 
-// mayBeEscaped reports whether a text that contains a % might come from
-// fileName, or on some file systems lead to what does.
+// mayBeEscaped reports whether stem contains a % and could be a name produced by fileName, or an
+// alias of one on some file systems.
 func mayBeEscaped(stem string) bool {
 	isDigit := func(c byte) bool { return strings.IndexByte("0123456789ABCDEFabcdef", c) >= 0 }
 	parts := strings.Split(stem, "%")

@@ -12,7 +12,7 @@ import (
 func TestFileName(t *testing.T) {
 	x := strings.Repeat("x", 250)
 	for id, want := range map[string]string{
-		// As the published server has them.
+		// Same as the published server.
 		"room-1": "room-1.json", "My Room": "My Room.json", "日本": "日本.json", "😀": "😀.json", "a.b": "a.b.json",
 		"a_b~c+d=e,f;g@h!(i)[j]{k}&'$#^`": "a_b~c+d=e,f;g@h!(i)[j]{k}&'$#^`.json", "-rf": "-rf.json",
 		"room.json": "room.json.json", "room.": "room..json", "room ": "room .json", " ": " .json", "\ufffd": "\ufffd.json",
@@ -20,7 +20,7 @@ func TestFileName(t *testing.T) {
 		// Out of the folder, or into another.
 		"../x": "%2E.%2Fx.json", "..": "%2E..json", ".": "%2E.json", "a/b": "a%2Fb.json", "/": "%2F.json", `..\x`: `%2E.%5Cx.json`,
 		"a:b": "a%3Ab.json", "C:/x": "C%3A%2Fx.json",
-		// What no name may contain somewhere.
+		// Not allowed in file names on some systems.
 		"": "%~.json", "\x00": "%00.json", "a\nb": "a%0Ab.json", "\x7f": "%7F.json", "\u0085": "%C2%85.json", `*?"<>|`: "%2A%3F%22%3C%3E%7C.json",
 		"\xff": "%FF.json", "é\xc3": "é%C3.json",
 		// Like an escape, or like a file of ours.
@@ -52,7 +52,7 @@ func TestFileNameOfLongID(t *testing.T) {
 			t.Errorf("%.20q… of %d bytes: %s", id, len(id), got)
 		}
 	}
-	// The hash is a promise too: later versions must find the file.
+	// The hash must stay stable, so that later versions find the file.
 	const sum = "90d738c31c5ee1241cbcd2ff3d4aa1257ba5b7d717c545c397d37dc060ecf7ff" // by sha256sum
 	if got := fileName(x + "x"); got != x[:184]+marker+sum+extension {
 		t.Errorf("the name of a long id has become %s", got)
@@ -93,7 +93,7 @@ func FuzzFileName(f *testing.F) {
 		case isTemp(name) || name == lockName:
 			t.Errorf("%q is a file of ours: %q", a, name)
 		}
-		// What is not hashed can be read back, so no two ids share it.
+		// An unhashed name can be decoded, so no two ids share it.
 		if !strings.Contains(stem, marker) {
 			if back, err := url.PathUnescape(stem); err != nil || back != a {
 				t.Errorf("%q: %q means %q, %v", a, name, back, err)
@@ -104,7 +104,7 @@ func FuzzFileName(f *testing.F) {
 		if a != b && name == fileName(b) {
 			t.Errorf("%q and %q are both %q", a, b, name)
 		}
-		// What the published server called a is not what we call another.
+		// The published server's name for a must not be our name for another room.
 		if old := publishedName(a); old != "" {
 			if back, err := url.PathUnescape(strings.TrimSuffix(old, extension)); err == nil && back != a && fileName(back) == old {
 				t.Errorf("the old name of %q is that of %q: %q", a, back, old)

@@ -15,21 +15,22 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Folder is a folder of rooms that is only read: one that a [File] has used, or one of the published server. Make it
-// with [OpenFolder]. Nothing in the folder is changed, not even its files' names, and it may be on a disk that cannot be written.
+// Folder is a read-only view of a folder of rooms written by a [File] or by the published server.
+// Create one with [OpenFolder]. It changes nothing in the folder, not even file names, and works on
+// a read-only disk.
 //
-// In a folder of the published server a file's name without ".json" is the room's id. There it may also
-// lie in a folder below, which stands for what the id has before a slash.
+// In a published server's folder, a room's id is the file name without ".json". A file may also be
+// in a subfolder, which supplies the part of the id before a slash.
 type Folder struct {
 	dir       string
 	lock      *os.File          // nil: no File has ever used the folder
-	files     map[string]string // by the rooms' ids, relative to dir
-	unsettled bool              // the process that used it has not closed it
-	crashed   time.Time         // when that was last found; zero: never
+	files     map[string]string // room id to path, relative to dir
+	unsettled bool              // the last process did not close the folder
+	crashed   time.Time         // when a crash was last detected; zero: never
 }
 
-// OpenFolder opens a folder, and keeps every File from it until the Folder is closed. The errors are sentences
-// that name the folder; one wraps [ErrInUse].
+// OpenFolder opens a folder and locks out any File until the Folder is closed. Errors are sentences
+// that name the folder, and wrap [ErrInUse] if it is already locked.
 func OpenFolder(dir string) (*Folder, error) {
 	f := &Folder{dir: dir}
 	if err := f.open(); err != nil {
@@ -53,7 +54,7 @@ func (f *Folder) open() error {
 	} else if err != nil && !notOffered(err) {
 		return err
 	}
-	if info.Size() == 0 { // the first File has not got as far as to rename anything, or not everything
+	if info.Size() == 0 { // the first File stopped before or during the renaming
 		f.files, err = publishedFiles(f.dir)
 		return err
 	}
@@ -69,7 +70,7 @@ func (f *Folder) open() error {
 	return err
 }
 
-// savedFiles returns the names of the rooms' files in a folder that a File has used, by the rooms' ids.
+// savedFiles maps room ids to file names in a folder that a File has used.
 func savedFiles(dir string) (map[string]string, error) {
 	entries, err := os.ReadDir(dir)
 	files := make(map[string]string, len(entries))
@@ -82,7 +83,7 @@ func savedFiles(dir string) (map[string]string, error) {
 	return files, err
 }
 
-// publishedFiles returns the names of the rooms' files in a folder of the published server.
+// publishedFiles maps room ids to file names in a published server's folder.
 func publishedFiles(dir string) (map[string]string, error) {
 	files := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
@@ -102,15 +103,15 @@ func publishedFiles(dir string) (map[string]string, error) {
 	return files, err
 }
 
-// Rooms lists the ids of the rooms, sorted byte by byte, with those that were deleted.
+// Rooms lists the room ids in byte order, including deleted rooms.
 func (f *Folder) Rooms() []string { return slices.Sorted(maps.Keys(f.files)) }
 
-// NotAllSaved reports whether the folder was left by a process that had not saved all rooms, or
-// could not say so.
+// NotAllSaved reports whether the last process exited without saving all rooms, or without
+// recording that it had.
 func (f *Folder) NotAllSaved() bool { return f.unsettled }
 
-// Load reads a room. The errors name the file, and are those of [File.Load]; nil and no error means that there is no such room, or
-// that it was deleted.
+// Load reads a room. It returns nil, nil if the room does not exist or was deleted. Errors name the
+// file and are the same as for [File.Load].
 func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	name, ok := f.files[id]
 	if !ok {
@@ -135,7 +136,7 @@ func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	return s, nil
 }
 
-// Close lets others use the folder.
+// Close unlocks the folder.
 func (f *Folder) Close() error {
 	if f.lock == nil {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// ids that file names cannot have as they are, in order.
+// oddIDs are ids that cannot be used directly as file names, sorted.
 var oddIDs = []string{"", ".hidden", "100%", "CON", "a room", "a/b", "a:b", "b%2Fc", "b%~", strings.Repeat("long/", 100), strings.Repeat("long/", 100) + "er", "\xff"}
 
 func TestFolder(t *testing.T) {
@@ -30,7 +30,7 @@ func TestFolder(t *testing.T) {
 	wantRooms(t, dir, oddIDs)
 }
 
-// Of the published server, names are ids, whatever they look like, and they stay.
+// In a published server's folder, file names are literal ids and are left unchanged.
 func TestFolderOfThePublishedServer(t *testing.T) {
 	dir := t.TempDir()
 	files := []string{"a%2Fb.json", "team/sketch.json", "a:b.json", "x.json.5f1c.tmp", ".trash/x.json"}
@@ -54,7 +54,7 @@ func TestFolderOfThePublishedServer(t *testing.T) {
 	}
 }
 
-// What is read from the folder of a process that has not closed it goes on as after a crash, wherever it is brought.
+// Rooms read from a folder that was not closed behave as after a crash, wherever they are imported.
 func TestFolderThatWasNotClosed(t *testing.T) {
 	dir := t.TempDir()
 	f := newFile(t, dir)

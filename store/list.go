@@ -19,10 +19,10 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// lookAgain is after how long a folder is read anew for a list, since somebody may have put a file there.
+// lookAgain is how long a folder listing is cached. Files may be added from outside.
 const lookAgain = 5 * time.Second
 
-// roomList is which rooms a folder has, from the first time that somebody wants to know.
+// roomList caches the rooms in a folder. It is filled on first use.
 type roomList struct {
 	mu   sync.Mutex
 	read time.Time // when the folder was last read; zero: never
@@ -30,8 +30,8 @@ type roomList struct {
 	long map[string]string
 }
 
-// ListRooms is that of [room.Lister]. A room whose name was cut is listed once this version has saved it.
-// Errors are those of [File.Load].
+// ListRooms implements [room.Lister]. A room with a truncated file name is listed once this version
+// has saved it. Errors are the same as for [File.Load].
 func (f *File) ListRooms(ctx context.Context, prefix, after string, limit int) ([]room.Stored, error) {
 	if err := f.begin(ctx); err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (f *File) ListRooms(ctx context.Context, prefix, after string, limit int) (
 			if err := ctx.Err(); err != nil {
 				return nil, err
 			}
-			if info := f.stat(id); info != nil { // else somebody has removed it
+			if info := f.stat(id); info != nil { // otherwise it has been removed
 				rooms = append(rooms, room.Stored{ID: id, Changed: info.ModTime()})
 			}
 		}
@@ -62,7 +62,7 @@ func (f *File) ListRooms(ctx context.Context, prefix, after string, limit int) (
 	return rooms, nil
 }
 
-// stat returns what the file system says of a room's file, nil if there is none.
+// stat returns the info for a room's file, or nil if there is none.
 func (f *File) stat(id string) fs.FileInfo {
 	for _, name := range []string{fileName(id), publishedName(id)} {
 		if name == "" {
@@ -75,7 +75,7 @@ func (f *File) stat(id string) fs.FileInfo {
 	return nil
 }
 
-// next returns at most so many ids that begin with a prefix and come after another.
+// next returns up to most ids that start with prefix and are greater than after.
 func (l *roomList) next(dir, prefix, after string, most int) ([]string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -95,7 +95,7 @@ func (l *roomList) next(dir, prefix, after string, most int) ([]string, error) {
 	return slices.Clone(l.ids[from:to]), nil
 }
 
-// add notes a room that was saved.
+// add records a room that was saved.
 func (l *roomList) add(id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,7 +135,7 @@ func (l *roomList) readFolder(dir string) error {
 	return nil
 }
 
-// roomOf is whose file a name is of, if any's.
+// roomOf returns the id of the room that a file belongs to, if any.
 func roomOf(dir, name string) (id string, ok bool) {
 	stem, ok := strings.CutSuffix(name, extension)
 	if !ok {
@@ -150,19 +150,20 @@ func roomOf(dir, name string) (id string, ok bool) {
 	return stem, publishedName(stem) == name
 }
 
-// isCut reports whether a file's name is not all of the room's id.
+// isCut reports whether a file name holds a truncated id.
 func isCut(name string) bool { return strings.LastIndex(name, marker) > 0 }
 
-// A file whose name was cut begins with the whole name, which no other version of Weft and no published server heeds.
+// A file with a truncated name starts with the full name. Other Weft versions and the published
+// server ignore this member.
 const nameMember = `{"file":"`
 
-// named is what is saved of a room whose name was cut.
+// named is the file content for a room with a truncated name.
 type named struct {
-	stem string // in which nothing needs escaping in JSON
+	stem string // needs no JSON escaping
 	s    io.WriterTo
 }
 
-// withName returns what is written into the file of a room.
+// withName returns the content to write to a room's file.
 func withName(id string, s *room.Snapshot) io.WriterTo {
 	if isCut(fileName(id)) {
 		return named{escape(id), s}

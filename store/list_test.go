@@ -27,14 +27,14 @@ func listed(t *testing.T, f *File, prefix string) map[string]time.Time {
 	return changed
 }
 
-// What somebody has put there counts, by the name that it has had with the published server, too.
+// Files added from outside are listed, including those with the published server's names.
 func TestFileListsWhatLiesThere(t *testing.T) {
 	dir := t.TempDir()
 	long := strings.Repeat("long/", 100)
 	at := time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
 	for name, content := range map[string]string{
 		"plain.json": text(1), ".hidden.json": text(1), "a:b.json": text(1), "50% off.json": text(1),
-		"notes.txt": "", ".weft.renamed": "", fileName(long): text(1), // as an earlier version has saved it
+		"notes.txt": "", ".weft.renamed": "", fileName(long): text(1), // as saved by an earlier version
 	} {
 		path := filepath.Join(dir, name)
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {

@@ -12,8 +12,8 @@ import (
 // of a pipe.
 const carefully = syscall.O_NOFOLLOW | syscall.O_NONBLOCK
 
-// lock locks an open file until it is closed, by whatever ends the process
-// too. The error is errLocked if someone else has it.
+// lock locks an open file until it is closed or the process exits for any reason. It returns
+// errLocked if the lock is already held.
 func lock(file *os.File) error {
 	for {
 		err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)

@@ -11,14 +11,12 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Memory keeps rooms in memory, for tests and for rooms that need not outlive
-// the process. The zero value is an empty store, ready for use and safe for
-// concurrent use. It holds every room that was ever saved in it: nothing but
-// their number bounds it.
+// Memory keeps rooms in memory, for tests and for rooms that need not outlive the process. The zero
+// value is an empty store, ready for use and safe for concurrent use. It retains every room ever
+// saved in it, so it grows with the number of rooms.
 //
-// It keeps the snapshots themselves. They are immutable and share their memory
-// with the live room, so a save costs a map entry whatever the size of the
-// room.
+// It stores the snapshots themselves. They are immutable and share memory with the live room, so a
+// save costs one map entry regardless of the room's size.
 type Memory struct {
 	mu    sync.Mutex
 	rooms map[string]*room.Snapshot
@@ -35,8 +33,7 @@ func (m *Memory) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	return m.rooms[id], nil
 }
 
-// Save keeps the snapshot in place of the room's last. The only error is the
-// context's.
+// Save replaces the room's snapshot. The only error is the context's.
 func (m *Memory) Save(ctx context.Context, id string, s *room.Snapshot) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -50,7 +47,7 @@ func (m *Memory) Save(ctx context.Context, id string, s *room.Snapshot) error {
 	return nil
 }
 
-// ListRooms is that of [room.Lister]. The only error is the context's.
+// ListRooms implements [room.Lister]. The only error is the context's.
 func (m *Memory) ListRooms(ctx context.Context, prefix, after string, limit int) ([]room.Stored, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -60,7 +57,7 @@ func (m *Memory) ListRooms(ctx context.Context, prefix, after string, limit int)
 	return firstRooms(maps.Keys(m.rooms), prefix, after, limit), nil
 }
 
-// firstRooms picks out of all ids what a [room.Lister] returns.
+// firstRooms filters, sorts and limits ids as a [room.Lister] must.
 func firstRooms(ids iter.Seq[string], prefix, after string, limit int) []room.Stored {
 	var list []string
 	for id := range ids {

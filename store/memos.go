@@ -13,17 +13,18 @@ import (
 	"sync"
 )
 
-// memosName is the file of what a folder keeps beside its rooms.
+// memosName is the file that holds a folder's memos.
 const memosName = ".weft.memos"
 
-// memos are small texts by name.
+// memos are small named strings.
 type memos struct {
 	mu      sync.Mutex
-	all     map[string]string // nil: not read yet; never changed
+	all     map[string]string // nil until read; never modified in place
 	changes int
 }
 
-// Memos returns small texts that are kept beside the rooms, by name, and their version; nil if that is the known one.
+// Memos returns the small named strings stored alongside the rooms, and their version. The map is
+// nil if the version equals known.
 func (f *File) Memos(ctx context.Context, known string) (all map[string]string, version string, err error) {
 	if err := f.begin(ctx); err != nil {
 		return nil, "", err
@@ -59,7 +60,8 @@ func (f *File) readMemosLocked(ctx context.Context) error {
 	return nil
 }
 
-// SetMemo keeps a text beside the rooms; an empty one removes the memo. After an error nothing has changed.
+// SetMemo stores a string alongside the rooms. Empty text removes the memo. On error nothing has
+// changed, unless only the folder sync failed.
 func (f *File) SetMemo(ctx context.Context, name, text string) error {
 	if err := f.begin(ctx); err != nil {
 		return err

@@ -155,7 +155,7 @@ func TestSaveFailsToSyncFolder(t *testing.T) {
 	wantListing(t, f.dir, map[string]string{"room.json": text(2)}) // whole, as promised
 }
 
-// TestSaveSteps watches the order on which all safety rests.
+// TestSaveSteps checks the order of steps that crash safety depends on.
 func TestSaveSteps(t *testing.T) {
 	f := newFile(t, t.TempDir())
 	var steps []string
@@ -233,7 +233,7 @@ func TestReadIsCancelled(t *testing.T) {
 	}
 }
 
-// held is a store whose saves stop before they write, each until it is let go.
+// held returns a store in which each save blocks before writing until it is released.
 func held(t *testing.T) (f *File, letGo chan struct{}) {
 	f = newFile(t, t.TempDir())
 	letGo = make(chan struct{})
@@ -247,7 +247,7 @@ func held(t *testing.T) (f *File, letGo chan struct{}) {
 func TestSavesOfARoomAreInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, letGo := held(t)
-		const saves, given = 8, 5 // the caller of the latter gives up
+		const saves, given = 8, 5 // save number given is canceled
 		ctx, giveUp := context.WithCancel(t.Context())
 		errs := make([]error, saves)
 		var all sync.WaitGroup
@@ -259,7 +259,7 @@ func TestSavesOfARoomAreInOrder(t *testing.T) {
 					errs[i] = f.Save(t.Context(), "room", snapshot(t, i))
 				}
 			})
-			synctest.Wait() // it is in the line, or at the disk
+			synctest.Wait() // it is queued or blocked on the disk
 		}
 		giveUp()
 		synctest.Wait()
@@ -302,7 +302,7 @@ func TestRoomsDoNotWaitForEachOther(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		for range rooms { // all of them are at the disk
+		for range rooms { // all are blocked on the disk
 			select {
 			case letGo <- struct{}{}:
 			default:
@@ -350,7 +350,7 @@ func TestCloseWaitsForSaves(t *testing.T) {
 	})
 }
 
-// TestTurnsRace lets contexts end at the moment at which the turn comes.
+// TestTurnsRace cancels contexts just as their turn comes.
 func TestTurnsRace(t *testing.T) {
 	var line turns
 	holders := 0 // guarded by the turn

@@ -2,5 +2,5 @@
 
 package store
 
-// spaceIn knows nothing here: see File.
+// spaceIn is not supported on this platform: see File.
 func spaceIn(string) (free, all int64) { return 0, 0 }

@@ -4,7 +4,7 @@ package store
 
 import "syscall"
 
-// spaceIn is how many bytes are free for this process where a folder is, of how many.
+// spaceIn returns the bytes available to this process on dir's file system, and the total size.
 func spaceIn(dir string) (free, all int64) {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {

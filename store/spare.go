@@ -7,15 +7,14 @@ import (
 	"syscall"
 )
 
-// spare is a descriptor that is kept open for nothing, to be closed when the process
-// has no other left for a save.
+// spare is a reserved file descriptor, released when the process has no other left for a save.
 type spare struct {
 	mu   sync.Mutex
-	file *os.File // nil: lent, or there was none to be had
+	file *os.File // nil if lent out or unavailable
 }
 
-// lend calls open, which opens a file, and once more without the spare descriptor if
-// there was no other. After the file has been closed, [spare.restore] takes it back.
+// lend calls open. If the process is out of descriptors, it releases the spare and calls open
+// again. Once the file is closed, [spare.restore] reclaims the spare.
 func (s *spare) lend(open func() error) error {
 	err := open()
 	if !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
@@ -35,7 +34,7 @@ func (s *spare) restore() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.file == nil {
-		s.file, _ = os.Open(os.DevNull) // it is tried again after the next save
+		s.file, _ = os.Open(os.DevNull) // retried after the next save
 	}
 }
 
@@ -48,7 +47,7 @@ func (s *spare) close() {
 	}
 }
 
-// with returns d with a spare descriptor for what a save opens.
+// with returns a copy of d whose saves can fall back on the spare descriptor.
 func (d disk) with(s *spare) disk {
 	createTemp, syncFolder := d.createTemp, d.syncFolder
 	d.createTemp = func(dir string) (file tempFile, err error) {

@@ -15,7 +15,7 @@ func TestSavesWithoutAFreeDescriptor(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	full := func() error { // unless the spare one was given up
+	full := func() error { // fails unless the spare was released
 		if f.spare.file != nil {
 			return &os.PathError{Op: "open", Path: "x", Err: syscall.EMFILE}
 		}

@@ -15,22 +15,21 @@ import (
 )
 
 const (
-	// renamedName is the list of what takeOver has renamed.
+	// renamedName is the file that lists takeOver's renames.
 	renamedName = ".weft.renamed"
-	// mostNoted is how many of them Notes names.
+	// mostNoted is how many renames Notes reports individually.
 	mostNoted = 20
 )
 
-// renaming is a line of that list.
+// renaming is a line of the renamedName file.
 type renaming struct {
 	From string `json:"from"`
 	To   string `json:"to"`
 }
 
-// takeOver gives the files of a folder that the published server has filled the names that they
-// need: see File. The list is there before the first is renamed, so that a process
-// that ends in between can go on. To undo it, rename them back from the end of the list to its
-// beginning, and remove the list and the lock file.
+// takeOver renames the files in a published server's folder to File's naming scheme. The list is
+// written before the first rename, so an interrupted run can be resumed. To undo it, reverse the
+// renames from last to first, then remove the list and the lock file.
 func (f *File) takeOver() error {
 	path := filepath.Join(f.dir, renamedName)
 	list, err := readRenamings(path)
@@ -45,7 +44,8 @@ func (f *File) takeOver() error {
 	}
 	for n, r := range list {
 		from, to := filepath.Join(f.dir, r.From), filepath.Join(f.dir, r.To)
-		// Whatever was there has been renamed before, so this is done if it is there.
+		// Any earlier file with the target name was renamed first, so if the target exists, this
+		// rename is done.
 		if _, err := os.Lstat(to); errors.Is(err, fs.ErrNotExist) {
 			err = f.disk.rename(from, to)
 			if err != nil {
@@ -67,8 +67,8 @@ func (f *File) takeOver() error {
 	return nil
 }
 
-// findRenamings lists the files whose names look escaped. A new name is longer than the old one,
-// and may be another's old one, so the longest come first.
+// findRenamings lists the files whose names look escaped. A new name is longer than the old one and
+// may equal another file's old name, so the longest come first.
 func findRenamings(dir string) (list []renaming, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

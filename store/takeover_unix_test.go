@@ -10,13 +10,14 @@ import (
 	"testing"
 )
 
-// published are files of the published server, whose rooms are called what the files are. The
-// first three would get each other's names.
+// published lists files of the published server, whose names are the room ids. When escaped, the
+// first three would take each other's names.
 var published = []string{"100%", "100%25", "100%2525", "team%2Fsketch", "a%3ab", "%~", "plain"}
 
-// An app that encodes the ids of its rooms finds them again, and nobody finds another's.
+// An app that percent-encodes its room ids finds its rooms again, and no id maps to another room's
+// file.
 func TestPublishedFolderIsTakenOver(t *testing.T) {
-	for stops := range 8 { // the process ends after so many renamings
+	for stops := range 8 { // the process dies after this many renames
 		dir := t.TempDir()
 		for i, id := range published {
 			put(t, dir, id+extension, text(i))
@@ -58,7 +59,7 @@ func TestPublishedFolderIsTakenOver(t *testing.T) {
 		if err := f.Close(); err != nil {
 			t.Fatal(err)
 		}
-		again := newFile(t, dir) // it has been ours
+		again := newFile(t, dir) // already taken over
 		if len(again.Notes()) != 0 {
 			t.Errorf("again: %q", again.Notes())
 		}
@@ -88,7 +89,7 @@ func TestNothingButFilesIsRead(t *testing.T) {
 	if s, err := f.Load(t.Context(), "large"); s != nil || !errors.Is(err, errTooLarge) {
 		t.Errorf("large: %v, %v", s, err)
 	}
-	save(t, f, "link", 7) // takes the link's place, and not the place of what it leads to
+	save(t, f, "link", 7) // replaces the link, not its target
 	wantLoaded(t, f, "link", 7)
 	wantListing(t, other, map[string]string{"secret": text(1)})
 
@@ -101,7 +102,8 @@ func TestNothingButFilesIsRead(t *testing.T) {
 	}
 }
 
-// Some file systems cannot sync a folder. That costs a warning; an error of the disk costs the start.
+// Some file systems cannot sync a folder. That is only a warning, but a disk error prevents
+// startup.
 func TestFileSystemThatCannotSync(t *testing.T) {
 	for _, c := range []struct {
 		err   error

@@ -6,17 +6,16 @@ import (
 	"sync"
 )
 
-// turns lets the callers for one room go one at a time, in the order in which
-// they asked, and those for different rooms at once. The zero value is ready
-// for use.
+// turns serializes the callers for each room in FIFO order. Different rooms proceed concurrently.
+// The zero value is ready for use.
 type turns struct {
 	mu sync.Mutex
-	// waiting has an entry for every room whose turn someone has: those who
-	// wait for it, each by a channel that is closed when the turn is theirs.
+	// waiting has an entry for every room whose turn is taken. It holds one channel per waiter,
+	// closed when that waiter's turn comes.
 	waiting map[string][]chan struct{}
 }
 
-// take waits for the room's turn. Without an error the caller must pass it on.
+// take waits for the room's turn. On success the caller must call pass.
 func (t *turns) take(ctx context.Context, id string) error {
 	t.mu.Lock()
 	if t.waiting == nil {
@@ -40,13 +39,13 @@ func (t *turns) take(ctx context.Context, id string) error {
 	defer t.mu.Unlock()
 	if i := slices.Index(t.waiting[id], mine); i >= 0 {
 		t.waiting[id] = slices.Delete(t.waiting[id], i, i+1)
-	} else { // it came at that very moment
+	} else { // the turn came just as ctx ended
 		t.passLocked(id)
 	}
 	return ctx.Err()
 }
 
-// pass gives the room's turn to whoever asked next.
+// pass gives the room's turn to the next waiter.
 func (t *turns) pass(id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -14,21 +14,20 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Socket is a WebSocket of any library.
+// Socket is a WebSocket from any library.
 type Socket interface {
-	// Send sends one text message. It may block, but give it a deadline; it is
-	// never called twice at the same time. An error means that the socket is
-	// of no more use.
+	// Send sends one text message. It may block, but should have a deadline. It is never called
+	// concurrently. An error means the socket is no longer usable.
 	Send(text []byte) error
-	// Close sends a close frame and ends the socket. It is called once, when
-	// what was sent before is out; that of a slow consumer comes while a Send
-	// is still stuck, and ends it. The reason fits a close frame. Close may
-	// wait for the peer, but not for OnClose.
+	// Close sends a close frame and closes the socket. It is called once, after all earlier
+	// messages have been sent. For a slow consumer it is called while a Send is still blocked, and
+	// must unblock it. The reason fits in a close frame. Close may wait for the peer, but not for
+	// OnClose.
 	Close(code int, reason string) error
 }
 
-// AcceptOptions says who wants to connect. Socket, URL, Rooms and Authorizer
-// must be set; the rest means what it means in [Config].
+// AcceptOptions describes an incoming connection. Socket, URL, Rooms and Authorizer must be set;
+// the other fields have the same meaning as in [Config].
 type AcceptOptions struct {
 	Socket Socket
 	// URL is the request's URL, or its path and query.
@@ -37,9 +36,10 @@ type AcceptOptions struct {
 	Request    *http.Request
 	Rooms      Rooms
 	Authorizer authz.Authorizer
-	// Server, if set, counts the socket among its own: its limits for connections, clients and addresses hold, its budget
-	// is asked for what is large, and while it shuts down nobody is let in. It closes no socket of another library for
-	// being slow, nor when it shuts down; that is the rooms' to do. It may be a server that serves nothing itself.
+	// Server, if set, counts the socket as one of its own: its connection, client and address
+	// limits apply, large messages are charged to its budget, and no client is admitted while it
+	// shuts down. The server does not close another library's socket for being slow or at shutdown;
+	// that is up to the rooms. It need not serve any requests itself.
 	Server *Server
 
 	HandshakeTimeout time.Duration
@@ -49,13 +49,12 @@ type AcceptOptions struct {
 	Logger           *slog.Logger
 }
 
-// Accept connects a socket of any library to its room. It returns at once:
-// [Connection.Ready] waits for the session. The caller reads the socket and
-// calls OnMessage with what it reads, and OnClose when it has closed.
+// Accept connects a socket from any library to its room. It returns immediately; use
+// [Connection.Ready] to wait for the session. The caller reads the socket, calls OnMessage for each
+// message, and calls OnClose when the socket has closed.
 //
-// Accept writes to the socket from a goroutine of its own, which ends after
-// OnClose. A socket that sends more slowly than the room talks is closed once
-// MaxQueueBytes are waiting.
+// Accept writes to the socket from its own goroutine, which exits after OnClose. A socket that
+// cannot keep up with its room is closed once MaxQueueBytes are queued.
 func Accept(ctx context.Context, o AcceptOptions) *Connection {
 	config := Config{
 		Rooms: o.Rooms, Authorizer: o.Authorizer,
@@ -82,7 +81,7 @@ func Accept(ctx context.Context, o AcceptOptions) *Connection {
 	return c
 }
 
-// queuedSocket makes a room's socket of one that may block.
+// queuedSocket adapts a Socket, which may block, to a room.Socket.
 type queuedSocket struct {
 	socket Socket
 	bound  int
@@ -90,9 +89,9 @@ type queuedSocket struct {
 	budget *budget.Budget
 
 	mu      sync.Mutex
-	outbox  // of texts, not of frames
+	outbox  // holds texts, not frames
 	closing *protocol.Close
-	ended   bool // the socket has been told to close
+	ended   bool // socket.Close has been started
 }
 
 func (q *queuedSocket) Send(f protocol.Frame) {
@@ -104,7 +103,7 @@ func (q *queuedSocket) Send(f protocol.Frame) {
 	if !q.admit(f.Text(), q.bound) {
 		q.drop()
 		q.closeLocked(protocol.CloseSlowConsumer)
-		q.endLocked() // what is being sent may be stuck
+		q.endLocked() // the current Send may be stuck
 		return
 	}
 	if isLarge(f.Text()) {
@@ -119,8 +118,8 @@ func (q *queuedSocket) Close(why protocol.Close) {
 	q.closeLocked(why)
 }
 
-// closeLocked begins the close. The session leaves at once, whatever becomes
-// of the socket.
+// closeLocked starts the close. The session leaves immediately, regardless of what happens to the
+// socket.
 func (q *queuedSocket) closeLocked(why protocol.Close) {
 	if q.closing == nil {
 		why.Reason = fitReason(why.Reason)
@@ -130,7 +129,7 @@ func (q *queuedSocket) closeLocked(why protocol.Close) {
 	}
 }
 
-// endLocked tells the socket to close.
+// endLocked closes the underlying socket.
 func (q *queuedSocket) endLocked() {
 	if q.ended {
 		return
@@ -147,7 +146,7 @@ func (q *queuedSocket) wakeLocked() {
 	}
 }
 
-// write sends what is queued, and then the close, if there is one.
+// write sends the queued messages and then the pending close, if any.
 func (q *queuedSocket) write() {
 	for err := error(nil); ; {
 		q.mu.Lock()
@@ -172,7 +171,7 @@ func (q *queuedSocket) write() {
 	}
 }
 
-// drop gives up all that waits to be sent.
+// drop discards all queued messages.
 func (q *queuedSocket) drop() {
 	for _, text := range q.queue[q.head:] {
 		if isLarge(text) {

@@ -13,12 +13,12 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// plain is a socket of some other library.
+// plain is a socket from another library.
 type plain struct {
 	sent    chan string
 	closed  chan string
 	block   chan struct{} // if not nil, Send waits for it
-	entered chan struct{} // when it does
+	entered chan struct{} // signaled when Send blocks
 	sendErr error
 	sending sync.Mutex
 	t       testing.TB
@@ -132,7 +132,7 @@ func TestAcceptRefusals(t *testing.T) {
 	}
 }
 
-// An authorizer that is down has refused nobody: the client may come back.
+// An authorizer outage is not a refusal: the client may retry.
 func TestAcceptWhileTheAuthorizerIsDown(t *testing.T) {
 	p := newPlain(t)
 	accept(t, p, wsconn.AcceptOptions{Rooms: newLobby(), Authorizer: authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) {
@@ -177,8 +177,8 @@ func TestAcceptSendFails(t *testing.T) {
 	next(t, g.left)
 }
 
-// A socket on which a message is stuck is closed when too much waits behind,
-// though the message is still stuck; and its session leaves at once.
+// A socket is closed when its queue overflows, even while a Send is stuck, and its session leaves
+// immediately.
 func TestAcceptSlowConsumer(t *testing.T) {
 	p, rooms := newPlain(t), newLobby()
 	p.block, p.entered = make(chan struct{}), make(chan struct{}, 100)
@@ -208,8 +208,7 @@ func TestAcceptCutsReasons(t *testing.T) {
 	}
 }
 
-// A callback of the room may ask for the session, even while the messages are
-// handled that waited for it.
+// A room callback may ask for the session, even while pending messages are being handled.
 func TestCallbackUsesConnection(t *testing.T) {
 	auth := newGate()
 	var c *wsconn.Connection
@@ -224,7 +223,7 @@ func TestCallbackUsesConnection(t *testing.T) {
 	}
 }
 
-// What comes before the session is there is handled then, in order.
+// Messages that arrive early are handled in order once the session is ready.
 func TestAcceptMessagesBeforeTheSession(t *testing.T) {
 	auth, rooms := newGate(), newLobby()
 	c := accept(t, newPlain(t), wsconn.AcceptOptions{Rooms: rooms, Authorizer: auth})

@@ -11,7 +11,8 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// Who may not enter a room is told so before the upgrade, since the published client backs off only then.
+// A client barred from a room is refused before the upgrade, since only that makes the published
+// client back off.
 func TestBarredClients(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	manager := newManager(t, room.Config{})

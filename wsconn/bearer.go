@@ -5,8 +5,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// CloseBearers closes the sockets of clients whose grants are not to hold any more. Of a grant, is gets the subject and the
-// token's id.
+// CloseBearers closes the sockets of clients whose grants have been revoked, as reported by is. The
+// grant passed to is has only the subject and token id set.
 func (s *Server) CloseBearers(is func(client string, g room.Grant) bool, why protocol.Close) {
 	for _, c := range s.open() {
 		c.client.mu.Lock()
@@ -18,5 +18,5 @@ func (s *Server) CloseBearers(is func(client string, g room.Grant) bool, why pro
 	}
 }
 
-// bearer is whose token a client has.
+// bearer identifies a client's token and its subject.
 type bearer struct{ subject, token string }

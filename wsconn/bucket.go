@@ -6,11 +6,10 @@ import (
 	"time"
 )
 
-// quota is how much of something somebody may have in a second, and how much at once after a pause. The zero value is any
-// amount.
+// quota is a rate per second and the burst allowed after a pause. The zero value is unlimited.
 type quota struct{ perSecond, burst int64 }
 
-// newQuota is what burstSeconds allow at once, but at least burst.
+// newQuota returns a quota with a burst of burstSeconds at the given rate, but at least burst.
 func newQuota(perSecond, burst int) quota {
 	if perSecond == 0 {
 		return quota{}
@@ -19,18 +18,18 @@ func newQuota(perSecond, burst int) quota {
 	return quota{int64(perSecond), int64(max(burst, burstSeconds*perSecond))}
 }
 
-// time is how many nanoseconds the quota takes to allow n, whatever somebody has set.
+// time returns how many nanoseconds it takes to earn n tokens, capped so that no setting overflows.
 func (q quota) time(n int64) int64 {
 	return int64(min(float64(n)/float64(q.perSecond)*float64(time.Second), math.MaxInt64/4))
 }
 
-// bucket is a token bucket. It decides as a [golang.org/x/time/rate.Limiter] does, but takes 8 bytes and not 80, of which every
-// connection would have three. What it holds is when it will be full, in nanoseconds since the server began; so the zero value
-// is a full one.
+// bucket is a token bucket. It behaves like a [golang.org/x/time/rate.Limiter] but takes 8 bytes
+// instead of 80, and every connection needs three. It stores the time at which it will be full, in
+// nanoseconds since server start, so the zero value is a full bucket.
 type bucket struct{ full atomic.Int64 }
 
-// take takes n, unless there are fewer. The time must be that of the call, or of one a moment ago: a bucket that several share cannot
-// go back.
+// take takes n tokens if they are available. now must be the current time or very recent: a shared
+// bucket cannot go back in time.
 func (b *bucket) take(n int64, q quota, now int64) bool {
 	if q.perSecond == 0 {
 		return true
@@ -50,5 +49,5 @@ func (b *bucket) take(n int64, q quota, now int64) bool {
 	}
 }
 
-// isFull reports whether it is like a new one.
+// isFull reports whether the bucket is equivalent to a new one.
 func (b *bucket) isFull(now int64) bool { return b.full.Load() <= now }

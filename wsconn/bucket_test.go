@@ -9,7 +9,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// A bucket decides as the well-known one does, whatever is taken when.
+// A bucket agrees with rate.Limiter for any sequence of takes.
 func TestABucketDecidesAsOthersDo(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -21,7 +21,7 @@ func TestABucketDecidesAsOthersDo(t *testing.T) {
 		for range 1000 {
 			now += time.Duration(r.IntN(int(time.Second))) / time.Duration(1+r.IntN(1000))
 			n := 1 + r.IntN(1+int(q.burst)/(1+r.IntN(100)))
-			// At the very edge the other's rounding decides.
+			// At the boundary, the result depends on rate.Limiter's rounding.
 			tokens := other.TokensAt(began.Add(now))
 			if difference := tokens - float64(n); difference > -0.01 && difference < 0.01 {
 				continue

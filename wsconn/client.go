@@ -16,12 +16,13 @@ import (
 
 // Rooms is where sessions live: a [room.Manager], or a node of a cluster.
 type Rooms interface {
-	// Connect adds a session to a room, which is loaded if need be. An error
-	// that has a method CloseSocket() protocol.Close says what the client is told.
+	// Connect adds a session to a room, loading the room if necessary. If the error has a method
+	// CloseSocket() protocol.Close, its result is sent to the client.
 	Connect(ctx context.Context, roomID string, o room.ConnectOptions) (room.Session, error)
 }
 
-// entrance is what clients pass on their way to their rooms. All connections of a server share one.
+// entrance holds the state needed to admit clients to rooms. All of a server's connections share
+// one.
 type entrance struct {
 	rooms      Rooms
 	authorizer authz.Authorizer
@@ -35,15 +36,15 @@ func newEntrance(c *Config) *entrance {
 	return &entrance{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, &refusalLog{log: c.Logger, journal: c.Journal}}
 }
 
-// client is somebody who is in a room or on the way there, whatever the socket is: it is authorized, enters its room, and leaves
-// it. Its methods may be called concurrently, but messages take effect in the order of the calls.
+// client is the socket-independent half of a connection: it is authorized, joins its room, and
+// leaves it. Its methods may be called concurrently, but messages take effect in call order.
 type client struct {
 	// fixed after construction
 	*entrance
 	greeting *greeting       // the socket
-	tasks    *sync.WaitGroup // its own, of which the expiry's goroutine is one
-	id       string          // the session's
-	target   target          // fixed before there is a session
+	tasks    *sync.WaitGroup // its goroutines, including the expiry timer's
+	id       string          // session id
+	target   target          // fixed before the session exists
 
 	mu      sync.Mutex
 	session room.Session
@@ -52,7 +53,7 @@ type client struct {
 	bearer  bearer
 }
 
-// errAuthorization wraps what an authorizer says.
+// errAuthorization wraps an authorizer's error.
 type errAuthorization struct{ err error }
 
 func (e *errAuthorization) Error() string { return "authorize: " + e.err.Error() }
@@ -62,12 +63,12 @@ func (c *client) init(e *entrance, socket room.Socket, tasks *sync.WaitGroup) {
 	c.entrance, c.greeting, c.tasks, c.id = e, newGreeting(socket), tasks, room.NewSessionID()
 }
 
-// authorize asks what a client may do; the request is nil for one that is there.
+// authorize asks the authorizer for a grant. r is nil if the client is already connected.
 func (c *client) authorize(ctx context.Context, t admission, r *http.Request) (grant room.Grant, err error) {
 	info := authz.Info{RoomID: t.room, ClientID: t.client, SessionID: c.id, Token: t.token, Refresh: t.refresh, Request: r, Address: t.address}
 	defer func() {
 		if p := recover(); p != nil {
-			// Not the panic's own words: they may quote the token.
+			// Omit the panic value: it may contain the token.
 			err = &errAuthorization{fmt.Errorf("the authorizer panicked: %T", p)}
 		}
 	}()
@@ -81,7 +82,7 @@ func (c *client) authorize(ctx context.Context, t admission, r *http.Request) (g
 	return grant, nil
 }
 
-// enter takes a client that has a grant into its room.
+// enter adds an authorized client to its room.
 func (c *client) enter(ctx context.Context, t target, grant room.Grant) error {
 	c.target = t
 	session, err := c.rooms.Connect(ctx, t.room, room.ConnectOptions{
@@ -129,7 +130,7 @@ func (c *client) enter(ctx context.Context, t target, grant room.Grant) error {
 	return nil
 }
 
-// receive gives a message to the session, if there is one.
+// receive passes a message to the session, if there is one.
 func (c *client) receive(text []byte) {
 	session := c.inRoom()
 	if session == nil {
@@ -142,7 +143,8 @@ func (c *client) receive(text []byte) {
 	session.Receive(text)
 }
 
-// leave takes the session from its room, or keeps it from coming to be. It reports false if it has been called before.
+// leave removes the session from its room, or prevents it from being created. It reports whether
+// this was the first call.
 func (c *client) leave(why room.Cause) (first bool) {
 	c.mu.Lock()
 	first = !c.closed
@@ -163,7 +165,7 @@ func (c *client) leave(why room.Cause) (first bool) {
 	return first
 }
 
-// inRoom is the session, or nil while there is none.
+// inRoom returns the session, or nil if there is none yet.
 func (c *client) inRoom() room.Session {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -179,11 +181,11 @@ func (c *client) readOnly() bool {
 	return err == nil && info.Permission == room.ReadOnly
 }
 
-// farAway is from when on a grant counts as one without an end.
+// farAway is the lifetime beyond which a grant is treated as never expiring.
 const farAway = 100 * 365 * 24 * time.Hour
 
-// expireLocked closes the socket some time after the grant has ended, unless
-// it is called again before.
+// expireLocked schedules the socket to close one grace period after the grant expires, replacing
+// any earlier schedule.
 func (c *client) expireLocked(at time.Time) {
 	c.stopExpiryLocked()
 	if at.IsZero() || c.closed {
@@ -191,7 +193,7 @@ func (c *client) expireLocked(at time.Time) {
 	}
 	left := time.Until(at)
 	if left > farAway {
-		return // no timer counts so far
+		return // too far off for a timer
 	}
 	c.tasks.Add(1)
 	c.expiry = time.AfterFunc(left+c.grace, func() {

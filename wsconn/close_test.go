@@ -58,7 +58,7 @@ func TestPeerCloses(t *testing.T) {
 	}
 }
 
-// What was sent before the close arrives before it.
+// Messages sent before the close arrive before it.
 func TestServerCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, g := meet(t, wsconn.Config{})
@@ -107,7 +107,7 @@ func TestServerClosesUnanswered(t *testing.T) {
 	}
 }
 
-// A close frame has room for 123 bytes of UTF-8, whatever the application says.
+// A close reason is cut to 123 bytes of valid UTF-8, whatever the application passes.
 func TestReasonIsCut(t *testing.T) {
 	for _, reason := range []string{strings.Repeat("long ", 30), strings.Repeat("é", 100), "not \xff UTF-8"} {
 		client, g := meet(t, wsconn.Config{})
@@ -122,7 +122,7 @@ func TestReasonIsCut(t *testing.T) {
 	}
 }
 
-// A peer that goes without a word leaves its room.
+// A peer that disconnects without a close frame leaves its room.
 func TestPeerVanishes(t *testing.T) {
 	client, g := meet(t, wsconn.Config{})
 	client.raw(frame(ws.OpText, true, "whole"))

@@ -26,16 +26,16 @@ type conn struct {
 	// owned by the reader
 	in reader
 
-	// read by the pinger; nanoseconds since the server began
-	lastRead   atomic.Int64 // something came in
+	// read by the pinger; times are nanoseconds since server start
+	lastRead   atomic.Int64 // when data last arrived
 	lastPing   atomic.Int64
-	pingSent   atomic.Int64 // plus one; 0: no ping is unanswered
-	writeSince atomic.Int64 // plus one; 0: no write is under way
-	grown      atomic.Bool  // the reader has handled messages since it began
-	handling   atomic.Bool  // the reader is not reading: its room handles a message, or it waits for its turn
-	partial    atomic.Int64 // bytes of a message of which more is to come
+	pingSent   atomic.Int64 // plus one; 0: no ping is outstanding
+	writeSince atomic.Int64 // plus one; 0: no write is in progress
+	grown      atomic.Bool  // the current reader goroutine has handled a message
+	handling   atomic.Bool  // not reading: a message is being handled or awaits its turn
+	partial    atomic.Int64 // bytes received of an incomplete message
 	written    atomic.Int64 // bytes
-	givenUp    atomic.Bool  // what is still to come of a message is passed over
+	givenUp    atomic.Bool  // the rest of the incomplete message is discarded
 
 	// tasks are the writer, the gathering timer and the closer; the reader
 	// waits for them before it ends.
@@ -43,26 +43,27 @@ type conn struct {
 
 	mu sync.Mutex
 	outbox
-	current     []byte        // the large frame that is being written; nil: none is
-	whenDrained chan struct{} // see drained; nil until somebody asks
-	leavesFor   room.Cause    // why the session leaves when the socket has ended; empty: for another reason, or it has left
-	closing     bool          // the close frame is queued, nothing goes behind it
+	current     []byte        // the large frame being written, or nil
+	whenDrained chan struct{} // see drained; created lazily
+	leavesFor   room.Cause    // cause to leave with once the socket closes; empty: another cause, or already left
+	closing     bool          // the close frame is queued; nothing may follow it
 	isDrained   bool
-	cutFor      uint8  // the closeReason with which the connection was cut; 0: it was not
-	retire      uint32 // fixed: in retireTicks since the server began, when it is too old; 0: never
+	cutFor      uint8  // the closeReason passed to cut; 0: not cut
+	retire      uint32 // fixed: when it reaches its maximum age, in retireTicks since server start; 0: never
 }
 
 const retireTick = 100 * time.Millisecond
 
-// Send queues a message, and writes it if there is little to do. That does not wait, and takes less than to wake a goroutine
-// for it. A queue that would grow beyond its bound closes the socket instead: its client comes back and gets what it missed as a diff.
+// Send queues a message and, under light load, writes it inline. That write does not block and is
+// cheaper than waking a goroutine. If the queue would exceed its bound, Send closes the socket
+// instead; the client reconnects and catches up with a diff.
 func (c *conn) Send(f protocol.Frame) {
 	if c.enqueue(f) {
 		serve([]*conn{c}, atOnce)
 	}
 }
 
-// enqueue reports whether the caller is to write.
+// enqueue queues f and reports whether the caller should write.
 func (c *conn) enqueue(f protocol.Frame) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,15 +84,15 @@ func (c *conn) enqueue(f protocol.Frame) bool {
 	return c.gatherLocked(soon)
 }
 
-// Close sends what is queued, then the close frame, and ends the connection
-// when the peer has answered, or has had the time to.
+// Close sends the queued frames and then the close frame. The connection ends when the peer replies
+// or times out.
 func (c *conn) Close(why protocol.Close) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closeLocked(why, c.reasonOf(why))
 }
 
-// CloseGently is that of [room.ClosesGently].
+// CloseGently implements [room.ClosesGently].
 func (c *conn) CloseGently(why protocol.Close) { c.closeGently(why, c.reasonOf(why)) }
 
 func (c *conn) closeGently(why protocol.Close, reason closeReason) {
@@ -103,7 +104,8 @@ func (c *conn) closeGently(why protocol.Close, reason closeReason) {
 	}
 }
 
-// reasonOf is why the room, or a node of a cluster, which drains its sockets itself, closes the socket.
+// reasonOf classifies a close requested by the room or by a cluster node, which drains its own
+// sockets.
 func (c *conn) reasonOf(why protocol.Close) closeReason {
 	if why.Code == protocol.CodeRestart && c.server.draining.Load() || why == room.CloseDrained {
 		return closedDrained
@@ -111,8 +113,8 @@ func (c *conn) reasonOf(why protocol.Close) closeReason {
 	return closedByRoom
 }
 
-// closeLocked begins the close that the server wants. The session leaves at
-// once, whatever becomes of the socket, unless leavesFor is set.
+// closeLocked starts a server-initiated close. Unless leavesFor is set, the session leaves
+// immediately, regardless of what happens to the socket.
 func (c *conn) closeLocked(why protocol.Close, reason closeReason) {
 	if c.closing {
 		return
@@ -131,8 +133,8 @@ func (c *conn) closeLocked(why protocol.Close, reason closeReason) {
 		if c.net.Conn == nil {
 			return // abandoned
 		}
-		// Nothing comes after the close frame. A peer that is told so need not
-		// wait for us, who may be past reading its answer.
+		// Nothing follows the close frame. Half-close so that the peer does not wait for us; we may
+		// no longer be parsing its reply.
 		if half, ok := c.net.Conn.(interface{ CloseWrite() error }); ok {
 			_ = half.CloseWrite()
 		}
@@ -140,7 +142,7 @@ func (c *conn) closeLocked(why protocol.Close, reason closeReason) {
 	})
 }
 
-// fitReason makes of an application's words what a close frame can carry.
+// fitReason makes an application's close reason valid for a close frame.
 func fitReason(reason string) string {
 	return protocol.CutReason(strings.ToValidUTF8(reason, "\uFFFD"))
 }
@@ -151,7 +153,8 @@ func (c *conn) queueCloseLocked(frame []byte) {
 	c.wakeLocked()
 }
 
-// drained returns a channel that is closed when closing and nothing is left to write. Most connections never need one.
+// drained returns a channel that is closed once the connection is closing and has nothing left to
+// write. Most connections never need one.
 func (c *conn) drained() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -172,7 +175,7 @@ func (c *conn) drainedLocked() {
 	c.isDrained = true
 }
 
-// open starts the writer, if there is something to write or to end already.
+// open starts the writer if frames or a close are already pending.
 func (c *conn) open() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -182,7 +185,7 @@ func (c *conn) open() {
 	}
 }
 
-// abandon ends a connection that has never been opened: its session leaves.
+// abandon tears down a connection that was never opened. Its session leaves.
 func (c *conn) abandon() {
 	c.mu.Lock()
 	c.drop()
@@ -206,24 +209,24 @@ func (c *conn) cut(reason closeReason) {
 		c.cutFor = uint8(reason)
 		c.server.countClose(reason)
 	}
-	_ = c.net.Close() // which the reader sees, and the writer if there is one
+	_ = c.net.Close() // wakes the reader and the writer, if any
 	c.wakeLocked()
 }
 
-// closeWith is closeLocked for the reader, which found the reason.
+// closeWith is like closeLocked but acquires c.mu.
 func (c *conn) closeWith(why protocol.Close, reason closeReason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closeLocked(why, reason)
 }
 
-// echo answers the peer's close frame: with the same code, or with what is
-// wrong with it.
+// echo replies to the peer's close frame with the same code, or with an error if the frame is
+// invalid.
 func (c *conn) echo(body []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closing {
-		return // it answered ours
+		return // this is the reply to our close frame
 	}
 	code, reason := ws.ParseCloseFrameData(body)
 	switch {
@@ -241,8 +244,8 @@ func (c *conn) echo(body []byte) {
 	c.queueCloseLocked(ws.MustCompileFrame(ws.NewCloseFrame(body)))
 }
 
-// validCloseCode reports whether a peer may send the code: it is a registered
-// one that is not reserved for what no frame says, or a private one.
+// validCloseCode reports whether a peer may send the code: either a registered code that is allowed
+// on the wire, or a private one.
 func validCloseCode(code ws.StatusCode) bool {
 	switch code {
 	case 1004, 1005, 1006:
@@ -258,16 +261,16 @@ func (c *conn) pong(body []byte) {
 	if c.closing {
 		return
 	}
-	// One answer stands for all the pings that came while it waited.
+	// One pong answers all pings that arrive while it is queued.
 	c.answer = ws.MustCompileFrame(ws.NewPongFrame(body))
 	c.wakeLocked()
 }
 
-// read is the connection's life: it ends when the connection has.
+// read is the connection's read loop. It runs until the connection ends.
 //
-// Handling a message takes more stack than waiting for one, and a stack that
-// has grown stays so. When the socket has been quiet, a new reader on a fresh
-// stack takes over: an idle connection costs 6 KB with it and 8 KB without.
+// Handling a message takes more stack than waiting for one, and a grown stack stays large. So once
+// the socket is quiet, a new goroutine with a fresh stack takes over. This cuts the cost of an idle
+// connection from 8 KB to 6 KB.
 func (c *conn) read() {
 	why := stillOpen
 	for why == stillOpen {
@@ -296,7 +299,7 @@ func (c *conn) interrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closing {
-		return // the deadline is the close's
+		return // keep the close deadline
 	}
 	_ = c.net.SetReadDeadline(time.Now())
 	if !c.writing && c.slot == 0 {
@@ -304,10 +307,11 @@ func (c *conn) interrupt() {
 	}
 }
 
-// cutCauses is why the sessions of connections leave that were cut; those of others closed.
+// cutCauses maps the reason a connection was cut to the cause its session leaves with. Other
+// reasons count as a plain close.
 var cutCauses = [closeReasons]room.Cause{closedStalled: room.CauseTimeout, closedLate: room.CauseTimeout, closedMemory: room.CauseLimit}
 
-// end sees the connection off.
+// end tears down the connection.
 func (c *conn) end(why closeReason) {
 	c.mu.Lock()
 	cause := cmp.Or(c.leavesFor, cutCauses[c.cutFor])
@@ -317,7 +321,7 @@ func (c *conn) end(why closeReason) {
 	closing := c.closing
 	c.mu.Unlock()
 	if !closing {
-		c.cut(why) // the peer is gone without a word: there is nobody to write to
+		c.cut(why) // the peer vanished without a close frame, so send none
 	}
 	<-c.drained()
 	_ = c.net.Close()

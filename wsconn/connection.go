@@ -11,32 +11,31 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// ErrConnectionClosed says that the socket closed before the session was ready.
+// ErrConnectionClosed is returned when the socket closed before the session was ready.
 var ErrConnectionClosed = errors.New("socket closed before the session was ready")
 
 // Bounds on what a client may send before its session is ready.
 const maxPendingMessages = 1000
 
-// Connection takes one client of a socket of any library from its URL to its session and back: it
-// authorizes, joins the room, keeps what the client sends meanwhile, and passes
-// on what comes after. Its methods may be called concurrently, but messages
-// take effect in the order of the calls.
+// Connection manages one client on a socket from any library. It authorizes the client, joins the
+// room, buffers messages that arrive in the meantime, and forwards later ones. Its methods may be
+// called concurrently, but messages take effect in call order.
 type Connection struct {
 	client client
-	guest  *guest // of a server; nil: of none
+	guest  *guest // nil if there is no server
 
-	ready  chan struct{}      // closed when the session is there, or err is set
-	cancel context.CancelFunc // ends the way to the session
+	ready  chan struct{}      // closed when the session is ready or err is set
+	cancel context.CancelFunc // aborts the join
 
 	// guarded by the client's mu
 	err          error
-	pending      [][]byte // what came before the session was there
+	pending      [][]byte // messages received before the session was ready
 	pendingBytes int
 
-	tasks sync.WaitGroup // those of Accept, and the client's
+	tasks sync.WaitGroup // goroutines of Accept and of the client
 }
 
-// run makes the session for [Accept]. On failure it closes the socket and says why.
+// run creates the session for [Accept]. On failure it closes the socket with the reason.
 func (c *Connection) run(ctx context.Context, query string, r *http.Request) {
 	defer close(c.ready)
 	defer c.cancel()
@@ -50,7 +49,7 @@ func (c *Connection) run(ctx context.Context, query string, r *http.Request) {
 	}
 	c.client.mu.Lock()
 	if c.client.closed {
-		err = ErrConnectionClosed // whatever that made the authorizer or the room say
+		err = ErrConnectionClosed // overrides any error the close caused in the authorizer or room
 	}
 	c.err = err
 	c.pending = nil
@@ -62,7 +61,7 @@ func (c *Connection) run(ctx context.Context, query string, r *http.Request) {
 	}
 }
 
-// join authorizes the client, and takes it and what it has sent meanwhile to its room.
+// join authorizes the client, joins its room and delivers the pending messages.
 func (c *Connection) join(ctx context.Context, asks admission, r *http.Request) error {
 	c.client.mu.Lock()
 	closed := c.client.closed
@@ -84,18 +83,18 @@ func (c *Connection) join(ctx context.Context, asks admission, r *http.Request) 
 		return err
 	}
 	c.client.mu.Lock()
-	pending := c.pending // no more since there is a session
+	pending := c.pending // cannot grow now that there is a session
 	c.pending = nil
 	c.client.mu.Unlock()
-	// Unlocked, because the room may call the application back. Messages that
-	// come meanwhile wait until the session is ready.
+	// Deliver without the lock, because the room may call back into the application. New messages
+	// wait until the session is ready.
 	for _, text := range pending {
 		c.client.session.Receive(text)
 	}
 	return nil
 }
 
-// closeFor says to a client why it has no session.
+// closeFor returns the close to send to a client whose join failed with err.
 func closeFor(err error) protocol.Close {
 	var query *ConnectError
 	var refused *errAuthorization
@@ -131,9 +130,9 @@ func closeFor(err error) protocol.Close {
 	}
 }
 
-// Ready waits for the session. The error is the context's, a [*ConnectError],
-// [ErrConnectionClosed], or says what the authorizer or the room said; the
-// socket has been closed then.
+// Ready waits for the session. It returns the context's error if the context ends first. Any other
+// error is a [*ConnectError], [ErrConnectionClosed], or an error from the authorizer or the room,
+// and means the socket has been closed.
 func (c *Connection) Ready(ctx context.Context) (room.Session, error) {
 	select {
 	case <-c.ready:
@@ -143,14 +142,15 @@ func (c *Connection) Ready(ctx context.Context) (room.Session, error) {
 	}
 }
 
-// Session is the session, or nil while it is not ready.
+// Session returns the session, or nil if it is not ready.
 func (c *Connection) Session() room.Session { return c.client.inRoom() }
 
-// OnMessage takes the text of a message, which it does not keep. Messages that
-// come before the session is ready are handled then; more than 1000 of them, or
-// more bytes than one message may have, close the socket.
+// OnMessage handles a message. It does not retain text. Messages are buffered until the session is
+// ready; if there are more than 1000, or together they exceed the maximum message size, the socket
+// is closed.
 //
-// Where [AcceptOptions.Server] is set, it waits for the session instead, and while there is no memory for the message.
+// If [AcceptOptions.Server] is set, OnMessage instead blocks until the session is ready and there
+// is memory for the message.
 func (c *Connection) OnMessage(text []byte) {
 	turn, ok := c.guest.turn(c, text)
 	defer turn.Free()
@@ -158,12 +158,12 @@ func (c *Connection) OnMessage(text []byte) {
 		return
 	}
 	if !c.keep(text) {
-		<-c.ready // what came before is handled first
+		<-c.ready // pending messages are handled first
 		c.client.receive(text)
 	}
 }
 
-// keep keeps a message for the session while there is none. It reports false if there is one.
+// keep buffers a message until there is a session. It returns false if there already is one.
 func (c *Connection) keep(text []byte) bool {
 	c.client.mu.Lock()
 	defer c.client.mu.Unlock()
@@ -182,15 +182,15 @@ func (c *Connection) keep(text []byte) bool {
 	return true
 }
 
-// OnClose tells that the socket has closed; the session leaves its room. It
-// waits for the connection's goroutines, of which the authorizer may be one, and
-// may be called again.
+// OnClose signals that the socket has closed; the session leaves its room. It waits for the
+// connection's goroutines, which may include a call to the authorizer. It may be called more than
+// once.
 func (c *Connection) OnClose() {
 	c.leave(room.CauseClosed)
 	c.tasks.Wait()
 }
 
-// OnError tells that the socket has failed, which ends it.
+// OnError signals that the socket has failed, which ends the connection.
 func (c *Connection) OnError(error) { c.OnClose() }
 
 func (c *Connection) leave(why room.Cause) {

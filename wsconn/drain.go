@@ -8,22 +8,20 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Refuse begins a drain: from now on upgrades are answered with 503, also those
-// that wait to be authorized, or for their room; and weft_drain_sockets_remaining
-// tells how many sockets are open. Those stay, until [Server.Drain] closes them, or
-// something else does.
+// Refuse starts a drain. From now on upgrade requests get a 503, including those already waiting
+// for the authorizer or their room, and weft_drain_sockets_remaining reports the number of open
+// sockets. Those stay open until [Server.Drain] or something else closes them.
 func (s *Server) Refuse() {
 	s.mu.Lock()
-	s.draining.Store(true) // locked, so that admit does not overlook it
+	s.draining.Store(true) // under the lock, so that admit cannot miss it
 	s.mu.Unlock()
 	s.cancel()
 }
 
-// Drain begins a drain, and closes the sockets at a pace: rate a second, or as
-// many as it takes to be through when four fifths of the time until the context's
-// deadline are over; see [room.CloseAtPace]. They are closed in random order. It
-// returns when the last has been told, not when it has ended: that is for
-// [Server.Shutdown] to wait for. The error is the context's: some are still open.
+// Drain starts a drain and closes the sockets in random order, rate per second, or faster if needed
+// to finish within four fifths of the time until the context's deadline; see [room.CloseAtPace]. It
+// returns once the last close has been started; [Server.Shutdown] waits for the closes to complete.
+// Any error is the context's and means that some sockets are still open.
 func (s *Server) Drain(ctx context.Context, rate int, why protocol.Close) error {
 	s.Refuse()
 	open := s.open()
@@ -43,7 +41,7 @@ func (s *Server) open() []*conn {
 	return open
 }
 
-// remaining is how many sockets a drain still has to close; 0 before it.
+// remaining returns how many sockets the drain still has to close, or 0 if not draining.
 func (s *Server) remaining() float64 {
 	if !s.draining.Load() {
 		return 0
@@ -53,10 +51,9 @@ func (s *Server) remaining() float64 {
 	return float64(len(s.conns))
 }
 
-// Shutdown takes no more connections, closes those that are open, all at once,
-// and waits for them to end; if the context ends first it cuts them off and
-// returns its error. It waits for authorizers that do not heed their context
-// only until then.
+// Shutdown stops accepting connections, closes all open ones at once, and waits for them to end. If
+// the context ends first, Shutdown cuts them off, stops waiting for authorizers that ignore their
+// context, and returns the context's error.
 func (s *Server) Shutdown(ctx context.Context, why protocol.Close) error {
 	s.mu.Lock()
 	s.draining.Store(true)

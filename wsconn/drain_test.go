@@ -26,8 +26,8 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// crowd connects clients through pipes, which answer pings and closes. It sends
-// the body of each one's close frame.
+// crowd connects n clients through pipes. They answer pings and closes. The channel receives the
+// body of each close frame.
 func crowd(t testing.TB, server *wsconn.Server, n int) <-chan string {
 	t.Helper()
 	closed := make(chan string, n)
@@ -107,7 +107,8 @@ func TestDrainInTime(t *testing.T) {
 	})
 }
 
-// What a client has sent before it hears that the server goes away still counts, also while the rooms are about to be saved.
+// Messages that a client sends before it sees the shutdown are still applied, even when the rooms
+// are about to be saved.
 func TestLastWordsCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var storage store.Memory
@@ -119,7 +120,7 @@ func TestLastWordsCount(t *testing.T) {
 			ended <- server.End(wsconn.EndConfig{DrainTimeout: 10 * time.Second, DrainRate: 1, SaveTimeout: 10 * time.Second})
 		}()
 		client.expectFrame(ws.OpClose, closeBody(1012, "server is restarting"))
-		time.Sleep(200 * time.Millisecond) // the way there and back
+		time.Sleep(200 * time.Millisecond) // round-trip time
 		client.send(`{"type":"patch","messageId":"m","documentPatches":[{"late":{"_exists":true}}]}`)
 		client.raw(frame(ws.OpClose, true, closeBody(1012, "")))
 		if err := <-ended; err != nil {
@@ -132,7 +133,7 @@ func TestLastWordsCount(t *testing.T) {
 	})
 }
 
-// Who does not answer keeps nobody waiting for long.
+// An unresponsive client does not delay shutdown for long.
 func TestNoLastWords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{})})
@@ -163,12 +164,12 @@ func TestDrainGivenUp(t *testing.T) {
 	})
 }
 
-// Those who wait to be authorized, or for their room, are told at once.
+// Clients waiting for the authorizer or their room are refused immediately.
 func TestDrainWhileAuthorizing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		auth, rooms := newGate(), newLobby()
 		joining := make(chan struct{})
-		rooms.connect = func(context.Context) error { close(joining); time.Sleep(time.Minute); return nil } // not heeding its end
+		rooms.connect = func(context.Context) error { close(joining); time.Sleep(time.Minute); return nil } // ignores its context
 		server := newServer(t, wsconn.Config{Rooms: rooms, Authorizer: auth})
 		answers := make(chan answer, 2)
 		for i := range 2 {
@@ -191,8 +192,7 @@ func TestDrainWhileAuthorizing(t *testing.T) {
 	})
 }
 
-// It is too late for that while the answer is under way: then the socket is
-// closed like the rest.
+// Once the upgrade is in progress it is too late to refuse, so the socket is closed like the rest.
 func TestDrainWhileUpgrading(t *testing.T) {
 	rooms := newLobby()
 	server := newServer(t, wsconn.Config{Rooms: rooms})
@@ -213,7 +213,7 @@ func TestDrainWhileUpgrading(t *testing.T) {
 	next(t, next(t, rooms.guests).left)
 }
 
-// What a node of a cluster closes because it goes away is no close by a room.
+// Sockets closed by a departing cluster node do not count as closed by a room.
 func TestDrainByTheRooms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reg := prometheus.NewRegistry()
@@ -261,7 +261,7 @@ func TestMaxConnectionAge(t *testing.T) {
 	})
 }
 
-// By itself a socket may get as old as it likes.
+// By default a socket has no maximum age.
 func TestNoMaxConnectionAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		closed := crowd(t, newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{})}), 1)
@@ -272,8 +272,7 @@ func TestNoMaxConnectionAge(t *testing.T) {
 	})
 }
 
-// Of many refusals there is a line a second for each reason, and the lines
-// count them all.
+// Refusals are logged once a second per reason, and the lines count all of them.
 func TestRefusalsAreLoggedOnceASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const token = "s3cr3t t0k3n"
@@ -302,7 +301,7 @@ func TestRefusalsAreLoggedOnceASecond(t *testing.T) {
 		knock(server, upgradeRequest("roomId="+strings.Repeat("r", 55_000)+"&clientId=old&token=s3cr3t+t0k3n"))
 		time.Sleep(2 * time.Second)
 		come("old", 1)
-		come("old", 1) // which is told at the end
+		come("old", 1) // logged at shutdown
 		if err := server.Shutdown(t.Context(), protocol.CloseRestart); err != nil {
 			t.Error(err)
 		}
@@ -338,7 +337,8 @@ func TestRefusalsAreLoggedOnceASecond(t *testing.T) {
 	})
 }
 
-// A client whose room cannot be loaded is let in, closed and back after half a second: the log counts, and says why.
+// A client whose room cannot be loaded is upgraded, closed, and reconnects after half a second. The
+// log gives the count and the cause.
 func TestUnloadableRoomsAreLoggedOnceASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log record

@@ -9,24 +9,25 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// EndConfig says how long the end of a server may take.
+// EndConfig sets the time limits for shutting down a server.
 type EndConfig struct {
-	// DrainTimeout is for handing rooms to other nodes, and for closing sockets at a pace.
+	// DrainTimeout bounds handing rooms over to other nodes and draining the sockets.
 	DrainTimeout time.Duration
-	// DrainRate is how many sockets a second are closed where no node of a cluster does that;
+	// DrainRate is how many sockets are closed per second, unless a cluster node does the draining;
 	// see [Server.Drain].
 	DrainRate int
-	// SaveTimeout is for saving rooms after that.
+	// SaveTimeout bounds saving the rooms after the drain.
 	SaveTimeout time.Duration
 }
 
-// End takes a server down without losing anything, in this order: no more clients are taken;
-// the rooms go to other nodes, if they are a cluster's; the sockets close at a pace, and what is left of
-// them at once; the rooms that are kept here are saved. Close your own listener
-// after [Server.Refuse], and the rooms' storage after End, unless the error is a [room.ErrStillSaving].
+// End shuts the server down without losing data. In order, it refuses new clients, hands rooms over
+// to other nodes if it is in a cluster, drains the sockets, closes any remaining ones at once, and
+// saves the local rooms. Close your own listener after [Server.Refuse], and the rooms' storage
+// after End, unless the error is [room.ErrStillSaving].
 //
-// What is to be done with the rooms follows from Config.Rooms: a [cluster.Node] has a method Leave, a
-// [room.Manager] one named CloseAll, whose errors End returns. Anything else is left alone.
+// What happens to the rooms depends on Config.Rooms: End calls Leave on a [cluster.Node] and
+// CloseAll on a [room.Manager], and returns their errors. An implementation with neither method is
+// left alone.
 //
 // [cluster.Node]: https://pkg.go.dev/github.com/weftsync/weft/cluster#Node
 // [room.Manager]: https://pkg.go.dev/github.com/weftsync/weft/room#Manager
@@ -47,19 +48,20 @@ func (s *Server) End(c EndConfig) error {
 		}
 		saved <- rooms.CloseAll(ctx, protocol.CloseRestart)
 	}()
-	// Not after it: sockets that wait for a room must hear of the end even if
-	// that room's load, for which CloseAll waits, does not return; and what cannot be saved
-	// for want of descriptors can be when they are gone.
+	// Run concurrently with CloseAll. Sockets waiting for a room must be closed even if its load
+	// hangs and blocks CloseAll. Also, a save that fails for lack of file descriptors can succeed
+	// once the sockets are closed.
 	if err := s.Shutdown(ctx, protocol.CloseRestart); err != nil {
 		s.config.Logger.Warn("some sockets did not close in time and were cut off", "error", err)
 	}
 	return errors.Join(err, <-saved)
 }
 
-// lastWords is how long the rooms stay open for what clients sent before they knew that they are to go.
+// lastWords is how long rooms stay open for messages that clients sent before they saw the close
+// frame.
 const lastWords = time.Second
 
-// hearOut waits until the clients have answered that they go, or have had the time to.
+// hearOut waits until all clients have acknowledged the close, or lastWords has passed.
 func (s *Server) hearOut(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastWords)
 	defer cancel()
@@ -74,7 +76,7 @@ func (s *Server) hearOut(ctx context.Context) {
 	}
 }
 
-// handOver gives the rooms to other nodes, if there can be any, and closes the sockets.
+// handOver hands the rooms over to other nodes, if in a cluster, and closes the sockets.
 func (s *Server) handOver(c EndConfig) error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.DrainTimeout)
 	defer cancel()

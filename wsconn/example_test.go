@@ -36,8 +36,8 @@ func Example() {
 	log.Fatal(http.ListenAndServe(":8080", server))
 }
 
-// The same, with its parts in order when it ends: sockets first, which saves
-// every room, then the server. Here a client comes and draws in between.
+// A server with an orderly shutdown: first the sockets, which saves every room, then the server.
+// Before that, a client connects and draws.
 func ExampleNewServer() {
 	rooms := room.NewManager(room.Config{Storage: &store.Memory{}})
 	server, err := wsconn.NewServer(wsconn.Config{Rooms: rooms, Authorizer: authz.Insecure{}})
@@ -67,7 +67,7 @@ func ExampleNewServer() {
 	// closed: 1012 server is restarting
 }
 
-// coderSocket makes a [wsconn.Socket] of github.com/coder/websocket.
+// coderSocket adapts github.com/coder/websocket to a [wsconn.Socket].
 type coderSocket struct{ *websocket.Conn }
 
 func (s coderSocket) Send(text []byte) error {
@@ -84,7 +84,7 @@ func (s coderSocket) Close(code int, reason string) error {
 func serveCoder(rooms wsconn.Rooms, auth authz.Authorizer, w http.ResponseWriter, r *http.Request) {
 	ws, err := websocket.Accept(w, r, nil)
 	if err != nil {
-		return // answered
+		return // Accept has written the response
 	}
 	defer ws.CloseNow()
 	ws.SetReadLimit(32 << 20)
@@ -102,9 +102,8 @@ func serveCoder(rooms wsconn.Rooms, auth authz.Authorizer, w http.ResponseWriter
 	}
 }
 
-// Any WebSocket library will do: give Accept a way to send and to close, and
-// pass on what arrives. What arrives while the client is being authorized is
-// kept.
+// Any WebSocket library will do: give Accept a way to send and to close, and pass on incoming
+// messages. Messages that arrive during authorization are buffered.
 func ExampleAccept() {
 	rooms := room.NewManager(room.Config{})
 	slow := authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) {
@@ -129,7 +128,7 @@ func ExampleAccept() {
 	// {"type":"ack","messageId":"1","timestamp":1}
 }
 
-// printSocket is a socket that only says what is done with it.
+// printSocket is a socket that just prints its calls.
 type printSocket struct{ closed chan struct{} }
 
 func (printSocket) Send(text []byte) error { fmt.Println("send", string(text)); return nil }
@@ -140,8 +139,8 @@ func (s printSocket) Close(code int, reason string) error {
 	return nil
 }
 
-// Ready tells whether there is a session. Its errors have a code where the URL
-// was at fault, and hold what the authorizer said.
+// Ready reports whether the session was created. Its error has a code if the URL was at fault, or
+// wraps the authorizer's error.
 func ExampleConnection_Ready() {
 	ctx := context.Background()
 	rooms := room.NewManager(room.Config{})
@@ -184,9 +183,9 @@ func ExampleConnection_Ready() {
 	// ready: c1 readwrite
 }
 
-// An authorizer is asked when a client connects, with its HTTP request, and
-// each time it sends a newer token. A grant may name metadata, which the
-// session keeps until another replaces it.
+// An authorizer is called when a client connects, with its HTTP request, and each time the client
+// sends a new token. A grant may include metadata, which the session keeps until another grant
+// replaces it.
 func ExampleConfig_authorizer() {
 	members := map[string]room.Permission{"ada-1": room.ReadWrite, "ada-2": room.ReadOnly}
 	auth := authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {
@@ -234,7 +233,7 @@ func ExampleConfig_authorizer() {
 	// closed: 1008 your session has ended, sign in again
 }
 
-// ParseURL reads a connect URL for those who do the rest by hand.
+// ParseURL parses a connect URL for applications that handle the rest themselves.
 func ExampleParseURL() {
 	room, client, token, err := wsconn.ParseURL("/canvas?roomId=team%2Fsketch&clientId=c1&token=abc")
 	fmt.Println(room, client, token, err)
@@ -249,7 +248,7 @@ func ExampleParseURL() {
 	// missing-token - Missing token query parameter
 }
 
-// browser stands for a browser in the examples.
+// browser stands in for a browser in the examples.
 type browser struct{ ws *websocket.Conn }
 
 func join(server, room, client, token string) browser {

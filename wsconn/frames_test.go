@@ -15,14 +15,14 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// meet returns a client on a pipe and the guest that it is in its lobby.
+// meet returns a client on a pipe and its session in the lobby.
 func meet(t testing.TB, config wsconn.Config) (*client, *guest) {
 	t.Helper()
 	rooms := newLobby()
 	config.Rooms = rooms
 	c := plug(t, newServer(t, config), who)
 	g := next(t, rooms.guests)
-	c.send("hello") // which arrives when the session is ready
+	c.send("hello") // arrives once the session is ready
 	g.expect(t, "hello")
 	return c, g
 }
@@ -52,8 +52,7 @@ func TestFramesSplitAtEveryByte(t *testing.T) {
 	}
 }
 
-// Messages around the sizes at which the reader changes its ways, cut so that
-// frames end and begin in one read.
+// Messages near the reader's size thresholds, split so that reads span frame boundaries.
 func TestMessagesOfAllSizes(t *testing.T) {
 	c, g := meet(t, wsconn.Config{})
 	var script []byte
@@ -87,8 +86,8 @@ func TestPingBetweenFragments(t *testing.T) {
 	c.expectFrame(ws.OpPong, longest)
 }
 
-// Pauses, in which a quiet socket gives up what it can, cost nothing of what
-// comes: not between messages, nor frames, nor in the middle of either.
+// A quiet socket frees resources during a pause. No data is lost, whether the pause falls between
+// or within messages or frames.
 func TestPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, g := meet(t, wsconn.Config{PingInterval: time.Hour}) // a pong would split frames
@@ -154,10 +153,10 @@ func TestBrokenFramesClose(t *testing.T) {
 			url := listen(t, newServer(t, wsconn.Config{Rooms: rooms, MaxMessageBytes: limit}))
 			client := dial(t, url+"/?"+who)
 			g := next(t, rooms.guests)
-			client.raw(frame(ws.OpText, true, whole)) // the longest that is allowed
+			client.raw(frame(ws.OpText, true, whole)) // the maximum size
 			g.expect(t, whole)
 			client.raw(c.bytes)
-			client.raw(bytes.Repeat(frame(ws.OpText, true, "after"), 100)) // unread, it must not cost the client the reason
+			client.raw(bytes.Repeat(frame(ws.OpText, true, "after"), 100)) // unread input must not cost the client the close reason
 			client.expectClose(c.code, c.reason)
 			client.expectEnd()
 			next(t, g.left)
@@ -174,7 +173,7 @@ func allocated() uint64 {
 	return m.TotalAlloc
 }
 
-// An announced length is not memory yet.
+// An announced length does not allocate memory.
 func TestAnnouncedMessageTakesNoMemory(t *testing.T) {
 	rooms := newLobby()
 	server := newServer(t, wsconn.Config{Rooms: rooms})
@@ -192,7 +191,7 @@ func TestAnnouncedMessageTakesNoMemory(t *testing.T) {
 	}
 }
 
-// A message in many small frames costs what it is long, not its square.
+// A message in many small frames has linear cost, not quadratic.
 func TestManySmallFragments(t *testing.T) {
 	c, g := meet(t, wsconn.Config{})
 	const n = 10_000

@@ -15,9 +15,8 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// FuzzRead sends a server arbitrary bytes, in pieces of an arbitrary size: the
-// connection ends soon after the bytes do, and takes no more memory than they
-// and the limits allow.
+// FuzzRead sends a server arbitrary bytes in chunks of arbitrary size. The connection must end soon
+// after the input does, and use no more memory than the input and the limits allow.
 func FuzzRead(f *testing.F) {
 	for _, script := range [][]byte{
 		frame(ws.OpText, true, `{"type":"patch"}`),
@@ -41,7 +40,7 @@ func FuzzRead(f *testing.F) {
 		client := plug(t, server, who)
 		g := next(t, rooms.guests)
 		drained := make(chan struct{})
-		go func() { // what the server says, as any client reads it
+		go func() { // read the server's output, as any client would
 			defer close(drained)
 			_, _ = io.Copy(io.Discard, client)
 		}()

@@ -7,27 +7,27 @@ import (
 	"time"
 )
 
-// gatherer writes for sockets whose gathering time is over. Times are rounded up
-// to slots of a quarter of the longest, so that the sockets of a room, which have
-// all got the same message at about the same moment, are served together and by
-// one timer: waking a processor for each of them costs more than writing.
+// gatherer flushes sockets whose gathering time has elapsed. Deadlines are rounded up to slots of a
+// quarter of the maximum gathering time. A room's sockets all get the same message at about the
+// same moment, so one timer flushes them together: waking a CPU for each would cost more than the
+// write.
 //
-// Gathering saves writes and costs latency. So the gathering time follows the
-// load: see [gatherTime].
+// Gathering saves writes but adds latency, so the gathering time adapts to the load: see
+// [gatherTime].
 type gatherer struct {
 	server  *Server
 	longest time.Duration // 0: nothing is gathered
 	slot    time.Duration
 
-	delay  atomic.Int64 // the gathering time just now
-	frames atomic.Int64 // taken to be written since the window began
-	window atomic.Int64 // when it began, nanoseconds since the server did
+	delay  atomic.Int64 // current gathering time
+	frames atomic.Int64 // dequeued for writing in this window
+	window atomic.Int64 // window start, in nanoseconds since server start
 
 	mu    sync.Mutex
-	slots map[int64][]*conn // who waits for which
+	slots map[int64][]*conn // waiting sockets, by slot
 }
 
-// atOnce is the slot of a socket that does not wait: whoever sends to it writes.
+// atOnce is the slot of a socket that does not wait: the sender writes inline.
 const atOnce = -1
 
 const slotsPerDelay = 4
@@ -37,26 +37,25 @@ func newGatherer(s *Server, longest time.Duration) *gatherer {
 }
 
 const (
-	// gatherFrom is up to how many frames a second nothing is gathered, because
-	// there is time enough to write each by itself.
+	// gatherFrom is the rate, in frames per second, up to which nothing is gathered, because there
+	// is time to write each frame separately.
 	gatherFrom = 20_000
-	// gatherFully is from how many frames a second on they are gathered for the
-	// longest time.
+	// gatherFully is the rate, in frames per second, at which the gathering time reaches its
+	// maximum.
 	gatherFully = 40_000
-	// gatherWindow is for how long frames are counted before the gathering time
-	// is set anew: long enough not to follow a single broadcast.
+	// gatherWindow is how long frames are counted before the gathering time is recomputed. It is
+	// long enough to smooth out a single broadcast.
 	gatherWindow = 250 * time.Millisecond
 )
 
-// gatherTime is how long to gather when the server delivers so many frames a
-// second: not at all under a light load, and between there and a heavy one
-// longer in proportion.
+// gatherTime returns the gathering time for a delivery rate in frames per second: zero under light
+// load, rising linearly to longest under heavy load.
 func gatherTime(longest time.Duration, perSecond float64) time.Duration {
 	share := (perSecond - gatherFrom) / (gatherFully - gatherFrom)
 	return time.Duration(float64(longest) * min(max(share, 0), 1))
 }
 
-// count takes note of frames that are about to be written.
+// count records frames that are about to be written.
 func (g *gatherer) count(frames int, now int64) {
 	n := g.frames.Add(int64(frames))
 	began := g.window.Load()
@@ -68,7 +67,7 @@ func (g *gatherer) count(frames int, now int64) {
 	g.delay.Store(int64(gatherTime(g.longest, float64(n)/took.Seconds())))
 }
 
-// rest is how long a socket whose last write began at a time must still wait.
+// rest returns how much longer a socket must wait, given when its last write began.
 func (g *gatherer) rest(began, now int64, u urgency) time.Duration {
 	delay := time.Duration(g.delay.Load())
 	if delay == 0 {
@@ -77,15 +76,15 @@ func (g *gatherer) rest(began, now int64, u urgency) time.Duration {
 	return time.Duration(u)*delay - time.Duration(now-began)
 }
 
-// wait sees to it that a socket is written to, a time from now or up to a slot
-// later, and returns the number of the slot. The socket is locked.
+// wait schedules a flush of c after d, or up to one slot later, and returns the slot number. The
+// caller holds c.mu.
 func (g *gatherer) wait(c *conn, now int64, d time.Duration) (number int64) {
 	number = (now + int64(d) + int64(g.slot) - 1) / int64(g.slot)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.slots[number] = append(g.slots[number], c)
 	if len(g.slots[number]) > 1 {
-		return number // the first has set the timer
+		return number // the slot's first socket set the timer
 	}
 	g.server.tasks.Add(1)
 	time.AfterFunc(time.Duration(number*int64(g.slot)-now), func() {
@@ -107,9 +106,9 @@ func serve(due []*conn, slot int64) {
 	}
 }
 
-// gathered writes what was gathered for a slot, unless something urgent already
-// has. It is called for many sockets in a row and waits for none: what the
-// kernel does not take at once is left to a writer.
+// gathered flushes the frames gathered for a slot, unless an urgent write already has. It is called
+// for many sockets in a row and never blocks: bytes that the kernel does not accept immediately are
+// left to a writer goroutine.
 func (c *conn) gathered(slot int64, buffer *[]byte) {
 	c.mu.Lock()
 	mine := c.slot == slot
@@ -126,7 +125,7 @@ func (c *conn) gathered(slot int64, buffer *[]byte) {
 		c.wrote(n)
 		if n < len(data) {
 			rest := data[n:]
-			if len(data) <= batchBytes { // it is in the buffer, which others will use
+			if len(data) <= batchBytes { // data is in the buffer, which will be reused
 				rest = bytes.Clone(rest)
 			}
 			c.tasks.Go(func() { c.write(rest) })

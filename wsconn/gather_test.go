@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Who tells a large room something does not write to each of its sockets while other rooms wait behind it.
+// A goroutine broadcasting to a large room does not write to each socket while other rooms wait
+// behind it.
 func TestUnderLoadTheSenderDoesNotWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{began: time.Now().Add(-time.Hour)}

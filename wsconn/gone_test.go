@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// call sends a request for an upgrade, and does not wait for the answer.
+// call sends an upgrade request without waiting for the response.
 func call(t testing.TB, url string) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(url, "ws://"))
@@ -28,8 +28,8 @@ func call(t testing.TB, url string) net.Conn {
 	return conn
 }
 
-// A client that goes away while it is being authorized leaves nothing behind,
-// nobody goes on to decide about it, and no one is told that it was refused.
+// A client that disconnects during authorization leaves nothing behind. The authorization is
+// canceled and no refusal is reported.
 func TestClientGoneWhileAuthorizing(t *testing.T) {
 	var log record
 	reg := prometheus.NewRegistry()
@@ -50,7 +50,7 @@ func TestClientGoneWhileAuthorizing(t *testing.T) {
 	expectCloses(t, reg, nil)
 }
 
-// The room is there only after the client has gone: the session must not stay.
+// If the room loads after the client has disconnected, the session must not remain.
 func TestClientGoneWhileJoining(t *testing.T) {
 	rooms := newLobby()
 	loading, load := make(chan context.Context, 1), make(chan struct{})
@@ -69,13 +69,14 @@ func TestClientGoneWhileJoining(t *testing.T) {
 	}
 }
 
-// While a room takes its time with a message, as for a large one on its way to another node, the session of a client that has gone leaves.
+// A disconnected client's session leaves even while the room is still busy with its message, such
+// as a large one in transit to another node.
 func TestClientGoneWhileItsMessageIsHandled(t *testing.T) {
 	rooms := newLobby()
 	server := newServer(t, wsconn.Config{Rooms: rooms})
 	client := dial(t, listen(t, server)+"/?"+who)
 	g := next(t, rooms.guests)
-	for range cap(g.got) + 2 { // of which the room handles the last but one
+	for range cap(g.got) + 2 { // the room blocks on the second to last
 		client.send("m")
 	}
 	until(t, "the room to be busy", func() bool { return len(g.got) == cap(g.got) })

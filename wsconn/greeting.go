@@ -10,26 +10,27 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// greeting keeps a new client from hearing of one change before it has all that came earlier.
+// greeting keeps a new client from receiving a change before it has all earlier ones.
 //
-// The published client says, when it comes back, up to which timestamp it knows the document, and is told the rest. But it takes
-// the timestamp of any change that it hears for that, also of one that others make before it has its answer. If the socket
-// closed then, as while servers restart, it would come back with that timestamp, and never hear of what it had missed before. So
-// changes wait until the room answers the client, and then they are part of the answer. A client that asks nothing hears of them a little
-// later.
+// On reconnect, the published client sends the latest document timestamp it knows and receives
+// everything newer. But it advances that timestamp on any change it receives, even one from another
+// client that arrives before the answer. If the socket closed at that point, for example during a
+// server restart, the client would reconnect with the newer timestamp and never get the changes it
+// had missed. So changes are held until the room's answer, which includes them. A client that sends
+// no reconnect request gets them after a short delay.
 type greeting struct {
 	socket  room.Socket
 	waiting atomic.Pointer[waiting] // nil when the greeting is over
 }
 
-// waiting is what a new client does not hear yet.
+// waiting holds the frames withheld from a new client.
 type waiting struct {
 	mu    sync.Mutex
 	over  bool
 	asked bool             // the client waits for an answer
 	held  []protocol.Frame // in order, from the first change on
 	size  int
-	timer *time.Timer // runs while something is held
+	timer *time.Timer // runs while frames are held
 }
 
 func newGreeting(socket room.Socket) *greeting {
@@ -39,17 +40,18 @@ func newGreeting(socket room.Socket) *greeting {
 }
 
 const (
-	// longestGreeting is how long a change waits for a client that asks nothing.
+	// longestGreeting is how long a change is held for a client that sends no reconnect request.
 	longestGreeting = time.Second
-	// mostHeld is how many bytes may wait.
+	// mostHeld is the maximum number of bytes held.
 	mostHeld = 1 << 20
-	// askingHead is within how many bytes a message says that it asks.
+	// askingHead is how many leading bytes of a message are searched for a reconnect request.
 	askingHead = 4 << 10
 )
 
 var asking = []byte(`"reconnect"`)
 
-// said hears what the client says. Once it has asked, no change comes before the answer.
+// said checks a client's message for a reconnect request. After one, no change is sent before the
+// answer.
 func (g *greeting) said(text []byte) {
 	w := g.waiting.Load()
 	if w == nil || !bytes.Contains(text[:min(len(text), askingHead)], asking) {
@@ -71,7 +73,7 @@ func (g *greeting) Send(f protocol.Frame) {
 	defer w.mu.Unlock()
 	kind := f.Kind()
 	switch kind {
-	case protocol.FrameAnswer: // which has all that is held, but for presence that has gone
+	case protocol.FrameAnswer: // covers everything held except removed presence
 		for i, held := range w.held {
 			if held.Kind() == protocol.FrameChange {
 				w.held[i] = held.Presence()
@@ -94,15 +96,17 @@ func (g *greeting) Send(f protocol.Frame) {
 	}
 	if w.asked {
 		w.held = nil
-		g.socket.Close(protocol.CloseSlowConsumer) // it comes back, and asks again
+		g.socket.Close(protocol.CloseSlowConsumer) // the client reconnects and asks again
 	}
 	g.endLocked(w)
 }
 
-// Close closes the socket, which hears no more of what is held: it would be worse than nothing.
+// Close closes the socket and discards the held frames: sending them would be worse than sending
+// nothing.
 func (g *greeting) Close(c protocol.Close) { g.close(g.socket.Close, c) }
 
-// CloseGently is that of [room.ClosesGently]. A socket of another library has its session leave when it ends, too.
+// CloseGently implements [room.ClosesGently]. For another library's socket it falls back to Close,
+// which also makes the session leave.
 func (g *greeting) CloseGently(c protocol.Close) {
 	if s, ok := g.socket.(room.ClosesGently); ok {
 		g.close(s.CloseGently, c)
@@ -131,7 +135,7 @@ func (g *greeting) end() {
 	}
 }
 
-// endLocked lets out what is held, and all that follows at once. It may be called again.
+// endLocked sends the held frames and lets later ones straight through. It is idempotent.
 func (g *greeting) endLocked(w *waiting) {
 	if w.timer != nil {
 		w.timer.Stop()

@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// heard is a socket that notes what it gets. A timer's goroutine sends, too.
+// heard is a socket that records its frames. A timer goroutine also sends to it.
 type heard struct {
 	mu   sync.Mutex
 	list []string
@@ -26,7 +26,7 @@ func (h *heard) note(what string) {
 	h.list = append(h.list, what)
 }
 
-// take is what came since it was last called.
+// take returns the frames received since the last call.
 func (h *heard) take() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

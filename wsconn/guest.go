@@ -6,19 +6,19 @@ import (
 	"github.com/weftsync/weft/room/budget"
 )
 
-// guest is what a [Server] knows of a socket of another library, which [Accept] has brought. A nil guest
+// guest is a [Server]'s state for another library's socket that was passed to [Accept]. A nil guest
 // has no limits.
 type guest struct {
 	server *Server
 	left   chan struct{} // closed when its connection has ended
 	of     part          // fixed before the session is ready
 
-	// guarded by the server's mu, as others' are
+	// guarded by the server's mu, as for any other connection
 	part
 	arrived bool
 }
 
-// arrive counts a connection, or says why it is not taken.
+// arrive counts the connection, or returns the reason it is refused.
 func (g *guest) arrive(r *http.Request, t *target) error {
 	if g == nil {
 		return nil
@@ -39,7 +39,7 @@ func (g *guest) arrive(r *http.Request, t *target) error {
 	return nil
 }
 
-// enroll makes it one of its client's, who has been authorized.
+// enroll charges the connection to its client, which has been authorized.
 func (g *guest) enroll(t target, subject string) error {
 	if g == nil {
 		return nil
@@ -53,7 +53,8 @@ func (g *guest) enroll(t target, subject string) error {
 	return nil
 }
 
-// turn waits for the session, and until a message may be handled. It reports false if that is not to be.
+// turn waits until the session is ready and the message may be handled. It returns false if the
+// message must be dropped.
 func (g *guest) turn(c *Connection, text []byte) (*budget.Claim, bool) {
 	if g == nil {
 		return nil, true
@@ -77,7 +78,7 @@ func (g *guest) turn(c *Connection, text []byte) (*budget.Claim, bool) {
 	return claim, ok
 }
 
-// depart gives back what the connection has had. It is called once.
+// depart releases the connection's share of the limits. It is called once.
 func (g *guest) depart() {
 	if g == nil {
 		return

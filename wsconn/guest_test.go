@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// Sockets of other libraries have the limits of the server that they are given to.
+// Sockets from other libraries are subject to their server's limits.
 func TestAcceptedSocketsHaveTheServersLimits(t *testing.T) {
 	const query = "/?token=t&roomId=r&clientId="
 	for name, c := range map[string]struct {
@@ -76,7 +76,7 @@ func TestAcceptedSocketsHaveTheServersRates(t *testing.T) {
 	}
 }
 
-// What is long waits for memory, and what waits for a socket is counted.
+// Large messages wait for memory, and queued frames count against the budget.
 func TestAcceptedSocketsAskTheBudget(t *testing.T) {
 	b := budget.New(64 << 20)
 	manager := newManager(t, room.Config{Budget: b})
@@ -112,7 +112,7 @@ func TestAcceptedSocketsAskTheBudget(t *testing.T) {
 	}
 }
 
-// acceptWithBudget brings a socket into a room of a server that has 64 MiB.
+// acceptWithBudget connects a socket to a room on a server with a 64 MiB budget.
 func acceptWithBudget(t *testing.T) (*budget.Budget, *plain, *wsconn.Connection) {
 	t.Helper()
 	b := budget.New(64 << 20)
@@ -125,7 +125,7 @@ func acceptWithBudget(t *testing.T) (*budget.Budget, *plain, *wsconn.Connection)
 	return b, p, c
 }
 
-// A message that has had to wait is not taken if those before it have left no memory.
+// A waiting message is refused if earlier messages have used up the memory.
 func TestWhoHasWaitedInVainComesBack(t *testing.T) {
 	b, p, c := acceptWithBudget(t)
 	all := b.Claim(budget.Handling)
@@ -142,7 +142,7 @@ func TestWhoHasWaitedInVainComesBack(t *testing.T) {
 	runtime.KeepAlive(held)
 }
 
-// Nothing is taken of those who have no grant yet.
+// No messages are accepted from a client that has no grant yet.
 func TestAcceptedStrangersWait(t *testing.T) {
 	server := newServer(t, wsconn.Config{Rooms: newLobby()})
 	ask, say := make(chan struct{}), make(chan struct{})
@@ -170,7 +170,8 @@ func TestAcceptedStrangersWait(t *testing.T) {
 	}
 }
 
-// A message of many tiny values is refused if to read it would take a large part of the memory; one as long with few is not.
+// A message with many tiny values is refused if parsing it would take a large share of memory. One
+// of the same length with few values is accepted.
 func TestAMessageThatIsTooDearToRead(t *testing.T) {
 	b, p, c := acceptWithBudget(t)
 	const length = 1 << 20

@@ -57,7 +57,7 @@ func TestHandshakesThatAreUpgraded(t *testing.T) {
 	}
 }
 
-// slowHijacker takes its time to let go of the connection.
+// slowHijacker blocks in Hijack.
 type slowHijacker struct {
 	hijacker
 	asked, let chan struct{}
@@ -69,7 +69,7 @@ func (h *slowHijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return h.hijacker.Hijack()
 }
 
-// Connections that are on their way count too.
+// Connections still in the handshake count too.
 func TestTooManyConnectionsAtOnce(t *testing.T) {
 	rooms := newLobby()
 	server := newServer(t, wsconn.Config{Rooms: rooms, MaxConnections: 2})
@@ -122,7 +122,7 @@ func TestEarlyBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := frame(ws.OpText, true, text)
-	early := w.early[len(frame(ws.OpText, true, "first")):] // its mask is another
+	early := w.early[len(frame(ws.OpText, true, "first")):] // it has a different mask
 	ws.Cipher(f[8:], [4]byte(f[4:8]), 0)
 	ws.Cipher(f[8:], [4]byte([]byte(early[4:8])), 0)
 	if _, err := near.Write(f[700:]); err != nil {
@@ -148,8 +148,7 @@ func TestEarlyBytes(t *testing.T) {
 	next(t, rooms.guests).expect(t, "second", text)
 }
 
-// The same while the authorizer thinks: what is sent meanwhile waits, in order,
-// and is read by nobody.
+// Frames sent during authorization wait unread, in order.
 func TestFramesBeforeTheGrant(t *testing.T) {
 	auth, rooms := newGate(), newLobby()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(listen(t, newServer(t, wsconn.Config{Rooms: rooms, Authorizer: auth})), "ws://"))
@@ -172,7 +171,7 @@ func TestFramesBeforeTheGrant(t *testing.T) {
 	next(t, rooms.guests).expect(t, want...)
 }
 
-// What the room says before the answer to the request is out comes after it.
+// Frames that the room sends before the upgrade response are written after it.
 func TestRoomSpeaksBeforeTheUpgrade(t *testing.T) {
 	for name, c := range map[string]struct {
 		texts int
@@ -219,7 +218,7 @@ func TestRoomSpeaksBeforeTheUpgrade(t *testing.T) {
 	}
 }
 
-// brokenHijacker says that its connection can be taken, and then it cannot.
+// brokenHijacker is an http.Hijacker whose Hijack fails.
 type brokenHijacker struct{ *httptest.ResponseRecorder }
 
 func (brokenHijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {

@@ -23,7 +23,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// who is the query of a client that may do everything.
+// who is the query of a client with full access.
 const who = "roomId=r&clientId=a&token=t"
 
 // newServer returns a server that shuts down when the test ends.
@@ -76,14 +76,14 @@ func start(t testing.TB, config wsconn.Config) (url string, manager *room.Manage
 	return listen(t, newServer(t, config)), manager
 }
 
-// lobby is a place for sessions that hands them to the test.
+// lobby is a Rooms that hands its sessions to the test.
 type lobby struct {
 	guests chan *guest
-	// connect, if set, is asked before a session is there.
+	// connect, if set, is called before a session is created.
 	connect func(context.Context) error
 }
 
-// guest is a session that notes what becomes of it.
+// guest is a session that records what happens to it.
 type guest struct {
 	room.ConnectOptions
 	got  chan string
@@ -109,7 +109,7 @@ func (g *guest) Info() (room.SessionInfo, error) { return room.SessionInfo{}, ni
 func (g *guest) Leave() {
 	select {
 	case g.left <- struct{}{}:
-	default: // again
+	default: // already signaled
 	}
 }
 
@@ -126,7 +126,7 @@ func (g *guest) expect(t testing.TB, texts ...string) {
 	}
 }
 
-// next receives from a channel, within bounds.
+// next receives from a channel, with a timeout.
 func next[T any](t testing.TB, c <-chan T) T {
 	t.Helper()
 	select {
@@ -138,7 +138,7 @@ func next[T any](t testing.TB, c <-chan T) T {
 	}
 }
 
-// until waits for a condition, within bounds.
+// until waits for a condition, with a timeout.
 func until(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); !ok(); time.Sleep(time.Millisecond) {
@@ -170,13 +170,13 @@ func dial(t testing.TB, url string) *client {
 	conn.SetReadDeadline(time.Now().Add(20 * time.Second))
 	c := &client{t: t, Conn: conn, reader: conn}
 	if early != nil {
-		c.reader = early // what came with the handshake, then the rest
+		c.reader = early // bytes buffered during the handshake, then the rest
 	}
 	return c
 }
 
-// plug connects to a server through a pipe, on which a write takes until the
-// peer reads. wrap may put something before the server's end.
+// plug connects to a server through a pipe, on which a write blocks until the peer reads. wrap
+// optionally wraps the server's end.
 func plug(t testing.TB, server *wsconn.Server, query string, wrap ...func(net.Conn) net.Conn) *client {
 	t.Helper()
 	near, far := net.Pipe()
@@ -205,11 +205,11 @@ func upgradeRequest(query string) *http.Request {
 	return r
 }
 
-// hijacker is a response whose connection can be taken.
+// hijacker is a ResponseWriter that can be hijacked.
 type hijacker struct {
 	*httptest.ResponseRecorder
 	conn  net.Conn
-	early string // what has been read from the connection already
+	early string // bytes already read from the connection
 }
 
 func (h *hijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
@@ -239,8 +239,8 @@ func (c *client) send(text string) {
 	c.raw(frame(ws.OpText, true, text))
 }
 
-// read returns the next text. It answers pings and, with an error that is a
-// [wsutil.ClosedError], the server's close frame.
+// read returns the next text message. It answers pings and the server's close frame, which it
+// returns as a [wsutil.ClosedError].
 func (c *client) read() (string, error) {
 	for {
 		f, err := ws.ReadFrame(c)
@@ -277,7 +277,7 @@ func (c *client) expect(texts ...string) {
 	}
 }
 
-// expectFrame reads one frame of any kind, and answers nothing.
+// expectFrame reads one frame of any kind without answering it.
 func (c *client) expectFrame(op ws.OpCode, payload string) {
 	c.t.Helper()
 	f, err := ws.ReadFrame(c)

@@ -17,7 +17,7 @@ import (
 
 const mib = 1 << 20
 
-// A message that has begun to come must go on, whatever else its sender says.
+// A partly received message must make progress, whatever else the client sends.
 func TestUnfinishedMessageClosesItsSocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for size, most := range map[int]time.Duration{100: 2 * time.Minute, mib: 15 * time.Second} {
@@ -58,12 +58,12 @@ func TestReadOnlySessionsMaySendOnlyShortMessages(t *testing.T) {
 	reader.expectClose(1009, "message is too big for a session that may only read")
 }
 
-// Whoever wants memory waits until who makes no use of it has been closed.
+// A claim for memory waits until a stalled socket holding that memory is closed.
 func TestWhoHoldsMemoryWithoutUseMakesRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := budget.New(80 * mib) // 20 of which for frames, and 10 for messages that come
+		b := budget.New(80 * mib) // 20 for outgoing frames, 10 for incoming messages
 		c, g := meet(t, wsconn.Config{Budget: b, WriteTimeout: time.Hour, MessageTimeout: time.Hour, PongTimeout: time.Hour})
-		g.send(strings.Repeat("x", 19*mib)) // which the client does not read
+		g.send(strings.Repeat("x", 19*mib)) // the client does not read it
 		diff := b.Claim(budget.Sending)
 		if !diff.Grow(nil, 5*mib) {
 			t.Fatal("refused")
@@ -95,7 +95,7 @@ func TestWhoHoldsMemoryWithoutUseMakesRoom(t *testing.T) {
 }
 
 func TestNobodyIsLetInWithoutMemory(t *testing.T) {
-	b := budget.New(mib) // less than the test itself has
+	b := budget.New(mib) // less than the test itself uses
 	b.Look()
 	url, _ := start(t, wsconn.Config{Budget: b})
 	_, _, _, err := ws.Dial(t.Context(), url+"/?"+who)

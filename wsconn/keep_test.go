@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// between fails the test unless it is so long since began.
+// between fails the test unless the time since began is between least and most.
 func between(t *testing.T, began time.Time, least, most time.Duration) {
 	t.Helper()
 	if d := time.Since(began); d < least || d > most {
@@ -20,8 +20,8 @@ func between(t *testing.T, began time.Time, least, most time.Duration) {
 	}
 }
 
-// A ping comes every 25 s, the first up to a quarter earlier so that not all
-// sockets are pinged at once; the keeper looks once a second.
+// A ping is sent every 25 s. The first is up to a quarter earlier, so that not all sockets are
+// pinged at once. The pinger checks at least once a second.
 func TestPings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, g := meet(t, wsconn.Config{})
@@ -54,7 +54,7 @@ func TestNoPong(t *testing.T) {
 	})
 }
 
-// A socket that is not read because its room takes no more is not dead.
+// A socket left unread because of backpressure from its room is not dead.
 func TestHeldByRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, g := meet(t, wsconn.Config{})
@@ -74,7 +74,7 @@ func TestHeldByRoom(t *testing.T) {
 	})
 }
 
-// Anything that comes is a sign of life, even a part of a large message.
+// Any incoming data is a sign of life, even part of a large message.
 func TestDataIsLife(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, g := meet(t, wsconn.Config{})
@@ -105,7 +105,7 @@ func TestDataIsLife(t *testing.T) {
 	})
 }
 
-// A peer that has gone without the network's noticing takes no ping either.
+// The peer of a half-open connection does not accept pings either.
 func TestHalfOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reg := prometheus.NewRegistry()
@@ -134,7 +134,7 @@ func TestWriteTimeout(t *testing.T) {
 	})
 }
 
-// The same once a close is under way: it has been counted, and the socket ends.
+// The write timeout also ends a socket whose close is in progress and already counted.
 func TestWriteTimeoutOfAClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reg := prometheus.NewRegistry()

@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// limit is what somebody had too much of, as a metric's label.
+// limit identifies an exceeded limit, for use as a metric label.
 type limit int
 
 const (
@@ -25,31 +25,31 @@ const (
 
 var limitLabels = [limits]string{"sessions_per_client", "frames", "bytes", "joins", "connections_per_address"}
 
-// burstSeconds is for how many seconds' worth a client that has been quiet may be
-// ahead of its rate.
+// burstSeconds is how many seconds' worth of its rate a quiet client may use in a burst.
 const burstSeconds = 10
 
-// errLimited refuses a client that may come back.
+// errLimited refuses a client that may retry later.
 type errLimited struct{ text string }
 
 func (e *errLimited) Error() string { return e.text }
 
-// who may have no more than so much.
+// who is the kind of entity that a limit applies to.
 type who uint8
 
 const (
-	aClient   who = iota // in a room
-	anAddress            // all that come from it
-	aSubject             // all whose tokens have it
+	aClient   who = iota // one client in one room
+	anAddress            // all clients from one address
+	aSubject             // all clients with the same token subject
 	allWho
 )
 
 var whoNames = [allWho]string{"client", "address", "user"}
 
-// clientIn names a client in a room.
+// clientIn returns the account name of a client in a room.
 func clientIn(room, client string) string { return strconv.Itoa(len(room)) + " " + room + client }
 
-// account is what somebody has. It is guarded by the server's mu, but for its buckets.
+// account tracks the usage of a client, address or subject. Except for its buckets, it is guarded
+// by the server's mu.
 type account struct {
 	who
 	connections          int32
@@ -57,13 +57,13 @@ type account struct {
 	joins, frames, bytes bucket
 }
 
-// allowance is what somebody may have. The zero value is as much as they like.
+// allowance holds an account's limits. The zero value is unlimited.
 type allowance struct {
 	connections          int
 	joins, frames, bytes quota
 }
 
-// allowances are those of a configuration, by who.
+// allowances returns the configured limits, indexed by who.
 func (c *Config) allowances() (may [allWho]allowance) {
 	may[aClient] = allowance{
 		c.MaxSessionsPerClient, newQuota(c.MaxJoinsPerSecond, 0), newQuota(c.MaxFramesPerSecond, 0), newQuota(c.MaxBytesPerSecond, c.MaxMessageBytes),
@@ -75,17 +75,18 @@ func (c *Config) allowances() (may [allWho]allowance) {
 	return may
 }
 
-// gone is the client's account of a connection that has ended.
+// gone is a sentinel client account that marks a connection as ended.
 var gone = new(account)
 
-// part is what a connection takes of its client's account, and of those of its address and
-// its token's subject, which are nil if they have no limits.
+// part holds the accounts that a connection is charged to: its client's, its address's and its
+// token subject's. The last two are nil if they have no limits.
 type part struct {
 	client, address, subject *account // fixed before anything is read
 }
 
-// openLocked takes a connection into account, or says why it is one too many. Of those who
-// have no limits there is no account, but of every client. The server is locked.
+// openLocked charges a connection to an account, or returns an error if that exceeds a limit. Every
+// client has an account; addresses and subjects have one only if they have limits. The caller holds
+// s.mu.
 func (s *Server) openLocked(w who, name string) (*account, error) {
 	may := &s.allowances[w]
 	if w != aClient && *may == (allowance{}) {
@@ -112,8 +113,8 @@ func (s *Server) openLocked(w who, name string) (*account, error) {
 	return a, nil
 }
 
-// enroll makes a connection one of its client's, who has been authorized: nobody else
-// may use up what is a client's.
+// enroll charges a connection to its client. The client must be authorized first, so that nobody
+// else can use up its allowance.
 func (s *Server) enroll(c *part, t target, subject string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,8 +134,7 @@ func (s *Server) enroll(c *part, t target, subject string) error {
 	return err
 }
 
-// departLocked gives back what a connection has had. It may be called again. The server is
-// locked.
+// departLocked removes a connection from its accounts. It is idempotent. The caller holds s.mu.
 func (s *Server) departLocked(c *part) {
 	for _, a := range []*account{c.client, c.address, c.subject} {
 		if a == nil || a == gone {
@@ -147,14 +147,14 @@ func (s *Server) departLocked(c *part) {
 	*c = part{client: gone}
 }
 
-// forgetAccounts lets go of those that nobody has any more, and that would be the same if they were new.
+// forgetAccounts deletes accounts that have no connections and are equivalent to new ones.
 func (s *Server) forgetAccounts() {
 	now := s.now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.parted = slices.DeleteFunc(s.parted, func(a *account) bool {
 		if a.connections > 0 {
-			return true // somebody is back
+			return true // in use again
 		}
 		if !a.joins.isFull(now) || !a.frames.isFull(now) || !a.bytes.isFull(now) {
 			return false
@@ -164,11 +164,11 @@ func (s *Server) forgetAccounts() {
 	})
 }
 
-// closeLimited is told to a client that sends too much.
+// closeLimited is sent to a client that exceeds a rate limit.
 var closeLimited = protocol.Close{Code: protocol.CodeTryLater, Reason: "too much at a time; come back later"}
 
-// tooMuch reports whether a frame of so many bytes is more than its client, its address or its
-// subject may send now.
+// tooMuch reports whether a frame of n bytes exceeds a rate limit of the client, address or
+// subject.
 func (c *conn) tooMuch(n int64) bool {
 	return c.server.tooMuch(&c.part, n, c.server.now())
 }
@@ -191,7 +191,7 @@ func (s *Server) tooMuch(p *part, n, now int64) bool {
 	return false
 }
 
-// parseProxies reads addresses and ranges of them.
+// parseProxies parses addresses and CIDR ranges.
 func parseProxies(texts []string) ([]netip.Prefix, error) {
 	var list []netip.Prefix
 	for _, text := range texts {
@@ -208,11 +208,11 @@ func parseProxies(texts []string) ([]netip.Prefix, error) {
 	return list, nil
 }
 
-// homeNetwork is how many bits of an IPv6 address are the same for all that one home
-// or machine has.
+// homeNetwork is the length of the IPv6 prefix shared by all addresses of one home or machine.
 const homeNetwork = 64
 
-// hopsBack yields what proxies have said of where a request comes from, the last first. The first may be a stranger's, and long.
+// hopsBack yields the X-Forwarded-For hops from last to first. The start of the list is untrusted
+// and may be long.
 func hopsBack(lines []string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, line := range slices.Backward(lines) {
@@ -229,10 +229,10 @@ func hopsBack(lines []string) iter.Seq[string] {
 	}
 }
 
-// addressOf is where a request comes from: what the last proxy says that is trusted, or
-// else the connection's other end.
+// addressOf returns the client's address as reported by the outermost trusted proxy, or else the
+// peer's address.
 func (s *Server) addressOf(r *http.Request) netip.Addr {
-	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address stands for all that have none
+	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // requests without an address share the zero address
 	from := peer.Addr().Unmap().WithZone("")
 	trusted := func(a netip.Addr) bool {
 		return slices.ContainsFunc(s.proxies, func(p netip.Prefix) bool { return p.Contains(a) })
@@ -242,7 +242,7 @@ func (s *Server) addressOf(r *http.Request) netip.Addr {
 			break
 		}
 		a, err := netip.ParseAddr(hop)
-		if err != nil { // some write the port, too
+		if err != nil { // some proxies include the port
 			p, errPort := netip.ParseAddrPort(hop)
 			if errPort != nil {
 				break

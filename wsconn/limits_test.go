@@ -20,8 +20,8 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// visit connects from somewhere, and says what the answer was: 101 stands for an
-// upgrade, after which the client listens until the test ends.
+// visit connects and returns the response. 101 means an upgrade, after which the client keeps
+// reading until the test ends.
 func visit(t *testing.T, server *wsconn.Server, query string, change func(*http.Request)) (status int, h http.Header) {
 	near, far := net.Pipe()
 	t.Cleanup(func() { near.Close() })
@@ -38,7 +38,7 @@ func visit(t *testing.T, server *wsconn.Server, query string, change func(*http.
 func TestLimitsSayComeBack(t *testing.T) {
 	for name, c := range map[string]struct {
 		config wsconn.Config
-		come   int // how many may
+		come   int // how many are admitted
 		change func(*http.Request)
 	}{
 		"sessions":            {config: wsconn.Config{MaxSessionsPerClient: 3}, come: 3},
@@ -46,7 +46,7 @@ func TestLimitsSayComeBack(t *testing.T) {
 		"address":             {config: wsconn.Config{MaxConnectionsPerAddress: 4}, come: 4},
 		"joins of an address": {config: wsconn.Config{MaxJoinsPerAddress: 1}, come: 10},
 		"address behind proxies": {config: wsconn.Config{MaxConnectionsPerAddress: 2, TrustedProxies: []string{"192.0.2.0/24", "10.1.1.1"}}, come: 2,
-			change: func(r *http.Request) { // what the client claims itself comes first
+			change: func(r *http.Request) { // the first hop is supplied by the client
 				r.Header["X-Forwarded-For"] = []string{fmt.Sprintf("1.2.3.%d, 203.0.113.9", time.Now().UnixNano()%200), "10.1.1.1"}
 			}},
 	} {
@@ -78,7 +78,7 @@ func TestLimitsSayComeBack(t *testing.T) {
 	}
 }
 
-// Who has left makes room for the next, and nothing is kept of clients that have gone.
+// A client that leaves frees its place, and no state is kept for it.
 func TestLimitsForgetWhoHasLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{}), MaxSessionsPerClient: 1, MaxConnectionsPerAddress: 1})
@@ -126,7 +126,7 @@ func TestWhoSendsTooMuchIsClosed(t *testing.T) {
 	}
 }
 
-// Whoever has several names, rooms or addresses may do no more than with one of each.
+// Using several client ids, rooms or addresses does not raise the limits.
 func TestLimitsHoldForAllOfOneOwner(t *testing.T) {
 	for name, query := range map[string]string{
 		"clients": "roomId=r&clientId=c%d&token=t%[1]d",
@@ -174,7 +174,7 @@ func TestLimitsHoldForAllOfOneOwner(t *testing.T) {
 	})
 }
 
-// Who comes back may not begin anew.
+// Reconnecting does not reset the limits.
 func TestLimitsRememberWhoHasLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{}), MaxFramesPerSecond: 10})
@@ -206,7 +206,7 @@ func TestIDsHaveABound(t *testing.T) {
 		"roomId=" + long + "&clientId=c&token=t":                       400,
 		"roomId=r&clientId=" + long + "&token=t":                       400,
 		"roomId=" + long[1:] + "&clientId=" + long[1:] + "&token=t":    401,
-		"roomId=r&clientId=" + strings.Repeat("%01", 200) + "&token=t": 400, // others would be told six times as much
+		"roomId=r&clientId=" + strings.Repeat("%01", 200) + "&token=t": 400, // six times as long when sent to other clients
 	} {
 		if got := knock(server, upgradeRequest(query)).status; got != want {
 			t.Errorf("%.30s is answered with %d, want %d", query, got, want)

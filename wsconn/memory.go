@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// smallMessage is up to how many bytes of a message nobody is asked for.
+	// smallMessage is the size in bytes up to which a message needs no claim on the budget.
 	smallMessage = 16 << 10
-	// shortMessage is up to how many bytes a message is taken although there is no
-	// memory left: as long as a few edits.
+	// shortMessage is the size in bytes up to which a message is accepted even when no memory is
+	// left. It fits a few edits.
 	shortMessage = 1 << 10
-	// maxReadOnlyBytes is the longest message of a session that may not write. Its
-	// patches change nothing, and its other messages are short.
+	// maxReadOnlyBytes is the maximum message size for a read-only session. Its patches change
+	// nothing, and its other messages are short.
 	maxReadOnlyBytes = 1 << 20
-	// heaviest is which part of the budget, one in so many, reading one message may take. Millions of tiny values take twenty times their
-	// text, and the collector would have no time for anybody else.
+	// heaviest limits parsing one message to 1/heaviest of the budget. Millions of tiny values take
+	// twenty times the size of their text, and garbage collection would starve other clients.
 	heaviest = 4
 )
 
@@ -38,8 +38,8 @@ var (
 // alone and never copied.
 func isLarge(frame []byte) bool { return len(frame) > batchBytes }
 
-// afford waits until a message that takes some bytes may take size in all. It
-// reports false if the connection has ended before.
+// afford waits until the budget lets a message grow from takes to size bytes. It returns false if
+// the connection ends first.
 func (r *reader) afford(c *conn, takes, size int) bool {
 	b := c.server.config.Budget
 	if b == nil || size <= smallMessage {
@@ -53,8 +53,8 @@ func (r *reader) afford(c *conn, takes, size int) bool {
 	return r.claim.Grow(c.drained(), size-takes)
 }
 
-// turn waits until a message may be handled, if that takes much memory. It reports
-// false if the connection has ended before.
+// turn waits until there is memory to handle a large message. It returns false if the connection
+// ends first.
 func (c *conn) turn(text []byte) (*budget.Claim, bool) {
 	var ended <-chan struct{}
 	if len(text) > smallMessage {
@@ -67,10 +67,11 @@ func (c *conn) turn(text []byte) (*budget.Claim, bool) {
 	return claim, ok
 }
 
-// turn is that of a socket, which is closed as no says, if it says anything.
+// turn implements conn.turn for any socket. If no is not nil, the caller must close the socket with
+// it.
 func (s *Server) turn(room string, text []byte, done <-chan struct{}) (claim *budget.Claim, no *protocol.Close, ok bool) {
 	b := s.config.Budget
-	if len(text) > shortMessage && b.Full() { // it may become part of a document, for which there is no room
+	if len(text) > shortMessage && b.Full() { // it might grow a document, and there is no memory for that
 		return nil, &closeMemory, false
 	}
 	if b == nil || len(text) <= smallMessage {
@@ -81,14 +82,14 @@ func (s *Server) turn(room string, text []byte, done <-chan struct{}) (claim *bu
 		return nil, &closeHeavy, false
 	}
 	claim = b.Claim(budget.Handling).For(room)
-	if ok = claim.Grow(done, weight); ok && b.Full() { // those before it have taken what there was
+	if ok = claim.Grow(done, weight); ok && b.Full() { // earlier messages used up the memory
 		claim.Free()
 		return nil, &closeMemory, false
 	}
 	return claim, nil, ok
 }
 
-// drop gives up all that waits to be written, but not what is being written.
+// drop discards all queued frames, but not the write in progress.
 func (c *conn) drop() {
 	if b := c.server.config.Budget; b != nil {
 		for _, frame := range c.queue[c.head:] {
@@ -100,28 +101,28 @@ func (c *conn) drop() {
 	c.outbox.drop()
 }
 
-// pace is how fast something moves.
+// pace tracks the speed of a transfer.
 type pace struct {
-	at, bytes int64 // when it was last looked at, and how far it was
-	rate      int64 // bytes a second between the last two looks
-	moved     int64 // when it was last seen to move
+	at, bytes int64 // time and byte count of the last sample
+	rate      int64 // bytes per second between the last two samples
+	moved     int64 // when progress was last seen
 }
 
 const (
-	// paceWindow is the time between two looks.
+	// paceWindow is the time between two samples.
 	paceWindow = int64(budget.Patience)
-	// leastRate is in bytes a second how fast a message must come that takes much
-	// memory. Of another any byte will do, within shortPatience times as long.
+	// leastRate is the minimum rate, in bytes per second, at which a large message must arrive. For
+	// a small message any byte counts as progress, and the timeout is shortPatience times as long.
 	leastRate     = 4 << 10
 	shortPatience = 6
-	// soonGone is in how many seconds all that a socket holds should be gone, while
-	// others wait for memory.
+	// soonGone is how many seconds a socket may take to transfer everything it holds while others
+	// wait for memory.
 	soonGone = 30
-	// collectAfter is how old the count of live memory may be that keeps clients out.
+	// collectAfter is how stale the live memory measurement may get while it keeps clients out.
 	collectAfter = 5 * time.Second
 )
 
-// see takes a look; least is the rate that counts as moving.
+// see takes a sample. least is the minimum rate that counts as progress.
 func (p *pace) see(now, bytes, least int64) {
 	if p.at == 0 || bytes < p.bytes {
 		*p = pace{at: now, bytes: bytes, rate: math.MaxInt64, moved: now}
@@ -136,29 +137,27 @@ func (p *pace) see(now, bytes, least int64) {
 	}
 }
 
-// hoarder is a connection that holds memory: for a message that is still to come,
-// or for frames that are still to be written.
+// hoarder is a connection that holds memory for an incomplete message or for unwritten frames.
 type hoarder struct {
 	conn           *conn
 	partial, queue int64
 	read, write    pace
 }
 
-// hoarders finds out who holds memory and makes little use of it. It belongs to the
-// pinger.
+// hoarders finds connections that hold memory but make little progress. It is owned by the pinger.
 type hoarders struct {
 	server  *Server
 	known   map[*conn]*hoarder // as of the last round
-	seen    map[*conn]*hoarder // of this one
-	counted int64              // when live memory was last counted, or should have been
+	seen    map[*conn]*hoarder // in this round
+	counted int64              // when live memory was last measured, or should have been
 }
 
-// see takes a look at a connection.
+// see samples a connection.
 func (h *hoarders) see(c *conn) {
 	was := h.known[c]
 	partial := c.partial.Load()
 	if partial == 0 && was == nil && c.writeSince.Load() == 0 {
-		return // as nearly all
+		return // the common case
 	}
 	c.mu.Lock()
 	queue := int64(len(c.current) + c.queued + c.outbox.large)
@@ -176,7 +175,7 @@ func (h *hoarders) see(c *conn) {
 	now := h.server.now()
 	was.partial, was.queue = partial, queue
 	if partial == 0 || c.handling.Load() {
-		was.read = pace{} // nothing to come, or not for want of its sender
+		was.read = pace{} // nothing is expected, or the delay is not the sender's fault
 	} else {
 		least, patience := int64(leastRate), h.server.config.MessageTimeout
 		if partial <= smallMessage {
@@ -190,7 +189,7 @@ func (h *hoarders) see(c *conn) {
 	was.write.see(now, c.written.Load(), 0)
 }
 
-// judge closes those who make the least use of what others need, the largest first.
+// judge closes slow connections that hold memory others need, largest first.
 func (h *hoarders) judge() {
 	b := h.server.config.Budget
 	h.known, h.seen = h.seen, nil
@@ -209,14 +208,14 @@ func (h *hoarders) judge() {
 	case anew || !b.Full():
 		h.counted = now
 	case time.Duration(now-h.counted) > collectAfter:
-		// Nobody is let in until garbage has been collected, and nothing else may
-		// come that would make that happen.
+		// No client is admitted until the next garbage collection, and there may be no other
+		// activity to trigger one.
 		h.counted = now
 		h.server.pinger.Go(runtime.GC)
 	}
 }
 
-// close closes as many as hold what is wanted.
+// close closes enough slow connections to free wanted bytes.
 func (h *hoarders) close(wanted int64, of func(*hoarder) (held int64, p *pace), end func(*conn)) {
 	var slow []*hoarder
 	for _, x := range h.known {
@@ -239,20 +238,20 @@ func (h *hoarders) close(wanted int64, of func(*hoarder) (held int64, p *pace), 
 	}
 }
 
-// giveUp closes a socket of whose message the rest is no longer waited for.
+// giveUp stops waiting for the rest of a message and closes the socket.
 func (c *conn) giveUp(why protocol.Close, reason closeReason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closing {
-		return // soon nothing is read any more
+		return // reading will stop soon anyway
 	}
 	c.closeLocked(why, reason)
 	_ = c.net.SetReadDeadline(time.Now()) // wakes the reader
 	c.givenUp.Store(true)
 }
 
-// giveUp gives back what a message takes, and reads on without looking, so that the
-// close frame gets through.
+// giveUp frees the message's memory and discards further input, so that the close frame gets
+// through.
 func (r *reader) giveUp(c *conn) {
 	r.release(c)
 	c.mu.Lock()
@@ -261,8 +260,8 @@ func (r *reader) giveUp(c *conn) {
 	r.passOver(c)
 }
 
-// unload closes a socket that does not take what it is sent. No close frame can
-// come in the middle of a large one, whose rest would have to be kept for it.
+// unload closes a socket whose peer is not reading. In the middle of a large frame it sends no
+// close frame, because that would mean keeping the rest of the large one.
 func (c *conn) unload() {
 	c.mu.Lock()
 	stuck := c.current != nil || c.closing
@@ -275,7 +274,7 @@ func (c *conn) unload() {
 	}
 }
 
-// registerMemory registers what a budget counts.
+// registerMemory registers the budget's metrics.
 func registerMemory(reg prometheus.Registerer, b *budget.Budget) error {
 	if reg == nil || b == nil {
 		return nil

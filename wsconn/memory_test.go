@@ -14,10 +14,9 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// BenchmarkIdleConnections reports what an idle connection costs this process:
-// heap and stacks, without what the kernel holds and, as near as may be,
-// without the client's end, which is a bare socket here. Every client has
-// joined a room of ten and said hello, as the published client does.
+// BenchmarkIdleConnections reports the heap and stack cost of an idle connection. It excludes
+// kernel memory and, as far as possible, the client's end, which is a bare socket here. Every
+// client has joined a room of ten and sent its hello, as the published client does.
 func BenchmarkIdleConnections(b *testing.B) {
 	for _, n := range []int{2000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// closeReason is why a connection ended, as a metric's label.
+// closeReason is why a connection ended, for use as a metric label.
 type closeReason int
 
 const (
@@ -24,12 +24,12 @@ const (
 	closedBadFrame                    // not WebSocket
 	closedBadText                     // not UTF-8
 	closedBinary                      // a binary message
-	closedTooBig                      // a message beyond the limit
-	closedDrained                     // the server goes away, and this was its turn
-	closedOld                         // it was as old as it may get
-	closedLate                        // a message did not come in time
-	closedMemory                      // it held memory that others needed, and made little use of it
-	closedLimited                     // it sent more than its client may
+	closedTooBig                      // a message over the size limit
+	closedDrained                     // closed by a drain
+	closedOld                         // reached its maximum age
+	closedLate                        // a message did not arrive in time
+	closedMemory                      // too slow while holding memory that others needed
+	closedLimited                     // exceeded a rate limit
 	closeReasons
 
 	stillOpen closeReason = -1
@@ -104,7 +104,7 @@ func (s *Server) countLimit(l limit) {
 	s.config.Journal.Note(journal.Entry{Kind: journal.Limited, Cause: limitLabels[l]})
 }
 
-// NewRoomTimings returns what [room.Config] may have as Timings: histograms, which it registers.
+// NewRoomTimings registers histograms and returns them for use as the Timings of a [room.Config].
 func NewRoomTimings(reg prometheus.Registerer) (room.Timings, error) {
 	acks := prometheus.NewHistogramVec(histogram.Seconds("weft_ack_seconds",
 		"How long edits took: from when a patch of the document was read from its socket until the ack was handed to that socket."), []string{"path"})
@@ -116,7 +116,7 @@ func NewRoomTimings(reg prometheus.Registerer) (room.Timings, error) {
 		errors.Join(reg.Register(acks), reg.Register(broadcasts), reg.Register(saves))
 }
 
-// RegisterRooms registers metrics of what a room manager reports.
+// RegisterRooms registers metrics for a room manager's stats.
 func RegisterRooms(reg prometheus.Registerer, stats func() room.Stats) error {
 	return reg.Register(roomCollector(stats))
 }

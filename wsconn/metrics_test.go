@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// values are the values of a metric by its label, "" if it has none.
+// values returns a metric's values by label. An unlabeled metric has the key "".
 func values(t testing.TB, reg *prometheus.Registry, name string) map[string]float64 {
 	t.Helper()
 	families, err := reg.Gather()
@@ -69,7 +69,7 @@ func TestMetrics(t *testing.T) {
 	const text = `{"type":"patch","messageId":"m","documentPatches":[{}]}`
 	a.send(text)
 	a.expect(`{"type":"ack","messageId":"m","timestamp":1}`)
-	until(t, "frames counted", func() bool { // by the socket, and by the room, which counts after it has handed them over
+	until(t, "frames counted", func() bool { // by the socket and by the room, which counts after sending
 		return value(t, reg, "weft_sent_bytes_total") == 2*34+46 && value(t, reg, "weft_room_deliveries_total") == 3
 	})
 	for name, want := range map[string]float64{

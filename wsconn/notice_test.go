@@ -17,7 +17,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// farewells is a log of notices that keeps why sessions have left.
+// farewells is a notice log that records why sessions left.
 type farewells struct {
 	mu     sync.Mutex
 	causes []room.Cause

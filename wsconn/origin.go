@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// anySubdomain stands, at the beginning of an origin's host, for one or more names.
+// anySubdomain, at the start of an origin's host, matches one or more labels.
 const anySubdomain = "*."
 
-// isOrigin reports whether a browser may send such an Origin header, or one that the
-// text stands for.
+// isOrigin reports whether text is an Origin header that a browser could send, or a wildcard
+// pattern for one.
 func isOrigin(text string) bool {
 	u, err := url.Parse(strings.Replace(text, "://"+anySubdomain, "://", 1))
 	if err != nil || u.Scheme == "" || u.Scheme == "ws" || u.Scheme == "wss" || !isHost(u.Hostname()) || !isPort(u.Port()) || strings.ContainsAny(text, "*") && !strings.Contains(text, "://"+anySubdomain) {
@@ -23,11 +23,12 @@ func isOrigin(text string) bool {
 			return false
 		}
 	}
-	usual := map[string]string{"http": "80", "https": "443"}[u.Scheme] // which browsers leave out
+	usual := map[string]string{"http": "80", "https": "443"}[u.Scheme] // browsers omit the default port
 	return strings.Replace(text, anySubdomain, "", 1) == strings.ToLower(u.Scheme+"://"+host) && (u.Port() == "" || u.Port() != usual) && !strings.HasSuffix(host, ":")
 }
 
-// isHost reports whether a browser writes a host so: an address in its shortest form.
+// isHost reports whether host is written as a browser would write it. An IP address must be in its
+// shortest form.
 func isHost(host string) bool {
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return addr.String() == host

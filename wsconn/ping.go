@@ -8,9 +8,9 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// ping looks after all sockets at intervals: it pings them, closes those that
-// do not answer or are as old as they may get, and cuts off those whose writes
-// make no progress. One goroutine for all costs less than a timer for each.
+// ping checks all sockets periodically. It pings them, closes those that do not answer or have
+// reached their maximum age, and cuts off those whose writes have stalled. One shared goroutine is
+// cheaper than a timer per socket.
 func (s *Server) ping() {
 	shortest := min(s.config.PingInterval, s.config.PongTimeout, s.config.WriteTimeout)
 	tick := time.NewTicker(min(max(shortest/4, time.Millisecond), quietAfter))
@@ -43,14 +43,14 @@ func (s *Server) ping() {
 	}
 }
 
-// quietAfter is how long a socket has nothing to say before it is treated as
-// one of the many that only listen.
+// quietAfter is how long a socket must be silent to be treated as one of the many that only listen.
 const quietAfter = 250 * time.Millisecond
 
-// waitedFor is how long it may take to handle a message before it is looked whether its sender is still there.
+// waitedFor is how long handling a message may take before the pinger checks that the sender is
+// still connected.
 const waitedFor = time.Second
 
-// closeOld is told to a socket that is as old as it may get.
+// closeOld is sent to a socket that has reached its maximum age.
 var closeOld = protocol.Close{Code: protocol.CodeRestart, Reason: "this connection is old; come back"}
 
 var pingFrame = ws.MustCompileFrame(ws.NewPingFrame(nil))
@@ -68,14 +68,14 @@ func (s *Server) check(c *conn) {
 		c.interrupt()
 	}
 	if c.handling.Load() && time.Duration(now-c.lastRead.Load()) > waitedFor && c.net.Gone() {
-		c.closeWith(protocol.CloseNormal, closedGone) // its message ends with it
+		c.closeWith(protocol.CloseNormal, closedGone) // also cancels its message
 	}
 	if sent := c.pingSent.Load(); sent != 0 {
 		switch {
 		case c.lastRead.Load() >= sent-1:
 			c.pingSent.Store(0)
 		case c.handling.Load():
-			c.pingSent.Store(now + 1) // it is the room that keeps it from being heard
+			c.pingSent.Store(now + 1) // the room is keeping us from reading the pong
 		case time.Duration(now-sent) > s.config.PongTimeout:
 			c.closeWith(protocol.CloseDeadPeer, closedDead)
 		}

@@ -9,10 +9,10 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// ConnectError is the error for a URL that does not say who wants to go where.
+// ConnectError is the error for an invalid or incomplete connect URL.
 type ConnectError struct {
-	// Code is for programs: invalid-url, missing-room-id, missing-client-id,
-	// missing-token, invalid-room-id or invalid-client-id.
+	// Code is machine-readable: invalid-url, missing-room-id, missing-client-id, missing-token,
+	// invalid-room-id or invalid-client-id.
 	Code    string
 	message string
 }
@@ -21,18 +21,18 @@ func (e *ConnectError) Error() string { return e.message }
 
 const codeMissingToken = "missing-token"
 
-// target is where a client wants to go, and where it comes from.
+// target identifies a client, the room it wants to join, and its address.
 type target struct {
 	room, client string
 	from         string // address and port, for the log
 	address      netip.Addr
 }
 
-// admission is what a client asks for, which nobody keeps longer than it takes to decide.
+// admission is a client's request for access. It is kept only until the request is decided.
 type admission struct {
 	target
 	token   string
-	refresh bool // it is there, and has sent a new token
+	refresh bool // a connected client has sent a new token
 }
 
 // ParseURL returns the query parameters of a connect URL, or of its path and
@@ -47,10 +47,10 @@ func ParseURL(raw string) (roomID, clientID, token string, err error) {
 	return t.room, t.client, t.token, err
 }
 
-// parseQuery reads a query the way browsers write and the published server
-// reads it: parts that cannot be decoded are taken as they stand.
+// parseQuery parses a query the way browsers write it and the published server reads it: parts that
+// cannot be decoded are taken literally.
 func parseQuery(query string) (admission, error) {
-	// The ids outlive the query, of which the token is the larger part, so they must not be slices of it.
+	// Clone the ids so that they do not keep the query alive, most of which is the token.
 	has := values(query, "roomId", "clientId", "token")
 	t := admission{target: target{room: strings.Clone(has[0]), client: strings.Clone(has[1])}, token: has[2]}
 	switch {
@@ -64,7 +64,7 @@ func parseQuery(query string) (admission, error) {
 	return t, t.fits()
 }
 
-// fits reports an id that is too long.
+// fits returns an error if an id is too long.
 func (t target) fits() error {
 	switch {
 	case protocol.IsLongID(t.room):
@@ -75,7 +75,8 @@ func (t target) fits() error {
 	return nil
 }
 
-// values returns the first value of each parameter, empty if there is none. A stranger's query may be long: it is gone through once.
+// values returns the first value of each named parameter, or "" if it is absent. An untrusted query
+// may be long, so it is scanned only once.
 func values(query string, names ...string) []string {
 	list, found := make([]string, len(names)), make([]bool, len(names))
 	for part := range strings.SplitSeq(query, "&") {
@@ -92,7 +93,8 @@ func values(query string, names ...string) []string {
 	return list
 }
 
-// spells reports whether a part of a query is a name, which is of letters and of which any may be escaped.
+// spells reports whether part equals name, allowing any character to be percent-encoded. name
+// consists of letters.
 func spells(part, name string) bool {
 	const digits = "0123456789abcdef"
 	for i := range len(name) {

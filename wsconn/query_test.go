@@ -10,7 +10,7 @@ import (
 
 var parameters = []string{"roomId", "clientId", "token"}
 
-// What the query says is what net/url reads, wherever that reads anything.
+// The parsed values match net/url's wherever net/url can parse the query.
 func TestValuesAreThoseOfTheLibrary(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	words := []string{
@@ -33,7 +33,7 @@ func TestValuesAreThoseOfTheLibrary(t *testing.T) {
 	}
 }
 
-// A stranger's query is as long as the server takes a request's first line.
+// An untrusted query can be as long as the longest request line the server accepts.
 func TestALongQueryTakesNoMemory(t *testing.T) {
 	for _, part := range []string{"&", "%&", "+&", "%zz=&", "%72oomI%&", "x=%&"} {
 		query := strings.Repeat(part, 60_000/len(part))

@@ -21,9 +21,8 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// A client that stops reading is closed with 1013, which it sees once it reads
-// on, behind a part of what it was sent: the first of it, without a hole. The
-// client beside it misses nothing.
+// A client that stops reading is closed with 1013. When it resumes, it gets a gap-free prefix of
+// its messages and then the close. The other client misses nothing.
 func TestSlowConsumer(t *testing.T) {
 	const bound = 1 << 20
 	rooms := newLobby()
@@ -36,7 +35,7 @@ func TestSlowConsumer(t *testing.T) {
 
 	message := func(i int) string { return fmt.Sprintf("%06d%s", i, strings.Repeat("x", 60_000)) }
 	sent, open := 0, true
-	for ; open && sent < 2000; sent++ { // the kernel takes megabytes before a write blocks
+	for ; open && sent < 2000; sent++ { // the kernel buffers megabytes before a write blocks
 		slowGuest.send(message(sent))
 		goodGuest.send(message(sent))
 		good.expect(message(sent))
@@ -64,14 +63,14 @@ func TestSlowConsumer(t *testing.T) {
 	good.expect("still here")
 }
 
-// The bound is exact: what is being written and what waits.
+// The bound is exact: the frame being written plus a full queue.
 func TestQueueBound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const bound, size = 64_000, 1000
 		client, g := meet(t, wsconn.Config{MaxQueueBytes: bound})
 		text := strings.Repeat("x", size-4) // the header takes 4
 		time.Sleep(time.Second)
-		taken := -1 // the last is not
+		taken := -1 // the last one is rejected
 		for ; len(g.left) == 0; taken++ {
 			g.send(text)
 			synctest.Wait()
@@ -79,13 +78,13 @@ func TestQueueBound(t *testing.T) {
 		if taken != 1+bound/size {
 			t.Errorf("%d messages were taken, want one that is being written and %d that wait", taken, bound/size)
 		}
-		client.expect(text) // which was being written; what waited is dropped
+		client.expect(text) // already being written; the queued frames are dropped
 		client.expectFrame(ws.OpClose, closeBody(1013, "slow consumer"))
 	})
 }
 
-// One message may be larger than the bound: otherwise a large document could
-// never be opened. Edits may wait behind it, another such message may not.
+// One message may exceed the bound, or a large document could never be opened. Edits may queue
+// behind it, but a second such message may not.
 func TestOneLargeMessageMayWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, g := meet(t, wsconn.Config{MaxQueueBytes: 64_000, PingInterval: time.Hour})
@@ -129,13 +128,13 @@ func TestOrderIsKept(t *testing.T) {
 	}()
 	for i := range n {
 		if i%100 == 0 {
-			client.raw(frame(ws.OpPing, true, "between")) // which the client passes over
+			client.raw(frame(ws.OpPing, true, "between")) // the client skips the pong
 		}
 		client.expect(message(i))
 	}
 }
 
-// What has been written is let go, though the socket lives on.
+// Written frames are released while the socket stays open.
 func TestWrittenFramesAreLetGo(t *testing.T) {
 	client, g := meet(t, wsconn.Config{})
 	g.send("first")
@@ -157,7 +156,7 @@ func TestWrittenFramesAreLetGo(t *testing.T) {
 	client.expect("still here")
 }
 
-// tap notes what is written to a connection in one go, and when.
+// tap records the content and time of each write to a connection.
 type tap struct {
 	net.Conn
 	mu     sync.Mutex
@@ -174,7 +173,7 @@ func (c *tap) Write(b []byte) (int, error) {
 	for rest := strings.NewReader(string(b)); rest.Len() > 0; {
 		f, err := ws.ReadFrame(rest)
 		if err != nil {
-			w.texts = append(w.texts, err.Error()) // the answer to the upgrade
+			w.texts = append(w.texts, err.Error()) // the upgrade response
 			break
 		}
 		w.texts = append(w.texts, string(f.Payload))
@@ -185,7 +184,7 @@ func (c *tap) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// since returns the writes from now on, by the time since began.
+// since returns the writes after the first skip, with times relative to began.
 func (c *tap) since(began time.Time, skip int) (out []written) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -195,16 +194,15 @@ func (c *tap) since(began time.Time, skip int) (out []written) {
 	return out
 }
 
-// Loads of a server, in frames a second for others than the guest.
+// Server loads, in frames per second sent to clients other than the guest.
 const (
 	light = 12_000
 	half  = 27_000
 	heavy = 80_000
 )
 
-// gather runs f with a guest whose client reads everything at once, on a server
-// that delivers so many frames a second to another one, and returns what was
-// written to the guest's, how and when.
+// gather runs f with a guest whose client reads immediately, while the server delivers load frames
+// per second to another client. It returns the writes to the guest's client, with their times.
 func gather(t *testing.T, delay time.Duration, load int, f func(*guest, *client)) (out []written) {
 	synctest.Test(t, func(t *testing.T) {
 		rooms := newLobby()
@@ -236,8 +234,8 @@ func readAll(c *client) {
 	}
 }
 
-// busy makes a server deliver so many frames a second to a client of its own,
-// until it is stopped.
+// busy makes a server deliver perSecond frames per second to a dedicated client until stop is
+// called.
 func busy(t *testing.T, server *wsconn.Server, rooms *lobby, perSecond int) (stop func()) {
 	t.Helper()
 	client := plug(t, server, who)
@@ -273,8 +271,7 @@ func expectWrites(t *testing.T, got []written, want ...written) {
 
 const ms = time.Millisecond
 
-// Under a light load every message goes out at once: there is time to write
-// each by itself.
+// Under light load every message goes out immediately: there is time to write each separately.
 func TestNothingIsGatheredUnderALightLoad(t *testing.T) {
 	got := gather(t, 0, light, func(g *guest, _ *client) {
 		for i := range 3 {
@@ -286,7 +283,7 @@ func TestNothingIsGatheredUnderALightLoad(t *testing.T) {
 	expectWrites(t, got, written{0, []string{"0"}}, written{1 * ms, []string{"1"}}, written{2 * ms, []string{"2"}})
 }
 
-// Between a light load and a heavy one messages are gathered for a part of the time.
+// Under medium load, messages are gathered for part of the maximum time.
 func TestGatheringGrowsWithTheLoad(t *testing.T) {
 	got := gather(t, 0, half, func(g *guest, _ *client) {
 		for i := range 5 {
@@ -325,8 +322,8 @@ func TestGatheringEndsWithTheLoad(t *testing.T) {
 	})
 }
 
-// Under a heavy load the first message after a quiet spell goes out at once, what
-// follows within 4 ms together.
+// Under heavy load the first message after a quiet spell goes out immediately, and any that follow
+// within 4 ms share one write.
 func TestGathering(t *testing.T) {
 	got := gather(t, 0, heavy, func(g *guest, _ *client) {
 		for i, pause := range []time.Duration{1 * ms, 1 * ms, 1 * ms, 2 * ms, 20 * ms, 4 * ms, 0} {
@@ -371,7 +368,7 @@ func TestGatheringOff(t *testing.T) {
 	expectWrites(t, got, written{0, []string{"0"}}, written{1 * ms, []string{"1"}}, written{2 * ms, []string{"2"}})
 }
 
-// A pong and a close do not wait, and take along what does.
+// A pong or a close is written immediately and flushes the queued frames.
 func TestControlFramesDoNotWait(t *testing.T) {
 	got := gather(t, 0, heavy, func(g *guest, c *client) {
 		g.send("0")
@@ -395,8 +392,7 @@ func TestControlFramesDoNotWait(t *testing.T) {
 	)
 }
 
-// A write takes so much and no more; while there is enough for another, that
-// follows without a wait.
+// Writes are bounded in size. If enough is queued to fill another, it follows immediately.
 func TestGatheringIsBounded(t *testing.T) {
 	text := strings.Repeat("x", 30_000)
 	got := gather(t, 0, heavy, func(g *guest, _ *client) {

@@ -16,22 +16,21 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// reader takes frames from a socket. While the socket is quiet it holds
-// nothing but a small buffer.
+// reader reads frames from a socket. While the socket is quiet it holds only a small buffer.
 type reader struct {
-	buf        []byte // buf[start:end] has been read and not been used
+	buf        []byte // buf[start:end] has been read but not consumed
 	start, end int
 
-	message    *[]byte       // of which only a part is here; nil: none
-	claim      *budget.Claim // to what the message takes, if that is much
-	fragmented bool          // frames of the message are still to come
-	busy       int64         // nanoseconds that messages have taken since others had their turn
-	handled    int64         // when the last of them was done, in nanoseconds since the server began
+	message    *[]byte       // the incomplete message, or nil
+	claim      *budget.Claim // the message's memory, if it is large
+	fragmented bool          // more frames of the message will follow
+	busy       int64         // nanoseconds spent on messages since the last yield
+	handled    int64         // when the last message was done, in nanoseconds since server start
 }
 
 const (
 	quietBuffer = 128
-	busyBuffer  = 2 << 10 // for sockets whose messages are larger than that
+	busyBuffer  = 2 << 10 // for sockets whose messages exceed quietBuffer
 	keepMessage = 256 << 10
 )
 
@@ -40,7 +39,7 @@ var (
 	headers  = sync.Pool{New: func() any { return new(headerReader) }}
 )
 
-// shed gives up what a busy socket needs and a quiet one does not.
+// shed shrinks the buffer of a socket that has gone quiet.
 func (r *reader) shed() {
 	if len(r.buf) > quietBuffer {
 		r.buf = make([]byte, quietBuffer)
@@ -48,15 +47,15 @@ func (r *reader) shed() {
 	r.start, r.end = 0, 0
 }
 
-// newReader returns a reader that begins with what has been read already.
+// newReader returns a reader that starts with the bytes already read.
 func newReader(early []byte) reader {
 	r := reader{buf: make([]byte, max(quietBuffer, len(early)))}
 	r.end = copy(r.buf, early)
 	return r
 }
 
-// wait waits until there is something to read. It keeps its hands off the
-// stack: this is where idle connections spend their time.
+// wait blocks until there is data to read. It uses as little stack as possible, because idle
+// connections spend their time here.
 func (r *reader) wait(c *conn) error {
 	for r.start == r.end {
 		n, err := c.readSome(r.buf)
@@ -68,8 +67,8 @@ func (r *reader) wait(c *conn) error {
 	return nil
 }
 
-// frame reads one frame and handles what it completes. It says why the
-// connection must end, if it must.
+// frame reads one frame and handles the message it completes, if any. It returns the reason to end
+// the connection, or stillOpen.
 func (r *reader) frame(c *conn) closeReason {
 	h, err := r.readHeader(c)
 	if errors.Is(err, ws.ErrHeaderLengthMSB) {
@@ -128,11 +127,12 @@ func (r *reader) frame(c *conn) closeReason {
 	return stillOpen
 }
 
-// turnTime is for how long a socket's messages are handled before it is others' turn.
+// turnTime is how long a reader handles messages before it yields.
 const turnTime = int64(200 * time.Microsecond)
 
-// yield lets other sockets go on when this one has kept a processor busy for a while. Go would leave it that for ten milliseconds, and
-// sockets that always have more to say, a few hundred of them, would keep everybody else waiting for seconds.
+// yield lets other sockets run once this one has kept a CPU busy for a while. Go preempts only
+// after ten milliseconds, so a few hundred sockets that always have input would stall all others
+// for seconds.
 func (r *reader) yield(c *conn) {
 	now := c.server.now()
 	r.busy += now - max(c.lastRead.Load(), r.handled)
@@ -159,9 +159,8 @@ func (r *reader) control(c *conn, h ws.Header) closeReason {
 	return stillOpen
 }
 
-// refuse closes the connection for what was read, and reads on without looking
-// until the peer has closed too: closing a socket with bytes unread would make
-// the kernel throw away the close frame.
+// refuse closes the connection because of bad input, then discards further input until the peer
+// closes too. Closing a socket with unread bytes would make the kernel drop the close frame.
 func (r *reader) refuse(c *conn, why protocol.Close, reason closeReason) closeReason {
 	c.closeWith(why, reason)
 	r.release(c)
@@ -169,8 +168,8 @@ func (r *reader) refuse(c *conn, why protocol.Close, reason closeReason) closeRe
 	return reason
 }
 
-// passOver reads until the connection ends: as much at a time as is there, but not as
-// fast as some would like to send.
+// passOver discards input until the connection ends. It reads in large chunks, but at a limited
+// rate.
 func (r *reader) passOver(c *conn) {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
@@ -190,7 +189,7 @@ func (r *reader) messageLen() int {
 	return len(*r.message)
 }
 
-// release gives back the message's buffer.
+// release frees the message's buffer.
 func (r *reader) release(c *conn) {
 	if r.message == nil {
 		return
@@ -236,7 +235,7 @@ type headerReader struct {
 	scratch [ws.MaxHeaderSize]byte
 }
 
-// need waits until n bytes, which fit the buffer, have been read.
+// need waits until n bytes are buffered. They must fit in the buffer.
 func (r *reader) need(c *conn, n int) error {
 	for r.end-r.start < n {
 		if r.start > 0 && len(r.buf)-r.start < n {
@@ -255,7 +254,7 @@ func (r *reader) need(c *conn, n int) error {
 	return nil
 }
 
-// payload returns the next n bytes, which fit the buffer.
+// payload returns the next n bytes. They must fit in the buffer.
 func (r *reader) payload(c *conn, n int) ([]byte, error) {
 	if err := r.need(c, n); err != nil {
 		return nil, err
@@ -265,8 +264,8 @@ func (r *reader) payload(c *conn, n int) ([]byte, error) {
 	return body, nil
 }
 
-// readData reads a data frame's payload and returns the message so far, or the
-// whole of it without copying it if it came in one frame that fits the buffer.
+// readData reads a data frame's payload and returns the message so far. A single-frame message that
+// fits in the buffer is not copied.
 func (r *reader) readData(c *conn, h ws.Header) ([]byte, error) {
 	n := int(h.Length)
 	if n > len(r.buf) && n <= busyBuffer {
@@ -291,8 +290,8 @@ func (r *reader) readData(c *conn, h ws.Header) ([]byte, error) {
 	r.start += early
 	for rest := n - early; rest > 0; {
 		if len(message) == cap(message) {
-			// Grow with what has come, not with what was announced; and by
-			// more than this frame needs, if it is one of many small ones.
+			// Grow with the bytes received, not the announced length. Grow by more than this frame
+			// needs if it is one of many small fragments.
 			more := max(len(message), busyBuffer)
 			if h.Fin {
 				more = min(more, rest)
@@ -321,13 +320,13 @@ func (r *reader) readData(c *conn, h ws.Header) ([]byte, error) {
 	return message, nil
 }
 
-// errGivenUp ends the reading of a message that the pinger has given up.
+// errGivenUp aborts reading a message that the pinger has given up on.
 var errGivenUp = errors.New("the message was given up")
 
 // errQuiet interrupts a read of a socket that has been quiet.
 var errQuiet = errors.New("the socket is quiet")
 
-// readSome reads what is there, or waits for it. It returns bytes or an error,
+// readSome reads the available bytes, blocking if there are none. It returns bytes or an error,
 // never both.
 func (c *conn) readSome(b []byte) (int, error) {
 	n, err := c.net.Read(b)

@@ -43,7 +43,7 @@ func (r *record) String() string {
 	return r.text.String()
 }
 
-// Neither a token nor what a document holds reaches the log, whatever happens.
+// Tokens and document content never reach the log.
 func TestNothingSecretIsLogged(t *testing.T) {
 	const token, content = "s3cr3t-t0k3n", "c0nt3nt"
 	var log record

@@ -16,24 +16,23 @@ import (
 type refusalReason int
 
 const (
-	badRequest     refusalReason = iota // no WebSocket handshake, or a parameter is missing
-	badToken                            // the token is missing or not good
-	expiredToken                        // the token was good once
+	badRequest     refusalReason = iota // not a WebSocket handshake, or a parameter is missing
+	badToken                            // the token is missing or invalid
+	expiredToken                        // the token has expired
 	wrongRoom                           // the token is for another room
 	refused                             // by the authorizer, or for the page's origin
-	banned                              // the client is kept out of the room
-	roomDeleted                         // and nobody may enter for a while
-	roomFull                            // the room has as many sessions as it takes
-	limited                             // by the authorizer, which may grant it later, or it had too much of something
-	draining                            // the server goes away, or the room moves
-	overloaded                          // as many connections as the server takes, or more at a time
+	banned                              // the client is banned from the room
+	roomDeleted                         // the room was deleted and cannot be joined for a while
+	roomFull                            // the room is at its session limit
+	limited                             // over a limit, or the authorizer may grant access later
+	draining                            // the server is shutting down, or the room is moving
+	overloaded                          // too many connections, or they arrive too fast
 	authorizerDown                      // the authorizer failed, or took too long
 	refusalReasons
 )
 
-// refusalTable says what each reason is called, as a metric's label and in the
-// Weft-Reason header, its HTTP status, and after how many seconds it may be
-// otherwise; 0: not by itself.
+// refusalTable gives each reason's name (used as a metric label and in the Weft-Reason header), its
+// HTTP status, and the seconds after which a retry may succeed. 0 means waiting will not help.
 var refusalTable = [refusalReasons]struct {
 	label  string
 	status int
@@ -53,12 +52,12 @@ var refusalTable = [refusalReasons]struct {
 	authorizerDown: {"authorizer_down", http.StatusServiceUnavailable, 5},
 }
 
-// refusal is an answer instead of an upgrade.
+// refusal is an HTTP response sent instead of an upgrade.
 type refusal struct {
 	reason refusalReason
-	status int    // 0: the reason's
+	status int    // 0: the reason's default
 	text   string // a sentence, for the client
-	cause  error  // for the operator; nil: the text says all
+	cause  error  // for the operator; nil if text is enough
 }
 
 func refusedDraining() *refusal {
@@ -71,8 +70,8 @@ var kindReasons = map[authz.Kind]refusalReason{
 
 const notInTime = "the session was not ready in time"
 
-// refusalFor says how a request is answered whose client did not get to its
-// room; nil: with an upgrade, and then a close.
+// refusalFor returns the response to a request whose join failed with err. Nil means upgrade and
+// then close.
 func refusalFor(err error) *refusal {
 	var query *ConnectError
 	var unauthorized *errAuthorization
@@ -107,8 +106,8 @@ func refusalFor(err error) *refusal {
 	return nil
 }
 
-// unauthorizedFor is refusalFor for an authorizer's error. What the client gets
-// to know is what was made for it; see [room.ClientReason].
+// unauthorizedFor is refusalFor for an authorizer's error. The client sees only text intended for
+// it; see [room.ClientReason].
 func unauthorizedFor(err error) *refusal {
 	text := room.ClientReason(err)
 	var denied *authz.Denied
@@ -128,7 +127,7 @@ func unauthorizedFor(err error) *refusal {
 	return &refusal{reason: authorizerDown, text: text, cause: err}
 }
 
-// toldFor is refusalFor for an error that knows how it closes a socket.
+// toldFor is refusalFor for an error with a CloseSocket method.
 func toldFor(why protocol.Close, err error) *refusal {
 	no := &refusal{text: why.Reason, cause: err}
 	switch {
@@ -159,7 +158,7 @@ func (s *Server) refuse(w http.ResponseWriter, no *refusal, t admission) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "no-store")
 	h.Set("Weft-Reason", row.label)
-	h.Set("Connection", "close") // frames that came with the request are no next admission
+	h.Set("Connection", "close") // frames sent with the request must not be read as another request
 	if row.retry > 0 {
 		h.Set("Retry-After", strconv.Itoa(row.retry))
 	}
@@ -168,11 +167,10 @@ func (s *Server) refuse(w http.ResponseWriter, no *refusal, t admission) {
 		status = no.status
 	}
 	if status == http.StatusUnauthorized {
-		h.Set("WWW-Authenticate", "Bearer") // which every 401 must name a way by
+		h.Set("WWW-Authenticate", "Bearer") // a 401 must name a scheme
 	}
 	w.WriteHeader(status)
 	_, _ = io.WriteString(w, body)
-	// On its way before the request counts as answered, for which alone the end of
-	// a server waits.
+	// Flush before the request counts as answered, since shutdown waits no longer than that.
 	_ = http.NewResponseController(w).Flush()
 }

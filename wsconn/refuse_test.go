@@ -22,7 +22,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// answer is how a request was answered.
+// answer is an HTTP response.
 type answer struct {
 	status int
 	reason string // the Weft-Reason header
@@ -30,7 +30,7 @@ type answer struct {
 	header http.Header
 }
 
-// get asks for a page.
+// get sends a GET request.
 func get(t testing.TB, url string, headers http.Header) answer {
 	t.Helper()
 	r, err := http.NewRequest("GET", strings.Replace(url, "ws", "http", 1), nil)
@@ -58,14 +58,14 @@ func get(t testing.TB, url string, headers http.Header) answer {
 	return a
 }
 
-// knock lets a server answer a request that it will not upgrade.
+// knock returns the server's response to a request that it will not upgrade.
 func knock(server *wsconn.Server, r *http.Request) answer {
 	w := httptest.NewRecorder()
 	server.ServeHTTP(&hijacker{ResponseRecorder: w}, r)
 	return answer{w.Code, w.Header().Get("Weft-Reason"), strings.TrimSpace(w.Body.String()), w.Header()}
 }
 
-// expect fails the test unless the answer is this, and has what belongs to it.
+// expect fails the test unless the response matches and has the appropriate headers.
 func (a answer) expect(t testing.TB, status int, reason, text string) {
 	t.Helper()
 	if a.status != status || a.reason != reason || a.text != text {
@@ -83,7 +83,7 @@ func (a answer) expect(t testing.TB, status int, reason, text string) {
 	}
 }
 
-// expectRefusals fails the test unless so many were refused, for these reasons only.
+// expectRefusals fails the test unless the refusal counts by reason are exactly want.
 func expectRefusals(t testing.TB, reg *prometheus.Registry, want map[string]float64) {
 	t.Helper()
 	got := values(t, reg, "weft_upgrades_refused_total")
@@ -107,13 +107,13 @@ type brokenStorage struct{ err error }
 func (s brokenStorage) Load(context.Context, string) (*room.Snapshot, error) { return nil, s.err }
 func (s brokenStorage) Save(context.Context, string, *room.Snapshot) error   { return nil }
 
-// told is an error that knows how it closes a socket.
+// told is an error with a CloseSocket method.
 type told protocol.Close
 
 func (e told) Error() string               { return "internal words" }
 func (e told) CloseSocket() protocol.Close { return protocol.Close(e) }
 
-// teller is an error of an application that knows what to tell.
+// teller is an application error with a ClientReason method.
 type teller struct{ error }
 
 func (teller) ClientReason() string { return "not on Sundays" }
@@ -185,8 +185,8 @@ func TestRefusalsSayWhy(t *testing.T) {
 	}
 }
 
-// A room that cannot be loaded is no reason to wait longer and longer: the
-// client is connected, and told.
+// A room that cannot be loaded should not trigger backoff, so the client is upgraded and then
+// closed with the reason.
 func TestRoomCannotBeLoaded(t *testing.T) {
 	for name, c := range map[string]struct {
 		err    error
@@ -226,7 +226,7 @@ func TestManagerClosed(t *testing.T) {
 	get(t, url+"/?"+who, upgradeRequest("").Header).expect(t, 503, "draining", "server is restarting")
 }
 
-// What is no handshake is refused before anybody is asked.
+// An invalid handshake is refused before the authorizer is called.
 func TestBadHandshakes(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	auth := authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) {
@@ -269,7 +269,7 @@ func TestBadHandshakes(t *testing.T) {
 			}
 		})
 	}
-	w := httptest.NewRecorder() // which cannot be hijacked
+	w := httptest.NewRecorder() // cannot be hijacked
 	server.ServeHTTP(w, upgradeRequest(who))
 	if w.Code != 400 {
 		t.Errorf("a connection that cannot be upgraded: %d", w.Code)
@@ -312,7 +312,7 @@ func TestAcceptRate(t *testing.T) {
 		if asked != 10 {
 			t.Errorf("%d were authorized of those who came at once, want 10", asked)
 		}
-		knock(server, upgradeRequest("")) // takes nobody's turn
+		knock(server, upgradeRequest("")) // does not count against the rate
 		for range 100 {
 			time.Sleep(100 * time.Millisecond)
 			come(3)
@@ -323,8 +323,8 @@ func TestAcceptRate(t *testing.T) {
 	})
 }
 
-// A slow authorizer or room makes nobody wait longer than the handshake may
-// take, and a grant that comes later is given back.
+// A slow authorizer or room cannot delay a client beyond the handshake timeout, and a late grant is
+// released.
 func TestHandshakeDeadline(t *testing.T) {
 	for name, c := range map[string]struct {
 		reason string
@@ -373,7 +373,7 @@ func TestHandshakeDeadline(t *testing.T) {
 	}
 }
 
-// What does not heed its context keeps its place among the connections.
+// An authorizer call that ignores its context still counts as a connection.
 func TestDeafAuthorizersAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int64
@@ -406,8 +406,8 @@ func TestDeafAuthorizersAreBounded(t *testing.T) {
 	})
 }
 
-// The end of a server waits for ServeHTTP, and then closes connections: what it
-// has answered must be out by then.
+// Shutdown waits for ServeHTTP and then closes connections, so the response must be flushed by
+// then.
 func TestRefusalIsOutBeforeServeHTTPReturns(t *testing.T) {
 	server := newServer(t, wsconn.Config{Rooms: newLobby()})
 	w := httptest.NewRecorder()

@@ -5,35 +5,35 @@ import (
 	"time"
 )
 
-// Refusals are clients that did not get into a room since it was told of others.
+// Refusals summarizes the clients refused from a room since the previous report.
 type Refusals struct {
 	Room   string
 	Count  int
-	Reason string // of the last, as weft_upgrades_refused_total has it
-	Client string // of the last
+	Reason string // the latest reason, as labeled in weft_upgrades_refused_total
+	Client string // the latest client
 }
 
-// refusalNotices tells the application of refusals, each room at most once a second. None is lost, unless so many rooms
-// are named at once that somebody makes them up.
+// refusalNotices reports refusals to the application, at most once a second per room. None is lost,
+// unless so many rooms are named at once that the ids must be made up.
 type refusalNotices struct {
-	tell func(Refusals) // nil: nobody wants to know
+	tell func(Refusals) // nil: no reports
 
 	mu    sync.Mutex
 	rooms map[string]*roomRefusals
 }
 
 type roomRefusals struct {
-	Refusals           // since the last was told
-	next     time.Time // when they may be told
+	Refusals           // since the last report
+	next     time.Time // earliest time of the next report
 }
 
 const (
 	refusalsEvery = time.Second
-	// maxRefusalRooms is how many rooms are told of in a second.
+	// maxRefusalRooms is the maximum number of rooms reported per second.
 	maxRefusalRooms = 100
 )
 
-// note tells of a refusal, or counts it for the next time.
+// note reports a refusal, or counts it toward the next report.
 func (n *refusalNotices) note(no *refusal, t target) {
 	if n.tell == nil || t.room == "" || t.fits() != nil {
 		return
@@ -64,7 +64,7 @@ func (n *refusalNotices) note(no *refusal, t target) {
 	}
 }
 
-// flush tells what is due; at the end, everything.
+// flush sends the reports that are due, or all of them if atEnd is set.
 func (n *refusalNotices) flush(atEnd bool) {
 	now := time.Now()
 	var due []Refusals

@@ -12,25 +12,25 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// refusalLog tells the operator of refusals: of each reason at most once a
-// second, and how many a line stands for. None is lost: what came within the
-// second is told when it is over.
+// refusalLog logs refusals, at most one line per reason per second, with a count. None is lost:
+// refusals within that second are logged when it ends.
 type refusalLog struct {
 	log     *slog.Logger
 	journal *journal.Journal
 
 	mu   sync.Mutex
 	most [refusalReasons]refusals
-	// renewals are of clients that are there and have sent a new token.
+	// renewals counts refused token refreshes from connected clients.
 	renewals [refusalReasons]refusals
-	// closed are of clients whose room cannot be loaded: they were let in, closed at once, and come back every half second.
+	// closed counts clients whose room cannot be loaded. They are upgraded, closed immediately, and
+	// reconnect every half second.
 	closed refusals
 }
 
-// refusals are those of one reason.
+// refusals accumulates the refusals for one reason.
 type refusals struct {
 	count  int       // since the last line
-	next   time.Time // when there may be another
+	next   time.Time // earliest time of the next line
 	last   target
 	reason string
 	why    string
@@ -38,11 +38,11 @@ type refusals struct {
 
 const (
 	refusalLogEvery = time.Second
-	// maxLogged is how many bytes of a room's id are logged, and maxCause of an error.
+	// maxLogged and maxCause limit the bytes logged for a room id and an error, respectively.
 	maxLogged = 100
 	maxCause  = 300
-	// minSecret is from which length on a token is taken out of an error's text. A
-	// shorter one is no secret, and may be a part of any word.
+	// minSecret is the minimum length of a token that is redacted from error text. A shorter one is
+	// no secret and could match part of any word.
 	minSecret = 4
 )
 
@@ -59,12 +59,12 @@ func (l *refusalLog) note(no *refusal, t admission) {
 	l.add(row, what, refusalTable[no.reason].label, why, t)
 }
 
-// noteClosed does so for a client that was let in and closed at once.
+// noteClosed is like note, for a client that was upgraded and closed immediately.
 func (l *refusalLog) noteClosed(reason string, cause error, t admission) {
 	l.add(&l.closed, closedConnections, reason, causeOf(cause, t.token), t)
 }
 
-// add counts one more, and logs a line if there may be one.
+// add counts a refusal and logs a line if one is due.
 func (l *refusalLog) add(r *refusals, what, reason, why string, t admission) {
 	now := time.Now()
 	var due []line
@@ -84,7 +84,7 @@ const (
 	closedConnections  = "connections were closed at once"
 )
 
-// flush tells what is due; at the end, everything.
+// flush logs the lines that are due, or all of them if atEnd is set.
 func (l *refusalLog) flush(atEnd bool) {
 	now := time.Now()
 	var due []line
@@ -103,7 +103,7 @@ func (l *refusalLog) flush(atEnd bool) {
 	l.tell(due)
 }
 
-// line is one of the log.
+// line is one log line.
 type line struct {
 	refusals
 	what string
@@ -115,10 +115,11 @@ func (r *refusals) takeLocked(what string, now time.Time) line {
 	return took
 }
 
-// tell logs lines, each with the last of those that it stands for. Nothing is locked, since a log may be slow.
+// tell logs lines, each with the details of its latest refusal. No lock is held, since logging may
+// be slow.
 func (l *refusalLog) tell(due []line) {
 	for _, r := range due {
-		if r.what != closedConnections { // which the journal has among the closes
+		if r.what != closedConnections { // the journal records those as closes
 			l.journal.Note(journal.Entry{Kind: journal.Refused, Cause: r.reason, Count: r.count, Subject: r.last.room})
 		}
 		level := slog.LevelInfo
@@ -130,10 +131,10 @@ func (l *refusalLog) tell(due []line) {
 	}
 }
 
-// causeOf is what the operator may know of an error about a token.
+// causeOf returns an error's text for the log, truncated and with the token redacted.
 func causeOf(err error, token string) string { return cut(withoutToken(err.Error(), token), maxCause) }
 
-// withoutToken takes a token out of a text, also as a URL has it.
+// withoutToken redacts a token from text, including its URL-escaped forms.
 func withoutToken(text, token string) string {
 	if len(token) < minSecret {
 		return text
@@ -141,7 +142,7 @@ func withoutToken(text, token string) string {
 	return strings.NewReplacer(token, "…", url.QueryEscape(token), "…", url.PathEscape(token), "…").Replace(text)
 }
 
-// cut cuts a text at a character to n bytes.
+// cut truncates s to n bytes at a rune boundary.
 func cut(s string, n int) string {
 	if len(s) <= n {
 		return s

@@ -18,90 +18,83 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Config says how a [Server] treats its sockets. Rooms and Authorizer must be
-// set; the zero values of the rest mean the defaults.
+// Config configures a [Server]. Rooms and Authorizer must be set; for the other fields, the zero
+// value selects the default.
 type Config struct {
 	Rooms      Rooms
 	Authorizer authz.Authorizer
 
-	// MaxMessageBytes is the longest message; beyond it the socket closes with
-	// 1009. Default 32 MiB.
+	// MaxMessageBytes is the maximum message size. A larger message closes the socket with 1009.
+	// Default 32 MiB.
 	MaxMessageBytes int
-	// MaxQueueBytes is how much may wait to be written to one socket; beyond
-	// it the socket closes with 1013 and its client comes back for a diff. One
-	// message of any size, such as a whole document, may wait beside it.
-	// Default 8 MiB.
+	// MaxQueueBytes limits each socket's write queue. On overflow the socket closes with 1013, and
+	// its client reconnects and gets a diff. One message of any size, such as a whole document, may
+	// be queued in addition. Default 8 MiB.
 	MaxQueueBytes int
-	// MessageTimeout is for how long a message of which a part has come may make no
-	// progress; beyond it the socket closes with 1013. Default 10s.
+	// MessageTimeout is how long a partly received message may stall before the socket closes with
+	// 1013. Default 10s.
 	MessageTimeout time.Duration
-	// Budget is the memory that this server shares with the rooms of its process;
-	// see [budget.Budget]. What is large waits its turn, who holds much and makes
-	// little use of it is closed with 1013, and while there is too little left an
-	// upgrade is answered with 503. Nil means no limit.
+	// Budget is the memory that this server shares with the rooms in its process; see
+	// [budget.Budget]. Large messages wait their turn, slow sockets that hold a lot of memory are
+	// closed with 1013, and upgrade requests get a 503 while memory is short. Nil means no limit.
 	Budget *budget.Budget
-	// MaxConnections is how many sockets the server takes; beyond it an
-	// upgrade is answered with 503. Default 100 000.
+	// MaxConnections limits the number of sockets. Further upgrade requests get a 503. Default 100
+	// 000.
 	MaxConnections int
-	// MaxSessionsPerClient is how many sessions a client may have in a room; another
-	// is answered with 429. Default 0: any number, as for all that follow.
+	// MaxSessionsPerClient limits a client's sessions in one room. Further requests get a 429. The
+	// default, 0, means no limit, here and for the limits that follow.
 	MaxSessionsPerClient int
-	// MaxJoinsPerSecond is how often a client may join a room; beyond it, it is
-	// answered with 429.
+	// MaxJoinsPerSecond limits how often a client may join a room. Further requests get a 429.
 	MaxJoinsPerSecond int
-	// MaxFramesPerSecond and MaxBytesPerSecond are how much a client may send to a
-	// room, with all its sessions together; beyond it the socket closes with 1013.
-	// Of these three rates, whoever has been quiet may have ten seconds' worth at once.
+	// MaxFramesPerSecond and MaxBytesPerSecond limit how much a client may send to a room across
+	// all its sessions. Exceeding either closes the socket with 1013. All three rates allow a burst
+	// of ten seconds' worth after a quiet period.
 	MaxFramesPerSecond, MaxBytesPerSecond int
-	// MaxConnectionsPerAddress is how many sockets may come from one address, or one
-	// /64 of IPv6; another is answered with 429.
+	// MaxConnectionsPerAddress limits the sockets from one address or one IPv6 /64. Further
+	// requests get a 429.
 	MaxConnectionsPerAddress int
-	// MaxJoinsPerAddress, MaxFramesPerAddress and MaxBytesPerAddress are what all clients of one address may do
-	// in a second, whatever they call themselves. These and MaxConnectionsPerAddress are as well for all whose grants
-	// have one [room.Grant.Subject].
+	// MaxJoinsPerAddress, MaxFramesPerAddress and MaxBytesPerAddress are per-second limits shared
+	// by all clients at one address, whatever their client ids. These and MaxConnectionsPerAddress
+	// also apply to all clients with the same [room.Grant.Subject].
 	MaxJoinsPerAddress, MaxFramesPerAddress, MaxBytesPerAddress int
-	// TrustedProxies lists addresses, and ranges such as 10.0.0.0/8, of proxies whose
-	// X-Forwarded-For header says where a client is.
+	// TrustedProxies lists the addresses, or ranges such as 10.0.0.0/8, of proxies whose
+	// X-Forwarded-For header is trusted to give the client's address.
 	TrustedProxies []string
-	// AcceptRate is how many clients a second are authorized, up to a second's
-	// worth of them at once; others are answered with 503. Default 0: any number.
+	// AcceptRate is how many clients are authorized per second, with a burst of one second's worth.
+	// Others get a 503. Default 0: no limit.
 	AcceptRate int
-	// MaxConnectionAge is how old a socket may get. It is closed with 1012 at an
-	// age between 0.9 and 1.1 times this one, so that sockets that came together
-	// do not go together, and its client comes back, to whichever server a load
-	// balancer chooses. Default 0: any age.
+	// MaxConnectionAge limits a socket's lifetime. The socket is closed with 1012 at 0.9 to 1.1
+	// times this age, so that sockets that opened together do not close together. Its client
+	// reconnects to whichever server the load balancer picks. Default 0: no limit.
 	MaxConnectionAge time.Duration
-	// GatherDelay is for how long at most, after a write, what comes for the same
-	// socket is gathered into the next. It is not gathered at all up to 20 000
-	// frames a second in all, and for the whole time from 40 000 on. Default 4ms;
-	// negative turns it off.
+	// GatherDelay is the maximum time after a write during which frames for the same socket are
+	// gathered into the next write. Nothing is gathered up to 20 000 frames per second server-wide;
+	// the full delay applies from 40 000. Default 4ms; a negative value turns gathering off.
 	GatherDelay time.Duration
-	// PingInterval is how often a socket is pinged, default 25s. One that
-	// sends nothing at all for PongTimeout after a ping, default 10s, is
-	// closed.
+	// PingInterval is how often a socket is pinged (default 25s). A socket that sends nothing
+	// within PongTimeout of a ping (default 10s) is closed.
 	PingInterval time.Duration
 	PongTimeout  time.Duration
-	// HandshakeTimeout bounds the time from the request to its answer:
-	// authorization and the room's load, also if these do not heed their
-	// context. Default 10s.
+	// HandshakeTimeout bounds the time from request to response. It covers authorization and
+	// loading the room, even if they ignore their context. Default 10s.
 	HandshakeTimeout time.Duration
-	// WriteTimeout is for how long a write may make no progress. Default 10s.
+	// WriteTimeout is how long a write may stall. Default 10s.
 	WriteTimeout time.Duration
-	// TokenGrace is for how long after its grant has expired a socket stays
-	// open, for the client to send a newer token. Default 25s.
+	// TokenGrace is how long a socket stays open after its grant expires, so that the client can
+	// send a new token. Default 25s.
 	TokenGrace time.Duration
-	// AllowedOrigins lists the values of the Origin header, such as
-	// https://app.example.com, of the pages that may connect, or stands for several,
-	// as https://*.example.com does for all names below example.com; another is
-	// answered with 403. Nil means any. A request without the header comes
-	// from no browser and is always let through.
+	// AllowedOrigins lists the origins of the pages that may connect, such as
+	// https://app.example.com. A wildcard such as https://*.example.com matches all subdomains of
+	// example.com. Other origins get a 403. Nil allows any origin. A request without an Origin
+	// header is not from a browser and is always allowed.
 	AllowedOrigins []string
-	// Journal is told of refusals, closes and limits; see that of [room.Config], which should be the same. Nil means that nobody is.
+	// Journal, if set, records refusals, closes and exceeded limits. It should be the same journal
+	// as in [room.Config].
 	Journal *journal.Journal
-	// OnRefused, if set, is told of clients that did not get into a room: at most once a second for each room, and of at
-	// most 100 rooms a second. It should return soon.
+	// OnRefused, if set, is called when clients are refused from a room: at most once a second per
+	// room, and for at most 100 rooms a second. It should return quickly.
 	OnRefused func(Refusals)
-	// Logger gets what an operator should know; nil means nothing is logged.
+	// Logger receives messages for the operator; nil means nothing is logged.
 	Logger *slog.Logger
 	// Registerer gets the metrics; nil means they are not registered.
 	Registerer prometheus.Registerer
@@ -135,34 +128,34 @@ type Server struct {
 	gatherer   *gatherer
 	entrance   *entrance
 	refused    refusalNotices
-	arrivals   *rate.Limiter // nil: none
+	arrivals   *rate.Limiter // nil: no limit
 	proxies    []netip.Prefix
 	allowances [allWho]allowance
-	// passedOver is how many bytes a second are read that nobody looks at any more.
+	// passedOver limits the bytes per second that are read and discarded.
 	passedOver *rate.Limiter
 	began      time.Time
-	ctx        context.Context // ends when no more are taken
+	ctx        context.Context // canceled when the server stops accepting connections
 	cancel     context.CancelFunc
 	tasks      sync.WaitGroup // readers and requests
-	asks       sync.WaitGroup // of authorizers and rooms, which may outlast their request
+	asks       sync.WaitGroup // calls to authorizers and rooms, which may outlive their request
 	pinger     sync.WaitGroup
 	idle       chan struct{} // closed when the tasks have ended for good
 	ended      sync.Once
-	draining   atomic.Bool // no more are taken; set with mu locked
+	draining   atomic.Bool // new connections are refused; set with mu held
 
 	mu       sync.Mutex
 	conns    map[*conn]struct{}
 	accounts [allWho]map[string]*account
-	parted   []*account      // those without a connection, and perhaps some that are back
-	arriving int             // requests that are not answered, and what has outlasted them
-	closed   *protocol.Close // why all are closed
+	parted   []*account      // accounts without connections; some may be in use again
+	arriving int             // unanswered requests, and calls that outlived theirs
+	closed   *protocol.Close // the close sent by Shutdown
 }
 
-// passOverRate is for all sockets together.
+// passOverRate is shared by all sockets.
 const passOverRate = 32 << 20
 
-// NewServer returns a server. It runs a goroutine until [Server.Shutdown]. The
-// error is about the config or comes from the registerer.
+// NewServer returns a server, which runs a goroutine until [Server.Shutdown]. It fails if the
+// config is invalid or the metrics cannot be registered.
 func NewServer(c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -194,10 +187,10 @@ func NewServer(c Config) (*Server, error) {
 	return s, nil
 }
 
-// now is the time since the server began, in nanoseconds.
+// now returns the nanoseconds since server start.
 func (s *Server) now() int64 { return int64(time.Since(s.began)) }
 
-// forget is the last that a connection does.
+// forget unregisters a connection. It is the last step of teardown.
 func (s *Server) forget(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -206,7 +199,7 @@ func (s *Server) forget(c *conn) {
 	s.metrics.connections.Dec()
 }
 
-// Connections is the number of sockets, those included that are on their way.
+// Connections returns the number of sockets, including those still connecting.
 func (s *Server) Connections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

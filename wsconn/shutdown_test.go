@@ -49,8 +49,7 @@ func TestShutdownClosesAll(t *testing.T) {
 	}
 }
 
-// Those that are being authorized or wait for their room are told to come back,
-// not that they were refused.
+// Clients waiting for the authorizer or their room are asked to retry, not denied.
 func TestShutdownWhileAuthorizing(t *testing.T) {
 	auth := newGate()
 	reg := prometheus.NewRegistry()
@@ -89,7 +88,7 @@ func TestShutdownCutsOff(t *testing.T) {
 	})
 }
 
-// Without hurry it has the time to answer the close frame.
+// If the deadline allows, the peer gets time to answer the close frame.
 func TestShutdownWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rooms := newLobby()
@@ -109,8 +108,8 @@ func TestShutdownWaits(t *testing.T) {
 	})
 }
 
-// Many come, talk and go while the server shuts down. What was acknowledged is
-// in the room, and nobody is left in it.
+// Many clients connect, send and leave while the server shuts down. Afterwards the room has every
+// acknowledged edit and no sessions.
 func TestStress(t *testing.T) {
 	const clients = 24
 	acked, removed := new(atomic.Int64), new(atomic.Int64)
@@ -129,7 +128,7 @@ func TestStress(t *testing.T) {
 				}
 				conn, early, _, err := ws.Dial(context.Background(), fmt.Sprintf("%s/?roomId=%d&clientId=%d&token=t", url, i%3, i))
 				if err != nil {
-					continue // it shuts down, or the last one has not ended yet
+					continue // shutting down, or the previous connection has not ended yet
 				}
 				c := &client{t: t, Conn: conn, reader: conn}
 				if early != nil {

@@ -15,8 +15,8 @@ type nowhere struct{}
 func (nowhere) Send(protocol.Frame)  {}
 func (nowhere) Close(protocol.Close) {}
 
-// An edit in a room of 50 whose sockets cost nothing, with and without histograms, on all processors at once, each in
-// a room of its own: what they have in common is what the histograms count in.
+// An edit in a room of 50 no-op sockets, with and without histograms. It runs on all CPUs in
+// parallel, each with its own room, so only the histograms' counters are shared.
 func BenchmarkTimedPatch(b *testing.B) {
 	timings, err := wsconn.NewRoomTimings(prometheus.NewRegistry())
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// forMinutes grants as long as the token says.
+// forMinutes grants access for the duration named by the token.
 var forMinutes = authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {
 	lasts, err := time.ParseDuration(info.Token)
 	if err != nil {
@@ -33,8 +33,8 @@ var forMinutes = authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (
 	return grant, nil
 })
 
-// alive keeps a client's end of a pipe read and its pings answered, until the
-// close frame, of which it sends the body.
+// alive reads a client's end of a pipe and answers pings until the close frame, whose body it sends
+// on the channel.
 func alive(c *client) <-chan string {
 	closed := make(chan string, 1)
 	go func() {
@@ -64,7 +64,7 @@ func TestTokenExpires(t *testing.T) {
 		if body := <-alive(client); body != closeBody(1008, "token expired") {
 			t.Errorf("closed with %q", body)
 		}
-		between(t, began, 85*time.Second, 85*time.Second) // a minute and the grace
+		between(t, began, 85*time.Second, 85*time.Second) // a minute plus the grace period
 		synctest.Wait()
 		if n := manager.Stats().Sessions; n != 0 {
 			t.Errorf("%d sessions", n)
@@ -90,7 +90,7 @@ func TestRefreshProlongs(t *testing.T) {
 		client := plug(t, newServer(t, wsconn.Config{Rooms: manager, Authorizer: forMinutes, TokenGrace: 10 * time.Second}), "roomId=r&clientId=a&token=1m")
 		closed := alive(client)
 		for range 5 {
-			time.Sleep(65 * time.Second) // within the grace
+			time.Sleep(65 * time.Second) // within the grace period
 			client.send(`{"type":"auth-refresh","token":"1m"}`)
 			synctest.Wait()
 		}
@@ -106,12 +106,12 @@ func TestRefreshProlongs(t *testing.T) {
 	})
 }
 
-// An authorizer that goes on with a token when there is a newer one changes nothing with its answer.
+// An authorizer's late result for a superseded token has no effect.
 func TestLateAnswersChangeNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		auth := authz.AuthorizerFunc(func(ctx context.Context, info authz.Info) (room.Grant, error) {
 			if info.Token == "1h" {
-				time.Sleep(30 * time.Second) // whatever its context says
+				time.Sleep(30 * time.Second) // ignores its context
 			}
 			return forMinutes(ctx, info)
 		})
@@ -127,8 +127,7 @@ func TestLateAnswersChangeNothing(t *testing.T) {
 	})
 }
 
-// A token that does not end takes the place of one that does, and the other
-// way round.
+// A token without an expiry can replace one with an expiry, and vice versa.
 func TestRefreshWithoutEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		manager := newManager(t, room.Config{})
@@ -161,8 +160,8 @@ func TestRefusedRefreshCloses(t *testing.T) {
 	})
 }
 
-// A refresh that waits for the session counts from when it is handled, not
-// from the token that it replaces.
+// A refresh sent before the session is ready counts from when it is handled, not from the token it
+// replaces.
 func TestRefreshBeforeTheSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rooms := newManager(t, room.Config{})
@@ -183,8 +182,7 @@ func TestRefreshBeforeTheSession(t *testing.T) {
 	})
 }
 
-// An authorizer that is down while a token is renewed costs nobody a session whose grant
-// still lasts; a grant that ends does.
+// An authorizer outage during a refresh does not end the session until its current grant expires.
 func TestRefreshWhileTheAuthorizerIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log record
@@ -211,8 +209,7 @@ func TestRefreshWhileTheAuthorizerIsDown(t *testing.T) {
 	})
 }
 
-// Both times that an authorizer is asked about a session it learns which it is, which the
-// room calls it, too.
+// At both connect and refresh, the authorizer gets the same session id that the room uses.
 func TestAuthorizersKnowTheSession(t *testing.T) {
 	asked := make(chan authz.Info, 2)
 	auth := authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {
@@ -237,7 +234,7 @@ func TestAuthorizersKnowTheSession(t *testing.T) {
 	}
 }
 
-// At debug level one client can be followed.
+// The debug log traces an individual client.
 func TestTraceOfAClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log record

@@ -8,20 +8,20 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// At debug level one client can be followed: when it connects, each message, and when it goes.
+// The debug log traces each client: its connect, every message, and its disconnect.
 
-// tracing reports whether that is wanted. It is asked before each message, which must cost nothing
-// otherwise.
+// tracing reports whether tracing is on. It is checked for each message so that tracing costs
+// nothing when off.
 func (c *client) tracing() bool { return c.log.Enabled(context.Background(), slog.LevelDebug) }
 
-// trace logs something about a session.
+// trace logs a session event.
 func (c *client) trace(what string, s room.Session, more ...any) {
 	c.log.Debug(what, append([]any{
 		"room", cut(c.target.room, maxLogged), "client", cut(c.target.client, maxLogged), "session", s.ID(), "from", c.target.from,
 	}, more...)...)
 }
 
-// origin is where a request comes from, for the log.
+// origin returns a request's remote address, for the log.
 func origin(r *http.Request) string {
 	if r == nil {
 		return ""

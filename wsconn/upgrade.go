@@ -21,20 +21,18 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// ServeHTTP takes a client from its request to its session: it authorizes it
-// and joins its room while the request is open, and then upgrades. Whoever
-// cannot be taken is answered with an HTTP status, because the published client
-// waits twice as long each time that a connection does not come to be, but only
-// half a second, again and again, when one that was open is closed. See
-// [Config.HandshakeTimeout] for how long it takes at most.
+// ServeHTTP authorizes the client and joins its room while the request is open, and then upgrades.
+// A refused client gets an HTTP status, because the published client doubles its backoff after each
+// failed connection attempt but always retries after half a second when an open connection is
+// closed. [Config.HandshakeTimeout] bounds the time this takes.
 //
-// Nothing is read before the session is there, other than what net/http has
-// read; frames that come with the request are kept, in order. ServeHTTP returns
-// when the request is answered; the connection goes on without it.
+// Until the session is ready, nothing is read beyond what net/http has buffered; frames sent with
+// the request are kept, in order. ServeHTTP returns once the request is answered, and the
+// connection outlives the call.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !IsUpgrade(r) {
 		w.Header().Set("Upgrade", "websocket")
-		w.Header().Set("Connection", "close") // who comes to the wrong place need not stay
+		w.Header().Set("Connection", "close") // no keep-alive for a misdirected client
 		http.Error(w, "this is a WebSocket server: connect with a canvas-store client", http.StatusUpgradeRequired)
 		return
 	}
@@ -60,7 +58,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // IsUpgrade reports whether a request asks for a WebSocket.
 func IsUpgrade(r *http.Request) bool { return hasToken(r.Header, "Upgrade", "websocket") }
 
-// screen refuses what need not be counted.
+// screen runs the checks that can refuse a request before it is counted.
 func (s *Server) screen(w http.ResponseWriter, r *http.Request) *refusal {
 	if s.draining.Load() {
 		return refusedDraining()
@@ -71,8 +69,7 @@ func (s *Server) screen(w http.ResponseWriter, r *http.Request) *refusal {
 	return checkHandshake(w, r)
 }
 
-// begin counts a request among the tasks and the connections, unless no more
-// are taken.
+// begin counts a request as a task and a connection, or refuses it.
 func (s *Server) begin(address netip.Addr) (*account, *refusal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +80,7 @@ func (s *Server) begin(address netip.Addr) (*account, *refusal) {
 	return from, no
 }
 
-// takeLocked counts who comes among the connections, unless no more are taken. The server is locked.
+// takeLocked counts a new connection, or refuses it. The caller holds s.mu.
 func (s *Server) takeLocked(address netip.Addr) (*account, *refusal) {
 	switch {
 	case s.draining.Load():
@@ -103,17 +100,17 @@ func (s *Server) takeLocked(address netip.Addr) (*account, *refusal) {
 	return from, nil
 }
 
-// arrived takes a request from those that are on their way.
+// arrived stops counting a request as arriving.
 func (s *Server) arrived() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.arriving--
 }
 
-// connect makes the session, and then the upgrade.
+// connect creates the session and then upgrades.
 func (s *Server) connect(w http.ResponseWriter, r *http.Request, t admission, from *account, came time.Time) {
-	// The context tells when the client goes away, for which net/http reads
-	// ahead; the deadline for the request must not end that.
+	// net/http reads ahead so that it can cancel the context when the client disconnects. The
+	// request's read deadline must not interrupt that.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
 	ctx, cancel := context.WithTimeout(r.Context(), s.config.HandshakeTimeout)
 	defer cancel()
@@ -125,14 +122,14 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, t admission, fr
 	if r.Context().Err() != nil {
 		c.abandon()
 		s.arrived()
-		w.WriteHeader(http.StatusServiceUnavailable) // nobody is there to hear it
+		w.WriteHeader(http.StatusServiceUnavailable) // the client is already gone
 		return
 	}
 	no := refusalFor(err)
 	if s.draining.Load() {
 		no = refusedDraining()
 	}
-	if no == nil && err != nil && !errors.Is(err, ErrConnectionClosed) { // else it has been told why
+	if no == nil && err != nil && !errors.Is(err, ErrConnectionClosed) { // a closed connection already has its reason
 		why := closeFor(err)
 		s.entrance.refusals.noteClosed(why.Reason, err, t)
 		c.Close(why)
@@ -152,15 +149,15 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, t admission, fr
 	}
 }
 
-// newConn returns a connection that is not open yet. It takes what its room
-// sends, and its reader and writer start when it opens.
+// newConn returns a connection that is not open yet. It queues frames from its room; its reader and
+// writer start when it opens.
 func (s *Server) newConn() *conn {
 	c := &conn{server: s}
-	c.writing = true // by whoever answers the request
+	c.writing = true // the request handler is the writer for now
 	c.client.init(s.entrance, c, &c.tasks)
 	now := s.now()
 	c.lastRead.Store(now)
-	// Sockets that came together need not be pinged together.
+	// Add jitter so that sockets that connected together are not pinged together.
 	c.lastPing.Store(now - rand.Int64N(int64(s.config.PingInterval)/4+1))
 	if age := s.config.MaxConnectionAge; age > 0 {
 		c.retire = max(1, inTicks(now+int64(float64(age)*(0.9+0.2*rand.Float64()))))
@@ -168,16 +165,14 @@ func (s *Server) newConn() *conn {
 	return c
 }
 
-// inTicks turns a time since the server began into what a conn has of it. What
-// is 13 years away need not be exact.
+// inTicks converts a time since server start to retireTicks. It saturates after 13 years.
 func inTicks(t int64) uint32 { return uint32(min(t/int64(retireTick), math.MaxUint32)) }
 
 var closedChannel = func() chan struct{} { c := make(chan struct{}); close(c); return c }()
 
-// join authorizes a client and takes it to its room. It returns when the context
-// ends even if the authorizer or the room does not: then these go on in a
-// goroutine that counts as a connection until they have ended, so that there are
-// never more of them than of those.
+// join authorizes a client and adds it to its room. It returns when the context ends, even if the
+// authorizer or the room has not. Their goroutine then counts as a connection until it exits, so
+// the connection limit also bounds such goroutines.
 func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request) error {
 	var granted atomic.Bool
 	result := make(chan error, 1)
@@ -204,7 +199,7 @@ func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request
 	return ctx.Err()
 }
 
-// ask asks the authorizer and then the room, and survives their panics.
+// ask calls the authorizer and then the room, recovering from their panics.
 func (s *Server) ask(ctx context.Context, c *conn, t admission, r *http.Request, granted *atomic.Bool) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -223,8 +218,8 @@ func (s *Server) ask(ctx context.Context, c *conn, t admission, r *http.Request,
 	return c.client.enter(ctx, t.target, grant)
 }
 
-// upgrade takes the connection from net/http, and nothing with it but the bytes
-// that have been read already, and answers the request.
+// upgrade hijacks the connection from net/http, keeping only the bytes already read, and answers
+// the request.
 func (s *Server) upgrade(w http.ResponseWriter, r *http.Request, c *conn) error {
 	nc, rw, err := http.NewResponseController(w).Hijack()
 	if err != nil {
@@ -236,14 +231,15 @@ func (s *Server) upgrade(w http.ResponseWriter, r *http.Request, c *conn) error 
 		_ = nc.Close()
 		return ErrConnectionClosed
 	}
-	// It has been checked before; the library reads the first line of a header only.
+	// The request is already validated. Pass a normalized copy, because the library reads only a
+	// header's first line.
 	plain := &http.Request{
 		Method: r.Method, ProtoMajor: r.ProtoMajor, ProtoMinor: r.ProtoMinor, Host: r.Host,
 		Header: http.Header{"Upgrade": {"websocket"}, "Connection": {"Upgrade"}, "Sec-Websocket-Version": {"13"}},
 	}
 	plain.Header.Set("Sec-WebSocket-Key", r.Header.Get("Sec-WebSocket-Key"))
 	if _, _, _, err := (ws.HTTPUpgrader{Timeout: s.config.WriteTimeout}).Upgrade(plain, hijacked{w, nc, rw}); err != nil {
-		_ = nc.Close() // which the reader sees, as if the client had gone a moment later
+		_ = nc.Close() // to the reader, this looks like a client disconnect
 	}
 	early, _ := rw.Reader.Peek(rw.Reader.Buffered())
 	c.in = newReader(early)
@@ -252,7 +248,7 @@ func (s *Server) upgrade(w http.ResponseWriter, r *http.Request, c *conn) error 
 	return nil
 }
 
-// hijacked is a response whose connection has been taken.
+// hijacked is a ResponseWriter whose connection is already hijacked.
 type hijacked struct {
 	http.ResponseWriter
 	conn net.Conn
@@ -261,9 +257,9 @@ type hijacked struct {
 
 func (h hijacked) Hijack() (net.Conn, *bufio.ReadWriter, error) { return h.conn, h.rw, nil }
 
-// admit counts a connection as open, unless the server shuts down. From here on
-// it may be closed like any other, which is written when the answer has been; a
-// drain that has just begun and does not know of it closes it here.
+// admit registers a connection as open, unless the server is shutting down. From now on it can be
+// closed like any other; the close frame is written after the HTTP response. If a drain has just
+// started and missed the connection, admit closes it.
 func (s *Server) admit(c *conn, nc net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -282,8 +278,7 @@ func (s *Server) admit(c *conn, nc net.Conn) bool {
 	return true
 }
 
-// hasToken reports whether a header, whose list may be in several lines, has a
-// token, in any case.
+// hasToken reports whether a header, which may span several lines, lists a token, ignoring case.
 func hasToken(h http.Header, name, token string) bool {
 	for _, line := range h.Values(name) {
 		for part := range strings.SplitSeq(line, ",") {
@@ -295,8 +290,8 @@ func hasToken(h http.Header, name, token string) bool {
 	return false
 }
 
-// checkHandshake refuses what is no WebSocket handshake (RFC 6455, section
-// 4.2.1), or is on a connection that cannot be upgraded.
+// checkHandshake refuses a request that is not a WebSocket handshake (RFC 6455, section 4.2.1) or
+// whose connection cannot be upgraded.
 func checkHandshake(w http.ResponseWriter, r *http.Request) *refusal {
 	bad := func(text string) *refusal { return &refusal{reason: badRequest, text: text} }
 	key, err := base64.StdEncoding.DecodeString(r.Header.Get("Sec-WebSocket-Key"))
@@ -320,8 +315,8 @@ func checkHandshake(w http.ResponseWriter, r *http.Request) *refusal {
 	return nil
 }
 
-// canHijack reports whether the connection can be taken from net/http: not if
-// it is HTTP/2, nor behind a handler that wraps w and does not say what it wraps.
+// canHijack reports whether the connection can be hijacked. It cannot with HTTP/2, or behind a
+// handler that wraps w without an Unwrap method.
 func canHijack(w http.ResponseWriter) bool {
 	for {
 		switch t := w.(type) {

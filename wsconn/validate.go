@@ -7,8 +7,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Validate says what is wrong with the config, in a [room.ConfigError] for each
-// field concerned, all joined; nil if nothing is. [NewServer] calls it.
+// Validate returns a [room.ConfigError] for each invalid field, joined into one error, or nil if
+// the config is valid. [NewServer] calls it.
 func (c Config) Validate() error {
 	var wrong []error
 	check := func(field, problem string, is bool) {

@@ -4,44 +4,42 @@ import (
 	"sync"
 )
 
-// outbox is what a socket has to write, and who writes it. It is guarded by
-// the conn's mu.
+// outbox holds a socket's write queue and writer state. It is guarded by the conn's mu.
 //
-// There is at most one writer: whoever finds work and no writer starts one,
-// which goes on while there is work and ends when there is none.
+// There is at most one writer. A goroutine that finds work and no writer starts one, which runs
+// until there is no work left.
 type outbox struct {
-	queue  [][]byte // frames, those before head gone
+	queue  [][]byte // frames; those before head have been popped
 	head   int
 	queued int // bytes of queue that count against the bound
-	// large is the length of one queued frame that does not count, so that a
-	// whole document may go out to a socket with a bound far below it, and
-	// edits may queue up behind. There is at most one.
+	// large is the length of the one queued frame, if any, that is exempt from the bound. It lets a
+	// whole document far larger than the bound be sent, with edits queued behind it.
 	large    int
 	answer   []byte  // a pong to send before anything else
-	slot     int64   // of the gatherer, in which it will be written; 0: it does not wait
-	patience urgency // with which it waits
+	slot     int64   // gatherer slot of the next flush; 0: none scheduled
+	patience urgency // of the scheduled flush
 	writing  bool
-	began    int64 // when the last write did, nanoseconds since the server began
+	began    int64 // start of the last write, in nanoseconds since server start
 }
 
 const (
-	// batchBytes is how much one write takes together. It is also what may
-	// stand between a socket and its close frame.
+	// batchBytes is the maximum size of a batched write. It is also how much data may delay a close
+	// frame.
 	batchBytes = 64 << 10
 	// pieceBytes is how much of a large frame is written at a time: a write
 	// must make progress within the write timeout.
 	pieceBytes = 64 << 10
-	// maxUnsent is how much the kernel takes for a peer that has no space for it: what waits here is counted, and ends a slow
-	// consumer's socket, and what waits there would be megabytes for each.
+	// maxUnsent limits the unsent bytes that the kernel buffers for a peer whose window is full.
+	// Data in our queue is counted and gets a slow consumer closed; the kernel would otherwise hold
+	// megabytes per socket.
 	maxUnsent = 256 << 10
-	// largeShare: a frame that would take more than this part of the bound
-	// does not count against it.
+	// A frame larger than 1/largeShare of the bound does not count against it.
 	largeShare = 8
-	// keepQueue is up to how many frames an empty queue's array is kept for.
+	// keepQueue is the largest capacity, in frames, that an empty queue keeps.
 	keepQueue = 64
 )
 
-// admit queues a frame, or reports that there is no room for it.
+// admit queues a frame, or returns false if the queue is full.
 func (o *outbox) admit(frame []byte, bound int) bool {
 	switch {
 	case o.large == 0 && len(frame) > bound/largeShare:
@@ -55,7 +53,7 @@ func (o *outbox) admit(frame []byte, bound int) bool {
 	return true
 }
 
-// control queues a frame that always has room.
+// control queues a frame regardless of the bound.
 func (o *outbox) control(frame []byte) {
 	o.queued += len(frame)
 	o.push(frame)
@@ -93,8 +91,8 @@ func (o *outbox) drop() {
 	o.queue, o.head, o.queued, o.large, o.answer = nil, 0, 0, 0, nil
 }
 
-// take removes what the next write writes: a frame that fills a write by itself,
-// or a run of small ones, copied into the buffer. It returns how many.
+// take dequeues the data for the next write: either one frame that fills a write by itself, or a
+// run of small frames copied into the buffer. It also returns the number of frames.
 func (o *outbox) take(buffer *[]byte) (data []byte, frames int) {
 	data = (*buffer)[:0]
 	if o.answer != nil {
@@ -118,7 +116,7 @@ func (o *outbox) take(buffer *[]byte) (data []byte, frames int) {
 
 func (o *outbox) empty() bool { return o.head == len(o.queue) && o.answer == nil }
 
-// urgency is how long what is queued may be gathered.
+// urgency is how long queued frames may be gathered.
 type urgency uint8
 
 const (
@@ -126,16 +124,16 @@ const (
 	soft                    // for twice that: presence
 )
 
-// wakeLocked sees to it that the queue is written at once.
+// wakeLocked ensures that the queue is flushed immediately.
 func (c *conn) wakeLocked() {
 	if !c.writing {
 		c.startLocked()
 	}
 }
 
-// gatherLocked sees to it that the queue is written when the gathering time is over. While nothing is gathered it reports that the
-// caller is to write, with the slot atOnce. Under load the caller has better things to do: it may be telling thousands of sockets, and
-// other rooms wait behind it.
+// gatherLocked schedules a flush for the end of the gathering time. While gathering is off, it
+// returns true and the caller must flush, using the slot atOnce. Under load the caller should not
+// write: it may be broadcasting to thousands of sockets, with other rooms waiting behind it.
 func (c *conn) gatherLocked(u urgency) (now bool) {
 	if c.writing || c.slot != 0 && u >= c.patience {
 		return false
@@ -158,9 +156,8 @@ func (c *conn) startLocked() {
 
 var buffers = sync.Pool{New: func() any { b := make([]byte, 0, batchBytes); return &b }}
 
-// write is the writer: it writes what is left of a batch that was begun, and
-// goes on until there is nothing to write, or too little before the gathering
-// time is over.
+// write is the writer goroutine. It finishes a partly written batch, then continues until the queue
+// is empty or holds too little to flush before the gathering time is over.
 func (c *conn) write(rest []byte) {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
@@ -168,7 +165,7 @@ func (c *conn) write(rest []byte) {
 		if err := c.writeAll(rest); err != nil {
 			c.mu.Lock()
 			c.drop()
-			_ = c.net.Close() // which the reader sees
+			_ = c.net.Close() // wakes the reader
 			c.mu.Unlock()
 		}
 		var more bool
@@ -178,8 +175,7 @@ func (c *conn) write(rest []byte) {
 	}
 }
 
-// next takes the next batch, or ends the writing; begun says that this is not
-// the writer's first.
+// next dequeues the next batch, or stops the writer. begun is true after the writer's first batch.
 func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

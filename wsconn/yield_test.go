@@ -13,11 +13,11 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// slowRooms take a millisecond of a processor for each message, and note whose it was.
+// slowRooms spends a millisecond of CPU on each message and records its sender.
 type slowRooms struct {
 	mu    sync.Mutex
 	order []string
-	all   chan struct{} // closed when there were most
+	all   chan struct{} // closed when len(order) reaches most
 	most  int
 }
 
@@ -41,7 +41,7 @@ func (s *slowSession) Receive([]byte) {
 	}
 }
 
-// Sockets that always have more to say take turns at the processor after each message that takes long.
+// Sockets that always have more input yield the CPU after each slow message.
 func TestBusySocketsTakeTurns(t *testing.T) {
 	const clients, messages = 8, 50
 	rooms := &slowRooms{all: make(chan struct{}), most: clients * messages}

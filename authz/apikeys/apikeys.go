@@ -1,13 +1,15 @@
-// Package apikeys decides by API keys who may use Weft's HTTP API. A file lists them:
+// Package apikeys controls access to Weft's HTTP API with API keys, which are listed in a file:
 //
-//   - id: ci                           # who it is, for the log
-//     sha256: 9f86d081884c7d65…        # of the key, in hexadecimal
-//     scopes: [rooms:read, rooms:write]
-//     rooms: ["team-*", "demo"]        # globs of path.Match; without it, every room
-//     expires: 2027-01-31              # without it, never
+//	# one entry per key
+//	- id: ci # names the caller in the log
+//	  sha256: 9f86d081884c7d65… # of the key, in hexadecimal
+//	  scopes: [rooms:read, rooms:write]
+//	  rooms: ["team-*", "demo"] # path.Match globs; default: every room
+//	  expires: 2027-01-31 # default: never
 //
-// A request shows its key as `Authorization: Bearer KEY`. Only hashes are kept, so a key must be long and random, as [New]
-// makes it: a hash says nothing of such a key, and needs neither salt nor time.
+// A request presents its key as `Authorization: Bearer KEY`. Only hashes are stored, so a key must
+// be long and random, like those from [New]. The hash of such a key reveals nothing and needs no
+// salt or stretching.
 package apikeys
 
 import (
@@ -26,33 +28,34 @@ import (
 	"github.com/weftsync/weft/room/roomhttp"
 )
 
-// Scopes are what a key may be for.
+// Scopes lists the scopes a key may have.
 var Scopes = roomhttp.Scopes
 
-// Why a request is nobody's.
+// Authentication errors.
 var (
 	ErrMissing = errors.New("an API key is needed: send the header Authorization: Bearer KEY")
 	ErrUnknown = errors.New("this API key is not known")
 	ErrExpired = errors.New("this API key has expired: ask for another")
 )
 
-// Keys are those that hold now, and what [roomhttp.Config] calls Access. The zero value has none. It is safe for concurrent use.
+// Keys is the current set of API keys, for use as the Access of a [roomhttp.Config]. The zero value
+// is an empty set. It is safe for concurrent use.
 type Keys struct {
 	list atomic.Pointer[[]key]
 }
 
-// key is what is known of an API key.
+// key is the stored form of an API key.
 type key struct {
 	id      string
 	hash    [sha256.Size]byte
 	scopes  []string
-	all     bool // it is for every room
+	all     bool // valid for every room
 	rooms   []string
 	expires time.Time // zero: never
 }
 
-// Set replaces the keys by those that a file lists. After an error, which completes the sentence "the file …" and names the
-// line, the keys are those before.
+// Set replaces the keys with those listed in file. On error the keys are unchanged; the error text
+// completes the sentence "the file …" and names the line.
 func (k *Keys) Set(file []byte) error {
 	list, err := parse(file)
 	if err == nil {
@@ -63,7 +66,8 @@ func (k *Keys) Set(file []byte) error {
 
 var _ roomhttp.Access = (*Keys)(nil)
 
-// Authenticate says whose key a request has. The errors are [ErrMissing], [ErrUnknown] and [ErrExpired].
+// Authenticate identifies the caller by the request's key. The errors are [ErrMissing],
+// [ErrUnknown] and [ErrExpired].
 func (k *Keys) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 	scheme, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if secret = strings.TrimSpace(secret); secret == "" || !strings.EqualFold(scheme, "Bearer") {
@@ -72,7 +76,7 @@ func (k *Keys) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 	hash := sha256.Sum256([]byte(secret))
 	var found *key
 	if list := k.list.Load(); list != nil {
-		for i := range *list { // to the end, so that the time does not tell which it was
+		for i := range *list { // no early exit, so timing does not reveal which key matched
 			if subtle.ConstantTimeCompare(hash[:], (*list)[i].hash[:]) == 1 {
 				found = &(*list)[i]
 			}
@@ -90,15 +94,15 @@ func (k *Keys) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 // ID is the key's id.
 func (k *key) ID() string { return k.id }
 
-// May reports whether the key has a scope for a room, or, if that is empty, for anything at all.
+// May reports whether the key has a scope for a room. If room is empty, only the scope is checked.
 func (k *key) May(scope, room string) bool {
 	return slices.Contains(k.scopes, scope) && (room == "" || k.all || slices.ContainsFunc(k.rooms, func(glob string) bool {
-		ok, _ := path.Match(glob, room) // it has been tried
+		ok, _ := path.Match(glob, room) // the glob was validated when parsed
 		return ok
 	}))
 }
 
-// RoomPrefixes is that of [roomhttp.Narrow].
+// RoomPrefixes implements [roomhttp.Narrow].
 func (k *key) RoomPrefixes() (list []string) {
 	if k.all {
 		return []string{""}
@@ -112,7 +116,7 @@ func (k *key) RoomPrefixes() (list []string) {
 	return list
 }
 
-// New makes a key, and its hash as a file has it.
+// New generates a key and returns it with its hash, formatted for the key file.
 func New() (secret, hash string) {
 	secret = "weft_" + strings.ToLower(rand.Text()+rand.Text())
 	sum := sha256.Sum256([]byte(secret))

@@ -14,8 +14,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// parse reads the list of keys. What it finds wrong it names by line and by the key's id, and never quotes more: the
-// file may hold by mistake what is secret.
+// parse reads the list of keys. Errors identify an entry by line and key id instead of quoting it,
+// because the file may contain a secret by mistake.
 func parse(file []byte) ([]key, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(file))
 	var doc yaml.Node
@@ -99,7 +99,7 @@ func parseKey(entry *yaml.Node) (k key, line int, err error) {
 	return k, entry.Line, nil
 }
 
-// take reads one member of an entry.
+// take parses one field of an entry.
 func (k *key) take(name string, value *yaml.Node) (err error) {
 	switch name {
 	case "id":
@@ -140,7 +140,8 @@ func (k *key) take(name string, value *yaml.Node) (err error) {
 	return nil
 }
 
-// text is a scalar as it stands in the file, so that no digits become a number; empty if it is none.
+// text returns a scalar as written, so that digits are not converted to a number, or "" if n is not
+// a scalar.
 func text(n *yaml.Node) string {
 	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
 		return ""
@@ -148,7 +149,7 @@ func text(n *yaml.Node) string {
 	return n.Value
 }
 
-// texts is a list of texts, nil if it is none.
+// texts returns a list of strings, or nil if n is not one.
 func texts(n *yaml.Node) []string {
 	if n.Kind != yaml.SequenceNode {
 		return nil

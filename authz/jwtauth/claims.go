@@ -13,17 +13,16 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// ClaimNames says which claims of a token speak to Weft. A name left empty is
-// the default. They must differ from each other and from the claims that
-// the JWT standard registers (iss, sub, aud, exp, nbf, iat, jti), except that
-// Room may be "sub" or "aud", and Client "sub".
+// ClaimNames names the token claims that Weft reads. An empty name selects the default. The names
+// must differ from each other and from the registered JWT claims (iss, sub, aud, exp, nbf, iat,
+// jti), except that Room may be "sub" or "aud", and Client may be "sub".
 type ClaimNames struct {
 	Room     string // "roomId": a string, the one room that the token is for
 	Write    string // "canWrite": a boolean; absent means readonly
 	Metadata string // "metadata": any JSON value; absent or null means none
-	// Client is a string that the client's id must be, or begin with before a colon: the token
-	// of "alice" is good for the clients "alice" and "alice:tab2". By default any client may
-	// use a token, and so call itself what another is called.
+	// Client names a string claim. The client id must equal it, or start with it followed by a
+	// colon: a token for "alice" is valid for the clients "alice" and "alice:tab2". By default a
+	// token works with any client id, so one client can impersonate another.
 	Client string
 }
 
@@ -51,9 +50,8 @@ func (n ClaimNames) withDefaults() (ClaimNames, error) {
 	return n, nil
 }
 
-// claims are a token's claims by their exact names, values undecoded: only
-// those that matter are looked at, and metadata stays the bytes it was.
-// Its methods make it a jwt.Claims; their errors are *Denied.
+// claims maps exact claim names to undecoded values, so that only relevant claims are parsed and
+// metadata keeps its original bytes. It implements jwt.Claims; its methods' errors are *Denied.
 type claims map[string]json.RawMessage
 
 func (c claims) GetExpirationTime() (*jwt.NumericDate, error) { return c.time("exp") }
@@ -74,8 +72,8 @@ func (c claims) GetAudience() (jwt.ClaimStrings, error) {
 	return aud, nil
 }
 
-// time reads a NumericDate. jwt.NumericDate would turn 1e300 into some time or
-// other; a number that is no time must not become an expiry.
+// time parses a NumericDate. jwt.NumericDate would turn 1e300 into an arbitrary time; an
+// out-of-range number must not become an expiry.
 func (c claims) time(name string) (*jwt.NumericDate, error) {
 	raw, ok := c[name]
 	if !ok {
@@ -115,7 +113,8 @@ func (c claims) bool(name string) (bool, error) {
 // raw returns the claim's value as it was written, nil if absent or null.
 func (c claims) raw(name string) json.RawMessage { return call.NotNull(c[name]) }
 
-// denyType names the claim, not its value: names are the server's settings.
+// denyType names the claim but not its value. Names are safe because they come from the server's
+// config.
 func denyType(name, want string) error {
 	if len(name) > 40 {
 		name = name[:40] + "…"

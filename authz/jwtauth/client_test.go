@@ -19,7 +19,7 @@ func TestJWTClientClaim(t *testing.T) {
 	for _, name := range []string{"sub", "user"} {
 		names := ClaimNames{Client: name}
 		token := authztest.Must(Mint(secret, MintConfig{Room: "r", Client: "alice", TTL: time.Hour, Claims: names, Now: clock}))
-		// What is remembered of one client must not be another's.
+		// A refusal cached for one client must not apply to another.
 		a := authz.RememberRefusals(newJWT(t, Config{Secret: secret, Claims: names}), time.Minute)
 		for client, fits := range map[string]bool{"alice": true, "alice:tab 2": true, "alice:": true, "alice2": false, "bob": false, "Alice": false, "": false, ":alice": false} {
 			_, err := a.Authorize(t.Context(), authz.Info{RoomID: "r", ClientID: client, Token: token})

@@ -21,7 +21,7 @@ func FuzzJWT(f *testing.F) {
 	public := newJWT(f, Config{PublicKey: publicPEM(ecKey())})
 	set := newJWT(f, Config{JWKSURL: "http://keys.invalid/", Transport: staticKeys(jwk("k1", ecKey(), nil))})
 	f.Fuzz(func(t *testing.T, token, roomID string) {
-		for _, j := range []*Authorizer{public, set} { // none of its tokens is known to the fuzzer
+		for _, j := range []*Authorizer{public, set} { // the fuzzer has no valid token for these
 			_, err := authztest.Authorize(j, roomID, token)
 			authztest.Refused(t, err, longer(token))
 		}
@@ -38,7 +38,7 @@ func FuzzJWT(f *testing.F) {
 	})
 }
 
-// FuzzJWTClaims signs what it is given: the claims of a hostile issuer.
+// FuzzJWTClaims signs arbitrary claims, as a hostile issuer might.
 func FuzzJWTClaims(f *testing.F) {
 	for _, seed := range []string{`{"roomId":"r1","canWrite":true}`, `null`, `{"roomId":"r1","exp":1e308,"nbf":-0}`, `{"roomId":"r1","exp":1.8e9,"aud":[null]}`, "{\"roomId\":\"\xff\"}"} {
 		f.Add(seed)

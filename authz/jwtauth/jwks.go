@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// jwksCooldown is the least time between two readings that tokens ask for,
-	// and from a failed reading to the next try. It is what keeps strangers
-	// with made-up tokens from making this server call the issuer.
+	// jwksCooldown is the minimum time between two fetches triggered by tokens, and the delay
+	// before retrying a failed fetch. It keeps attackers from using forged tokens to make this
+	// server flood the issuer.
 	jwksCooldown = 10 * time.Second
 	jwksMaxBytes = 1 << 20
 	// jwksMaxKeys bounds the work for a token that does not name its key.
@@ -33,8 +33,8 @@ var (
 	errClosed = errors.New("authz: jwt authorizer is closed")
 )
 
-// keySet holds the keys of a JWKS URL. One goroutine reads the set, at
-// intervals and when asked; close ends it and waits for it.
+// keySet holds the keys from a JWKS URL. One goroutine fetches the set periodically and on demand;
+// close stops it and waits for it.
 type keySet struct {
 	// Fixed after construction.
 	from     call.Endpoint
@@ -44,25 +44,25 @@ type keySet struct {
 	log      *slog.Logger
 	stop     context.CancelFunc
 	done     chan struct{} // closed when the goroutine has ended
-	ask      chan struct{} // capacity 1: read the set now
+	ask      chan struct{} // capacity 1: fetch the set now
 
-	changes atomic.Uint64 // how often the set has changed
+	changes atomic.Uint64 // number of times the set has changed
 
-	mu      sync.Mutex // guards what follows
+	mu      sync.Mutex // guards the fields below
 	keys    *keyRing
-	err     error     // of the last reading
-	asked   time.Time // when a token last caused a reading
-	waiting *reading  // the reading that has been asked for and has not begun
-	running *reading  // the reading under way
+	err     error     // from the last fetch
+	asked   time.Time // when a token last triggered a fetch
+	waiting *reading  // the fetch that is requested but not started
+	running *reading  // the fetch in progress
 }
 
-// keyRing is what one reading brought. Rings are told apart by their address.
+// keyRing is the result of one fetch. Rings are compared by pointer.
 type keyRing struct {
 	keyfunc.Keyfunc
-	text []byte // as it was read
+	text []byte // the response body
 }
 
-// reading is one attempt to read the set. Its err is set before done closes.
+// reading is one attempt to fetch the set. Its err is set before done is closed.
 type reading struct {
 	done chan struct{}
 	err  error
@@ -86,7 +86,7 @@ func startKeySet(ctx context.Context, from call.Endpoint, cfg Config, log *slog.
 	if s.timeout <= 0 {
 		s.timeout = defaultJWKSTimeout
 	}
-	// Not ctx: that is the start's, and the set outlives it.
+	// ctx covers only startup, and the set outlives it.
 	own, stop := context.WithCancel(context.WithoutCancel(ctx))
 	s.stop = stop
 	go s.run(own)
@@ -119,7 +119,7 @@ func (s *keySet) run(ctx context.Context) {
 		next := s.interval
 		if err != nil {
 			next = min(next, jwksCooldown)
-			if ctx.Err() == nil { // or it is only that the server ends
+			if ctx.Err() == nil { // otherwise the server is just shutting down
 				s.log.WarnContext(ctx, "the JWKS could not be read; trying again", "url", s.from.Place, "retry_in", next, "error", err)
 			}
 		}
@@ -128,8 +128,8 @@ func (s *keySet) run(ctx context.Context) {
 	}
 }
 
-// begin takes over whoever waits for a reading that has not begun: those who
-// ask from here on may be after a key that this one is too early for.
+// begin marks the requested fetch as running. Later requests get a new one, since they may need a
+// key that is too recent for this fetch.
 func (s *keySet) begin() *reading {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -153,7 +153,7 @@ func (s *keySet) end(r *reading, keys *keyRing, err error) {
 	close(r.done)
 }
 
-// current returns the keys that are known, after a reading if there are none.
+// current returns the known keys, fetching them first if there are none.
 func (s *keySet) current(ctx context.Context) (*keyRing, error) {
 	s.mu.Lock()
 	keys := s.keys
@@ -164,12 +164,11 @@ func (s *keySet) current(ctx context.Context) (*keyRing, error) {
 	return s.refreshed(ctx, nil)
 }
 
-// refreshed returns newer keys than old, after a new reading unless there are
-// some already. The error is errFresh if the set was read so recently that it
-// is not read again.
+// refreshed returns keys newer than old, fetching them if necessary. It returns errFresh if the
+// last fetch was too recent for another.
 func (s *keySet) refreshed(ctx context.Context, old *keyRing) (*keyRing, error) {
 	s.mu.Lock()
-	if s.keys != old { // a reading ended while the caller tried the old ones
+	if s.keys != old { // a fetch finished while the caller tried the old keys
 		defer s.mu.Unlock()
 		return s.keys, nil
 	}
@@ -193,7 +192,7 @@ func (s *keySet) refreshed(ctx context.Context, old *keyRing) (*keyRing, error) 
 	return s.keys, nil
 }
 
-// requestLocked returns the reading to wait for.
+// requestLocked returns the fetch to wait for.
 func (s *keySet) requestLocked() (*reading, error) {
 	switch {
 	case s.waiting != nil:
@@ -203,7 +202,7 @@ func (s *keySet) requestLocked() (*reading, error) {
 		s.waiting = &reading{done: make(chan struct{})}
 		select {
 		case s.ask <- struct{}{}:
-		default: // asked already: the goroutine comes by and takes the waiting one
+		default: // already signaled; the goroutine will pick up s.waiting
 		}
 		return s.waiting, nil
 	case s.running != nil:
@@ -251,7 +250,7 @@ func (s *keySet) read(ctx context.Context) (*keyRing, error) {
 			return nil, errors.New("key cannot be stored")
 		}
 	}
-	// An empty set is believed: the issuer may have taken back every key.
+	// Accept an empty set: the issuer may have revoked every key.
 	if skipped == len(set.Keys) {
 		s.log.WarnContext(ctx, "the JWKS holds no key that can verify a token", "url", s.from.Place, "count", skipped)
 	}
@@ -262,8 +261,8 @@ func (s *keySet) read(ctx context.Context) (*keyRing, error) {
 	return &keyRing{keys, body}, nil
 }
 
-// usableKey reads a key and says whether it may verify signatures. A set may
-// hold keys for other uses, and keys that this version cannot read.
+// usableKey parses a key and reports whether it may verify signatures. A set may contain keys for
+// other uses, and keys that this version cannot parse.
 func usableKey(raw json.RawMessage) (jwkset.JWK, bool) {
 	// Symmetric and private keys are not read at all without Private.
 	jwk, err := jwkset.NewJWKFromRawJSON(raw, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})

@@ -30,7 +30,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// jwk writes a public key as a JSON Web Key. What extra holds goes on top.
+// jwk encodes a public key as a JSON Web Key. Fields in extra take precedence.
 func jwk(kid string, key crypto.Signer, extra map[string]any) json.RawMessage {
 	b64 := func(n *big.Int, size int) string { return encode(string(n.FillBytes(make([]byte, size)))) }
 	m := map[string]any{}
@@ -62,7 +62,7 @@ func staticKeys(keys ...json.RawMessage) http.RoundTripper {
 	return authztest.RoundTrip(func(*http.Request) (*http.Response, error) { return authztest.Answer(200, jwksBody(keys...)), nil })
 }
 
-// issuer is a key set in memory that can change, fail, and count.
+// issuer is an in-memory key set that can change or fail. It counts fetches.
 type issuer struct {
 	mu    sync.Mutex
 	body  string
@@ -161,7 +161,7 @@ func TestJWKSRotation(t *testing.T) {
 		t.Fatal(err)
 	}
 	body.Store(jwksBody(jwk("new", newKey, nil)))
-	// Many sessions at once with the new key: one reading serves them all.
+	// Many concurrent sessions use the new key: one fetch serves them all.
 	var wg sync.WaitGroup
 	for range 20 {
 		wg.Go(func() {
@@ -189,7 +189,7 @@ func inBubble(t *testing.T, i *issuer, f func(t *testing.T, j *Authorizer, log *
 			t.Fatal(err)
 		}
 		f(t, j, &log)
-		if err := j.Close(); err != nil { // synctest fails if a goroutine stays
+		if err := j.Close(); err != nil { // synctest fails if a goroutine leaks
 			t.Error(err)
 		}
 		if strings.Contains(log.String(), "hunter2") {
@@ -205,7 +205,7 @@ func TestJWKSIsReadAtIntervals(t *testing.T) {
 		if n := i.reads.Load(); n != 1 {
 			t.Errorf("%d readings at the start", n)
 		}
-		i.set(jwksBody(), nil) // every key is taken back
+		i.set(jwksBody(), nil) // revoke every key
 		time.Sleep(defaultJWKSInterval - time.Second)
 		if _, err := authztest.Authorize(j, "r1", es256(key, "k")); err != nil {
 			t.Errorf("before the interval is over: %v", err)
@@ -232,7 +232,7 @@ func TestJWKSStrangersCannotMakeItRead(t *testing.T) {
 		if n := i.reads.Load(); n != 2 {
 			t.Errorf("%d readings for 300 made-up tokens in no time, want the first and one more", n)
 		}
-		// A token by an algorithm that is not accepted is not worth a reading.
+		// A token with an unaccepted algorithm does not trigger a fetch.
 		time.Sleep(jwksCooldown)
 		_, err := authztest.Authorize(j, "r1", signRaw(`{"alg":"HS256"}`, `{"roomId":"r1"}`))
 		authztest.Refused(t, err)
@@ -258,7 +258,7 @@ func TestJWKSOutage(t *testing.T) {
 			t.Errorf("the log does not say what could not be read:\n%s", log.String())
 		}
 		i.set(jwksBody(jwk("k", key, nil)), nil)
-		time.Sleep(jwksCooldown + time.Second) // it tries again by itself
+		time.Sleep(jwksCooldown + time.Second) // it retries on its own
 		reads := i.reads.Load()
 		if _, err := authztest.Authorize(j, "r1", es256(key, "k")); err != nil {
 			t.Errorf("after the outage: %v", err)
@@ -267,8 +267,8 @@ func TestJWKSOutage(t *testing.T) {
 			t.Error("the token caused the reading")
 		}
 
-		// A later outage leaves the keys in use. A key that is not known may
-		// be new: no answer, and no refusal.
+		// During a later outage the keys stay in use. An unknown key may be new, so it causes an
+		// error, not a refusal.
 		i.set("", down)
 		time.Sleep(2 * defaultJWKSInterval)
 		if _, err := authztest.Authorize(j, "r1", es256(key, "k")); err != nil {
@@ -357,7 +357,7 @@ func TestJWKSKeysThatCameMeanwhileAreTried(t *testing.T) {
 		if err != nil || newer == old {
 			t.Fatalf("no newer keys: %v", err)
 		}
-		// Another session that tried the old ones too, in the cooldown.
+		// Another session also tried the old keys, during the cooldown.
 		if again, err := j.remote.refreshed(t.Context(), old); err != nil || again != newer {
 			t.Errorf("got %v instead of the newer keys", err)
 		}

@@ -1,4 +1,4 @@
-// Package jwtauth authorizes by signed tokens (JSON Web Tokens), and makes some.
+// Package jwtauth authorizes clients with signed JSON Web Tokens, and can mint such tokens.
 package jwtauth
 
 import (
@@ -21,35 +21,33 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Config says which tokens a JWT authorizer accepts. Shared secrets, PublicKey
-// or JWKSURL must be set, that is, not empty, and no two of them.
+// Config specifies which tokens a JWT authorizer accepts. Exactly one key source must be non-empty:
+// shared secrets, PublicKey or JWKSURL.
 type Config struct {
-	// Secret is the shared secret of HS256 tokens. Whoever can guess it can
-	// write to every room, and guessing needs no server: use at least 32 random
-	// bytes (fewer are accepted with a warning in the log).
+	// Secret is the shared secret for HS256 tokens. Anyone who guesses it can write to every room,
+	// and guessing works offline, so use at least 32 random bytes (fewer are accepted with a logged
+	// warning).
 	Secret []byte
-	// Secrets are further ones, up to 16 in all: a token may be signed with any
-	// of them, so that one takes the place of another without a moment in which
-	// somebody is refused. [Authorizer.SetSecrets] changes them.
+	// Secrets are additional secrets, up to 16 in total. A token may be signed with any of them, so
+	// a secret can be rotated without refusing any client. [Authorizer.SetSecrets] changes them.
 	Secrets [][]byte
-	// PublicKey is a PEM text with one public key (or certificate, of which
-	// only the key counts): RSA of at least 2048 bits for RS256, P-256 for
-	// ES256, Ed25519 for EdDSA. Tokens by any other algorithm are refused.
+	// PublicKey is one PEM-encoded public key, or a certificate whose other contents are ignored:
+	// RSA of at least 2048 bits for RS256, P-256 for ES256, or Ed25519 for EdDSA. Tokens signed
+	// with any other algorithm are refused.
 	PublicKey []byte
-	// JWKSURL is an http or https URL of a JSON Web Key Set. Its RSA, P-256 and
-	// Ed25519 signature keys are used, each with its own algorithm; other keys,
-	// symmetric ones above all, are skipped. The set is read at the start, every
-	// JWKSInterval, and when a token's signature fits no key that is known, the
-	// last at most once in 10 seconds. While it cannot be read, the keys that
-	// are known stay in use.
+	// JWKSURL is the http or https URL of a JSON Web Key Set. Its RSA, P-256 and Ed25519 signature
+	// keys are used, each with its own algorithm; other keys, in particular symmetric ones, are
+	// skipped. The set is fetched at startup and every JWKSInterval. A token whose signature
+	// matches no known key also triggers a fetch, at most once every 10 seconds. While fetches
+	// fail, the known keys stay in use.
 	JWKSURL string
-	// JWKSInterval is the time between two readings of the set; zero means
-	// 15 minutes. A key that was taken out of the set works that much longer.
+	// JWKSInterval is the time between fetches of the set; zero means 15 minutes. A key removed
+	// from the set keeps working for up to that long.
 	JWKSInterval time.Duration
-	// JWKSTimeout bounds one reading; zero means 5 seconds.
+	// JWKSTimeout bounds one fetch; zero means 5 seconds.
 	JWKSTimeout time.Duration
-	// Transport carries the requests for the set; nil means a copy of
-	// http.DefaultTransport. Close closes its idle connections.
+	// Transport is used to fetch the set; nil means a copy of http.DefaultTransport. Close closes
+	// its idle connections.
 	Transport http.RoundTripper
 
 	// Claims names the claims that are read.
@@ -58,15 +56,15 @@ type Config struct {
 	Issuer string
 	// Audience, if not empty, must be the token's aud or one of them.
 	Audience string
-	// RequireExpiry refuses tokens without an exp. One without is good for ever, also when it
-	// has been stolen; the first that comes is warned of.
+	// RequireExpiry refuses tokens without an exp. Such a token is valid forever, even if stolen;
+	// if they are allowed, the first one logs a warning.
 	RequireExpiry bool
-	// Leeway is how far the clocks of issuer and server may differ: a token is
-	// accepted that much after its exp and before its nbf. Zero means
-	// 10 seconds, less than zero none. The grant expires at exp regardless.
+	// Leeway is the allowed clock skew between issuer and server: a token is accepted that long
+	// after its exp and before its nbf. Zero means 10 seconds; a negative value means none. The
+	// grant expires at exp regardless.
 	Leeway time.Duration
 
-	// Logger hears of trouble with the key set; nil means nobody does.
+	// Logger receives warnings about the key set; nil means nothing is logged.
 	Logger *slog.Logger
 	// Now is the clock for exp and nbf; nil means time.Now.
 	Now func() time.Time
@@ -80,9 +78,9 @@ const (
 	maxSecrets          = 16
 )
 
-// Authorizer is an [authz.Authorizer] for signed tokens (JSON Web Tokens). A token is for one
-// room, named exactly by its room claim: there is no wildcard. It may write if
-// its write claim is true. Its exp, if it has one, is when the grant expires.
+// Authorizer is an [authz.Authorizer] for signed JSON Web Tokens. A token is valid for exactly the
+// room named by its room claim; there is no wildcard. It grants write access if its write claim is
+// true. The grant expires at the token's exp, if any.
 type Authorizer struct {
 	parser *jwt.Parser
 	names  ClaimNames
@@ -92,22 +90,22 @@ type Authorizer struct {
 
 	// One of these is set.
 	secrets atomic.Pointer[jwt.VerificationKeySet]
-	key     any     // of the PEM
-	remote  *keySet // the key set of a URL
+	key     any     // from Config.PublicKey
+	remote  *keySet // from Config.JWKSURL
 
-	changes atomic.Uint64 // how often the secrets have changed
-	endless sync.Once     // a token without an end has been warned of
+	changes atomic.Uint64 // number of times the secrets have changed
+	endless sync.Once     // warns about the first token without exp
 }
 
-// Validate says, in a [room.ConfigError], what is wrong with the configuration;
-// nil if nothing is. It reads no key set. [New] calls it.
+// Validate returns a [room.ConfigError] if the configuration is invalid. It does not fetch the key
+// set. [New] calls it.
 func (cfg Config) Validate() error {
 	_, _, err := cfg.check()
 	return err
 }
 
-// check returns the public key that tokens are verified with, or the endpoint of
-// a key set, or neither where there are secrets; and the algorithms.
+// check returns the key source and the accepted algorithms. The source is a public key, a key set's
+// endpoint, or nil for shared secrets.
 func (cfg Config) check() (key any, algs []string, err error) {
 	if _, err := cfg.Claims.withDefaults(); err != nil {
 		return nil, nil, err
@@ -157,11 +155,10 @@ func (cfg Config) checkSecrets() error {
 	return nil
 }
 
-// New returns an authorizer, or an error that says what is wrong with the
-// configuration. With a JWKS URL it waits for the first reading of the set, as
-// long as ctx and the timeout allow; if that fails it says so in the log, goes
-// on trying, and Authorize returns an error until the set has been read.
-// The authorizer must be closed.
+// New returns an authorizer, or an error if the configuration is invalid. With a JWKS URL it waits
+// for the first fetch, as long as ctx and the timeout allow. If that fetch fails, the authorizer
+// logs it and keeps retrying, and Authorize returns an error until one succeeds. The authorizer
+// must be closed.
 func New(ctx context.Context, cfg Config) (*Authorizer, error) {
 	key, algs, err := cfg.check()
 	if err != nil {
@@ -195,10 +192,9 @@ func New(ctx context.Context, cfg Config) (*Authorizer, error) {
 	return j, nil
 }
 
-// SetSecrets changes the shared secrets of an authorizer that was made with
-// some. From then on tokens are accepted that are signed with one of these, and
-// no others; sessions that are there already stay. If it returns an error,
-// nothing has changed.
+// SetSecrets replaces the secrets of an authorizer created with shared secrets. From then on only
+// tokens signed with one of the new secrets are accepted; existing sessions stay connected. On
+// error, nothing changes.
 func (j *Authorizer) SetSecrets(secrets ...[]byte) error {
 	if j.secrets.Load() == nil {
 		return errors.New("authz: the jwt authorizer has no secrets to change: it was made with public keys")
@@ -213,7 +209,7 @@ func (j *Authorizer) SetSecrets(secrets ...[]byte) error {
 	return nil
 }
 
-// useSecrets takes secrets that have been checked.
+// useSecrets installs secrets that have already been validated.
 func (j *Authorizer) useSecrets(secrets [][]byte) {
 	keys := make([]jwt.VerificationKey, len(secrets))
 	for i, secret := range secrets {
@@ -226,7 +222,7 @@ func (j *Authorizer) useSecrets(secrets [][]byte) {
 	j.changes.Add(1)
 }
 
-// DecidedBy is what a refusal may depend on beside the token and the room; see
+// DecidedBy returns the inputs, besides the token and the room, that a refusal may depend on; see
 // [authz.RememberRefusals].
 func (j *Authorizer) DecidedBy(info authz.Info) []string {
 	changes := j.changes.Load()
@@ -247,8 +243,8 @@ func leeway(d time.Duration) time.Duration {
 	return max(d, 0)
 }
 
-// Close ends the reading of the key set and waits until it has ended. Calls of
-// Authorize that wait for the set return an error. It never fails.
+// Close stops fetching the key set and waits until fetching has stopped. Authorize calls that are
+// waiting for the set return an error. Close never fails.
 func (j *Authorizer) Close() error {
 	if j.remote != nil {
 		j.remote.close()
@@ -256,8 +252,8 @@ func (j *Authorizer) Close() error {
 	return nil
 }
 
-// Authorize verifies the token. It is refused (*Denied) for what is wrong with
-// the token; other errors mean that the key set could not be read.
+// Authorize verifies the token. It returns a *Denied if the token is at fault; other errors mean
+// that the key set could not be fetched.
 func (j *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant, error) {
 	if err := authz.CheckToken(info.Token); err != nil {
 		return room.Grant{}, err
@@ -269,7 +265,7 @@ func (j *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant
 	return j.grant(c, info)
 }
 
-// grant reads what a token that is genuine and current says about the room.
+// grant builds the grant from the claims of a verified token.
 func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 	id, err := c.text(j.names.Room)
 	if err != nil {
@@ -292,7 +288,7 @@ func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 	if write {
 		g.Permission = room.ReadWrite
 	}
-	// What is no text names nobody.
+	// Non-string values are ignored.
 	g.Subject, _ = c.text("sub")
 	g.TokenID, _ = c.text("jti")
 	exp, err := c.GetExpirationTime()
@@ -312,7 +308,7 @@ func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 	return g, nil
 }
 
-// checkClient refuses a client that calls itself what its token does not say.
+// checkClient refuses a client whose id does not match its token.
 func (j *Authorizer) checkClient(c claims, clientID string) error {
 	if j.names.Client == "" {
 		return nil
@@ -360,11 +356,11 @@ func (j *Authorizer) verify(ctx context.Context, token string) (claims, error) {
 	}
 }
 
-// parse returns the token's claims or why it is refused. noKey says that it
-// was refused because no key of those tried fits its signature.
+// parse returns the token's claims or a refusal. noKey is true if it was refused because none of
+// the keys matches its signature.
 func (j *Authorizer) parse(token string, keys jwt.Keyfunc) (c claims, noKey bool, err error) {
 	c = claims{}
-	tried := false // the parser asks for keys only if it likes the algorithm
+	tried := false // the parser asks for keys only if it accepts the algorithm
 	_, err = j.parser.ParseWithClaims(token, &c, func(t *jwt.Token) (any, error) {
 		if _, ok := t.Header["crit"]; ok {
 			return nil, badToken("token has a crit header, which this server does not understand")

@@ -107,7 +107,7 @@ func TestJWTKeyTypes(t *testing.T) {
 				t.Errorf("got %+v", g)
 			}
 
-			// A changed bit anywhere is noticed: in the claims, in the signature.
+			// Any tampering with the claims or the signature is detected.
 			parts := strings.Split(good, ".")
 			forged := base64.RawURLEncoding.EncodeToString([]byte(`{"roomId":"r2","canWrite":true}`))
 			_, err = authztest.Authorize(j, "r2", parts[0]+"."+forged+"."+parts[2])
@@ -129,8 +129,8 @@ func TestJWTKeyTypes(t *testing.T) {
 	}
 }
 
-// TestJWTAlgorithmConfusion offers each authorizer tokens that are genuine by
-// some other algorithm.
+// TestJWTAlgorithmConfusion gives each authorizer tokens that are validly signed with another
+// algorithm.
 func TestJWTAlgorithmConfusion(t *testing.T) {
 	c := jwt.MapClaims{"roomId": "r1", "canWrite": true}
 	p384 := authztest.Must(ecdsa.GenerateKey(elliptic.P384(), rand.Reader))
@@ -186,7 +186,7 @@ func TestJWTAlgorithmConfusion(t *testing.T) {
 
 func encode(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
 
-// signRaw signs a payload that need not be claims, nor JSON.
+// signRaw signs an arbitrary payload, which need not even be JSON.
 func signRaw(header, payload string) string {
 	text := encode(header) + "." + encode(payload)
 	mac := hmac.New(sha256.New, secret)
@@ -201,8 +201,8 @@ func TestJWTRefusals(t *testing.T) {
 	if _, err := authztest.Authorize(j, "r1", signRaw(hs, "{"+ok+"}")); err != nil {
 		t.Fatal(err)
 	}
-	// The last of a signature's 43 characters has two bits to spare. Were they
-	// not looked at, a token would have four spellings.
+	// The last of a signature's 43 characters has two spare bits. If they were not checked, each
+	// token would have four valid encodings.
 	respelled := []byte(signRaw(hs, "{"+ok+"}"))
 	const digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	last := &respelled[len(respelled)-1]

@@ -20,11 +20,11 @@ const (
 	algEdDSA = "EdDSA"
 )
 
-// minRSABits is what RFC 7518 asks of RS256.
+// minRSABits is the key size that RFC 7518 requires for RS256.
 const minRSABits = 2048
 
-// algFor returns the one algorithm that a public key may be used with. A key
-// that fits several, or none, is where confusion of algorithms begins.
+// algFor returns the only algorithm that a public key may be used with. Not tying each key to
+// exactly one invites algorithm confusion attacks.
 func algFor(key any) (string, error) {
 	switch k := key.(type) {
 	case *rsa.PublicKey:
@@ -43,8 +43,7 @@ func algFor(key any) (string, error) {
 	return "", fmt.Errorf("key type %T is not RSA, P-256 or Ed25519", key)
 }
 
-// parsePublicKey reads the one public key of a PEM text and says which
-// algorithm it is for.
+// parsePublicKey parses a single PEM-encoded public key and returns it with its algorithm.
 func parsePublicKey(text []byte) (key any, alg string, err error) {
 	block, rest := pem.Decode(text)
 	if block == nil {
@@ -76,15 +75,15 @@ func parsePublicKey(text []byte) (key any, alg string, err error) {
 	return key, alg, nil
 }
 
-// minSecretBytes is the shortest shared secret: one that is shorter can be
-// guessed from a token, without the server. One of less than adviceSecretBytes
-// still gets a warning.
+// minSecretBytes is the minimum length of a shared secret. A shorter one can be brute-forced
+// offline from a token. A secret shorter than adviceSecretBytes still gets a warning.
 const minSecretBytes = 16
 
-// fewDifferent is how many different bytes 32 random ones always have, also as text, and more.
+// fewDifferent is a count of distinct bytes that 32 random bytes always exceed, even when encoded
+// as text.
 const fewDifferent = 6
 
-// doubtSecret says what is weak about a secret that is accepted.
+// doubtSecret returns warnings about a secret that is accepted but suspect.
 func doubtSecret(secret []byte) (doubts []string) {
 	if len(secret) < adviceSecretBytes {
 		doubts = append(doubts, "a JWT secret is short and may be guessed: use at least 32 random bytes")
@@ -108,7 +107,7 @@ func checkSecret(secret []byte) error {
 	case len(bytes.TrimSpace(secret)) == 0:
 		return errors.New("is empty")
 	case bytes.Contains(secret, []byte("-----BEGIN ")):
-		// Whoever has the public key could sign.
+		// Anyone with the public key could sign tokens.
 		return errors.New("is a PEM text: give it as the public key")
 	case len(secret) < minSecretBytes:
 		return fmt.Errorf("has less than %d bytes and can be guessed: use 32 random ones", minSecretBytes)

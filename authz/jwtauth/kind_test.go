@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/authz/internal/authztest"
 )
 
-// The kind decides the HTTP status, and so what a client does about it.
+// The kind determines the HTTP status, and therefore how a client reacts.
 func TestKinds(t *testing.T) {
 	j := newJWT(t, Config{Secret: secret, Audience: "weft"})
 	token := func(key []byte, roomID any, exp int64, aud string) string {
@@ -38,7 +38,7 @@ func TestKinds(t *testing.T) {
 	authztest.ExpectKind(t, "deny", authz.Deny("no"), authz.Refused)
 }
 
-// A secret is replaced without a moment in which a token is refused.
+// A secret can be rotated without refusing any token.
 func TestSecretRotation(t *testing.T) {
 	older, newer := secret, []byte("fedcba9876543210fedcba9876543210")
 	by := func(key []byte) string { return sign(jwt.SigningMethodHS256, key, jwt.MapClaims{"roomId": "r"}) }

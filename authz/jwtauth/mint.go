@@ -16,8 +16,8 @@ import (
 type MintConfig struct {
 	// Room is the room that the token is for; it must not be empty.
 	Room string
-	// Client is the client that the token is for, in the claim that Claims names or else in
-	// sub; it may be empty unless Claims names one.
+	// Client is the client that the token is for. It is stored in the claim named by Claims.Client,
+	// or else in sub. It may be empty unless Claims.Client is set.
 	Client string
 	// Write lets the bearer change the room.
 	Write bool
@@ -28,15 +28,14 @@ type MintConfig struct {
 	Metadata json.RawMessage
 	// Issuer and Audience are left out if empty.
 	Issuer, Audience string
-	// Claims must be those of the JWTConfig.
+	// Claims must match the authorizer's Config.Claims.
 	Claims ClaimNames
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 }
 
-// Mint returns an HS256 token that a JWT authorizer with the same secret and
-// claim names accepts. It is what an application does, in its own language, for
-// a user whom it has let in.
+// Mint returns an HS256 token accepted by a JWT authorizer with the same secret and claim names. An
+// application does the equivalent, in its own language, for each user it admits.
 func Mint(secret []byte, cfg MintConfig) (string, error) {
 	if err := checkSecret(secret); err != nil {
 		return "", &room.ConfigError{Field: "jwtauth.Config.Secret", Problem: err}

@@ -1,5 +1,6 @@
-// Package revoke takes back what tokens grant, before they end: of one token, by its jti, of all tokens of a subject, or of a
-// client whatever its token. A [List] refuses whoever comes, and says of whoever is there that they have to go.
+// Package revoke revokes access before tokens expire: for one token by its jti, for all of a
+// subject's tokens, or for a client regardless of its token. A [List] refuses new connections and
+// identifies existing ones that must be closed.
 package revoke
 
 import (
@@ -15,64 +16,67 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// What a revocation's name begins with; the rest is whose it is.
+// Prefixes of revocation names. The rest of a name is the token id, subject or client id.
 const (
 	Token   = "jti:"
 	Subject = "subject:"
 	Client  = "clientId:"
 )
 
-// Memos keep small texts by name, for all nodes, and longer than any of them lives. If they have a method Now() time.Time, that is the clock
-// by which revocations end. A [store.File] and a [cluster.Node] do.
+// Memos stores small strings by name. They are shared by all nodes and outlive any one node.
+// [store.File] and [cluster.Node] implement it. If an implementation has a method Now() time.Time,
+// revocations expire by that clock.
 //
 // [store.File]: https://pkg.go.dev/github.com/weftsync/weft/store#File
 // [cluster.Node]: https://pkg.go.dev/github.com/weftsync/weft/cluster#Node
 type Memos interface {
-	// Memos returns all memos and their version; nil if that is the known one.
+	// Memos returns all memos and their version. The map is nil if the version equals known.
 	Memos(ctx context.Context, known string) (memos map[string]string, version string, err error)
-	// SetMemo keeps a memo; an empty text removes it.
+	// SetMemo stores a memo; an empty text removes it.
 	SetMemo(ctx context.Context, name, text string) error
 }
 
-// ErrTooMany says that there are as many revocations as there may be.
+// ErrTooMany is returned when the maximum number of revocations is reached.
 var ErrTooMany = errors.New("there are 10,000 revocations, and there cannot be more until some have ended")
 
 const most = 10_000
 
-// List is what is revoked now. Make it with [New]. It is safe for concurrent use.
+// List is the current set of revocations. Create one with [New]. It is safe for concurrent use.
 //
-// Memos may forget the last seconds, as Redis does when it is killed. So whoever knows a revocation, or that one was given back,
-// writes it again where it is missing. Of two that differ the later counts.
+// Memos may lose their last few seconds of writes, as Redis does when it is killed. So any node
+// that knows of a revocation, or that one was lifted, rewrites the record if it is missing. If two
+// records conflict, the later one wins.
 type List struct {
 	memos Memos
-	now   func() time.Time // by a clock that all nodes share, if the memos know one
+	now   func() time.Time // the clock shared by all nodes, if the memos have one
 
-	reading sync.Mutex // one at a time, so that no earlier answer comes last
+	reading sync.Mutex // serializes reads, so that an older result cannot arrive last
 	version string
-	read    time.Time // when that was
+	read    time.Time // when version was read
 
 	mu      sync.RWMutex
 	known   map[string]revocation // by name
-	changed time.Time             // when there was last something new
+	changed time.Time             // when known was last updated
 }
 
-// revocation is what is kept of one.
+// revocation is the stored record of a revocation.
 type revocation struct {
-	Until time.Time `json:"until"`          // nobody needs to know of it after that
-	Set   time.Time `json:"set"`            // later than of any that was known for the name
-	Back  bool      `json:"back,omitempty"` // it is one no more
+	Until time.Time `json:"until"`          // the record can be dropped after this
+	Set   time.Time `json:"set"`            // later than in any known record for the name
+	Back  bool      `json:"back,omitempty"` // the revocation was lifted
 }
 
 const (
-	// backFor is for how long it is known that a revocation was given back, in case the memos forget it.
+	// backFor is how long a lifted revocation is remembered, in case the memos lose that write.
 	backFor = time.Hour
-	// skew is for how long an old one is kept for nodes whose clocks are behind: they would write it again.
+	// skew is how long an expired record is kept, because nodes with slow clocks would otherwise
+	// rewrite it.
 	skew = time.Minute
 )
 
 func (r revocation) holds(now time.Time) bool { return !r.Back && r.Until.After(now) }
 
-// New returns a list that is kept in memos, or, if they are nil, nowhere.
+// New returns a list stored in memos. If memos is nil, the list is not persisted.
 func New(memos Memos) *List {
 	l := &List{memos: memos, now: time.Now, known: map[string]revocation{}}
 	if shared, ok := memos.(interface{ Now() time.Time }); ok {
@@ -81,7 +85,7 @@ func New(memos Memos) *List {
 	return l
 }
 
-// All returns until when what is revoked, by name.
+// All returns the expiry of each active revocation, by name.
 func (l *List) All(ctx context.Context) (map[string]time.Time, error) {
 	if err := l.learnUntil(ctx, time.Now()); err != nil {
 		return nil, err
@@ -97,10 +101,10 @@ func (l *List) All(ctx context.Context) (map[string]time.Time, error) {
 	return all, nil
 }
 
-// Set revokes something until then by this machine's clock, or, with a time that has passed, gives it back. It holds at once
-// here, and within two seconds at other nodes.
+// Set revokes name until the given time on the local clock. A time in the past lifts the
+// revocation. The change takes effect immediately on this node and within two seconds on others.
 func (l *List) Set(ctx context.Context, name string, until time.Time) error {
-	if err := l.learnUntil(ctx, time.Now().Add(-readEvery)); err != nil { // all is much to read for each of many that are revoked
+	if err := l.learnUntil(ctx, time.Now().Add(-readEvery)); err != nil { // too costly to reread for each Set in a bulk revocation
 		return err
 	}
 	before, holding := l.look(name)
@@ -123,7 +127,7 @@ func (l *List) Set(ctx context.Context, name string, until time.Time) error {
 	return nil
 }
 
-// look returns what is known of a name, and how many revocations hold. What has ended is known no more.
+// look returns the record for name and the number of active revocations. It drops expired records.
 func (l *List) look(name string) (before revocation, holding int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,7 +153,8 @@ func (l *List) write(ctx context.Context, name string, r revocation) error {
 	return l.memos.SetMemo(ctx, name, string(text))
 }
 
-// learnUntil learns what others have revoked until then, at least, and writes again what the memos have forgotten.
+// learnUntil loads other nodes' revocations up to at least the given time, and rewrites records
+// that the memos have lost.
 func (l *List) learnUntil(ctx context.Context, until time.Time) error {
 	if l.memos == nil {
 		return nil
@@ -174,7 +179,7 @@ func (l *List) learnUntil(ctx context.Context, until time.Time) error {
 		switch {
 		case !isOurs(name):
 		case json.Unmarshal([]byte(text), &r) != nil || l.now().Sub(r.Until) > skew:
-			_ = l.memos.SetMemo(ctx, name, "") // it is tried again with the next change
+			_ = l.memos.SetMemo(ctx, name, "") // retried at the next change
 		default:
 			told[name] = r
 		}
@@ -189,7 +194,7 @@ func (l *List) learnUntil(ctx context.Context, until time.Time) error {
 	return nil
 }
 
-// learn takes what is later than what is known.
+// learn merges in the records that are newer than the known ones.
 func (l *List) learn(told map[string]revocation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -201,7 +206,7 @@ func (l *List) learn(told map[string]revocation) {
 	l.changed = time.Now()
 }
 
-// forgotten is what is known and is later than what the memos say, or missing there.
+// forgotten returns the known records that are missing or outdated in the memos.
 func (l *List) forgotten(told map[string]revocation) map[string]revocation {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -218,7 +223,7 @@ func isOurs(name string) bool {
 	return strings.HasPrefix(name, Token) || strings.HasPrefix(name, Subject) || strings.HasPrefix(name, Client)
 }
 
-// why says by what somebody is revoked; nil: by nothing.
+// why returns the refusal for a revoked client or grant, or nil.
 func (l *List) why(client string, g room.Grant) error {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -235,10 +240,10 @@ func (l *List) why(client string, g room.Grant) error {
 	return nil
 }
 
-// Holds reports whether somebody is revoked who has a grant.
+// Holds reports whether a revocation applies to the client or its grant.
 func (l *List) Holds(client string, g room.Grant) bool { return l.why(client, g) != nil }
 
-// Authorizer is next, but for who is revoked.
+// Authorizer wraps next so that it refuses revoked clients.
 func (l *List) Authorizer(next authz.Authorizer) authz.Authorizer {
 	return authz.AuthorizerFunc(func(ctx context.Context, info authz.Info) (room.Grant, error) {
 		g, err := next.Authorize(ctx, info)
@@ -251,14 +256,15 @@ func (l *List) Authorizer(next authz.Authorizer) authz.Authorizer {
 
 const (
 	readEvery = time.Second
-	// toldFrom is how often in a row reading must fail before anybody is told.
+	// toldFrom is the number of consecutive failed reads that triggers a warning.
 	toldFrom = 5
-	// arriving is for how long after a change there may be clients who were authorized before it and are not in their room yet.
+	// arriving is how long after a change clients authorized before it may still be joining their
+	// rooms.
 	arriving = 30 * time.Second
 )
 
-// Run learns what other nodes revoke, until the context ends. After each change, and for a while, it calls sweep, which closes
-// those for whom [List.Holds].
+// Run polls for other nodes' revocations until the context ends. For a while after each change it
+// repeatedly calls sweep, which should disconnect the clients for which [List.Holds] is true.
 func (l *List) Run(ctx context.Context, log *slog.Logger, sweep func()) {
 	tick := time.NewTicker(readEvery)
 	defer tick.Stop()

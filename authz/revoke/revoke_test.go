@@ -17,13 +17,13 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// shared is what two nodes have in common.
+// shared is a Memos shared by two nodes.
 type shared struct {
 	mu      sync.Mutex
 	all     map[string]string
 	changes int
 	fail    error
-	told    int // how often all were read
+	told    int // number of full reads
 }
 
 func (s *shared) Memos(_ context.Context, known string) (map[string]string, string, error) {
@@ -100,7 +100,7 @@ func TestWhatIsRevokedHoldsAtEveryNode(t *testing.T) {
 			t.Error("nobody heard of it, and there is no error")
 		}
 		time.Sleep(time.Minute)
-		is("") // its time is over
+		is("") // it has expired
 	})
 }
 
@@ -121,7 +121,7 @@ func TestThereAreNotTooMany(t *testing.T) {
 	}
 }
 
-// To revoke many one after the other costs as much for each, however many there are.
+// In a bulk revocation, the cost of each does not grow with their number.
 func TestAllAreNotReadForEach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memos := &shared{all: map[string]string{}}
@@ -140,7 +140,7 @@ func TestAllAreNotReadForEach(t *testing.T) {
 	})
 }
 
-// A Redis that was killed comes back without its last second, and without what was revoked in it.
+// A killed Redis restarts without its last second of writes, including any revocations.
 func TestWhatTheMemosForgetIsWrittenAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memos := &shared{all: map[string]string{}}
@@ -181,7 +181,7 @@ func TestWhatTheMemosForgetIsWrittenAgain(t *testing.T) {
 			}
 		}
 		time.Sleep(3 * time.Hour)
-		set(there, "last", time.Now().Add(time.Minute)) // with which old ones go
+		set(there, "last", time.Now().Add(time.Minute)) // triggers removal of expired records
 		time.Sleep(2 * readEvery)
 		memos.mu.Lock()
 		defer memos.mu.Unlock()
@@ -191,7 +191,7 @@ func TestWhatTheMemosForgetIsWrittenAgain(t *testing.T) {
 	})
 }
 
-// clocked are memos of nodes that share a clock.
+// clocked is a Memos with a shared clock.
 type clocked struct {
 	shared
 	ahead time.Duration
@@ -199,7 +199,7 @@ type clocked struct {
 
 func (c *clocked) Now() time.Time { return time.Now().Add(c.ahead) }
 
-// A node whose own clock is slow revokes for as long as it is told.
+// A node with a slow clock still revokes for the requested duration.
 func TestRevocationsHoldWhateverAClockSays(t *testing.T) {
 	memos := &clocked{shared: shared{all: map[string]string{}}, ahead: time.Hour}
 	slow, other := New(memos), New(memos)

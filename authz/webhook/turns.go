@@ -8,9 +8,9 @@ import (
 	"github.com/weftsync/weft/authz"
 )
 
-// turns shares out a number of slots. Sessions that are there come before those that want to be. Of each of the two an eighth of the
-// slots is kept free for the others, and among them each address has its turn after the others, however many it has waiting: a crowd
-// of whichever kind keeps nobody out.
+// turns shares a fixed number of slots fairly. Existing sessions have priority over new ones, but
+// each class leaves an eighth of the slots free for the other. Within a class, addresses are served
+// round-robin, however many waiters each has. So a flood of either kind starves no one.
 type turns struct {
 	slots int // fixed
 
@@ -18,17 +18,17 @@ type turns struct {
 	renewals, arrivals crowd
 }
 
-// crowd is who waits, and how many have a slot.
+// crowd holds one class's waiters and its count of slots in use.
 type crowd struct {
 	taken   int
-	waiting map[string][]*turn // by address, none empty
-	order   []string           // of these
+	waiting map[string][]*turn // by address; no list is empty
+	order   []string           // addresses in round-robin order
 }
 
-// turn is somebody who waits.
+// turn is one waiter.
 type turn struct {
-	come chan struct{} // closed when it has come
-	over bool          // nobody waits for it any more; guarded by turns.mu
+	come chan struct{} // closed when it gets a slot
+	over bool          // the waiter gave up; guarded by turns.mu
 }
 
 func newTurns(slots int) *turns {
@@ -42,7 +42,7 @@ func (t *turns) of(info authz.Info) *crowd {
 	return &t.arrivals
 }
 
-// take waits for a slot, which pass gives back. The error is the context's.
+// take waits for a slot, which the caller releases with pass. Any error is the context's.
 func (t *turns) take(ctx context.Context, info authz.Info) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (t *turns) take(ctx context.Context, info authz.Info) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	select {
-	case <-w.come: // at the same moment
+	case <-w.come: // got a slot just as ctx ended
 		t.of(info).taken--
 		t.shareLocked()
 	default:
@@ -76,7 +76,7 @@ func (t *turns) pass(info authz.Info) {
 	t.shareLocked()
 }
 
-// shareLocked lets in as many as there are slots.
+// shareLocked hands free slots to waiters.
 func (t *turns) shareLocked() {
 	for t.renewals.taken+t.arrivals.taken < t.slots {
 		if most := t.slots - t.slots/8; !t.renewals.next(most) && !t.arrivals.next(most) {
@@ -92,7 +92,8 @@ func (c *crowd) join(from string, w *turn) {
 	c.waiting[from] = append(c.waiting[from], w)
 }
 
-// next lets in who is next, unless most have a slot or nobody waits.
+// next gives a slot to the next waiter. It returns false if there is none or c.taken has reached
+// most.
 func (c *crowd) next(most int) bool {
 	for len(c.order) > 0 && c.taken < most {
 		from := c.order[0]
@@ -112,7 +113,7 @@ func (c *crowd) next(most int) bool {
 	return false
 }
 
-// addressOf is where a request comes from, without the port.
+// addressOf returns the client's address without the port.
 func addressOf(info authz.Info) string {
 	if info.Address.IsValid() {
 		return info.Address.String()

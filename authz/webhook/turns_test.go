@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/authz"
 )
 
-// Who is there is asked about first, and a crowd at one address does not keep another out.
+// Existing sessions go first, and a flood from one address does not starve another.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := newTurns(1)
@@ -36,7 +36,7 @@ func TestTurns(t *testing.T) {
 		}
 		from := func(address string) authz.Info { return authz.Info{Request: &http.Request{RemoteAddr: address + ":1"}} }
 		behind := func(address string) authz.Info {
-			info := from("10.0.0.1") // which is the proxy that they came by
+			info := from("10.0.0.1") // the proxy's address
 			info.Address = netip.MustParseAddr(address)
 			return info
 		}
@@ -51,7 +51,7 @@ func TestTurns(t *testing.T) {
 		leave()
 		for i := range 7 {
 			synctest.Wait()
-			turns.pass(authz.Info{Refresh: i == 1}) // who came second was a refresh
+			turns.pass(authz.Info{Refresh: i == 1}) // the second was a refresh
 		}
 		synctest.Wait()
 		if want := []string{"refresh", "crowd 1", "another", "by proxy", "crowd 2", "crowd 3"}; !slices.Equal(came, want) {
@@ -65,7 +65,7 @@ func TestTurns(t *testing.T) {
 	})
 }
 
-// However many there are of one kind, one of the other finds a slot.
+// However many calls of one class there are, the other class gets a slot.
 func TestTurnsKeepSomeForTheOthers(t *testing.T) {
 	for _, many := range []authz.Info{{}, {Refresh: true}} {
 		turns := newTurns(8)

@@ -1,4 +1,4 @@
-// Package webhook authorizes by asking an HTTP endpoint of the application.
+// Package webhook authorizes clients by calling an HTTP endpoint of the application.
 package webhook
 
 import (
@@ -17,20 +17,18 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Config says whom a Webhook asks.
+// Config configures an [Authorizer].
 type Config struct {
-	// URL is the http or https URL that is asked. It may hold credentials in
-	// its user information or query: it is never printed.
+	// URL is the http or https URL to call. It is never printed, so its user information or query
+	// may contain credentials.
 	URL string
-	// Timeout bounds the wait for an answer: for a turn, for the call, and for
-	// the second try. Zero means 5 seconds.
+	// Timeout bounds the total time for queueing, the call and the retry. Zero means 5 seconds.
 	Timeout time.Duration
-	// MaxInFlight bounds the calls at any one time; others wait their turn. Sessions
-	// that are there come first, and then each address in turn. Zero means 64.
+	// MaxInFlight bounds the number of concurrent calls; others wait. Existing sessions go first,
+	// and addresses are served round-robin. Zero means 64.
 	MaxInFlight int
-	// ForwardHeaders names the headers of the connecting request that are
-	// passed on, such as "Cookie" or "X-Forwarded-For". Whether they can be
-	// believed depends on the proxy in front.
+	// ForwardHeaders names the headers to forward from the client's request, such as "Cookie" or
+	// "X-Forwarded-For". Whether they can be trusted depends on the proxy in front of the server.
 	ForwardHeaders []string
 	// Transport carries the calls; nil means a copy of http.DefaultTransport.
 	// Close closes its idle connections.
@@ -42,30 +40,29 @@ const (
 	defaultWebhookInFlight = 64
 	webhookMaxBytes        = 64 << 10
 	webhookRetryDelay      = 100 * time.Millisecond
-	// minQuotable is the length in bytes from which a token is looked for in a
-	// reason. A shorter one is no secret, and may be a word like "token".
+	// minQuotable is the minimum length in bytes of a token that is searched for in a reason. A
+	// shorter one is no secret, and may be a word like "token".
 	minQuotable = 8
 )
 
-// Authorizer is an [authz.Authorizer] that asks an HTTP endpoint. It posts
+// Authorizer is an [authz.Authorizer] that calls an HTTP endpoint. It posts
 //
 //	{"roomId":"…","clientId":"…","sessionId":"…","token":"…","refresh":false,
 //	 "request":{"remoteAddress":"192.0.2.1:4711","origin":"https://…","path":"/…",
-//	            "headers":{"Cookie":["…"]}}}
+//	 "headers":{"Cookie":["…"]}}}
 //
-// where "refresh" is true if the session is there and has sent a new token, "request" is there at connect only, and understands these answers, of
-// at most 64 KiB:
+// where "refresh" is true if an existing session has sent a new token, and "request" is present
+// only at connect. The response may be at most 64 KiB:
 //
-//   - any 2xx with {"permissions":"readonly" or "readwrite", "metadata":any JSON,
-//     "expiresAt":Unix seconds}, the latter two optional, is the grant;
-//   - 401 (the token is bad: [authz.BadToken]) and 403 (it is good, and does not open
-//     this room: [authz.Refused]) are refusals; the client is told the "reason" of the
-//     body {"reason":"…"}, cut to MaxReason bytes, if there is one and it does
-//     not quote the token.
+//   - Any 2xx with {"permissions":"readonly" or "readwrite", "metadata":any JSON, "expiresAt":Unix
+//     seconds} is a grant. The last two fields are optional.
+//   - 401 (invalid token: [authz.BadToken]) and 403 (valid token without access to this room:
+//     [authz.Refused]) are refusals. If the body is {"reason":"…"} and the reason does not quote
+//     the token, it is sent to the client, truncated to MaxReason bytes.
 //
-// Everything else is an error, of which the client is told nothing. Redirects
-// are not followed. A 5xx answer or a broken connection is tried once more, so
-// the endpoint may be asked the same thing twice.
+// Anything else is an error whose details are hidden from the client. Redirects are not followed. A
+// 5xx response or a broken connection is retried once, so the endpoint may receive the same request
+// twice.
 type Authorizer struct {
 	url     call.Endpoint
 	client  *http.Client
@@ -74,8 +71,8 @@ type Authorizer struct {
 	turns   *turns
 }
 
-// Validate says, in a [room.ConfigError], what is wrong with the configuration;
-// nil if nothing is. It calls nobody. [New] calls it.
+// Validate returns a [room.ConfigError] if the configuration is invalid. It does not contact the
+// endpoint. [New] calls it.
 func (cfg Config) Validate() error {
 	_, err := cfg.check()
 	return err
@@ -96,8 +93,7 @@ func isHeaderName(name string) bool {
 	})
 }
 
-// New returns an authorizer, or an error that says what is wrong with
-// the configuration.
+// New returns an authorizer, or an error if the configuration is invalid.
 func New(cfg Config) (*Authorizer, error) {
 	url, err := cfg.check()
 	if err != nil {
@@ -119,7 +115,7 @@ func New(cfg Config) (*Authorizer, error) {
 	return w, nil
 }
 
-// Close closes idle connections. It never fails, and calls under way go on.
+// Close closes idle connections. It never fails, and calls in progress continue.
 func (w *Authorizer) Close() error {
 	w.client.CloseIdleConnections()
 	return nil
@@ -157,7 +153,7 @@ func (w *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant
 		return room.Grant{}, fmt.Errorf("authz: webhook %s: waiting for a turn: %w", w.url.Place, err)
 	}
 	defer w.turns.pass(info)
-	question, err := w.question(info).encode() // not earlier: many may wait
+	question, err := w.question(info).encode() // only now, since many calls may be queued
 	if err != nil {
 		return room.Grant{}, errors.New("authz: webhook request cannot be encoded")
 	}
@@ -181,7 +177,7 @@ func (w *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant
 	return g, nil
 }
 
-// DecidedBy is what a refusal may depend on beside the token and the room; see
+// DecidedBy returns the inputs, besides the token and the room, that a refusal may depend on; see
 // [authz.RememberRefusals].
 func (w *Authorizer) DecidedBy(info authz.Info) []string {
 	if info.Request == nil {
@@ -195,9 +191,9 @@ func (w *Authorizer) DecidedBy(info authz.Info) []string {
 	return values
 }
 
-// forwarded are the values of a header that is passed on.
+// forwarded returns the values of a forwarded header.
 func forwarded(r *http.Request, name string) []string {
-	if name == "Host" && r.Host != "" { // net/http keeps it apart
+	if name == "Host" && r.Host != "" { // net/http stores it separately
 		return []string{r.Host}
 	}
 	return r.Header[name]
@@ -226,7 +222,8 @@ func (w *Authorizer) question(info authz.Info) webhookQuestion {
 	return q
 }
 
-// encode writes the question as JSON. It is not to be part of a page, so that what a stranger sent need not become six times as long.
+// encode marshals the question as JSON. HTML escaping is unnecessary here and could make untrusted
+// input six times as long.
 func (q webhookQuestion) encode() ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -235,8 +232,7 @@ func (q webhookQuestion) encode() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// post sends the question, a second time if the first got no answer or a 5xx
-// one.
+// post sends the question, retrying once if there is no response or a 5xx.
 func (w *Authorizer) post(ctx context.Context, question []byte) (status int, answer []byte, err error) {
 	for try := 1; ; try++ {
 		req, reqErr := http.NewRequestWithContext(ctx, http.MethodPost, w.url.Raw, bytes.NewReader(question))
@@ -262,7 +258,7 @@ func webhookDenied(kind authz.Kind, answer []byte, token string) error {
 	var body struct {
 		Reason string `json:"reason"`
 	}
-	_ = json.Unmarshal(answer, &body) // no reason is the default reason
+	_ = json.Unmarshal(answer, &body) // on failure the default reason is used
 	err := authz.DenyAs(kind, body.Reason)
 	quotes := len(token) >= minQuotable && strings.Contains(body.Reason, token)
 	if quotes || room.ClientReason(err) == "" {
@@ -271,7 +267,7 @@ func webhookDenied(kind authz.Kind, answer []byte, token string) error {
 	return err
 }
 
-// webhookGrant reads a 2xx answer. Its errors quote nothing of it.
+// webhookGrant parses a 2xx response. Its errors never quote the body.
 func webhookGrant(answer []byte) (room.Grant, error) {
 	var body struct {
 		Permissions room.Permission `json:"permissions"`

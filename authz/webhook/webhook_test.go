@@ -97,7 +97,7 @@ func TestWebhookAsks(t *testing.T) {
 	}
 }
 
-// What strangers send is no longer for the endpoint than it was.
+// Untrusted input does not grow on its way to the endpoint.
 func TestQuestionIsAsShortAsTheRequest(t *testing.T) {
 	const long = 10_000
 	asked := make(chan int64, 1)
@@ -123,8 +123,8 @@ func TestWebhookAnswers(t *testing.T) {
 		name   string
 		status int
 		body   string
-		grant  *room.Grant // else
-		reason string      // else an error
+		grant  *room.Grant // if nil, expect a refusal
+		reason string      // if also empty, expect an error
 	}{
 		{"readonly", 200, `{"permissions":"readonly"}`, &room.Grant{Permission: room.ReadOnly}, ""},
 		{"201", 201, `{"permissions":"readwrite","metadata":null,"expiresAt":null}`, &room.Grant{Permission: room.ReadWrite}, ""},
@@ -299,7 +299,7 @@ func TestWebhookBoundsCallsInFlight(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := a.Authorize(ctx, authz.Info{RoomID: "r1", ClientID: "c", Token: webhookToken})
-		authztest.Failed(t, err, webhookToken) // no turn in time
+		authztest.Failed(t, err, webhookToken) // timed out waiting for a slot
 		close(release)
 		for range 5 {
 			if err := <-done; err != nil {
@@ -309,8 +309,8 @@ func TestWebhookBoundsCallsInFlight(t *testing.T) {
 	})
 }
 
-// TestWebhookErrorsQuoteNothing has servers that send back what they were sent,
-// which net/http quotes in its errors.
+// TestWebhookErrorsQuoteNothing uses servers that echo the request, which net/http quotes in its
+// errors.
 func TestWebhookErrorsQuoteNothing(t *testing.T) {
 	for name, reply := range map[string]func(net.Conn, *http.Request){
 		"echo": func(c net.Conn, r *http.Request) {

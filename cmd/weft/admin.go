@@ -17,7 +17,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// phase is how far the process is.
+// phase is a stage in the life of the process.
 type phase int32
 
 const (
@@ -26,13 +26,13 @@ const (
 	shuttingDown
 )
 
-// health is what /readyz knows. Its zero value is a process that starts.
+// health is the state behind /readyz. The zero value is a process that is starting.
 type health struct {
 	phase   atomic.Int32
 	trouble atomic.Pointer[func() []string]
 
 	mu     sync.Mutex
-	checks []check // those that do not decide whether clients may come
+	checks []check // checks that do not affect readiness
 }
 
 type check struct {
@@ -42,7 +42,7 @@ type check struct {
 
 func (h *health) set(p phase) { h.phase.Store(int32(p)) }
 
-// wait says what a process that starts waits for.
+// wait records what a starting process is waiting for.
 func (h *health) wait(why error) {
 	trouble := func() []string { return []string{oneLine(why)} }
 	h.trouble.Store(&trouble)
@@ -53,12 +53,11 @@ func oneLine(err error) string {
 	return settings.Cut(line, maxErrorShown)
 }
 
-// watch names the function that says, a line each, why a process should have no
-// new clients.
+// watch sets the function that lists reasons to send the process no new clients, one per line.
 func (h *health) watch(trouble func() []string) { h.trouble.Store(&trouble) }
 
-// mention names a function that says, a line each, what somebody should see to although
-// clients may come.
+// mention adds a function that lists problems that need attention but do not affect readiness, one
+// per line.
 func (h *health) mention(name string, notes func() []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -70,7 +69,7 @@ func (h *health) verbose() (lines []string) {
 	h.mu.Lock()
 	checks := slices.Clone(h.checks)
 	h.mu.Unlock()
-	if trouble := h.trouble.Load(); trouble != nil && len((*trouble)()) == 0 { // else it has been told
+	if trouble := h.trouble.Load(); trouble != nil && len((*trouble)()) == 0 { // otherwise already reported
 		lines = append(lines, "rooms: ok")
 	}
 	for _, c := range checks {
@@ -84,7 +83,7 @@ func (h *health) verbose() (lines []string) {
 }
 
 const (
-	// maxUnsavedListed is how many rooms /readyz names; a full disk fails all.
+	// maxUnsavedListed limits how many rooms /readyz names, since a full disk affects them all.
 	maxUnsavedListed = 10
 	// maxErrorShown is how much of an error it shows, in bytes.
 	maxErrorShown = 300
@@ -92,7 +91,7 @@ const (
 	scrapeTimeout = time.Minute
 )
 
-// troubles says why the process is not ready, a line each; none if it is.
+// troubles lists the reasons the process is not ready, one per line.
 func (h *health) troubles() []string {
 	var lines []string
 	switch phase(h.phase.Load()) {
@@ -126,7 +125,7 @@ func unsavedLines(rooms []room.UnsavedRoom) []string {
 	return lines
 }
 
-// adminHandler answers the people and programs that look after the process.
+// adminHandler serves the endpoints for operators and monitoring.
 func adminHandler(h *health, metrics *prometheus.Registry, withPprof bool) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) {
@@ -142,7 +141,8 @@ func adminHandler(h *health, metrics *prometheus.Registry, withPprof bool) http.
 		}
 		plain(w, status, lines...)
 	})
-	// The answer is ready before anything of it is written, so that those who do not read theirs keep nobody from asking.
+	// The response is fully buffered before it is written, so clients that do not read cannot block
+	// other scrapes.
 	mux.Handle("GET /metrics", http.TimeoutHandler(promhttp.HandlerFor(metrics, promhttp.HandlerOpts{Registry: metrics, MaxRequestsInFlight: 4}), scrapeTimeout, "gathering the metrics took too long\n"))
 	if withPprof {
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
@@ -162,6 +162,6 @@ func plain(w http.ResponseWriter, status int, lines ...string) {
 	header.Set("X-Content-Type-Options", "nosniff")
 	header.Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	// Who has gone does not need the answer.
+	// A client that has disconnected does not need the response.
 	_, _ = fmt.Fprintln(w, strings.Join(lines, "\n"))
 }

@@ -23,10 +23,11 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// api is the HTTP API, with the page that shows what it knows at /. It answers before it has rooms, too.
+// api serves the HTTP API, and the admin page at /. It responds even before the rooms are
+// available.
 type api struct {
 	handler atomic.Pointer[http.Handler]
-	hooks   *webhooks // nil: there are none; fixed before start
+	hooks   *webhooks // nil without webhooks; set before start
 }
 
 func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +42,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	unavailable(w, r, "starting: /readyz at the admin address says what is waited for")
 }
 
-// unavailable answers with 503, and those who ask the API with a problem, as it does itself.
+// unavailable responds with 503. API requests get a problem document, as they would from the API.
 func unavailable(w http.ResponseWriter, r *http.Request, detail string) {
 	const status = http.StatusServiceUnavailable
 	if strings.HasPrefix(r.URL.Path, "/v1/") {
@@ -52,7 +53,8 @@ func unavailable(w http.ResponseWriter, r *http.Request, detail string) {
 	plain(w, status, detail)
 }
 
-// beside answers what is the API's, and leaves the rest to admin; all, if the API has an address of its own.
+// beside serves API requests and passes the rest to admin. If the API has its own address, admin
+// gets all requests.
 func (a *api) beside(admin http.Handler, own string) http.Handler {
 	if own != "" {
 		return admin
@@ -66,7 +68,7 @@ func (a *api) beside(admin http.Handler, own string) http.Handler {
 	})
 }
 
-// start lets the API have rooms.
+// start connects the API to the rooms.
 func (a *api) start(o *settings.Server, table settings.Table, host room.Host, revoked *revoke.List, files *rotation, metrics prometheus.Registerer, log *slog.Logger) error {
 	c := roomhttp.Config{
 		Host: host, Access: onThisMachine{hostsOf(cmp.Or(o.APIListen, o.AdminListen), o.AdminHosts)}, Node: nodeName(o), Limits: o.Rooms.Limits, Budget: o.Rooms.Budget,
@@ -94,7 +96,7 @@ func (a *api) start(o *settings.Server, table settings.Table, host room.Host, re
 	return err
 }
 
-// revocations are kept where the rooms are, if those outlive the process.
+// revocations returns the revocation list, which is stored with the rooms if they are persistent.
 func revocations(rooms roomHost) *revoke.List {
 	if kept, ok := rooms.host().(revoke.Memos); ok {
 		return revoke.New(kept)
@@ -107,7 +109,7 @@ func revocations(rooms roomHost) *revoke.List {
 	return revoke.New(nil)
 }
 
-// enforce closes the sockets of those whose tokens are revoked, until stop is called.
+// enforce closes the sockets of clients with revoked tokens until stop is called.
 func enforce(revoked *revoke.List, sockets *wsconn.Server, log *slog.Logger) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var task sync.WaitGroup
@@ -120,17 +122,17 @@ func enforce(revoked *revoke.List, sockets *wsconn.Server, log *slog.Logger) (st
 	}
 }
 
-// nodeName is what this node is called, also if it is alone.
+// nodeName returns this node's name, even outside a cluster.
 func nodeName(o *settings.Server) string {
-	host, _ := os.Hostname() // it need not have one
+	host, _ := os.Hostname() // the host may have no name
 	return cmp.Or(o.Cluster.NodeName, host, "weft")
 }
 
-// onThisMachine lets everybody do everything who is a program on this machine: neither another
-// machine behind a proxy here, nor a page in somebody's browser.
+// onThisMachine grants full access to local programs. It rejects remote callers behind a local
+// proxy, and pages from other sites in a browser.
 type onThisMachine struct{ known knownHosts }
 
-// forwarding are headers that a proxy adds.
+// forwarding lists headers that proxies add.
 var forwarding = []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip", "Via"}
 
 func (m onThisMachine) Authenticate(r *http.Request) (roomhttp.Caller, error) {
@@ -150,7 +152,7 @@ func (m onThisMachine) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 	return local{}, nil
 }
 
-// fromNoOtherSite reports whether a request is of no browser, or of a page that is from here.
+// fromNoOtherSite reports whether r comes from a non-browser client or a same-origin page.
 func fromNoOtherSite(r *http.Request) bool {
 	if site := r.Header.Get("Sec-Fetch-Site"); site != "" && site != "same-origin" && site != "none" {
 		return false
@@ -163,7 +165,7 @@ func forbidden(detail string) error {
 	return &roomhttp.Problem{Title: http.StatusText(http.StatusForbidden), Status: http.StatusForbidden, Detail: detail}
 }
 
-// local is whoever asks on this machine.
+// local is any local caller.
 type local struct{}
 
 func (local) ID() string              { return "this machine" }

@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-// call sends a request to a handler; headers are names and values in turn.
+// call sends a request to a handler. headers alternates names and values.
 func call(h http.Handler, from, method, target string, headers ...string) (status int, body string) {
 	r := httptest.NewRequest(method, target, nil)
 	r.RemoteAddr = from
@@ -46,7 +46,7 @@ func startAPI(t *testing.T, log *logLines, args ...string) (*api, *rotation) {
 	return a, files
 }
 
-// Without keys, nobody but programs on this machine is answered.
+// Without keys, the API serves only local programs.
 func TestAPIWithoutKeys(t *testing.T) {
 	if status, body := call(new(api), "127.0.0.1:1", "GET", "http://localhost/v1/rooms"); status != http.StatusServiceUnavailable || !strings.HasPrefix(body, `{"title":"Service Unavailable","status":503,"detail":"starting`) {
 		t.Errorf("before there are rooms: %d %s", status, body)
@@ -168,7 +168,7 @@ func TestWhereTheAPIIs(t *testing.T) {
 	}
 }
 
-// A backend may call the API by any name if it has a key, which no page in a browser knows.
+// A backend with a key may use any host name, since no web page knows the key.
 func TestAPIByAnyName(t *testing.T) {
 	ask := func(address, path, key string) (status int, kind string) {
 		t.Helper()
@@ -202,7 +202,7 @@ func TestAPIByAnyName(t *testing.T) {
 	}
 }
 
-// Who is revoked has to go, and does not come back, also after a restart.
+// A revoked client is disconnected and cannot reconnect, even after a restart.
 func TestRevokedClients(t *testing.T) {
 	data := t.TempDir()
 	serve := func() *instance { return start(t, nil, "--auth-jwt-secret", testSecret, "--data-dir", data) }

@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// authorizer makes the authorizer that is set, or one that lets everyone in if
-// none is. The settings have been checked. closeIt ends it.
+// authorizer returns the configured authorizer, or one that admits everyone if none is configured.
+// The settings are already validated. closeIt closes the authorizer.
 func authorizer(ctx context.Context, o *settings.Server, h *health, files *rotation, log *slog.Logger) (a authz.Authorizer, closeIt func(), err error) {
 	if o.Dev {
 		return authz.Insecure{}, func() {}, nil

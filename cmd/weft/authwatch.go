@@ -13,11 +13,11 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// authWatch is an authorizer that counts what another says, and knows whether it is down.
+// authWatch wraps an authorizer to count its results and track whether it is down.
 type authWatch struct {
 	authz.Authorizer
 	results *prometheus.CounterVec
-	failing atomic.Pointer[authFailure] // nil: it has decided since
+	failing atomic.Pointer[authFailure] // nil once it has made a decision again
 }
 
 type authFailure struct {
@@ -35,7 +35,7 @@ func watchAuthorizer(a authz.Authorizer, metrics prometheus.Registerer) (*authWa
 	return w, metrics.Register(w.results)
 }
 
-// Authorize asks, and notes what came of it.
+// Authorize calls the wrapped authorizer and records the result.
 func (w *authWatch) Authorize(ctx context.Context, info authz.Info) (room.Grant, error) {
 	grant, err := w.Authorizer.Authorize(ctx, info)
 	var denied *authz.Denied
@@ -44,7 +44,7 @@ func (w *authWatch) Authorize(ctx context.Context, info authz.Info) (room.Grant,
 		w.results.WithLabelValues("granted").Inc()
 	case errors.As(err, &denied):
 		w.results.WithLabelValues("refused").Inc()
-	case errors.Is(err, context.Canceled): // the client has gone
+	case errors.Is(err, context.Canceled): // the client disconnected
 		return grant, err
 	default:
 		w.results.WithLabelValues("failed").Inc()
@@ -55,14 +55,14 @@ func (w *authWatch) Authorize(ctx context.Context, info authz.Info) (room.Grant,
 		w.failing.Store(now)
 		return grant, err
 	}
-	if w.failing.Load() != nil { // or all processors would write to one place
+	if w.failing.Load() != nil { // avoids write contention between CPUs
 		w.failing.Store(nil)
 	}
 	return grant, err
 }
 
-// troubles says, in a line, that the authorizer is down. Sessions that are there go on, so it is no
-// reason to send clients elsewhere, where it is down, too.
+// troubles returns one line if the authorizer is down. That is no reason to send clients elsewhere:
+// existing sessions continue, and it is down for other nodes too.
 func (w *authWatch) troubles() []string {
 	f := w.failing.Load()
 	if f == nil {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// Whatever is set wrong: status 2, nothing on the standard output, and one
-// line that names the setting, says what is wrong, and where it is from.
+// Every invalid setting yields status 2, no standard output, and one line that names the setting,
+// the problem and the value's source.
 func TestBadSettings(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
@@ -18,7 +18,7 @@ func TestBadSettings(t *testing.T) {
 	empty, hooks := writeFile(t, " \n\n"), writeFile(t, hookSecret)
 	cases := []struct {
 		name string
-		args []string // of serve, unless they begin with another command
+		args []string // for serve, unless they start with another command
 		env  map[string]string
 		yaml string
 		want []string

@@ -49,7 +49,7 @@ func (p *program) canary() command {
 	}}
 }
 
-// misused tells errors about the arguments from those about the servers.
+// misused distinguishes usage errors from server errors.
 func misused(err error) error {
 	if errors.Is(err, canary.ErrConfig) {
 		return settings.Misused("canary: %w: see weft canary --help", err)

@@ -39,13 +39,13 @@ func TestCanary(t *testing.T) {
 			}
 		})
 	}
-	// Nothing is left of it but that it is gone.
+	// Only the tombstone remains.
 	conn := s.dial(t, "weft-canary", mint(t, "weft-canary"))
 	send(t, conn, canvas.Hello)
 	awaitText(t, conn, `{"weft-canary/probe":{"_exists":false}}`)
 }
 
-// What failed is told, and where.
+// The error says what failed and where.
 func TestCanaryFails(t *testing.T) {
 	s, other := start(t, withSecret, "--store", "memory"), start(t, withSecret, "--store", "memory")
 	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -86,7 +86,7 @@ func TestCanaryFails(t *testing.T) {
 	}
 }
 
-// Where tokens are for one client only, the commands that make their own are that client.
+// When tokens are bound to a client, commands that mint their own connect as that client.
 func TestCommandsWithAClientClaim(t *testing.T) {
 	env := map[string]string{"WEFT_AUTH_JWT_SECRET": testSecret, "WEFT_AUTH_CLIENT_CLAIM": "user"}
 	url := "ws://" + start(t, env, "--store", "memory", "--ping-interval", "100ms").listen

@@ -11,21 +11,21 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// Exit statuses. 128 and a signal's number is one more: see untilSignal.
+// Exit statuses. The program can also exit with 128 plus a signal number; see untilSignal.
 const (
 	exitOK      = 0
 	exitFailed  = 1
-	exitSetting = 2 // something is set wrong; trying again fails alike
+	exitSetting = 2 // invalid settings; retrying will not help
 )
 
-// errReported says that the user knows already, and errWrongReported that it was
-// about what is set.
+// errReported marks an error that the user has already seen. errWrongReported does the same for
+// invalid settings.
 var (
 	errReported      = errors.New("reported")
 	errWrongReported = fmt.Errorf("%w: %w", errReported, settings.ErrWrong)
 )
 
-// exitStatus ends the program with a status of its own, when all has been said.
+// exitStatus is an error that exits with a specific status and prints nothing more.
 type exitStatus int
 
 func (exitStatus) Error() string        { return errReported.Error() }
@@ -37,18 +37,18 @@ type program struct {
 	stdout, stderr io.Writer
 }
 
-// command is something that weft does.
+// command is a weft subcommand.
 type command struct {
 	name, usage string
-	args        string         // what it takes beside flags, for the help
-	table       settings.Table // what can be set of it
-	inFile      settings.Table // what a file of settings may hold; none: it reads no file
+	args        string         // positional arguments, for the help text
+	table       settings.Table // the command's settings
+	inFile      settings.Table // settings allowed in a config file; nil if it reads no file
 	run         func(context.Context, settings.Sources) error
 }
 
-// run is the program: it returns the exit status. args begins with the
-// program's name, environ is like [os.Environ]. It returns soon after ctx
-// ends; `serve` then has closed its sockets and saved its rooms.
+// run runs the program and returns the exit status. args starts with the program name, and environ
+// has the form of [os.Environ]. It returns soon after ctx ends; by then `serve` has closed its
+// sockets and saved its rooms.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
 	p := &program{env: settings.Environment(environ), stdout: stdout, stderr: stderr}
 	err := p.dispatch(ctx, args[1:], slices.Concat(
@@ -85,7 +85,7 @@ func (p *program) dispatch(ctx context.Context, args []string, commands []comman
 	var names []string
 	for _, c := range commands {
 		words := strings.Fields(c.name)
-		other := c.name == "config" && len(args) > 1 && !strings.HasPrefix(args[1], "-") // which begins other names, too
+		other := c.name == "config" && len(args) > 1 && !strings.HasPrefix(args[1], "-") // other commands also start with "config"
 		if other || len(args) < len(words) || strings.Join(args[:len(words)], " ") != c.name {
 			names = append(names, c.name)
 			continue
@@ -100,7 +100,7 @@ func (p *program) dispatch(ctx context.Context, args []string, commands []comman
 		return err
 	}
 	called := args[0]
-	if slices.ContainsFunc(commands, func(c command) bool { return strings.HasPrefix(c.name, called+" ") }) { // there is a second word
+	if slices.ContainsFunc(commands, func(c command) bool { return strings.HasPrefix(c.name, called+" ") }) { // a two-word command
 		if len(args) == 1 && help || len(args) > 1 && (args[1] == "--help" || args[1] == "-h") {
 			return p.help(commands)
 		}
@@ -137,7 +137,7 @@ func flagsOnly(t settings.Table, from settings.Sources) error {
 	return first(problems)
 }
 
-// first is the one problem that is told where there may be several.
+// first returns the first problem, the only one that is reported.
 func first(problems []error) error {
 	if len(problems) == 0 {
 		return nil
@@ -145,6 +145,6 @@ func first(problems []error) error {
 	return problems[0]
 }
 
-// inServerFile is what may be in a file of settings: one that is written for the
-// server is good for the other commands too.
+// inServerFile returns the settings allowed in a config file. A file written for the server also
+// works for the other commands.
 func inServerFile() settings.Table { return new(settings.Server).Table() }

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain is the program itself for tests that need a process to kill.
+// TestMain runs the test binary as weft for tests that need a process to kill.
 func TestMain(m *testing.M) {
 	if os.Getenv(beWeft) != "" {
 		os.Exit(run(context.Background(), os.Args, nil, os.Stdout, os.Stderr))
@@ -23,7 +23,7 @@ const beWeft = "WEFT_TEST_PROCESS"
 
 const testSecret = "a-secret-of-more-than-32-bytes-for-tests"
 
-// weft runs the program to its end.
+// weft runs the program to completion.
 func weft(t *testing.T, env map[string]string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer

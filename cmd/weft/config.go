@@ -43,7 +43,7 @@ func (p *program) config(name, usage string, then func(*settings.Server, setting
 	}}
 }
 
-// referenceHead stands above the reference of the settings.
+// referenceHead is the header of the settings reference.
 const referenceHead = "# Settings\n\n<!-- Made by `make docs` from the settings themselves. -->\n\n" + `Every setting of ` + "`weft serve`" + ` has a flag (` + "`--listen`" + `), an environment variable and a key in the YAML file
 that ` + "`--config`" + ` or ` + "`WEFT_CONFIG`" + ` names; the flag wins over the variable, the variable over the file. ` + "`weft config check`" + `
 says whether they fit together, and ` + "`weft config print`" + ` what is in effect and where it comes from.

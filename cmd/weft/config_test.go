@@ -12,7 +12,7 @@ func TestConfigCheck(t *testing.T) {
 	if code != exitOK || out != "OK\n" || stderr != "weft: WEFT_LISTN is no setting, did you mean WEFT_LISTEN?\n" {
 		t.Errorf("status %d, %q, %q", code, out, stderr)
 	}
-	// Every problem is told, on a line of its own.
+	// Every problem is reported on its own line.
 	env["WEFT_CONFIG"] = writeFile(t, "listn: x\nping-interval: often\nnode-name: a b\njoin: a:1\nlease-ttl: 1ms\n")
 	code, out, stderr = weft(t, env, "config", "check", "--gather", "x", "--redis-url", "redis://h", "--data-dir", "d", "--auth-webhook-headers", "Cookie")
 	for _, want := range []string{

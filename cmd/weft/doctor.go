@@ -23,8 +23,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// doctorOptions are the settings of `weft doctor`. Those of the server have the server's names, so that what is set for that is
-// looked at without being set again.
+// doctorOptions are the settings of `weft doctor`. Server settings keep their names, so the
+// server's configuration can be checked without repeating it.
 type doctorOptions struct {
 	config doctor.Config
 	server server
@@ -37,7 +37,7 @@ type doctorOptions struct {
 	connections                            int
 }
 
-// formats of the findings.
+// formats are the output formats for findings.
 var formats = map[string]doctor.Report{"json": doctor.JSON, "prometheus": doctor.Prometheus, "nagios": doctor.Nagios}
 
 func (o *doctorOptions) table() settings.Table {
@@ -108,10 +108,10 @@ func (p *program) doctor() command {
 	}}
 }
 
-// exitUnknown is what plugins of Nagios end with if they cannot tell.
+// exitUnknown is the UNKNOWN exit status of a Nagios plugin.
 const exitUnknown = 3
 
-// prepare makes a config of what was set.
+// prepare builds o.config from the settings.
 func (o *doctorOptions) prepare(table settings.Table) (err error) {
 	c := &o.config
 	if c.Redis, err = withFiles(c.Redis, o.redisFile, o.caFile); err != nil {
@@ -123,7 +123,7 @@ func (o *doctorOptions) prepare(table settings.Table) (err error) {
 			return settings.Wrong("gossip-key-file", "the file %w", err)
 		}
 	}
-	_, c.PeerPort, _ = net.SplitHostPort(o.peerListen) // it has been checked
+	_, c.PeerPort, _ = net.SplitHostPort(o.peerListen) // already validated
 	c.MaxFiles, c.MaxConnections = maxFiles(), o.connections
 	if o.url != "" {
 		if o.token == "" {
@@ -135,11 +135,12 @@ func (o *doctorOptions) prepare(table settings.Table) (err error) {
 		c.Balancer = &canary.Config{URLs: []string{o.url}, Room: o.room, Client: o.client, Token: o.token}
 	}
 	c.Ready = o.ready
-	c.MayBeAway = !table[1].Settings[0].IsSet() // then nobody has said that a server runs here
+	c.MayBeAway = !table[1].Settings[0].IsSet() // if unset, no server is expected to run here
 	return nil
 }
 
-// ready asks the server's /readyz, or its API where only that is, as at --api-listen.
+// ready queries the server's /readyz, or the API on an address that serves nothing else, such as
+// --api-listen.
 func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(o.server.URL, "/")+"/readyz?verbose", nil)
 	if err != nil {
@@ -161,7 +162,7 @@ func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, 
 	return response.StatusCode == http.StatusOK, notes, nil
 }
 
-// anyActive asks the API whether clients can go to a node, and which of them take no new ones.
+// anyActive asks the API whether any node accepts new clients, and lists the nodes that do not.
 func (o *doctorOptions) anyActive(ctx context.Context) (ready bool, notes []string, err error) {
 	var nodes page[room.NodeInfo]
 	if _, err := o.server.JSON(ctx, client.Request{Method: http.MethodGet, Path: "/nodes"}, &nodes); err != nil {
@@ -177,7 +178,7 @@ func (o *doctorOptions) anyActive(ctx context.Context) (ready bool, notes []stri
 	return ready, notes, nil
 }
 
-// writeFindings is for people.
+// writeFindings prints the findings in human-readable form.
 func (p *program) writeFindings(w io.Writer, all []doctor.Finding) error {
 	color := p.style(w)
 	rows := [][]cell{}

@@ -81,7 +81,7 @@ func TestDoctorOfNothing(t *testing.T) {
 	}
 }
 
-// Where only the API is, nothing answers /readyz.
+// An API-only address does not serve /readyz.
 func TestDoctorAsksTheAPI(t *testing.T) {
 	at := func(more ...string) (url string) {
 		t.Helper()
@@ -107,7 +107,7 @@ func TestDoctorAsksTheAPI(t *testing.T) {
 	examine(2, at("--api-keys-file", writeFile(t, "[]")), "set --api-key or WEFT_API_KEY")
 }
 
-// A load balancer that closes what is silent is found by holding a socket.
+// Holding a socket detects a load balancer that closes idle connections.
 func TestDoctorHoldsASocket(t *testing.T) {
 	s := start(t, withSecret, "--ping-interval", "200ms")
 	hold := func(code int, url, want string, more ...string) {
@@ -123,7 +123,8 @@ func TestDoctorHoldsASocket(t *testing.T) {
 	hold(2, "ws://"+impatient(t, quiet.listen, 500*time.Millisecond), "the socket was closed after")
 }
 
-// impatient is a load balancer that closes a connection on which the server says nothing for a while.
+// impatient is a load balancer that closes a connection when the server has been silent for a
+// while.
 func impatient(t *testing.T, to string, idle time.Duration) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

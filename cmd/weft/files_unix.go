@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// maxFiles is how many descriptors this process may have; 0 for any number. Go has
-// raised it as far as it can be.
+// maxFiles returns the process's file descriptor limit, or 0 if unlimited. Go has already raised it
+// as far as possible.
 func maxFiles() int {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil || limit.Cur > math.MaxInt32 {

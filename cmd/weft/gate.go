@@ -17,56 +17,57 @@ import (
 )
 
 const (
-	// spareFiles is how many of the process's descriptors are for what is neither a
-	// client nor an HTTP connection: storage, Redis, the other nodes.
+	// spareFiles is the number of descriptors reserved for uses other than clients and HTTP
+	// connections: storage, Redis and other nodes.
 	spareFiles = 128
-	// halfOpen is how many descriptors at least are for clients that are not let in yet.
+	// halfOpen is the minimum number of descriptors for clients not yet admitted.
 	halfOpen = 64
-	// requestBytes is about what such a client can make the server hold.
+	// requestBytes is roughly how much memory such a client can tie up.
 	requestBytes = 2 * maxHeaderBytes
-	// strangersShare is the part of the memory limit that all of them may take.
+	// strangersShare limits those clients together to 1/strangersShare of the memory limit.
 	strangersShare = 16
-	// adminConnections is how many the admin address has at most, and apiConnections
-	// the HTTP API, if it has an address of its own; fewer if there are few descriptors.
+	// adminConnections and apiConnections limit connections to the admin address and to the HTTP
+	// API's own address, if any. Both are lowered if descriptors are scarce.
 	adminConnections, apiConnections = 256, 1024
-	// crowded is the part of a gate's connections from which on an address makes room
-	// for others before they do for it.
+	// crowded sets who is evicted first: addresses holding more than 1/crowded of a gate's
+	// connection limit.
 	crowded = 8
 )
 
-// gate bounds the connections of an HTTP server that are not, or not yet, the socket of a
-// client. When there are too many, one goes that keeps the server waiting: for a request,
-// for what is left of one that has been answered, or until it takes the answer. It is the
-// one that has done so for longest; of an address that has many, if there is one. So
-// whoever comes is let in, and those whose requests are being seen to stay.
+// gate limits an HTTP server's connections that are not, or not yet, client sockets. Over the
+// limit, it evicts a connection that the server is waiting on: for a request, for the rest of an
+// answered request, or to read a response. It picks the one it has waited on longest, preferring
+// addresses with many connections. New connections therefore get in, and requests in progress are
+// left alone.
 //
-// These are fewer than all: when there are too many, one goes of the address that has most, and if that is the one that
-// asks, the request is answered with 503, but for those that say how the process is.
+// Requests in progress have a lower limit. Over it, the gate evicts a request from the address with
+// the most connections. If that is the caller's own address, the new request gets a 503, unless it
+// is for a monitoring endpoint.
 type gate struct {
-	most    int        // connections, without sockets
-	all     int        // with the sockets; 0: any number
-	sockets func() int // nil: there are none
-	always  []string   // paths that are answered however many requests there are
+	most    int        // connection limit, excluding sockets
+	all     int        // limit including sockets; 0 means unlimited
+	sockets func() int // nil if there are no sockets
+	always  []string   // paths served regardless of load
 
-	evicted, refused atomic.Int64 // connections that had to go, requests that were answered with 503
+	evicted, refused atomic.Int64 // connections evicted, requests answered with 503
 
 	mu      sync.Mutex
 	callers map[net.Conn]*caller
-	from    map[string]int // how many of them, by address
-	waiting list.List      // of those [*caller]s that keep the server waiting, first who began first
+	from    map[string]int // number of callers by address
+	waiting list.List      // the [*caller]s the server is waiting on, oldest first
 }
 
-// caller is a connection on which HTTP is spoken.
+// caller is an HTTP connection.
 type caller struct {
 	conn  net.Conn
 	from  string
-	place *list.Element // in gate.waiting; nil: it is not there
+	place *list.Element // element in gate.waiting, or nil
 }
 
 type callerKey struct{}
 
-// arrive takes a new connection, for which another may have to go. It is for
-// [http.Server.ConnContext], which comes before anything is read.
+// arrive registers a new connection, evicting one if necessary. It is the [http.Server.ConnContext]
+// hook, which runs before anything is read.
 func (g *gate) arrive(ctx context.Context, conn net.Conn) context.Context {
 	c := &caller{conn: conn}
 	c.from, _, _ = net.SplitHostPort(conn.RemoteAddr().String())
@@ -89,7 +90,7 @@ func (g *gate) fullLocked() bool {
 }
 
 func (g *gate) evictLocked() {
-	goes := g.waiting.Front() // there is one: who has just come
+	goes := g.waiting.Front() // never nil: the new connection is in the list
 	for place := goes; place != nil; place = place.Next() {
 		if g.from[place.Value.(*caller).from] > g.most/crowded {
 			goes = place
@@ -99,10 +100,10 @@ func (g *gate) evictLocked() {
 	c := goes.Value.(*caller)
 	g.forgetLocked(c)
 	g.evicted.Add(1)
-	_ = c.conn.Close() // which its server sees
+	_ = c.conn.Close() // the server notices the close
 }
 
-// follow is for [http.Server.ConnState].
+// follow is the [http.Server.ConnState] hook.
 func (g *gate) follow(conn net.Conn, state http.ConnState) {
 	if c, ok := conn.(*headerConn); ok && state == http.StateIdle {
 		c.phase.Store(awaited)
@@ -125,7 +126,7 @@ func (g *gate) forgetLocked(c *caller) {
 	}
 }
 
-// waits notes that the server has nothing to do for a caller but to wait for it.
+// waits records that the server is only waiting on c.
 func (g *gate) waits(c *caller) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -134,7 +135,8 @@ func (g *gate) waits(c *caller) {
 	}
 }
 
-// answers notes that it has, and reports whether it has for too many.
+// answers records that the server is working for c, and reports whether too many requests are in
+// progress.
 func (g *gate) answers(c *caller) (tooMany bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -142,8 +144,9 @@ func (g *gate) answers(c *caller) (tooMany bool) {
 	return len(g.callers)-g.waiting.Len() > max(1, g.most/4*3)
 }
 
-// replaces ends the request of another address for a caller, if that has at least two more connections: those who wait
-// for a slow authorizer with made-up tokens would otherwise keep out everybody else. It reports whether it found one.
+// replaces makes room for c by evicting a request from an address with at least two more
+// connections than c's, and reports whether it found one. Otherwise clients with bogus tokens
+// waiting on a slow authorizer could lock everyone else out.
 func (g *gate) replaces(c *caller) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -159,7 +162,7 @@ func (g *gate) replaces(c *caller) bool {
 	}
 	g.forgetLocked(goes)
 	g.evicted.Add(1)
-	_ = goes.conn.Close() // which ends the request's context
+	_ = goes.conn.Close() // cancels the request's context
 	return true
 }
 
@@ -170,7 +173,7 @@ func (g *gate) answersLocked(c *caller) {
 	}
 }
 
-// guard lets a handler answer as many as the gate has room for.
+// guard passes requests to next while the gate has room.
 func (g *gate) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := r.Context().Value(callerKey{}).(*caller)
@@ -192,7 +195,7 @@ func (g *gate) guard(next http.Handler) http.Handler {
 	})
 }
 
-// question is a request's body: who reads it waits for the caller.
+// question wraps a request body. Reading it counts as waiting on the caller.
 type question struct {
 	io.ReadCloser
 	gate   *gate
@@ -205,7 +208,7 @@ func (q *question) Read(b []byte) (int, error) {
 	return q.ReadCloser.Read(b)
 }
 
-// answer is a response: who writes it waits for the caller, too.
+// answer wraps a response. Writing it also counts as waiting on the caller.
 type answer struct {
 	http.ResponseWriter
 	gate   *gate
@@ -218,8 +221,8 @@ func (a *answer) Write(b []byte) (int, error) {
 	return a.ResponseWriter.Write(b)
 }
 
-// FlushError is for [http.ResponseController], as Unwrap is. After it there is nothing to do for the caller until something else is
-// written, which a stream of events may not for hours.
+// FlushError, like Unwrap, supports [http.ResponseController]. After a flush the connection counts
+// as waiting until the next write, which for an event stream may be hours away.
 func (a *answer) FlushError() error {
 	a.gate.waits(a.caller)
 	return http.NewResponseController(a.ResponseWriter).Flush()
@@ -227,7 +230,7 @@ func (a *answer) FlushError() error {
 
 func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// counted registers what the gate of a port counts.
+// counted registers the gate's metrics for a port.
 func (g *gate) counted(port string, metrics prometheus.Registerer) *gate {
 	counter := func(name, help string, n *atomic.Int64) prometheus.Collector {
 		return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"port": port}},
@@ -239,7 +242,8 @@ func (g *gate) counted(port string, metrics prometheus.Registerer) *gate {
 	return g
 }
 
-// partOfFiles is how many of n connections a port may have that is not the clients'.
+// partOfFiles caps n, the connection limit of a non-client port, to a share of the file
+// descriptors.
 func partOfFiles(n int) int {
 	if files := maxFiles(); files > 0 {
 		return min(n, max(16, files/16))
@@ -253,8 +257,8 @@ func adminGate() *gate {
 
 func apiGate() *gate { return &gate{most: partOfFiles(apiConnections)} }
 
-// publicGate is the gate of the clients, and lowers the number of sockets to what the
-// process can have.
+// publicGate returns the gate for the client port, and lowers the socket limit to what the process
+// can support.
 func publicGate(o *settings.Server, m *memory, log *slog.Logger) *gate {
 	g := &gate{most: 1 << 14}
 	if limit := m.Limit(); limit > 0 {

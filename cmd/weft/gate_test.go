@@ -27,7 +27,7 @@ type visitors struct {
 	at *listener
 }
 
-// open says something on a new connection.
+// open writes text on a new connection.
 func (v visitors) open(text string) net.Conn {
 	v.t.Helper()
 	c, err := net.Dial("tcp", v.at.address())
@@ -36,11 +36,11 @@ func (v visitors) open(text string) net.Conn {
 	}
 	v.t.Cleanup(func() { c.Close() })
 	_ = c.SetDeadline(time.Now().Add(patience))
-	_, _ = io.WriteString(c, text) // it may have had to go
+	_, _ = io.WriteString(c, text) // it may have been evicted
 	return c
 }
 
-// ask is the status of an answer to a new connection.
+// ask sends a request on a new connection and returns the status.
 func (v visitors) ask(path string) int {
 	v.t.Helper()
 	r, err := http.ReadResponse(bufio.NewReader(v.open("GET "+path+" HTTP/1.1\r\nHost: h\r\n\r\n")), nil)
@@ -51,10 +51,11 @@ func (v visitors) ask(path string) int {
 	return r.StatusCode
 }
 
-// Whoever has been answered, or sends nothing, or does not take the answer, makes room for others.
+// Connections that have been answered, send nothing, or do not read their response are evicted to
+// make room.
 func TestStrangersMakeRoom(t *testing.T) {
 	const request = "GET / HTTP/1.1\r\nHost: h\r\n"
-	large := make([]byte, 32<<20) // more than the kernel keeps for who does not read
+	large := make([]byte, 32<<20) // more than the kernel buffers for a client that does not read
 	for name, says := range map[string]string{
 		"nothing":              "",
 		"half a header":        request + "X-Slow: ",
@@ -100,7 +101,7 @@ func TestStrangersMakeRoom(t *testing.T) {
 	}
 }
 
-// Requests that are being seen to stay, and leave room for those who look after the process.
+// Requests in progress are not evicted, and leave room for health checks.
 func TestWhoIsBeingAnsweredStays(t *testing.T) {
 	busy, answer := make(chan struct{}), make(chan struct{})
 	g := &gate{most: 8, always: []string{"/livez"}}
@@ -163,7 +164,7 @@ func TestWhoHasManyConnectionsMakesRoomFirst(t *testing.T) {
 	}
 }
 
-// Requests that take long, all from one address, do not keep out who comes from another.
+// Slow requests from one address do not lock out other addresses.
 func TestWhoHasManyRequestsMakesRoomFirst(t *testing.T) {
 	g := &gate{most: 16}
 	ask := func(from string) (*farConn, bool) {
@@ -202,7 +203,7 @@ func TestWhoHasManyRequestsMakesRoomFirst(t *testing.T) {
 	}
 }
 
-// Whoever follows events has nothing to wait for most of the time, and keeps out nobody.
+// Event streams are idle most of the time and do not lock anyone out.
 func TestStreamsMakeRoom(t *testing.T) {
 	g := &gate{most: 16}
 	quiet := make(chan struct{})
@@ -236,7 +237,7 @@ func TestStreamsMakeRoom(t *testing.T) {
 	all.Wait()
 }
 
-// farConn is a connection from somewhere.
+// farConn is a connection with a given remote address.
 type farConn struct {
 	net.Conn
 	from   string
@@ -296,7 +297,8 @@ func TestMemoryOfTheMachine(t *testing.T) {
 	}
 }
 
-// A header of very many short lines takes far more memory than it is long. Who sends one is closed before all of it is kept.
+// A header of many short lines takes far more memory than its length. The connection is closed
+// before all of it is stored.
 func TestHeadersHaveFewLines(t *testing.T) {
 	g := &gate{most: 8}
 	l, err := g.listen("127.0.0.1:0", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -324,16 +326,16 @@ func TestHeadersHaveFewLines(t *testing.T) {
 	_, _ = io.Copy(io.Discard, v.open("GET /upgrade HTTP/1.1\r\nHost: h\r\n\r\n"))
 	c := v.open("")
 	in := bufio.NewReader(c)
-	for range 20 { // a page and what belongs to it, on one connection
+	for range 20 { // a page and its assets, on one connection
 		_, _ = io.WriteString(c, "GET / HTTP/1.1\r\nHost: h\r\n"+strings.Repeat("A: b\r\n", 50)+"\r\n")
 		r, err := http.ReadResponse(in, nil)
 		if err != nil || r.StatusCode != http.StatusNoContent {
 			t.Fatalf("a request of fifty lines is not answered: %v", err)
 		}
 	}
-	body := strings.Repeat("\n", 10_000) // which is no header
+	body := strings.Repeat("\n", 10_000) // body lines do not count
 	post := fmt.Sprintf("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n", len(body)) + body
-	for _, size := range []int{1, 45, 1 << 20} { // as it comes from the network
+	for _, size := range []int{1, 45, 1 << 20} { // chunk sizes, as the network might deliver them
 		go func() {
 			for piece := range slices.Chunk([]byte(post[:200]), min(size, 200)) {
 				_, _ = c.Write(piece)

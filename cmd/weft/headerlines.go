@@ -9,13 +9,13 @@ import (
 	"sync/atomic"
 )
 
-// maxHeaderLines is how many header lines a request may have; browsers send about twenty. Go takes any
-// number that fits into maxHeaderBytes, and keeps a megabyte for what has one short line after the other.
+// maxHeaderLines limits the header lines in a request; browsers send about twenty. Go accepts as
+// many as fit in maxHeaderBytes, and a header made of short lines costs a megabyte of memory.
 const maxHeaderLines = 256
 
 var errManyLines = errors.New("the request has too many header lines")
 
-// headerListener accepts connections on which requests have no more lines than that.
+// headerListener enforces maxHeaderLines on the connections it accepts.
 type headerListener struct{ net.Listener }
 
 func (l headerListener) Accept() (net.Conn, error) {
@@ -26,15 +26,15 @@ func (l headerListener) Accept() (net.Conn, error) {
 	return c, err
 }
 
-// headerConn counts the header lines that come on a connection.
+// headerConn counts the header lines read from a connection.
 type headerConn struct {
 	*net.TCPConn
 	phase atomic.Int32
 
-	// of who reads
+	// owned by the reader
 	lines   int
-	started bool // the line that comes has begun
-	ended   bool // what comes is the body
+	started bool // the current line is not empty
+	ended   bool // the header is complete; the body follows
 }
 
 func (c *headerConn) Read(b []byte) (int, error) {
@@ -60,13 +60,13 @@ func (c *headerConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// What a server does about a connection, as far as a headerConn does not see it.
+// Server states that a headerConn cannot observe by itself.
 const (
-	awaited  = iota + 1 // it awaits another request
-	answered            // it has read the header of one
+	awaited  = iota + 1 // waiting for the next request
+	answered            // a request header has been read
 )
 
-// Hijack gives the connection away as it was accepted: what comes on it from now on are no headers.
+// Hijack returns the unwrapped connection, since no more headers will arrive on it.
 func (a *answer) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	conn, rw, err := http.NewResponseController(a.ResponseWriter).Hijack()
 	if c, ok := conn.(*headerConn); ok {

@@ -61,7 +61,7 @@ func TestReadyz(t *testing.T) {
 	}
 }
 
-// What somebody should see to does not take a node out of a load balancer.
+// Problems that only need attention do not take a node out of the load balancer.
 func TestReadyzVerbose(t *testing.T) {
 	var h health
 	var troubles, notes []string

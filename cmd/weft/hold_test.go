@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// cordonAndBack cordons the only node, whose load balancer is to hear of that, and lets it take part again.
+// cordonAndBack cordons the only node, checks that a load balancer would notice, and uncordons it.
 func cordonAndBack(t *testing.T, admin string) {
 	t.Helper()
 	var nodes struct{ Items []struct{ ID string } }

@@ -8,20 +8,20 @@ import (
 	"strings"
 )
 
-// knownHosts are the names by which the admin address may be called, and the API without a key. A page in
-// somebody's browser can have a name of its own that leads here, also one that only a local
-// network knows, and would read what there is to read as if it were its own.
+// knownHosts are the host names accepted by the admin address, and by the API when it has no keys.
+// Without this check, a web page could point its own name here, even a name known only on a local
+// network, and read the responses as same-origin.
 type knownHosts []string
 
-// hostsOf are the names of this machine, of where it listens, and those that are set.
+// hostsOf returns the machine's names, the listen host and the configured names.
 func hostsOf(listen string, also []string) knownHosts {
 	own, _, _ := net.SplitHostPort(listen)
-	machine, _ := os.Hostname() // it need not have one
+	machine, _ := os.Hostname() // the host may have no name
 	return append(knownHosts{own, machine, "localhost"}, also...)
 }
 
-// only answers those who call by a known name, or by none, which no browser does. Load balancers may use any to ask how
-// the process is.
+// only rejects requests for unknown host names. An empty Host is allowed, since browsers never send
+// one. Load balancers may use any name for health checks.
 func (k knownHosts) only(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asksHealth := r.URL.Path == "/livez" || r.URL.Path == "/readyz"
@@ -33,7 +33,7 @@ func (k knownHosts) only(next http.Handler) http.Handler {
 	})
 }
 
-// has reports whether a request's Host is known, or an IP address, which is no name.
+// has reports whether a request's Host is a known name or an IP address.
 func (k knownHosts) has(host string) bool {
 	name := host
 	if h, _, err := net.SplitHostPort(host); err == nil {
@@ -48,5 +48,5 @@ func (k knownHosts) has(host string) bool {
 			return true
 		}
 	}
-	return strings.HasSuffix(strings.ToLower(name), ".localhost") // which browsers look up nowhere
+	return strings.HasSuffix(strings.ToLower(name), ".localhost") // browsers never look these up
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// loadOptions are the settings of `weft load` beside those of load.Config.
+// loadOptions are the settings of `weft load` in addition to load.Config.
 type loadOptions struct {
 	config        load.Config
 	workload      string
@@ -77,7 +77,7 @@ func (p *program) load() command {
 func (p *program) runLoad(ctx context.Context, o *loadOptions, table settings.Table) error {
 	c := o.config
 	c.Workload = load.Workload(o.workload)
-	// There, 0 is the default and less is none.
+	// In load.Config, 0 selects the default and a negative value means none.
 	if c.Warmup == 0 {
 		c.Warmup = -1
 	}
@@ -101,8 +101,7 @@ func (p *program) runLoad(ctx context.Context, o *loadOptions, table settings.Ta
 	return err
 }
 
-// tokens sets what the clients connect with: the token that is set, or one
-// minted for each.
+// tokens sets c.Token to return the configured token, or to mint one for each client.
 func (o *loadOptions) tokens(c *load.Config, table settings.Table) error {
 	secret, err := o.auth.MintSecret(table)
 	if err != nil {
@@ -122,7 +121,7 @@ func (o *loadOptions) tokens(c *load.Config, table settings.Table) error {
 			return err
 		}
 		c.Token = func(room, client string) string {
-			token, _ := mint(room, client) // the one above has shown that it can be done
+			token, _ := mint(room, client) // the trial above succeeded
 			return token
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// newQueuedLogger makes the logger of a server, which never waits for who reads it. close
-// writes what is left.
+// newQueuedLogger returns the server's logger, which never blocks on its reader. queue.close
+// flushes the remaining lines.
 func newQueuedLogger(w io.Writer, level, format string) (log *slog.Logger, queue *logQueue) {
 	queue = newLogQueue(w, func(dropped int64) []byte {
 		var line bytes.Buffer
@@ -27,10 +27,10 @@ func newQueuedLogger(w io.Writer, level, format string) (log *slog.Logger, queue
 	return newLogger(queue, level, format), queue
 }
 
-// newLogger makes a logger that writes by itself.
+// newLogger returns a logger that writes synchronously.
 func newLogger(w io.Writer, level, format string) *slog.Logger {
 	var l slog.Level
-	_ = l.UnmarshalText([]byte(level)) // one of the levels: the setting has been checked
+	_ = l.UnmarshalText([]byte(level)) // already validated
 	options := &slog.HandlerOptions{Level: l, ReplaceAttr: shorten}
 	if format == "json" {
 		return slog.New(slog.NewJSONHandler(w, options))
@@ -38,11 +38,11 @@ func newLogger(w io.Writer, level, format string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, options))
 }
 
-// maxLogged is how much of one text is logged, in bytes. A room's id, which anybody
-// may choose who is let in, can have 50 KB, and an error may quote it.
+// maxLogged limits each logged string, in bytes. Any admitted client can choose a room id of 50 KB,
+// and an error may quote it.
 const maxLogged = 1000
 
-// shorten cuts what is too long, but for a stack, which is ours.
+// shorten truncates long values, except stack traces, which clients do not control.
 func shorten(_ []string, a slog.Attr) slog.Attr {
 	if a.Key == stackKey {
 		return a
@@ -58,18 +58,18 @@ func shorten(_ []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// httpErrorLog is for the complaints of net/http, which come as free text.
+// httpErrorLog returns a logger for net/http's free-text errors.
 func httpErrorLog(to *slog.Logger) *log.Logger {
 	return log.New(&httpErrors{log: to, some: rate.Sometimes{First: 5, Interval: time.Second}}, "", 0)
 }
 
-// httpErrors passes on the first line, up to the first question mark: should
-// one ever quote a request's URL, the token in its query stays out of the log.
-// After the first few it is one a second, which says how many there were.
+// httpErrors logs the first line of each message up to the first question mark, so that a quoted
+// request URL cannot leak its token. After the first few messages it logs one per second, with a
+// count.
 type httpErrors struct {
 	log   *slog.Logger
 	some  rate.Sometimes
-	count atomic.Int64 // since the last that was logged
+	count atomic.Int64 // messages since the last one logged
 }
 
 func (h *httpErrors) Write(text []byte) (int, error) {
@@ -82,8 +82,8 @@ func (h *httpErrors) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// redisLog is for the remarks of the Redis client, one for every attempt of
-// every connection. What they come to, the cluster says once and itself.
+// redisLog takes the Redis client's messages, one for every attempt on every connection. The
+// cluster reports the overall problem itself, once.
 type redisLog struct{ log *slog.Logger }
 
 func (r redisLog) Printf(ctx context.Context, format string, args ...any) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// What a client has chosen, such as the room's id, must not fill the log.
+// Client-controlled values, such as the room id, must not flood the log.
 func TestLogCutsWhatIsLong(t *testing.T) {
 	long := strings.Repeat("r", 55_000)
 	for _, format := range []string{"text", "json"} {

@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// logQueue takes the log off the hands of those who log: whoever reads standard error may be
-// slow, stop, or go away, and must not stop weft by that. What comes while it is full is dropped
-// and counted. It is safe for concurrent use.
+// logQueue writes log lines in the background, so that a slow, stalled or closed standard error
+// cannot block weft. Lines that arrive while it is full are dropped and counted. It is safe for
+// concurrent use.
 type logQueue struct {
 	to      io.Writer
 	lines   chan []byte
 	size    atomic.Int64               // bytes in lines
-	dropped atomic.Int64               // in all
-	tell    func(dropped int64) []byte // makes a line of the number that was dropped
+	dropped atomic.Int64               // total
+	tell    func(dropped int64) []byte // formats the line that reports dropped lines
 
 	stop  sync.Once
 	quit  chan struct{}
@@ -26,7 +26,7 @@ type logQueue struct {
 const (
 	logQueueLines = 4096
 	logQueueBytes = 4 << 20
-	// lastWords is how long the end of the process waits for the log to be written.
+	// lastWords is how long shutdown waits for the log to be flushed.
 	lastWords = time.Second
 )
 
@@ -55,7 +55,7 @@ func (q *logQueue) write() {
 	defer close(q.ended)
 	told := int64(0)
 	put := func(line []byte) {
-		_, _ = q.to.Write(line) // who has gone does not need it
+		_, _ = q.to.Write(line) // a reader that is gone does not need the line
 		q.size.Add(-int64(len(line)))
 		if n := q.dropped.Load(); n > told {
 			_, _ = q.to.Write(q.tell(n - told))
@@ -72,17 +72,17 @@ func (q *logQueue) write() {
 		select {
 		case line := <-q.lines:
 			put(line)
-		case <-q.quit: // and nothing is left
+		case <-q.quit: // the queue is empty
 			return
 		}
 	}
 }
 
-// close writes what is queued, as far as that can be done soon.
+// close flushes the queue, waiting at most lastWords.
 func (q *logQueue) close() {
 	q.stop.Do(func() { close(q.quit) })
 	select {
 	case <-q.ended:
-	case <-time.After(lastWords): // nobody reads
+	case <-time.After(lastWords): // the reader is stalled
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// stuckWriter is a reader of the log that has stopped, until it goes on.
+// stuckWriter is a log destination that blocks until it is resumed.
 type stuckWriter struct {
 	goesOn chan struct{}
 	to     *logLines
@@ -56,7 +56,7 @@ func TestLogWithoutAReader(t *testing.T) {
 		t.Error(err)
 	}
 	queue.close()
-	if n := queue.dropped.Load(); n != 1 { // what is too long for the queue
+	if n := queue.dropped.Load(); n != 1 { // the line that is too long for the queue
 		t.Errorf("dropped %d lines", n)
 	}
 }

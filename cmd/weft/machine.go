@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// machineMemory is how many bytes this process may have: what its control groups or
-// the machine let it; 0 if neither says. A system without /proc says nothing.
+// machineMemory returns the bytes available to this process under its cgroups and the machine's
+// memory. It returns 0 if unknown, as on systems without /proc.
 func machineMemory() int64 { return memoryOf("/") }
 
-// memoryOf is machineMemory for a file system that begins at root.
+// memoryOf is machineMemory for a file system mounted at root.
 func memoryOf(root string) int64 {
 	least := int64(math.MaxInt64)
 	note := func(text string, unit int64) {
@@ -21,7 +21,7 @@ func memoryOf(root string) int64 {
 		}
 	}
 	read := func(elements ...string) string {
-		content, _ := os.ReadFile(path.Join(append([]string{root}, elements...)...)) // what is not there sets no limit
+		content, _ := os.ReadFile(path.Join(append([]string{root}, elements...)...)) // a missing file sets no limit
 		return string(content)
 	}
 	for line := range strings.Lines(read("proc/meminfo")) {
@@ -38,7 +38,7 @@ func memoryOf(root string) int64 {
 		} else if controllers != "" {
 			continue
 		}
-		// In a container, its own group is at the top, whatever its name is outside.
+		// A container sees its own cgroup at the root, whatever its name is on the host.
 		for dir := path.Clean("/" + group); ; dir = path.Dir(dir) {
 			note(read(folder, dir, file), 1)
 			if dir == "/" {

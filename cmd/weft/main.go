@@ -1,22 +1,22 @@
-// Command weft is a server for multiplayer canvases: it serves browsers that
-// run the canvas-store client, mints tokens for trying it out, and puts any
-// server of the protocol under load. `weft --help` lists what it does.
+// Command weft is a server for multiplayer canvases. It serves browsers that run the canvas-store
+// client, mints tokens for testing, and load-tests any server that speaks the protocol. `weft
+// --help` lists the commands.
 //
-// The way in is [run], which is the whole program without the process around
-// it: arguments and environment go in, an exit status comes out.
+// The entry point is [run], which is the whole program minus the process: it takes arguments and an
+// environment and returns an exit status.
 //
-//   - cli.go: the commands, and the one line that says what is wrong
-//   - internal/settings: what can be set, and where its value comes from
-//   - config.go: check, print and describe the settings
-//   - serve.go, shutdown.go: the server from its start to its end
-//   - rooms.go: where rooms live: store.go on one node, node.go on many
-//   - auth.go, log.go, otel.go: its other parts, as the settings choose them
-//   - public.go, admin.go: what the two listeners answer
-//   - api.go, keys.go: who may use the HTTP API, and where
-//   - memory.go: how much garbage may pile up
-//   - rotate.go: secrets that change while it runs
-//   - remote.go: commands that ask a running server, in roomcommands.go and nodecommands.go; place.go: those that can do
-//     without one, such as transfer.go
+//   - cli.go: command dispatch and one-line error reporting
+//   - internal/settings: the settings and their sources
+//   - config.go: checking, printing and documenting the settings
+//   - serve.go, shutdown.go: server startup and shutdown
+//   - rooms.go: room hosting, with store.go for one node and node.go for a cluster
+//   - auth.go, log.go, otel.go: other server components, chosen by the settings
+//   - public.go, admin.go: the handlers of the two listeners
+//   - api.go, keys.go: where the HTTP API is served and who may use it
+//   - memory.go: garbage collector tuning
+//   - rotate.go: secret rotation at run time
+//   - remote.go, roomcommands.go, nodecommands.go: commands that call a running server
+//   - place.go: support for commands that also work without a server, as in transfer.go
 //   - token.go, canary.go, doctor.go, load.go, version.go: the other commands
 package main
 

@@ -13,11 +13,10 @@ import (
 	"github.com/weftsync/weft/room/budget"
 )
 
-// gcPercent is how much garbage may pile up, in percent of what is in use,
-// unless GOGC says otherwise. Most of what a server of idle sockets holds is
-// in use for good, so Go's default of 100 would double it; the collector has
-// little to do in return, since a broadcast makes garbage once however many
-// receive it.
+// gcPercent is the garbage allowed as a percentage of the live heap, unless GOGC is set. On a
+// server with idle sockets most of the heap stays live, so Go's default of 100 would double it. The
+// extra GC work is small, since a broadcast creates garbage only once regardless of the number of
+// recipients.
 const gcPercent = 50
 
 func tuneGC() {
@@ -27,24 +26,24 @@ func tuneGC() {
 }
 
 const (
-	// kernelPerSocket is about what a socket costs the machine outside this process.
+	// kernelPerSocket is the approximate kernel memory used by a socket.
 	kernelPerSocket = 4 << 10
 	memoryEvery     = 10 * time.Second
 	memoryLogEvery  = time.Minute
 )
 
-// memory is what this process may use, and how it says so to Go.
+// memory holds the process's memory budget and manages the Go runtime's limit.
 type memory struct {
 	*budget.Budget
 	log  *slog.Logger
-	ours bool  // Go's limit is to be set here: nobody has set GOMEMLIMIT, or that counts for nothing
-	set  int64 // what it was set to
+	ours bool  // we manage Go's limit: GOMEMLIMIT is unset or overridden
+	set  int64 // the limit last set
 }
 
-// newMemory takes the limit that is set, or else GOMEMLIMIT, or else three quarters of
-// what the machine or its container has.
+// newMemory uses the configured limit, or else GOMEMLIMIT, or else three quarters of the machine's
+// or container's memory.
 func newMemory(set int, log *slog.Logger) *memory {
-	inherited := debug.SetMemoryLimit(-1) // asks
+	inherited := debug.SetMemoryLimit(-1) // only reads the limit
 	m := &memory{log: log, ours: set != 0 || inherited == math.MaxInt64}
 	if inherited == math.MaxInt64 {
 		inherited = 0
@@ -54,20 +53,20 @@ func newMemory(set int, log *slog.Logger) *memory {
 	return m
 }
 
-// leave sets Go's limit so that the kernel has enough for so many sockets.
+// leave sets Go's limit to leave the kernel enough memory for the given number of sockets.
 func (m *memory) leave(sockets int) {
 	if !m.ours || m.Budget == nil {
 		return
 	}
 	limit := max(m.Limit()/2, m.Limit()-int64(sockets)*kernelPerSocket)
-	if diff := limit - m.set; diff < -m.Limit()/100 || diff > m.Limit()/100 { // it stops the process for a moment
+	if diff := limit - m.set; diff < -m.Limit()/100 || diff > m.Limit()/100 { // setting it briefly stops the world
 		m.set = limit
 		debug.SetMemoryLimit(limit)
 	}
 }
 
-// start keeps Go's limit where it should be, and says once a minute what memory is
-// used for. stop ends that, and waits until it has ended.
+// start keeps Go's limit up to date and logs memory use once a minute. stop ends the loop and waits
+// for it.
 func (m *memory) start(sockets func() int) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var task sync.WaitGroup

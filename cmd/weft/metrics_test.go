@@ -22,7 +22,7 @@ func series(t *testing.T, s *instance) (names []string) {
 	return names
 }
 
-// drawTogether lets two clients into a room, of which one says something that the other hears.
+// drawTogether connects two clients to a room and sends a message from one to the other.
 func drawTogether(t *testing.T, s *instance, room string) {
 	t.Helper()
 	a, b := s.dial(t, room, mint(t, room)), s.dial(t, room, mint(t, room))
@@ -31,7 +31,8 @@ func drawTogether(t *testing.T, s *instance, room string) {
 	awaitText(t, b, `"k/A"`)
 }
 
-// checkMetrics holds /metrics to Prometheus's rules, and sees that clients do not make more of them.
+// checkMetrics checks that /metrics follows Prometheus's rules and that clients do not create new
+// series.
 func checkMetrics(t *testing.T, s *instance) (names []string) {
 	t.Helper()
 	drawTogether(t, s, "first")
@@ -39,7 +40,7 @@ func checkMetrics(t *testing.T, s *instance) (names []string) {
 	for n := range 3 {
 		drawTogether(t, s, fmt.Sprint("another", n))
 	}
-	ofRedis := func(name string) bool { return strings.HasPrefix(name, "weft_redis_command") } // they come as the program uses them
+	ofRedis := func(name string) bool { return strings.HasPrefix(name, "weft_redis_command") } // created on first use
 	if before, after := slices.DeleteFunc(slices.Clone(names), ofRedis), slices.DeleteFunc(series(t, s), ofRedis); !slices.Equal(before, after) {
 		t.Errorf("clients have made other series:\n%q\nof\n%q", after, before)
 	}
@@ -86,5 +87,5 @@ func TestMetricsOfACluster(t *testing.T) {
 			t.Errorf("there is no %s", want)
 		}
 	}
-	s.end(t) // while there is a Redis
+	s.end(t) // while Redis is still running
 }

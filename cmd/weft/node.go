@@ -21,22 +21,22 @@ import (
 // sharedRooms are rooms that this node shares with others.
 type sharedRooms struct {
 	clusterNode
-	within time.Duration // drop may take so long
-	hooks  *webhooks     // nil: nobody wants to be told
-	ended  func()        // ends what is beside the node
+	within time.Duration // timeout for drop
+	hooks  *webhooks     // nil without webhooks
+	ended  func()        // stops the tasks that run alongside the node
 }
 
-// clusterNode is what is needed of a [cluster.Node].
+// clusterNode is the subset of [cluster.Node] used here.
 type clusterNode interface {
 	room.Host
 	Leave(ctx context.Context, c protocol.Close) error
 }
 
-// joinCluster takes part in the cluster that is set. The error is about a
-// setting if Redis answers and somebody has to see to it first. What may pass by
-// itself is waited for, as long as is set; /readyz says what it is.
+// joinCluster joins the configured cluster. It returns a settings error if Redis responds but needs
+// an operator's attention. It waits out transient problems until the start timeout, and /readyz
+// reports them meanwhile.
 func joinCluster(ctx context.Context, o *settings.Server, h *health, files *rotation, metrics prometheus.Registerer, log *slog.Logger) (*sharedRooms, error) {
-	redis.SetLogger(redisLog{log}) // the process has one
+	redis.SetLogger(redisLog{log}) // process-wide
 	ctx, cancel := context.WithTimeoutCause(ctx, o.StartTimeout, fmt.Errorf("start-timeout is over, which is %s", settings.ShortDuration(o.StartTimeout)))
 	defer cancel()
 	config := o.Cluster
@@ -104,7 +104,7 @@ func (s *sharedRooms) drop() error {
 	return s.Leave(ctx, protocol.CloseRestart)
 }
 
-// setLogin takes user and password from the URL of the Redis that is in use.
+// setLogin updates the user and password from a new URL for the Redis in use.
 func setLogin(logins *cluster.Credentials, inUse *redis.UniversalOptions, content []byte) error {
 	now, err := settings.RedisURL(content)
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// fakeNode notes what it is told, and leaves as its function does.
+// fakeNode records its calls and delegates Leave to a function.
 type fakeNode struct {
 	room.Host
 	leave func(ctx context.Context) error
@@ -40,8 +40,8 @@ func (f *fakeNode) Leave(ctx context.Context, c protocol.Close) error {
 	return f.leave(ctx)
 }
 
-// The rooms are handed over while the sockets are still open, in the time that
-// is set for it; new ones are not taken meanwhile.
+// Rooms are handed over within the configured time, while the sockets are still open. No new
+// sockets are accepted meanwhile.
 func TestSharedRoomsAreHandedOverBeforeTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &fakeNode{}
@@ -75,7 +75,7 @@ func TestSharedRoomsAreHandedOverBeforeTheEnd(t *testing.T) {
 	})
 }
 
-// serveShared runs `weft serve` with a Redis at an address, to its end.
+// serveShared runs `weft serve` to completion with the Redis at address.
 func serveShared(ctx context.Context, t *testing.T, address string) (code int, log string) {
 	t.Helper()
 	var text bytes.Buffer
@@ -88,7 +88,7 @@ func serveShared(ctx context.Context, t *testing.T, address string) (code int, l
 	return code, text.String()
 }
 
-// Trying again may help, so that this is not a bad setting.
+// A retry may help, so this is not a settings error.
 func TestRedisThatCannotBeReached(t *testing.T) {
 	address := freeAddress(t)
 	code, log := serveShared(t.Context(), t, address)
@@ -99,7 +99,7 @@ func TestRedisThatCannotBeReached(t *testing.T) {
 	}
 }
 
-// freeAddress is one at which nobody listens now.
+// freeAddress returns a currently unused address.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	addr, err := programs.FreeAddr()
@@ -109,7 +109,7 @@ func freeAddress(t *testing.T) string {
 	return addr
 }
 
-// launchShared starts `weft serve` with a Redis at an address, which it waits for.
+// launchShared starts `weft serve`, which waits for Redis at the given address.
 func launchShared(t *testing.T, redis string) (s *instance, admin, public string) {
 	t.Helper()
 	admin, public = freeAddress(t), freeAddress(t)
@@ -121,8 +121,8 @@ func launchShared(t *testing.T, redis string) (s *instance, admin, public string
 	return s, admin, public
 }
 
-// While Redis is away weft is alive, says what it waits for, and takes no
-// clients; a Redis that refuses it when it comes is for somebody to mend.
+// While Redis is down, weft is live, reports what it is waiting for, and accepts no clients. If
+// Redis then comes up and rejects it, an operator has to step in.
 func TestStartWaitsForRedis(t *testing.T) {
 	address := freeAddress(t)
 	s, admin, public := launchShared(t, address)
@@ -142,7 +142,7 @@ func TestStartWaitsForRedis(t *testing.T) {
 	}
 }
 
-// What may be right later is no bad setting, but is told in the setting's name.
+// A temporary problem is not a settings error, but is still reported under the setting's name.
 func TestTemporaryTrouble(t *testing.T) {
 	o := new(settings.Server)
 	table := o.Table()
@@ -168,7 +168,7 @@ func TestSignalWhileRedisIsAway(t *testing.T) {
 	}
 }
 
-// A Redis that comes while weft waits for it is joined.
+// weft joins a Redis that comes up while it is waiting.
 func TestStartJoinsTheRedisThatComes(t *testing.T) {
 	address := freeAddress(t)
 	s, admin, public := launchShared(t, address)
@@ -204,7 +204,7 @@ func TestSignalWhileJoining(t *testing.T) {
 	}
 }
 
-// answerAll is a server that says the same to whatever it is sent.
+// answerAll starts a server that sends the same reply to everything.
 func answerAll(t *testing.T, reply string) (address string) {
 	t.Helper()
 	return answerAllAt(t, "127.0.0.1:0", reply)

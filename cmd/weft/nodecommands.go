@@ -32,7 +32,8 @@ func (p *program) nodes() command {
 	})
 }
 
-// running prints the settings of a running server; its name is the first word of others.
+// running prints the settings of a running server. Its name, "config", is also the first word of
+// other commands.
 func (p *program) running() command {
 	var r remote
 	return p.remote("config", "", "print what is set at a running server; weft config check and weft config print look at settings that no server need have", nil, &r, func(ctx context.Context, _ []string) error {
@@ -48,7 +49,7 @@ func (p *program) running() command {
 	})
 }
 
-// tellNode tells a node what to take part in.
+// tellNode returns a command that changes a node's state.
 func (p *program) tellNode(verb, usage string) command {
 	var r remote
 	return p.remote(verb, "NODE", usage, nil, &r, func(ctx context.Context, args []string) error {
@@ -65,7 +66,7 @@ func (p *program) tellNode(verb, usage string) command {
 	})
 }
 
-// events prints what has mattered, and goes on until it is ended.
+// events prints past events and follows new ones until interrupted.
 func (p *program) events() command {
 	var r remote
 	return p.remote("events", "", "print what has mattered to the nodes for a day, and then what happens", nil, &r, func(ctx context.Context, _ []string) error {
@@ -98,7 +99,7 @@ func (p *program) events() command {
 	})
 }
 
-// trace prints the frames of a room as they go, and goes on until it is ended.
+// trace prints a room's frames live until interrupted.
 func (p *program) trace() command {
 	var r remote
 	return p.remote("trace", "ROOM", "print which frames go through a room, without their content", nil, &r, func(ctx context.Context, args []string) error {

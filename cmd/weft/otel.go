@@ -28,18 +28,20 @@ import (
 	"github.com/weftsync/weft/room/span"
 )
 
-// telemetry is what goes to OpenTelemetry: the spans of edits, and all of /metrics. Where to and how much, its own environment
-// variables say, most of which its library reads by itself. Nothing waits for whoever takes it: what finds no space is dropped.
+// telemetry exports edit spans and all of /metrics to OpenTelemetry. The destination and volume
+// come from OpenTelemetry's environment variables, most of which its library reads itself. Nothing
+// blocks on the collector; data that does not fit is dropped.
 type telemetry struct {
-	spans span.Recorder // nil: nobody wants them
+	spans span.Recorder // nil if tracing is off
 	ends  []func(context.Context) error
 	log   *slog.Logger
 }
 
-// lastTelemetry is how long the end of the process waits for the last of it to go.
+// lastTelemetry is how long shutdown waits for the final export.
 const lastTelemetry = 3 * time.Second
 
-// startTelemetry sends what is wanted. Trouble is only logged: rooms are served without it as well.
+// startTelemetry starts the configured exporters. Errors are only logged, since rooms work without
+// telemetry.
 func startTelemetry(ctx context.Context, node string, metrics prometheus.Gatherer, log *slog.Logger) *telemetry {
 	t := &telemetry{log: log}
 	traces, numbers := wantsTelemetry("TRACES", log), wantsTelemetry("METRICS", log)
@@ -47,7 +49,7 @@ func startTelemetry(ctx context.Context, node string, metrics prometheus.Gathere
 		return t
 	}
 	trouble := troubleOfTelemetry(log)
-	otel.SetErrorHandler(trouble) // the process has one
+	otel.SetErrorHandler(trouble) // process-wide
 	otel.SetLogger(logr.FromSlogHandler(log.Handler()))
 	from, err := resource.New(ctx, resource.WithAttributes(
 		attribute.String("service.name", "weft"),
@@ -55,7 +57,7 @@ func startTelemetry(ctx context.Context, node string, metrics prometheus.Gathere
 		attribute.String("service.instance.id", node),
 	), resource.WithTelemetrySDK(), resource.WithFromEnv())
 	if err != nil {
-		trouble(err) // and the rest of it is good
+		trouble(err) // the partial resource is still usable
 	}
 	if traces {
 		if exporter, err := otlptracehttp.New(ctx); err != nil {
@@ -65,7 +67,7 @@ func startTelemetry(ctx context.Context, node string, metrics prometheus.Gathere
 			t.spans = tracer{provider.Tracer("github.com/weftsync/weft")}
 			t.ends = append(t.ends, func(ctx context.Context) error {
 				err := provider.Shutdown(ctx)
-				_ = exporter.Shutdown(ctx) // which has happened, or is still trying
+				_ = exporter.Shutdown(ctx) // already shut down, or still retrying
 				return err
 			})
 		}
@@ -81,9 +83,10 @@ func startTelemetry(ctx context.Context, node string, metrics prometheus.Gathere
 	return t
 }
 
-// wantsTelemetry reports whether traces or metrics are to be sent. OpenTelemetry would send them to this machine if nothing is set.
+// wantsTelemetry reports whether to export traces or metrics. Left unconfigured, OpenTelemetry
+// would send them to localhost.
 func wantsTelemetry(signal string, log *slog.Logger) bool {
-	of := func(name string) string { // the signal's own variable goes first
+	of := func(name string) string { // the signal-specific variable wins
 		return strings.TrimSpace(cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_"+signal+"_"+name), os.Getenv("OTEL_EXPORTER_OTLP_"+name)))
 	}
 	if of("ENDPOINT") == "" || strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") {
@@ -103,7 +106,8 @@ func wantsTelemetry(signal string, log *slog.Logger) bool {
 	return true
 }
 
-// troubleOfTelemetry logs errors, of which a collector that is away makes one every few seconds.
+// troubleOfTelemetry logs errors at a limited rate, since an unreachable collector causes one every
+// few seconds.
 func troubleOfTelemetry(log *slog.Logger) otel.ErrorHandlerFunc {
 	some := rate.Sometimes{First: 3, Interval: time.Minute}
 	return func(err error) {
@@ -111,7 +115,7 @@ func troubleOfTelemetry(log *slog.Logger) otel.ErrorHandlerFunc {
 	}
 }
 
-// end sends what is left, unless that takes too long.
+// end flushes the remaining data, waiting at most lastTelemetry.
 func (t *telemetry) end() {
 	ctx, cancel := context.WithTimeout(context.Background(), lastTelemetry)
 	defer cancel()
@@ -126,11 +130,11 @@ func (t *telemetry) end() {
 	all.Wait()
 }
 
-// tracer takes spans for OpenTelemetry.
+// tracer forwards spans to OpenTelemetry.
 type tracer struct{ to trace.Tracer }
 
-// Record asks the sampler about the trace as a whole, by a root that is only exported if it is the span in question. So all nodes
-// that have the same settings choose the same traces.
+// Record samples the trace as a whole by starting its root span, which is exported only if s is the
+// root. Nodes with the same settings therefore pick the same traces.
 func (t tracer) Record(s span.Span) {
 	began := trace.WithTimestamp(s.Began)
 	ctx, one := t.to.Start(context.WithValue(context.Background(), spanIDs{}, s.Trace), string(span.Edit), began, trace.WithSpanKind(trace.SpanKindServer))
@@ -144,7 +148,8 @@ func (t tracer) Record(s span.Span) {
 	one.End(trace.WithTimestamp(s.Ended))
 }
 
-// spanIDs makes the ids of spans. That of a trace's root follows from the trace, since nodes name it that have not seen it.
+// spanIDs generates span ids. A root span's id is derived from the trace id, because nodes refer to
+// it without having seen it.
 type spanIDs struct{}
 
 func (spanIDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
@@ -153,6 +158,6 @@ func (spanIDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
 }
 
 func (spanIDs) NewSpanID(context.Context, trace.TraceID) (id trace.SpanID) {
-	binary.NativeEndian.PutUint64(id[:], max(1, rand.Uint64())) // 0 is none
+	binary.NativeEndian.PutUint64(id[:], max(1, rand.Uint64())) // 0 is invalid
 	return id
 }

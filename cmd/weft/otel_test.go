@@ -19,20 +19,20 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// collector takes what is sent by OTLP.
+// collector receives OTLP exports.
 type collector struct {
 	*httptest.Server
 	mu      sync.Mutex
 	traces  map[string][]received // by their ids
 	metrics map[string]bool       // by name, with the service that sent them
-	all     []byte                // as it came
+	all     []byte                // raw data as received
 }
 
 // received is a span.
 type received struct {
 	name, id, parent string
 	took             int64             // in nanoseconds
-	said             map[string]string // its attributes, and those of who sent it
+	said             map[string]string // span and resource attributes
 }
 
 // collect starts a collector, to which the test's servers send.
@@ -93,7 +93,8 @@ func attributes(list []*common.KeyValue) map[string]string {
 	return said
 }
 
-// edits are the traces by the rooms that they are about, each as "span@node …", sorted. All other spans are children of the edit.
+// edits returns the traces by room, each as "span@node …", sorted. All other spans are children of
+// the edit span.
 func (c *collector) edits(t *testing.T) map[string][]string {
 	t.Helper()
 	c.mu.Lock()
@@ -123,7 +124,7 @@ func (c *collector) edits(t *testing.T) map[string][]string {
 	return rooms
 }
 
-// editTogether edits a room at one node so often, while somebody sees it at another.
+// editTogether makes the given number of edits on one node while a client watches on another.
 func editTogether(t *testing.T, at, other *instance, room string, times int) {
 	t.Helper()
 	a, b := at.dial(t, room, mint(t, room)), other.dial(t, room, mint(t, room))
@@ -132,10 +133,10 @@ func editTogether(t *testing.T, at, other *instance, room string, times int) {
 		awaitText(t, a, fmt.Sprintf(`"m%d"`, n))
 		awaitText(t, b, fmt.Sprintf(`"n":%d`, n))
 	}
-	_ = errors.Join(a.CloseNow(), b.CloseNow()) // so that the end need not wait for them
+	_ = errors.Join(a.CloseNow(), b.CloseNow()) // so that shutdown does not wait for them
 }
 
-// endWell ends a server that has had no trouble with its collector.
+// endWell stops a server and checks that it had no trouble with its collector.
 func endWell(t *testing.T, s *instance) {
 	t.Helper()
 	if code := s.end(t); code != exitOK || strings.Contains(s.log.String(), "OpenTelemetry") {
@@ -160,7 +161,8 @@ func TestTelemetryOfOneNode(t *testing.T) {
 	}
 }
 
-// Two clients at two of three nodes: whoever owns the room, the trace is one. Of some edits there is none, at no node.
+// Two clients use two of three nodes. An edit yields a single trace, whichever node owns the room.
+// Unsampled edits have no spans on any node.
 func TestTelemetryOfThreeNodes(t *testing.T) {
 	redis, c := startRedis(t), collect(t)
 	t.Setenv("OTEL_TRACES_SAMPLER", "parentbased_traceidratio")
@@ -198,7 +200,7 @@ func TestTelemetryOfThreeNodes(t *testing.T) {
 	}
 }
 
-// Edits and the end of the process do not wait for a collector that takes what it gets and never answers.
+// Neither edits nor shutdown wait for a collector that accepts requests but never responds.
 func TestTelemetryThatNobodyTakes(t *testing.T) {
 	over := make(chan struct{})
 	hanging := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

@@ -22,7 +22,7 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-// server is a running server that a command asks.
+// server is a running server that a command calls.
 type server struct{ client.Client }
 
 func (s *server) group() settings.Group {
@@ -34,7 +34,7 @@ func (s *server) group() settings.Group {
 	}}
 }
 
-// place is where a command finds rooms: at a server, or, while none runs, where one keeps them.
+// place is where a command finds rooms: a running server or, if none is running, its storage.
 type place struct {
 	server
 	dataDir, redisFile, caFile string
@@ -43,8 +43,8 @@ type place struct {
 	table                      settings.Table
 }
 
-// groups are the settings that say where. Those for want of a server are flags only: a variable that is meant for
-// the server must not lead past it.
+// groups returns the settings that select the place. The direct storage settings are flags only, so
+// that a variable meant for the server cannot make a command bypass it.
 func (p *place) groups() settings.Table {
 	p.table = settings.Table{p.group(), {Heading: "Without a server", Settings: []*settings.Setting{
 		{Name: "data-dir", FlagOnly: true, Kind: settings.Text(&p.dataDir, "FOLDER"),
@@ -59,7 +59,7 @@ func (p *place) groups() settings.Table {
 	return p.table
 }
 
-// check reads the files that are named, and finds what does not fit together.
+// check finds conflicting settings and reads the named files.
 func (p *place) check() error {
 	var named []string
 	for _, s := range p.table[0].Settings[:1] {
@@ -80,7 +80,7 @@ func (p *place) check() error {
 	return err
 }
 
-// withFiles is a Redis whose URL, or authorities, may be in files.
+// withFiles returns the Redis options after applying the optional URL file and CA file.
 func withFiles(o *redis.UniversalOptions, urlFile, caFile string) (_ *redis.UniversalOptions, err error) {
 	if urlFile != "" {
 		if o, err = readInto(urlFile, settings.RedisURL); err != nil {
@@ -106,12 +106,13 @@ func readInto[T any](path string, use func([]byte) (T, error)) (v T, err error) 
 	return use(text)
 }
 
-// hopeless reports whether no other room need be tried after an error.
+// hopeless reports whether err makes it pointless to try other rooms.
 func hopeless(err error) bool {
 	return errors.Is(err, client.ErrUnreachable) || errors.Is(err, store.ErrFolderGone) || errors.Is(err, room.ErrClosed)
 }
 
-// rooms opens the place to write to it, or, for a dry run, to see what is there. close must be called; only then is all kept.
+// rooms opens the place for writing or, in a dry run, for inspection. The caller must call close;
+// only then is everything saved.
 func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (r transfer.Rooms, close func() error, err error) {
 	switch {
 	case p.dataDir != "" && dryRun:
@@ -124,7 +125,7 @@ func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (r tra
 	return &p.Client, func() error { return nil }, nil
 }
 
-// source opens the place to read from it.
+// source opens the place for reading.
 func (p *place) source(ctx context.Context, stderr io.Writer) (from transfer.Source, close func() error, err error) {
 	if p.dataDir != "" {
 		return openSource(p.dataDir, stderr)
@@ -136,7 +137,7 @@ func (p *place) source(ctx context.Context, stderr io.Writer) (from transfer.Sou
 	return transfer.FromRooms(ctx, r), close, nil
 }
 
-// openSource opens a folder that is only read.
+// openSource opens a folder read-only.
 func openSource(dir string, stderr io.Writer) (from transfer.Source, close func() error, err error) {
 	folder, err := store.OpenFolder(dir)
 	if err != nil {
@@ -148,7 +149,7 @@ func openSource(dir string, stderr io.Writer) (from transfer.Source, close func(
 	return transfer.FromFolder(folder), folder.Close, nil
 }
 
-// inUse says what to do about a folder that another process uses.
+// inUse adds advice to the error for a folder that another process is using.
 func inUse(err error) error {
 	if errors.Is(err, store.ErrInUse) {
 		return fmt.Errorf("%w: go through the API of the server that does (--api-url), or end it first", err)
@@ -156,7 +157,7 @@ func inUse(err error) error {
 	return err
 }
 
-// readOnly is a folder in which nothing is saved.
+// readOnly is a folder that rejects saves.
 type readOnly struct{ *store.Folder }
 
 func (readOnly) Save(context.Context, string, *room.Snapshot) error {
@@ -179,12 +180,12 @@ func lookInto(dir string) (transfer.Rooms, func() error, error) {
 	}, nil
 }
 
-// unlimited are limits for rooms that were within those of some server.
+// unlimited returns limits that admit any room that some server once accepted.
 func unlimited() room.Limits {
 	return room.Limits{Limits: protocol.Limits{MaxMessageBytes: math.MaxInt32, MaxBufferLength: math.MaxInt32}, MaxDocumentBytes: math.MaxInt32}
 }
 
-// flushing are the rooms of a folder, which are saved when they are written.
+// flushing wraps a folder's rooms to save after every write.
 type flushing struct{ *room.Manager }
 
 func (f flushing) Create(ctx context.Context, id string, s *room.Snapshot) (room.Info, error) {
@@ -204,9 +205,9 @@ func (f flushing) Write(ctx context.Context, id string, w room.Write) (int64, er
 }
 
 const (
-	// forget is after what time a room that was written leaves the memory.
+	// forget is how long a room stays in memory after it is written.
 	forget = time.Millisecond
-	// closeTimeout bounds the end of a place without a server.
+	// closeTimeout is the timeout for closing storage that was opened directly.
 	closeTimeout = 30 * time.Second
 )
 
@@ -230,8 +231,8 @@ func openFolder(dir string, stderr io.Writer) (transfer.Rooms, func() error, err
 	}, nil
 }
 
-// joinAlone makes this process the only node of a cluster, for as long as the command takes. So what nodes have left in Redis
-// is understood as they would.
+// joinAlone makes this process the cluster's only node for the duration of the command, so that it
+// reads the data in Redis exactly as a node would.
 func (p *place) joinAlone(ctx context.Context) (transfer.Rooms, func() error, error) {
 	redis.SetLogger(quietRedis{})
 	starting, cancel := context.WithTimeoutCause(ctx, closeTimeout, fmt.Errorf("%s were over", closeTimeout))
@@ -257,7 +258,7 @@ func (p *place) joinAlone(ctx context.Context) (transfer.Rooms, func() error, er
 	}, nil
 }
 
-// quietRedis takes the remarks of the Redis client: what they come to, an error says.
+// quietRedis discards the Redis client's log messages. The returned errors cover them.
 type quietRedis struct{}
 
 func (quietRedis) Printf(context.Context, string, ...any) {}

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/term"
 )
 
-// progress is a line on a terminal that says how far a command is, once it takes longer than a second.
+// progress shows a status line on a terminal once a command has run for over a second.
 type progress struct {
-	w     io.Writer // nil: it is no terminal
+	w     io.Writer // nil if not a terminal
 	began time.Time
 	shown time.Time
 }
@@ -29,7 +29,7 @@ const (
 	clearLine     = "\r\x1b[K"
 )
 
-// say shows a text in place of the last, unless that is too soon.
+// say replaces the status line, unless it is too soon for an update.
 func (p *progress) say(format string, args ...any) {
 	now := time.Now()
 	if p.w == nil || now.Sub(p.began) < progressAfter || now.Sub(p.shown) < progressEvery {
@@ -47,7 +47,7 @@ func (p *progress) clear() {
 	}
 }
 
-// isTerminal reports whether a person reads what is written.
+// isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
 	file, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))

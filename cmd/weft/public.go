@@ -10,8 +10,8 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// publicHandler sends WebSocket upgrades on any path to sockets, and all else
-// to page. Without a page, sockets tells those who are lost where they are.
+// publicHandler routes WebSocket upgrades on any path to sockets, and everything else to page. If
+// page is nil, sockets answers stray requests with an explanation.
 func publicHandler(sockets, page http.Handler, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer reportPanic(log)
@@ -25,8 +25,8 @@ func publicHandler(sockets, page http.Handler, log *slog.Logger) http.Handler {
 
 const stackKey = "stack"
 
-// reportPanic logs where a request's handler panicked and lets net/http end
-// that connection. The panic's own words stay out: they may quote the request.
+// reportPanic logs where a handler panicked and lets net/http close the connection. It omits the
+// panic message, which may quote the request.
 func reportPanic(log *slog.Logger) {
 	p := recover()
 	if p == nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// overAPI are the commands that ask a running server, some of which can do without.
+// overAPI returns the commands that call a running server. Some also work without one.
 func (p *program) overAPI() []command {
 	return append([]command{
 		p.rooms(), p.room(), p.sessions(), p.kick(), p.patch(), p.restore(), p.export(), p.imports(), p.nodes(),
@@ -32,13 +32,13 @@ func (p *program) overAPI() []command {
 	}, p.webhookCommands()...)
 }
 
-// remote is a command that asks a running server.
+// remote holds the options of a command that calls a running server.
 type remote struct {
 	server
 	asJSON bool
 }
 
-// remote makes such a command, which takes as many arguments as args names.
+// remote builds a command that calls a running server and takes the arguments named in args.
 func (p *program) remote(name, args, usage string, own []*settings.Setting, r *remote, do func(ctx context.Context, args []string) error) command {
 	table := settings.Table{{Settings: append(own, jsonSwitch(&r.asJSON, "print what the API answers"))}, r.group()}
 	return command{name: name, args: args, usage: usage, table: table, run: func(ctx context.Context, from settings.Sources) error {
@@ -58,7 +58,7 @@ func (p *program) remote(name, args, usage string, own []*settings.Setting, r *r
 	}}
 }
 
-// counted makes sure that a command has its arguments, and none is empty.
+// counted checks that a command has the right number of arguments and that none is empty.
 func counted(name, want string, given []string) error {
 	if len(given) != len(strings.Fields(want)) {
 		return settings.Misused("it is called like this: weft %s", strings.TrimSpace(name+" "+want))
@@ -71,7 +71,7 @@ func counted(name, want string, given []string) error {
 	return nil
 }
 
-// get asks for something, prints it if it is wanted as JSON, and otherwise reads it into a value.
+// get fetches path and decodes the response. With --json it also prints the response.
 func (p *program) get(ctx context.Context, r *remote, path string, into any) (printed bool, err error) {
 	text, err := r.JSON(ctx, client.Request{Method: http.MethodGet, Path: path, Again: true}, into)
 	if err != nil || !r.asJSON {
@@ -80,19 +80,19 @@ func (p *program) get(ctx context.Context, r *remote, path string, into any) (pr
 	return true, p.writeBody(text)
 }
 
-// writeBody prints what the API has answered, as one line at least.
+// writeBody prints an API response, followed by a newline.
 func (p *program) writeBody(text []byte) error {
 	_, err := fmt.Fprintf(p.stdout, "%s\n", bytes.TrimSpace(text))
 	return err
 }
 
-// page is a list of the API, or several pages of one.
+// page holds one or more pages of an API list.
 type page[T any] struct {
 	Items []T     `json:"items"`
 	Next  *string `json:"next"`
 }
 
-// listAll reads a list, page by page: at most limit items, all if that is 0.
+// listAll pages through a list and returns at most limit items, or all if limit is 0.
 func listAll[T any](ctx context.Context, r *remote, path string, query url.Values, limit int) (all page[T], err error) {
 	const longest = 1000
 	all.Items = []T{}
@@ -138,7 +138,7 @@ func printList(p *program, r *remote, items page[json.RawMessage], head []string
 	return err
 }
 
-// rowOf reads an item for its row.
+// rowOf adapts row to take an item as raw JSON.
 func rowOf[T any](row func(T) []cell) func(json.RawMessage) ([]cell, error) {
 	return func(text json.RawMessage) ([]cell, error) {
 		var item T
@@ -159,10 +159,10 @@ func ago(at *time.Time) string {
 	return humanize.Time(*at)
 }
 
-// maxInput is the longest file that is sent to a server.
+// maxInput is the size limit for a file sent to a server.
 const maxInput = 2 << 30
 
-// readInput reads a file, or standard input if that is called -.
+// readInput reads a file, or standard input if name is "-".
 func readInput(name string) ([]byte, error) {
 	if name == "" {
 		return nil, settings.Wrong("file", "say which file: --file FILE, or --file - for standard input")
@@ -181,7 +181,8 @@ func readInput(name string) ([]byte, error) {
 	return text, nil
 }
 
-// follow prints a stream of events until it or the context ends: each event's data as it is, or a line for a person.
+// follow prints an event stream until the stream or ctx ends. Each event is printed raw with
+// --json, and formatted by line otherwise.
 func (p *program) follow(ctx context.Context, r *remote, path string, line func(data []byte) string) error {
 	response, err := r.Do(ctx, client.Request{Method: http.MethodGet, Path: path, Header: http.Header{"Accept": {"text/event-stream"}}})
 	if err != nil {
@@ -194,7 +195,7 @@ func (p *program) follow(ctx context.Context, r *remote, path string, line func(
 		text = strings.TrimRight(text, "\r\n")
 		switch name, value, _ := strings.Cut(text, ":"); {
 		case err != nil && ctx.Err() != nil:
-			return nil // the user has seen enough
+			return nil // interrupted by the user
 		case err != nil:
 			return errors.New("the server has ended the stream: ask again to go on")
 		case name == "data":

@@ -51,7 +51,7 @@ func TestRoomCommands(t *testing.T) {
 	}
 	contains(t, asks(t, url, 0, "rooms", "--prefix", "many/", "--limit", "2", "--after", "many/0100"), "many/0101", "many/0102", "There are more: --after many/0102")
 
-	// As JSON it is what the API says.
+	// The JSON output matches the API response.
 	for path, args := range map[string][]string{
 		"/rooms?limit=2":              {"rooms", "--limit", "2"},
 		"/rooms?prefix=one":           {"rooms", "--prefix", "one"},
@@ -117,7 +117,7 @@ func text(t *testing.T, s *room.Snapshot) string {
 	return string(b)
 }
 
-// meddler edits a room whenever somebody has read it, as long as it is to.
+// meddler edits a room after each read, a set number of times.
 type meddler struct {
 	room.Host
 	times int
@@ -132,7 +132,7 @@ func (m *meddler) Document(ctx context.Context, id string, keys ...string) (*roo
 	return s, err
 }
 
-// What was edited while the room was restored is as the file has it, too.
+// The room matches the file even if it was edited during the restore.
 func TestRestoreOfARoomThatIsEdited(t *testing.T) {
 	m := &meddler{times: 3}
 	rooms, url := serveRooms(t, func(c *roomhttp.Config) { m.Host, c.Host = c.Host, m })

@@ -68,7 +68,7 @@ func (p *program) room() command {
 	})
 }
 
-// session is somebody in a room, as the API has it.
+// session is a session as the API returns it.
 type session struct {
 	ID          string          `json:"id"`
 	ClientID    string          `json:"clientId"`
@@ -125,7 +125,7 @@ func (p *program) kick() command {
 			}
 			_, err := r.JSON(ctx, client.Request{Method: http.MethodDelete, Path: path + client.Path(s.ID), Query: query}, nil)
 			var of *client.Problem
-			if err != nil && !(errors.As(err, &of) && of.Status == http.StatusNotFound && len(gone.Items) > 0) { // the ban has closed it, too
+			if err != nil && !(errors.As(err, &of) && of.Status == http.StatusNotFound && len(gone.Items) > 0) { // the ban already closed this session
 				return err
 			}
 			gone.Items = append(gone.Items, s)
@@ -181,8 +181,8 @@ func (p *program) patch() command {
 	})
 }
 
-// patchBody finds out which of the forms a change has, and makes one of it that the API takes. What is wrong with it the
-// server says.
+// patchBody detects the format of a change and converts it to a request body for the API. The
+// server validates it.
 func patchBody(text []byte) (body []byte, contentType string) {
 	var steps []struct{ Op, Path *string }
 	text = bytes.TrimSpace(text)
@@ -235,7 +235,8 @@ func (p *program) restore() command {
 	}}
 }
 
-// readDocument reads a file that a room is to be like. One without a document would delete everything.
+// readDocument parses a file to restore from. It rejects a file without a document, which would
+// delete everything.
 func readDocument(text []byte) (*room.Snapshot, error) {
 	var has struct{ State *json.RawMessage }
 	if json.Unmarshal(text, &has) == nil && has.State == nil {

@@ -19,19 +19,19 @@ import (
 // cluster.
 type roomHost interface {
 	wsconn.Rooms
-	// host is for backends.
+	// host returns the interface that backends use.
 	host() room.Host
-	// finish is called once, with what came of [wsconn.Server.End].
+	// finish is called once, with the result of [wsconn.Server.End].
 	finish(err error) error
-	// webhooks are those of the rooms; nil: there are none.
+	// webhooks returns the rooms' webhooks, or nil.
 	webhooks() *webhooks
-	// drop takes the place of both if there never were sockets.
+	// drop replaces End and finish if no sockets were ever served.
 	drop() error
 	// unsaved says what would be lost if the process ended now.
 	unsaved() string
 }
 
-// openRooms makes what the settings choose. ctx bounds only that.
+// openRooms opens the configured room host. ctx applies only to opening it.
 func openRooms(ctx context.Context, o *settings.Server, h *health, files *rotation, metrics *prometheus.Registry, log *slog.Logger) (roomHost, error) {
 	if o.Shared() {
 		return joinCluster(ctx, o, h, files, metrics, log)
@@ -39,11 +39,11 @@ func openRooms(ctx context.Context, o *settings.Server, h *health, files *rotati
 	return newLocalRooms(o, h, files, metrics, log)
 }
 
-// localRooms are rooms of this process alone.
+// localRooms are rooms hosted by this process alone.
 type localRooms struct {
 	*room.Manager
 	storage openStorage
-	hooks   *localWebhooks // nil: nobody wants to be told
+	hooks   *localWebhooks // nil without webhooks
 	log     *slog.Logger
 }
 
@@ -74,7 +74,7 @@ func newLocalRooms(o *settings.Server, h *health, files *rotation, metrics *prom
 	return l, nil
 }
 
-// heldLines says why a node should have no new clients if it was told so.
+// heldLines returns the reason a cordoned or drained node should get no new clients.
 func heldLines(s room.NodeState) []string {
 	if s == room.NodeActive {
 		return nil
@@ -82,14 +82,13 @@ func heldLines(s room.NodeState) []string {
 	return []string{"this node is " + string(s) + "; weft's API has an uncordon for it"}
 }
 
-// finish closes the storage. The error says that rooms were not saved; which ones is in
-// the log.
+// finish closes the storage. It returns an error if rooms were not saved, and logs which ones.
 func (l *localRooms) finish(err error) error {
 	if files, ok := l.storage.Storage.(*store.File); ok && err != nil {
 		files.NotAllSaved()
 	}
 	if errors.Is(err, room.ErrStillSaving) {
-		return err // and with it the storage is in use
+		return err // the storage is still in use
 	}
 	return errors.Join(reportUnsaved(err, l.log), l.close())
 }
@@ -126,7 +125,7 @@ func (l *localRooms) drop() error {
 	return errors.Join(l.CloseAll(context.Background(), protocol.CloseRestart), l.close())
 }
 
-// storeName names what keeps the rooms.
+// storeName returns the name of the storage backend.
 func storeName(o *settings.Server) string {
 	if o.Shared() {
 		return "redis"

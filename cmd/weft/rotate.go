@@ -12,13 +12,12 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// rotateEvery is how often files of secrets are looked at. Their content is
-// compared: Kubernetes puts a new file in the place of the old one by a symbolic
-// link to its folder, which neither a time nor the system's notice of a change
-// would tell for certain.
+// rotateEvery is how often secret files are polled. Their content is compared, because Kubernetes
+// replaces a file by swapping a symlink to its folder, which neither modification times nor change
+// notifications detect reliably.
 const rotateEvery = 3 * time.Second
 
-// rotation puts secrets into use when the files that hold them change.
+// rotation reloads secrets when their files change.
 type rotation struct {
 	log   *slog.Logger
 	files []*rotating
@@ -27,19 +26,18 @@ type rotation struct {
 type rotating struct {
 	*settings.File
 	use     func(content []byte) error
-	trouble string // the last one that was told
+	trouble string // the last error logged
 }
 
-// add has use called with the content of a file whenever that has changed; file
-// may be nil, for none.
+// add registers use to be called with the file's content whenever it changes. A nil file is
+// ignored.
 func (r *rotation) add(file *settings.File, use func(content []byte) error) {
 	if file != nil {
 		r.files = append(r.files, &rotating{File: file, use: use})
 	}
 }
 
-// start begins to look at the files. stop ends that, and waits until it has
-// ended.
+// start begins polling the files. stop ends the loop and waits for it.
 func (r *rotation) start(every time.Duration) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var task sync.WaitGroup
@@ -65,10 +63,10 @@ func (r *rotation) start(every time.Duration) (stop func()) {
 	}
 }
 
-// look reads the file again. What is no good is told once, and what was in use
-// stays in use.
+// look rereads the file. If it is unusable, look logs that once and the previous content stays in
+// use.
 func (f *rotating) look(log *slog.Logger) {
-	// A pipe, as of <(command), has been read, and might keep its next reader for ever.
+	// A pipe, as from <(command), has already been consumed and could block the next read forever.
 	if info, err := os.Stat(f.Path); err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeDevice|fs.ModeSocket) != 0 {
 		return
 	}

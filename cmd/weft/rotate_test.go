@@ -23,8 +23,8 @@ func readServer(t *testing.T, args ...string) *settings.Server {
 	return o
 }
 
-// A secret is replaced in three steps, in none of which a token is refused that
-// was good before and after it.
+// A secret is rotated in three steps. No step rejects a token that is valid both before and after
+// it.
 func TestSecretsAreReadAgain(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secrets")
 	write := func(text string) {
@@ -82,7 +82,7 @@ func TestSecretsAreReadAgain(t *testing.T) {
 	}
 }
 
-// The files are looked at again and again, until that is stopped.
+// The files are polled until stop is called.
 func TestRotationRuns(t *testing.T) {
 	path := writeFile(t, "one")
 	used := make(chan string)

@@ -29,7 +29,7 @@ func (p *program) serve() command {
 		if err := first(o.Read(table, from)); err != nil {
 			return err
 		}
-		signal.Ignore(syscall.SIGPIPE) // who reads the log may go away; it is then no use, and no reason to end
+		signal.Ignore(syscall.SIGPIPE) // losing the log's reader is no reason to exit
 		log, queue := newQueuedLogger(p.stderr, o.LogLevel, o.LogFormat)
 		defer queue.close()
 		for _, v := range table.UnknownVariables(p.env) {
@@ -47,8 +47,8 @@ func (p *program) serve() command {
 	}}
 }
 
-// serve runs a server until ctx ends. It returns nil if it then has closed
-// every socket and saved every room, or handed it to another node.
+// serve runs a server until ctx ends. It returns nil if every socket was closed and every room was
+// saved or handed over to another node.
 func serve(ctx context.Context, o *settings.Server, table settings.Table, log *slog.Logger, dropped func() int64) error {
 	metrics := prometheus.NewRegistry()
 	memory := newMemory(o.MemoryLimit, log)
@@ -164,8 +164,7 @@ func warnDev(address string, log *slog.Logger) {
 	log.Warn(text+", and so may everyone who can reach this address: set --listen 127.0.0.1:8080 to keep it to this machine", "listen", address)
 }
 
-// clickable is where a browser on this machine finds the server, so that a terminal
-// can open it.
+// clickable returns the server's URL for a local browser, in a form that a terminal can open.
 func clickable(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -187,26 +186,27 @@ func isLoopback(address string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// listener is an HTTP server at one address. The zero listener is at none.
+// listener is an HTTP server on one address. The zero listener is disabled.
 type listener struct {
 	server *http.Server
 	socket net.Listener
-	ended  chan struct{} // closed when it accepts no more
-	err    error         // why, once ended is closed, if nobody wanted it
+	ended  chan struct{} // closed when it stops accepting
+	err    error         // the cause of an unexpected stop; valid once ended is closed
 }
 
-// Bounds of a plain HTTP exchange; sockets have their own.
+// Limits for plain HTTP requests; sockets have their own.
 const (
 	maxHeaderBytes = 64 << 10
 	requestTimeout = 30 * time.Second
 	// answerTimeout leaves time for a profile.
 	answerTimeout = 5 * time.Minute
-	// nextRequestTimeout is for how long a connection stays after an answer: longer than
-	// a browser needs to ask for the next thing.
+	// nextRequestTimeout is how long a connection may stay idle after a response. It is longer than
+	// a browser needs to send its next request.
 	nextRequestTimeout = 5 * time.Second
 )
 
-// listen serves an address behind the gate until the listener is closed; none if it is empty.
+// listen serves address behind the gate until the listener is closed. An empty address yields a
+// disabled listener.
 func (g *gate) listen(address string, handler http.Handler, headerTimeout time.Duration, log *slog.Logger) (*listener, error) {
 	if address == "" {
 		return &listener{}, nil
@@ -240,7 +240,7 @@ func (g *gate) listen(address string, handler http.Handler, headerTimeout time.D
 	return s, nil
 }
 
-// address is where it listens, with the real port.
+// address returns the listen address, with the actual port.
 func (l *listener) address() string {
 	if l.socket == nil {
 		return ""
@@ -248,9 +248,8 @@ func (l *listener) address() string {
 	return l.socket.Addr().String()
 }
 
-// refuse takes no more connections. Those that are there go on, and what comes on
-// them is answered: http.Server.Shutdown would drop, without a word, a request that
-// was on its way.
+// refuse stops accepting connections but keeps serving existing ones. http.Server.Shutdown would
+// silently drop a request that is in transit.
 func (l *listener) refuse() {
 	if l.server == nil {
 		return
@@ -259,11 +258,11 @@ func (l *listener) refuse() {
 	<-l.ended
 }
 
-// close ends the listener and the requests that are being answered.
+// close stops the listener and aborts requests in progress.
 func (l *listener) close() {
 	if l.server == nil {
 		return
 	}
-	_ = l.server.Close() // the error is the listener's, which is gone anyway
+	_ = l.server.Close() // any error is from the listener, which is closed anyway
 	<-l.ended
 }

@@ -23,7 +23,7 @@ import (
 // patience bounds every wait; a test that passes waits much less.
 const patience = 20 * time.Second
 
-// instance is `weft serve` within this process.
+// instance is `weft serve` running in this process.
 type instance struct {
 	listen, admin string // host:port
 	log           *logLines
@@ -49,7 +49,7 @@ func launch(t *testing.T, env map[string]string, args ...string) *instance {
 	return launchWithout(t, env, append([]string{"--data-dir", t.TempDir()}, args...)...)
 }
 
-// launchWithout launches without a folder of rooms.
+// launchWithout is launch without a data folder.
 func launchWithout(t *testing.T, env map[string]string, args ...string) *instance {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -61,7 +61,7 @@ func launchWithout(t *testing.T, env map[string]string, args ...string) *instanc
 		cancel()
 		ended.Wait()
 		http.DefaultClient.CloseIdleConnections()
-		if strings.Contains(s.log.String(), "eyJ") { // as every JWT begins
+		if strings.Contains(s.log.String(), "eyJ") { // the prefix of every JWT
 			t.Errorf("a token is in the log:\n%s", s.log)
 		}
 		if strings.Contains(s.log.String(), testSecret) {
@@ -89,7 +89,7 @@ func (s *instance) wait(t *testing.T) int {
 	}
 }
 
-// logLines is a log that one can wait for.
+// logLines is a log that tests can wait on.
 type logLines struct {
 	mu      sync.Mutex
 	text    bytes.Buffer
@@ -112,8 +112,7 @@ func (l *logLines) String() string {
 	return l.text.String()
 }
 
-// await waits for a line whose message begins like this, unless the program
-// ends before.
+// await waits for a line that starts with the given message, unless the program exits first.
 func (l *logLines) await(message string, status chan int) (line map[string]any, ok bool) {
 	deadline := time.After(patience)
 	for {
@@ -189,7 +188,7 @@ func send(t *testing.T, conn *canvas.Conn, text string) {
 	}
 }
 
-// awaitText reads until a message holds this.
+// awaitText reads until a message contains part.
 func awaitText(t *testing.T, conn *canvas.Conn, part string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -326,8 +325,7 @@ func TestAddressInUse(t *testing.T) {
 	}
 }
 
-// What cannot be saved is seen in /readyz while weft runs and in its exit
-// status at the end.
+// Save failures show in /readyz while weft runs, and in its exit status.
 func TestRoomsThatCannotBeSaved(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	s := start(t, withSecret, "--data-dir", dir, "--save-interval", "10ms", "--shutdown-timeout", "1s")
@@ -361,7 +359,7 @@ func TestDataFolderInUse(t *testing.T) {
 	}
 }
 
-// A signal that comes while weft still starts ends it in order.
+// A signal during startup shuts weft down cleanly.
 func TestEndBeforeReady(t *testing.T) {
 	var log bytes.Buffer
 	ctx, cancel := context.WithCancel(t.Context())
@@ -372,7 +370,7 @@ func TestEndBeforeReady(t *testing.T) {
 	}
 }
 
-// While weft waits for a key set it is alive and not ready.
+// While weft waits for a key set, it is live but not ready.
 func TestReadyzWhileStarting(t *testing.T) {
 	asked, answer := make(chan struct{}), make(chan struct{})
 	keys := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

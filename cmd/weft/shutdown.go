@@ -9,10 +9,10 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// end takes a server down whose client port is open: /readyz is 503 and the client port
-// closes; then see [wsconn.Server.End]. weft_drain_sockets_remaining says how many sockets are
-// left. The admin address answers to the end. Plain HTTP connections, idle or not, are not waited
-// for.
+// end shuts down a server whose client port is open. /readyz turns 503, the client port closes, and
+// [wsconn.Server.End] does the rest. weft_drain_sockets_remaining reports how many sockets are
+// left. The admin address keeps serving throughout. end does not wait for plain HTTP connections,
+// idle or not.
 func end(o *settings.Server, h *health, public *listener, sockets *wsconn.Server, rooms roomHost) error {
 	h.set(shuttingDown)
 	sockets.Refuse()
@@ -32,7 +32,7 @@ func reportUnsaved(err error, log *slog.Logger) error {
 	return nil
 }
 
-// errorList takes apart what errors.Join has joined.
+// errorList splits an error built by errors.Join.
 func errorList(err error) []error {
 	if err == nil {
 		return nil

@@ -22,8 +22,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// fakeStorage answers as its functions do; without them it is empty and saves
-// nowhere.
+// fakeStorage delegates to its functions. Without them it is empty and discards saves.
 type fakeStorage struct {
 	load  func(context.Context) error
 	save  func(context.Context) error
@@ -112,7 +111,7 @@ func TestShutDownGivesUpASaveInTime(t *testing.T) {
 	})
 }
 
-// A storage that does not even heed its context must not keep the process.
+// A storage that ignores its context must not keep the process from exiting.
 func TestShutDownDoesNotWaitForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
@@ -125,9 +124,8 @@ func TestShutDownDoesNotWaitForEver(t *testing.T) {
 	})
 }
 
-// From the moment at which the first socket closes, nobody is sent here any more;
-// the admin address answers to the end, for which an idle HTTP connection is no
-// reason to wait.
+// By the time the first socket closes, the server gets no new clients. The admin address serves
+// until the end, and idle HTTP connections do not delay shutdown.
 func TestEndInOrder(t *testing.T) {
 	s := start(t, withSecret, "--store", "memory", "--drain-rate", "20")
 	idle, err := net.Dial("tcp", s.listen)
@@ -146,7 +144,7 @@ func TestEndInOrder(t *testing.T) {
 	for range 5 {
 		conns = append(conns, s.dial(t, "r", mint(t, "r")))
 	}
-	deaf := s.dial(t, "r", mint(t, "r")) // for whose answer the server waits when all others have gone
+	deaf := s.dial(t, "r", mint(t, "r")) // the server waits for its reply after all others have left
 	remaining := func() string {
 		_, metrics, _ := get(t, s.admin, "/metrics")
 		_, after, _ := strings.Cut(metrics, "\nweft_drain_sockets_remaining ")
@@ -181,7 +179,7 @@ func TestEndInOrder(t *testing.T) {
 	}
 }
 
-// What there is no time for closes at once.
+// Sockets still open at the timeout close immediately.
 func TestEndOutOfTime(t *testing.T) {
 	s := start(t, withSecret, "--store", "memory", "--drain-rate", "1", "--drain-timeout", "1ms")
 	var conns []*canvas.Conn
@@ -199,8 +197,8 @@ func TestEndOutOfTime(t *testing.T) {
 	}
 }
 
-// A request that was on its way when the port closed is answered: a load balancer
-// makes a 502 of a connection that ends without a word.
+// A request in transit when the port closes is still answered, because a load balancer turns a
+// silently closed connection into a 502.
 func TestRefusedListenerAnswersWhoIsThere(t *testing.T) {
 	l, err := adminGate().listen("127.0.0.1:0", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)

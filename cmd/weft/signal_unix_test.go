@@ -14,8 +14,8 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// A signal may come twice at once, and a second one is a question: only the third ends
-// weft with something unsaved.
+// A signal may be delivered twice at once, and a second one only asks for status. Only the third
+// exits with unsaved data.
 func TestSignals(t *testing.T) {
 	send := func(s syscall.Signal) {
 		t.Helper()
@@ -37,7 +37,7 @@ func TestSignals(t *testing.T) {
 			t.Fatal("the first signal does not end the context")
 		}
 		began := time.Now()
-		for answered := false; !answered; { // those that come at once do not count
+		for answered := false; !answered; { // immediate repeats do not count
 			send(syscall.SIGTERM)
 			select {
 			case <-asked:
@@ -72,8 +72,8 @@ func TestReleaseWithoutSignal(t *testing.T) {
 	}
 }
 
-// A server that was given a pipe, as by --auth-jwt-secret-file <(command), must not
-// wait for another writer of it, since it then could not end.
+// A server given a pipe, as with --auth-jwt-secret-file <(command), must not wait for another
+// writer, or it could never shut down.
 func TestPipeIsReadOnce(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
@@ -96,7 +96,7 @@ func TestPipeIsReadOnce(t *testing.T) {
 	}
 }
 
-// Who reads the log may go away: a write to it must not end a server that has something to save.
+// Writing to a log whose reader has gone must not kill a server with unsaved data.
 func TestServerOutlivesTheReaderOfItsLog(t *testing.T) {
 	start(t, withSecret, "--store", "memory")
 	if !signal.Ignored(syscall.SIGPIPE) {

@@ -10,18 +10,17 @@ import (
 )
 
 const (
-	// sameSignal is for how long after the first signal others count as the same: `timeout`
-	// passes one on to its child and to the whole group.
+	// sameSignal is how long after the first signal further ones count as duplicates. `timeout`
+	// forwards a signal both to its child and to the whole process group.
 	sameSignal = time.Second
-	// sameAgain is the same after the second, which a person has sent.
+	// sameAgain is the equivalent window after the second signal, which comes from a person.
 	sameAgain = 50 * time.Millisecond
 )
 
-// untilSignal returns a context that ends with the first signal to end: SIGINT, SIGTERM, or
-// SIGHUP unless that is ignored, as under nohup. A second one has said what would be
-// lost, see [onImpatience]. The third calls exit at once with 128 and the signal's number, as a
-// shell would report it: 130 or 143. After release signals do again what the
-// system does with them.
+// untilSignal returns a context that is canceled by the first SIGINT, SIGTERM or SIGHUP (unless
+// SIGHUP is ignored, as under nohup). A second signal reports what would be lost; see
+// [onImpatience]. A third calls exit immediately with 128 plus the signal number, as a shell would
+// report it, such as 130 or 143. release restores default signal handling.
 func untilSignal(exit func(code int)) (ctx context.Context, release func()) {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
@@ -71,8 +70,8 @@ func untilSignal(exit func(code int)) (ctx context.Context, release func()) {
 
 type impatience struct{}
 
-// onImpatience names the function that a second signal calls, which says what would be lost if
-// the process ended now, and returns at once. Without one the second signal ends the process.
+// onImpatience sets the function that a second signal calls. It should report what would be lost by
+// exiting now, and must not block. Without one, the second signal ends the process.
 func onImpatience(ctx context.Context, tell func()) {
 	if p, ok := ctx.Value(impatience{}).(*atomic.Pointer[func()]); ok {
 		p.Store(&tell)

@@ -10,14 +10,14 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-// openStorage is a storage with what must be closed after it was used.
+// openStorage is a storage and its optional closer.
 type openStorage struct {
 	room.Storage
 	closer io.Closer
 }
 
-// openStore opens the storage that is set. The error is about a setting,
-// unless another process has the folder: that one may end.
+// openStore opens the configured storage. Failures are settings errors, except when another process
+// holds the folder, since that process may exit.
 func openStore(o *settings.Server, log *slog.Logger) (openStorage, error) {
 	if o.Store == settings.StoreMemory {
 		return openStorage{Storage: &store.Memory{}}, nil

@@ -2,7 +2,7 @@ package main
 
 import "io"
 
-// style colours words for people: only on a terminal, and never if NO_COLOR is set (https://no-color.org).
+// style colours output, but only on a terminal and never if NO_COLOR is set (https://no-color.org).
 type style bool
 
 func (p *program) style(w io.Writer) style {

@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// printable is a text as a terminal may have it: what is not printed as it is, is quoted.
+// printable makes text safe for a terminal by quoting it if it is empty or has unprintable
+// characters.
 func printable(text string) string {
 	if text == "" || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar }) {
 		return strconv.Quote(text)
@@ -16,13 +17,13 @@ func printable(text string) string {
 	return text
 }
 
-// cell is one of a table.
+// cell is a table cell.
 type cell struct {
 	text, color string
-	right       bool // a number
+	right       bool // right-aligned, for numbers
 }
 
-// table writes rows in columns, under a head unless there is none.
+// table writes rows in aligned columns, with an optional header.
 func (s style) table(w io.Writer, head []string, rows [][]cell) error {
 	if head != nil {
 		first := make([]cell, len(head))

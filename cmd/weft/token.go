@@ -52,8 +52,8 @@ func (p *program) token() command {
 	}}
 }
 
-// ownToken makes a token as the server wants it, for a command that was given none. The names of the claims, the issuer and
-// the audience are those that are set.
+// ownToken mints a token for a command that was not given one, using the configured claim names,
+// issuer and audience.
 func ownToken(table settings.Table, auth *settings.Auth, c jwtauth.MintConfig) (string, error) {
 	secret, err := auth.MintSecret(table)
 	if err != nil {

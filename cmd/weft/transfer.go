@@ -94,7 +94,7 @@ func jsonSwitch(to *bool, usage string) *settings.Setting {
 	return &settings.Setting{Name: "json", FlagOnly: true, Kind: settings.Switch(to), Default: "false", Usage: usage}
 }
 
-// tally counts what becomes of rooms, and tells it.
+// tally counts and reports the results of a transfer.
 type tally struct {
 	p        *program
 	asJSON   bool
@@ -104,7 +104,7 @@ type tally struct {
 	rooms    []outcome
 }
 
-// outcome is what became of a room, as JSON.
+// outcome is one room's result in the JSON output.
 type outcome struct {
 	Room   string          `json:"room"`
 	Result transfer.Result `json:"result"`
@@ -131,7 +131,7 @@ func (t *tally) each(id string, result transfer.Result, err error) {
 	t.progress.say("%s", t.sum())
 }
 
-// sum says how many rooms had which result.
+// sum summarizes the number of rooms per result.
 func (t *tally) sum() string {
 	var parts []string
 	for _, r := range []transfer.Result{transfer.Exported, transfer.Created, transfer.Restored, transfer.Unchanged, transfer.Skipped, transfer.Failed} {
@@ -145,7 +145,7 @@ func (t *tally) sum() string {
 	return "rooms: " + strings.Join(parts, ", ")
 }
 
-// end tells what came of it all. The error is why not all rooms had their turn, or says that some have failed.
+// end prints the final report. It returns an error if some rooms failed or were not attempted.
 func (t *tally) end(err error) error {
 	t.progress.clear()
 	slices.SortFunc(t.rooms, func(a, b outcome) int { return strings.Compare(a.Room, b.Room) })
@@ -175,7 +175,7 @@ func (t *tally) end(err error) error {
 	return nil
 }
 
-// also is two errors, of which the first may have been reported.
+// also combines two errors, the first of which may already have been reported.
 func also(err, second error) error {
 	if second != nil && errors.Is(err, errReported) {
 		return second

@@ -21,7 +21,7 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-// publishedFolder is a folder as the published server leaves it.
+// publishedFolder creates a data folder as the published server writes it.
 func publishedFolder(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -141,7 +141,7 @@ func TestImportAndExport(t *testing.T) {
 	}
 }
 
-// A room that was deleted does not come back, as an empty one or otherwise.
+// A deleted room does not come back, not even as an empty room.
 func TestDeletedRoomsStayWhereTheyAre(t *testing.T) {
 	from, to := publishedFolder(t), filepath.Join(t.TempDir(), "out")
 	deleted := `{"timestamp":4,"state":{"a/B":{"_exists":false}},"timestamps":{"a/B":{"_exists":4}},"record":{"deleted":4}}`
@@ -177,7 +177,8 @@ func TestImportOfWhatExists(t *testing.T) {
 	if code != exitFailed || out != "rooms: 3 created, 1 failed\n" || !strings.Contains(stderr, `"plain": the room exists already`) {
 		t.Errorf("status %d, %q, %q", code, out, stderr)
 	}
-	// An import that was broken off goes on: what it has brought is done, also if it was edited since.
+	// An interrupted import resumes. Rooms already imported count as done, even if they were edited
+	// since.
 	if code, out, _ := weft(t, nil, append(at, "--resume")...); code != exitFailed || out != "rooms: 3 unchanged, 1 failed\n" {
 		t.Errorf("status %d, %q", code, out)
 	}
@@ -212,7 +213,7 @@ func TestImportOfABrokenFile(t *testing.T) {
 	}
 }
 
-// Whoever uses a folder or a Redis has the last word there.
+// Commands do not bypass a server that is using a folder or Redis.
 func TestNothingGoesPastAServer(t *testing.T) {
 	dir := t.TempDir()
 	start(t, withSecret, "--data-dir", dir)
@@ -248,7 +249,7 @@ func TestPlacesThatCannotBe(t *testing.T) {
 			t.Errorf("%q: status %d, %q, %q; want %q", args, code, out, stderr, want)
 		}
 	}
-	// A variable that is meant for a server does not lead past it.
+	// A variable meant for the server does not make a command bypass it.
 	code, _, stderr := weft(t, map[string]string{"WEFT_DATA_DIR": dir, "WEFT_API_URL": "http://" + freeAddress(t)}, "export", "--dir", dir)
 	if code != exitFailed || !strings.Contains(stderr, "does not answer") {
 		t.Errorf("status %d, %q", code, stderr)
@@ -256,7 +257,7 @@ func TestPlacesThatCannotBe(t *testing.T) {
 	if code, _, stderr := weft(t, nil, "import", filepath.Join(dir, "none"), "--data-dir", dir); code != exitFailed || !strings.Contains(stderr, "none") {
 		t.Errorf("status %d, %q", code, stderr)
 	}
-	// A command that is called as it should be has failed if there is no place for a folder.
+	// A folder that cannot be created is a failure, not a usage error.
 	none := filepath.Join(writeFile(t, ""), "none")
 	for _, args := range [][]string{{"export", "--dir", none, "--data-dir", dir}, {"import", dir, "--data-dir", none}} {
 		if code, _, stderr := weft(t, nil, args...); code != exitFailed || !strings.Contains(stderr, "cannot be created") {

@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// What the Makefile's builds are told by -ldflags: `git describe`'s version, and the whole commit.
-// They are empty in others, such as `go install`'s, of which Go knows the module's version.
+// The Makefile sets these with -ldflags to the `git describe` version and the full commit hash.
+// They are empty in other builds, such as `go install`, where Go knows the module version.
 var version, commit string
 
 func (p *program) version() command {
@@ -33,8 +33,7 @@ func buildInfo() *debug.BuildInfo {
 	return &debug.BuildInfo{}
 }
 
-// build is the version, the commit it was built from as far as the build knows
-// it, and what there is to say of that commit.
+// build holds the version, the source commit if known, and a note about that commit.
 type build struct{ version, commit, remark string }
 
 func whatWasBuilt(version, commit string, info *debug.BuildInfo) build {
@@ -66,7 +65,7 @@ func (b build) String() string {
 	return fmt.Sprintf("%s, %s %s/%s", line, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
-// buildMetric says which weft runs.
+// buildMetric returns the metric that identifies this build.
 func buildMetric() prometheus.Collector {
 	b := whatWasBuilt(version, commit, buildInfo())
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{

@@ -9,8 +9,8 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// weaknesses says what in the settings lets strangers do more than they should, and what to do
-// about it. Each may be meant so, where a network keeps strangers out.
+// weaknesses lists insecure settings and how to fix them. Each may be intentional on a trusted
+// network.
 func weaknesses(o *settings.Server) (list []string) {
 	add := func(is bool, text string) {
 		if is {
@@ -28,7 +28,7 @@ func weaknesses(o *settings.Server) (list []string) {
 	return list
 }
 
-// plainHTTP reports whether something is called in a way that others can listen to.
+// plainHTTP reports whether address is a non-loopback http URL, and so open to eavesdropping.
 func plainHTTP(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && u.Scheme == "http" && !isLoopback(net.JoinHostPort(u.Hostname(), "0"))

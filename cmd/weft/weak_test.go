@@ -20,7 +20,7 @@ func TestWeaknesses(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*settings.Server)
-		want   string // begins the warning; empty: there is none
+		want   string // prefix of the warning; empty if there is none
 	}{
 		{"defaults", func(*settings.Server) {}, ""},
 		{"admin everywhere", func(o *settings.Server) { o.AdminListen = ":9090" }, "the admin address can be reached"},
@@ -44,7 +44,7 @@ func TestWeaknesses(t *testing.T) {
 	}
 }
 
-// A page that somebody visits must not read the admin address by a name of its own.
+// A web page must not be able to read the admin address through its own host name.
 func TestAdminAnswersKnownHostsOnly(t *testing.T) {
 	ok := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	machine, err := os.Hostname()
@@ -56,7 +56,7 @@ func TestAdminAnswersKnownHostsOnly(t *testing.T) {
 		"127.0.0.1:9090": 200, "localhost:9090": 200, "LOCALHOST": 200, "[::1]:9090": 200, "[fe80::1%25eth0]:9090": 200, "10.0.0.7": 200,
 		machine: 200, "weft.lan": 200, "weft-admin:9090": 200, "weft1.example.com:9090": 200, "Weft1.Example.com.": 200, "a.localhost:9090": 200,
 		"evil.example.com:9090": 421, "127.0.0.1.evil.com": 421, "localhost.evil.com": 421, "evil.com:80": 421,
-		// Others on the same network can have these.
+		// Other hosts on the same network can claim these names.
 		"evil.local:9090": 421, "evil.internal": 421, "evil:9090": 421, "evil.ns.svc.cluster.local:9090": 421, "evil.svc": 421, "": 200, ".": 421,
 	} {
 		r := httptest.NewRequest(http.MethodGet, "/metrics", nil)

@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 )
 
-// webhookCommands see to what an application is told of its rooms.
+// webhookCommands returns the commands that manage webhooks.
 func (p *program) webhookCommands() []command {
 	return []command{p.webhooksList(), p.webhooksFailed(), p.webhooksReplay(), p.webhooksTest()}
 }
@@ -47,7 +47,7 @@ func orAll(names []string) string {
 	return strings.Join(names, ",")
 }
 
-// ofEndpoint names an endpoint by its id.
+// ofEndpoint returns the flag that selects an endpoint by id.
 func ofEndpoint(to *string) *settings.Setting {
 	return &settings.Setting{Name: "endpoint", FlagOnly: true, Kind: settings.Text(to, "ID"), Usage: "only for this endpoint, as weft webhooks list calls it"}
 }

@@ -17,30 +17,30 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// webhooks tell endpoints what happens to rooms.
+// webhooks sends room events to endpoints.
 type webhooks struct {
 	sender  *webhook.Sender
 	queues  func() []webhook.Queue
-	refused func(wsconn.Refusals) // is told of clients that did not get into a room
+	refused func(wsconn.Refusals) // called for clients that were refused entry to a room
 }
 
-// desk is where an operator sees to them.
+// desk returns the operator's interface to the webhooks.
 func (w *webhooks) desk() *webhook.Desk { return &webhook.Desk{Sender: w.sender, Queues: w.queues} }
 
-// localWebhooks are those of rooms that are this process's alone.
+// localWebhooks are the webhooks of a single-node server.
 type localWebhooks struct {
 	webhooks
 	queue     *webhook.File
-	temporary string // folder that goes with the process; empty: it stays
+	temporary string // folder to remove on exit; empty if the queue is persistent
 	cancel    context.CancelFunc
 	task      sync.WaitGroup
 }
 
-// webhookFolder is in the folder of rooms, where no room's file begins with a dot.
+// webhookFolder is inside the data folder, where no room file starts with a dot.
 const webhookFolder = ".weft.webhooks"
 
-// openWebhooks begins to tell. The queue is in the data folder, which must be this process's alone. If rooms end with the process, what is
-// not delivered does, too.
+// openWebhooks starts delivery. The queue is in the data folder, which this process must hold
+// exclusively. With the memory store, undelivered events are lost on exit, like the rooms.
 func openWebhooks(o *settings.Server, files *rotation, metrics prometheus.Registerer, log *slog.Logger) (*localWebhooks, error) {
 	sender, err := newSender(o, files, metrics, log)
 	if err != nil {
@@ -66,7 +66,7 @@ func openWebhooks(o *settings.Server, files *rotation, metrics prometheus.Regist
 	return w, nil
 }
 
-// newSender returns a sender to the endpoints that are set, also when they change.
+// newSender returns a sender for the configured endpoints that follows changes to them.
 func newSender(o *settings.Server, files *rotation, metrics prometheus.Registerer, log *slog.Logger) (*webhook.Sender, error) {
 	sender, err := webhook.NewSender(webhook.Config{AllowPrivate: o.Webhooks.AllowPrivate, Logger: log, Registerer: metrics})
 	if err != nil {
@@ -87,7 +87,7 @@ func newSender(o *settings.Server, files *rotation, metrics prometheus.Registere
 	return sender, nil
 }
 
-// sharedWebhooks are those of a node's rooms, which the node itself sends.
+// sharedWebhooks returns the webhooks of a cluster node, which delivers them itself.
 func sharedWebhooks(sender *webhook.Sender, node *cluster.Node) (w *webhooks, end func()) {
 	refusals := make(chan wsconn.Refusals, 100)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -107,7 +107,7 @@ func sharedWebhooks(sender *webhook.Sender, node *cluster.Node) (w *webhooks, en
 	refused := func(r wsconn.Refusals) {
 		select {
 		case refusals <- r:
-		default: // Redis is slow, or away
+		default: // Redis is slow or unavailable
 			sender.Dropped(1)
 		}
 	}
@@ -121,10 +121,10 @@ func refusalsOf(r wsconn.Refusals) webhook.Refusals {
 	return webhook.Refusals{Count: r.Count, Reason: r.Reason, Client: r.Client}
 }
 
-// lastWebhooks is how long the end waits for endpoints to take what the end has brought. The rest stays in the queue.
+// lastWebhooks is how long shutdown waits to deliver its final events. The rest stay in the queue.
 const lastWebhooks = 2 * time.Second
 
-// close ends it after the rooms.
+// close stops delivery. Call it after closing the rooms.
 func (w *localWebhooks) close() error {
 	late := time.NewTimer(lastWebhooks)
 	defer late.Stop()

@@ -35,11 +35,11 @@ type told struct {
 	id string
 }
 
-// application takes webhooks, though not always at the first try.
+// application accepts webhooks, though not always on the first attempt.
 type application struct {
 	*httptest.Server
 	mu      sync.Mutex
-	refused map[string]int // events, how often; more than once would keep their room waiting
+	refused map[string]int // refusals per event; more than one would stall its room
 	down    bool
 	seen    map[string]bool
 	list    []told
@@ -84,7 +84,7 @@ func newApplication(t *testing.T) *application {
 	return a
 }
 
-// await waits until the application was told what satisfies a condition, as long as it is told anything.
+// await waits until the received events satisfy a condition, for as long as events keep arriving.
 func (a *application) await(t *testing.T, what string, enough func([]told) bool) []told {
 	t.Helper()
 	late := time.After(patience)
@@ -172,7 +172,7 @@ func TestAnApplicationIsToldOfRooms(t *testing.T) {
 	}
 }
 
-// A server that is killed under load has told, once it runs again, all that its clients know of, and nothing else.
+// A server killed under load reports, after a restart, everything its clients saw and nothing else.
 func TestKilledServerLosesNoWebhook(t *testing.T) {
 	a := newApplication(t)
 	dir := t.TempDir()
@@ -256,7 +256,7 @@ func TestKilledServerLosesNoWebhook(t *testing.T) {
 
 // scribble enters a room, edits and leaves. It reports false if the server is gone.
 func scribble(listen, room, client string, entered func()) bool {
-	ctx := context.Background() // its end is that of the server
+	ctx := context.Background() // the server's exit ends the calls
 	conn, err := canvas.Dial(ctx, canvas.URL("ws://"+listen, room, client, "t"))
 	if err != nil {
 		return false
@@ -274,7 +274,7 @@ func scribble(listen, room, client string, entered func()) bool {
 	return true
 }
 
-// checkHistory makes sure that what was told of each room is something that can have happened.
+// checkHistory verifies that each room's events form a possible history.
 func checkHistory(t *testing.T, list []told) {
 	t.Helper()
 	type state struct {
@@ -304,7 +304,8 @@ func checkHistory(t *testing.T, list []told) {
 			good = good && r.present[e.Data.SessionID]
 			delete(r.present, e.Data.SessionID)
 		case "document.changed":
-			// A killed process has lost what it had not saved, so that a change may follow an earlier one.
+			// A killed process loses unsaved changes, so a change may start from an earlier
+			// timestamp.
 			good = good && e.Data.From <= r.upto && e.Data.To > e.Data.From
 			r.upto = e.Data.To
 		}

@@ -1,17 +1,18 @@
-// Command bench measures Weft beside the published Node server: the same works, on the same
-// machine, in the same run, alternating, several rounds. It prints the medians as a Markdown table.
+// Command bench compares Weft with the published Node server. It runs the same workloads on the
+// same machine, alternating between the servers for several rounds, and prints the medians as a
+// Markdown table.
 //
-// Run it in the folder integration, on a machine that has nothing else to do:
+// Run it in the integration directory, on an otherwise idle machine:
 //
-//	go run ./bench                          # all works, 5 rounds, about a quarter of an hour
+//	go run ./bench                         # all workloads, 5 rounds, about 15 minutes
 //	go run ./bench --only idle --rounds 1
-//	go run ./bench --out results.json       # keeps every single run
-//	go run ./bench --against old/bin/weft   # beside another build of Weft instead
+//	go run ./bench --out results.json      # save every run
+//	go run ./bench --against old/bin/weft  # compare with another build of Weft instead
 //
-// Each run starts a server of its own with an empty data folder (work.go, server.go), puts it under
-// `weft load --json`, and stops it. The load is a process of its own, with half of the machine's
-// processors, so that CPU is told apart; what else ran on the machine is measured too, and
-// reported when it was enough to blur the numbers.
+// Each run starts a new server with an empty data directory (work.go, server.go), drives it with
+// `weft load --json`, and stops it. The load generator gets half of the machine's processors and is
+// a separate process, so that its CPU time is counted separately. Other activity on the machine is
+// measured too, and reported if it was enough to skew the numbers.
 package main
 
 import (
@@ -43,7 +44,7 @@ func main() {
 	}
 }
 
-// options are the command line.
+// options holds the command-line flags.
 type options struct {
 	rounds    int
 	duration  time.Duration
@@ -93,7 +94,7 @@ func parse(args []string) (options, error) {
 	return o, nil
 }
 
-// other is the name of the server beside Weft.
+// other returns the name of the server that Weft is compared with.
 func (o options) other() string {
 	if o.against != "" {
 		return "against"
@@ -110,7 +111,7 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // the system tidies up what is left
+	defer func() { _ = os.RemoveAll(dir) }() // the OS removes any leftovers
 	if o.weft == "" && (o.load == "" || !o.skipWeft) {
 		if o.weft, err = program.Build(dir); err != nil {
 			return err
@@ -136,7 +137,7 @@ func run(ctx context.Context, args []string) error {
 				continue
 			}
 			for i := range servers {
-				s := servers[(i+round)%len(servers)] // who goes first changes with the round
+				s := servers[(i+round)%len(servers)] // alternate which server goes first
 				result := measure(ctx, o, dir, w, s)
 				if ctx.Err() != nil {
 					return ctx.Err()

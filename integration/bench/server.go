@@ -13,11 +13,11 @@ import (
 	"github.com/weftsync/weft/integration/local"
 )
 
-// server is one of the two that are compared. Both save to a data folder every 2 s, and take
-// tokens that are signed with the same secret.
+// server is one of the two servers being compared. Both save to a data directory every 2 s and
+// accept tokens signed with the same secret.
 type server interface {
 	name() string
-	// start returns when the server takes connections.
+	// start returns once the server accepts connections.
 	start(ctx context.Context, data string) (*running, error)
 }
 
@@ -30,7 +30,7 @@ const (
 type running struct {
 	*program.Process
 	url   string
-	first time.Duration // CPU used when the work began
+	first time.Duration // CPU time at the start of the workload
 }
 
 func launch(name string, cmd *exec.Cmd) (*running, error) {
@@ -39,7 +39,7 @@ func launch(name string, cmd *exec.Cmd) (*running, error) {
 	return &running{Process: p}, err
 }
 
-// await waits until the server is ready. After an error it has been stopped.
+// await waits until the server is ready. On error it stops the server.
 func (r *running) await(ctx context.Context, ready func(context.Context) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
@@ -54,7 +54,7 @@ func (r *running) await(ctx context.Context, ready func(context.Context) bool) e
 // used is the CPU time since the server was ready.
 func (r *running) used() time.Duration { return local.CPUTime(r.PID()) - r.first }
 
-// stop ends the process, kindly at first, and returns when it has gone.
+// stop stops the process, gracefully if possible, and waits for it to exit.
 func (r *running) stop() { r.Stop(stopLimit) }
 
 // published is the npm server, under Node.

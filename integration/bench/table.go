@@ -14,16 +14,16 @@ import (
 	"github.com/weftsync/weft/integration/local"
 )
 
-// Results is all that one call of bench measured.
+// Results holds the measurements of one invocation of bench.
 type Results struct {
 	Machine Machine  `json:"machine"`
-	Other   string   `json:"other"` // the server beside Weft
+	Other   string   `json:"other"` // the server Weft is compared with
 	Rounds  int      `json:"rounds"`
 	Seconds float64  `json:"seconds"`
 	Runs    []Result `json:"runs"`
 }
 
-// Machine is what the numbers depend on. A fact that could not be found out is "unknown".
+// Machine describes the benchmark environment. Values that could not be determined are "unknown".
 type Machine struct {
 	Cores     int    `json:"cores"`
 	CPU       string `json:"cpu"`
@@ -66,10 +66,10 @@ func packageVersion(file string) (string, error) {
 	return p.Version, err
 }
 
-// noisy is how many cores' worth of other work makes a run's numbers doubtful.
+// noisy is the background load, in cores, that makes a run unreliable.
 const noisy = 0.15
 
-// writeMarkdown prints the medians, and below them whatever a reader must know to trust them.
+// writeMarkdown prints the medians, followed by any caveats.
 func (r Results) writeMarkdown(w io.Writer) {
 	m := r.Machine
 	fmt.Fprintf(w, "%d cores (%s), %s, %s, Node %s; published server %s, Weft %s. Medians of %d rounds of %g s; load and server share the machine.\n\n",
@@ -98,7 +98,7 @@ func (r Results) writeMarkdown(w io.Writer) {
 	fmt.Fprintln(w)
 }
 
-// median returns a cell's text and value; "" if no run of the work was done on the server.
+// median returns a cell's text and value. The text is "" if the workload never ran on the server.
 func (r Results) median(w work, server string, m measureOf) (string, float64) {
 	var values []float64
 	done := 0
@@ -124,7 +124,7 @@ func (r Results) median(w work, server string, m measureOf) (string, float64) {
 	return text, v
 }
 
-// notes names what went wrong in single runs, each thing once with its count.
+// notes lists the distinct problems of individual runs, each with a count.
 func (r Results) notes() []string {
 	counts := map[string]int{}
 	for _, run := range r.Runs {
@@ -146,7 +146,7 @@ func (r Results) notes() []string {
 	return notes
 }
 
-// failure is an error if any run failed, so that the program's exit code tells.
+// failure returns an error if any run failed, so that the exit code reflects it.
 func (r Results) failure() error {
 	failed := 0
 	for _, run := range r.Runs {
@@ -160,14 +160,14 @@ func (r Results) failure() error {
 	return nil
 }
 
-// median of at least one value; of an even number, the mean of the two in the middle.
+// median requires at least one value. For an even count it returns the mean of the middle two.
 func median(values []float64) float64 {
 	sorted := slices.Sorted(slices.Values(values))
 	n := len(sorted)
 	return (sorted[(n-1)/2] + sorted[n/2]) / 2
 }
 
-// number writes v to three digits, with its unit.
+// number formats v to three digits, with its unit.
 func number(v float64, unit string) string {
 	text := fmt.Sprintf("%.0f", v)
 	switch {

@@ -20,17 +20,17 @@ import (
 	"github.com/weftsync/weft/integration/local"
 )
 
-// work is one row group of the table: a load, and what to tell of it.
+// work is one row group of the table: a workload and the figures to report for it.
 type work struct {
 	name, title string
-	args        []string // of `weft load`
-	snapshot    int      // components of the room that the data folder holds at the start
-	descriptors uint64   // that a server needs, and the load too
-	longer      int      // times the usual duration; 0: once
+	args        []string // for `weft load`
+	snapshot    int      // components in the room stored before the run
+	descriptors uint64   // needed by the server and by the load generator
+	longer      int      // multiple of the usual duration; 0 means 1
 	measures    []measureOf
 }
 
-// measureOf is one number of a Report. Smaller is better, but for a share.
+// measureOf is one figure of a Report. Smaller is better, except for shares.
 type measureOf struct {
 	name, unit string
 	value      func(Report) float64
@@ -94,7 +94,8 @@ func workNames() []string {
 	return names
 }
 
-// Report is the part of `weft load --json` that is used here; see the report's own comments there.
+// Report is the subset of the `weft load --json` output used here. That command documents the
+// fields.
 type Report struct {
 	Connected           int              `json:"connected"`
 	Seconds             float64          `json:"seconds"`
@@ -115,7 +116,7 @@ type Latency struct {
 	P99   float64 `json:"p99"`
 }
 
-// ServerUse is what the server's process used; memory in bytes.
+// ServerUse is the resource usage of the server process. Memory is in bytes.
 type ServerUse struct {
 	CPUSeconds           float64 `json:"cpuSeconds"`
 	CPUMicrosPerDelivery float64 `json:"cpuMicrosPerDelivery"`
@@ -123,7 +124,7 @@ type ServerUse struct {
 	RSSPerConnection     int64   `json:"rssPerConnection"`
 }
 
-// Result is one run of one work on one server.
+// Result is one run of one workload on one server.
 type Result struct {
 	Work   string `json:"work"`
 	Server string `json:"server"`
@@ -132,7 +133,7 @@ type Result struct {
 	Report  Report          `json:"-"`
 	Raw     json.RawMessage `json:"report,omitempty"` // the whole report
 	Failure string          `json:"failure,omitempty"`
-	// OtherCores is how much of the machine neither the server nor the load used, but others did.
+	// OtherCores is the CPU used by processes other than the server and the load generator.
 	OtherCores float64 `json:"otherCores"`
 }
 
@@ -153,7 +154,7 @@ func (r Result) line() string {
 	return b.String()
 }
 
-// secret signs the tokens of both servers' clients. It opens nothing but these servers.
+// secret signs the client tokens for both servers. It grants access to nothing else.
 const secret = "weft-bench-weft-bench-weft-bench"
 
 // measure does one run, from the server's start to its stop.
@@ -176,7 +177,7 @@ func measureInto(ctx context.Context, result *Result, o options, dir string, w w
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(data) }() // the system tidies up what is left
+	defer func() { _ = os.RemoveAll(data) }() // the OS removes any leftovers
 	if w.snapshot > 0 {
 		file := filepath.Join(data, "load-0.json")
 		if _, err := load(ctx, o, "--write-snapshot", file, "--components", strconv.Itoa(w.snapshot)); err != nil {
@@ -212,7 +213,7 @@ func measureInto(ctx context.Context, result *Result, o options, dir string, w w
 	return nil
 }
 
-// output is what a run of the load said, and what it cost.
+// output is the output and CPU time of one run of the load generator.
 type output struct {
 	stdout []byte
 	cpu    time.Duration
@@ -229,7 +230,7 @@ func load(ctx context.Context, o options, args ...string) (output, error) {
 	return output{stdout.Bytes(), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}, nil
 }
 
-// enoughDescriptors refuses a work that this machine's limit on open files would spoil.
+// enoughDescriptors returns an error if the open file limit is too low for a workload.
 func enoughDescriptors(n uint64) error {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

@@ -20,20 +20,21 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 )
 
-// client is a socket in a room. It answers nothing and keeps no document; it counts what it gets.
+// client is a socket in a room. It counts what it receives, but never replies and keeps no
+// document.
 type client struct {
 	id   string
 	node *local.Node
 	conn *canvas.Conn
 	done chan struct{} // closed when the socket has ended
 
-	patches, presences atomic.Int64 // of others
+	patches, presences atomic.Int64 // received from other clients
 
 	mu     sync.Mutex
 	sent   int
-	asked  map[int]time.Time // since when what has no ack waits
+	asked  map[int]time.Time // send times of unacked patches
 	waited []wait
-	// delivered is how long the document patches of others took to get here.
+	// delivered holds the latencies of other clients' document patches.
 	delivered []time.Duration
 }
 
@@ -67,8 +68,8 @@ func join(ctx context.Context, n *local.Node, room, id string) (*client, error) 
 	return c, nil
 }
 
-// skip reads a message and returns its type. It keeps nothing: a large document would otherwise cost this
-// process, which measures, more than the nodes.
+// skip discards a message and returns its type. Buffering a large document would cost the measuring
+// process more than it costs the nodes.
 func (c *client) skip(ctx context.Context) (kind string, err error) {
 	_, r, err := c.conn.Reader(ctx)
 	if err != nil {
@@ -85,8 +86,8 @@ func (c *client) skip(ctx context.Context) (kind string, err error) {
 	return typeOf(head[:n]), err
 }
 
-// yielding drops what it is given, and lets other clients go on: those that measure would otherwise wait ten milliseconds for each
-// that reads much.
+// yielding discards its input and yields to other clients. Otherwise every client that reads a lot
+// would delay the measuring clients by ten milliseconds.
 type yielding struct{}
 
 func (yielding) Write(b []byte) (int, error) {
@@ -94,7 +95,7 @@ func (yielding) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// leave closes the socket and returns when that is done.
+// leave closes the socket and waits for the reader to exit.
 func (c *client) leave() {
 	_ = c.conn.CloseNow()
 	<-c.done
@@ -119,7 +120,7 @@ func typeOf(text []byte) string {
 func (c *client) read() {
 	defer close(c.done)
 	for {
-		_, text, err := c.conn.Read(context.Background()) // leave ends it
+		_, text, err := c.conn.Read(context.Background()) // unblocked by leave
 		if err != nil {
 			_ = c.conn.CloseNow()
 			return
@@ -138,7 +139,7 @@ func (c *client) read() {
 	}
 }
 
-// deliver notes how long a patch took that another client of this process has sent.
+// deliver records the latency of a patch sent by another client in this process.
 func (c *client) deliver(text []byte, now time.Time) {
 	_, rest, _ := bytes.Cut(text, []byte(`"sent":`))
 	end := bytes.IndexByte(rest, ',')
@@ -152,7 +153,7 @@ func (c *client) deliver(text []byte, now time.Time) {
 	}
 }
 
-// began is from when the clients count.
+// began is the origin of the clients' clock.
 var began = time.Now()
 
 func (c *client) acked(text []byte, now time.Time) {
@@ -184,12 +185,12 @@ func (c *client) unacked() int {
 	return len(c.asked)
 }
 
-// What a client sends.
+// sending is the kind of patch that a client sends.
 type sending string
 
 const (
 	documentPatch sending = "documentPatches"
-	presencePatch sending = "ephemeralPatches" // has no ack
+	presencePatch sending = "ephemeralPatches" // never acked
 )
 
 // write sends one patch of this client's own component.
@@ -208,7 +209,8 @@ func (c *client) write(what sending, from time.Time) error {
 	return c.conn.Write(ctx, websocket.MessageText, text)
 }
 
-// writeAll lets clients send, each at its pace, until the context ends, and returns how much they sent.
+// writeAll has each client send at a fixed rate until ctx is done. It returns the number of patches
+// sent.
 func writeAll(ctx context.Context, list []*client, what sending, every time.Duration) int64 {
 	var total atomic.Int64
 	var all sync.WaitGroup
@@ -216,14 +218,14 @@ func writeAll(ctx context.Context, list []*client, what sending, every time.Dura
 		all.Go(func() {
 			next := time.Now().Add(rand.N(every))
 			for {
-				from := next // if writing the one before took longer than it may
+				from := next // applies if the previous write overran
 				if ahead := time.Until(next); ahead > 0 {
 					select {
 					case <-ctx.Done():
 						return
 					case <-time.After(ahead):
 					}
-					from = time.Now() // a timer may be late by a millisecond, which is nobody's wait
+					from = time.Now() // a timer can be 1 ms late; that is not latency
 				} else if ctx.Err() != nil {
 					return
 				}
@@ -241,7 +243,7 @@ func writeAll(ctx context.Context, list []*client, what sending, every time.Dura
 
 var errLostAcks = errors.New("patches without an ack")
 
-// drain waits until everything has its ack.
+// drain waits until every patch is acked.
 func drain(ctx context.Context, list []*client) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
@@ -259,7 +261,7 @@ func drain(ctx context.Context, list []*client) error {
 	return nil
 }
 
-// writeFor lets clients send for a time and returns how much they sent, when all has its ack.
+// writeFor has the clients send for d, waits for all acks, and returns the number of patches sent.
 func writeFor(ctx context.Context, list []*client, what sending, every, d time.Duration) (int64, error) {
 	writing, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
@@ -270,7 +272,7 @@ func writeFor(ctx context.Context, list []*client, what sending, every, d time.D
 	return n, drain(ctx, list)
 }
 
-// waitsOf takes the waits of all.
+// waitsOf collects and resets the waits of all clients.
 func waitsOf(list []*client) (all []time.Duration) {
 	for _, c := range list {
 		for _, w := range c.take() {

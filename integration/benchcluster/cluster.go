@@ -22,7 +22,7 @@ import (
 
 const partitions = 271
 
-// owners is the name of each partition's node; empty for none.
+// owners returns the name of each partition's owner, or "" if it has none.
 func (b *bench) owners(ctx context.Context) (list [partitions]string, err error) {
 	pipe := b.redis.Pipeline()
 	for n := range partitions {
@@ -33,13 +33,13 @@ func (b *bench) owners(ctx context.Context) (list [partitions]string, err error)
 		return list, fmt.Errorf("who owns what: %w", err)
 	}
 	for n, cmd := range cmds {
-		text, _ := cmd.(interface{ Result() (string, error) }).Result() // pipe.Exec has told
+		text, _ := cmd.(interface{ Result() (string, error) }).Result() // pipe.Exec reported any error
 		list[n], _, _ = strings.Cut(text, ".")
 	}
 	return list, nil
 }
 
-// newRooms names rooms that one node owns.
+// newRooms returns names of new rooms that belong to owner.
 func (b *bench) newRooms(ctx context.Context, owner *local.Node, count int) ([]string, error) {
 	owners, err := b.owners(ctx)
 	if err != nil {
@@ -59,7 +59,7 @@ func (b *bench) newRooms(ctx context.Context, owner *local.Node, count int) ([]s
 	return list, nil
 }
 
-// node is one of the nodes, whatever the number.
+// node returns the nth node, wrapping around.
 func (b *bench) node(n int) *local.Node { return b.cluster.Nodes[n%len(b.cluster.Nodes)] }
 
 const (
@@ -68,7 +68,7 @@ const (
 	settleTimeout = 30 * time.Second
 )
 
-// settle waits until every node owns its share of the partitions, and keeps it for a second.
+// settle waits until every node has owned its share of the partitions for a second.
 func (b *bench) settle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
@@ -99,7 +99,7 @@ func (b *bench) settle(ctx context.Context) error {
 	return nil
 }
 
-// metricsOf reads a node's metrics; those with labels are left out.
+// metricsOf reads a node's unlabeled metrics.
 func metricsOf(ctx context.Context, n *local.Node) (map[string]float64, error) {
 	body, err := get(ctx, n, "/metrics")
 	if err != nil {
@@ -127,9 +127,9 @@ func get(ctx context.Context, n *local.Node, path string) (string, error) {
 	return body, nil
 }
 
-// heap is what a node's heap holds, in bytes, after garbage was collected.
+// heap returns a node's heap size in bytes after garbage collection.
 func heap(ctx context.Context, n *local.Node) (float64, error) {
-	for range 2 { // what has a finalizer goes the second time
+	for range 2 { // objects with finalizers take two cycles
 		if _, err := get(ctx, n, "/debug/pprof/heap?gc=1"); err != nil {
 			return 0, err
 		}
@@ -138,16 +138,16 @@ func heap(ctx context.Context, n *local.Node) (float64, error) {
 	return m["go_memstats_heap_alloc_bytes"], err
 }
 
-// redisUse is what Redis has used so far.
+// redisUse is Redis's resource usage so far.
 type redisUse struct {
 	cpu, memory float64 // seconds, bytes
-	kept, moved float64 // bytes: in the append-only file, read and written
+	kept, moved float64 // bytes in the append-only file; bytes read and written
 	keys        int64
 	at          time.Time
 	commands    map[string]string // by name: calls=…,usec=…,…
 }
 
-// commandsSince says how often Redis did what for each frame, and how long that took it in all.
+// commandsSince formats the calls and total time of each Redis command, per frame.
 func (u redisUse) commandsSince(before redisUse, frames int64) string {
 	var list []string
 	for _, name := range slices.Sorted(maps.Keys(u.commands)) {
@@ -187,7 +187,7 @@ func (b *bench) redisUse(ctx context.Context) (u redisUse, err error) {
 	return u, nil
 }
 
-// placement is where a client is to be.
+// placement is the room and node that a client connects to.
 type placement struct {
 	room string
 	node *local.Node
@@ -195,7 +195,7 @@ type placement struct {
 
 const joinsAtOnce = 50
 
-// place connects clients, a few at a time. After an error none is connected.
+// place connects clients, a few at a time. On error none stays connected.
 func (b *bench) place(ctx context.Context, list []placement) ([]*client, error) {
 	clients, errs := make([]*client, len(list)), make([]error, len(list))
 	var all sync.WaitGroup

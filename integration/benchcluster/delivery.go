@@ -8,14 +8,14 @@ import (
 
 const (
 	sharedRooms   = 50
-	sharedClients = 6 // of a room: two at each node
+	sharedClients = 6 // per room: two on each node
 	sharedEvery   = 200 * time.Millisecond
-	deliveryCPU   = 100 // µs of all nodes and Redis
+	deliveryCPU   = 100 // µs, all nodes plus Redis
 	deliveryRedis = 15  // µs
 )
 
-// delivery measures what an update costs that reaches somebody else, and how long it takes, in rooms whose people are
-// spread over all nodes.
+// delivery measures the cost and latency of delivering an update to another client, in rooms whose
+// clients are spread over all nodes.
 func (b *bench) delivery(ctx context.Context) error {
 	rooms, err := b.newRooms(ctx, b.node(0), sharedRooms/3)
 	if err != nil {
@@ -85,7 +85,7 @@ func (b *bench) delivery(ctx context.Context) error {
 	return nil
 }
 
-// deliveriesOf takes how long the updates of others took to reach clients.
+// deliveriesOf collects and resets the clients' delivery latencies.
 func deliveriesOf(clients []*client) (all []time.Duration) {
 	for _, c := range clients {
 		c.mu.Lock()

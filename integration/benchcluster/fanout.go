@@ -7,11 +7,12 @@ import (
 )
 
 const (
-	fanEvery = 50 * time.Millisecond // between the patches of the one writer
+	fanEvery = 50 * time.Millisecond // patch interval of the only writer
 	viewers  = 1000
 )
 
-// fanOut counts what one room's owner puts into Redis for a patch, with few and with many viewers.
+// fanOut measures how much a room's owner writes to Redis per patch, with few and with many
+// viewers.
 func (b *bench) fanOut(ctx context.Context) error {
 	for _, count := range []int{len(b.cluster.Nodes), viewers} {
 		if err := b.fanOutTo(ctx, count); err != nil {

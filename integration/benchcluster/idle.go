@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// idleRooms opens rooms, changes something in each, leaves them, and measures what they cost when no
-// node has them in memory any more.
+// idleRooms opens, edits and leaves rooms, then measures what they cost once every node has
+// unloaded them.
 func (b *bench) idleRooms(ctx context.Context) error {
-	if err := b.visit(ctx, b.idle/4); err != nil { // so that what grows once has grown
+	if err := b.visit(ctx, b.idle/4); err != nil { // exclude one-time growth
 		return err
 	}
 	memory, resident, err := b.memory(ctx)
@@ -45,7 +45,7 @@ func (b *bench) idleRooms(ctx context.Context) error {
 	return nil
 }
 
-// memory is what the nodes' heaps hold, and their resident memory, in bytes.
+// memory returns the nodes' total heap size and resident memory, in bytes.
 func (b *bench) memory(ctx context.Context) (heaps, resident float64, err error) {
 	for _, n := range b.cluster.Nodes {
 		h, err := heap(ctx, n)
@@ -60,7 +60,7 @@ func (b *bench) memory(ctx context.Context) (heaps, resident float64, err error)
 
 const evictTimeout = 2 * time.Minute
 
-// visit opens new rooms, one after the other in several ways at once, and waits until no node has them.
+// visit opens new rooms from several workers and waits until every node has unloaded them.
 func (b *bench) visit(ctx context.Context, count int) error {
 	names := make(chan string)
 	errs := make([]error, joinsAtOnce)

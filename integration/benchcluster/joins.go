@@ -14,12 +14,13 @@ import (
 const (
 	largeRoom    = 45 // MB
 	joinsAtATime = 10
-	besideEvery  = 20 * time.Millisecond // of each client elsewhere
+	besideEvery  = 20 * time.Millisecond // per client in the other rooms
 	besideRooms  = 20
 	joinsAddP99  = 30 * time.Millisecond
 )
 
-// joins measures what ten people cost the others who join a large room at once, through another node than its owner.
+// joins measures the effect on other clients when ten clients join a large room at once through a
+// node that does not own it.
 func (b *bench) joins(ctx context.Context) error {
 	rooms, err := b.newRooms(ctx, b.node(0), 1)
 	if err != nil {
@@ -79,7 +80,7 @@ func (b *bench) joins(ctx context.Context) error {
 		}
 		with.add(waitsOf(elsewhere))
 		took.add(times)
-		// The edits elsewhere cost what they did without the joins.
+		// Assume that edits in other rooms cost the same as without the joins.
 		perJoin := func(start, before, after float64) float64 {
 			edits := (before - start) / float64(max(1, alone)) * float64(sent)
 			return max(0, after-before-edits) / joinsAtATime / 1024
@@ -121,7 +122,7 @@ func (b *bench) fill(ctx context.Context, at placement) error {
 	return nil
 }
 
-// joinAtOnce lets several clients join a room at the same time, and returns how long each took.
+// joinAtOnce has several clients join a room concurrently and returns how long each took.
 func (b *bench) joinAtOnce(ctx context.Context, at placement) ([]time.Duration, error) {
 	times, errs := make([]time.Duration, joinsAtATime), make([]error, joinsAtATime)
 	var all sync.WaitGroup

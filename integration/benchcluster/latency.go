@@ -8,11 +8,11 @@ import (
 
 const (
 	latencyRooms = 50
-	latencyEvery = 100 * time.Millisecond // of each room's one writer: 500 patches a second in all
+	latencyEvery = 100 * time.Millisecond // one writer per room: 500 patches a second in total
 )
 
-// latency times acks at 500 patches a second in all: half of the clients are at the owners of their
-// rooms, half are not; then the same load on a node without a cluster.
+// latency times acks at a total of 500 patches a second, with half of the clients connected to
+// their room's owner. It then runs the same load on a standalone node.
 func (b *bench) latency(ctx context.Context) error {
 	var at []placement
 	for i := range latencyRooms {

@@ -1,13 +1,13 @@
-// Command benchcluster measures three nodes of Weft that share a Redis, beside a single node without
-// one, all on this machine and on loopback. It prints a Markdown table: what was measured, the target
-// if there is one, and on what.
+// Command benchcluster compares three Weft nodes that share a Redis with a standalone node, all
+// over loopback. It prints a Markdown table of the measurements, their targets if any, and their
+// conditions.
 //
 //	make bench-cluster
 //	go run ./benchcluster --weft ../bin/weft --only latency,takeover --rounds 1
 //
-// The clients are in this process (client.go). They time a patch from the moment in which it was to
-// be written to its ack. Every round gives a distribution; the table has the medians of the rounds' p50
-// and p99, and the maximum of all. Nothing here fails because it is slow.
+// The clients run in this process (client.go). They time a patch from its scheduled send time to
+// its ack. Each round yields a distribution. The table shows the medians of the rounds' p50 and
+// p99, and the overall maximum. Slow results never cause a failure.
 package main
 
 import (
@@ -38,7 +38,7 @@ func main() {
 	}
 }
 
-// bench is what the parts of the measurement share.
+// bench is the state shared by the parts of the benchmark.
 type bench struct {
 	options
 	cluster *local.Cluster
@@ -48,7 +48,7 @@ type bench struct {
 	table   table
 }
 
-// options are the command line.
+// options holds the command-line flags.
 type options struct {
 	weft     string
 	rounds   int
@@ -110,10 +110,10 @@ func parse(args []string) (o options, err error) {
 	return o, nil
 }
 
-// noisy is how many cores' worth of other work makes numbers doubtful.
+// noisy is the background load, in cores, that makes results unreliable.
 const noisy = 0.15
 
-// idleTimeout is short, so that one need not wait for rooms to be let go. Rooms with clients stay.
+// idleTimeout is short so that idle rooms are unloaded quickly. Rooms with clients stay loaded.
 const idleTimeout = 2 * time.Second
 
 func run(ctx context.Context, args []string) error {
@@ -125,7 +125,7 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // the system tidies up what is left
+	defer func() { _ = os.RemoveAll(dir) }() // the OS removes any leftovers
 	c := local.Config{Weft: o.weft, Dir: dir, Args: []string{"--dev", "--pprof", "--room-idle-timeout", idleTimeout.String(), "--drain-timeout", "20s"}}
 	if o.verbose {
 		c.Log = os.Stderr

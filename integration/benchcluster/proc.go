@@ -10,10 +10,10 @@ import (
 	"github.com/weftsync/weft/integration/local"
 )
 
-// own is the CPU time of this process and of all that it has started so far.
+// own returns the CPU time used so far by this process and its children.
 func (b *bench) own() time.Duration {
 	var sum time.Duration
-	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} { // those that have ended
+	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} { // exited children only
 		var u syscall.Rusage
 		if syscall.Getrusage(who, &u) == nil {
 			sum += time.Duration(u.Utime.Nano() + u.Stime.Nano())
@@ -26,7 +26,7 @@ func (b *bench) own() time.Duration {
 	return sum
 }
 
-// rssOf is a process's resident memory in bytes; 0 where it cannot be told.
+// rssOf returns a process's resident memory in bytes, or 0 if unknown.
 func rssOf(pid int) float64 {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

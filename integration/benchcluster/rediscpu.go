@@ -10,7 +10,7 @@ import (
 
 const (
 	busyRooms    = 250
-	busyEvery    = 50 * time.Millisecond // of each room's one writer: 5000 a second in all
+	busyEvery    = 50 * time.Millisecond // one writer per room: 5000 a second in total
 	cursors      = 20
 	cursorEvery  = time.Second / 60
 	redisTarget  = 60 // µs of Redis's CPU
@@ -18,8 +18,8 @@ const (
 	longestQuiet = 10 * time.Second
 )
 
-// redisCPU measures what a frame costs Redis if its writer, the room's owner and another client are at
-// three nodes, and what a room full of moving cursors costs.
+// redisCPU measures what a frame costs Redis when its writer, the room's owner and another client
+// are on three different nodes. It also measures a room full of moving cursors.
 func (b *bench) redisCPU(ctx context.Context) error {
 	at0, err := b.redisUse(ctx)
 	if err != nil {
@@ -60,7 +60,7 @@ func (b *bench) redisCPU(ctx context.Context) error {
 		return err
 	}
 	leaveAll(clients)
-	if err := pause(ctx, quietAfter); err != nil { // or the readers still look at the other rooms' logs
+	if err := pause(ctx, quietAfter); err != nil { // until the readers stop reading the other rooms' logs
 		return err
 	}
 
@@ -102,7 +102,7 @@ type redisCost struct {
 	perFrame    float64 // µs
 	share, rate float64 // of a core; frames a second
 	weft        float64 // µs of all nodes together
-	commands    string  // what Redis did for a frame, in the last round
+	commands    string  // Redis commands per frame, in the last round
 }
 
 func (c redisCost) text() string {
@@ -157,7 +157,7 @@ func (b *bench) nodesCPU() (sum time.Duration) {
 	return sum
 }
 
-// got is how much clients have got of others.
+// got returns how many updates the clients have received from other clients.
 func got(list []*client) (n int64) {
 	for _, c := range list {
 		n += c.patches.Load() + c.presences.Load()
@@ -165,7 +165,7 @@ func got(list []*client) (n int64) {
 	return n
 }
 
-// awaitQuiet waits until clients have got more than before, and no more comes.
+// awaitQuiet waits until the number of updates received exceeds before and stops growing.
 func awaitQuiet(ctx context.Context, list []*client, before int64) error {
 	ctx, cancel := context.WithTimeout(ctx, longestQuiet)
 	defer cancel()

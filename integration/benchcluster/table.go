@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/integration/local"
 )
 
-// table is what was measured.
+// table holds the results.
 type table struct {
 	rows  []row
 	notes []string
@@ -22,7 +22,7 @@ type table struct {
 // row is one figure.
 type row struct {
 	figure             string
-	p50, p99, max, one string // one instead of the three, for what is no distribution
+	p50, p99, max, one string // one replaces the others for a single value
 	target             string
 	met                verdict
 	on                 string
@@ -46,7 +46,7 @@ func within(v, target float64) verdict {
 	return missed
 }
 
-// spread is a distribution of every round.
+// spread holds one distribution per round.
 type spread [][]time.Duration
 
 // add takes a round's values, in any order.
@@ -56,14 +56,14 @@ func (s *spread) add(values []time.Duration) {
 	}
 }
 
-// pool makes one round of all, for where a round has but a few values.
+// pool merges all rounds into one, for when each has only a few values.
 func (s *spread) pool() {
 	all := slices.Concat(*s...)
 	*s = nil
 	s.add(all)
 }
 
-// percentile is the median over the rounds of the value that p of 100 are not above; 0 if there is none.
+// percentile returns the median of the rounds' pth percentiles, or 0 if there are no values.
 func (s spread) percentile(p float64) time.Duration {
 	var each []time.Duration
 	for _, round := range s {
@@ -86,7 +86,7 @@ func (s spread) count() (n int) {
 	return n
 }
 
-// median is the one in the middle, the higher of two; the zero value of nothing.
+// median returns the middle value (the higher of two), or the zero value for an empty slice.
 func median[T cmp.Ordered](values []T) (m T) {
 	if len(values) == 0 {
 		return m
@@ -148,7 +148,7 @@ func (t *table) write(w io.Writer, o options, redis, load string) {
 	fmt.Fprintln(w)
 }
 
-// machineLoad is the mean number of processes that wanted to run in the last minute, as text.
+// machineLoad returns the one-minute load average as text.
 func machineLoad() string {
 	b, err := os.ReadFile("/proc/loadavg")
 	if err != nil {

@@ -12,7 +12,7 @@ func TestSpread(t *testing.T) {
 	if s.percentile(50) != 0 || s.max() != 0 || s.count() != 0 {
 		t.Error("an empty spread has values")
 	}
-	s.add(nil) // a round that measured nothing does not count as one
+	s.add(nil) // an empty round does not count
 	s.add([]time.Duration{3 * ms, 1 * ms, 2 * ms})
 	s.add([]time.Duration{9 * ms})
 	s.add([]time.Duration{5 * ms, 4 * ms, 6 * ms})

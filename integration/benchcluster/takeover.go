@@ -11,11 +11,11 @@ import (
 
 const (
 	takenRooms = 12
-	takenEvery = 10 * time.Millisecond // of each room's one writer
-	before     = time.Second           // under load before something happens
+	takenEvery = 10 * time.Millisecond // one writer per room
+	before     = time.Second           // time under load before the event
 	afterwards = 500 * time.Millisecond
-	longest    = 20 * time.Second // until everything has its ack again
-	leaseTTL   = 2 * time.Second  // of the nodes, by default
+	longest    = 20 * time.Second // limit for acks to catch up
+	leaseTTL   = 2 * time.Second  // the nodes' default
 )
 
 // takeovers measures how long clients on other nodes wait when the owner of their rooms leaves, comes
@@ -63,7 +63,7 @@ func (b *bench) takeovers(ctx context.Context) error {
 	return nil
 }
 
-// others connects clients of rooms that a node owns to the other nodes.
+// others connects clients to owner's rooms through the other nodes.
 func (b *bench) others(ctx context.Context, owner *local.Node) ([]*client, error) {
 	var nodes []*local.Node
 	for _, n := range b.cluster.Nodes {
@@ -82,7 +82,7 @@ func (b *bench) others(ctx context.Context, owner *local.Node) ([]*client, error
 	return b.place(ctx, at)
 }
 
-// during lets clients write while something happens.
+// during keeps the clients writing while happens runs.
 func during(ctx context.Context, clients []*client, happens func(context.Context) error) error {
 	writing, stop := context.WithCancel(ctx)
 	done := make(chan struct{})
@@ -99,7 +99,7 @@ func during(ctx context.Context, clients []*client, happens func(context.Context
 	return drain(ctx, clients)
 }
 
-// leaveAndJoin lets a node leave and come back.
+// leaveAndJoin makes a node leave and rejoin.
 func (b *bench) leaveAndJoin(ctx context.Context, victim *local.Node, clients []*client, calm, left, joined *spread, inside *handOvers) error {
 	var began, signalled, gone, back, settled time.Time
 	err := during(ctx, clients, func(ctx context.Context) error {
@@ -143,7 +143,7 @@ func (b *bench) leaveAndJoin(ctx context.Context, victim *local.Node, clients []
 	return nil
 }
 
-// lose lets a node end without a word and come back.
+// lose makes a node fail without warning, then brings it back.
 func (b *bench) lose(ctx context.Context, victim *local.Node, clients []*client, how syscall.Signal, to *spread) error {
 	var signalled time.Time
 	err := during(ctx, clients, func(ctx context.Context) error {
@@ -177,7 +177,8 @@ func (b *bench) lose(ctx context.Context, victim *local.Node, clients []*client,
 	return b.settle(ctx)
 }
 
-// awaitAcks waits until every client has an ack for what it sent after a time, and some more time.
+// awaitAcks waits until every client has an ack for a patch sent after the given time, then a
+// little longer.
 func awaitAcks(ctx context.Context, clients []*client, after time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
@@ -191,7 +192,7 @@ func awaitAcks(ctx context.Context, clients []*client, after time.Time) error {
 	return pause(ctx, afterwards)
 }
 
-// ackedSince reports whether there was an ack for what was planned after a time.
+// ackedSince reports whether a patch scheduled after t was acked.
 func (c *client) ackedSince(t time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -205,7 +206,7 @@ func waitsOfEach(clients []*client) (each [][]wait) {
 	return each
 }
 
-// longestOf is each client's longest wait that was under way between two times.
+// longestOf returns each client's longest wait that overlaps the given interval.
 func longestOf(each [][]wait, from, to time.Time) (values []time.Duration) {
 	for _, list := range each {
 		var long time.Duration
@@ -228,7 +229,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// handOvers is what leaving nodes said of their handovers.
+// handOvers holds the handover metrics of leaving nodes.
 type handOvers struct{ count, seconds float64 }
 
 func (h handOvers) text() string {
@@ -238,12 +239,12 @@ func (h handOvers) text() string {
 	return millis(time.Duration(h.seconds / h.count * 1e9))
 }
 
-// watch reads a node's metrics until its process has ended; at first they were as given.
+// watch polls a node's metrics until its process exits. atFirst is the baseline.
 func (h *handOvers) watch(ctx context.Context, n *local.Node, atFirst map[string]float64) error {
 	const count, seconds = "weft_cluster_handovers_total", "weft_cluster_handover_seconds_total"
 	last := atFirst
 	for {
-		if m, err := metricsOf(ctx, n); err == nil { // it listens to the end, nearly
+		if m, err := metricsOf(ctx, n); err == nil { // served until just before exit
 			last = m
 		}
 		select {
@@ -253,7 +254,7 @@ func (h *handOvers) watch(ctx context.Context, n *local.Node, atFirst map[string
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(100 * time.Millisecond): // an answer takes the node some milliseconds
+		case <-time.After(100 * time.Millisecond): // a scrape costs the node a few milliseconds
 		}
 	}
 }

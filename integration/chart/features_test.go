@@ -18,7 +18,7 @@ import (
 	policy "k8s.io/api/policy/v1"
 )
 
-// TestGrace: what a pod has to end is what it may need, for every load balancer.
+// TestGrace checks that the termination grace period is long enough for every load balancer.
 func TestGrace(t *testing.T) {
 	for v, want := range map[string]struct{ preStop, grace int64 }{
 		"{}":                                                        {10, 95},
@@ -38,7 +38,7 @@ func TestGrace(t *testing.T) {
 		pod := podsOf(t, mustInstall(t, merge(parse(t, plain), parse(t, v))))["server"].Spec
 		var preStop int64
 		if lifecycle := pod.Containers[0].Lifecycle; lifecycle != nil {
-			preStop = lifecycle.PreStop.Sleep.Seconds // none at all for 0, which Kubernetes 1.30 refuses
+			preStop = lifecycle.PreStop.Sleep.Seconds // omitted for 0, which Kubernetes 1.30 rejects
 		}
 		if preStop != want.preStop || *pod.TerminationGracePeriodSeconds != want.grace {
 			t.Errorf("%s: preStop %d, grace %d; want %+v", v, preStop, *pod.TerminationGracePeriodSeconds, want)
@@ -71,7 +71,7 @@ func TestProfileAnnotations(t *testing.T) {
 	}
 }
 
-// TestStartupOutlastsWeft: what a user sets moves the probe.
+// TestStartupOutlastsWeft checks that the startup probe follows the configured start timeout.
 func TestStartupOutlastsWeft(t *testing.T) {
 	for _, timeout := range []string{"1s", "90s", "1m30s", "1.5m", "10m", "2500ms", "1h"} {
 		r := mustInstall(t, merge(parse(t, plain), values{"settings": values{"start-timeout": timeout}}))
@@ -83,7 +83,7 @@ func TestStartupOutlastsWeft(t *testing.T) {
 	}
 }
 
-// TestReplicas: who says how many nodes there are.
+// TestReplicas checks what determines the number of nodes.
 func TestReplicas(t *testing.T) {
 	r := mustInstall(t, parse(t, plain))
 	if n := one[apps.Deployment](t, r, "Deployment").Spec.Replicas; *n != 3 {
@@ -104,9 +104,8 @@ func TestReplicas(t *testing.T) {
 	}
 }
 
-// TestSecretsAreFiles: each is mounted where a variable says, readable by the
-// user that weft runs as, and as a whole folder, since single files of a Secret
-// are never renewed.
+// TestSecretsAreFiles checks that each Secret is mounted where its variable points and is readable
+// by weft's user. It must be mounted as a directory, because single-file mounts are never updated.
 func TestSecretsAreFiles(t *testing.T) {
 	r := mustInstall(t, parse(t, `
 auth: {existingSecret: a, jwtSecretKey: jwt}
@@ -120,7 +119,7 @@ webhooks: {existingSecret: w, key: hooks}
 		"WEFT_AUTH_JWT_SECRET_FILE": "a/jwt", "WEFT_REDIS_URL_FILE": "r/url", "WEFT_REDIS_CA_FILE": "r/ca.crt", "WEFT_GOSSIP_KEY_FILE": "g/keys",
 		"WEFT_API_KEYS_FILE": "p/api", "WEFT_WEBHOOKS_FILE": "w/hooks",
 	}
-	mounts := map[string]string{} // paths, and what is there
+	mounts := map[string]string{} // contents by path
 	for _, v := range pod.Volumes {
 		if v.Secret == nil {
 			continue
@@ -152,7 +151,7 @@ webhooks: {existingSecret: w, key: hooks}
 	}
 }
 
-// TestSettings: numbers, lists and switches arrive as weft reads them.
+// TestSettings checks that numbers, lists and booleans are rendered in the form weft expects.
 func TestSettings(t *testing.T) {
 	r := mustInstall(t, merge(parse(t, plain), parse(t, "{settings: {max-message-bytes: 33554432, gather: 4ms, pprof: true, allowed-origins: [https://a.example.com]}}")))
 	text := one[core.ConfigMap](t, r, "ConfigMap", fullname).Data["weft.yaml"]
@@ -167,7 +166,7 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// TestNumbersStayNumbers: a large one does not arrive as 1e+06, wherever it is.
+// TestNumbersStayNumbers checks that a large number is never rendered as 1e+06.
 func TestNumbersStayNumbers(t *testing.T) {
 	r := mustInstall(t, merge(parse(t, plain), parse(t, `
 settings: {max-message-bytes: 1000000, accept-rate: 0.5}
@@ -187,7 +186,8 @@ podDisruptionBudget: {maxUnavailable: 4000000}
 	}
 }
 
-// TestCredentialsFromOutside: whoever brings them by variables is not asked for Secrets.
+// TestCredentialsFromOutside checks that no Secrets are required if credentials come from
+// environment variables.
 func TestCredentialsFromOutside(t *testing.T) {
 	for _, v := range []string{
 		"{extraEnvFrom: [{secretRef: {name: weft}}]}",
@@ -201,7 +201,7 @@ func TestCredentialsFromOutside(t *testing.T) {
 	}
 }
 
-// TestNetworkPolicy: exactly who may talk to whom.
+// TestNetworkPolicy checks exactly which traffic is allowed.
 func TestNetworkPolicy(t *testing.T) {
 	const some = "networkPolicy: {enabled: true, clientFrom: [{ipBlock: {cidr: 10.1.0.0/16}}], adminFrom: [{ipBlock: {cidr: 10.2.0.0/16}}], redisTo: [{ipBlock: {cidr: 10.3.0.0/16}}], extraEgress: [{ports: [{port: 26379}]}]}"
 	r := mustInstall(t, merge(parse(t, plain), parse(t, some), parse(t, "{auth: {existingSecret: '', jwksUrl: 'https://auth.example.com:8443/keys'}}")))
@@ -259,8 +259,8 @@ func describe(ports []networking.NetworkPolicyPort, peers []networking.NetworkPo
 	return text
 }
 
-// TestEmbeddedRedis: a volume if it is to be kept, none else, and the same
-// objects each time the chart is rendered.
+// TestEmbeddedRedis checks that Redis gets a volume only with persistence, and that rendering is
+// deterministic.
 func TestEmbeddedRedis(t *testing.T) {
 	for _, kept := range []bool{true, false} {
 		r := mustInstall(t, values{"auth": values{"existingSecret": "a"}, "redis": values{"embedded": values{"enabled": true, "persistence": values{"enabled": kept}}}})
@@ -284,7 +284,8 @@ func TestEmbeddedRedis(t *testing.T) {
 	}
 }
 
-// TestEmbeddedRedisStays: a newer chart does not replace the pod of Redis, with which all rooms may go.
+// TestEmbeddedRedisStays checks that a chart upgrade does not replace the Redis pod, which could
+// lose all rooms.
 func TestEmbeddedRedisStays(t *testing.T) {
 	v := parse(t, "{auth: {existingSecret: a}, redis: {embedded: {enabled: true, persistence: {enabled: false}}}, commonLabels: {team: canvas}}")
 	newer := t.TempDir()
@@ -307,7 +308,7 @@ func TestEmbeddedRedisStays(t *testing.T) {
 	}
 }
 
-// TestExtras: what the user adds arrives, and templates in it are filled in.
+// TestExtras checks that the user's additions are rendered, with their templates expanded.
 func TestExtras(t *testing.T) {
 	r := mustInstall(t, ciValues(t)["full-values.yaml"])
 	pod := podsOf(t, r)["server"]
@@ -342,7 +343,7 @@ func TestExtras(t *testing.T) {
 	}
 }
 
-// TestSpread: the nodes are spread by themselves, and only them.
+// TestSpread checks that the nodes, and only the nodes, are spread by default.
 func TestSpread(t *testing.T) {
 	pod := podsOf(t, mustInstall(t, parse(t, plain)))["server"]
 	var keys []string
@@ -361,24 +362,25 @@ func TestSpread(t *testing.T) {
 	}
 }
 
-// TestNames: whatever a release is called, what is made of its name fits.
+// TestNames checks that derived names are valid for any release name.
 func TestNames(t *testing.T) {
 	for _, v := range []values{
 		{"fullnameOverride": strings.Repeat("canvas-", 9) + "x"},
 		{"nameOverride": strings.Repeat("n", 63)},
-		{"nameOverride": strings.Repeat("n", 44) + "--x"}, // cut off between the hyphens
+		{"nameOverride": strings.Repeat("n", 44) + "--x"}, // truncated between the hyphens
 	} {
 		r := mustInstall(t, merge(parse(t, "{auth: {existingSecret: a}, redis: {embedded: {enabled: true}}}"), v))
 		checkRules(t, r)
 		for _, o := range r.objects {
-			if o.Kind == "StatefulSet" && len(o.Metadata.Name) > 52 { // a hash comes to it, and then it is a label
+			if o.Kind == "StatefulSet" && len(o.Metadata.Name) > 52 { // name plus hash must fit in a label
 				t.Errorf("%s has a name of %d bytes", o, len(o.Metadata.Name))
 			}
 		}
 	}
 }
 
-// TestReleaseNames: a Service's name may have less in it than a release's, and what is cut off still tells two apart.
+// TestReleaseNames checks that Service names, which are more restricted than release names, stay
+// distinct when truncated.
 func TestReleaseNames(t *testing.T) {
 	made := map[string]bool{}
 	long := strings.Repeat("canvas-", 7)
@@ -397,8 +399,8 @@ func TestReleaseNames(t *testing.T) {
 	}
 }
 
-// TestAsADependency: the chart is a part of another one, with values of all
-// charts, and can be left out.
+// TestAsADependency checks that the chart works as a subchart with global values, and can be
+// disabled.
 func TestAsADependency(t *testing.T) {
 	parent := t.TempDir()
 	if err := os.CopyFS(filepath.Join(parent, "charts", "weft"), os.DirFS(chartDir)); err != nil {
@@ -427,7 +429,7 @@ func TestAsADependency(t *testing.T) {
 	}
 }
 
-// TestMetricsExist: alerts and dashboard ask for metrics that weft has.
+// TestMetricsExist checks that the alerts and the dashboard query only metrics that weft exports.
 func TestMetricsExist(t *testing.T) {
 	var source strings.Builder
 	for _, dir := range []string{"cluster", "cmd/weft", "room", "wsconn"} {
@@ -448,12 +450,12 @@ func TestMetricsExist(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		names := regexp.MustCompile(`weft_[a-z_]+`).FindAllString(string(text), -1) // with the endings of histograms
+		names := regexp.MustCompile(`weft_[a-z_]+`).FindAllString(string(text), -1) // including histogram suffixes
 		if len(names) == 0 {
 			t.Errorf("%s asks for nothing", file)
 		}
 		for _, name := range names {
-			// The cluster's have their prefix from one place.
+			// The source adds the prefix of cluster metrics in one place.
 			name = strings.TrimPrefix(name, "weft_cluster_")
 			for _, ending := range []string{"_bucket", "_sum", "_count"} {
 				name = strings.TrimSuffix(name, ending)
@@ -465,7 +467,8 @@ func TestMetricsExist(t *testing.T) {
 	}
 }
 
-// TestAlertsSayWhatToDo: every alert links to a heading of a page that is here, and asks for the series of this release only.
+// TestAlertsSayWhatToDo checks that every alert links to an existing heading in the docs and
+// queries only this release's series.
 func TestAlertsSayWhatToDo(t *testing.T) {
 	page, err := os.ReadFile("../../docs/alerts.md")
 	if err != nil {

@@ -13,9 +13,8 @@ import (
 	"helm.sh/helm/v4/pkg/chart/v2/lint/support"
 )
 
-// The matrix: each way to keep rooms, with each load balancer, with each way to
-// say who may connect, with nothing else and with everything that can be turned
-// on.
+// The matrix combines every storage option, load balancer and authorizer, with all optional
+// features off and with all on.
 var (
 	keepers = map[string]string{
 		"redis":            "{redis: {existingSecret: weft-redis, caKey: ca.crt}, gossip: {existingSecret: weft-gossip}}",
@@ -73,8 +72,8 @@ func matrix(t *testing.T) []instance {
 	return instances
 }
 
-// TestMatrix holds every rendering to the rules, and has every object decoded by
-// both versions of Kubernetes.
+// TestMatrix checks every rendering against the rules and decodes every object with both Kubernetes
+// versions.
 func TestMatrix(t *testing.T) {
 	var stream bytes.Buffer
 	kinds := map[string]bool{}
@@ -121,8 +120,8 @@ func TestDecodeIsStrict(t *testing.T) {
 	}
 }
 
-// decode has a stream of objects decoded, by the API types that a file of
-// modules in decode names.
+// decode decodes a stream of objects with the API types pinned by one of the module files in
+// decode/.
 func decode(t *testing.T, version string, stream []byte) ([]byte, error) {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "decode")

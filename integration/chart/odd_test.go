@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestOddValues writes into each value of values.yaml what somebody may write there by mistake. What comes of it are objects
-// that Kubernetes can read, or a refusal in the words of the schema or of the chart.
+// TestOddValues sets each value in values.yaml to plausible mistakes. The result must be objects
+// that Kubernetes can decode, or an error message from the schema or the chart.
 func TestOddValues(t *testing.T) {
 	odd := []any{nil, "", `no: "word" # {{é}}`, "1e3", true, false, 0, 1000000.0, []any{}, map[string]any{}}
 	var stream bytes.Buffer
@@ -39,7 +39,7 @@ func TestOddValues(t *testing.T) {
 	}
 }
 
-// paths are those of all values of a schema, and of what they are in.
+// paths returns the paths of all values in a schema, including their parents.
 func paths(schema map[string]any) (all [][]string) {
 	for name, inner := range fixed(schema) {
 		all = append(all, []string{name})
@@ -50,7 +50,7 @@ func paths(schema map[string]any) (all [][]string) {
 	return all
 }
 
-// at are values with one at a path.
+// at returns values with only path set.
 func at(path []string, value any) values {
 	for _, name := range slices.Backward(path) {
 		value = values{name: value}
@@ -60,7 +60,7 @@ func at(path []string, value any) values {
 
 var ownWords = regexp.MustCompile(`execution error at \([^)]+\): [^<]+$`)
 
-// inPlainWords reports whether an error is for those who write values, and not for those who write templates.
+// inPlainWords reports whether an error is written for chart users rather than template authors.
 func inPlainWords(err error) bool {
 	return strings.Contains(err.Error(), "schema") || ownWords.MatchString(err.Error())
 }

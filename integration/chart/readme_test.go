@@ -11,8 +11,8 @@ import (
 
 var update = flag.Bool("update", false, "write the chart's README")
 
-// TestReadmeIsCurrent: the chart's README is what helm-docs makes of its
-// template and of values.yaml, in which every value is explained.
+// TestReadmeIsCurrent checks that the chart's README matches what helm-docs generates from its
+// template and values.yaml, and that every value is documented.
 func TestReadmeIsCurrent(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"Chart.yaml", "values.yaml", "README.md.gotmpl"} {
@@ -56,8 +56,8 @@ func TestReadmeIsCurrent(t *testing.T) {
 	}
 }
 
-// TestSchemaKnowsEveryValue: what values.yaml has can be set, and what the
-// schema has is in values.yaml, but for what a parent chart brings.
+// TestSchemaKnowsEveryValue checks that values.yaml and the schema list the same values, except for
+// those a parent chart supplies.
 func TestSchemaKnowsEveryValue(t *testing.T) {
 	compare(t, "", readChart(t, "values.yaml"), readChart(t, "values.schema.json"))
 }
@@ -72,7 +72,7 @@ func readChart(t *testing.T, name string) values {
 	return parse(t, string(text))
 }
 
-// fixed are the values that something has; none if it is a map of the user's, or an object of Kubernetes.
+// fixed returns a schema's properties, or none for a free-form map or a Kubernetes object.
 func fixed(schema map[string]any) map[string]any {
 	properties, _ := schema["properties"].(map[string]any)
 	if schema["additionalProperties"] != false {

@@ -6,11 +6,10 @@ import (
 	"strings"
 )
 
-// A model of a restart: how often does a client reconnect, and how evenly are
-// the clients spread in the end? It knows what Kubernetes does to the pods, and
-// when; a client whose socket is closed comes back at any pod that the Service
-// has at that moment, each with the same probability. Shares are expected
-// values, so the model draws nothing.
+// This file models a restart to estimate how often a client reconnects and how evenly clients end
+// up spread. The input is what Kubernetes does to the pods, and when. A client whose socket is
+// closed reconnects with equal probability to any pod then in the Service. Shares are expected
+// values, so the model is deterministic.
 
 // event is what happens to a pod, at a time in seconds.
 type event struct {
@@ -22,20 +21,20 @@ type event struct {
 type what int
 
 const (
-	ready  what = iota // the Service has it from now on
-	leaves             // the Service has it no more
+	ready  what = iota // added to the Service
+	leaves             // removed from the Service
 	closes             // it closes its sockets
 )
 
-// outcome is what a restart comes to.
+// outcome is the result of a restart.
 type outcome struct {
-	reconnects float64 // of a client, on average
-	most       float64 // clients of the fullest pod, in shares of an even spread
-	least      float64 // of the emptiest
+	reconnects float64 // average per client
+	most       float64 // clients on the fullest pod, relative to an even spread
+	least      float64 // the same for the emptiest pod
 }
 
-// play lets events happen to a cluster of n pods, numbered from 0, with clients
-// spread evenly. Pods with other numbers are new.
+// play applies events to a cluster of n pods, numbered from 0, with clients spread evenly. Pods
+// with other numbers are new.
 func play(n int, events []event) outcome {
 	clients, inService := map[int]float64{}, map[int]bool{}
 	for pod := range n {
@@ -72,7 +71,7 @@ func play(n int, events []event) outcome {
 	return outcome{moved / float64(n), slices.Max(shares), slices.Min(shares)}
 }
 
-// What the chart sets, and what a start and a drain take, in seconds.
+// The chart's settings and the durations of a start and a drain, in seconds.
 const (
 	minReady = 10
 	preStop  = 10
@@ -80,9 +79,8 @@ const (
 	drain    = 5
 )
 
-// surge is the chart's Deployment: all new pods at once. The last of them is
-// ready some seconds after the first. Each one that has been ready for minReady
-// lets an old one end.
+// surge is the chart's Deployment: all new pods start at once, and the last is ready stagger
+// seconds after the first. An old pod terminates whenever a new one has been ready for minReady.
 func surge(n int, stagger float64) []event {
 	var events []event
 	for i := range n {
@@ -95,8 +93,8 @@ func surge(n int, stagger float64) []event {
 	return events
 }
 
-// surgeByOne is a Deployment with maxSurge 1: the next new pod starts when an
-// old one is told to end.
+// surgeByOne is a Deployment with maxSurge 1: the next new pod starts when an old one begins
+// terminating.
 func surgeByOne(n int) []event {
 	var events []event
 	at := 0.0
@@ -109,8 +107,8 @@ func surgeByOne(n int) []event {
 	return events
 }
 
-// inPlace is a StatefulSet: one pod after the other, from the last to the first,
-// ends before it comes back.
+// inPlace is a StatefulSet: pods restart one at a time, last to first, and each exits before its
+// replacement starts.
 func inPlace(n int) []event {
 	var events []event
 	at := 0.0
@@ -123,7 +121,7 @@ func inPlace(n int) []event {
 	return events
 }
 
-// table is what the model says, as the chart's README has it.
+// table formats the model's results for the chart's README.
 func table() string {
 	var b strings.Builder
 	b.WriteString("| | nodes | reconnects a client | fullest node | emptiest node |\n|---|--:|--:|--:|--:|\n")

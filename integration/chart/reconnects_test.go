@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// TestReconnects checks the model by hand, and what the chart relies on.
+// TestReconnects checks the model against a hand calculation, and the results that the chart relies
+// on.
 func TestReconnects(t *testing.T) {
-	// Three pods one after the other: a third moves to two pods, then half of
-	// all, then three quarters.
+	// Three pods restart in turn: a third of the clients move, then half, then three quarters.
 	by := 1.0/3 + 1.0/2 + 3.0/4
 	if got := play(3, inPlace(3)); math.Abs(got.reconnects-by) > 1e-9 || got.least != 0 || math.Abs(got.most-3*5.0/8) > 1e-9 {
 		t.Errorf("a StatefulSet of three: %+v, want %f reconnects, an empty pod, and one with 5/8 of all", got, by)

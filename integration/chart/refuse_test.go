@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// plain are values that are enough.
+// plain is a minimal set of valid values.
 const plain = "{auth: {existingSecret: weft-auth}, redis: {existingSecret: weft-redis}, gossip: {existingSecret: weft-gossip}}"
 
-// TestRefusesWithASentence lists what does not fit together, and what is said.
+// TestRefusesWithASentence lists invalid combinations and their error messages.
 func TestRefusesWithASentence(t *testing.T) {
 	for name, c := range map[string]struct{ values, want string }{
 		"nobody may connect":    {"{auth: {existingSecret: ''}}", `kubectl create secret generic weft-auth --namespace rooms --from-literal=jwt-secret="$(openssl rand -base64 32)"`},
@@ -60,7 +60,7 @@ func TestRefusesWithASentence(t *testing.T) {
 	}
 }
 
-// TestSchemaRefuses lists what the schema refuses, by the place that it names.
+// TestSchemaRefuses lists values that the schema rejects, with the location that the error names.
 func TestSchemaRefuses(t *testing.T) {
 	for bad, place := range map[string]string{
 		"{replicas: 3}":                                   "'replicas'",
@@ -94,10 +94,10 @@ func TestSchemaRefuses(t *testing.T) {
 		"{extraEnv: {A: b}}":                              "/extraEnv",
 		"{serviceMonitor: true}":                          "/serviceMonitor",
 		"{podLabels: {a: 1}}":                             "/podLabels/a",
-		"{fullnameOverride: weft.prod}":                   "/fullnameOverride", // no Service may be called so
+		"{fullnameOverride: weft.prod}":                   "/fullnameOverride", // not a valid Service name
 		"{fullnameOverride: 2weft}":                       "/fullnameOverride",
 		"{nameOverride: my.weft}":                         "/nameOverride",
-		"{redis: null}":                                   "'redis'", // nothing but comments below it
+		"{redis: null}":                                   "'redis'", // a key with only comments under it
 		"{service: {port: null}}":                         "'port'",
 		"{extraEnv: [{name: A, value: [b]}]}":             "/extraEnv/0/value",
 	} {

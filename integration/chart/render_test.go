@@ -40,7 +40,7 @@ func parse(t *testing.T, text string) values {
 	return v
 }
 
-// merge puts values over each other; the last one wins.
+// merge overlays values; the last one wins.
 func merge(all ...values) values {
 	sum := values{}
 	for _, v := range all {
@@ -56,9 +56,9 @@ func merge(all ...values) values {
 	return sum
 }
 
-// rendering is what `helm install` would make of values.
+// rendering is the output of `helm install` for a set of values.
 type rendering struct {
-	objects []object // of the release, and the pods of `helm test`
+	objects []object // including the `helm test` pods
 	notes   string
 }
 
@@ -115,7 +115,7 @@ func mustInstall(t *testing.T, v values) rendering {
 	return r
 }
 
-// all are the objects of a kind.
+// all returns the objects of a kind.
 func all[T any](t *testing.T, r rendering, kind string) []T {
 	t.Helper()
 	var found []T
@@ -132,7 +132,7 @@ func all[T any](t *testing.T, r rendering, kind string) []T {
 	return found
 }
 
-// one is the only object of a kind, or the one with the name, if that is given.
+// one returns the only object of a kind, or the named one if a name is given.
 func one[T any](t *testing.T, r rendering, kind string, name ...string) T {
 	t.Helper()
 	var found []object
@@ -160,7 +160,7 @@ func (r rendering) stream() []byte {
 	return b.Bytes()
 }
 
-// env is a variable of a container; "" if it is not there.
+// env returns a container's environment variable, or "" if unset.
 func env(c core.Container, name string) string {
 	for _, e := range c.Env {
 		if e.Name == name {
@@ -173,7 +173,7 @@ func env(c core.Container, name string) string {
 	return ""
 }
 
-// ciValues are the files of values that come with the chart.
+// ciValues returns the values files that ship with the chart.
 func ciValues(t *testing.T) map[string]values {
 	t.Helper()
 	files, err := filepath.Glob(chartDir + "/ci/*.yaml")

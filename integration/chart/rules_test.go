@@ -21,7 +21,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// checkRules holds a rendering to what is true of every one.
+// checkRules checks the rules that apply to every rendering.
 func checkRules(t *testing.T, r rendering) {
 	t.Helper()
 	pods := podsOf(t, r)
@@ -34,7 +34,7 @@ func checkRules(t *testing.T, r rendering) {
 	checkMeta(t, r)
 }
 
-// podsOf are the pods that a rendering makes, by their component.
+// podsOf returns a rendering's pods by component.
 func podsOf(t *testing.T, r rendering) map[string]core.PodTemplateSpec {
 	t.Helper()
 	pods := map[string]core.PodTemplateSpec{}
@@ -80,14 +80,15 @@ func checkMounts(t *testing.T, spec core.PodSpec, claims []core.PersistentVolume
 				t.Errorf("%s mounts %s, which is no volume", c.Name, m.Name)
 			}
 		}
-		// Weft's image starts by itself, and the official one of Redis by a shell script.
+		// Weft's image runs its binary directly. The official Redis image starts through a shell
+		// script.
 		if want := map[string][]string{"redis": {"redis-server"}}[c.Name]; !slices.Equal(c.Command, want) {
 			t.Errorf("%s has the command %q, want %q: its image need have no shell", c.Name, c.Command, want)
 		}
 	}
 }
 
-// checkServer is about how a node starts, is probed, and ends.
+// checkServer checks a node's startup, probes and shutdown.
 func checkServer(t *testing.T, r rendering, pod core.PodTemplateSpec) {
 	t.Helper()
 	weft := pod.Spec.Containers[0]
@@ -136,7 +137,7 @@ func seconds(t *testing.T, duration string) int64 {
 	return int64(d / time.Second)
 }
 
-// settings is the file of settings.
+// settings returns the contents of the settings file.
 func settings(t *testing.T, r rendering) map[string]string {
 	t.Helper()
 	config := one[core.ConfigMap](t, r, "ConfigMap", serverName(t, r))
@@ -153,7 +154,7 @@ func settings(t *testing.T, r rendering) map[string]string {
 	return texts
 }
 
-// serverName is the full name, which the workload has.
+// serverName returns the full name, taken from the workload.
 func serverName(t *testing.T, r rendering) string {
 	t.Helper()
 	for _, o := range r.objects {
@@ -165,8 +166,8 @@ func serverName(t *testing.T, r rendering) string {
 	return ""
 }
 
-// checkSecurity holds every pod to the restricted standard, and to what else
-// keeps one from changing its image.
+// checkSecurity checks that every pod meets the restricted Pod Security Standard and cannot modify
+// its image's files.
 func checkSecurity(t *testing.T, pods map[string]core.PodTemplateSpec) {
 	t.Helper()
 	evaluator, err := securitypolicy.NewEvaluator(securitypolicy.DefaultChecks(), nil)
@@ -193,8 +194,8 @@ func checkSecurity(t *testing.T, pods map[string]core.PodTemplateSpec) {
 	}
 }
 
-// checkSelectors makes sure that Services, budgets and autoscalers are about the
-// pods that they mean, and that ports have their numbers from one place.
+// checkSelectors checks that Services, budgets and autoscalers select the intended pods, and that
+// port numbers are defined in one place.
 func checkSelectors(t *testing.T, r rendering, pods map[string]core.PodTemplateSpec) {
 	t.Helper()
 	services := map[string]core.Service{}
@@ -266,7 +267,7 @@ func selects(s *meta.LabelSelector, of map[string]string) bool {
 	return err == nil && selector.Matches(labels.Set(of))
 }
 
-// checkPolicies makes sure that a NetworkPolicy opens ports that there are.
+// checkPolicies checks that a NetworkPolicy opens only ports that exist.
 func checkPolicies(t *testing.T, r rendering) {
 	t.Helper()
 	for _, p := range all[networking.NetworkPolicy](t, r, "NetworkPolicy") {
@@ -307,8 +308,8 @@ func checkDisruption(t *testing.T, r rendering) {
 	}
 }
 
-// checkSecrets makes sure that the chart makes no Secret but the embedded
-// Redis's, and that nothing secret is anywhere else.
+// checkSecrets checks that the chart creates a Secret only for the embedded Redis, and that no
+// secret appears elsewhere.
 func checkSecrets(t *testing.T, r rendering) {
 	t.Helper()
 	embedded := false
@@ -337,8 +338,7 @@ func checkSecrets(t *testing.T, r rendering) {
 	}
 }
 
-// checkMeta makes sure that everything is labelled, fits, and is where the
-// release is.
+// checkMeta checks every object's labels, length limits and namespace.
 func checkMeta(t *testing.T, r rendering) {
 	t.Helper()
 	seen := map[string]bool{}
@@ -351,7 +351,7 @@ func checkMeta(t *testing.T, r rendering) {
 			t.Errorf("%s has a long name", o)
 		}
 		if strings.HasSuffix(o.Metadata.Name, "-extra") || strings.HasSuffix(o.Metadata.Name, "-text") {
-			continue // extraObjects are as the user writes them
+			continue // extraObjects are passed through
 		}
 		if o.Metadata.Namespace != namespace {
 			t.Errorf("%s is in the namespace %q", o, o.Metadata.Namespace)

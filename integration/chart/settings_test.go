@@ -11,9 +11,8 @@ import (
 	core "k8s.io/api/core/v1"
 )
 
-// TestWeftTakesItsSettings gives what a pod would have to the weft of this
-// repository: it must know every variable and every setting, and find that they
-// fit together.
+// TestWeftTakesItsSettings passes a pod's configuration to this repository's weft, which must
+// recognize every variable and setting and accept the combination.
 func TestWeftTakesItsSettings(t *testing.T) {
 	weft := buildWeft(t)
 	check := func(name string, v values) {
@@ -42,8 +41,7 @@ func TestWeftTakesItsSettings(t *testing.T) {
 	}
 }
 
-// TestCanaryIsACommand gives the arguments of the test's pod to the weft of this
-// repository, which must not find them wrong.
+// TestCanaryIsACommand checks that this repository's weft accepts the test pod's arguments.
 func TestCanaryIsACommand(t *testing.T) {
 	weft := buildWeft(t)
 	for name, a := range authorizers {
@@ -58,7 +56,7 @@ func TestCanaryIsACommand(t *testing.T) {
 		mount(t, r, pod, root)
 		var args []string
 		for _, arg := range pod.Containers[0].Args {
-			// Nobody is there, and nobody is asked.
+			// Use an address that has no listener and needs no DNS lookup.
 			arg = strings.ReplaceAll(arg, fullname+".rooms.svc:80", "127.0.0.1:1")
 			arg = strings.ReplaceAll(arg, fullname+"-gossip.rooms.svc:8080", "127.0.0.1:1")
 			args = append(args, strings.ReplaceAll(arg, "/etc/weft", root))
@@ -83,7 +81,7 @@ func buildWeft(t *testing.T) string {
 	return program
 }
 
-// samples are the contents of Secrets, by the beginning of their key's name.
+// samples holds Secret contents by key prefix.
 var samples = map[string]string{
 	"jwt-secret": "0123456789abcdef0123456789abcdef\nfedcba9876543210fedcba9876543210\n",
 	"gossip-key": "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n",
@@ -94,7 +92,7 @@ var samples = map[string]string{
 	"webhooks":   "- {url: 'https://app.example.com/hook', secret: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3}\n",
 }
 
-// mount makes below root what the kubelet makes of a pod's volumes.
+// mount lays out a pod's volumes under root, as the kubelet would.
 func mount(t *testing.T, r rendering, pod core.PodSpec, root string) {
 	t.Helper()
 	write := func(volume, name, text string) {
@@ -130,7 +128,7 @@ func mount(t *testing.T, r rendering, pod core.PodSpec, root string) {
 	}
 }
 
-// environ are a container's variables as the kubelet fills them in.
+// environ returns a container's environment as the kubelet would expand it.
 func environ(c core.Container, root string) []string {
 	var pairs []string
 	for _, e := range c.Env {
@@ -143,7 +141,7 @@ func environ(c core.Container, root string) []string {
 	return pairs
 }
 
-// certificate is one that nobody uses.
+// certificate is a dummy.
 const certificate = `-----BEGIN CERTIFICATE-----
 MIIBjzCCATWgAwIBAgIUWy2M2bjgKhbda/6cLOU6irEoIB4wCgYIKoZIzj0EAwIw
 HDEaMBgGA1UEAwwRcmVkaXMuZXhhbXBsZS5jb20wIBcNMjYxMTI1MjIxNjI4WhgP

@@ -1,6 +1,6 @@
-// Command cluster runs a Redis, three nodes of Weft and a load balancer on this machine, and prints
-// where the playground is. What ends, or is killed to see what happens, is started again after some
-// seconds. An interrupt ends everything.
+// Command cluster runs Redis, three Weft nodes and a load balancer locally, and prints the
+// playground's URL. A process that exits, or is killed as an experiment, is restarted after a few
+// seconds. An interrupt stops everything.
 //
 //	make cluster
 //	go run ./cluster --weft ../bin/weft --listen 127.0.0.1:8080
@@ -47,7 +47,7 @@ func run(ctx context.Context, args []string) error {
 	if c.Dir, err = os.MkdirTemp("", "weft-cluster-"); err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(c.Dir) }() // the system tidies up what is left
+	defer func() { _ = os.RemoveAll(c.Dir) }() // the OS removes any leftovers
 	x, err := local.Start(ctx, c)
 	if ctx.Err() != nil {
 		return nil
@@ -71,7 +71,7 @@ func run(ctx context.Context, args []string) error {
 	return nil
 }
 
-// keep starts a program again whenever it ends.
+// keep restarts a program whenever it exits.
 func keep(ctx context.Context, p *local.Program, again time.Duration) {
 	for {
 		select {

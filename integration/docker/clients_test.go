@@ -11,13 +11,13 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// clients is a script of clients/ under Node.
+// clients is a script from clients/ running under Node.
 type clients struct {
 	*program.Script
-	ctx context.Context // ends when they must have ended
+	ctx context.Context // the script's deadline
 }
 
-// startClients runs a script under Node. It is ended when the test ends, and every wait for it after limit.
+// startClients runs a script under Node until the test ends. All waits for it time out after limit.
 func startClients(t testing.TB, limit time.Duration, script string, env ...string) *clients {
 	t.Helper()
 	node, err := exec.LookPath("node")
@@ -28,7 +28,7 @@ func startClients(t testing.TB, limit time.Duration, script string, env ...strin
 		t.Fatal("the npm packages in integration/node are not installed: run `make test-deps`")
 	}
 	cmd := exec.Command(node, script)
-	// Its library wants a binary to start; here the servers run already.
+	// The script's library expects a binary to start, but the servers are already running.
 	cmd.Env = program.Environment(append(env, "WEFT_BIN=none")...)
 	s, err := program.StartScript(script, cmd)
 	if err != nil {
@@ -45,7 +45,7 @@ func startClients(t testing.TB, limit time.Duration, script string, env ...strin
 	return &clients{s, ctx}
 }
 
-// say tells a word and waits until it comes back. It returns the line that came before.
+// say sends a word, waits for its echo, and returns the preceding line.
 func (c *clients) say(t testing.TB, word string) (answer string) {
 	t.Helper()
 	answer, err := c.Say(c.ctx, word)
@@ -55,7 +55,7 @@ func (c *clients) say(t testing.TB, word string) (answer string) {
 	return answer
 }
 
-// stats has the clients say what they have noticed so far.
+// stats fetches the clients' statistics so far.
 func (c *clients) stats(t testing.TB, into any) {
 	t.Helper()
 	if answer := c.say(t, "stats"); json.Unmarshal([]byte(answer), into) != nil {
@@ -63,7 +63,8 @@ func (c *clients) stats(t testing.TB, into any) {
 	}
 }
 
-// end waits for the end of the process, which must be under way, and fails the test unless it is in order.
+// end waits for the process, which must already be exiting, and fails the test unless it exits
+// cleanly.
 func (c *clients) end(t testing.TB) {
 	t.Helper()
 	err := c.End(c.ctx)

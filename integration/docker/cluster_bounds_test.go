@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/cluster"
 )
 
-// What waits is bounded everywhere, and beyond the bounds nobody loses an edit:
-// reading stops, or sockets close and their clients come back.
+// Every queue is bounded, and hitting a bound loses no edits: reading stops, or sockets close and
+// their clients reconnect.
 func TestClusterBounds(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
@@ -24,7 +24,7 @@ func TestClusterBounds(t *testing.T) {
 	}
 }
 
-// Redis that is away stops a session's reading at its bound; then nothing is lost.
+// While Redis is down, a session stops reading at its bound and loses nothing.
 func TestClusterReadingStopsWhileRedisIsAway(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
@@ -62,7 +62,7 @@ func TestClusterReadingStopsWhileRedisIsAway(t *testing.T) {
 	if n := p.count(`"ack"`); n > 0 {
 		t.Errorf("%d acks without Redis", n)
 	}
-	time.Sleep(3 * time.Second) // the lease, and what was under way, are over
+	time.Sleep(3 * time.Second) // outlast the lease and in-flight calls
 	server.Unpause(t)
 	<-done
 	p.gets(fmt.Sprintf(`"ack","messageId":"m%d"`, edits-1))
@@ -77,8 +77,7 @@ func TestClusterReadingStopsWhileRedisIsAway(t *testing.T) {
 	}
 }
 
-// A message nearly as large as its log may be goes in although others write all
-// the time.
+// A message close to the log's size limit is appended even while others write continuously.
 func testLargeMessageAmongSmallOnes(c *nodes) {
 	bound := func(config *cluster.Config) { config.MaxLogBytes = 1 << 20 }
 	a := c.join("a", bound)
@@ -107,8 +106,8 @@ func testLargeMessageAmongSmallOnes(c *nodes) {
 	large.gets(`"messageId":"large"`)
 }
 
-// A node that does not read what it is told loses it, and notices: its sockets
-// close with 1013, and who comes back has everything.
+// A node that does not read its stream loses outputs and detects the loss. Its sockets close with
+// 1013, and reconnecting clients get everything.
 func testUnreadStream(c *nodes) {
 	bound := func(config *cluster.Config) { config.MaxOutBytes = 200 << 10 }
 	a := c.join("a", bound)
@@ -141,13 +140,13 @@ func testUnreadStream(c *nodes) {
 	for i := range 3000 {
 		writer.say(fmt.Sprintf(`{"type":"patch","messageId":"m%d","documentPatches":[{"k%d":{"_exists":true,"x":%q}}]}`, i, i, long))
 	}
-	writer.gets(`"messageId":"m2999"`) // whom the node that does not read is no matter of
+	writer.gets(`"messageId":"m2999"`) // unaffected by the stalled node
 	waitFor(c, "all that is told to be in the stream, or cut off", func() bool {
 		meta, err := c.db.HMGet(c.Context(), c.key("n:{%s}:meta", b.Stats().Node), "put").Result()
 		put, _ := strconv.Atoi(fmt.Sprint(meta[0]))
 		return err == nil && put > 3_000_000
 	})
-	// One entry goes in whatever it has, and that is at most 1 MiB.
+	// One entry is always admitted regardless of its size, which is at most 1 MiB.
 	memory, err := c.db.MemoryUsage(c.Context(), c.key("n:{%s}:out", b.Stats().Node)).Result()
 	if err != nil || memory > 1400<<10 {
 		c.Errorf("the stream takes %d bytes, %v", memory, err)

@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Redis that was emptied while the owners live gets everything from them.
+// If Redis is flushed while the owners are alive, they restore everything.
 func TestClusterRedisIsEmptied(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
@@ -37,7 +37,7 @@ func TestClusterRedisIsEmptied(t *testing.T) {
 			t.Errorf("%v", got)
 		}
 	}
-	// It is in Redis again, and not in the owner's memory alone.
+	// The room is back in Redis, not just in the owner's memory.
 	if err := c.leave(a); err != nil {
 		t.Error(err)
 	}
@@ -46,8 +46,8 @@ func TestClusterRedisIsEmptied(t *testing.T) {
 	}
 }
 
-// Redis comes back without its last entries, of a room in which nothing happens
-// any more. Its owner, who knows them, hands over nothing but all of it.
+// Redis comes back without the last entries of a quiet room. The owner still has them and must hand
+// over the complete room.
 func TestClusterLostTailOfAQuietRoom(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
@@ -58,7 +58,7 @@ func TestClusterLostTailOfAQuietRoom(t *testing.T) {
 	for i := range 5 {
 		p.drawn(fmt.Sprint("k", i))
 	}
-	time.Sleep(3500 * time.Millisecond) // until readers take it for quiet
+	time.Sleep(3500 * time.Millisecond) // until readers consider it quiet
 	number := partitionOf(roomID)
 	entries, err := c.db.XRange(t.Context(), c.key("{p%d}:log", number), "-", "+").Result()
 	if err != nil || len(entries) < 5 {
@@ -89,8 +89,8 @@ func TestClusterLostTailOfAQuietRoom(t *testing.T) {
 	}
 }
 
-// A node that is cut off from Redis for long is taken for dead: its clients have
-// left, and when it is back it begins anew.
+// A node cut off from Redis for long is declared dead and loses its clients. It returns as a new
+// incarnation.
 func TestClusterNodeIsCutOff(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
@@ -119,7 +119,7 @@ func TestClusterNodeIsCutOff(t *testing.T) {
 	pa.gets(`{"type":"patch","clientId":"pb","ephemeralPatches":[{"pb/cursor":{"_exists":false}}]}`)
 	pa.gets(`{"type":"clientCount","count":1}`)
 	pa.isOpen()
-	if pb.count(`"later"`) != 0 { // what others tell it by their links it may pass on
+	if pb.count(`"later"`) != 0 { // it may still forward what arrives over links
 		t.Errorf("the node that is cut off tells %q", pb.all())
 	}
 	wire.Mend()
@@ -133,7 +133,7 @@ func TestClusterNodeIsCutOff(t *testing.T) {
 	pa.isOpen()
 }
 
-// A node that has to begin anew and cannot, since Redis is away, can leave.
+// A node can leave while a Redis outage keeps it from starting a new incarnation.
 func TestClusterLeaveWhileBeginningAnew(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
@@ -148,12 +148,12 @@ func TestClusterLeaveWhileBeginningAnew(t *testing.T) {
 	}
 	p.isClosed(1012)
 	wire.Cut()
-	time.Sleep(200 * time.Millisecond) // wherever it is
+	time.Sleep(200 * time.Millisecond) // any stage will do
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	_ = a.Leave(ctx, protocol.CloseRestart)         // Redis hears nothing of it
-	if d := time.Since(began); d > 25*time.Second { // all the time that it has, and little more
+	_ = a.Leave(ctx, protocol.CloseRestart)         // cannot reach Redis
+	if d := time.Since(began); d > 25*time.Second { // the timeout plus some slack
 		t.Errorf("it took %v", d)
 	}
 	if _, err := a.Connect(t.Context(), "room", room.ConnectOptions{Client: "x", Socket: p}); err == nil {
@@ -161,7 +161,7 @@ func TestClusterLeaveWhileBeginningAnew(t *testing.T) {
 	}
 }
 
-// An authorizer that never returns keeps no node from leaving.
+// An authorizer that never returns does not keep a node from leaving.
 func TestClusterLeaveBesideAnAuthorizerThatHangs(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
@@ -190,7 +190,7 @@ func TestClusterLeaveBesideAnAuthorizerThatHangs(t *testing.T) {
 	}
 }
 
-// What a node had in Redis and in its process is gone when it has left.
+// A node that has left leaks nothing in Redis or in its process.
 func TestClusterLeavesNothingBehind(t *testing.T) {
 	server := startRedis(t)
 	c := newNodes(t, server)
@@ -213,7 +213,7 @@ func TestClusterLeavesNothingBehind(t *testing.T) {
 	left := 0
 	waitFor(t, "goroutines to end", func() bool {
 		left = runtime.NumGoroutine() - goroutines
-		return left <= 5 // of the test's own connection
+		return left <= 5 // allow for the test's own connection
 	})
 	iter := c.db.Scan(t.Context(), 0, c.key("n:*"), 1000).Iterator()
 	for iter.Next(t.Context()) {

@@ -16,7 +16,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// What holds of a room on one node holds of it on several.
+// A room behaves the same on several nodes as on one.
 func TestClusterRooms(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
@@ -63,7 +63,7 @@ func testClusterPresence(c *nodes) {
 	alice.gets(`{"type":"patch","clientId":"bob","ephemeralPatches":[{"bob/cursor":{"_exists":false}}]}`)
 	alice.gets(`{"type":"clientCount","count":1}`)
 
-	// A whole node goes, with the owner of the room or without.
+	// A whole node leaves, in this case the room's owner.
 	carol := c.visit(b, roomID, "carol")
 	carol.enter(0)
 	carol.point("everywhere")
@@ -81,8 +81,8 @@ func testClusterPresence(c *nodes) {
 	dave.gets(`"at":"everywhere"`)
 }
 
-// What the room applied before a session's edit reaches it before the ack, and
-// everybody sees every timestamp once and in order.
+// Changes applied before a session's edit reach it before the ack, and every client sees every
+// timestamp once and in order.
 func testClusterOrder(c *nodes) {
 	a, b, roomID := c.pair(nil)
 	d := c.join("d", nil)
@@ -249,7 +249,7 @@ func testClusterTokenRefresh(c *nodes) {
 	waitFor(c, "the authorizer that does not decide to be asked again", func() bool { return asked.Load() > 1 })
 	slow.isOpen() // until its grant expires
 	good.isOpen()
-	// Tokens are in nobody's hands but the authorizer's.
+	// Only the authorizer sees tokens.
 	iter := c.db.Scan(c.Context(), 0, c.key("*"), 1000).Iterator()
 	keys := 0
 	for iter.Next(c.Context()) {
@@ -280,7 +280,7 @@ func testClusterRoomFull(c *nodes) {
 	first.isOpen()
 }
 
-// A room that nobody is in leaves memory, and Redis has it until it is used again.
+// An empty room is unloaded and stays in Redis until it is used again.
 func testClusterIdleRooms(c *nodes) {
 	a, b, roomID := c.pair(func(config *cluster.Config) { config.RoomIdleTimeout = 100 * time.Millisecond })
 	p := c.visit(b, roomID, "p")
@@ -323,8 +323,8 @@ func testClusterOddNames(c *nodes) {
 	}
 }
 
-// Two nodes that have the same name by mistake: the later one owns, and both
-// serve their sockets.
+// If two nodes accidentally share a name, the later one owns the partitions and both serve their
+// sockets.
 func testClusterSameName(c *nodes) {
 	a := c.join("same", nil)
 	pa := c.visit(a, "room", "pa")
@@ -344,7 +344,7 @@ func testClusterSameName(c *nodes) {
 	pa.isOpen()
 }
 
-// A client that has seen more than the room has is asked for it.
+// A client that is ahead of the room is asked to resync.
 func testClusterResync(c *nodes) {
 	a, b, roomID := c.pair(nil)
 	_ = a
@@ -355,8 +355,8 @@ func testClusterResync(c *nodes) {
 	p.isOpen()
 }
 
-// A room whose checkpoint cannot be read stays closed, and does not begin empty;
-// its neighbours go on.
+// A room with an unreadable checkpoint stays closed instead of starting empty. Other rooms are
+// unaffected.
 func testClusterUnreadableCheckpoint(c *nodes) {
 	a, b, roomID := c.pair(func(config *cluster.Config) { config.RoomIdleTimeout = 100 * time.Millisecond })
 	p := c.visit(b, roomID, "p")
@@ -387,7 +387,7 @@ func testClusterUnreadableCheckpoint(c *nodes) {
 	}
 }
 
-// All nodes go at once, and others begin with what Redis has.
+// All nodes leave at once, and new nodes start from the state in Redis.
 func testClusterAllAtOnce(c *nodes) {
 	a, b, roomID := c.pair(nil)
 	list := []*person{c.visit(a, roomID, "pa"), c.visit(b, roomID, "pb")}
@@ -399,7 +399,7 @@ func testClusterAllAtOnce(c *nodes) {
 	for _, n := range []*cluster.Node{a, b} {
 		all.Go(func() {
 			if err := c.leave(n); err != nil {
-				c.Log(err) // whoever is last may find nobody to tell
+				c.Log(err) // the last node may have no peer left
 			}
 		})
 	}

@@ -9,8 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster"
 )
 
-// What the nodes tell each other goes through streams in Redis, which have
-// bounds and may be read late.
+// Nodes communicate through Redis streams, which are bounded and may be read late.
 func TestClusterStreams(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
@@ -23,8 +22,8 @@ func TestClusterStreams(t *testing.T) {
 	}
 }
 
-// A node that takes a partition over speaks to its own sockets the short way. What
-// the owner before it has told them is still in the node's stream, and comes first.
+// A node that takes over a partition sends to its own sockets directly. Outputs of the previous
+// owner that are still in the node's stream must arrive first.
 func testOwnerChangesWhileTheStreamWaits(c *nodes) {
 	a := c.join("a", nil)
 	b := c.join("b", nil)
@@ -72,7 +71,7 @@ func testOwnerChangesWhileTheStreamWaits(c *nodes) {
 			thirds <- third
 		}
 	}()
-	time.Sleep(200 * time.Millisecond) // it may have come in, or wait; both is right
+	time.Sleep(200 * time.Millisecond) // it may have joined or be waiting; either is fine
 	close(let)
 	third := <-thirds
 	if third == nil {
@@ -91,8 +90,8 @@ func testOwnerChangesWhileTheStreamWaits(c *nodes) {
 	reader.isOpen()
 }
 
-// A diff that is larger than an entry goes in parts, to several clients at once,
-// and more of it than the stream of a node may have.
+// A diff larger than an entry is sent in parts. Several clients get one at once, and the total
+// exceeds the limit of the node's stream.
 func testLargeDiffs(c *nodes) {
 	bound := func(config *cluster.Config) { config.MaxOutBytes = 16 << 20 }
 	a := c.join("a", bound)
@@ -122,14 +121,14 @@ func testLargeDiffs(c *nodes) {
 	writer.isOpen()
 }
 
-// emptyBatch is an entry of a log that says nothing, of an edge, in a version of the format; more is what that
-// has more than the first.
+// emptyBatch encodes an empty batch from edge in the given format version. more holds the fields
+// added since the first version.
 func emptyBatch(version byte, edge string, more ...string) string {
 	return string(version) + strings.Join(more, "") + string(rune(len(edge))) + edge + strings.Repeat("\x00", 6)
 }
 
-// Edits that come while their room is still being loaded, in more reads than its
-// owner queues, are all applied.
+// All edits that arrive while their room is loading are applied, even if they span more reads than
+// the owner queues.
 func testSlowRoom(c *nodes) {
 	a := c.join("a", nil)
 	writer := c.visit(a, "slow", "writer")
@@ -147,7 +146,7 @@ func testSlowRoom(c *nodes) {
 	writer.mu.Unlock()
 	other := c.visit(a, "slow", "other") // its clientCount blocks the owner
 	<-blocked
-	// Each as an entry of its own, which nobody at this node appends meanwhile.
+	// Append each as a separate entry. The node appends nothing meanwhile.
 	log := c.key("{p%d}:log", partitionOf("slow"))
 	last, err := c.db.HGet(c.Context(), c.key("{p%d}:meta", partitionOf("slow")), "last").Result()
 	if err != nil {
@@ -159,7 +158,7 @@ func testSlowRoom(c *nodes) {
 			c.Fatal(err)
 		}
 		last = id
-		time.Sleep(5 * time.Millisecond) // so that the owner reads it by itself
+		time.Sleep(5 * time.Millisecond) // so that the owner reads each separately
 	}
 	if err := c.db.HSet(c.Context(), c.key("{p%d}:meta", partitionOf("slow")), "last", last).Err(); err != nil {
 		c.Fatal(err)

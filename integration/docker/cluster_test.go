@@ -19,8 +19,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// nodes are several nodes of a cluster in this process, which share a Redis.
-// Their sockets are fakes, so that every frame can be looked at.
+// nodes is an in-process cluster that shares a Redis. Its sockets are fakes, so that every frame
+// can be inspected.
 type nodes struct {
 	testing.TB
 	url    string
@@ -29,14 +29,14 @@ type nodes struct {
 	gossip []string
 }
 
-// newNodes begins a cluster of no nodes in a Redis, under a prefix of its own.
+// newNodes returns an empty cluster with its own key prefix in r.
 func newNodes(t testing.TB, r *redisServer) *nodes {
 	t.Helper()
 	prefix := strings.NewReplacer("/", "-", "#", "-").Replace(t.Name()) + ":"
 	return &nodes{TB: t, url: r.URL(), db: r.Client(), prefix: prefix}
 }
 
-// key is the whole name of a key.
+// key returns a key name with the prefix.
 func (c *nodes) key(format string, args ...any) string {
 	return c.prefix + fmt.Sprintf(format, args...)
 }
@@ -74,8 +74,8 @@ func (c *nodes) leave(n *cluster.Node) error {
 	return n.Leave(ctx, protocol.CloseRestart)
 }
 
-// settle waits until each of the nodes owns something, together they own all,
-// and nothing has been handed over for a while.
+// settle waits until every node owns a partition, every partition has an owner, and there has been
+// no handover for a while.
 func (c *nodes) settle(list ...*cluster.Node) {
 	c.Helper()
 	var before string
@@ -94,7 +94,7 @@ func (c *nodes) settle(list ...*cluster.Node) {
 	})
 }
 
-// partitionOf is the partition of a room, as DESIGN.md of package cluster says.
+// partitionOf returns a room's partition, as specified in cluster/DESIGN.md.
 func partitionOf(roomID string) int { return int(xxhash.Sum64String(roomID) % 271) }
 
 // roomOf finds a room that a node owns.
@@ -121,7 +121,7 @@ func (l testLog) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// person is a client with a socket that keeps all that it gets.
+// person is a client whose socket records every frame.
 type person struct {
 	testing.TB
 	session room.Session
@@ -129,7 +129,7 @@ type person struct {
 	mu     sync.Mutex
 	frames []string
 	closed *protocol.Close
-	onSend func() // with the person unlocked
+	onSend func() // called without the lock
 }
 
 func (p *person) Send(f protocol.Frame) {
@@ -156,7 +156,7 @@ func (c *nodes) visit(n *cluster.Node, roomID, client string) *person {
 	return c.visitAs(n, roomID, room.ConnectOptions{Client: client, Grant: room.Grant{Permission: room.ReadWrite}})
 }
 
-// tryToVisit is visit without its fatal end.
+// tryToVisit is like visit but returns the error.
 func (c *nodes) tryToVisit(n *cluster.Node, roomID, client string) (*person, error) {
 	p := &person{TB: c.TB}
 	s, err := n.Connect(c.Context(), roomID, room.ConnectOptions{Client: client, Socket: p, Grant: room.Grant{Permission: room.ReadWrite}})
@@ -176,7 +176,7 @@ func (c *nodes) visitAs(n *cluster.Node, roomID string, o room.ConnectOptions) *
 	return p
 }
 
-// count is how many frames have a text in them.
+// count returns the number of frames that contain text.
 func (p *person) count(text string) (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -188,7 +188,7 @@ func (p *person) count(text string) (n int) {
 	return n
 }
 
-// all is all frames so far.
+// all returns the frames received so far.
 func (p *person) all() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -202,14 +202,14 @@ func (p *person) forget() {
 	p.frames = nil
 }
 
-// why is how the socket was closed, if it was.
+// why returns the socket's close status, or nil if it is open.
 func (p *person) why() *protocol.Close {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.closed
 }
 
-// gets waits for a frame with a text in it.
+// gets waits for a frame that contains text.
 func (p *person) gets(text string) {
 	p.Helper()
 	deadline := time.Now().Add(patience)
@@ -265,7 +265,7 @@ func (p *person) drawn(key string) {
 	p.gets(fmt.Sprintf(`"ack","messageId":%q`, key))
 }
 
-// point announces presence: where the client's own cursor is.
+// point sends the client's cursor position as presence.
 func (p *person) point(value string) {
 	info, err := p.session.Info()
 	if err != nil {
@@ -274,7 +274,7 @@ func (p *person) point(value string) {
 	p.say(fmt.Sprintf(`{"type":"patch","messageId":%q,"ephemeralPatches":[{"%s/cursor":{"_exists":true,"at":%q}}]}`, value, info.Client, value))
 }
 
-// document reads a room's document by joining it, as its keys.
+// document joins a room and returns its document by key.
 func (c *nodes) document(n *cluster.Node, roomID string) map[string]json.RawMessage {
 	c.Helper()
 	reader := c.visitAs(n, roomID, room.ConnectOptions{Client: "reader", Grant: room.Grant{Permission: room.ReadOnly}})
@@ -297,8 +297,7 @@ func (c *nodes) document(n *cluster.Node, roomID string) map[string]json.RawMess
 	return keys
 }
 
-// pipeTo listens for connections and carries them to an address, until it is
-// cut: then they hang, in both directions, and so do new ones.
+// pipe is a TCP proxy. Once it is cut, existing and new connections hang in both directions.
 type pipe struct {
 	listener net.Listener
 	to       string
@@ -328,7 +327,7 @@ func startPipe(t testing.TB, to string) *pipe {
 	return p
 }
 
-// Cut makes what uses the pipe lose what is at its end, without a word.
+// Cut silently stops all traffic through the pipe.
 func (p *pipe) Cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -19,7 +19,8 @@ import (
 	"github.com/testcontainers/testcontainers-go/wait"
 )
 
-// newNetwork makes a network on which a test's containers find each other by name. It ends with the test.
+// newNetwork creates a network on which a test's containers resolve each other by name. It is
+// removed when the test ends.
 func newNetwork(t testing.TB) *testcontainers.DockerNetwork {
 	t.Helper()
 	needDaemon(t)
@@ -37,28 +38,28 @@ func newNetwork(t testing.TB) *testcontainers.DockerNetwork {
 	return n
 }
 
-// plan says what a container is to be.
+// plan describes a container.
 type plan struct {
-	name    string // on the network, and of the host
+	name    string // network alias and hostname
 	aliases []string
 	network *testcontainers.DockerNetwork
 	image   string
 	cmd     []string
 	env     map[string]string
 	files   map[string]string // path in the container → content
-	ports   []int             // that are published
-	strict  bool              // a read-only root and no privileges, as the chart has it
-	nofile  int64             // how many descriptors it may have; 0: as many as the daemon gives
-	ready   wait.Strategy     // nil: it need not be ready
+	ports   []int             // published ports
+	strict  bool              // read-only root and no privileges, as in the chart
+	nofile  int64             // open file limit; 0 for the daemon's default
+	ready   wait.Strategy     // nil to skip waiting
 }
 
-// box is a container that may be stopped, killed, paused and started again. Its ports on this
-// machine, its files and its name stay the same; its address on the network may not.
+// box is a container that can be stopped, killed, paused and restarted. Its host ports, files and
+// name are stable; its network address may change.
 type box struct {
 	plan
 	docker *client.Client
 	c      *testcontainers.DockerContainer
-	ports  map[int]int // of the container → of this machine
+	ports  map[int]int // container port → host port
 }
 
 // start runs a container, waits until it is ready, and removes it with its volumes when the test
@@ -107,7 +108,7 @@ func start(t testing.TB, p plan) *box {
 		options = append(options, testcontainers.WithWaitStrategyAndDeadline(patience, p.ready))
 	}
 	c, err := testcontainers.Run(t.Context(), p.image, options...)
-	b.c = c // it may be there although it did not get ready
+	b.c = c // may exist even if it never became ready
 	t.Cleanup(func() { b.remove(t) })
 	if err != nil {
 		t.Fatalf("starting %s: %v", p.name, err)
@@ -124,7 +125,7 @@ func (b *box) remove(t testing.TB) {
 	if t.Failed() {
 		t.Logf("log of %s:\n%s", b.name, log[max(0, len(log)-8000):])
 	}
-	// Every JWT begins like this, whatever it claims.
+	// Every JWT starts with this prefix.
 	if strings.Contains(log, "eyJ") {
 		t.Errorf("the log of %s holds a token", b.name)
 	}
@@ -135,7 +136,7 @@ func (b *box) remove(t testing.TB) {
 	}
 }
 
-// log is all that the container has said, over restarts.
+// log returns the container's output, across restarts.
 func (b *box) log(t testing.TB) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -153,10 +154,10 @@ func (b *box) log(t testing.TB) string {
 	return string(text)
 }
 
-// addr is where a port of the container is reached from this machine.
+// addr returns the host address of a container port.
 func (b *box) addr(port int) string { return fmt.Sprintf("%s:%d", loopback, b.ports[port]) }
 
-// do asks the daemon for something, and fails the test if it does not do it.
+// do calls the daemon and fails the test on error.
 func (b *box) do(t testing.TB, what string, ask func(ctx context.Context, id string) error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
@@ -166,7 +167,7 @@ func (b *box) do(t testing.TB, what string, ask func(ctx context.Context, id str
 	}
 }
 
-// Kill ends the container's process by SIGKILL, and waits for it.
+// Kill sends SIGKILL and waits for the process to exit.
 func (b *box) Kill(t testing.TB) {
 	t.Helper()
 	b.do(t, "killing", func(ctx context.Context, id string) error {
@@ -176,7 +177,7 @@ func (b *box) Kill(t testing.TB) {
 	b.exitCode(t)
 }
 
-// Terminate sends SIGTERM, and does not wait for the end.
+// Terminate sends SIGTERM without waiting.
 func (b *box) Terminate(t testing.TB) {
 	t.Helper()
 	b.do(t, "terminating", func(ctx context.Context, id string) error {
@@ -185,8 +186,8 @@ func (b *box) Terminate(t testing.TB) {
 	})
 }
 
-// ip is the container's address on its network, which this machine reaches without a port being
-// published if the daemon runs here.
+// ip returns the container's address on its network. With a local daemon, the host can reach it
+// without a published port.
 func (b *box) ip(t testing.TB) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -198,8 +199,8 @@ func (b *box) ip(t testing.TB) string {
 	return ip
 }
 
-// Stop ends the process as `docker stop` does: by SIGTERM, and by SIGKILL if it takes longer than
-// patience. It returns the exit code: 137 in the latter case.
+// Stop works like `docker stop`: SIGTERM, then SIGKILL after patience. It returns the exit code,
+// which is 137 after SIGKILL.
 func (b *box) Stop(t testing.TB) int {
 	t.Helper()
 	b.do(t, "stopping", func(ctx context.Context, id string) error {
@@ -210,7 +211,7 @@ func (b *box) Stop(t testing.TB) int {
 	return b.exitCode(t)
 }
 
-// exitCode waits for the end of the process, which must be under way.
+// exitCode waits for the process, which must already be exiting.
 func (b *box) exitCode(t testing.TB) int {
 	t.Helper()
 	code := -1
@@ -227,7 +228,7 @@ func (b *box) exitCode(t testing.TB) int {
 	return code
 }
 
-// Start starts the process anew after Kill or Stop. It does not wait until it is ready.
+// Start restarts the process after Kill or Stop. It does not wait for readiness.
 func (b *box) Start(t testing.TB) {
 	t.Helper()
 	b.do(t, "starting", func(ctx context.Context, id string) error {
@@ -236,7 +237,7 @@ func (b *box) Start(t testing.TB) {
 	})
 }
 
-// Pause stops the process in its tracks; its sockets stay open and silent.
+// Pause freezes the process; its sockets stay open and silent.
 func (b *box) Pause(t testing.TB) {
 	t.Helper()
 	b.do(t, "pausing", func(ctx context.Context, id string) error {
@@ -245,7 +246,7 @@ func (b *box) Pause(t testing.TB) {
 	})
 }
 
-// Unpause lets the process go on.
+// Unpause resumes the process.
 func (b *box) Unpause(t testing.TB) {
 	t.Helper()
 	b.do(t, "unpausing", func(ctx context.Context, id string) error {

@@ -13,12 +13,12 @@ const (
 	crowdRooms   = 40
 )
 
-// What people may notice of a restart, by the published client's own word for being online.
+// longestOffline limits how long the published client may report being offline during a restart.
 const longestOffline = 3 * time.Second
 
 type crowd struct{ *clients }
 
-// crowdStats is what a crowd has noticed since it was last told to forget.
+// crowdStats holds a crowd's statistics since the last reset.
 type crowdStats struct {
 	Clients    int
 	Reconnects int
@@ -26,11 +26,11 @@ type crowdStats struct {
 	Longest    float64 // milliseconds
 	P99        float64
 	Acks       int
-	Resyncs    int // how often a room knew less than one of its clients
+	Resyncs    int // times a room was behind one of its clients
 }
 
-// gather brings 200 people to b, who are all online and editing when it returns. Those who come anew at
-// the end look at the nodes in visits.
+// gather connects 200 clients through b and returns once all are online and editing. The new
+// clients of the final check connect to the nodes in visits.
 func gather(t *testing.T, b *balancer, visits ...*weftServer) *crowd {
 	t.Helper()
 	nodes := b.URL()
@@ -48,7 +48,8 @@ func gather(t *testing.T, b *balancer, visits ...*weftServer) *crowd {
 	return c
 }
 
-// goesOn waits until all are online and have more edits acknowledged, and says what they noticed.
+// goesOn waits until all clients are online and have more edits acked, and returns their
+// statistics.
 func (c *crowd) goesOn(t *testing.T) (s crowdStats) {
 	t.Helper()
 	c.say(t, "mark")
@@ -63,15 +64,15 @@ func (c *crowd) goesOn(t *testing.T) (s crowdStats) {
 	return s
 }
 
-// leaves checks that all agree and that every edit is there.
+// leaves checks that all clients converged and no edit is missing.
 func (c *crowd) leaves(t *testing.T) {
 	t.Helper()
 	c.say(t, "end")
 	c.end(t)
 }
 
-// oneAtATime is how often a client reconnects, in the mean, when n nodes with as many clients each are
-// restarted one after the other, and the clients of each spread over the rest.
+// oneAtATime returns the mean number of reconnects per client when n equally loaded nodes restart
+// in turn and each node's clients spread over the rest.
 func oneAtATime(n int) float64 {
 	share := make([]float64, n)
 	for i := range share {
@@ -99,8 +100,8 @@ func startNodes(t *testing.T, redis *redisServer, first, last int) []*weftServer
 	return nodes
 }
 
-// TestCrowdBearsARollingRestartOneAtATime: three nodes behind the balancer, stopped and started in turn.
-// It has the machine to itself: what is measured is how long people were offline.
+// TestCrowdBearsARollingRestartOneAtATime restarts three nodes behind the balancer in turn. It runs
+// alone because it measures how long clients are offline.
 func TestCrowdBearsARollingRestartOneAtATime(t *testing.T) {
 	network := newNetwork(t)
 	nodes := startNodes(t, startRedisOn(t, network, "redis"), 1, 3)
@@ -110,7 +111,7 @@ func TestCrowdBearsARollingRestartOneAtATime(t *testing.T) {
 		if code := n.Stop(t); code != 0 {
 			t.Errorf("%s ended with %d", n.name, code)
 		}
-		people.say(t, "mark") // all are elsewhere before the next one goes
+		people.say(t, "mark") // all clients move before the next node stops
 		n.Restart(t)
 		b.awaitNodes(t, len(nodes))
 	}
@@ -121,8 +122,8 @@ func TestCrowdBearsARollingRestartOneAtATime(t *testing.T) {
 	people.leaves(t)
 }
 
-// TestCrowdBearsARestartWithSurge: as a Deployment does it that may have twice its pods for a while: new
-// nodes under new names come first, and then all the old ones end at once. Everybody reconnects once.
+// TestCrowdBearsARestartWithSurge mimics a Deployment with 100% surge: new nodes start under new
+// names, then all old nodes stop at once. Every client reconnects once.
 func TestCrowdBearsARestartWithSurge(t *testing.T) {
 	network := newNetwork(t)
 	redis := startRedisOn(t, network, "redis")

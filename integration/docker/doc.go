@@ -1,31 +1,34 @@
-// Package docker holds Weft to what it promises beside real servers in containers: Redis, several
-// nodes of Weft in its own image, and a load balancer before them.
+// Package docker tests Weft's guarantees against real servers in containers: Redis, several nodes
+// running the Weft image, and a load balancer in front of them.
 //
-// It is a module of its own, so that nobody who embeds Weft inherits Docker's client. The tests need a
-// Docker daemon; `make test-docker` at the top of the repository installs and starts one where it may.
-// What is missing fails the tests; nothing is skipped.
+// It is a separate module so that programs that embed Weft do not depend on the Docker client. The
+// tests need a Docker daemon; `make test-docker` in the repository root installs and starts one if
+// it has permission. A missing dependency fails the tests; nothing is skipped.
 //
-//	make test-docker                                       all of it
-//	./with-docker.sh go test -run TestRedis ./...          some of it, with a daemon for as long
-//	WEFT_BIN=/path/to/weft ./with-docker.sh go test ./...  another binary than the one built from ../../cmd/weft
+//	make test-docker                                        everything
+//	./with-docker.sh go test -run TestRedis ./...           some tests, with a temporary daemon
+//	WEFT_BIN=/path/to/weft ./with-docker.sh go test ./...   use this binary instead of building ../../cmd/weft
 //
 // Where to look:
 //
-//   - deps.sh, with-docker.sh: the Debian packages, and a daemon for the time of a command
-//   - main_test.go: the connection to the daemon, and tidying up after runs that were killed
-//   - image_test.go: images out of the machine's own programs, for want of a registry
-//   - container_test.go: what all containers can do: start, stop, kill, pause, each with a port that stays
-//   - redis_test.go, weft_test.go, haproxy_test.go: the three kinds, each with the test that it works
-//   - clients_test.go, clients/: the published npm client under Node, told when to go on
-//   - restarts_test.go, rolling_test.go: nodes that restart behind the load balancer while people draw
-//   - crowd_test.go, herd_test.go, drain_test.go: 200 people over restarts, 1000 clients that are refused,
-//     a node of 20 000 sockets that ends; what is measured there has the machine to itself
-//   - cluster*_test.go: several nodes in this process, whose every frame is looked at
-//   - shared_test.go: the tests of the folder above, with three nodes that share a Redis
-//   - process_test.go: how nodes end, and what they say while Redis is away
-//   - versions_test.go: a cluster that is upgraded to a build with other formats, and goes back
-//   - rediscluster_test.go: a Redis Cluster, and one Redis with Sentinels, as processes of this machine
-//   - faults*_test.go, faults/: a cluster of processes, and all that may happen to it
+//   - deps.sh, with-docker.sh: the Debian packages, and a daemon for the duration of a command
+//   - main_test.go: the connection to the daemon, and cleanup after killed runs
+//   - image_test.go: images built from the host's programs when there is no registry
+//   - container_test.go: starting, stopping, killing and pausing containers, each with a stable
+//     port
+//   - redis_test.go, weft_test.go, haproxy_test.go: the three kinds of container, each with its own
+//     test
+//   - clients_test.go, clients/: the published npm client under Node, driven step by step
+//   - restarts_test.go, rolling_test.go: nodes that restart behind the load balancer while people
+//     draw
+//   - crowd_test.go, herd_test.go, drain_test.go: 200 people across restarts, 1000 refused clients,
+//     and the shutdown of a node with 20 000 sockets; these measurements run alone
+//   - cluster*_test.go: several in-process nodes, with every frame checked
+//   - shared_test.go: the parent directory's tests, run on three nodes that share a Redis
+//   - process_test.go: how nodes shut down, and what they report while Redis is down
+//   - versions_test.go: upgrading a cluster to a build with different formats, and rolling back
+//   - rediscluster_test.go: a Redis Cluster, and one Redis with Sentinels, as host processes
+//   - faults*_test.go, faults/: fault injection into a cluster of processes
 //
-// Every container has a network of its test's own and publishes its ports on 127.0.0.1 alone.
+// Each test has its own network, and containers publish their ports only on 127.0.0.1.
 package docker

@@ -24,8 +24,8 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// TestDrainKeepsItsPace: a node with many sockets is told to end. Their clients would all come to the
-// other nodes half a second after they are closed, so that must not be at once.
+// TestDrainKeepsItsPace terminates a node with many sockets. Clients reconnect to the other nodes
+// half a second after a close, so the closes must be spread out.
 func TestDrainKeepsItsPace(t *testing.T) {
 	t.Run("alone", func(t *testing.T) {
 		drain(t, newNetwork(t), min(20_000, descriptors(t)-reserve), 2000, "WEFT_STORE=memory")
@@ -38,7 +38,7 @@ func TestDrainKeepsItsPace(t *testing.T) {
 	})
 }
 
-// drain starts a node, opens sockets at it, ends it, and looks at when each is told.
+// drain starts a node, opens sockets to it, terminates it, and checks when each socket is closed.
 func drain(t *testing.T, network *testcontainers.DockerNetwork, sockets, rate int, env ...string) {
 	// The sockets answer no pings.
 	p := planWeft(t, "weft-1", network, append(env, fmt.Sprint("WEFT_DRAIN_RATE=", rate), "WEFT_PING_INTERVAL=1h")...)
@@ -70,7 +70,7 @@ func drain(t *testing.T, network *testcontainers.DockerNetwork, sockets, rate in
 			t.Errorf("%v sockets remained, and then %v", last, n)
 		}
 		last = n
-		time.Sleep(200 * time.Millisecond) // between two looks
+		time.Sleep(200 * time.Millisecond) // poll interval
 	}
 	if code := node.exitCode(t); code != 0 {
 		t.Errorf("exit code %d", code)
@@ -91,9 +91,9 @@ func drain(t *testing.T, network *testcontainers.DockerNetwork, sockets, rate in
 	}
 }
 
-// rawSockets are sockets that send nothing and know when they were told to come back.
+// rawSockets is a set of silent sockets that record when their close frames arrive.
 type rawSockets struct {
-	first  chan struct{} // closed with the first of them
+	first  chan struct{} // closed at the first close frame
 	once   sync.Once
 	read   sync.WaitGroup
 	mu     sync.Mutex
@@ -154,7 +154,7 @@ func (r *rawSockets) open(t *testing.T, addr, room, client string) error {
 	return nil
 }
 
-// readUntilClose reads frames until one asks to close with 1012, and says when that came.
+// readUntilClose reads up to a close frame with code 1012 and returns its arrival time.
 func readUntilClose(in *bufio.Reader) (time.Time, error) {
 	for {
 		h, err := ws.ReadHeader(in)
@@ -179,7 +179,7 @@ func readUntilClose(in *bufio.Reader) (time.Time, error) {
 	}
 }
 
-// wait returns when each was told, in order.
+// wait returns the sockets' close times, in order.
 func (r *rawSockets) wait(t *testing.T) []time.Time {
 	t.Helper()
 	r.read.Wait()
@@ -200,11 +200,11 @@ func (w *weftServer) metric(t *testing.T, name string) float64 {
 	return v
 }
 
-// reserve is how many descriptors this process, and a node, may need beside sockets.
+// reserve is how many descriptors this process or a node may need in addition to sockets.
 const reserve = 1000
 
-// descriptors raises how many files this process may have open as far as the machine lets it, which is
-// as far as it lets a container.
+// descriptors raises this process's open file limit to the host's maximum, which also applies to
+// containers.
 func descriptors(t *testing.T) int {
 	t.Helper()
 	var limit syscall.Rlimit

@@ -15,12 +15,12 @@ import (
 	"github.com/weftsync/weft/integration/docker/faults"
 )
 
-// faultCluster is Redis in a container and nodes of Weft as processes, each with a proxy of its own
-// between it and Redis, and one between it and the other nodes.
+// faultCluster runs Redis in a container and Weft nodes as processes. Each node has one proxy to
+// Redis and one to the other nodes.
 type faultCluster struct {
-	redis  *redisServer          // nil if it is another kind of Redis, which the nodes reach without proxies
-	url    string                // of that
-	client redis.UniversalClient // of either
+	redis  *redisServer          // nil for other Redis setups, which are not proxied
+	url    string                // used if redis is nil
+	client redis.UniversalClient // always set
 	gossip *faults.GossipNet
 	nodes  []*faultNode
 	args   []string
@@ -28,33 +28,34 @@ type faultCluster struct {
 
 	load      *faults.Load
 	loadConf  faults.LoadConfig
-	ownership *faults.Ownership // before the load begins, at time 0
+	ownership *faults.Ownership // its clock reads 0 until the load begins
 	mayClose  []faults.Window
 }
 
 type faultNode struct {
 	*faults.Node
-	proxy     *faults.RedisProxy // nil without
+	proxy     *faults.RedisProxy // nil if not proxied
 	advertise string
 }
 
-// settling bounds how long a cluster may take to come to rest after a fault.
+// settling limits how long a cluster may take to settle after a fault.
 const settling = 90 * time.Second
 
-// lookEvery is how exact what is told of ownership is.
+// lookEvery is the ownership poll interval, and so the resolution of claim times.
 const lookEvery = 20 * time.Millisecond
 
-// clusterSize is how many nodes a cluster has before any joins.
+// clusterSize is the initial number of nodes.
 const clusterSize = 3
 
-// startFaultCluster starts Redis and the nodes, and waits until each owns its part. args are for `serve`.
+// startFaultCluster starts Redis and the nodes, and waits until each owns its share. args are
+// passed to `serve`.
 func startFaultCluster(t *testing.T, args ...string) *faultCluster {
 	t.Helper()
 	r := startRedis(t)
 	return (&faultCluster{redis: r, client: r.Client(), args: args}).startAll(t)
 }
 
-// startFaultClusterOn does so with a Redis that is no single one, or not in a container.
+// startFaultClusterOn is startFaultCluster for a Redis that is not a single server in a container.
 func startFaultClusterOn(t *testing.T, url string, client redis.UniversalClient) *faultCluster {
 	t.Helper()
 	return (&faultCluster{url: url, client: client}).startAll(t)
@@ -82,7 +83,7 @@ func (c *faultCluster) startAll(t *testing.T) *faultCluster {
 	return c
 }
 
-// isSpread says whether each of the nodes owns at least half of what would be equal.
+// isSpread reports whether every node owns at least half of an even share.
 func (c *faultCluster) isSpread(nodes []*faultNode) bool {
 	owned := map[string]int{}
 	for p := range faults.Partitions {
@@ -96,7 +97,7 @@ func (c *faultCluster) isSpread(nodes []*faultNode) bool {
 	return true
 }
 
-// add makes a node that does not run yet. All nodes that there are know each other's addresses.
+// add creates a node without starting it. All existing nodes know each other's addresses.
 func (c *faultCluster) add(t *testing.T, name string) *faultNode {
 	t.Helper()
 	node, err := faults.NewNode(name, needBinary(t))
@@ -157,7 +158,7 @@ func (c *faultCluster) awaitReady(t *testing.T, n *faultNode) {
 	}
 }
 
-// signal sends a signal to a node, or a Redis, that must be running.
+// signal signals a node or a Redis, which must be running.
 func signal(t *testing.T, process interface{ Signal(s syscall.Signal) error }, s syscall.Signal) {
 	t.Helper()
 	if err := process.Signal(s); err != nil {
@@ -165,7 +166,7 @@ func signal(t *testing.T, process interface{ Signal(s syscall.Signal) error }, s
 	}
 }
 
-// targets are the nodes as clients know them.
+// targets returns the nodes' client endpoints.
 func targets(nodes []*faultNode) []faults.Target {
 	var all []faults.Target
 	for _, n := range nodes {
@@ -174,7 +175,8 @@ func targets(nodes []*faultNode) []faults.Target {
 	return all
 }
 
-// usualLoad is the load of most faults: in a long run that of the table of limits, in a short one less.
+// usualLoad returns the load for most faults. A long run uses the load from the table of limits, a
+// short run a lighter one.
 func (c *faultCluster) usualLoad(t *testing.T) faults.LoadConfig {
 	load := faults.LoadConfig{Targets: targets(c.nodes[:clusterSize]), Rooms: 20, ClientsPerRoom: 3, PatchesPerSecond: 150}
 	if chaos(t) {
@@ -183,7 +185,7 @@ func (c *faultCluster) usualLoad(t *testing.T) faults.LoadConfig {
 	return load
 }
 
-// begin lets the clients edit.
+// begin starts the load.
 func (c *faultCluster) begin(t *testing.T, load faults.LoadConfig) {
 	t.Helper()
 	c.loadConf, c.load = load, faults.StartLoad(load)
@@ -201,13 +203,13 @@ func (c *faultCluster) begin(t *testing.T, load faults.LoadConfig) {
 	c.pass(t, time.Second)
 }
 
-// watch watches the ownership in another Redis from now on.
+// watch switches the ownership watcher to another Redis.
 func (c *faultCluster) watch(r redis.UniversalClient) {
 	c.ownership.Close()
 	c.ownership = faults.WatchOwnership(r, "weft:", lookEvery, c.load.Since)
 }
 
-// pass lets time pass while the clients edit: what a fault lasts, or the pause between two.
+// pass sleeps while the clients edit, during a fault or between two.
 func (c *faultCluster) pass(t *testing.T, d time.Duration) {
 	t.Helper()
 	select {
@@ -217,7 +219,7 @@ func (c *faultCluster) pass(t *testing.T, d time.Duration) {
 	}
 }
 
-// finish lets the clients come to rest, asks every node for every room, and has all of it checked.
+// finish lets the clients settle, reads every room from every node, and runs the checker.
 func (c *faultCluster) finish(t *testing.T, r *report) faults.Run {
 	t.Helper()
 	return c.finishLoad(t, r, c.load, c.loadConf)
@@ -250,7 +252,7 @@ func (c *faultCluster) finishLoad(t *testing.T, r *report, load *faults.Load, co
 	return run
 }
 
-// waits notes how long clients on other nodes waited for acks during faults.
+// waits records how long clients on other nodes waited for acks during faults.
 func (r *report) waits(t *testing.T, run faults.Run, during []faults.Window) {
 	t.Helper()
 	w := faults.WaitsDuring(run.Recordings, during)
@@ -275,7 +277,7 @@ func (c *faultCluster) ownerOf(t *testing.T, room string) *faultNode {
 	return found
 }
 
-// partitionsOf are the partitions of the load's rooms that a node owns.
+// partitionsOf returns the partitions that n owns and the load uses.
 func (c *faultCluster) partitionsOf(n *faultNode) []int {
 	var all []int
 	for i := range c.loadConf.Rooms {
@@ -287,8 +289,8 @@ func (c *faultCluster) partitionsOf(n *faultNode) []int {
 	return all
 }
 
-// takeover waits until others own some partitions of a node, and returns how long after from the last of
-// them was claimed.
+// takeover waits until other nodes own the given partitions of n. It returns the time of the last
+// claim, relative to from.
 func (c *faultCluster) takeover(t *testing.T, n *faultNode, partitions []int, from time.Duration) time.Duration {
 	t.Helper()
 	var last time.Duration
@@ -306,7 +308,7 @@ func (c *faultCluster) takeover(t *testing.T, n *faultNode, partitions []int, fr
 	return max(0, last-from)
 }
 
-// metric sums a metric over all nodes that run.
+// metric sums a metric over all running nodes.
 func (c *faultCluster) metric(t *testing.T, name string) int {
 	t.Helper()
 	var sum float64

@@ -15,8 +15,8 @@ import (
 	"github.com/weftsync/weft/integration/docker/faults"
 )
 
-// chaos says whether the faults take their full time, as in `make chaos`. Then the limits on times hold,
-// too: nothing else runs beside.
+// chaos reports whether faults run at full length, as in `make chaos`. Nothing else runs then, so
+// time limits are enforced too.
 func chaos(t testing.TB) bool {
 	t.Helper()
 	switch v := os.Getenv("WEFT_CHAOS"); v {
@@ -30,7 +30,7 @@ func chaos(t testing.TB) bool {
 	}
 }
 
-// report is what was measured, and what it is held against.
+// report holds measurements and their limits.
 type report struct {
 	mu   sync.Mutex
 	rows []row
@@ -44,13 +44,13 @@ func (r *report) add(x row) {
 	r.rows = append(r.rows, x)
 }
 
-// none notes a count that must be zero.
+// none records a count that must be zero.
 func (r *report) none(t testing.TB, what string, n int) {
 	t.Helper()
 	r.atMost(t, what, n, 0)
 }
 
-// atMost notes a count that has a limit.
+// atMost records a count that must not exceed limit.
 func (r *report) atMost(t testing.TB, what string, n, limit int) {
 	t.Helper()
 	x := row{t.Name(), what, fmt.Sprint(n), fmt.Sprint("≤ ", limit), "ok"}
@@ -61,7 +61,7 @@ func (r *report) atMost(t testing.TB, what string, n, limit int) {
 	r.add(x)
 }
 
-// within notes a time that has a limit, which holds in a long run.
+// within records a duration. Its limit is enforced only in a long run.
 func (r *report) within(t testing.TB, what string, d, limit time.Duration) {
 	t.Helper()
 	x := row{t.Name(), what, round(d), "≤ " + limit.String(), "ok"}
@@ -75,7 +75,7 @@ func (r *report) within(t testing.TB, what string, d, limit time.Duration) {
 	r.add(x)
 }
 
-// note notes what has no limit.
+// note records a value that has no limit.
 func (r *report) note(t testing.TB, what string, value any) {
 	t.Helper()
 	if d, ok := value.(time.Duration); ok {
@@ -91,7 +91,7 @@ func round(d time.Duration) string {
 	return d.Round(10 * time.Microsecond).String()
 }
 
-// result notes what the checker found. Closed sockets may be told apart from the rest.
+// result records the checker's findings. Closed sockets get their own row.
 func (r *report) result(t testing.TB, result faults.Result) {
 	t.Helper()
 	r.note(t, "frames with an ack", result.Acked)
@@ -132,5 +132,5 @@ func (r *report) print(w io.Writer) {
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", fault, x.what, x.value, x.limit, x.verdict)
 	}
-	_ = table.Flush() // to the terminal, or nowhere
+	_ = table.Flush() // only terminal output
 }

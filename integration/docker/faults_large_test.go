@@ -12,15 +12,15 @@ import (
 	"github.com/weftsync/weft/integration/docker/faults"
 )
 
-// A machine loses power, and Redis the last seconds of its file: checkpoints and trims of rooms in which nothing
-// happens, more often than edits. All nodes live.
+// A power failure costs Redis the last seconds of its file, which hold more checkpoints and trims
+// of quiet rooms than edits. All nodes survive.
 func faultTailCut(t *testing.T, r *report) {
 	redis := newRedisProcess(t, freePort(t), append([]string{"--auto-aof-rewrite-percentage", "0"}, keeps...)...)
 	c := startFaultClusterOn(t, "redis://"+redis.addr, redis.client(t))
 	load := c.usualLoad(t)
 	load.PatchesPerSecond = load.Rooms * load.ClientsPerRoom / 10 // each client once in ten seconds
 	c.begin(t, load)
-	// A gap that an edge cannot fill it closes, as when a replica takes over.
+	// An edge closes sockets on a gap that it cannot fill, as after a failover.
 	c.mayClose = append(c.mayClose, faults.Window{To: time.Hour})
 	for range times(t, 2, 10) {
 		file := redis.appendOnlyFile(t)
@@ -44,8 +44,8 @@ func faultTailCut(t *testing.T, r *report) {
 	}
 }
 
-// An owner and Redis lose what they had last at the same moment, so that of the servers nobody has it any more. The
-// published clients do, and are asked for it.
+// An owner and Redis lose the latest edits at the same moment, so no server has them. The published
+// clients still do, and are asked to resend them.
 func faultLostTogether(t *testing.T, r *report) {
 	redis := newRedisProcess(t, freePort(t), append([]string{"--auto-aof-rewrite-percentage", "0"}, keeps...)...)
 	c := startFaultClusterOn(t, "redis://"+redis.addr, redis.client(t))
@@ -61,7 +61,7 @@ func faultLostTogether(t *testing.T, r *report) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.pass(t, time.Second) // which is what Redis may lose
+		c.pass(t, time.Second) // as much as Redis may lose
 		n := c.nodes[c.random.IntN(clusterSize)]
 		redis.kill()
 		n.Kill()
@@ -80,11 +80,11 @@ func faultLostTogether(t *testing.T, r *report) {
 	if s.Resyncs == 0 {
 		t.Error("no client was asked for anything: this shows nothing")
 	}
-	people.say(t, "end") // all agree, and every edit is there
+	people.say(t, "end") // check that all converged and no edit is missing
 	people.end(t)
 }
 
-// appendOnlyFile is where it writes what it is told.
+// appendOnlyFile returns the path of the append-only file being written.
 func (p *redisProcess) appendOnlyFile(t *testing.T) string {
 	t.Helper()
 	list, err := filepath.Glob(filepath.Join(p.dir, "appendonlydir", "*.incr.aof"))
@@ -94,7 +94,7 @@ func (p *redisProcess) appendOnlyFile(t *testing.T) string {
 	return list[0]
 }
 
-// beginLarge lets a few more clients say much at a time, in rooms of their own.
+// beginLarge starts a few more clients that send large messages in separate rooms.
 func (c *faultCluster) beginLarge(t *testing.T, bytes int) (*faults.Load, faults.LoadConfig) {
 	t.Helper()
 	conf := faults.LoadConfig{Targets: targets(c.nodes[:clusterSize]), Rooms: 3, ClientsPerRoom: 2, PatchesPerSecond: 1, RoomPrefix: "large-", Pad: bytes}
@@ -107,7 +107,8 @@ func (c *faultCluster) beginLarge(t *testing.T, bytes int) (*faults.Load, faults
 	return load, conf
 }
 
-// Large messages take long to Redis and back. Who says little is not held up.
+// Large messages are slow to reach Redis and come back. They must not delay clients that send small
+// ones.
 func faultLargeMessages(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	for _, n := range c.nodes {
@@ -131,7 +132,7 @@ func faultLargeJoins(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
 	large, conf := c.beginLarge(t, 6<<20)
-	c.pass(t, 7*time.Second) // each client has said something
+	c.pass(t, 7*time.Second) // until every client has sent a message
 	for range times(t, 2, 20) {
 		ctx, cancel := context.WithTimeout(t.Context(), settling)
 		var joins sync.WaitGroup

@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/integration/docker/faults"
 )
 
-// times is how often a fault comes: in short, in long.
+// times picks a fault's repeat count for a short or a long run.
 func times(t *testing.T, short, long int) int {
 	t.Helper()
 	if chaos(t) {
@@ -19,7 +19,7 @@ func times(t *testing.T, short, long int) int {
 	return short
 }
 
-// lasts is the same for how long something lasts.
+// lasts is like times, for durations.
 func lasts(t *testing.T, short, long time.Duration) time.Duration {
 	t.Helper()
 	if chaos(t) {
@@ -28,7 +28,7 @@ func lasts(t *testing.T, short, long time.Duration) time.Duration {
 	return short
 }
 
-// restart starts a node that has ended. Until it is ready its clients may be closed; from is when it went.
+// restart restarts a node that went down at from. Its clients' sockets may close until it is ready.
 func (c *faultCluster) restart(t *testing.T, n *faultNode, from time.Duration) {
 	t.Helper()
 	c.start(t, n)
@@ -36,7 +36,7 @@ func (c *faultCluster) restart(t *testing.T, n *faultNode, from time.Duration) {
 	c.mayClose = append(c.mayClose, faults.Window{Node: n.Name, From: from, To: c.load.Since()})
 }
 
-// A node's process is gone from one moment to the next.
+// A node is killed.
 func faultKill(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
@@ -63,7 +63,7 @@ func faultKill(t *testing.T, r *report) {
 	r.note(t, "until the last partition had its new owner, max", takeovers.Max())
 }
 
-// With the owner dies the node that has sent it the last frames.
+// The owner dies together with the edge that sent it the last frames.
 func faultKillTwo(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
@@ -88,7 +88,7 @@ func faultKillTwo(t *testing.T, r *report) {
 	r.note(t, "longest wait for an ack", faults.LongestWaits(run.Recordings, down).Max())
 }
 
-// Every node is told to end and started anew, one after the other.
+// Every node is terminated and restarted in turn.
 func faultRollingRestart(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
@@ -120,7 +120,7 @@ func faultRollingRestart(t *testing.T, r *report) {
 	r.within(t, "until a node was gone, max", ends.Max(), 10*time.Second)
 }
 
-// A node stops in its tracks for longer than its lease, wakes up, and believes that it owns.
+// A node freezes for longer than its lease and wakes up believing that it is still an owner.
 func faultStop(t *testing.T, r *report) {
 	c := startFaultCluster(t, "--save-interval", "200ms") // so that it has something to save when it wakes up
 	c.begin(t, c.usualLoad(t))
@@ -152,7 +152,7 @@ func faultStop(t *testing.T, r *report) {
 	r.note(t, "until the last partition had its new owner, max", takeovers.Max())
 }
 
-// Nodes come and go, so that there is no time to come to rest. Clients are at those that stay.
+// Nodes join and leave too quickly for the cluster to settle. Clients use the nodes that stay.
 func faultJoinAndLeave(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	guests := []*faultNode{c.add(t, "guest1"), c.add(t, "guest2")}
@@ -161,7 +161,7 @@ func faultJoinAndLeave(t *testing.T, r *report) {
 	var at []time.Duration
 	var leaving []*faultNode
 	for i := range changes {
-		// Both come, both go, and so on.
+		// Both join, both leave, and so on.
 		n := guests[i%2]
 		at = append(at, c.load.Since())
 		if i%4 < 2 {

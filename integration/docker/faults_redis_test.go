@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/integration/docker/faults"
 )
 
-// Redis dies and is started anew; it has its append-only file.
+// Redis is killed and restarts from its append-only file.
 func faultRedisKilled(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
@@ -23,7 +23,7 @@ func faultRedisKilled(t *testing.T, r *report) {
 	c.finish(t, r)
 }
 
-// Redis stays away.
+// Redis stays down for a while.
 func faultRedisAway(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
@@ -33,7 +33,7 @@ func faultRedisAway(t *testing.T, r *report) {
 	c.finish(t, r)
 }
 
-// backAgain starts Redis and measures until all frames that had been sent by then are acked.
+// backAgain restarts Redis and measures the time until all frames sent so far are acked.
 func (c *faultCluster) backAgain(t *testing.T, r *report, what string) {
 	t.Helper()
 	c.redis.Restart(t)
@@ -46,13 +46,14 @@ func (c *faultCluster) backAgain(t *testing.T, r *report, what string) {
 	r.within(t, what, c.load.Since()-back, 5*time.Second)
 }
 
-// Redis fails over to a replica that does not have the last seconds. The nodes live and do.
+// Redis fails over to a replica that lacks the last seconds of writes. The nodes survive and still
+// have them.
 func faultReplica(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	replica := startReplica(t, c.redis)
 	c.begin(t, c.usualLoad(t))
 	c.pass(t, 2*time.Second)
-	replica.Promote(t) // from here on it gets nothing
+	replica.Promote(t) // stops replication
 	lost := c.appended(t)
 	c.pass(t, 2*time.Second)
 	lost = c.appended(t) - lost
@@ -66,7 +67,7 @@ func faultReplica(t *testing.T, r *report) {
 	for _, n := range c.nodes {
 		n.proxy.Redirect(replica.addr(redisPort))
 	}
-	// Nothing is said of the sockets here: a gap that an edge cannot fill it closes.
+	// An edge may close sockets on a gap that it cannot fill.
 	c.mayClose = append(c.mayClose, faults.Window{From: from, To: time.Hour})
 	c.pass(t, lasts(t, 4*time.Second, 20*time.Second))
 	run := c.finish(t, r)
@@ -74,13 +75,13 @@ func faultReplica(t *testing.T, r *report) {
 	r.note(t, "sockets closed", closed)
 }
 
-// appended is how many entries all logs have ever had, as the nodes count.
+// appended returns the total number of log entries appended, according to the nodes.
 func (c *faultCluster) appended(t *testing.T) int {
 	t.Helper()
 	return c.metric(t, "weft_cluster_appended_total")
 }
 
-// A node cannot reach Redis. Its lease ends, and others take over.
+// A node cannot reach Redis. Its lease expires, and other nodes take over.
 func faultCutFromRedis(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
@@ -105,7 +106,7 @@ func faultCutFromRedis(t *testing.T, r *report) {
 	r.within(t, "until the last partition had its new owner, max", takeovers.Max(), 2500*time.Millisecond)
 }
 
-// A node and the others do not hear each other, but Redis hears all: each owner goes on.
+// A node is cut off from gossip, but all nodes still reach Redis. Every owner keeps working.
 func faultCutFromGossip(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
@@ -132,7 +133,7 @@ func faultCutFromGossip(t *testing.T, r *report) {
 	r.note(t, "wait for an ack during the cut, max", w.Max())
 }
 
-// members says whether one node knows so many, and each other so many.
+// members reports whether the member count is one on node n and others on every other node.
 func (c *faultCluster) members(t *testing.T, one, others int, n *faultNode) bool {
 	t.Helper()
 	for _, x := range c.nodes {
@@ -148,7 +149,7 @@ func (c *faultCluster) members(t *testing.T, one, others int, n *faultNode) bool
 	return true
 }
 
-// Appends take place, and nobody hears of it.
+// Appends succeed, but their replies are lost.
 func faultLostReplies(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	for _, n := range c.nodes {
@@ -173,14 +174,14 @@ func faultLostReplies(t *testing.T, r *report) {
 	r.note(t, "wait for an ack, max", w.Max())
 }
 
-// An owner keeps its lease and reads its logs no more, while clients write: the logs fill up to their
+// An owner keeps its lease but stops reading its logs while clients write. The logs fill to their
 // bound, and the clients wait.
 func faultStalled(t *testing.T, r *report) {
-	const maxLog = 1 << 20 // the least that can be set
-	// Without links, by which others would tell it what they append.
+	const maxLog = 1 << 20 // the minimum setting
+	// Disable links, over which other nodes would send it their appends.
 	c := startFaultCluster(t, "--max-log-bytes", strconv.Itoa(maxLog), "--peer-advertise", "127.0.0.1:1")
 	load := c.usualLoad(t)
-	load.Rooms, load.ClientsPerRoom, load.PatchesPerSecond = 4, 30, times(t, 600, 2000) // of few clients their own bounds would keep the logs from filling
+	load.Rooms, load.ClientsPerRoom, load.PatchesPerSecond = 4, 30, times(t, 600, 2000) // with few clients, session bounds would keep the logs from filling
 	load.Pad = times(t, 3000, 1000)
 	c.begin(t, load)
 	n := c.ownerOf(t, faults.RoomName("", 0))
@@ -201,13 +202,13 @@ func faultStalled(t *testing.T, r *report) {
 	}
 	full := c.metric(t, "weft_cluster_log_full_total")
 	n.proxy.Heal()
-	// Whether a socket lives on that is read no more, since its pongs are not read either, is not said here.
+	// A socket under backpressure may close, because its pongs are not read either.
 	c.mayClose = append(c.mayClose, faults.Window{From: from, To: time.Hour})
 	run := c.finish(t, r)
 	if full == 0 {
 		t.Error("no log was ever full: this shows nothing")
 	}
-	// What the stream takes beside the batches in it.
+	// The stream's memory in addition to its batches.
 	const overhead = 64 << 10
 	r.atMost(t, "longest log, bytes in Redis", int(longest), maxLog+maxLog/4+overhead)
 	r.atMost(t, "memory of Redis beyond that before, bytes", int(most-before), len(stalled)*(maxLog+maxLog/4+overhead)+othersMemory)
@@ -215,12 +216,12 @@ func faultStalled(t *testing.T, r *report) {
 	r.note(t, "sockets closed", faults.Closes(run.Recordings, nil))
 }
 
-// othersMemory is what else Redis may take during faultStalled: checkpoints of the rooms that go on, buffers of
-// connections, the allocator's.
+// othersMemory allows for Redis's other memory during faultStalled: checkpoints of unaffected
+// rooms, connection buffers and allocator overhead.
 const othersMemory = 16 << 20
 
-// Redis may have three times what it has at rest, and clients pour in much more. Then it may have no
-// more than it has, for a while. What is edited fits into it: only logs fill it.
+// Redis is limited to three times its idle memory while clients send much more, and then for a
+// while to its current usage. The documents fit; only the logs fill it.
 func faultRedisFull(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	limit := func(bytes int64) {
@@ -274,8 +275,8 @@ func (c *faultCluster) usedMemory(t *testing.T) int64 {
 	return n
 }
 
-// watchSaves looks at the checkpoints of the load's rooms again and again. What it returns ends that, and
-// says how many were older than one seen before, and how often it has looked.
+// watchSaves polls the checkpoints of the load's rooms. The returned function stops it and reports
+// how often a checkpoint went backwards, and the number of polls.
 func watchSaves(t *testing.T, c *faultCluster) func() (back, looks int) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})

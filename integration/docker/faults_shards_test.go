@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/integration/docker/faults"
 )
 
-// Slots of a Redis Cluster move from master to master, one after the other, as redis-cli does it.
+// Redis Cluster slots migrate between masters one at a time, the way redis-cli moves them.
 func faultReshard(t *testing.T, r *report) {
 	nodes := startRedisCluster(t, time.Minute)
 	c := startFaultClusterOn(t, nodes.url(), nodes.client)
@@ -23,7 +23,7 @@ func faultReshard(t *testing.T, r *report) {
 	c.begin(t, load)
 	masters := nodes.masters(t)
 	from := c.load.Since()
-	for i := range times(t, 1, 6) { // redis-cli begins with the first slots that a master has
+	for i := range times(t, 1, 6) { // redis-cli moves a master's lowest slots first
 		redisCLI(t, "--cluster", "reshard", masters[0].addr, "--cluster-yes", "--cluster-slots", fmt.Sprint(slots),
 			"--cluster-from", masters[i%3].id, "--cluster-to", masters[(i+1)%3].id)
 	}
@@ -31,7 +31,8 @@ func faultReshard(t *testing.T, r *report) {
 	c.finishShards(t, r, from, 300*time.Millisecond)
 }
 
-// prefixWithin is a prefix for names of rooms with which a quarter of them, and more than by chance, are in the first slots.
+// prefixWithin finds a room name prefix that puts a quarter of the rooms, more than chance would,
+// in the first slots.
 func (c *redisNodes) prefixWithin(t *testing.T, rooms, slots int) string {
 	t.Helper()
 	return prefixWith(rooms, rooms/4+1, func(partition string) bool {
@@ -43,8 +44,8 @@ func (c *redisNodes) prefixWithin(t *testing.T, rooms, slots int) string {
 	})
 }
 
-// prefixWith is a prefix for names of rooms with which so many of them are in partitions of one kind. It is told them as {p0}, the tag of
-// their keys.
+// prefixWith finds a room name prefix that puts enough rooms in partitions matching kind. kind
+// receives the partition's hash tag, such as {p0}.
 func prefixWith(rooms, enough int, kind func(partition string) bool) string {
 	var is [faults.Partitions]bool
 	for i := range is {
@@ -63,8 +64,8 @@ func prefixWith(rooms, enough int, kind func(partition string) bool) string {
 	}
 }
 
-// A master stands still, and is not taken for dead yet. Who edits rooms that are at the others does not notice, though somebody wants
-// into a room that is at this one.
+// A master freezes but is not yet considered failed. Rooms on the other masters are unaffected,
+// even while a client tries to join a room on the frozen one.
 func faultMasterStands(t *testing.T, r *report) {
 	nodes := startRedisCluster(t, time.Minute)
 	c := startFaultClusterOn(t, nodes.url(), nodes.client)
@@ -103,7 +104,8 @@ func faultMasterStands(t *testing.T, r *report) {
 	c.finishShards(t, r, from, 500*time.Millisecond)
 }
 
-// All slots that one master has begin to move, stay like that, and then move, as other tools do it.
+// All of a master's slots are marked as migrating, stay so for a while, and then move, as with
+// other tools.
 func faultSlotsOpen(t *testing.T, r *report) {
 	nodes := startRedisCluster(t, time.Minute)
 	c := startFaultClusterOn(t, nodes.url(), nodes.client)
@@ -132,7 +134,7 @@ func faultSlotsOpen(t *testing.T, r *report) {
 	c.finishShards(t, r, 0, 300*time.Millisecond)
 }
 
-// finishShards is finish, and says how long clients waited from some time on.
+// finishShards is like finish, and also reports how long clients waited after from.
 func (c *faultCluster) finishShards(t *testing.T, r *report, from, limit time.Duration) {
 	t.Helper()
 	to := c.load.Since()
@@ -144,7 +146,7 @@ func (c *faultCluster) finishShards(t *testing.T, r *report, from, limit time.Du
 	r.note(t, "leases that lapsed", c.metric(t, "weft_cluster_lease_lapses_total"))
 }
 
-// slotMove is slots on their way.
+// slotMove is a slot migration in progress.
 type slotMove struct {
 	nodes          *redisNodes
 	from, to       redisMaster
@@ -152,7 +154,7 @@ type slotMove struct {
 	slots          []int
 }
 
-// openSlots tells two masters that all slots with keys of the one go to the other.
+// openSlots starts migrating all non-empty slots from one master to another.
 func openSlots(t *testing.T, nodes *redisNodes, from, to redisMaster) *slotMove {
 	t.Helper()
 	m := &slotMove{nodes: nodes, from: from, to: to, source: from.client(t), target: to.client(t)}
@@ -184,7 +186,7 @@ func (m *slotMove) do(t *testing.T, c *redis.Client, args ...any) {
 	}
 }
 
-// finish moves the keys, one at a time, and says whose the slots are.
+// finish moves the keys one at a time and reassigns the slots.
 func (m *slotMove) finish(t *testing.T) {
 	t.Helper()
 	for _, slot := range m.slots {
@@ -205,7 +207,7 @@ func (m *slotMove) finish(t *testing.T) {
 	}
 }
 
-// The master of a shard dies, the one that has the leases, and its replica takes over.
+// The master of the shard that holds the leases dies, and its replica takes over.
 func faultShard(t *testing.T, r *report) {
 	nodes := startRedisCluster(t, redisDeadAfter)
 	c := startFaultClusterOn(t, nodes.url(), nodes.client)
@@ -221,7 +223,7 @@ func faultShard(t *testing.T, r *report) {
 	c.finishShards(t, r, from, redisDeadAfter+4*time.Second)
 }
 
-// The master that Sentinels watch dies, and they make its replica the master.
+// The master dies, and the Sentinels promote its replica.
 func faultSentinel(t *testing.T, r *report) {
 	url, master, client := startSentinels(t)
 	c := startFaultClusterOn(t, url, client)
@@ -231,7 +233,8 @@ func faultSentinel(t *testing.T, r *report) {
 	c.finishShards(t, r, from, redisDeadAfter+4*time.Second)
 }
 
-// failover kills a master and measures until all frames that had been sent when another could be written to are acked.
+// failover kills a master. Once a new master is writable, it measures the time until all frames
+// sent so far are acked.
 func (c *faultCluster) failover(t *testing.T, r *report, master *redisProcess, over func() bool) {
 	t.Helper()
 	from := c.load.Since()
@@ -245,7 +248,7 @@ func (c *faultCluster) failover(t *testing.T, r *report, master *redisProcess, o
 		t.Errorf("after the failover: %v", err)
 	}
 	r.within(t, "until all was acked that had waited for it", c.load.Since()-back, time.Second)
-	// What replication had not taken along may be a gap that an edge cannot fill.
+	// Unreplicated writes may leave a gap that an edge cannot fill.
 	c.mayClose = append(c.mayClose, faults.Window{From: from, To: time.Hour})
 	master.start(t)
 	c.pass(t, lasts(t, 2*time.Second, 10*time.Second))

@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// TestFaults breaks a cluster of three nodes in every way that it must bear, while clients edit. In short
-// each fault lasts some seconds, and the clients are few; with WEFT_CHAOS=long it is the full load for as
-// long as it takes, one fault after the other, and a table at the end. What must hold of documents and
-// order holds in both, limits on times in a long run.
+// TestFaults subjects a three-node cluster to every fault it must tolerate, while clients edit. By
+// default each fault lasts a few seconds, with few clients. With WEFT_CHAOS=long the faults run one
+// at a time at full load and length, followed by a table of results. Both modes check documents and
+// ordering; only a long run enforces time limits.
 func TestFaults(t *testing.T) {
 	r := &report{}
 	t.Run("all", func(t *testing.T) {

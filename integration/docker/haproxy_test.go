@@ -14,11 +14,11 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 )
 
-// balancer is a HAProxy in a container, before several nodes of Weft.
+// balancer is an HAProxy container in front of several Weft nodes.
 type balancer struct{ *box }
 
-// haproxyConfig spreads sockets over the nodes whose /readyz answers 200. It asks each node's address
-// again and again, since a container that is started anew may get another.
+// haproxyConfig spreads sockets over the nodes whose /readyz answers 200. It keeps resolving the
+// nodes' names, because a restarted container may get a new address.
 const haproxyConfig = `
 global
   log stdout format raw local0 notice
@@ -56,8 +56,8 @@ backend weft
   default-server check port 9090 inter 200ms fall 1 rise 1 resolvers docker init-addr libc,none
 %s`
 
-// startHAProxy runs a load balancer before the nodes, on their network, and waits until it has found
-// all of them ready.
+// startHAProxy starts a load balancer on the nodes' network and waits until it considers all of
+// them ready.
 func startHAProxy(t testing.TB, network *testcontainers.DockerNetwork, nodes ...*weftServer) *balancer {
 	t.Helper()
 	var names []string
@@ -69,7 +69,7 @@ func startHAProxy(t testing.TB, network *testcontainers.DockerNetwork, nodes ...
 	return b
 }
 
-// startHAProxyFor runs a load balancer before nodes of these names, some of which may not run yet.
+// startHAProxyFor starts a load balancer for the named nodes, which need not be running yet.
 func startHAProxyFor(t testing.TB, network *testcontainers.DockerNetwork, names ...string) *balancer {
 	t.Helper()
 	var servers strings.Builder
@@ -90,7 +90,7 @@ func startHAProxyFor(t testing.TB, network *testcontainers.DockerNetwork, names 
 // URL is where clients connect.
 func (b *balancer) URL() string { return "ws://" + b.addr(weftPort) + "/" }
 
-// awaitNodes waits until it holds this many nodes for ready.
+// awaitNodes waits until the balancer considers n nodes ready.
 func (b *balancer) awaitNodes(t testing.TB, n int) {
 	t.Helper()
 	waitFor(t, fmt.Sprintf("the load balancer to have %d nodes", n), func() bool {
@@ -111,7 +111,7 @@ func TestBalancerCarriesSocketsAndFollowsItsNodes(t *testing.T) {
 		exchangeOn(t, conn, id)
 		return conn
 	}
-	// One after the other get to both nodes: the balancer goes round.
+	// With round robin, two consecutive connections reach both nodes.
 	conns := []*canvas.Conn{exchange("a"), exchange("b")}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -122,8 +122,8 @@ func TestBalancerCarriesSocketsAndFollowsItsNodes(t *testing.T) {
 	if code := one.Stop(t); code != 0 {
 		t.Errorf("exit code %d after docker stop", code)
 	}
-	// Whoever was on the node that stopped is told to come back, by Weft through the balancer. The
-	// other goes on.
+	// The client on the stopped node gets Weft's close code through the balancer. The other is
+	// unaffected.
 	if end := canvas.EndOf(<-ends); end.Code != 1012 {
 		t.Errorf("the first socket was %v, want 1012", end)
 	}
@@ -139,5 +139,5 @@ func TestBalancerCarriesSocketsAndFollowsItsNodes(t *testing.T) {
 	b.awaitNodes(t, 2)
 	two.Kill(t)
 	b.awaitNodes(t, 1)
-	exchange("d") // it is on the node that came back, at whatever address
+	exchange("d") // reaches the restarted node, whatever its address
 }

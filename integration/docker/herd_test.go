@@ -11,29 +11,29 @@ import (
 	"time"
 )
 
-// A herd of published clients whose tokens have expired comes back for ever; see ../node/herd.mjs. What
-// it costs is counted when the clients have found their pace.
+// A herd of published clients with expired tokens retries forever; see ../node/herd.mjs. Its cost
+// is measured once the retry rate is steady.
 const (
 	herdClients = 1000
-	herdFrom    = 12 * time.Second // all try again 7.5 and 15.5 seconds after they first did
+	herdFrom    = 12 * time.Second // all retry 7.5 and 15.5 seconds after the first attempt
 	herdUntil   = 42 * time.Second
-	herdPerSec  = 120 // what may reach a server, or an application behind it
+	herdPerSec  = 120 // limit for a server or the application behind it
 )
 
-// herdStats is what a herd has done since it came.
+// herdStats holds a herd's totals since it started.
 type herdStats struct {
 	Tried, Opened int
 	Seconds       float64
 }
 
-// measureHerd lets a herd come and returns by how much count grows a second once it has found its pace.
+// measureHerd starts a herd and returns count's increase per second in the steady state.
 func measureHerd(t *testing.T, url string, count func() float64) (perSecond float64) {
 	t.Helper()
 	herd := startClients(t, 2*time.Minute, "../node/herd.mjs", "WEFT_URL="+url, fmt.Sprint("HERD_CLIENTS=", herdClients))
 	var began, ended herdStats
 	at := func(when time.Duration, s *herdStats) float64 {
 		for herd.stats(t, s); s.Seconds < when.Seconds(); herd.stats(t, s) {
-			time.Sleep(100 * time.Millisecond) // between two looks
+			time.Sleep(100 * time.Millisecond) // poll interval
 		}
 		return count()
 	}
@@ -52,7 +52,7 @@ func measureHerd(t *testing.T, url string, count func() float64) (perSecond floa
 
 func TestHerdOfRefusedClients(t *testing.T) {
 	t.Run("is kept out", func(t *testing.T) {
-		t.Parallel() // beside the other one; a herd takes its time
+		t.Parallel() // both subtests are slow
 		herdIsKeptOut(t)
 	})
 	t.Run("asks the application seldom", func(t *testing.T) {
@@ -61,7 +61,7 @@ func TestHerdOfRefusedClients(t *testing.T) {
 	})
 }
 
-// herdIsKeptOut: behind the balancer, while somebody else works.
+// herdIsKeptOut runs a herd through the balancer while a valid client edits.
 func herdIsKeptOut(t *testing.T) {
 	network := newNetwork(t)
 	node := startWeft(t, "weft-1", network, "WEFT_STORE=memory")
@@ -73,9 +73,9 @@ func herdIsKeptOut(t *testing.T) {
 	working.Go(func() {
 		for i := 0; worked.Err() == nil; i++ {
 			began := time.Now()
-			exchangeOn(t, honest, fmt.Sprint("m", i)) // which answers pings, too
+			exchangeOn(t, honest, fmt.Sprint("m", i)) // also answers pings
 			worst = max(worst, time.Since(began))
-			time.Sleep(100 * time.Millisecond) // as somebody who works
+			time.Sleep(100 * time.Millisecond) // a user's pace
 		}
 	})
 	defer working.Wait()
@@ -90,7 +90,7 @@ func herdIsKeptOut(t *testing.T) {
 	t.Logf("meanwhile somebody else's edits were acknowledged within %v", worst.Round(time.Millisecond))
 }
 
-// herdAsksSeldom: what 1000 tokens, each of which is refused, cost a webhook.
+// herdAsksSeldom measures the webhook calls caused by 1000 rejected tokens.
 func herdAsksSeldom(t *testing.T) {
 	var asked atomic.Int64
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

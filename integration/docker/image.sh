@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the container image of a binary that is there: see `make image`, which sets the variables.
-# Also writes it to a file, for a machine or a cluster that no registry connects with this one.
+# Builds the container image from an existing binary. `make image` sets the variables. Also saves the image to
+# a file, for transfer to a machine or cluster without a registry.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 

@@ -28,7 +28,8 @@ var (
 		if err := pull(published); err == nil {
 			return published, nil
 		}
-		// No registry, then: the machine's own, with a data folder as the published image has it.
+		// Without a registry, use the host's binary, with the same data directory as the published
+		// image.
 		return "weft-test/redis", buildFromProgram("weft-test/redis", "redis-server", "WORKDIR /data\nVOLUME /data\n")
 	})
 
@@ -36,7 +37,7 @@ var (
 		return "weft-test/haproxy", buildFromProgram("weft-test/haproxy", "haproxy", "")
 	})
 
-	// weftImage is the one of `make image`, which builds what has changed since.
+	// weftImage comes from `make image`, which rebuilds whatever has changed.
 	weftImage = sync.OnceValues(func() (string, error) {
 		if _, err := daemon(); err != nil {
 			return "", err
@@ -50,7 +51,7 @@ var (
 	})
 )
 
-// needImage gives an image's name, or fails the test with why there is none.
+// needImage returns an image's name, or fails the test with the reason it is unavailable.
 func needImage(t testing.TB, image func() (string, error)) string {
 	t.Helper()
 	name, err := image()
@@ -60,13 +61,13 @@ func needImage(t testing.TB, image func() (string, error)) string {
 	return name
 }
 
-// Bounds of a pull: until the registry answers, and until all is there.
+// Pull timeouts: for the registry's first response, and for the whole pull.
 const (
 	pullAnswer = 5 * time.Second
 	pullAll    = time.Minute
 )
 
-// pull makes sure that a published image is there, if a registry can be reached.
+// pull ensures that a published image is present, if a registry is reachable.
 func pull(image string) error {
 	docker, err := daemon()
 	if err != nil {
@@ -96,7 +97,7 @@ func pull(image string) error {
 	return err
 }
 
-// buildFromProgram makes an image of a program of this machine and the libraries that it loads.
+// buildFromProgram builds an image from a host program and its shared libraries.
 func buildFromProgram(image, program, instructions string) error {
 	path, err := exec.LookPath(program)
 	if err != nil {
@@ -124,7 +125,7 @@ func buildFromProgram(image, program, instructions string) error {
 type buildContext struct {
 	buf bytes.Buffer
 	tar *tar.Writer
-	err error // the first
+	err error // first error
 }
 
 func (c *buildContext) add(header *tar.Header, content []byte) {
@@ -144,17 +145,17 @@ func (c *buildContext) text(name, content string) {
 	c.add(&tar.Header{Name: name, Mode: 0o644}, []byte(content))
 }
 
-// program adds a file of this machine, or the one that a link leads to.
+// program adds a host file, following symlinks.
 func (c *buildContext) program(name, path string) {
 	content, err := os.ReadFile(path)
 	c.err = errors.Join(c.err, err)
 	c.add(&tar.Header{Name: name, Mode: 0o755}, content)
 }
 
-// contentLabel is on each image, with a hash of what it was built from.
+// contentLabel labels each image with a hash of its build context.
 const contentLabel = "weft-test.content"
 
-// build makes the image unless it is there with the same content. It then removes its predecessor.
+// build builds the image unless it is up to date, and removes the previous version.
 func (c *buildContext) build(image string) error {
 	if c.err == nil {
 		c.err = c.tar.Close()
@@ -194,7 +195,7 @@ func (c *buildContext) build(image string) error {
 		return fmt.Errorf("building %s: it did not come about:\n%s", image, log.String())
 	}
 	if there {
-		// A container of another run may still use it: then it stays for now.
+		// This fails harmlessly if another run's container still uses the image.
 		_, _ = docker.ImageRemove(ctx, before.ID, client.ImageRemoveOptions{PruneChildren: true})
 	}
 	return nil
@@ -208,7 +209,7 @@ func cleanBuilt() {
 	}
 }
 
-// weftBinary is Weft's binary, linked statically as its image needs it.
+// weftBinary is Weft's binary, statically linked for the image.
 var weftBinary = sync.OnceValues(func() (path string, err error) {
 	if builtDir, err = os.MkdirTemp("", "weft-docker-"); err != nil {
 		return "", err

@@ -19,18 +19,19 @@ import (
 	"github.com/testcontainers/testcontainers-go"
 )
 
-// patience bounds every single wait of these tests. It is long because the machine may be busy; no
-// test waits this long unless it fails.
+// patience bounds every wait in these tests. It is long because the machine may be busy. Only a
+// failing test waits this long.
 const patience = 30 * time.Second
 
-// started counts containers. A run of all tests without any has shown nothing, and fails.
+// started counts containers. A full run that starts none proves nothing, and fails.
 var started atomic.Int64
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	// What testcontainers would tidy up by an image from a registry, this package does itself.
+	// The testcontainers reaper needs an image from a registry, so this package cleans up itself.
 	setDefault("TESTCONTAINERS_RYUK_DISABLED", "true")
-	// Where this process itself looks like a container, testcontainers would look for the ports elsewhere.
+	// If this process appears to run in a container, testcontainers would look for the ports
+	// elsewhere.
 	setDefault("TESTCONTAINERS_HOST_OVERRIDE", loopback)
 	if err := sweep(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -71,11 +72,11 @@ func needDaemon(t testing.TB) *client.Client {
 	return c
 }
 
-// ownerLabel is on everything that these tests make. Its value names the process that made it, so that
-// a later one can tell what is left of a run that was killed.
+// ownerLabel marks everything these tests create. Its value identifies the creating process, so
+// that a later run can find the leftovers of a killed one.
 const ownerLabel = "weft-test.owner"
 
-// owner is this machine, its space of process ids, this process, and when it started: ids come again.
+// owner identifies this process by host, pid namespace, pid and start time, since pids are reused.
 var owner = sync.OnceValue(func() string {
 	return machine() + "/" + processStart("self")
 })
@@ -86,23 +87,23 @@ func machine() string {
 	return host + "/" + pids
 }
 
-// processStart is a process's id and start as "id.start", empty if there is no such process.
+// processStart returns a process's id and start time as "id.start", or "" if it does not exist.
 func processStart(pid string) string {
 	stat, err := os.ReadFile("/proc/" + pid + "/stat")
 	if err != nil {
 		return ""
 	}
 	id, rest, _ := strings.Cut(string(stat), " ")
-	// The program's name, in brackets, may hold anything. The start is field 22.
+	// The program name, in parentheses, may contain anything. The start time is field 22.
 	fields := strings.Fields(rest[strings.LastIndexByte(rest, ')')+1:])
 	return id + "." + fields[19]
 }
 
-// gone says of an owner's label that its process was on this machine and is no more.
+// gone reports whether an owner label names a local process that has exited.
 func gone(label string) bool {
 	process, ok := strings.CutPrefix(label, machine()+"/")
 	if !ok {
-		return false // another machine's, which only that can tell
+		return false // cannot tell for another host
 	}
 	pid, _, _ := strings.Cut(process, ".")
 	return processStart(pid) != process
@@ -160,7 +161,7 @@ func TestGoneTellsLivingOwnersFromDeadOnes(t *testing.T) {
 // loopback is the only address at which containers are published.
 const loopback = "127.0.0.1"
 
-// freePort is a loopback port that nobody listens on and nobody else gets.
+// freePort reserves an unused loopback port.
 func freePort(t testing.TB) int {
 	t.Helper()
 	addr, err := program.FreeAddr()

@@ -16,18 +16,19 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 )
 
-// How a node of a cluster ends, and what it says of itself while Redis is away.
+// These tests cover how a cluster node shuts down, and what it reports while Redis is down.
 
-// drainLimit is how soon a node must have ended after SIGTERM.
+// drainLimit is how soon a node must exit after SIGTERM.
 const drainLimit = 10 * time.Second
 
-// member is a node of a cluster on this machine.
+// member is a cluster node running on the host.
 type member struct {
 	*process
 	name, url string
 }
 
-// startMembers starts nodes that share a Redis, and waits until each owns its part. flags are for all.
+// startMembers starts nodes that share a Redis, and waits until each owns its share. flags apply to
+// all nodes.
 func startMembers(t testing.TB, r *redisServer, n int, flags ...string) []*member {
 	t.Helper()
 	var gossip []string
@@ -60,12 +61,12 @@ func startMembers(t testing.TB, r *redisServer, n int, flags ...string) []*membe
 			}
 			sum += owned[m.name]
 		}
-		return sum == faults.Partitions // a claim that is still on its way would count later
+		return sum == faults.Partitions // a claim still in flight would be counted later
 	})
 	return all
 }
 
-// owners counts the partitions that each node owns; those released are not owned.
+// owners counts each node's partitions, excluding released ones.
 func owners(t testing.TB, r *redisServer) map[string]int {
 	t.Helper()
 	var answers [faults.Partitions]*redis.SliceCmd
@@ -97,7 +98,7 @@ func (m *member) signalled(t testing.TB) (when time.Time) {
 	return time.Now()
 }
 
-// endsInOrder waits for the end of a node that was told to, which must not take long.
+// endsInOrder checks that a signaled node exits promptly and cleanly.
 func (m *member) endsInOrder(t testing.TB, told time.Time) {
 	t.Helper()
 	if code, _ := m.end(t); code != 0 {
@@ -110,7 +111,7 @@ func (m *member) endsInOrder(t testing.TB, told time.Time) {
 	}
 }
 
-// ready asks a node whether it is ready, and checks that it is alive in any case.
+// ready returns a node's readiness. It also checks liveness, which must always pass.
 func (m *member) ready(t testing.TB) (code int, text string) {
 	t.Helper()
 	if code, _, err := get("http://" + m.admin + "/livez"); err != nil || code != http.StatusOK {
@@ -123,12 +124,12 @@ func (m *member) ready(t testing.TB) (code int, text string) {
 	return code, text
 }
 
-// ear is a client that keeps what it hears.
+// ear is a client that records what it receives.
 type ear struct {
 	name  string
 	conn  *canvas.Conn
 	ended chan struct{} // closed with the socket
-	end   canvas.End    // once ended is closed
+	end   canvas.End    // valid once ended is closed
 
 	mu    sync.Mutex
 	heard strings.Builder
@@ -140,7 +141,7 @@ func listenTo(t testing.TB, m *member, room, client string) *ear {
 	go func() {
 		defer close(e.ended)
 		for {
-			_, text, err := e.conn.Read(context.Background()) // until the test's end cuts the socket
+			_, text, err := e.conn.Read(context.Background()) // unblocked by test cleanup
 			if err != nil {
 				e.end = canvas.EndOf(err)
 				return
@@ -186,7 +187,7 @@ func (e *ear) isToldToComeBack(t testing.TB) {
 	}
 }
 
-// manyEars has a client at each node in each of some rooms.
+// manyEars connects one client per node to each of several rooms.
 func manyEars(t testing.TB, nodes []*member) map[*member][]*ear {
 	t.Helper()
 	const rooms = 12
@@ -303,7 +304,7 @@ func TestNodeWithoutRedis(t *testing.T) {
 			default:
 			}
 
-			// Without Redis nothing can be handed over. The node ends all the same, and says so.
+			// Without Redis nothing can be handed over. The node exits anyway and reports it.
 			away.how(r)
 			told := m.signalled(t)
 			e.isToldToComeBack(t)
@@ -336,7 +337,7 @@ func TestThirdSignalEndsANodeAtOnce(t *testing.T) {
 	}
 	told := time.Now()
 	waitFor(t, "the node to end", func() bool {
-		_ = m.Signal(syscall.SIGTERM) // it may have ended
+		_ = m.Signal(syscall.SIGTERM) // it may have exited
 		select {
 		case <-m.Exited():
 			return true
@@ -351,7 +352,7 @@ func TestThirdSignalEndsANodeAtOnce(t *testing.T) {
 	r.Unpause(t)
 }
 
-// Redis that stands still for a moment, so that hardly anything can be handed over at the first try.
+// Redis stalls briefly, so that most handovers fail on the first attempt.
 func TestNodeEndsInOrderThoughRedisStalls(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)

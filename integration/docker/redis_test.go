@@ -18,9 +18,9 @@ type redisServer struct {
 	client *redis.Client
 }
 
-// startRedis runs a Redis that keeps an append-only file, which is still there after Kill and
-// Restart. It has a network of its own (redisServer.network), on which its name is "redis". args are
-// options of redis-server, above the usual ones, such as "--appendfsync", "always".
+// startRedis runs a Redis whose append-only file survives Kill and Restart. It is named "redis" on
+// its own network (redisServer.network). args are additional redis-server options, such as
+// "--appendfsync", "always".
 func startRedis(t testing.TB, args ...string) *redisServer {
 	t.Helper()
 	return startRedisOn(t, newNetwork(t), "redis", args...)
@@ -43,7 +43,7 @@ func startRedisOn(t testing.TB, network *testcontainers.DockerNetwork, name stri
 		name:    name,
 		network: network,
 		image:   needImage(t, redisImage),
-		// It has no password, and listens on the test's network and this machine's loopback alone.
+		// No password: it is reachable only from the test's network and the host's loopback.
 		cmd:   append([]string{"redis-server", "--protected-mode", "no", "--appendonly", "yes", "--save", ""}, args...),
 		ports: []int{redisPort},
 		ready: wait.ForLog("Ready to accept connections"),
@@ -55,23 +55,23 @@ func startRedisOn(t testing.TB, network *testcontainers.DockerNetwork, name stri
 	return r
 }
 
-// URL is where this machine reaches it, the same for as long as the test runs.
+// URL returns the URL to use from the host. It is stable for the whole test.
 func (r *redisServer) URL() string { return "redis://" + r.addr(redisPort) }
 
-// URLInside is where containers on its network reach it.
+// URLInside returns the URL to use from containers on the same network.
 func (r *redisServer) URLInside() string { return "redis://" + r.name + ":6379" }
 
-// Client is a client of this Redis, which is closed when the test ends.
+// Client returns a client that is closed when the test ends.
 func (r *redisServer) Client() *redis.Client { return r.client }
 
-// Restart starts it after Kill or Stop, and waits until it has read its file and answers.
+// Restart starts Redis after Kill or Stop, and waits until it has loaded its data and responds.
 func (r *redisServer) Restart(t testing.TB) {
 	t.Helper()
 	r.Start(t)
 	r.awaitReady(t)
 }
 
-// Promote makes a replica a master of its own.
+// Promote turns a replica into a master.
 func (r *redisServer) Promote(t testing.TB) {
 	t.Helper()
 	if err := r.client.ReplicaOf(t.Context(), "NO", "ONE").Err(); err != nil {

@@ -15,19 +15,19 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// redisProcess is a redis-server on this machine. Those of a Redis Cluster, and those that Sentinels
-// watch, tell clients and each other the address at which they listen: in containers that would have to
-// be the same inside and outside.
+// redisProcess is a redis-server on the host. With Redis Cluster or Sentinel, servers announce
+// their listen addresses to clients and each other. In containers those would have to be the same
+// inside and outside.
 type redisProcess struct {
 	addr string // host:port
 	dir  string
 	args []string
 
-	process *program.Process // nil while there is none
+	process *program.Process // nil while not running
 }
 
-// newRedisProcess starts a redis-server, or a Sentinel if a configuration that says so is among the args. The
-// test's end kills it.
+// newRedisProcess starts a redis-server, or a Sentinel if args configure one. It is killed when the
+// test ends.
 func newRedisProcess(t testing.TB, port int, args ...string) *redisProcess {
 	t.Helper()
 	p := &redisProcess{addr: fmt.Sprintf("%s:%d", loopback, port), dir: t.TempDir(), args: args}
@@ -52,7 +52,7 @@ func (p *redisProcess) start(t testing.TB) {
 	waitFor(t, "redis at "+p.addr+" to answer", func() bool { return client.Ping(t.Context()).Err() == nil })
 }
 
-// kill ends it, as a crash does.
+// kill simulates a crash.
 func (p *redisProcess) kill() {
 	p.process.Kill()
 	p.process = nil
@@ -64,13 +64,13 @@ func (p *redisProcess) client(t testing.TB) *redis.Client {
 	return c
 }
 
-// follows says whether it is a replica that has what its master has.
+// follows reports whether p is a replica in sync with its master.
 func (p *redisProcess) follows(t testing.TB) bool {
 	info, err := p.client(t).InfoMap(t.Context(), "replication").Result()
 	return err == nil && info["Replication"]["master_link_status"] == "up"
 }
 
-// keeps are the options of a Redis that keeps what it is given, and gives it to replicas at once.
+// keeps holds the options for a persistent Redis that syncs replicas without delay.
 var keeps = []string{"--appendonly", "yes", "--save", "", "--repl-diskless-sync-delay", "0"}
 
 // redisNodes is a Redis Cluster.
@@ -79,10 +79,11 @@ type redisNodes struct {
 	client *redis.ClusterClient
 }
 
-// redisDeadAfter is how long a master must be silent before its replica takes over, where a test waits for that.
+// redisDeadAfter is the failure detection timeout in tests that wait for a failover.
 const redisDeadAfter = 2 * time.Second
 
-// startRedisCluster starts three masters with a replica each. They take each other for dead after some time.
+// startRedisCluster starts three masters with one replica each. deadAfter is their failure
+// detection timeout.
 func startRedisCluster(t testing.TB, deadAfter time.Duration) *redisNodes {
 	t.Helper()
 	c := &redisNodes{}
@@ -116,7 +117,7 @@ func (c *redisNodes) addrs() (list []string) {
 	return list
 }
 
-// url is where Weft finds it: some of its nodes.
+// url returns a URL for Weft that lists some of the nodes.
 func (c *redisNodes) url() string { return "redis://" + strings.Join(c.addrs()[:3], ",") }
 
 // redisMaster is a master as the cluster sees it.
@@ -125,7 +126,7 @@ type redisMaster struct {
 	id string
 }
 
-// masters asks for them, in the order in which they were started.
+// masters returns the current masters, in start order.
 func (c *redisNodes) masters(t testing.TB) (list []redisMaster) {
 	t.Helper()
 	text, err := c.client.ClusterNodes(t.Context()).Result()
@@ -169,7 +170,7 @@ func redisCLI(t testing.TB, args ...string) {
 	}
 }
 
-// startSentinels starts a Redis with a replica and three Sentinels that watch it by the name "main".
+// startSentinels starts a Redis with a replica, and three Sentinels that monitor it as "main".
 func startSentinels(t testing.TB) (url string, master *redisProcess, client *redis.Client) {
 	t.Helper()
 	master = newRedisProcess(t, freePort(t), keeps...)
@@ -177,7 +178,7 @@ func startSentinels(t testing.TB) (url string, master *redisProcess, client *red
 	replica := newRedisProcess(t, freePort(t), append([]string{"--replicaof", host, port}, keeps...)...)
 	var addrs []string
 	for range 3 {
-		config := filepath.Join(t.TempDir(), "sentinel.conf") // which it writes to
+		config := filepath.Join(t.TempDir(), "sentinel.conf") // Sentinel writes to it
 		text := fmt.Sprintf("sentinel monitor main %s %s 2\nsentinel down-after-milliseconds main %d\nsentinel failover-timeout main 10000\n",
 			host, port, redisDeadAfter.Milliseconds())
 		if err := os.WriteFile(config, []byte(text), 0o600); err != nil {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// restartUnderClients has people draw through the balancer while the nodes are stopped and started, one
-// after the other. Nobody may notice anything but that the socket was closed, with 1012.
+// restartUnderClients restarts the nodes in turn while clients draw through the balancer. The only
+// visible effect must be a close with 1012.
 func restartUnderClients(t *testing.T, b *balancer, rounds int, nodes ...*weftServer) {
 	t.Helper()
 	var urls []string

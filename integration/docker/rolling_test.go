@@ -18,7 +18,7 @@ func TestRollingRestartIsAReconnectForEverybody(t *testing.T) {
 	restartUnderClients(t, startHAProxy(t, network, nodes...), 1, nodes...)
 }
 
-// startNode runs a node of the cluster that has this Redis, on its network.
+// startNode starts a cluster node that uses redis, on the same network.
 func startNode(t testing.TB, name string, redis *redisServer, env ...string) *weftServer {
 	t.Helper()
 	return startWeft(t, name, redis.network, append(nodeSettings(name, redis), env...)...)

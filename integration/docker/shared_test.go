@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// sharedTests are the tests of the folder above that hold three nodes, which share their rooms by one
-// Redis, to the same as one: clients of one room are on different nodes.
+// sharedTests lists the parent directory's tests that must also pass on three nodes sharing a
+// Redis, with a room's clients on different nodes.
 var sharedTests = []string{
 	"TestDifferential",
 	"TestClient",
@@ -28,7 +28,8 @@ var sharedTests = []string{
 	"TestRefusalsSayWhy",
 }
 
-// TestSharedRoomsAreAsOnOneNode runs them. It does not run beside others, which would have to wait for it.
+// TestSharedRoomsAreAsOnOneNode runs sharedTests. It is not parallel, because it would hold up
+// other tests.
 func TestSharedRoomsAreAsOnOneNode(t *testing.T) {
 	r := startRedis(t)
 	program := filepath.Join(t.TempDir(), "integration.test")
@@ -43,7 +44,7 @@ func TestSharedRoomsAreAsOnOneNode(t *testing.T) {
 		"-test.run", "^("+strings.Join(sharedTests, "|")+")$", "-sequences", "120")
 	run.Dir = ".."
 	run.Env = append(os.Environ(), "WEFT_TEST_REDIS="+r.URL(), "WEFT_BIN="+needBinary(t))
-	// They start servers; a group of their own lets an end before their time reach those as well.
+	// The tests start servers. A separate process group lets cancellation kill those too.
 	run.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	run.Cancel = func() error { return syscall.Kill(-run.Process.Pid, syscall.SIGKILL) }
 	out, err := run.CombinedOutput()

@@ -14,19 +14,19 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// process is `weft serve` on this machine.
+// process is `weft serve` running on the host.
 type process struct {
 	*program.Process
 	admin string // host:port
 }
 
-// runWeft starts the binary with a Redis and further flags. The test's end kills it.
+// runWeft starts the binary with a Redis URL and extra flags. It is killed when the test ends.
 func runWeft(t testing.TB, redisURL string, flags ...string) *process {
 	t.Helper()
 	return runBinary(t, []string{"WEFT_REDIS_URL=" + redisURL}, append([]string{"--dev", "--gossip-listen", loopback + ":0", "--peer-listen", loopback + ":0"}, flags...)...)
 }
 
-// runBinary starts the binary with variables and flags. The test's end kills it.
+// runBinary starts the binary with env and flags. It is killed when the test ends.
 func runBinary(t testing.TB, env []string, flags ...string) *process {
 	t.Helper()
 	admin := fmt.Sprintf("%s:%d", loopback, freePort(t))
@@ -40,7 +40,7 @@ func runBinary(t testing.TB, env []string, flags ...string) *process {
 	return &process{p, admin}
 }
 
-// end waits for the process to end.
+// end waits for the process to exit.
 func (p *process) end(t testing.TB) (code int, output string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -52,7 +52,7 @@ func (p *process) end(t testing.TB) (code int, output string) {
 	return code, p.Log.String()
 }
 
-// awaitReady waits for /readyz to say so.
+// awaitReady waits until /readyz succeeds.
 func (p *process) awaitReady(t testing.TB) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -62,7 +62,7 @@ func (p *process) awaitReady(t testing.TB) {
 	}
 }
 
-// stop asks the process to end.
+// stop sends SIGTERM and waits for the exit.
 func (p *process) stop(t testing.TB) (code int, output string) {
 	t.Helper()
 	if err := p.Signal(syscall.SIGTERM); err != nil {
@@ -71,8 +71,8 @@ func (p *process) stop(t testing.TB) (code int, output string) {
 	return p.end(t)
 }
 
-// What is wrong with Redis or the gossip ends weft at its start, with a sentence that says what to do,
-// and with status 2 where trying again would fail alike.
+// A Redis or gossip problem makes weft exit at startup with an actionable message. The status is 2
+// if a retry would fail the same way.
 func TestStartSaysWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)
@@ -91,7 +91,7 @@ func TestStartSaysWhatIsWrong(t *testing.T) {
 
 	cases := []struct {
 		name   string
-		config map[string]string // of Redis, until the case ends
+		config map[string]string // Redis config for this case
 		before []any             // a command
 		after  []any
 		url    string
@@ -123,7 +123,7 @@ func TestStartSaysWhatIsWrong(t *testing.T) {
 			want: []string{"gossip-listen", "192.0.2.1"}},
 	}
 	for _, c := range cases {
-		t.Run(c.name, func(t *testing.T) { // one after the other: they share a Redis
+		t.Run(c.name, func(t *testing.T) { // not parallel: the cases share a Redis
 			ctx := context.Background()
 			for name, value := range c.config {
 				was, err := r.Client().ConfigGet(ctx, name).Result()
@@ -135,7 +135,7 @@ func TestStartSaysWhatIsWrong(t *testing.T) {
 				}
 				defer func() {
 					_, err := r.Client().Pipelined(ctx, func(p redis.Pipeliner) error {
-						if name == "requirepass" { // a connection made meanwhile must say it
+						if name == "requirepass" { // a new connection must authenticate
 							p.Auth(ctx, value)
 						}
 						return p.ConfigSet(ctx, name, was[name]).Err()
@@ -172,7 +172,7 @@ func TestStartSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-// A Redis that keeps nothing gets a warning, and is used.
+// A Redis without persistence causes a warning but is still used.
 func TestStartWarnsOfARedisThatKeepsNothing(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t, "--appendonly", "no")
@@ -187,7 +187,7 @@ func TestStartWarnsOfARedisThatKeepsNothing(t *testing.T) {
 	}
 }
 
-// The recommended settings are not warned of.
+// The recommended settings cause no warning.
 func TestStartIsContentWithAnAppendOnlyFile(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t, "--maxmemory", "1gb", "--maxmemory-policy", "noeviction")

@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// nextBinary is Weft with one field more in every format that nodes share.
+// nextBinary builds Weft with an extra field in every format that nodes share.
 func nextBinary(t *testing.T) string {
 	t.Helper()
 	path, err := program.Build(t.TempDir(), "-tags", "weftnext")
@@ -25,8 +25,8 @@ func nextBinary(t *testing.T) string {
 	return path
 }
 
-// faultUpgrade replaces every node by one whose formats are a version later, one after the other, waits
-// until the cluster writes that, and goes back in the same way.
+// faultUpgrade upgrades the nodes in turn to a build with the next format version, waits until the
+// cluster writes that version, and rolls back the same way.
 func faultUpgrade(t *testing.T, r *report) {
 	next := nextBinary(t)
 	c := startFaultCluster(t, "--save-interval", "500ms", "--room-idle-timeout", "1s")
@@ -77,11 +77,11 @@ func faultUpgrade(t *testing.T, r *report) {
 	r.note(t, "wait for an ack on other nodes, max", w.Max())
 }
 
-// quietRooms is how many rooms somebody has edited, in the later version, and left.
+// quietRooms is the number of rooms that are edited under the newer version and then left idle.
 const quietRooms = 50
 
-// writtenIn says whether all that Redis has of the load's first room is in a version of the formats,
-// and, in the first version, all that it has of any room.
+// writtenIn reports whether all Redis data for the load's first room has the given format version.
+// For the first version it checks all rooms.
 func writtenIn(t *testing.T, db *redis.Client, version int) bool {
 	t.Helper()
 	ctx, name := t.Context(), faults.RoomName("", 0)
@@ -106,8 +106,8 @@ func writtenIn(t *testing.T, db *redis.Client, version int) bool {
 	return true
 }
 
-// An entry that no node can read, in a cluster that people use, stops its partition; a node of a later
-// build that joins takes that over, and it goes on.
+// In a live cluster, an entry that no node can decode stops its partition. When a newer node joins,
+// it takes the partition over and resumes it.
 func TestANodeThatCanReadAnEntryTakesItsPartitionOver(t *testing.T) {
 	t.Parallel()
 	next := nextBinary(t)
@@ -118,12 +118,12 @@ func TestANodeThatCanReadAnEntryTakesItsPartitionOver(t *testing.T) {
 	partition := faults.PartitionOf("r")
 	log := fmt.Sprintf("weft:{p%d}:log", partition)
 
-	// A batch of version 2 that says nothing, of an edge that is known.
+	// An empty version 2 batch from a known edge.
 	owner := db.HGet(t.Context(), fmt.Sprintf("weft:{p%d}:own", partition), "owner").Val()
 	if err := db.XAdd(t.Context(), &redis.XAddArgs{Stream: log, Values: []any{"p", "", "b", emptyBatch(2, owner, " next")}}).Err(); err != nil {
 		t.Fatal(err)
 	}
-	// It may still be on its way from one node to another: whoever gets it says so.
+	// The partition may still be moving between nodes, so any node may report it.
 	waitFor(t, "a node to say that the partition has stopped", func() bool {
 		for _, n := range c.nodes {
 			_, text, err := get("http://" + n.Admin + "/readyz?verbose")

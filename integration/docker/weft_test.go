@@ -20,17 +20,17 @@ import (
 const (
 	weftPort  = 8080
 	adminPort = 9090
-	// weftAlias is, on the network, the name of all nodes together.
+	// weftAlias is the network alias shared by all nodes.
 	weftAlias = "weft"
-	// secret signs every token of these tests, those of the npm clients too.
+	// secret signs all tokens in these tests, including the npm clients'.
 	secret = "integration-secret-of-enough-bytes-for-hs256"
 )
 
-// weftServer is a node of Weft in a container.
+// weftServer is a Weft node in a container.
 type weftServer struct{ *box }
 
-// startWeft runs Weft's own image on a network, under its name and that of all nodes, and waits until
-// it is ready. env are settings, such as "WEFT_STORE=memory".
+// startWeft runs the Weft image on a network, as name and weftAlias, and waits until it is ready.
+// env holds settings such as "WEFT_STORE=memory".
 func startWeft(t testing.TB, name string, network *testcontainers.DockerNetwork, env ...string) *weftServer {
 	t.Helper()
 	return &weftServer{start(t, planWeft(t, name, network, env...))}
@@ -65,7 +65,7 @@ func (w *weftServer) Restart(t testing.TB) {
 	})
 }
 
-// URL is where a client of this machine connects to this node.
+// URL returns the node's URL for clients on the host.
 func (w *weftServer) URL() string { return "ws://" + w.addr(weftPort) + "/" }
 
 // token is good for an hour.
@@ -101,10 +101,10 @@ func exchangeOn(t testing.TB, conn *canvas.Conn, id string) {
 	}
 }
 
-// signed is what the patch with this message id says.
+// signed returns the patch list for a message id.
 func signed(id string) string { return fmt.Sprintf(`[{"k/A":{"_exists":true,"by":%q}}]`, id) }
 
-// finds waits until a client hears of an edit that was made before.
+// finds waits until a client receives an earlier edit.
 func finds(t testing.TB, conn *canvas.Conn, id string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -126,7 +126,7 @@ func get(url string) (code int, body string, err error) {
 
 func TestWeftInItsImageStopsInOrderAndKeepsItsRooms(t *testing.T) {
 	t.Parallel()
-	w := startWeft(t, "weft-1", newNetwork(t), "WEFT_SAVE_INTERVAL=1h") // so that the end saves
+	w := startWeft(t, "weft-1", newNetwork(t), "WEFT_SAVE_INTERVAL=1h") // so that only shutdown saves
 	exchangeOn(t, dial(t, w.URL(), "r", "ann"), "m1")
 	if code := w.Stop(t); code != 0 {
 		t.Errorf("exit code %d after docker stop", code)

@@ -63,7 +63,8 @@ func TestImageSaysWhatItIs(t *testing.T) {
 	}
 }
 
-// TestImageHoldsNothingElse: weft, the data folder, and the authorities that it trusts.
+// TestImageHoldsNothingElse checks that the image has only weft, the data folder and the CA
+// certificates.
 func TestImageHoldsNothingElse(t *testing.T) {
 	t.Parallel()
 	c := start(t, plan{name: "files", network: newNetwork(t), image: needImage(t, weftImage), cmd: []string{"version"}, strict: true})

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# with-docker.sh COMMAND…: runs a command that needs a Docker daemon, and exits as it does.
+# with-docker.sh COMMAND…: runs a command that needs a Docker daemon, and exits with its status.
 #
-# A daemon that answers is used as it is. Otherwise, as root, one is started for the time of the
-# command, with all that it keeps in a temporary folder: it sees no images and containers of the
-# machine, and leaves none; what it set in the firewall stays, as it always does. One at a time, since
-# two would fight over those rules.
+# Uses the running daemon if there is one. Otherwise, as root, starts one for the duration of the command,
+# with its state in a temporary directory. That daemon sees none of the host's images or containers and leaves
+# none behind. Its firewall rules remain, as Docker's always do. Only one runs at a time, because two would
+# conflict over those rules.
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -25,14 +25,14 @@ exec 9>/run/weft-docker.lock
 flock -w 1800 9 || fail "somebody else's tests have kept /run/weft-docker.lock for half an hour"
 
 dir=$(mktemp -d /tmp/weft-docker.XXXXXX)
-export DOCKER_HOST=unix://$dir/docker.sock # from here on, docker is the one in there and no other
+export DOCKER_HOST=unix://$dir/docker.sock # from here on, docker talks only to the temporary daemon
 unset DOCKER_CONTEXT DOCKER_TLS_VERIFY DOCKER_CERT_PATH
 bridge=/sys/class/net/docker0
-[ ! -e "$bridge" ] || bridge='' # it was there before
+[ ! -e "$bridge" ] || bridge='' # keep an existing bridge
 daemon='' child=''
 finish() {
   trap '' TERM INT HUP
-  if [ -n "$daemon" ] && answers; then # what is still there would keep its part of the machine's network
+  if [ -n "$daemon" ] && answers; then # leftovers would hold on to host network resources
     docker ps -aq | timeout 30 xargs -r docker rm -f >/dev/null || true
     timeout 30 docker network prune -f >/dev/null || true
   fi
@@ -48,13 +48,13 @@ finish() {
 }
 trap finish EXIT
 for signal in TERM INT HUP; do
-  # The whole group of the command: Ctrl-C, too, reaches this script only.
+  # Forward to the command's process group, since even Ctrl-C reaches only this script.
   trap '[ -z "$child" ] || kill -'$signal' -- "-$child" 2>/dev/null || true; stopped=1' $signal
 done
 stopped=''
 
-# Its own groups for what runs behind (set -m), so that a Ctrl-C does not end the daemon before the
-# tests have tidied up; it ends with this script even if that is killed (pdeathsig).
+# Give background jobs their own process groups (set -m), so that Ctrl-C does not stop the daemon before the
+# tests have cleaned up. The daemon exits with this script even if the script is killed (pdeathsig).
 set -m
 setpriv --pdeathsig TERM dockerd \
   --host "$DOCKER_HOST" --data-root "$dir/data" --exec-root "$dir/run" --pidfile "$dir/pid" \
@@ -75,7 +75,7 @@ fi
 child=$!
 code=0
 wait "$child" || code=$?
-while kill -0 "$child" 2>/dev/null; do # a signal ends the wait before the command
+while kill -0 "$child" 2>/dev/null; do # a signal interrupts wait before the command exits
   wait "$child" || code=$?
 done
 exit "$code"

@@ -21,11 +21,12 @@ const (
 	namespace = "weft-test"
 	release   = "weft"
 
-	// patience is how long any one thing may take that has no limit of its own.
+	// patience is the default timeout for one operation.
 	patience = 5 * time.Minute
 )
 
-// importer is the program that gives the cluster an image. The tests are skipped where there is none.
+// importer returns the program that imports images into the cluster. It skips the test if there is
+// none.
 func importer(t testing.TB) string {
 	t.Helper()
 	program := os.Getenv("WEFT_KUBE_IMPORT")
@@ -71,7 +72,7 @@ func helm(t testing.TB, args ...string) string {
 	return run(t, nil, "helm", append([]string{"--namespace", namespace}, args...)...)
 }
 
-// give gives an image to the cluster.
+// give imports an image into the cluster.
 func give(t testing.TB, image *images.Image) {
 	t.Helper()
 	var archive bytes.Buffer
@@ -81,7 +82,7 @@ func give(t testing.TB, image *images.Image) {
 	run(t, &archive, importer(t))
 }
 
-// pod is what is asked of pods.
+// pod holds the pod fields that the tests read.
 type pod struct {
 	Metadata struct {
 		Name              string
@@ -116,7 +117,7 @@ func (p pod) restarts() (n int) {
 	return n
 }
 
-// pods are those with these labels, also those that are ending.
+// pods returns the pods matching selector, including terminating ones.
 func pods(t testing.TB, selector string) []pod {
 	t.Helper()
 	var list struct{ Items []pod }
@@ -126,7 +127,7 @@ func pods(t testing.TB, selector string) []pod {
 	return list.Items
 }
 
-// awaitPods returns when there are n pods with these labels, all ready, and none that is ending.
+// awaitPods waits until n pods match selector, all ready and none terminating.
 func awaitPods(t testing.TB, selector string, n int) []pod {
 	t.Helper()
 	var all []pod
@@ -143,7 +144,7 @@ func awaitPods(t testing.TB, selector string, n int) []pod {
 	return all
 }
 
-// metrics are a pod's, by name with labels.
+// metrics returns a pod's metrics, keyed by name and labels.
 func metrics(t testing.TB, p pod) map[string]float64 {
 	t.Helper()
 	all := map[string]float64{}
@@ -156,7 +157,7 @@ func metrics(t testing.TB, p pod) map[string]float64 {
 	return all
 }
 
-// busiest is the pod with the most sockets, of which there must be some.
+// busiest returns the pod with the most sockets. At least one pod must have sockets.
 func busiest(t testing.TB, all []pod) pod {
 	t.Helper()
 	var found pod
@@ -172,7 +173,7 @@ func busiest(t testing.TB, all []pod) pod {
 	return found
 }
 
-// closes are how many sockets these pods have closed, by reason.
+// closes counts the sockets that the pods have closed, by reason.
 func closes(t testing.TB, all []pod) map[string]float64 {
 	t.Helper()
 	sum := map[string]float64{}
@@ -216,7 +217,7 @@ func waitFor(t testing.TB, what string, holds func() bool) {
 	}
 }
 
-// pass lets time pass: what a fault lasts, or the pause before asking again.
+// pass sleeps, during a fault or between polls.
 func pass(t testing.TB, d time.Duration) {
 	t.Helper()
 	select {
@@ -226,7 +227,7 @@ func pass(t testing.TB, d time.Duration) {
 	}
 }
 
-// tell writes what the cluster has to say about a failure.
+// tell logs cluster diagnostics after a failure.
 func tell(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

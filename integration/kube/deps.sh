@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what a cluster on this machine needs and is not built from Go modules: Debian packages, as
+# Installs the local cluster's dependencies that are not built from Go modules, as Debian packages. Needs
 # root. Starts nothing: see withkube.
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin

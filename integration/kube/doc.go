@@ -1,12 +1,14 @@
-// Package kube installs Weft by its chart into a real Kubernetes, and does to it what happens to it in
-// production, while 200 people draw with the published client: rollouts, upgrades, scaling, pods and Redis
-// killed, Redis away. `make kube-test` runs it; it takes root, since the cluster is made on this machine.
+// Package kube installs Weft's chart into a real Kubernetes and puts it through production events
+// while 200 people draw with the published client: rollouts, upgrades, scaling, killed pods, a
+// killed Redis and a Redis outage. Run it with `make kube-test`. It needs root, because it creates
+// the cluster on the host.
 //
-//   - withkube/ makes the cluster and takes it back, and runs the tests within: see its comment
-//   - kubernetes/ and tools/ are modules that pin what it is made of; images/ makes images without a daemon
-//   - kube_test.go is the sequence of what happens, and what must hold
-//   - cluster_test.go talks to the cluster; people_test.go drives the clients; report_test.go writes down
-//     what was measured
+//   - withkube/ creates the cluster, runs the tests and tears it down; see its package comment
+//   - kubernetes/ and tools/ are modules that pin its components; images/ builds images without a
+//     daemon
+//   - kube_test.go has the sequence of events and the assertions
+//   - cluster_test.go talks to the cluster; people_test.go drives the clients; report_test.go
+//     reports the measurements
 //
-// The tests need what withkube puts into the environment. Without it they are skipped.
+// The tests are skipped without the environment variables that withkube sets.
 package kube

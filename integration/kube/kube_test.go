@@ -22,9 +22,9 @@ const (
 	secondTag  = "second" // the same program, under another version
 )
 
-// What people may notice when pods are replaced with surge.
+// Limits on client disruption when pods are replaced with surge.
 const (
-	mostReconnects = 1.3 // a client
+	mostReconnects = 1.3 // per client
 	longestOffline = 3 * time.Second
 )
 
@@ -101,9 +101,9 @@ func TestKubernetes(t *testing.T) {
 	})
 }
 
-// redisAway is how long Redis is away, and what may be noticed of it. In a long run it is ten minutes. Then
-// half a million updates come at once to the one process that all people are in here, and while it reads
-// them it may not answer the servers' pings in time: some sockets close.
+// redisAway returns the length of the Redis outage and the disruption allowed. In a long run it
+// lasts ten minutes. Afterwards half a million updates arrive at once at the single process that
+// runs all clients. It may answer pings late while it reads them, so some sockets close.
 func redisAway() (time.Duration, limits) {
 	if os.Getenv("WEFT_KUBE") == "long" {
 		return 10 * time.Minute, limits{reconnects: mostReconnects, offline: 30 * time.Second}
@@ -111,9 +111,9 @@ func redisAway() (time.Duration, limits) {
 	return 2 * time.Minute, stays
 }
 
-// limits are on what people may notice of a step.
+// limits bounds the client disruption that a step may cause.
 type limits struct {
-	reconnects float64 // a client; 0 means that there is no limit
+	reconnects float64 // per client; 0 means no limit
 	offline    time.Duration
 }
 
@@ -123,8 +123,8 @@ var (
 	stays = limits{reconnects: 0.001, offline: time.Nanosecond}
 )
 
-// step does something, waits until people can edit, and holds what they noticed against limits. No
-// container of Weft may ever have restarted, and no room may ever have known less than a client.
+// step runs do, waits until the clients can edit, and checks their disruption against l. No Weft
+// container may ever have restarted, and no room may ever have been behind a client.
 func (k *kubeTest) step(t *testing.T, what string, l limits, do func()) {
 	t.Helper()
 	begin := time.Now()
@@ -156,7 +156,7 @@ func (k *kubeTest) step(t *testing.T, what string, l limits, do func()) {
 	}
 	k.report.add(s)
 	if s.verdict != "ok" {
-		tell(t) // while those concerned are there
+		tell(t) // while the affected pods still exist
 	}
 }
 
@@ -170,7 +170,7 @@ func (k *kubeTest) settled(t *testing.T, n int) []pod {
 // chart is the folder of the chart.
 var chart = filepath.Join("..", "..", "helm", "weft")
 
-// prepare gives the cluster the images, and what a person has to have before they install.
+// prepare imports the images and creates the prerequisites for installing the chart.
 func (k *kubeTest) prepare(t *testing.T) {
 	t.Helper()
 	redis, err := images.Redis(redisImage)
@@ -182,13 +182,13 @@ func (k *kubeTest) prepare(t *testing.T) {
 		give(t, weftImage(t, tag))
 	}
 	run(t, nil, "kubectl", "create", "namespace", namespace)
-	// No pod may ask for more than the strictest of the usual rules grant.
+	// Enforce the strictest Pod Security Standard.
 	run(t, nil, "kubectl", "label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted")
 	kubectl(t, "create", "secret", "generic", "weft-auth", "--from-literal=jwt-secret="+secret)
 	kubectl(t, "create", "secret", "generic", "weft-gossip", "--from-literal=gossip-key=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 }
 
-// weftImage is the image that the Dockerfile describes, with a program that is built here.
+// weftImage builds the Dockerfile's image with a locally built binary.
 func weftImage(t *testing.T, version string) *images.Image {
 	t.Helper()
 	const root = "../.."
@@ -228,14 +228,14 @@ func (k *kubeTest) install(t *testing.T) {
 	awaitPods(t, redisPods, 1)
 }
 
-// address is that of the Service for clients.
+// address returns the address of the client Service.
 func (k *kubeTest) address(t *testing.T) string {
 	t.Helper()
 	return kubectl(t, "get", "service", release, "--output", "jsonpath={.spec.clusterIP}:{.spec.ports[0].port}")
 }
 
-// redisAway takes Redis away for a time. Meanwhile the nodes live on and say that they are not ready, so
-// that after a while the Service has none; the sockets stay.
+// redisAway takes Redis down for a while. The nodes stay alive but report not ready, so the Service
+// eventually has no endpoints. Existing sockets stay open.
 func (k *kubeTest) redisAway(t *testing.T, away time.Duration) {
 	t.Helper()
 	set := strings.TrimSpace(kubectl(t, "get", "statefulset", "--selector", redisPods, "--output", "name"))

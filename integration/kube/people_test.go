@@ -14,25 +14,25 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// Who edits: people with the published client, whose document is checked block by block, and beside them
-// the clients of the fault tests, which record all they see for the fault tests' checker.
+// Two groups edit: people using the published client, whose document is checked block by block, and
+// the fault tests' clients, which record everything for the checker.
 const (
 	people      = 200
 	peopleRooms = 40
 
-	recorders         = 3 // of a room
+	recorders         = 3 // per room
 	recorderRooms     = 10
-	recorderPatches   = 15 // a second, of all
+	recorderPatches   = 15 // per second, in total
 	recorderRoomNames = "recorded-"
 )
 
-// secret signs every token; the published clients' library has the same.
+// secret signs every token. The published clients' library uses the same secret.
 const secret = "integration-secret-of-enough-bytes-for-hs256"
 
 // crowd is the process of the published clients: see ../docker/clients/crowd.mjs.
 type crowd struct{ *program.Script }
 
-// noticed is what people have noticed since the crowd was last told to forget; times in milliseconds.
+// noticed holds the crowd's statistics since the last reset. Times are in milliseconds.
 type noticed struct {
 	Clients    int
 	Reconnects int
@@ -40,7 +40,7 @@ type noticed struct {
 	Longest    float64
 	P99        float64
 	Acks       int // since the beginning
-	Resyncs    int // since the beginning: a room knew less than one of its clients
+	Resyncs    int // since the beginning: a room was behind one of its clients
 }
 
 func gather(t *testing.T, url string) *crowd {
@@ -66,7 +66,7 @@ func gather(t *testing.T, url string) *crowd {
 	return c
 }
 
-// say tells a word, waits until it comes back, and returns the line before, if there was one.
+// say sends a word, waits for its echo, and returns the preceding line, if any.
 func (c *crowd) say(t testing.TB, word string) (before string) {
 	t.Helper()
 	before, err := c.Say(t.Context(), word)
@@ -76,8 +76,8 @@ func (c *crowd) say(t testing.TB, word string) (before string) {
 	return before
 }
 
-// goesOn waits until all are online and have another edit acknowledged, and returns what they noticed
-// since the last call.
+// goesOn waits until all clients are online and have another edit acked, and returns their
+// statistics since the last call.
 func (c *crowd) goesOn(t testing.TB) (n noticed) {
 	t.Helper()
 	c.say(t, "mark")
@@ -95,8 +95,8 @@ func (c *crowd) stats(t testing.TB) (n noticed) {
 	return n
 }
 
-// leaves has the crowd check that everybody agrees, with those who come anew as well, and that every edit
-// is there.
+// leaves has the crowd check that all clients, including new ones, converged and that no edit is
+// missing.
 func (c *crowd) leaves(t testing.TB) (n noticed) {
 	t.Helper()
 	if line := c.say(t, "end"); json.Unmarshal([]byte(line), &n) != nil {
@@ -128,15 +128,15 @@ func record(t *testing.T, target faults.Target) *faults.Load {
 	return load
 }
 
-// check ends the recording and holds it against the rooms as somebody new sees them, and against what
-// must hold whatever breaks. Sockets may close at any time: how often is another question.
+// check stops recording and checks the result against the invariants and against the rooms as a new
+// client sees them. Sockets may close at any time; how often is not checked here.
 func check(t *testing.T, load *faults.Load, target faults.Target) faults.Result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	run := faults.Run{Recordings: load.Finish(ctx), MayClose: []faults.Window{{To: load.Since()}}}
 	for i := range recorderRooms {
-		// Every connect may come to another pod.
+		// Each connection may reach a different pod.
 		for range 3 {
 			f, err := faults.ReadFinal(ctx, target, faults.RoomName(recorderRoomNames, i))
 			if err != nil {
@@ -155,7 +155,7 @@ func check(t *testing.T, load *faults.Load, target faults.Target) faults.Result 
 func token(room string) string {
 	token, err := jwtauth.Mint([]byte(secret), jwtauth.MintConfig{Room: room, Write: true, TTL: time.Hour})
 	if err != nil {
-		panic(err) // a room and a secret always make one
+		panic(err) // cannot fail with a room and a secret
 	}
 	return token
 }

@@ -8,19 +8,19 @@ import (
 	"time"
 )
 
-// report is what was measured, as a table for people.
+// report is a human-readable table of measurements.
 type report struct {
 	begin time.Time
 	rows  []string
 	notes []string
 }
 
-// step is one thing that happened.
+// step is the result of one test step.
 type step struct {
 	what     string
 	took     time.Duration
-	noticed  *noticed // nil before there are people
-	restarts int      // of containers of Weft, since its pods were made
+	noticed  *noticed // nil until the crowd starts
+	restarts int      // Weft container restarts since pod creation
 	verdict  string
 }
 
@@ -40,7 +40,7 @@ func (r *report) note(format string, args ...any) {
 	fmt.Println(r.notes[len(r.notes)-1])
 }
 
-// write writes the report to the file that WEFT_KUBE_REPORT names, if it does, also when the test failed.
+// write writes the report to the file named by WEFT_KUBE_REPORT, if set, even if the test failed.
 func (r *report) write(t *testing.T) {
 	file := os.Getenv("WEFT_KUBE_REPORT")
 	if file == "" {

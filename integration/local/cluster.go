@@ -16,31 +16,32 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// Config says what a cluster consists of.
+// Config describes a cluster.
 type Config struct {
-	Weft   string   // the program; required
-	Dir    string   // where Redis keeps its data, which must exist; required
+	Weft   string   // path of the binary; required
+	Dir    string   // existing directory for Redis's data; required
 	Nodes  int      // default 3
-	Args   []string // of `weft serve`, beside what makes it a node here
-	Listen string   // address of the load balancer; empty: there is none
-	// Log gets what all processes write, each line with its process's name before it; nil: nobody does.
+	Args   []string // extra arguments for `weft serve`
+	Listen string   // load balancer address; empty for none
+	// Log receives the output of all processes, each line prefixed with the process name. Nil
+	// discards it.
 	Log io.Writer
 }
 
-// Cluster is the processes. Its methods are for one goroutine at a time.
+// Cluster is a set of running processes. It is not safe for concurrent use.
 type Cluster struct {
 	Redis    *Redis
 	Nodes    []*Node
 	Balancer *Program // nil if there is none
 }
 
-// Redis keeps a log of its writes and syncs it every second, as Weft recommends.
+// Redis runs with an append-only file synced every second, as Weft recommends.
 type Redis struct {
 	Program
 	Addr string // host:port
 }
 
-// Node is one of the cluster.
+// Node is a Weft process.
 type Node struct {
 	Program
 	Addr   string // host:port where clients connect
@@ -49,7 +50,7 @@ type Node struct {
 	Peer   string // host:port
 }
 
-// Start starts a cluster and returns when all of it is ready. After an error nothing of it runs.
+// Start starts a cluster and waits until it is ready. On error nothing is left running.
 func Start(ctx context.Context, c Config) (*Cluster, error) {
 	logs := &logs{to: c.Log}
 	if c.Nodes == 0 {
@@ -108,7 +109,7 @@ func (x *Cluster) start(ctx context.Context) error {
 	return x.Balancer.Start(ctx)
 }
 
-// Programs are all of it, in the order in which they are started.
+// Programs returns all of the cluster's programs, in start order.
 func (x *Cluster) Programs() []*Program {
 	list := []*Program{&x.Redis.Program}
 	for _, n := range x.Nodes {
@@ -120,7 +121,7 @@ func (x *Cluster) Programs() []*Program {
 	return list
 }
 
-// Close ends all processes that run and returns when they are gone.
+// Close stops all running processes and waits for them to exit.
 func (x *Cluster) Close() {
 	var nodes sync.WaitGroup
 	for _, n := range x.Nodes {
@@ -133,7 +134,7 @@ func (x *Cluster) Close() {
 	x.Redis.Stop()
 }
 
-// NewSingle is a node without a cluster, which keeps its rooms in a folder.
+// NewSingle returns a standalone node that stores its rooms in dir.
 func NewSingle(weft, dir string, args ...string) (*Node, error) {
 	n := &Node{Program: Program{Name: "single"}}
 	for _, addr := range []*string{&n.Addr, &n.Admin} {
@@ -156,7 +157,7 @@ func newRedis(dir string, logs *logs) (*Redis, error) {
 	if err != nil {
 		return nil, err
 	}
-	host, port, _ := net.SplitHostPort(addr) // program.FreeAddr has joined them
+	host, port, _ := net.SplitHostPort(addr) // program.FreeAddr returns a valid address
 	return &Redis{Addr: addr, Program: Program{
 		Name: "redis", out: logs.of("redis"),
 		args: []string{path, "--bind", host, "--port", port, "--dir", dir, "--save", "",
@@ -165,7 +166,7 @@ func newRedis(dir string, logs *logs) (*Redis, error) {
 	}}, nil
 }
 
-// pings reports whether a Redis answers and has read its data.
+// pings reports whether Redis responds and has loaded its data.
 func pings(ctx context.Context, addr string) bool {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -181,7 +182,7 @@ func pings(ctx context.Context, addr string) bool {
 	return err == nil && string(answer) == "+PONG"
 }
 
-// answers asks a path until its status is 200.
+// answers returns a probe that reports whether path responds with 200.
 func answers(addr, path string) func(context.Context) bool {
 	return func(ctx context.Context) bool {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -227,7 +228,7 @@ func newBalancer(listen, dir string, nodes []*Node, logs *logs) (*Program, error
 	var b strings.Builder
 	fmt.Fprintf(&b, balancerConfig, listen, len(nodes))
 	for _, n := range nodes {
-		_, admin, _ := net.SplitHostPort(n.Admin) // program.FreeAddr has joined them
+		_, admin, _ := net.SplitHostPort(n.Admin) // program.FreeAddr returns a valid address
 		fmt.Fprintf(&b, "  server %s %s port %s\n", n.Name, n.Addr, admin)
 	}
 	file := filepath.Join(dir, "haproxy.cfg")

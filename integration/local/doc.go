@@ -1,8 +1,8 @@
-// Package local runs Weft as a cluster on this machine, by plain processes: a Redis, some nodes, and
-// a load balancer before them. `make cluster` and `make bench-cluster` use it. For both
-// benchmarks it tells what the machine is and does.
+// Package local runs a Weft cluster as plain local processes: Redis, some nodes, and a load
+// balancer in front of them. `make cluster` and `make bench-cluster` use it. It also reports the
+// CPU model and CPU usage for both benchmarks.
 //
-// redis-server and haproxy are taken from the PATH; Debian has packages of the same names. All that is
-// stored is in one folder, everything listens on loopback only, and Close ends every process that was
-// started, by its id.
+// redis-server and haproxy are looked up in PATH; Debian has packages of the same names. All data
+// is stored in one directory, everything listens on loopback only, and Close stops every started
+// process by pid.
 package local

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// CPUTime is the user and system time of a process so far; 0 where it cannot be told.
+// CPUTime returns a process's user and system time so far, or 0 if unknown.
 func CPUTime(pid int) time.Duration {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -18,8 +18,8 @@ func CPUTime(pid int) time.Duration {
 	return ticks(strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])), 11, 12)
 }
 
-// BusyTime is the user, nice and system time of the whole machine so far. Time in interrupts is left out,
-// as it is from the times of processes.
+// BusyTime returns the machine's total user, nice and system time so far. Like process times, it
+// excludes interrupts.
 func BusyTime() time.Duration {
 	stat, err := os.ReadFile("/proc/stat")
 	if err != nil {
@@ -46,7 +46,7 @@ func ticks(fields []string, at ...int) time.Duration {
 	return time.Duration(sum) * time.Second / ticksPerSecond
 }
 
-// CPUModel is what the machine calls its processors, or "unknown".
+// CPUModel returns the processor's model name, or "unknown".
 func CPUModel() string {
 	b, err := os.ReadFile("/proc/cpuinfo")
 	if err != nil {

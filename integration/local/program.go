@@ -12,16 +12,15 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// Program is a place for one process, which can be started again and again. Its methods are for one
-// goroutine at a time.
+// Program is a restartable process. It is not safe for concurrent use.
 type Program struct {
 	// Fixed after construction.
 	Name  string
-	args  []string // the program first
+	args  []string // including the program
 	out   io.Writer
 	ready func(context.Context) bool
 
-	*program.Process // the last; nil before the first
+	*program.Process // the most recent; nil until started
 }
 
 const (
@@ -29,7 +28,7 @@ const (
 	stopLimit  = 20 * time.Second
 )
 
-// Start starts the process and returns when it is ready for work. After an error it does not run.
+// Start starts the process and waits until it is ready. On error it is not left running.
 func (p *Program) Start(ctx context.Context) (err error) {
 	cmd := exec.Command(p.args[0], p.args[1:]...)
 	if p.out != nil {
@@ -47,10 +46,10 @@ func (p *Program) Start(ctx context.Context) (err error) {
 	return nil
 }
 
-// Stop ends the process, kindly at first, and returns when it is gone.
+// Stop stops the process, gracefully if possible, and waits for it to exit.
 func (p *Program) Stop() { p.Process.Stop(stopLimit) }
 
-// find is the path of a program that the machine may lack.
+// find looks up a program that may not be installed.
 func find(program string) (string, error) {
 	path, err := exec.LookPath(program)
 	if err != nil {
@@ -59,11 +58,11 @@ func find(program string) (string, error) {
 	return path, nil
 }
 
-// prefixed passes whole lines on to a writer that others use too, each with a prefix.
+// prefixed writes whole lines to a shared writer, each with a prefix.
 type prefixed struct {
 	prefix string
 	to     io.Writer
-	mu     *sync.Mutex // of to
+	mu     *sync.Mutex // guards to
 
 	own  sync.Mutex
 	rest []byte

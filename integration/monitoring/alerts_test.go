@@ -27,7 +27,7 @@ type rule struct {
 	Annotations map[string]string
 }
 
-// alerts are the chart's, as it renders them.
+// alerts returns the chart's rendered alert rules.
 func alerts(t *testing.T) (rules []rule) {
 	t.Helper()
 	text, err := template.ParseFiles(chartFiles + "alerts.yaml")
@@ -44,7 +44,7 @@ func alerts(t *testing.T) (rules []rule) {
 	return rules
 }
 
-// ruleFile writes rules as Prometheus reads them.
+// ruleFile writes a Prometheus rule file.
 func ruleFile(t *testing.T, dir string, rules []rule) (path string) {
 	t.Helper()
 	return writeYAML(t, filepath.Join(dir, "rules.yaml"), map[string]any{"groups": []any{map[string]any{"name": "weft", "rules": rules}}})
@@ -62,18 +62,18 @@ func writeYAML(t *testing.T, path string, content any) string {
 	return path
 }
 
-// trouble is what makes an alert fire: series, with their labels beside those that all have, and their values every
-// minute. Whatever is not in trouble has the values of health.
+// trouble is the input that makes an alert fire: series (without the common labels) and their
+// per-minute values. All other series come from health.
 type trouble struct {
 	series map[string]string
-	labels map[string]string // of the alert, beside its own
+	labels map[string]string // expected in addition to the rule's labels
 }
 
 var (
 	byPod = map[string]string{"namespace": "rooms", "pod": "a"}
 	byAll = map[string]string{"namespace": "rooms"}
 
-	// health is three hours of a cluster to which nothing happens.
+	// health is three hours of a healthy cluster.
 	health = map[string]string{
 		`up{pod="a"}`:                                               "1x200",
 		`weft_cluster_lease_valid{pod="a"}`:                         "1x200",
@@ -110,7 +110,7 @@ var (
 	}
 )
 
-// Each alert fires in its own trouble, no other does, and none while all is well.
+// Each trouble fires only its own alert, and a healthy cluster fires none.
 func TestAlertsFire(t *testing.T) {
 	rules := alerts(t)
 	if len(rules) != len(troubles) {
@@ -132,7 +132,7 @@ func TestAlertsFire(t *testing.T) {
 	}
 }
 
-// caseOf is a test of promtool, in which one alert fires and the others do not.
+// caseOf builds a promtool test in which only one alert fires.
 func caseOf(firing string, rules []rule, bad trouble) map[string]any {
 	var series, expected []any
 	for name, values := range health {

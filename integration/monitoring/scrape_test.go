@@ -42,7 +42,7 @@ func run(t *testing.T, name string, args ...string) {
 	t.Cleanup(p.Kill)
 }
 
-// prometheus is one that scrapes nodes every second, and has the chart's alerts, which do not wait before they fire.
+// prometheus scrapes nodes every second and evaluates the chart's alerts with no pending period.
 type prometheus struct{ addr string }
 
 func startPrometheus(t *testing.T, nodes ...*local.Node) *prometheus {
@@ -69,7 +69,7 @@ func startPrometheus(t *testing.T, nodes ...*local.Node) *prometheus {
 	return &prometheus{addr}
 }
 
-// ask puts a question to the API; it reports false while there is no answer.
+// ask queries the API. It returns false if the API is not up yet.
 func (p *prometheus) ask(t *testing.T, path string, answer any) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -80,7 +80,7 @@ func (p *prometheus) ask(t *testing.T, path string, answer any) bool {
 	}
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
-		return false // it starts
+		return false // still starting
 	}
 	defer response.Body.Close()
 	var body struct {
@@ -99,11 +99,12 @@ func (p *prometheus) ask(t *testing.T, path string, answer any) bool {
 	return true
 }
 
-// finds reports whether a query finds anything, and whether that is a number: a quantile of nothing is none.
+// finds reports whether a query has a result, and whether that is a number. A quantile of no
+// samples is NaN.
 func (p *prometheus) finds(t *testing.T, query string) (found, number bool) {
 	t.Helper()
 	var answer struct {
-		Result []struct{ Value [2]any } // when, what
+		Result []struct{ Value [2]any } // time, value
 	}
 	p.ask(t, "/api/v1/query?query="+url.QueryEscape(query), &answer)
 	for _, r := range answer.Result {
@@ -134,7 +135,7 @@ type panel struct {
 	Targets []struct{ Expr string }
 }
 
-// panels are those of the dashboard, with the queries that Grafana makes of theirs.
+// panels returns the dashboard's panels, with queries expanded as Grafana would.
 func panels(t *testing.T) []panel {
 	t.Helper()
 	text, err := os.ReadFile(chartFiles + "dashboard.json")
@@ -145,7 +146,7 @@ func panels(t *testing.T) []panel {
 	if err := json.Unmarshal(text, &dashboard); err != nil {
 		t.Fatal(err)
 	}
-	// Nobody waits for an hour here.
+	// The test cannot wait an hour.
 	as := strings.NewReplacer("$namespace", "rooms", "$__rate_interval", "15s", "offset 1h", "offset 1s")
 	for _, p := range dashboard.Panels {
 		for n := range p.Targets {
@@ -155,7 +156,7 @@ func panels(t *testing.T) []panel {
 	return dashboard.Panels
 }
 
-// Every query of the dashboard finds something in a cluster that is in use, and alerts fire when things really break.
+// Every dashboard query returns data for an active cluster, and real faults fire the alerts.
 func TestDashboardAndFaults(t *testing.T) {
 	stored := filepath.Join(t.TempDir(), "rooms")
 	bin, err := program.Weft(t.TempDir())
@@ -187,7 +188,7 @@ func TestDashboardAndFaults(t *testing.T) {
 		for _, q := range panel.Targets {
 			waitFor(t, fmt.Sprintf("%s: %s", panel.Title, q.Expr), func() bool {
 				found, number := p.finds(t, q.Expr)
-				return number || found && n >= 6 // others are of what need not have happened
+				return number || found && n >= 6 // later panels show events that may not have occurred
 			})
 		}
 	}
@@ -200,7 +201,7 @@ func TestDashboardAndFaults(t *testing.T) {
 		t.Helper()
 		waitFor(t, name+" to be over", func() bool { return !p.fires(t, name) })
 	}
-	quiet("WeftPartitionsUnowned") // as they were at the start
+	quiet("WeftPartitionsUnowned") // partitions start out unowned
 	for _, name := range []string{"WeftRedisFull", "WeftLeaseLost", "WeftNodeDown", "WeftRoomsUnsaved"} {
 		if p.fires(t, name) {
 			t.Errorf("%s fires before anything has happened", name)
@@ -234,7 +235,7 @@ func TestDashboardAndFaults(t *testing.T) {
 	cluster.Nodes[1].Kill()
 	fires("WeftNodeDown")
 
-	if err := os.Rename(stored, stored+" elsewhere"); err != nil { // to remove it takes a moment, in which rooms are saved
+	if err := os.Rename(stored, stored+" elsewhere"); err != nil { // removing it would race with saves
 		t.Fatal(err)
 	}
 	fires("WeftRoomsUnsaved")

@@ -11,8 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// kernelMemory is what the kernel holds for itself and in sockets' buffers, in bytes; 0 where it cannot
-// be told.
+// kernelMemory returns the bytes in kernel slabs and socket buffers, or 0 if unknown.
 func kernelMemory() (bytes float64) {
 	if b, err := os.ReadFile("/proc/meminfo"); err == nil {
 		bytes += 1024 * field(string(b), "Slab:")
@@ -27,11 +26,11 @@ func kernelMemory() (bytes float64) {
 // field is the number after a name.
 func field(text, name string) (n float64) {
 	_, rest, _ := strings.Cut(text, name)
-	_, _ = fmt.Sscan(rest, &n) // which leaves 0
+	_, _ = fmt.Sscan(rest, &n) // n stays 0 on error
 	return n
 }
 
-// redisMemory is what Redis says that it uses, in bytes.
+// redisMemory returns the memory usage that Redis reports, in bytes.
 func redisMemory(ctx context.Context, addr string) (float64, error) {
 	c := redis.NewClient(&redis.Options{Addr: addr})
 	defer func() { _ = c.Close() }()

@@ -1,9 +1,9 @@
-// Command size measures what an operator plans with: what a socket and a room take of a machine's
-// memory, the kernel's share included, and what edits take of Redis. It prints a Markdown table.
+// Command size measures figures for capacity planning: memory per socket and per room, including
+// kernel memory, and the load that edits put on Redis. It prints a Markdown table.
 //
-//	go run ./size --weft ../bin/weft     # in the folder integration; three minutes
+//	go run ./size --weft ../bin/weft   # in the integration directory; takes three minutes
 //
-// All of it runs on this machine, over loopback; nothing else should.
+// Everything runs over loopback. The machine should be otherwise idle.
 package main
 
 import (
@@ -32,7 +32,7 @@ func main() {
 	}
 }
 
-// descriptors are enough for sockets of a server, and for the load's ends of them.
+// descriptors is enough for either end of the sockets: the server or the load generator.
 const descriptors = sockets + 1000
 
 const sockets = 10_000
@@ -55,7 +55,8 @@ func run(ctx context.Context) error {
 // row prints one figure.
 func row(what, takes, how string) { fmt.Printf("| %s | %s | %s |\n", what, takes, how) }
 
-// memory opens as many sockets twice: ten to a room, and alone in a room. The difference is rooms.
+// memory opens the same number of sockets twice: ten per room, then one per room. The difference is
+// the cost of the rooms.
 func memory(ctx context.Context, weft string) error {
 	crowded, kernel, err := idle(ctx, weft, sockets/10, 10)
 	if err != nil {
@@ -76,7 +77,7 @@ func memory(ctx context.Context, weft string) error {
 
 func kib(bytes float64) string { return fmt.Sprintf("%.1f KiB", bytes/1024) }
 
-// idle is what a socket takes, of a process and of the kernel, in bytes.
+// idle returns the process and kernel memory per socket, in bytes.
 func idle(ctx context.Context, weft string, rooms, perRoom int) (process, kernel float64, err error) {
 	dir, err := os.MkdirTemp("", "weft-size-")
 	if err != nil {
@@ -114,7 +115,7 @@ func idle(ctx context.Context, weft string, rooms, perRoom int) (process, kernel
 	return float64(report.Server.RSSPerConnection), (most - before) / 2 / sockets, err
 }
 
-// edits puts a node of a cluster under 1000 edits a second.
+// edits sends 1000 edits a second to one node of a cluster.
 func edits(ctx context.Context, weft string) error {
 	dir, err := os.MkdirTemp("", "weft-size-")
 	if err != nil {
@@ -167,7 +168,7 @@ func edits(ctx context.Context, weft string) error {
 	return nil
 }
 
-// report is what is read of a report of `weft load`.
+// report is the subset of the `weft load` report used here.
 type report struct {
 	Seconds             float64 `json:"seconds"`
 	DeliveriesPerSecond float64 `json:"deliveriesPerSecond"`

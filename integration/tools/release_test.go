@@ -1,5 +1,5 @@
-// Package tools tests what `make release` makes. Beside it are the programs that the Makefile needs, and
-// go.mod pins those of others.
+// Package tools tests the output of `make release`. Its subdirectories hold the programs that the
+// Makefile needs, and go.mod pins third-party tools.
 package tools
 
 import (
@@ -23,11 +23,11 @@ import (
 
 const root = "../.."
 
-// identity is what version.sh says of this checkout.
+// identity is the output of version.sh for this checkout.
 type identity struct{ version, commit, created string }
 
-// TestRelease makes the release twice: here, and from a copy of the source in another folder, with
-// nothing that was built before. Both must be the same bytes.
+// TestRelease builds the release twice: in place, and from a clean copy of the source in another
+// directory. The results must be byte-identical.
 func TestRelease(t *testing.T) {
 	out := output(t, exec.Command("./version.sh"))
 	words := strings.Fields(out)
@@ -66,7 +66,8 @@ func makeRelease(t *testing.T, source string, id identity, dist string) {
 		"VERSION="+id.version, "COMMIT="+id.commit, "SOURCE_DATE_EPOCH="+id.created))
 }
 
-// copyOfSource has the files that git knows as they are now, in a folder that is no git repository.
+// copyOfSource copies the current contents of all tracked files to a directory that is not a git
+// repository.
 func copyOfSource(t *testing.T) string {
 	t.Helper()
 	list := exec.Command("git", "ls-files", "-z")
@@ -91,7 +92,8 @@ func copyOfSource(t *testing.T) string {
 	return dir
 }
 
-// checkBinary: it is linked statically for its platform, has the page in it, and says the version.
+// checkBinary checks that a binary is statically linked for its platform, embeds the page, and
+// reports the version.
 func checkBinary(t *testing.T, path, arch string, id identity) {
 	t.Helper()
 	info, err := buildinfo.ReadFile(path)
@@ -125,7 +127,7 @@ func checkBinary(t *testing.T, path, arch string, id identity) {
 	}
 }
 
-// checkSBOM: it is SPDX, describes the binaries, and names what is in them.
+// checkSBOM checks that the SBOM is valid SPDX, describes the binaries, and lists their contents.
 func checkSBOM(t *testing.T, dist, name string, binaries ...string) {
 	t.Helper()
 	doc, err := spdxjson.Read(bytes.NewReader(read(t, filepath.Join(dist, name))))

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Prints what this checkout is, for the Makefile: the version, the whole commit, and the commit's time in
-# seconds since 1970. The version is the tag's; after a tag, `git describe`'s; before the first, one that
-# sorts below every tag. It is valid as a SemVer version, an image's tag and a label's value in Kubernetes.
+# Prints the checkout's version, full commit hash and commit time (Unix seconds) for the Makefile. The version
+# is the tag, or the `git describe` output after a tag. Before the first tag it is a version that sorts below
+# every tag. It is valid as SemVer, as an image tag and as a Kubernetes label value.
 set -euo pipefail
 cd "$(dirname "$0")"
 
 if ! describe=$(git describe --tags --match 'v[0-9]*' --always --dirty --abbrev=12 2>/dev/null); then
-  echo "v0.0.0-unknown unknown 0" # an archive without its history
+  echo "v0.0.0-unknown unknown 0" # a source archive without git history
   exit
 fi
 case $describe in

@@ -1,7 +1,8 @@
-// Package canvas is a client's connection to a room, for `weft canary`, tests and benchmarks. It says the client's part of the
-// protocol and no more: whoever measures, keeps a document, or comes back after a close does so on top of it.
+// Package canvas is a client connection to a room, for `weft canary`, tests and benchmarks. It
+// implements only the client side of the protocol; measuring, keeping a document and reconnecting
+// are up to the caller.
 //
-// The load generator has a connection of its own, for speed.
+// The load generator has its own connection type, for speed.
 package canvas
 
 import (
@@ -22,17 +23,18 @@ import (
 // Conn is a socket in a room. One goroutine at a time may read; any may write.
 type Conn struct {
 	*websocket.Conn
-	// Pinged is called for each ping, by whoever reads. It may be set until the first read; nil: nobody wants to know.
+	// Pinged, if set, is called by the reading goroutine for each ping. Set it before the first
+	// read.
 	Pinged func()
 
-	sending atomic.Int32 // messages that are on their way
+	sending atomic.Int32 // messages being written
 }
 
-// URL is where a client connects to a room. The server's URL may have a path and a query of its own.
+// URL returns the connect URL for a room. The server's URL may have its own path and query.
 func URL(server, room, client, token string) string {
 	u, err := url.Parse(server)
 	if err != nil {
-		return server // Dial says what is wrong with it
+		return server // Dial will report the error
 	}
 	query := u.Query()
 	query.Set("roomId", room)
@@ -42,11 +44,11 @@ func URL(server, room, client, token string) string {
 	return u.String()
 }
 
-// Refusal is the error of a [Dial] that was answered, but by no WebSocket.
+// Refusal is the error from [Dial] when the server responds without upgrading.
 type Refusal struct {
 	Status int
-	Reason string // a label: the header Weft-Reason
-	Text   string // for a person; one line
+	Reason string // the Weft-Reason header
+	Text   string // one human-readable line
 }
 
 func (r *Refusal) Error() string {
@@ -63,8 +65,8 @@ func (r *Refusal) Error() string {
 // maxText is how much of a refusal's text is kept, in bytes.
 const maxText = 300
 
-// Dial opens a socket, which takes messages of any length. The caller closes it. No error has the URL in it, since that has the
-// token.
+// Dial opens a socket with no message size limit. The caller must close it. Errors never include
+// the URL, which contains the token.
 func Dial(ctx context.Context, url string) (*Conn, error) {
 	c := &Conn{}
 	//nolint:bodyclose // Dial takes care of it
@@ -72,8 +74,9 @@ func Dial(ctx context.Context, url string) (*Conn, error) {
 		if c.Pinged != nil {
 			c.Pinged()
 		}
-		// A message on its way shows as well that this end lives. The library gives up a pong that has to wait behind it for 5 s, and
-		// the socket with it, though a server may let a message wait for longer.
+		// Skip the pong while sending: the message also shows that we are alive. The library closes
+		// the socket if a pong waits behind a message for 5 s, and a server may stall a message for
+		// longer.
 		return c.sending.Load() == 0
 	}})
 	switch {
@@ -86,7 +89,7 @@ func Dial(ctx context.Context, url string) (*Conn, error) {
 	case answer != nil:
 		r := &Refusal{Status: answer.StatusCode, Reason: answer.Header.Get("Weft-Reason")}
 		if strings.HasPrefix(answer.Header.Get("Content-Type"), "text/plain") {
-			text, _ := io.ReadAll(io.LimitReader(answer.Body, maxText)) // as much as there is
+			text, _ := io.ReadAll(io.LimitReader(answer.Body, maxText)) // best effort
 			r.Text, _, _ = strings.Cut(strings.TrimSpace(string(text)), "\n")
 		}
 		return nil, r
@@ -99,10 +102,12 @@ func Dial(ctx context.Context, url string) (*Conn, error) {
 	return nil, fmt.Errorf("no connection: %w", err)
 }
 
-// Hello is the first message of a client that has nothing of the room yet. The answer ends with a message of type synced.
+// Hello is the first message from a client with no room state. The answer ends with a message of
+// type synced.
 const Hello = `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`
 
-// Patch is a message that changes the document. The id is for its ack; the patches are a JSON list.
+// Patch returns a message that changes the document. The ack echoes id; documentPatches is a JSON
+// array.
 func Patch(id, documentPatches string) string {
 	return fmt.Sprintf(`{"type":"patch","messageId":%q,"documentPatches":%s}`, id, documentPatches)
 }
@@ -114,7 +119,7 @@ func (c *Conn) Send(ctx context.Context, text string) error {
 	return c.Write(ctx, websocket.MessageText, []byte(text))
 }
 
-// Message is what a server sends, as far as anybody here wants to know.
+// Message holds the fields of a server message that callers need.
 type Message struct {
 	Type            string
 	MessageID       string
@@ -123,7 +128,7 @@ type Message struct {
 	Since           int64
 	DocumentPatches json.RawMessage
 
-	Text []byte `json:"-"` // all of it
+	Text []byte `json:"-"` // the whole message
 }
 
 // Next reads a message. After an error there are no more.
@@ -140,7 +145,7 @@ func (c *Conn) Next(ctx context.Context) (m Message, err error) {
 	return m, nil
 }
 
-// Await reads until a message is the one.
+// Await reads until a message satisfies is.
 func (c *Conn) Await(ctx context.Context, is func(Message) bool) error {
 	for {
 		if m, err := c.Next(ctx); err != nil || is(m) {
@@ -149,7 +154,7 @@ func (c *Conn) Await(ctx context.Context, is func(Message) bool) error {
 	}
 }
 
-// Hear reads until a message has a text in it.
+// Hear reads until a message contains text.
 func (c *Conn) Hear(ctx context.Context, text string) error {
 	err := c.Await(ctx, func(m Message) bool { return bytes.Contains(m.Text, []byte(text)) })
 	if err != nil {
@@ -158,7 +163,7 @@ func (c *Conn) Hear(ctx context.Context, text string) error {
 	return nil
 }
 
-// Edit changes the document and reads until that has its ack.
+// Edit sends a patch and reads until it is acknowledged.
 func (c *Conn) Edit(ctx context.Context, id, documentPatches string) error {
 	if err := c.Send(ctx, Patch(id, documentPatches)); err != nil {
 		return err
@@ -166,7 +171,7 @@ func (c *Conn) Edit(ctx context.Context, id, documentPatches string) error {
 	return c.Hear(ctx, fmt.Sprintf(`{"type":"ack","messageId":%q`, id))
 }
 
-// Leave says goodbye, and returns when the server has, too.
+// Leave sends a close frame and waits for the server's reply.
 func (c *Conn) Leave() error { return c.Close(websocket.StatusNormalClosure, "") }
 
 // Broken is the code of a socket that ended without a close frame.
@@ -180,7 +185,7 @@ type End struct {
 
 func (e End) String() string { return fmt.Sprintf("closed %d %q", e.Code, e.Reason) }
 
-// EndOf is what the error of a read or a write says of the socket's end.
+// EndOf returns how the socket ended, given a read or write error.
 func EndOf(err error) End {
 	if frame, ok := errors.AsType[websocket.CloseError](err); ok {
 		return End{int(frame.Code), frame.Reason}

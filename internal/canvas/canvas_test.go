@@ -13,7 +13,7 @@ func TestURLKeepsWhatTheServerHas(t *testing.T) {
 	}
 }
 
-// Whatever fails, the token is in no error.
+// No Dial error contains the token.
 func TestDialSaysWhyItFailed(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/upgrade" {

@@ -1,5 +1,5 @@
-// Package histogram makes the histograms of /metrics alike: each is a classic one, whose buckets can be
-// added up over nodes and read by any Prometheus, and a native one, which is finer.
+// Package histogram keeps the histograms in /metrics consistent. Each is both a classic histogram,
+// which any Prometheus can read and sum across nodes, and a finer native one.
 package histogram
 
 import (
@@ -8,23 +8,24 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// seconds are the classic buckets of what takes time: from half a millisecond, which is as fast as a network, to ten
-// seconds, after which everything that is waited for has given up.
+// seconds holds the classic buckets for durations: from half a millisecond, about the latency of a
+// network, to ten seconds, by which time every wait has timed out.
 var seconds = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}
 
-// counts are those of what is counted.
+// counts holds the classic buckets for counts.
 var counts = prometheus.ExponentialBuckets(1, 2, 10)
 
-// Seconds are the options of a histogram of how long something takes.
+// Seconds returns the options for a histogram of durations.
 func Seconds(name, help string) prometheus.HistogramOpts { return options(name, help, seconds) }
 
-// Counts are the options of a histogram of how many of something there are.
+// Counts returns the options for a histogram of counts.
 func Counts(name, help string) prometheus.HistogramOpts { return options(name, help, counts) }
 
 func options(name, help string, buckets []float64) prometheus.HistogramOpts {
 	return prometheus.HistogramOpts{
 		Name: name, Help: help, Buckets: buckets,
-		// Native buckets are a tenth apart, and at most 100: with more, neighbours are merged, for an hour at least.
+		// Native buckets are 10% apart. Beyond 100 buckets, adjacent ones are merged, for at least
+		// an hour.
 		NativeHistogramBucketFactor: 1.1, NativeHistogramMaxBucketNumber: 100, NativeHistogramMinResetDuration: time.Hour,
 	}
 }

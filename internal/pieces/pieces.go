@@ -1,8 +1,9 @@
-// Package pieces makes and copies buffers of many megabytes without keeping everybody waiting.
+// Package pieces allocates and copies multi-megabyte buffers without stalling other goroutines.
 //
-// Go clears and copies memory in one go, and cannot interrupt that. Memory that is new to the process has to be found by the kernel page
-// by page meanwhile, so 45 MB can take a tenth of a second. The collector of garbage waits for it, and then all goroutines do. Here nothing takes
-// longer than a piece.
+// Go cannot preempt clearing or copying memory. If the memory is new to the process, the kernel
+// also has to fault it in page by page, so 45 MB can take a tenth of a second. The garbage
+// collector waits for that, and then so does every goroutine. This package works one small piece at
+// a time.
 package pieces
 
 import (
@@ -12,7 +13,7 @@ import (
 	"unsafe"
 )
 
-// piece is how many bytes are copied at a time. What is smaller is left to Go.
+// piece is how many bytes are copied at a time. Smaller buffers are left to the runtime.
 const piece = 128 << 10
 
 // Make returns an empty buffer with space for n bytes, which are not cleared.
@@ -34,7 +35,7 @@ func Grow(b []byte, n int) []byte {
 	return Append(Make(len(b)+n), b)
 }
 
-// Spare returns b with space for n more bytes, and if it has to be copied for that, for half as many again as it has.
+// Spare returns b with space for n more bytes. If b has to be copied, it grows by half.
 func Spare(b []byte, n int) []byte {
 	switch {
 	case n <= cap(b)-len(b):
@@ -45,13 +46,13 @@ func Spare(b []byte, n int) []byte {
 	return Grow(b, max(n, cap(b)+cap(b)/2-len(b)))
 }
 
-// Longer returns a list with space for at least one element more.
+// Longer returns list with space for at least one more element.
 func Longer[T any](list []T) []T {
 	size := int(unsafe.Sizeof(*new(T)))
 	if len(list) < cap(list) || len(list)*size <= piece {
 		return slices.Grow(list, 1)
 	}
-	longer := make([]T, len(list), len(list)+len(list)/2) // which Go clears in pieces
+	longer := make([]T, len(list), len(list)+len(list)/2) // the runtime clears this in pieces
 	for at, some := 0, piece/size+1; at < len(list); at += some {
 		copy(longer[at:], list[at:min(at+some, len(list))])
 		runtime.Gosched()
@@ -65,12 +66,12 @@ func Append[T []byte | string](b []byte, more T) []byte {
 	for len(more) > piece {
 		b = append(b, more[:piece]...)
 		more = more[piece:]
-		runtime.Gosched() // copying is nearly all that this loop does, so Go would hardly ever find it between two pieces
+		runtime.Gosched() // the loop is nearly all copying, so preemption would rarely succeed
 	}
 	return append(b, more...)
 }
 
-// String is a copy of b.
+// String returns a copy of b as a string.
 func String(b []byte) string {
 	if len(b) <= piece {
 		return string(b)

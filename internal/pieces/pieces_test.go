@@ -24,7 +24,7 @@ func TestBuffersOfAllSizes(t *testing.T) {
 	}
 }
 
-// Many small appends copy what there is a few times, not each time.
+// Many small appends copy the buffer only a few times.
 func TestGrowingCostsLittle(t *testing.T) {
 	var b []byte
 	grown := 0
@@ -39,7 +39,7 @@ func TestGrowingCostsLittle(t *testing.T) {
 	}
 }
 
-// A copy stays as it was.
+// Changing the original does not change the copy.
 func TestStringIsACopy(t *testing.T) {
 	b := bytes.Repeat([]byte("a"), 2*piece)
 	s := String(b)

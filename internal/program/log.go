@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Log keeps what processes write, or the end of it: at least maxLog/2 bytes.
+// Log captures process output. It retains at least the last maxLog/2 bytes.
 type Log struct {
 	mu  sync.Mutex
 	buf []byte
@@ -30,7 +30,7 @@ func (l *Log) String() string {
 	return string(l.buf)
 }
 
-// Tail is the end of the log, at most n bytes of it.
+// Tail returns up to the last n bytes of the log.
 func (l *Log) Tail(n int) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -40,7 +40,7 @@ func (l *Log) Tail(n int) string {
 	return string(l.buf)
 }
 
-// Last is the last line, or the beginning of it.
+// Last returns the last line, truncated if it is long.
 func (l *Log) Last() string {
 	const most = 1000
 	text := strings.TrimRight(l.Tail(1<<20), "\n")

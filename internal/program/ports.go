@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// Ports come from below those that the system gives to outgoing connections: while a node is down,
-// nobody else must get its port.
+// Ports are below the ephemeral range, so that no outgoing connection takes a node's port while the
+// node is down.
 const (
 	firstPort = 20000
 	lastPort  = 29999
@@ -16,8 +16,8 @@ const (
 
 var nextPort atomic.Int64
 
-// FreeAddr finds a loopback address on which nobody listens, by TCP or UDP, and which this process has
-// not handed out.
+// FreeAddr returns a loopback address that is free for both TCP and UDP and that this process has
+// not handed out before.
 func FreeAddr() (string, error) {
 	nextPort.CompareAndSwap(0, firstPort+int64(os.Getpid()*7919%(lastPort-firstPort)))
 	for range lastPort - firstPort {

@@ -1,5 +1,5 @@
-// Package program starts Weft and what it needs for tests and benchmarks, and asks Weft how it is. Nothing that it
-// starts outlives the process that started it.
+// Package program starts Weft and its dependencies for tests and benchmarks, and queries Weft's
+// status. No child process outlives its parent.
 package program
 
 import (
@@ -15,18 +15,18 @@ import (
 	"time"
 )
 
-// Process is one that was started. Any goroutine may use it. A nil one was not started yet: it has the id 0, cannot get
-// signals, and there is nothing to wait for or to end.
+// Process is a started process. It is safe for concurrent use. A nil Process has not been started:
+// its id is 0, it cannot be signaled, and waiting for it or stopping it does nothing.
 type Process struct {
 	Name string
-	Log  *Log // of its standard output and error
+	Log  *Log // its standard output and error
 
 	cmd    *exec.Cmd
 	exited chan struct{} // closed when it has ended and its log is complete
 }
 
-// Start starts a command. If that has no environment it gets [Environment]; what it writes goes to cmd.Stdout, too, if that is
-// set.
+// Start starts a command. Its environment defaults to [Environment]. If cmd.Stdout is set, the
+// output is also copied there.
 func Start(name string, cmd *exec.Cmd) (*Process, error) {
 	p := &Process{Name: name, Log: &Log{}, cmd: cmd, exited: make(chan struct{})}
 	if cmd.Env == nil {
@@ -37,27 +37,27 @@ func Start(name string, cmd *exec.Cmd) (*Process, error) {
 		out = io.MultiWriter(out, cmd.Stdout)
 	}
 	cmd.Stdout, cmd.Stderr = out, out
-	// An interrupt from the terminal is for this process to pass on.
+	// Terminal interrupts should reach only this process, which passes them on.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
 	go func() {
 		defer close(p.exited)
-		_ = cmd.Wait() // the command's state says how it ended
+		_ = cmd.Wait() // the result is in cmd.ProcessState
 	}()
 	return p, nil
 }
 
-// Environment is this process's, without settings of Weft that happen to be in it, and with more.
+// Environment returns this process's environment without any Weft settings, and with more appended.
 func Environment(more ...string) []string {
 	return append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "WEFT_") }), more...)
 }
 
-// ErrExited is wrapped by the error of [Process.Await] if the process has ended instead.
+// ErrExited is wrapped by the error from [Process.Await] if the process exits before it is ready.
 var ErrExited = errors.New("ended at once")
 
-// Await waits until the process is ready. The error has the last line that the process wrote.
+// Await waits until the process is ready. An error includes the last line of its output.
 func (p *Process) Await(ctx context.Context, ready func(context.Context) bool) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -84,7 +84,8 @@ func (p *Process) PID() int {
 // Exited is closed when the process has ended.
 func (p *Process) Exited() <-chan struct{} { return p.exited }
 
-// Wait waits for the end and returns how it went: nil after exit code 0, an [exec.ExitError] else.
+// Wait waits for the process to exit. It returns nil for exit code 0 and an [exec.ExitError]
+// otherwise.
 func (p *Process) Wait(ctx context.Context) error {
 	if p == nil {
 		return nil
@@ -100,7 +101,7 @@ func (p *Process) Wait(ctx context.Context) error {
 	return nil
 }
 
-// ExitCode waits for the end and returns its exit code; -1 if a signal ended it.
+// ExitCode waits for the process to exit and returns its exit code, or -1 if a signal killed it.
 func (p *Process) ExitCode(ctx context.Context) (int, error) {
 	err := p.Wait(ctx)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -111,7 +112,7 @@ func (p *Process) ExitCode(ctx context.Context) (int, error) {
 
 var errNone = errors.New("there is no process")
 
-// Signal sends a signal. That the process has ended is no error.
+// Signal sends a signal. It is not an error if the process has already exited.
 func (p *Process) Signal(s syscall.Signal) error {
 	if p == nil {
 		return fmt.Errorf("signal %v: %w", s, errNone)
@@ -122,13 +123,13 @@ func (p *Process) Signal(s syscall.Signal) error {
 	return nil
 }
 
-// Stop ends the process by SIGTERM, or by SIGKILL after a time, and returns when it is gone. It reports whether that took no
-// SIGKILL.
+// Stop sends SIGTERM, then SIGKILL after the given time, and waits for the process to exit. It
+// reports whether SIGTERM was enough.
 func (p *Process) Stop(within time.Duration) bool {
 	if p == nil {
 		return true
 	}
-	_ = p.Signal(syscall.SIGTERM) // if it cannot be sent, the time says so
+	_ = p.Signal(syscall.SIGTERM) // a failure shows up as a timeout
 	select {
 	case <-p.exited:
 		return true
@@ -138,7 +139,7 @@ func (p *Process) Stop(within time.Duration) bool {
 	}
 }
 
-// Kill ends the process by SIGKILL, which a stopped one obeys, too, and returns when it is gone.
+// Kill sends SIGKILL, which also works on a stopped process, and waits for the process to exit.
 func (p *Process) Kill() {
 	if p == nil {
 		return

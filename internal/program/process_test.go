@@ -25,7 +25,7 @@ func TestAProcessThatEndsAtOnceSaysWhy(t *testing.T) {
 	if err := p.Wait(t.Context()); !errors.As(err, &exit) || exit.ExitCode() != 3 {
 		t.Errorf("it ended by %v", err)
 	}
-	if !p.Stop(time.Minute) { // of what has ended is nothing
+	if !p.Stop(time.Minute) { // a no-op after exit
 		t.Error("it took a SIGKILL")
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"strings"
 )
 
-// Script is a process that is told by a word a line what to do, and says the word back when that is done. Its methods
-// are for one goroutine at a time.
+// Script is a process that reads one-word commands, one per line, and echoes each when it is done.
+// Its methods are not safe for concurrent use.
 type Script struct {
 	*Process
 	stdin io.WriteCloser
-	heard int // bytes of the log until a word last came back; it is not so much that the log forgets any
+	heard int // log offset after the last echo; output is too small for the log to drop any
 }
 
 // StartScript starts a script as [Start] does.
@@ -26,9 +26,10 @@ func StartScript(name string, cmd *exec.Cmd) (*Script, error) {
 	return &Script{Process: p, stdin: stdin}, err
 }
 
-// Say tells a word and waits until it comes back. It returns the line before that: the answer, if the word is a question.
+// Say sends a command and waits for its echo. It returns the preceding line, which is the answer if
+// the command is a query.
 func (s *Script) Say(ctx context.Context, word string) (answer string, err error) {
-	_, _ = fmt.Fprintln(s.stdin, word) // fails if it has ended, which the waiting finds out
+	_, _ = fmt.Fprintln(s.stdin, word) // fails if the script has exited, which Await detects
 	back := func(context.Context) bool {
 		before, _, ok := strings.Cut("\n"+s.Log.String()[s.heard:], "\n"+word+"\n")
 		if ok {
@@ -37,13 +38,13 @@ func (s *Script) Say(ctx context.Context, word string) (answer string, err error
 		}
 		return ok
 	}
-	if err = s.Await(ctx, back); err != nil && back(ctx) { // it was its last word
+	if err = s.Await(ctx, back); err != nil && back(ctx) { // it echoed just before exiting
 		err = nil
 	}
 	return answer, err
 }
 
-// End tells it that there is no more to do, and waits for its end as [Process.Wait] does.
+// End closes the script's input and waits for it to exit, like [Process.Wait].
 func (s *Script) End(ctx context.Context) error {
 	_ = s.stdin.Close() // fails if it has ended
 	return s.Wait(ctx)

@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// Weft is the path of a weft: the one that WEFT_BIN names, or else one that is built into dir, linked statically.
+// Weft returns the path of a weft binary: WEFT_BIN if set, or else a static binary that it builds
+// in dir.
 func Weft(dir string) (string, error) {
 	if path := os.Getenv("WEFT_BIN"); path != "" {
 		path, err := filepath.Abs(path)
@@ -48,7 +49,7 @@ func Build(dir string, flags ...string) (string, error) {
 	return path, nil
 }
 
-// Get asks a URL.
+// Get fetches a URL.
 func Get(ctx context.Context, url string) (status int, body string, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -63,7 +64,8 @@ func Get(ctx context.Context, url string) (status int, body string, err error) {
 	return answer.StatusCode, string(text), err
 }
 
-// Ready is for [Process.Await]: it asks /readyz at an address, host:port, and takes no answer within 5 s for a no.
+// Ready returns a check for [Process.Await] that requests /readyz from admin, a host:port. No
+// response within 5 s means not ready.
 func Ready(admin string) func(context.Context) bool {
 	return func(ctx context.Context) bool {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)

@@ -7,10 +7,10 @@ import (
 	"syscall"
 )
 
-// New makes a Conn of any connection.
+// New wraps any connection in a Conn.
 func New(nc net.Conn) Conn { return Conn{Conn: nc} }
 
-// A connection has no raw side here.
+// Raw I/O is not supported on this platform.
 
 func rawRead(syscall.RawConn, []byte) (int, error) { return 0, syscall.ENOTSUP }
 
@@ -20,5 +20,5 @@ func rawSilent(syscall.RawConn) bool { return true }
 
 func rawGone(syscall.RawConn) bool { return false }
 
-// HoldBack does nothing here.
+// HoldBack does nothing on this platform.
 func HoldBack(net.Conn, int) {}

@@ -4,8 +4,8 @@ package rawtcp
 
 import "syscall"
 
-// The race detector knows that what is read was written before, but only by the functions of package syscall. These
-// do nothing but tell it.
+// The race detector knows that a write happens before the matching read only if both go through
+// package syscall's wrappers. These no-op calls record that ordering.
 
 func toldWrite()          { _, _ = syscall.Write(-1, nil) }
 func toldRead(fd uintptr) { _, _ = syscall.Read(int(fd), nil) }

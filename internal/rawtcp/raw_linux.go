@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// New makes a Conn of any connection. Only one that is TCP, and not TLS above that, is the faster for it.
+// New wraps any connection in a Conn. Only plain TCP, without TLS, gets faster.
 func New(nc net.Conn) Conn {
 	c := Conn{Conn: nc}
 	if tcp, ok := nc.(*net.TCPConn); ok {
@@ -58,15 +58,15 @@ func rawGone(raw syscall.RawConn) (gone bool) {
 	return gone || err != nil
 }
 
-// rawOp is a read or a write. It is used again and again, so that the function
-// that a syscall.RawConn wants is not made anew for every call.
+// rawOp is a read or a write. It is pooled to avoid allocating the syscall.RawConn callback on
+// every call.
 type rawOp struct {
 	try   func(fd uintptr) (done bool)
 	trap  uintptr
 	b     []byte
 	flags uintptr
 	wait  bool
-	empty bool // nothing was possible
+	empty bool // the call would have blocked
 	n     int
 	errno syscall.Errno
 
@@ -85,8 +85,7 @@ func newRawOp(trap uintptr, b []byte, flags uintptr, wait bool) *rawOp {
 	return op
 }
 
-// call does the system call once, and reports false if it must be tried again
-// when the socket is ready.
+// call makes the system call once. It returns false if it must be retried when the socket is ready.
 func (op *rawOp) call(fd uintptr) (done bool) {
 	if op.trap == syscall.SYS_SENDTO {
 		toldWrite()
@@ -111,11 +110,12 @@ func (op *rawOp) call(fd uintptr) (done bool) {
 	}
 }
 
-// muchBytes take a system call long enough for others to have waited.
+// muchBytes is the size at which a system call takes long enough to delay other goroutines.
 const muchBytes = 16 << 10
 
-// end returns what came of it and gives the op back. After much it is others' turn: a connection that always has more to read, or
-// space for more, would else keep a processor for ten milliseconds, and ten of them everybody for a tenth of a second.
+// end returns the result and puts op back in the pool. It yields after a large transfer. Otherwise
+// a connection that is always readable or writable would hold a CPU for ten milliseconds, and ten
+// of them would stall everything for a tenth of a second.
 func (op *rawOp) end(err error) (int, error) {
 	n, errno := op.n, op.errno
 	op.b = nil
@@ -135,13 +135,14 @@ func (op *rawOp) end(err error) (int, error) {
 // tcpNotsentLowat is TCP_NOTSENT_LOWAT, which package syscall lacks.
 const tcpNotsentLowat = 25
 
-// HoldBack lets the kernel take about n bytes more than it can send, where it would take megabytes. A peer that does not read then has
-// what it does not take wait here, where it is counted. It slows nobody who reads.
+// HoldBack limits the unsent data in the kernel to about n bytes instead of megabytes. Data for a
+// peer that does not read then queues in this process, where it is counted. Peers that do read are
+// not slowed.
 func HoldBack(nc net.Conn, n int) {
 	for {
 		if tcp, ok := nc.(*net.TCPConn); ok {
 			if raw, err := tcp.SyscallConn(); err == nil {
-				_ = raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpNotsentLowat, n) }) // an old kernel takes more
+				_ = raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpNotsentLowat, n) }) // an old kernel just buffers more
 			}
 			return
 		}

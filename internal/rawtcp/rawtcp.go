@@ -1,8 +1,9 @@
-// Package rawtcp reads and writes TCP connections by system calls that Go's scheduler is not told of, on Linux.
+// Package rawtcp reads and writes TCP connections on Linux with system calls that bypass Go's
+// scheduler.
 //
-// On a socket in non-blocking mode they are over before another thread could take the processor over, and telling the scheduler
-// keeps its monitor thread awake: on a server that wakes some thousand times a second for a moment each, that makes all
-// it does cost half as much again.
+// On a non-blocking socket these calls return before another thread could take over the processor,
+// and notifying the scheduler keeps its monitor thread awake. On a server that wakes briefly a few
+// thousand times a second, that adds 50% to the cost of everything it does.
 package rawtcp
 
 import (
@@ -10,13 +11,13 @@ import (
 	"syscall"
 )
 
-// Conn is a connection. It may be used like the one that it was made of; one goroutine at a time reads, and one writes.
+// Conn can be used like the connection it wraps, with one reader and one writer at a time.
 type Conn struct {
 	net.Conn
 	raw syscall.RawConn // nil: use the Conn
 }
 
-// Read reads what is there, or waits for it.
+// Read reads the available bytes, blocking if there are none.
 func (c *Conn) Read(b []byte) (int, error) {
 	if c.raw == nil {
 		return c.Conn.Read(b)
@@ -34,7 +35,7 @@ func (c *Conn) Write(b []byte) (written int, err error) {
 	}
 }
 
-// WriteSome writes some of b; it waits until that is possible.
+// WriteSome writes at least part of b, blocking until it can.
 func (c *Conn) WriteSome(b []byte) (int, error) {
 	if c.raw == nil {
 		return c.Conn.Write(b)
@@ -42,8 +43,8 @@ func (c *Conn) WriteSome(b []byte) (int, error) {
 	return rawWrite(c.raw, b, true)
 }
 
-// WriteNow writes as much of b as is possible at once, which may be nothing. An error is nothing, too: the next write will
-// have it again.
+// WriteNow writes as much of b as it can without blocking, which may be nothing. On error it
+// returns 0; the next write will report the error.
 func (c *Conn) WriteNow(b []byte) int {
 	if c.raw == nil {
 		return 0
@@ -52,9 +53,10 @@ func (c *Conn) WriteNow(b []byte) int {
 	return n
 }
 
-// Silent reports whether the other end has said nothing that is not read yet, and not closed the connection, as far as that can be
-// told.
+// Silent reports whether, as far as can be determined, there is no unread data and the peer has not
+// closed the connection.
 func (c *Conn) Silent() bool { return c.raw == nil || rawSilent(c.raw) }
 
-// Gone reports whether the other end has closed the connection, whatever it has said before that is not read yet, as far as that can be told.
+// Gone reports whether the peer is known to have closed the connection, even if unread data
+// remains.
 func (c *Conn) Gone() bool { return c.raw != nil && rawGone(c.raw) }

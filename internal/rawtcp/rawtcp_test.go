@@ -37,7 +37,7 @@ func TestAConnectionThatIsSilent(t *testing.T) {
 	if _, err := far.Write([]byte("a")); err != nil {
 		t.Fatal(err)
 	}
-	for c.Silent() { // it is on its way
+	for c.Silent() { // the data is in flight
 		time.Sleep(time.Millisecond)
 	}
 	b := make([]byte, 2)
@@ -53,7 +53,7 @@ func TestAConnectionThatIsSilent(t *testing.T) {
 	}
 }
 
-// Whoever has gone has, whatever it said before.
+// A peer's close is detected even with unread data.
 func TestAConnectionWhoseOtherEndIsGone(t *testing.T) {
 	c, far := connected(t)
 	if _, err := far.Write([]byte("last words")); err != nil {
@@ -74,7 +74,7 @@ func TestAConnectionWhoseOtherEndIsGone(t *testing.T) {
 	}
 }
 
-// What a connection takes without waiting, and what comes after that, arrives in order.
+// Non-blocking writes and the writes that follow them arrive in order.
 func TestWritingWithoutWaiting(t *testing.T) {
 	c, far := connected(t)
 	var all []byte
@@ -99,7 +99,7 @@ func TestWritingWithoutWaiting(t *testing.T) {
 	}
 }
 
-// For a peer that does not read, the kernel takes little. When it reads, it gets all.
+// The kernel buffers little for a peer that does not read. Once the peer reads, it gets everything.
 func TestHoldBack(t *testing.T) {
 	fill := func(c Conn) (n int) {
 		b := make([]byte, 64<<10)

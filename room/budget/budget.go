@@ -1,19 +1,19 @@
-// Package budget keeps what is large within the memory that a process may use.
+// Package budget keeps large allocations within the memory limit of a process.
 //
-// A [Budget] is one for the process. Whoever is about to hold much asks it
-// first, and waits for its turn while others of its kind hold what there is:
+// A process has one [Budget]. Code that is about to hold a lot of memory claims it first, and waits
+// its turn if other claims of the same kind have used up their share:
 //
 //	claim := b.Claim(budget.Sending)
 //	defer claim.Free()
 //	if !claim.Grow(done, size) {
-//		return // done was closed before there was room
+//		return // done was closed before memory was available
 //	}
 //
-// What is small asks nobody. It is seen, as everything else, in the size of the
-// heap, which [Budget.Look] takes note of.
+// Small allocations need no claim. Like everything else, they show up in the heap size, which
+// [Budget.Look] samples.
 //
-// A nil *Budget has no limit, and a nil *Claim is one of it: all their methods
-// may be called. Everything is safe for concurrent use.
+// A nil *Budget has no limit and hands out nil claims. All methods accept a nil receiver.
+// Everything is safe for concurrent use.
 package budget
 
 import (
@@ -23,24 +23,24 @@ import (
 	"time"
 )
 
-// What is what memory is held for.
+// What is the purpose for which memory is held.
 type What int
 
 const (
-	// Reading is for messages of which only a part has come.
+	// Reading is for partly received messages.
 	Reading What = iota
-	// Handling is for messages that are parsed and applied.
+	// Handling is for messages being parsed and applied.
 	Handling
-	// Loading is for rooms that are read from where they are stored.
+	// Loading is for rooms being read from storage.
 	Loading
 	// Sending is for large frames, from when they are built until every socket has
 	// written them.
 	Sending
-	// Documents is for those of the rooms in memory, and Presence for what their clients
-	// have announced. Both are kept, and nobody waits for them: see [Budget.Keep].
+	// Documents is for the documents of loaded rooms, and Presence for their clients' presence.
+	// Both are long-lived and are counted without waiting: see [Budget.Keep].
 	Documents
 	Presence
-	// Kinds is how many there are.
+	// Kinds is the number of kinds.
 	Kinds
 )
 
@@ -48,8 +48,8 @@ func (w What) String() string {
 	return [Kinds]string{"reading", "handling", "loading", "sending", "documents", "presence"}[w]
 }
 
-// shares is which part of the limit each may hold: one in so many. The rest is for
-// documents, for what is small, and for garbage.
+// shares gives each kind's share as a divisor of the limit. The rest is for documents, small
+// allocations and garbage.
 var shares = [Kinds]int64{Reading: 8, Handling: 8, Loading: 4, Sending: 4, Documents: 1, Presence: 1}
 
 // Budget is the memory that a process may use.
@@ -58,13 +58,12 @@ type Budget struct {
 	pools [Kinds]pool
 
 	kept      [Kinds]atomic.Int64
-	live      atomic.Int64 // bytes that the last collection of garbage has found in use
-	counted   atomic.Int64 // bytes that were kept then
+	live      atomic.Int64 // live bytes as of the last GC
+	counted   atomic.Int64 // sum of kept at that time
 	collected atomic.Uint64
 }
 
-// New returns a budget of so many bytes; nil, which has no limit, unless they are
-// more than none.
+// New returns a budget of limit bytes. If limit is not positive it returns nil, which has no limit.
 func New(limit int64) *Budget {
 	if limit <= 0 {
 		return nil
@@ -77,7 +76,7 @@ func New(limit int64) *Budget {
 	return b
 }
 
-// Limit is the number of bytes that the budget was made with; 0 for no limit.
+// Limit returns the limit in bytes, or 0 if there is none.
 func (b *Budget) Limit() int64 {
 	if b == nil {
 		return 0
@@ -85,7 +84,7 @@ func (b *Budget) Limit() int64 {
 	return b.limit
 }
 
-// Used is how many bytes are held.
+// Used returns the number of bytes held for a purpose.
 func (b *Budget) Used(what What) int64 {
 	if b == nil {
 		return 0
@@ -96,21 +95,19 @@ func (b *Budget) Used(what What) int64 {
 	return p.used + b.kept[what].Load()
 }
 
-// Keep notes that n bytes more are kept for as long as somebody wants them, or fewer. It does
-// not wait; but what is kept counts as in use before garbage is collected.
+// Keep adds n bytes, which may be negative, to the count of long-lived memory. It does not wait.
+// The bytes count as in use at once, before the next GC sees them.
 func (b *Budget) Keep(what What, n int) {
 	if b != nil && n != 0 {
 		b.kept[what].Add(int64(n))
 	}
 }
 
-// Patience is how long somebody waits before those who hold memory and make no
-// use of it should give it up.
+// Patience is how long a claim waits before idle holders should release their memory.
 const Patience = time.Second
 
-// Wanted is how many bytes should be given up by those who make the least use of
-// what they hold: because more is held than may be, or somebody has waited for
-// longer than [Patience].
+// Wanted returns how many bytes the least active holders should release, either because the pool is
+// over its limit or because a claim has waited longer than [Patience].
 func (b *Budget) Wanted(what What) int64 {
 	if b == nil {
 		return 0
@@ -128,18 +125,18 @@ func (b *Budget) Wanted(what What) int64 {
 	return max(0, wanted)
 }
 
-// pool is what is held of one kind.
+// pool tracks the memory of one kind.
 type pool struct {
 	share int64
-	// grows says that claims ask for more while they hold something. Then the
-	// oldest is never refused, or all might wait for each other.
+	// grows is set if claims ask for more while already holding memory. The oldest claim is then
+	// never refused, to avoid deadlock.
 	grows bool
 
 	mu      sync.Mutex
 	used    int64
-	claims  []*Claim  // those that hold or want something, the oldest first; only if grows
-	waiting []*waiter // in the order of their turns
-	turn    int64     // how many bytes each room would have been given that has waited all the time
+	claims  []*Claim  // holding or waiting, oldest first; only if grows
+	waiting []*waiter // sorted by turn
+	turn    int64     // virtual time: bytes granted to a room that was always waiting
 	frames  map[*byte]*held
 }
 
@@ -151,9 +148,9 @@ type waiter struct {
 	granted chan struct{}
 }
 
-// enqueueLocked gives a waiter its turn: when it would have all it wants, after those of its
-// room, if all rooms were given the same number of bytes at a time. So those who want little
-// of a room wait for no crowd that wants much of another, and every turn comes.
+// enqueueLocked queues w fairly. Its turn is the point at which it would be fully served, after the
+// earlier waiters of its room, if all rooms got bytes at the same rate. A small request therefore
+// does not wait behind many large ones for another room, and no waiter starves.
 func (p *pool) enqueueLocked(w *waiter) {
 	w.turn = p.turn
 	for _, x := range p.waiting {
@@ -169,11 +166,11 @@ func (p *pool) enqueueLocked(w *waiter) {
 	p.waiting = slices.Insert(p.waiting, i, w)
 }
 
-// small is up to how many bytes a claim does not wait behind larger ones: half the share
-// again is for such.
+// small returns the size up to which a request does not wait behind larger ones. Such requests may
+// exceed the share by half.
 func (p *pool) small() int64 { return max(1<<20, p.share/16) }
 
-// over is by how much n bytes more would be too many. The pool is locked.
+// over returns by how much n more bytes would exceed the limit. The caller holds p.mu.
 func (p *pool) over(n int64) int64 {
 	if n <= p.small() {
 		return p.used + n - p.share*3/2
@@ -181,8 +178,8 @@ func (p *pool) over(n int64) int64 {
 	return p.used + n - p.share
 }
 
-// may reports whether a claim may have n bytes more; behind says that it is others'
-// turn. The pool is locked.
+// may reports whether c may grow by n bytes. behind is true if other waiters are ahead of it. The
+// caller holds p.mu.
 func (p *pool) may(c *Claim, n int64, behind bool) bool {
 	if p.grows && p.claims[0] == c {
 		return true
@@ -190,7 +187,7 @@ func (p *pool) may(c *Claim, n int64, behind bool) bool {
 	return (!behind || n <= p.small()) && (p.over(n) <= 0 || p.used == c.bytes)
 }
 
-// letLocked gives those who wait what there is, in their turn.
+// letLocked grants the available memory to the waiters, in order.
 func (p *pool) letLocked() {
 	kept := p.waiting[:0]
 	for _, w := range p.waiting {

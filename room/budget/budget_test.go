@@ -12,7 +12,7 @@ import (
 
 const mib = 1 << 20
 
-// grow asks for more in a goroutine and says when it was let.
+// grow calls Grow in a goroutine and returns a channel for the result.
 func grow(c *budget.Claim, done <-chan struct{}, n int) <-chan bool {
 	answer := make(chan bool, 1)
 	go func() { answer <- c.Grow(done, n) }()
@@ -31,7 +31,7 @@ func waits(t *testing.T, answer <-chan bool) {
 
 func TestWhatIsLargeWaitsItsTurnAndWhatIsSmallDoesNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := budget.New(400 * mib) // 100 of which for frames
+		b := budget.New(400 * mib) // 100 MiB of it for frames
 		first, second, third, small := b.Claim(budget.Sending), b.Claim(budget.Sending), b.Claim(budget.Sending), b.Claim(budget.Sending)
 		if !first.Grow(nil, 150*mib) {
 			t.Fatal("what is larger than the share never gets anything, though nobody has any")
@@ -59,7 +59,7 @@ func TestWhatIsLargeWaitsItsTurnAndWhatIsSmallDoesNot(t *testing.T) {
 		}
 		for _, c := range []*budget.Claim{second, third, small} {
 			c.Free()
-			c.Free() // again does nothing
+			c.Free() // a second Free is a no-op
 		}
 		if got := b.Used(budget.Sending); got != 0 {
 			t.Fatalf("%d bytes are left", got)
@@ -67,7 +67,7 @@ func TestWhatIsLargeWaitsItsTurnAndWhatIsSmallDoesNot(t *testing.T) {
 	})
 }
 
-// A crowd of one room does not keep the only one of another waiting.
+// Many waiters in one room do not starve a single waiter in another.
 func TestRoomsTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(400 * mib)
@@ -93,7 +93,7 @@ func TestRoomsTakeTurns(t *testing.T) {
 		for range 3 {
 			order = append(order, <-served)
 		}
-		for range 30 { // of which each would be first, if only the size counted
+		for range 30 { // each would go first if only size counted
 			come("small", 20*mib)
 		}
 		for range 34 {
@@ -110,7 +110,7 @@ func TestRoomsTakeTurns(t *testing.T) {
 
 func TestClaimsThatGrowNeverAllWaitForEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := budget.New(80 * mib) // 10 of which for messages that come
+		b := budget.New(80 * mib) // 10 MiB of it for incoming messages
 		var claims []*budget.Claim
 		var answers []<-chan bool
 		for range 5 {
@@ -193,7 +193,7 @@ func TestWhatIsKeptCountsAtOnce(t *testing.T) {
 	if !b.Full() || b.Used(budget.Documents) != 1<<30 {
 		t.Errorf("%d bytes of documents are not seen", b.Used(budget.Documents))
 	}
-	runtime.GC() // which finds what is really there
+	runtime.GC() // measures what is really live
 	b.Look()
 	if b.Full() {
 		t.Error("they are counted twice")

@@ -6,15 +6,14 @@ import (
 	"unsafe"
 )
 
-// Claim is memory that one holds for one thing. Its methods are for one goroutine
-// at a time.
+// Claim is memory reserved for one task. Only one goroutine may use it at a time.
 type Claim struct {
 	pool  *pool
 	room  string
 	bytes int64 // guarded by pool.mu
 }
 
-// Claim returns a claim to nothing yet.
+// Claim returns an empty claim.
 func (b *Budget) Claim(what What) *Claim {
 	if b == nil {
 		return nil
@@ -22,7 +21,7 @@ func (b *Budget) Claim(what What) *Claim {
 	return &Claim{pool: &b.pools[what]}
 }
 
-// For says for which room the claim is, before anything is asked for: rooms take turns.
+// For assigns the claim to a room, so that rooms can take turns. Call it before Grow.
 func (c *Claim) For(room string) *Claim {
 	if c != nil {
 		c.room = room
@@ -30,11 +29,11 @@ func (c *Claim) For(room string) *Claim {
 	return c
 }
 
-// Grow waits until the claim may have n bytes more. It reports false, and changes
-// nothing, if done is closed before.
+// Grow waits until the claim can grow by n bytes. If done is closed first, it returns false and
+// changes nothing.
 //
-// Where nothing else is held a claim may have any number, so that nothing is too
-// large for ever.
+// If nothing else is held, a claim may grow to any size, so no request is too large to ever
+// succeed.
 func (c *Claim) Grow(done <-chan struct{}, n int) bool {
 	if c == nil {
 		return true
@@ -62,7 +61,7 @@ func (c *Claim) Grow(done <-chan struct{}, n int) bool {
 	defer p.mu.Unlock()
 	if i := slices.Index(p.waiting, w); i >= 0 {
 		p.waiting = slices.Delete(p.waiting, i, i+1)
-	} else { // it was granted in the same moment
+	} else { // granted just as done was closed
 		p.used -= w.bytes
 		c.bytes -= w.bytes
 	}
@@ -73,7 +72,7 @@ func (c *Claim) Grow(done <-chan struct{}, n int) bool {
 	return false
 }
 
-// Free gives up all that the claim has. It may be used again.
+// Free releases all of the claim's memory. The claim can be reused.
 func (c *Claim) Free() {
 	if c == nil {
 		return
@@ -96,17 +95,17 @@ func (p *pool) forgetLocked(c *Claim) {
 	}
 }
 
-// held is a frame that is held by some.
+// held is the size and reference count of a frame.
 type held struct{ bytes, holders int64 }
 
-// end tells frames apart. A frame of which the beginning has been written still
-// ends where it did.
+// end identifies a frame by the address of its last byte, which stays the same after a partial
+// write.
 func end(frame []byte) *byte {
 	return (*byte)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(frame)), len(frame)-1))
 }
 
-// Hold counts a frame that waits to be written, which is not empty: once,
-// however many hold it. It does not wait, since it is there already.
+// Hold accounts for a non-empty frame that is waiting to be written. The frame counts once, however
+// many holders it has. Hold does not wait, since the memory is already allocated.
 func (b *Budget) Hold(frame []byte) {
 	if b == nil {
 		return
@@ -126,7 +125,7 @@ func (b *Budget) Hold(frame []byte) {
 	h.holders++
 }
 
-// Drop takes back one Hold, of the frame or of what is left of it.
+// Drop undoes one Hold. It takes the frame or its unwritten remainder.
 func (b *Budget) Drop(frame []byte) {
 	if b == nil {
 		return

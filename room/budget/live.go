@@ -2,16 +2,15 @@ package budget
 
 import "runtime/metrics"
 
-// Parts of the limit, in percent, that live memory may reach: from the first on,
-// clients that do not take what they are sent should be closed; from the second
-// on, nobody new should be let in. The collector of garbage needs the rest.
+// Thresholds for live memory, in percent of the limit. Above scarceAt, slow consumers should be
+// closed. Above fullAt, new clients should be refused. The garbage collector needs the rest.
 const (
 	scarceAt = 60
 	fullAt   = 85
 )
 
-// Look takes note of how much memory is in use, and reports whether it has been
-// counted anew since the last call: the collector counts it whenever it is done.
+// Look samples memory use and reports whether the figure is new, that is, whether a GC cycle has
+// finished since the last call.
 func (b *Budget) Look() (anew bool) {
 	if b == nil {
 		return false
@@ -37,7 +36,7 @@ func (b *Budget) keeps() (n int64) {
 	return n
 }
 
-// inUse is what was in use when that was last counted, and what has been kept since.
+// inUse returns the live bytes as of the last GC plus those added by Keep since.
 func (b *Budget) inUse() int64 { return b.live.Load() + max(0, b.keeps()-b.counted.Load()) }
 
 // Live is how many bytes were in use when [Budget.Look] was last called.
@@ -48,8 +47,8 @@ func (b *Budget) Live() int64 {
 	return b.live.Load()
 }
 
-// Excess is by how many bytes what is in use is too much to keep anything for
-// clients that do not take it.
+// Excess returns by how many bytes memory use exceeds the level at which nothing should be buffered
+// for slow consumers.
 func (b *Budget) Excess() int64 {
 	if b == nil {
 		return 0
@@ -57,11 +56,11 @@ func (b *Budget) Excess() int64 {
 	return max(0, b.inUse()-b.limit/100*scarceAt)
 }
 
-// Fits reports whether there is enough memory left to keep n bytes more. What would take more than a quarter of the limit
-// counts as that much, or a small process could never open a large document.
+// Fits reports whether there is enough memory to keep n more bytes. n is capped at a quarter of the
+// limit; otherwise a small process could never open a large document.
 func (b *Budget) Fits(n int) bool { return b.fits(n, fullAt) }
 
-// Spares reports the same of what nobody waits for. It leaves memory for those who come.
+// Spares is like Fits for work that no client is waiting on. It leaves headroom for new clients.
 func (b *Budget) Spares(n int) bool { return b.fits(n, scarceAt) }
 
 func (b *Budget) fits(n int, percent int64) bool {

@@ -15,23 +15,23 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// App is the application whose callbacks the hosts have. The zero value is ready for use.
+// App provides the application callbacks for the hosts under test. The zero value is ready for use.
 type App struct {
 	mu   sync.Mutex
 	told []string
 }
 
-// OnSessionJoined is that of a [room.Config]; so are the other methods.
+// OnSessionJoined records the call. Like the other methods, it is a [room.Config] callback.
 func (a *App) OnSessionJoined(s room.SessionAdded) {
 	a.tell(s.Room, fmt.Sprintf("%s joined, %d present", s.Client, s.Present))
 }
 
-// OnSessionRemoved notes it.
+// OnSessionRemoved records the call.
 func (a *App) OnSessionRemoved(s room.SessionRemoved) {
 	a.tell(s.Room, fmt.Sprintf("%s left, %d remain", s.Client, s.Remaining))
 }
 
-// OnDocumentPatch notes it.
+// OnDocumentPatch records the call.
 func (a *App) OnDocumentPatch(p room.DocumentPatch) {
 	a.tell(p.Room, fmt.Sprintf("%s made %d: %s", p.Client, p.Timestamp, p.Patches))
 }
@@ -42,7 +42,7 @@ func (a *App) tell(roomID, what string) {
 	a.told = append(a.told, roomID+": "+what)
 }
 
-// of is what was told of a room.
+// of returns the calls recorded for a room.
 func (a *App) of(roomID string) (told []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -59,7 +59,7 @@ func testCallbacks(x *x) {
 	_, two := x.connect("two", room.ReadWrite)
 	two.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true}}]}`))
 	two.Leave()
-	for len(x.app.of(x.room)) < 4 && x.ctx.Err() == nil { // it has left
+	for len(x.app.of(x.room)) < 4 && x.ctx.Err() == nil { // until two has left
 		time.Sleep(time.Millisecond)
 	}
 	x.write(`[{"a":{"n":1}}]`)
@@ -76,7 +76,8 @@ func testCallbacks(x *x) {
 	}
 }
 
-// FilterPatch refuses what says "refuse", breaks on "panic", changes something else for "add", and makes 2 of 1000.
+// FilterPatch rejects patches that contain "refuse", panics on "panic", substitutes another patch
+// for "add", and replaces 1000 with 2.
 func (*App) FilterPatch(_ context.Context, s room.SessionInfo, patches json.RawMessage) (json.RawMessage, error) {
 	switch {
 	case s.Room == "" || s.Client == "" || s.Permission != room.ReadWrite:

@@ -117,7 +117,7 @@ func testCreate(x *x) {
 	}
 }
 
-// Timestamps may be left out, and whoever comes is told of everything all the same.
+// Timestamps may be omitted, and a joining client still gets the whole document.
 func testCreateWithoutTimestamps(x *x) {
 	x.create(`{"timestamp":0,"state":{"a/B":{"_exists":true,"x":1,"y":2},"c/D":{"_exists":false},"e/F":{"z":3}},"timestamps":{"a/B":{"_exists":0,"y":0}}}`)
 	c, session := x.connect("somebody", room.ReadWrite)
@@ -139,7 +139,7 @@ func testDelete(x *x) {
 	x.barred(err, room.ErrDeleted, protocol.CloseRoomDeleted)
 }
 
-// Whoever was away learns what is gone, and what is new.
+// A returning client learns what was deleted and what is new.
 func testDeletedAnew(x *x) {
 	x.create(example)
 	x.must(x.host().Delete(x.ctx, x.room, time.Hour))
@@ -152,7 +152,7 @@ func testDeletedAnew(x *x) {
 	c.awaitFrame(x, `"synced"`)
 	x.must(x.host().Delete(x.ctx, x.room, 0))
 	c.awaitClose(x, protocol.CloseRoomDeleted)
-	d, session := x.connect("somebody else", room.ReadWrite) // nobody is kept out
+	d, session := x.connect("somebody else", room.ReadWrite) // a TTL of 0 blocks no one
 	session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"b":{"_exists":true}}]}`))
 	d.awaitFrame(x, `"messageId":"m"`)
 	session.Leave()

@@ -1,4 +1,4 @@
-// Package hosttest is the suite that every [room.Host] passes.
+// Package hosttest is the conformance suite for [room.Host] implementations.
 package hosttest
 
 import (
@@ -15,8 +15,9 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Run runs the suite. start returns hosts that are one: what one is told, the others know. There is one for rooms of a single
-// process. Their callbacks are those of the application.
+// Run runs the suite. start returns hosts that serve the same rooms, so a change made through one
+// is visible through the others. A single-process implementation returns one host. The hosts must
+// use app's callbacks.
 func Run(t *testing.T, start func(t *testing.T, app *App) []room.Host) {
 	app := &App{}
 	hosts := start(t, app)
@@ -51,7 +52,7 @@ func Run(t *testing.T, start func(t *testing.T, app *App) []room.Host) {
 	}
 }
 
-// x is one test.
+// x is the state of one test.
 type x struct {
 	*testing.T
 	ctx   context.Context
@@ -61,7 +62,7 @@ type x struct {
 	room  string
 }
 
-// host is another one each time.
+// host returns the next host, round-robin.
 func (x *x) host() room.Host {
 	x.asked++
 	return x.hosts[x.asked%len(x.hosts)]
@@ -146,7 +147,7 @@ func (c *client) note(what func()) {
 	c.news = make(chan struct{})
 }
 
-// await waits until something holds of what the client has got.
+// await waits until what the client has received satisfies a condition.
 func (c *client) await(x *x, what string, is func(frames []string, closed *protocol.Close) bool) {
 	x.Helper()
 	for {

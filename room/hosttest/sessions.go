@@ -29,7 +29,8 @@ func testBan(x *x) {
 	again.Leave()
 }
 
-// barred compares why somebody may not enter, and how a socket that is open already is to be closed.
+// barred checks why a client was refused, and the close that the error specifies for an already
+// open socket.
 func (x *x) barred(err, want error, closed protocol.Close) {
 	x.Helper()
 	x.fails(err, want)
@@ -101,7 +102,7 @@ func testHidden(x *x) {
 	})
 }
 
-// Whoever follows a room is told who is there before what they do, and that they have left after it.
+// An onlooker sees a client's join before its edits, and its leave after them.
 func testOnlooker(x *x) {
 	join := func(id, name, metadata string, p room.Permission) (*client, room.Session) {
 		c := &client{news: make(chan struct{})}
@@ -115,7 +116,7 @@ func testOnlooker(x *x) {
 	defer s.Leave()
 	onlooker.awaitFrame(x, `{"type":"sessions","joined":[{"clientId":"ada","metadata":{"sub":"1"}}`)
 	const passers = 5
-	for n := range passers { // each of another client: what two nodes are told of one may come in any order
+	for n := range passers { // distinct clients: one client's events on two nodes may arrive in any order
 		_, passer := join("", fmt.Sprint("passer", n), `{"sub":"2"}`, room.ReadWrite)
 		passer.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true}}]}`))
 		passer.Leave()

@@ -1,5 +1,5 @@
-// Package journal remembers for a day what mattered to the nodes that serve rooms, for people who ask what has happened:
-// nodes that came and went, who owned what, refusals, closes, trouble. It holds no content and no tokens.
+// Package journal keeps a day of notable node events for operators: nodes joining and leaving,
+// ownership changes, refusals, closes and failures. It holds no document content and no tokens.
 package journal
 
 import (
@@ -15,35 +15,35 @@ import (
 // Kind is what an event is about.
 type Kind string
 
-// The kinds of events. The cause says more.
+// The kinds of events. An entry's Cause gives the detail.
 const (
-	Node      Kind = "node"      // came, went, died, or was told something
-	Ownership Kind = "ownership" // of partitions
-	Refused   Kind = "refused"   // who wanted to connect
-	Closed    Kind = "closed"    // sockets
-	Limited   Kind = "limited"   // who had too much of something
-	Save      Kind = "save"      // slow, or failed
-	LeftOut   Kind = "left_out"  // events of which nothing else is known
+	Node      Kind = "node"      // a node joined, left, died or received a command
+	Ownership Kind = "ownership" // partitions changed owner
+	Refused   Kind = "refused"   // a connection was refused
+	Closed    Kind = "closed"    // sockets were closed
+	Limited   Kind = "limited"   // a limit was hit
+	Save      Kind = "save"      // a save was slow or failed
+	LeftOut   Kind = "left_out"  // events that were only counted
 )
 
-// Entry is something that mattered. What happens again and again is one event with a count.
+// Entry is a notable event. Repeats are merged into one entry with a count.
 type Entry struct {
-	// ID rises with time. Whoever follows says the last that it has.
+	// ID increases with time. A reader resumes by passing the last ID it saw.
 	ID    string    `json:"id"`
-	Time  time.Time `json:"time"` // when the first of them happened
-	Node  string    `json:"node"` // where
+	Time  time.Time `json:"time"` // of the first occurrence
+	Node  string    `json:"node"` // where it happened
 	Kind  Kind      `json:"kind"`
 	Cause string    `json:"cause"`
 	Count int       `json:"count"`
-	// Subject is what it is about if that is a node or a room; the last, if there were several.
+	// Subject is the node or room concerned, if any. If there were several, it is the last.
 	Subject string `json:"subject,omitempty"`
-	// Partitions lists those that have another owner.
+	// Partitions lists the partitions that changed owner.
 	Partitions []int `json:"partitions,omitempty"`
-	// Seconds is how long it took, the longest of them.
+	// Seconds is the duration of the longest occurrence.
 	Seconds float64 `json:"seconds,omitempty"`
 }
 
-// Room is the room that it is about, the last if there were several; empty if it is about none.
+// Room returns the room concerned (the last, if there were several), or "" if there is none.
 func (e *Entry) Room() string {
 	if e.Kind == Refused || e.Kind == Save {
 		return e.Subject
@@ -52,34 +52,35 @@ func (e *Entry) Room() string {
 }
 
 const (
-	// Kept is how long events are remembered, and Most how many.
+	// Kept is how long events are retained, and Most is the maximum number retained.
 	Kept = 24 * time.Hour
 	Most = 5000
-	// gather is for how long at first the same is counted before it becomes an event. While it goes on, each
-	// event stands for twice the time of the one before, up to gatherMost.
+	// gather is the initial window in which repeats are merged into one event. While they continue,
+	// the window doubles with each event, up to gatherMost.
 	gather     = time.Second
 	gatherMost = 10 * time.Minute
-	// maxCauses is how many different things are counted at the same time, maxPartitions how many an event lists.
+	// maxCauses limits the distinct causes counted at once, and maxPartitions the partitions listed
+	// in an event.
 	maxCauses     = 100
 	maxPartitions = 1000
 	maxSubject    = 200
 )
 
-// Journal is what the code of a node tells. Nil is one that nobody reads. It is safe for concurrent use.
+// Journal records a node's events. A nil *Journal discards them. It is safe for concurrent use.
 type Journal struct {
 	node string
 
 	mu     sync.Mutex
 	counts map[string]*count
-	next   time.Time // when it is looked again which are due
+	next   time.Time // when to next check for due counts
 	events []Entry
 	last   int64 // ms of the last id
 	serial int
 }
 
-// count is the same thing, again and again.
+// count accumulates repeats of an event.
 type count struct {
-	event Entry // not told yet, if its Count is not 0
+	event Entry // pending if its Count is not 0
 	due   time.Time
 	every time.Duration
 }
@@ -87,7 +88,7 @@ type count struct {
 // New returns the journal of a node.
 func New(node string) *Journal { return &Journal{node: node, counts: map[string]*count{}} }
 
-// Note tells of an event. Its ID, Time and Node are set here; a Count of 0 is 1.
+// Note records an event and sets its ID, Time and Node. A Count of 0 means 1.
 func (j *Journal) Note(e Entry) {
 	if j == nil {
 		return
@@ -135,7 +136,7 @@ func minTime(a, b time.Time) time.Time {
 	return a
 }
 
-// turnLocked makes events of what is due.
+// turnLocked turns the counts that are due into events.
 func (j *Journal) turnLocked(now time.Time) {
 	if now.Before(j.next) {
 		return
@@ -151,7 +152,7 @@ func (j *Journal) turnLocked(now time.Time) {
 			c.every = min(2*c.every, gatherMost)
 			c.due = now.Add(c.every)
 		default:
-			delete(j.counts, key) // it is over
+			delete(j.counts, key) // no more repeats
 		}
 	}
 	slices.SortFunc(due, func(a, b Entry) int { return a.Time.Compare(b.Time) })
@@ -160,7 +161,7 @@ func (j *Journal) turnLocked(now time.Time) {
 	}
 }
 
-// addLocked gives an event its id, and a place if there is one.
+// addLocked assigns an id to e and appends it, dropping the oldest events if the journal is full.
 func (j *Journal) addLocked(now time.Time, e Entry) {
 	if ms := now.UnixMilli(); ms > j.last {
 		j.last, j.serial = ms, 0
@@ -173,7 +174,8 @@ func (j *Journal) addLocked(now time.Time, e Entry) {
 	}
 }
 
-// Take removes what is due, for whoever keeps it elsewhere; at the end, everything.
+// Take removes and returns the events that are due, for a caller that stores them elsewhere. If
+// atEnd is set, it takes all events.
 func (j *Journal) Take(atEnd bool) []Entry {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -190,7 +192,7 @@ func (j *Journal) Take(atEnd bool) []Entry {
 	return taken
 }
 
-// Events lists what happened after the event with an id, or, if that is empty, within [Kept].
+// Events lists the events after the given id or, if after is empty, all events within [Kept].
 func (j *Journal) Events(_ context.Context, after string) ([]Entry, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -206,10 +208,10 @@ func (j *Journal) Events(_ context.Context, after string) ([]Entry, error) {
 	return slices.Clone(j.events[first:]), nil
 }
 
-// slowSave is from when on a save is worth telling.
+// slowSave is the duration at which a save is recorded as slow.
 const slowSave = time.Second
 
-// Saved tells how a room was saved, if that matters.
+// Saved records a save if it was slow or failed.
 func (j *Journal) Saved(room string, took time.Duration, err error) {
 	e := Entry{Kind: Save, Cause: "failed", Subject: room, Seconds: took.Seconds()}
 	if err == nil {

@@ -45,7 +45,7 @@ func TestTheSameIsCounted(t *testing.T) {
 	})
 }
 
-// However much goes on, a day of it fits, and nothing is missing in the sum.
+// A day of events fits at any rate, and the counts add up.
 func TestADayOfTroubleIsShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := New("a")

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A block that is dragged: what a client sends most.
+// Dragging a block: the most common client message.
 const typical = `{"type":"patch","messageId":"3f0c3f52-7e0c-4c2f-9d8e-0c8a4b6f1d2e","documentPatches":[{"4f8b2c1a-93d7-4e7c-8a5d-2f6b1e9c0d3a/Block":{"position":[1204.5,-318.25],"size":[240,160],"rotateZ":0,"_version":"1"}}]}`
 
 func BenchmarkParsePatch(b *testing.B) {

@@ -2,9 +2,9 @@ package protocol
 
 import "unicode/utf8"
 
-// Close is why a server ends a socket: the WebSocket close code and a reason
-// that a person can read. Clients of canvas-store reconnect after every close
-// by themselves; what a code tells is whether that can help.
+// Close is why a server closes a socket: the WebSocket close code and a human-readable reason.
+// canvas-store clients reconnect automatically after every close; the code indicates whether that
+// can help.
 type Close struct {
 	Code   uint16
 	Reason string
@@ -17,17 +17,17 @@ const MaxCloseReason = 123
 const (
 	CodeNormal          = 1000 // the application closed the session
 	CodeGoingAway       = 1001 // the peer does not answer pings, or writes do not get through
-	CodeProtocolError   = 1002 // not WebSocket; a retry fails alike
-	CodeUnsupportedData = 1003 // a binary message; a retry fails alike
-	CodeInvalidText     = 1007 // text that is not UTF-8; a retry fails alike
+	CodeProtocolError   = 1002 // not WebSocket; a retry will fail too
+	CodeUnsupportedData = 1003 // a binary message; a retry will fail too
+	CodeInvalidText     = 1007 // text that is not UTF-8; a retry will fail too
 	CodePolicy          = 1008 // refused: wrong query, token, or a malformed message; fix it first
-	CodeTooBig          = 1009 // longer than the message limit; a retry fails alike
+	CodeTooBig          = 1009 // longer than the message limit; a retry will fail too
 	CodeInternal        = 1011 // the server failed; a retry may help
-	CodeRestart         = 1012 // the server goes away; come back at once
-	CodeTryLater        = 1013 // too slow, or the server is full; come back, get a diff
+	CodeRestart         = 1012 // the server is shutting down; reconnect at once
+	CodeTryLater        = 1013 // too slow, or the server is full; reconnect and get a diff
 )
 
-// The closes that need no further words.
+// Closes with a fixed reason.
 var (
 	CloseNormal       = Close{CodeNormal, "closed by the server"}
 	CloseRestart      = Close{CodeRestart, "server is restarting"}

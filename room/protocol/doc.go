@@ -1,15 +1,13 @@
-// Package protocol is the wire protocol of canvas-store, version 2: what a
-// client and a server say to each other over one WebSocket.
+// Package protocol implements version 2 of the canvas-store wire protocol: the messages that a
+// client and a server exchange over one WebSocket.
 //
-// Every message is one text frame of JSON. [Parser.Parse] reads a client's
-// message in one pass: it validates the whole text, names the place of
-// anything that has the wrong type, and leaves every value that a server need
-// not understand as the bytes it came in. The functions that build what a
-// server says ([Ack], [Broadcast], [Synced] and so on) return a [Frame], which
-// carries the WebSocket framing too, so that a broadcast is encoded and framed
-// once however many receive it.
+// Every message is one JSON text frame. [Parser.Parse] reads a client message in one pass. It
+// validates the whole text, reports the location of any value of the wrong type, and leaves values
+// that the server need not understand as raw bytes. The functions that build server messages
+// ([Ack], [Broadcast], [Synced] and so on) return a [Frame], which includes the WebSocket framing,
+// so a broadcast is encoded and framed once for all recipients.
 //
-// [Close] lists the reasons for which a server ends a socket.
+// [Close] lists the reasons for which a server closes a socket.
 //
 // The package does no I/O and holds no state.
 package protocol

@@ -9,12 +9,11 @@ import (
 // headerRoom is the longest header of an unmasked WebSocket frame.
 const headerRoom = 10
 
-// Frame is one server message, encoded once for all who receive it: the JSON
-// text, and in front of it the header of an unmasked, unfragmented WebSocket
-// text frame. Frames are immutable and may be shared; the zero Frame is no
-// message.
+// Frame is one server message, encoded once for all recipients: the header of an unmasked,
+// unfragmented WebSocket text frame, followed by the JSON text. Frames are immutable and may be
+// shared. The zero Frame means no message.
 type Frame struct {
-	buf  []byte // headerRoom bytes, of which the last ones hold the header, then the text
+	buf  []byte // headerRoom bytes that end in the header, then the text
 	soft bool
 }
 
@@ -27,14 +26,14 @@ func (f Frame) Wire() []byte { return f.buf[headerRoom-headerLen(len(f.buf)-head
 // Len is the length of the text in bytes.
 func (f Frame) Len() int { return max(0, len(f.buf)-headerRoom) }
 
-// Soft reports whether the message is of presence only: a cursor that moved may
-// wait a little longer than an edit.
+// Soft reports whether the message carries only presence. A cursor move may wait a little longer
+// than an edit.
 func (f Frame) Soft() bool { return f.soft }
 
-// AsSoft is the frame as one of presence only.
+// AsSoft returns f marked as presence-only.
 func (f Frame) AsSoft() Frame { return Frame{f.buf, true} }
 
-// IsZero reports whether f is no message.
+// IsZero reports whether f is the zero Frame.
 func (f Frame) IsZero() bool { return f.buf == nil }
 
 // NewFrame frames a copy of text.
@@ -48,7 +47,7 @@ func Begin(size int) []byte {
 	return pieces.Make(headerRoom + size)[:headerRoom]
 }
 
-// Seal makes a frame of a buffer that came from [Begin], which it keeps.
+// Seal turns a buffer from [Begin] into a frame. It takes ownership of buf.
 func Seal(buf []byte) Frame {
 	const finalText = 0x81 // FIN, opcode 1
 	n := len(buf) - headerRoom

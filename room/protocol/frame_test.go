@@ -80,7 +80,7 @@ func TestCutReason(t *testing.T) {
 	}
 }
 
-// Text that is not JSON is passed over, whatever words it has in it.
+// Invalid JSON is ignored even if it contains the text of an error message.
 func TestWordsOfAnErrorInTheText(t *testing.T) {
 	for _, text := range []string{`{"max depth":x}`, `{"type":"patch","documentPatches":[{"exceeded max depth":{`} {
 		if m := parse(t, text); m.Kind != Ignored {

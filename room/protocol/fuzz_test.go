@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// FuzzParse holds the parser against encoding/json: it takes the same texts for
-// JSON, takes apart what they say and quotes of them what it says it does.
+// FuzzParse checks the parser against encoding/json: it must accept the same texts as JSON, parse
+// the same content, and return the right raw slices.
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{
 		`{"type":"patch","messageId":"m","documentPatches":[{"a/B":{"_exists":true,"x":[1,{"y":null}]}}],"ephemeralPatches":[{}]}`,
@@ -24,7 +24,7 @@ func FuzzParse(f *testing.F) {
 	} {
 		f.Add([]byte(text))
 	}
-	used := NewParser(Limits{MaxBufferLength: 1000}) // what an earlier message left must not show
+	used := NewParser(Limits{MaxBufferLength: 1000}) // state from earlier messages must not leak
 	f.Fuzz(func(t *testing.T, text []byte) {
 		kept := bytes.Clone(text)
 		m, err := NewParser(Limits{MaxBufferLength: 1000}).Parse(text)
@@ -61,7 +61,7 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("id %s", m.ID)
 		}
 		if m.Kind == Reconnect && m.ProtocolVersion != Version {
-			return // its lists are not judged
+			return // its lists are not validated
 		}
 		for _, l := range []List{m.Document, m.Presence} {
 			if m.Kind == AuthRefresh || l.Raw == nil {
@@ -90,7 +90,7 @@ func checkList(t *testing.T, l List) {
 	if len(patches) != len(l.Patches) {
 		t.Fatalf("%d patches of %s", len(l.Patches), l.Raw)
 	}
-	exact := utf8.Valid(l.Raw) && !strings.Contains(strings.ToLower(string(l.Raw)), `\ud`) // encoding/json keeps lone surrogates no more than bad UTF-8
+	exact := utf8.Valid(l.Raw) && !strings.Contains(strings.ToLower(string(l.Raw)), `\ud`) // encoding/json replaces lone surrogates and invalid UTF-8
 	for i, patch := range l.Patches {
 		if exact && len(patch) != len(patches[i]) {
 			t.Fatalf("%d keys in patch %d of %s", len(patch), i, l.Raw)
@@ -102,7 +102,7 @@ func checkList(t *testing.T, l List) {
 			}
 			want, ok := patches[i][key]
 			if exact && (!ok || len(want) != len(c.Fields)) {
-				// encoding/json merges an object that comes twice; the parser takes the last.
+				// encoding/json merges duplicate objects; the parser takes the last.
 				if ok && len(want) > len(c.Fields) {
 					continue
 				}

@@ -7,14 +7,14 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// FrameKind is what a message means to a client that has just come.
+// FrameKind classifies a message from the point of view of a client that has just connected.
 type FrameKind uint8
 
 const (
 	FrameOther  FrameKind = iota
-	FrameChange           // somebody has changed the document
-	FrameAnswer           // the room tells the client what it has missed, or that it has missed nothing
-	FrameAck              // the room has taken what the client itself has said
+	FrameChange           // another client changed the document
+	FrameAnswer           // the answer to a reconnect: what the client missed, if anything
+	FrameAck              // the room accepted the client's own message
 )
 
 var (
@@ -24,7 +24,7 @@ var (
 	answerHeads  = [][]byte{[]byte(`{"type":"synced"`), []byte(`{"type":"resync"`), []byte(`{"type":"version-mismatch"`)}
 )
 
-// Kind tells what a message of this package is.
+// Kind classifies a message built by this package.
 func (f Frame) Kind() FrameKind {
 	text := f.Text()
 	if from, ok := bytes.CutPrefix(text, patchHead); ok {
@@ -38,7 +38,7 @@ func (f Frame) Kind() FrameKind {
 		switch {
 		case !bytes.HasPrefix(from[min(end, len(from)):], documentHead):
 			return FrameOther
-		case end == 0: // of nobody: all that the client lacks
+		case end == 0: // no client id: the catch-up diff
 			return FrameAnswer
 		}
 		return FrameChange
@@ -54,7 +54,8 @@ func (f Frame) Kind() FrameKind {
 	return FrameOther
 }
 
-// Presence is what a message that somebody has changed the document says of that client's presence; the zero Frame if that is nothing.
+// Presence returns the presence part of a document change as its own frame, or the zero Frame if
+// there is none.
 func (f Frame) Presence() Frame {
 	var m struct {
 		Client   jsontext.Value `json:"clientId"`

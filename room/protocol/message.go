@@ -1,34 +1,34 @@
 package protocol
 
-// Kind tells the client messages apart.
+// Kind is the type of a client message.
 type Kind uint8
 
 const (
-	// Ignored is anything that the protocol passes over: text that is not
-	// JSON, JSON that is not an object, an unknown type.
+	// Ignored is anything that the protocol ignores: text that is not JSON, JSON that is not an
+	// object, or an unknown type.
 	Ignored Kind = iota
 	Patch
 	Reconnect
 	AuthRefresh
 )
 
-// Message is one client message. Its byte slices point into the text that was
-// parsed: the message is good for as long as that text is left alone, and
-// until its Parser parses the next one.
+// Message is one client message. Its byte slices alias the parsed text, so it is valid only until
+// that text is modified or its Parser parses the next message.
 type Message struct {
 	Kind Kind
 	// ID is a patch's messageId as JSON, nil if it has none.
 	ID []byte
-	// LastTimestamp and ProtocolVersion are a reconnect's; NaN if absent.
+	// LastTimestamp and ProtocolVersion belong to a reconnect. They are NaN if absent.
 	LastTimestamp   float64
 	ProtocolVersion float64
-	// Token is an auth-refresh's; empty if absent. It must not be logged.
+	// Token belongs to an auth-refresh and is empty if absent. It must not be logged.
 	Token string
 	// Document and Presence are the lists of a patch or a reconnect.
 	Document List
 	Presence List
-	// Tell lists components, as patches whose values mean nothing: the sender is to be told what is true of each.
-	// Published clients do not send it; Weft adds it to a message of which it has taken something away.
+	// Tell lists components whose current state must be sent back to the sender, as patches whose
+	// values are ignored. Published clients do not send it; Weft adds it when it removes something
+	// from a message.
 	Tell List
 }
 
@@ -37,21 +37,21 @@ func (m *Message) HasPatches() bool {
 	return len(m.Document.Patches) > 0 || len(m.Presence.Patches) > 0
 }
 
-// IsEdit reports whether the message is a patch of the document. Of presence nobody measures anything: there is much of it,
-// and it may wait.
+// IsEdit reports whether the message is a document patch. Presence is not measured, because it is
+// frequent and may be delayed.
 func (m *Message) IsEdit() bool { return m.Kind == Patch && len(m.Document.Patches) > 0 }
 
 // List is a list of patches.
 type List struct {
-	// Raw is the list as it came; nil if the message has none.
+	// Raw is the list as received, or nil if the message has none.
 	Raw []byte
-	// Patches is the same, taken apart.
+	// Patches is the parsed list.
 	Patches []ComponentPatches
 	// Deltas is how many of the fields are buffer deltas.
 	Deltas int
 }
 
-// RawOrNil is the list as it came, or nil if it has no patch.
+// RawOrNil returns the list as received, or nil if it has no patches.
 func (l *List) RawOrNil() []byte {
 	if len(l.Patches) == 0 {
 		return nil
@@ -59,24 +59,24 @@ func (l *List) RawOrNil() []byte {
 	return l.Raw
 }
 
-// ComponentPatches is one patch: what it says of each component, every key once.
+// ComponentPatches is one patch, with one entry per component key.
 type ComponentPatches []ComponentPatch
 
-// Existence is what a component patch says by its field _exists.
+// Existence is the meaning of a component patch's _exists field.
 type Existence uint8
 
 const (
-	Updates Existence = iota // nothing, or neither true nor false
+	Updates Existence = iota // absent, or neither true nor false
 	Creates                  // true
 	Deletes                  // false
 )
 
-// ComponentPatch is what a patch says of one component.
+// ComponentPatch is the part of a patch that applies to one component.
 type ComponentPatch struct {
 	// Key is the canonical JSON string (see [Canonical]), quotes included.
 	Key    []byte
 	Exists Existence
-	// Fields holds every field once, _exists among them.
+	// Fields holds each field once, including _exists.
 	Fields []Field
 }
 
@@ -84,33 +84,30 @@ type ComponentPatch struct {
 type Field struct {
 	// Name is the canonical JSON string, quotes included.
 	Name []byte
-	// Value is the value as it came.
+	// Value is the value as received.
 	Value []byte
-	// IsDelta says that Value is a buffer delta, and Delta holds it.
+	// IsDelta is true if Value is a buffer delta. Delta then holds its parsed form.
 	IsDelta bool
 	Delta   Delta
 }
 
-// Delta says how to make a new array of the old one: cut or zero-fill it to
-// Len, then overwrite each run.
+// Delta describes how to derive a new array from the old one: truncate or zero-fill it to Len, then
+// write each run.
 type Delta struct {
 	Len  int
 	Runs []Run
 }
 
-// Run overwrites elements from Offset on; those that fall outside the array
-// are skipped.
+// Run overwrites elements starting at Offset. Elements outside the array are skipped.
 type Run struct {
 	Offset int64
-	Values [][]byte // each a JSON value as it came
+	Values [][]byte // raw JSON values
 }
 
-// Violation is the error for a message that has the shape of no protocol
-// message: something of the wrong type, or beyond a limit.
+// Violation is the error for a malformed message: a value has the wrong type or exceeds a limit.
 type Violation struct {
-	// Member is the message's member that is at fault, with the index of the
-	// patch where it is a list: "documentPatches[0]". It holds no document
-	// content, so it may be logged.
+	// Member is the offending member of the message, with the patch index if it is a list:
+	// "documentPatches[0]". It holds no document content, so it may be logged.
 	Member string
 	// Place is the full path within the message, which may quote keys and
 	// names of the document.
@@ -121,5 +118,5 @@ type Violation struct {
 
 func (v *Violation) Error() string { return v.Place + " " + v.Problem }
 
-// Close is the close that tells the client.
+// Close returns the close that reports v to the client.
 func (v *Violation) Close() Close { return PolicyViolation(v.Error()) }

@@ -19,16 +19,16 @@ type Parser struct {
 	rd     bytes.Buffer
 	dec    jsontext.Decoder
 	msg    Message
-	kept   int // elements of all lists within msg, used or not
+	kept   int // total capacity of all lists in msg, in elements
 
-	violation *Violation // the first of the member being read
+	violation *Violation // the first violation in the current member
 	member    string
 	index     int // of the patch within the list
 	key       []byte
 }
 
-// maxKept is how many elements of lists a parser may keep for the next message. Messages that
-// are each large in another place would otherwise leave it ever more.
+// maxKept is how many list elements a parser may retain for the next message. Without a limit,
+// messages that are each large in a different place would make it grow indefinitely.
 const maxKept = 1 << 14
 
 // NewParser returns a parser that enforces the limits.
@@ -36,14 +36,13 @@ func NewParser(limits Limits) *Parser {
 	return &Parser{limits: limits.WithDefaults()}
 }
 
-// lenient: JavaScript takes repeated names (the last wins) and lone
-// surrogates, so Weft does. That the bytes are UTF-8 is the socket's to check.
+// lenient accepts duplicate names (the last wins) and lone surrogates, as JavaScript does. UTF-8
+// validation is left to the socket.
 var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
-// Parse reads one message. The returned message and everything it points to is
-// good until the next call and for as long as data is not changed. The error,
-// if any, is a [*Violation]; what the protocol passes over is no error but a
-// message of kind [Ignored].
+// Parse reads one message. The message and everything it points to are valid until the next call,
+// as long as data is not modified. Any error is a [*Violation]. Input that the protocol ignores is
+// not an error and yields a message of kind [Ignored].
 func (p *Parser) Parse(data []byte) (*Message, error) {
 	p.data = data
 	p.rd = *bytes.NewBuffer(data)
@@ -81,8 +80,8 @@ func (p *Parser) Parse(data []byte) (*Message, error) {
 	}
 }
 
-// isTooDeep looks at the reason alone: the whole error quotes the text, which may
-// say anything.
+// isTooDeep checks only the underlying error, because the full error quotes the input, which may
+// contain anything.
 func isTooDeep(err error) bool {
 	var syntax *jsontext.SyntacticError
 	return errors.As(err, &syntax) && syntax.Err != nil && syntax.Err.Error() == "exceeded max depth"
@@ -90,11 +89,11 @@ func isTooDeep(err error) bool {
 
 var errTrailing = errors.New("text after the message")
 
-// memberOf is a member that a message may have, by its quoted name.
+// memberOf describes a known message member, looked up by its quoted name.
 type memberOf struct {
 	name string
 	read func(*Parser, *Message) error
-	of   [AuthRefresh + 1]bool // the kinds to which it means something
+	of   [AuthRefresh + 1]bool // the kinds it applies to
 }
 
 var members = map[string]*memberOf{
@@ -133,14 +132,14 @@ func (f *faults) set(member *memberOf, v *Violation) {
 	f.list[at].member, f.list[at].violation = member, v
 }
 
-// judge is the first fault that matters to the kind of message.
+// judge returns the first fault that is relevant to the message's kind.
 func (f *faults) judge(m *Message) error {
 	otherVersion := m.Kind == Reconnect && m.ProtocolVersion != Version
 	for _, fault := range f.list[:f.n] {
 		if fault.violation == nil || !fault.member.of[m.Kind] {
 			continue
 		}
-		// Another version may mean anything by its other members.
+		// In another protocol version, the other members may mean anything.
 		if otherVersion && fault.member.name != versionMember {
 			continue
 		}
@@ -149,15 +148,14 @@ func (f *faults) judge(m *Message) error {
 	return nil
 }
 
-// message reads the whole object before it judges: the type may come last, a
-// member may come again, and text that turns out not to be JSON is ignored
-// whatever came before the fault.
+// message reads the whole object before reporting a violation: the type may come last, a member may
+// be repeated, and text that turns out not to be JSON is ignored regardless of earlier faults.
 func (p *Parser) message(m *Message) error {
 	switch p.dec.PeekKind() {
 	case '{':
 	case 'n':
-		// JSON that is no object is passed over, but null has a history of
-		// ending servers: who sends it should learn that it means nothing.
+		// Non-object JSON is ignored, but null has a history of crashing servers, so the sender
+		// should learn that it is invalid.
 		if err := p.dec.SkipValue(); err != nil {
 			return err
 		}
@@ -188,8 +186,7 @@ func (p *Parser) message(m *Message) error {
 	return f.judge(m)
 }
 
-// each reads an object; f reads the value of a name, which is in its canonical
-// spelling.
+// each reads an object, calling f with each name in canonical form. f reads the value.
 func (p *Parser) each(f func(name []byte) error) error {
 	if _, err := p.dec.ReadToken(); err != nil {
 		return err
@@ -207,8 +204,8 @@ func (p *Parser) each(f func(name []byte) error) error {
 	return err
 }
 
-// wrong notes the first violation of the member being read; the rest of the
-// member is still read, for the text must be JSON to be judged at all.
+// wrong records the first violation in the current member. The rest of the member is still read,
+// because violations count only if the text is valid JSON.
 func (p *Parser) wrong(place, problem string) {
 	if p.violation != nil {
 		return
@@ -234,13 +231,13 @@ func shorten(quoted []byte) string {
 	return CutReason(strings.ToValidUTF8(string(quoted[:most]), "")) + `…"`
 }
 
-// skipWrong reads over a value of the wrong type.
+// skipWrong records a violation and skips the mistyped value.
 func (p *Parser) skipWrong(place, problem string) error {
 	p.wrong(place, problem)
 	return p.dec.SkipValue()
 }
 
-// value reads the next value and returns it as a part of the text.
+// value reads the next value and returns it as a subslice of the input.
 func (p *Parser) value() ([]byte, error) {
 	v, err := p.dec.ReadValue()
 	if err != nil {
@@ -305,8 +302,8 @@ func (p *Parser) readProtocolVersion(m *Message) (err error) {
 	return err
 }
 
-// number reads a number the way JavaScript does: as a double, infinite where
-// it is beyond that. Anything else is noted and read as NaN.
+// number reads a number the way JavaScript does: as a double, infinite on overflow. Any other value
+// is recorded as a violation and read as NaN.
 func (p *Parser) number() (float64, error) {
 	if p.dec.PeekKind() != '0' {
 		return math.NaN(), p.skipWrong("", "must be a number")

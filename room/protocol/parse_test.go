@@ -52,7 +52,7 @@ func TestParseReconnect(t *testing.T) {
 	if !math.IsNaN(m.LastTimestamp) || !math.IsNaN(m.ProtocolVersion) {
 		t.Errorf("absent numbers: %v %v", m.LastTimestamp, m.ProtocolVersion)
 	}
-	// Another version's message is none of this version's business.
+	// Messages from another protocol version are not validated.
 	m = parse(t, `{"type":"reconnect","protocolVersion":3,"documentPatches":{"new":"shape"}}`)
 	if m.Kind != Reconnect || m.ProtocolVersion != 3 {
 		t.Errorf("%+v", m)
@@ -71,7 +71,7 @@ func TestParseDelta(t *testing.T) {
 	if r := f.Delta.Runs[2]; r.Offset != nowhere {
 		t.Errorf("a fractional offset is %d", r.Offset)
 	}
-	// The same members mean nothing without the mark.
+	// The same members mean nothing unless __buf is 1.
 	m = parse(t, `{"type":"patch","documentPatches":[{"k":{"a":{"__buf":2,"len":-1,"runs":5},"b":{"len":"x"},"c":{"__buf":"1"}}}]}`)
 	for _, f := range m.Document.Patches[0][0].Fields {
 		if f.IsDelta {
@@ -84,7 +84,7 @@ func TestIgnored(t *testing.T) {
 	for _, text := range []string{
 		"", "junk", `{"type":"patch"`, `{"type":"patch"}x`, `5`, `"patch"`, `[]`, `[null]`, `true`, `nul`, `null null`,
 		`{}`, `{"type":"zzz"}`, `{"type":5}`, `{"type":null}`, `{"type":"zzz","documentPatches":5}`,
-		`{"type":"patch","documentPatches":5`, // not JSON, whatever it says before the fault
+		`{"type":"patch","documentPatches":5`, // not JSON, so the earlier violation does not count
 		`{"type":"patch","type":"zzz"}`,
 		`{"type":"patch","documentPatches":[{"k":{"f":{"__buf":1,"len":}}}]}`,
 	} {
@@ -148,7 +148,7 @@ func TestLastOfRepeatedNamesWins(t *testing.T) {
 	if c := patch[0]; string(c.Key) != `"a"` || len(c.Fields) != 1 || string(c.Fields[0].Value) != "3" {
 		t.Errorf("%s %+v", c.Key, c.Fields)
 	}
-	// Also beyond the number up to which names are compared one by one.
+	// The same with too many names for the linear search.
 	var b strings.Builder
 	b.WriteString(`{"type":"patch","documentPatches":[{"k":{`)
 	for range 3 {
@@ -177,8 +177,8 @@ func TestParserKeepsNothing(t *testing.T) {
 	}
 }
 
-// What one message leaves in a parser for the next is bounded, also over many that are
-// each large in another place.
+// The memory that a parser retains is bounded, even across many messages that are each large in a
+// different place.
 func TestParserKeepsLittle(t *testing.T) {
 	p := NewParser(Limits{})
 	large := strings.Builder{}

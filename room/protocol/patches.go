@@ -53,7 +53,7 @@ func (p *Parser) patch(l *List, patch *ComponentPatches) error {
 		at := seen.find(key, len(*patch), func(i int) []byte { return (*patch)[i].Key })
 		var c *ComponentPatch
 		if at >= 0 {
-			c = &(*patch)[at] // said again: the last wins
+			c = &(*patch)[at] // duplicate key: the last wins
 		} else {
 			*patch, c = extend(p, *patch)
 		}
@@ -105,9 +105,9 @@ func (p *Parser) component(l *List, c *ComponentPatch) error {
 	})
 }
 
-// object reads a field's value that is an object, which is a buffer delta if
-// its __buf is the number 1. That may be said after the rest, and to any other
-// object len and runs mean nothing, so faults count only at the end.
+// object reads a field value that is an object. It is a buffer delta if its __buf is the number 1.
+// __buf may come last, and len and runs mean nothing in other objects, so faults are reported only
+// at the end.
 func (p *Parser) object(f *Field) error {
 	before := p.violation
 	var lenFault, runsFault *Violation
@@ -153,8 +153,8 @@ func (p *Parser) object(f *Field) error {
 	return nil
 }
 
-// valueAfter is the value of a name that ends at one place and itself ends at
-// another: what is between them, without the colon and white space.
+// valueAfter returns the object in data[from:to], where from is the end of its name. It strips the
+// colon and white space.
 func valueAfter(data []byte, from, to int) []byte {
 	for data[from] != '{' {
 		from++
@@ -200,7 +200,7 @@ func (p *Parser) deltaRuns(f *Field) error {
 	return err
 }
 
-// deltaRun reads [offset, [values…]]; what follows in the list is passed over.
+// deltaRun reads [offset, [values…]] and skips any further elements.
 func (p *Parser) deltaRun(f *Field, i int) error {
 	wrong := func(problem string) {
 		p.wrong(member(f.Name, fmt.Sprintf(".runs[%d]", i)), problem)
@@ -245,11 +245,11 @@ func (p *Parser) deltaRun(f *Field, i int) error {
 	return err
 }
 
-// nowhere is an offset from which no run reaches an array.
+// nowhere is an offset that puts any run out of bounds.
 const nowhere = math.MinInt64 / 2
 
-// wholeOffset turns a double into an offset. JavaScript takes a fractional or
-// a vast one without complaint and writes to no element.
+// wholeOffset converts a double to an offset. JavaScript silently accepts a fractional or huge
+// offset and writes no element.
 func wholeOffset(f float64) int64 {
 	if f != math.Trunc(f) || math.Abs(f) > 1<<53 {
 		return nowhere
@@ -274,8 +274,8 @@ func (p *Parser) runValues(run *Run) error {
 	return err
 }
 
-// extend lengthens s by one element, of which it keeps what an earlier use has
-// left, so that inner slices are used again.
+// extend grows s by one element. It does not clear the element, so inner slices from an earlier use
+// are reused.
 func extend[T any](p *Parser, s []T) ([]T, *T) {
 	if n := cap(s); len(s) < n {
 		s = s[:len(s)+1]
@@ -287,8 +287,8 @@ func extend[T any](p *Parser, s []T) ([]T, *T) {
 	return s, &s[len(s)-1]
 }
 
-// names finds a name among those that an object has had so far: by looking at
-// each while they are few, by a map beyond that.
+// names looks up a name among those seen so far in an object: by linear search while there are few,
+// then with a map.
 type names map[string]int
 
 const fewNames = 24

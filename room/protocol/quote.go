@@ -6,12 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// Canonical returns the one spelling that Weft uses for a JSON string, given
-// any valid spelling of it, quotes included: two strings are the same to a
-// JavaScript client if and only if their canonical spellings are equal bytes.
-// A string without escapes is its own canonical spelling and is returned as it
-// is; otherwise everything that may stand unescaped does. Lone surrogates,
-// which JavaScript knows and UTF-8 does not, keep their escape.
+// Canonical returns Weft's canonical spelling of a valid JSON string, quotes included. Two strings
+// are equal to a JavaScript client if and only if their canonical spellings are the same bytes. A
+// string without escapes is already canonical and is returned as is. Otherwise all unnecessary
+// escapes are decoded. Lone surrogates, which JavaScript allows and UTF-8 does not, stay escaped.
 func Canonical(quoted []byte) []byte {
 	if bytes.IndexByte(quoted, '\\') < 0 {
 		return quoted
@@ -53,11 +51,11 @@ func AppendQuoted(b []byte, s string) []byte {
 	return append(b, '"')
 }
 
-// MaxID is how many bytes the id of a room or a client may have.
+// MaxID is the maximum length of a room or client id, in bytes.
 const MaxID = 512
 
-// IsLongID reports whether an id has more than [MaxID] bytes, or more than twice as many as JSON, as others are told it: of control characters that
-// takes six for each.
+// IsLongID reports whether id is longer than [MaxID] bytes, or longer than twice that in the JSON
+// form sent to other clients, where a control character takes six bytes.
 func IsLongID(id string) bool {
 	return len(id) > MaxID || len(AppendQuoted(nil, id)) > 2*MaxID+2
 }

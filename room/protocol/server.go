@@ -7,8 +7,8 @@ import (
 	"github.com/weftsync/weft/internal/pieces"
 )
 
-// Ack tells the sender of a patch that it is applied. id is the patch's
-// messageId as it came (JSON), nil if it had none.
+// Ack confirms to the sender that a patch was applied. id is the patch's messageId as raw JSON, or
+// nil if it had none.
 func Ack(id []byte, timestamp int64) Frame {
 	b := Begin(len(id) + 48)
 	b = append(b, `{"type":"ack"`...)
@@ -29,30 +29,30 @@ func Synced(timestamp int64) Frame {
 	return number(`{"type":"synced","timestamp":`, timestamp)
 }
 
-// Resync tells a client that the room has lost what came after since.
+// Resync tells a client that the room has lost the changes after since.
 func Resync(since int64) Frame {
 	return number(`{"type":"resync","since":`, since)
 }
 
-// ClientCount tells how many sessions the room has.
+// ClientCount reports the number of sessions in the room.
 func ClientCount(n int) Frame {
 	return number(countHead, int64(n))
 }
 
 const countHead = `{"type":"clientCount","count":`
 
-// IsClientCount reports whether the message is one of [ClientCount].
+// IsClientCount reports whether f is a [ClientCount] message.
 func (f Frame) IsClientCount() bool {
 	return f.Len() > len(countHead) && string(f.Text()[:len(countHead)]) == countHead
 }
 
-// Event carries what an application wants everybody in a room to hear, any JSON.
+// Event carries an application event, which may be any JSON, to all clients in a room.
 func Event(event []byte) Frame {
 	b := append(Begin(len(event)+32), `{"type":"event","event":`...)
 	return Seal(append(append(b, event...), '}'))
 }
 
-// VersionMismatch answers a reconnect of another protocol version.
+// VersionMismatch answers a reconnect that uses a different protocol version.
 func VersionMismatch() Frame {
 	return number(`{"type":"version-mismatch","serverProtocolVersion":`, Version)
 }
@@ -63,10 +63,9 @@ func number(head string, n int64) Frame {
 	return Seal(append(b, '}'))
 }
 
-// Broadcast is what the others of a room get of one client's patches.
-// clientID is JSON (see [AppendQuoted]); document and presence are the lists
-// as they came, nil where there is none. timestamp is sent only with a
-// document list.
+// Broadcast relays one client's patches to the other clients in the room. clientID is JSON (see
+// [AppendQuoted]). document and presence are the lists as received, or nil if absent. timestamp is
+// sent only with a document list.
 func Broadcast(clientID, document, presence []byte, timestamp int64) Frame {
 	b := BeginPatch(clientID, len(document)+len(presence))
 	if document != nil {
@@ -83,9 +82,8 @@ func Broadcast(clientID, document, presence []byte, timestamp int64) Frame {
 	return f
 }
 
-// BeginPatch begins a patch message: the caller appends its members, each
-// after a comma, the closing brace, and calls [Seal]. size is a hint for what
-// the members take.
+// BeginPatch starts a patch message. The caller appends the members, each preceded by a comma, then
+// the closing brace, and calls [Seal]. size is a hint for the length of the members.
 func BeginPatch(clientID []byte, size int) []byte {
 	b := Begin(size + len(clientID) + 96)
 	b = append(b, `{"type":"patch","clientId":`...)

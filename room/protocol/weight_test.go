@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// What a parser holds of a message is never more than what is asked of the budget for it, and nothing
-// of it stays when the message is done with.
+// A parser never holds more memory for a message than is claimed from the budget, and Done releases
+// it.
 func TestWeight(t *testing.T) {
 	const size = 1 << 20
 	fill := func(begin, element, end string) string {

@@ -20,15 +20,15 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// aboutRoom marks operations that are about one room, so that a key must be for that.
+// aboutRoom marks operations on a single room, which the key must cover.
 const aboutRoom = true
 
-// rights says who may do what. Whoever adds an operation to the API decides that here, too.
+// rights lists the access that each operation requires. Every new operation needs an entry.
 var rights = map[string]struct {
 	scope string
 	room  bool
 }{
-	"listRooms":      {RoomsRead, false}, // and sees only the rooms of the key
+	"listRooms":      {RoomsRead, false}, // lists only the key's rooms
 	"getRoom":        {RoomsRead, aboutRoom},
 	"createRoom":     {RoomsWrite, aboutRoom},
 	"deleteRoom":     {RoomsWrite, aboutRoom},
@@ -55,12 +55,12 @@ var rights = map[string]struct {
 	"listPartitions": {Nodes, false},
 
 	"listWebhooks":       {Webhooks, false},
-	"listFailedWebhooks": {Webhooks, false}, // and sees only those of the key's rooms
-	"replayWebhooks":     {Webhooks, false}, // the same
+	"listFailedWebhooks": {Webhooks, false}, // only for the key's rooms
+	"replayWebhooks":     {Webhooks, false}, // likewise
 	"testWebhook":        {Webhooks, false},
 
 	"getConfig":         {Admin, false},
-	"getEvents":         {Admin, false}, // and sees the names of no other rooms
+	"getEvents":         {Admin, false}, // hides the names of other rooms
 	"traceRoom":         {Admin, aboutRoom},
 	"listRevocations":   {Admin, false},
 	"revoke":            {Admin, false},
@@ -70,7 +70,7 @@ var rights = map[string]struct {
 	"getMe": {anyScope, false},
 }
 
-// bearer is somebody whose key says what it is for, in rooms that begin with a.
+// bearer grants the scopes named in the key, for rooms that start with "a".
 type bearer struct{}
 
 func (bearer) Authenticate(r *http.Request) (Caller, error) {
@@ -131,7 +131,7 @@ func TestEveryOperationAsksWhoMay(t *testing.T) {
 					is("a1", scope, http.StatusForbidden)
 				}
 			}
-			is("a1", may.scope, 0) // whatever else is wrong with it
+			is("a1", may.scope, 0) // it may still fail for other reasons
 			if may.room {
 				is("b1", may.scope, http.StatusForbidden)
 			}
@@ -142,7 +142,7 @@ func TestEveryOperationAsksWhoMay(t *testing.T) {
 	}
 }
 
-// begin sends a request and returns the status, without waiting for all of a stream.
+// begin sends a request and returns the status without waiting for a stream to end.
 func (x *x) begin(method, path string, headers ...string) int {
 	x.Helper()
 	ctx, cancel := context.WithCancel(x.Context())
@@ -162,7 +162,7 @@ func (x *x) begin(method, path string, headers ...string) int {
 	return response.StatusCode
 }
 
-// A key for some rooms sees and replays the webhooks of no others.
+// A key can list and replay only the webhooks of its own rooms.
 func TestWebhooksOfTheKeysRooms(t *testing.T) {
 	queue, err := webhook.OpenFile(t.TempDir(), nil, nil)
 	if err != nil {
@@ -199,7 +199,7 @@ func TestWebhooksOfTheKeysRooms(t *testing.T) {
 	x.do("POST", "/v1/webhooks/replay", `{}`, key...).is(http.StatusOK, `{"replayed":2}`)
 }
 
-// What is told of the whole server names no rooms that are not the key's.
+// Server-wide events name only the key's rooms.
 func TestEventsNameTheKeysRooms(t *testing.T) {
 	notes := journal.New("n1")
 	rooms := room.NewManager(room.Config{Journal: notes})
@@ -217,7 +217,7 @@ func TestEventsNameTheKeysRooms(t *testing.T) {
 	}
 }
 
-// expiring are keys that end.
+// expiring is an Access whose keys expire.
 type expiring struct{ over *atomic.Bool }
 
 func (e expiring) Authenticate(*http.Request) (Caller, error) {

@@ -13,15 +13,15 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// agents are the sessions by which this node shows presence for callers of the API.
+// agents holds the sessions through which this node publishes presence for API callers.
 type agents struct {
 	mu  sync.Mutex
 	all map[agentKey]*agent
-	by  map[string]int // how many, by who has shown them
+	by  map[string]int // number of agents per caller
 }
 
 const (
-	// maxAgents is how many there may be, and maxAgentsOf how many a caller may show.
+	// maxAgents limits the agents per node, and maxAgentsOf the agents per caller.
 	maxAgents   = 10_000
 	maxAgentsOf = maxAgents / 4
 )
@@ -31,7 +31,7 @@ type agentKey struct {
 	counts       bool
 }
 
-// agent is a session without a client. It leaves when nobody has said anything for it for a while.
+// agent is a session without a client. It leaves when it has not been refreshed for a while.
 type agent struct {
 	of      *agents
 	by      string
@@ -46,7 +46,7 @@ type agent struct {
 	closed *protocol.Close
 }
 
-// get returns the agent of a key, which may be new.
+// get returns the agent for key, creating it if necessary.
 func (l *agents) get(ctx context.Context, host room.Host, by string, key agentKey) (x *agent, isNew bool, err error) {
 	l.mu.Lock()
 	x, n, of := l.all[key], len(l.all), l.by[by]
@@ -77,7 +77,7 @@ func (l *agents) get(ctx context.Context, host room.Host, by string, key agentKe
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.timer = time.AfterFunc(defaultPresence, x.leave)
-	if x.closed != nil { // in the meantime
+	if x.closed != nil { // closed in the meantime
 		x.timer.Reset(0)
 		return x, true, nil
 	}
@@ -86,7 +86,7 @@ func (l *agents) get(ctx context.Context, host room.Host, by string, key agentKe
 	if l.all == nil {
 		l.all, l.by = map[agentKey]*agent{}, map[string]int{}
 	}
-	if other := l.all[key]; other != nil { // it has begun at the same time, and goes
+	if other := l.all[key]; other != nil { // created concurrently; x replaces it
 		l.forgetLocked(other)
 	}
 	l.all[key] = x
@@ -99,7 +99,7 @@ func (x *agent) leave() {
 	x.session.Leave()
 }
 
-// last lets the agent stay for a while from now on.
+// last keeps the agent alive for ttl from now.
 func (x *agent) last(ttl time.Duration) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -108,7 +108,8 @@ func (x *agent) last(ttl time.Duration) {
 	}
 }
 
-// say sends presence and waits until the room has it. why is how the session was closed instead.
+// say sends presence and waits for the room's ack. If the session is closed instead, why is the
+// reason.
 func (x *agent) say(ctx context.Context, patches []byte) (why *protocol.Close, err error) {
 	if patches == nil {
 		x.mu.Lock()
@@ -139,7 +140,7 @@ func (x *agent) say(ctx context.Context, patches []byte) (why *protocol.Close, e
 
 var ackHead = []byte(`{"type":"ack","messageId":"`)
 
-// Send looks for acks only; what else the room says nobody wants to know.
+// Send handles acks and discards all other frames.
 func (x *agent) Send(f protocol.Frame) {
 	rest, isAck := bytes.CutPrefix(f.Text(), ackHead)
 	if !isAck {
@@ -154,7 +155,7 @@ func (x *agent) Send(f protocol.Frame) {
 	}
 }
 
-// Close is called when the session ends, with the room locked, which is why it leaves by its timer.
+// Close is called when the session ends. The room is locked, so the agent leaves from its timer.
 func (x *agent) Close(c protocol.Close) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

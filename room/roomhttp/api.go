@@ -1,9 +1,10 @@
-// Package roomhttp serves a [room.Host] over HTTP: version 1 of Weft's API, for backends, jobs and people with curl.
-// [New] returns the handler, to be mounted anywhere; it answers below /v1. The handler describes itself, as OpenAPI 3.1 at
-// /v1/openapi.json and for people at /v1/docs.
+// Package roomhttp serves a [room.Host] over HTTP. It is version 1 of Weft's API, for backends,
+// jobs and people with curl. [New] returns the handler, which can be mounted anywhere and serves
+// the paths under /v1. The handler documents itself, as OpenAPI 3.1 at /v1/openapi.json and as a
+// web page at /v1/docs.
 //
-// An [operation] is one entry in the list of a file that has the name of what it is about, such as rooms.go.
-// What it says of itself is what the description says, so neither can be forgotten for the other.
+// Each [operation] is a list entry in the file named after its topic, such as rooms.go. The route
+// and its documentation come from the same entry, so they cannot drift apart.
 package roomhttp
 
 import (
@@ -28,28 +29,31 @@ import (
 
 // Config says what a handler serves, and to whom.
 type Config struct {
-	// Host has the rooms. It must be set.
+	// Host holds the rooms. It is required.
 	Host room.Host
-	// Access decides who may do what. Nil means that everybody who reaches the handler may do everything.
+	// Access decides who may do what. If nil, anyone who can reach the handler may do everything.
 	Access Access
-	// Node is the name of this node, shown as the owner of a room when the host names none, as one node alone does.
+	// Node is the name of this node. It is shown as a room's owner when the host reports none, as a
+	// standalone node does.
 	Node string
-	// Version is what this node runs, shown if there is no other node.
+	// Version is this node's software version, shown when it runs standalone.
 	Version string
-	// Settings are shown to those who look after the nodes, by name. Secrets do not belong there.
+	// Settings are shown to operators, by name. They must not contain secrets.
 	Settings map[string]Setting
-	// Revocations are what may be revoked over the API; nil means that nothing can be.
+	// Revocations is the revocation list that the API manages. If nil, nothing can be revoked.
 	Revocations Revocations
-	// Webhooks is where to see to webhooks; nil: there are none.
+	// Webhooks administers the webhooks. Nil means there are none.
 	Webhooks *webhook.Desk
-	// Limits are those of the host's rooms.
+	// Limits are the limits of the host's rooms.
 	Limits room.Limits
-	// Budget is the process's; while it is full, no room is made or copied. Half of its limit is for what callers send and are
-	// sent. Nil: the latter is four times the largest document.
+	// Budget is the process's memory budget. While it is full, no room is created or copied.
+	// Request and response bodies get half of its limit or, if it is nil, four times the maximum
+	// document size.
 	Budget *budget.Budget
-	// DeletedRoomTTL is for how long nobody can enter a room that was deleted, unless it is made anew. Default 24 hours.
+	// DeletedRoomTTL is how long a deleted room refuses clients, unless it is recreated. Default 24
+	// hours.
 	DeletedRoomTTL time.Duration
-	// Logger gets a line for every request that may have changed something, and for what has failed here. Nil means that
+	// Logger logs every request that may have changed something, and server-side failures. If nil,
 	// nothing is logged.
 	Logger *slog.Logger
 	// Registerer gets the metrics, weft_api_…; nil means none.
@@ -58,25 +62,27 @@ type Config struct {
 
 // Access decides who may use the API.
 type Access interface {
-	// Authenticate says who sends a request. An error is answered as it is if it is a [*Problem], otherwise with
-	// 401 and its text.
+	// Authenticate identifies the sender of a request. A [*Problem] error is sent as is. Any other
+	// error becomes a 401 with the error's text.
 	Authenticate(r *http.Request) (Caller, error)
 }
 
-// Caller is somebody who uses the API.
+// Caller is a user of the API.
 type Caller interface {
-	// ID is a name for the log, such as that of an API key. Idempotency-Keys are remembered for each.
+	// ID names the caller in the log, for example by its API key's name. Idempotency-Keys are
+	// tracked per ID.
 	ID() string
-	// May reports whether the caller has a scope for a room, or, if that is empty, for anything at all.
+	// May reports whether the caller has scope for room or, if room is empty, for anything at all.
 	May(scope, room string) bool
 }
 
-// Narrow is a [Caller] that knows how the ids begin of all rooms that it may have. Then the others are not looked at for a list.
+// Narrow is a [Caller] that knows the id prefixes of all rooms it may access. Listing then skips
+// the other rooms.
 type Narrow interface {
 	RoomPrefixes() []string
 }
 
-// The scopes that a [Caller] is asked for.
+// The scopes that a [Caller] may need.
 const (
 	RoomsRead  = "rooms:read"
 	RoomsWrite = "rooms:write"
@@ -86,7 +92,7 @@ const (
 	Admin      = "admin"
 )
 
-// Scopes are all of them.
+// Scopes lists all scopes.
 var Scopes = []string{RoomsRead, RoomsWrite, Sessions, Nodes, Webhooks, Admin}
 
 // everybody may do everything.
@@ -108,8 +114,9 @@ type api struct {
 	metrics *metrics
 }
 
-// New returns a handler for everything below /v1. An embedder that mounts it elsewhere strips what comes before. Who follows
-// changes does so until the rooms close, so close those before [http.Server.Shutdown] waits for the last request.
+// New returns a handler for the paths under /v1. To mount it elsewhere, strip the prefix. Change
+// streams stay open until their rooms close, so close the rooms before [http.Server.Shutdown] waits
+// for the last request.
 func New(c Config) (http.Handler, error) {
 	if c.Host == nil {
 		return nil, errors.New("roomhttp: Config.Host is not set")
@@ -133,7 +140,7 @@ func New(c Config) (http.Handler, error) {
 		described = append(described, a.describe(&o))
 		a.mux.HandleFunc(o.method+" "+o.path, func(w http.ResponseWriter, r *http.Request) {
 			for _, name := range inPath.FindAllStringSubmatch(o.path, -1) {
-				value, _ := url.PathUnescape(r.PathValue(name[1])) // it was part of a URL
+				value, _ := url.PathUnescape(r.PathValue(name[1])) // came from a valid URL
 				r.SetPathValue(name[1], value)
 			}
 			r.URL.RawPath = r.URL.Path
@@ -157,8 +164,8 @@ func New(c Config) (http.Handler, error) {
 	return http.HandlerFunc(a.route), nil
 }
 
-// route shows the mux a path with its escapes as if they were text. Otherwise a [http.ServeMux] takes an id that is only a
-// slash for the end of the path.
+// route passes the path to the mux still escaped. Otherwise [http.ServeMux] would treat an id that
+// is a single slash as the end of the path.
 func (a *api) route(w http.ResponseWriter, r *http.Request) {
 	escaped := r.URL.EscapedPath()
 	if path.Clean(escaped) != escaped {
@@ -176,7 +183,7 @@ func nothing(w http.ResponseWriter, _ *http.Request) {
 		"A slash in a room's id is written %%2F").Answer(w)
 }
 
-// operations is everything that the API does.
+// operations returns all API operations.
 func (a *api) operations() []operation {
 	return slices.Concat(a.roomOperations(), a.documentOperations(), a.changeOperations(),
 		a.sessionOperations(), a.banOperations(), a.presenceOperations(), a.sayOperations(), a.nodeOperations(), a.eventOperations(), a.traceOperations(),

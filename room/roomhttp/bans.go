@@ -58,7 +58,7 @@ func (a *api) bans(x *exchange) ([]Ban, error) {
 	return list, err
 }
 
-// ban returns that of the client in the path.
+// ban returns the ban of the client named in the path.
 func (a *api) ban(x *exchange) (Ban, error) {
 	list, err := a.bans(x)
 	if err != nil {

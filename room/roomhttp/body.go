@@ -18,19 +18,22 @@ import (
 	"github.com/weftsync/weft/room/budget"
 )
 
-// bodies bounds what requests and answers may have, each and together. Callers take turns, so that none keeps the others out.
+// bodies limits the size of request and response bodies, individually and in total. Callers take
+// turns, so none can starve the others.
 type bodies struct {
-	all     int64          // most that any may have: a whole document
-	budget  *budget.Budget // of the API alone
+	all     int64          // maximum size of any body: a whole document
+	budget  *budget.Budget // the API's own budget
 	process *budget.Budget
 }
 
 const (
-	// smallBody is what does not have to wait for memory.
+	// smallBody is the largest body that does not wait for memory.
 	smallBody = 64 << 10
-	// shortBody is what is taken although the process has no memory left: whatever takes something away.
+	// shortBody is the largest body accepted when the process is out of memory, so that deletions
+	// still work.
 	shortBody = 1 << 10
-	// ofProcess is the part of the process's memory, one in so many, that is for the API. Half of that is ever in use.
+	// ofProcess is the API's share of the process's memory, as a divisor. At most half of that
+	// share is in use.
 	ofProcess = 2
 )
 
@@ -39,7 +42,8 @@ func newBodies(l room.Limits, process *budget.Budget) *bodies {
 	return &bodies{all, budget.New(cmp.Or(process.Limit()/ofProcess, 4*all)), process}
 }
 
-// hold waits until there is memory for so many bytes, more or less. They are held until free is called, whatever the error.
+// hold waits until roughly size bytes are available. They are held until free is called, even on
+// error.
 func (b *bodies) hold(x *exchange, what budget.What, size int64) (free func(), err error) {
 	claim := b.budget.Claim(what).For(x.caller.ID())
 	return claim.Free, grow(x, claim, size)
@@ -57,7 +61,8 @@ func grow(x *exchange, claim *budget.Claim, size int64) error {
 	return nil
 }
 
-// read reads a body of at most so many bytes. What has come of it counts as memory in use until free is called, whatever the error.
+// read reads a body of up to most bytes. The bytes received count as memory in use until free is
+// called, even on error.
 func (b *bodies) read(x *exchange, most int64) (text []byte, free func(), err error) {
 	size := x.r.ContentLength
 	if size > most {
@@ -73,14 +78,14 @@ func (b *bodies) read(x *exchange, most int64) (text []byte, free func(), err er
 		if len(text) == cap(text) {
 			more := max(int64(len(text)), 4<<10)
 			if size >= 0 {
-				more = min(more, size-int64(len(text))+1) // there must be space to see that nothing follows
+				more = min(more, size-int64(len(text))+1) // one extra byte to detect EOF
 			}
 			if err = grow(x, claim, more); err != nil {
 				return nil, claim.Free, err
 			}
 			text = pieces.Grow(text, int(more))
 		}
-		_ = socket.SetReadDeadline(pace.deadline()) // not every server has them
+		_ = socket.SetReadDeadline(pace.deadline()) // not every server supports deadlines
 		began, n := time.Now(), 0
 		n, err = body.Read(text[len(text):min(cap(text), len(text)+piece)])
 		text = text[:len(text)+n]
@@ -91,9 +96,9 @@ func (b *bodies) read(x *exchange, most int64) (text []byte, free func(), err er
 	case errors.As(err, &long):
 	case !errors.Is(err, io.EOF):
 		err = problem(http.StatusBadRequest, "the body has not come as a whole; send it again")
-	case !utf8.Valid(text): // browsers close a socket on which such text comes
+	case !utf8.Valid(text): // browsers close a socket that delivers invalid UTF-8
 		err = problem(http.StatusBadRequest, "the body is not UTF-8")
-	case len(text) > shortBody && b.process.Full(): // whatever it is, some of it may have to be kept
+	case len(text) > shortBody && b.process.Full(): // part of any body may have to stay in memory
 		err = problem(http.StatusServiceUnavailable, "this node has no memory left; try again later")
 	default:
 		err = nil
@@ -101,14 +106,16 @@ func (b *bodies) read(x *exchange, most int64) (text []byte, free func(), err er
 	return text, claim.Free, err
 }
 
-// pace is how fast somebody sends a body, or takes one. Who is slow ends the exchange: others wait for the memory.
+// pace tracks how fast a caller sends or reads a body. A slow caller is cut off, because others are
+// waiting for the memory.
 type pace struct{ behind time.Duration }
 
 const (
-	// slowest is how many bytes a second must move, and patience by how much one may fall behind that.
+	// slowest is the minimum rate in bytes per second, and patience is how far a caller may fall
+	// behind it.
 	slowest  = 256 << 10
 	patience = 15 * time.Second
-	// piece is how many bytes move at a time.
+	// piece is the number of bytes read or written at a time.
 	piece = 64 << 10
 )
 
@@ -137,7 +144,7 @@ func (b *bodies) decode(x *exchange, into any) error {
 	return err
 }
 
-// send answers with JSON.
+// send writes a JSON response.
 func (x *exchange) send(status int, body any) error {
 	x.w.Header().Set("Content-Type", "application/json")
 	x.w.WriteHeader(status)

@@ -17,7 +17,7 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-// A body may come without its length, and large ones wait for each other.
+// A body may have no Content-Length, and large bodies wait for each other.
 func TestLargeBodies(t *testing.T) {
 	x := start(t, func(c *Config) { c.Limits.MaxDocumentBytes, c.Limits.MaxMessageBytes = 3*smallBody, 3*smallBody })
 	x.create("r")
@@ -52,7 +52,7 @@ func TestLargeBodies(t *testing.T) {
 	}
 }
 
-// Many callers send all that they have before they look for an answer.
+// Many callers send the whole body before they read the response.
 func TestRefusalsReachThoseWhoStillSend(t *testing.T) {
 	x := start(t, func(c *Config) { c.Limits.MaxDocumentBytes, c.Limits.MaxMessageBytes = smallBody, smallBody })
 	const length = 32 << 20
@@ -77,7 +77,7 @@ func TestRefusalsReachThoseWhoStillSend(t *testing.T) {
 	}
 }
 
-// broken is a host whose storage is away.
+// broken is a host whose storage is unreachable.
 type broken struct{ room.Host }
 
 var errAway = errors.New("dial redis://user:secret@10.0.0.1: refused")
@@ -93,7 +93,7 @@ func (broken) Create(context.Context, string, *room.Snapshot) (room.Info, error)
 	return room.Info{}, &room.NotAsked{Why: errAway}
 }
 
-// Callers are told whether something may have changed, and what to do; the log why.
+// The response says whether anything may have changed and what to do. The log has the cause.
 func TestBrokenHost(t *testing.T) {
 	log := new(strings.Builder)
 	x := serve(t, broken{}, func(c *Config) { c.Logger = textLog(log) })

@@ -49,7 +49,7 @@ type Event struct {
 	Time      time.Time `json:"time"`
 	ClientID  string    `json:"clientId" doc:"Whose change it is; empty for the first event, which has all that came before."`
 	Subject   *string   `json:"subject" doc:"The subject in the metadata of the client's session; null if that is not known."`
-	// DocumentPatches comes last, and is written without being read.
+	// DocumentPatches must come last. It is written out without being parsed.
 	DocumentPatches []Patch `json:"documentPatches" nullable:"false" doc:"As the client has sent them."`
 }
 
@@ -60,14 +60,14 @@ func (a *api) getChanges(x *exchange) error {
 	}
 	ctx, cancel := context.WithTimeout(x.r.Context(), timeLimit)
 	defer cancel()
-	info, err := a.config.Host.Info(ctx, x.room) // to enter a room makes it
+	info, err := a.config.Host.Info(ctx, x.room) // joining would create the room
 	if err != nil {
 		return err
 	}
 	if strings.Contains(x.r.Header.Get("Accept"), eventStream) {
 		return a.streamChanges(x, since, info)
 	}
-	free, err := a.bodies.hold(x, budget.Sending, int64(info.Bytes)) // at most
+	free, err := a.bodies.hold(x, budget.Sending, int64(info.Bytes)) // an upper bound
 	defer free()
 	if err != nil {
 		return err
@@ -94,10 +94,10 @@ func timestampOf(text string) (int64, error) {
 	return n, nil
 }
 
-// heartbeat is how often a stream has something, lest somebody in between takes it for dead.
+// heartbeat is how often a stream sends a keepalive, so that proxies do not consider it dead.
 const heartbeat = 15 * time.Second
 
-// streamChanges tells the caller of changes until one of the two ends it.
+// streamChanges sends changes to the caller until either side ends the stream.
 func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 	ctx, size := x.r.Context(), int64(info.Bytes)
 	if since == info.Timestamp {
@@ -117,7 +117,7 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 	defer a.metrics.streams.Dec()
 	x.w.Header().Set("Content-Type", eventStream)
 	x.w.Header().Set("Cache-Control", "no-store")
-	x.w.Header().Set("X-Accel-Buffering", "no") // nginx would keep events
+	x.w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer events
 	x.w.WriteHeader(http.StatusOK)
 	s := &stream{x: x, who: subjects{}, last: info}
 	beat := time.NewTicker(heartbeat)
@@ -132,7 +132,7 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 		if http.NewResponseController(x.w).Flush() != nil {
 			return nil // the caller is gone
 		}
-		if s.synced { // what was before is with the caller
+		if s.synced { // the initial diff has been sent
 			free()
 		}
 		if closed != nil {
@@ -146,7 +146,7 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 		case <-f.wake:
 		case <-beat.C:
 			if a.allow(x) != nil {
-				return nil // the key has ended since; who comes back is told so
+				return nil // the key is no longer valid; a reconnect gets the error
 			}
 			_, _ = x.w.Write([]byte(":\n\n"))
 		case <-ctx.Done():
@@ -155,15 +155,15 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 	}
 }
 
-// stream is a caller who is told of changes.
+// stream is one caller's change stream.
 type stream struct {
 	x      *exchange
 	who    subjects
-	last   room.Info // of the room before
-	synced bool      // what was before has been told
+	last   room.Info // the room before the stream began
+	synced bool      // the initial diff has been sent
 }
 
-// tell writes the event for a message, if it is one of a change.
+// tell writes the event for a frame, if the frame is a change.
 func (s *stream) tell(frame protocol.Frame) error {
 	t, err := readFrame(frame)
 	if err != nil {
@@ -177,7 +177,7 @@ func (s *stream) tell(frame protocol.Frame) error {
 	case "sessions":
 		return s.who.learn(frame.Text())
 	}
-	if t.patches == nil || !s.synced && t.client != "" { // that is in the difference, too
+	if t.patches == nil || !s.synced && t.client != "" { // the initial diff includes this change
 		return nil
 	}
 	e := Event{Timestamp: t.timestamp, Time: time.Now().UTC(), ClientID: t.client}
@@ -190,7 +190,7 @@ func (s *stream) tell(frame protocol.Frame) error {
 	if err != nil {
 		return err
 	}
-	if bytes.ContainsAny(t.patches, "\r\n") { // between values, where a space does as well; a line would end the data
+	if bytes.ContainsAny(t.patches, "\r\n") { // only JSON white space, but a newline would end the data field
 		t.patches = bytes.Map(func(r rune) rune {
 			if r == '\r' || r == '\n' {
 				return ' '
@@ -200,14 +200,15 @@ func (s *stream) tell(frame protocol.Frame) error {
 	}
 	_, _ = fmt.Fprintf(s.x.w, "event: patch\nid: %d\ndata: %s", t.timestamp, bytes.TrimSuffix(head, []byte("null}")))
 	_, _ = s.x.w.Write(t.patches)
-	_, _ = s.x.w.Write([]byte("}\n\n")) // if the caller is gone, Flush says so
+	_, _ = s.x.w.Write([]byte("}\n\n")) // Flush reports a disconnect
 	return nil
 }
 
-// subjects is who is behind the clients that are in a room now, by what it tells onlookers.
+// subjects maps the clients now in a room to their subjects, based on the messages the room sends
+// to onlookers.
 type subjects map[string]*string
 
-// learn reads a message of the type sessions.
+// learn applies a "sessions" message.
 func (s subjects) learn(text []byte) error {
 	var news struct {
 		Joined []struct {
@@ -221,7 +222,7 @@ func (s subjects) learn(text []byte) error {
 	}
 	for _, x := range news.Joined {
 		var metadata struct{ Subject, Sub *string }
-		_ = stdjson.Unmarshal(x.Metadata, &metadata) // it is whatever the application likes
+		_ = stdjson.Unmarshal(x.Metadata, &metadata) // metadata may have any shape
 		s[x.ClientID] = cmp.Or(metadata.Subject, metadata.Sub)
 	}
 	if news.Left != nil {

@@ -35,7 +35,8 @@ func TestChanges(t *testing.T) {
 	x.get("/v1/rooms/r").is(http.StatusOK, `{"id":"r","timestamp":7,"keys":1,"bytes":"*","sessions":0,"lastChange":"*","owner":"n1"}`)
 }
 
-// Who comes with a timestamp that the room has lost, as after a crash, is told to begin anew, and gets all.
+// A caller with a timestamp that the room has lost, as after a crash, gets a reset and the whole
+// document.
 func TestChangesOfARoomThatHasGoneBack(t *testing.T) {
 	x := start(t)
 	x.do("PUT", "/v1/rooms/r", example)
@@ -80,7 +81,7 @@ func (x *x) follow(path string, headers ...string) *events {
 	return &events{x, cancel, bufio.NewScanner(response.Body)}
 }
 
-// next waits for an event of the kind patch, which must have an id, and compares its data, where "*" stands for any value.
+// next waits for a patch event with the given id and checks its data. "*" matches any value.
 func (e *events) next(id, want string) {
 	e.x.Helper()
 	var block []string
@@ -116,7 +117,7 @@ func TestFollowChanges(t *testing.T) {
 	x.connect("r", "bob").session.Receive([]byte(`{"type":"patch","messageId":"1","documentPatches":[{"a":{"x":5}}]}`))
 	e.next("5", `{"timestamp":5,"time":"*","clientId":"bob","subject":"user-bob","documentPatches":[{"a":{"x":5}}]}`)
 
-	// It is known of a change whose it is, though its client leaves at once.
+	// A change is attributed correctly even if its client leaves at once.
 	for n := 6; n < 10; n++ {
 		name := fmt.Sprint("passer", n)
 		passer := x.connect("r", name)
@@ -133,7 +134,7 @@ func TestFollowChanges(t *testing.T) {
 	again := x.follow(changes+"?since=1", "Last-Event-ID", "3")
 	again.next("10", `{"timestamp":10,"time":"*","clientId":"","subject":null,"documentPatches":[{"a":{"x":5}}]}`)
 
-	c.hears(t, `"count":2`) // nobody sees who follows
+	c.hears(t, `"count":2`) // followers are hidden
 
 	x.do("DELETE", "/v1/rooms/r", "").is(http.StatusNoContent, "")
 	for e.lines.Scan() {
@@ -146,7 +147,7 @@ func TestFollowChanges(t *testing.T) {
 	}
 }
 
-// quiet is a response that shows what was written.
+// quiet is a response writer that exposes what was written.
 type quiet struct {
 	*httptest.ResponseRecorder
 	mu sync.Mutex
@@ -164,7 +165,7 @@ func (q *quiet) text() string {
 	return q.Body.String()
 }
 
-// A stream on which nothing happens shows that it lives, and its session leaves when the caller goes.
+// An idle stream sends heartbeats, and its session leaves when the caller disconnects.
 func TestFollowersComeAndGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rooms := room.NewManager(room.Config{})
@@ -199,10 +200,10 @@ func TestFollowersComeAndGo(t *testing.T) {
 	})
 }
 
-// Who does not keep up is closed rather than left without something.
+// A follower that falls behind is closed instead of missing frames.
 func TestSlowFollower(t *testing.T) {
 	f := &follower{wake: make(chan struct{}, 1)}
-	f.Send(protocol.NewFrame(make([]byte, 2*maxBehind))) // one message may be as long as it is
+	f.Send(protocol.NewFrame(make([]byte, 2*maxBehind))) // a single message may be any size
 	f.Send(protocol.NewFrame(make([]byte, 1)))
 	f.Send(protocol.NewFrame(make([]byte, 1)))
 	frames, closed := f.take()

@@ -60,7 +60,7 @@ type Snapshot struct {
 	Timestamps map[string]map[string]int64 `json:"timestamps" required:"false" doc:"When each field was written."`
 }
 
-// Patch is from key to fields. With _exists: true it makes a component, with false it deletes one.
+// Patch maps keys to fields. _exists: true creates a component, and _exists: false deletes it.
 type Patch map[string]map[string]any
 
 // Change is a change to a document.
@@ -69,7 +69,7 @@ type Change struct {
 	ClientID        string  `json:"clientId,omitempty" doc:"Whose change the others see. Default: server."`
 }
 
-// Changed says what a change has led to.
+// Changed is the result of a change.
 type Changed struct {
 	Timestamp int64 `json:"timestamp" doc:"Of the document after the change."`
 }
@@ -101,9 +101,10 @@ func (a *api) getDocument(x *exchange) error {
 	return nil
 }
 
-// document reads a document, or some keys of it. It counts as memory in use until free is called, whatever the error.
+// document reads a document, or only the given keys. The result counts as memory in use until free
+// is called, even on error.
 func (a *api) document(x *exchange, of room.Info, keys ...string) (s *room.Snapshot, free func(), err error) {
-	if len(keys) > 0 { // most likely little
+	if len(keys) > 0 { // probably small
 		if s, err = a.config.Host.Document(x.r.Context(), of.ID, keys...); err != nil {
 			return nil, func() {}, err
 		}
@@ -116,7 +117,8 @@ func (a *api) document(x *exchange, of room.Info, keys ...string) (s *room.Snaps
 	return s, free, err
 }
 
-// fits refuses to keep so many bytes more while there is no memory for them. What is small is kept for as long as new clients get in.
+// fits returns an error if there is not enough memory to keep size more bytes. Small sizes are
+// accepted as long as new clients are.
 func (a *api) fits(size int) error {
 	if b := a.config.Budget; b.Spares(size) || size <= shortBody && !b.Full() {
 		return nil
@@ -124,7 +126,7 @@ func (a *api) fits(size int) error {
 	return problem(http.StatusServiceUnavailable, "this node has no memory left for something of that size; try again later")
 }
 
-// hasTag reports whether one of a list of ETags is a certain one.
+// hasTag reports whether a list of ETags matches tag.
 func hasTag(list, tag string) bool {
 	for one := range strings.SplitSeq(list, ",") {
 		if one = strings.TrimSpace(one); one == "*" || strings.TrimPrefix(one, "W/") == tag {
@@ -164,7 +166,7 @@ func (a *api) patchDocument(x *exchange) error {
 	return x.send(http.StatusOK, Changed{timestamp})
 }
 
-// ifMatch reads the timestamp that a document must have; nil: any.
+// ifMatch returns the timestamp that the document must have, or nil for any.
 func ifMatch(tag string) (*int64, error) {
 	if tag == "" || tag == "*" {
 		return nil, nil
@@ -179,7 +181,7 @@ func ifMatch(tag string) (*int64, error) {
 	return &never, nil
 }
 
-// readChange reads a [Change], of which it copies nothing.
+// readChange parses a [Change] without copying.
 func readChange(text []byte, w *room.Write) error {
 	err := members(text, func(name string, value jsontext.Value) error {
 		switch name {
@@ -203,7 +205,7 @@ func readChange(text []byte, w *room.Write) error {
 	return err
 }
 
-// members reads the members of an object, whose values are parts of the text.
+// members iterates over the members of an object. The values alias text.
 func members(text []byte, each func(name string, value jsontext.Value) error) error {
 	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	broken := problem(http.StatusBadRequest, "the body is not JSON")
@@ -243,13 +245,14 @@ func members(text []byte, each func(name string, value jsontext.Value) error) er
 	return nil
 }
 
-// maxTries is how often a JSON Patch is applied anew because somebody else was quicker.
+// maxTries limits the attempts to apply a JSON Patch that conflicts with concurrent writes.
 const maxTries = 100
 
-// maxPatched is about how much memory the components may take, once, that a JSON Patch names.
+// maxPatched is the approximate memory limit for one copy of the components that a JSON Patch
+// refers to.
 const maxPatched = 64 << 20
 
-// attempt works out what a JSON Patch comes to as the document is now.
+// attempt evaluates a JSON Patch against the current document.
 func (a *api) attempt(x *exchange, steps []Step, keys []string, must *int64) (now int64, patches []byte, err error) {
 	s, free, err := a.document(x, room.Info{ID: x.room}, keys...)
 	defer free()
@@ -279,15 +282,15 @@ func (a *api) attempt(x *exchange, steps []Step, keys []string, must *int64) (no
 	return s.Timestamp(), patches, err
 }
 
-// writeSteps writes a JSON Patch. What it says depends on the document, so it is worked out here and holds only as long as
-// nobody else has changed the same components.
+// writeSteps writes a JSON Patch. Its effect depends on the document, so it is evaluated here, and
+// the result is written only if the same components have not changed in the meantime.
 func (a *api) writeSteps(x *exchange, w room.Write, text []byte) (int64, error) {
 	steps, err := parseSteps(text)
 	if err != nil {
 		return 0, err
 	}
 	ctx, host := x.r.Context(), a.config.Host
-	if w.Key != "" { // it may have been written, and then it might not fit any more
+	if w.Key != "" { // if already written, the patch might no longer apply
 		asked := w
 		never := int64(-1)
 		asked.If, asked.Keys, asked.Patches = &never, nil, []byte("[]")

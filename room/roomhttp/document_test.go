@@ -39,7 +39,7 @@ func TestGetDocument(t *testing.T) {
 	}
 }
 
-// unread is a host whose documents nobody should read.
+// unread is a host whose documents must not be read.
 type unread struct{ room.Host }
 
 func TestUnchangedDocumentsAreNotRead(t *testing.T) {
@@ -96,7 +96,7 @@ func TestBadPatches(t *testing.T) {
 	x.get("/v1/rooms/r").is(http.StatusOK, `{"id":"r","timestamp":0,"keys":0,"bytes":0,"sessions":0,"lastChange":"*","owner":"n1"}`)
 }
 
-// others is somebody else for every key.
+// others treats every key as a different caller.
 type others struct{}
 
 func (others) Authenticate(r *http.Request) (Caller, error) {
@@ -114,7 +114,7 @@ func TestIdempotency(t *testing.T) {
 	x.create("s")
 	const one, two = `{"documentPatches":[{"a":{"_exists":true,"x":1}}]}`, `{"documentPatches":[{"a":{"_exists":true,"x":2}}]}`
 	key := []string{"Idempotency-Key", "k"}
-	x.do("PATCH", doc, one, append(key, "If-Match", `"9"`)...).refused(http.StatusPreconditionFailed, "") // and is not remembered
+	x.do("PATCH", doc, one, append(key, "If-Match", `"9"`)...).refused(http.StatusPreconditionFailed, "") // the key is not recorded
 	x.do("PATCH", doc, one, key...).is(http.StatusOK, `{"timestamp":1}`)
 	x.do("PATCH", doc, two).is(http.StatusOK, `{"timestamp":2}`)
 	x.do("PATCH", doc, one, key...).is(http.StatusOK, `{"timestamp":1}`)
@@ -147,7 +147,7 @@ func TestJSONPatch(t *testing.T) {
 	for _, test := range []struct {
 		steps  string
 		status int
-		want   string // what of the state has changed, or words of the answer
+		want   string // the changed state, or part of the error
 	}{
 		{`[]`, 200, `{}`},
 		{`[{"op":"add","path":"/a~1B/y","value":1}]`, 200, `{"a/B":{"_exists":true,"y":1}}`},
@@ -222,7 +222,7 @@ func TestJSONPatch(t *testing.T) {
 	}
 }
 
-// While others draw elsewhere, and on the same component.
+// A JSON Patch works while other clients edit other components and the same one.
 func TestJSONPatchAmongOthers(t *testing.T) {
 	x := start(t)
 	x.do("PUT", "/v1/rooms/r", `{"timestamp":1,"state":{"n":{"_exists":true,"x":[]}},"timestamps":{}}`)

@@ -25,12 +25,12 @@ func (a *api) eventOperations() []operation {
 	}}
 }
 
-// historian is a host that remembers what has mattered.
+// historian is a host that keeps a journal.
 type historian interface {
 	Events(ctx context.Context, after string) ([]journal.Entry, error)
 }
 
-// eventsEvery is how often it is looked whether there are more.
+// eventsEvery is the polling interval for new events.
 const eventsEvery = time.Second
 
 var eventID = regexp.MustCompile(`^\d{1,18}-\d{1,18}$`)
@@ -56,19 +56,20 @@ func (a *api) getEvents(x *exchange) error {
 			if err != nil {
 				return false, err
 			}
-			_, _ = fmt.Fprintf(x.w, "id: %s\ndata: %s\n\n", e.ID, text) // if the caller is gone, Flush says so
+			_, _ = fmt.Fprintf(x.w, "id: %s\ndata: %s\n\n", e.ID, text) // Flush reports a disconnect
 		}
 		return len(events) > 0, err
 	})
 }
 
-// streamPolled answers with a stream, for which write is called again and again until the caller goes, sooner if there was
-// something, for there may be more. If the first call fails, that is the answer.
+// streamPolled streams a response by calling write repeatedly until the caller disconnects. It
+// polls sooner after a call that wrote something, since there may be more. If the first call fails,
+// its error is the response.
 func (a *api) streamPolled(x *exchange, every time.Duration, write func(context.Context) (some bool, err error)) error {
 	ctx := x.r.Context()
 	a.metrics.streams.Inc()
 	defer a.metrics.streams.Dec()
-	for name, value := range map[string]string{"Content-Type": eventStream, "Cache-Control": "no-store", "X-Accel-Buffering": "no"} { // nginx would keep events
+	for name, value := range map[string]string{"Content-Type": eventStream, "Cache-Control": "no-store", "X-Accel-Buffering": "no"} { // nginx would buffer events
 		x.w.Header().Set(name, value)
 	}
 	pause := time.NewTimer(0)
@@ -77,7 +78,7 @@ func (a *api) streamPolled(x *exchange, every time.Duration, write func(context.
 	for said := allowed; ; {
 		if time.Since(allowed) >= heartbeat {
 			if allowed = time.Now(); a.allow(x) != nil {
-				return nil // the key has ended since; who comes back is told so
+				return nil // the key is no longer valid; a reconnect gets the error
 			}
 		}
 		some, err := write(ctx)

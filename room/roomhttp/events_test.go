@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// event waits for the next one that a stream has.
+// event waits for the stream's next event.
 func (e *events) event() (got journal.Entry) {
 	e.x.Helper()
 	for e.lines.Scan() {

@@ -16,7 +16,7 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-// staff knows who may use the API: one key, for the rooms of one team.
+// staff controls access to the API: one key, for one team's rooms.
 type staff struct{}
 
 func (staff) Authenticate(r *http.Request) (roomhttp.Caller, error) {
@@ -31,7 +31,8 @@ type robot struct{}
 func (robot) ID() string                { return "robot" }
 func (robot) May(_, roomID string) bool { return roomID == "" || strings.HasPrefix(roomID, "team-a/") }
 
-// An application that has rooms offers the API beside its own addresses. A *cluster.Node is a Host, too.
+// An application serves the API for its rooms alongside its own routes. A *cluster.Node is a Host,
+// too.
 func ExampleNew() {
 	rooms := room.NewManager(room.Config{Storage: new(store.Memory)})
 	defer func() { _ = rooms.CloseAll(context.Background(), protocol.CloseRestart) }()

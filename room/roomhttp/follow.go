@@ -13,11 +13,11 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// follower is in a room as a client is who only reads, and whom nobody sees. So it is told what a client that comes back would
-// be told, on one node and on many.
+// follower joins a room as a hidden, read-only client. It therefore receives what a reconnecting
+// client would, both on a single node and in a cluster.
 type follower struct {
 	session room.Session
-	wake    chan struct{} // has something when there is news
+	wake    chan struct{} // signals new frames or a close
 
 	mu     sync.Mutex
 	queue  []protocol.Frame
@@ -25,10 +25,11 @@ type follower struct {
 	closed *protocol.Close
 }
 
-// maxBehind is how many bytes may wait for a slow reader, unless they are one message. It can come back and go on where it was.
+// maxBehind is how many bytes may be queued for a slow reader, except as a single message. The
+// reader can reconnect and resume.
 const maxBehind = 8 << 20
 
-// follow enters a room, from where the caller has to leave, and asks for what has changed after a timestamp.
+// follow joins a room and requests the changes after since. The caller must leave the session.
 func (a *api) follow(ctx context.Context, id string, since int64) (*follower, error) {
 	f := &follower{wake: make(chan struct{}, 1)}
 	hidden := room.NewHiddenSessionID()
@@ -45,7 +46,7 @@ func (a *api) follow(ctx context.Context, id string, since int64) (*follower, er
 
 // Send is called with the room locked.
 func (f *follower) Send(frame protocol.Frame) {
-	if frame.Soft() { // somebody's cursor
+	if frame.Soft() { // presence only
 		return
 	}
 	f.mu.Lock()
@@ -62,7 +63,7 @@ func (f *follower) Send(frame protocol.Frame) {
 	f.tell()
 }
 
-// Close lets the reader have what is queued.
+// Close marks the session as closed. Queued frames can still be read.
 func (f *follower) Close(c protocol.Close) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -79,7 +80,7 @@ func (f *follower) tell() {
 	}
 }
 
-// take returns what is queued, and how the session was closed if nothing more will come.
+// take returns the queued frames and, if no more will follow, the reason the session was closed.
 func (f *follower) take() ([]protocol.Frame, *protocol.Close) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -88,7 +89,7 @@ func (f *follower) take() ([]protocol.Frame, *protocol.Close) {
 	return queue, f.closed
 }
 
-// told is a message to a client.
+// told is a parsed server message.
 type told struct {
 	kind      string
 	client    string
@@ -113,8 +114,8 @@ func readFrame(frame protocol.Frame) (t told, err error) {
 	return t, err
 }
 
-// changesSince returns the merged difference since a timestamp, nil if there is none, and the document's timestamp. It is that since 0 if
-// the room has lost the other: from is since when.
+// changesSince returns the merged diff since a timestamp (nil if there is none) and the document's
+// timestamp. from is where the diff starts: since, or 0 if the room has lost that timestamp.
 func (a *api) changesSince(ctx context.Context, id string, since int64) (patches jsontext.Value, from, timestamp int64, err error) {
 	f, err := a.follow(ctx, id, since)
 	if err != nil {

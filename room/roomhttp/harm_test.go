@@ -17,7 +17,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// What is small for who sends it is small for the server, too, or refused.
+// A request that is cheap to send is either cheap to handle or refused.
 func TestJSONPatchesTakeLittle(t *testing.T) {
 	x := start(t)
 	list := strings.TrimSuffix(strings.Repeat("1,", 1_500_000), ",")
@@ -34,7 +34,7 @@ func TestJSONPatchesTakeLittle(t *testing.T) {
 	patch(http.StatusBadRequest, "not JSON", `{"op":"remove","path":"/a"}] [`)
 }
 
-// One who has begun to send a document, and stops, keeps nobody waiting.
+// A stalled upload does not block other callers.
 func TestAnUnfinishedBodyHoldsWhatHasCome(t *testing.T) {
 	x := start(t)
 	x.create("r")
@@ -67,7 +67,7 @@ func TestWhoIsSlowFallsBehind(t *testing.T) {
 	if p.behind != 0 {
 		t.Errorf("behind by %v at the least rate", p.behind)
 	}
-	p.moved(100*slowest, time.Second) // which is no credit
+	p.moved(100*slowest, time.Second) // being fast earns no credit
 	p.moved(0, patience/2)
 	p.moved(slowest, patience/2+time.Second)
 	if p.behind != patience || time.Until(p.deadline()) > 0 {
@@ -75,7 +75,7 @@ func TestWhoIsSlowFallsBehind(t *testing.T) {
 	}
 }
 
-// Who does not take an answer, or a byte now and then, is left in time.
+// A caller that does not read the response, or only an occasional byte, times out.
 func TestAnswersThatNobodyReadsEnd(t *testing.T) {
 	for name, every := range map[string]time.Duration{"nothing is read": time.Hour, "a byte now and then": time.Second} {
 		t.Run(name, func(t *testing.T) {
@@ -134,8 +134,8 @@ func (l *oneConn) Accept() (net.Conn, error) {
 func (l *oneConn) Close() error   { close(l.conns); return nil }
 func (l *oneConn) Addr() net.Addr { return &net.TCPAddr{} }
 
-// While there is no memory for a document, there is neither a new room with it nor a copy, nor anything else that must be kept; small
-// edits go on.
+// When there is no memory for a document, creating a room with it, copying it and anything else
+// that retains memory are refused. Small edits still work.
 func TestNothingIsKeptForWhichThereIsNoMemory(t *testing.T) {
 	process := budget.New(256 << 20)
 	x := start(t, func(c *Config) { c.Budget = process })

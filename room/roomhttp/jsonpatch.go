@@ -17,8 +17,9 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// A JSON Patch (RFC 6902) is applied to the components that it names, as they are, and what comes of it is written as
-// the fields that it has touched. The document's state is the root: /a~1Block/x is the field x of a/Block.
+// A JSON Patch (RFC 6902) is applied to the current state of the components it refers to, and the
+// fields it touched are written back. The root is the document's state: /a~1Block/x is field x of
+// a/Block.
 
 // Step is one operation of a JSON Patch.
 type Step struct {
@@ -33,11 +34,11 @@ type Step struct {
 const (
 	// maxSteps is how many operations a JSON Patch may have.
 	maxSteps = 10_000
-	// maxCopied is how much copying may make of a document, in values and bytes of text.
+	// maxCopied limits how much a patch may copy, counting values and bytes of text.
 	maxCopied = 32 << 20
-	// maxMoved is how many elements may move to make place for others in their lists, or to close a gap.
+	// maxMoved limits how many list elements may be shifted by insertions and removals.
 	maxMoved = 100_000_000
-	// maxPointer is how many bytes a path may have.
+	// maxPointer is the maximum length of a path, in bytes.
 	maxPointer = 8 << 10
 )
 
@@ -48,11 +49,11 @@ func parseSteps(text []byte) ([]Step, error) {
 	d := jsontext.NewDecoder(bytes.NewBuffer(text), json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, to *stdjson.RawMessage) error {
 		value, err := d.ReadValue()
 		end := int(d.InputOffset())
-		*to = text[end-len(value) : end] // which may be long, so it is not copied
+		*to = text[end-len(value) : end] // may be long, so not copied
 		return err
 	})))
 	if d.PeekKind() != '[' {
-		err = json.UnmarshalDecode(d, &steps) // which says why not
+		err = json.UnmarshalDecode(d, &steps) // only to get the error
 	} else if _, err = d.ReadToken(); err == nil {
 		for err == nil && d.PeekKind() != ']' {
 			if len(steps) == maxSteps {
@@ -113,7 +114,7 @@ func (s *Step) check() (err error) {
 	return nil
 }
 
-// pointer takes a JSON Pointer (RFC 6901) apart.
+// pointer parses a JSON Pointer (RFC 6901).
 func pointer(what, text string) ([]string, error) {
 	if text == "" {
 		return nil, fmt.Errorf("%s must name a component, as /key does", what)
@@ -134,7 +135,7 @@ func pointer(what, text string) ([]string, error) {
 	return names, nil
 }
 
-// keysOf returns the keys of the components that a patch has to do with.
+// keysOf returns the keys of the components that a patch refers to.
 func keysOf(steps []Step) []string {
 	keys := map[string]bool{}
 	for _, s := range steps {
@@ -146,18 +147,18 @@ func keysOf(steps []Step) []string {
 	return slices.Sorted(maps.Keys(keys))
 }
 
-// patching is a document under a JSON Patch.
+// patching is a document to which a JSON Patch is being applied.
 type patching struct {
 	state   object                     // components by key, deleted ones too
-	touched map[string]map[string]bool // fields by key; those of which there are none were deleted
+	touched map[string]map[string]bool // fields by key; no fields means deleted
 	removed map[string]bool            // keys of components that were removed, and may have been added again
 	copied  int
 	moved   int
 }
 
-// patchesOf applies a patch to the JSON of a snapshot, and returns the list of patches that says the same.
+// patchesOf applies steps to a snapshot's JSON and returns the equivalent list of document patches.
 func patchesOf(steps []Step, snapshot []byte) ([]byte, error) {
-	var states [2]object // since values are changed in place
+	var states [2]object // two copies, since values are changed in place
 	for i := range states {
 		all, err := decode(snapshot)
 		if err != nil {
@@ -193,7 +194,7 @@ func patchesOf(steps []Step, snapshot []byte) ([]byte, error) {
 			if !p.removed[key] {
 				return nil, noRemoval(name)
 			}
-			deleted[key] = object{"_exists": false} // and all that it has now was touched since
+			deleted[key] = object{"_exists": false} // all its current fields were touched after the removal
 		}
 		c := object{"_exists": true}
 		for name := range fields {
@@ -222,7 +223,7 @@ func noSuch(what string) *Problem {
 	return problem(http.StatusConflict, "there is nothing at %s; GET the document, and send what fits it", cut(what))
 }
 
-// component returns a component that is there, or nil.
+// component returns a component, or nil if it is missing or deleted.
 func component(state object, key string) object {
 	c, _ := state[key].(object)
 	if c["_exists"] == false {
@@ -270,7 +271,7 @@ func (p *patching) apply(s *Step) *Problem {
 	return nil
 }
 
-// get returns what is at a path.
+// get returns the value at path.
 func (p *patching) get(path []string) (any, bool) {
 	var at any = p.state
 	for _, name := range path {
@@ -294,13 +295,13 @@ func (p *patching) get(path []string) (any, bool) {
 	return at, true
 }
 
-// index reads the place of an element of a list, which may be the last at most.
+// index parses a list index no greater than last.
 func index(name string, last int) (int, bool) {
 	i, err := strconv.Atoi(name)
 	return i, err == nil && i >= 0 && i <= last && strconv.Itoa(i) == name
 }
 
-// touch notes that a component is written, or a field of it.
+// touch marks a component and the given fields as written.
 func (p *patching) touch(key string, fields ...string) {
 	if p.touched[key] == nil {
 		p.touched[key] = map[string]bool{}
@@ -310,7 +311,7 @@ func (p *patching) touch(key string, fields ...string) {
 	}
 }
 
-// set does what add and replace have in common: what is at the path is the value from now on.
+// set stores value at the step's path. It is shared by add and replace.
 func (p *patching) set(s *Step, value any) *Problem {
 	key := s.path[0]
 	switch len(s.path) {
@@ -375,7 +376,7 @@ func (p *patching) set(s *Step, value any) *Problem {
 	return nil
 }
 
-// put replaces the list at a path, which is there and below a component.
+// put replaces the list at path, which must exist and be inside a component.
 func (p *patching) put(path []string, list []any) {
 	parent, _ := p.get(path[:len(path)-1])
 	name := path[len(path)-1]

@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/internal/pieces"
 )
 
-// A JSON value is an object, a list ([]any), a bool, nil, or else a text or number as it is written ([jsontext.Value]): that may be a part
-// of what was decoded, for it may be long.
+// A JSON value is an object, a list ([]any), a bool, nil, or a raw string or number
+// ([jsontext.Value]). Raw values can be long, so they may alias the decoded input.
 
 // object is a JSON object.
 type object = map[string]any
@@ -79,7 +79,7 @@ func encode(b []byte, value any) []byte {
 			if i > 0 {
 				b = append(b, ',')
 			}
-			b, _ = jsontext.AppendQuote(pieces.Spare(b, len(name)+len(`,"":`)), name) // an error says that it is no UTF-8, which is mended
+			b, _ = jsontext.AppendQuote(pieces.Spare(b, len(name)+len(`,"":`)), name) // fails only on invalid UTF-8, which it replaces
 			b = encode(append(b, ':'), value[name])
 		}
 		return append(b, '}')
@@ -100,7 +100,8 @@ func encode(b []byte, value any) []byte {
 	return append(b, "null"...)
 }
 
-// equal compares values as JSON does: numbers by what they are, texts however they are written, objects whatever the order.
+// equal compares JSON values: numbers by value, strings regardless of escaping, and objects
+// regardless of member order.
 func equal(a, b any) bool {
 	switch a := a.(type) {
 	case object:
@@ -117,7 +118,7 @@ func equal(a, b any) bool {
 		case bytes.Equal(a, b):
 			return true
 		case a.Kind() == '"':
-			x, _ := jsontext.AppendUnquote(nil, a) // of what was decoded
+			x, _ := jsontext.AppendUnquote(nil, a) // already validated by decode
 			y, _ := jsontext.AppendUnquote(nil, b)
 			return bytes.Equal(x, y)
 		}

@@ -28,7 +28,7 @@ type x struct {
 	server *httptest.Server
 }
 
-// start serves the rooms of one node, with what a test changes of the config.
+// start serves the rooms of a single node, with the given config changes.
 func start(t *testing.T, change ...func(*Config)) *x {
 	t.Helper()
 	rooms := room.NewManager(room.Config{Storage: new(store.Memory)})
@@ -62,7 +62,7 @@ func (x *x) create(id string) {
 	}
 }
 
-// socket is a client's.
+// socket is a client's socket.
 type socket struct {
 	session room.Session
 	frames  chan string
@@ -86,7 +86,7 @@ func (x *x) connect(id, client string) *socket {
 	return s
 }
 
-// hears waits for a frame with a text.
+// hears waits for a frame that contains text.
 func (s *socket) hears(t *testing.T, text string) {
 	t.Helper()
 	for {
@@ -103,7 +103,7 @@ func (s *socket) hears(t *testing.T, text string) {
 
 func textLog(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }
 
-// answer is what a request has got.
+// answer is the response to a request.
 type answer struct {
 	x      *x
 	status int
@@ -111,7 +111,7 @@ type answer struct {
 	body   string
 }
 
-// do sends a request; headers are names and values in turn.
+// do sends a request. headers alternates names and values.
 func (x *x) do(method, path, body string, headers ...string) *answer {
 	x.Helper()
 	r, err := http.NewRequestWithContext(x.Context(), method, x.server.URL+path, strings.NewReader(body))
@@ -138,7 +138,7 @@ func (x *x) get(path string, headers ...string) *answer {
 	return x.do(http.MethodGet, path, "", headers...)
 }
 
-// is compares an answer; "*" in the place of a value stands for any, but for null.
+// is checks a response. "*" matches any value except null.
 func (a *answer) is(status int, body string) *answer {
 	a.x.Helper()
 	var got, want any

@@ -13,7 +13,7 @@ func (a *api) meOperations() []operation {
 	}}
 }
 
-// anyScope is for what every caller may ask.
+// anyScope marks operations that are open to every caller.
 const anyScope = ""
 
 // Me is the caller.

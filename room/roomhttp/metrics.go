@@ -2,7 +2,7 @@ package roomhttp
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// metrics has no label that a caller can make more of.
+// metrics has no label whose cardinality a caller can increase.
 type metrics struct {
 	requests *prometheus.CounterVec // by operation and status
 	streams  prometheus.Gauge

@@ -33,7 +33,8 @@ func (a *api) nodeOperations() []operation {
 	}
 }
 
-// tellNode is the operation that tells a node what to take part in. What is answered is its state when it has begun with that.
+// tellNode returns the operation that sets a node's state. The response describes the node once it
+// has started the transition.
 func (a *api) tellNode(verb string, state room.NodeState, does string) operation {
 	return operation{
 		method: "POST", path: "/v1/nodes/{node}/" + verb, id: verb + "Node", scope: Nodes,
@@ -63,7 +64,7 @@ func (a *api) tellNode(verb string, state room.NodeState, does string) operation
 	}
 }
 
-// Node is what is known of a node.
+// Node describes a node.
 type Node struct {
 	ID         string         `json:"id" doc:"Another one each time that it starts."`
 	Name       string         `json:"name"`
@@ -81,13 +82,13 @@ type Setting struct {
 	Source string `json:"source" doc:"Where it was set: a flag, a variable, a line of a file, or default."`
 }
 
-// cluster is a host that knows several nodes.
+// cluster is a host with several nodes.
 type cluster interface {
 	Nodes(ctx context.Context) ([]room.NodeInfo, error)
 	SetNodeState(ctx context.Context, node string, s room.NodeState) (room.NodeInfo, error)
 }
 
-// single is a host that is alone.
+// single is a standalone host.
 type single interface {
 	State() room.NodeState
 	SetState(s room.NodeState) error
@@ -109,7 +110,7 @@ func (a *api) listNodes(x *exchange) error {
 	return sendPage(x, nodes, func(n Node) string { return n.ID })
 }
 
-// alone is this node if there is no other.
+// alone describes this node when it runs standalone.
 func (a *api) alone() room.NodeInfo {
 	n := room.NodeInfo{ID: a.config.Node, Name: a.config.Node, State: room.NodeActive, Version: a.config.Version, StartedAt: a.began}
 	if m, ok := a.config.Host.(interface{ Stats() room.Stats }); ok {

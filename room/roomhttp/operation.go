@@ -16,25 +16,26 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// operation is something that the API does.
+// operation is one API endpoint.
 type operation struct {
 	method string
-	path   string // as a [http.ServeMux] has it; {room} is a room's id
-	id     string // its name in the description, for generated clients
-	does   string // a sentence
-	scope  string // the caller needs it, for the room of the path, or of the parameter room, if there is one; or anyScope
-	// params are the queries and headers that it reads; those of the path are known.
+	path   string // a [http.ServeMux] pattern; {room} is a room id
+	id     string // the OpenAPI operation id, for generated clients
+	does   string // a one-sentence summary
+	scope  string // required scope, for the room in the path or query if there is one; or anyScope
+	// params are the query parameters and headers that it reads. Path parameters are implied.
 	params []*huma.Param
-	takes  types // what it reads as a body, if anything
-	status int   // when it goes well
-	gives  types // what it answers then
-	errors []int // what it answers otherwise, beside what every operation may answer
-	// streams says that it takes as long as the caller likes. Any other has [timeLimit].
+	takes  types // the request body, if any
+	status int   // the status on success
+	gives  types // the response body on success
+	errors []int // other statuses, besides those common to all operations
+	// streams is set if the operation runs for as long as the caller likes. Otherwise [timeLimit]
+	// applies.
 	streams bool
 	do      func(*exchange) error
 }
 
-// types are values of the types that a body may have, by content type.
+// types maps each content type of a body to a value of its Go type.
 type types map[string]any
 
 // asJSON is for a body that is always JSON.
@@ -43,13 +44,13 @@ func asJSON(value any) types { return types{"application/json": value} }
 // timeLimit is how long an operation may wait for rooms.
 const timeLimit = 30 * time.Second
 
-// exchange is one request and its answer.
+// exchange is one request and its response.
 type exchange struct {
 	op     *operation
 	w      http.ResponseWriter
-	r      *http.Request // its context ends when nobody waits for the answer any more
+	r      *http.Request // its context ends when the response is no longer wanted
 	caller Caller
-	room   string // of the path, or of the parameter room; empty if the operation is about none
+	room   string // from the path or the room parameter; empty if there is none
 	values url.Values
 	timer  *time.Timer
 }
@@ -80,19 +81,19 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// about is the session, client, node or revocation that the path names, if it does.
+// about returns the session, client, node or revocation named in the path, if any.
 func (x *exchange) about() string {
 	return cmp.Or(x.r.PathValue("session"), x.r.PathValue("client"), x.r.PathValue("node"), x.r.PathValue("id"))
 }
 
-// callerGone is the status, in the log and the metrics, of a request whose answer nobody has waited for.
+// callerGone is the status used in logs and metrics when the caller did not wait for the response.
 const callerGone = 499
 
-// crossOrigin finds out what a browser sends for a page of another site. That page cannot know a key, but the browser may be
-// where no key is needed.
+// crossOrigin detects cross-origin browser requests. A page from another site cannot know a key,
+// but the browser may be somewhere that no key is needed.
 var crossOrigin = http.NewCrossOriginProtection()
 
-// allow finds out who asks, and whether the request is one for them.
+// allow authenticates the caller and authorizes the request.
 func (a *api) allow(x *exchange) error {
 	if x.r.Header.Get("Authorization") == "" && crossOrigin.Check(x.r) != nil {
 		return problem(http.StatusForbidden, "a page of another site may not do this without an API key")
@@ -132,7 +133,7 @@ func (x *exchange) findRoom() error {
 	return nil
 }
 
-// checkID is nil for what could be the id of a room or a client.
+// checkID returns an error unless id is a valid room or client id.
 func checkID(what, id string) error {
 	switch {
 	case id == "":
@@ -145,7 +146,7 @@ func checkID(what, id string) error {
 	return nil
 }
 
-// may is nil if the caller has a scope for a room.
+// may returns an error unless the caller has scope for room.
 func (x *exchange) may(scope, room string) error {
 	switch {
 	case scope == anyScope, x.caller.May(scope, room):
@@ -160,7 +161,7 @@ func (x *exchange) reads(in, name string) bool {
 	return slices.ContainsFunc(x.op.params, func(p *huma.Param) bool { return p.In == in && p.Name == name })
 }
 
-// query returns what the request has for a parameter, which the operation must name.
+// query returns the values of a query parameter, which the operation must declare.
 func (x *exchange) query(name string) []string {
 	if !x.reads("query", name) {
 		panic("the operation does not say that it reads " + name)
@@ -168,7 +169,7 @@ func (x *exchange) query(name string) []string {
 	return x.values[name]
 }
 
-// text is the same for a parameter that has one value, which may be empty.
+// text is like query for a single value, which may be empty.
 func (x *exchange) text(name string) string {
 	if values := x.query(name); len(values) > 0 {
 		return values[0]
@@ -176,7 +177,7 @@ func (x *exchange) text(name string) string {
 	return ""
 }
 
-// header is the same for a header, of which the first counts.
+// header is like text for a header. It returns the first value.
 func (x *exchange) header(name string) string {
 	if !x.reads("header", name) {
 		panic("the operation does not say that it reads " + name)
@@ -184,7 +185,7 @@ func (x *exchange) header(name string) string {
 	return x.r.Header.Get(name)
 }
 
-// noting remembers the status that was answered, and ends the answer of who is too slow to take it.
+// noting records the response status, and aborts the response if the caller reads too slowly.
 type noting struct {
 	http.ResponseWriter
 	status int
@@ -203,7 +204,7 @@ func (n *noting) Write(b []byte) (written int, err error) {
 		n.status = http.StatusOK
 	}
 	for begun := false; err == nil && (len(b) > 0 || !begun); begun = true {
-		_ = http.NewResponseController(n.ResponseWriter).SetWriteDeadline(n.pace.deadline()) // not every server has them
+		_ = http.NewResponseController(n.ResponseWriter).SetWriteDeadline(n.pace.deadline()) // not every server supports deadlines
 		began, k := time.Now(), 0
 		k, err = n.ResponseWriter.Write(b[:min(len(b), piece)])
 		n.pace.moved(k, time.Since(began))
@@ -212,7 +213,7 @@ func (n *noting) Write(b []byte) (written int, err error) {
 	return written, err
 }
 
-// answered is the status, which net/http sends if nobody has said any.
+// answered returns the response status, or net/http's default if none was set.
 func (n *noting) answered() int { return cmp.Or(n.status, http.StatusOK) }
 
 // Unwrap is for [http.ResponseController].

@@ -14,12 +14,12 @@ func (a *api) partitionOperations() []operation {
 	}}
 }
 
-// Partitions says who owns what.
+// Partitions lists the owner of each partition.
 type Partitions struct {
 	Owners []*string `json:"owners" nullable:"false" doc:"The id of each partition's node, by the partition's number; null if nobody owns it now. Empty if one node has all rooms."`
 }
 
-// partitioned is a host whose rooms are shared out among nodes.
+// partitioned is a host whose rooms are distributed across nodes.
 type partitioned interface {
 	// Owners returns the id of each partition's node, empty if there is none.
 	Owners(ctx context.Context) ([]string, error)

@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// shared is a host that has its rooms in two partitions and a third that nobody owns.
+// shared is a host with two owned partitions and one without an owner.
 type shared struct{ room.Host }
 
 func (shared) Owners(context.Context) ([]string, error) { return []string{"a.1", "", "b.1"}, nil }
@@ -19,7 +19,7 @@ func TestPartitions(t *testing.T) {
 	serve(t, shared{x.host}).get("/v1/partitions").is(200, `{"owners":["a.1",null,"b.1"]}`)
 }
 
-// limited is somebody who may do little.
+// limited is a caller with only some scopes.
 type limited []string
 
 func (l limited) Authenticate(*http.Request) (Caller, error) { return l, nil }

@@ -46,7 +46,7 @@ const (
 	mostPresence    = 24 * time.Hour
 )
 
-// presenceMark ends the id of a session that presence is shown by, so that any node knows it.
+// presenceMark is the id suffix by which any node can recognize an agent's session.
 const presenceMark = ".presence"
 
 func (a *api) putPresence(x *exchange) error {
@@ -71,7 +71,7 @@ func (a *api) putPresence(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	if weight := protocol.Weight(patches); weight > shortBody { // a cursor goes on whatever memory there is, as small edits do
+	if weight := protocol.Weight(patches); weight > shortBody { // like small edits, cursors pass even when memory is short
 		if err := a.fits(weight); err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func (a *api) putPresence(x *exchange) error {
 	return nil
 }
 
-// readPresence reads a [Presence], of which it copies nothing; nil if there is nothing new.
+// readPresence parses a [Presence] without copying. It returns nil if the list is empty.
 func readPresence(text []byte) (patches []byte, err error) {
 	err = members(text, func(name string, value jsontext.Value) error {
 		if name != "ephemeralPatches" {
@@ -99,13 +99,13 @@ func readPresence(text []byte) (patches []byte, err error) {
 		err = problem(http.StatusBadRequest, "ephemeralPatches is missing: a list of patches")
 	}
 	if err == nil && len(bytes.TrimSpace(patches[1:len(patches)-1])) == 0 {
-		patches = nil // a room does not answer to that
+		patches = nil // a room does not ack an empty list
 	}
 	return patches, err
 }
 
-// show lets a room see presence by a session that this node holds. Those of other nodes, and those that were counted otherwise,
-// then go.
+// show publishes presence through a session on this node. It then ends the client's presence
+// sessions on other nodes, and those with a different count setting.
 func (a *api) show(x *exchange, key agentKey, patches []byte, ttl time.Duration) error {
 	ctx := x.r.Context()
 	for tries := 0; ; tries++ {
@@ -139,8 +139,8 @@ func (a *api) deletePresence(x *exchange) error {
 	return nil
 }
 
-// endPresence ends the sessions that show a client, at whichever node: those that began before another, or, if that is
-// empty, all, of which there must be one.
+// endPresence ends a client's presence sessions on all nodes, if they are older than the session
+// before. If before is empty, it ends all of them and fails if there are none.
 func (a *api) endPresence(x *exchange, client, before string) error {
 	list, err := a.config.Host.Sessions(x.r.Context(), x.room)
 	if err != nil {
@@ -161,7 +161,8 @@ func (a *api) endPresence(x *exchange, client, before string) error {
 	return nil
 }
 
-// isOlder says of two sessions which has begun first, alike at all nodes, so that of two that begin at once one stays.
+// isOlder reports whether session a began before b. All nodes agree on the order, so one of two
+// simultaneous sessions survives.
 func isOlder(a, b string) bool {
 	if at, bt := room.SessionBegan(a), room.SessionBegan(b); !at.Equal(bt) {
 		return at.Before(bt)

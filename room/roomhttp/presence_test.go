@@ -23,7 +23,7 @@ func TestPresence(t *testing.T) {
 		t.Error(page)
 	}
 
-	// Counted, it takes the place of the one that was not.
+	// The counted session replaces the uncounted one.
 	x.do("PUT", path+"?count=true&ttl=1h", body).is(204, "")
 	ada.hears(`"clientCount","count":2`)
 	x.do("DELETE", path, "").is(204, "")
@@ -31,7 +31,7 @@ func TestPresence(t *testing.T) {
 	ada.hears(`"clientCount","count":1`)
 	x.do("DELETE", path, "").is(404, none)
 
-	// Its time is over by itself.
+	// Presence expires by itself.
 	x.do("PUT", path+"?ttl=1s", body).is(204, "")
 	ada.hears(`"x":1`)
 	ada.hears(`{"r/Cursor":{"_exists":false}}`)
@@ -42,5 +42,5 @@ func TestPresence(t *testing.T) {
 	for _, query := range []string{"ttl=1", "ttl=1ms", "ttl=-1s", "count=1", "counts=true"} {
 		x.do("PUT", path+"?"+query, body).is(400, bad)
 	}
-	x.do("PUT", path, body).is(204, "") // nothing has broken it
+	x.do("PUT", path, body).is(204, "") // it still works
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// Problem is an answer that says what went wrong and what to do (RFC 9457).
+// Problem is an error response that says what went wrong and what to do (RFC 9457).
 type Problem struct {
 	Title  string `json:"title" doc:"The status in words."`
 	Status int    `json:"status"`
@@ -21,7 +21,7 @@ type Problem struct {
 
 func (p *Problem) Error() string { return p.Detail }
 
-// problem makes an answer; the detail is a format.
+// problem returns a new Problem. detail is a format string.
 func problem(status int, detail string, args ...any) *Problem {
 	return &Problem{Title: http.StatusText(status), Status: status, Detail: fmt.Sprintf(detail, args...)}
 }
@@ -48,7 +48,7 @@ func unauthorized(err error) error {
 	return problem(http.StatusUnauthorized, "%s", err.Error())
 }
 
-// problems are what the errors of a host mean to a caller.
+// problems maps host errors to responses.
 var problems = []struct {
 	err    error
 	status int
@@ -72,7 +72,7 @@ var problems = []struct {
 	{room.ErrNotListed, http.StatusNotImplemented, "ask for rooms by their ids"},
 }
 
-// problemOf is what an error means to a caller; nil if only the log should have it.
+// problemOf returns the response for err, or nil if err should appear only in the log.
 func problemOf(err error) (p *Problem) {
 	if errors.As(err, &p) {
 		return p
@@ -92,7 +92,8 @@ func problemOf(err error) (p *Problem) {
 	return nil
 }
 
-// trouble is the answer when something has failed that the caller has no part in. It says whether what was asked for may have been done.
+// trouble returns the response for a failure that is not the caller's fault. It says whether the
+// request may have taken effect.
 func (x *exchange) trouble(err error) *Problem {
 	const away = "the room cannot be reached now, and the log of the node says why; "
 	switch {
@@ -109,7 +110,7 @@ func (x *exchange) trouble(err error) *Problem {
 		"you send it again. A change to a document that has an Idempotency-Key can be sent again at once")
 }
 
-// fail answers with what went wrong, unless the answer has begun.
+// fail sends an error response, unless the response has already started.
 func (a *api) fail(x *exchange, noted *noting, err error) {
 	p := problemOf(err)
 	if p == nil {
@@ -122,22 +123,22 @@ func (a *api) fail(x *exchange, noted *noting, err error) {
 }
 
 const (
-	// restRead is how much of a body net/http reads by itself when it was not wanted.
+	// restRead is how much of an unread body net/http drains by itself.
 	restRead = 256 << 10
-	// linger is for how long a longer one is read.
+	// linger is how long a larger body is drained.
 	linger = 10 * time.Second
 )
 
-// refuse writes a problem, and reads what the caller still sends: many look for an answer only when all is sent, and would find
-// a broken connection.
+// refuse writes a problem and drains the request body. Many clients read the response only after
+// sending everything, and would otherwise see a broken connection.
 func refuse(w http.ResponseWriter, r *http.Request, p *Problem) {
-	asksFirst := r.Header.Get("Expect") != "" // and has not begun
+	asksFirst := r.Header.Get("Expect") != "" // so the body has not started
 	if asksFirst || r.ContentLength >= 0 && r.ContentLength <= restRead {
 		p.Answer(w)
 		return
 	}
 	socket := http.NewResponseController(w)
-	_ = socket.EnableFullDuplex() // HTTP/2 has it always
+	_ = socket.EnableFullDuplex() // HTTP/2 is always full duplex
 	p.Answer(w)
 	if socket.Flush() == nil && socket.SetReadDeadline(time.Now().Add(linger)) == nil {
 		_, _ = io.Copy(io.Discard, r.Body)

@@ -12,12 +12,12 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// Revocations take back what tokens grant. Their names begin with what they are about: jti:, subject: or clientId:. The list of
-// package authz/revoke is one.
+// Revocations withdraws access granted by tokens. Each name starts with its kind: jti:, subject: or
+// clientId:. The list in package authz/revoke implements it.
 type Revocations interface {
-	// All returns until when each holds.
+	// All returns the expiry time of each revocation.
 	All(ctx context.Context) (map[string]time.Time, error)
-	// Set lets one hold until then, or, if that has passed, ends it.
+	// Set revokes name until the given time. A time in the past ends the revocation.
 	Set(ctx context.Context, name string, until time.Time) error
 }
 
@@ -58,20 +58,20 @@ func (a *api) revocationOperations() []operation {
 	}
 }
 
-// Whose says by what somebody is known. One of them is set.
+// Whose identifies the target of a revocation. Exactly one field is set.
 type Whose struct {
 	JTI      string `json:"jti,omitempty" doc:"The id of one token."`
 	Subject  string `json:"subject,omitempty" doc:"The claim sub of tokens."`
 	ClientID string `json:"clientId,omitempty" doc:"With a webhook, only this one has an effect."`
 }
 
-// Revoke says what is to be revoked.
+// Revoke is a request to create a revocation.
 type Revoke struct {
 	Whose
 	TTL string `json:"ttl" doc:"For how long, such as 1h."`
 }
 
-// Revocation is something that is revoked.
+// Revocation is a revocation in effect.
 type Revocation struct {
 	ID string `json:"id"`
 	Whose
@@ -80,7 +80,7 @@ type Revocation struct {
 
 var revocationKinds = []string{"jti:", "subject:", "clientId:"}
 
-// name is what a revocation is called.
+// name returns the name of the revocation for w.
 func (w Whose) name() (string, error) {
 	name := ""
 	for i, who := range []string{w.JTI, w.Subject, w.ClientID} {
@@ -101,7 +101,7 @@ func (w Whose) name() (string, error) {
 	return name, nil
 }
 
-// revocation is one that has a name.
+// revocation builds a Revocation from its name.
 func revocation(name string, until time.Time) Revocation {
 	r := Revocation{ID: name, Until: until.UTC()}
 	for i, who := range []*string{&r.JTI, &r.Subject, &r.ClientID} {

@@ -60,7 +60,7 @@ func (a *api) roomOperations() []operation {
 	}
 }
 
-// Room is what is known of a room.
+// Room describes a room.
 type Room struct {
 	ID         string     `json:"id"`
 	Timestamp  int64      `json:"timestamp" doc:"Of its document; it grows with every change."`
@@ -105,7 +105,7 @@ func (x *exchange) limit() (int, error) {
 	return n, nil
 }
 
-// shown is what callers see of a room.
+// shown converts room info to its API form.
 func (a *api) shown(i room.Info) Room {
 	i.Owner = cmp.Or(i.Owner, a.config.Node)
 	return Room(i)
@@ -140,7 +140,8 @@ func (a *api) listRooms(x *exchange) error {
 	return x.send(http.StatusOK, page)
 }
 
-// prefixes are those, in order and none within another, that rooms have which the caller may see and that begin as asked.
+// prefixes returns sorted, non-overlapping prefixes that cover the rooms the caller may see whose
+// ids start with asked.
 func (x *exchange) prefixes(asked string) (list []string) {
 	narrow, ok := x.caller.(Narrow)
 	if !ok {

@@ -16,7 +16,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// refused is an answer that says what went wrong, with these words in its detail.
+// refused checks that the response is a problem whose detail contains words.
 func (a *answer) refused(status int, words string) *answer {
 	a.x.Helper()
 	a.is(status, fmt.Sprintf(`{"title":%q,"status":%d,"detail":"*"}`, http.StatusText(status), status))
@@ -45,7 +45,7 @@ func TestRoomsComeAndGo(t *testing.T) {
 	x.get(at).is(http.StatusOK, `{"id":"a/b é%","timestamp":"*","keys":1,"bytes":"*","sessions":0,"lastChange":"*","owner":"n1"}`)
 }
 
-// Whatever the id is, and wherever the handler is mounted.
+// Any id works, wherever the handler is mounted.
 func TestAnyID(t *testing.T) {
 	x := start(t)
 	outer := http.NewServeMux()
@@ -133,7 +133,7 @@ func TestCopyRoom(t *testing.T) {
 	x.do("POST", "/v1/rooms/r/copy", ``).refused(http.StatusBadRequest, "not JSON")
 }
 
-// only is somebody who may do one thing, in rooms that begin with a.
+// only is a caller with one scope, for rooms that start with "a".
 type only string
 
 func (o only) Authenticate(r *http.Request) (Caller, error) {
@@ -187,7 +187,7 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// narrow may see rooms that begin as it says, and shows what is looked for.
+// narrow is a caller that may see the rooms with its prefixes, and exposes those prefixes.
 type narrow []string
 
 func (n narrow) Authenticate(*http.Request) (Caller, error) { return n, nil }
@@ -197,7 +197,7 @@ func (n narrow) May(_, id string) bool {
 	return id == "" || slices.ContainsFunc(n, func(p string) bool { return strings.HasPrefix(id, p) })
 }
 
-// listed notes with which prefixes rooms are looked for.
+// listed records the prefixes passed to List.
 type listed struct {
 	room.Host
 	prefixes []string
@@ -232,7 +232,7 @@ func TestOnlyRoomsThatTheCallerMaySeeAreLookedAt(t *testing.T) {
 	}
 }
 
-// A page in somebody's browser may not use the API of the machine that it is on.
+// A web page may not use the API on the machine where the browser runs.
 func TestOtherSites(t *testing.T) {
 	x := start(t)
 	x.create("r")
@@ -240,7 +240,7 @@ func TestOtherSites(t *testing.T) {
 	x.do("POST", "/v1/rooms/r/copy", `{"to":"s"}`, "Origin", x.server.URL, "Sec-Fetch-Site", "same-origin").is(http.StatusCreated, `"*"`)
 }
 
-// list returns the ids of a page, and after what the next begins.
+// list returns the ids on a page and the cursor for the next page.
 func (x *x) list(path string, headers ...string) string {
 	x.Helper()
 	a := x.get(path, headers...)

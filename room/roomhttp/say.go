@@ -2,7 +2,7 @@ package roomhttp
 
 import "net/http"
 
-// maxEvent is how many bytes an application's event may have.
+// maxEvent is the maximum size of an application event, in bytes.
 const maxEvent = 64 << 10
 
 func (a *api) sayOperations() []operation {

@@ -43,7 +43,7 @@ func (a *api) sessionOperations() []operation {
 	}
 }
 
-// Session is somebody in a room.
+// Session is a client in a room.
 type Session struct {
 	ID          string          `json:"id"`
 	ClientID    string          `json:"clientId"`
@@ -53,13 +53,13 @@ type Session struct {
 	ConnectedAt *time.Time      `json:"connectedAt" doc:"null if it is not known."`
 }
 
-// Regrant is a change to a session. What is left out stays.
+// Regrant is a change to a session. Omitted fields are left unchanged.
 type Regrant struct {
 	Permissions *room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
 	Metadata    json.RawMessage  `json:"metadata,omitempty" doc:"Replaces what there is; null leaves none."`
 }
 
-// sessions returns who is in a room that exists, sorted by their ids.
+// sessions returns the room's sessions, sorted by id. The room must exist.
 func (a *api) sessions(x *exchange) ([]Session, error) {
 	infos, err := a.config.Host.Sessions(x.r.Context(), x.room)
 	if err == nil && len(infos) == 0 {
@@ -91,7 +91,7 @@ func (a *api) listSessions(x *exchange) error {
 	return sendPage(x, list, func(s Session) string { return s.ID })
 }
 
-// sendPage answers with the part of a list that was asked for. It is sorted by the ids.
+// sendPage sends the requested page of list, which must be sorted by id.
 func sendPage[T any](x *exchange, list []T, id func(T) string) error {
 	limit, err := x.limit()
 	if err != nil {
@@ -110,7 +110,7 @@ func sendPage[T any](x *exchange, list []T, id func(T) string) error {
 	return x.send(http.StatusOK, page)
 }
 
-// session returns the session of the path.
+// session returns the session named in the path.
 func (a *api) session(x *exchange) (Session, error) {
 	list, err := a.sessions(x)
 	if err != nil {
@@ -168,14 +168,15 @@ func (a *api) endSession(x *exchange) error {
 		}
 	}
 	err = host.Disconnect(ctx, x.room, s.ID, protocol.PolicyViolation(cmp.Or(reason, "removed from the room")))
-	if err != nil && !(ban > 0 && errors.Is(err, room.ErrNoSession)) { // which the ban has closed
+	if err != nil && !(ban > 0 && errors.Is(err, room.ErrNoSession)) { // the ban may have closed it
 		return err
 	}
 	x.w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// maxBan is the longest ban; beyond it, it is a slip, or for ever, which the application's authorizer had better say.
+// maxBan is the longest ban. Anything longer is a mistake, or a permanent ban, which belongs in the
+// application's authorizer.
 const maxBan = 10 * 365 * 24 * time.Hour
 
 // duration reads a parameter such as 10m, between two bounds.

@@ -13,14 +13,14 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// client is somebody in a room.
+// client is a test client in a room.
 type client struct {
 	x       *x
 	session room.Session
 
 	mu     sync.Mutex
 	frames []string
-	closed string // its code and reason
+	closed string // close code and reason
 	news   chan struct{}
 }
 
@@ -53,7 +53,7 @@ func (c *client) Send(f protocol.Frame) {
 }
 func (c *client) Close(why protocol.Close) { c.note(func() { c.closed = why.Reason }) }
 
-// hears waits for a frame that has a text, and forgets it and those before it.
+// hears waits for a frame that contains text, and discards it and all earlier frames.
 func (c *client) hears(text string) {
 	c.x.Helper()
 	for deadline := time.After(20 * time.Second); ; {

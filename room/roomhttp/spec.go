@@ -15,8 +15,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// huma makes the description out of Go types. Requests do not go through it: documents are too large to be read and
-// written by reflection, and what is wrong with a request is to be said in our words.
+// huma generates the OpenAPI spec from Go types. Requests do not go through it: documents are too
+// large to decode and encode by reflection, and we want our own error messages.
 
 func newSpec() *huma.OpenAPI {
 	return &huma.OpenAPI{
@@ -34,10 +34,10 @@ func newSpec() *huma.OpenAPI {
 	}
 }
 
-// inPath finds the names of what is in an operation's path.
+// inPath matches the parameters in an operation's path.
 var inPath = regexp.MustCompile(`{(\w+)}`)
 
-// describe puts an operation into the description.
+// describe adds an operation to the spec.
 func (a *api) describe(o *operation) *huma.Operation {
 	d := &huma.Operation{
 		OperationID: o.id, Method: o.method, Path: o.path, Summary: o.does, Responses: map[string]*huma.Response{},
@@ -69,7 +69,7 @@ func (a *api) describe(o *operation) *huma.Operation {
 	return d
 }
 
-// always is what every operation may answer.
+// always lists the statuses that any operation may return.
 var always = []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusServiceUnavailable}
 
 func (a *api) content(t types, name string) map[string]*huma.MediaType {
@@ -83,7 +83,7 @@ func (a *api) content(t types, name string) map[string]*huma.MediaType {
 	return content
 }
 
-// query describes a parameter of an operation; kind is a type of JSON.
+// query describes a query parameter. kind is a JSON type.
 func query(name, kind, doc string) *huma.Param {
 	return &huma.Param{Name: name, In: "query", Description: doc, Schema: &huma.Schema{Type: kind}}
 }
@@ -96,10 +96,11 @@ func header(name, doc string) *huma.Param {
 //go:embed docs.html
 var docsPage string
 
-// serveSpec serves the description, for machines and for people. It holds no secret, and a browser could send no key.
+// serveSpec serves the spec as JSON and as HTML. Neither needs a key: the spec holds no secrets,
+// and a browser could not send one.
 func (a *api) serveSpec(described []*huma.Operation) error {
 	for _, s := range a.spec.Components.Schemas.Map() {
-		s.AdditionalProperties = nil // huma says that there is nothing else, but a later version may have more to say
+		s.AdditionalProperties = nil // huma forbids extra properties, but a later version may add some
 	}
 	spec, err := json.Marshal(a.spec)
 	if err != nil {
@@ -121,7 +122,7 @@ func (a *api) serveSpec(described []*huma.Operation) error {
 	return nil
 }
 
-// docs renders the description as a page that needs nothing else.
+// docs renders the spec as a self-contained page.
 func (a *api) docs(described []*huma.Operation) ([]byte, error) {
 	t, err := template.New("docs").Funcs(template.FuncMap{"kind": kindOf, "text": textOf, "fails": func(status string) bool { return status >= "300" }}).Parse(docsPage)
 	if err != nil {
@@ -134,12 +135,12 @@ func (a *api) docs(described []*huma.Operation) ([]byte, error) {
 
 var inBackticks = regexp.MustCompile("`([^`]+)`")
 
-// textOf renders a sentence of the description.
+// textOf renders a sentence of the spec as HTML.
 func textOf(s string) template.HTML {
 	return template.HTML(inBackticks.ReplaceAllString(template.HTMLEscapeString(s), "<code>$1</code>")) //nolint:gosec // escaped
 }
 
-// kindOf says in a few words, or a link, what a schema is.
+// kindOf renders a schema's type as a few words or a link.
 func kindOf(s *huma.Schema) template.HTML {
 	switch {
 	case s == nil:

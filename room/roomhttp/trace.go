@@ -23,12 +23,12 @@ func (a *api) traceOperations() []operation {
 	}}
 }
 
-// tracer is a host that can show frames.
+// tracer is a host that can trace frames.
 type tracer interface {
 	Trace(ctx context.Context, room, after string) (frames []trace.Frame, next string, err error)
 }
 
-// traceEvery is how often it is looked whether there are more frames.
+// traceEvery is the polling interval for new frames.
 const traceEvery = 500 * time.Millisecond
 
 func (a *api) traceRoom(x *exchange) error {
@@ -48,7 +48,7 @@ func (a *api) traceRoom(x *exchange) error {
 			if err != nil {
 				return false, err
 			}
-			_, _ = fmt.Fprintf(x.w, "data: %s\n\n", text) // if the caller is gone, Flush says so
+			_, _ = fmt.Fprintf(x.w, "data: %s\n\n", text) // Flush reports a disconnect
 		}
 		return len(frames) > 0, err
 	})

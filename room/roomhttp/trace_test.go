@@ -13,7 +13,7 @@ func TestTraceShowsFramesWithoutTheirContent(t *testing.T) {
 	x := start(t)
 	c := x.connect("r", "ada")
 	other := x.connect("other", "bob")
-	s := x.follow("/v1/trace?room=r") // answers when it looks
+	s := x.follow("/v1/trace?room=r") // returns once tracing is on
 	const edit = `{"type":"patch","messageId":"1","documentPatches":[{"secret":{"_exists":true}}]}`
 	other.session.Receive([]byte(edit))
 	c.session.Receive([]byte(edit))

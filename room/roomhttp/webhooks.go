@@ -45,23 +45,23 @@ func (a *api) webhookOperations() []operation {
 	}
 }
 
-// Replay says which events are tried again.
+// Replay selects the events to retry.
 type Replay struct {
 	Endpoint string `json:"endpoint,omitempty" doc:"The id of an endpoint; without it, all."`
 	ID       string `json:"id,omitempty" doc:"The id of an event, as in its header webhook-id; without it, all."`
 }
 
-// Replayed says how many are.
+// Replayed reports how many events will be retried.
 type Replayed struct {
 	Replayed int `json:"replayed"`
 }
 
-// WebhookTest says who gets a test.
+// WebhookTest names the endpoint to send a test event to.
 type WebhookTest struct {
 	Endpoint string `json:"endpoint" doc:"The id of an endpoint."`
 }
 
-// page is the part of a sorted list after a place, as the caller wants it. key is what names the place of an item.
+// page sends the requested page of a sorted list. key returns an item's cursor.
 func page[T any](x *exchange, list []T, key func(T) string) error {
 	limit, err := x.limit()
 	if err != nil {
@@ -92,7 +92,7 @@ func (a *api) listWebhooks(x *exchange) (err error) {
 	return page(x, list, func(s webhook.Status) string { return s.ID })
 }
 
-// desk is where to see to webhooks, if there are any.
+// desk returns the webhook desk, or an error if no webhooks are configured.
 func (a *api) desk() (*webhook.Desk, error) {
 	if a.config.Webhooks == nil {
 		return nil, problem(http.StatusNotFound, "nobody is told what happens to rooms; docs/webhooks.md says how to set an endpoint")
@@ -100,7 +100,7 @@ func (a *api) desk() (*webhook.Desk, error) {
 	return a.config.Webhooks, nil
 }
 
-// ofWebhooks reports whether the caller may see to the webhooks of a room.
+// ofWebhooks reports whether the caller may manage a room's webhooks.
 func (x *exchange) ofWebhooks(room string) bool { return x.caller.May(Webhooks, room) }
 
 func (a *api) listFailedWebhooks(x *exchange) error {

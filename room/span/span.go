@@ -1,5 +1,6 @@
-// Package span says where the time of single edits goes, on one node or over several, so that a program may show it, as by
-// OpenTelemetry. Rooms and the nodes of a cluster know no more of that than this package.
+// Package span reports where individual edits spend their time, on one node or across several, so
+// that a program can export it, for example to OpenTelemetry. It is the only tracing API that rooms
+// and cluster nodes depend on.
 package span
 
 import (
@@ -8,19 +9,20 @@ import (
 	"time"
 )
 
-// Recorder takes spans, once they have ended, in any order, and from all who have a part in an edit. Which edits are of interest is its
-// own choice. It is safe for concurrent use. Rooms are locked while it is called, so it must return at once.
+// Recorder receives finished spans, in any order, from everything that handles an edit. It decides
+// which edits to sample. It must be safe for concurrent use. It is called with rooms locked, so it
+// must return at once.
 type Recorder interface{ Record(Span) }
 
-// Name says what a span is about.
+// Name identifies the stage that a span measures.
 type Name string
 
 // The spans of an edit. All others are children of the first.
 const (
-	Edit      Name = "edit"      // from when it was read from its socket until its ack was handed to that socket
-	Append    Name = "append"    // in a cluster: from when it was read until it was in the log
-	Apply     Name = "apply"     // from when it was in the log, or on one node read, until its room had taken it in
-	Broadcast Name = "broadcast" // from when it was in the log, or on one node taken in, until a node had handed it to the others' sockets
+	Edit      Name = "edit"      // from the socket read until the ack is handed to that socket
+	Append    Name = "append"    // cluster only: from the read until the edit is in the log
+	Apply     Name = "apply"     // from the append (single node: the read) until the room has applied it
+	Broadcast Name = "broadcast" // from the append (single node: the apply) until a node has handed it to the other sockets
 )
 
 // Span is a part of the time that an edit took.
@@ -29,14 +31,15 @@ type Span struct {
 	Name         Name
 	Began, Ended time.Time
 	Room         string
-	Session      string // that made the edit
+	Session      string // the session that made the edit
 }
 
-// Trace tells an edit from all others. It is the same on all nodes, which need not tell each other, and as good as random.
+// Trace identifies an edit. It is effectively random, and all nodes derive the same value without
+// coordination.
 type Trace [16]byte
 
-// Of is the trace of the edit that gave a room a timestamp. A room that went back gives its timestamps again, so it takes a second
-// number that says when that was.
+// Of returns the trace of the edit that brought room to timestamp. A room that was rolled back
+// reuses timestamps, so when distinguishes such edits by their time.
 func Of(room string, timestamp int64, when uint64) Trace {
 	b := binary.BigEndian.AppendUint64([]byte(room), uint64(timestamp))
 	sum := sha256.Sum256(binary.BigEndian.AppendUint64(b, when))

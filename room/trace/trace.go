@@ -1,5 +1,5 @@
-// Package trace shows the frames of a room to whoever looks: their kind, size, way and time, never their content. While
-// nobody looks, that costs one load of an atomic for each frame.
+// Package trace lets an operator watch a room's frames: their kind, size, direction and time, but
+// never their content. While no room is watched, it costs one atomic load per frame.
 package trace
 
 import (
@@ -10,53 +10,55 @@ import (
 	"time"
 )
 
-// Way is where a frame went.
+// Way is the direction of a frame.
 type Way string
 
-// The ways of frames.
+// Frame directions.
 const (
 	In  Way = "in"  // from a client
 	Out Way = "out" // to a client
 	Log Way = "log" // into the log that the nodes of a cluster share
 )
 
-// Frame is what is shown of one.
+// Frame describes a traced frame.
 type Frame struct {
 	Time    time.Time `json:"time"`
 	Node    string    `json:"node"`
 	Session string    `json:"session"`
 	Way     Way       `json:"way"`
-	Kind    string    `json:"kind"` // the type of the message; empty if it cannot be told
+	Kind    string    `json:"kind"` // the message type; empty if unknown
 	Size    int       `json:"size"` // bytes
-	// LeftOut is how many before this one are not shown, since there were too many.
+	// LeftOut is the number of frames dropped before this one because there were too many.
 	LeftOut int `json:"leftOut,omitempty"`
 }
 
 const (
-	// lookFor is for how long frames are noted after somebody has looked.
+	// lookFor is how long frames are recorded after a call to Look.
 	lookFor = 5 * time.Second
-	// MaxRooms is how many rooms can be looked at, and maxFrames how many frames of each wait for who looks.
+	// MaxRooms is how many rooms can be watched at once, and maxFrames how many frames are buffered
+	// per room.
 	MaxRooms  = 10
 	maxFrames = 1000
 	// head is how much of a message is searched for its type.
 	head = 200
 )
 
-// Tracer notes the frames of rooms at which somebody looks. The zero value is ready, and safe for concurrent use.
+// Tracer records the frames of watched rooms. The zero value is ready to use. It is safe for
+// concurrent use.
 type Tracer struct {
-	on atomic.Bool // there are rooms
+	on atomic.Bool // rooms is not empty
 
 	mu    sync.Mutex
 	rooms map[string]*looked
-	used  int // numbers below it may have been given to frames of rooms at which nobody looks any more
+	used  int // lower frame numbers may have been used by rooms no longer watched
 }
 
-// looked is a room at which somebody looks.
+// looked is a watched room.
 type looked struct {
 	until  time.Time
-	frames []Frame // the last ones
-	first  int     // the number of the first
-	began  int     // the number of the first that there was
+	frames []Frame // the most recent frames
+	first  int     // the number of frames[0]
+	began  int     // the number of the first frame recorded
 }
 
 func (t *Tracer) forget(room string) {
@@ -65,7 +67,8 @@ func (t *Tracer) forget(room string) {
 	delete(t.rooms, room)
 }
 
-// Look lets frames of a room be noted for a while. It reports false if there are too many rooms.
+// Look turns on recording of a room's frames for a while. It returns false if too many rooms are
+// being watched.
 func (t *Tracer) Look(room string) bool {
 	now := time.Now()
 	t.mu.Lock()
@@ -93,7 +96,7 @@ func (t *Tracer) Look(room string) bool {
 
 var typeOf = regexp.MustCompile(`"type"\s*:\s*"([A-Za-z]{1,30})"`)
 
-// Note notes a frame, if somebody looks at its room.
+// Note records a frame if its room is being watched.
 func (t *Tracer) Note(room, session string, way Way, text []byte) {
 	if !t.on.Load() {
 		return
@@ -120,7 +123,8 @@ func (t *Tracer) Note(room, session string, way Way, text []byte) {
 	l.frames = append(l.frames, f)
 }
 
-// Frames returns those of a room from a number on, and the number of the next. A negative number stands for the next.
+// Frames returns a room's frames starting at number from, and the number of the next frame. A
+// negative from starts at the next frame.
 func (t *Tracer) Frames(room string, from int) (frames []Frame, next int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -137,7 +141,7 @@ func (t *Tracer) Frames(room string, from int) (frames []Frame, next int) {
 	return frames, next
 }
 
-// Rooms lists the rooms at which somebody looks.
+// Rooms lists the watched rooms.
 func (t *Tracer) Rooms() (rooms []string) {
 	if !t.on.Load() {
 		return nil

@@ -26,7 +26,7 @@ func TestNothingIsNotedWhileNobodyLooks(t *testing.T) {
 	})
 }
 
-// Who asked for a room some time ago, and asks again, gets what there is now.
+// A reader that returns to a room after a while gets the current frames.
 func TestWhoComesBackMissesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var x Tracer

@@ -12,24 +12,24 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Desk is where an operator sees to webhooks: what became of them, and what is to be tried again.
+// Desk lets an operator inspect webhook deliveries and retry failed ones.
 type Desk struct {
 	Sender *Sender
-	// Queues are all that there are, also those that other nodes deliver from.
+	// Queues returns all queues, including those that other nodes deliver from.
 	Queues func() []Queue
 }
 
-// Status is how an endpoint does.
+// Status is the delivery status of an endpoint.
 type Status struct {
 	ID      string   `json:"id"` // see [Endpoint.Name]
 	Events  []string `json:"events"`
 	Rooms   []string `json:"rooms"`
-	Off     bool     `json:"off"`     // it has answered 410
-	Waiting int      `json:"waiting"` // webhooks that it has not taken and that are tried again
-	Failed  int      `json:"failed"`  // that were given up
+	Off     bool     `json:"off"`     // it responded with 410
+	Waiting int      `json:"waiting"` // webhooks awaiting a retry
+	Failed  int      `json:"failed"`  // webhooks that ran out of retries
 }
 
-// Failure is a webhook that an endpoint has not taken.
+// Failure is a webhook that could not be delivered to an endpoint.
 type Failure struct {
 	ID       string          `json:"id"`
 	Endpoint string          `json:"endpoint"`
@@ -38,20 +38,20 @@ type Failure struct {
 	Sequence int64           `json:"sequence"`
 	Time     time.Time       `json:"time"` // when it happened
 	Tries    int             `json:"tries"`
-	Error    string          `json:"error"` // of the last try
+	Error    string          `json:"error"` // from the last attempt
 }
 
-// ErrNoEndpoint says that there is no such endpoint, or none at all.
+// ErrNoEndpoint means that the endpoint is unknown, or that none is configured.
 var ErrNoEndpoint = errors.New("no endpoint has this id")
 
-// List says how all endpoints do, sorted by their ids.
+// List returns the status of every endpoint, sorted by id.
 func (d *Desk) List(ctx context.Context) ([]Status, error) {
 	targets, _ := d.Sender.now()
 	list := []Status{}
 	for _, t := range targets {
 		s := Status{ID: t.name, Events: t.Events, Rooms: t.Rooms, Off: t.isGone()}
 		for _, q := range d.Queues() {
-			off, err := q.Off(ctx) // another node may have heard it
+			off, err := q.Off(ctx) // another node may have received the 410
 			if err != nil {
 				return nil, err
 			}
@@ -72,18 +72,18 @@ func (d *Desk) List(ctx context.Context) ([]Status, error) {
 	return list, nil
 }
 
-// Which says which webhooks are meant. Of an empty field, all are.
+// Which selects webhooks. An empty field matches everything.
 type Which struct {
-	Endpoint string                 // its id
-	ID       string                 // of the event
-	Rooms    func(room string) bool // reports whether those of a room are
+	Endpoint string                 // endpoint id
+	ID       string                 // event id
+	Rooms    func(room string) bool // reports whether to include a room
 }
 
 func (w *Which) has(e *Event) bool {
 	return (w.ID == "" || w.ID == e.ID()) && (w.Rooms == nil || w.Rooms(e.Room))
 }
 
-// each calls do with what has failed of some webhooks.
+// each calls do for every selected webhook that has failed.
 func (d *Desk) each(ctx context.Context, which Which, do func(Queue, string, Parked) error) error {
 	targets, _ := d.Sender.now()
 	known := false
@@ -110,7 +110,7 @@ func (d *Desk) each(ctx context.Context, which Which, do func(Queue, string, Par
 	return nil
 }
 
-// Failed lists webhooks that were given up, sorted by their ids.
+// Failed lists the webhooks that ran out of retries, sorted by id.
 func (d *Desk) Failed(ctx context.Context, which Which) ([]Failure, error) {
 	list := []Failure{}
 	err := d.each(ctx, which, func(_ Queue, name string, p Parked) error {
@@ -124,7 +124,7 @@ func (d *Desk) Failed(ctx context.Context, which Which) ([]Failure, error) {
 	return list, err
 }
 
-// Replay has webhooks tried again that were given up, and returns how many there were.
+// Replay schedules failed webhooks for redelivery and returns their number.
 func (d *Desk) Replay(ctx context.Context, which Which) (n int, err error) {
 	err = d.each(ctx, which, func(q Queue, name string, p Parked) error {
 		p.State, p.Tries, p.Next, p.Hurried = Waiting, 0, time.Now(), false
@@ -140,7 +140,8 @@ func (d *Desk) Replay(ctx context.Context, which Which) (n int, err error) {
 // Tested is the kind of event that [Desk.Test] sends.
 const Tested room.NoticeKind = "webhook.test"
 
-// Test sends an event to an endpoint, once, whatever events that wants. The error is [ErrNoEndpoint], or a [NotTaken].
+// Test sends a test event to an endpoint once, ignoring its event filter. Any error is
+// [ErrNoEndpoint] or a [NotTaken].
 func (d *Desk) Test(ctx context.Context, endpoint string) error {
 	targets, _ := d.Sender.now()
 	for _, t := range targets {
@@ -155,7 +156,7 @@ func (d *Desk) Test(ctx context.Context, endpoint string) error {
 	return fmt.Errorf("%w: %s", ErrNoEndpoint, endpoint)
 }
 
-// NotTaken says why an endpoint has not taken a test.
+// NotTaken is the error for a test event that the endpoint did not accept.
 type NotTaken struct{ Why error }
 
 func (e *NotTaken) Error() string { return "the endpoint has not taken it: " + e.Why.Error() }

@@ -22,9 +22,9 @@ import (
 
 const testSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
 
-// receiver is an endpoint that remembers what it got, and does what a test wants.
+// receiver is an endpoint that records requests and responds as the test directs.
 type receiver struct {
-	answer func(id, body string) (status int, err error) // nil: all is well
+	answer func(id, body string) (status int, err error) // nil accepts everything
 	log    *slog.Logger                                  // the sender's
 
 	mu    sync.Mutex
@@ -63,7 +63,7 @@ func (r *receiver) RoundTrip(q *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Body: http.NoBody, Header: http.Header{}, Request: q}, nil
 }
 
-// of are the tries of events of a room, or all.
+// of returns the delivery attempts for one room, or for all rooms.
 func (r *receiver) of(room string) (list []try) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -75,7 +75,7 @@ func (r *receiver) of(room string) (list []try) {
 	return list
 }
 
-// sending sends what is in a queue to a receiver until stop is called.
+// sending delivers q to r until stop is called.
 func sending(t *testing.T, q *File, r *receiver, endpoints ...Endpoint) (s *Sender, stop func()) {
 	t.Helper()
 	s, err := NewSender(Config{Logger: r.log})
@@ -112,14 +112,14 @@ func closeQueue(t *testing.T, q *File) {
 	}
 }
 
-// happen appends an event of a room, which is its nth.
+// happen appends the nth event of a room.
 func happen(q *File, id string, n int) {
 	now := room.Clock(time.Now())
 	notice := room.Notice{Kind: room.DocumentChanged, Sequence: now, At: now, From: int64(n - 1), To: int64(n)}
 	q.Append(id, room.NoticeMark{Last: now, Changed: int64(n), Created: true}, []room.Notice{notice})
 }
 
-// Somebody has to know that an endpoint is down long before its events are given up.
+// Operators must learn that an endpoint is down long before its events run out of retries.
 func TestAnEndpointThatFailsIsLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
@@ -138,7 +138,7 @@ func TestAnEndpointThatFailsIsLogged(t *testing.T) {
 	})
 }
 
-// A room with which much happens, and clients that are refused everywhere, do not make the events of others late.
+// Neither a busy room nor a flood of refused clients delays other rooms' events.
 func TestABusyRoomKeepsNobodyWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
@@ -167,7 +167,7 @@ func TestABusyRoomKeepsNobodyWaiting(t *testing.T) {
 	})
 }
 
-// What an endpoint does not take of one room keeps no other waiting, however much happens there.
+// A room whose events are rejected does not block other rooms, however busy it is.
 func TestARoomThatFailsKeepsNobodyWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
@@ -212,7 +212,7 @@ func TestAnEventIsTriedOnASchedule(t *testing.T) {
 		s, stop := sending(t, q, r)
 		defer stop()
 		began := time.Now()
-		happen(q, "a", 1) // is never taken
+		happen(q, "a", 1) // never accepted
 		happen(q, "a", 2)
 		happen(q, "b", 2)
 		time.Sleep(time.Minute)
@@ -251,7 +251,7 @@ func TestAnEventIsTriedOnASchedule(t *testing.T) {
 	})
 }
 
-// What was parked while an endpoint was down is not left for hours.
+// Events parked during an outage do not wait for hours after it ends.
 func TestAnEndpointComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
@@ -317,11 +317,11 @@ func TestAnEndpointThatIsGoneGetsNothing(t *testing.T) {
 		told(1)
 		restart()
 		told(1)
-		restart() // also from a ledger that was written anew
+		restart() // this time from a compacted ledger
 		told(1)
 
 		same := []Endpoint{s.targets[0].Endpoint}
-		s.SetEndpoints(same) // who changes something in the file wants to try it again
+		s.SetEndpoints(same) // editing the file asks for another attempt
 		told(2)
 		restart()
 		told(2)
@@ -330,7 +330,7 @@ func TestAnEndpointThatIsGoneGetsNothing(t *testing.T) {
 		changed.Events = []string{"document.*"}
 		restart(changed)
 		told(5)
-		restart(same...) // as before, but that is long ago
+		restart(same...) // the old settings, but their 410 no longer applies
 		told(8)
 		stop()
 		closeQueue(t, q)
@@ -363,8 +363,8 @@ func TestAnEndpointGetsWhatItWants(t *testing.T) {
 	})
 }
 
-// Whatever an endpoint answers, and however often the process ends: every event arrives, with the same id
-// and words each time, and those that were not parked in the order of their room.
+// Whatever the endpoint responds and however often the process restarts, every event arrives,
+// always with the same id and body. Events that were not parked arrive in order within their room.
 func TestEveryEventArrives(t *testing.T) {
 	for seed := range uint64(20) {
 		synctest.Test(t, func(t *testing.T) {
@@ -386,7 +386,7 @@ func TestEveryEventArrives(t *testing.T) {
 			}
 			dir, appended := t.TempDir(), map[string]int{}
 			for range 6 {
-				trouble = roll(10) // while nobody asks
+				trouble = roll(10) // while no sender is running
 				q := openQueue(t, dir)
 				s, stop := sending(t, q, r)
 				for range 20 + roll(100) {

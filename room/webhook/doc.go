@@ -1,11 +1,14 @@
-// Package webhook tells an application's endpoints what happens to rooms: every event at least once, signed as
-// [Standard Webhooks] says, and in the order of each room while an endpoint answers.
+// Package webhook sends room events to an application's endpoints. Every event is delivered at
+// least once and signed according to [Standard Webhooks]. Each room's events arrive in order as
+// long as the endpoint responds.
 //
-// What happens goes into a [Queue] first, and is taken from there only when it was delivered, or parked for later. [File] is the queue of
-// one node, and the [room.NoticeLog] of its manager. A [Sender] has the endpoints; [Sender.Deliver] empties one queue.
+// An event first goes into a [Queue], and is removed only once it has been delivered or parked.
+// [File] is the queue for a single node, and the [room.NoticeLog] of its manager. A [Sender] holds
+// the endpoints; [Sender.Deliver] drains one queue.
 //
-// An event that an endpoint has not taken after three tries is parked: it is tried again ever less often and keeps no other
-// from going on. After the last try it has failed, and is kept for a week.
+// An event that an endpoint has not accepted after three attempts is parked: it is retried with
+// increasing backoff and no longer blocks other events. After the last attempt it is marked as
+// failed and kept for a week.
 //
 // [Standard Webhooks]: https://www.standardwebhooks.com
 package webhook

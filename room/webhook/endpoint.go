@@ -21,17 +21,20 @@ import (
 // Endpoint is where events are sent.
 type Endpoint struct {
 	URL string `yaml:"url"`
-	// Secret signs what is sent: whsec_ and 24 to 64 bytes in base64. While a secret is replaced there may be several, with
-	// blanks between them: each signs, and the endpoint needs to know one.
+	// Secret signs the requests: whsec_ followed by 24 to 64 bytes in base64. During rotation there
+	// may be several, separated by spaces. Each adds a signature, and the endpoint needs to know
+	// only one.
 	Secret string `yaml:"secret"`
-	// Events are the kinds that are sent, such as room.created, or room.* for all of a kind; none: all.
+	// Events are the kinds to send, such as room.created, or room.* for a whole group. Empty means
+	// all.
 	Events []string `yaml:"events"`
-	// Rooms are patterns of the rooms whose events are sent, as [path.Match] has them; none: all.
+	// Rooms are [path.Match] patterns for the rooms whose events are sent. Empty means all.
 	Rooms []string `yaml:"rooms"`
 }
 
-// Name tells endpoints apart wherever something is kept or said of them: the host, and a few characters that stand for the
-// path, which like user information and query may hold credentials. The latter two can change without a change of the name.
+// Name identifies the endpoint in storage and output. It is the host plus a short hash of the path,
+// because the path, like the user info and query, may hold credentials. Changing the user info or
+// query does not change the name.
 func (e *Endpoint) Name() string {
 	u, err := url.Parse(e.URL)
 	if err != nil {
@@ -53,10 +56,10 @@ func anyMatches(patterns []string, name string) bool {
 	})
 }
 
-// Lengths of a secret, in bytes, as Standard Webhooks has them.
+// Secret lengths in bytes, per Standard Webhooks.
 const minSecret, maxSecret = 24, 64
 
-// Validate says what is wrong with the endpoint, in words without its secret.
+// Validate checks the endpoint. The error never contains the secret.
 func (e *Endpoint) Validate() error {
 	u, err := url.Parse(e.URL)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
@@ -78,7 +81,7 @@ func (e *Endpoint) Validate() error {
 	return nil
 }
 
-// CheckSecret says what is wrong with the secret of an endpoint: the words complete the sentence "the secret …".
+// CheckSecret checks an endpoint's secret. The error completes the sentence "the secret …".
 func CheckSecret(secret string) error {
 	all := strings.Fields(secret)
 	if len(all) == 0 {
@@ -105,7 +108,8 @@ func checkOne(secret string) error {
 	return nil
 }
 
-// ParseEndpoints reads a YAML list of endpoints. The error completes the sentence "the file …", and has no secret.
+// ParseEndpoints reads a YAML list of endpoints. The error completes the sentence "the file …" and
+// never contains a secret.
 func ParseEndpoints(text []byte) ([]Endpoint, error) {
 	d := yaml.NewDecoder(bytes.NewReader(text))
 	d.KnownFields(true)

@@ -54,7 +54,7 @@ func TestPrivateAddresses(t *testing.T) {
 	}
 }
 
-// Neither a name nor a redirect leads to where an endpoint may not be.
+// Neither a host name nor a redirect can reach a forbidden address.
 func TestPostsStayOutside(t *testing.T) {
 	called := 0
 	inside := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -76,7 +76,7 @@ func TestPostsStayOutside(t *testing.T) {
 	}
 }
 
-// While a secret is replaced, an endpoint may know either.
+// During rotation, an endpoint may know either secret.
 func TestTwoSecretsSign(t *testing.T) {
 	const other = "whsec_QUJDREVGR0hJSktMTU5PUFFSU1RVVldYWVphYmNkZWY="
 	r := &receiver{}

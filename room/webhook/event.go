@@ -10,30 +10,30 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Event is something that endpoints are told: what a room has noticed, or that it was not entered.
+// Event is what is sent to endpoints: a room's notice, or a report of refused clients.
 type Event struct {
 	Room string `json:"room"`
 	room.Notice
-	Refused *Refusals `json:"refused,omitempty"` // of SessionRefused
+	Refused *Refusals `json:"refused,omitempty"` // for SessionRefused
 }
 
-// SessionRefused is the kind of event that tells of clients who did not get into a room.
+// SessionRefused is the kind of event that reports clients that were refused entry to a room.
 const SessionRefused room.NoticeKind = "session.refused"
 
-// Kinds are all kinds of events.
+// Kinds lists all event kinds.
 var Kinds = []room.NoticeKind{
 	room.RoomCreated, room.RoomOccupied, room.RoomVacated, room.RoomDeleted,
 	room.SessionJoined, room.SessionLeft, room.DocumentChanged, SessionRefused,
 }
 
-// Refusals are clients that did not get into a room.
+// Refusals summarizes the clients that were refused entry to a room.
 type Refusals struct {
 	Count  int    `json:"count"`
-	Reason string `json:"reason"`   // of the last
-	Client string `json:"clientId"` // of the last
+	Reason string `json:"reason"`   // of the last refusal
+	Client string `json:"clientId"` // the last client refused
 }
 
-// ID tells the event from all others, and is the same whenever it is sent.
+// ID uniquely identifies the event. It is the same on every delivery attempt.
 func (e *Event) ID() string {
 	sum := sha256.Sum256([]byte(string(e.Kind) + "\n" + e.Room))
 	return "evt_" + base64.RawURLEncoding.EncodeToString(sum[:12]) + "_" + strconv.FormatInt(e.Sequence, 36)
@@ -49,9 +49,9 @@ type payload struct {
 type payloadData struct {
 	Room     string `json:"room"`
 	Sequence int64  `json:"sequence"`
-	// Sessions is how many are in the room after it.
+	// Sessions is the number of sessions in the room after the event.
 	Sessions *int `json:"sessions,omitempty"`
-	// Untold is how many have joined before it without an event, since they were too many.
+	// Untold is the number of earlier joins that got no event because there were too many.
 	Untold     int             `json:"untold,omitempty"`
 	Session    string          `json:"sessionId,omitempty"`
 	Client     *string         `json:"clientId,omitempty"`
@@ -64,7 +64,7 @@ type payloadData struct {
 	Reason     string          `json:"reason,omitempty"`
 }
 
-// Payload is the body of the request that tells of the event, always the same.
+// Payload returns the request body for the event. It is the same every time.
 func (e *Event) Payload() ([]byte, error) {
 	p := payload{Type: e.Kind, Timestamp: room.FromClock(e.At), Data: payloadData{Room: e.Room, Sequence: e.Sequence, Untold: e.Untold, Cause: e.Cause}}
 	switch e.Kind {

@@ -24,14 +24,15 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// File is the queue of one node, in a folder, and the [room.NoticeLog] of its manager. Make it with [OpenFile].
+// File is the queue for a single node, stored in a folder, and the [room.NoticeLog] of its manager.
+// Create one with [OpenFile].
 //
-// An event is written before the room goes on, so that it outlives the process whatever ends that; a power cut may take
-// what came in the last second. Who was in which room, and how far each room has told, is there, too: the next process tells of those
-// who have left with this one.
+// An event is written before the room proceeds, so it survives any process exit. A power failure
+// may lose the last second. The queue also records each room's sessions and notice mark, so the
+// next process can report the sessions that ended with this one.
 //
-// Events lie in files of some MiB, each of which begins with what was known then. Files that no endpoint needs any more are
-// removed. What endpoints have and have not taken is in a file beside them; see [ledger].
+// Events are stored in files of a few MiB, each starting with a snapshot of that state. Files that
+// no endpoint still needs are removed. Delivery progress is kept in a separate file; see [ledger].
 type File struct {
 	dir    string
 	log    *slog.Logger
@@ -42,21 +43,21 @@ type File struct {
 	tasks  sync.WaitGroup
 
 	mu        sync.Mutex
-	rooms     map[string]*told // in memory now
-	left      []string         // those of the process before
-	sequence  int64            // the highest that there was
+	rooms     map[string]*told // rooms currently loaded
+	left      []string         // rooms left over from the previous process
+	sequence  int64            // the highest so far
 	next      int64            // number of the next event
 	file      *os.File
-	size      int64   // of it
-	firsts    []int64 // number of the first event of each file, the last being the present one's
-	unwritten []byte  // what the disk did not take yet
+	size      int64   // of file
+	firsts    []int64 // number of each file's first event; the current file is last
+	unwritten []byte  // bytes not yet written to disk
 	unsynced  bool
-	places    map[int64]place // where the event after a number is
+	places    map[int64]place // event number to the position of the following event
 
-	failed, lost rate.Sometimes // how often it is logged that the disk takes nothing
+	failed, lost rate.Sometimes // rate limits for logging disk failures
 }
 
-// told is how far a room has told, and who is in it.
+// told is a room's notice mark and sessions.
 type told struct {
 	Mark     room.NoticeMark             `json:"mark"`
 	Sessions map[string]room.SessionInfo `json:"sessions,omitempty"`
@@ -65,7 +66,8 @@ type told struct {
 // place is an offset in a file of events.
 type place struct{ first, offset int64 }
 
-// line is one of a file of events. The first has Rooms, of the others each an event or a room that went from memory.
+// line is a line in an events file. The first line has Rooms. Each other line has an event or names
+// a room that was unloaded.
 type line struct {
 	Number int64            `json:"n,omitempty"`
 	Event  *Event           `json:"event,omitempty"`
@@ -79,19 +81,20 @@ type line struct {
 
 const (
 	eventsPrefix, eventsSuffix = "events-", ".log"
-	// maxEventsFile is from which size on a file of events is followed by another, and maxEventFiles how many there may be:
-	// 1 GiB in all. Beyond that the oldest events go.
+	// maxEventsFile is the size at which an events file is rotated, and maxEventFiles is the
+	// maximum number of files: 1 GiB in all. Beyond that, the oldest events are dropped.
 	maxEventsFile = 8 << 20
 	maxEventFiles = 128
-	// maxUnwritten bounds what waits in memory for a disk that takes nothing.
+	// maxUnwritten limits the bytes buffered in memory while disk writes fail.
 	maxUnwritten = 4 << 20
 	syncEvery    = time.Second
-	// logAgain is how soon it is logged again that the disk takes nothing.
+	// logAgain is the minimum interval between log messages about disk failures.
 	logAgain = 10 * time.Second
 )
 
-// OpenFile opens the queue in a folder, which it creates if need be. One process at a time may use it: the caller sees to that, and must
-// close the File. Of every event that is lost it tells the log, and dropped, which get how many; both may be nil.
+// OpenFile opens the queue in dir, creating the folder if necessary. The caller must ensure that
+// only one process uses it at a time, and must close the File. Lost events are logged and their
+// count is passed to dropped. Both log and dropped may be nil.
 func OpenFile(dir string, log *slog.Logger, dropped func(events int64)) (*File, error) {
 	if dropped == nil {
 		dropped = func(int64) {}
@@ -124,7 +127,8 @@ func (q *File) path(first int64) string {
 	return filepath.Join(q.dir, fmt.Sprintf("%s%020d%s", eventsPrefix, first, eventsSuffix))
 }
 
-// restore reads what the last process has left: the last file is enough, unless it was just being begun.
+// restore loads the state left by the previous process. The last file is enough, unless its first
+// line is incomplete.
 func (q *File) restore() error {
 	entries, err := os.ReadDir(q.dir)
 	if err != nil {
@@ -133,7 +137,7 @@ func (q *File) restore() error {
 	for _, e := range entries {
 		text, isEvents := strings.CutPrefix(strings.TrimSuffix(e.Name(), eventsSuffix), eventsPrefix)
 		if n, err := strconv.ParseInt(text, 10, 64); isEvents && err == nil {
-			q.firsts = append(q.firsts, n) // sorted, as the names are
+			q.firsts = append(q.firsts, n) // sorted, because the names are
 		}
 	}
 	for len(q.firsts) > 0 {
@@ -150,8 +154,8 @@ func (q *File) restore() error {
 	return nil
 }
 
-// replay learns from a file what was known at its end, and reports whether it has a beginning. Half a line at the end is
-// what a power cut has left, and is cut off.
+// replay rebuilds the state as of the end of a file, and reports whether the file's first line is
+// intact. A partial last line, left by a power failure, is truncated.
 func (q *File) replay(first int64) (whole bool, err error) {
 	file, err := os.OpenFile(q.path(first), os.O_RDWR, 0)
 	if err != nil {
@@ -180,7 +184,7 @@ func (q *File) replay(first int64) (whole bool, err error) {
 	}
 }
 
-// learn takes note of what a line says.
+// learn applies a line to the in-memory state.
 func (q *File) learn(l *line) {
 	if l.Event == nil {
 		delete(q.rooms, l.Forget)
@@ -188,7 +192,7 @@ func (q *File) learn(l *line) {
 	}
 	q.next, q.sequence = l.Number+1, max(q.sequence, l.Event.Sequence)
 	if l.Mark == nil {
-		return // it is of no room in memory
+		return // the event's room is not loaded
 	}
 	t := q.rooms[l.Event.Room]
 	if t == nil {
@@ -207,14 +211,14 @@ func (q *File) learn(l *line) {
 	}
 }
 
-// begin begins another file, with all that is known.
+// begin starts a new file with a snapshot of the current state.
 func (q *File) begin() error {
 	text, err := json.Marshal(line{Rooms: q.rooms, Sequence: q.sequence, First: q.next})
 	if err != nil {
 		return err
 	}
 	if n := len(q.firsts); n > 0 && q.firsts[n-1] == q.next {
-		// Since that file was begun rooms have gone, but nothing was told. So it is written anew.
+		// The last file has no events, at most unloaded rooms, so it is rewritten.
 		q.firsts = q.firsts[:n-1]
 		clear(q.places)
 	}
@@ -230,7 +234,7 @@ func (q *File) begin() error {
 	return err
 }
 
-// Begin is that of [room.NoticeLog].
+// Begin implements [room.NoticeLog].
 func (q *File) Begin(id string) (room.NoticeMark, []room.SessionInfo) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -243,10 +247,10 @@ func (q *File) Begin(id string) (room.NoticeMark, []room.SessionInfo) {
 	return t.Mark, sessions
 }
 
-// Left is that of [room.NoticeLog].
+// Left implements [room.NoticeLog].
 func (q *File) Left() []string { return q.left }
 
-// Append is that of [room.NoticeLog].
+// Append implements [room.NoticeLog].
 func (q *File) Append(id string, mark room.NoticeMark, notices []room.Notice) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -257,7 +261,7 @@ func (q *File) Append(id string, mark room.NoticeMark, notices []room.Notice) {
 	q.writeLocked()
 }
 
-// Refused notes that clients did not get into a room.
+// Refused records that clients were refused entry to a room.
 func (q *File) Refused(id string, r Refusals) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -271,8 +275,8 @@ func (q *File) Refused(id string, r Refusals) {
 	q.writeLocked()
 }
 
-// appendLocked gives an event its number, and the next sequence if its own is not that of a room that goes on: a clock may
-// have gone back.
+// appendLocked numbers an event. It raises the event's sequence if needed to keep the room's
+// sequences increasing, since the clock may have gone back.
 func (q *File) appendLocked(e *Event, mark *room.NoticeMark) {
 	last := q.sequence
 	if t := q.rooms[e.Room]; t != nil {
@@ -289,7 +293,7 @@ func (q *File) appendLocked(e *Event, mark *room.NoticeMark) {
 	q.putLocked(&l)
 }
 
-// Forget is that of [room.NoticeLog].
+// Forget implements [room.NoticeLog].
 func (q *File) Forget(id string) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -312,7 +316,7 @@ func (q *File) putLocked(l *line) {
 	q.unwritten = append(append(q.unwritten, text...), '\n')
 }
 
-// writeLocked writes what there is, or keeps it for the next time.
+// writeLocked writes the buffered lines. On failure it keeps them for the next call.
 func (q *File) writeLocked() {
 	if len(q.unwritten) == 0 || q.file == nil {
 		return
@@ -329,7 +333,7 @@ func (q *File) writeLocked() {
 	wake(q.woken)
 }
 
-// Empty reports whether no endpoint needs anything that is in the queue, but for what is parked.
+// Empty reports whether all endpoints are done with the queue, apart from parked events.
 func (q *File) Empty() bool {
 	done, some := q.ledger.least()
 	q.mu.Lock()
@@ -337,10 +341,10 @@ func (q *File) Empty() bool {
 	return !some || done+1 >= q.next
 }
 
-// Woken gets something whenever there are new events, or [File.Wake] is called.
+// Woken returns a channel that is signaled when there are new events or [File.Wake] is called.
 func (q *File) Woken() <-chan struct{} { return q.woken }
 
-// keep looks after the files until the queue closes.
+// keep maintains the files until the queue is closed.
 func (q *File) keep() {
 	tick := time.NewTicker(syncEvery)
 	defer tick.Stop()
@@ -356,7 +360,7 @@ func (q *File) keep() {
 	}
 }
 
-// sync makes what was written survive a power cut, with the queue unlocked meanwhile.
+// sync flushes the current file to stable storage. It does not hold q.mu during the fsync.
 func (q *File) sync() error {
 	q.mu.Lock()
 	q.writeLocked()
@@ -372,7 +376,7 @@ func (q *File) sync() error {
 	return nil
 }
 
-// trim begins another file if the present one is long, and removes those that no endpoint needs.
+// trim rotates the current file if it is large, and removes files that no endpoint needs.
 func (q *File) trim() error {
 	need, some := q.ledger.least()
 	q.mu.Lock()
@@ -395,7 +399,7 @@ func (q *File) trim() error {
 	return nil
 }
 
-// Close writes what there is, and ends the queue. Nothing may be called after it.
+// Close flushes and closes the queue. No method may be called afterwards.
 func (q *File) Close() error {
 	close(q.stop)
 	q.tasks.Wait()
@@ -405,7 +409,7 @@ func (q *File) Close() error {
 	return errors.Join(err, q.file.Close(), q.ledger.close())
 }
 
-// Serve is that of [Queue].
+// Serve implements [Queue].
 func (q *File) Serve(_ context.Context, endpoints []string) (map[string]Cursor, error) {
 	numbers, err := q.ledger.serve(endpoints)
 	places := map[string]Cursor{}
@@ -422,37 +426,37 @@ func (c Cursor) number() int64 {
 	return n
 }
 
-// Advance is that of [Queue].
+// Advance implements [Queue].
 func (q *File) Advance(_ context.Context, endpoint string, upto Cursor) error {
 	return q.ledger.advance(endpoint, upto.number())
 }
 
-// Park is that of [Queue].
+// Park implements [Queue].
 func (q *File) Park(_ context.Context, endpoint string, p Parked) error {
 	return q.ledger.park(endpoint, p)
 }
 
-// Parked is that of [Queue].
+// Parked implements [Queue].
 func (q *File) Parked(_ context.Context, endpoint string, s State, n int) ([]Parked, int, error) {
 	list, all := q.ledger.parked(endpoint, s, n)
 	return list, all, nil
 }
 
-// SwitchOff is that of [Queue].
+// SwitchOff implements [Queue].
 func (q *File) SwitchOff(_ context.Context, endpoint, settings string) error {
 	return q.ledger.note(entry{Endpoint: endpoint, Off: &settings})
 }
 
-// Off is that of [Queue].
+// Off implements [Queue].
 func (q *File) Off(context.Context) (map[string]string, error) { return q.ledger.off(), nil }
 
-// Wake is that of [Queue].
+// Wake implements [Queue].
 func (q *File) Wake(context.Context) error {
 	wake(q.woken)
 	return nil
 }
 
-// Read is that of [Queue].
+// Read implements [Queue].
 func (q *File) Read(_ context.Context, after Cursor, n int) (events []Queued, more int, err error) {
 	last := after.number()
 	q.mu.Lock()
@@ -470,7 +474,7 @@ func (q *File) Read(_ context.Context, after Cursor, n int) (events []Queued, mo
 		at = place{first: q.firsts[i]}
 	}
 	delete(q.places, last)
-	following := int64(0) // the file after that
+	following := int64(0) // the next file, if any
 	if j := slices.Index(q.firsts, at.first); j+1 < len(q.firsts) {
 		following, size = q.firsts[j+1], 1<<62
 	}
@@ -510,7 +514,7 @@ func (q *File) Read(_ context.Context, after Cursor, n int) (events []Queued, mo
 	}
 	q.places[last] = at
 	if len(events) == 0 && following != 0 && q.next > following {
-		q.mu.Unlock() // the rest of that file was no event
+		q.mu.Unlock() // the rest of that file had no events
 		events, more, err = q.Read(context.Background(), cursorOf(last), n)
 		q.mu.Lock()
 		return events, more, err
@@ -518,5 +522,5 @@ func (q *File) Read(_ context.Context, after Cursor, n int) (events []Queued, mo
 	return events, int(q.next - 1 - last), nil
 }
 
-// maxPlaces bounds how many places are remembered. What is forgotten is looked for.
+// maxPlaces limits the cached read positions. On a miss, Read scans the file.
 const maxPlaces = 1000

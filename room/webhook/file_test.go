@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// events are those in a queue, as lines.
+// events returns the events in q, one line each.
 func events(t *testing.T, q *File) (list []string) {
 	t.Helper()
 	last := int64(0)
@@ -54,7 +54,7 @@ func wantEvents(t *testing.T, q *File, want ...string) {
 	}
 }
 
-// killed is the folder of a queue as a process leaves it that is killed now.
+// killed returns a copy of q's folder as it would be if the process were killed now.
 func killed(t *testing.T, q *File) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -94,7 +94,7 @@ func TestWhatAKilledProcessHasNotTold(t *testing.T) {
 	ada, ben := connect("ada"), connect("ben")
 	connect("cleo")
 	ben.Leave()
-	edit(ada) // is told at once
+	edit(ada) // reported at once
 	edit(ada)
 	edit(ada)
 	if err := m.Flush(t.Context(), "r"); err != nil {
@@ -113,7 +113,7 @@ func TestWhatAKilledProcessHasNotTold(t *testing.T) {
 	closeQueue(t, q)
 
 	next := room.NewManager(room.Config{Storage: kept, Notices: after})
-	if _, err := next.Room(t.Context(), "r"); err != nil { // which it would load by itself
+	if _, err := next.Room(t.Context(), "r"); err != nil { // the manager would also load it by itself
 		t.Fatal(err)
 	}
 	if err := next.CloseAll(t.Context(), protocol.CloseRestart); err != nil {
@@ -131,7 +131,7 @@ func TestWhatAKilledProcessHasNotTold(t *testing.T) {
 	closeQueue(t, again)
 }
 
-// A power cut may leave half a line, half a file, and accounts of events that are gone.
+// A power failure may leave a partial line, a partial file, and ledger entries for lost events.
 func TestAQueueOutlivesAPowerCut(t *testing.T) {
 	q := openQueue(t, t.TempDir())
 	if _, err := q.Serve(t.Context(), []string{"a"}); err != nil {
@@ -166,7 +166,7 @@ func TestAQueueOutlivesAPowerCut(t *testing.T) {
 	}
 }
 
-// Files that nobody needs go, and whoever comes late finds the rest.
+// Files that are no longer needed are removed, and a late reader finds the rest.
 func TestAQueueDoesNotGrow(t *testing.T) {
 	q := openQueue(t, t.TempDir())
 	defer closeQueue(t, q)

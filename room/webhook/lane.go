@@ -9,59 +9,63 @@ import (
 )
 
 const (
-	// maxWindow is how many events are read ahead for an endpoint, so that rooms need not wait for each other: more than a room
-	// may tell at once. maxRooms is of how many rooms they are, and maxRetries how many of those parked are tried at a time.
+	// maxWindow is how many events are read ahead for an endpoint. It exceeds what one room can
+	// emit at once, so rooms need not wait for each other. maxRooms limits the rooms in the window,
+	// and maxRetries the parked events retried at a time.
 	maxWindow  = 20_000
 	maxRooms   = 1000
 	maxRetries = 1000
-	// maxRefused is how many events may wait when there is one of clients that were refused: strangers make those, as many as they like.
+	// maxRefused is the backlog at which SessionRefused events are dropped, since strangers can
+	// cause any number of them.
 	maxRefused = postsAtOnce
 	readAtOnce = 250
-	// maxParked bounds what is parked for an endpoint in one queue: then the queue itself holds what comes.
+	// maxParked limits the events parked per endpoint and queue. Further events stay in the queue
+	// itself.
 	maxParked = 10_000
-	// lookEvery is how often it is looked at a queue of which nothing is heard.
+	// lookEvery is how often a queue is polled when there are no wakeups.
 	lookEvery = 30 * time.Second
-	// lookSoon is how soon it is looked for what is due when something has been parked, or can be sent again.
+	// lookSoon is the delay before checking for due retries after an event is parked or can be sent
+	// again.
 	lookSoon = 100 * time.Millisecond
-	// dueAtOnce is how much of what is parked is looked at often.
+	// dueAtOnce is how many parked events a routine check reads.
 	dueAtOnce = 64
-	// outageFrom is how many events in a row an endpoint has not taken for it to be down; one that did not answer at all
-	// counts twice.
+	// outageFrom is how many events must fail in a row for an endpoint to count as down. A failure
+	// without any response counts twice.
 	outageFrom = 2
 )
 
-// lane sends one endpoint what is in one queue. All but send is done by the goroutine of run.
+// lane delivers one queue to one endpoint. Everything except sending happens on run's goroutine.
 type lane struct {
 	sender *Sender
 	queue  Queue
 	target *target
 	woken  chan struct{}
 
-	read, done Cursor               // up to which the queue was read, and needs not be read again
-	more       int                  // events that are still to be read
+	read, done Cursor               // how far the queue has been read, and completed
+	more       int                  // events not yet read
 	window     []*flight            // in order; some have landed
-	due        int                  // how many have not
-	rooms      map[string][]*flight // the first of each is under way
-	fails      map[string]int       // rooms whose last events the endpoint has not taken, and how many in a row
+	due        int                  // flights that have not landed
+	rooms      map[string][]*flight // each room's first flight is being sent
+	fails      map[string]int       // consecutive failed events per room
 	results    chan *flight
 	flights    sync.WaitGroup
 
-	parked   map[string]bool // ids of what is parked and being tried again
-	waiting  int             // events that are parked
-	full     bool            // as many as may be
-	outage   int             // how much speaks for it that the endpoint takes nothing at all
-	comeBack bool            // the endpoint has taken an event after an outage
-	oldest   time.Time       // of what is parked, as of lookedAt
-	lookedAt time.Time       // at all that is parked
+	parked   map[string]bool // ids of parked events being retried
+	waiting  int             // number of parked events
+	full     bool            // waiting has reached maxParked
+	outage   int             // consecutive failures; see outageFrom
+	comeBack bool            // the endpoint accepted an event after an outage
+	oldest   time.Time       // time of the oldest parked event, as of lookedAt
+	lookedAt time.Time       // last full scan of the parked events
 }
 
-// flight is an event on its way.
+// flight is an event being delivered.
 type flight struct {
 	Queued
-	after  Cursor  // that of the event before it
+	after  Cursor  // cursor of the previous event
 	landed bool    // delivered or parked
-	park   *Parked // it is to be parked, or was
-	retry  bool    // it comes from what was parked
+	park   *Parked // set if the event needs parking or was parked
+	retry  bool    // a retry of a parked event
 	mute   bool    // the endpoint did not answer
 }
 
@@ -94,7 +98,7 @@ func (l *lane) run(ctx context.Context) {
 	}
 }
 
-// fill reads events until there are enough, and sends the first of each room.
+// fill reads events until the window is full, and starts sending the first event of each room.
 func (l *lane) fill(ctx context.Context) error {
 	for l.due < maxWindow && len(l.rooms) < maxRooms {
 		events, more, err := l.queue.Read(ctx, l.read, min(readAtOnce, maxWindow-l.due))
@@ -125,8 +129,9 @@ func (l *lane) fill(ctx context.Context) error {
 	return l.advance(ctx)
 }
 
-// advance lets go of the events at the queue's beginning that need nothing more. Others that have landed do not count: an event that is not
-// taken must not keep those of other rooms from being read.
+// advance releases the completed events at the head of the queue. Later events that have landed do
+// not count toward the window, so one undelivered event cannot keep other rooms' events from being
+// read.
 func (l *lane) advance(ctx context.Context) error {
 	n := 0
 	for n < len(l.window) && l.window[n].landed {
@@ -150,8 +155,8 @@ func (l *lane) advance(ctx context.Context) error {
 	return nil
 }
 
-// start sends an event until it is taken or has failed as often as others wait for it: once, if the two before it in its room have failed,
-// too.
+// start sends an event, making up to triesInOrder attempts while the room's later events wait. It
+// makes only one attempt if the room's previous two events failed.
 func (l *lane) start(ctx context.Context, f *flight) {
 	tries := triesInOrder
 	if l.fails[f.Room] >= 2 {
@@ -200,7 +205,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// plan says when something parked is tried next, given how often it has failed.
+// plan schedules the next attempt based on the number of failures so far.
 func (p *Parked) plan(schedule []time.Duration) {
 	p.State, p.Next = Waiting, time.Now()
 	if p.Tries <= len(schedule) {
@@ -210,11 +215,13 @@ func (p *Parked) plan(schedule []time.Duration) {
 	p.State, p.Next = Failed, p.Next.Add(keepFailed)
 }
 
-// land notes what came of an event, and returns when to look again; 0: as was planned.
+// land records the outcome of a flight. It returns the delay until the next check, or 0 to keep the
+// current timer.
 func (l *lane) land(ctx context.Context, f *flight) (next time.Duration) {
 	if f.park != nil {
 		if f.park.State == Waiting && !f.retry && l.full {
-			// There is no place to park it. The queue keeps it, and all that comes after in its room.
+			// No more events can be parked. This one stays in the queue, along with its room's
+			// later events.
 			l.later(ctx, func() { l.start(ctx, f) })
 			return 0
 		}
@@ -265,7 +272,7 @@ func (l *lane) land(ctx context.Context, f *flight) (next time.Duration) {
 	return next
 }
 
-// later does something after a while.
+// later calls do after a short delay.
 func (l *lane) later(ctx context.Context, do func()) {
 	l.flights.Go(func() {
 		if sleep(ctx, time.Second) {
@@ -274,8 +281,8 @@ func (l *lane) later(ctx context.Context, do func()) {
 	})
 }
 
-// retry sends what was parked and is due, and returns when something will be. When the endpoint has begun to
-// answer again, everything is due once.
+// retry sends the parked events that are due and returns the time until the next one is. When the
+// endpoint recovers, every parked event gets one immediate attempt.
 func (l *lane) retry(ctx context.Context) time.Duration {
 	now, comeBack, most := time.Now(), l.comeBack, dueAtOnce
 	whole := comeBack || now.Sub(l.lookedAt) >= lookEvery
@@ -315,7 +322,7 @@ func (l *lane) retry(ctx context.Context) time.Duration {
 	return max(next, time.Millisecond)
 }
 
-// forget lets go of what has failed long ago.
+// forget removes failed events whose retention has expired.
 func (l *lane) forget(ctx context.Context) {
 	list, _, err := l.queue.Parked(ctx, l.target.name, Failed, readAtOnce)
 	for _, p := range list {
@@ -329,7 +336,7 @@ func (l *lane) forget(ctx context.Context) {
 	}
 }
 
-// tryParked sends something parked once. A hurried try does not count.
+// tryParked sends a parked event once. A hurried attempt does not count toward Tries.
 func (l *lane) tryParked(ctx context.Context, p Parked, hurry bool) {
 	id := p.Event.ID()
 	l.parked[id] = true

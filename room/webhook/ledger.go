@@ -13,8 +13,8 @@ import (
 	"sync"
 )
 
-// ledger is a file of what endpoints have taken: up to which event, and what is parked for them. It grows by a line for
-// each change, and is written anew when there are many.
+// ledger is a file that records each endpoint's position and parked events. Every change appends a
+// line, and the file is compacted when it gets large.
 type ledger struct {
 	path string
 
@@ -22,17 +22,17 @@ type ledger struct {
 	endpoints map[string]*account
 	file      *os.File
 	size      int64
-	whole     int64 // its size when it was written anew
+	whole     int64 // size after the last compaction
 }
 
-// account is an endpoint in a ledger.
+// account is an endpoint's state in a ledger.
 type account struct {
-	Done   int64              `json:"done"` // number of the last event that it does not need any more
+	Done   int64              `json:"done"` // number of the last event it is done with
 	Parked map[string]*Parked `json:"parked,omitempty"`
 	Off    string             `json:"off,omitempty"` // see [Queue.SwitchOff]
 }
 
-// entry is a line. The first one has all endpoints.
+// entry is a line of the ledger. The first line holds all endpoints.
 type entry struct {
 	Endpoint  string              `json:"endpoint,omitempty"`
 	Done      int64               `json:"done,omitempty"`
@@ -41,7 +41,7 @@ type entry struct {
 	Endpoints map[string]*account `json:"endpoints,omitempty"`
 }
 
-// growth is by how much a ledger may grow before it is written anew, beside as much as it was.
+// growth is how far a ledger may grow beyond twice its compacted size before it is compacted again.
 const growth = 4 << 20
 
 func openLedger(path string) (*ledger, error) {
@@ -66,7 +66,7 @@ func (l *ledger) restore() error {
 		text, err := r.ReadBytes('\n')
 		var e entry
 		if errors.Is(err, io.EOF) || err == nil && json.Unmarshal(text, &e) != nil {
-			return nil // what follows was cut by a power failure
+			return nil // the rest was cut off by a power failure
 		}
 		if err != nil {
 			return err
@@ -75,7 +75,8 @@ func (l *ledger) restore() error {
 	}
 }
 
-// limit is told the last event that there is. After a power cut that may be one before those that were taken.
+// limit caps every position at the last event in the queue. After a power failure, the queue may
+// end before events that were already delivered.
 func (l *ledger) limit(last int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -112,7 +113,7 @@ func (l *ledger) learn(e *entry) {
 	}
 }
 
-// renewLocked writes the ledger anew, as one line.
+// renewLocked compacts the ledger into one line.
 func (l *ledger) renewLocked() error {
 	text, err := json.Marshal(entry{Endpoints: l.endpoints})
 	if err != nil {
@@ -123,13 +124,13 @@ func (l *ledger) renewLocked() error {
 		return err
 	}
 	if l.file != nil {
-		_ = l.file.Close() // it is of no use any more
+		_ = l.file.Close() // already replaced
 	}
 	l.file, l.size, l.whole = file, int64(len(text)+1), int64(len(text)+1)
 	return nil
 }
 
-// tidy writes the ledger anew if it has grown, or else makes it survive a power cut.
+// tidy compacts the ledger if it has grown too large.
 func (l *ledger) tidy() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -139,7 +140,7 @@ func (l *ledger) tidy() error {
 	return nil
 }
 
-// note writes a line, and only then knows what it says.
+// note appends an entry and applies it only if the write succeeds.
 func (l *ledger) note(e entry) error {
 	text, err := json.Marshal(e)
 	if err != nil {
@@ -163,7 +164,8 @@ func (l *ledger) park(endpoint string, p Parked) error {
 	return l.note(entry{Endpoint: endpoint, Parked: &p})
 }
 
-// serve keeps the accounts of some endpoints, which may be new, and returns how far each has come.
+// serve keeps only the accounts of the named endpoints, creating any that are new, and returns
+// their positions.
 func (l *ledger) serve(names []string) (map[string]int64, error) {
 	least, some := l.least()
 	if !some {
@@ -182,7 +184,8 @@ func (l *ledger) serve(names []string) (map[string]int64, error) {
 	return done, l.renewLocked()
 }
 
-// least is up to which event no endpoint needs any; false: there is no endpoint.
+// least returns the last event that all endpoints are done with. some is false if there are no
+// endpoints.
 func (l *ledger) least() (n int64, some bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -227,7 +230,8 @@ func (l *ledger) close() error {
 	return errors.Join(l.file.Sync(), l.file.Close())
 }
 
-// replace puts a file with a text in the place of another, and returns it, open. After a crash one of them is there, and whole.
+// replace atomically replaces the file at path with text and returns the new file, still open.
+// After a crash, either the old or the new file is intact.
 func replace(path string, text []byte) (*os.File, error) {
 	temp := path + ".tmp"
 	file, err := os.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -249,12 +253,12 @@ func replace(path string, text []byte) (*os.File, error) {
 	return file, nil
 }
 
-// syncFolder makes a renaming survive a power cut, where the system can.
+// syncFolder makes a rename durable, where the system supports that.
 func syncFolder(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
 		return err
 	}
-	_ = d.Sync() // not every file system has it
+	_ = d.Sync() // not every file system supports it
 	return d.Close()
 }

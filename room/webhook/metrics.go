@@ -18,10 +18,10 @@ type metrics struct {
 	lanes map[*lane]backlog
 }
 
-// backlog is what a lane has still to deliver.
+// backlog is what a lane has yet to deliver.
 type backlog struct {
 	length int
-	oldest time.Time // zero: there is nothing
+	oldest time.Time // zero if the backlog is empty
 }
 
 func newMetrics() *metrics {
@@ -70,10 +70,10 @@ func (m *metrics) forget(l *lane) {
 
 func happened(e *Event) time.Time { return room.FromClock(e.At) }
 
-// observe notes what there is still to be delivered.
+// observe records the lane's backlog.
 func (l *lane) observe() {
 	b := backlog{length: l.more + l.waiting + l.due, oldest: l.oldest}
-	if len(l.window) > 0 { // the first is the oldest there
+	if len(l.window) > 0 { // the first is the oldest
 		if at := happened(&l.window[0].Event); b.oldest.IsZero() || at.Before(b.oldest) {
 			b.oldest = at
 		}

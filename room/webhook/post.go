@@ -17,14 +17,14 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 )
 
-// errPrivate says why an endpoint is not called.
+// errPrivate is the error for an endpoint with a private address.
 var errPrivate = errors.New("its address is a private one, and webhook-allow-private is not set")
 
-// notPublic lists ranges that are no public host's, beside those that package netip knows.
+// notPublic lists the non-public ranges that package netip does not recognize.
 var notPublic = []netip.Prefix{
 	netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("192.0.0.0/24"),
 	netip.MustParsePrefix("198.18.0.0/15"), netip.MustParsePrefix("240.0.0.0/4"),
-	// These have an IPv4 address in them, which may be any.
+	// These embed an arbitrary IPv4 address.
 	netip.MustParsePrefix("64:ff9b::/96"), netip.MustParsePrefix("64:ff9b:1::/48"), netip.MustParsePrefix("2002::/16"), netip.MustParsePrefix("2001::/32"), netip.MustParsePrefix("::/96"),
 	netip.MustParsePrefix("fec0::/10"),
 }
@@ -42,11 +42,12 @@ func isPublic(a netip.Addr) bool {
 	return true
 }
 
-// newClient returns a client that follows no redirect and uses no proxy: either could lead to where the dial must not.
+// newClient returns a client that follows no redirects and uses no proxy, since either could reach
+// an address that must not be dialed.
 func newClient(allowPrivate bool, timeout time.Duration) *http.Client {
 	dialer := &net.Dialer{Timeout: timeout}
 	if !allowPrivate {
-		// The address is known here, after the name was resolved, so that no name can have another one later.
+		// Check the address after name resolution, to prevent DNS rebinding.
 		dialer.Control = func(_, address string, _ syscall.RawConn) error {
 			if at, err := netip.ParseAddrPort(address); err != nil || !isPublic(at.Addr()) {
 				return errPrivate
@@ -67,14 +68,14 @@ func newClient(allowPrivate bool, timeout time.Duration) *http.Client {
 // errGone: the endpoint wants no more events.
 var errGone = errors.New("answered 410, which means that it wants no more events")
 
-// answered is an answer that does not take the event.
+// answered is the status of a response that rejects the event.
 type answered int
 
 func (a answered) Error() string {
 	return fmt.Sprintf("answered %d %s", int(a), http.StatusText(int(a)))
 }
 
-// post sends an event once. The error says why it was not taken, without the URL.
+// post sends an event once. The error explains the failure without quoting the URL.
 func post(ctx context.Context, client *http.Client, e *Endpoint, event *Event) error {
 	body, err := event.Payload()
 	if err != nil {
@@ -117,10 +118,10 @@ func post(ctx context.Context, client *http.Client, e *Endpoint, event *Event) e
 	return nil
 }
 
-// maxAnswer is how much of an answer is read, in bytes. Nobody looks at it.
+// maxAnswer is how many bytes of a response body are read and discarded.
 const maxAnswer = 64 << 10
 
-// withoutURL keeps of a transport's error what does not quote the URL.
+// withoutURL reduces a transport error to a form that does not quote the URL.
 func withoutURL(err error) error {
 	var op *net.OpError
 	var cert *tls.CertificateVerificationError

@@ -5,53 +5,57 @@ import (
 	"time"
 )
 
-// Queue keeps events in the order in which they happened, and knows how far each endpoint has come. Its methods are safe for concurrent
-// use. What an error is about may be tried again.
+// Queue stores events in the order they happened and tracks each endpoint's position. Its methods
+// are safe for concurrent use. A call that fails may be retried.
 type Queue interface {
-	// Serve names the endpoints that there are, and returns after which event each goes on. A new one begins where the one is that
-	// is furthest behind; if there was none, with the first event. What is kept for others is let go of.
+	// Serve sets the current endpoints and returns the cursor after which each resumes. A new
+	// endpoint starts at the position of the one furthest behind, or at the first event if there
+	// were none. The state of all other endpoints is discarded.
 	Serve(ctx context.Context, endpoints []string) (map[string]Cursor, error)
-	// Read returns up to n events after a place, and how many more there are, about. It does not wait.
+	// Read returns up to n events after a cursor, and roughly how many remain. It does not wait.
 	Read(ctx context.Context, after Cursor, n int) (events []Queued, more int, err error)
-	// Advance says that an endpoint needs nothing up to a place any more.
+	// Advance records that an endpoint is done with all events up to a cursor.
 	Advance(ctx context.Context, endpoint string, upto Cursor) error
-	// Park keeps an event for an endpoint outside of the order, in place of what is parked with the same id.
+	// Park sets an event aside for an endpoint, outside the queue order. It replaces any parked
+	// event with the same id.
 	Park(ctx context.Context, endpoint string, p Parked) error
-	// Parked lists what is parked in one state, at most n, by Next, and says how many there are in all.
+	// Parked returns up to n parked events in state s, ordered by Next, and the total number in
+	// that state.
 	Parked(ctx context.Context, endpoint string, s State, n int) (list []Parked, all int, err error)
-	// SwitchOff notes that an endpoint wants nothing while its settings are what a text stands for; empty: that is over.
+	// SwitchOff disables an endpoint for as long as its settings match the given fingerprint. An
+	// empty fingerprint enables it again.
 	SwitchOff(ctx context.Context, endpoint, settings string) error
-	// Off has what was noted of endpoints that are switched off.
+	// Off returns the settings fingerprints of the disabled endpoints.
 	Off(ctx context.Context) (map[string]string, error)
-	// Wake has whoever delivers from the queue look at it.
+	// Wake makes the sender that delivers from the queue check it.
 	Wake(ctx context.Context) error
 }
 
-// Cursor is a place in a queue; empty: before the first event.
+// Cursor is a position in a queue. The empty cursor is before the first event.
 type Cursor string
 
-// Queued is an event with its place.
+// Queued is an event with its cursor.
 type Queued struct {
 	Event
 	Cursor Cursor
 }
 
-// Parked is an event that an endpoint has not taken.
+// Parked is an event that an endpoint has not accepted.
 type Parked struct {
 	Event Event `json:"event"`
 	State State `json:"state"`
-	Tries int   `json:"tries"` // that have failed
-	// Next is when it is tried again or, if it has failed, forgotten.
+	Tries int   `json:"tries"` // failed attempts
+	// Next is when the event is retried or, if it has failed, removed.
 	Next time.Time `json:"next"`
-	// Hurried says that it was tried out of its turn once, since the endpoint had begun to answer again.
+	// Hurried is set once the event has been retried early because the endpoint recovered.
 	Hurried bool   `json:"hurried,omitempty"`
-	Error   string `json:"error"` // of the last try
+	Error   string `json:"error"` // from the last attempt
 }
 
-// State is what becomes of something parked.
+// State is the state of a parked event.
 type State string
 
-// The states. What is settled is not kept any more.
+// The states. Settled events are removed.
 const (
 	Waiting State = "waiting"
 	Failed  State = "failed"

@@ -17,31 +17,32 @@ import (
 
 // Config says how events are sent.
 type Config struct {
-	// AllowPrivate lets endpoints be on this machine and in private networks.
+	// AllowPrivate allows endpoints on the local host and in private networks.
 	AllowPrivate bool
-	// Timeout is for one try. Default 15s.
+	// Timeout limits one attempt. Default 15s.
 	Timeout time.Duration
-	// Logger gets what an operator should know; nil means nothing is logged.
+	// Logger receives messages for operators. If nil, nothing is logged.
 	Logger *slog.Logger
 	// Registerer gets the metrics; nil means they are not registered.
 	Registerer prometheus.Registerer
 
-	schedule []time.Duration // tests have no time
+	schedule []time.Duration // shortened in tests
 }
 
-// schedule is how long after which failure an event is tried again.
+// schedule is the retry delay after each successive failure.
 var schedule = []time.Duration{0, 5 * time.Second, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour, 5 * time.Hour, 10 * time.Hour, 10 * time.Hour}
 
 const (
-	// triesInOrder is how often an event is tried before it is parked.
+	// triesInOrder is the number of attempts before an event is parked.
 	triesInOrder = 3
-	// keepFailed is for how long an event is kept that was given up.
+	// keepFailed is how long an event is kept after it runs out of retries.
 	keepFailed = 7 * 24 * time.Hour
-	// postsAtOnce bounds how many events an endpoint gets at the same time, of different rooms.
+	// postsAtOnce limits how many events, from different rooms, are sent to an endpoint
+	// concurrently.
 	postsAtOnce = 16
 )
 
-// Sender has the endpoints, and sends them what is in queues. It is safe for concurrent use.
+// Sender delivers queued events to a set of endpoints. It is safe for concurrent use.
 type Sender struct {
 	config  Config
 	client  *http.Client
@@ -49,24 +50,24 @@ type Sender struct {
 
 	mu      sync.Mutex
 	targets []*target
-	changed chan struct{} // closed when there are others
+	changed chan struct{} // closed when targets is replaced
 }
 
 // target is an endpoint in use.
 type target struct {
 	Endpoint
 	name     string
-	settings string        // stands for those of all endpoints
-	anew     bool          // they have changed while this process ran
-	slots    chan struct{} // as many as are sent at once
+	settings string        // fingerprint of all endpoints' settings
+	anew     bool          // the settings changed while this process was running
+	slots    chan struct{} // semaphore for concurrent requests
 
 	mu   sync.Mutex
-	gone bool // it has answered 410
+	gone bool // it responded with 410
 
-	untaken rate.Sometimes // how often it is logged that it does not take events
+	untaken rate.Sometimes // rate limit for logging delivery failures
 }
 
-// NewSender returns a sender without endpoints. The error is the registerer's.
+// NewSender returns a sender without endpoints. It fails only if the metrics cannot be registered.
 func NewSender(c Config) (*Sender, error) {
 	c.Timeout = cmp.Or(c.Timeout, 15*time.Second)
 	if c.Logger == nil {
@@ -85,7 +86,7 @@ func NewSender(c Config) (*Sender, error) {
 // Dropped counts events that a queue has lost.
 func (s *Sender) Dropped(events int64) { s.metrics.dropped.Add(float64(events)) }
 
-// SetEndpoints puts endpoints in place of those that there were, also of those that had wanted no more.
+// SetEndpoints replaces all endpoints, including any that were disabled by a 410.
 func (s *Sender) SetEndpoints(list []Endpoint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -98,7 +99,7 @@ func (s *Sender) SetEndpoints(list []Endpoint) {
 	s.changed = make(chan struct{})
 }
 
-// settingsOf stands for the settings of endpoints, and gives nothing of them away.
+// settingsOf returns a fingerprint of the endpoints' settings that does not reveal them.
 func settingsOf(list []Endpoint) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", list))
 	return hex.EncodeToString(sum[:16])
@@ -117,9 +118,9 @@ func (s *Sender) now() ([]*target, <-chan struct{}) {
 	return s.targets, s.changed
 }
 
-// Deliver sends what is in a queue until the context ends, and then waits for what is under way. woken tells that there
-// is something new in the queue, or that something that was parked has changed; without it that is seen within half a minute. What
-// was sent and not noted any more is sent again by the next who delivers from the queue.
+// Deliver sends the events in q until ctx is done, then waits for requests in flight. woken signals
+// new events or changes to parked events; without a signal they are noticed within 30 seconds. An
+// event that was sent but not yet recorded is sent again by the queue's next sender.
 func (s *Sender) Deliver(ctx context.Context, q Queue, woken <-chan struct{}) {
 	defer s.client.CloseIdleConnections()
 	for ctx.Err() == nil {
@@ -166,7 +167,8 @@ func (s *Sender) deliverTo(ctx context.Context, q Queue, woken <-chan struct{}, 
 	}
 }
 
-// remember finds out who had wanted no more before this process began, and still has the same settings.
+// remember disables the endpoints that responded with 410 before this process started, unless the
+// settings have changed.
 func remember(ctx context.Context, q Queue, targets []*target) error {
 	off, err := q.Off(ctx)
 	for _, t := range targets {
@@ -181,14 +183,14 @@ func remember(ctx context.Context, q Queue, targets []*target) error {
 	return err
 }
 
-// trouble tells that a queue does not do what it should.
+// trouble logs a queue error.
 func (s *Sender) trouble(ctx context.Context, err error) {
 	if ctx.Err() == nil {
 		s.config.Logger.Warn("the queue of webhooks does not answer; it is tried again", "error", err)
 	}
 }
 
-// pause waits before something is tried again.
+// pause waits before a retry.
 func pause(ctx context.Context, changed <-chan struct{}) {
 	t := time.NewTimer(5 * time.Second)
 	defer t.Stop()
@@ -199,7 +201,7 @@ func pause(ctx context.Context, changed <-chan struct{}) {
 	}
 }
 
-// send sends an event of a queue once, as one of as many at the same time as an endpoint gets.
+// send makes one delivery attempt, within the endpoint's concurrency limit.
 func (s *Sender) send(ctx context.Context, q Queue, t *target, event *Event) error {
 	select {
 	case t.slots <- struct{}{}:
@@ -215,11 +217,11 @@ func (s *Sender) send(ctx context.Context, q Queue, t *target, event *Event) err
 	case err == nil:
 		s.metrics.delivered.Inc()
 	case ctx.Err() != nil:
-		return ctx.Err() // it may have arrived, and is sent again
+		return ctx.Err() // it may have arrived, but will be resent
 	case err == errGone: //nolint:errorlint // it is not wrapped
 		if t.leave() {
 			s.config.Logger.Warn("an endpoint has answered 410 and gets no more webhooks until its settings change", "endpoint", t.name)
-			if err := q.SwitchOff(ctx, t.name, t.settings); err != nil { // then it is asked once more by the next process
+			if err := q.SwitchOff(ctx, t.name, t.settings); err != nil { // the next process will try the endpoint once more
 				s.trouble(ctx, err)
 			}
 		}
@@ -229,7 +231,7 @@ func (s *Sender) send(ctx context.Context, q Queue, t *target, event *Event) err
 	return err
 }
 
-// leave notes that an endpoint wants no more, and reports whether that is new.
+// leave disables the endpoint and reports whether it was enabled before.
 func (t *target) leave() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

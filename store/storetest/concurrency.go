@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// oddIDs are room ids that a store might mistake for one another, or for
-// something else than an id.
+// oddIDs returns room ids that a store might mistake for one another, or for something other than
+// an id.
 func oddIDs() []string {
 	long := strings.Repeat("long", 100)
 	ids := []string{
@@ -82,8 +82,8 @@ func manyRoomsAtOnce(t *testing.T, store room.Storage) {
 	}
 }
 
-// oneRoomAtOnce saves one room from many sides, which no room does: one of them
-// must win, whole.
+// oneRoomAtOnce saves one room concurrently, which a real room never does. One save must win,
+// intact.
 func oneRoomAtOnce(t *testing.T, store room.Storage) {
 	const savers = 12
 	snapshots := map[string]*room.Snapshot{}
@@ -113,8 +113,8 @@ func oneRoomAtOnce(t *testing.T, store room.Storage) {
 	t.Error("the room is a mixture of what was saved")
 }
 
-// loadDuringSaves loads a room while it is saved again and again: what is seen
-// is whole, and never goes back.
+// loadDuringSaves loads a room while it is saved repeatedly. Each load must be complete and no
+// older than the previous one.
 func loadDuringSaves(t *testing.T, store room.Storage) {
 	const saves, components = 30, 300
 	d := newDocument(nil)

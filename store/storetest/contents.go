@@ -77,8 +77,7 @@ func bigDocument(t *testing.T, store room.Storage) {
 	wantLoaded(t, store, "big", s)
 }
 
-// overwrite saves, in place of a large snapshot, a small one that knows nothing
-// of it, as after a return to a backup.
+// overwrite replaces a large snapshot with a small unrelated one, as when a backup is restored.
 func overwrite(t *testing.T, store room.Storage) {
 	s := severalPages(t).snapshot()
 	for _, s := range []*room.Snapshot{s, small(t, "lesser", 1), small(t, "later", 3), small(t, "empty", 0), s} {

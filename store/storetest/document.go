@@ -18,7 +18,7 @@ type document struct {
 	parser *protocol.Parser
 }
 
-// newDocument begins with a snapshot, nil meaning nothing.
+// newDocument starts from a snapshot, or empty if s is nil.
 func newDocument(s *room.Snapshot) *document {
 	d := &document{state: room.NewState(s, room.Limits{}), parser: protocol.NewParser(protocol.Limits{})}
 	d.state.Apply(room.Event{Kind: room.Join, Session: "s", Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})
@@ -55,7 +55,7 @@ func (d *document) editMany(t *testing.T, prefix string, n int, fields string) {
 
 func (d *document) snapshot() *room.Snapshot { return d.state.Document().Snapshot() }
 
-// small is a snapshot that says what, at timestamp n.
+// small returns a snapshot at timestamp n that contains the string what.
 func small(t *testing.T, what string, n int) *room.Snapshot {
 	t.Helper()
 	d := newDocument(nil)
@@ -65,8 +65,8 @@ func small(t *testing.T, what string, n int) *room.Snapshot {
 	return d.snapshot()
 }
 
-// meaning is what a snapshot says, whatever the order: "state"/key/field and
-// "timestamps"/key/field with the value's bytes as they are.
+// meaning is a snapshot's content, independent of order. It maps "state"/key/field and
+// "timestamps"/key/field to the raw value.
 type meaning map[string]string
 
 func meaningOf(s *room.Snapshot) (meaning, error) {
@@ -80,7 +80,7 @@ func meaningOf(s *room.Snapshot) (meaning, error) {
 	return m, err
 }
 
-// read reads an object of objects, the innermost ones depth deep.
+// read reads nested objects, up to depth levels.
 func (m meaning) read(d *jsontext.Decoder, path string, depth int) error {
 	if d.PeekKind() != '{' || depth == 0 {
 		v, err := d.ReadValue()
@@ -106,7 +106,7 @@ func (m meaning) read(d *jsontext.Decoder, path string, depth int) error {
 	return err
 }
 
-// compare says how two snapshots differ in meaning, or nothing.
+// compare describes how two snapshots differ in content. It returns "" if they do not.
 func compare(got, want *room.Snapshot) string {
 	g, err := meaningOf(got)
 	if err != nil {

@@ -21,7 +21,7 @@ func lists(t *testing.T, store room.Storage, lister room.Lister) {
 		save(t, store, id, small(t, id, 1))
 	}
 	slices.Sort(ids)
-	ids = ids[1:] // the first is empty, which comes after nothing
+	ids = ids[1:] // the empty id never sorts after a cursor
 	same := func(got, want []string) {
 		t.Helper()
 		if !slices.Equal(got, want) {

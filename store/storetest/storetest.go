@@ -1,5 +1,5 @@
-// Package storetest is the suite that every [room.Storage] passes: those that
-// come with Weft, and yours if you run it:
+// Package storetest is the conformance suite for [room.Storage] implementations. Weft's own stores
+// pass it, and you can run it on yours:
 //
 //	func TestMyStore(t *testing.T) {
 //		storetest.Run(t, func(t *testing.T) room.Storage {
@@ -9,16 +9,17 @@
 //		})
 //	}
 //
-// What it asks of a store beyond the words of the interface: any string is a
-// room id, NUL and bytes that are not UTF-8 included; a field's value comes back
-// byte for byte (a column of type jsonb will not do: it rounds numbers and
-// refuses lone surrogates); a call whose context is over fails with the
-// context's error and changes nothing; and a load during a save sees the old
-// snapshot or the new one. It does not restart the store: that what was saved is
-// on disk is for the store's own tests to show.
+// Beyond what the interface documents, the suite requires the following:
 //
-// It does not tell whether a store takes ids that differ only in case for the
-// same; a store should not, but some file systems do.
+//   - Any string is a valid room id, including NUL and invalid UTF-8.
+//   - Field values come back byte for byte. A jsonb column will not do: it rounds numbers and
+//     rejects lone surrogates.
+//   - A call whose context is done fails with the context's error and changes nothing.
+//   - A load during a save sees either the old snapshot or the new one.
+//
+// The suite does not restart the store, so durability is left to the store's own tests. Nor does it
+// check whether a store conflates ids that differ only in case. A store should not, but some file
+// systems do.
 package storetest
 
 import (
@@ -28,9 +29,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Run runs the suite as subtests of t. open is called once in each of them, for
-// a store without rooms that it closes by t.Cleanup. If the store is a
-// [room.Lister], that side of it is tested too.
+// Run runs the suite as subtests of t. Each subtest calls open once; it must return an empty store
+// and close it with t.Cleanup. If the store is a [room.Lister], listing is tested too.
 func Run(t *testing.T, open func(t *testing.T) room.Storage) {
 	for _, test := range []struct {
 		name string
@@ -79,7 +79,7 @@ func load(t *testing.T, store room.Storage, id string) *room.Snapshot {
 	return s
 }
 
-// wantLoaded fails the test unless the room means what was saved.
+// wantLoaded fails the test unless the loaded room has the same content as saved.
 func wantLoaded(t *testing.T, store room.Storage, id string, saved *room.Snapshot) {
 	t.Helper()
 	if difference := compare(load(t, store, id), saved); difference != "" {

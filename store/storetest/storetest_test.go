@@ -17,8 +17,7 @@ import (
 	"github.com/weftsync/weft/store/storetest"
 )
 
-// pages is a store as one on a database would be: it keeps the
-// text of each page by its number.
+// pages mimics a database-backed store: it keeps each page's text by page number.
 type pages struct {
 	mu    sync.Mutex
 	rooms map[string]*pagedRoom
@@ -39,8 +38,8 @@ func (p *pages) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	if r == nil {
 		return nil, nil
 	}
-	// The members of the pages one after the other: said again, "state" goes
-	// on where it ended, and the keys come back to the pages they were in.
+	// Concatenate the members of all pages. A repeated "state" continues the previous one, and keys
+	// return to their original pages.
 	text := strconv.AppendInt([]byte(`{"timestamp":`), r.timestamp, 10)
 	for _, page := range r.pages {
 		text = append(append(text, ','), page[1:len(page)-1]...)
@@ -52,7 +51,7 @@ func (p *pages) Save(ctx context.Context, id string, s *room.Snapshot) error {
 	return p.save(ctx, id, &pagedRoom{}, s)
 }
 
-// merge leaves the pages that the room had and has no more.
+// merge leaves stale pages in place.
 func (p *pages) merge(ctx context.Context, id string, s *room.Snapshot) error {
 	p.mu.Lock()
 	old := p.rooms[id]
@@ -87,12 +86,12 @@ func TestSuite(t *testing.T) {
 	storetest.Run(t, func(*testing.T) room.Storage { return new(pages) })
 }
 
-// broken is a store with a fault, and each fault the subtest that must find it.
+// broken is a store with a fault. Each fault has a subtest that must detect it.
 type broken struct {
 	pages
 	fault string
-	loads chan struct{} // one for each that ends while someone waits
-	alone bool          // the one who loads is gone
+	loads chan struct{} // signaled by each load that ends while awaitLoads waits
+	alone bool          // the loader has stopped
 }
 
 // awaitLoads returns when a load has begun and ended, or it is clear that none

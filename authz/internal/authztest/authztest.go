@@ -1,4 +1,4 @@
-// Package authztest has what the tests of the authorizers have in common.
+// Package authztest provides helpers for testing authorizers.
 package authztest
 
 import (
@@ -30,7 +30,7 @@ func Refused(t *testing.T, err error, secrets ...string) string {
 	return d.Reason
 }
 
-// Failed checks that err is an error that is no refusal and quotes no secret.
+// Failed checks that err is an error other than a refusal and quotes no secret.
 func Failed(t *testing.T, err error, secrets ...string) {
 	t.Helper()
 	var d *authz.Denied
@@ -54,7 +54,7 @@ func QuotesNone(t *testing.T, err error, secrets ...string) {
 	}
 }
 
-// ExpectKind checks that err is a refusal of a kind.
+// ExpectKind checks that err is a refusal of the given kind.
 func ExpectKind(t *testing.T, what string, err error, want authz.Kind) {
 	t.Helper()
 	var denied *authz.Denied
@@ -63,7 +63,7 @@ func ExpectKind(t *testing.T, what string, err error, want authz.Kind) {
 	}
 }
 
-// Must is for what cannot fail.
+// Must returns v, or panics if err is not nil.
 func Must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -71,18 +71,18 @@ func Must[T any](v T, err error) T {
 	return v
 }
 
-// Authorize asks about the client c1.
+// Authorize authorizes client c1.
 func Authorize(a authz.Authorizer, roomID, token string) (room.Grant, error) {
 	return a.Authorize(context.Background(), authz.Info{RoomID: roomID, ClientID: "c1", Token: token})
 }
 
-// RoundTrip answers requests.
+// RoundTrip adapts a function to an http.RoundTripper.
 type RoundTrip func(*http.Request) (*http.Response, error)
 
 // RoundTrip calls f.
 func (f RoundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// Answer is one.
+// Answer returns a response with the given status and body.
 func Answer(status int, body string) *http.Response {
 	return &http.Response{StatusCode: status, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
 }

@@ -1,5 +1,5 @@
-// Package call asks other programs by HTTP, in a way that keeps secrets out of errors, and reads
-// their answers. It is what the authorizers have in common.
+// Package call makes HTTP requests for the authorizers and parses the responses, keeping secrets
+// out of errors.
 package call
 
 import (
@@ -14,20 +14,20 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Errors of [Do], besides those of the connection.
+// Errors returned by [Do], in addition to connection errors.
 var (
 	ErrTooLarge = errors.New("answer is too large")
 	ErrBroken   = errors.New("connection broke, or the answer is not HTTP")
 )
 
-// Endpoint is a URL that is called and must not be printed: it may hold
-// credentials in its user information, its path or its query.
+// Endpoint is a URL to call. It must not be printed: its user information, path or query may
+// contain credentials.
 type Endpoint struct {
 	Raw   string
 	Place string // scheme and host, for messages
 }
 
-// ParseEndpoint reads a URL that is set in a field of a config.
+// ParseEndpoint parses the URL in the named config field.
 func ParseEndpoint(field, raw string) (Endpoint, error) {
 	u, err := url.Parse(raw)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
@@ -36,8 +36,8 @@ func ParseEndpoint(field, raw string) (Endpoint, error) {
 	return Endpoint{Raw: raw, Place: u.Scheme + "://" + u.Host}, nil
 }
 
-// NewClient returns a client that follows no redirect: what is sent is meant
-// for one address. conns is how many idle connections are kept.
+// NewClient returns a client that does not follow redirects, because each request is meant for one
+// address only. It keeps up to conns idle connections.
 func NewClient(transport http.RoundTripper, conns int) *http.Client {
 	if transport == nil {
 		if t, ok := http.DefaultTransport.(*http.Transport); ok {
@@ -53,8 +53,8 @@ func NewClient(transport http.RoundTripper, conns int) *http.Client {
 	}
 }
 
-// Do sends req and returns the answer's status and body, which has at most
-// limit bytes. Its errors quote neither the URL nor anything of the answer.
+// Do sends req and returns the response's status and body, which may be at most limit bytes. Its
+// errors quote neither the URL nor the response.
 func Do(client *http.Client, req *http.Request, limit int64) (status int, body []byte, err error) {
 	resp, err := client.Do(req)
 	if err != nil {
@@ -71,9 +71,8 @@ func Do(client *http.Client, req *http.Request, limit int64) (status int, body [
 	return resp.StatusCode, body, nil
 }
 
-// plainError keeps of a transport's error what is known to be harmless. The
-// rest may quote the URL (as *url.Error does) or what the other side sent back,
-// which can be the very request.
+// plainError reduces a transport error to the parts known to be safe. The rest may quote the URL
+// (as *url.Error does) or the peer's response, which may echo the request.
 func plainError(err error) error {
 	var op *net.OpError
 	var cert *tls.CertificateVerificationError

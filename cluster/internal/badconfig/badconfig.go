@@ -1,4 +1,5 @@
-// Package badconfig makes the errors about fields of cluster.Config, for all packages that these fields reach.
+// Package badconfig builds errors about fields of cluster.Config for the packages that use those
+// fields.
 package badconfig
 
 import (
@@ -7,12 +8,12 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Field is an error about a field. The problem follows its name, as in "is negative".
+// Field returns an error about a field. The problem follows the field's name, as in "is negative".
 func Field(field, problem string, args ...any) *room.ConfigError {
 	return &room.ConfigError{Field: "cluster.Config." + field, Problem: fmt.Errorf(problem, args...)}
 }
 
-// ForNow is one about a value that may be right later.
+// ForNow is like Field, for a value that may work later.
 func ForNow(field, problem string, args ...any) *room.ConfigError {
 	err := Field(field, problem, args...)
 	err.Temporary = true

@@ -7,9 +7,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Ids and presence may have bytes that are not UTF-8, and presence must come
-// back as it was, so sessions are kept as texts with their lengths before them
-// and not as JSON.
+// Sessions are stored as length-prefixed strings rather than JSON, because ids and presence may
+// contain invalid UTF-8 and presence must round-trip unchanged.
 
 func appendText[T ~string | ~[]byte](b []byte, s T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
@@ -37,10 +36,10 @@ func encodeSession(x *room.SessionState, home string) []byte {
 	return appendText(b, home)
 }
 
-// keysFollow stands where a session's presence would say whether there is any. Few have keys.
+// keysFollow marks a list of keys, in the position of the presence flag. Few sessions have keys.
 const keysFollow = 2
 
-// decodeSession reads what encodeSession wrote; ok is false if it did not.
+// decodeSession reverses encodeSession; ok is false if text is malformed.
 func decodeSession(id string, text []byte) (x room.SessionState, home string, ok bool) {
 	r := textReader{rest: text}
 	x.ID = id
@@ -67,7 +66,7 @@ func encodeOrder(sessions []room.SessionState) []byte {
 	return b
 }
 
-// decodeOrder reads what encodeOrder wrote; ok is false if it did not.
+// decodeOrder reverses encodeOrder; ok is false if text is malformed.
 func decodeOrder(text []byte) (ids []string, ok bool) {
 	r := textReader{rest: text}
 	for len(r.rest) > 0 {
@@ -83,14 +82,14 @@ type storedPage struct {
 }
 
 const (
-	// directoryLen is how many pages one field of the checkpoint tells of.
+	// directoryLen is the number of pages that one field of the checkpoint describes.
 	directoryLen = 64
-	// maxParts is more than the largest page has.
+	// maxParts exceeds the number of parts in the largest page.
 	maxParts = 1 << 17
 )
 
-// encodeDirectory encodes up to directoryLen pages: those that follow each other
-// and are alike, as all that one save has written are, together.
+// encodeDirectory run-length encodes up to directoryLen pages. Pages written by the same save tend
+// to form runs.
 func encodeDirectory(pages []storedPage) (b []byte) {
 	for len(pages) > 0 {
 		n := 1
@@ -105,8 +104,7 @@ func encodeDirectory(pages []storedPage) (b []byte) {
 	return b
 }
 
-// decodeDirectory reads what encodeDirectory wrote of n pages; ok is false if it
-// did not.
+// decodeDirectory reverses encodeDirectory for n pages; ok is false if text is malformed.
 func decodeDirectory(text string, n int) (pages []storedPage, ok bool) {
 	r := textReader{rest: []byte(text)}
 	for len(r.rest) > 0 {
@@ -129,7 +127,7 @@ func encodeForgotten(list []room.Forgotten) (b []byte) {
 	return b
 }
 
-// decodeForgotten reads what encodeForgotten wrote; ok is false if it did not.
+// decodeForgotten reverses encodeForgotten; ok is false if text is malformed.
 func decodeForgotten(text []byte) (list []room.Forgotten, ok bool) {
 	ok = eachPair(text, func(after, before int64) { list = append(list, room.Forgotten{After: after, Before: before}) })
 	return list, ok
@@ -142,7 +140,7 @@ func encodeWritten(list []room.Written) (b []byte) {
 	return b
 }
 
-// decodeWritten reads what encodeWritten wrote; ok is false if it did not.
+// decodeWritten reverses encodeWritten; ok is false if text is malformed.
 func decodeWritten(text []byte) (list []room.Written, ok bool) {
 	ok = eachPair(text, func(upto, before int64) { list = append(list, room.Written{Upto: upto, Before: before}) })
 	return list, ok
@@ -152,7 +150,7 @@ func appendPair(b []byte, lesser, greater int64) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(lesser)), uint64(greater))
 }
 
-// eachPair reads what appendPair wrote; it reports false if that is not so.
+// eachPair reads the pairs that appendPair wrote. It returns false if text is malformed.
 func eachPair(text []byte, each func(lesser, greater int64)) bool {
 	for len(text) > 0 {
 		lesser, n := binary.Uvarint(text)
@@ -166,7 +164,7 @@ func eachPair(text []byte, each func(lesser, greater int64)) bool {
 	return true
 }
 
-// textReader reads until something is wrong, and then nothing.
+// textReader returns zero values after its first error.
 type textReader struct {
 	rest []byte
 	bad  bool

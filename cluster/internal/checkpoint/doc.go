@@ -1,6 +1,7 @@
-// Package checkpoint keeps the rooms of a cluster in Redis: each as a document in pages, of which a save writes those that
-// have changed, with its sessions. See [Store].
+// Package checkpoint stores a cluster's rooms in Redis, each as a paged document and its sessions.
+// A save writes only the pages that changed. See [Store].
 //
-// All that the owner of a partition writes, here and in package cluster, goes through a [Fence]: it is refused if another node owns the partition
-// by now, and if Redis has forgotten what the owner wrote before.
+// Every write by a partition's owner, here and in package cluster, goes through a [Fence]. The
+// write is refused if another node now owns the partition, or if Redis has lost the owner's earlier
+// writes.
 package checkpoint

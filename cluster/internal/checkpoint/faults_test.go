@@ -47,13 +47,13 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 			c, last = x.load(name)
 			s.State = room.RestoreState(c.Snapshot, c.Sessions, room.Limits{})
 		}
-		// A single page changes, so the rest is not written under the same name.
+		// Only one page changes, so the others are not rewritten under the same name.
 		s.patch(`{"key3/Shape":{"x":-1}}`)
 		x.save(name, s.checkpoint(), last)
 		x.want(name, s.checkpoint())
 	}
 
-	// The first save of a room: there is none until it is complete.
+	// A room does not exist until its first save is complete.
 	s := newRoomState(x)
 	s.fill(0, 20_000, text)
 	x.spy.set(func(what string, _ redis.Cmder, call func() error) error {
@@ -73,7 +73,7 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 	x.want("first", s.checkpoint())
 }
 
-// Saves that fail again and again do not fill Redis.
+// Repeatedly failing saves do not fill Redis.
 func testStoreFailingSaves(x *storeTest) {
 	for name, first := range map[string]bool{"first": true, "next": false} {
 		s := newRoomState(x)
@@ -148,7 +148,7 @@ func testStoreUnknownOutcome(x *storeTest) {
 	x.want("twice", s.checkpoint())
 }
 
-// Calls of saves that were given up reach Redis after those that followed.
+// Calls from abandoned saves reach Redis after later saves.
 func testStoreLateCalls(x *storeTest) {
 	s := newRoomState(x)
 	text := `"` + strings.Repeat("long ", 20) + `"`
@@ -166,7 +166,7 @@ func testStoreLateCalls(x *storeTest) {
 			if calls++; calls <= round {
 				return call()
 			}
-			return errCut // it is on its way
+			return errCut // the call is still in flight
 		})
 		if _, err := x.store.Save(x.ctx, x.fence, "r", s.checkpoint(), last); !errors.Is(err, errCut) {
 			x.Fatal(err)
@@ -183,7 +183,7 @@ func testStoreLateCalls(x *storeTest) {
 		x.want("r", s.checkpoint())
 	}
 
-	// In the midst of another save.
+	// In the middle of another save.
 	s.fill(0, 10_000, `"late"`)
 	var whole []any
 	x.spy.set(func(what string, cmd redis.Cmder, call func() error) error {
@@ -214,7 +214,7 @@ func testStoreLateCalls(x *storeTest) {
 	x.want("r", s.checkpoint())
 }
 
-// A replica takes over that had not got the last saves.
+// A replica that missed the last saves is promoted.
 func testStoreLostTail(x *storeTest) {
 	s := newRoomState(x)
 	s.fill(0, 2000, "1")
@@ -257,7 +257,7 @@ func testStoreFullRedis(x *storeTest) {
 		x.Fatal(err)
 	}
 	defer x.db.ConfigSet(x.ctx, "maxmemory", "0")
-	// What an owner writes lets the log be trimmed: it is not refused, and not in the middle either.
+	// An owner's writes allow the log to be trimmed, so they are never refused, even midway.
 	if err := x.db.Set(x.ctx, x.key("other"), "x", 0).Err(); err == nil {
 		x.Error("it is not full")
 	}

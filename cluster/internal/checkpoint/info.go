@@ -9,8 +9,9 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// encodeInfo is what a checkpoint says of its room for those who do not load it: the number of components, bytes,
-// when the document was changed last, and the number of sessions; nothing if the room does not exist for a backend.
+// encodeInfo summarizes a room for readers that do not load its checkpoint: component count, size
+// in bytes, time of the last change, and session count. It returns "" if the room does not exist
+// from a backend's point of view.
 func encodeInfo(s *room.Snapshot, sessions []room.SessionState) string {
 	info, exists := room.StoredInfo(s, sessions)
 	if !exists {
@@ -36,8 +37,8 @@ func decodeInfo(text string) (info room.Info, ok bool) {
 	return info, true
 }
 
-// Infos says what the checkpoints of rooms say of them, by id, given the rooms with their partitions. It
-// leaves out those that do not exist.
+// Infos returns the summaries from the rooms' checkpoints, by room id. rooms maps ids to
+// partitions. Rooms that do not exist are omitted.
 func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]room.Info, error) {
 	pipe := r.client.Pipeline()
 	cmds := map[string]*redis.SliceCmd{}

@@ -25,24 +25,22 @@ var loadLua string
 var loadScript = redis.NewScript(loadLua)
 
 const (
-	// fewFields is how many fields are read together with what they belong to.
+	// fewFields is the most page fields that are read in the same call as the metadata.
 	fewFields = callBytes / partBytes
-	// loadAttempts bounds how often a load begins anew because the checkpoint
-	// was replaced meanwhile.
+	// loadAttempts limits how often a load restarts because the checkpoint was replaced.
 	loadAttempts = 10
-	// maxTimestamp is the last whole number that JavaScript counts without a gap.
+	// maxTimestamp is JavaScript's largest safe integer.
 	maxTimestamp = 1<<53 - 1
 )
 
 var errReplaced = errors.New("its checkpoint in Redis keeps changing while it is read")
 
-// Load reads a room's checkpoint, and what Save needs to write only what has
-// changed since. All three results are nil if there is none. What cannot be
-// understood is an error that wraps [room.ErrBadSnapshot], and stays as it is; trouble
-// with Redis is an error that does not.
+// Load reads a room's checkpoint, and the state that Save needs to write only later changes. All
+// three results are nil if there is no checkpoint. A checkpoint that cannot be decoded is left in
+// place, and the error wraps [room.ErrBadSnapshot]; Redis failures do not wrap it.
 //
-// Load may be called by anybody and tells nobody. What it returns may be old as
-// soon as another node owns the partition; so claim it first.
+// Any node may call Load, and it has no side effects. The result may be stale if another node owns
+// the partition, so claim the partition first.
 func (r *Store) Load(ctx context.Context, partition int, roomID string) (*Checkpoint, *Stored, error) {
 	err := errReplaced
 	missing := ""
@@ -78,7 +76,7 @@ func (r *Store) Load(ctx context.Context, partition int, roomID string) (*Checkp
 	return nil, nil, fmt.Errorf("room %q cannot be loaded: %w", roomID, err)
 }
 
-// turn waits until there is space in a channel that bounds something.
+// turn acquires a slot in the semaphore bound.
 func turn(ctx context.Context, bound chan struct{}) (release func(), err error) {
 	select {
 	case bound <- struct{}{}:
@@ -90,13 +88,13 @@ func turn(ctx context.Context, bound chan struct{}) (release func(), err error) 
 
 func bad(reason string) error { return fmt.Errorf("%w: %s", room.ErrBadSnapshot, reason) }
 
-// loading is what Redis had of a room at one moment.
+// loading is a room's data in Redis at one moment.
 type loading struct {
 	client         redis.UniversalClient
 	large          chan struct{}
 	key            string // of the pages
 	meta, sessions map[string]string
-	few            map[string]string // all pages, if they are few
+	few            map[string]string // all pages, if there are few
 }
 
 // read returns nil if there is no such room.
@@ -136,8 +134,9 @@ func (r *Store) read(ctx context.Context, partition int, roomID string) (*loadin
 	return l, nil
 }
 
-// readApart reads key by key. While a slot of a Redis Cluster moves, no script can run of whose keys some do not exist: a
-// room without sessions has none for them, and a new one has nothing.
+// readApart reads one key at a time. While a Redis Cluster slot is migrating, a script cannot run
+// unless all its keys exist. A room without sessions has no sessions key, and a new room has no
+// keys at all.
 func (l *loading) readApart(ctx context.Context, meta, sessions string) (*loading, error) {
 	var err error
 	if l.meta, err = l.client.HGetAll(ctx, meta).Result(); err != nil || len(l.meta) == 0 {
@@ -155,8 +154,7 @@ func (l *loading) readApart(ctx context.Context, meta, sessions string) (*loadin
 	return l, nil
 }
 
-// checkpoint reads the pages that are left to be read. The error is errReplaced
-// if one is not there.
+// checkpoint reads the remaining pages. It returns errReplaced if one is missing.
 func (l *loading) checkpoint(ctx context.Context) (*Checkpoint, *Stored, error) {
 	version, err := format.Parse(l.meta["format"])
 	if err != nil {
@@ -245,7 +243,7 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 		}
 		rest = rest[n:]
 		read += n
-		n = max(fewFields, min(2*n, callBytes/max(1, size/read))) // if they are as large as those so far
+		n = max(fewFields, min(2*n, callBytes/max(1, size/read))) // assumes the average size so far
 	}
 	forgotten, ok := decodeForgotten([]byte(l.meta["forgotten"]))
 	if !ok {
@@ -267,7 +265,7 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 	return nil
 }
 
-// withRecord adds what the room remembers beside its document.
+// withRecord adds the state that the room keeps besides its document.
 func (l *loading) withRecord(s *room.Snapshot) (*room.Snapshot, error) {
 	if info, ok := decodeInfo(l.meta["info"]); ok && info.LastChange != nil {
 		s = s.WithChanged(*info.LastChange)
@@ -296,7 +294,7 @@ func pagesOf(meta map[string]string) ([]storedPage, error) {
 	return pages, nil
 }
 
-// texts returns the texts of fields.
+// texts returns the values of fields.
 func (l *loading) texts(ctx context.Context, fields []string) ([]string, error) {
 	from := l.few
 	if len(from) == 0 {

@@ -40,7 +40,7 @@ func testStoreLoadDuringSave(x *storeTest) {
 		x.Errorf("it has %s, want %s", c.Applied, want.Applied)
 	}
 
-	// Without an end.
+	// The checkpoint keeps being replaced.
 	x.spy.set(func(what string, _ redis.Cmder, call func() error) error {
 		if what == "hmget" {
 			s.fill(0, 5000, "3")
@@ -53,13 +53,13 @@ func testStoreLoadDuringSave(x *storeTest) {
 	}
 }
 
-// What is read is always of one moment.
+// A load always returns a consistent checkpoint.
 func testStoreLoadsAndSavesAtOnce(x *storeTest) {
 	const saves = 20
 	state := func(i int) string { return fmt.Sprintf(`%d,"z":"%s"`, i, strings.Repeat("z", 200)) }
 	s := newRoomState(x)
 	save := func(last *Stored, i int) *Stored {
-		s.fill(0, 6000, state(i)) // by two patches
+		s.fill(0, 6000, state(i)) // in two patches
 		s.receive("writer", fmt.Sprintf(`{"type":"patch","ephemeralPatches":[{"at":{"_exists":true,"n":%d}}]}`, s.Document().Timestamp()))
 		return x.save("r", s.checkpoint(), last)
 	}
@@ -101,8 +101,7 @@ func testStoreLoadsAndSavesAtOnce(x *storeTest) {
 	x.want("r", s.checkpoint())
 }
 
-// A key that has nothing to be written takes a place in its page all the same,
-// but not in Redis.
+// A key with nothing to write still takes a slot in its page in memory, but not in Redis.
 func testStoreMovedPages(x *storeTest) {
 	var state []string
 	for i := range 600 {
@@ -116,7 +115,7 @@ func testStoreMovedPages(x *storeTest) {
 	c, last := x.load("r")
 	s := newRoomState(x)
 	s.State = room.RestoreState(c.Snapshot, nil, room.Limits{})
-	for i := range 600 { // whichever has moved
+	for i := range 600 { // covers whichever key has moved
 		s.patch(fmt.Sprintf(`{"k%d":{"x":2}}`, i))
 		last = x.save("r", s.checkpoint(), last)
 		if i%50 == 0 || i == 599 {
@@ -188,7 +187,7 @@ func testStoreBadData(x *storeTest) {
 		if strings.HasPrefix(name, "a text for") {
 			continue
 		}
-		// Who has the room in memory goes on.
+		// An owner that has the room in memory can still save it.
 		if _, err := x.store.Save(x.ctx, x.fence, id, good, last); err != nil {
 			x.Errorf("%s: %v", name, err)
 		}

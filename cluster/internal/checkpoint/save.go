@@ -33,40 +33,38 @@ var (
 	fieldsScript = redis.NewScript(fieldsLua)
 )
 
-// Scripts are the scripts that a [Store] runs, by their names.
+// Scripts returns the scripts that a [Store] runs, by name.
 func Scripts() map[string]*redis.Script {
 	return map[string]*redis.Script{"save": saveScript, "fields": fieldsScript, "load": loadScript}
 }
 
 const (
-	// callBytes is about how much one call to Redis reads or writes of a document.
+	// callBytes is roughly how much of a document one Redis call reads or writes.
 	callBytes = 256 << 10
-	// partBytes bounds what one field has of a page.
+	// partBytes limits how much of a page one field holds.
 	partBytes = 16 << 10
 	// goneAtOnce is how many fields one call removes.
 	goneAtOnce = 1000
-	// saveAttempts bounds how often a save begins anew because Redis has
-	// another checkpoint than it followed. One more is usually enough.
+	// saveAttempts limits how often a save restarts because Redis has a different checkpoint than
+	// expected. One retry is usually enough.
 	saveAttempts = 4
 )
 
-// otherCheckpoint: Redis has not the checkpoint that the save was to follow.
+// otherCheckpoint means that Redis does not have the checkpoint that the save is based on.
 type otherCheckpoint struct{ id string }
 
 func (otherCheckpoint) Error() string {
 	return "its checkpoint in Redis keeps changing; is the room saved twice at once?"
 }
 
-// Save replaces a room's checkpoint. What last has is not written again: it is
-// what the last Save of the room returned, or the Load from whose checkpoint the
-// room's state was restored, or nil if neither is known. If Redis turns out to
-// have something else, everything is written. A room must not be saved twice at
-// once.
+// Save replaces a room's checkpoint, writing only the changes since last. last is the result of the
+// room's previous Save, or of the Load that restored the room, or nil if neither is known. If Redis
+// turns out to have a different checkpoint, Save writes everything. Saves of one room must not run
+// concurrently.
 //
-// The error is [ErrFenced] if the partition has another owner, and [ErrForgotten] if
-// Redis does not have what its owner wrote before. After any other
-// error the old checkpoint is whole and in its place or the new one is. Whatever
-// the error, Save may be called again, with the same last or with nil.
+// The error is [ErrFenced] if the partition has another owner, and [ErrForgotten] if Redis has lost
+// the owner's earlier writes. After any other error, either the old or the new checkpoint is in
+// place and intact. Save can be retried after any error, with the same last or with nil.
 func (r *Store) Save(ctx context.Context, f Fence, roomID string, c *Checkpoint, last *Stored) (*Stored, error) {
 	var err error
 	for range saveAttempts {
@@ -137,14 +135,14 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 		}
 	}
 	meta = append(meta, "pages", len(next.pages))
-	if forgotten := snapshot.Forgotten(); len(forgotten) > 0 { // once there is something, there always is
+	if forgotten := snapshot.Forgotten(); len(forgotten) > 0 { // never becomes empty again
 		meta = append(meta, "forgotten", encodeForgotten(forgotten))
 	}
 	if written := snapshot.Written(); len(written) > 0 {
 		meta = append(meta, "written", encodeWritten(written))
 	}
 
-	if record := snapshot.Record(); record != nil { // once there is one, there always is
+	if record := snapshot.Record(); record != nil { // never becomes nil again
 		meta = append(meta, "record", []byte(record))
 	}
 	meta = append(meta, "info", encodeInfo(snapshot, c.Sessions))
@@ -165,7 +163,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 		}
 	}
 	live := len(c.Sessions)
-	if snapshot.Untold() { // somebody must load the room again
+	if snapshot.Untold() { // the room must be loaded again
 		live++
 	}
 	goneNow := gone[:min(goneAtOnce, len(gone))]
@@ -173,7 +171,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 	if err != nil {
 		return nil, err
 	}
-	// It is saved. What cannot be removed now is removed after the next save.
+	// The save is complete. Fields that cannot be removed now are removed after the next save.
 	w.written = next.fields
 	w.remove(ctx, gone[len(goneNow):])
 	if kept-len(gone)+len(goneNow) > next.fields {
@@ -182,7 +180,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 	return next, nil
 }
 
-// isNothing reports whether there is nothing to keep of a room, as of one that somebody has only looked at.
+// isNothing reports whether the room has nothing to store, for example because it was only viewed.
 func (c *Checkpoint) isNothing() bool {
 	s := c.Snapshot
 	return len(c.Sessions) == 0 && (s == nil || s.Timestamp() == 0 && s.Len() == 0 && !s.Untold() &&
@@ -191,7 +189,7 @@ func (c *Checkpoint) isNothing() bool {
 
 // nothing removes the checkpoint that Redis has.
 func (w *writing) nothing(ctx context.Context) (*Stored, error) {
-	w.format = format.Oldest // of which there is no set
+	w.format = format.Oldest // the oldest version has no set
 	left, err := w.call(ctx, "whole", 0, nil, nil, nil, nil, nil)
 	if err != nil {
 		return nil, err
@@ -202,8 +200,8 @@ func (w *writing) nothing(ctx context.Context) (*Stored, error) {
 	return &Stored{}, nil
 }
 
-// changedPages says which of the pages that last has must be written again; nil
-// if all must and last does not tell.
+// changedPages returns the pages of last that must be rewritten. It returns nil if last is unusable
+// and all pages must be written.
 func changedPages(s *room.Snapshot, last *Stored) map[int]bool {
 	if last.pages == nil || s.Timestamp() < last.timestamp {
 		return nil
@@ -222,8 +220,8 @@ func changedPages(s *room.Snapshot, last *Stored) map[int]bool {
 	return changed
 }
 
-// encodeSessions notes the sessions in s and returns, as fields and values,
-// those that last has not.
+// encodeSessions records the sessions in s and returns the ones that are new or changed since last,
+// as fields and values.
 func (s *Stored) encodeSessions(c *Checkpoint, last *Stored) ([]any, error) {
 	var list []any
 	s.sessions = make(map[string]uint64, len(c.Sessions))
@@ -241,7 +239,7 @@ func (s *Stored) encodeSessions(c *Checkpoint, last *Stored) ([]any, error) {
 	return list, nil
 }
 
-// writing is what the calls of one attempt to save have in common.
+// writing is the state shared by the calls of one save attempt.
 type writing struct {
 	redis      *Store
 	fence      Fence
@@ -249,15 +247,14 @@ type writing struct {
 	before, id string
 	format     int
 
-	had     int   // fields that are in Redis already, as far as one knows
+	had     int   // fields believed to be in Redis already
 	written int   // fields
-	parts   []any // fields and values that wait for the next call
+	parts   []any // fields and values queued for the next call
 	size    int
 	swept   bool
 }
 
-// page adds a page, for which others may be written ahead, and returns in how many
-// parts.
+// page queues a page and returns its number of parts. It may write queued parts ahead.
 func (w *writing) page(ctx context.Context, page int, p room.Page) (parts int, err error) {
 	for text := range slices.Chunk(p.AppendJSON(nil), partBytes) {
 		if len(w.parts) > 0 && w.size+len(text) > callBytes {
@@ -272,9 +269,8 @@ func (w *writing) page(ctx context.Context, page int, p room.Page) (parts int, e
 	return parts, nil
 }
 
-// ahead writes what waits. If Redis then has more than it should, saves have failed
-// before this one, and what they wrote must go first, or saves that go on failing
-// would fill Redis.
+// ahead writes the queued parts. If Redis then has more fields than expected, earlier saves have
+// failed. Their leftovers are removed first, or repeated failures would fill Redis.
 func (w *writing) ahead(ctx context.Context) error {
 	kept, err := w.call(ctx, "ahead", 0, w.parts)
 	if err != nil {
@@ -288,7 +284,7 @@ func (w *writing) ahead(ctx context.Context) error {
 	return nil
 }
 
-// call runs the script, see there, and returns how many fields the pages have then.
+// call runs save.lua and returns the resulting number of page fields.
 func (w *writing) call(ctx context.Context, kind string, sessions int, lists ...[]any) (kept int, err error) {
 	r, n := w.redis, w.fence.Partition
 	keys := []string{
@@ -320,7 +316,7 @@ func (w *writing) call(ctx context.Context, kind string, sessions int, lists ...
 	return 0, errors.New("the script replied with something else")
 }
 
-// remove removes fields of pages, as far as that succeeds.
+// remove deletes page fields, best effort.
 func (w *writing) remove(ctx context.Context, fields []any) {
 	for some := range slices.Chunk(fields, goneAtOnce) {
 		if _, err := w.call(ctx, "remove", 0, some); err != nil {
@@ -329,8 +325,8 @@ func (w *writing) remove(ctx context.Context, fields []any) {
 	}
 }
 
-// sweep removes the fields of pages that are neither of the checkpoint that Redis
-// has nor of this save, as far as that succeeds.
+// sweep deletes, best effort, the page fields that belong neither to the checkpoint in Redis nor to
+// this save.
 func (w *writing) sweep(ctx context.Context) {
 	w.swept = true
 	r, n := w.redis, w.fence.Partition
@@ -377,7 +373,7 @@ func partField(page int, version string, part int) string {
 	return field
 }
 
-// partFields are the names of all parts of a page.
+// partFields yields the field names of a page's parts.
 func partFields(page int, p storedPage) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for part := range p.parts {
@@ -388,7 +384,7 @@ func partFields(page int, p storedPage) iter.Seq[string] {
 	}
 }
 
-// directories are the pages, as many together as one field tells of.
+// directories yields the pages in groups, one for each directory field.
 func directories(pages []storedPage) iter.Seq2[int, []storedPage] {
 	return func(yield func(int, []storedPage) bool) {
 		i := 0

@@ -16,7 +16,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// roomState is a room that goes on, one applied entry after the other.
+// roomState is a room that advances one applied entry at a time.
 type roomState struct {
 	t testing.TB
 	*room.State
@@ -50,7 +50,7 @@ func (s *roomState) receive(id, text string) {
 	s.Apply(room.Event{Kind: room.Received, Session: id, Message: m})
 }
 
-// patch changes the document in the name of the session "writer".
+// patch changes the document as the session "writer".
 func (s *roomState) patch(patch string) {
 	s.t.Helper()
 	if _, _, ok := s.Session("writer"); !ok {
@@ -59,7 +59,7 @@ func (s *roomState) patch(patch string) {
 	s.receive("writer", `{"type":"patch","documentPatches":[`+patch+`]}`)
 }
 
-// fill adds keys from..to-1 by patches of some thousand.
+// fill adds keys from..to-1, a few thousand per patch.
 func (s *roomState) fill(from, to int, value string) {
 	s.t.Helper()
 	for keys := range slices.Chunk(intsFrom(from, to), 4000) {
@@ -90,8 +90,8 @@ func (s *roomState) checkpoint() *Checkpoint {
 	}
 }
 
-// Rooms change, are saved with all that can go wrong, change hands, and are
-// always, in Redis, what the last save that took place made of them.
+// Rooms are edited, saved under every kind of fault, and change owners. Redis always holds the
+// result of the last save that took effect.
 func testStoreRandom(x *storeTest) {
 	for seed := range uint64(4) {
 		x.randomRoom(fmt.Sprintf("room %d", seed), rand.New(rand.NewPCG(seed, 7)))
@@ -104,7 +104,7 @@ func testStoreRandom(x *storeTest) {
 func (x *storeTest) randomRoom(id string, dice *rand.Rand) {
 	s := newRoomState(x)
 	var last, older *Stored
-	var possible []*Checkpoint // one of which Redis has; nil: no room
+	var possible []*Checkpoint // Redis has one of these; nil: no room
 	possible = append(possible, nil)
 	value := `"` + strings.Repeat("v", dice.IntN(1500)) + `"`
 	for range 80 {
@@ -120,7 +120,7 @@ func (x *storeTest) randomRoom(id string, dice *rand.Rand) {
 			s.leave(fmt.Sprint("s", dice.IntN(20)))
 		case 5:
 			s.receive(fmt.Sprint("s", dice.IntN(20)), fmt.Sprintf(`{"type":"patch","ephemeralPatches":[{"k%d":{"_exists":%v,"v":%d}}]}`, dice.IntN(3), dice.IntN(3) > 0, dice.IntN(9)))
-		case 6: // a next owner, whose room is that of the checkpoint
+		case 6: // a new owner restores the room from its checkpoint
 			x.claim(x.fence.Epoch+1, fmt.Sprint("n.", dice.IntN(3)))
 			if got := x.oneOf(id, possible); got != nil {
 				var c *Checkpoint
@@ -166,8 +166,8 @@ func (x *storeTest) randomRoom(id string, dice *rand.Rand) {
 	x.want(id, s.checkpoint())
 }
 
-// oneOf wants a room to be as one of the checkpoints has it, which it returns;
-// nil stands for no room.
+// oneOf checks that a room matches one of the checkpoints, and returns the match. nil stands for no
+// room.
 func (x *storeTest) oneOf(id string, possible []*Checkpoint) *Checkpoint {
 	x.Helper()
 	got, _, err := x.store.Load(x.ctx, x.fence.Partition, id)

@@ -19,8 +19,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// TestRedisStore tries Store. All of it uses one Redis, in which each
-// test has a prefix of its own.
+// TestStore runs all its subtests against one Redis, each under its own prefix.
 func TestStore(t *testing.T) {
 	t.Parallel()
 	server := clustertest.StartForgetfulRedis(t)
@@ -71,7 +70,7 @@ func newStoreTest(t *testing.T, server *clustertest.ForgetfulRedis, prefix strin
 	return x
 }
 
-// claim makes somebody the owner of the partition, in Redis, too.
+// claim sets the partition's owner, in the fence and in Redis.
 func (x *storeTest) claim(epoch uint64, owner string) {
 	x.fence.Epoch, x.fence.Owner, x.fence.Chain = epoch, owner, &Chain{}
 	x.db.HSet(x.ctx, x.key("own"), "epoch", epoch, "owner", owner, "released", 0, "link", 0)
@@ -83,8 +82,8 @@ type spy struct {
 	calls   int
 	bytes   int
 	largest int // call, in bytes
-	// around, if set, takes the place of the call. what is "ahead", "changes"
-	// or "whole" if it is of a save, and otherwise the command's name.
+	// around, if set, replaces the call. what is "ahead", "changes" or "whole" for a save, and
+	// otherwise the command's name.
 	around func(what string, cmd redis.Cmder, call func() error) error
 }
 
@@ -124,14 +123,14 @@ func (s *spy) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	}
 }
 
-// set puts f around all calls from now on.
+// set wraps all later calls in f.
 func (s *spy) set(f func(what string, cmd redis.Cmder, call func() error) error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.around = f
 }
 
-// sent is what f sends: calls, bytes, and the bytes of the largest call.
+// sent measures what f sends: calls, bytes, and the size of the largest call.
 func (s *spy) sent(f func()) (calls, bytes, largest int) {
 	s.mu.Lock()
 	s.calls, s.bytes, s.largest = 0, 0, 0
@@ -151,7 +150,7 @@ func (x *storeTest) save(id string, c *Checkpoint, last *Stored) *Stored {
 	return s
 }
 
-// load is of a room that must be there.
+// load loads a room that must exist.
 func (x *storeTest) load(id string) (*Checkpoint, *Stored) {
 	x.Helper()
 	c, s, err := x.store.Load(x.ctx, x.fence.Partition, id)
@@ -164,7 +163,8 @@ func (x *storeTest) load(id string) (*Checkpoint, *Stored) {
 	return c, s
 }
 
-// want wants a room to be as a checkpoint has it, with no page too many; and nothing of one of which there is nothing to keep.
+// want checks that a room matches a checkpoint and has no extra pages. An empty room must leave
+// nothing in Redis.
 func (x *storeTest) want(id string, want *Checkpoint) {
 	x.Helper()
 	if want.isNothing() {
@@ -217,8 +217,8 @@ func (x *storeTest) wantCheckpoint(id string, want *Checkpoint) {
 	}
 }
 
-// documents are two documents as texts, and whether they are the same but for the order of fields, which a tombstone's
-// timestamps do not keep.
+// documents encodes two documents and reports whether they are equal apart from field order, which
+// a tombstone's timestamps do not preserve.
 func documents(t testing.TB, a, b *room.Snapshot) (textA, textB []byte, same bool) {
 	t.Helper()
 	text := func(s *room.Snapshot) []byte {
@@ -232,7 +232,7 @@ func documents(t testing.TB, a, b *room.Snapshot) (textA, textB []byte, same boo
 		return text
 	}
 	textA, textB = text(a), text(b)
-	if bytes.Equal(textA, textB) { // nearly always, and reading large ones takes long
+	if bytes.Equal(textA, textB) { // the usual case; parsing large documents is slow
 		return textA, textB, true
 	}
 	var values [2]any
@@ -248,7 +248,7 @@ func (x *storeTest) key(name string) string {
 	return PartitionKey(x.prefix, x.fence.Partition, name)
 }
 
-// fieldsKept is in how many fields there are pages.
+// fieldsKept returns the number of page fields.
 func (x *storeTest) fieldsKept(id string) int64 {
 	x.Helper()
 	n, err := x.db.HLen(x.ctx, x.key("d:"+id)).Result()
@@ -296,10 +296,10 @@ func testStoreRoundTrip(x *storeTest) {
 		x.Fatalf("the checkpoint is not what this test needs: %+v", c.Sessions)
 	}
 	stored := x.save("r", c, nil)
-	delete(c.EdgeOf, "s9") // empty is none
+	delete(c.EdgeOf, "s9") // an empty edge is not stored
 	x.want("r", c)
 
-	// The order alone.
+	// Only the order changes.
 	slices.Reverse(c.Sessions)
 	stored = x.save("r", c, stored)
 	x.want("r", c)
@@ -351,7 +351,7 @@ func testStoreWritesWhatChanged(x *storeTest) {
 	for i := range 200 {
 		s.join(fmt.Sprintf("session%03d", i), "client"+strconv.Itoa(i), json.RawMessage(`{"name":"somebody"}`))
 	}
-	const onePage = 16 * 130 // a key of this test takes about so much
+	const onePage = 16 * 130 // from the approximate size of a key in this test
 	last := (*Stored)(nil)
 	step := func(what string, maxCalls, maxBytes int) {
 		x.Helper()
@@ -365,7 +365,7 @@ func testStoreWritesWhatChanged(x *storeTest) {
 			x.Errorf("%s: Redis has %d pages", what, n)
 		}
 	}
-	step("everything", 70, 7000*onePage) // one call may go twice, if Redis does not know the script yet
+	step("everything", 70, 7000*onePage) // one call is repeated if Redis does not know the script yet
 	step("nothing", 1, 500)
 	sweeps := x.timesCalled("hscan")
 	s.patch(`{"key77777/Shape":{"x":-1}}`)
@@ -386,7 +386,7 @@ func testStoreWritesWhatChanged(x *storeTest) {
 
 	x.want("big", s.checkpoint())
 
-	// Another process goes on with what it loads.
+	// Another process continues from the checkpoint.
 	c, stored := x.load("big")
 	s.State = room.RestoreState(c.Snapshot, c.Sessions, room.Limits{})
 	last = stored
@@ -416,7 +416,7 @@ func testStoreGrowsAndShrinks(x *storeTest) {
 		last = x.save("r", s.checkpoint(), last)
 		x.want("r", s.checkpoint())
 	}
-	// A single page that is larger than what is written by one call.
+	// A single page that is too large for one call.
 	small.patch(`{"key3/Shape":{"y":"` + strings.Repeat("y", 3<<20) + `"}}`)
 	small.fill(10, 600, "2")
 	_, _, largest := x.spy.sent(func() { last = x.save("r", small.checkpoint(), last) })
@@ -434,7 +434,7 @@ func testStoreGrowsAndShrinks(x *storeTest) {
 	last = x.save("r", &Checkpoint{Applied: "9-9"}, last)
 	x.want("r", &Checkpoint{Applied: "9-9"})
 
-	// Documents with another past than the stored one, as far as one can tell.
+	// Documents whose history detectably differs from the stored one.
 	past := func(timestamp int64, keys int, value string) *Checkpoint {
 		var state []string
 		for i := range keys {

@@ -1,3 +1,3 @@
-// Package clustertest is what the tests of package cluster and those below it have in common: a Redis that is one, or only
-// answers like one.
+// Package clustertest provides real and fake Redis servers for the tests of package cluster and its
+// subpackages.
 package clustertest

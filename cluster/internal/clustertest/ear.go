@@ -7,16 +7,16 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Ear is a socket that keeps what it gets. The zero value has got nothing.
+// Ear is a socket that records what it receives. The zero value is ready to use.
 type Ear struct {
 	mu  sync.Mutex
 	got []string
 }
 
-// Send keeps the frame's text.
+// Send records the frame's text.
 func (e *Ear) Send(f protocol.Frame) { e.note(string(f.Text())) }
 
-// Close keeps the reason, after "closed: ".
+// Close records the reason, prefixed with "closed: ".
 func (e *Ear) Close(c protocol.Close) { e.note("closed: " + c.Reason) }
 
 func (e *Ear) note(what string) {
@@ -25,7 +25,7 @@ func (e *Ear) note(what string) {
 	e.got = append(e.got, what)
 }
 
-// Heard is what it has got so far.
+// Heard returns everything recorded so far.
 func (e *Ear) Heard() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -11,14 +11,14 @@ import (
 	"testing"
 )
 
-// FakeRedis answers commands as a function says. A reply is what Redis would
-// write; an empty one closes the connection instead, as a lost reply does.
+// FakeRedis answers commands by calling a function, which returns a reply in Redis's wire format.
+// An empty reply closes the connection, simulating a lost reply.
 type FakeRedis struct {
 	Addr   string
 	Answer func(command []string) (reply string)
 
 	mu   sync.Mutex
-	seen map[string]int // commands by their first word, in capitals
+	seen map[string]int // counts by upper-case command name
 }
 
 // StartFakeRedis serves until the test ends.
@@ -27,7 +27,7 @@ func StartFakeRedis(t *testing.T, answer func(command []string) string) *FakeRed
 	return StartFakeRedisAt(t, "127.0.0.1:0", answer)
 }
 
-// StartFakeRedisAt does so at an address.
+// StartFakeRedisAt is like StartFakeRedis but listens on addr.
 func StartFakeRedisAt(t *testing.T, addr string, answer func(command []string) string) *FakeRedis {
 	t.Helper()
 	l, err := net.Listen("tcp", addr)
@@ -62,7 +62,7 @@ func StartFakeRedisAt(t *testing.T, addr string, answer func(command []string) s
 	return f
 }
 
-// Count is how often a command has come, given in capitals.
+// Count returns how often a command, given in upper case, was received.
 func (f *FakeRedis) Count(command string) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -121,18 +121,18 @@ func readLength(r *bufio.Reader, kind byte) (int, error) {
 	return strconv.Atoi(strings.TrimSpace(line[1:]))
 }
 
-// Bulk is a text as a reply.
+// Bulk encodes text as a bulk string reply.
 func Bulk(text string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(text), text) }
 
-// SlotsAt is what a Redis Cluster of one node says of its slots.
+// SlotsAt returns the slots reply of a one-node Redis Cluster.
 func SlotsAt(addr string) string { return "*1\r\n" + Slots(0, 16383, addr) }
 
-// Slots is what a Redis Cluster says of some slots.
+// Slots encodes one range of a Redis Cluster's slots reply.
 func Slots(first, last int, addr string) string {
 	host, port, _ := net.SplitHostPort(addr)
 	return fmt.Sprintf("*3\r\n:%d\r\n:%d\r\n*3\r\n%s:%s\r\n%s", first, last, Bulk(host), port, Bulk("id of "+addr))
 }
 
-// GoodInfo is what a Redis answers to INFO with which all is well.
+// GoodInfo is the INFO reply of a healthy Redis.
 const GoodInfo = "# Server\r\nredis_version:7.4.1\r\nredis_mode:standalone\r\n# Memory\r\nmaxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n" +
 	"# Persistence\r\naof_enabled:1\r\n# Replication\r\nrole:master\r\n# Cluster\r\ncluster_enabled:0\r\n"

@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// Eventually waits until something is so.
+// Eventually waits until a condition holds.
 func Eventually(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); !is(); time.Sleep(time.Millisecond) {
@@ -61,8 +61,8 @@ func RunRealRedis(t *testing.T, path, addr string, args ...string) {
 	})
 }
 
-// ForgetfulRedis is a redis-server that can go back to an earlier moment: its
-// append-only file is cut where it ended then.
+// ForgetfulRedis is a redis-server that can be rolled back to an earlier moment by truncating its
+// append-only file.
 type ForgetfulRedis struct {
 	*redis.Client
 	t    testing.TB
@@ -71,7 +71,7 @@ type ForgetfulRedis struct {
 	Cmd  *exec.Cmd
 }
 
-// StartForgetfulRedis runs one, or skips the test if there is no redis-server.
+// StartForgetfulRedis starts a ForgetfulRedis, or skips the test if there is no redis-server.
 func StartForgetfulRedis(t testing.TB) *ForgetfulRedis {
 	t.Helper()
 	if _, err := exec.LookPath("redis-server"); err != nil {
@@ -110,7 +110,8 @@ func (r *ForgetfulRedis) file() string {
 	return list[0]
 }
 
-// Moment is where the file ends now: between two commands, since all of one go in at once.
+// Moment returns the file's current size. That is always a command boundary, because each command
+// is appended in one write.
 func (r *ForgetfulRedis) Moment() int64 {
 	r.t.Helper()
 	info, err := os.Stat(r.file())
@@ -120,7 +121,7 @@ func (r *ForgetfulRedis) Moment() int64 {
 	return info.Size()
 }
 
-// Forget lets Redis die and come back as it was at a moment.
+// Forget kills Redis and restarts it in the state it had at moment.
 func (r *ForgetfulRedis) Forget(moment int64) {
 	r.t.Helper()
 	r.kill()
@@ -130,8 +131,8 @@ func (r *ForgetfulRedis) Forget(moment int64) {
 	r.start()
 }
 
-// FreeAddr is an address of this machine at which nobody listens. What is to listen
-// there later, or again, can: see [program.FreeAddr].
+// FreeAddr returns an unused local address that stays available for listening later, or again; see
+// [program.FreeAddr].
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	addr, err := program.FreeAddr()
@@ -141,7 +142,7 @@ func FreeAddr(t testing.TB) string {
 	return addr
 }
 
-// OK answers what a client says when it connects, and hello to all else.
+// OK answers a client's handshake, and replies OK to everything else.
 func OK(command []string) string {
 	switch strings.ToUpper(command[0]) {
 	case "HELLO":

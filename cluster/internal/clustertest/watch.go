@@ -12,8 +12,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// NoLeaks fails the test if at its end, or soon after, something runs that did
-// not at its beginning. memberlist's probes take a moment to end.
+// NoLeaks fails the test if a goroutine started during the test is still running shortly after it
+// ends. memberlist's probes take a moment to stop.
 func NoLeaks(t *testing.T) {
 	t.Helper()
 	before := goleak.IgnoreCurrent()
@@ -28,7 +28,7 @@ func NoLeaks(t *testing.T) {
 	})
 }
 
-// Log is one that can be read while it is written.
+// Log is a log buffer that can be read while it is being written.
 type Log struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -40,14 +40,14 @@ func (l *Log) Write(b []byte) (int, error) {
 	return l.buf.Write(b)
 }
 
-// Count says how often the log has a text.
+// Count returns the number of occurrences of s in the log.
 func (l *Log) Count(s string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return strings.Count(l.buf.String(), s)
 }
 
-// Logger writes everything to the log.
+// Logger returns a logger that writes all levels to l.
 func (l *Log) Logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
@@ -58,5 +58,5 @@ func (l *Log) String() string {
 	return l.buf.String()
 }
 
-// GossipKey is a key in base64, another one for each number.
+// GossipKey returns a distinct base64 key for each n.
 func GossipKey(n byte) string { return base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{n}, 32)) }

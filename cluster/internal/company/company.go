@@ -1,5 +1,6 @@
-// Package company holds two lists of a cluster's nodes against each other. Redis says which nodes live, and the gossip only how
-// to reach them: without a key, anybody who reaches its port can say there what they like.
+// Package company compares two lists of a cluster's nodes. Redis says which nodes are alive. The
+// gossip only says how to reach them: without a key, anyone who can reach its port can claim
+// anything.
 package company
 
 import (
@@ -14,38 +15,39 @@ import (
 	"github.com/weftsync/weft/cluster/internal/gossip"
 )
 
-// Company is what is odd about the nodes beside this one. It is safe for concurrent use.
+// Company tracks anomalies among the other nodes. It is safe for concurrent use.
 type Company struct {
 	id  string // of this incarnation
 	log *slog.Logger
 
 	mu    sync.Mutex
-	odd   map[string]oddity    // by a sentence that says what it is
-	known map[string]time.Time // names of nodes with a lease that were in the gossip, and when last
+	odd   map[string]oddity    // by description
+	known map[string]time.Time // when each leased node was last in the gossip, by name
 }
 
 type oddity struct {
-	since, told time.Time // told is zero until then
-	strange     bool      // it is a node of which the gossip has never heard
+	since, told time.Time // told is zero until the first report
+	strange     bool      // the gossip has never heard of the node
 }
 
 const (
 	companyInterval = time.Second
-	// oddFor is for how long something must be odd before it is told: nodes that start, end
-	// or are cut off for a moment are odd, too.
+	// oddFor is how long an anomaly must last before it is reported. Nodes that start, stop or are
+	// briefly cut off also look odd.
 	oddFor = 5 * time.Second
-	// tellAgain is how often it is told while it lasts.
+	// tellAgain is the interval between reports of a lasting anomaly.
 	tellAgain = 10 * time.Minute
-	// remembersKnown is for how long a node that was in the gossip is no stranger.
+	// remembersKnown is how long a node seen in the gossip does not count as a stranger.
 	remembersKnown = 24 * time.Hour
 )
 
-// New makes one for an incarnation, which says to the log what it finds.
+// New returns a Company for incarnation id that reports its findings to log.
 func New(id string, log *slog.Logger) *Company {
 	return &Company{id: id, log: log, odd: map[string]oddity{}, known: map[string]time.Time{}}
 }
 
-// Run looks until the context ends: living lists the other nodes that have a lease, and members who is in the gossip.
+// Run checks periodically until ctx is done. living lists the other nodes that hold a lease, and
+// members lists the nodes in the gossip.
 func (c *Company) Run(ctx context.Context, living func() []string, members func() []gossip.Member) {
 	tick := time.NewTicker(companyInterval)
 	defer tick.Stop()
@@ -61,11 +63,12 @@ func (c *Company) Run(ctx context.Context, living func() []string, members func(
 	}
 }
 
-// look takes which other nodes have a lease and who is in the gossip. It returns what is to be
-// told now.
+// look compares the other nodes that hold a lease with the gossip's members, and returns the
+// warnings that are due.
 //
-// Two clusters that share their rooms by mistake differ from one whose network is cut in this: of the nodes that the
-// gossip lacks, none was ever there. A node that starts behind the cut was not either, but others are missing then.
+// When two clusters share their rooms by mistake, none of the nodes missing from the gossip was
+// ever in it. That distinguishes the case from a network split. A node that starts behind a split
+// was never in the gossip either, but then known nodes are missing too.
 func (c *Company) look(now time.Time, living []string, members []gossip.Member) (told []string) {
 	states := map[string]gossip.State{}
 	for _, m := range members {
@@ -83,7 +86,7 @@ func (c *Company) look(now time.Time, living []string, members []gossip.Member) 
 		isCut = isCut || known && !here
 	}
 	maps.DeleteFunc(c.known, func(_ string, at time.Time) bool { return now.Sub(at) > remembersKnown })
-	odd := map[string]bool{} // whether it is strange
+	odd := map[string]bool{} // true for a stranger
 	for _, id := range living {
 		state, here := states[id]
 		switch {
@@ -111,7 +114,7 @@ func (c *Company) look(now time.Time, living []string, members []gossip.Member) 
 	return told
 }
 
-// Troubles is what has been told and still is so.
+// Troubles returns the reported anomalies that persist.
 func (c *Company) Troubles() (list []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -124,7 +127,7 @@ func (c *Company) Troubles() (list []string) {
 	return list
 }
 
-// Strangers is how many nodes seem to be of another cluster.
+// Strangers returns the number of nodes that seem to belong to another cluster.
 func (c *Company) Strangers() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

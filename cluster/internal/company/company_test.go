@@ -20,7 +20,7 @@ func TestCompany(t *testing.T) {
 		after   time.Duration
 		living  []string
 		members []gossip.Member
-		want    []string // parts of what is told
+		want    []string // substrings of the warnings
 	}{
 		{0, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Ready)}, nil},
 		{oddFor - 1, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Ready)}, nil},
@@ -38,7 +38,7 @@ func TestCompany(t *testing.T) {
 	}
 }
 
-// A network that is cut, and nodes that start behind the cut, are not taken for another cluster.
+// A network split, and nodes that start behind it, are not mistaken for another cluster.
 func TestTwoClustersAndOneThatIsCut(t *testing.T) {
 	now := time.Now()
 	in := func(ids ...string) (list []gossip.Member) {

@@ -8,11 +8,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// maxTelling is how much that is small may wait for a link before the owner has to read for itself, which it does only now and then.
+// maxTelling is the backlog in a link's small lane at which batches are no longer forwarded. The
+// owner then has to poll for them, which it does only periodically.
 const maxTelling = 256 << 10
 
-// Appended tells the owner of a partition by a link of a batch that this node has appended to the log, with its id there and what
-// stands before it. The owner could also read it; without a link it is not told.
+// Appended forwards a batch that this node has appended to the partition's owner, with the ids of
+// its entry and the previous one. Without a link nothing is sent, since the owner can read the log.
 func (o *Outbox) Appended(owner string, partition int, id, before string, batch []byte) {
 	if o.life.Lease.Others.Dead(owner) {
 		return
@@ -35,7 +36,7 @@ func (o *Outbox) Appended(owner string, partition int, id, before string, batch 
 	}
 }
 
-// parseAppended reads what Appended was given.
+// parseAppended decodes an item sent by Appended.
 func parseAppended(item []byte) (partition int, id, before string, data []byte, err error) {
 	_, item, err = format.Cut(item)
 	if err != nil {

@@ -1,8 +1,10 @@
-// Package delivery brings what the owners of partitions tell to the edges on other nodes, and to owners what edges have appended.
+// Package delivery carries outputs from partition owners to the edges on other nodes, and appended
+// batches from edges to owners.
 //
-// It goes in numbered entries, by a link between the two nodes (internal/peer), or while there is none by the edge's stream in
-// Redis: [Outbox] sends, [Inbox] takes. An entry that is missing is noticed, whatever the reason, and one that comes again is
-// passed over; so a link may break at any moment, and Redis may forget.
+// Data travels in numbered entries, over a link between the two nodes (internal/peer) or, while
+// there is none, through the edge's stream in Redis. [Outbox] sends and [Inbox] receives. Gaps are
+// detected whatever their cause and duplicates are skipped, so a link may break at any time and
+// Redis may lose writes.
 package delivery
 
 import (
@@ -15,55 +17,57 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// Config is what an [Outbox] and an [Inbox] work with, beside the life that they are of.
+// Config holds what an [Outbox] and an [Inbox] need in addition to their incarnation.
 type Config struct {
-	LeaseTTL    time.Duration // after so long an edge that takes nothing is given up
-	MaxOutBytes int           // of an edge's stream
-	// Written is the format version in which this node writes.
+	LeaseTTL    time.Duration // how long to wait for an edge that is not reading
+	MaxOutBytes int           // limit for an edge's stream
+	// Written returns the format version that this node writes.
 	Written func() int
-	// Members are the nodes to which there may be links.
+	// Members returns the nodes that can be linked to.
 	Members func() []gossip.Member
 	Edge    Edge
 	Owners  Owners
 	Counts  *Counts
 
-	// NoLinks lets everything go by streams, and OnLink is told of each link, for tests.
+	// For tests: NoLinks sends everything through streams, and OnLink is called for each link.
 	NoLinks bool
 	OnLink  func(*peer.Link)
 }
 
-// Edge is this node's, which takes what other nodes tell.
+// Edge is this node's edge, which receives bundles from other nodes.
 type Edge interface {
 	Receive(b *replog.Bundle)
-	// Missed tells that something got lost, and nobody knows for whom it was.
+	// Missed is called when data was lost and its recipients are unknown.
 	Missed()
-	// IsNew reports whether an epoch of a partition is later than all that the edge has heard of.
+	// IsNew reports whether epoch is later than any that the edge has seen for the partition.
 	IsNew(partition int, epoch uint64) bool
 }
 
 // Owners are the partitions that this node owns, or is about to.
 type Owners interface {
-	// Offer tells that the owner of a partition has released it to this node.
+	// Offer is called when a partition's owner has released it to this node.
 	Offer(partition int, epoch uint64, from string)
-	// Taken tells that the node to which this one has released a partition serves its rooms.
+	// Taken is called when the new owner is serving a partition that this node released.
 	Taken(partition int)
-	// Hear takes a batch that an edge has appended to a partition's log, with its id there and what stands before it.
+	// Hear accepts a batch that an edge has appended to a partition's log, with the ids of its
+	// entry and the previous one.
 	Hear(partition int, id, before string, batch []byte)
 }
 
-// Owner is a partition at its owner, who tells edges something.
+// Owner is an owned partition that sends outputs to edges.
 type Owner interface {
 	Place() (partition int, epoch uint64)
-	// IsFenced reports whether another node owns the partition. Then nothing more is told in its name.
+	// IsFenced reports whether another node owns the partition. If so, nothing more is sent on its
+	// behalf.
 	IsFenced() bool
 }
 
-// Counts count since the process began.
+// Counts holds counters since process start.
 type Counts struct {
 	Emitted, EmitErrors, Linked, LinkErrors, ToDead, Resent atomic.Int64
 }
 
-// New makes both ways of a node. They do nothing before they are started.
+// New returns a node's outbox and inbox, which are inactive until started.
 func New(l *life.Life, c Config) (*Outbox, *Inbox) {
 	s := &secret{life: l}
 	return newOutbox(l, c, s), newInbox(l, c, s)

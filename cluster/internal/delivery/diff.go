@@ -6,7 +6,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// DiffBundle tells sessions of an edge what they have waited for. The zero frame says that there is nothing to say.
+// DiffBundle returns the bundle that delivers a diff to an edge's waiting sessions. The zero frame
+// means an empty diff.
 func DiffBundle(partition int, epoch uint64, room string, sessions []string, frame protocol.Frame) *replog.Bundle {
 	b := &replog.Bundle{Partition: partition, Epoch: epoch}
 	for _, session := range sessions {
@@ -19,7 +20,7 @@ func DiffBundle(partition int, epoch uint64, room string, sessions []string, fra
 	return b
 }
 
-// incomingDiff is a diff on its way to an edge.
+// incomingDiff is a diff that an edge is receiving.
 type incomingDiff struct {
 	partition int
 	epoch     uint64
@@ -30,7 +31,7 @@ type incomingDiff struct {
 	got       int
 }
 
-// parseDiff reads how a diff begins; see outDiff.
+// parseDiff decodes a diff's header; see outDiff.
 func parseDiff(data []byte) (*incomingDiff, error) {
 	_, data, err := format.Cut(data)
 	if err != nil {
@@ -50,7 +51,7 @@ func parseDiff(data []byte) (*incomingDiff, error) {
 	return d, r.Err
 }
 
-// take takes a part, and returns the bundle when it was the last.
+// take adds a part, and returns the bundle after the last one.
 func (d *incomingDiff) take(part []byte) *replog.Bundle {
 	d.text = append(d.text, part...)
 	if d.got += len(part); d.got < d.length {

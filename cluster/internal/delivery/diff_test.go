@@ -9,7 +9,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// A diff goes in parts, for many sessions together, and an empty one says that there is nothing to wait for.
+// A diff is sent in parts, once for many sessions. An empty diff means that there is nothing to
+// wait for.
 func TestDiffsInParts(t *testing.T) {
 	o, _, _ := offline(t)
 	p := &owner{partition: 5, epoch: 9}

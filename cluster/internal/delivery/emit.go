@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// maxOutWhenFull bounds an edge's stream while Redis is full: what is in it is about
-	// to be read and cut off.
+	// maxOutWhenFull limits an edge's stream while Redis is full. Its entries will soon be read and
+	// trimmed.
 	maxOutWhenFull = 1 << 20
-	// fullPause is how often a stream that is full is looked at. One that stays so
-	// for a lease's time is cut, for its node does not read it.
+	// fullPause is the retry interval for a full stream. A stream that stays full for a lease TTL
+	// is emptied, because its node is not reading it.
 	fullPause = 5 * time.Millisecond
 )
 
-// emitting is one entry on its way.
+// emitting is an entry in flight.
 type emitting struct {
 	edge   string
 	number uint64
@@ -59,7 +59,7 @@ func (o *Outbox) run(ctx context.Context) {
 	}
 }
 
-// giveUp lets go of everything, and of those who wait for it.
+// giveUp drops all queues and releases all waiters.
 func (o *Outbox) giveUp() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -70,8 +70,8 @@ func (o *Outbox) giveUp() {
 	o.space.Broadcast()
 }
 
-// emit sends the next entry of every queue that has one, but those that were found full
-// just now, of which it tells.
+// emit sends the next entry of every queue that has one. It skips streams that were just found
+// full, and reports whether there were any.
 func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
 	pipe := o.life.Emitting.Pipeline()
 	o.mu.Lock()
@@ -102,8 +102,7 @@ func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
 	return round, full
 }
 
-// settle draws the conclusions from what came of a round. It reports false if
-// something should be tried again later.
+// settle handles the results of a round. It reports false if something should be retried later.
 func (o *Outbox) settle(round []emitting) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -111,7 +110,7 @@ func (o *Outbox) settle(round []emitting) bool {
 	for n := range round {
 		x := &round[n]
 		q := o.queues[x.edge]
-		if q == nil || q.linked { // the link says it
+		if q == nil || q.linked { // the link will carry it
 			continue
 		}
 		code, err := x.cmd.Int64()

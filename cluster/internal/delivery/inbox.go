@@ -20,17 +20,16 @@ import (
 	"github.com/weftsync/weft/internal/pieces"
 )
 
-// Inbox reads the edge's own stream: what owners on other nodes tell it. The
-// entries of each such node are numbered, so that one that is missing is noticed,
-// whatever the reason, and one that comes again is passed over.
+// Inbox reads the edge's stream, which carries outputs from owners on other nodes. Each node
+// numbers its entries, so gaps are detected whatever their cause and duplicates are skipped.
 type Inbox struct {
 	life        *life.Life
 	config      Config
 	secret      *secret
-	interrupter *interrupt.Interrupter // wakes it for the end
-	links       sync.WaitGroup         // that are served
-	forgot      time.Time              // when the last dead nodes were
-	much        chan struct{}          // what was read and is still in Redis is
+	interrupter *interrupt.Interrupter // wakes the reader at shutdown
+	links       sync.WaitGroup         // links being served
+	forgot      time.Time              // when dead nodes were last forgotten
+	much        chan struct{}          // signals that many bytes can be trimmed
 
 	mu      sync.Mutex
 	senders map[string]*senderState // by owner's node
@@ -40,26 +39,26 @@ type Inbox struct {
 	got  int       // bytes that were read and are still in Redis
 }
 
-// partial is something that comes in parts.
+// partial is an item being reassembled from parts.
 type partial struct {
 	item, next, parts uint64
 	data              []byte
 }
 
-// maxParted bounds something that comes in parts.
+// maxParted limits the size of an item sent in parts.
 const maxParted = 512 << 20
 
 func newInbox(l *life.Life, c Config, s *secret) *Inbox {
 	return &Inbox{life: l, config: c, secret: s, interrupter: interrupt.New(l, "in"), senders: map[string]*senderState{}, much: make(chan struct{}, 1)}
 }
 
-// Open makes the stream. Both keys must be there before a script uses them, since a slot of a Redis Cluster that is moving
-// has no place for a key that is not. Each command has one.
+// Open creates the stream. Both keys must exist before a script uses them, because a migrating
+// Redis Cluster slot cannot serve a missing key. Each command here uses a single key.
 func (x *Inbox) Open(ctx context.Context) error {
 	pipe := x.life.Control.Pipeline()
 	out, meta := x.life.Keys.Out(x.life.ID), x.life.Keys.OutMeta(x.life.ID)
-	// The node prolongs that. Without a lease, as of a node that starts while Redis is
-	// slow and begins again and again, it must not stay for ever.
+	// The node renews this TTL. A node that never gets a lease, such as one that keeps restarting
+	// while Redis is slow, must not leave its stream behind forever.
 	schema.RingScript.Eval(ctx, pipe, []string{out}, replog.RememberGone)
 	pipe.XTrimMaxLen(ctx, out, 0)
 	redisx.Anyway(ctx, pipe, redisx.Write{"HSET", meta, "got", 0}, redisx.Write{"PEXPIRE", meta, replog.RememberGone})
@@ -69,28 +68,29 @@ func (x *Inbox) Open(ctx context.Context) error {
 	return nil
 }
 
-// Start lets it work until its life ends; see [Inbox.Stop].
+// Start runs the inbox in the background until the incarnation ends; see [Inbox.Stop].
 func (x *Inbox) Start() {
 	x.life.Tasks.Go(func() { x.run(x.life.Ctx) })
 	x.life.Tasks.Go(func() { x.tidy(x.life.Ctx) })
 }
 
-// Stop is for when the life has ended: what waits in Redis returns, and the links to here are awaited.
+// Stop interrupts the blocking Redis read and waits for incoming links to end. Call it after the
+// incarnation has ended.
 func (x *Inbox) Stop() {
 	x.interrupter.Interrupt()
 	x.links.Wait()
 }
 
-// Remove is for after the tasks have ended.
+// Remove removes the interrupter. Call it after the tasks have ended.
 func (x *Inbox) Remove() { x.interrupter.Remove() }
 
 const (
 	tidyInterval = 250 * time.Millisecond
-	// tidyAnyway is after how many of these Redis hears that the stream is still wanted.
+	// tidyAnyway is how many intervals pass before an idle stream's TTL is renewed.
 	tidyAnyway = 240
 )
 
-// tidy cuts off what was read, until the context ends.
+// tidy trims entries that have been read, until the context ends.
 func (x *Inbox) tidy(ctx context.Context) {
 	tick := time.NewTicker(tidyInterval)
 	defer tick.Stop()
@@ -116,8 +116,8 @@ func (x *Inbox) tidy(ctx context.Context) {
 	}
 }
 
-// read returns the first id that need stay in Redis, empty if there is nothing
-// to remove, and how many bytes come before it.
+// read returns the first id that must stay in Redis, or "" if there is nothing to trim, and the
+// number of bytes before it.
 func (x *Inbox) read() (next string, got int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -127,17 +127,17 @@ func (x *Inbox) read() (next string, got int) {
 	return x.last.Next().String(), x.got
 }
 
-// trimmed tells that bytes that were read are in Redis no more.
+// trimmed records that got bytes have been trimmed.
 func (x *Inbox) trimmed(got int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.got = max(0, x.got-got) // it may have begun to read all again
+	x.got = max(0, x.got-got) // resume may have reset the count
 }
 
 // run reads until the context ends.
 func (x *Inbox) run(ctx context.Context) {
 	wait, allowed := pace.Backoff{}, redisx.Allowance{}
-	sure := true // that the stream is the one that was read before
+	sure := true // the stream has not been rolled back since the last read
 	for ctx.Err() == nil {
 		var err error
 		var found []redis.XStream
@@ -178,12 +178,12 @@ func (x *Inbox) delivered() {
 	much := x.got > min(x.config.MaxOutBytes/8, maxOutWhenFull/2)
 	x.mu.Unlock()
 	if much {
-		pace.Wake(x.much) // it makes room
+		pace.Wake(x.much) // trim now to free space
 	}
 }
 
-// CaughtUp waits until what is in the stream now has been delivered. The error
-// is Redis's, or the context's.
+// CaughtUp waits until the entries now in the stream have been delivered. Errors come from Redis or
+// the context.
 func (x *Inbox) CaughtUp(ctx context.Context) error {
 	text, err := x.life.Control.HGet(ctx, x.life.Keys.OutMeta(x.life.ID), "id").Result()
 	if errors.Is(err, redis.Nil) {
@@ -209,12 +209,12 @@ func (x *Inbox) CaughtUp(ctx context.Context) error {
 	}
 }
 
-// inboxPoll is how often it is looked whether something was delivered.
+// inboxPoll is how often CaughtUp checks for progress.
 const inboxPoll = time.Millisecond
 
-// entry takes one entry of the stream.
+// entry handles one stream entry.
 func (x *Inbox) entry(m redis.XMessage) {
-	id, _ := replog.ParseID(m.ID) // Redis makes no others
+	id, _ := replog.ParseID(m.ID) // ids from Redis are always valid
 	owner, _ := m.Values["o"].(string)
 	text, _ := m.Values["n"].(string)
 	data, _ := m.Values["b"].(string)
@@ -226,14 +226,15 @@ func (x *Inbox) entry(m redis.XMessage) {
 	x.take(owner, number, m.Values["c"] == "1", []byte(data))
 }
 
-// take takes an entry of an owner's node. cut says that some before it, of whomever, are lost.
+// take handles an entry from an owner's node. cut means that earlier entries, from any node, were
+// lost.
 func (x *Inbox) take(owner string, number uint64, cut bool, data []byte) {
 	h := x.senderState(owner)
 	h.taking.Lock()
 	defer h.taking.Unlock()
 	last := h.number()
 	if number <= last {
-		return // it came before
+		return // duplicate
 	}
 	if number > last+1 || cut {
 		x.life.Log.Warn("updates of other nodes were lost; the sockets close, and their clients come back for a diff", "peer", owner)
@@ -305,13 +306,14 @@ func (x *Inbox) item(h *senderState, kind byte, data []byte) {
 	}
 }
 
-// unreadable closes the sockets: nobody knows what they have missed.
+// unreadable closes all sockets, since any of them may have missed an update.
 func (x *Inbox) unreadable(err error) {
 	x.life.Log.Error("what another node tells is unreadable; is it of another version?", "error", err)
 	x.config.Edge.Missed()
 }
 
-// diff takes the next part of a diff. Of one whose beginning got lost there is nobody who waits for it.
+// diff adds the next part of a diff. If the diff's header was lost, no session is waiting for it
+// any more.
 func (x *Inbox) diff(h *senderState, part []byte) {
 	if h.diff == nil {
 		return
@@ -322,7 +324,7 @@ func (x *Inbox) diff(h *senderState, part []byte) {
 	}
 }
 
-// join puts together what was too large for one entry.
+// join reassembles a bundle that was too large for one entry.
 func (x *Inbox) join(h *senderState, data []byte) {
 	r := replog.Reader{Data: data}
 	item, n, parts := r.Uint(), r.Uint(), r.Uint()
@@ -334,7 +336,7 @@ func (x *Inbox) join(h *senderState, data []byte) {
 	}
 	p := h.part
 	if p == nil || p.item != item || p.next != n || len(p.data)+len(r.Data) > maxParted {
-		return // some of it is lost, as is known by now
+		return // a part was lost, which has already been detected
 	}
 	p.data = pieces.Append(p.data, r.Data)
 	if p.next++; p.next == p.parts {
@@ -343,15 +345,14 @@ func (x *Inbox) join(h *senderState, data []byte) {
 	}
 }
 
-// resume reads all that is in the stream again, after Redis was away: it may be
-// another one by now, which has forgotten some of what was read, and has new entries in
-// places that were read.
+// resume rewinds to the start of the stream after a Redis outage. A different server may have taken
+// over, which has lost some entries and has new ones at positions already read.
 func (x *Inbox) resume(ctx context.Context) error {
 	gone, err := x.life.Control.HExists(ctx, x.life.Keys.OutMeta(x.life.ID), "gone").Result()
 	if err != nil {
 		return err
 	}
-	if gone { // the stream went with that
+	if gone { // the stream was deleted at the same time
 		x.life.End(lease.ErrDeclaredDead)
 		return lease.ErrDeclaredDead
 	}
@@ -361,7 +362,7 @@ func (x *Inbox) resume(ctx context.Context) error {
 	return nil
 }
 
-// forget lets go of what is known of nodes that are dead, from time to time.
+// forget periodically drops the state kept for dead nodes.
 func (x *Inbox) forget(ctx context.Context) {
 	if time.Since(x.forgot) < forgetInterval {
 		return
@@ -377,9 +378,9 @@ func (x *Inbox) forget(ctx context.Context) {
 	}
 	x.mu.Unlock()
 	if len(fields) > 0 {
-		_ = x.life.Control.HDel(ctx, x.life.Keys.OutMeta(x.life.ID), fields...).Err() // they go with the node
+		_ = x.life.Control.HDel(ctx, x.life.Keys.OutMeta(x.life.ID), fields...).Err() // they expire with this node anyway
 	}
 }
 
-// forgetInterval is how often they are forgotten.
+// forgetInterval is how often dead nodes are forgotten.
 const forgetInterval = time.Minute

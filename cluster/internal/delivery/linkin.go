@@ -12,22 +12,22 @@ import (
 	"github.com/weftsync/weft/internal/rawtcp"
 )
 
-// senderState is what an edge has heard of one owner's node, by its stream or by a link.
+// senderState tracks what an edge has received from one owner's node, by stream or by link.
 type senderState struct {
 	node string
 
-	taking sync.Mutex    // one entry after the other; comes before mu
-	part   *partial      // a large bundle that comes in parts
-	diff   *incomingDiff // that comes in parts
+	taking sync.Mutex    // serializes entries; acquire before mu
+	part   *partial      // a large bundle being reassembled
+	diff   *incomingDiff // a diff being reassembled
 
-	mu   sync.Mutex // held for moments
+	mu   sync.Mutex // held only briefly
 	last uint64     // the number of the last entry that was delivered
 	due  chan struct{}
-	open int // links
+	open int // open links
 }
 
-// An edge gathers entries for confirmPause, or confirmBytes of them, before it says that it has delivered them, unless it is
-// asked. The owner may have more on the way, see maxFlyingLarge.
+// An edge confirms delivered entries after confirmPause or confirmBytes, or sooner on request. The
+// owner may have more than that in flight; see maxFlyingLarge.
 const (
 	confirmPause = 50 * time.Millisecond
 	confirmBytes = 64 << 10
@@ -47,7 +47,7 @@ func (x *Inbox) LinkedFrom(node string) bool {
 	return h.open > 0
 }
 
-// senderState is what was heard of an owner's node.
+// senderState returns the state for an owner's node, creating it if needed.
 func (x *Inbox) senderState(owner string) *senderState {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -59,8 +59,8 @@ func (x *Inbox) senderState(owner string) *senderState {
 	return h
 }
 
-// Serve takes what an owner's node tells by a link, until that ends. It is called with
-// the first line on a connection to the node's peer port.
+// Serve receives entries from an owner's node until the link ends. line is the first line read from
+// a connection to the peer port.
 func (x *Inbox) Serve(conn *rawtcp.Conn, in *bufio.Reader, line []byte) {
 	if !x.enter() {
 		return
@@ -76,7 +76,7 @@ func (x *Inbox) Serve(conn *rawtcp.Conn, in *bufio.Reader, line []byte) {
 	}
 	h := x.senderState(owner)
 	due := make(chan struct{}, 1)
-	h.taking.Lock() // while what came by another link cannot be delivered, there is no new one: the stream keeps it meanwhile
+	h.taking.Lock() // no new link while an older one's delivery is blocked; the stream buffers meanwhile
 	h.mu.Lock()
 	h.due = due
 	h.open++
@@ -124,7 +124,7 @@ func (x *Inbox) Serve(conn *rawtcp.Conn, in *bufio.Reader, line []byte) {
 	}
 }
 
-// enter counts a link that is served, unless the node ends.
+// enter registers a link, unless the node is shutting down.
 func (x *Inbox) enter() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -135,8 +135,9 @@ func (x *Inbox) enter() bool {
 	return true
 }
 
-// barrier lets the stream be read first if an entry is of a new owner of a partition: what the one
-// before it has told may be there. It reports false if the context ends before; then the entry must not be taken.
+// barrier catches up with the stream if an entry comes from a partition's new owner, because the
+// previous owner's outputs may still be there. It reports false if the context ends first, and the
+// entry must then be dropped.
 func (x *Inbox) barrier(ctx context.Context, entry []byte) bool {
 	fresh := false
 	_ = eachItem(entry, func(kind byte, item []byte) {

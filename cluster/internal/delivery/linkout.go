@@ -10,21 +10,21 @@ import (
 	"github.com/weftsync/weft/cluster/internal/peer"
 )
 
-// An edge is told by a link, and by its stream in Redis for as long as there is none. Both
-// take the same entries with the same numbers, and the edge passes over those that it has had.
-// So a link may break at any moment: what the edge has not confirmed goes into the stream.
+// Entries go to an edge over a link, or through its Redis stream while there is none. Both routes
+// carry the same entries with the same numbers, and the edge skips duplicates. So a link may break
+// at any time: unconfirmed entries are then written to the stream.
 
 const (
-	// maxFlying is how many bytes may be on a link that the edge has not confirmed, and maxFlyingLarge
-	// how many before what is large has to wait.
+	// maxFlying limits the unconfirmed bytes on a link. Large items already have to wait at
+	// maxFlyingLarge.
 	maxFlying, maxFlyingLarge = 4 << 20, 192 << 10
 	// maxLinkWrite is about how many bytes are written to a link at once.
 	maxLinkWrite = 128 << 10
-	// linkPause is the longest time between two tries to connect.
+	// linkPause caps the backoff between connection attempts.
 	linkPause = 2 * time.Second
 )
 
-// link keeps a link to an edge until the edge or the context is gone.
+// link maintains a link to an edge until the edge is gone or the context ends.
 func (o *Outbox) link(ctx context.Context, edge string, q *outQueue) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -61,7 +61,7 @@ func (o *Outbox) dial(ctx context.Context, edge string) (*peer.Link, uint64, err
 	return peer.Dial(ctx, addr, o.life.ID, edge, o.secret.read)
 }
 
-// sendTo tells an edge by a link until that breaks.
+// sendTo sends entries over a link until it breaks.
 func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, heard uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	var reading sync.WaitGroup
@@ -109,7 +109,7 @@ func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, heard ui
 	}
 }
 
-// write writes to a link what is ready. It reports false if the link is broken.
+// write writes all ready entries to a link. It reports false if the link is broken.
 func (o *Outbox) write(l *peer.Link, q *outQueue) bool {
 	q.writing.Lock()
 	defer q.writing.Unlock()
@@ -146,19 +146,19 @@ func (o *Outbox) takeLocked(q *outQueue) (list []peer.Record) {
 	return list
 }
 
-// maxBrief is up to how many bytes are written at once by whoever has something to tell.
+// maxBrief is the most bytes that a sender writes from its own goroutine.
 const maxBrief = 16 << 10
 
-// brief reports whether all that waits for a link is little.
+// brief reports whether the link's backlog is small enough for writeNow.
 func (q *outQueue) brief() bool {
 	return q.linked && q.next == len(q.entries) && q.waiting[laneSmall] <= maxBrief && q.waiting[laneLarge]+q.waiting[laneDiffs] == 0
 }
 
-// writeNow writes to a link what was just queued, if it is little, nobody else is writing, and it takes no waiting. Waking the
-// link's own goroutine takes longer than that.
+// writeNow writes newly queued items directly to the link if they are small, no other goroutine is
+// writing, and the write would not block. That is faster than waking the link's goroutine.
 func (o *Outbox) writeNow(q *outQueue) {
 	if !q.writing.TryLock() {
-		q.wake() // who writes may have taken what there was before
+		q.wake() // the current writer may have missed the new items
 		return
 	}
 	defer q.writing.Unlock()
@@ -176,8 +176,8 @@ func (o *Outbox) writeNow(q *outQueue) {
 	}
 }
 
-// confirmLocked notes up to where an edge has delivered what it was told. A link is used as soon as
-// all that comes after that is still kept.
+// confirmLocked records that an edge has delivered all entries up to number. A link becomes usable
+// once all entries after that are still retained.
 func (o *Outbox) confirmLocked(q *outQueue, number uint64) {
 	q.confirmed = max(q.confirmed, number)
 	q.progress = time.Now()
@@ -203,7 +203,7 @@ func (o *Outbox) confirmLocked(q *outQueue, number uint64) {
 	}
 }
 
-// requeueLocked lets all that an edge has not confirmed wait again.
+// requeueLocked requeues all entries that an edge has not confirmed.
 func (o *Outbox) requeueLocked(q *outQueue) {
 	if !q.linked {
 		for k := range q.next {
@@ -213,19 +213,19 @@ func (o *Outbox) requeueLocked(q *outQueue) {
 	q.next, q.flying = 0, 0
 }
 
-// broken lets an edge be told by its stream.
+// broken switches an edge back to its stream.
 func (o *Outbox) broken(q *outQueue) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if q.linked {
 		o.requeueLocked(q)
-		q.force = true // the stream does not know what went by the link
+		q.force = true // the stream lacks the numbers sent over the link
 	}
 	q.conn, q.linked = nil, false
 	o.kick()
 }
 
-// stalled reports whether an edge does not confirm what is on its link.
+// stalled reports whether an edge has stopped confirming the entries on its link.
 func (o *Outbox) stalled(q *outQueue) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// told is an edge that keeps the last epoch of each partition, and counts what it has missed. As an owner it keeps
-// from whom it has partitions, and who has its own.
+// told is a fake edge that records each partition's last epoch and counts gaps. As Owners, it
+// records the partitions offered to it and taken from it.
 type told struct {
 	epochs [replog.Partitions]uint64
 	gaps   int
@@ -25,7 +25,7 @@ func (e *told) Offer(n int, _ uint64, from string) { e.from[n] = from }
 func (e *told) Taken(n int)                        { e.taken = append(e.taken, n) }
 func (*told) Hear(int, string, string, []byte)     {}
 
-// owner is a partition that tells something.
+// owner is a fake sending partition.
 type owner struct {
 	partition int
 	epoch     uint64
@@ -34,7 +34,7 @@ type owner struct {
 func (o *owner) Place() (int, uint64) { return o.partition, o.epoch }
 func (*owner) IsFenced() bool         { return false }
 
-// offline are both ways of a node that is not connected.
+// offline returns the outbox and inbox of a node that is not connected.
 func offline(t *testing.T) (*Outbox, *Inbox, *told) {
 	t.Helper()
 	l, _ := lifetest.Offline(t)

@@ -16,55 +16,55 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// Outbox takes what this node's partitions tell other edges to them, in order for each room:
-// by a link (linkout.go), or while there is none by the edge's stream in Redis (emit.go), one round
-// trip at a time for all. See resend.go for what Redis forgets on the way.
+// Outbox sends the outputs of this node's partitions to other edges, in order for each room. It
+// uses a link (linkout.go) or, while there is none, the edge's stream in Redis (emit.go), with one
+// round trip at a time for all streams. resend.go handles entries that Redis loses.
 type Outbox struct {
 	life   *life.Life
 	config Config
 	secret *secret
 	kicked chan struct{}
 	script redisx.Pipelined
-	space  sync.Cond // of those who wait until there is less
+	space  sync.Cond // signaled when the backlog shrinks
 
 	mu       sync.Mutex
-	queues   map[string]*outQueue // by edge, for as long as that lives
-	waiting  [lanes]int           // bytes, of all
-	retained int                  // bytes that are kept to be told again, of all
+	queues   map[string]*outQueue // by edge, for as long as it is alive
+	waiting  [lanes]int           // bytes, for all edges
+	retained int                  // bytes kept for retransmission, for all edges
 	closed   bool
-	items    uint64 // that were put
+	items    uint64 // items queued so far
 }
 
-// outQueue is what an edge is told.
+// outQueue is the send queue for one edge.
 type outQueue struct {
-	lanes   [lanes][]outItem // wait to become entries
-	waiting [lanes]int       // bytes of them
+	lanes   [lanes][]outItem // items not yet in an entry
+	waiting [lanes]int       // their size in bytes
 	turn    int              // the lane of the last entry
-	behind  map[Owner]int    // how many of a partition are in laneLarge
-	entries []outEntry       // that are kept, then those that wait
-	next    int              // the first that waits, as an index of entries
+	behind  map[Owner]int    // items in laneLarge, by partition
+	entries []outEntry       // sent and retained entries, then unsent ones
+	next    int              // index of the first unsent entry
 	number  uint64           // of the last entry that was made
-	force   bool             // the next entry goes in though others before it are missing
-	full    time.Time        // since when the edge's stream is, zero: it is not
-	tried   time.Time        // when that was found last
+	force   bool             // add the next entry even if earlier ones are missing
+	full    time.Time        // when the edge's stream became full; zero: not full
+	tried   time.Time        // when it was last found full
 
-	writing   sync.Mutex    // to the link; comes before the outbox's lock
+	writing   sync.Mutex    // serializes link writes; acquire before Outbox.mu
 	conn      *peer.Link    // nil: there is none
-	linked    bool          // and it is used: then entries before next are on it, and not confirmed
+	linked    bool          // conn is in use; entries before next are in flight on it
 	confirmed uint64        // the last entry that the edge has confirmed
 	flying    int           // bytes on the link
-	progress  time.Time     // when the edge confirmed something
-	urgent    bool          // somebody waits for that
+	progress  time.Time     // time of the edge's last confirmation
+	urgent    bool          // a caller is waiting for a confirmation
 	woken     chan struct{} // there is something for the link
-	gone      chan struct{} // closed when the edge is
+	gone      chan struct{} // closed when the edge is gone
 }
 
-// What waits for an edge is in lanes, which take turns. What is large is cut into parts, and nothing but
-// what its own partition tells after it waits for them.
+// Items for an edge wait in lanes, which take turns. Large items are split into parts, and hold up
+// only later items from the same partition.
 const (
 	laneSmall = iota
-	laneLarge // parts, and what must come after them
-	laneDiffs // parts of diffs: edges keep back what must come after those
+	laneLarge // parts, and the items that must follow them
+	laneDiffs // parts of diffs; the edge holds back the frames that must follow
 	lanes
 )
 
@@ -72,24 +72,24 @@ func newOutQueue() *outQueue {
 	return &outQueue{behind: map[Owner]int{}, woken: make(chan struct{}, 1), gone: make(chan struct{})}
 }
 
-// wake lets the link look what there is.
+// wake wakes the link's goroutine.
 func (q *outQueue) wake() {
 	pace.Wake(q.woken)
 }
 
-// outItem is one thing for an edge.
+// outItem is an item queued for an edge.
 type outItem struct {
-	number uint64 // counts all
-	from   Owner  // nil: nobody who could be fenced
+	number uint64 // sequence number across all queues
+	from   Owner  // nil: not subject to fencing
 	kind   byte
 	head   []byte   // comes before data, which may be shared
 	data   []byte   //
-	then   []func() // are called, with the outbox locked, when it is in the stream, or delivered, or cannot be any more
+	then   []func() // called with the outbox locked once the item is in the stream, delivered, or dropped
 }
 
 func (x *outItem) size() int { return len(x.head) + len(x.data) }
 
-// outEntry is an entry for an edge. Those of an owner's node are numbered from 1.
+// outEntry is an entry for an edge. Each owner's node numbers its entries from 1.
 type outEntry struct {
 	number uint64
 	data   []byte
@@ -97,21 +97,21 @@ type outEntry struct {
 	put    time.Time // when it was known to be in the stream
 }
 
-// What an entry consists of: a kind, a length, and data.
+// Item kinds. Each item in an entry is a kind, a length, and data.
 const (
-	outBundle   = 1 // of outputs
+	outBundle   = 1 // a bundle of outputs
 	outReleased = 2 // a partition is given to the edge's node: number, epoch
-	outPart     = 3 // of a larger bundle: item, part, number of parts, data
+	outPart     = 3 // part of a large bundle: item, part, number of parts, data
 	outDiff     = 4 // the beginning of a diff: its length, partition, epoch, room, sessions
-	outDiffPart = 5 // what comes next of it
+	outDiffPart = 5 // the next part of that diff
 	outAppended = 6 // an entry that the edge has appended: partition, id, the id before, batch
-	outTaken    = 7 // the rooms of a partition that was given to this node are served here: number
+	outTaken    = 7 // this node now serves a partition that was handed to it: number
 )
 
 const (
-	maxOutbox = 64 << 20 // bytes that wait in each lane, of all, before who has more than its share is behind
-	// maxEntry is how many bytes an entry may have. What is larger goes in parts, behind each of which others wait for 8 ms over a link of
-	// 8 MB a second.
+	maxOutbox = 64 << 20 // bytes per lane for all edges; above it, an edge over its share is behind
+	// maxEntry is the maximum size of an entry in bytes. Larger items are sent in parts. At 8 MB/s
+	// a part delays other traffic by 8 ms.
 	maxEntry = 64 << 10
 	// maxDiffSessions is how many sessions one copy of a diff is for.
 	maxDiffSessions = 1000
@@ -123,14 +123,14 @@ func newOutbox(l *life.Life, c Config, s *secret) *Outbox {
 	return o
 }
 
-// put tells an edge an item, or queues it.
+// put sends an item to an edge, or queues it.
 func (o *Outbox) put(edge string, kind byte, from Owner, data []byte) {
 	if q := o.queue(edge, kind, from, data); q != nil {
 		o.writeNow(q)
 	}
 }
 
-// queue queues an item for an edge. It returns the queue if that has a link.
+// queue queues an item for an edge. It returns the queue if it is linked.
 func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueue {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -141,7 +141,7 @@ func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueu
 	if o.behindLocked(edge, laneSmall) {
 		o.life.Log.Warn("a node is too slow for what it is told; its sockets close, and their clients come back for it", "peer", edge)
 		o.clearLocked(q)
-		q.number++ // which will be missing
+		q.number++ // leave a gap for the edge to detect
 	}
 	lane := laneSmall
 	if len(data) > maxEntry || from != nil && q.behind[from] > 0 {
@@ -191,22 +191,23 @@ func (o *Outbox) PutDiff(edge string, from Owner, room string, sessions []string
 	o.startLocked(q)
 }
 
-// Start lets it work until its life ends.
+// Start runs the outbox in the background until the incarnation ends.
 func (o *Outbox) Start() {
 	o.life.Tasks.Go(func() { o.run(o.life.Ctx) })
 	o.life.Tasks.Go(func() { o.watch(o.life.Ctx) })
 }
 
-// Tell queues an encoded bundle for an edge. It never waits, so that an edge that is slow does not slow the others: one that is
-// behind is told no more of what waits. It finds that missing, closes its sockets, and their clients come back for it.
+// Tell queues an encoded bundle for an edge. It never blocks, so a slow edge cannot slow down the
+// others. If an edge falls behind, its backlog is dropped. The edge detects the gap and closes its
+// sockets, and the clients reconnect to catch up.
 func (o *Outbox) Tell(edge string, from Owner, bundle []byte) { o.put(edge, outBundle, from, bundle) }
 
-// Release tells a node that a partition is released to it.
+// Release notifies a node that a partition has been released to it.
 func (o *Outbox) Release(to string, partition int, epoch uint64) {
 	o.put(to, outReleased, nil, binary.AppendUvarint(binary.AppendUvarint(nil, uint64(partition)), epoch))
 }
 
-// Taken tells a node that this one serves the rooms of a partition that was released to it.
+// Taken notifies a partition's previous owner that this node is serving its rooms.
 func (o *Outbox) Taken(from string, partition int) {
 	o.put(from, outTaken, nil, binary.AppendUvarint(nil, uint64(partition)))
 }
@@ -217,10 +218,10 @@ func (o *Outbox) behindLocked(edge string, lane int) bool {
 	return q != nil && o.waiting[lane] > maxOutbox && q.waiting[lane] > maxOutbox/len(o.queues)
 }
 
-// Behind reports whether an edge has more than its share of what is large.
+// Behind reports whether an edge has more than its share of a full lane for large items.
 func (o *Outbox) Behind(edge string) bool { return o.behind(edge, laneLarge) }
 
-// DiffsBehind reports the same of diffs.
+// DiffsBehind is like Behind, for diffs.
 func (o *Outbox) DiffsBehind(edge string) bool { return o.behind(edge, laneDiffs) }
 
 func (o *Outbox) behind(edge string, lane int) bool {
@@ -234,12 +235,12 @@ func (o *Outbox) AwaitDiffs(ctx context.Context, edge string) {
 	o.waitWhile(ctx, func() bool { return o.behindLocked(edge, laneDiffs) })
 }
 
-// AwaitSpace waits until there is some space for all.
+// AwaitSpace waits until the small lane is at most half full across all edges.
 func (o *Outbox) AwaitSpace(ctx context.Context) {
 	o.waitWhile(ctx, func() bool { return o.waiting[laneSmall] > maxOutbox/2 })
 }
 
-// waitWhile waits while something is so, unless the context ends.
+// waitWhile blocks while the condition holds, or until the context ends.
 func (o *Outbox) waitWhile(ctx context.Context, is func() bool) {
 	defer context.AfterFunc(ctx, func() {
 		o.mu.Lock()
@@ -253,7 +254,7 @@ func (o *Outbox) waitWhile(ctx context.Context, is func() bool) {
 	}
 }
 
-// queueLocked is the queue of an edge, which has one from the first time that it is told something.
+// queueLocked returns an edge's queue, creating it on first use.
 func (o *Outbox) queueLocked(edge string) *outQueue {
 	q := o.queues[edge]
 	if q == nil {
@@ -276,13 +277,13 @@ func (o *Outbox) addLocked(q *outQueue, lane int, x outItem) {
 	}
 }
 
-// countLocked counts bytes that wait in a lane.
+// countLocked adds n to a lane's byte counts.
 func (o *Outbox) countLocked(q *outQueue, lane, n int) {
 	o.waiting[lane] += n
 	q.waiting[lane] += n
 }
 
-// startLocked lets somebody take what waits for an edge.
+// startLocked wakes the goroutine that sends an edge's queue.
 func (o *Outbox) startLocked(q *outQueue) {
 	if q.linked {
 		q.wake()
@@ -295,8 +296,8 @@ func (o *Outbox) kick() {
 	pace.Wake(o.kicked)
 }
 
-// Flushed returns a channel that is closed when all that is queued now is in
-// the streams, or its edge is gone.
+// Flushed returns a channel that is closed once every item now queued is in its stream, is
+// confirmed over a link, or has been dropped.
 func (o *Outbox) Flushed() <-chan struct{} {
 	done := make(chan struct{})
 	o.mu.Lock()
@@ -321,8 +322,8 @@ func (o *Outbox) Flushed() <-chan struct{} {
 	return done
 }
 
-// readyLocked makes the next entry of what waits, unless there is one, and reports
-// whether there is. What is large comes only if it may go.
+// readyLocked reports whether an entry is ready to send, building one from queued items if needed.
+// It takes large items only if large is set.
 func (o *Outbox) readyLocked(q *outQueue, large bool) bool {
 	for q.next == len(q.entries) {
 		lane := q.nextLane(large)
@@ -331,7 +332,7 @@ func (o *Outbox) readyLocked(q *outQueue, large bool) bool {
 		}
 		e := o.makeLocked(q, lane)
 		if len(e.data) == 0 {
-			call(e.then) // it came from somebody who has been fenced
+			call(e.then) // all its items came from fenced owners
 			continue
 		}
 		q.number++
@@ -341,7 +342,8 @@ func (o *Outbox) readyLocked(q *outQueue, large bool) bool {
 	return true
 }
 
-// nextLane is whose turn it is, or lanes if nothing waits. Nothing that is large overtakes what was put before it.
+// nextLane returns the lane whose turn it is, or lanes if nothing is waiting. A large item never
+// overtakes a small one queued before it.
 func (q *outQueue) nextLane(large bool) int {
 	for range lanes {
 		q.turn = (q.turn + 1) % lanes
@@ -358,7 +360,7 @@ func (q *outQueue) nextLane(large bool) int {
 	return lanes
 }
 
-// makeLocked makes an entry of what waits in a lane.
+// makeLocked builds an entry from the items in a lane.
 func (o *Outbox) makeLocked(q *outQueue, lane int) (e outEntry) {
 	items := q.lanes[lane]
 	n := 0
@@ -390,7 +392,7 @@ func call(list []func()) {
 	}
 }
 
-// Links is how many nodes it tells by links.
+// Links returns the number of outgoing links in use.
 func (o *Outbox) Links() (n int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -402,8 +404,8 @@ func (o *Outbox) Links() (n int) {
 	return n
 }
 
-// lasts is who is told when all that waits now is in the stream, or has been delivered: of
-// each lane the last.
+// lasts returns the callback lists of each lane's last item and of the last pending entry. Once all
+// have run, everything now queued is in the stream or delivered.
 func (q *outQueue) lasts() (list []*[]func()) {
 	for _, items := range q.lanes {
 		if len(items) > 0 {
@@ -416,7 +418,7 @@ func (q *outQueue) lasts() (list []*[]func()) {
 	return list
 }
 
-// dropLocked lets go of an edge and of all that it was to be told.
+// dropLocked drops an edge and everything queued for it.
 func (o *Outbox) dropLocked(edge string) {
 	q := o.queues[edge]
 	delete(o.queues, edge)
@@ -431,7 +433,7 @@ func (o *Outbox) dropLocked(edge string) {
 	q.entries, q.next, q.flying = nil, 0, 0
 }
 
-// clearLocked lets go of what waits to become entries.
+// clearLocked drops the items that are not yet in an entry.
 func (o *Outbox) clearLocked(q *outQueue) {
 	for lane, items := range q.lanes {
 		o.countLocked(q, lane, -q.waiting[lane])

@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// One edge takes nothing of what it is told. The others, which take all, are told everything, and nobody waits for it.
+// One edge reads nothing. The others still receive everything, and no sender blocks.
 func TestAnEdgeThatIsBehindHoldsNobodyUp(t *testing.T) {
 	o, x, e := offline(t)
 	p := &owner{partition: 1, epoch: 1}
@@ -51,8 +51,8 @@ func TestAnEdgeThatIsBehindHoldsNobodyUp(t *testing.T) {
 	}
 }
 
-// What is large comes in parts, however often each is told. What is small passes it, but not what
-// the same partition tells after it.
+// A large bundle is reassembled even if its parts are duplicated. Small bundles overtake it, unless
+// they come from the same partition.
 func TestWhatIsLargeComesInPartsBehindWhatIsSmall(t *testing.T) {
 	o, x, edge := offline(t)
 	tell := func(p *owner, size int) {
@@ -71,12 +71,12 @@ func TestWhatIsLargeComesInPartsBehindWhatIsSmall(t *testing.T) {
 	for o.readyLocked(q, true) {
 		e := &q.entries[q.next]
 		q.next++
-		for range 2 { // again, since nobody knew whether it was there
+		for range 2 { // twice, as after an unknown outcome
 			x.take("n", e.number, false, e.data)
 		}
 		order = append(order, fmt.Sprint(edge.epochs[1], edge.epochs[2]))
 	}
-	// What is small passes the parts, and then comes what had to wait.
+	// The small bundle overtakes the parts, and the one that had to wait comes last.
 	if got := strings.Join(order, ", "); got != "0 0, 0 1, 0 1, 2 1" {
 		t.Error(got)
 	}
@@ -85,7 +85,7 @@ func TestWhatIsLargeComesInPartsBehindWhatIsSmall(t *testing.T) {
 	}
 }
 
-// A node that does not get its lease must leave nothing in Redis that stays.
+// A node that does not get its lease must leave nothing permanent in Redis.
 func TestStreamOfANodeWithoutALeaseExpires(t *testing.T) {
 	_, x, _ := offline(t)
 	x.life.Control = redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
@@ -100,7 +100,7 @@ func TestStreamOfANodeWithoutALeaseExpires(t *testing.T) {
 	}
 }
 
-// Who gives a partition away learns when it is served again.
+// A node that hands over a partition learns when it is served again.
 func TestAPartitionGoesToAnotherNode(t *testing.T) {
 	o, x, e := offline(t)
 	o.Release("next", 7, 1)

@@ -11,24 +11,22 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
-// Redis may forget an entry of an edge's stream before the edge has read it, and
-// nothing in the stream would show that. So the entries that an owner's node puts there
-// are numbered, and beside the stream stands the last number of each. An entry goes in
-// only after the one before it; an owner that finds another number there, at its next
-// entry or when it looks, which it does every second while that can still happen, puts
-// in again what is missing. The edge passes over numbers that it has had, and closes its
-// sockets where one is missing that nobody has any more.
+// Redis may lose an entry of an edge's stream before the edge reads it, and the stream itself would
+// not show that. So each owner's node numbers its entries, and its last number is stored beside the
+// stream. An entry is added only after its predecessor. The owner checks the stored number with
+// each entry, and every second for as long as a loss is possible, and retransmits what is missing.
+// The edge skips duplicates, and closes its sockets if a missing entry is no longer available.
 
-// verifyInterval is how often it is looked whether Redis has forgotten something.
+// verifyInterval is how often the outbox checks whether Redis has lost entries.
 const verifyInterval = time.Second
 
-// maxRetained bounds what is kept to be told again.
+// maxRetained limits the bytes kept for retransmission.
 const maxRetained = 64 << 20
 
 // putLocked notes that an entry is in the stream.
 func (o *Outbox) putLocked(q *outQueue, number uint64) {
 	if q.next == len(q.entries) || q.entries[q.next].number != number {
-		return // it is to be told again meanwhile
+		return // the queue was rewound meanwhile
 	}
 	e := &q.entries[q.next]
 	q.next++
@@ -42,7 +40,7 @@ func (o *Outbox) putLocked(q *outQueue, number uint64) {
 	}
 }
 
-// releaseLocked stops keeping the oldest entry that is kept.
+// releaseLocked drops the oldest retained entry.
 func (o *Outbox) releaseLocked(q *outQueue) {
 	o.retained -= len(q.entries[0].data)
 	q.entries[0] = outEntry{}
@@ -50,8 +48,8 @@ func (o *Outbox) releaseLocked(q *outQueue) {
 	q.next--
 }
 
-// goBackLocked tells an edge again what Redis has forgotten: all after a number. If
-// that is not kept any more the edge finds it missing.
+// goBackLocked retransmits the entries after number, which Redis has lost. If they are no longer
+// retained, the edge detects a gap.
 func (o *Outbox) goBackLocked(edge string, number uint64) {
 	q := o.queues[edge]
 	o.config.Counts.Resent.Add(1)
@@ -63,7 +61,7 @@ func (o *Outbox) goBackLocked(edge string, number uint64) {
 		o.retained -= len(q.entries[k].data)
 	}
 	q.next = n
-	if n == len(q.entries) { // nothing is kept: an entry that says only that
+	if n == len(q.entries) { // nothing is retained; send an empty entry to expose the gap
 		q.number++
 		q.entries = append(q.entries, outEntry{number: q.number})
 	}
@@ -71,8 +69,7 @@ func (o *Outbox) goBackLocked(edge string, number uint64) {
 	o.kick()
 }
 
-// watch looks whether Redis still has what was put into the streams, until the
-// context ends.
+// watch checks that Redis still has the entries written to the streams, until the context ends.
 func (o *Outbox) watch(ctx context.Context) {
 	for pace.Every(ctx, verifyInterval, nil) {
 		if err := o.look(ctx); err != nil && ctx.Err() == nil {
@@ -81,10 +78,10 @@ func (o *Outbox) watch(ctx context.Context) {
 	}
 }
 
-// looking is a look at one edge's stream.
+// looking is a check of one edge's stream.
 type looking struct {
 	edge   string
-	number uint64 // that must be there
+	number uint64 // the entry that Redis must have
 	cmd    *redis.SliceCmd
 }
 
@@ -98,7 +95,7 @@ func (o *Outbox) look(ctx context.Context) error {
 	for n := range list {
 		list[n].cmd = pipe.HMGet(ctx, o.life.Keys.OutMeta(list[n].edge), "gone", lastOf(o.life.ID))
 	}
-	_, err := pipe.Exec(ctx) // each command has its own, of which this is one
+	_, err := pipe.Exec(ctx) // each command has its own error; this is one of them
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	defer o.space.Broadcast()
@@ -126,7 +123,7 @@ func (o *Outbox) look(ctx context.Context) error {
 	return err
 }
 
-// retainedEdges lists the edges for which something is kept, and forgets those that are gone.
+// retainedEdges lists the edges with retained entries, and drops dead edges.
 func (o *Outbox) retainedEdges() (list []looking) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -142,5 +139,5 @@ func (o *Outbox) retainedEdges() (list []looking) {
 	return list
 }
 
-// lastOf is where, beside an edge's stream, the last number of an owner's node stands.
+// lastOf returns the field of a stream's metadata that holds the last number from an owner's node.
 func lastOf(owner string) string { return "o:" + owner }

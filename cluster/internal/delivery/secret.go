@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/life"
 )
 
-// secret is what links are sealed with: what all nodes know that can read Redis.
+// secret seals the links. It is shared by all nodes that can read Redis.
 type secret struct {
 	life *life.Life
 
@@ -18,7 +18,7 @@ type secret struct {
 	at   time.Time // when it was read
 }
 
-// read returns it, from Redis at most once a second.
+// read returns the secret, fetching it from Redis at most once a second.
 func (s *secret) read(ctx context.Context) ([]byte, error) {
 	s.Lock()
 	defer s.Unlock()
@@ -29,7 +29,7 @@ func (s *secret) read(ctx context.Context) ([]byte, error) {
 	pipe := s.life.Control.Pipeline()
 	pipe.SetNX(ctx, s.life.Keys.Secret(), mine, 0)
 	text := pipe.Get(ctx, s.life.Keys.Secret())
-	_, _ = pipe.Exec(ctx) // a full Redis refuses the first if there is none
+	_, _ = pipe.Exec(ctx) // a full Redis may refuse the SetNX
 	if err := text.Err(); err != nil {
 		return nil, err
 	}

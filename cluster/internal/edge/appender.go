@@ -18,19 +18,19 @@ import (
 	"github.com/weftsync/weft/room/trace"
 )
 
-// appender puts an edge's batches into the logs: all that are ready, of all
-// partitions of a Redis, in one round trip at a time. What comes meanwhile goes with the
-// next.
+// appender appends an edge's batches to the logs. One round trip carries the ready batches of all
+// partitions on a Redis server, and only one is in flight at a time. Items that arrive meanwhile go
+// in the next one.
 type appender struct {
 	edge   *Edge
 	kicked chan struct{}
 	script redisx.Pipelined
 
-	laterTimer *time.Timer // when to look at those of later
+	laterTimer *time.Timer // fires when the partitions in later are due
 
 	mu    sync.Mutex
-	list  []*partition // with something to append
-	later []*partition // with something that need not be appended at once
+	list  []*partition // partitions with something to append
+	later []*partition // partitions whose append can wait
 }
 
 func newAppender(e *Edge) *appender {
@@ -39,7 +39,7 @@ func newAppender(e *Edge) *appender {
 	return a
 }
 
-// kickLater tells that a partition has something to append that may wait; p.sending is held.
+// kickLater schedules an append that is not urgent. The caller holds p.sending.
 func (a *appender) kickLater(p *partition) {
 	if p.later {
 		return
@@ -53,7 +53,7 @@ func (a *appender) kickLater(p *partition) {
 	a.later = append(a.later, p)
 }
 
-// kickThose kicks the partitions that have waited.
+// kickThose kicks the partitions scheduled by kickLater.
 func (a *appender) kickThose() {
 	a.mu.Lock()
 	list := a.later
@@ -70,8 +70,8 @@ func (a *appender) kickThose() {
 	}
 }
 
-// kick tells that a partition has something to append. It is called with
-// p.sending held, once until the appender has taken everything.
+// kick schedules an append for a partition. The caller holds p.sending, and does not call kick
+// again until the appender has taken everything.
 func (a *appender) kick(p *partition) {
 	a.mu.Lock()
 	a.list = append(a.list, p)
@@ -80,10 +80,11 @@ func (a *appender) kick(p *partition) {
 }
 
 const (
-	// maxRound is about how many bytes go in one round trip: over a link of 8 MB a second others wait for 16 ms behind them.
+	// maxRound is roughly how many bytes one round trip carries. At 8 MB/s that delays other
+	// traffic by 16 ms.
 	maxRound = 128 << 10
-	// brief is how many bytes a partition may have to append that goes before those with more. These share what is left of the round, but
-	// none has to do with less.
+	// brief is the most bytes a partition can have pending and still go first. Partitions with more
+	// share the rest of the round, but no share is smaller than this.
 	brief = 8 << 10
 )
 
@@ -112,18 +113,19 @@ func (a *appender) run(ctx context.Context) {
 	}
 }
 
-// appending is one batch on its way.
+// appending is a batch in flight.
 type appending struct {
 	p     *partition
 	b     *replog.Batch
 	data  []byte
 	redis *headroom.Server
-	full  bool // Redis is, and is to take it all the same
+	full  bool // Redis is full; append anyway
 	cmd   *redis.Cmd
 }
 
-// take takes a batch of each partition that has one, as far as they go in one round: first of those with little, then of the others in
-// turn, for whom a quarter is left. One of these may have a message that is longer than its share.
+// take fills one round with at most one batch per partition. Partitions with little pending go
+// first. The others take turns, and a quarter of the round is reserved for them. One of them may
+// send a message longer than its share.
 func (a *appender) take(ctx context.Context) (round []appending) {
 	a.mu.Lock()
 	list := a.list
@@ -163,8 +165,9 @@ func (p *partition) isShort(most int) bool {
 	return p.sender.Short(most)
 }
 
-// takeOf takes the next batch of a partition, if its Redis has space; later says that what it has is too long to go now. While Redis has
-// none, deleting a room, which makes some, goes on, and so does the rest of what people do who see to a cluster in trouble.
+// takeOf takes a partition's next batch if its Redis has space; later reports that the batch is too
+// long for this round. While Redis is full, urgent items still go through: deleting a room, which
+// frees space, and the other operations needed to repair a cluster.
 func (a *appender) takeOf(ctx context.Context, p *partition, most int, long bool) (x appending, later bool) {
 	server := a.edge.life.Headroom.Of(ctx, p.number)
 	full := server.Full()
@@ -182,13 +185,13 @@ func (a *appender) takeOf(ctx context.Context, p *partition, most int, long bool
 	return appending{p: p, b: b, data: replog.EncodeBatch(b, a.edge.config.Written()), redis: server, full: full}, false
 }
 
-// append appends what was taken. It reports false if Redis is in trouble, and
-// everything should be tried again later.
+// append appends a round. It reports false if Redis is failing and everything should be retried
+// later.
 func (a *appender) append(ctx context.Context, round []appending) bool {
 	pipe := a.edge.life.Appending.Pipeline()
 	for n := range round {
 		x := &round[n]
-		if begun := begins(x.b); len(begun) > 0 { // by itself, for a slot that moves: see keys
+		if begun := begins(x.b); len(begun) > 0 { // a separate command, in case the slot is migrating; see schema.Keys
 			a.enlist(ctx, pipe, x, begun)
 		}
 		keys, args := []string{a.edge.life.Keys.Log(x.p.number), a.edge.life.Keys.Meta(x.p.number)}, []any{x.data, a.edge.config.MaxLogBytes, x.full}
@@ -206,7 +209,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		owner := ""
 		full := errors.Is(err, redis.Nil)
 		a.script.Observe(x.cmd.Err())
-		again := false // its text is to be put once more
+		again := false // the large text must be uploaded again
 		moving := redisx.IsMoving(err)
 		x.p.sending.Lock()
 		switch {
@@ -230,7 +233,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		case full:
 			x.p.sender.Unknown()
 			a.edge.config.Counts.LogFull.Add(1)
-			x.p.full, x.p.dirty = true, false // its neighbours need not wait for it
+			x.p.full, x.p.dirty = true, false // do not hold up other partitions
 		case moving:
 			x.p.sender.Unknown()
 		default:
@@ -245,7 +248,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		switch {
 		case again:
 			a.edge.putAgain(x.p, x.b)
-		case moving: // its neighbours need not wait for it
+		case moving: // do not hold up other partitions
 			a.edge.life.Tasks.Go(func() { a.kickMoved(ctx, x.p) })
 		case !x.p.full:
 			if x.p.dirty = false; x.p.sender.Pending() {
@@ -258,7 +261,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 	return well
 }
 
-// enlist puts rooms into the set of all.
+// enlist adds rooms to the set of all rooms.
 func (a *appender) enlist(ctx context.Context, pipe redis.Pipeliner, x *appending, rooms []redis.Z) {
 	key := a.edge.life.Keys.Rooms(x.p.number)
 	if !x.full {
@@ -282,8 +285,8 @@ func begins(b *replog.Batch) (rooms []redis.Z) {
 	return rooms
 }
 
-// kickMoved lets a partition try again whose slot of a Redis Cluster is on its way. Until then
-// it is dirty, so that nobody else does.
+// kickMoved retries a partition whose Redis Cluster slot is migrating. The partition stays dirty
+// until then, so nothing else kicks it.
 func (a *appender) kickMoved(ctx context.Context, p *partition) {
 	if pace.Sleep(ctx, movingPause, nil) {
 		p.sending.Lock()
@@ -292,5 +295,5 @@ func (a *appender) kickMoved(ctx context.Context, p *partition) {
 	}
 }
 
-// movingPause is about what it takes to move some keys.
+// movingPause is roughly how long it takes to migrate a few keys.
 const movingPause = 5 * time.Millisecond

@@ -8,7 +8,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// Presence waits for more of its kind while some has just been appended; anything else takes it along at once.
+// Right after a presence append, further presence waits to be batched. Any other item flushes it at
+// once.
 func TestPresenceIsAppendedAtAPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, _ := offline(t, nil)
@@ -46,7 +47,7 @@ func TestPresenceIsAppendedAtAPace(t *testing.T) {
 	})
 }
 
-// Small edits do not wait behind what is just small enough for the log, and that goes nonetheless.
+// Small edits do not wait behind messages that barely fit in the log, and those still get through.
 func TestBriefBatchesGoFirst(t *testing.T) {
 	e, _ := offline(t, nil)
 	const long = 12

@@ -6,19 +6,20 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// What an edge sends goes in two lanes: a large message may take long, and leaves the space of the others alone.
+// An edge sends in two lanes, so that slow, large messages do not use up the buffer space of small
+// ones.
 const (
 	laneSmall = iota
 	laneLarge
 	lanes
 )
 
-// buffered counts the bytes that are on their way to the owners and not confirmed, by lane.
+// buffered counts, per lane, the bytes in flight to the owners and not yet confirmed.
 type buffered [lanes]atomic.Int64
 
 func (b *buffered) sum() int64 { return b[laneSmall].Load() + b[laneLarge].Load() }
 
-// laneOf is how an edge's item goes to the owner.
+// laneOf returns the lane for an item.
 func laneOf(it *replog.Item) int {
 	if len(it.Text) > largeMessage {
 		return laneLarge
@@ -26,9 +27,9 @@ func laneOf(it *replog.Item) int {
 	return laneSmall
 }
 
-// reserve counts the n bytes of an item as on their way, as soon as the session and the node may
-// have as much. One that has nothing else there may have any number. It reports
-// false if the session has left.
+// reserve waits until the session's and the node's limits allow n more bytes, and counts them as in
+// flight. A limit does not apply while nothing else counts against it. reserve reports false if the
+// session has left.
 func (e *Edge) reserve(s *subscriber, it *replog.Item, n int) bool {
 	lane := laneOf(it)
 	if e.tryReserve(s, lane, n) {
@@ -71,31 +72,31 @@ func (e *Edge) tryReserve(s *subscriber, lane, n int) bool {
 	}
 }
 
-// crowdedShare is by how much less each session may have on its way while all together have more than one may have alone: who says little
-// waits behind all that.
+// crowdedShare divides the per-session limit while all sessions together have more than that limit
+// in flight, because light senders have to wait behind all those bytes.
 const crowdedShare = 16
 
-// partitionShare is the part of what a node buffers that may wait for one partition. So a partition
-// that has stopped, or has no owner, leaves space for the others.
+// partitionShare divides the node's buffer size to give the limit for one partition, so that a
+// stalled or ownerless partition leaves space for the others.
 const partitionShare = 4
 
 func (e *Edge) isFull(p *partition, lane int) bool {
 	return int(p.buffered[lane].Load()) > e.config.MaxBufferBytes/partitionShare
 }
 
-// keep counts n bytes of an item as on their way, whether there is space or not.
+// keep counts n bytes of an item as in flight, even if there is no space.
 func (e *Edge) keep(p *partition, it *replog.Item, n int) {
 	p.buffered[laneOf(it)].Add(int64(n))
 	e.buffered[laneOf(it)].Add(int64(n))
 }
 
-// free counts n bytes of an item as not on their way any more.
+// free counts n bytes of an item as no longer in flight.
 func (e *Edge) free(p *partition, it *replog.Item, n int) {
 	e.keep(p, it, -n)
 	e.freed()
 }
 
-// freed wakes those who wait for space.
+// freed wakes the goroutines waiting for space.
 func (e *Edge) freed() {
 	e.space.L.Lock()
 	defer e.space.L.Unlock()

@@ -13,8 +13,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// While Redis is away, each of many sessions has less on its way than it may, and
-// all of them together do not have more than the node may.
+// While Redis is unavailable, many sessions that are each within their own limit must not exceed
+// the node's limit together.
 func TestSessionsTogetherWaitForSpace(t *testing.T) {
 	e, _ := offline(t, func(c *Config) { c.MaxBufferBytes = 100_000 })
 	const sessions = 20
@@ -45,7 +45,7 @@ func TestSessionsTogetherWaitForSpace(t *testing.T) {
 		case <-done:
 			through++
 			moved = true
-		case <-time.After(50 * time.Millisecond): // nobody moves
+		case <-time.After(50 * time.Millisecond): // no progress
 		}
 		if got := e.Buffered(); got > 100_000 || got == 0 && through < sessions && !moved {
 			t.Fatalf("%d bytes are on their way after %d messages", got, through)
@@ -60,7 +60,7 @@ func TestSessionsTogetherWaitForSpace(t *testing.T) {
 	all.Wait()
 }
 
-// What waits for a partition that has stopped leaves space for the others.
+// A stalled partition's backlog leaves buffer space for the others.
 func TestAPartitionThatStandsStillLeavesSpaceForOthers(t *testing.T) {
 	e, _ := offline(t, func(c *Config) { c.MaxBufferBytes = 1_000_000 })
 	enter := func(roomID string) room.Session {
@@ -86,7 +86,7 @@ func TestAPartitionThatStandsStillLeavesSpaceForOthers(t *testing.T) {
 	clustertest.Eventually(t, "its client to wait", func() bool { return e.config.Counts.Held.Load() > 0 })
 	other := enter("elsewhere")
 	for range 5 {
-		other.Receive(text) // returns
+		other.Receive(text) // must not block
 	}
 	if _, err := e.admit("r", room.ConnectOptions{Client: "d", Socket: &clustertest.Ear{}, Grant: writer}); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("another client of the partition: %v", err)
@@ -98,7 +98,8 @@ func TestAPartitionThatStandsStillLeavesSpaceForOthers(t *testing.T) {
 	}
 }
 
-// When many sessions say much, each has less on its way, so that who says little does not wait behind a megabyte of each.
+// With many heavy senders, each may have less in flight, so that a light sender does not wait
+// behind a megabyte from each.
 func TestManyWhoSayMuchHaveLessOnTheirWay(t *testing.T) {
 	e, _ := offline(t, nil)
 	const sessions = 12

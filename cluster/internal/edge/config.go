@@ -8,38 +8,38 @@ import (
 	"github.com/weftsync/weft/room/trace"
 )
 
-// Config is what an [Edge] works with, beside the life that it is of.
+// Config holds what an [Edge] needs in addition to its incarnation.
 type Config struct {
 	FilterPatch      room.PatchFilter // may be nil
 	Limits           room.Limits
 	AuthorizeTimeout time.Duration
-	MaxSessionBytes  int // of one session that are on their way
-	MaxBufferBytes   int // the same of all
-	MaxLogBytes      int // of a partition's log, and as much again beside it
-	DrainRate        int // sockets a second
+	MaxSessionBytes  int // in flight per session
+	MaxBufferBytes   int // in flight for all sessions
+	MaxLogBytes      int // per partition log; as much again for large messages
+	DrainRate        int // sockets per second
 
-	// Written is the format version in which this node writes.
+	// Written returns the format version that this node writes.
 	Written func() int
 	Owners  Owners
 	Tracer  *trace.Tracer
 	Counts  *Counts
 }
 
-// Owners are who own partitions, as far as this node knows.
+// Owners is this node's view of partition ownership.
 type Owners interface {
-	// Alone reports whether there is no other node that could own what this one does not.
+	// Alone reports whether there is no other node that could own a partition.
 	Alone() bool
 	// Owns reports whether this node owns a partition.
 	Owns(partition int) bool
-	// Appended tells a partition's owner of a batch that is in its log. The id is followed by what the log says of the entry
-	// before it. Nothing depends on that it gets there.
+	// Appended notifies a partition's owner that a batch is in its log. id is the entry's id
+	// followed by its reference to the previous entry. Delivery is best effort.
 	Appended(partition int, owner, id string, batch []byte)
 }
 
-// Counts count since the process began.
+// Counts holds counters since process start.
 type Counts struct {
 	Received, Deliveries, Violations, Held, Slow atomic.Int64
 	Appended, AppendErrors, LogFull, Retransmits atomic.Int64
 	StaleBundles, Gaps, Rebalanced               atomic.Int64
-	AcksLocal, AcksForwarded, Broadcasts         room.Observer // nil: nobody wants to know
+	AcksLocal, AcksForwarded, Broadcasts         room.Observer // nil: not measured
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// A subscriber is in its room when the join has come back from the room's owner. Until
-// then its socket hears nothing, and what ends it is an error of connect.
+// A subscriber is in its room once the owner has answered its join. Until then its socket receives
+// nothing, and anything that ends the session is returned as an error from Connect.
 
-// Connect adds a session and waits until its room has it, or refuses it. If the
-// context ends before, the session leaves.
+// Connect adds a session and waits until its room accepts or refuses it. If the context ends first,
+// the session leaves.
 func (e *Edge) Connect(ctx context.Context, roomID string, o room.ConnectOptions) (room.Session, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("join room %q: %w", roomID, err)
@@ -33,7 +33,7 @@ func (e *Edge) Connect(ctx context.Context, roomID string, o room.ConnectOptions
 	return s, nil
 }
 
-// admit adds a session, which is in the room when the log has its join.
+// admit adds a session, which enters the room once its join is in the log.
 func (e *Edge) admit(roomID string, o room.ConnectOptions) (*subscriber, error) {
 	p := &e.partitions[replog.PartitionOf(roomID)]
 	if int(e.buffered[laneSmall].Load()) > e.config.MaxBufferBytes || e.isFull(p, laneSmall) {
@@ -67,7 +67,7 @@ func (e *Edge) admit(roomID string, o room.ConnectOptions) (*subscriber, error) 
 	return s, nil
 }
 
-// enterLocked tells connect that the session is in its room; the partition is locked.
+// enterLocked signals to Connect that the session is in its room. The partition must be locked.
 func (s *subscriber) enterLocked() {
 	if !s.joined {
 		s.joined = true
@@ -75,8 +75,8 @@ func (s *subscriber) enterLocked() {
 	}
 }
 
-// endLocked closes the socket, or, if the session is not in its room yet, lets
-// Connect say why; the partition is locked.
+// endLocked closes the socket or, if the session has not joined yet, makes Connect return the
+// reason. The partition must be locked.
 func (s *subscriber) endLocked(c protocol.Close) {
 	switch {
 	case s.joined:
@@ -86,7 +86,7 @@ func (s *subscriber) endLocked(c protocol.Close) {
 	}
 }
 
-// giveUp lets the session leave, unless it has been decided meanwhile.
+// giveUp removes the session, unless its join has been accepted or refused meanwhile.
 func (s *subscriber) giveUp(why error) error {
 	s.partition.mu.Lock()
 	defer s.partition.mu.Unlock()
@@ -99,7 +99,7 @@ func (s *subscriber) giveUp(why error) error {
 	return fmt.Errorf("join room %q: %w", s.room, why)
 }
 
-// refusal is why a session was not taken into its room.
+// refusal returns the error for a session that was not admitted to its room.
 func refusal(roomID string, c protocol.Close) error {
 	switch {
 	case c.Code == protocol.CodePolicy:
@@ -112,8 +112,8 @@ func refusal(roomID string, c protocol.Close) error {
 	return &notEntered{c}
 }
 
-// notEntered: the session was closed before its room had it. The client may come
-// back at once; if its node goes, that is a [room.ErrClosed].
+// notEntered means that the session was closed before it joined its room. The client may reconnect
+// at once. If the node is shutting down, the error matches [room.ErrClosed].
 type notEntered struct{ close protocol.Close }
 
 func (e *notEntered) Error() string {

@@ -15,7 +15,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// What ends Connect, and what the socket gets of it, which after an error is nothing.
+// Covers the ways Connect can return, and what the socket receives. After an error it receives
+// nothing.
 func TestConnectWaitsForTheRoom(t *testing.T) {
 	say := func(e *Edge, at uint64, outputs ...replog.Output) {
 		s := e.partitions[replog.PartitionOf("r")].rooms["r"].subscribers[0]
@@ -88,7 +89,7 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 				}
 				var kinds []replog.ItemKind
 				for _, it := range p.sender.Waiting {
-					if it.Kind == replog.ItemDisconnect && it.Close.Code == 0 { // it has left, and says why
+					if it.Kind == replog.ItemDisconnect && it.Close.Code == 0 { // a leave with a cause
 						it.Kind = replog.ItemLeave
 					}
 					kinds = append(kinds, it.Kind)
@@ -101,8 +102,8 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 	}
 }
 
-// The sockets of a node that leaves close at their pace, or faster if there is
-// less time; and all at once if there is none.
+// A departing node closes its sockets at the drain rate, faster if time is short, and all at once
+// if no time is left.
 func TestSocketsCloseAtTheirPace(t *testing.T) {
 	for _, c := range []struct{ left, least, most time.Duration }{
 		{time.Minute, 2900 * time.Millisecond, 3200 * time.Millisecond},

@@ -7,7 +7,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// holdCountLocked reports whether an output for a whole room says how many are in it, and is told later.
+// holdCountLocked reports whether a broadcast is a client count that has been held back to be sent
+// later.
 func (e *Edge) holdCountLocked(p *partition, r *localRoom, o *replog.Output) bool {
 	d, held := r.counts.Hold(o.Frame, len(r.subscribers), time.Now())
 	if d > 0 {
@@ -21,7 +22,7 @@ func (e *Edge) holdCountLocked(p *partition, r *localRoom, o *replog.Output) boo
 	return held
 }
 
-// tellCount tells a room's clients how many there are by now.
+// tellCount sends the current client count to a room's clients.
 func (e *Edge) tellCount(p *partition, roomID string, r *localRoom) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// slow is a socket to which it takes time to send.
+// slow is a socket whose Send is slow.
 type slow struct{ told, free chan struct{} }
 
 func (s *slow) Send(protocol.Frame) {
@@ -18,7 +18,8 @@ func (s *slow) Send(protocol.Frame) {
 }
 func (*slow) Close(protocol.Close) {}
 
-// While a room of many sockets is told something, the edge hears of other rooms, and edits of all go to the log.
+// During a broadcast to a crowded room, the edge still receives bundles for other rooms and appends
+// edits for all rooms.
 func TestNobodyWaitsWhileManyAreTold(t *testing.T) {
 	e, cancel := offline(t, nil)
 	defer e.life.Tasks.Wait()

@@ -13,8 +13,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// closeJoinedLocked closes the sockets of those who are in a room. Who is about to
-// join misses nothing yet.
+// closeJoinedLocked closes the sockets of the sessions that have joined a room. Sessions that are
+// still joining have missed nothing.
 func (e *Edge) closeJoinedLocked(p *partition, name string, c protocol.Close) {
 	if r := p.rooms[name]; r != nil {
 		for _, s := range slices.Clone(r.subscribers) {
@@ -44,9 +44,9 @@ func (e *Edge) closeSockets(c protocol.Close) {
 	}
 }
 
-// Missed lets all sessions leave, since something that other nodes told got lost,
-// and nobody knows for whom it was. They hear nothing more, but their sockets close
-// Config.DrainRate a second, so that the clients do not all come back at once.
+// Missed removes all sessions, because output from other nodes was lost and its recipients are
+// unknown. The sessions receive nothing more, but their sockets close at Config.DrainRate per
+// second so that the clients do not all reconnect at once.
 func (e *Edge) Missed() {
 	e.config.Counts.Gaps.Add(1)
 	var left []room.Socket
@@ -68,28 +68,29 @@ func (e *Edge) Missed() {
 	rand.Shuffle(len(left), func(a, b int) { left[a], left[b] = left[b], left[a] })
 	e.life.Tasks.Go(func() {
 		closed, _ := room.CloseAtPace(e.life.Ctx, e.config.DrainRate, len(left), func(n int) { left[n].Close(closeMissed) })
-		for _, socket := range left[closed:] { // the node ends
+		for _, socket := range left[closed:] { // the node is shutting down
 			socket.Close(protocol.CloseRestart)
 		}
 	})
 	e.asking.Lock()
 	defer e.asking.Unlock()
-	for _, q := range e.asks { // it may be what got lost
+	for _, q := range e.asks { // the reply may have been lost
 		select {
 		case q.answer <- nil:
-		default: // it is answered
+		default: // already answered
 		}
 	}
 }
 
-// CloseAll closes all sockets at once and takes no more.
+// CloseAll closes all sockets at once and refuses new ones.
 func (e *Edge) CloseAll(c protocol.Close) {
 	e.closed.Store(true)
 	e.closeSockets(c)
 }
 
-// dismissLocked closes a socket whose client is to come back elsewhere. The session stays until the client has answered, so that what it has
-// just sent still counts, if the socket can do that.
+// dismissLocked closes a socket whose client should reconnect elsewhere. If the socket supports it,
+// the session stays until the client answers the close, so that messages it has just sent still
+// count.
 func (e *Edge) dismissLocked(s *subscriber, c protocol.Close) {
 	if socket, ok := s.socket.(room.ClosesGently); ok && s.joined {
 		socket.CloseGently(c)
@@ -98,10 +99,9 @@ func (e *Edge) dismissLocked(s *subscriber, c protocol.Close) {
 	e.closeSubscriberLocked(s, c)
 }
 
-// ClosePaced closes all sockets, Config.DrainRate a second or faster if the
-// context would end before, and in no order, so that their clients do not all come
-// to the other nodes at once. It takes at most four fifths of the time that is
-// left. Sessions that their rooms do not have yet end at once.
+// ClosePaced closes all sockets in random order at Config.DrainRate per second, so that their
+// clients do not all reach the other nodes at once. It speeds up if needed to finish within four
+// fifths of the context's remaining time. Sessions that are still joining end at once.
 func (e *Edge) ClosePaced(ctx context.Context, c protocol.Close) {
 	e.closed.Store(true)
 	if left := e.closeSlowly(ctx, c, func(*subscriber) bool { return true }); left > 0 {
@@ -114,20 +114,23 @@ func (e *Edge) ClosePaced(ctx context.Context, c protocol.Close) {
 	e.closeSockets(c)
 }
 
-// lastWords is how long a node that leaves waits for clients to answer that they go.
+// lastWords is how long a departing node waits for clients to answer the close.
 const lastWords = time.Second
 
-// Refuse says whether new sessions are refused, though those that are there go on. Hidden ones are always taken.
+// Refuse sets whether new sessions are refused. Existing sessions continue, and hidden ones are
+// always accepted.
 func (e *Edge) Refuse(are bool) { e.refusing.Store(are) }
 
-// CloseVisible closes the sockets of all but hidden sessions, Config.DrainRate a second, until the context ends.
+// CloseVisible closes the sockets of all but hidden sessions, at Config.DrainRate per second, until
+// the context ends.
 func (e *Edge) CloseVisible(ctx context.Context, c protocol.Close) {
 	e.closeSlowly(ctx, c, func(s *subscriber) bool { return !isHidden(s.id) })
 }
 
 func isHidden(session string) bool { return room.SessionInfo{ID: session}.Hidden() }
 
-// closeSlowly does so with some sockets, and returns how many are left when the context ends.
+// closeSlowly closes the selected sockets at the drain rate and returns how many are left when the
+// context ends.
 func (e *Edge) closeSlowly(ctx context.Context, c protocol.Close, which func(*subscriber) bool) (left int) {
 	var list []*subscriber
 	for n := range e.partitions {
@@ -158,19 +161,18 @@ func (e *Edge) closeSlowly(ctx context.Context, c protocol.Close, which func(*su
 	return len(list) - closed
 }
 
-// Depart tells every partition that this edge goes, and waits until that and
-// all before it has been applied. The error says that it was not. If all nodes
-// leave at the same time, what nobody owns any more is left to the next that
-// starts.
+// Depart announces to every partition that this edge is leaving, and waits until the announcement
+// and all earlier items are applied. It returns an error if they were not. If all nodes leave at
+// once, ownerless partitions are left to the next node that starts.
 func (e *Edge) Depart(ctx context.Context) error {
 	patient, enough := pace.MostOf(ctx)
 	defer enough()
 	if !e.life.Lease.Wait(patient) {
-		return errDepart // Redis is away
+		return errDepart // Redis is unavailable
 	}
 	ctx, cancel := context.WithTimeout(ctx, departTimeout)
 	defer cancel()
-	alone := false // nobody else is left to own what this node does not
+	alone := false // no other node is left to own partitions
 	for n := range e.partitions {
 		p := &e.partitions[n]
 		p.sending.Lock()
@@ -202,16 +204,16 @@ func (e *Edge) Depart(ctx context.Context) error {
 	}
 }
 
-// errDepart: see [edge.depart].
+// errDepart is returned by [Edge.Depart].
 var errDepart = errors.New("not every session was taken out of its room in time")
 
 const (
 	departTimeout = 5 * time.Second
 	departPoll    = 2 * time.Millisecond
-	aloneRounds   = 20 // polls between two looks who else is there
+	aloneRounds   = 20 // polls between checks for other nodes
 )
 
-// closeRebalance is told to sockets that had better be at another node.
+// closeRebalance is sent to sockets that should move to another node.
 var closeRebalance = protocol.Close{Code: protocol.CloseRestart.Code, Reason: "connect again, to a node with fewer sockets"}
 
 // CloseSome closes up to n sockets, chosen at random.
@@ -223,7 +225,7 @@ func (e *Edge) CloseSome(n int) {
 	}
 	slices.Sort(chosen)
 	chosen = slices.Compact(chosen)
-	at := 0 // of the sockets counted so far
+	at := 0 // sockets counted so far
 	for k := range e.partitions {
 		p := &e.partitions[k]
 		p.mu.Lock()

@@ -18,7 +18,7 @@ type closings struct{ *atomic.Int64 }
 func (closings) Send(protocol.Frame)    {}
 func (c closings) Close(protocol.Close) { c.Add(1) }
 
-// A question whose answer may have been in what got lost is not waited for.
+// A question fails if its reply may have been lost.
 func TestAQuestionWhoseAnswerGotLostEnds(t *testing.T) {
 	e, _ := offline(t, nil)
 	done := make(chan error, 1)
@@ -35,14 +35,14 @@ func TestAQuestionWhoseAnswerGotLostEnds(t *testing.T) {
 	if err := <-done; !errors.Is(err, ErrNoAnswer) {
 		t.Errorf("%v", err)
 	}
-	e.config.MaxBufferBytes = 10 // the question itself waits already
+	e.config.MaxBufferBytes = 10 // the first question is still buffered
 	if _, err := e.Question(t.Context(), replog.Item{Kind: replog.ItemRequest, Room: "r"}, false); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("%v", err)
 	}
 }
 
-// After updates got lost, no session hears anything more, but not all sockets close at
-// once; and none stays open when the node ends.
+// After updates are lost, no session receives anything more, but the sockets close gradually. None
+// stays open when the node shuts down.
 func TestSocketsOfLostUpdatesCloseAtTheirPace(t *testing.T) {
 	e, cancel := offline(t, func(c *Config) { c.DrainRate = 1 })
 	const sessions = 30

@@ -1,12 +1,15 @@
-// Package edge is a node towards its sockets. What they send goes into the logs of their rooms' partitions, and what the owners
-// of these tell goes to the sockets, whichever nodes the owners are.
+// Package edge is the socket-facing side of a node. It appends client messages to the logs of their
+// rooms' partitions and delivers the owners' outputs to the sockets, whichever nodes the owners
+// are.
 //
-// The way of a message: subscriber.go checks it, buffered.go counts what is on its way, edge.go queues it for the room's
-// partition, and appender.go puts it into the log, one [replog.Batch] at a time. The owner's answer comes to [Edge.Receive].
-// What is not confirmed is appended again, see retransmit.go; the owner passes over what it has.
+// The path of a message: subscriber.go validates it, buffered.go counts it as in flight, edge.go
+// queues it for the room's partition, and appender.go appends it to the log, one [replog.Batch] at
+// a time. The owner's response arrives at [Edge.Receive]. Unconfirmed batches are appended again
+// (see retransmit.go), and the owner skips duplicates.
 //
-// Locks: of a partition there are three, in this order: receiving, mu, sending. A socket is told something with mu held, so it must not
-// call the session from there. To tell thousands takes long, so the appender, for which all partitions wait, needs only sending.
+// Each partition has three locks, taken in this order: receiving, mu, sending. Socket methods are
+// called with mu held, so they must not call back into the session. A broadcast to thousands of
+// sockets is slow, so the appender, which all partitions wait for, takes only sending.
 package edge
 
 import (
@@ -26,22 +29,22 @@ import (
 	"github.com/weftsync/weft/room/span"
 )
 
-// Edge is that of one incarnation. It is safe for concurrent use.
+// Edge is the edge of one incarnation. It is safe for concurrent use.
 type Edge struct {
 	life       *life.Life
 	config     Config
-	appender   *appender // the only one, but for a Redis Cluster
+	appender   *appender // the only one, except with Redis Cluster
 	partitions [replog.Partitions]partition
 	inbound    *room.Inbound
 	closed     atomic.Bool
-	refusing   atomic.Bool // it takes no sockets, but goes on
+	refusing   atomic.Bool // refuses new sockets but keeps running
 
 	masters   sync.Mutex
-	appenders map[string]*appender // those of a Redis Cluster, by the master's address
+	appenders map[string]*appender // for Redis Cluster, by master address
 
-	space    sync.Cond    // of those whose sockets wait
-	waiters  int          // in space
-	buffered buffered     // of all sessions
+	space    sync.Cond    // sessions wait here for buffer space
+	waiters  int          // goroutines waiting on space
+	buffered buffered     // total for all sessions
 	count    atomic.Int64 // sessions
 
 	larges atomic.Uint64 // large messages
@@ -51,50 +54,50 @@ type Edge struct {
 	asks   map[uint64]question
 }
 
-// question is one that this edge has asked through a log.
+// question is a pending question that this edge has sent through a log.
 type question struct {
 	partition int
 	answer    chan *replog.Reply
-	reads     bool // a document, which no later owner sends if this one does not
+	reads     bool // reads a document, which a later owner will not resend
 }
 
 // partition is a partition as an edge sees it.
 type partition struct {
 	number   int
-	buffered buffered // its part of the edge's
-	// populated is how many rooms there are.
+	buffered buffered // this partition's share of Edge.buffered
+	// populated is the number of rooms.
 	populated atomic.Int64
 
-	// crowd takes what is told of a partition that has, or had, a room of many sockets here, for a goroutine of its own. Else what other
-	// rooms are told would wait behind it. It is nil in others.
+	// crowd queues bundles for a dedicated goroutine if the partition has, or had, a room with many
+	// local sockets, so that its broadcasts do not delay other rooms. Otherwise it is nil.
 	crowd     atomic.Pointer[chan *replog.Bundle]
-	receiving sync.Mutex // one bundle after the other
+	receiving sync.Mutex // serializes bundles
 
 	mu       sync.Mutex
 	receiver replog.Receiver
 	rooms    map[string]*localRoom
 
-	sending sync.Mutex // held for moments
+	sending sync.Mutex // held only briefly
 	sender  *replog.Sender
-	owner   string    // the node that has told something last
-	asks    bool      // what its successor knows of this edge is to be asked
+	owner   string    // the node that sent the latest bundle
+	asks    bool      // probe the next owner for what it knows of this edge
 	dirty   bool      // the appender knows that there is something to append
-	full    bool      // the log, or Redis, was full when that was tried
-	later   bool      // the appender will look soon whether there is something
-	softAt  time.Time // when nothing but presence was appended last
-	// When something that is appended and not confirmed is appended again.
+	full    bool      // the log or Redis was full at the last attempt
+	later   bool      // kickLater has scheduled an append
+	softAt  time.Time // time of the last presence-only append
+	// These determine when unconfirmed batches are retransmitted.
 	progress    time.Time
 	retransmits int
 }
 
-// localRoom is the sessions of a room at an edge.
+// localRoom holds a room's sessions at this edge.
 type localRoom struct {
-	subscribers []*subscriber // in the order of joining
+	subscribers []*subscriber // in join order
 	byID        map[string]*subscriber
 	counts      room.Counts
 }
 
-// New makes an edge, which does nothing before [Edge.Start].
+// New returns an edge, which is inactive until [Edge.Start].
 func New(l *life.Life, c Config) *Edge {
 	e := &Edge{life: l, config: c, asks: map[uint64]question{}, appenders: map[string]*appender{}}
 	e.appender = newAppender(e)
@@ -108,19 +111,19 @@ func New(l *life.Life, c Config) *Edge {
 	return e
 }
 
-// Start lets it work until its life ends.
+// Start runs the edge in the background until its incarnation ends.
 func (e *Edge) Start() {
 	e.life.Tasks.Go(func() { e.appender.run(e.life.Ctx) })
 	e.life.Tasks.Go(func() { e.tend(e.life.Ctx) })
 }
 
-// Sessions is how many there are.
+// Sessions returns the number of sessions.
 func (e *Edge) Sessions() int64 { return e.count.Load() }
 
-// Buffered is how many bytes are on their way to the owners.
+// Buffered returns the number of bytes in flight to the owners.
 func (e *Edge) Buffered() int64 { return e.buffered.sum() }
 
-// OwnerOf is the incarnation that has told something of a partition last.
+// OwnerOf returns the incarnation that sent the latest bundle for a partition.
 func (e *Edge) OwnerOf(partition int) string {
 	p := &e.partitions[partition]
 	p.sending.Lock()
@@ -136,7 +139,7 @@ func (e *Edge) Idle(partition int) bool {
 	return p.sender.Idle()
 }
 
-// send queues an item for the log, of a session or of none.
+// send queues an item for the log. s may be nil.
 func (e *Edge) send(p *partition, s *subscriber, it replog.Item) {
 	n := it.Size()
 	e.keep(p, &it, n)
@@ -146,7 +149,7 @@ func (e *Edge) send(p *partition, s *subscriber, it replog.Item) {
 	e.queue(p, it)
 }
 
-// queue queues an item whose bytes are counted.
+// queue queues an item whose bytes are already counted.
 func (e *Edge) queue(p *partition, it replog.Item) {
 	p.sending.Lock()
 	defer p.sending.Unlock()
@@ -157,14 +160,14 @@ func (e *Edge) queue(p *partition, it replog.Item) {
 	e.kickLocked(p)
 }
 
-// Send queues an item of no session.
+// Send queues an item that belongs to no session.
 func (e *Edge) Send(n int, it replog.Item) { e.send(&e.partitions[n], nil, it) }
 
-// presencePace is how often a partition's presence is appended if there is nothing else: a cursor
-// moves sixty times a second, and one append for many of them costs Redis hardly more than for one.
+// presencePace is the interval between a partition's presence-only appends. A cursor moves sixty
+// times a second, and appending many moves at once costs Redis little more than appending one.
 const presencePace = 8 * time.Millisecond
 
-// kickLocked lets the appender take what a partition has; p.sending is held.
+// kickLocked schedules an append of a partition's pending items. The caller holds p.sending.
 func (e *Edge) kickLocked(p *partition) {
 	if p.dirty {
 		return
@@ -180,8 +183,8 @@ func (e *Edge) kickLocked(p *partition) {
 	e.appenderOf(p).kick(p)
 }
 
-// appenderOf is the appender for a partition. In a Redis Cluster each master has its own, so that none waits for another that is slow or
-// away.
+// appenderOf returns the appender for a partition. In a Redis Cluster each master has its own, so
+// that a slow or unavailable master does not block the others.
 func (e *Edge) appenderOf(p *partition) *appender {
 	if _, several := e.life.Appending.(*redis.ClusterClient); !several || e.life.Ctx.Err() != nil {
 		return e.appender
@@ -198,16 +201,18 @@ func (e *Edge) appenderOf(p *partition) *appender {
 	return a
 }
 
-// Ask sends a short question through the log, also of a Redis that is full, and waits for the reply.
+// Ask sends a short question through the log, even if Redis is full, and waits for the reply.
 func (e *Edge) Ask(ctx context.Context, it replog.Item) (*replog.Reply, error) {
 	it.Urgent = true
 	return e.Question(ctx, it, false)
 }
 
-// urgentBytes may wait when sessions have filled the buffer, as while Redis is full.
+// urgentBytes is extra space for urgent items when sessions have filled the buffer, as happens
+// while Redis is full.
 const urgentBytes = 4 << 20
 
-// Question is Ask. If it reads a document, which no later owner sends if this one does not, it ends when there is another.
+// Question is like Ask but does not mark the item urgent. A question that reads a document fails
+// when the owner changes, because a later owner will not resend the document.
 func (e *Edge) Question(ctx context.Context, it replog.Item, reads bool) (*replog.Reply, error) {
 	n := replog.PartitionOf(it.Room)
 	answer := make(chan *replog.Reply, 1)
@@ -235,7 +240,7 @@ func (e *Edge) Question(ctx context.Context, it replog.Item, reads bool) (*replo
 		it.Large, it.Length = e.larges.Add(1), len(it.Text)
 		gone := func() bool { return ctx.Err() != nil }
 		if !e.spaceBeside(n, gone) || !e.putText(n, &it, gone) {
-			return nil, &room.NotAsked{Why: cmp.Or(ctx.Err(), ErrLeft)} // what is there goes by itself
+			return nil, &room.NotAsked{Why: cmp.Or(ctx.Err(), ErrLeft)} // uploaded parts expire
 		}
 	}
 	e.Send(n, it)
@@ -258,12 +263,12 @@ func (e *Edge) answered(r *replog.Reply) {
 	if q, open := e.asks[r.Ask]; open {
 		select {
 		case q.answer <- r:
-		default: // told again
+		default: // duplicate reply
 		}
 	}
 }
 
-// giveUpReading tells who waits for a document from a partition that its owner sends it no more.
+// giveUpReading fails a partition's pending document reads, which its owner will no longer answer.
 func (e *Edge) giveUpReading(partition int) {
 	e.asking.Lock()
 	defer e.asking.Unlock()
@@ -271,20 +276,20 @@ func (e *Edge) giveUpReading(partition int) {
 		if q.reads && q.partition == partition {
 			select {
 			case q.answer <- nil:
-			default: // it has come just before
+			default: // the reply has just arrived
 			}
 		}
 	}
 }
 
 const (
-	// crowdFrom is how many sockets of a room are many.
+	// crowdFrom is the number of sockets at which a room counts as crowded.
 	crowdFrom = 100
-	// crowdQueue is how many bundles may wait for such a partition.
+	// crowdQueue is how many bundles can be queued for a partition with a crowded room.
 	crowdQueue = 16
 )
 
-// crowdedLocked lets a partition have a goroutine by which it is told.
+// crowdedLocked gives a partition its own delivery goroutine.
 func (e *Edge) crowdedLocked(p *partition) {
 	if p.crowd.Load() != nil {
 		return
@@ -303,7 +308,7 @@ func (e *Edge) crowdedLocked(p *partition) {
 	})
 }
 
-// Receive takes what an owner tells of a partition. It may return before the sockets have been told.
+// Receive handles a bundle from an owner. It may return before the outputs reach the sockets.
 func (e *Edge) Receive(b *replog.Bundle) {
 	p := &e.partitions[b.Partition]
 	queue := p.crowd.Load()
@@ -336,7 +341,7 @@ func (e *Edge) take(p *partition, b *replog.Bundle) {
 		return
 	}
 	for i := range b.Outputs {
-		if i > 0 { // what is for many sockets takes long, and somebody may wait for the partition
+		if i > 0 { // large broadcasts are slow, so let others take the lock
 			p.mu.Unlock()
 			p.mu.Lock()
 		}
@@ -352,10 +357,11 @@ func (e *Edge) take(p *partition, b *replog.Bundle) {
 	}
 }
 
-// closeMissed is told to sockets for which something got lost on its way.
+// closeMissed is sent to sockets whose updates were lost in transit.
 var closeMissed = protocol.Close{Code: protocol.CodeTryLater, Reason: "updates were missed; come back for them"}
 
-// confirmedLocked takes what an owner says of the batches that it has had. It reports false if it wants one that is here no more.
+// confirmedLocked handles an owner's confirmation of batches. It reports false if the owner expects
+// a batch that the edge no longer has.
 func (e *Edge) confirmedLocked(p *partition, b *replog.Bundle) bool {
 	done, kept := e.confirmed(p, b)
 	if len(done) == 0 {
@@ -377,7 +383,8 @@ func (e *Edge) confirmedLocked(p *partition, b *replog.Bundle) bool {
 	return kept
 }
 
-// confirmed returns the batches that the owner has had, and lets the appender go back to the one that it wants, if that is kept.
+// confirmed returns the newly confirmed batches and rewinds the sender to the batch that the owner
+// expects, if it is still kept.
 func (e *Edge) confirmed(p *partition, b *replog.Bundle) (done []*replog.Batch, kept bool) {
 	p.sending.Lock()
 	defer p.sending.Unlock()
@@ -407,7 +414,7 @@ func (p *partition) subscriber(roomID, session string) *subscriber {
 	return nil
 }
 
-// deliverLocked passes one output on to whom it is for.
+// deliverLocked delivers an output to its recipients.
 func (e *Edge) deliverLocked(p *partition, o *replog.Output) {
 	if o.Reply != nil {
 		e.answered(o.Reply)
@@ -425,10 +432,10 @@ func (e *Edge) deliverLocked(p *partition, o *replog.Output) {
 	}
 }
 
-// tellRoomLocked passes an output on to all sessions of a room.
+// tellRoomLocked broadcasts an output to all sessions of a room.
 func (e *Edge) tellRoomLocked(r *localRoom, o *replog.Output) {
 	sent := int64(0)
-	for n := len(r.subscribers) - 1; n >= 0; n-- { // telling may close one, which then is no more in the list
+	for n := len(r.subscribers) - 1; n >= 0; n-- { // delivery may close a subscriber and remove it from the list
 		if s := r.subscribers[n]; s.joined && s.id != o.Except {
 			s.deliver(o.Frame)
 			sent++
@@ -454,7 +461,7 @@ func (e *Edge) deliverTo(s *subscriber, o *replog.Output) {
 		s.built(o.Frame)
 		e.config.Counts.Deliveries.Add(1)
 	case o.Hold && s.backlog.Building():
-		// It asks again before it was answered; only its last question counts.
+		// The client asked again before it was answered. Only its last request counts.
 		e.closeSubscriberLocked(s, closeMissed)
 	case o.Hold:
 		if s.joined {
@@ -469,8 +476,8 @@ func (e *Edge) deliverTo(s *subscriber, o *replog.Output) {
 	}
 }
 
-// closeBuildingLocked closes the sockets for which the previous owner was
-// building a diff, which it does no more.
+// closeBuildingLocked closes the sockets that are waiting for a diff from the previous owner, which
+// will never send it.
 func (e *Edge) closeBuildingLocked(p *partition) {
 	for _, r := range p.rooms {
 		for _, s := range slices.Clone(r.subscribers) {
@@ -481,13 +488,13 @@ func (e *Edge) closeBuildingLocked(p *partition) {
 	}
 }
 
-// closeSubscriberLocked closes a socket, and its session leaves.
+// closeSubscriberLocked closes a socket and removes its session.
 func (e *Edge) closeSubscriberLocked(s *subscriber, c protocol.Close) {
 	s.endLocked(c)
 	e.removeLocked(s, room.CauseOf(c))
 }
 
-// removeLocked takes a session out, here and in the log.
+// removeLocked removes a session from the edge and queues its leave for the log.
 func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
 	if s.left.Swap(true) {
 		return
@@ -514,8 +521,8 @@ func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
 	e.freed()
 }
 
-// IsNew reports whether an epoch of a partition is later than all that this edge has heard of. The first is, too: what an
-// earlier owner has told may be unread.
+// IsNew reports whether epoch is later than any that this edge has seen for the partition. The
+// first epoch seen also counts as new, because an earlier owner's bundles may still be unread.
 func (e *Edge) IsNew(partition int, epoch uint64) bool {
 	p := &e.partitions[partition]
 	p.mu.Lock()

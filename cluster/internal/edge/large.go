@@ -10,46 +10,47 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// A large message does not go through the log, where all others would wait behind it.
-// Its edge puts its text beside the log of its partition, part by part, while the session's
-// socket is not read; then the log gets an item that names it. The owner fetches the text the same
-// way, when the item is next in its room, and the other rooms go on. An entry of the log is
-// never without its text: append.lua looks, and trim.lua removes both.
+// A large message bypasses the log, where it would block all others. The edge uploads its text to a
+// key beside the partition's log, part by part, and does not read the session's socket meanwhile.
+// It then appends an item that refers to the text. The owner fetches the text the same way when the
+// item is next in its room, while other rooms continue. A log entry never exists without its text:
+// append.lua checks for it, and trim.lua removes both.
 
 const (
-	// largeMessage is how many bytes a message may have that goes through the log.
+	// largeMessage is the maximum size in bytes of a message that goes through the log.
 	largeMessage = 128 << 10
-	// largeTTL is for how long Redis keeps what no entry of the log wants.
+	// largeTTL is how long Redis keeps a text that no log entry refers to.
 	largeTTL = 10 * time.Minute
 )
 
-// putLarge puts the text of a session's item beside the log. It reports false if the session, or
-// its node, has gone before; then nothing stays.
+// putLarge uploads the text of a session's item. If the session or the node ends first, it reports
+// false and the text is discarded.
 func (e *Edge) putLarge(s *subscriber, it *replog.Item) bool {
 	it.Large, it.Length = e.larges.Add(1), len(it.Text)
 	if e.spaceBeside(s.partition.number, s.left.Load) && e.putText(s.partition.number, it, s.left.Load) {
 		return true
 	}
 	if e.life.Ctx.Err() == nil {
-		_ = e.life.Storing.Unlink(e.life.Ctx, e.life.Keys.Large(s.partition.number, e.life.ID, it.Large)).Err() // it goes by itself, too
+		_ = e.life.Storing.Unlink(e.life.Ctx, e.life.Keys.Large(s.partition.number, e.life.ID, it.Large)).Err() // it expires anyway
 	}
 	return false
 }
 
-// spaceBeside waits while as much is beside a partition's log as may be in it: its owner is about to save the rooms, and
-// removes it. It reports false if gone does so, or the node ends, before.
+// spaceBeside waits while a partition's large messages take up MaxLogBytes or more. The owner will
+// soon save the rooms and remove them. It reports false if gone returns true or the node shuts down
+// first.
 func (e *Edge) spaceBeside(partition int, gone func() bool) bool {
 	for wait := (pace.Backoff{}); !gone() && e.life.Ctx.Err() == nil; wait.Wait(e.life.Ctx) {
 		beside, err := e.life.Control.HGet(e.life.Ctx, e.life.Keys.Meta(partition), "large").Int()
-		if err != nil || beside*schema.LargePart < e.config.MaxLogBytes { // it is not there before the first, and who puts it sees other trouble
+		if err != nil || beside*schema.LargePart < e.config.MaxLogBytes { // unset until the first message; putText handles other errors
 			return true
 		}
 	}
 	return false
 }
 
-// putText puts the text of an item, or what Redis has not of it. It reports false
-// if gone does so, or the node ends, before.
+// putText uploads the parts of an item's text that Redis does not have. It reports false if gone
+// returns true or the node shuts down first.
 func (e *Edge) putText(partition int, it *replog.Item, gone func() bool) bool {
 	key := e.life.Keys.Large(partition, e.life.ID, it.Large)
 	began, wait := time.Now(), pace.Backoff{}
@@ -71,7 +72,7 @@ func (e *Edge) putText(partition int, it *replog.Item, gone func() bool) bool {
 		done()
 		switch {
 		case err == nil:
-			at = min(has, all) // less than before if Redis has forgotten some
+			at = min(has, all) // goes back if Redis has lost parts
 			redis.Spend(len(part))
 			wait = pace.Backoff{}
 		case redisx.IsFull(err):
@@ -84,13 +85,13 @@ func (e *Edge) putText(partition int, it *replog.Item, gone func() bool) bool {
 	return true
 }
 
-// lacksText reports whether an append was refused since some of the text beside it is missing.
+// lacksText reports whether an append was refused because parts of its large message are missing.
 func lacksText(err error) bool { return err != nil && strings.HasPrefix(err.Error(), "PARTS") }
 
-// putAgain puts the text of a batch again, of which Redis has forgotten some, and then lets the batch be
-// appended again. The edge's other batches for the partition come after it. p.sending is held.
+// putAgain uploads a batch's text again after Redis has lost parts of it, then retries the append.
+// The edge's other batches for the partition wait behind it. The caller holds p.sending.
 func (e *Edge) putAgain(p *partition, b *replog.Batch) {
-	p.dirty = true // nobody else lets it be appended
+	p.dirty = true // suppress other kicks
 	e.life.Tasks.Go(func() {
 		e.putText(p.number, &b.Items[0], func() bool { return false })
 		p.sending.Lock()

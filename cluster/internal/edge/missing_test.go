@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// An edge that is behind with what is large closes only the rooms in which that was said.
+// An edge that falls behind on large updates closes only the affected rooms.
 func TestALargeUpdateThatASlowEdgeMisses(t *testing.T) {
 	e, _ := offline(t, nil)
 	socket := map[string]*clustertest.Ear{"large": {}, "small": {}}

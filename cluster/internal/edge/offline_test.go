@@ -12,7 +12,8 @@ import (
 	"github.com/weftsync/weft/room/trace"
 )
 
-// offline is an edge that is not connected, and works only if it is started. Its life ends with the test, or by cancel.
+// offline returns an edge that is neither connected nor started. Its incarnation ends with the test
+// or on cancel.
 func offline(t *testing.T, change func(*Config)) (e *Edge, cancel context.CancelFunc) {
 	t.Helper()
 	l, cancel := lifetest.Offline(t)
@@ -27,7 +28,7 @@ func offline(t *testing.T, change func(*Config)) (e *Edge, cancel context.Cancel
 	return New(l, c), cancel
 }
 
-// nobody owns anything.
+// nobody is an Owners in which no partition is owned.
 type nobody struct{}
 
 func (nobody) Alone() bool                          { return false }
@@ -36,7 +37,7 @@ func (nobody) Appended(int, string, string, []byte) {}
 
 var writer = room.Grant{Permission: room.ReadWrite}
 
-// confirmAll appends and confirms all that waits of a room's partition.
+// confirmAll appends and confirms all pending items of a room's partition.
 func (e *Edge) confirmAll(roomID string) {
 	p := &e.partitions[replog.PartitionOf(roomID)]
 	p.mu.Lock()

@@ -13,8 +13,8 @@ const (
 	tendInterval      = 100 * time.Millisecond
 )
 
-// tend asks after what was not confirmed for long, and appends again what found a
-// log full, until the context ends.
+// tend probes for overdue confirmations and retries appends that found the log full, until the
+// context ends.
 func (e *Edge) tend(ctx context.Context) {
 	for pace.Every(ctx, tendInterval, nil) {
 		for n := range e.partitions {
@@ -34,7 +34,7 @@ func (e *Edge) retransmit(p *partition) {
 		p.owner, p.asks = "", true
 	}
 	if p.asks {
-		// An owner and Redis may have lost together what was confirmed here. The next owner says what it knows of.
+		// The owner and Redis may both have lost confirmed batches. Ask the next owner what it has.
 		p.asks = false
 		if p.populated.Load() > 0 {
 			p.sender.Probe()
@@ -42,7 +42,7 @@ func (e *Edge) retransmit(p *partition) {
 		}
 	}
 	if len(p.sender.Batches) == 0 || p.sender.Next < len(p.sender.Batches) {
-		return // nothing is appended, or something is being appended
+		return // nothing is unconfirmed, or an append is pending
 	}
 	patience := min(firstRetransmit<<min(p.retransmits, 10), longestRetransmit)
 	if time.Since(p.progress) < patience {

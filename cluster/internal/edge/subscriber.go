@@ -22,24 +22,24 @@ type subscriber struct {
 	client    string
 	socket    room.Socket
 
-	// entered gets, once, nil when the room has the session, or why it has not.
+	// entered receives one value: nil when the session has joined, or the reason it could not.
 	entered chan error
-	waiting atomic.Int64 // bytes that are not confirmed
+	waiting atomic.Int64 // unconfirmed bytes
 	left    atomic.Bool
 
 	// guarded by partition.mu
-	joined bool // what the room says is for it from here on
+	joined bool // the session now receives the room's outputs
 	grant  room.Grant
-	// While its owner builds a large diff for it, what comes after it waits.
+	// backlog holds later frames while the owner builds a large diff for the session.
 	backlog room.Backlog[protocol.Frame]
 
-	// When those messages came whose acks are to come, in order, in time since the life began; 0 for one of
-	// presence only, which nobody measures.
+	// unacked holds the arrival times of the messages awaiting an ack, in order, relative to the
+	// start of the incarnation. Presence-only messages are not measured and have 0.
 	unacked []time.Duration
 
 	refresher room.Refresher
-	// of the message under way
-	soft  bool // it is of presence only
+	// the message being processed
+	soft  bool // it contains only presence
 	acked bool // it will be acknowledged
 	came  time.Duration
 }
@@ -66,15 +66,14 @@ func (s *subscriber) Info() (room.SessionInfo, error) {
 
 func (s *subscriber) Leave() { s.LeaveFor(room.CauseClosed) }
 
-// LeaveFor is that of [room.LeavesFor].
+// LeaveFor implements [room.LeavesFor].
 func (s *subscriber) LeaveFor(why room.Cause) {
 	s.partition.mu.Lock()
 	defer s.partition.mu.Unlock()
 	s.edge.removeLocked(s, why)
 }
 
-// deliver sends a frame, or keeps it until what must go first has come; the
-// partition is locked.
+// deliver sends a frame, or queues it behind a pending diff. The partition must be locked.
 func (s *subscriber) deliver(f protocol.Frame) {
 	switch {
 	case !s.backlog.Building():
@@ -90,10 +89,10 @@ func (s *subscriber) send(f protocol.Frame) {
 	s.socket.Send(f)
 }
 
-// built sends the diff, and then what waited for it.
+// built sends the diff and then the frames queued behind it.
 func (s *subscriber) built(diff protocol.Frame) {
 	if !s.backlog.Building() {
-		return // the previous owner had sent it, or had begun to
+		return // the previous owner already sent it, or started to
 	}
 	if !diff.IsZero() {
 		s.send(diff)
@@ -103,8 +102,8 @@ func (s *subscriber) built(diff protocol.Frame) {
 	}
 }
 
-// Receive checks a message and sends it on its way to the room's owner. It
-// waits while too much is on its way already.
+// Receive validates a message and forwards it to the room's owner. It blocks while too many bytes
+// are in flight.
 func (s *subscriber) Receive(text []byte) {
 	s.edge.config.Tracer.Note(s.room, s.id, trace.In, text)
 	if text = s.edge.inbound.Receive(s, &s.refresher, text); text != nil {
@@ -115,10 +114,10 @@ func (s *subscriber) Receive(text []byte) {
 
 // The methods of a [room.InboundSession].
 
-// Describe says whose session it is.
+// Describe identifies the session.
 func (s *subscriber) Describe() (roomID, session, client string) { return s.room, s.id, s.client }
 
-// Handle takes any message: whether it fits into the room, only its owner can say.
+// Handle accepts every message, since only the owner knows whether it fits in the room.
 func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	s.soft = m.Kind == protocol.Patch && len(m.Document.Patches) == 0
 	s.acked = m.Kind == protocol.Patch && m.HasPatches()
@@ -128,7 +127,7 @@ func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	return true
 }
 
-// Regrant sends a grant on its way to the room's owner.
+// Regrant forwards a grant to the room's owner.
 func (s *subscriber) Regrant(g room.Grant) bool {
 	s.submit(replog.Item{Kind: replog.ItemRegrant, Room: s.room, Session: s.id, Grant: g})
 	return !s.left.Load()
@@ -143,8 +142,8 @@ func (s *subscriber) Refuse(c protocol.Close) {
 	}
 }
 
-// Go runs a task of the incarnation's. One that ends takes out all subscribers before it
-// waits for its tasks.
+// Go runs task as one of the incarnation's tasks. An ending incarnation removes all subscribers
+// before it waits for its tasks.
 func (s *subscriber) Go(task func()) bool {
 	s.partition.mu.Lock()
 	defer s.partition.mu.Unlock()
@@ -155,8 +154,8 @@ func (s *subscriber) Go(task func()) bool {
 	return true
 }
 
-// submit queues an item, of whose text it keeps a copy. If that is large it returns when that is
-// beside the log.
+// submit queues an item with a copy of its text. If the text is large, submit blocks until it is
+// uploaded.
 func (s *subscriber) submit(it replog.Item) {
 	n := it.Size()
 	if !s.edge.reserve(s, &it, n) {
@@ -180,7 +179,7 @@ func (s *subscriber) submit(it replog.Item) {
 	s.edge.queue(s.partition, it)
 }
 
-// acknowledged tells that the oldest message whose ack was to come has got it; the partition is locked.
+// acknowledged records the ack for the oldest unacknowledged message. The partition must be locked.
 func (s *subscriber) acknowledged(ack *replog.Output) {
 	if len(s.unacked) == 0 {
 		return

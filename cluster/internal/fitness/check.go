@@ -1,4 +1,5 @@
-// Package fitness says whether a Redis can be used as it is, and makes sentences, which say what to do, of what it answers.
+// Package fitness checks whether a Redis is usable as configured, and turns its errors into
+// messages that say what to do.
 package fitness
 
 import (
@@ -18,15 +19,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// Check makes sure, before a node takes part, that Redis can be reached
-// and keeps what it is given, that the nodes that use it under the prefix
-// have the same ring parameters, which the first node writes down, and that the
-// user may do everything that a node does. In a Redis
-// Cluster it looks at every master.
+// Check runs before a node joins. It verifies that Redis is reachable and retains its data, that
+// all nodes under the prefix have the same ring parameters (the first node stores them), and that
+// the user has every permission that a node needs. In a Redis Cluster it checks every master.
 //
-// The error is a sentence that names the address and says what to do, and
-// holds no credentials; see ErrUnfit. What may be meant to be as it is, or what
-// Redis does not tell, is logged as a warning.
+// The error names the address, says what to do, and contains no credentials; see ErrUnfit. Settings
+// that may be intentional, or that Redis does not reveal, are logged as warnings.
 func Check(ctx context.Context, client redis.UniversalClient, prefix string, parameters map[string]string, log *slog.Logger) error {
 	switch c := client.(type) {
 	case *redis.ClusterClient:
@@ -41,7 +39,7 @@ func Check(ctx context.Context, client redis.UniversalClient, prefix string, par
 		return Explain(settle(ctx, c, prefix, parameters), where, secret)
 	case *redis.Client:
 		where := c.Options().Addr
-		if where == "FailoverClient" { // as the library calls it
+		if where == "FailoverClient" { // the library's placeholder
 			where = "the address that the Sentinels name"
 		}
 		if err := checkServer(ctx, c, where, false, log); err != nil {
@@ -53,7 +51,7 @@ func Check(ctx context.Context, client redis.UniversalClient, prefix string, par
 	}
 }
 
-// checkServer looks at one server.
+// checkServer checks one server.
 func checkServer(ctx context.Context, c *redis.Client, where string, clustered bool, log *slog.Logger) error {
 	text, err := c.Info(ctx).Result()
 	switch {
@@ -66,7 +64,7 @@ func checkServer(ctx context.Context, c *redis.Client, where string, clustered b
 	config := ConfigOf(ctx, c)
 	info := redisx.ParseInfo(text)
 	if info["role"] == "slave" && info["redis_mode"] != "sentinel" {
-		return ExplainReplica(where, nil) // before its settings: its master's may differ
+		return ExplainReplica(where, nil) // skip its settings: the master's may differ
 	}
 	wrong, warnings := judge(info, config, clustered)
 	if wrong != "" {
@@ -75,19 +73,19 @@ func checkServer(ctx context.Context, c *redis.Client, where string, clustered b
 	for _, warning := range warnings {
 		log.Warn("redis "+warning, "redis", where)
 	}
-	_, err = c.Pipelined(ctx, func(p redis.Pipeliner) error { // which permit.lua cannot try
+	_, err = c.Pipelined(ctx, func(p redis.Pipeliner) error { // permit.lua cannot test these
 		p.Do(ctx, "multi")
 		return p.Do(ctx, "discard").Err()
 	})
 	return Explain(err, where, secretOf(ctx, c))
 }
 
-// ConfigOf looks up settings of a server.
+// ConfigOf returns a function that looks up a server's settings.
 func ConfigOf(ctx context.Context, c *redis.Client) func(name string) (value string, known bool) {
 	return func(name string) (value string, known bool) {
 		values, err := c.ConfigGet(ctx, name).Result()
 		if err != nil {
-			return "", false // managed servers do not let one ask
+			return "", false // managed servers forbid CONFIG GET
 		}
 		value, known = values[name]
 		return value, known
@@ -99,16 +97,16 @@ func secretOf(ctx context.Context, c *redis.Client) string {
 	return password(ctx, o.Password, o.CredentialsProvider, o.CredentialsProviderContext)
 }
 
-// settle is what is asked of Redis as a whole.
+// settle runs the checks that apply to Redis as a whole.
 func settle(ctx context.Context, client redis.UniversalClient, prefix string, parameters map[string]string) error {
-	// Else a user without XADD, say, would make a node that is ready and does nothing.
+	// Otherwise a user without XADD, say, would leave the node ready but unable to work.
 	if err := schema.PermitScript.Run(ctx, client, []string{prefix + "permit"}).Err(); err != nil {
 		return err
 	}
 	return Agree(ctx, client, prefix, parameters)
 }
 
-// Agree makes sure that all nodes have the ring parameters that this one has.
+// Agree verifies that all nodes have this node's ring parameters.
 func Agree(ctx context.Context, client redis.UniversalClient, prefix string, parameters map[string]string) error {
 	var args []any
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
@@ -121,7 +119,7 @@ func Agree(ctx context.Context, client redis.UniversalClient, prefix string, par
 	name, theirs, mine := other[0], other[1], "does not know it"
 	if version, err := strconv.Atoi(theirs); err == nil && name == ring.VersionParameter {
 		if format.Check(version) != nil {
-			return nil // the node sees to that before it takes part, see versions
+			return nil // the node handles this before it joins; see cluster/version.go
 		}
 		return Agree(ctx, client, prefix, ring.Parameters(version))
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
-// settings is a server's CONFIG GET; nil is one that does not let one ask.
+// settings holds a server's CONFIG GET values; nil means that the command is forbidden.
 type settings map[string]string
 
 func (s settings) get(name string) (string, bool) { v, ok := s[name]; return v, ok }
@@ -81,7 +81,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// check looks at a Redis that answers as a function says.
+// check runs Check against a fake Redis that replies with answer.
 func check(t *testing.T, o redis.UniversalOptions, answer func(command []string) string) (log string, err error) {
 	t.Helper()
 	f := clustertest.StartFakeRedis(t, answer)
@@ -98,7 +98,7 @@ func check(t *testing.T, o redis.UniversalOptions, answer func(command []string)
 }
 
 func TestCheckRedis(t *testing.T) {
-	// info answers INFO and the script so, and does not let one ask for settings.
+	// answers gives these replies to INFO and the script, and forbids reading settings.
 	answers := func(info, script string) func([]string) string {
 		return func(command []string) string {
 			switch strings.ToUpper(command[0]) {
@@ -119,9 +119,9 @@ func TestCheckRedis(t *testing.T) {
 	cases := []struct {
 		name   string
 		answer func([]string) string
-		want   string // of the error; empty for none
-		log    string // what must be in it; empty for an empty one
-		fit    bool   // the error may go by itself
+		want   string // expected in the error; empty for no error
+		log    string // expected in the log; empty for an empty log
+		fit    bool   // the error may be transient
 	}{
 		{name: "good", answer: answers(good, same)},
 		{name: "old", answer: answers(clustertest.Bulk("redis_version:4.0.1\r\n"), same), want: "upgrade it"},

@@ -9,13 +9,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// Identify makes sure that the rooms in Redis belong to the cluster that this node is of. The
-// first node with an id writes it down. The scripts that read the other parameters in the same
-// hash pass it over.
+// Identify verifies that the rooms in Redis belong to this node's cluster. The first node that has
+// an id stores it. The scripts that read the other parameters in the same hash ignore it.
 func Identify(ctx context.Context, client redis.UniversalClient, prefix, id string) error {
 	key := schema.Keys{Prefix: prefix}.Cfg()
 	theirs, err := client.HGet(ctx, key, clusterField).Result()
-	if errors.Is(err, redis.Nil) && id != "" { // not before, since a full Redis takes nothing new
+	if errors.Is(err, redis.Nil) && id != "" { // read first, because a full Redis refuses writes
 		if err := client.HSetNX(ctx, key, clusterField, id).Err(); err != nil {
 			return err
 		}
@@ -36,5 +35,5 @@ func Identify(ctx context.Context, client redis.UniversalClient, prefix, id stri
 		"if the cluster has a new name, stop all its nodes and remove the old one by HDEL %s %s", prefix, theirs, id, key, clusterField)
 }
 
-// clusterField is where it stands.
+// clusterField is the hash field that holds the cluster id.
 const clusterField = "cluster"

@@ -14,14 +14,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
-// ErrUnfit is wrapped by errors about a Redis that answers and cannot be used
-// as it is: another password, version, certificate or setting is needed, and
-// trying again before somebody has seen to that fails alike. Errors that may pass
-// by themselves do not wrap it: Redis cannot be reached, loads, is full, or is a
-// replica just now.
+// ErrUnfit is wrapped by errors about a Redis that responds but is unusable. It needs a different
+// password, version, certificate or setting, and retries fail until an operator fixes that.
+// Transient errors do not wrap it: Redis is unreachable, loading, full, or currently a replica.
 var ErrUnfit = errors.New("redis cannot be used as it is")
 
-// Error is an error that says all there is to say.
+// Error is an error that needs no further explanation.
 type Error struct {
 	text  string
 	unfit bool
@@ -34,15 +32,15 @@ func (e *Error) Unwrap() error { return e.cause }
 // Is reports whether the error wraps [ErrUnfit].
 func (e *Error) Is(target error) bool { return e.unfit && target == ErrUnfit }
 
-// Errorf makes one of what may pass by itself.
+// Errorf returns an Error for a condition that may be transient.
 func Errorf(format string, args ...any) error { return &Error{text: fmt.Sprintf(format, args...)} }
 
-// Unfit makes one that wraps [ErrUnfit].
+// Unfit returns an Error that wraps [ErrUnfit].
 func Unfit(format string, args ...any) error {
 	return &Error{text: fmt.Sprintf(format, args...), unfit: true}
 }
 
-// ExplainAt is [Explain] for the Redis that some options name.
+// ExplainAt is [Explain] for the Redis that o describes.
 func ExplainAt(ctx context.Context, o *redis.UniversalOptions, err error) error {
 	if err == nil {
 		return nil
@@ -50,12 +48,11 @@ func ExplainAt(ctx context.Context, o *redis.UniversalOptions, err error) error 
 	return Explain(err, Describe(o), password(ctx, o.Password, o.CredentialsProvider, o.CredentialsProviderContext))
 }
 
-// refusedCommand finds the command in what Redis says to who may not run it.
+// refusedCommand extracts the command name from a permission error.
 var refusedCommand = regexp.MustCompile(`'([a-z|]+)' command`)
 
-// Explain makes a sentence of an error of Redis at some address. Of a reply of
-// Redis it keeps no more than the text, without the password, which a proxy
-// may have quoted.
+// Explain turns an error from the Redis at where into a readable message. It keeps only the text of
+// a Redis reply and redacts the password, which a proxy may have quoted.
 func Explain(err error, where, password string) error {
 	if err == nil || errors.As(err, new(*Error)) {
 		return err
@@ -107,13 +104,13 @@ func Explain(err error, where, password string) error {
 	return &Error{cause: err, text: fmt.Sprintf("redis at %s cannot be reached: check the address, that Redis runs, and whether it speaks TLS there (rediss://) or not (redis://): %v", where, err)}
 }
 
-// ExplainReplica does so where nothing can be written to, as for the time in which
-// a replica is about to become the master.
+// ExplainReplica explains that the server is a read-only replica, perhaps one that is about to be
+// promoted.
 func ExplainReplica(where string, cause error) error {
 	return &Error{cause: cause, text: fmt.Sprintf("redis at %s is a replica, which nothing can be written to: name the master, or the Sentinels that know it, unless it is about to become the master", where)}
 }
 
-// explainSentinels does so where no Sentinel named a Redis.
+// explainSentinels explains why no Sentinel named a Redis.
 func explainSentinels(err error) error {
 	is := func(prefix string) bool { return redis.HasErrorPrefix(err, prefix) }
 	switch {
@@ -127,7 +124,7 @@ func explainSentinels(err error) error {
 	return &Error{cause: err, text: fmt.Sprintf("the Sentinels cannot be reached: check their addresses, and that they run: %v", err)}
 }
 
-// Describe names Redis in logs and errors: addresses, never who gets in.
+// Describe names Redis in logs and errors, with addresses but never credentials.
 func Describe(o *redis.UniversalOptions) string {
 	where := strings.Join(o.Addrs, ", ")
 	if o.MasterName != "" {
@@ -136,7 +133,7 @@ func Describe(o *redis.UniversalOptions) string {
 	return where
 }
 
-// password is what must not be shown.
+// password returns the password to redact.
 func password(ctx context.Context, fixed string, get func() (string, string), getContext func(context.Context) (string, string, error)) string {
 	switch {
 	case getContext != nil:

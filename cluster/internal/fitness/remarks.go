@@ -8,16 +8,15 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
-// Remark is something about a Redis that a person should see to. Its text continues a sentence that begins with the server,
-// and says what to do after the first colon.
+// Remark is a finding about a Redis that needs an operator's attention. Its text continues a
+// sentence whose subject is the server. The remedy follows the first colon.
 type Remark struct {
-	About string // version, policy, persistence, or kind, which is what sort of server it is
+	About string // version, policy, persistence, or kind (of server)
 	Text  string
-	Unfit bool // no node can use it like that
+	Unfit bool // no node can use the server as it is
 }
 
-// judge says what is wrong with a server, or, if nothing is, what a user may
-// want to change.
+// judge returns the reason why a server is unusable or, if there is none, any warnings.
 func judge(info map[string]string, config func(name string) (string, bool), clustered bool) (wrong string, warnings []string) {
 	for _, r := range Remarks(info, config, clustered) {
 		if r.Unfit {
@@ -28,7 +27,8 @@ func judge(info map[string]string, config func(name string) (string, bool), clus
 	return "", warnings
 }
 
-// Remarks looks at what a server tells. config looks up a setting; it reports false if the server does not tell.
+// Remarks examines a server's INFO and settings. config looks up a setting and returns false if the
+// server does not reveal it.
 func Remarks(info map[string]string, config func(name string) (string, bool), clustered bool) (list []Remark) {
 	unfit := func(about, format string, args ...any) []Remark {
 		return append(list, Remark{about, fmt.Sprintf(format, args...), true})
@@ -56,7 +56,7 @@ func Remarks(info map[string]string, config func(name string) (string, bool), cl
 	switch policy {
 	case "":
 		warn("policy", "does not tell its maxmemory-policy: make sure that it is noeviction, since with any other a full Redis throws rooms away")
-	default: // also without maxmemory, which somebody may set while the nodes run
+	default: // even without maxmemory, which can be set while the nodes run
 		if wrong := redisx.Evicts(policy); wrong != "" {
 			list = unfit("policy", "%s", wrong)
 		}

@@ -9,29 +9,29 @@ import (
 	"time"
 )
 
-// Trouble logs once that Redis does not answer, once each what a person must see to, as
-// a password that has changed, and once that it answers again.
+// Trouble logs a Redis outage without repeating itself: once when it starts, once for each problem
+// that needs an operator (such as a changed password), and once when it ends.
 type Trouble struct {
 	log  *slog.Logger
 	last atomic.Pointer[error]
 
 	mu     sync.Mutex
-	failed time.Time // when something did last; zero: Redis answers
-	told   []string  // what there is to see to, since it does not
+	failed time.Time // last failure; zero while Redis responds
+	told   []string  // problems logged during this outage
 }
 
 const (
-	// calm is for how long nothing fails until Redis answers again. A Redis that is slow, or has too few
-	// connections for all, answers every other time.
+	// calm is how long nothing must fail before an outage is over. A Redis that is slow or short of
+	// connections responds intermittently.
 	calm = 5 * time.Second
-	// mostTold bounds what there is to see to at a time.
+	// mostTold limits the problems logged per outage.
 	mostTold = 8
 )
 
-// NewTrouble makes one.
+// NewTrouble returns a Trouble that writes to log.
 func NewTrouble(log *slog.Logger) *Trouble { return &Trouble{log: log} }
 
-// Note tells of something that has failed.
+// Note records a failure.
 func (t *Trouble) Note(what string, err error) {
 	err = Explain(err, "its address", "")
 	t.last.Store(&err)
@@ -55,7 +55,7 @@ func (t *Trouble) isNews(err error) bool {
 	return true
 }
 
-// Last is the last error, explained, since Redis has answered.
+// Last returns the latest error since Redis last responded, with its explanation.
 func (t *Trouble) Last() error {
 	if err := t.last.Load(); err != nil {
 		return *err
@@ -63,7 +63,7 @@ func (t *Trouble) Last() error {
 	return nil
 }
 
-// Over tells that Redis answers. It is for every time that it does.
+// Over records that Redis responded. Call it every time Redis does.
 func (t *Trouble) Over() {
 	t.last.Store(nil)
 	t.mu.Lock()

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// troubleReply is an error that Redis has answered with.
+// troubleReply is an error reply from Redis.
 type troubleReply string
 
 func (r troubleReply) Error() string { return string(r) }
 func (troubleReply) RedisError()     {}
 
-// That a password has changed is said even if it begins with connections that end,
-// as it does; and each is said once.
+// A changed password is logged even though it first shows up as closed connections. Each problem is
+// logged once.
 func TestTroubleSaysWhatAPersonMustMend(t *testing.T) {
 	var lines bytes.Buffer
 	trouble := NewTrouble(slog.New(slog.NewTextHandler(&lines, nil)))
@@ -37,7 +37,7 @@ func TestTroubleSaysWhatAPersonMustMend(t *testing.T) {
 	}
 }
 
-// A Redis that answers every other time is one trouble, and not two lines in the log each time.
+// Intermittent failures count as one outage, instead of logging two lines each time.
 func TestTroubleIsOverWhenNothingFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines bytes.Buffer

@@ -1,9 +1,10 @@
-// Package format has the one version of everything that the nodes of a cluster share: entries of
-// logs, what owners tell edges, checkpoints, the parameters in Redis, and what the gossip says.
+// Package format defines the single version of all data that a cluster's nodes share: log entries,
+// outputs from owners to edges, checkpoints, the parameters in Redis, and gossip metadata.
 //
-// A build reads the versions from [Oldest] to [Newest]. Which of them it writes the nodes agree on,
-// since all must read it: see cluster/version.go. A change of any of these formats, or of the ring, makes a new version of all;
-// the code that reads the one before stays.
+// A build reads versions [Oldest] through [Newest]. The nodes agree on which version to write,
+// because all of them must be able to read it; see cluster/version.go. A change to any of these
+// formats, or to the ring, creates a new version of all of them. The code that reads the previous
+// version stays.
 package format
 
 import (
@@ -16,13 +17,13 @@ import (
 )
 
 // Oldest is the oldest version that this build reads. A checkpoint may be as old as its cluster, so
-// this rises only if something has written the old ones anew.
+// Oldest can rise only after the old checkpoints have been rewritten.
 const Oldest = 1
 
-// LookInterval is how often a node looks which version all are to write.
+// LookInterval is how often a node checks which version to write.
 const LookInterval = time.Second
 
-// UnknownError says that something has a version that this build does not read.
+// UnknownError reports a version that this build cannot read.
 type UnknownError struct{ Version int }
 
 func (e *UnknownError) Error() string {
@@ -47,13 +48,13 @@ func Check(version int) error {
 
 var errBeginning = errors.New("it does not begin with its format's version")
 
-// Append appends what an encoding begins with.
+// Append appends the version header that starts an encoding.
 func Append(b []byte, version int) []byte {
 	return append(append(b, byte(version)), added(version)...)
 }
 
-// Cut takes off what [Append] appended. The error is an [*UnknownError], or says that
-// there is no such beginning.
+// Cut removes the header that [Append] wrote. The error is an [*UnknownError] or reports a missing
+// header.
 func Cut(data []byte) (version int, rest []byte, err error) {
 	if len(data) == 0 {
 		return 0, nil, errBeginning
@@ -69,7 +70,7 @@ func Cut(data []byte) (version int, rest []byte, err error) {
 	return version, rest, nil
 }
 
-// Text is the same for what is kept as text.
+// Text returns the version header for data stored as text.
 func Text(version int) string { return strconv.Itoa(version) + added(version) }
 
 // Parse reads what [Text] returned, with the errors of [Cut].

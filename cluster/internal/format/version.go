@@ -5,5 +5,5 @@ package format
 // Newest is the newest version that this build reads and writes.
 const Newest = 1
 
-// added is what a version has more than the first; see next.go.
+// added returns what a version adds to the first; see next.go.
 func added(int) string { return "" }

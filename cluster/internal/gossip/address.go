@@ -13,12 +13,11 @@ import (
 	"github.com/weftsync/weft/cluster/internal/badconfig"
 )
 
-// ListenAddress reads the setting gossip-listen. Without a host it is all
-// addresses of the machine.
+// ListenAddress parses the gossip-listen setting. An empty host means all local addresses.
 func ListenAddress(s string) (netip.AddrPort, error) {
 	host, port, err := splitAddress(s, defaultPort)
 	if err == nil && host == "" {
-		host = "0.0.0.0" // IPv6, too, where there is any
+		host = "0.0.0.0" // includes IPv6 where available
 	}
 	ip, bad := netip.ParseAddr(host)
 	if err == nil && bad != nil {
@@ -30,8 +29,7 @@ func ListenAddress(s string) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(ip.Unmap(), port), nil
 }
 
-// advertiseAddress is what to tell the others, with port 0 for the one that
-// is listened on.
+// advertiseAddress returns the address to advertise. Port 0 stands for the listening port.
 func advertiseAddress(ctx context.Context, s string, listen netip.AddrPort, names joinNames) (netip.AddrPort, error) {
 	if s == "" {
 		if !listen.Addr().IsUnspecified() {
@@ -48,8 +46,8 @@ func advertiseAddress(ctx context.Context, s string, listen netip.AddrPort, name
 	return at, err
 }
 
-// peerAddress is where the others reach this node's death watch: what is set,
-// and for what is not, the gossip's address and the port that is listened at.
+// peerAddress returns the address at which other nodes reach this node's death watch. Parts missing
+// from s default to the gossip's address and the listening port.
 func peerAddress(s string, gossip netip.Addr, port uint16) (string, error) {
 	at := netip.AddrPortFrom(gossip, port)
 	if s != "" {
@@ -60,12 +58,12 @@ func peerAddress(s string, gossip netip.Addr, port uint16) (string, error) {
 		at = netip.AddrPortFrom(set.Addr(), cmp.Or(set.Port(), port))
 	}
 	if at.Port() == 0 {
-		return "", nil // nobody listens
+		return "", nil // not listening
 	}
 	return at.String(), nil
 }
 
-// advertised reads IP or IP:port, where one machine can be reached.
+// advertised parses a unicast address, IP or IP:port.
 func advertised(s string) (netip.AddrPort, error) {
 	host, port, err := splitAddress(s, 0)
 	if err != nil {
@@ -81,8 +79,8 @@ func advertised(s string) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(ip.Unmap(), port), nil
 }
 
-// splitAddress divides host:port. Without a port it is otherwise; an IPv6
-// address may stand without brackets then.
+// splitAddress splits host:port. If s has no port, the port defaults to otherwise and an IPv6
+// address needs no brackets.
 func splitAddress(s string, otherwise uint16) (host string, port uint16, err error) {
 	if ip, err := netip.ParseAddr(s); err == nil {
 		return ip.String(), otherwise, nil
@@ -103,7 +101,7 @@ func splitAddress(s string, otherwise uint16) (host string, port uint16, err err
 	return host, uint16(n), nil
 }
 
-// reason is what an address error says beside the address.
+// reason returns the text of an address error without the address.
 func reason(err error) string {
 	if addr, ok := errors.AsType[*net.AddrError](err); ok {
 		return addr.Err
@@ -111,12 +109,12 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// machine is what choosing an address to advertise asks of the machine.
+// machine provides the network information needed to choose an address to advertise.
 type machine struct {
-	// source is the address from which this machine would send to another, the
-	// zero Addr if it cannot. No packet is sent.
+	// source returns the local address used to reach a destination, or the zero Addr if it is
+	// unreachable. No packet is sent.
 	source func(netip.Addr) netip.Addr
-	// own are the addresses of its interfaces.
+	// own returns the addresses of the local interfaces.
 	own func() []netip.Addr
 }
 
@@ -146,14 +144,12 @@ var thisMachine = machine{
 	},
 }
 
-// advertised chooses the address that a node which listens on all of its
-// machine's tells the others. memberlist would choose one, too, but runs the
-// program ip for it, which an image of nothing but weft does not have; and it
-// knows nothing of where the others are.
+// advertised chooses the address to advertise when the node listens on all addresses. memberlist
+// could choose one, but it runs the ip program, which an image containing only weft lacks, and it
+// does not know where the other nodes are.
 //
-// It is, in this order: the address that this machine uses towards the first
-// other machine among the join addresses; that of its default route; its only
-// one; loopback, if the others are there.
+// In order of preference: the source address toward the first remote join address; the address of
+// the default route; the machine's only address; loopback, if the other nodes are local.
 func (m machine) advertised(join []netip.AddrPort) (netip.Addr, error) {
 	own := m.own()
 	local := len(join) > 0
@@ -166,8 +162,7 @@ func (m machine) advertised(join []netip.AddrPort) (netip.Addr, error) {
 			return ip, nil
 		}
 	}
-	// Addresses kept for documentation: they are nowhere, so the way there is
-	// the default route.
+	// These addresses are reserved for documentation, so only the default route matches them.
 	for _, nowhere := range []string{"192.0.2.1", "2001:db8::1"} {
 		if ip := m.source(netip.MustParseAddr(nowhere)); ip.IsGlobalUnicast() {
 			return ip, nil

@@ -13,9 +13,10 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// meta is what the gossip says of a node beside its address.
+// meta is what the gossip carries about a node besides its address.
 type meta struct {
-	// Format is the version of this. All versions say which is the newest that the node reads.
+	// Format is the version of this struct. Every version includes Newest, the newest version that
+	// the node reads.
 	Format string `json:"format"`
 	Newest int    `json:"newest"`
 
@@ -24,7 +25,7 @@ type meta struct {
 	Held  room.NodeState `json:"held,omitempty"`
 	Peer  string         `json:"peer"`
 	Boot  int64          `json:"boot"` // µs since 1970
-	// Sockets is how many the node has, about.
+	// Sockets is the node's approximate socket count.
 	Sockets *int64 `json:"sockets"`
 	About
 }
@@ -43,7 +44,7 @@ func (m *Membership) encode(s State, held room.NodeState, sockets int64) []byte 
 	}
 }
 
-// delegate gives memberlist what to tell of this node.
+// delegate supplies this node's metadata to memberlist.
 type delegate Membership
 
 func (d *delegate) NodeMeta(int) []byte {
@@ -54,7 +55,7 @@ func (d *delegate) NodeMeta(int) []byte {
 	return m.encode(s, held, sockets)
 }
 
-// NotifyMsg hears what other nodes tell this one alone.
+// NotifyMsg handles messages sent directly to this node.
 func (d *delegate) NotifyMsg(b []byte) {
 	if string(b) == declaredDead+d.config.Incarnation && d.config.DeclaredDead != nil {
 		d.config.DeclaredDead()
@@ -67,7 +68,8 @@ func (*delegate) MergeRemoteState([]byte, bool)   {}
 // declaredDead begins the message for an incarnation that was declared dead.
 const declaredDead = "declared dead: "
 
-// TellDead tells a node that it was declared dead, if the gossip has it still. It does not wait, and the message may get lost.
+// TellDead notifies a node that it was declared dead, if it is still in the gossip. It does not
+// block, and the message may be lost.
 func (m *Membership) TellDead(incarnation string) {
 	m.mu.Lock()
 	to, lives := m.alive[incarnation]
@@ -80,8 +82,8 @@ func (m *Membership) TellDead(incarnation string) {
 	}
 }
 
-// events keeps the table of members. memberlist has one, too, but hands
-// out pointers into it that it goes on writing to.
+// events maintains the member table. memberlist has its own, but hands out pointers to entries that
+// it keeps modifying.
 type events Membership
 
 func (e *events) NotifyJoin(n *memberlist.Node)   { e.put(n) }
@@ -113,7 +115,7 @@ func (e *events) put(n *memberlist.Node) {
 			a.Sockets = *meta.Sockets
 		}
 		if m.config.Keyring == nil && !sameMachine(a.Peer, a.at.Addr()) {
-			a.Peer = "" // else anybody could make the nodes connect anywhere
+			a.Peer = "" // otherwise anyone could make the nodes connect anywhere
 		}
 	} else {
 		m.logger.Log(context.Background(), m.memberlistLog.warning(), "passing over a member of the gossip that is no node of Weft, or of another version", "peer", n.Name, "addr", a.at.String(), "error", err)
@@ -122,12 +124,12 @@ func (e *events) put(n *memberlist.Node) {
 	before := m.alive[n.Name]
 	m.alive[n.Name] = a
 	m.mu.Unlock()
-	if before.Sockets, before.About = a.Sockets, a.About; before != a { // nobody waits for a count
+	if before.Sockets, before.About = a.Sockets, a.About; before != a { // counts alone wake nobody
 		m.tell()
 	}
 }
 
-// sameMachine reports whether an address, host:port, is at an IP.
+// sameMachine reports whether the host of address (host:port) is ip.
 func sameMachine(address string, ip netip.Addr) bool {
 	at, err := netip.ParseAddrPort(address)
 	return err == nil && at.Addr().Unmap() == ip.Unmap()

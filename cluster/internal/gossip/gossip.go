@@ -1,6 +1,7 @@
-// Package gossip is how the nodes of a cluster find each other: which ones run, what each takes part in, and where it is
-// reached. [Join] takes part in it. What the gossip says is news, not truth: nodes may disagree for a while, one that it calls
-// gone may only be cut off, and without a key anybody who reaches its port can say anything there. Redis says who owns what.
+// Package gossip lets the nodes of a cluster discover each other: which nodes are running, in what
+// state, and at which address. See [Join]. The gossip is only a hint. Nodes may disagree for a
+// while, a node reported as gone may only be cut off, and without a key anyone who can reach the
+// port can claim anything. Redis decides ownership.
 package gossip
 
 import (
@@ -23,40 +24,39 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Config is what [Join] needs. A [room.ConfigError] names the field of cluster.Config that each comes from.
+// Config configures [Join]. A [room.ConfigError] names the corresponding field of cluster.Config.
 type Config struct {
-	Name          string              // the node's
-	Incarnation   string              // name + "." + something that no other run has
+	Name          string              // node name
+	Incarnation   string              // name + "." + a suffix unique to this run
 	Listen        string              // host:port or :port, for TCP and UDP; port 0: any
-	Advertise     string              // host or host:port; empty: it is chosen, see machine.advertised
+	Advertise     string              // host or host:port; empty: chosen by machine.advertised
 	Keyring       *memberlist.Keyring // nil: no encryption
 	Join          []string
-	PeerPort      uint16 // where its death watch listens
-	PeerAdvertise string // IP or IP:port; what is left out is Advertise's and PeerPort
+	PeerPort      uint16 // port of the death watch
+	PeerAdvertise string // IP or IP:port; defaults to Advertise's IP and PeerPort
 	Logger        *slog.Logger
 	Rejoin        time.Duration // how often to look for others, zero: 10 s
 	Newest        int           // the newest version of shared formats that this node reads
-	Version       func() int    // in which version to tell of this node; nil: the newest
-	About         func() About  // what people want to know of it; nil: nothing
-	DeclaredDead  func()        // is called when another node says that this one was declared dead; must not wait
+	Version       func() int    // format version of this node's metadata; nil: the newest
+	About         func() About  // details for operators; nil: none
+	DeclaredDead  func()        // called when another node reports this one declared dead; must not block
 
 	lookup lookupFunc // nil: the system's resolver
 }
 
 const (
 	updateTimeout   = time.Second
-	leaveTimeout    = time.Second / 2 // it takes some 200 ms, unless all leave at the same time
+	leaveTimeout    = time.Second / 2 // leaving takes about 200 ms, unless all nodes leave at once
 	streamTimeout   = 3 * time.Second
 	bindAttempts    = 10 // to find a port that is free for TCP and for UDP
 	updateAttempts  = 3
-	warningsAMinute = 20 // of memberlist's
+	warningsAMinute = 20 // limits memberlist's warnings
 )
 
-// Membership is what a node knows by gossip of the nodes that run, itself
-// included. It is a peer: nodes may disagree for a while, and a node that it
-// calls gone may only be cut off.
+// Membership is a node's gossip view of the running nodes, including itself. It is not
+// authoritative: nodes may disagree for a while, and a node reported as gone may only be cut off.
 type Membership struct {
-	config        Config // fixed
+	config        Config // immutable
 	logger        *slog.Logger
 	memberlistLog *logWriter
 	list          *memberlist.Memberlist
@@ -66,8 +66,8 @@ type Membership struct {
 	bound         netip.AddrPort
 	boot          int64
 	signal        chan struct{}
-	lost          chan struct{}   // somebody has gone
-	ctx           context.Context // ends the joins and the connections made
+	lost          chan struct{}   // signals that a member is gone
+	ctx           context.Context // cancels joins and outgoing connections
 	cancel        context.CancelFunc
 	joins         sync.WaitGroup
 
@@ -85,12 +85,12 @@ type Membership struct {
 type heardMember struct {
 	Member
 	at netip.AddrPort // its gossip address
-	ok bool           // its meta could be read
+	ok bool           // its meta is valid
 }
 
-// Join listens, and joins the nodes it finds; ctx bounds that first
-// attempt only. That nobody is there is no error: it looks again and again.
-// Every error says which field of the config is unusable.
+// Join starts listening and joins the nodes it finds; ctx bounds only that first attempt. Finding
+// no node is not an error: the search continues in the background. Every error names the config
+// field at fault.
 func Join(ctx context.Context, c Config) (*Membership, error) {
 	c.Rejoin = cmp.Or(c.Rejoin, rejoinInterval)
 	if c.lookup == nil {
@@ -160,12 +160,12 @@ func Join(ctx context.Context, c Config) (*Membership, error) {
 	return m, nil
 }
 
-// listConfig is memberlist's for a network, quicker to notice a death: about a
-// second instead of seven.
+// listConfig returns memberlist's LAN configuration, tuned to detect a death in about a second
+// instead of seven.
 func (m *Membership) listConfig(listening *memberlist.NetTransport, logger *log.Logger) *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
-	// It refuses a known name at another address, which is what a node that
-	// crashed and came back is. An incarnation never comes back.
+	// memberlist rejects a known name at a new address, as when a crashed node comes back. An
+	// incarnation never comes back.
 	c.Name = m.config.Incarnation
 	t := &transport{NetTransport: listening, ctx: m.ctx, encrypted: m.config.Keyring != nil}
 	t.start()
@@ -181,9 +181,9 @@ func (m *Membership) listConfig(listening *memberlist.NetTransport, logger *log.
 	c.SuspicionMult = 3
 	c.SuspicionMaxTimeoutMult = 2
 	c.GossipInterval = 50 * time.Millisecond
-	// An exchange of everything makes up for what lost packets have left out.
+	// A full state exchange makes up for lost packets.
 	c.PushPullInterval = 10 * time.Second
-	// For that long a dead member is told so, and may object.
+	// For this long a member is still notified of its death and can refute it.
 	c.GossipToTheDeadTime = 3 * m.config.Rejoin
 	// A node that does not answer must not hold up the others for long.
 	c.TCPTimeout = streamTimeout
@@ -191,12 +191,12 @@ func (m *Membership) listConfig(listening *memberlist.NetTransport, logger *log.
 	return c
 }
 
-// Changed gets a value after [Membership.Members] has changed, one for any number of
-// changes. It is never closed.
+// Changed returns a channel that receives a value after [Membership.Members] changes. Changes are
+// coalesced. The channel is never closed.
 func (m *Membership) Changed() <-chan struct{} { return m.signal }
 
-// Members are the nodes that run as far as is known, by incarnation, this one
-// included until it leaves.
+// Members returns the nodes known to be running, sorted by incarnation. It includes this node until
+// it leaves.
 func (m *Membership) Members() []Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -213,14 +213,14 @@ func (m *Membership) Members() []Member {
 // Address is where the others reach this node's gossip.
 func (m *Membership) Address() netip.AddrPort { return m.self }
 
-// ErrClosed is the error of whoever tells something after [Membership.Leave] or [Membership.Close].
+// ErrClosed is returned by updates after [Membership.Leave] or [Membership.Close].
 var ErrClosed = errors.New("the node has left the gossip")
 
-// SetState tells all nodes what this one takes part in. It returns when the
-// first have been told, normally within half a second.
+// SetState broadcasts this node's state. It returns once the first nodes have been notified,
+// normally within half a second.
 func (m *Membership) SetState(s State) error { return m.setHeld(s, "") }
 
-// Show tells all nodes what this one does as it was told.
+// Show broadcasts the state that this node was asked to enter.
 func (m *Membership) Show(s room.NodeState) error {
 	if s == room.NodeActive {
 		return m.SetState(Ready)
@@ -228,7 +228,7 @@ func (m *Membership) Show(s room.NodeState) error {
 	return m.setHeld(Draining, s)
 }
 
-// Shown is what the others are told of this node.
+// Shown returns the state that this node advertises.
 func (m *Membership) Shown() room.NodeState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -246,9 +246,9 @@ func (m *Membership) setHeld(s State, held room.NodeState) error {
 	m.mu.Unlock()
 	var err error
 	for range updateAttempts {
-		// It fails although all is well if nobody took the packet in time,
-		// which the next exchange of everything makes up for; and it does nothing, and
-		// fails, if somebody accused this node at the same moment.
+		// UpdateNode fails harmlessly if no node took the packet in time: the next full state
+		// exchange makes up for that. It also fails, without effect, if another node accused this
+		// one at the same moment.
 		err = m.list.UpdateNode(updateTimeout)
 		m.mu.Lock()
 		is := m.alive[m.config.Incarnation]
@@ -260,7 +260,7 @@ func (m *Membership) setHeld(s State, held room.NodeState) error {
 	return fmt.Errorf("telling the gossip that this node is %s: %w", s, cmp.Or(err, errors.New("it was not taken")))
 }
 
-// TellAgain tells all nodes of this one as it is now, in the version that is to be written now.
+// TellAgain rebroadcasts this node's current metadata in the current format version.
 func (m *Membership) TellAgain() error {
 	m.updating.Lock()
 	defer m.updating.Unlock()
@@ -270,7 +270,7 @@ func (m *Membership) TellAgain() error {
 	return m.list.UpdateNode(updateTimeout)
 }
 
-// SetSockets tells all nodes, some time, how many sockets this one has.
+// SetSockets broadcasts this node's socket count, which reaches all nodes eventually.
 func (m *Membership) SetSockets(n int64) error {
 	m.updating.Lock()
 	defer m.updating.Unlock()
@@ -283,9 +283,8 @@ func (m *Membership) SetSockets(n int64) error {
 	return m.list.UpdateNode(updateTimeout)
 }
 
-// Leave tells the others that this node goes, and closes. If ctx ends, or half a
-// second is over, before anybody has heard of it, it closes all the same, and
-// says so.
+// Leave announces that this node is leaving, then closes. If ctx is done or half a second passes
+// before any node has heard, it closes anyway and returns an error.
 func (m *Membership) Leave(ctx context.Context) error {
 	m.updating.Lock()
 	defer m.updating.Unlock()
@@ -308,7 +307,7 @@ func (m *Membership) Leave(ctx context.Context) error {
 	return errors.Join(err, m.shutdownLocked())
 }
 
-// Close ends without a word, as a crash does: the others notice by themselves.
+// Close stops without an announcement, like a crash. The other nodes notice on their own.
 func (m *Membership) Close() error {
 	m.updating.Lock()
 	defer m.updating.Unlock()
@@ -320,8 +319,8 @@ func (m *Membership) Close() error {
 	return m.shutdownLocked()
 }
 
-// shutdownLocked frees the port. What memberlist has begun ends by itself soon
-// after: a probe within two seconds, a connection within streamTimeout.
+// shutdownLocked frees the port. memberlist's work in progress ends soon after: a probe within two
+// seconds, a connection within streamTimeout.
 func (m *Membership) shutdownLocked() error {
 	m.closed = true
 	return m.list.Shutdown()

@@ -46,8 +46,8 @@ func onLoopback(c Config) Config {
 	return c
 }
 
-// awaitMembers waits until a node knows just these, as "incarnation state", and
-// returns how long it took.
+// awaitMembers waits until m knows exactly the given members, each written as "incarnation state",
+// and returns how long that took.
 func awaitMembers(t *testing.T, m *Membership, want ...string) time.Duration {
 	t.Helper()
 	start := time.Now()
@@ -68,7 +68,7 @@ func awaitMembers(t *testing.T, m *Membership, want ...string) time.Duration {
 	}
 }
 
-// receive takes a value that must come.
+// receive waits for a value that must arrive.
 func receive[T any](t *testing.T, from <-chan T) {
 	t.Helper()
 	select {
@@ -81,7 +81,7 @@ func receive[T any](t *testing.T, from <-chan T) {
 func TestMembersMeetAndTellTheirState(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1", PeerPort: 4711})
-	awaitMembers(t, a, "a.1 joining") // alone is no error
+	awaitMembers(t, a, "a.1 joining") // being alone is not an error
 	b := gossipNode(t, Config{Incarnation: "b.1", PeerPort: 4711, PeerAdvertise: "127.0.0.1:1", Join: []string{a.Address().String()}})
 	c := gossipNode(t, Config{Incarnation: "c.1", Join: []string{b.Address().String()}})
 	for _, m := range []*Membership{a, b, c} {
@@ -230,8 +230,8 @@ func (d *dns) set(ips ...netip.Addr) {
 	d.ips = ips
 }
 
-// Join names are looked up again and again, so a node is found whose address
-// is known only later; and what fails is said once.
+// Join names are resolved repeatedly, so a node is found even if its address appears later. Each
+// failure is logged once.
 func TestMembersAreLookedForAgain(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1", Listen: "127.0.0.2:0"})
@@ -250,7 +250,7 @@ func TestMembersAreLookedForAgain(t *testing.T) {
 	}
 	awaitMembers(t, b, "b.1 joining")
 
-	// Of its three addresses one is nobody's, and one is its own.
+	// One of the three addresses is unused, and one is b's own.
 	resolver.set(netip.MustParseAddr("127.0.0.4"), b.Address().Addr(), a.Address().Addr())
 	more := make(chan struct{})
 	go func() {
@@ -261,7 +261,7 @@ func TestMembersAreLookedForAgain(t *testing.T) {
 				return
 			}
 			if i == 5 {
-				close(more) // and what the rounds before this have met is in the log
+				close(more) // the earlier rounds have been logged by now
 			}
 		}
 	}()
@@ -286,14 +286,14 @@ func TestMembersLookAgainForWhoWasNotThere(t *testing.T) {
 	later := clustertest.FreeAddr(t)
 	b := gossipNode(t, Config{Incarnation: "b.1", Join: []string{a.Address().String(), later}, Rejoin: 50 * time.Millisecond})
 	awaitMembers(t, b, "a.1 joining", "b.1 joining")
-	// Nobody tells c of b: it is b that comes.
+	// c does not know about b, so b must find c.
 	c := gossipNode(t, Config{Incarnation: "c.1", Listen: later})
 	awaitMembers(t, c, "a.1 joining", "b.1 joining", "c.1 joining")
 	awaitMembers(t, a, "a.1 joining", "b.1 joining", "c.1 joining")
 }
 
-// wire stands between a node and the others: it advertises the wire's address,
-// and what comes there goes on to the node unless the wire is cut.
+// wire is a proxy in front of a node. The node advertises the wire's address, and the wire forwards
+// traffic unless it is cut.
 type wire struct {
 	addr string
 	up   atomic.Bool
@@ -356,8 +356,8 @@ func newWire(t *testing.T) (w *wire, connect func(node netip.AddrPort)) {
 	}
 }
 
-// After a partition so long that each side has forgotten the other, it is the
-// looking again that brings them together.
+// After a network split so long that each side has forgotten the other, the periodic rejoin
+// reunites them.
 func TestMembersMeetAgainAfterAPartition(t *testing.T) {
 	clustertest.NoLeaks(t)
 	wa, connectA := newWire(t)
@@ -453,7 +453,7 @@ func TestMemberAdvertises(t *testing.T) {
 	}
 }
 
-// A cluster's gossip may be reached by what is no node of Weft.
+// Programs other than Weft may reach a cluster's gossip.
 func TestMemberWithForeignMeta(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1"})
@@ -492,7 +492,7 @@ func TestMemberLogIsBounded(t *testing.T) {
 	}
 }
 
-// A member that names another machine as its own is not believed without a key.
+// Without a key, a member's peer address on another machine is not trusted.
 func TestForgedPeerAddress(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1"})
@@ -511,7 +511,7 @@ func TestForgedPeerAddress(t *testing.T) {
 	}
 }
 
-// Members hear how many sockets others have, and nobody is woken for that alone.
+// Members learn each other's socket counts, but a new count alone does not signal a change.
 func TestMembersTellTheirSockets(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1"})

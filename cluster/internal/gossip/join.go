@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	defaultPort   = 7946            // of addresses that name none
+	defaultPort   = 7946            // for addresses without a port
 	lookupTimeout = 3 * time.Second // for one host name
 
 	rejoinInterval = 10 * time.Second
@@ -33,15 +33,15 @@ func lookupHost(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
-// joinNames are the host:port at which other nodes may be found, as they were
-// set. A host name stands for all its addresses at the time of asking.
+// joinNames holds the configured host:port entries at which other nodes may be found. A host name
+// stands for all its addresses at the time of the lookup.
 type joinNames struct {
 	names  []joinName
 	lookup lookupFunc
 }
 
 type joinName struct {
-	text string // as it was set
+	text string // as configured
 	host string
 	port uint16
 }
@@ -59,7 +59,7 @@ func parseJoin(entries []string, lookup lookupFunc) (joinNames, error) {
 	return j, nil
 }
 
-// CheckJoin says what is wrong with a [Config.Join], nil if nothing is.
+// CheckJoin validates a [Config.Join].
 func CheckJoin(entries []string) error {
 	_, err := parseJoin(entries, nil)
 	return err
@@ -74,8 +74,8 @@ func joinAddress(entry string) (host string, port uint16, err error) {
 	return host, uint16(n), nil
 }
 
-// addresses looks all names up, and returns each address once, ascending, and
-// what became of each name: its entry, and nil or an error.
+// addresses resolves all names. It returns the addresses, sorted and deduplicated, and each entry's
+// lookup error or nil.
 func (j joinNames) addresses(ctx context.Context) ([]netip.AddrPort, map[string]error) {
 	var found []netip.AddrPort
 	outcome := make(map[string]error, len(j.names))
@@ -113,9 +113,9 @@ func (j joinNames) lookupOne(ctx context.Context, host string) ([]netip.Addr, er
 	return ips, nil
 }
 
-// rejoin looks for nodes that are not members, for after a partition the two
-// sides do not find each other by themselves. It looks more often at first while nobody has been
-// reached, and after somebody has gone: one that comes back at once may have nobody to join, and waits to be found.
+// rejoin searches for nodes that are not members, because the two sides of a network split do not
+// find each other on their own. It searches more often at first if no node has been reached, and
+// after a member is lost: a node that restarts at once may have nobody to join and must be found.
 func (m *Membership) rejoin(reached bool) {
 	soon := m.config.Rejoin / 20
 	wait := m.config.Rejoin
@@ -134,20 +134,20 @@ func (m *Membership) rejoin(reached bool) {
 		}
 		outcome, others := m.join(m.ctx)
 		reached = reached || others
-		if !reached || wait == m.config.Rejoin { // who restarts is no news
+		if !reached || wait == m.config.Rejoin { // a restarting node is not worth logging
 			m.report(outcome)
 		}
 		wait = min(2*wait, m.config.Rejoin)
 	}
 }
 
-// jittered is a quarter more or less, or nodes started together would always ask together.
+// jittered varies d by up to a quarter, so that nodes started together do not stay in step.
 func jittered(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * (0.75 + rand.Float64()/2))
 }
 
-// join tries all join addresses that are not members'. It returns what became of each, nil or an error, and
-// whether there are others now.
+// join tries the join addresses that do not belong to members. It returns each address's error or
+// nil, and whether there are other members now.
 func (m *Membership) join(ctx context.Context) (outcome map[string]error, others bool) {
 	found, outcome := m.names.addresses(ctx)
 	found = slices.DeleteFunc(found, m.knows)
@@ -196,10 +196,10 @@ func (m *Membership) knows(at netip.AddrPort) bool {
 	return false
 }
 
-// report logs what is other than when it was last called.
+// report logs the outcomes that changed since the last call.
 func (m *Membership) report(outcome map[string]error) {
 	if m.ctx.Err() != nil {
-		return // that is why
+		return // the errors are due to shutdown
 	}
 	now := make(map[string]string, len(outcome))
 	m.mu.Lock()
@@ -208,7 +208,7 @@ func (m *Membership) report(outcome map[string]error) {
 	m.mu.Unlock()
 	for _, at := range slices.Sorted(maps.Keys(outcome)) {
 		if err := outcome[at]; err != nil {
-			// The end says what is wrong; before it stand ports that differ each time.
+			// Compare only the cause at the end. The rest contains ports that differ each time.
 			text := strings.Join(strings.Fields(err.Error()), " ")
 			text = strings.TrimPrefix(text, "1 error occurred: * failed to join "+at+": ")
 			now[at] = text[strings.LastIndex(text, ": ")+1:]

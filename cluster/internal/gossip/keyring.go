@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Keyring makes the keyring of some keys in base64, nil if there are none.
+// Keyring builds a keyring from base64 keys. It returns nil if there are none.
 func Keyring(texts []string) (*memberlist.Keyring, error) {
 	keys, err := ParseKeys(texts)
 	if err != nil || len(keys) == 0 {
@@ -18,15 +18,15 @@ func Keyring(texts []string) (*memberlist.Keyring, error) {
 	return memberlist.NewKeyring(keys, keys[0])
 }
 
-// ReplaceKeys lets a ring have some keys, the first of which encrypts, and no others.
+// ReplaceKeys replaces all keys in ring. The first key is used for encryption.
 func ReplaceKeys(ring *memberlist.Keyring, keys [][]byte) error {
 	for _, key := range keys {
 		if err := ring.AddKey(key); err != nil {
 			return err
 		}
 	}
-	// Used last is first in the ring. So the old ones come last, where removing them
-	// moves no other: the library would move them under the eyes of its readers.
+	// UseKey moves a key to the front. The old keys end up last, where removing them shifts no
+	// other key. The library would shift keys in place, racing with its readers.
 	for _, key := range slices.Backward(keys) {
 		if err := ring.UseKey(key); err != nil {
 			return err
@@ -43,7 +43,7 @@ func ReplaceKeys(ring *memberlist.Keyring, keys [][]byte) error {
 	return nil
 }
 
-// ParseKeys reads keys, and never repeats them. The error is a problem as in
+// ParseKeys decodes keys. Its error never quotes them, and is phrased as the problem of a
 // [room.ConfigError].
 func ParseKeys(texts []string) ([][]byte, error) {
 	var keys [][]byte

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 )
 
-// While a key is replaced, step by step, the nodes go on to hear each other.
+// Nodes keep communicating through every step of a key rotation.
 func TestGossipKeysAreReplaced(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a, b := keyring(t, clustertest.GossipKey(1)), keyring(t, clustertest.GossipKey(1))
@@ -25,7 +25,7 @@ func TestGossipKeysAreReplaced(t *testing.T) {
 			if err := ReplaceKeys(ring, want); err != nil {
 				t.Fatal(err)
 			}
-			// This one has the keys of the step, the other perhaps those before.
+			// This node has the current step's keys; the other may still have the previous ones.
 			state := Ready
 			if ring == b {
 				state = Draining

@@ -6,13 +6,13 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// State says what a node takes part in.
+// State is a node's role in owning partitions.
 type State string
 
 const (
 	Joining  State = "joining"  // in the gossip, not ready to own
-	Ready    State = "ready"    // owns what the ring says
-	Draining State = "draining" // gives away what it owns
+	Ready    State = "ready"    // owns what the ring assigns to it
+	Draining State = "draining" // hands over what it owns
 )
 
 func (s State) valid() bool {
@@ -21,28 +21,29 @@ func (s State) valid() bool {
 
 // Member is a running node as the gossip knows it.
 type Member struct {
-	Name        string // the node's, which it may keep over restarts
-	Incarnation string // name + "." + something of this run
+	Name        string // node name, which may survive restarts
+	Incarnation string // name + "." + a suffix unique to this run
 	State       State
 	Peer        string // host:port of its death watch
-	Sockets     int64  // about how many it has; -1: it does not tell
+	Sockets     int64  // approximate count; -1 if not reported
 	Newest      int    // the newest version of shared formats that it reads
 	About       About
-	Held        room.NodeState // what it does instead of taking part, if it was told so; then its state is draining
+	Held        room.NodeState // the inactive state it was put in, if any; State is then Draining
 }
 
-// About is what a node tells by gossip for people only.
+// About holds details that a node gossips only for display.
 type About struct {
-	Rooms      int64  `json:"rooms"` // in memory, about
+	Rooms      int64  `json:"rooms"` // in memory, approximate
 	Partitions int    `json:"own"`
 	Version    string `json:"build"`
 	Boot       int64  `json:"-"` // µs since 1970
 }
 
-// shortVersion is how many bytes of a version are told if the whole has no space beside a long name.
+// shortVersion is the length in bytes to which a version is truncated if it does not fit next to a
+// long name.
 const shortVersion = 24
 
-// Shown is the state of a node for people.
+// Shown returns the node's state for display.
 func (m Member) Shown() room.NodeState {
 	switch {
 	case m.State == Ready:
@@ -53,10 +54,9 @@ func (m Member) Shown() room.NodeState {
 	return room.NodeDraining
 }
 
-// NewestOf finds the member that each name stands for. A node that has just
-// been restarted may have two incarnations for a second: the one that started
-// last counts. When that was stands in the incarnation, as it does in Redis: what
-// else the gossip says of it anybody may have made up.
+// NewestOf maps each name to its member. A node that has just restarted may have two incarnations
+// for a second, and the later one wins. The start time comes from the incarnation id, which Redis
+// also has. Anything else in the gossip could be forged.
 func NewestOf(members []Member) map[string]Member {
 	newest := make(map[string]Member, len(members))
 	for _, m := range members {

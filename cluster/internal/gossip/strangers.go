@@ -15,13 +15,15 @@ import (
 	"github.com/weftsync/weft/cluster/internal/guests"
 )
 
-// Anybody who reaches the port can talk to memberlist, which believes what a message says of its own length: forty bytes can make it take
-// a hundred megabytes, and so can what is compressed. So a transport lets in only what nodes of Weft send, unless there is a key: then
-// memberlist itself looks first whether a message is from one of them. There are never many connections, either.
+// Anyone who can reach the port can talk to memberlist, which trusts the length that a message
+// declares. Forty bytes can make it allocate a hundred megabytes, and so can a compressed message.
+// Without a key, the transport therefore admits only the messages that Weft nodes send. With a key,
+// memberlist authenticates each message first. The number of connections is limited too.
 
 const (
 	maxStreams = 64
-	// maxStreamBytes is how much may come on a connection, and maxStates how many nodes it may tell of, the dead of the last minute included.
+	// maxStreamBytes limits the bytes read from a connection. maxStates limits the nodes it may
+	// list, including those that died in the last minute.
 	maxStreamBytes = 2 << 20
 	maxStates      = 4096
 )
@@ -33,7 +35,7 @@ const (
 	stateMessage    = 6
 	compoundMessage = 7
 	packedMessage   = 9
-	checkedMessage  = 12 // its checksum comes before it
+	checkedMessage  = 12 // a message preceded by its checksum
 	errorMessage    = 13
 	labelMessage    = 244
 
@@ -42,7 +44,7 @@ const (
 
 var errStranger = errors.New("this is not what a node of Weft says")
 
-// start begins to pass on what comes in. [transport.Shutdown] ends that.
+// start forwards incoming connections and packets until [transport.Shutdown].
 func (t *transport) start() {
 	t.streams, t.packets, t.ended = make(chan net.Conn), make(chan *memberlist.Packet), make(chan struct{})
 	callers := guests.New(maxStreams)
@@ -86,7 +88,7 @@ func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
 // Shutdown ends the transport.
 func (t *transport) Shutdown() error {
-	t.passing.Go(func() { // it waits until somebody has taken what is under way
+	t.passing.Go(func() { // drain: NetTransport.Shutdown waits for pending deliveries
 		for {
 			select {
 			case conn := <-t.streams:
@@ -103,7 +105,7 @@ func (t *transport) Shutdown() error {
 	return err
 }
 
-// plain reports whether nothing in a packet is compressed, which nodes of Weft never do.
+// plain reports whether a packet is free of compressed messages. Weft nodes never compress.
 func plain(b []byte) bool {
 	if len(b) > checksum && b[0] == checkedMessage {
 		b = b[checksum:]
@@ -126,7 +128,7 @@ func plain(b []byte) bool {
 	return true
 }
 
-// isPlain reports whether a message has no others in it.
+// isPlain reports whether a message contains no nested messages.
 func isPlain(b []byte) bool {
 	return len(b) == 0 || b[0] != compoundMessage && b[0] != packedMessage && b[0] != labelMessage
 }
@@ -136,10 +138,10 @@ type stream struct {
 	net.Conn
 	r     io.Reader
 	left  func()
-	known bool // that it begins as it should
+	known bool // the header is known to be valid
 }
 
-// stream makes one of a connection. left is called when it is closed, maybe more than once.
+// stream wraps conn. left is called on close, possibly more than once.
 func (t *transport) stream(conn net.Conn, left func()) *stream {
 	return &stream{Conn: conn, r: io.LimitReader(conn, maxStreamBytes), left: left, known: t.encrypted}
 }
@@ -154,7 +156,7 @@ func (s *stream) Read(b []byte) (int, error) {
 	return s.r.Read(b)
 }
 
-// check reads the beginning, which the next reads then return.
+// check validates the header without consuming it.
 func (s *stream) check() error {
 	var head bytes.Buffer
 	r := bufio.NewReaderSize(s.r, 512)
@@ -166,7 +168,7 @@ func (s *stream) check() error {
 	switch kind[0] {
 	case pingMessage, ackMessage, errorMessage:
 	case stateMessage:
-		var states struct { // memberlist reads the same
+		var states struct { // the header that memberlist decodes
 			Nodes, UserStateLen int
 			Join                bool
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 )
 
-// What says of itself that it is long, or is compressed, takes nothing.
+// Messages that declare a large size or are compressed cost no memory.
 func TestStrangersTakeLittle(t *testing.T) {
 	a := gossipNode(t, Config{Incarnation: "a.1"})
 	var states bytes.Buffer
@@ -39,7 +39,7 @@ func TestStrangersTakeLittle(t *testing.T) {
 		if _, err := conn.Write(says); err != nil {
 			t.Fatal(err)
 		}
-		_ = conn.SetReadDeadline(time.Now().Add(streamTimeout / 2)) // that of who waits for more would be over later
+		_ = conn.SetReadDeadline(time.Now().Add(streamTimeout / 2)) // shorter than the node's own timeout
 		if _, err := io.Copy(io.Discard, conn); err != nil && !isReset(err) {
 			t.Errorf("%s: the connection stays open: %v", name, err)
 		}
@@ -54,7 +54,7 @@ func isReset(err error) bool {
 	return !errors.As(err, &timeout) || !timeout.Timeout()
 }
 
-// Silent connections make room for those who have something to say.
+// Silent connections are evicted to make room for active ones.
 func TestSilentStrangersMakeRoom(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1"})

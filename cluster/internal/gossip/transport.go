@@ -16,8 +16,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/badconfig"
 )
 
-// transport is memberlist's own, but the connections it makes end with
-// a context, and it does not listen to everything; see start.
+// transport wraps memberlist's transport. It closes outgoing connections when a context is done,
+// and filters incoming traffic; see start.
 type transport struct {
 	*memberlist.NetTransport
 	ctx       context.Context
@@ -63,9 +63,8 @@ func bind(listen netip.AddrPort, logger *log.Logger) (*memberlist.NetTransport, 
 	return nil, badconfig.ForNow("GossipListen", "cannot be listened at, by TCP and UDP: %w", err)
 }
 
-// logWriter takes memberlist's log. Its warnings and errors are warnings here,
-// but not all: a node that is cut off, or a stranger's packets, would make
-// thousands.
+// logWriter receives memberlist's log. It logs warnings and errors as warnings, up to a rate limit:
+// a node that is cut off, or a stranger's packets, would cause thousands.
 type logWriter struct {
 	logger *slog.Logger
 

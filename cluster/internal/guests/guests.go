@@ -1,5 +1,6 @@
-// Package guests bounds the connections of a port that is for the other nodes. Anybody who reaches it can make some, so when there
-// are too many, the oldest of the address that has most makes room: other nodes have one or two each, and come again.
+// Package guests limits the connections to a port meant for other nodes. Anyone who can reach the
+// port can connect, so at the limit the address with the most connections loses its oldest. Real
+// nodes have only one or two each, and they reconnect.
 package guests
 
 import (
@@ -8,7 +9,8 @@ import (
 	"sync"
 )
 
-// Guests are the connections of others at a port. The zero value is of no use: see [New]. It is safe for concurrent use.
+// Guests tracks a port's incoming connections. The zero value is not usable; see [New]. It is safe
+// for concurrent use.
 type Guests struct {
 	most int
 
@@ -17,10 +19,10 @@ type Guests struct {
 	from map[string][]net.Conn // the oldest first
 }
 
-// New makes Guests that are never more than so many.
+// New returns a Guests with the given connection limit.
 func New(most int) *Guests { return &Guests{most: most, from: map[string][]net.Conn{}} }
 
-// Add takes a connection, for which another may be closed.
+// Add registers a connection. It may close another to make room.
 func (g *Guests) Add(conn net.Conn) {
 	from, _, _ := net.SplitHostPort(conn.RemoteAddr().String()) // it is a TCP connection
 	g.mu.Lock()
@@ -40,14 +42,14 @@ func (g *Guests) Add(conn net.Conn) {
 	_ = oldest.Close()
 }
 
-// Count says how many there are, and how many come from an address.
+// Count returns the number of connections in total and from one address.
 func (g *Guests) Count(from string) (all, those int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.n, len(g.from[from])
 }
 
-// Remove lets go of one that has ended.
+// Remove unregisters a connection that has ended.
 func (g *Guests) Remove(conn net.Conn) {
 	from, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 	g.mu.Lock()
@@ -58,7 +60,7 @@ func (g *Guests) Remove(conn net.Conn) {
 func (g *Guests) removeLocked(from string, conn net.Conn) {
 	at := slices.Index(g.from[from], conn)
 	if at < 0 {
-		return // it has made room
+		return // already evicted
 	}
 	g.n--
 	if g.from[from] = slices.Delete(g.from[from], at, at+1); len(g.from[from]) == 0 {

@@ -1,11 +1,11 @@
-// Package headroom knows how much memory Redis has left. A Redis that is full refuses what needs memory, and a cluster that
-// could not write its leases and checkpoints any more would not get out of that: what fills Redis are logs, which end by
-// checkpoints and trims. So two things hold:
+// Package headroom tracks how much memory Redis has left. A full Redis refuses writes that need
+// memory. Logs are what fills it, and they shrink through checkpoints and trims, so a cluster that
+// could not write leases and checkpoints would never recover. Two rules prevent that:
 //
-//   - Appends stop while a reserve is left, and whatever the reserve, when Redis refuses one. Sockets then wait, as behind a
-//     log that is full, and the owners checkpoint and trim at once.
-//   - Whatever else is written can be written by a script that begins with a write that needs no memory, after which Redis
-//     takes the rest; see mark.lua.
+//   - Appends stop while a reserve is still left, and whenever Redis refuses one. Sockets then
+//     wait, as they do for a full log, and owners checkpoint and trim at once.
+//   - Every other write can use a script whose first write needs no memory. Redis then accepts the
+//     rest of the script; see mark.lua.
 package headroom
 
 import (
@@ -25,23 +25,24 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// Config is what a [Headroom] works with. All is needed, but for StalledAfter.
+// Config configures a [Headroom]. All fields but StalledAfter are required.
 type Config struct {
-	Appending redis.UniversalClient // by which the logs are written
-	Control   redis.UniversalClient // by which Redis is asked
+	Appending redis.UniversalClient // writes the logs
+	Control   redis.UniversalClient // polls Redis
 	Keys      schema.Keys
 	Logger    *slog.Logger
 	Journal   *journal.Journal
-	// Nodes is how many nodes append.
+	// Nodes returns the number of nodes that append.
 	Nodes func() int
-	// MakeRoom is called again and again while a Redis is full.
+	// MakeRoom is called repeatedly while a Redis is full.
 	MakeRoom func()
-	// Restore is called when a Redis that could throw things away cannot any more. Nobody knows what it has thrown away.
+	// Restore is called when a Redis that could evict keys no longer can. There is no way to know
+	// what it evicted.
 	Restore func()
-	// Succeeded is told the address of a master of a Redis Cluster that is none any more.
+	// Succeeded is called with the address of a Redis Cluster node that is no longer a master.
 	Succeeded func(addr string)
-	// StalledAfter is for how long appends must fail before new clients are better sent elsewhere. The default, 30 s, is
-	// longer than a failover takes.
+	// StalledAfter is how long appends must fail before new clients should be sent elsewhere. The
+	// default, 30 s, is longer than a failover takes.
 	StalledAfter time.Duration
 }
 
@@ -50,23 +51,22 @@ type Headroom struct {
 	Config
 	lookNow chan struct{}
 
-	mu      sync.Mutex         // comes before those of a Server
-	servers map[string]*Server // by address, in a Redis Cluster; else there is one, ""
+	mu      sync.Mutex         // acquired before any lock of a Server
+	servers map[string]*Server // by address in a Redis Cluster; otherwise the only key is ""
 }
 
 const (
 	lookInterval     = time.Second
 	lookWhenFull     = 250 * time.Millisecond
 	shortestInterval = 20 * time.Millisecond
-	// reservePart of what Redis may have is left for what is not an append, but not
-	// more than maxReserve.
+	// 1/reservePart of maxmemory, up to maxReserve, is reserved for writes other than appends.
 	reservePart = 8
 	maxReserve  = 256 << 20
 )
 
 func reserveOf(limit int64) int64 { return min(limit/reservePart, maxReserve) }
 
-// New makes a Headroom, which looks while it runs.
+// New returns a Headroom. Call Run to start polling.
 func New(c Config) *Headroom {
 	if c.StalledAfter == 0 {
 		c.StalledAfter = 30 * time.Second
@@ -74,7 +74,7 @@ func New(c Config) *Headroom {
 	return &Headroom{Config: c, lookNow: make(chan struct{}, 1), servers: map[string]*Server{}}
 }
 
-// Of is the Redis that has a partition.
+// Of returns the server that holds a partition.
 func (h *Headroom) Of(ctx context.Context, partition int) *Server {
 	address := ""
 	if c, ok := h.Appending.(*redis.ClusterClient); ok {
@@ -97,7 +97,7 @@ func (h *Headroom) server(address string) *Server {
 	return s
 }
 
-// Run looks how much memory is left until the context ends.
+// Run polls the remaining memory until ctx is done.
 func (h *Headroom) Run(ctx context.Context) {
 	for {
 		h.lookAll(ctx)
@@ -141,8 +141,8 @@ func (h *Headroom) lookAll(ctx context.Context) {
 	}
 }
 
-// ask asks one Redis. One that is away says nothing. Of one that does not let this user ask,
-// only what it refuses tells: it is tried again at every look.
+// ask polls one server. If the server is unreachable, its state is unchanged. If it denies INFO to
+// this user, only refused writes show that it is full, so every poll lets appends try again.
 func (h *Headroom) ask(ctx context.Context, c *redis.Client, s *Server) {
 	spent := s.spent.Load()
 	text, err := c.Info(ctx, "memory").Result()
@@ -160,7 +160,7 @@ func (h *Headroom) ask(ctx context.Context, c *redis.Client, s *Server) {
 	if limit > 0 {
 		left = limit - reserveOf(limit) - used
 	}
-	s.left.Store(max(0, left) / int64(4*max(1, h.Nodes()))) // what others append, and what comes of it, takes memory, too
+	s.left.Store(max(0, left) / int64(4*max(1, h.Nodes()))) // other nodes' appends, and their results, need memory too
 	switch {
 	case left <= 0:
 		s.refusals.note(time.Now(), errFull)
@@ -170,7 +170,7 @@ func (h *Headroom) ask(ctx context.Context, c *redis.Client, s *Server) {
 	s.turn(left <= 0)
 }
 
-// Full says which Redis is full, a sentence each, and what to do.
+// Full returns a message, with advice, for each server that is full.
 func (h *Headroom) Full() []string {
 	return h.each(func(s *Server) string {
 		if !s.full.Load() {
@@ -180,12 +180,12 @@ func (h *Headroom) Full() []string {
 	})
 }
 
-// Evicting says which Redis may throw rooms away, a sentence each, and what to do.
+// Evicting returns a message, with advice, for each server that may evict rooms.
 func (h *Headroom) Evicting() []string {
 	return h.each(func(s *Server) string { return s.evicts })
 }
 
-// each lists what is the matter with each Redis, if something is.
+// each lists the problem, if any, that matter finds with each server.
 func (h *Headroom) each(matter func(*Server) string) (list []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -11,24 +11,25 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// Server is one Redis. Whoever writes there what takes memory asks before whether it is full, and tells what came of it.
+// Server is one Redis server. Before a write that needs memory, callers check whether it is full.
+// Afterwards they report the outcome.
 type Server struct {
-	Address string // of a master of a Redis Cluster, else empty
-	// Putting and Fetching are for who writes or reads something long there.
+	Address string // of a Redis Cluster master; otherwise empty
+	// Putting and Fetching schedule large writes and reads.
 	Putting, Fetching pace.Turns
 
 	h    *Headroom
 	full atomic.Bool
-	left atomic.Int64 // bytes that may be appended before it is looked again
-	// spent is how many this node has appended since the last look.
+	left atomic.Int64 // bytes that may be appended before the next poll
+	// spent counts the bytes that this node has appended since the last poll.
 	spent atomic.Int64
 
 	refusals refusals
 
 	mu        sync.Mutex
-	used, max int64     // bytes, as of the last look; 0: not known
-	warnedAt  time.Time // when it was last logged that it is full
-	said      bool      // that it is full now
+	used, max int64     // bytes, as of the last poll; 0: unknown
+	warnedAt  time.Time // time of the last "full" warning
+	said      bool      // a warning was logged since it became full
 	evicts    string    // what is wrong with its policy; see [redisx.Evicts]
 }
 
@@ -39,7 +40,7 @@ func (s *Server) name() string {
 	return "Redis at " + s.Address
 }
 
-// setPolicy learns what it does when it is full, which somebody may change at any time.
+// setPolicy records the server's maxmemory-policy, which can change at any time.
 func (s *Server) setPolicy(policy string) {
 	if policy == "" {
 		return
@@ -59,27 +60,27 @@ func (s *Server) setPolicy(policy string) {
 	}
 }
 
-// Full reports whether nothing is to be appended now.
+// Full reports whether appends must wait.
 func (s *Server) Full() bool { return s.full.Load() }
 
-// Scarce reports whether so many bytes more would leave less than twice the reserve. Then Redis has none for what edits can do without: more
-// rooms, and events that nobody fetches.
+// Scarce reports whether adding more bytes would leave less than twice the reserve. Redis then has
+// no space for data that edits do not need: new rooms, and events that nobody fetches.
 func (s *Server) Scarce(more int64) bool {
-	const saved = 2 // what is appended is in the log until it is in a checkpoint, too
+	const saved = 2 // appended data stays in the log until it is also in a checkpoint
 	more = saved * (more + s.spent.Load())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.full.Load() || s.max > 0 && s.used+more > s.max-2*reserveOf(s.max)
 }
 
-// Most is how many bytes Redis may have; 0: as many as it likes, or that is not known.
+// Most returns maxmemory in bytes, or 0 if it is unlimited or unknown.
 func (s *Server) Most() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.max
 }
 
-// Spend tells of so many bytes that were written. Looks come the sooner the more there are.
+// Spend records bytes written. The more is written, the sooner the next poll.
 func (s *Server) Spend(bytes int) {
 	s.spent.Add(int64(bytes))
 	if s.left.Add(-int64(bytes)) < 0 {
@@ -87,13 +88,13 @@ func (s *Server) Spend(bytes int) {
 	}
 }
 
-// Appended tells of an append that went well.
+// Appended records a successful append.
 func (s *Server) Appended(bytes int) {
 	s.Spend(bytes)
 	s.refusals.note(time.Time{}, nil)
 }
 
-// Refused tells that Redis has refused something since it is full.
+// Refused records that Redis refused a write because it is full.
 func (s *Server) Refused() {
 	s.left.Store(0)
 	s.refusals.note(time.Now(), errFull)
@@ -101,13 +102,13 @@ func (s *Server) Refused() {
 	pace.Wake(s.h.lookNow)
 }
 
-// Failed tells why something else has kept an append out.
+// Failed records that an append failed for another reason.
 func (s *Server) Failed(err error) { s.refusals.note(time.Now(), err) }
 
-// warnAgain is within what time it is not logged again that a Redis is full.
+// warnAgain is the minimum interval between warnings that a Redis is full.
 const warnAgain = 10 * time.Second
 
-// turn notes whether it is full.
+// turn records whether the server is full.
 func (s *Server) turn(full bool) {
 	if s.full.Swap(full) == full {
 		return
@@ -127,7 +128,7 @@ func (s *Server) turn(full bool) {
 	}
 }
 
-// advice says what to do; s.mu is held.
+// advice says what to do. The caller holds s.mu.
 func (s *Server) advice() string {
 	const advice = "raise its maxmemory, delete rooms, or remove what else it keeps"
 	if s.max <= 0 {

@@ -11,21 +11,21 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
-// refusals is for how long nothing has been appended at one Redis, although somebody tried or it is full.
+// refusals tracks how long a server has been full or failing every append.
 type refusals struct {
-	some atomic.Bool // so that an append that goes well costs nothing more
+	some atomic.Bool // lets a successful append skip the lock
 
 	mu          sync.Mutex
 	since, last time.Time
 	err         error
 }
 
-// failsAgain is within what time something that still fails has failed again.
+// failsAgain is the longest gap between failures that counts as the same stall.
 const failsAgain = 5 * time.Second
 
-var errFull = errors.New("OOM command not allowed") // as Redis says it
+var errFull = errors.New("OOM command not allowed") // Redis's wording
 
-// note takes what came of an append, or of a look at a Redis that is full.
+// note records the outcome of an append, or of a poll that found Redis full.
 func (r *refusals) note(now time.Time, err error) {
 	if err == nil && !r.some.Load() {
 		return
@@ -42,7 +42,7 @@ func (r *refusals) note(now time.Time, err error) {
 	r.last, r.err = now, err
 }
 
-// hasSpace tells that Redis is not full, whatever else may be wrong with it.
+// hasSpace records that Redis is not full. It does not clear other errors.
 func (r *refusals) hasSpace() {
 	r.mu.Lock()
 	full := redisx.IsFull(r.err)
@@ -52,7 +52,7 @@ func (r *refusals) hasSpace() {
 	}
 }
 
-// stalled reports for how long nothing has been appended, and why, if that is longer than after.
+// stalled returns how long appends have been failing, and why, if that is longer than after.
 func (r *refusals) stalled(now time.Time, after time.Duration) (time.Duration, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,14 +62,15 @@ func (r *refusals) stalled(now time.Time, after time.Duration) (time.Duration, e
 	return now.Sub(r.since), r.err
 }
 
-// Stall is a Redis at which nothing has been appended for long.
+// Stall describes a server that has accepted no append for a long time.
 type Stall struct {
 	Address string // empty unless it is a Redis Cluster
 	For     time.Duration
 	Err     error // why the last append failed
 }
 
-// Stalled lists them, sorted by address, and reports whether they are all that there are.
+// Stalled lists the stalled servers, sorted by address, and reports whether all servers are
+// stalled.
 func (h *Headroom) Stalled(now time.Time) (list []Stall, all bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

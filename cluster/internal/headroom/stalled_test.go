@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// What has failed for long counts, unless something went well since, or nobody tries any more.
+// A long run of failures is a stall, unless an append has succeeded since or the attempts have
+// stopped.
 func TestStalled(t *testing.T) {
 	h := New(Config{})
 	a, b := &h.server("a").refusals, &h.server("b").refusals

@@ -1,16 +1,16 @@
-// Package hookqueue keeps the webhooks of a cluster in Redis: one queue for each partition of the rooms. Its owner writes it with a
-// [Writer], and sends what is in it.
+// Package hookqueue stores a cluster's webhooks in Redis, in one queue per partition. The
+// partition's owner fills the queue with a [Writer] and delivers its events.
 //
-//	{pN}:hooks              stream  events: e (JSON)
-//	{pN}:hooks:told         zset    rooms → the sequence of their last event, for a day
-//	{pN}:hooks:refused      zset    the same of events that are in no log
-//	{pN}:hooks:refusals     hash    rooms → what is to be told of clients that did not get in
-//	{pN}:hooks:done         hash    endpoint → up to which event it needs none any more
-//	{pN}:hooks:parked:E     hash    event's id → what is parked for endpoint E (JSON)
-//	{pN}:hooks:waiting:E    zset    ids of those that are tried again → when, in ms
-//	{pN}:hooks:failed:E     zset    ids of those that have failed → when they are forgotten
-//	hooks:off               hash    endpoints that want no more → what stands for their settings
-//	hooks:woken             set     partitions whose queue another node than the owner has put something into
+//	{pN}:hooks            stream  events: e (JSON)
+//	{pN}:hooks:told       zset    room → sequence of its last event, kept for a day
+//	{pN}:hooks:refused    zset    the same for events that are not in any log
+//	{pN}:hooks:refusals   hash    room → refused clients not yet reported
+//	{pN}:hooks:done       hash    endpoint → the event up to which it is done
+//	{pN}:hooks:parked:E   hash    event id → event parked for endpoint E (JSON)
+//	{pN}:hooks:waiting:E  zset    id of an event to retry → retry time, in ms
+//	{pN}:hooks:failed:E   zset    id of a failed event → expiry time
+//	hooks:off             hash    endpoint that wants no more events → fingerprint of its settings
+//	hooks:woken           set     partitions whose queue a node other than the owner has added to
 package hookqueue
 
 import (
@@ -57,7 +57,7 @@ type Queue struct {
 
 var _ webhook.Queue = (*Queue)(nil)
 
-// New returns the queue of a partition, in a Redis where all keys begin with a prefix.
+// New returns a partition's queue. All its keys start with prefix.
 func New(client redis.UniversalClient, prefix string, partition int) *Queue {
 	return &Queue{client: client, prefix: prefix, partition: partition}
 }
@@ -66,14 +66,14 @@ func (q *Queue) key(parts ...string) string {
 	return checkpoint.PartitionKey(q.prefix, q.partition, strings.Join(append([]string{"hooks"}, parts...), ":"))
 }
 
-// maxRefusals is of how many rooms it is noted at a time that clients did not get in.
+// maxRefusals limits the number of rooms with recorded refusals.
 const maxRefusals = 10_000
 
-// Refused notes that clients did not get into a room. Any node may call it; the owner is to call [Queue.TellRefused] then. It reports false
-// if there is no place for it.
+// Refused records that clients were refused entry to a room. Any node may call it; the owner must
+// then call [Queue.TellRefused]. It returns false if there is no space for the record.
 func (q *Queue) Refused(ctx context.Context, id string, r webhook.Refusals) (noted bool, err error) {
 	count := r.Count
-	r.Count = 0 // as the sequence and the time, it is known when it is told
+	r.Count = 0 // set when the event is queued, like the sequence and the time
 	text, err := json.Marshal(webhook.Event{Room: id, Refused: &r, Notice: room.Notice{Kind: webhook.SessionRefused}})
 	if err != nil {
 		return false, err
@@ -85,8 +85,8 @@ func (q *Queue) Refused(ctx context.Context, id string, r webhook.Refusals) (not
 	return !full, err
 }
 
-// TellRefused appends an event for each room that clients did not get into, unless the last was less than a second ago. It reports whether
-// it is to be called again. dropped is as for [Writer.Flush].
+// TellRefused appends an event for each room that refused clients, at most one per room per second.
+// It reports whether it must be called again. dropped is as for [Writer.Flush].
 func (q *Queue) TellRefused(ctx context.Context) (again bool, dropped int, err error) {
 	n, err := tellScript.Run(ctx, q.client, []string{q.key(), q.key("told"), q.key("refused"), q.key("refusals")}, MaxEvents).Int64Slice()
 	if err != nil {
@@ -97,18 +97,18 @@ func (q *Queue) TellRefused(ctx context.Context) (again bool, dropped int, err e
 
 func wokenKey(prefix string) string { return prefix + "hooks:woken" }
 
-// Wake is that of [webhook.Queue].
+// Wake implements [webhook.Queue].
 func (q *Queue) Wake(ctx context.Context) error {
 	return redisx.Anyway(ctx, q.client, redisx.Write{"SADD", wokenKey(q.prefix), q.partition}).Err()
 }
 
-// Woken returns the partitions whose queues their owners are to look at. Owners then call [Rest].
+// Woken returns the partitions whose owners should check their queues. Owners then call [Rest].
 func Woken(ctx context.Context, client redis.UniversalClient, prefix string) (partitions []int, err error) {
 	err = client.SMembers(ctx, wokenKey(prefix)).ScanSlice(&partitions)
 	return partitions, err
 }
 
-// Rest notes that the owner of some partitions is about to look at their queues.
+// Rest records that the owner of the partitions is about to check their queues.
 func Rest(ctx context.Context, client redis.UniversalClient, prefix string, partitions []int) error {
 	members := make([]any, len(partitions))
 	for i, n := range partitions {
@@ -119,7 +119,7 @@ func Rest(ctx context.Context, client redis.UniversalClient, prefix string, part
 
 func offKey(prefix string) string { return prefix + "hooks:off" }
 
-// SwitchOff is that of [webhook.Queue]. It holds for all partitions.
+// SwitchOff implements [webhook.Queue]. It applies to all partitions.
 func (q *Queue) SwitchOff(ctx context.Context, endpoint, settings string) error {
 	if settings == "" {
 		return q.client.HDel(ctx, offKey(q.prefix), endpoint).Err()
@@ -127,15 +127,15 @@ func (q *Queue) SwitchOff(ctx context.Context, endpoint, settings string) error 
 	return redisx.Anyway(ctx, q.client, redisx.Write{"HSET", offKey(q.prefix), endpoint, settings}).Err()
 }
 
-// Off is that of [webhook.Queue].
+// Off implements [webhook.Queue].
 func (q *Queue) Off(ctx context.Context) (map[string]string, error) {
 	return q.client.HGetAll(ctx, offKey(q.prefix)).Result()
 }
 
-// start is the place before the first event.
+// start is the position before the first event.
 const start = "0-0"
 
-// Serve is that of [webhook.Queue].
+// Serve implements [webhook.Queue].
 func (q *Queue) Serve(ctx context.Context, endpoints []string) (map[string]webhook.Cursor, error) {
 	done, err := q.client.HGetAll(ctx, q.key("done")).Result()
 	if err != nil {
@@ -161,7 +161,7 @@ func (q *Queue) Serve(ctx context.Context, endpoints []string) (map[string]webho
 		places[name] = webhook.Cursor(place)
 		delete(done, name)
 	}
-	for name := range done { // nobody serves them any more
+	for name := range done { // endpoints that are no longer served
 		writes = append(writes, redisx.Write{"HDEL", q.key("done"), name})
 		for _, list := range []string{"parked", "waiting", "failed"} {
 			writes = append(writes, redisx.Write{"UNLINK", q.key(list, name)})
@@ -175,15 +175,15 @@ func (q *Queue) Serve(ctx context.Context, endpoints []string) (map[string]webho
 	return places, nil
 }
 
-// before compares ids of a stream.
+// before compares stream ids.
 func before(a, b string) bool {
 	var ams, aseq, bms, bseq uint64
-	_, _ = fmt.Sscanf(a, "%d-%d", &ams, &aseq) // Redis has made them
+	_, _ = fmt.Sscanf(a, "%d-%d", &ams, &aseq) // ids from Redis are well formed
 	_, _ = fmt.Sscanf(b, "%d-%d", &bms, &bseq)
 	return ams < bms || ams == bms && aseq < bseq
 }
 
-// Read is that of [webhook.Queue].
+// Read implements [webhook.Queue].
 func (q *Queue) Read(ctx context.Context, after webhook.Cursor, n int) (events []webhook.Queued, more int, err error) {
 	if after == "" {
 		after = start
@@ -207,12 +207,12 @@ func (q *Queue) Read(ctx context.Context, after webhook.Cursor, n int) (events [
 	return events, max(0, int(length)-n), err
 }
 
-// Advance is that of [webhook.Queue].
+// Advance implements [webhook.Queue].
 func (q *Queue) Advance(ctx context.Context, endpoint string, upto webhook.Cursor) error {
 	return advanceScript.Run(ctx, q.client, []string{q.key(), q.key("done")}, endpoint, string(upto)).Err()
 }
 
-// Park is that of [webhook.Queue].
+// Park implements [webhook.Queue].
 func (q *Queue) Park(ctx context.Context, endpoint string, p webhook.Parked) error {
 	id := p.Event.ID()
 	var writes []redisx.Write
@@ -235,7 +235,7 @@ func (q *Queue) Park(ctx context.Context, endpoint string, p webhook.Parked) err
 	return redisx.Anyway(ctx, q.client, writes...).Err()
 }
 
-// Parked is that of [webhook.Queue].
+// Parked implements [webhook.Queue].
 func (q *Queue) Parked(ctx context.Context, endpoint string, s webhook.State, n int) (list []webhook.Parked, all int, err error) {
 	ids, err := q.client.ZRange(ctx, q.key(string(s), endpoint), 0, int64(n)-1).Result()
 	if err != nil || len(ids) == 0 {
@@ -256,7 +256,7 @@ func (q *Queue) Parked(ctx context.Context, endpoint string, s webhook.State, n 
 		text, ok := text.(string)
 		var p webhook.Parked
 		if !ok {
-			continue // it was settled in between
+			continue // settled in the meantime
 		}
 		if err := json.Unmarshal([]byte(text), &p); err != nil {
 			return nil, 0, errors.New("a parked webhook cannot be read")

@@ -45,7 +45,7 @@ func (o *owned) flush(t *testing.T, w *Writer) {
 	}
 }
 
-// all are the events in the queue.
+// all returns the events in the queue.
 func (o *owned) all(t *testing.T) (list []string) {
 	t.Helper()
 	events, _, err := o.Read(t.Context(), "", 1000)
@@ -86,7 +86,7 @@ func TestQueue(t *testing.T) {
 	t.Run("Bytes", func(t *testing.T) { testBytes(t, newOwned(t, db)) })
 }
 
-// Who takes over finds some of what it tells told already.
+// After a takeover, some of the new owner's events are already queued.
 func testTakeover(t *testing.T, o *owned) {
 	now := room.Clock(time.Now())
 	first, second := NewWriter(o.Queue, 0), NewWriter(o.Queue, 0)
@@ -98,7 +98,7 @@ func testTakeover(t *testing.T, o *owned) {
 	if _, err := first.Flush(t.Context(), before, time.Minute, 1<<20); !checkpoint.IsFenced(err) {
 		t.Errorf("who owns no more writes: %v", err)
 	}
-	// The rooms need not come in the same order: one of them may have been waited for.
+	// The rooms may come in a different order, because one of them may have been delayed.
 	second.Put(of("b", now+1), of("b", now+2), of("a", now+2), of("a", now+3))
 	o.flush(t, second)
 	want := []string{}
@@ -113,7 +113,7 @@ func testTakeover(t *testing.T, o *owned) {
 	}
 }
 
-// Refusals are in no log; their numbers must not keep out what comes by it.
+// Refusals are not in any log. Their sequences must not suppress events that come from the log.
 func testRefused(t *testing.T, o *owned) {
 	w := NewWriter(o.Queue, 0)
 	now := room.Clock(time.Now())
@@ -129,7 +129,7 @@ func testRefused(t *testing.T, o *owned) {
 			t.Fatal(again, dropped, err)
 		}
 	}
-	// second lets one pass for a room.
+	// second simulates a second passing for a room.
 	second := func(id string) {
 		t.Helper()
 		key := o.key("refusals")
@@ -159,7 +159,7 @@ func testRefused(t *testing.T, o *owned) {
 	tell(true)
 	w.Put(of("a", now+100), of("new %1 \u2028", now+100))
 	o.flush(t, w)
-	o.all(t) // looks at the sequences
+	o.all(t) // checks the sequences
 	events, _, err := o.Read(t.Context(), "", 10)
 	var got []string
 	for _, e := range events {
@@ -209,7 +209,7 @@ func testBytes(t *testing.T, o *owned) {
 	}
 }
 
-// A Redis that goes back loses what it was told last, and gets it again.
+// Events that Redis loses in a rollback are written again.
 func TestWhatRedisForgets(t *testing.T) {
 	server := clustertest.StartForgetfulRedis(t)
 	o := newOwned(t, server.Client)
@@ -225,7 +225,7 @@ func TestWhatRedisForgets(t *testing.T) {
 	if _, err := w.Flush(context.Background(), o.fence, time.Minute, 1<<20); !checkpoint.IsForgotten(err) {
 		t.Fatalf("that Redis has forgotten something is not seen: %v", err)
 	}
-	o.claim(t, 2) // as good as taking up the chain
+	o.claim(t, 2) // equivalent to resuming the chain
 	w.Again()
 	o.flush(t, w)
 	if got := o.all(t); len(got) != 4 {

@@ -10,18 +10,19 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// Writer writes what the rooms of a partition tell into its queue, in the name of the owner. The owner puts in all that applying the log
-// brings, also again after a takeover: Redis knows by the sequences what it has. It must flush before it saves a room, since what a
-// checkpoint has is not told again. A Writer is safe for concurrent use.
+// Writer appends the events of a partition's rooms to its queue on behalf of the owner. The owner
+// puts every event that applying the log produces, including repeats after a takeover: Redis
+// deduplicates them by sequence. The owner must flush before it saves a room, because events
+// covered by a checkpoint are not produced again. A Writer is safe for concurrent use.
 type Writer struct {
 	queue *Queue
 	max   int
 
-	writing sync.Mutex // held by who flushes
+	writing sync.Mutex // held during a flush
 
 	mu     sync.Mutex
-	events []put // those that Redis lacks, or might lose
-	next   int   // the first of them that was not written
+	events []put // events that Redis lacks or might lose
+	next   int   // index of the first unwritten event
 }
 
 type put struct {
@@ -30,15 +31,16 @@ type put struct {
 }
 
 const (
-	// MaxEvents is how many events the queue of a partition has at most, unless a writer is told otherwise.
+	// MaxEvents is the default limit on the events in a partition's queue.
 	MaxEvents = 100_000
-	// remembered is in units of a [room.Clock]: a day. What is told again is never that old, unless nobody has told anything since.
+	// remembered is one day in [room.Clock] units. A repeated event is never that old, unless there
+	// has been no event since.
 	remembered = 24 * 3600 * 100_000
 	// atOnce is how many events one script appends.
 	atOnce = 200
 )
 
-// NewWriter returns a writer for a queue that has at most so many events; 0: [MaxEvents].
+// NewWriter returns a writer that limits q to the given number of events; 0 means [MaxEvents].
 func NewWriter(q *Queue, most int) *Writer {
 	if most <= 0 {
 		most = MaxEvents
@@ -46,7 +48,7 @@ func NewWriter(q *Queue, most int) *Writer {
 	return &Writer{queue: q, max: most}
 }
 
-// Put takes events, in the order of each room, for the next [Writer.Flush].
+// Put buffers events for the next [Writer.Flush]. Each room's events must be in order.
 func (w *Writer) Put(events ...webhook.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -56,9 +58,10 @@ func (w *Writer) Put(events ...webhook.Event) {
 	}
 }
 
-// Flush writes what was put in before the call. dropped is how many of the oldest events in the queue had to go, also since it may have
-// only about so many bytes. After an error nothing is lost: the next call goes on. What was written is remembered for as long as Redis may
-// forget it, which lasting says.
+// Flush writes the events put before the call. dropped is the number of oldest events removed to
+// keep the queue within its event limit and roughly within bytes. An error loses nothing: the next
+// call resumes. Written events are retained for lasting, the time during which Redis may still lose
+// them.
 func (w *Writer) Flush(ctx context.Context, f checkpoint.Fence, lasting time.Duration, bytes int64) (dropped int, err error) {
 	w.writing.Lock()
 	defer w.writing.Unlock()
@@ -105,7 +108,7 @@ func (w *Writer) Behind() bool {
 	return w.next < len(w.events)
 }
 
-// Again has the next [Writer.Flush] write once more all that Redis may have forgotten.
+// Again makes the next [Writer.Flush] rewrite all events that Redis may have lost.
 func (w *Writer) Again() {
 	w.writing.Lock()
 	defer w.writing.Unlock()

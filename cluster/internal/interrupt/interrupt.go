@@ -1,4 +1,4 @@
-// Package interrupt lets reads of streams that block in Redis return at once.
+// Package interrupt interrupts blocking reads of Redis streams.
 package interrupt
 
 import (
@@ -13,29 +13,29 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// Interrupter makes a read that blocks in Redis return: it is a stream that is read
-// along with the others. Ringing before the read arrives there is not in vain,
-// since it reads on after the last time that it was interrupted.
+// Interrupter makes a blocking Redis read return by signaling on an extra stream that is read along
+// with the others. A signal sent before the read reaches Redis is not lost, because each read
+// resumes after the last signal seen.
 //
-// In a Redis Cluster reads return soon by themselves, and without that stream, whose key may not exist:
-// see [schema.Keys].
+// In a Redis Cluster, reads time out quickly instead and omit the extra stream, whose key may not
+// exist; see [schema.Keys].
 type Interrupter struct {
 	life    *life.Life
 	key     string
-	last    string      // id of the last ring that was heard
-	pending atomic.Bool // since the reader has looked what to read
+	last    string      // id of the last signal seen
+	pending atomic.Bool // signaled since the reader last chose its streams
 }
 
-// interruptTTL is how long a ring that nobody hears stays in Redis.
+// interruptTTL is how long an unread signal stays in Redis.
 const interruptTTL = 5 * time.Second
 
-// New makes one with a name that no other of this life has. It is for one reader.
+// New returns an Interrupter for one reader. name must be unique within the incarnation.
 func New(l *life.Life, name string) *Interrupter {
 	return &Interrupter{life: l, key: l.Keys.Node(l.ID, name), last: "0-0"}
 }
 
-// Interrupt makes the next or present read return. If that fails, it returns by
-// itself within a second.
+// Interrupt makes the current or next read return. If that fails, the read times out within a
+// second.
 func (b *Interrupter) Interrupt() {
 	if _, ok := b.life.Reading.(*redis.ClusterClient); ok || b.pending.Swap(true) {
 		return
@@ -49,18 +49,17 @@ func (b *Interrupter) Interrupt() {
 	}
 }
 
-// Remove removes the stream from Redis, where it would stay for some seconds.
+// Remove deletes the stream, which would otherwise stay in Redis for a few seconds.
 func (b *Interrupter) Remove() {
 	ctx, cancel := context.WithTimeout(context.Background(), redisx.ControlTimeout)
 	defer cancel()
 	_ = b.life.Control.Del(ctx, b.key).Err()
 }
 
-// Reset is called before the reader looks what to read: what rings from here on
-// is for the next read.
+// Reset is called before the reader chooses its streams. Later signals interrupt the next read.
 func (b *Interrupter) Reset() { b.pending.Store(false) }
 
-// Read is [redisx.Xread] with that stream along.
+// Read is [redisx.Xread] with the extra stream added.
 func (b *Interrupter) Read(ctx context.Context, client redisx.Processor, count int, block time.Duration, streams, ids []string) ([]redis.XStream, error) {
 	if _, ok := client.(*redis.ClusterClient); ok {
 		return redisx.Xread(ctx, client, count, min(block, BlockWhenUsed), streams, ids...)
@@ -75,6 +74,7 @@ func (b *Interrupter) Read(ctx context.Context, client redisx.Processor, count i
 	return found, err
 }
 
-// BlockWhenUsed is for how long a read may block in a Redis Cluster. A master there does not tell it that its stream has moved
-// to another one, so it returns soon by itself, the sooner if the stream is in use.
+// BlockWhenUsed is how long a read may block in a Redis Cluster. A master does not notify a blocked
+// read that its stream has moved to another master, so reads time out quickly, and sooner if the
+// stream is in use.
 const BlockWhenUsed = 50 * time.Millisecond

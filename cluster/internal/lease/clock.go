@@ -6,17 +6,18 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// noteClock notes what Redis's clock said between began, in time since start, and now.
+// noteClock records a reading of Redis's clock taken between began (relative to start) and now.
 func (l *Lease) noteClock(clock time.Time, began time.Duration) {
 	middle := (began + time.Since(l.start)) / 2
 	l.origin.Store(clock.Add(-middle).UnixMicro())
 }
 
-// Age is how long ago an entry was put into a log, by the clock of the Redis that has the leases: those of a
-// Redis Cluster may differ. Logs count whole milliseconds, of which the middle is taken.
+// Age returns how long ago an entry was appended to a log, by the clock of the Redis that holds the
+// leases. Clocks within a Redis Cluster may differ. Log ids have millisecond precision, so Age
+// assumes the middle of the millisecond.
 func (l *Lease) Age(id replog.ID) time.Duration {
 	return max(0, time.Duration(l.Now()-int64(id.MS)*1000-500)*time.Microsecond)
 }
 
-// Now is what that clock says, in µs.
+// Now returns the time on the Redis that holds the leases, in µs.
 func (l *Lease) Now() int64 { return l.origin.Load() + time.Since(l.start).Microseconds() }

@@ -13,10 +13,10 @@ func TestAnEntrysAgeIsByRedisClock(t *testing.T) {
 		l := New(Config{})
 		time.Sleep(time.Hour)
 		began := time.Since(l.start)
-		time.Sleep(20 * time.Millisecond) // there and back
+		time.Sleep(20 * time.Millisecond) // the round trip
 		l.noteClock(time.UnixMilli(5_000_010), began)
 		time.Sleep(time.Second)
-		// It is 5_001_020 there, and the entry is of about the middle of its millisecond.
+		// Redis's clock reads 5_001_020, and the entry is dated to the middle of its millisecond.
 		if age := l.Age(replog.ID{MS: 5_000_000}); age != 1020*time.Millisecond-500*time.Microsecond {
 			t.Errorf("it is %v old", age)
 		}

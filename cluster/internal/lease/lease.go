@@ -1,9 +1,11 @@
-// Package lease knows which nodes live. Each shows it in Redis: it writes there until when it may own. While it cannot, it must
-// stop to speak as an owner before others may think that it is dead. It stops after 0.8 of the lease, which is when it ends in
-// Redis; and with the time in which the others make sure that it is missing they own after little more than the whole.
+// Package lease tracks which nodes are alive. Each node writes to Redis the time until which it may
+// own partitions. If it cannot renew, it must stop acting as an owner before others can consider it
+// dead. It stops after 0.8 of the TTL, when the lease expires in Redis. The others take time to
+// confirm that the lease is missing, so they take over after slightly more than the full TTL.
 //
-// All leases are in one sorted set, so that renewing one's own and looking at all the others is one round trip, whose reply is
-// as long as those are many that do not live. It is one key, so that a slot of a Redis Cluster that is moving changes nothing.
+// All leases are in one sorted set. Renewing a lease and checking all others takes one round trip,
+// and the reply grows only with the number of dead nodes. A single key is also unaffected by slot
+// migration in a Redis Cluster.
 package lease
 
 import (
@@ -21,7 +23,7 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// Config is what a [Lease] works with. All is needed.
+// Config configures a [Lease]. All fields are required.
 type Config struct {
 	ID      string // of the incarnation
 	TTL     time.Duration
@@ -32,94 +34,97 @@ type Config struct {
 	Trouble Trouble
 	Owner   Owner
 	Counts  *Counts
-	// TellDead tells a node that it was declared dead, without Redis, which that node may not reach. What it says may get lost.
+	// TellDead notifies a node that it was declared dead. It bypasses Redis, which that node may be
+	// unable to reach. The message may be lost.
 	TellDead func(incarnation string)
-	// End is told why the incarnation cannot go on.
+	// End is called with the reason why the incarnation cannot continue.
 	End func(error)
 }
 
-// Trouble is told when Redis does not answer, and when it does again.
+// Trouble is notified when Redis stops responding and when it recovers.
 type Trouble interface {
 	Note(what string, err error)
 	Over()
 }
 
-// Owner is what this node owns, which depends on who lives.
+// Owner manages this node's partitions, which depend on which nodes are alive.
 type Owner interface {
-	// Verify finds out whether what was owned before the lease lapsed still is. After an error the lease stays invalid.
+	// Verify checks whether the node still owns what it owned before the lease lapsed. After an
+	// error the lease stays invalid.
 	Verify(ctx context.Context) error
-	// WakeUp lets it look whether it should own something else.
+	// WakeUp makes the owner recheck which partitions it should own.
 	WakeUp()
-	// WakeAll lets all partitions look who is dead.
+	// WakeAll makes all partitions check for dead nodes.
 	WakeAll()
 }
 
-// Counts count since the process began.
+// Counts holds totals since the process started.
 type Counts struct{ Lapsed, ProvedDead, DeclaredDead atomic.Int64 }
 
-// ErrDeclaredDead is why an incarnation ends that has no lease for too long.
+// ErrDeclaredDead ends an incarnation that has had no lease for too long.
 var ErrDeclaredDead = errors.New("the other nodes took this one for dead")
 
-// Lease is that of this node.
+// Lease is this node's lease.
 type Lease struct {
 	Config
 	// Others are the other nodes.
 	Others *Liveness
 
-	start  time.Time    // the zero of the times below
-	until  atomic.Int64 // until when it may speak, in time since start
-	origin atomic.Int64 // what Redis's clock said at start, in µs, give or take half a round trip
-	over   atomic.Bool  // the node has taken itself out of Redis
-	lapsed bool         // what it owned must be looked at again
+	start  time.Time    // reference for the times below
+	until  atomic.Int64 // when the node must stop acting as an owner, relative to start
+	origin atomic.Int64 // Redis's clock at start, in µs, give or take half a round trip
+	over   atomic.Bool  // the node has removed itself from Redis
+	lapsed bool         // ownership must be verified again
 
-	// of the goroutine that renews
-	renewals int     // that Redis has acknowledged
-	stored   float64 // what the last of them wrote
-	// What Redis's clock said last, in ms, and when it was asked, in time since start.
-	// What is counted on from there is late by no more than a round trip, and never early:
-	// a lease must not end before the node falls silent.
+	// Used only by the renewing goroutine.
+	renewals int     // acknowledged by Redis
+	stored   float64 // the score that the last renewal wrote
+	// The last reading of Redis's clock, in ms, and when it was requested, relative to start. Times
+	// extrapolated from it are at most a round trip late and never early: a lease must not expire
+	// before the node falls silent.
 	clock   int64
 	clockAt time.Duration
 }
 
-// looked is what a renewal has seen.
+// looked is the state of the leases as a renewal saw it.
 type looked struct {
-	// forgot: Redis does not have the lease of the node that looks as that was.
+	// forgot means that Redis has lost this node's last renewal.
 	forgot bool
-	// scores are the ends of leases that are over, and the marks of the dead; if all, the
-	// others, too.
+	// scores holds the tombstones and the end times of expired leases, or of every lease if all is
+	// set.
 	scores map[string]float64
 	now    float64 // by Redis's clock, in ms
 	all    bool
 	at     time.Time
 }
 
-// New makes a lease, which is not valid before it has been renewed.
+// New returns a lease that is invalid until its first renewal.
 func New(c Config) *Lease {
 	l := &Lease{Config: c, start: time.Now()}
 	l.Others = newLiveness(c)
 	return l
 }
 
-// DeclaredDead hears from another node that this one was declared dead. Anybody may say so where the gossip has no key; it
-// counts only if Redis has not said otherwise for as long as that takes.
+// DeclaredDead handles another node's report that this node was declared dead. Without a gossip key
+// anyone can send one, so it counts only if the lease has lapsed long enough for it to be
+// plausible.
 func (l *Lease) DeclaredDead() {
 	if time.Since(l.start)-time.Duration(l.until.Load()) > declareDeadAfter*l.TTL/2 {
 		l.End(ErrDeclaredDead)
 	}
 }
 
-// Valid reports whether the node may speak as an owner.
+// Valid reports whether the node may act as an owner.
 func (l *Lease) Valid() bool { return int64(time.Since(l.start)) < l.until.Load() }
 
-// Run renews the lease until the incarnation ends, and more often while it is not known
-// whether another's counts as missing.
+// Run renews the lease until the incarnation ends. It renews more often while another node's lease
+// is in doubt.
 func (l *Lease) Run(ctx context.Context) {
 	pause := time.NewTimer(0)
 	defer pause.Stop()
 	for {
 		every := l.TTL / renewals
-		if unsure, _ := l.Others.suspects(); unsure || l.lapsed { // lapsed: nobody hears anything
+		if unsure, _ := l.Others.suspects(); unsure || l.lapsed { // while lapsed, clients receive nothing
 			every = l.TTL / looksPerLease
 		}
 		pause.Reset(l.untilNext(every))
@@ -140,26 +145,25 @@ func (l *Lease) Run(ctx context.Context) {
 	}
 }
 
-// untilNext is how long the next renewal waits. All nodes renew at the same moments by
-// Redis's clock, which wakes up once for all of them: that is a third of what it costs if
-// each comes alone.
+// untilNext returns the delay before the next renewal. All nodes renew at the same moments by
+// Redis's clock, so Redis wakes once for all of them. That costs a third as much as separate
+// renewals.
 func (l *Lease) untilNext(every time.Duration) time.Duration {
 	now := time.Duration(l.redisTime(time.Since(l.start))) * time.Millisecond
 	wait := every - now%every
-	if wait < every/4 { // it is about to be, or has just been
+	if wait < every/4 { // too close, or this renewal has just run
 		wait += every
 	}
 	return wait
 }
 
-// redisTime is what Redis's clock says, or will have said soon, in ms.
+// redisTime estimates Redis's clock, in ms. The estimate may be slightly ahead.
 func (l *Lease) redisTime(at time.Duration) int64 {
 	return l.clock + (at - l.clockAt).Milliseconds()
 }
 
-// Renew renews the lease once and looks at those of the others. A lease that had
-// lapsed counts again only after what the node owned has been found to be its own
-// still.
+// Renew renews the lease once and checks the other nodes' leases. A lapsed lease becomes valid
+// again only after the node has verified which partitions it still owns.
 func (l *Lease) Renew(ctx context.Context) error {
 	if l.until.Load() > 0 && !l.Valid() && !l.lapsed {
 		l.lapsed = true
@@ -189,9 +193,9 @@ func (l *Lease) Renew(ctx context.Context) error {
 	return nil
 }
 
-// exchange writes until when the lease lasts, and reads what Redis has of the others.
-// The mark that this node is dead is read after that: who makes it sees that the lease
-// is over, or is seen.
+// exchange writes the lease's expiry and reads the other leases. It reads this node's tombstone
+// after the write, so either the node that writes a tombstone sees the renewal, or this node sees
+// the tombstone.
 func (l *Lease) exchange(ctx context.Context) (looked, error) {
 	key := l.Keys.Leases()
 	if l.clock == 0 {
@@ -214,12 +218,12 @@ func (l *Lease) exchange(ctx context.Context) (looked, error) {
 	had := pipe.ZScore(ctx, key, l.ID)
 	wrote := pipe.ZAdd(ctx, key, redis.Z{Score: till, Member: l.ID})
 	gone := pipe.ZScore(ctx, key, tombstone+l.ID)
-	last := strconv.FormatInt(now+10, 10) // what is not over is told by the exact time
+	last := strconv.FormatInt(now+10, 10) // a margin: the exact time decides what has expired
 	if seen.all {
 		last = "+inf"
 	}
 	others := pipe.ZRangeByScoreWithScores(ctx, key, &redis.ZRangeBy{Min: "-inf", Max: last})
-	_, _ = pipe.Exec(ctx) // each has its own error
+	_, _ = pipe.Exec(ctx) // each command has its own error
 	if clock.Err() == nil {
 		l.noteClock(clock.Val(), began)
 	}
@@ -231,7 +235,7 @@ func (l *Lease) exchange(ctx context.Context) (looked, error) {
 			return looked{}, err
 		}
 	}
-	seen.forgot = had.Val() < l.stored // 0: it has none
+	seen.forgot = had.Val() < l.stored // 0 if the lease is missing
 	for _, z := range others.Val() {
 		seen.scores[z.Member.(string)] = z.Score
 	}
@@ -245,8 +249,8 @@ func (l *Lease) exchange(ctx context.Context) (looked, error) {
 	return seen, nil
 }
 
-// clockOf asks for the clock of the Redis that has a key. The masters of a Redis Cluster have one each, and some may
-// be away.
+// clockOf returns a command that reads the clock of the server that holds key. Each Redis Cluster
+// master has its own clock, and some masters may be down.
 func clockOf(ctx context.Context, c redis.UniversalClient, key string) *redis.TimeCmd {
 	if _, ok := c.(*redis.ClusterClient); ok {
 		return redis.NewTimeCmd(ctx, "eval", "return redis.call('TIME')", 1, key)
@@ -254,8 +258,7 @@ func clockOf(ctx context.Context, c redis.UniversalClient, key string) *redis.Ti
 	return redis.NewTimeCmd(ctx, "time")
 }
 
-// Wait waits until the node may speak. It reports false if the context ends
-// before.
+// Wait blocks until the lease is valid. It returns false if ctx is done first.
 func (l *Lease) Wait(ctx context.Context) bool {
 	for !l.Valid() {
 		if !pace.Sleep(ctx, leasePoll, nil) {
@@ -266,12 +269,12 @@ func (l *Lease) Wait(ctx context.Context) bool {
 }
 
 const (
-	// renewals is how often a lease is renewed in the time for which it lasts.
+	// renewals is the number of renewals per TTL.
 	renewals = 6
-	// looksAtAll is how often all leases are read and not only those that are over, in
-	// renewals. Only that shows that Redis has none of a node at all.
+	// looksAtAll is the interval, in renewals, between reads of all leases rather than only the
+	// expired ones. Only a full read shows that a node has no lease at all.
 	looksAtAll = 6
 )
 
-// leasePoll is how often a lapsed lease is looked at.
+// leasePoll is the interval at which a lapsed lease is polled.
 const leasePoll = 5 * time.Millisecond

@@ -10,51 +10,48 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// Liveness is what a node knows of the others. A node without a lease does not
-// own any more; one whose death is proved, or which has had no lease for long,
-// is declared dead: its sessions are sent off, and if it only slept it finds out and
-// begins anew.
+// Liveness is a node's view of the other nodes. A node without a lease no longer owns anything. A
+// node that is proved dead, or has had no lease for a long time, is declared dead and its sessions
+// are removed. If it was only paused, it finds out and starts a new incarnation.
 type Liveness struct {
 	Config
 
-	looks     chan looked   // the last, unless it has been judged by
-	suspected chan struct{} // there is a node of which it is not known whether it lives
+	looks     chan looked   // the latest reading, until it is judged
+	suspected chan struct{} // signals that a node's liveness is in doubt
 
 	mu         sync.Mutex
 	pulses     map[string]*pulse // by incarnation
-	blindUntil time.Time         // until when a missing lease says nothing
+	blindUntil time.Time         // missing leases are ignored until then
 	lastLook   time.Time         // zero: none yet
-	unjudged   bool              // a look at all leases came too soon after the one before
+	unjudged   bool              // a full reading was replaced before it was judged
 }
 
 type pulse struct {
-	watched    time.Time // when somebody last asked for it
-	named      bool      // Redis has named it, and not only the gossip
-	known      bool      // Redis had a lease of it, which may be over
-	met        bool      // the same, at any time
-	missing    time.Time // since when it has no lease; zero: it has one
-	expired    bool      // it has had none for long enough
-	proved     bool      // it is dead
+	watched    time.Time // when it was last watched
+	named      bool      // seen in Redis, not only in the gossip
+	known      bool      // Redis had a lease for it, possibly expired
+	met        bool      // like known, but never reset
+	missing    time.Time // when its lease went missing; zero if it has one
+	expired    bool      // the lease has been missing long enough
+	proved     bool      // proved dead
 	provedAt   time.Time
 	tombstoned bool
-	told       time.Time // when it was last told so
-	risen      bool      // though it was, Redis has a lease of it and no tombstone
+	told       time.Time // when it was last notified of its tombstone
+	risen      bool      // tombstoned, but Redis has its lease and no tombstone
 }
 
 const (
-	// forgetUnwatched is after what time nobody is interested in a node any more.
+	// forgetUnwatched is how long an unwatched node is remembered.
 	forgetUnwatched = 10 * time.Minute
-	// declareDeadAfter is how long a node may be without a lease before it is declared dead,
-	// in leases: long enough for a node that paused or lost Redis to keep its
-	// sockets.
+	// declareDeadAfter is how many TTLs a node may go without a lease before it is declared dead.
+	// It is long enough for a node that paused or lost Redis to keep its sockets.
 	declareDeadAfter = 3
-	// looksPerLease is how often leases are looked at in the time for which one
-	// lasts, while one is missing. missingLooks is for how many looks it must be
-	// missing: longer than two renewals are apart, as a Redis that has lost its last
-	// entries may have lost it for a moment.
+	// looksPerLease is the number of checks per TTL while a lease is missing. missingLooks is for
+	// how many checks it must stay missing. That is longer than the renewal interval, because a
+	// Redis that lost its last writes may lack a lease briefly.
 	looksPerLease = 20
 	missingLooks  = 4
-	// maxTombstones is how many of the last dead are remembered.
+	// maxTombstones is how many recently dead nodes are remembered.
 	maxTombstones = 200
 )
 
@@ -62,11 +59,12 @@ func newLiveness(c Config) *Liveness {
 	return &Liveness{Config: c, looks: make(chan looked, 1), suspected: make(chan struct{}, 1), pulses: map[string]*pulse{}}
 }
 
-// Watch makes sure that it is known whether a node lives that Redis names: by a lease, as an owner, or in a log.
+// Watch tracks the liveness of a node that appears in Redis: in a lease, as an owner, or in a log.
 func (l *Liveness) Watch(incarnation string) { l.watch(incarnation, true) }
 
-// WatchGossiped does the same for one of which the gossip has told. Anybody may have made that up, so it is not declared
-// dead before Redis names it: Redis remembers few of the dead, and the others would be forgotten.
+// WatchGossiped is like Watch for a node known from the gossip. Such a node could be forged, so it
+// is not declared dead until it appears in Redis. Redis keeps few tombstones, and forged ones would
+// push out real ones.
 func (l *Liveness) WatchGossiped(incarnation string) { l.watch(incarnation, false) }
 
 func (l *Liveness) watch(incarnation string, named bool) {
@@ -85,8 +83,8 @@ func (l *Liveness) watch(incarnation string, named bool) {
 	p.named = p.named || named
 }
 
-// Meet learns who has a lease, so that a node that has just joined the gossip knows whom to
-// believe there.
+// Meet loads the nodes that have a lease, so that a node that has just joined the gossip knows
+// which members to trust.
 func (l *Liveness) Meet(ctx context.Context) error {
 	ids, err := l.Control.ZRange(ctx, l.Keys.Leases(), 0, -1).Result()
 	if err != nil {
@@ -104,7 +102,7 @@ func (l *Liveness) Meet(ctx context.Context) error {
 	return nil
 }
 
-// Leased reports whether Redis has had a lease of a node.
+// Leased reports whether a node has ever been seen with a lease in Redis.
 func (l *Liveness) Leased(incarnation string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -112,7 +110,7 @@ func (l *Liveness) Leased(incarnation string) bool {
 	return p != nil && p.met
 }
 
-// prove tells that a node is dead.
+// prove records that a node is proved dead.
 func (l *Liveness) prove(incarnation string) {
 	l.Watch(incarnation)
 	l.mu.Lock()
@@ -136,7 +134,7 @@ func (l *Liveness) Dead(incarnation string) bool {
 	return p != nil && (p.proved || p.tombstoned || p.expired)
 }
 
-// DeadSince is since when a dead node has had no lease, or has been known to be dead, whichever came first.
+// DeadSince returns when a dead node lost its lease or was proved dead, whichever came first.
 func (l *Liveness) DeadSince(incarnation string) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,7 +160,7 @@ func (l *Liveness) Living() (list []string) {
 	return list
 }
 
-// Tombstoned reports whether a node's sessions must be sent off.
+// Tombstoned reports whether a node's sessions must be removed.
 func (l *Liveness) Tombstoned(incarnation string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -170,8 +168,8 @@ func (l *Liveness) Tombstoned(incarnation string) bool {
 	return p != nil && p.tombstoned
 }
 
-// suspects reports whether it is not known yet of a node whether it lives, and whether
-// Redis may have no lease of it at all, which only a look at all of them shows.
+// suspects reports whether any node's liveness is in doubt, and whether a node may have no lease in
+// Redis at all, which only a full read can show.
 func (l *Liveness) suspects() (any, absent bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -186,27 +184,27 @@ func (l *Liveness) suspects() (any, absent bool) {
 	return any, absent
 }
 
-// suspect lets the next look be soon.
+// suspect brings the next check forward.
 func (l *Liveness) suspect() {
 	pace.Wake(l.suspected)
 }
 
-// Blind reports whether a missing lease says nothing now.
+// Blind reports whether missing leases are currently inconclusive.
 func (l *Liveness) Blind() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return time.Now().Before(l.blindUntil)
 }
 
-// blinded tells that Redis could not be asked.
+// blinded records that Redis could not be queried.
 func (l *Liveness) blinded() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.blindUntil = time.Now().Add(l.TTL)
 }
 
-// seen takes what a renewal has seen. Judging may take longer than until the next,
-// which then stands for both.
+// seen queues a renewal's reading. If the previous reading has not been judged yet, the new one
+// stands for both.
 func (l *Liveness) seen(s looked) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -219,14 +217,15 @@ func (l *Liveness) seen(s looked) {
 	if s.all {
 		l.unjudged = false
 	}
-	l.looks <- s // there is room, since nobody else puts
+	l.looks <- s // cannot block: there is no other sender
 }
 
-// tooLong reports whether so much time has passed between two looks that this node or
-// Redis must have been away.
+// tooLong reports whether two readings are so far apart that this node or Redis must have been
+// unavailable.
 func (l *Liveness) tooLong(from, to time.Time) bool { return to.Sub(from) > l.TTL/2 }
 
-// Run looks after the others until the context ends. deaths names incarnations whose death is proved.
+// Run monitors the other nodes until ctx is done. deaths delivers incarnations that are proved
+// dead.
 func (l *Liveness) Run(ctx context.Context, deaths <-chan string) {
 	for {
 		changed := false
@@ -247,8 +246,8 @@ func (l *Liveness) Run(ctx context.Context, deaths <-chan string) {
 	}
 }
 
-// tellDead lets those who were declared dead, and live, know of it. One that does not reach Redis would keep its clients waiting
-// otherwise, though others have their rooms.
+// tellDead notifies nodes that were declared dead but are still running. A node that cannot reach
+// Redis would otherwise keep its clients waiting while other nodes have their rooms.
 func (l *Liveness) tellDead() {
 	var due []string
 	l.mu.Lock()
@@ -264,7 +263,7 @@ func (l *Liveness) tellDead() {
 	}
 }
 
-// judge draws the conclusions for all nodes and reports whether anything is new.
+// judge updates every node's state from a reading and reports whether anything changed.
 func (l *Liveness) judge(s looked, now time.Time) (changed bool) {
 	ttl := l.TTL
 	for id := range s.scores {
@@ -274,8 +273,8 @@ func (l *Liveness) judge(s looked, now time.Time) (changed bool) {
 	}
 	l.mu.Lock()
 	if s.forgot || !l.lastLook.IsZero() && l.tooLong(l.lastLook, s.at) {
-		// Redis has forgotten this node's lease, or one of them was away, and so
-		// perhaps the leases of all are missing: who lives renews them first.
+		// Redis has lost this node's lease, or Redis or this node was unavailable. All leases may
+		// be missing, so give live nodes time to renew.
 		l.blindUntil = now.Add(ttl)
 	}
 	l.lastLook = s.at
@@ -292,7 +291,8 @@ func (l *Liveness) judge(s looked, now time.Time) (changed bool) {
 		}
 		score, listed := s.scores[id]
 		if p.tombstoned {
-			// If Redis has forgotten the tombstone, a node that slept does not find out that its sessions were sent off.
+			// If Redis has lost the tombstone, a paused node would not learn that its sessions were
+			// removed.
 			p.risen = listed && !gone
 			continue
 		}
@@ -326,9 +326,10 @@ func (l *Liveness) judge(s looked, now time.Time) (changed bool) {
 	return changed || entombed
 }
 
-// declareDead takes for dead, for good, whose death is proved, or who has had no lease for long.
+// declareDead tombstones the nodes that are proved dead or have had no lease for a long time. The
+// decision is final.
 func (l *Liveness) declareDead(ctx context.Context) {
-	due := map[string]bool{} // whether it is proved
+	due := map[string]bool{} // true if proved dead
 	l.mu.Lock()
 	now := time.Now()
 	for id, p := range l.pulses {
@@ -340,7 +341,7 @@ func (l *Liveness) declareDead(ctx context.Context) {
 	l.mu.Unlock()
 	for id, proved := range due {
 		if tombstoned, err := l.writeTombstone(ctx, id, proved); err != nil || !tombstoned {
-			continue // it is tried again after the next look, unless that shows the tombstone
+			continue // retried after the next reading, unless that shows the tombstone
 		}
 		l.Counts.DeclaredDead.Add(1)
 		l.Logger.Warn("a node is taken for dead; its sessions are sent off", "peer", id)

@@ -18,15 +18,15 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// looks lets a node look, every tenth of a second, at leases that begin at 0 and end as
-// given, in ms.
+// looks feeds a node a reading every 100 ms. The leases start at 0 and end at the given times, in
+// ms.
 type looks struct {
 	l    *Liveness
 	from time.Time
 	at   time.Duration
 }
 
-// nothing is an owner of nothing, whom no trouble troubles.
+// nothing is a no-op Owner and Trouble.
 type nothing struct{}
 
 func (nothing) Verify(context.Context) error { return nil }
@@ -91,7 +91,7 @@ func TestALeaseThatIsRenewedInTimeCounts(t *testing.T) {
 	}
 }
 
-// Who knows nothing of a node must look at all leases, and soon.
+// An unknown node triggers a prompt read of all leases.
 func TestANodeThatNobodyKnowsIsLookedFor(t *testing.T) {
 	x := newLooks(t)
 	x.l.Watch("b.1")
@@ -115,8 +115,8 @@ func TestANodeThatNobodyKnowsIsLookedFor(t *testing.T) {
 	}
 }
 
-// If Redis has forgotten the lease of the node that looks, those of others say nothing
-// for as long as these need to renew them.
+// If Redis has lost this node's lease, other missing leases are ignored until their nodes have had
+// time to renew.
 func TestRedisThatForgotSaysNothing(t *testing.T) {
 	for name, look := range map[string]func(x *looks){
 		"its own lease":      func(x *looks) { x.look(true, true, nil) },
@@ -153,7 +153,7 @@ func TestATombstoneCountsAtOnce(t *testing.T) {
 	}
 }
 
-// A look that was not judged, since the next came too soon, is made up for.
+// A full reading that is replaced before it is judged is repeated.
 func TestNoLookAtAllLeasesGoesMissing(t *testing.T) {
 	l := newLooks(t).l
 	now := time.Now()
@@ -171,7 +171,7 @@ func TestNoLookAtAllLeasesGoesMissing(t *testing.T) {
 	}
 }
 
-// renewing is the lease of a node that does nothing else, in a real Redis.
+// renewing returns the lease of an otherwise idle node, in a real Redis.
 func renewing(t testing.TB, addr, id string) *Lease {
 	client := redisx.NewClient(&redis.UniversalOptions{Addrs: []string{addr}}, redisx.ClientControl, &redisx.OpenConns{})
 	t.Cleanup(func() { client.Close() })
@@ -199,7 +199,7 @@ func TestLeasesInRedis(t *testing.T) {
 		renew(a)
 		return r.ZScore(t.Context(), "weft:leases", "a.1").Val() > before
 	})
-	// Redis goes back to before a's last renewals.
+	// Redis rolls back to before a's last renewals.
 	if err := r.ZAdd(t.Context(), "weft:leases", redis.Z{Score: before - 1, Member: "a.1"}).Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -209,7 +209,7 @@ func TestLeasesInRedis(t *testing.T) {
 	if s := renew(a); s.forgot {
 		t.Errorf("a goes on to think that Redis has gone back: %+v", s)
 	}
-	// A node that lives is not taken for dead unless that is proved.
+	// A node with a valid lease is not declared dead without proof.
 	if is, err := a.writeTombstone(t.Context(), "b.1", false); is || err != nil {
 		t.Errorf("b, which lives: %v, %v", is, err)
 	}
@@ -222,7 +222,7 @@ func TestLeasesInRedis(t *testing.T) {
 	if err := b.Renew(t.Context()); err == nil {
 		t.Error("b renews a lease although it was taken for dead")
 	}
-	// A full Redis takes leases.
+	// A full Redis accepts renewals.
 	if err := r.ConfigSet(t.Context(), "maxmemory", "1").Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +232,7 @@ func TestLeasesInRedis(t *testing.T) {
 	if err := r.ConfigSet(t.Context(), "maxmemory", "0").Err(); err != nil {
 		t.Fatal(err)
 	}
-	// So many dead are remembered, and no more.
+	// The number of tombstones is limited.
 	for n := range maxTombstones + 20 {
 		if _, err := a.writeTombstone(t.Context(), fmt.Sprint("x.", n), true); err != nil {
 			t.Fatal(err)
@@ -249,7 +249,7 @@ func TestLeasesInRedis(t *testing.T) {
 	}
 }
 
-// A node slept while it was declared dead, and Redis has forgotten that when it wakes up.
+// A node is declared dead while paused, and Redis loses the tombstone before the node resumes.
 func TestATombstoneThatRedisForgets(t *testing.T) {
 	r := clustertest.StartForgetfulRedis(t)
 	a, b := renewing(t, r.Addr, "a.1"), renewing(t, r.Addr, "b.1")
@@ -283,8 +283,8 @@ func TestATombstoneThatRedisForgets(t *testing.T) {
 	}
 }
 
-// BenchmarkLeases says what a hundred nodes that do nothing cost Redis, as a share of one
-// core, and beside it what as many commands cost that do nothing and do not come together.
+// BenchmarkLeases measures what a hundred idle nodes cost Redis, as a share of one core. For
+// comparison, it also measures the same number of unsynchronized no-op commands.
 func BenchmarkLeases(b *testing.B) {
 	const nodes = 100
 	r := clustertest.StartForgetfulRedis(b)
@@ -326,7 +326,7 @@ func BenchmarkLeases(b *testing.B) {
 	}
 }
 
-// cpuOf is what Redis has used of its processor.
+// cpuOf returns the CPU time that Redis has used.
 func cpuOf(b *testing.B, client *redis.Client) (used time.Duration) {
 	text, err := client.Info(b.Context(), "cpu").Result()
 	if err != nil {

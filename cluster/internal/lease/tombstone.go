@@ -12,8 +12,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// writeTombstone lets Redis remember for a while that a node is dead, and removes what the
-// owners have told it. It reports false if the node lives after all.
+// writeTombstone marks a node as dead in Redis for a while and deletes the outputs that owners sent
+// to it. It returns false if the node turns out to be alive.
 func (c *Config) writeTombstone(ctx context.Context, id string, proved bool) (bool, error) {
 	force := 0
 	if proved {
@@ -23,7 +23,7 @@ func (c *Config) writeTombstone(ctx context.Context, id string, proved bool) (bo
 	if err != nil || n == 0 {
 		return false, err
 	}
-	// One key a command, since in a Redis Cluster these may be where the leases are not.
+	// One key per command: in a Redis Cluster these keys may not be on the leases' master.
 	pipe := c.Control.Pipeline()
 	meta := c.Keys.OutMeta(id)
 	redisx.Anyway(ctx, pipe, redisx.Write{"HSET", meta, "gone", 1}, redisx.Write{"PEXPIRE", meta, replog.RememberGone})
@@ -32,20 +32,20 @@ func (c *Config) writeTombstone(ctx context.Context, id string, proved bool) (bo
 	return true, err
 }
 
-// GiveUp takes this node out of Redis, for good: the lease is not renewed any more.
+// GiveUp permanently removes this node from Redis and stops renewing the lease.
 func (l *Lease) GiveUp(ctx context.Context) error {
 	l.over.Store(true)
 	_, err := l.writeTombstone(ctx, l.ID, true)
 	return err
 }
 
-// tombstone begins the mark of a node that was taken for dead.
+// tombstone prefixes the entry of a node that was declared dead.
 const tombstone = "!"
 
-// Tombstone is the mark of an incarnation that was taken for dead, among the leases.
+// Tombstone returns the member of the lease set that marks an incarnation as dead.
 func Tombstone(incarnation string) string { return tombstone + incarnation }
 
-// List returns the incarnations that have a lease now, and until when, in ms by Redis's clock.
+// List returns the incarnations that hold a lease, with its expiry in ms by Redis's clock.
 func List(ctx context.Context, client redis.UniversalClient, key string) (map[string]float64, error) {
 	clock := clockOf(ctx, client, key)
 	if err := client.Process(ctx, clock); err != nil {

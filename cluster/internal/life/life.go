@@ -1,5 +1,5 @@
-// Package life is what the parts of a node stand on for as long as one of its incarnations lasts: what it is called, how it
-// reaches Redis, whether it may speak as an owner, whom it tells of trouble, and when it is over. It knows none of these parts.
+// Package life holds the state that a node's components share during one incarnation: its id, Redis
+// clients, lease, error reporting and lifetime. It depends on none of those components.
 package life
 
 import (
@@ -16,26 +16,26 @@ import (
 	"github.com/weftsync/weft/room/span"
 )
 
-// Life is one incarnation. Its fields are fixed before any part runs.
+// Life is one incarnation. Its fields are set before any component runs and never change.
 type Life struct {
-	ID    string    // that no other incarnation has
-	Start time.Time // from which it counts its own time
+	ID    string    // unique to this incarnation
+	Start time.Time // reference for its relative times
 	Log   *slog.Logger
 	Keys  schema.Keys
 	redisx.Clients
 	Trouble  *fitness.Trouble
 	Lease    *lease.Lease
 	Headroom *headroom.Headroom
-	Spans    span.Recorder // nil: nobody wants to know
+	Spans    span.Recorder // nil if tracing is off
 
-	// Ctx ends when the incarnation does. Then Tasks end, too, which are awaited.
+	// Ctx is canceled when the incarnation ends. Tasks then stop and are awaited.
 	Ctx   context.Context
 	Tasks sync.WaitGroup
-	// Ended gets the first reason why it cannot go on; see [Life.End].
+	// Ended receives the first reason why the incarnation cannot continue; see [Life.End].
 	Ended chan error
 }
 
-// End tells that the incarnation cannot go on.
+// End reports that the incarnation cannot continue.
 func (l *Life) End(why error) {
 	select {
 	case l.Ended <- why:

@@ -10,9 +10,10 @@ import (
 	"github.com/weftsync/weft/room/span"
 )
 
-// The spans of an edit are single values of what metrics sum up, and come from the nodes that measure them.
+// An edit's spans are individual samples of what the metrics aggregate. Each comes from the node
+// that measures it.
 
-// Record tells of a part of an edit that began and ended so long ago.
+// Record records one span of an edit. began and ended are durations before now.
 func (l *Life) Record(name span.Name, o *replog.Output, began, ended time.Duration) {
 	if l.Spans == nil || !o.Edit {
 		return
@@ -23,7 +24,7 @@ func (l *Life) Record(name span.Name, o *replog.Output, began, ended time.Durati
 	})
 }
 
-// RecordAck tells of an edit that this node has read and now acknowledged.
+// RecordAck records an edit that this node read and has now acknowledged.
 func (l *Life) RecordAck(ack *replog.Output, took time.Duration) {
 	if l.Spans != nil {
 		l.Record(span.Edit, ack, took, 0)
@@ -31,14 +32,14 @@ func (l *Life) RecordAck(ack *replog.Output, took time.Duration) {
 	}
 }
 
-// RecordApplied tells of an edit that this node has just applied as the owner, by what that has to say to the edges.
+// RecordApplied records an edit that this node has just applied as the owner, given its output.
 func (l *Life) RecordApplied(o *replog.Output) {
-	if l.Spans != nil && protocol.IsAck(o.Frame) { // each edit has one
+	if l.Spans != nil && protocol.IsAck(o.Frame) { // each edit has one ack
 		l.Record(span.Apply, o, l.Lease.Age(o.ID), 0)
 	}
 }
 
-// Observe tells how long something took, unless nobody wants to know.
+// Observe reports a duration to o, unless o is nil.
 func Observe(o room.Observer, d time.Duration) {
 	if o != nil {
 		o.Observe(d.Seconds())

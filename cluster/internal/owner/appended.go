@@ -12,28 +12,31 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// An edge that has appended to a log tells the partition's owner what, by a link, or at once if that is this node.
-// So the owner need not read it from Redis, which halves what an edit costs there. Every entry names the one before it,
-// so the owner knows whether it has all; what it lacks it reads. Nothing depends on an entry being told.
+// After appending an entry, an edge forwards it to the partition's owner, over a link or directly
+// if the owner is this node. The owner then need not read it from Redis, which halves Redis's cost
+// per edit. Every entry names its predecessor, so the owner detects gaps and reads what is missing.
+// Forwarding is best effort.
 
 const (
-	// pollInterval is how often an owner asks Redis for entries that nobody has told. They are rare: their edge had too much on
-	// its link, or lost it.
+	// pollInterval is how often an owner polls Redis for entries that were not forwarded. That is
+	// rare: the edge's link was congested or broken.
 	pollInterval = 100 * time.Millisecond
-	// missingPause is for how long an entry may be late that another comes after.
+	// missingPause is how long to wait for a missing entry after its successor has arrived.
 	missingPause = 2 * time.Millisecond
-	// aloneFor is how long a log is read the other way after an entry of an edge without a link.
+	// aloneFor is how long a log stays on blocking reads after an entry from an edge without a
+	// link.
 	aloneFor = 30 * time.Second
-	// maxEarly bounds what was told out of order, in entries of a partition.
+	// maxEarly limits the out-of-order entries buffered per partition.
 	maxEarly = 64
 )
 
-// Hear takes a batch that an edge has appended to a partition's log, with its id there and what stands before it.
+// Hear accepts a batch that an edge has appended to a partition's log, with the ids of its entry
+// and the previous one.
 func (o *Ownership) Hear(partition int, id, before string, batch []byte) {
 	o.readers.hear(partition, id, before, batch)
 }
 
-// hear takes an entry that its edge has told.
+// hear handles a forwarded entry.
 func (r *readers) hear(partition int, id, before string, data []byte) {
 	p := r.all.get(partition)
 	at, err := replog.ParseID(id)
@@ -46,7 +49,7 @@ func (r *readers) hear(partition int, id, before string, data []byte) {
 	if x == nil || p.full() {
 		return
 	}
-	if !at.After(x.after) { // a reader was faster, and need not be
+	if !at.After(x.after) { // a reader got it first; blocking reads are not needed
 		x.told = x.told || at == x.after && time.Now().After(x.alone)
 		return
 	}
@@ -71,8 +74,8 @@ func (r *readers) hear(partition int, id, before string, data []byte) {
 	}
 }
 
-// poll reads the logs whose entries are told, from time to time, and at once those in which something is missing, until the
-// context ends.
+// poll periodically reads the logs whose entries are forwarded, and reads a log promptly when it
+// has a gap. It runs until the context ends.
 func (r *readers) poll(ctx context.Context) {
 	var allowed redisx.Allowance
 	next := time.Now()
@@ -91,7 +94,7 @@ func (r *readers) poll(ctx context.Context) {
 		most := min(len(list), allowed.Entries())
 		found, err := redisx.Xread(ctx, r.life.Reading, allowed.Each(most), 0, streams[:most], ids[:most]...)
 		if err != nil {
-			allowed.Failed() // the others tell of the trouble
+			allowed.Failed() // the other readers report the error
 			continue
 		}
 		allowed.Took(found)
@@ -105,8 +108,8 @@ func (r *readers) poll(ctx context.Context) {
 	}
 }
 
-// polled lists the partitions to ask for, in no order: all, or those in which something is missing. Those of which nobody
-// has told anything for a while are left to the reader of quiet logs.
+// polled lists the partitions to poll, in no particular order: all of them, or only those with a
+// gap. Partitions that have been quiet for a while move to the cold reader.
 func (r *readers) polled(all bool) (list []*partition, streams, ids []string) {
 	cooled := false
 	r.mu.Lock()
@@ -131,8 +134,8 @@ func (r *readers) polled(all bool) (list []*partition, streams, ids []string) {
 	return list, streams, ids
 }
 
-// found takes entries that were read though they should have been told. If their edge has no link, the log is read as if
-// nobody told anything.
+// found handles polled entries that should have been forwarded. If their edge has no link, the log
+// switches to blocking reads.
 func (r *readers) found(p *partition, stream redis.XStream) {
 	entries := logEntries(stream.Messages)
 	alone := false
@@ -159,9 +162,9 @@ func (r *readers) found(p *partition, stream redis.XStream) {
 	}
 }
 
-// edgeOf reads of a batch's encoding which edge it is of.
+// edgeOf reads the edge from an encoded batch.
 func edgeOf(batch []byte) string {
-	_, data, _ := format.Cut(batch) // without an error, or it is nobody's
+	_, data, _ := format.Cut(batch) // an error yields an empty edge
 	r := replog.Reader{Data: data}
 	return string(r.Text())
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// What edges tell of their appends reaches the partition once and in the order of the log, whatever comes late, twice, or
-// not at all.
+// Forwarded entries reach the partition once and in log order, even if some are late, duplicated or
+// lost.
 func TestEntriesThatAreToldComeInTheOrderOfTheLog(t *testing.T) {
 	o := offline(t)
 	p := newPartition(o, 7, claimed{epoch: 1})
@@ -65,7 +65,7 @@ func TestEntriesThatAreToldComeInTheOrderOfTheLog(t *testing.T) {
 	}
 }
 
-// A log in which nothing happens any more is left to the reader of those.
+// An idle log moves to the cold reader.
 func TestALogThatCoolsIsReadAgain(t *testing.T) {
 	o := offline(t)
 	p := newPartition(o, 7, claimed{epoch: 1})

@@ -10,25 +10,25 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// arrival is something that a room has waited for.
+// arrival is a result that a room has been waiting for.
 type arrival struct {
 	room string
-	// It is that the work on the room is done; or, if there is an item, that item's text, or why there is none; or
-	// else the room as its checkpoint has it, or why that cannot be read.
+	// If worked is set, the work on the room is done. If item is set, the result is the item's text
+	// or an error. Otherwise it is the room loaded from its checkpoint, or an error.
 	worked    bool
 	replica   *replog.RoomReplica
 	item      *replog.Item
 	text      []byte
 	err       error
-	forgotten bool // Redis has forgotten something of the partition, perhaps of this room
-	restores  int  // how often the partition had been restored when it was asked for
+	forgotten bool // Redis has lost writes to the partition, perhaps to this room
+	restores  int  // the partition's restore count at the time of the request
 }
 
-// maxWaiting is how many bytes may wait for rooms of a partition. Beyond that the
-// partition waits, too.
+// maxWaiting is how many bytes may be queued for a partition's awaited rooms. Beyond that the whole
+// partition waits.
 const maxWaiting = 8 << 20
 
-// bring begins to get what awaited rooms wait for.
+// bring starts fetching what the awaited rooms need.
 func (p *partition) bring(t *fanout, names []string) {
 	for _, name := range names {
 		if p.replica.Rooms[name] != nil {
@@ -44,7 +44,7 @@ func (p *partition) bring(t *fanout, names []string) {
 	}
 }
 
-// fetch loads rooms that nobody waits for.
+// fetch loads rooms that no item is waiting for.
 func (p *partition) fetch(names []string) {
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return p.replica.Rooms[name] != nil || p.replica.Awaited[name] != nil
@@ -54,8 +54,8 @@ func (p *partition) fetch(names []string) {
 	t.emit()
 }
 
-// get gets something beside the partition's goroutine. Redis must not have forgotten what was
-// there before, so it is asked after the reading.
+// get runs a read off the partition's goroutine. The result is valid only if Redis has lost no
+// writes, so get checks that after the read.
 func (p *partition) get(a arrival, do func(*arrival)) {
 	a.restores = p.restores
 	p.tasks.Go(func() {
@@ -65,7 +65,7 @@ func (p *partition) get(a arrival, do func(*arrival)) {
 	})
 }
 
-// bringIn hands something to the partition's goroutine.
+// bringIn passes an arrival to the partition's goroutine.
 func (p *partition) bringIn(a arrival) {
 	select {
 	case p.arrivals <- a:
@@ -73,7 +73,7 @@ func (p *partition) bringIn(a arrival) {
 	}
 }
 
-// work works on a room when it is its turn, so that the small things of all rooms have a processor, too.
+// work runs w once a worker slot is free. The limit leaves CPU for the small messages of all rooms.
 func (p *partition) work(room string, w *replog.Work) {
 	a := arrival{room: room, worked: true, restores: p.restores}
 	p.tasks.Go(func() {
@@ -95,7 +95,7 @@ func (p *partition) work(room string, w *replog.Work) {
 	})
 }
 
-// proceed lets a room go on that is in memory.
+// proceed resumes a room that is in memory.
 func (p *partition) proceed(t *fanout, name string) {
 	outputs, need := p.replica.Proceed(name)
 	p.noteChange(name)
@@ -111,7 +111,7 @@ func (p *partition) proceed(t *fanout, name string) {
 	}
 }
 
-// arrive takes what a room has waited for, and tells what comes of it.
+// arrive handles an arrival and sends the resulting outputs.
 func (p *partition) arrive(a arrival) {
 	if a.restores != p.restores {
 		return // it is being read again
@@ -124,7 +124,7 @@ func (p *partition) arrive(a arrival) {
 	t := fanout{p: p}
 	switch {
 	case errors.As(a.err, new(*format.UnknownError)):
-		p.stop("the checkpoint of a room", a.err) // which goes on waiting
+		p.stop("the checkpoint of a room", a.err) // the room stays awaited
 		return
 	case a.worked:
 		t.addOutputs(p.replica.Worked(a.room))
@@ -143,14 +143,14 @@ func (p *partition) arrive(a arrival) {
 	}
 	t.emit()
 	if p.restoring() {
-		p.save(true) // it may have waited for this
+		p.save(true) // the save may have been waiting for this room
 	}
 	if p.rewriting && len(p.replica.Awaited) == 0 {
 		p.wake()
 	}
 }
 
-// arriveNext waits for the next room that is awaited.
+// arriveNext waits for the next arrival and handles it.
 func (p *partition) arriveNext(ctx context.Context) {
 	select {
 	case a := <-p.arrivals:

@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// callBack lets the application hear of what has happened in a room, unless the previous owner has seen to that.
+// callBack reports a room event to the application, unless the previous owner already did.
 func (p *partition) callBack(id replog.ID, h replog.Happened) {
 	c := p.config
 	if !id.After(p.log.deliveredUpto) {
@@ -26,7 +26,8 @@ func (p *partition) callBack(id replog.ID, h replog.Happened) {
 	}
 }
 
-// askToTell lets rooms tell of changes to their documents of which nobody has heard for the interval.
+// askToTell asks rooms with unreported document changes to emit a notice, at most once per
+// NoticeInterval.
 func (p *partition) askToTell() {
 	if !p.replica.Notify {
 		return
@@ -41,7 +42,7 @@ func (p *partition) askToTell() {
 	}
 }
 
-// fetchUntold loads the rooms that may have something to tell though nobody uses them now.
+// fetchUntold loads the rooms that may have unreported changes even though they are not in use.
 func (p *partition) fetchUntold() {
 	if !p.replica.Notify || p.stopped {
 		return
@@ -49,18 +50,19 @@ func (p *partition) fetchUntold() {
 	p.fetch(partitionSource{p}.Live())
 }
 
-// later makes a call beside the partition's goroutine, after those that are due.
+// later runs call off the partition's goroutine, after the calls already queued.
 func (p *partition) later(call func()) {
 	p.callbacks.Add(call)
 	if !p.calling.Swap(true) {
 		p.tasks.Go(func() {
-			p.calling.Store(false) // what is added from now on may need another goroutine
+			p.calling.Store(false) // calls added from now on may need another goroutine
 			p.callbacks.Run(p.life.Log)
 		})
 	}
 }
 
-// calledBack waits until the application has heard of all that was applied. It reports false if the context ends before.
+// calledBack waits until the callbacks for all applied entries have run. It reports false if the
+// context ends first.
 func (p *partition) calledBack(ctx context.Context) bool {
 	if p.replica.Told == nil {
 		return true

@@ -18,17 +18,17 @@ import (
 type chance struct {
 	partition int
 	seen      string // its epoch
-	from      string // its owner has released it to this node; empty: it has not
+	from      string // the owner that released it to this node, if any
 	taken     bool   // its owner is dead
 	since     time.Time
 }
 
-// strayRounds is how often, in rounds, a node looks for partitions that are said
-// to be its own and are not, as after Redis has lost that they were released.
+// strayRounds is how often, in rounds, a node checks for partitions that Redis lists as its own but
+// that it does not run, as when Redis has lost a release.
 const strayRounds = 10
 
-// chances finds out which of the wanted partitions nobody owns, and which of the
-// others only this node can claim. The error is that of some, of which nothing is known.
+// chances finds the wanted partitions that have no owner, and those among others that only this
+// node can claim. An error means that some partitions could not be checked.
 func (o *Ownership) chances(ctx context.Context, wanted, others []int) ([]chance, error) {
 	mine := len(wanted)
 	wanted = append(wanted, others...)
@@ -43,7 +43,7 @@ func (o *Ownership) chances(ctx context.Context, wanted, others []int) ([]chance
 	var chances []chance
 	for at, cmd := range cmds {
 		values := cmd.(*redis.SliceCmd).Val()
-		if cmd.Err() != nil || len(values) < 3 { // the others may be at a master that is not away
+		if cmd.Err() != nil || len(values) < 3 { // the others may be on a reachable master
 			continue
 		}
 		epoch, _ := values[0].(string)
@@ -61,7 +61,7 @@ func (o *Ownership) chances(ctx context.Context, wanted, others []int) ([]chance
 			c.since = o.life.Lease.Others.DeadSince(owner)
 		}
 		if !c.taken && o.life.Lease.Others.Blind() {
-			continue // Redis may have forgotten who claimed it: whoever lives takes it back first
+			continue // Redis may have lost the claim; let a live owner retake it first
 		}
 		if epoch == "" {
 			c.seen = "0"
@@ -71,7 +71,7 @@ func (o *Ownership) chances(ctx context.Context, wanted, others []int) ([]chance
 	return chances, err
 }
 
-// claim claims partitions, unless somebody else is faster.
+// claim claims partitions, unless another node gets them first.
 func (o *Ownership) claim(ctx context.Context, chances []chance) error {
 	if len(chances) == 0 {
 		return nil
@@ -89,7 +89,7 @@ func (o *Ownership) claim(ctx context.Context, chances []chance) error {
 	for at, c := range chances {
 		got, err := parseClaimed(evals[at])
 		switch {
-		case errors.Is(err, redis.Nil): // somebody else was faster
+		case errors.Is(err, redis.Nil): // another node was faster
 		case err != nil:
 			errs = append(errs, fmt.Errorf("partition %d: %w", c.partition, err))
 		default:
@@ -137,7 +137,7 @@ func parseClaimed(cmd *redis.Cmd) (c claimed, err error) {
 		case "edges":
 			c.version, err = c.base.Parse([]byte(value))
 			if unknown := (*format.UnknownError)(nil); errors.As(err, &unknown) {
-				c.unknown, err = unknown, nil // it is claimed all the same
+				c.unknown, err = unknown, nil // the claim still holds
 			}
 		case "deaths":
 			c.deaths, err = strconv.Atoi(value)
@@ -155,7 +155,7 @@ func parseClaimed(cmd *redis.Cmd) (c claimed, err error) {
 	return c, nil
 }
 
-// own begins to own a partition.
+// own starts running a claimed partition.
 func (o *Ownership) own(n int, c claimed) {
 	p := newPartition(o, n, c)
 	o.mu.Lock()

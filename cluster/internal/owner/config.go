@@ -1,16 +1,19 @@
-// Package owner is a node as the owner of partitions: it claims them, computes their rooms from the log, tells the edges what comes
-// of it, checkpoints the rooms, trims the log, and hands partitions over.
+// Package owner is the side of a node that owns partitions. It claims them, computes their rooms
+// from the log, sends the outputs to the edges, checkpoints the rooms, trims the log, and hands
+// partitions over.
 //
-// [Ownership] decides which partitions these are. Each is a partition (partition.go), one goroutine with a [replog.Replica], until
-// another node owns it. The way of an entry of its log: edges tell it, see appended.go, or readers.go reads it; partition.go
-// applies it, and fanout.go gathers what comes of it in one [replog.Bundle] for each edge.
+// [Ownership] decides which partitions the node owns. Each runs as one goroutine with a
+// [replog.Replica] (partition.go) until another node owns it. The path of a log entry: an edge
+// forwards it (appended.go) or readers.go reads it, partition.go applies it, and fanout.go collects
+// the outputs into one [replog.Bundle] per edge.
 //
-// What outlives the node: save.go checkpoints rooms and trims the log, source.go reads both back, bring.go lets one room be read
-// while the others go on, and restore.go writes again what Redis has forgotten. rewrite.go lets a cluster go back to an earlier
-// version, and stop.go is for what nobody here can read.
+// Persistence: save.go checkpoints rooms and trims the log, source.go reads both back, bring.go
+// loads a room while the others continue, and restore.go rewrites data that Redis has lost.
+// rewrite.go lets a cluster downgrade to an earlier version, and stop.go handles data that this
+// node cannot read.
 //
-// Whoever holds a lock may take only those that stand after it: readers.mu, Ownership.mu. Ownership.looking comes before those of
-// the partitions' chains. What a partition itself has needs no lock: only its goroutine uses it.
+// Lock order: readers.mu before Ownership.mu, and Ownership.looking before the locks of the
+// partitions' chains. A partition's own state needs no lock, because only its goroutine uses it.
 package owner
 
 import (
@@ -27,11 +30,11 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// Config is what an [Ownership] works with, beside the life that it is of.
+// Config holds what an [Ownership] needs in addition to its incarnation.
 type Config struct {
 	SaveInterval, RoomIdleTimeout time.Duration
 	MaxLogBytes                   int
-	// These are as in the configuration of a node, and may be nil.
+	// These come from the node's configuration and may be nil.
 	OnSessionJoined  func(room.SessionAdded)
 	OnSessionRemoved func(room.SessionRemoved)
 	OnDocumentPatch  func(room.DocumentPatch)
@@ -41,7 +44,7 @@ type Config struct {
 	Journal          *journal.Journal
 	Counts           *Counts
 
-	// Written is the format version in which this node writes.
+	// Written returns the format version that this node writes.
 	Written func() int
 	Edge    Edge
 	Store   *checkpoint.Store
@@ -50,44 +53,44 @@ type Config struct {
 	Nodes   Nodes
 
 	BeforeApply func(room.Event) // breaks the engine, for tests
-	Endless     int              // for how many seconds one item may be applied
+	Endless     int              // time limit for applying one item, in seconds
 }
 
-// Edge is this node's.
+// Edge is this node's edge.
 type Edge interface {
-	// Send puts an item of no session into a partition's log.
+	// Send appends an item without a session to a partition's log.
 	Send(partition int, it replog.Item)
 	Receive(b *replog.Bundle)
 }
 
-// Nodes are those that may own partitions.
+// Nodes is the set of nodes that may own partitions.
 type Nodes interface {
-	// Gossiped are all that the gossip knows; Members are those of them that Redis knows, too.
+	// Gossiped returns all nodes known through gossip. Members returns those that Redis also knows.
 	Gossiped() []gossip.Member
 	Members() []gossip.Member
-	// Changed returns something when the gossip has changed.
+	// Changed returns a channel that signals changes in the gossip.
 	Changed() <-chan struct{}
-	// WatchPeers watches for the death of nodes, by incarnation with the address of the peer port.
+	// WatchPeers monitors nodes for failure. peers maps incarnations to peer addresses.
 	WatchPeers(peers map[string]string)
 }
 
-// Counts count since the process began.
+// Counts holds counters since process start.
 type Counts struct {
 	Applied, Duplicates, Unreadable, Panics, Endless               atomic.Int64
 	Claims, Takeovers, HandOvers, Fenced, Restored                 atomic.Int64
 	HandOverTime, Replayed, ReplayTime                             atomic.Int64
 	Loads, LoadFailures, Saves, SaveFailures, SaveTime, StaleSaves atomic.Int64
 	Rooms                                                          RoomCounts
-	Lag, Saving, TakingOver, HandingOver                           room.Observer // nil: nobody wants to know
+	Lag, Saving, TakingOver, HandingOver                           room.Observer // nil: not measured
 }
 
 // RoomCounts is the number of rooms in memory, by partition.
 type RoomCounts [replog.Partitions]atomic.Int64
 
-// Set notes it.
+// Set records the count for a partition.
 func (c *RoomCounts) Set(partition, rooms int) { c[partition].Store(int64(rooms)) }
 
-// Sum is that of all.
+// Sum returns the total for all partitions.
 func (c *RoomCounts) Sum() (n int64) {
 	for p := range c {
 		n += c[p].Load()

@@ -7,14 +7,15 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// An item of the log may do more than make the engine panic: it may end the process, and then that of the next
-// owner, or keep the partition's goroutine busy for ever. Both count as tries in vain, see replog/broken.go.
+// A log item can do worse than make the engine panic. It can kill the process, and then the next
+// owner's, or hang the partition's goroutine. Both count as failed tries; see replog/broken.go.
 
-// carefulAfter is how many owners must have died one after the other, none of whom has survived what was in the log,
-// before the next one notes each entry before it applies it. That takes one more call to Redis for each.
+// carefulAfter is how many owners in a row must die without surviving the log before the next one
+// records each entry before applying it. That costs one extra Redis call per entry.
 const carefulAfter = 2
 
-// survived notes that the owner lives although it has applied all that was in the log when it came.
+// survived resets the death count once the owner has applied everything that was in the log at the
+// claim.
 func (p *partition) survived() {
 	if p.deaths == 0 || p.stopped || p.replayed.After(p.replica.Settled().Position) {
 		return
@@ -23,21 +24,22 @@ func (p *partition) survived() {
 	p.tasks.Go(func() { partitionSource{p}.note("deaths", 0) })
 }
 
-// runSupervised runs the partition until it is over, or is left alone.
+// runSupervised runs the partition until it ends or is abandoned.
 func (p *partition) runSupervised() {
 	go p.run()
 	p.supervise(p.finished, func() (*replog.Trying, int64) { return p.replica.Trying.Load(), p.reads.Load() })
 }
 
-// supervise waits until a goroutine that applies items has ended, or has applied one item for too long: then it returns false. A
-// goroutine cannot be ended from outside, so that one is left alone with its replica, and the partition is claimed
-// again. trying returns that item, and how often Redis was asked for something.
+// supervise waits for a goroutine that applies items to end. It returns false if the goroutine
+// spends too long on one item. A goroutine cannot be killed, so it is abandoned with its replica
+// and the partition is claimed again. trying returns the current item and the number of Redis calls
+// so far.
 func (p *partition) supervise(ended <-chan struct{}, trying func() (*replog.Trying, int64)) bool {
 	look := time.NewTimer(pace.Next(time.Second, 0))
 	defer look.Stop()
 	var last *replog.Trying
 	var reads int64
-	for looks := 0; ; { // looks and not the time: a process that was stopped for long gets one tick
+	for looks := 0; ; { // count ticks, not time: a long process pause is only one tick
 		select {
 		case <-ended:
 			return true
@@ -45,7 +47,7 @@ func (p *partition) supervise(ended <-chan struct{}, trying func() (*replog.Tryi
 			look.Reset(pace.Next(time.Second, 0))
 		}
 		now, n := trying()
-		if now == nil || now != last || n != reads { // Redis may let it wait for as long as it likes
+		if now == nil || now != last || n != reads { // waiting for Redis does not count
 			last, reads, looks = now, n, 0
 			continue
 		}
@@ -56,7 +58,7 @@ func (p *partition) supervise(ended <-chan struct{}, trying func() (*replog.Tryi
 	}
 }
 
-// leaveAlone gives up a partition whose goroutine does not come back from an item.
+// leaveAlone abandons a partition whose goroutine is stuck on an item.
 func (p *partition) leaveAlone(x *replog.Trying) {
 	p.config.Counts.Endless.Add(1)
 	p.life.Log.Error("a message keeps a processor busy for ever; its partition goes on without it, but this node should be restarted",

@@ -9,30 +9,30 @@ import (
 	"github.com/weftsync/weft/room/budget"
 )
 
-// wantedDiffs are the large diffs of a partition that are to be built, beside its goroutine. Sessions that
-// want the same one before it is begun share it.
+// wantedDiffs holds a partition's pending large diffs, which are built off its goroutine. Sessions
+// that request the same diff before its build starts share it.
 type wantedDiffs struct {
 	building sync.WaitGroup
-	over     []<-chan struct{} // of those that are not known to be told; owned by the partition's goroutine
+	over     []<-chan struct{} // diffs that may not be sent yet; owned by the partition's goroutine
 
 	mu     sync.Mutex
 	wanted []*wantedDiff
 }
 
-// wantedDiff is one that nobody has begun to build.
+// wantedDiff is a diff whose build has not started.
 type wantedDiff struct {
 	replog.Output                     // with the diff
 	sessions      map[string][]string // by edge
-	over          chan struct{}       // closed when it has been told
+	over          chan struct{}       // closed once it is sent
 }
 
-// want lets a session have a diff.
+// want schedules a diff for a session.
 func (p *partition) want(o *replog.Output) {
 	d := &p.diffs
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, w := range d.wanted {
-		if w.Room == o.Room && w.Diff.Same(o.Diff) && // a slow edge is waited for
+		if w.Room == o.Room && w.Diff.Same(o.Diff) && // a build waits for its edge if that is slow
 			(w.Edge == o.Edge || !p.config.Outbox.DiffsBehind(w.Edge)) {
 			w.sessions[o.Edge] = append(w.sessions[o.Edge], o.To)
 			return
@@ -59,12 +59,12 @@ func isOver(build <-chan struct{}) bool {
 	}
 }
 
-// build builds a diff as soon as there is space for it, and tells it. It reports false if others have taken the
-// space meanwhile.
+// build builds and sends a diff as soon as there is space for it. It reports false if other diffs
+// took the space first.
 func (p *partition) build(w *wantedDiff) bool {
 	p.config.Outbox.AwaitDiffs(p.ctx, w.Edge)
 	claim := p.config.Budget.Claim(budget.Sending).For(w.Room)
-	defer claim.Free() // sockets have counted what they were sent
+	defer claim.Free() // by then the sockets have accounted for the frame
 	if !claim.Grow(p.ctx.Done(), w.Diff.Size()) {
 		return true
 	}

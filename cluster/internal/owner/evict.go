@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// expelDeadEdges lets the sessions of nodes leave that were taken for dead.
+// expelDeadEdges removes the sessions of nodes that were declared dead.
 func (p *partition) expelDeadEdges() {
 	for edge, mark := range p.replica.Edges {
 		if mark.Gone != 0 || edge == p.life.ID {
@@ -17,7 +17,7 @@ func (p *partition) expelDeadEdges() {
 		if !p.life.Lease.Others.Tombstoned(edge) {
 			continue
 		}
-		const again = 10 * time.Second // it may have been lost
+		const again = 10 * time.Second // the item may have been lost
 		if since, told := p.expelled[edge]; told && time.Since(since) < again {
 			continue
 		}
@@ -30,7 +30,7 @@ func (p *partition) expelDeadEdges() {
 	})
 }
 
-// evict lets go of rooms that have no sessions, no changes to save, and no use.
+// evict unloads idle rooms that have no sessions and no unsaved changes.
 func (p *partition) evict() {
 	for name, r := range p.replica.Rooms {
 		if !r.Dirty() && !r.State.Untold() && p.idle(name) && p.replica.Awaited[name] == nil {

@@ -5,12 +5,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// fanout gathers what to tell whom, one bundle for each edge.
+// fanout collects outputs into one bundle per edge.
 type fanout struct {
 	p     *partition
 	edges map[string]*replog.Bundle
 	order []string
-	diffs []replog.Output // that are to be built
+	diffs []replog.Output // still to be built
 }
 
 func (t *fanout) add(id replog.ID, from string, outputs []replog.Output, v replog.Verdict) {
@@ -25,7 +25,7 @@ func (t *fanout) add(id replog.ID, from string, outputs []replog.Output, v replo
 	t.addOutputs(outputs)
 }
 
-// addOutputs gathers outputs, but those that the previous owner has told.
+// addOutputs collects outputs, except those that the previous owner has sent.
 func (t *fanout) addOutputs(outputs []replog.Output) {
 	for n := range outputs {
 		o := &outputs[n]
@@ -58,7 +58,7 @@ func (t *fanout) bundle(edge string, upto replog.ID) *replog.Bundle {
 	return b
 }
 
-// emit tells everything that was gathered, if the node may still speak.
+// emit sends the collected bundles, if the node is still allowed to.
 func (t *fanout) emit() {
 	p := t.p
 	if len(t.order) == 0 {

@@ -17,7 +17,8 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// handsAtOnce: see [Ownership]. The others go on until it is their turn.
+// handsAtOnce limits concurrent handovers; see [Ownership]. Other partitions keep running until
+// their turn.
 const handsAtOnce = 2
 
 // offer is a partition that its owner has released to this node.
@@ -26,7 +27,7 @@ type offer struct {
 	from  string
 }
 
-// Offer tells that the owner of a partition has released it to this node.
+// Offer records that a partition's owner has released it to this node.
 func (o *Ownership) Offer(n int, epoch uint64, from string) {
 	o.mu.Lock()
 	o.offered[n] = offer{epoch, from}
@@ -34,8 +35,8 @@ func (o *Ownership) Offer(n int, epoch uint64, from string) {
 	pace.Wake(o.offers)
 }
 
-// takeOffers claims what was released to this node. What it does not get, the
-// ring will give to somebody.
+// takeOffers claims the partitions released to this node. The ring assigns any that it fails to
+// get.
 func (o *Ownership) takeOffers(ctx context.Context) {
 	var chances []chance
 	o.mu.Lock()
@@ -54,7 +55,7 @@ func (o *Ownership) takeOffers(ctx context.Context) {
 	}
 }
 
-// Alone reports whether there is nobody to hand over to.
+// Alone reports whether there is no node to hand over to.
 func (o *Ownership) Alone() bool {
 	s := o.assignment()
 	for n := range replog.Partitions {
@@ -65,9 +66,8 @@ func (o *Ownership) Alone() bool {
 	return true
 }
 
-// Drain hands over all partitions and claims no more. A lease that is not valid is
-// waited for, for as long as leaves time for the sockets. The error says that some
-// partitions are still owned.
+// Drain hands over all partitions and stops claiming. If the lease is not valid, Drain waits for
+// it, but leaves time to close the sockets. It returns an error if some partitions are still owned.
 func (o *Ownership) Drain(ctx context.Context) error {
 	o.mu.Lock()
 	o.leaving = true
@@ -89,7 +89,7 @@ func (o *Ownership) Drain(ctx context.Context) error {
 			default:
 			}
 		}
-		again := time.After(contendInterval) // for all that could not be handed over
+		again := time.After(contendInterval) // retry failed handovers
 		for waiting := true; waiting && len(list) > 0; {
 			select {
 			case <-list[0].finished:
@@ -103,8 +103,8 @@ func (o *Ownership) Drain(ctx context.Context) error {
 	}
 }
 
-// handOver gives the partition to another node, or, if it is empty, to
-// whichever wants it. It reports false if it still is this one's.
+// handOver gives the partition to another node, or releases it to any node if to is empty. It
+// reports false if this node still owns it.
 func (p *partition) handOver(to string) bool {
 	began := time.Now()
 	p.all.readers.remove(p)
@@ -145,11 +145,12 @@ func (p *partition) handOver(to string) bool {
 	return true
 }
 
-// The next partition waits until the new owner of this one serves its rooms, but no longer than takeTimeout, and then as long again, up to
-// maxRest. If many were on their way at the same time, each would take as long as all, and everybody else would wait, too.
+// The next handover waits up to takeTimeout for the new owner to serve this partition's rooms, and
+// then as long again, up to maxRest. If many handovers ran at once, each would take as long as all
+// together, and would delay other traffic too.
 const takeTimeout, maxRest = 50 * time.Millisecond, 10 * time.Millisecond
 
-// tellTaken lets the previous owner go on, as soon as no room waits any more for what is stored of it.
+// tellTaken notifies the previous owner once no room is waiting to be loaded.
 func (p *partition) tellTaken() {
 	if p.from != "" && len(p.replica.Awaited) == 0 {
 		p.config.Outbox.Taken(p.from, p.number)
@@ -157,7 +158,7 @@ func (p *partition) tellTaken() {
 	}
 }
 
-// Taken tells that the new owner of a partition that this node has handed over serves its rooms.
+// Taken records that the new owner is serving a partition that this node handed over.
 func (o *Ownership) Taken(n int) {
 	if p := o.get(n); p != nil {
 		pace.Wake(p.taken)
@@ -171,7 +172,7 @@ func (p *partition) release(ctx context.Context, to string) error {
 	if len(p.replica.Awaited) > 0 && !p.stopped || p.restoring() {
 		return errors.New("rooms are still being loaded, or written again")
 	}
-	p.diffs.building.Wait() // it is a matter of milliseconds, and would cost the sessions their sockets
+	p.diffs.building.Wait() // takes milliseconds; otherwise the sessions would lose their sockets
 	select {
 	case <-p.config.Outbox.Flushed():
 	case <-ctx.Done():
@@ -183,7 +184,7 @@ func (p *partition) release(ctx context.Context, to string) error {
 	if !p.hooks.flush(ctx) {
 		return errors.New("webhooks are not in their queue")
 	}
-	// What waits for rooms, as it may in a partition that has stopped, has not been told.
+	// A stopped partition may still have waiting items, whose outputs have not been sent.
 	err := p.fencedRun(ctx, schema.ReleaseScript, nil, p.replica.Settled().Position.String(), to, p.usedJustNow())
 	switch {
 	case checkpoint.IsFenced(err):
@@ -194,8 +195,8 @@ func (p *partition) release(ctx context.Context, to string) error {
 	return err
 }
 
-// usedJustNow are the rooms with changes that Redis may still forget. If their entries have been trimmed, the next owner would not
-// load them, and could not write them again.
+// usedJustNow returns the rooms with changes that Redis could still lose. If their entries have
+// been trimmed, the next owner would otherwise not load them, and could not restore them.
 func (p *partition) usedJustNow() (names []byte) {
 	for name, at := range p.lastUse {
 		if time.Since(at) < redisx.LastingAfter && len(names) < maxJustUsed {
@@ -205,10 +206,10 @@ func (p *partition) usedJustNow() (names []byte) {
 	return names
 }
 
-// maxJustUsed is about how many bytes of names a release has.
+// maxJustUsed is the approximate limit on the room names in a release, in bytes.
 const maxJustUsed = 64 << 10
 
-// fetchRecent loads those rooms at the next owner.
+// fetchRecent loads the rooms that the previous owner listed in its release.
 func (p *partition) fetchRecent() {
 	if !p.stopped {
 		p.fetch(p.recent)

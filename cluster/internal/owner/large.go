@@ -12,16 +12,16 @@ import (
 	"github.com/weftsync/weft/internal/pieces"
 )
 
-// A large message is beside its log, see the package edge. Its owner fetches the text when the item is next in its room, and the
-// other rooms go on. trim.lua removes both.
+// A large message is stored beside its log; see package edge. The owner fetches the text when the
+// item is next in its room, while other rooms continue. trim.lua removes both entry and text.
 
-// largeText is a text that is beside the log from an entry on.
+// largeText is the key of a large message and the entry that refers to it.
 type largeText struct {
 	id  replog.ID
 	key string
 }
 
-// noteLarge notes which texts are beside the log for an entry.
+// noteLarge records the large messages that an entry refers to.
 func (p *partition) noteLarge(id replog.ID, b *replog.Batch) {
 	for n := range b.Items {
 		if it := &b.Items[n]; it.Large != 0 {
@@ -30,13 +30,13 @@ func (p *partition) noteLarge(id replog.ID, b *replog.Batch) {
 	}
 }
 
-// Text fetches the text of an item that is beside the log. Trouble with Redis is waited out; an
-// error says that it is not there, or the partition is over.
+// Text fetches the text of a large item, retrying on Redis errors. An error means that the text is
+// missing or the partition has ended.
 func (s partitionSource) Text(edge string, it *replog.Item) ([]byte, error) {
 	p := s.p
 	key := p.life.Keys.Large(p.number, edge, it.Large)
 	began, all := time.Now(), schema.LargeParts(it.Length)
-	var text []byte // which takes memory from its first part on
+	var text []byte // allocated when the first part arrives
 	for at := range all {
 		err := s.retry("a large message cannot be read", func(ctx context.Context) error {
 			done, ok := p.life.Headroom.Of(ctx, p.number).Fetching.Take(ctx, began, all-at)

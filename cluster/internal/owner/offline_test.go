@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/life/lifetest"
 )
 
-// offline owns nothing, and Redis cannot be reached.
+// offline returns an Ownership with no partitions and an unreachable Redis.
 func offline(t *testing.T) *Ownership {
 	t.Helper()
 	l, _ := lifetest.Offline(t)

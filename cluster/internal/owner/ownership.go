@@ -21,22 +21,21 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Ownership decides which partitions this node owns: it claims those that the
-// ring gives it and nobody owns, and hands over those that the ring gives to
-// another. The ring says who should own, Redis says who does.
+// Ownership decides which partitions this node owns. It claims unowned partitions that the ring
+// assigns to it, and hands over those assigned to another node. The ring says who should own a
+// partition; Redis says who does.
 type Ownership struct {
 	life           *life.Life
 	config         Config
 	readers        *readers
-	unloaded       rate.Sometimes // how often it is told of rooms that cannot be loaded, whose clients try again and again
+	unloaded       rate.Sometimes // throttles logging of load failures, since clients keep retrying
 	woken          chan struct{}
-	offers         chan struct{} // there are some
-	verifyRequests chan struct{} // Redis may have forgotten something
-	// These bound what a node does at the same time: saving rooms, building
-	// large diffs, and working on rooms.
+	offers         chan struct{} // signals new offers
+	verifyRequests chan struct{} // Redis may have lost writes
+	// These semaphores limit concurrent room saves, large diff builds, and work on rooms.
 	savers, builders, workers chan struct{}
-	// handing bounds how many partitions are handed over at the same time. Each
-	// stands still meanwhile, the longer the more there are.
+	// handing limits concurrent handovers. A partition is paused during its handover, and the pause
+	// grows with the number in progress.
 	handing chan struct{}
 
 	looking    sync.Mutex
@@ -48,14 +47,14 @@ type Ownership struct {
 	offered map[int]offer
 	leaving bool
 	told    room.NodeState // see SetState
-	rounds  int            // of contending
+	rounds  int            // rounds of contend
 	ring    *ring.Ring
 	names   []string  // of the nodes in the ring
 	version int       // of the ring
-	since   time.Time // when the ring became what it is
+	since   time.Time // when the ring last changed
 }
 
-// New makes one that owns nothing, and does nothing before [Ownership.Start].
+// New returns an Ownership with no partitions, which is inactive until [Ownership.Start].
 func New(l *life.Life, c Config) *Ownership {
 	o := &Ownership{
 		life: l, config: c, unloaded: rate.Sometimes{First: 5, Interval: time.Second},
@@ -70,7 +69,8 @@ func New(l *life.Life, c Config) *Ownership {
 	return o
 }
 
-// Start claims what should be this node's, and lets it work until its life ends. The context is for the claims.
+// Start claims this node's partitions and runs in the background until the incarnation ends. ctx
+// applies only to the initial claims.
 func (o *Ownership) Start(ctx context.Context) {
 	l := o.life
 	o.readers.start(l.Ctx)
@@ -79,28 +79,28 @@ func (o *Ownership) Start(ctx context.Context) {
 	l.Tasks.Go(func() { o.watch(l.Ctx) })
 }
 
-// Stop is for when the life has ended: what waits in Redis returns.
+// Stop interrupts blocking Redis reads. Call it after the incarnation has ended.
 func (o *Ownership) Stop() { o.readers.wake() }
 
-// Remove is for after the tasks have ended.
+// Remove removes the readers' interrupters. Call it after the tasks have ended.
 func (o *Ownership) Remove() { o.readers.removeInterrupters() }
 
-// SetState says what of new partitions this node may take: none unless it is active.
+// SetState sets the node's state. Only an active node accepts new partitions.
 func (o *Ownership) SetState(told room.NodeState) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.told = told
 }
 
-// Partitions is how many this node owns.
+// Partitions returns the number of partitions that this node owns.
 func (o *Ownership) Partitions() int { return len(o.list()) }
 
-// WakeUp lets it look whether it should own something else.
+// WakeUp triggers a check of which partitions this node should own.
 func (o *Ownership) WakeUp() {
 	pace.Wake(o.woken)
 }
 
-// WakeAll lets all partitions look who is dead.
+// WakeAll makes all partitions check for dead edges.
 func (o *Ownership) WakeAll() {
 	for _, p := range o.list() {
 		p.wake()
@@ -127,7 +127,7 @@ func (o *Ownership) get(n int) *partition {
 // Owns reports whether this node owns a partition.
 func (o *Ownership) Owns(n int) bool { return o.get(n) != nil }
 
-// ended tells that a partition is over.
+// ended removes a partition that has ended.
 func (o *Ownership) ended(p *partition) {
 	o.mu.Lock()
 	if o.owned[p.number] == p {
@@ -141,12 +141,11 @@ func (o *Ownership) ended(p *partition) {
 	o.WakeUp()
 }
 
-// contendInterval is how often a node looks whether it should own something else.
+// contendInterval is how often a node checks which partitions it should own.
 const contendInterval = 500 * time.Millisecond
 
-// ringSettles is how long a ring must have been the same before partitions are
-// handed over by it: nodes hear of each other at different times, and what one
-// gives to another should not be given back.
+// ringSettles is how long the ring must be stable before it triggers handovers. Nodes learn of each
+// other at different times, and partitions should not bounce between them.
 const ringSettles = 300 * time.Millisecond
 
 // run contends until the context ends.
@@ -168,16 +167,17 @@ func (o *Ownership) run(ctx context.Context) {
 	}
 }
 
-// assignment is who should own what, as far as this node knows.
+// assignment is this node's view of which node should own each partition.
 type assignment struct {
 	ring   *ring.Ring
 	newest map[string]gossip.Member // by name
 	names  []string                 // of the nodes in the ring, sorted
-	// lastResort says that all nodes were told to take nothing new. Then they keep what they have, and take what the dead had.
+	// lastResort means that every node has been set to take no new partitions. They then keep their
+	// own and take over those of dead nodes.
 	lastResort bool
 }
 
-// assignment is the ring of the nodes that are ready and live.
+// assignment returns the ring of the nodes that are ready and alive.
 func (o *Ownership) assignment() assignment {
 	for _, m := range o.config.Nodes.Gossiped() {
 		o.life.Lease.Others.WatchGossiped(m.Incarnation)
@@ -209,7 +209,7 @@ func (o *Ownership) assignment() assignment {
 	if o.ring == nil || !slices.Equal(names, o.names) || version != o.version {
 		since := time.Now()
 		if o.ring != nil && version != o.version {
-			since = since.Add(format.LookInterval) // by when the others have the ring of that version, too
+			since = since.Add(format.LookInterval) // give the other nodes time to switch versions
 		}
 		o.ring, o.names, o.version, o.since = ring.New(names, version), names, version, since
 	}
@@ -217,8 +217,8 @@ func (o *Ownership) assignment() assignment {
 	return s
 }
 
-// owner is the incarnation that should own a partition, empty if none should. If the one that the
-// ring names cannot read the version that is needed, it is another that can.
+// owner returns the incarnation that should own a partition, or "" if there is none. If the ring's
+// choice cannot read the needed version, it picks a node that can.
 func (s *assignment) owner(n, needs int) string {
 	m := s.newest[s.ring.Owner(n)]
 	if m.Newest >= needs {
@@ -231,7 +231,7 @@ func (s *assignment) owner(n, needs int) string {
 	return s.newest[able[n%len(able)]].Incarnation
 }
 
-// contend claims and hands over what should be.
+// contend claims and hands over partitions to match the assignment.
 func (o *Ownership) contend(ctx context.Context) {
 	s := o.assignment()
 	if !o.life.Lease.Valid() {
@@ -252,7 +252,7 @@ func (o *Ownership) contend(ctx context.Context) {
 		case p != nil && settled && o.told != room.NodeCordoned && !s.lastResort && p.latest.Load() != 0 && should != "" && should != o.life.ID:
 			select {
 			case p.handOverTo <- should:
-			default: // it is on its way
+			default: // already requested
 			}
 		}
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// partition is a partition at its owner: the replica that follows its log, in one goroutine,
-// from the claim until it is handed over, or another node has claimed it.
+// partition is an owned partition. One goroutine applies its log to the replica, from the claim
+// until it is handed over or another node claims it.
 type partition struct {
 	all      *Ownership
 	life     *life.Life
@@ -29,92 +29,94 @@ type partition struct {
 	log      *logState
 	replica  *replog.Replica
 	cause    string        // how it came to this node, for the journal
-	caughtUp bool          // this node has heard all that the previous owner has told it
-	from     string        // the previous owner, who waits until the rooms are served here; empty: nobody does
+	caughtUp bool          // this node has received everything that the previous owner sent it
+	from     string        // the previous owner, if it is waiting for this node to serve the rooms
 	taken    chan struct{} // the new owner serves the rooms
 	orphaned time.Time     // see claimed
 	recent   []string      // see claimed
-	loaded   bool          // the log as it was when the partition was claimed has been applied
-	oldest   atomic.Uint64 // when the oldest change was made that no checkpoint has, in the log's ms; 0: they have all
+	loaded   bool          // the log as of the claim has been applied
+	oldest   atomic.Uint64 // time of the oldest change not in a checkpoint, in log ms; 0: none
 	chain    checkpoint.Chain
 
 	ctx        context.Context
 	cancel     context.CancelFunc
-	fenced     atomic.Bool // somebody else owns it: nothing is told any more
-	handedOver atomic.Bool // it is being handed over: what is refused from now on is no surprise
+	fenced     atomic.Bool // another node owns it; send nothing more
+	handedOver atomic.Bool // handover in progress, so refused writes are expected
 	tasks      sync.WaitGroup
 
-	arrivals chan arrival // rooms that were awaited
-	stopped  bool         // there is something that cannot be read, see stopped
-	latest   atomic.Int32 // the latest version of the log's entries; 0: it is being loaded
+	arrivals chan arrival // results for awaited rooms
+	stopped  bool         // found unreadable data; see type stopped
+	latest   atomic.Int32 // highest version among the log's entries; 0 while loading
 	unknown  *format.UnknownError
-	// What is in a later version of the format than is written now is written anew.
+	// rewriting is set while data in a later format version than the current one is being
+	// rewritten.
 	rewriting   bool
-	baseVersion int // version of where the log begins
+	baseVersion int // format version of the log's base
 
-	restores int       // how often it was restored
-	compared replog.ID // up to which loss the edges were asked; see compare
+	restores int       // number of restores
+	compared replog.ID // the latest loss checked with the edges; see compare
 	weighed  weighed
 
 	deaths   int          // see claimed; 0: this owner has survived the log
-	replayed replog.ID    // the last entry that was there when it was claimed
-	reads    atomic.Int64 // tries to read something, or to note it
+	replayed replog.ID    // the last entry in the log at the claim
+	reads    atomic.Int64 // Redis calls attempted by partitionSource
 
 	diffs           wantedDiffs
 	queued          atomic.Int64 // bytes in queue
-	passed          atomic.Bool  // readers wait for space in it
-	unverified      atomic.Bool  // nothing is read: since the lease has lapsed, somebody else may own it
+	passed          atomic.Bool  // readers are waiting for space in queue
+	unverified      atomic.Bool  // reads are paused: the lease lapsed, so another node may own it
 	queue           chan []logEntry
-	verifyRequested chan struct{} // Redis may have forgotten something
-	doubted         atomic.Bool   // it may have, though it has the end of the chain
-	woken           chan struct{} // something is to be looked at
-	handOverTo      chan string   // to which incarnation to hand over; "" is to whom wants it
-	saving          chan saved    // outcome of the save that is under way; nil: none is
-	look            *time.Timer   // whether something is to be saved
-	nextSave        time.Time     // not before this
-	failures        int           // of saves, one after the other
+	verifyRequested chan struct{} // Redis may have lost writes
+	doubted         atomic.Bool   // restore even if Redis has the end of the chain
+	woken           chan struct{} // something needs checking
+	handOverTo      chan string   // the incarnation to hand over to; "": any node
+	saving          chan saved    // result of the save in progress; nil: none
+	look            *time.Timer   // next check whether a save is due
+	nextSave        time.Time     // earliest time for the next save
+	failures        int           // consecutive failed saves
 	callbacks       room.Callbacks
-	calling         atomic.Bool          // a goroutine is about to make calls
+	calling         atomic.Bool          // a goroutine is about to run callbacks
 	hooks           *hooks               // nil: there are no webhooks
-	toldAt          map[string]time.Time // when rooms were asked last to tell of changes
+	toldAt          map[string]time.Time // when each room was last asked for a change notice
 	lastUse         map[string]time.Time
-	expelled        map[string]time.Time // edges that this one has sent off, and when
+	expelled        map[string]time.Time // when each dead edge was expelled
 	finished        chan struct{}
 }
 
-// logState is what the owner knows of its log beside the replica.
+// logState is the owner's log bookkeeping outside the replica.
 type logState struct {
 	begins        replog.ID // the last entry that was trimmed, as far as the owner knows
 	last          string    // id of the last entry that was read; empty: not known
-	deliveredUpto replog.ID // the previous owner has told everything up to here
+	deliveredUpto replog.ID // the previous owner has sent all outputs up to here
 	entries       []entrySize
-	since         time.Time   // of the first of entries, about
-	large         []largeText // beside the entries
+	since         time.Time   // approximate time of entries[0]
+	large         []largeText // the entries' large messages
 }
 
 // entrySize is an entry that has not been trimmed.
 type entrySize struct {
 	id      replog.ID
 	size    int
-	large   int // bytes beside it
-	version int // of its format
+	large   int // bytes stored beside the log
+	version int // format version
 }
 
-// claimed is what a claim has returned.
+// claimed is the result of a claim.
 type claimed struct {
 	epoch uint64
 	base  replog.PartitionCheckpoint
-	// version is that of base. If it is unknown, that is, base is empty.
+	// version is the format version of base. If this build cannot read it, unknown is set and base
+	// is empty.
 	version       int
 	unknown       *format.UnknownError
 	deliveredUpto replog.ID
 	tries         map[replog.Place]int
-	deaths        int       // of owners, one after the other, before they had applied what was in the log
-	suspect       replog.ID // the entry that the last one of them was about to apply, if it has noted that
-	// from is the previous owner if it has told this node of the release, and
-	// before that, by the same way, of everything else.
+	deaths        int       // consecutive owners that died before applying the whole log
+	suspect       replog.ID // the entry that the last of them was about to apply, if recorded
+	// from is the previous owner, if it sent the release to this node. All its other messages came
+	// before that by the same route.
 	from string
-	// orphaned is since when the previous owner was dead; zero: it was not.
+	// orphaned is when the previous owner died, or zero if it did not.
 	orphaned time.Time
 	recent   []string // rooms that the previous owner had used just before it released the partition
 }
@@ -129,7 +131,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 		finished: make(chan struct{}), baseVersion: c.version, unknown: c.unknown,
 	}
 	if c.base.Position != (replog.ID{}) {
-		p.log.last = c.base.Position.String() // after which the log goes on
+		p.log.last = c.base.Position.String() // the next entry follows this one
 	}
 	switch {
 	case !c.orphaned.IsZero():
@@ -152,13 +154,14 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	return p
 }
 
-// untilLook is how long a partition waits until it looks whether something is to be saved: some look together, but not all.
+// untilLook returns the delay until a partition's next save check. Partitions are staggered in
+// groups.
 func untilLook(every time.Duration, number int) time.Duration {
 	const groups = 8
 	return pace.Next(every, time.Duration(number%groups)*every/groups)
 }
 
-// fence ends it without a word: another node owns the partition.
+// fence ends the partition without further output, because another node owns it.
 func (p *partition) fence() {
 	if !p.fenced.Swap(true) && !p.handedOver.Load() {
 		p.config.Counts.Fenced.Add(1)
@@ -168,7 +171,7 @@ func (p *partition) fence() {
 	p.cancel()
 }
 
-// Place and IsFenced are those of a [delivery.Owner].
+// Place and IsFenced implement [delivery.Owner].
 func (p *partition) Place() (partition int, epoch uint64) { return p.number, p.epoch }
 func (p *partition) IsFenced() bool                       { return p.fenced.Load() }
 
@@ -176,12 +179,12 @@ func (p *partition) wake() {
 	pace.Wake(p.woken)
 }
 
-// requestVerify lets the partition look whether Redis has forgotten something.
+// requestVerify makes the partition check whether Redis has lost writes.
 func (p *partition) requestVerify() {
 	pace.Wake(p.verifyRequested)
 }
 
-// run owns the partition until it is over.
+// run is the partition's main loop.
 func (p *partition) run() {
 	defer close(p.finished)
 	defer p.all.ended(p)
@@ -217,9 +220,9 @@ func (p *partition) run() {
 	p.survived()
 	p.tellTaken()
 	p.expelDeadEdges()
-	var to string            // to whom to hand over
-	asked := false           // to hand over
-	var turn chan<- struct{} // nil: to nobody
+	var to string            // handover target
+	asked := false           // a handover was requested
+	var turn chan<- struct{} // nil until ready to hand over
 	for {
 		p.compare()
 		select {
@@ -245,7 +248,7 @@ func (p *partition) run() {
 			}
 		case <-p.look.C:
 			if p.stopped && !p.restoring() {
-				return // and is claimed again
+				return // it will be claimed again
 			}
 			p.look.Reset(untilLook(p.config.SaveInterval, p.number))
 			p.expelDeadEdges()
@@ -262,15 +265,16 @@ func (p *partition) run() {
 			}
 		case to = <-p.handOverTo:
 			if len(p.replica.Awaited) > 0 && !p.stopped || p.restoring() {
-				break // that is soon over, and then it is asked again
+				break // this ends soon, and the request will be repeated
 			}
 			first := !asked
 			asked = true
 			switch {
 			case to == "" && (p.saving != nil || p.save(true)):
-				// Nobody is there to replay the log: whoever comes some time finds all saved.
+				// No node is there to replay the log, so save everything for a future owner.
 			case first && p.logBytes() > handOverLog && p.save(true):
-				// The successor need not replay all that; asked again, it does.
+				// Spare the successor a long replay. A repeated request does not wait for this
+				// save.
 			default:
 				turn = p.all.handing
 			}
@@ -285,10 +289,10 @@ func (p *partition) run() {
 	}
 }
 
-// redisFull reports whether its Redis lacks the space that its log takes.
+// redisFull reports whether the partition's Redis is full and needs the log's space back.
 func (p *partition) redisFull() bool { return p.life.Headroom.Of(p.ctx, p.number).Full() }
 
-// load computes the rooms as the log has them now.
+// load brings the rooms up to date with the log.
 func (p *partition) load() error {
 	if p.unknown != nil {
 		p.stop("the place where its log begins", p.unknown)
@@ -303,7 +307,7 @@ func (p *partition) load() error {
 	return p.replay()
 }
 
-// replay reads the log as it stands.
+// replay applies the log up to its current end.
 func (p *partition) replay() error {
 	began := time.Now()
 	after, count := p.replica.Position, 0
@@ -317,7 +321,7 @@ func (p *partition) replay() error {
 		if len(entries) > 0 {
 			after = entries[len(entries)-1].id
 			count += len(entries)
-			p.config.Outbox.AwaitSpace(p.ctx) // it may be much that is told again at once
+			p.config.Outbox.AwaitSpace(p.ctx) // a replay may resend a lot at once
 			p.process(entries)
 		}
 	}
@@ -326,7 +330,7 @@ func (p *partition) replay() error {
 	return p.ctx.Err()
 }
 
-// process applies entries and tells the edges what comes of them.
+// process applies entries and sends their outputs to the edges.
 func (p *partition) process(entries []logEntry) {
 	t := fanout{p: p}
 	p.callbacks.Wait(p.ctx.Done())
@@ -363,7 +367,7 @@ func (p *partition) process(entries []logEntry) {
 			p.latest.Store(int32(version))
 		}
 		if _, known := p.replica.Edges[b.Edge]; !known {
-			p.life.Lease.Others.Watch(b.Edge) // expelDeadEdges goes on doing so
+			p.life.Lease.Others.Watch(b.Edge) // expelDeadEdges renews the watch
 		}
 		p.noteLarge(e.id, &b)
 		awaited := p.replica.Await(&b)
@@ -388,20 +392,20 @@ func (p *partition) process(entries []logEntry) {
 	p.noteLag(entries)
 }
 
-// fenceOf is in whose name the partition's owner writes, and after what.
+// fenceOf returns the identity and chain under which the owner writes.
 func (p *partition) fenceOf() checkpoint.Fence {
 	return checkpoint.Fence{Partition: p.number, Epoch: p.epoch, Owner: p.life.ID, Chain: &p.chain}
 }
 
-// fencedRun runs a fenced script. If it is refused the partition ends, or looks what
-// Redis has forgotten.
+// fencedRun runs a fenced script. If it is refused, the partition ends or checks what Redis has
+// lost.
 func (p *partition) fencedRun(ctx context.Context, script *redis.Script, keys []string, args ...any) error {
 	err := p.fenceOf().Run(ctx, p.life.Appending, p.life.Keys.Prefix, script, keys, args...).Err()
 	p.refused(err)
 	return err
 }
 
-// refused draws the conclusions from what came of a write.
+// refused reacts to a write that the fence rejected.
 func (p *partition) refused(err error) {
 	switch {
 	case checkpoint.IsFenced(err):

@@ -1,16 +1,16 @@
 package owner
 
 const (
-	maxQueue      = 256      // reads, or entries that edges have told
-	maxQueueBytes = 16 << 20 // bytes of them, about
+	maxQueue      = 256      // read results or forwarded entries
+	maxQueueBytes = 16 << 20 // their approximate total size
 )
 
 func (p *partition) full() bool {
 	return len(p.queue) == cap(p.queue) || p.queued.Load() > maxQueueBytes
 }
 
-// skipReading reports whether nothing more should be read for it now; then it wakes
-// the readers when that is over.
+// skipReading reports whether readers should skip the partition for now. If so, they are woken when
+// they can resume.
 func (p *partition) skipReading() bool {
 	if p.unverified.Load() {
 		return true
@@ -19,10 +19,10 @@ func (p *partition) skipReading() bool {
 		return false
 	}
 	p.passed.Store(true)
-	return p.full() // or the queue was emptied before anybody knew
+	return p.full() // the queue may have drained before passed was set
 }
 
-// enqueue hands over entries that were read, or reports that there is no room for them.
+// enqueue queues entries for the partition. It reports false if there is no space.
 func (p *partition) enqueue(entries []logEntry) bool {
 	if p.unverified.Load() {
 		return false
@@ -42,7 +42,7 @@ func (p *partition) enqueue(entries []logEntry) bool {
 	}
 }
 
-// drain takes what else is in the queue.
+// drain appends the rest of the queue to entries.
 func (p *partition) drain(entries []logEntry) []logEntry {
 	for {
 		select {

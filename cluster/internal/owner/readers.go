@@ -16,16 +16,15 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// readers read the logs of the partitions that this node owns. What edges append they also
-// tell the owner, see appended.go, so that of most logs Redis is only asked from time to time whether
-// anything is missing. For the others two commands block: one for those in which something happens, which
-// costs Redis the less the fewer they are, and one for the rest. In a Redis Cluster,
-// where no command may span two partitions, each has its own.
+// readers reads the logs of the partitions that this node owns. Edges forward their entries to the
+// owner (see appended.go), so most logs are only polled for missing entries. The others share two
+// blocking commands: one for active logs, which is cheaper for Redis the fewer there are, and one
+// for the rest. In a Redis Cluster a command cannot span partitions, so each has its own.
 type readers struct {
 	all       *Ownership
 	life      *life.Life
 	hot, cold *logReader    // nil in a Redis Cluster
-	missing   chan struct{} // something was told out of order
+	missing   chan struct{} // a forwarded entry arrived out of order
 
 	mu      sync.Mutex
 	reading map[*partition]*reading
@@ -35,15 +34,14 @@ type readers struct {
 type reading struct {
 	after replog.ID
 	hot   bool
-	used  time.Time // when there was something to read
+	used  time.Time // when the last entry arrived
 	own   *logReader
-	told  bool                // its edges tell what they append; then neither hot nor cold reads it
-	alone time.Time           // until when somebody does not tell, though others may
-	early map[string]logEntry // told before the entry that they come after, by that one's id
+	told  bool                // edges forward its entries, so neither hot nor cold reads it
+	alone time.Time           // until then, assume that some edge does not forward
+	early map[string]logEntry // entries that arrived before their predecessor, by its id
 }
 
-// coolAfter is when a log in which nothing happens any more is left to the
-// reader of those.
+// coolAfter is how long a log must be idle before it moves to the cold reader.
 const coolAfter = 3 * time.Second
 
 func newReaders(o *Ownership) *readers {
@@ -63,7 +61,7 @@ func (r *readers) start(ctx context.Context) {
 	}
 }
 
-// add lets a partition's entries after a place come to it.
+// add starts feeding a partition the entries after a position.
 func (r *readers) add(p *partition, after replog.ID) {
 	x := &reading{after: after, hot: true, used: time.Now()}
 	reader := r.hot
@@ -81,7 +79,7 @@ func (r *readers) add(p *partition, after replog.ID) {
 	reader.interrupt()
 }
 
-// remove takes effect at once: what is being read is not given to p any more.
+// remove stops feeding p at once. Results of reads in flight are not passed to it.
 func (r *readers) remove(p *partition) {
 	r.mu.Lock()
 	x := r.reading[p]
@@ -92,7 +90,7 @@ func (r *readers) remove(p *partition) {
 	}
 }
 
-// wake makes the readers look at what they are to read.
+// wake makes the readers recheck which logs to read.
 func (r *readers) wake() {
 	if r.hot != nil {
 		r.hot.interrupt()
@@ -106,7 +104,7 @@ func (r *readers) wake() {
 	}
 }
 
-// removeInterrupters is for after the readers have ended.
+// removeInterrupters cleans up after the readers have ended.
 func (r *readers) removeInterrupters() {
 	if r.hot != nil {
 		r.hot.interrupter.Remove()
@@ -114,7 +112,7 @@ func (r *readers) removeInterrupters() {
 	}
 }
 
-// logReader reads the logs of some partitions by one blocking command at a time.
+// logReader reads the logs of some partitions with one blocking command at a time.
 type logReader struct {
 	readers     *readers
 	interrupter *interrupt.Interrupter // nil in a Redis Cluster
@@ -124,9 +122,8 @@ type logReader struct {
 	allowed     redisx.Allowance
 }
 
-// A read of many logs costs Redis about a microsecond for each. Under load, some
-// milliseconds' entries are therefore read at once; the first ones are not kept
-// waiting.
+// A read costs Redis about a microsecond per log. So under load, reads are rate limited and each
+// returns a few milliseconds' worth of entries. The first entries of a burst are not delayed.
 const (
 	readsPerSecond = 300
 	readsAtOnce    = 30
@@ -136,7 +133,7 @@ func newLogReader(r *readers, b *interrupt.Interrupter) *logReader {
 	return &logReader{readers: r, interrupter: b, kicked: make(chan struct{}, 1), pace: rate.NewLimiter(readsPerSecond, readsAtOnce)}
 }
 
-// interrupt makes the reader look at what it is to read.
+// interrupt makes the reader recheck which logs to read.
 func (r *logReader) interrupt() {
 	if r.interrupter != nil {
 		r.interrupter.Interrupt()
@@ -180,7 +177,7 @@ func (r *logReader) read(ctx context.Context) error {
 		block = r.blockInCluster()
 	}
 	if most := r.allowed.Entries(); most < redisx.MaxAllowed && len(list) > most {
-		// Others than these may have something; which ones these are is chance.
+		// Read a random subset. Do not block, because the other logs may have entries.
 		list, streams, ids, block = list[:most], streams[:most], ids[:most], 0
 	}
 	count := r.allowed.Each(len(list))
@@ -200,7 +197,7 @@ func (r *logReader) read(ctx context.Context) error {
 	return nil
 }
 
-// blockWhenIdle is for a log in which nothing happens; see [interrupt.BlockWhenUsed].
+// blockWhenIdle is the block time for an idle log; see [interrupt.BlockWhenUsed].
 const blockWhenIdle = 250 * time.Millisecond
 
 func (r *logReader) blockInCluster() time.Duration {
@@ -212,8 +209,7 @@ func (r *logReader) blockInCluster() time.Duration {
 	return blockWhenIdle
 }
 
-// todo lists the partitions that this reader is to read, in no order, but those that
-// have enough to do.
+// todo lists this reader's partitions in no particular order, except those under backpressure.
 func (r *logReader) todo() (list []*partition, streams, ids []string) {
 	cooled := false
 	r.readers.mu.Lock()
@@ -235,7 +231,7 @@ func (r *logReader) todo() (list []*partition, streams, ids []string) {
 	return list, streams, ids
 }
 
-// mine reports whether it is this reader's; readers.mu is held.
+// mine reports whether this reader is responsible for p. The caller holds readers.mu.
 func (r *logReader) mine(p *partition, x *reading) bool {
 	if r.only != nil {
 		return r.only == p && x.own == r
@@ -243,7 +239,7 @@ func (r *logReader) mine(p *partition, x *reading) bool {
 	return !x.told && x.hot == (r == r.readers.hot)
 }
 
-// give hands on what was read.
+// give passes the entries read to their partitions.
 func (r *logReader) give(list []*partition, streams []string, found []redis.XStream) {
 	byStream := make(map[string]*partition, len(found))
 	for n, name := range streams {
@@ -270,8 +266,8 @@ func (r *logReader) give(list []*partition, streams []string, found []redis.XStr
 	}
 }
 
-// give hands on entries, but those that came already. It reports false if there is nothing new, or no room for
-// it; readers.mu is held.
+// give queues the entries that p has not seen. It reports false if there are none or there is no
+// space. The caller holds readers.mu.
 func (x *reading) give(p *partition, entries []logEntry) bool {
 	n := 0
 	for n < len(entries) && !entries[n].id.After(x.after) {
@@ -292,13 +288,13 @@ type logEntry struct {
 	data   []byte
 }
 
-// newLogEntry takes what the log says of the entry before as append.lua has written it.
+// newLogEntry builds an entry. before is in the form that append.lua writes.
 func newLogEntry(id replog.ID, before string, data []byte) logEntry {
 	before, lossy := strings.CutSuffix(before, "!")
 	return logEntry{id, before, lossy, data}
 }
 
-// batch is what the entry has. The errors are those of [replog.ParseBatch].
+// batch decodes the entry. It returns the errors of [replog.ParseBatch].
 func (e *logEntry) batch() (replog.Batch, error) {
 	b, err := replog.ParseBatch(e.data)
 	b.Lossy = e.lossy
@@ -310,7 +306,7 @@ func logEntries(messages []redis.XMessage) []logEntry {
 	for _, m := range messages {
 		id, err := replog.ParseID(m.ID)
 		if err != nil {
-			continue // Redis makes no such ids
+			continue // Redis never generates such ids
 		}
 		before, _ := m.Values["p"].(string)
 		data, _ := m.Values["b"].(string)

@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// commandLog is a hook that notes the arguments of the commands of pipelines.
+// commandLog is a hook that records the arguments of pipelined commands.
 type commandLog struct{ keys [][]any }
 
 func (*commandLog) DialHook(next redis.DialHook) redis.DialHook          { return next }
@@ -25,8 +25,8 @@ func (l *commandLog) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.P
 	}
 }
 
-// A reader that passed over a partition because its queue was full looks again
-// when that is empty, however many of the queue's places were taken.
+// A reader that skipped a partition with a full queue returns to it once the queue is empty,
+// however many slots were in use.
 func TestAReaderComesBackToAPartitionThatWasFull(t *testing.T) {
 	o := offline(t)
 	var sent commandLog

@@ -14,18 +14,17 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// Redis may go back to an earlier moment: a replica takes over that lagged, or a machine
-// loses power with the last second of the file. All that an owner writes in its name is
-// a chain, see [checkpoint.Chain], and the log is one, too; so it notices, at
-// its next write, before it uses a room that it has just read, or when it looks,
-// which it does every second. Then it restores: it takes from Redis what it does
-// not know itself, and writes all that it knows again. Meanwhile the partition goes on,
-// but it cannot be handed over.
+// Redis can roll back to an earlier state, when a lagging replica is promoted or a power failure
+// loses the last second of its file. An owner's writes form a chain (see [checkpoint.Chain]), and
+// so do the log entries. The owner therefore notices a rollback on its next write, before it uses a
+// room it has just loaded, or in the check that runs every second. It then restores: it reads from
+// Redis what it does not know, and rewrites everything it does know. The partition keeps running
+// meanwhile, but cannot be handed over.
 
-// restoring reports whether Redis has forgotten something that is not written again yet.
+// restoring reports whether Redis has lost data that is not yet rewritten.
 func (p *partition) restoring() bool { return p.replica.Forgotten != (replog.ID{}) }
 
-// forgotten asks Redis whether it has what the owner has written and read.
+// forgotten reports whether Redis has lost anything that the owner wrote or read.
 func (p *partition) forgotten() (is bool) {
 	_ = partitionSource{p}.retry("it is not known what Redis has forgotten", func(ctx context.Context) error {
 		err := p.all.look(ctx, []*partition{p})[0]
@@ -38,17 +37,17 @@ func (p *partition) forgotten() (is bool) {
 	return is
 }
 
-// look asks Redis, in one round trip, whether it has what the owners of partitions have
-// written and read, and returns for each why not, or why that is not known; see answered.
+// look checks in one round trip that Redis still has what each partition wrote and read. A
+// partition's error says why not, or why the check failed; see answered.
 func (o *Ownership) look(ctx context.Context, list []*partition) []error {
 	results := o.lookOnce(ctx, list)
 	if slices.ContainsFunc(results, func(err error) bool { return redis.HasErrorPrefix(err, "NOSCRIPT") }) {
-		return o.lookOnce(ctx, list) // a Redis that has just started, or taken over, learns it now
+		return o.lookOnce(ctx, list) // load the script into a restarted or newly promoted Redis
 	}
 	return results
 }
 
-// answered reports whether Redis has said what became of a partition.
+// answered reports whether a result of look is conclusive.
 func answered(err error) bool {
 	return err == nil || checkpoint.IsForgotten(err) || checkpoint.IsFenced(err)
 }
@@ -76,15 +75,16 @@ func (o *Ownership) lookOnce(ctx context.Context, list []*partition) []error {
 	return results
 }
 
-// Verify looks at all partitions that this node owns. Those that others have claimed
-// end, and those of which Redis has forgotten something are restored. A master of a Redis Cluster that is away says nothing of its
-// partitions; these wait until it has. The error is that none has said anything.
+// Verify checks all partitions that this node owns. It ends those that another node has claimed,
+// and restores those for which Redis has lost writes. Partitions on an unreachable Redis Cluster
+// master are paused until it answers. Verify returns an error if no partition could be checked.
 func (o *Ownership) Verify(ctx context.Context) error {
 	_, err := o.verify(ctx, true)
 	return err
 }
 
-// verify is Verify; trouble is with some partitions, which only wait if they are to.
+// verify implements Verify. trouble is set if some partitions could not be checked. They are paused
+// only if wait is set.
 func (o *Ownership) verify(ctx context.Context, wait bool) (trouble, err error) {
 	list := slices.DeleteFunc(o.list(), func(p *partition) bool { return p.handedOver.Load() })
 	if len(list) == 0 {
@@ -112,8 +112,8 @@ func (o *Ownership) verify(ctx context.Context, wait bool) (trouble, err error) 
 	return trouble, nil
 }
 
-// Restore writes again all that this node knows of its partitions, although Redis has the end of each chain: anything before may be
-// missing.
+// Restore rewrites everything this node knows about its partitions, even if Redis has the end of
+// each chain, since earlier data may be missing.
 func (o *Ownership) Restore() {
 	for _, p := range o.list() {
 		p.doubted.Store(true)
@@ -121,11 +121,10 @@ func (o *Ownership) Restore() {
 	}
 }
 
-// verifyInterval is how often a node looks whether Redis has forgotten something of
-// a partition in which nothing happens.
+// verifyInterval is how often a node checks whether Redis has lost writes to an idle partition.
 const verifyInterval = time.Second
 
-// watch looks again and again, and at once after trouble, until the context ends.
+// watch verifies periodically, and immediately after an error, until the context ends.
 func (o *Ownership) watch(ctx context.Context) {
 	for pace.Every(ctx, verifyInterval, o.verifyRequests) {
 		if err, _ := o.verify(ctx, false); err != nil && ctx.Err() == nil {
@@ -134,12 +133,12 @@ func (o *Ownership) watch(ctx context.Context) {
 	}
 }
 
-// requestVerify lets the node look at once.
+// requestVerify triggers an immediate check.
 func (o *Ownership) requestVerify() {
 	pace.Wake(o.verifyRequests)
 }
 
-// restore takes from Redis what only Redis knows, and begins to write all that the owner knows.
+// restore reads the data that only Redis has, and starts rewriting everything the owner knows.
 func (p *partition) restore() {
 	p.restores++
 	p.config.Counts.Restored.Add(1)
@@ -151,7 +150,7 @@ func (p *partition) tryRestore() error {
 	if p.saving != nil {
 		p.saved(<-p.saving)
 	}
-	p.chain.Read("") // until the log begins where the owner stands
+	p.chain.Read("") // until the log is trimmed to the owner's position
 	t := fanout{p: p}
 	for name := range p.replica.Awaited {
 		t.addOutputs(p.replica.Worked(name))
@@ -163,7 +162,7 @@ func (p *partition) tryRestore() error {
 	}
 	p.hooks.again()
 	names := p.replica.Adopt(base)
-	p.log.last = "" // whatever the next entry comes after
+	p.log.last = "" // accept any predecessor for the next entry
 	p.nextSave = time.Time{}
 	p.bring(&t, names)
 	t.emit()
@@ -171,8 +170,9 @@ func (p *partition) tryRestore() error {
 	return p.ctx.Err()
 }
 
-// compare lets the edges look, whenever Redis may have lost something, whether their sessions have seen more of a room than there
-// is now: see [replog.Replica.Compare]. Those of rooms that are not in memory are asked when these have come.
+// compare makes the edges check, after each possible loss in Redis, whether their sessions are
+// ahead of their rooms; see [replog.Replica.Compare]. Rooms that are not in memory are checked once
+// they are loaded.
 func (p *partition) compare() {
 	if !p.loaded || p.stopped || !p.replica.Lost.After(p.compared) {
 		return
@@ -186,7 +186,7 @@ func (p *partition) compare() {
 	p.fetch(partitionSource{p}.Live())
 }
 
-// retake takes up the chain again and returns where the log begins in Redis.
+// retake resumes the chain and returns the log's base as stored in Redis.
 func (p *partition) retake() (base replog.PartitionCheckpoint, err error) {
 	values, err := p.fenceOf().Retake(p.ctx, p.life.Appending, p.life.Keys.Prefix, schema.RetakeScript, nil, p.replica.Position.String()).Slice()
 	if err != nil {
@@ -198,7 +198,7 @@ func (p *partition) retake() (base replog.PartitionCheckpoint, err error) {
 	return parseBase(values)
 }
 
-// parseBase reads where a log begins, as Redis has it: position and edges.
+// parseBase decodes a log's base from its Redis fields, position and edges.
 func parseBase(values []any) (base replog.PartitionCheckpoint, err error) {
 	if len(values) != 2 {
 		return base, replog.ErrEncoding

@@ -5,11 +5,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 )
 
-// rewriteAtOnce is how many rooms a partition writes anew at the same time.
+// rewriteAtOnce is how many rooms a partition rewrites at a time.
 const rewriteAtOnce = 16
 
-// rewrite writes anew, some rooms at a time, what Redis has of the partition in a later
-// version than the nodes write now. Then a node that does not read that can join: the cluster goes back.
+// rewrite converts, a few rooms at a time, any of the partition's data that is in a later version
+// than the nodes now write. A node that cannot read the later version can then join, which allows a
+// downgrade.
 func (p *partition) rewrite() {
 	written := p.config.Written()
 	p.rewriting = false
@@ -41,7 +42,7 @@ func (p *partition) rewrite() {
 	}
 }
 
-// noteLatest finds out the latest version of what has not been trimmed.
+// noteLatest records the highest version among the untrimmed entries.
 func (p *partition) noteLatest() {
 	latest := format.Oldest
 	for _, e := range p.log.entries {

@@ -12,21 +12,20 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// saved is what came of saving a partition.
+// saved is the result of saving a partition.
 type saved struct {
 	*replog.Saving
-	stored  map[string]any // what the storage wants to know at the next save, of rooms that were saved
+	stored  map[string]any // storage state for the next save, by saved room
 	trimmed bool
-	failed  bool // not because another node owns
-	version int  // of the format in which the log's beginning was written
+	failed  bool // for a reason other than losing ownership
+	version int  // format version in which the log's base was written
 }
 
 // savesAtOnce is how many rooms of a node are saved at the same time.
 const savesAtOnce = 8
 
-// save begins to checkpoint what has changed, and then to cut the log below it, if
-// that is due, or at once; or only the rooms that nobody uses any more. It reports
-// whether it has.
+// save starts to checkpoint the changed rooms and then trim the log, if a save is due or atOnce is
+// set. Otherwise it saves only idle rooms. It reports whether it started a save.
 func (p *partition) save(atOnce bool) bool {
 	base := p.replica.Settled()
 	restore := p.restoring()
@@ -65,9 +64,9 @@ func (p *partition) save(atOnce bool) bool {
 		}
 	}
 	if restore {
-		cut = -1 // Redis may have had another log
+		cut = -1 // the log in Redis may differ
 	}
-	if restore || p.redisFull() { // what takes least goes first, and makes room for the others
+	if restore || p.redisFull() { // cheapest first, which frees space for the others
 		costs := map[string]int{}
 		for _, name := range changed {
 			costs[name] = saveCost(p.replica.Rooms[name], math.MaxInt)
@@ -92,8 +91,8 @@ func (p *partition) save(atOnce bool) bool {
 	return true
 }
 
-// store stores the checkpoints and, if they are all, trims the log, after the diffs
-// that are being built have been told, too.
+// store waits until pending outputs are sent, including diffs still being built. It then writes the
+// checkpoints and, if they cover all changed rooms, trims the log.
 func (p *partition) store(s *saved, builds []<-chan struct{}, order []string, cut int, large []string) {
 	for _, build := range builds {
 		select {
@@ -107,7 +106,7 @@ func (p *partition) store(s *saved, builds []<-chan struct{}, order []string, cu
 	case <-p.ctx.Done():
 		return
 	}
-	if !p.calledBack(p.ctx) { // what is in a checkpoint is told to nobody again
+	if !p.calledBack(p.ctx) { // events covered by a checkpoint are never reported again
 		return
 	}
 	if !p.hooks.flush(p.ctx) {
@@ -177,7 +176,7 @@ func (p *partition) trim(s *saved, cut int, large []string) error {
 	return p.fencedRun(p.ctx, schema.TrimScript, large, args...)
 }
 
-// saved notes what came of a save.
+// saved records the result of a save.
 func (p *partition) saved(s saved) {
 	p.saving = nil
 	if p.failures++; !s.failed {
@@ -208,5 +207,5 @@ func (p *partition) saved(s saved) {
 	p.log.entries = append([]entrySize(nil), p.log.entries[n:]...)
 	p.noteLatest()
 	p.log.large = slices.DeleteFunc(p.log.large, func(x largeText) bool { return !x.id.After(s.Base.Position) })
-	p.log.since = time.Now() // or a bit sooner
+	p.log.since = time.Now() // really slightly earlier
 }

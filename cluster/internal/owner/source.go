@@ -17,10 +17,10 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// partitionSource is where the replica reads.
+// partitionSource gives the replica access to Redis.
 type partitionSource struct{ p *partition }
 
-// retry does something until Redis answers, or the partition is over.
+// retry calls do until Redis answers or the partition ends.
 func (s partitionSource) retry(what string, do func(context.Context) error) error {
 	for {
 		s.p.reads.Add(1)
@@ -46,7 +46,7 @@ func (s partitionSource) Live() (rooms []string) {
 	return rooms
 }
 
-// read reads the next entries of the log, and whether there may be more.
+// read returns the next log entries and whether there may be more.
 func (s partitionSource) read(allowed *redisx.Allowance, after replog.ID, upto string) (entries []logEntry, more bool, err error) {
 	var list []redis.XMessage
 	err = s.retry("the log cannot be read", func(ctx context.Context) (err error) {
@@ -92,9 +92,9 @@ func (s partitionSource) History(base, upto replog.ID, yield func(replog.ID, *re
 	}
 }
 
-// Broke waits for the save that is under way: the log must not be trimmed while a room is computed anew from it, and
-// what Redis has forgotten must be there again. A trim whose outcome is not known comes too late after
-// that, since the note is a later link of the chain.
+// Broke waits for any save in progress: the log must not be trimmed while a room is rebuilt from
+// it, and data that Redis has lost must be restored first. A trim with an unknown outcome cannot
+// take effect afterwards, because the note is a later link in the chain.
 func (s partitionSource) Broke(at replog.Place, room, session string, tries int) {
 	p := s.p
 	if p.saving != nil {
@@ -109,19 +109,19 @@ func (s partitionSource) Note(at replog.Place, tries int) { s.note(at.String(), 
 
 func (s partitionSource) Begin(id replog.ID) { s.note("suspect", id.String()) }
 
-// note keeps a number, or an id, beside where the log begins; 0 removes it.
+// note stores a count or an id in the base hash; 0 removes it.
 func (s partitionSource) note(what string, n any) {
 	_ = s.retry("a broken message cannot be noted", func(ctx context.Context) error {
 		err := s.p.fencedRun(ctx, schema.BrokeScript, nil, what, n)
 		if checkpoint.IsFenced(err) || checkpoint.IsForgotten(err) {
-			return fmt.Errorf("%w: %w", errUnreadable, err) // no use to try again
+			return fmt.Errorf("%w: %w", errUnreadable, err) // retrying would not help
 		}
 		return err
 	})
 }
 
-// Load reads a room's checkpoint. Trouble with Redis is waited out; what
-// remains is that the checkpoint is unreadable.
+// Load reads a room's checkpoint. It retries on Redis errors, so an error means that the checkpoint
+// is unreadable.
 func (s partitionSource) Load(name string) (*replog.RoomCheckpoint, error) {
 	p := s.p
 	var c *checkpoint.Checkpoint

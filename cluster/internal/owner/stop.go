@@ -9,27 +9,27 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 )
 
-// stopped is why a partition has stopped: Redis has something of it that this node cannot read,
-// as of a later version. To pass over it would lose what was acknowledged, so nothing more of the
-// partition is applied, saved or trimmed; the clients of its rooms wait. It goes to a node that can
-// read it, if there is one, and else this one tries again.
+// stopped records why a partition has stopped: it has data that this node cannot read, such as a
+// later version. Skipping the data would lose acknowledged edits, so nothing more is applied, saved
+// or trimmed, and the partition's clients wait. The partition moves to a node that can read it. If
+// there is none, this node retries.
 type stopped struct {
-	version int // of what cannot be read
+	version int // version of the unreadable data
 	text    string
 	left    time.Time // when it went to another node; zero: it is still here
 }
 
 const (
-	// tryAgain is when a partition that has stopped is loaded anew.
+	// tryAgain is the delay before a stopped partition is reloaded.
 	tryAgain = 5 * time.Second
-	// keepAway is for how long a node that has given such a partition away does not want
-	// it back: longer than the other needs to claim it.
+	// keepAway is how long a node avoids a stopped partition after giving it away. It is longer
+	// than the other node needs to claim it.
 	keepAway = 5 * time.Second
-	// mostStopped is how many of them are told one by one.
+	// mostStopped is how many stopped partitions are reported individually.
 	mostStopped = 10
 )
 
-// stop stops the partition at something that cannot be read.
+// stop stops the partition because of unreadable data.
 func (p *partition) stop(what string, err error) {
 	p.stopped = true
 	p.all.readers.remove(p)
@@ -53,7 +53,7 @@ func (o *Ownership) stop(n int, what string, err error) {
 	o.WakeUp()
 }
 
-// reads tells that a partition can be read here.
+// reads records that this node can read a partition.
 func (o *Ownership) reads(n int) {
 	o.mu.Lock()
 	before := o.stopped[n]
@@ -64,7 +64,7 @@ func (o *Ownership) reads(n int) {
 	}
 }
 
-// gaveUp tells that a partition went to another node.
+// gaveUp records that a partition has moved to another node.
 func (o *Ownership) gaveUp(n int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -79,8 +79,8 @@ func (o *Ownership) needs(n int) int {
 	return o.needsLocked(n)
 }
 
-// needsLocked is the version that the owner of a partition must read, as far as is known here;
-// o.mu is held.
+// needsLocked returns the version that a partition's owner must be able to read, as far as this
+// node knows. The caller holds o.mu.
 func (o *Ownership) needsLocked(n int) int {
 	if x := o.stopped[n]; x != nil {
 		if x.left.IsZero() || time.Since(x.left) < keepAway {
@@ -107,7 +107,7 @@ func (o *Ownership) Stopped() (list []int) {
 	return list
 }
 
-// Troubles says which partitions have stopped, a sentence each.
+// Troubles describes the stopped partitions, one sentence each.
 func (o *Ownership) Troubles() (list []string) {
 	all := o.Stopped()
 	o.mu.Lock()

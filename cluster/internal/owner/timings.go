@@ -11,7 +11,7 @@ func (p *partition) noteLag(entries []logEntry) {
 	}
 }
 
-// noteChange notes when the oldest change to a room was made that its checkpoint does not have, if none of the others is older.
+// noteChange updates p.oldest if the room has an older change that is not in its checkpoint.
 func (p *partition) noteChange(name string) {
 	r, oldest := p.replica.Rooms[name], p.oldest.Load()
 	if r != nil && r.Oldest != 0 && (oldest == 0 || r.Oldest < oldest) {
@@ -19,7 +19,7 @@ func (p *partition) noteChange(name string) {
 	}
 }
 
-// noteOldest notes when the oldest change was made that no checkpoint has.
+// noteOldest recomputes p.oldest from all rooms.
 func (p *partition) noteOldest() {
 	oldest := uint64(0)
 	for _, r := range p.replica.Rooms {
@@ -30,8 +30,8 @@ func (p *partition) noteOldest() {
 	p.oldest.Store(oldest)
 }
 
-// Oldest is when the oldest change was made to a room of this node that no checkpoint has, in ms by the clock of its log; 0: they
-// have all.
+// Oldest returns the time of the oldest change to this node's rooms that is not in a checkpoint, in
+// log milliseconds, or 0 if there is none.
 func (o *Ownership) Oldest() (oldest uint64) {
 	for _, p := range o.list() {
 		if ms := p.oldest.Load(); ms != 0 && (oldest == 0 || ms < oldest) {

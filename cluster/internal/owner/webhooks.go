@@ -12,20 +12,22 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// hooks tells an application what happens to the rooms of a partition. What the log brings is put into the partition's queue in
-// Redis before a checkpoint forgets what it came of, and the owner sends what is in the queue. Who takes over applies the log again and
-// finds the same notices, of which the queue takes those that it lacks.
+// hooks sends the webhooks for a partition's rooms. Notices are written to the partition's queue in
+// Redis before a checkpoint covers the entries that produced them, and the owner sends from that
+// queue. A new owner replays the log and produces the same notices, and the queue accepts only
+// those that it lacks.
 type hooks struct {
 	p      *partition
 	queue  *hookqueue.Queue
 	writer *hookqueue.Writer
 	put    chan struct{} // there is something to write
 	sent   chan struct{} // there is something to send
-	// refusals says that other nodes may have refused clients of whom nobody was told. See [Ownership.LookForRefusals].
+	// refusals means that other nodes may have refused clients and this has not been reported yet.
+	// See [Ownership.LookForRefusals].
 	refusals bool
 }
 
-// newHooks returns nil if nobody wants to be told.
+// newHooks returns nil if webhooks are not configured.
 func newHooks(p *partition) *hooks {
 	if p.config.Webhooks == nil {
 		return nil
@@ -33,11 +35,11 @@ func newHooks(p *partition) *hooks {
 	queue := hookqueue.New(p.life.Storing, p.life.Keys.Prefix, p.number)
 	return &hooks{
 		p: p, queue: queue, writer: hookqueue.NewWriter(queue, 0), put: make(chan struct{}, 1), sent: make(chan struct{}, 1),
-		refusals: true, // the owner before may have been about to tell
+		refusals: true, // the previous owner may have left some unreported
 	}
 }
 
-// keep takes what a room has noticed.
+// keep buffers a room's notices.
 func (h *hooks) keep(n *replog.Noticed) {
 	if h == nil {
 		return
@@ -49,7 +51,7 @@ func (h *hooks) keep(n *replog.Noticed) {
 	pace.Wake(h.put)
 }
 
-// start begins to write and to send; the partition waits for both.
+// start starts the writer and the sender as tasks of the partition.
 func (h *hooks) start() {
 	if h == nil {
 		return
@@ -58,7 +60,7 @@ func (h *hooks) start() {
 	h.p.tasks.Go(func() { h.p.config.Webhooks.Deliver(h.p.ctx, h.queue, h.sent) })
 }
 
-// write writes what there is until the partition ends.
+// write flushes buffered events until the partition ends.
 func (h *hooks) write() {
 	for {
 		select {
@@ -71,8 +73,8 @@ func (h *hooks) write() {
 	}
 }
 
-// flush writes all that was put in. It reports false if that is not in Redis, but for one that is full: what makes room there must not
-// wait for it.
+// flush writes all buffered events to Redis and reports whether it succeeded. A full Redis counts
+// as success, so that the saves that free space are not blocked.
 func (h *hooks) flush(ctx context.Context) bool {
 	if h == nil || !h.writer.Behind() {
 		return true
@@ -87,8 +89,8 @@ func (h *hooks) flush(ctx context.Context) bool {
 	return err == nil || redisx.IsFull(err)
 }
 
-// most is how many bytes the queue may have. It is the less the less Redis has left: no edit is to wait for an application that takes no
-// events.
+// most returns the queue's limit in bytes. The limit shrinks as Redis runs out of memory, so that
+// edits never wait for an application that is not accepting events.
 func (h *hooks) most(ctx context.Context) int64 {
 	redis := h.p.life.Headroom.Of(ctx, h.p.number)
 	most := int64(mostHooks)
@@ -101,10 +103,10 @@ func (h *hooks) most(ctx context.Context) int64 {
 	return most
 }
 
-// mostHooks is how many bytes a partition's queue may have in a Redis with much memory.
+// mostHooks is the limit in bytes for a partition's queue when Redis has plenty of memory.
 const mostHooks = 64 << 20
 
-// again has everything written once more that Redis may have forgotten.
+// again schedules a rewrite of all events that Redis may have lost.
 func (h *hooks) again() {
 	if h != nil {
 		h.writer.Again()
@@ -112,7 +114,8 @@ func (h *hooks) again() {
 	}
 }
 
-// LookForRefusals lets webhooks hear of clients that other nodes have refused, who have put that into the queues of the partitions.
+// LookForRefusals sends webhooks for clients that other nodes have refused. Those nodes record the
+// refusals in the partitions' queues.
 func (o *Ownership) LookForRefusals(ctx context.Context, partitions []int) {
 	for _, p := range o.list() {
 		if p.hooks.refusals || slices.Contains(partitions, p.number) {
@@ -121,12 +124,12 @@ func (o *Ownership) LookForRefusals(ctx context.Context, partitions []int) {
 	}
 }
 
-// look tells of what other nodes have put into the queue.
+// look reports the refusals that other nodes have queued.
 func (h *hooks) look(ctx context.Context) {
 	again, dropped, err := h.queue.TellRefused(ctx)
 	h.refusals = again
 	h.p.config.Webhooks.Dropped(int64(dropped))
-	if err == nil { // else Redis is away, of which others tell
+	if err == nil { // Redis errors are reported elsewhere
 		pace.Wake(h.sent)
 	}
 }

@@ -2,10 +2,10 @@ package owner
 
 import "github.com/weftsync/weft/room/budget"
 
-// weighed is what the budget has been told of a partition's rooms, in bytes.
+// weighed is the size of a partition's rooms as last reported to the budget, in bytes.
 type weighed struct{ documents, presence int }
 
-// weigh tells the budget what the rooms take now.
+// weigh reports the rooms' current size to the budget.
 func (p *partition) weigh() {
 	documents, presence := p.replica.Memory()
 	p.keep(weighed{documents, presence})

@@ -1,5 +1,5 @@
-// Package pace has the ways in which the goroutines of a node wait: for a time, a signal, a turn, or longer after each
-// failure. Whatever waits ends with its context.
+// Package pace provides the ways in which a node's goroutines wait: for a duration, a signal or a
+// turn, or with backoff. Every wait ends when its context is done.
 package pace
 
 import (
@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Sleep waits for d, or until there is something in sooner, which may be nil. It reports false if the context ends before.
+// Sleep waits for d or for a value on sooner, which may be nil. It returns false if ctx is done
+// first.
 func Sleep(ctx context.Context, d time.Duration, sooner <-chan struct{}) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -20,20 +21,21 @@ func Sleep(ctx context.Context, d time.Duration, sooner <-chan struct{}) bool {
 	return true
 }
 
-// Every is [Sleep] for what is done again and again: it waits for the next of the moments that are d apart.
+// Every is [Sleep] for periodic work: it waits for the next tick of period d.
 func Every(ctx context.Context, d time.Duration, sooner <-chan struct{}) bool {
 	return Sleep(ctx, Next(d, 0), sooner)
 }
 
-// Next is the time until the next of the moments that are d apart, after which says how long after those of [Every]. They are the
-// same for all who ask: a processor that sleeps is woken once, and does everything that is due. To wake it for each costs more than what is done.
+// Next returns the time until the next tick of period d, offset by after from the ticks of [Every].
+// All callers share the same ticks, so an idle processor wakes once for all work that is due.
+// Waking it for each task would cost more than the tasks themselves.
 func Next(d, after time.Duration) time.Duration {
 	return d - ((time.Since(start)-after)%d+d)%d
 }
 
 var start = time.Now()
 
-// Until waits for a signal. It reports false if the context ends before.
+// Until waits for a signal. It returns false if ctx is done first.
 func Until(ctx context.Context, signal <-chan struct{}) bool {
 	select {
 	case <-signal:
@@ -43,7 +45,7 @@ func Until(ctx context.Context, signal <-chan struct{}) bool {
 	}
 }
 
-// Wake lets whoever waits for a channel of capacity 1 look what there is, unless it is about to.
+// Wake signals a channel of capacity 1, unless a signal is already pending.
 func Wake(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -51,7 +53,7 @@ func Wake(c chan<- struct{}) {
 	}
 }
 
-// MostOf is a context that ends after three quarters of the time that another has.
+// MostOf returns a context that expires after three quarters of ctx's remaining time.
 func MostOf(ctx context.Context) (context.Context, context.CancelFunc) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -60,19 +62,19 @@ func MostOf(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Until(deadline)/4*3)
 }
 
-// Retry is how long trouble with Redis is waited out where somebody waits for the outcome.
+// Retry is the delay after a Redis error when a caller is waiting for the outcome.
 const Retry = 50 * time.Millisecond
 
-// Backoff waits longer from time to time. The zero value has not waited yet.
+// Backoff is an exponential backoff. The zero value is ready to use.
 type Backoff struct{ last time.Duration }
 
-// The first and the longest time for which a Backoff waits.
+// The first and the longest delay of a Backoff.
 const (
 	ShortestBackoff = 5 * time.Millisecond
 	LongestBackoff  = 250 * time.Millisecond
 )
 
-// Wait waits for twice as long as the last time. It reports false if the context ends before.
+// Wait waits twice as long as the last time. It returns false if ctx is done first.
 func (b *Backoff) Wait(ctx context.Context) bool {
 	b.last = min(max(2*b.last, ShortestBackoff), LongestBackoff)
 	return Sleep(ctx, b.last, nil)

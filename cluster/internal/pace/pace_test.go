@@ -28,7 +28,7 @@ func TestSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began, sooner := time.Now(), make(chan struct{}, 1)
 		Wake(sooner)
-		Wake(sooner) // is not in the way
+		Wake(sooner) // does not block
 		if !Sleep(t.Context(), time.Hour, sooner) || time.Since(began) != 0 {
 			t.Errorf("woken after %v", time.Since(began))
 		}

@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// turnsAtOnce is how many have a turn at the same time.
+// turnsAtOnce is the number of concurrent turns.
 const turnsAtOnce = 2
 
-// Turns is for what is long, so that it is done in pieces: two are done at a time, and the others wait. Every other turn is for who has the
-// least left, so that little passes much, and those between are for who began first, so that much ends, too.
-// The zero value is ready.
+// Turns schedules long jobs that run in pieces, two pieces at a time. Turns alternate between the
+// job with the least work left, so that small jobs overtake large ones, and the oldest job, so that
+// large jobs finish too. The zero value is ready to use.
 type Turns struct {
 	mu      sync.Mutex
 	taken   int
-	first   bool // the next turn is for who began first
+	first   bool // the last turn went to the oldest job
 	waiting []*turn
 }
 
@@ -26,8 +26,8 @@ type turn struct {
 	come  chan struct{}
 }
 
-// Take waits for a turn to do one of the pieces that are left since something began. It reports false if the context ends before; else done lets the
-// next have the turn.
+// Take waits for a turn to run one piece of a job, given when the job began and how much is left.
+// It returns false if ctx is done first. Otherwise, calling done passes the turn on.
 func (t *Turns) Take(ctx context.Context, began time.Time, left int) (done func(), ok bool) {
 	t.mu.Lock()
 	if t.taken < turnsAtOnce {
@@ -49,7 +49,7 @@ func (t *Turns) Take(ctx context.Context, began time.Time, left int) (done func(
 		t.waiting = slices.Delete(t.waiting, n, n+1)
 	}
 	t.mu.Unlock()
-	if n < 0 { // it has come meanwhile
+	if n < 0 { // the turn was granted in the meantime
 		t.done()
 	}
 	return nil, false

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// What is short passes what is long, and what is long ends nonetheless.
+// Short jobs overtake long ones, and long jobs still finish.
 func TestLittlePassesMuch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const piece = time.Millisecond

@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/internal/rawtcp"
 )
 
-// maxGuests is how many connections of others a node holds.
+// maxGuests limits a node's incoming connections.
 const maxGuests = 1024
 
 // accept greets the other nodes and holds their connections.
@@ -24,7 +24,7 @@ func (h *DeathWatch) accept() {
 			return
 		}
 		if err != nil {
-			// For want of file descriptors, say. The others wait in the kernel's queue.
+			// Out of file descriptors, for example. Connections wait in the kernel's queue.
 			h.logger.Warn("cannot accept another node's watch connection, going on trying", "error", err)
 			select {
 			case <-h.ctx.Done():
@@ -49,7 +49,7 @@ func (h *DeathWatch) hold(accepted net.Conn) {
 	}
 	_ = conn.SetWriteDeadline(time.Time{})
 	r := bufio.NewReaderSize(&conn, maxLine)
-	if line, err := r.ReadSlice('\n'); err == nil && h.serve != nil { // else the connection has ended
+	if line, err := r.ReadSlice('\n'); err == nil && h.serve != nil { // otherwise the connection has ended
 		h.serve(&conn, r, bytes.Clone(line))
 	}
 }

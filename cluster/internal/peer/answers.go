@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Answers is nil if a node answers at a peer port.
+// Answers returns nil if a node answers on the peer port at addr.
 func Answers(ctx context.Context, addr string) error {
 	dialer := net.Dialer{Timeout: timeout}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
@@ -18,7 +18,7 @@ func Answers(ctx context.Context, addr string) error {
 		return err
 	}
 	defer conn.Close()
-	_ = conn.SetReadDeadline(time.Now().Add(timeout)) // of a connection that is open
+	_ = conn.SetReadDeadline(time.Now().Add(timeout)) // cannot fail on an open connection
 	line, err := bufio.NewReader(io.LimitReader(conn, maxLine)).ReadString('\n')
 	if err != nil || !strings.HasPrefix(line, hello) {
 		return errors.New("what answers is no peer port of Weft")

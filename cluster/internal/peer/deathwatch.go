@@ -1,5 +1,6 @@
-// Package peer is the port that the nodes of a cluster have for each other. A connection there shows that a node lives, and proves
-// its death when it ends ([DeathWatch]); or it is a [Link], by which an owner tells an edge what it would else put into Redis.
+// Package peer implements the port on which a cluster's nodes connect to each other. A connection
+// either shows that a node is alive and reveals its death by closing ([DeathWatch]), or is a
+// [Link], over which an owner sends an edge the outputs that would otherwise go through Redis.
 package peer
 
 import (
@@ -21,48 +22,45 @@ import (
 	"github.com/weftsync/weft/internal/rawtcp"
 )
 
-// DeathWatch proves that other nodes are dead, sooner than their lease ends. Every
-// node listens, and keeps a connection to every other node's listener. When a
-// process dies, however, its kernel closes the connection and refuses new ones;
-// when it hangs, is stopped, or is cut off, neither happens. So an incarnation
-// is proved dead if, at an address at which it answered before,
+// DeathWatch proves other nodes dead before their leases expire. Every node listens, and keeps a
+// connection to every other node's listener. When a process dies, for whatever reason, its kernel
+// closes the connection and refuses new ones. When it hangs, is stopped, or is cut off, neither
+// happens. So an incarnation is proved dead if, at an address where it answered before,
 //
 //   - two connections in a row are refused, or
 //   - another incarnation answers.
 //
-// Everything else, as a timeout or a reset connection, proves nothing: the node
-// is tried again for as long as it is watched. Nor does anything prove what was
-// never seen to answer, since its address may be wrong.
+// Anything else, such as a timeout or a reset, proves nothing, and the node is retried for as long
+// as it is watched. A node that never answered cannot be proved dead, because its address may be
+// wrong.
 //
-// A firewall that answers in a node's place with a refusal can feign its death.
-// The cluster bears that, since whoever takes over fences the previous owner, but
-// it is not for free: such a node must contend for its partitions again.
+// A firewall that rejects connections can make a live node look dead. The cluster tolerates that,
+// because a new owner fences the previous one, but the node must contend for its partitions again.
 //
-// The first message on a connection is of the listener: "weft-peer <incarnation>\n". On those
-// that prove deaths it is the only one. Who says a line after it wants something else, see [Link].
+// The listener sends the first message: "weft-peer <incarnation>\n". A death watch connection
+// carries nothing else. A dialer that sends a line is asking for a [Link].
 type DeathWatch struct {
 	self     string // incarnation
 	greeting []byte
 	logger   *slog.Logger
 	listener net.Listener
-	serve    func(*rawtcp.Conn, *bufio.Reader, []byte) // connections on which a line was said; nil: there are none
+	serve    func(*rawtcp.Conn, *bufio.Reader, []byte) // handles connections that sent a line; nil: no links
 	proved   chan string
 	ctx      context.Context
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 
 	guests   *guests.Guests
-	patience time.Duration // the constant, but for tests
+	patience time.Duration // the constant, except in tests
 
 	mu      sync.Mutex
 	closed  bool
 	watched map[string]*watched // by incarnation
 
-	unreachable atomic.Int64 // peers of which the gossip knows, and which do not answer
+	unreachable atomic.Int64 // peers that are in the gossip but do not answer
 }
 
-// watched is one other node that is watched, or was until its death was
-// proved.
+// watched is a node that is being watched, or was until it was proved dead.
 type watched struct {
 	incarnation, addr string
 	cancel            context.CancelFunc
@@ -73,15 +71,15 @@ const (
 	timeout      = time.Second           // to connect, and for the hello
 	soon         = 10 * time.Millisecond // between the first attempts after a loss
 	soonTimes    = 10
-	longestPause = 5 * time.Second // longest between later attempts
-	patience     = 5 * time.Second // until a peer that does not answer is called unreachable
+	longestPause = 5 * time.Second // between later attempts
+	patience     = 5 * time.Second // before a silent peer is reported as unreachable
 	maxWatched   = 512
 	maxLine      = 1024 // bytes
 )
 
-// Listen listens on listen, host:port, in the name of an incarnation. serve gets the connections of links, with the line that was
-// read and a reader of what follows, see [Accept]; the connection closes when it returns. If it is nil there are no links.
-// The error is a [room.ConfigError].
+// Listen listens on listen (host:port) as incarnation self. serve is called with each link
+// connection, a reader for it, and the line already read; see [Accept]. The connection closes when
+// serve returns. A nil serve disables links. The error is a [room.ConfigError].
 func Listen(listen, self string, logger *slog.Logger, serve func(*rawtcp.Conn, *bufio.Reader, []byte)) (*DeathWatch, error) {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
@@ -111,14 +109,14 @@ func Listen(listen, self string, logger *slog.Logger, serve func(*rawtcp.Conn, *
 	return h, nil
 }
 
-// keepAlive ends connections whose other end is gone without a word. It is
-// the kernels that keep them alive, so a stopped process does not lose any.
+// keepAlive closes connections whose other end vanished silently. The kernel answers the probes, so
+// a stopped process keeps its connections.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 5 * time.Second, Count: 3}
 
-// addr is where it listens, as host:port.
+// addr returns the listening address as host:port.
 func (h *DeathWatch) addr() string { return h.listener.Addr().String() }
 
-// Port is where it listens.
+// Port returns the listening port.
 func (h *DeathWatch) Port() uint16 {
 	at, err := netip.ParseAddrPort(h.addr())
 	if err != nil {
@@ -127,12 +125,12 @@ func (h *DeathWatch) Port() uint16 {
 	return at.Port()
 }
 
-// Dead gives every incarnation that is proved dead, once, for as long as it is
-// among those watched. Somebody must read it, or other proofs wait.
+// Dead delivers each incarnation that is proved dead, once, provided it is still watched. The
+// caller must drain the channel, or further proofs block.
 func (h *DeathWatch) Dead() <-chan string { return h.proved }
 
-// Watch says which nodes there are: the peer addresses, host:port, of their incarnations. Those that are new are watched from
-// now on, those not named any more no longer. This node itself is left out.
+// Watch sets the nodes to watch. peers maps incarnations to peer addresses (host:port). Nodes that
+// are no longer listed are dropped, and this node itself is ignored.
 func (h *DeathWatch) Watch(peers map[string]string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -169,11 +167,11 @@ func (h *DeathWatch) Watch(peers map[string]string) {
 	}
 }
 
-// Unreached is how many nodes do not answer though the gossip says that they live.
+// Unreached returns the number of nodes that do not answer although the gossip lists them as alive.
 func (h *DeathWatch) Unreached() int { return int(h.unreachable.Load()) }
 
-// Close stops, and returns when all is stopped. To the others this node is dead
-// from here on, so it must not own anything any more.
+// Close stops the watch and waits for its goroutines. Other nodes then consider this node dead, so
+// it must no longer own anything.
 func (h *DeathWatch) Close() {
 	h.mu.Lock()
 	h.closed = true
@@ -183,13 +181,13 @@ func (h *DeathWatch) Close() {
 	h.running.Wait()
 }
 
-// reach follows whether a peer can be reached that lives as far as the gossip
-// knows. It is for one goroutine.
+// reach tracks the reachability of a peer that the gossip lists as alive. It is used by one
+// goroutine.
 type reach struct {
 	deathWatch *DeathWatch
 	peer       *watched
-	failing    time.Time // since when every attempt has failed; zero: it answers
-	reported   bool      // that it is unreachable
+	failing    time.Time // start of the current run of failures; zero if the peer answers
+	reported   bool      // reported as unreachable
 }
 
 func (r *reach) failed() {
@@ -213,7 +211,7 @@ func (r *reach) reached() {
 	r.end()
 }
 
-// end tells that the peer answers, or is no peer any more.
+// end records that the peer answers or is no longer watched.
 func (r *reach) end() {
 	if r.reported {
 		r.reported = false
@@ -221,14 +219,14 @@ func (r *reach) end() {
 	}
 }
 
-// What an attempt to be greeted has come to.
+// outcome is the result of a connection attempt.
 type outcome int
 
 const (
-	provesNothing  outcome = iota // proves nothing
-	refused                       // nobody listens there
-	anotherAnswers                // another incarnation does
-	lost                          // the right one did, and the connection has ended
+	provesNothing  outcome = iota // inconclusive
+	refused                       // nothing is listening
+	anotherAnswers                // another incarnation answered
+	lost                          // the right incarnation answered, then the connection ended
 )
 
 // evidence is what is known of a watched node.
@@ -237,8 +235,7 @@ type evidence struct {
 	refused int  // times in a row
 }
 
-// add takes what came of another attempt, and reports whether the node is
-// proved dead.
+// add records an attempt's outcome and reports whether the node is proved dead.
 func (e *evidence) add(o outcome) bool {
 	if o == refused {
 		e.refused++
@@ -269,7 +266,7 @@ func (h *DeathWatch) untilDead(ctx context.Context, w *watched) bool {
 		case outcome != lost:
 			r.failed()
 		case time.Since(start) > timeout:
-			quick, pause = soonTimes, soon // not if it lasts for a moment each time
+			quick, pause = soonTimes, soon // only after a connection that lasted
 		}
 		wait := soon
 		if quick--; quick < 0 {
@@ -284,8 +281,8 @@ func (h *DeathWatch) untilDead(ctx context.Context, w *watched) bool {
 	}
 }
 
-// attempt connects, and stays for as long as it can if it is greeted by the
-// incarnation that it is to watch, which it tells met.
+// attempt connects to w. If the expected incarnation answers, it calls met and holds the connection
+// for as long as it can.
 func (h *DeathWatch) attempt(ctx context.Context, w *watched, met func()) outcome {
 	d := net.Dialer{Timeout: timeout, KeepAliveConfig: keepAlive}
 	conn, err := d.DialContext(ctx, "tcp", w.addr)
@@ -300,7 +297,7 @@ func (h *DeathWatch) attempt(ctx context.Context, w *watched, met func()) outcom
 
 	_ = conn.SetReadDeadline(time.Now().Add(timeout))
 	r := bufio.NewReaderSize(conn, maxLine)
-	line, err := r.ReadSlice('\n') // fails if there is more than the buffer takes
+	line, err := r.ReadSlice('\n') // fails if the line exceeds the buffer
 	if err != nil {
 		return provesNothing
 	}
@@ -314,6 +311,6 @@ func (h *DeathWatch) attempt(ctx context.Context, w *watched, met func()) outcom
 	h.logger.Debug("watching a node", "peer", w.incarnation, "addr", w.addr)
 	met()
 	_ = conn.SetReadDeadline(time.Time{})
-	_, _ = r.ReadByte() // returns when the connection ends, for nothing is sent on it
+	_, _ = r.ReadByte() // nothing is sent, so this blocks until the connection ends
 	return lost
 }

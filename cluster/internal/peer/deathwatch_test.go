@@ -20,8 +20,8 @@ import (
 
 const peerNodeEnv = "WEFT_TEST_PEER" // "<incarnation> <listen>"
 
-// The test binary is also the node that the tests kill: with the variable set
-// it listens, says where, and waits until its standard input ends.
+// The test binary doubles as the node that the tests kill. With the variable set, it listens,
+// prints its address, and waits for standard input to close.
 func init() {
 	incarnation, listen, ok := strings.Cut(os.Getenv(peerNodeEnv), " ")
 	if !ok {
@@ -78,7 +78,7 @@ func (p *peerProcess) kill() {
 	})
 }
 
-// end lets the process end in order.
+// end shuts the process down cleanly.
 func (p *peerProcess) end() {
 	p.once.Do(func() {
 		p.in.Close()
@@ -89,7 +89,7 @@ func (p *peerProcess) end() {
 // watcher is a node that watches others.
 type watcher struct {
 	*DeathWatch
-	watching chan string // every incarnation that a connection is held to
+	watching chan string // receives each incarnation that it connects to
 }
 
 func newWatcher(t *testing.T) *watcher {
@@ -104,7 +104,7 @@ func newWatcher(t *testing.T) *watcher {
 	return w
 }
 
-// watchLog sees in the log whom a node watches.
+// watchLog learns from the log which nodes are being watched.
 type watchLog struct {
 	slog.Handler
 	watching chan<- string
@@ -155,7 +155,7 @@ func TestDeathWatchOfAKilledProcess(t *testing.T) {
 		t.Errorf("a killed process was proved dead only after %v", took)
 	}
 
-	w.Watch(peers) // it is named still, but is dead once only
+	w.Watch(peers) // still listed, but its death is reported only once
 	b.end()
 	await(t, "dead", w.Dead(), "b.1")
 	if n := len(w.watching); n != 0 {
@@ -190,7 +190,7 @@ func TestDeathWatchOfAStoppedProcess(t *testing.T) {
 	if err := a.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	// The connection from before has held all the time: there was no second.
+	// The original connection lasted throughout: no second one was made.
 	if n := len(w.watching); n != 0 {
 		t.Errorf("%d more connections were held", n)
 	}
@@ -198,7 +198,7 @@ func TestDeathWatchOfAStoppedProcess(t *testing.T) {
 	await(t, "dead", w.Dead(), "a.1")
 }
 
-// A node that is back at once, at the same port, may never be met refusing.
+// A node that restarts at once on the same port may never be seen refusing a connection.
 func TestDeathWatchOfAnotherIncarnation(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := startPeerProcess(t, "a.1", clustertest.FreeAddr(t))
@@ -215,8 +215,8 @@ func TestDeathWatchOfAnotherIncarnation(t *testing.T) {
 	await(t, "watching", w.watching, "a.2")
 }
 
-// What a node does that was never met proves nothing: had the watch ended with
-// a proof, it would not meet the right one at last.
+// A node that never answered cannot be proved dead. If the watch had ended with a proof, it would
+// not reach the right incarnation in the end.
 func TestDeathWatchNeedsToHaveMet(t *testing.T) {
 	clustertest.NoLeaks(t)
 	addr := clustertest.FreeAddr(t)
@@ -248,7 +248,7 @@ func TestDeathWatchEvidence(t *testing.T) {
 	const n, r, o, l = provesNothing, refused, anotherAnswers, lost
 	for _, c := range []struct {
 		outcomes []outcome
-		at       int // at which the death is proved, -1: never
+		at       int // index that proves the death; -1: never
 	}{
 		{[]outcome{r, r, r, r, o, o, n, r, r}, -1},
 		{[]outcome{l, r, r}, 2},
@@ -272,7 +272,7 @@ func TestDeathWatchEvidence(t *testing.T) {
 	}
 }
 
-// strange listens, and does something with every connection.
+// strange listens and calls do for every connection.
 func strange(t *testing.T, do func(net.Conn)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -304,7 +304,7 @@ func TestDeathWatchProvesNothing(t *testing.T) {
 	w := newWatcher(t)
 	untilGone := func(c net.Conn) { io.Copy(io.Discard, c) }
 	for name, addr := range map[string]string{
-		"the network cannot be reached": "224.0.0.1:1", // no TCP to many
+		"the network cannot be reached": "224.0.0.1:1", // TCP cannot multicast
 		"no address":                    "weft",
 		"says nothing":                  strange(t, untilGone),
 		"hangs up":                      strange(t, func(net.Conn) {}),
@@ -317,7 +317,7 @@ func TestDeathWatchProvesNothing(t *testing.T) {
 	}
 }
 
-// Nobody is watched any more who is no member.
+// Nodes that are no longer members are no longer watched.
 func TestDeathWatchWatchEnds(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a, err := Listen("127.0.0.1:0", "a.1", nil, nil)
@@ -364,7 +364,7 @@ func TestDeathWatchConnectionsAreBounded(t *testing.T) {
 		}
 		defer conn.Close()
 		if _, err := bufio.NewReader(conn).ReadString('\n'); err != nil {
-			t.Fatal(err) // whoever comes is greeted
+			t.Fatal(err) // every connection is greeted
 		}
 	}
 	if all, others := a.guests.Count("127.0.0.1"); all != maxGuests || others != 1 {
@@ -375,7 +375,7 @@ func TestDeathWatchConnectionsAreBounded(t *testing.T) {
 	}
 	peers := map[string]string{}
 	for i := range 2 * maxWatched {
-		peers[fmt.Sprintf("m.%d", i)] = "weft" // no address
+		peers[fmt.Sprintf("m.%d", i)] = "weft" // not an address
 	}
 	w.Watch(peers)
 	if n := len(w.watched); n != maxWatched {
@@ -395,8 +395,8 @@ func TestDeathWatchSettings(t *testing.T) {
 	}
 }
 
-// A peer that lives, as the gossip has it, and does not answer is unreachable
-// after a while, until it answers or is no peer any more.
+// A peer that is in the gossip but does not answer counts as unreachable after a while, until it
+// answers or is removed.
 func TestDeathWatchTellsUnreachablePeers(t *testing.T) {
 	clustertest.NoLeaks(t)
 	unreachable := func(w *watcher, want int64) {

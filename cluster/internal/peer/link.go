@@ -23,20 +23,21 @@ import (
 )
 
 const (
-	// MaxEntry is how many bytes the data of a record may have.
+	// MaxEntry is the maximum size of a record's data, in bytes.
 	MaxEntry = 256 << 10
-	// HandshakeTimeout is how long each end waits for the other until the link can be used.
+	// HandshakeTimeout is how long each end waits for the other during the handshake.
 	HandshakeTimeout = time.Second
 
 	linkHello  = "weft-link "
 	nonceBytes = 16
 	maxRecord  = MaxEntry + 64
-	// firstRecord is how long the first of each end may be: it has only a number, and who sends it has shown nothing yet.
+	// firstRecord limits the size of each end's first record, which holds only a number and whose
+	// sender is not yet authenticated.
 	firstRecord = 64
-	keepBuffer  = 64 << 10 // the largest that a link keeps between records
+	keepBuffer  = 64 << 10 // largest buffer that a link keeps between records
 )
 
-// Record is what goes over a link at a time.
+// Record is one message on a link.
 type Record struct {
 	Kind   byte
 	Number uint64
@@ -46,21 +47,22 @@ type Record struct {
 // The kinds of records. The first two have a number and an entry, the last only a number.
 const (
 	Entry   = 1 // an entry of the edge's stream
-	Urgent  = 2 // the same, and somebody waits until it is delivered
-	Confirm = 3 // up to where the edge has delivered
+	Urgent  = 2 // like Entry, but a caller is waiting for its delivery
+	Confirm = 3 // how far the edge has delivered
 )
 
-// ErrBroken is wrapped by the errors of ends that do not keep to the protocol.
+// ErrBroken is wrapped by errors about protocol violations.
 var ErrBroken = errors.New("a link between nodes is broken")
 
-// Link is a connection from an owner's node to an edge's peer port, by which it tells what
-// it would else put into the edge's stream. After the listener's greeting the owner's node says
-// "weft-link <incarnation> <nonce>\n", the listener answers with a nonce of its own, and
-// from there on both send records that are sealed with keys derived from both nonces
-// and a secret that Redis has. Who cannot read Redis can neither listen nor talk.
+// Link is a connection from an owner's node to an edge's peer port. It carries the entries that
+// would otherwise go to the edge's stream. After the listener's greeting, the owner's node sends
+// "weft-link <incarnation> <nonce>\n" and the listener replies with its own nonce. Both then send
+// records sealed with keys derived from the two nonces and a secret stored in Redis. Without read
+// access to Redis, records can be neither read nor forged.
 //
-// The owner's node sends entries, numbered like those of the stream; the edge sends the number
-// up to which it has delivered them, from wherever it had them. One goroutine may receive while others send.
+// The owner's node sends entries, numbered as in the stream. The edge confirms the number up to
+// which it has delivered them, whichever way they arrived. One goroutine may receive while others
+// send.
 type Link struct {
 	conn *rawtcp.Conn
 	r    *bufio.Reader
@@ -71,7 +73,7 @@ type Link struct {
 	mu      sync.Mutex
 	seal    cipher.AEAD
 	written uint64 // records
-	out     []byte // that are to be written
+	out     []byte // sealed records not yet written
 }
 
 // newLink derives the keys of one end. The dialer's nonce comes first.
@@ -97,12 +99,12 @@ func newLink(conn *rawtcp.Conn, r *bufio.Reader, secret, nonces []byte, dialer b
 	return l, nil
 }
 
-// nonceOf is the nonce of a record: how many came before it.
+// nonceOf returns a record's nonce, which is the number of records before it.
 func nonceOf(n uint64) []byte {
 	return binary.BigEndian.AppendUint64(make([]byte, 4, 12), n)
 }
 
-// appendRecord seals a record behind b. Whoever calls it writes it before the next.
+// appendRecord seals r and appends it to b. Records must be written in the order they were sealed.
 func (l *Link) appendRecord(b []byte, r Record) []byte {
 	at := len(b)
 	b = append(b, 0, 0, 0, 0, r.Kind)
@@ -114,7 +116,8 @@ func (l *Link) appendRecord(b []byte, r Record) []byte {
 	return b
 }
 
-// Send sends records, all at once, within a time, and before them what SendNow has left. After an error the link is of no more use.
+// Send writes any data left by SendNow and then records, in one write with a timeout. After an
+// error the link is unusable.
 func (l *Link) Send(within time.Duration, records ...Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -126,12 +129,13 @@ func (l *Link) Send(within time.Duration, records ...Record) error {
 	}
 	_ = l.conn.SetWriteDeadline(time.Now().Add(within))
 	_, err := l.conn.Write(l.out)
-	_ = l.conn.SetWriteDeadline(time.Time{}) // after it SendNow could write nothing
+	_ = l.conn.SetWriteDeadline(time.Time{}) // an expired deadline would stop SendNow
 	l.wroteLocked(len(l.out))
 	return err
 }
 
-// SendNow sends of records what the connection takes without waiting. It reports whether something is left, for the next Send.
+// SendNow writes as much of records as it can without blocking. It reports whether data is left for
+// the next Send.
 func (l *Link) SendNow(records ...Record) (left bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -151,7 +155,7 @@ func (l *Link) wroteLocked(n int) {
 	}
 }
 
-// Receive receives a record, whose data is good until the next.
+// Receive reads a record. Its data is valid until the next call.
 func (l *Link) Receive() (Record, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(l.r, length[:]); err != nil {
@@ -183,11 +187,11 @@ func (l *Link) Receive() (Record, error) {
 	return Record{text[0], number, text[1+n:]}, nil
 }
 
-// Close ends the link, and whatever waits for it.
+// Close closes the link and unblocks pending calls.
 func (l *Link) Close() { _ = l.conn.Close() }
 
-// Dial connects to an edge's peer port, and returns the link and the number of the last entry
-// that the edge has of this node.
+// Dial connects to an edge's peer port. It returns the link and the number of the last entry that
+// the edge has received from this node.
 func Dial(ctx context.Context, addr, self, edge string, secret func(context.Context) ([]byte, error)) (_ *Link, heard uint64, err error) {
 	d := net.Dialer{Timeout: HandshakeTimeout, KeepAliveConfig: keepAlive}
 	tcp, err := d.DialContext(ctx, "tcp", addr)
@@ -227,7 +231,7 @@ func Dial(ctx context.Context, addr, self, edge string, secret func(context.Cont
 	if err != nil {
 		return nil, 0, err
 	}
-	if err := l.Send(HandshakeTimeout, Record{Kind: Confirm}); err != nil { // shows that it knows the secret
+	if err := l.Send(HandshakeTimeout, Record{Kind: Confirm}); err != nil { // proves knowledge of the secret
 		return nil, 0, err
 	}
 	has, err := l.Receive()
@@ -240,8 +244,8 @@ func Dial(ctx context.Context, addr, self, edge string, secret func(context.Cont
 	return l, has.Number, conn.SetDeadline(time.Time{})
 }
 
-// Accept is the other end of dialLink, after the greeting was written and a line has been read. It returns which
-// node's link it is; then the edge says what it has.
+// Accept is the counterpart of [Dial], called after the greeting has been written and a line read.
+// It returns the link and the node that dialed. The edge must then confirm the last entry it has.
 func Accept(ctx context.Context, conn *rawtcp.Conn, r *bufio.Reader, line []byte, secret func(context.Context) ([]byte, error)) (_ *Link, owner string, err error) {
 	_ = conn.SetDeadline(time.Now().Add(HandshakeTimeout))
 	text, ok := strings.CutPrefix(string(bytes.TrimSuffix(line, []byte("\n"))), linkHello)
@@ -266,6 +270,6 @@ func Accept(ctx context.Context, conn *rawtcp.Conn, r *bufio.Reader, line []byte
 	if r, err := l.Receive(); err != nil || r.Kind != Confirm {
 		return nil, "", errors.Join(ErrBroken, err)
 	}
-	l.r = bufio.NewReaderSize(r, keepBuffer) // strangers have none
+	l.r = bufio.NewReaderSize(r, keepBuffer) // allocated only after authentication
 	return l, owner, conn.SetDeadline(time.Time{})
 }

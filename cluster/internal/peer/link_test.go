@@ -95,7 +95,7 @@ func isReset(err error) bool {
 	return !errors.As(err, &timeout) || !timeout.Timeout()
 }
 
-// What a connection has no space for comes all the same, in order.
+// Records that do not fit in the socket's buffer still arrive, in order.
 func TestALinkGoesOnWithWhatIsLeft(t *testing.T) {
 	const all, size = 100, MaxEntry
 	begin := make(chan struct{})
@@ -140,7 +140,7 @@ func TestALinkGoesOnWithWhatIsLeft(t *testing.T) {
 	read.Wait()
 }
 
-// A record that was changed on its way, or left out, breaks the link.
+// A record that is altered or dropped in transit breaks the link.
 func TestALinkThatWasTamperedWithBreaks(t *testing.T) {
 	for name, tamper := range map[string]func([]byte) []byte{
 		"changed":  func(b []byte) []byte { b[len(b)-1]++; return b },

@@ -2,14 +2,13 @@ package redisx
 
 import "github.com/redis/go-redis/v9"
 
-// Allowance is how many entries a read of streams may ask for, of all of them
-// together, so that a reply has about allowedBytes however large the entries are,
-// and what is small does not wait for long behind what is large. It learns from
-// what came, and asks for less after a read that failed.
+// Allowance limits the entries that a read requests across all its streams. It keeps replies near
+// allowedBytes whatever the entry size, so that small entries do not wait long behind large ones.
+// It adapts to past replies and shrinks after a failed read.
 //
-// The zero value allows as much as there can be.
+// The zero value allows the maximum.
 type Allowance struct {
-	less int // than maxAllowed
+	less int // distance below MaxAllowed
 }
 
 const (
@@ -17,15 +16,15 @@ const (
 	allowedBytes = 1 << 20
 )
 
-// Entries is how many may be read, at least one.
+// Entries returns how many entries may be read, at least one.
 func (a *Allowance) Entries() int { return MaxAllowed - a.less }
 
-// Each is how many entries to ask for of each stream.
+// Each returns how many entries to request per stream.
 func (a *Allowance) Each(streams int) int { return max(1, a.Entries()/max(1, streams)) }
 
 func (a *Allowance) set(entries int) { a.less = MaxAllowed - max(1, min(entries, MaxAllowed)) }
 
-// Took tells what came.
+// Took adapts the allowance to a reply.
 func (a *Allowance) Took(found []redis.XStream) {
 	entries, size := 0, 0
 	for _, stream := range found {
@@ -42,10 +41,10 @@ func (a *Allowance) Took(found []redis.XStream) {
 	}
 }
 
-// Failed tells that a read did not come to its end.
+// Failed records that a read did not complete.
 func (a *Allowance) Failed() { a.set(a.Entries() / 2) }
 
-// sizeOf is how many bytes an entry's data has.
+// sizeOf returns the size of an entry's data in bytes.
 func sizeOf(m redis.XMessage) int {
 	data, _ := m.Values["b"].(string)
 	return len(data)

@@ -13,11 +13,12 @@ var anywayText string
 // AnywayScript is what [Anyway] runs.
 var AnywayScript = redis.NewScript(anywayText)
 
-// Write is a command that writes, its key, and its other arguments.
+// Write is a write command, its key, and its other arguments.
 type Write []any
 
-// Anyway carries out some writes together, also in a Redis that is full: what gets a cluster out of that, and what people do who see
-// to it. In a Redis Cluster their keys must be in one slot. In a pipeline the script goes with its text.
+// Anyway runs writes in one script, even if Redis is full. It is for the writes that a cluster or
+// its operators need to recover from that state. In a Redis Cluster all keys must be in one slot.
+// In a pipeline the script is sent as source.
 func Anyway(ctx context.Context, c redis.Scripter, writes ...Write) *redis.Cmd {
 	var keys []string
 	var args []any

@@ -1,6 +1,7 @@
--- Carries out writes, also in a Redis that is full.
--- KEYS: the key of each write. ARGV: for each write its command, how many arguments that has beside the key, and these.
-redis.pcall('HDEL', KEYS[1], '') -- first, so that a full Redis takes what follows; it need not be a hash
+-- Runs writes, even if Redis is full.
+-- KEYS: the key of each write.
+-- ARGV: for each write, its command, the number of arguments after the key, and those arguments.
+redis.pcall('HDEL', KEYS[1], '') -- first, so that a full Redis accepts the rest; any key type works
 local at, done = 1, 0
 for _, key in ipairs(KEYS) do
   local last = at + 1 + ARGV[at + 1]

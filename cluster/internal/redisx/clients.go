@@ -7,18 +7,18 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Clients are the connections to Redis, one pool for each purpose, so that what is
-// large for one, or much, does not keep the others waiting.
+// Clients holds one Redis connection pool per purpose, so that large or frequent commands of one
+// kind do not delay the others.
 type Clients struct {
-	Appending redis.UniversalClient // batches, and what owners write beside checkpoints
-	Emitting  redis.UniversalClient // what owners tell other nodes
-	Storing   redis.UniversalClient // checkpoints, both ways
+	Appending redis.UniversalClient // batches, and owners' writes other than checkpoints
+	Emitting  redis.UniversalClient // outputs from owners to other nodes
+	Storing   redis.UniversalClient // checkpoint saves and loads
 	Reading   redis.UniversalClient // streams
-	Control   redis.UniversalClient // leases, claims, and what else is small and must be quick
+	Control   redis.UniversalClient // leases, claims, and other small, urgent commands
 	open      *OpenConns
 }
 
-// NewClients makes them; they connect when they are used.
+// NewClients returns clients that connect on first use.
 func NewClients(o *redis.UniversalOptions) Clients {
 	open := &OpenConns{}
 	return Clients{
@@ -27,14 +27,14 @@ func NewClients(o *redis.UniversalOptions) Clients {
 	}
 }
 
-// Hook lets a hook see all commands.
+// Hook adds h to every client.
 func (c *Clients) Hook(h redis.Hook) {
 	for _, client := range []redis.UniversalClient{c.Appending, c.Emitting, c.Storing, c.Reading, c.Control} {
 		client.AddHook(h)
 	}
 }
 
-// Succeeded tells of a master of a Redis Cluster that is none any more.
+// Succeeded reports that the Redis Cluster node at addr is no longer a master.
 func (c *Clients) Succeeded(addr string) {
 	for _, client := range []redis.UniversalClient{c.Appending, c.Emitting, c.Storing, c.Reading} {
 		if cluster, ok := client.(*redis.ClusterClient); ok {
@@ -44,7 +44,7 @@ func (c *Clients) Succeeded(addr string) {
 	c.open.HangUp(addr)
 }
 
-// Close closes them all.
+// Close closes all clients.
 func (c Clients) Close() error {
 	return errors.Join(c.Appending.Close(), c.Emitting.Close(), c.Storing.Close(), c.Reading.Close(), c.Control.Close())
 }

@@ -9,53 +9,49 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
-// ClientRole is what a connection to Redis is for, which decides how long it
-// may wait. Roles do not share connections, so that a lease need not wait
-// behind a checkpoint.
+// ClientRole is the purpose of a Redis connection, which determines its timeouts. Roles do not
+// share connections, so a lease never waits behind a checkpoint.
 type ClientRole int
 
 const (
-	// ClientWrite writes what is large: outputs, checkpoints.
+	// ClientWrite is for large writes: outputs and checkpoints.
 	ClientWrite ClientRole = iota
-	// ClientAppend is the same for batches, which go to many partitions in one pipeline.
+	// ClientAppend is like ClientWrite for batches, which go to many partitions in one pipeline.
 	ClientAppend
-	// ClientRead reads streams, for which it blocks up to maxBlock: see xread.
+	// ClientRead reads streams, blocking for up to MaxBlock; see Xread.
 	ClientRead
-	// ClientControl does what is small and must be quick or known to have failed:
-	// leases, claims.
+	// ClientControl is for small commands that must succeed or fail quickly: leases and claims.
 	ClientControl
 )
 
 const (
-	// MaxBlock is the longest that a read may wait in Redis. While it does, the
-	// library does not heed the context's end.
+	// MaxBlock is the longest that a read may block in Redis. The library ignores context
+	// cancellation during that time.
 	MaxBlock = time.Second
-	// readSlack is how much later than that an answer may be.
+	// readSlack is the time allowed for a reply beyond MaxBlock.
 	readSlack      = 1500 * time.Millisecond
 	writeTimeout   = 3 * time.Second // Redis stalls up to 2 s while a slow disk syncs its AOF
 	ControlTimeout = 500 * time.Millisecond
 	dialTimeout    = time.Second
 
-	// connIdleTime is when an unused connection goes: before NATs forget it.
+	// connIdleTime closes an idle connection before NATs forget it.
 	connIdleTime = 5 * time.Minute
 
-	// slotsInterval is how old may be what a client knows of a Redis Cluster. A
-	// master that is dead redirects nobody to its successor.
+	// slotsInterval is the maximum age of a client's Redis Cluster slot map. A dead master cannot
+	// redirect clients to its successor.
 	slotsInterval = time.Second
 
-	// maxConns bounds a role's connections to one Redis. They are made when they
-	// are needed. In a Redis Cluster no read can span two partitions, so that
-	// each partition read takes a connection of its own.
+	// maxConns limits a role's connections to one server. They are opened on demand. In a Redis
+	// Cluster a read cannot span partitions, so each partition being read needs its own connection.
 	maxConns            = 16
 	maxReadConnsCluster = 512
 )
 
-// NewClient connects for one role. It keeps of o who Redis is and how to get
-// in; timeouts, retries and pools are the role's. Its connections to a Redis Cluster are in open.
+// NewClient returns a client for one role. Addresses and credentials come from o; timeouts, retries
+// and pools depend on the role. Connections to a Redis Cluster are registered in open.
 //
-// A client of any role tries once: what may have reached Redis it never sends
-// again by itself, since a script that ran though its answer was lost would
-// run twice. In a Redis Cluster it goes where a command is redirected to; see [redirects].
+// The client never resends a command that may have reached Redis, because a script whose reply was
+// lost would run twice. In a Redis Cluster it follows redirects; see [redirects].
 func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redis.UniversalClient {
 	c := *o
 	if c.TLSConfig != nil {
@@ -93,8 +89,8 @@ func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redi
 	}
 	dial := c.Dialer
 	switch {
-	case dial != nil: // the embedder's
-	case role == ClientControl: // what is small is late, or lost
+	case dial != nil: // supplied by the embedder
+	case role == ClientControl: // small commands need no deadline extension
 		dial = redis.NewDialer(&redis.Options{DialTimeout: c.DialTimeout, TLSConfig: c.TLSConfig})
 	default:
 		dial = steadyDialer(&c)
@@ -114,15 +110,13 @@ func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redi
 	return client
 }
 
-// Xread reads what came into streams after ids, which belong to them one by
-// one, at most count entries of each. If there is nothing it waits for up to block, at most maxBlock; 0 is not to wait. Streams without news are not in
-// the result, which may be empty. In a Redis Cluster all streams must be in
-// one slot.
+// Xread reads up to count entries from each stream, after the corresponding id in ids. If there are
+// none, it waits for up to block, capped at MaxBlock; 0 means no wait. Streams without new entries
+// are omitted, so the result may be empty. In a Redis Cluster all streams must be in one slot.
 //
-// The context's deadline cuts the wait short, its cancellation does not.
+// The context's deadline cuts the wait short, but cancellation does not.
 //
-// It is not the library's XRead because that one adds 10 s to the time after
-// which a connection that has died is noticed.
+// The library's XRead is not used because it takes 10 s longer to notice a dead connection.
 func Xread(ctx context.Context, client Processor, count int, block time.Duration, streams []string, ids ...string) ([]redis.XStream, error) {
 	args := make([]any, 0, 6+2*len(streams))
 	args = append(args, "xread", "count", count)
@@ -145,18 +139,18 @@ func Xread(ctx context.Context, client Processor, count int, block time.Duration
 	return cmd.Val(), nil
 }
 
-// Processor is a client, or one connection of it.
+// Processor is a client or one of its connections.
 type Processor interface {
 	Process(ctx context.Context, cmd redis.Cmder) error
 }
 
-// Blocks reports whether a command waits in Redis until there is news; as [Xread] can.
+// Blocks reports whether cmd blocks in Redis waiting for new entries, as [Xread] can.
 func Blocks(cmd redis.Cmder) bool {
 	args := cmd.Args()
 	return len(args) > 3 && args[0] == "xread" && args[3] == "block"
 }
 
-// LastingAfter is after what time an entry of the log is not forgotten any more:
-// a Redis that writes its file every second loses up to two. What is forgotten later than
-// that of a room that is not in memory, and only that, is computed from what is left.
+// LastingAfter is the age at which a log entry counts as durable: a Redis that syncs its file every
+// second loses up to two seconds. Only if Redis loses older entries of a room that is not in memory
+// is the room rebuilt from what remains.
 const LastingAfter = 5 * time.Second

@@ -26,8 +26,7 @@ func connect(t *testing.T, o *redis.UniversalOptions, role ClientRole) redis.Uni
 	return client
 }
 
-// What may have run is not sent twice, alone or in a pipeline, whatever the
-// role and the kind of Redis.
+// A command that may have run is not resent, alone or in a pipeline, for any role or kind of Redis.
 func TestALostReplyIsNotRepeated(t *testing.T) {
 	for _, clustered := range []bool{false, true} {
 		for role, name := range map[ClientRole]string{ClientWrite: "append", ClientRead: "read", ClientControl: "control"} {
@@ -37,7 +36,7 @@ func TestALostReplyIsNotRepeated(t *testing.T) {
 				case "CLUSTER":
 					return clustertest.SlotsAt(addr)
 				case "INCR", "XREAD":
-					return "" // done, and nobody hears of it
+					return "" // the command ran, but its reply is lost
 				}
 				return clustertest.OK(command)
 			})
@@ -66,8 +65,7 @@ func TestALostReplyIsNotRepeated(t *testing.T) {
 	}
 }
 
-// The slots of a dead master of a Redis Cluster are found at its successor soon,
-// though nobody tells the client.
+// The client soon finds the successor of a dead Redis Cluster master, without being redirected.
 func TestASuccessorInARedisClusterIsFound(t *testing.T) {
 	var first, second *clustertest.FakeRedis
 	var failed atomic.Bool
@@ -149,8 +147,7 @@ func TestXReadOfNothing(t *testing.T) {
 	}
 }
 
-// A Redis that says nothing more is noticed after the role's time, not 10 s
-// after the time for which the read blocks.
+// A silent Redis is detected after the role's timeout, not 10 s after the read's block time.
 func TestXReadOfADeadRedis(t *testing.T) {
 	release := make(chan struct{})
 	defer close(release)
@@ -177,7 +174,7 @@ func TestXReadOfADeadRedis(t *testing.T) {
 	}
 }
 
-// Connections that a Redis has closed which was restarted do not fail one after the other.
+// Pooled connections closed by a Redis restart do not each fail a command.
 func TestClosedConnectionsAreNotUsed(t *testing.T) {
 	r := clustertest.StartForgetfulRedis(t)
 	for role, name := range map[ClientRole]string{ClientWrite: "write", ClientAppend: "append", ClientRead: "read", ClientControl: "control"} {
@@ -191,7 +188,7 @@ func TestClosedConnectionsAreNotUsed(t *testing.T) {
 			conns = append(conns, c)
 		}
 		for _, c := range conns {
-			c.Close() // it is idle then
+			c.Close() // returns it to the pool
 		}
 		r.Forget(r.Moment())
 		for range 5 {
@@ -202,7 +199,7 @@ func TestClosedConnectionsAreNotUsed(t *testing.T) {
 	}
 }
 
-// However long a Redis was away, the first command after it is back arrives.
+// However long Redis was down, the first command after its return gets through.
 func TestARedisThatIsBackIsFoundAtOnce(t *testing.T) {
 	for _, role := range []ClientRole{ClientWrite, ClientRead, ClientControl} {
 		addr := clustertest.FreeAddr(t)
@@ -219,8 +216,8 @@ func TestARedisThatIsBackIsFoundAtOnce(t *testing.T) {
 	}
 }
 
-// While a slot of a Redis Cluster moves, commands go where they are redirected to, and what was refused since
-// the keys of a script are apart is sent again. What was lost is not.
+// While a Redis Cluster slot migrates, commands follow redirects, and a script refused because its
+// keys are split is resent. Lost commands are not.
 func TestCommandsFollowASlotThatMoves(t *testing.T) {
 	var source, target *clustertest.FakeRedis
 	var asked, apart atomic.Int32
@@ -271,7 +268,7 @@ func TestCommandsFollowASlotThatMoves(t *testing.T) {
 	}
 }
 
-// Who waits for a master that says nothing is free when another has its slots.
+// A command waiting on a silent master is unblocked when another master takes its slots.
 func TestNobodyWaitsForAMasterThatIsNone(t *testing.T) {
 	asked, release := make(chan struct{}), make(chan struct{})
 	defer close(release)
@@ -299,7 +296,8 @@ func TestNobodyWaitsForAMasterThatIsNone(t *testing.T) {
 	}
 }
 
-// Redis may refuse connections for a while, as after its password was changed. Then no command of a pipeline has been carried out.
+// Redis may reject connections for a while, for example after a password change. No command of a
+// pipeline has run in that case.
 func TestNoCommandOfAPipelineWithoutAConnection(t *testing.T) {
 	f := clustertest.StartFakeRedis(t, func(command []string) string {
 		if strings.EqualFold(command[0], "AUTH") {

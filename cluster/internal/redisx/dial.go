@@ -10,13 +10,12 @@ import (
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// alwaysDials makes of a dial that fails a connection on which everything does. The library
-// counts failed dials, and after some of them it dials only once a second, though a
-// successor may be there sooner.
+// alwaysDials turns a failed dial into a connection whose reads and writes fail. After several
+// failed dials the library would dial only once a second, although a successor may be up sooner.
 func alwaysDials(dial dialFunc) dialFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
-		if op := (*net.OpError)(nil); errors.As(err, &op) && op.Op == "dial" { // not the certificate, say
+		if op := (*net.OpError)(nil); errors.As(err, &op) && op.Op == "dial" { // not a certificate error, say
 			return brokenConn{err}, nil
 		}
 		return conn, err
@@ -35,9 +34,9 @@ func (c brokenConn) SetDeadline(time.Time) error      { return nil }
 func (c brokenConn) SetReadDeadline(time.Time) error  { return nil }
 func (c brokenConn) SetWriteDeadline(time.Time) error { return nil }
 
-// OpenConns are the connections of a node to masters of a Redis Cluster, but those that do not wait for long anyway.
-// A master whose machine is gone says nothing, and keeps whoever waits for it for seconds
-// though its successor is there.
+// OpenConns tracks a node's connections to Redis Cluster masters, except those with short timeouts.
+// A master whose machine is gone stays silent, and would block callers for seconds even though its
+// successor is ready.
 type OpenConns struct {
 	mu   sync.Mutex
 	list map[string]map[*steadyConn]bool // by address
@@ -72,11 +71,11 @@ func (o *OpenConns) forget(addr string, c *steadyConn) {
 	}
 }
 
-// HangUp ends all commands that wait for an address.
+// HangUp aborts all commands that are waiting on addr.
 func (o *OpenConns) HangUp(addr string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for c := range o.list[addr] {
-		_ = c.Conn.Close() // its client closes it, too, and then it is forgotten
+		_ = c.Conn.Close() // unregistered when its client closes it too
 	}
 }

@@ -1,3 +1,3 @@
-// Package redisx connects to Redis in the ways that a cluster needs: with deadlines that heed progress, without a command that is
-// sent twice, and with a way to whoever has taken over. See [NewClient].
+// Package redisx provides the Redis clients that a cluster needs. They extend deadlines while data
+// is moving, never run a command twice, and follow failovers. See [NewClient].
 package redisx

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// ParseInfo reads what the command INFO answers.
+// ParseInfo parses an INFO reply.
 func ParseInfo(text string) map[string]string {
 	info := map[string]string{}
 	for line := range strings.SplitSeq(text, "\n") {
@@ -16,7 +16,8 @@ func ParseInfo(text string) map[string]string {
 	return info
 }
 
-// Memory is what an answer to INFO says of it: the bytes that count against maxmemory, and that, 0 if there is none.
+// Memory returns, from an INFO reply, the bytes that count against maxmemory, and maxmemory itself
+// (0 if unset).
 func Memory(info map[string]string) (used, limit int64) {
 	number := func(name string) int64 {
 		n, _ := strconv.ParseInt(info[name], 10, 64)
@@ -25,8 +26,8 @@ func Memory(info map[string]string) (used, limit int64) {
 	return number("used_memory") - number("mem_not_counted_for_evict"), number("maxmemory")
 }
 
-// Evicts says what is wrong with a maxmemory-policy, and what to do; nothing if a full Redis refuses writes rather than
-// throw something away.
+// Evicts describes what is wrong with a maxmemory-policy and how to fix it. It returns "" if a full
+// Redis refuses writes instead of evicting keys.
 func Evicts(policy string) string {
 	if policy == "noeviction" {
 		return ""
@@ -34,7 +35,7 @@ func Evicts(policy string) string {
 	return "has the maxmemory-policy " + policy + ", with which it throws rooms away when it is full: set it to noeviction, in its configuration and by CONFIG SET maxmemory-policy noeviction"
 }
 
-// IsFull reports whether Redis has refused a command since it is full, in a script or not.
+// IsFull reports whether Redis refused a command, inside or outside a script, because it is full.
 func IsFull(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "OOM command not allowed")
 }

@@ -6,11 +6,11 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Pipelined is a script as one command of a pipeline: by its hash, or by its text where Redis does not know the hash any
-// more. It is used by one goroutine at a time.
+// Pipelined runs a script in a pipeline: by hash, or by source if Redis no longer knows the hash.
+// It is not safe for concurrent use.
 type Pipelined struct {
 	Script  *redis.Script
-	unknown bool // to Redis, which said so
+	unknown bool // Redis replied NOSCRIPT
 }
 
 // Eval adds the script to a pipeline.
@@ -21,7 +21,7 @@ func (s *Pipelined) Eval(ctx context.Context, pipe redis.Pipeliner, keys []strin
 	return s.Script.EvalSha(ctx, pipe, keys, args...)
 }
 
-// Observe notes what came of a command, so that the next one is in a form that Redis knows.
+// Observe records a command's outcome, so that the next command uses a form that Redis accepts.
 func (s *Pipelined) Observe(err error) {
 	switch {
 	case err == nil:

@@ -9,18 +9,18 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// redirects lets a client of a Redis Cluster go on while slots move and masters die. The library
-// follows MOVED and ASK, which mean that a command was not carried out; but with the
-// same setting it also sends again what was lost and may have been carried out. Here it must not.
+// redirects keeps a Redis Cluster client working while slots migrate and masters die. The library
+// follows MOVED and ASK, which mean that a command did not run. But the same setting also makes it
+// resend lost commands that may have run, which this hook prevents.
 type redirects struct {
 	client *redis.ClusterClient
-	// patient pipelines wait an instant for commands that are refused, as single commands do. In the
-	// others one must not keep the rest waiting.
+	// patient pipelines briefly retry refused commands, as is done for single commands. In other
+	// pipelines, one command must not delay the rest.
 	patient bool
 }
 
-// maxRedirects is how often a command is redirected: from a master that had its slot to the one
-// that gives it away, and on.
+// maxRedirects allows a command to go from a slot's former master to the master that is migrating
+// the slot, and on to the target.
 const maxRedirects = 2
 
 func (r redirects) DialHook(next redis.DialHook) redis.DialHook { return next }
@@ -61,33 +61,32 @@ func (r redirects) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 	}
 }
 
-// The keys of a slot move one by one. Until all that a script uses are at the same
-// master, it is refused.
+// A slot's keys migrate one by one. A script is refused until all its keys are on the same master.
 const (
 	shortestSplit = time.Millisecond
 	longestSplit  = 32 * time.Millisecond
 )
 
-// heard looks who has the slots now if a master does not answer: one that is dead redirects
-// nobody to its successor.
+// heard reloads the slot map if a master does not respond. A dead master cannot redirect clients to
+// its successor.
 func (r redirects) heard(err error) {
 	if reply := redis.Error(nil); err != nil && !errors.As(err, &reply) {
 		r.client.ReloadState(context.Background())
 	}
 }
 
-// IsMoving reports whether a command was refused, and not carried out, since its slot of a Redis
-// Cluster is on its way or has another master.
+// IsMoving reports whether a command was refused, without running, because its Redis Cluster slot
+// is migrating or has another master.
 func IsMoving(err error) bool {
 	return redis.HasErrorPrefix(err, "TRYAGAIN") || redis.HasErrorPrefix(err, "MOVED") || redis.HasErrorPrefix(err, "ASK")
 }
 
-// sentOnce is a command that the library does not repeat by itself.
+// sentOnce is a command that the library does not retry.
 type sentOnce struct{ redis.Cmder }
 
 func (sentOnce) NoRetry() bool { return true }
 
-// pause reports false if the context ends before.
+// pause sleeps for d. It returns false if ctx is done first.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

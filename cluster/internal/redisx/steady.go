@@ -13,22 +13,21 @@ import (
 	"github.com/weftsync/weft/internal/rawtcp"
 )
 
-// steadyConn is a connection to Redis on which what is large has the time that it
-// needs. The library gives a whole reply, or a whole request, one deadline. Over a
-// slow link a large one would never make it, be tried again for ever, and be in
-// everybody's way. Here every byte that moves puts the deadline off, as long as
-// there are steadyRate of them a second; a connection on which nothing moves for
-// a role's timeout is as dead as ever.
+// steadyConn is a Redis connection that gives large transfers the time they need. The library sets
+// one deadline for a whole request or reply. Over a slow network a large transfer would never
+// finish, be retried forever, and hold up everything else. Here every byte transferred extends the
+// deadline, enough to sustain steadyRate bytes per second. A connection that stalls for the role's
+// timeout still fails.
 //
-// So the deadline of a context may be passed by what is well under way.
+// A transfer that is making progress can therefore outlast its context's deadline.
 type steadyConn struct {
 	rawtcp.Conn
-	tcp                   rawtcp.Conn // the same, or what is below its TLS
+	tcp                   rawtcp.Conn // Conn itself, or the connection under its TLS
 	readStall, writeStall time.Duration
 
 	readBy, writeBy time.Time // zero: no deadline
 
-	forget func() // of openConns; nil if that does not know it
+	forget func() // removes it from OpenConns; nil if not registered
 }
 
 func (c *steadyConn) Close() error {
@@ -39,16 +38,16 @@ func (c *steadyConn) Close() error {
 }
 
 const (
-	// steadyRate is how many bytes a second are progress.
+	// steadyRate is the lowest rate that counts as progress, in bytes per second.
 	steadyRate = 256 << 10
-	// steadyPiece is how much is written between two looks at the clock.
+	// steadyPiece is how much is written between deadline updates.
 	steadyPiece = 64 << 10
-	// sendBuffer bounds what waits in the kernel when a write seems to be over and
-	// the time for the reply begins.
+	// sendBuffer limits the data still queued in the kernel when a write returns and the reply's
+	// timeout starts.
 	sendBuffer = 256 << 10
 )
 
-// steadyDialer dials like the library, and makes the connections steady.
+// steadyDialer dials like the library and wraps each connection in a steadyConn.
 func steadyDialer(o *redis.UniversalOptions) func(context.Context, string, string) (net.Conn, error) {
 	dialer := &net.Dialer{Timeout: o.DialTimeout, KeepAliveConfig: net.KeepAliveConfig{
 		Enable: true, Idle: 30 * time.Second, Interval: 5 * time.Second, Count: 3,
@@ -73,17 +72,17 @@ func steadyDialer(o *redis.UniversalOptions) func(context.Context, string, strin
 	}
 }
 
-// SyscallConn lets the library look whether an idle connection is still open. Else it would use one after the other of those that a
-// Redis has closed that was restarted, and each would fail once.
+// SyscallConn lets the library check whether an idle connection is still open. Otherwise, after a
+// Redis restart, every closed connection in the pool would fail one command.
 func (c *steadyConn) SyscallConn() (syscall.RawConn, error) { return idleConn{&c.tcp}, nil }
 
-// idleConn is a connection that the library is about to use. It looks before each command, by a system call of its own that
-// is not needed, and not through TLS.
+// idleConn is a connection that the library is about to use. It replaces the library's own check
+// before each command, which makes a needless system call and does not work through TLS.
 type idleConn struct{ tcp *rawtcp.Conn }
 
 var errNotIdle = errors.New("the connection was closed")
 
-// Read says what there is to read; nothing should be.
+// Read fails if the connection is readable, which an idle connection should not be.
 func (i idleConn) Read(func(uintptr) bool) error {
 	if i.tcp.Silent() {
 		return nil
@@ -113,7 +112,7 @@ func (c *steadyConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if by := putOff(c.readBy, n, c.readStall); by.After(c.readBy) {
 		c.readBy = by
-		_ = c.Conn.SetReadDeadline(by) // fails only if it is closed, as the next Read says
+		_ = c.Conn.SetReadDeadline(by) // fails only if closed, which the next Read reports
 	}
 	return n, err
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// unconnected gives each command of a pipeline the error for which there was no connection. The library leaves the commands without one
-// if it is Redis that has refused the connection, as with a wrong password: they would look as if they had been carried out.
+// unconnected copies a pipeline's connection error to each of its commands. When Redis itself
+// rejects the connection, say for a wrong password, the library sets no error on the commands, so
+// they would appear to have run.
 type unconnected struct{}
 
 func (unconnected) DialHook(next redis.DialHook) redis.DialHook          { return next }

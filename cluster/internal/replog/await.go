@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// awaitedRoom is a room of a [Replica] that is on its way into memory, or waits for the text of
-// a large message, or is being worked on. How long that takes is nothing that any other room need know.
+// awaitedRoom is a room of a [Replica] that is being loaded, is waiting for the text of a large
+// message, or is being worked on. It does not delay any other room.
 type awaitedRoom struct {
-	before PartitionCheckpoint // the partition, before all that waits
-	items  []awaitingItem      // in the order of the log
-	work   *Work               // that is under way; nil: there is none
+	before PartitionCheckpoint // the partition before the first waiting item
+	items  []awaitingItem      // in log order
+	work   *Work               // in progress, or nil
 }
 
-// entry returns the first of the items that are of one entry of the log.
+// entry returns the leading items that belong to the same log entry.
 func (r *awaitedRoom) entry() []awaitingItem {
 	n := 0
 	for n < len(r.items) && r.items[n].at.ID == r.items[0].at.ID {
@@ -30,9 +30,9 @@ type awaitingItem struct {
 	size  int
 }
 
-// Await lets the rooms be awaited that a batch is about and that cannot go on at once,
-// and returns the names of those that are not awaited yet. When the batch is applied,
-// the caller gets what they wait for, and tells by [Replica.Arrived] and [Replica.Proceed].
+// Await marks a batch's rooms as awaited if they cannot proceed at once, and returns the names of
+// the newly awaited ones. After applying the batch, the caller fetches what they need and calls
+// [Replica.Arrived] and [Replica.Proceed].
 func (f *Replica) Await(b *Batch) (names []string) {
 	if b.Number != f.Edges[b.Edge].Number+1 {
 		return nil // it will not be applied
@@ -51,7 +51,7 @@ func (f *Replica) Await(b *Batch) (names []string) {
 					await(name)
 				}
 			}
-		case it.Kind == ItemLook: // it takes what is there
+		case it.Kind == ItemLook: // never loads a room
 		case f.Rooms[it.Room] == nil, it.toFetch(), f.isWork(f.Rooms[it.Room], it):
 			await(it.Room)
 		}
@@ -59,7 +59,7 @@ func (f *Replica) Await(b *Batch) (names []string) {
 	return names
 }
 
-// wait keeps an item until its room can go on. It reports false if that is not awaited.
+// wait queues an item until its room can proceed. It reports false if the room is not awaited.
 func (f *Replica) wait(name string, at Place, b *Batch, it *Item) bool {
 	r := f.Awaited[name]
 	if r == nil {
@@ -70,9 +70,9 @@ func (f *Replica) wait(name string, at Place, b *Batch, it *Item) bool {
 	return true
 }
 
-// Arrived takes a room that was awaited, see [Replica.NewRoom]. The
-// error says that it cannot be loaded; then what comes of all that has waited is returned, and
-// else [Replica.Proceed] is to follow.
+// Arrived installs an awaited room (see [Replica.NewRoom]); the caller must then call
+// [Replica.Proceed]. If err is not nil the room could not be loaded, and Arrived instead returns
+// the refusals for all its waiting items.
 func (f *Replica) Arrived(name string, r *RoomReplica, err error) (out []Output) {
 	if err == nil {
 		f.Rooms[name] = r
@@ -86,16 +86,17 @@ func (f *Replica) Arrived(name string, r *RoomReplica, err error) (out []Output)
 	return out
 }
 
-// Step is what a room needs before it can go on, and what another goroutine is to do: one of these.
+// Step is a job that another goroutine must do before a room can proceed. Either Fetch or Work is
+// set.
 type Step struct {
-	Fetch *Item  // needs its text, or to be known to have lost it
-	Edge  string // whose item that is
-	Work  *Work  // is to be done; [Replica.Worked] then takes the room back
+	Fetch *Item  // fetch its text, or mark it as lost
+	Edge  string // the edge that sent Fetch
+	Work  *Work  // do it, then call [Replica.Worked] to take the room back
 }
 
-// Proceed applies what waits for a room that is in memory, and returns what comes of it. If
-// that takes a step that may be long it stops: the room goes on waiting, and Proceed is to be called
-// again after the step.
+// Proceed applies the waiting items of a loaded room and returns their outputs. It stops at a step
+// that may be slow. The room then stays awaited, and the caller must call Proceed again after the
+// step.
 func (f *Replica) Proceed(name string) (out []Output, need *Step) {
 	r := f.Awaited[name]
 	for len(r.items) > 0 {
@@ -103,7 +104,7 @@ func (f *Replica) Proceed(name string) (out []Output, need *Step) {
 		if x.item.toFetch() && f.Rooms[name] != nil && x.at.ID.After(f.Rooms[name].Saved) {
 			return out, &Step{Fetch: x.item, Edge: x.batch.Edge}
 		}
-		entry := r.entry() // an edge must hear all of it at once
+		entry := r.entry() // an edge must get an entry's outputs together
 		if w := f.begin(name, entry); w != nil {
 			return out, &Step{Work: w}
 		}
@@ -113,7 +114,7 @@ func (f *Replica) Proceed(name string) (out []Output, need *Step) {
 	return out, nil
 }
 
-// proceed applies the first items that wait for a room.
+// proceed applies a room's first n waiting items.
 func (f *Replica) proceed(name string, n int) (out []Output) {
 	r := f.Awaited[name]
 	for range n {
@@ -124,15 +125,15 @@ func (f *Replica) proceed(name string, n int) (out []Output) {
 	return out
 }
 
-// next lets go of the first item that waits for a room.
+// next drops a room's first waiting item.
 func (f *Replica) next(r *awaitedRoom) {
 	f.Waiting -= r.items[0].size
 	r.items[0].item.Text = nil
 	r.items = r.items[1:]
 }
 
-// textOf is the text of an edge's message, as a rule fetched before. It reports false if it
-// is lost.
+// textOf returns the text of an edge's message, which has usually been fetched already. It reports
+// false if the text is lost.
 func (f *Replica) textOf(edge string, it *Item) ([]byte, bool) {
 	if !it.toFetch() {
 		return it.Text, !it.Lost
@@ -141,8 +142,8 @@ func (f *Replica) textOf(edge string, it *Item) ([]byte, bool) {
 	return text, err == nil
 }
 
-// Settled is the partition as of the last place up to which nothing waits: the log
-// can be trimmed up to there when all rooms are saved.
+// Settled returns the partition as of the last position before any waiting item. The log can be
+// trimmed to that position once all rooms are saved.
 func (f *Replica) Settled() PartitionCheckpoint {
 	c := f.checkpoint()
 	for _, r := range f.Awaited {
@@ -153,18 +154,19 @@ func (f *Replica) Settled() PartitionCheckpoint {
 	return c
 }
 
-// Adopt lets the rooms be awaited, from a Redis that has gone back to an earlier moment, that are
-// not in memory, and returns their names. What Redis had at that moment was whole: checkpoints,
-// the place where the log begins and the entries after it. So a room is what its checkpoint
-// and those entries say. They may have been trimmed since, but that is what Redis has
-// forgotten. Of rooms that were awaited already the owner knows more: all that waits. All that it knows is to be saved again.
+// Adopt handles a Redis that has rolled back to an earlier state. It marks rooms that are not in
+// memory as awaited and returns their names. The earlier state is consistent: checkpoints, the base
+// of the log, and the entries after it. So each room is rebuilt from its checkpoint and those
+// entries. They may have been trimmed since, but Redis has lost that trim too. For rooms that were
+// already awaited, the owner also has the waiting items. Everything the owner knows must be saved
+// again.
 func (f *Replica) Adopt(base PartitionCheckpoint) []string {
 	for _, r := range f.Rooms {
-		r.Stored, r.Saved = nil, ID{} // what Redis has may be older than is known
+		r.Stored, r.Saved = nil, ID{} // the checkpoint in Redis may be older now
 	}
 	f.Forgotten = f.Position
 	if f.Position.After(f.Lost) {
-		f.Lost = f.Position // of rooms that are not in memory
+		f.Lost = f.Position // affects rooms that are not in memory
 	}
 	if f.guards.noAdoption {
 		return nil
@@ -182,7 +184,8 @@ func (f *Replica) Adopt(base PartitionCheckpoint) []string {
 			then.Awaited[name] = x
 		}
 		x.items = slices.DeleteFunc(x.items, func(w awaitingItem) bool { return w.at.ID.After(r.before.Position) })
-		// All that came since the replica began to read has waited here. What came before, and Redis has forgotten, is gone.
+		// Every item since the replica started reading is queued here. Earlier items that Redis has
+		// lost are gone.
 		if f.origin.After(then.Position) {
 			for _, w := range r.items {
 				w.batch.lost = f.Position
@@ -200,7 +203,7 @@ func (f *Replica) Adopt(base PartitionCheckpoint) []string {
 	return slices.Sorted(maps.Keys(f.Awaited))
 }
 
-// Fetch lets rooms be awaited that nothing waits for yet, and returns their names.
+// Fetch marks rooms that have no waiting items yet as awaited, and returns their names.
 func (f *Replica) Fetch(names []string) []string {
 	if len(names) == 0 {
 		return nil

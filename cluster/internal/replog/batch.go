@@ -11,58 +11,60 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// ItemKind tells the items of a log apart.
+// ItemKind is the type of a log item.
 type ItemKind byte
 
 const (
 	ItemJoin         ItemKind = iota + 1 // Client, Grant
 	ItemLeave                            //
 	ItemMessage                          // Text
-	ItemRegrant                          // Grant, of which an empty permission changes none; Ask
+	ItemRegrant                          // Grant (an empty permission means no change); Ask
 	ItemEdgeGone                         // Session holds the edge's incarnation; no room
 	ItemSessions                         // Ask; no session
 	ItemDisconnect                       // Close, Ask; without a code the session has left, and the reason is its [room.Cause]
-	itemLarge                            // in a batch's encoding: a message whose text is beside the log; Large, Length
+	itemLarge                            // encoding only: a message whose text is beside the log; Large, Length
 	ItemRequest                          // Text, a [room.Request]; Ask; no session
-	ItemLook                             // Ask; no session: what is known of a room if it is in memory
-	itemLargeRequest                     // as itemLarge; Ask
+	ItemLook                             // Ask; no session; asks about a room only if it is in memory
+	itemLargeRequest                     // like itemLarge; Ask
 )
 
-// Item is one thing that an edge tells a room.
+// Item is one input from an edge to a room.
 type Item struct {
 	Kind    ItemKind
 	Room    string
 	Session string
 	Client  string
-	Grant   room.Grant // without Expires: the edge sees to that
+	Grant   room.Grant // without Expires, which the edge enforces
 	Text    []byte
 	Close   protocol.Close
-	Ask     uint64 // a question's number at its edge, which waits for a reply; 0: none
-	// large is the number, at its edge, of a message whose text is beside the log; 0: it is in
-	// the log. Then an owner has no text before it has fetched it, and lost says that it cannot.
+	Ask     uint64 // the edge's number for a question awaiting a reply; 0: none
+	// Large is the edge's number for a message whose text is beside the log, or 0 if the text is in
+	// the log. The owner has to fetch such a text, and sets Lost if it cannot.
 	Large  uint64
-	Length int // of that text
+	Length int // length of the large text
 	Lost   bool
-	// soft is for the item's edge: it is of presence only, and may wait a little for others.
+	// Soft marks a presence-only item, which may wait briefly to be batched. Only the edge uses it.
 	Soft bool
-	// Urgent is for the item's edge, too: it is short, and somebody needs it just when nothing else can be appended.
+	// Urgent marks a short item that is needed even when nothing else can be appended. Only the
+	// edge uses it.
 	Urgent bool
-	// Begins is for the item's edge, too: the room may be new, and is to be listed.
+	// Begins means that the room may be new and must be added to the room list. Only the edge uses
+	// it.
 	Begins bool
 }
 
-// toFetch reports whether the item's text is still to be fetched.
+// toFetch reports whether the item's text still has to be fetched.
 func (it *Item) toFetch() bool { return it.Large != 0 && it.Text == nil && !it.Lost }
 
-// itemOverhead is about what an item takes in memory beside its texts.
+// itemOverhead is the approximate size of an item in memory, excluding its strings.
 const itemOverhead = 128
 
-// Size is how many bytes an item keeps while it waits.
+// Size returns how many bytes an item occupies while it waits.
 func (it *Item) Size() int {
 	return itemOverhead + len(it.Room) + len(it.Session) + len(it.Client) + len(it.Text) + len(it.Grant.Metadata)
 }
 
-// logged is about how many bytes of an item go to the log.
+// logged returns the approximate size of an item in the log.
 func (it *Item) logged() int {
 	if it.Large != 0 {
 		return itemOverhead
@@ -70,25 +72,25 @@ func (it *Item) logged() int {
 	return it.Size()
 }
 
-// Batch is one entry of a partition's log: what one edge had to tell since its
-// last. Batches of an edge are numbered from 1 for each partition, so that an
-// owner can tell one that comes twice, and one that is missing.
+// Batch is one entry of a partition's log: the items that one edge has queued since its previous
+// batch. An edge numbers its batches from 1 for each partition, so that the owner can detect
+// duplicates and gaps.
 type Batch struct {
 	Edge   string // incarnation
 	Number uint64
-	// limits is what the edge lets its sessions make of a room: MaxDocumentBytes,
-	// MaxPresenceBytes, MaxSessions and TombstoneTTL. Whoever applies the batch judges by these
-	// and not by limits of its own.
+	// limits holds the room limits for the edge's sessions: MaxDocumentBytes, MaxPresenceBytes,
+	// MaxSessions and TombstoneTTL. The node that applies the batch enforces these instead of its
+	// own.
 	limits room.Limits
 	Items  []Item
 
-	// Lossy says, beside the encoding, that Redis may have lost entries just before this one. Once the batch is
-	// applied, lost is the last such entry up to it.
+	// Lossy means that Redis may have lost entries just before this one. It is not encoded. Once
+	// the batch is applied, lost is the latest such entry at or before it.
 	Lossy bool
 	lost  ID
 }
 
-// EncodeBatch returns the batch's encoding in a version of the format.
+// EncodeBatch encodes a batch in the given format version.
 func EncodeBatch(x *Batch, version int) []byte {
 	b := format.Append(nil, version)
 	b = AppendText(b, x.Edge)
@@ -138,7 +140,7 @@ func EncodeBatch(x *Batch, version int) []byte {
 	return b
 }
 
-// AppendText appends a text and, before it, its length.
+// AppendText appends s, prefixed with its length.
 func AppendText[T string | []byte](b []byte, s T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
@@ -155,12 +157,11 @@ func appendClose(b []byte, c protocol.Close) []byte {
 	return AppendText(binary.AppendUvarint(b, uint64(c.Code)), c.Reason)
 }
 
-// ErrEncoding says that something is not in the encoding that it should be in.
+// ErrEncoding means that data is not in the expected encoding.
 var ErrEncoding = errors.New("unreadable encoding")
 
-// ParseBatch reads what encodeBatch wrote. The texts of the messages are parts
-// of data. The error is a [*format.UnknownError] if it has a version that this build does
-// not read.
+// ParseBatch decodes the result of EncodeBatch. The message texts alias data. The error is a
+// [*format.UnknownError] if this build cannot read the format version.
 func ParseBatch(data []byte) (x Batch, err error) {
 	_, data, err = format.Cut(data)
 	if err != nil {
@@ -212,13 +213,13 @@ func ParseBatch(data []byte) (x Batch, err error) {
 	return x, r.Err
 }
 
-// Reader takes an encoding apart; after the first fault everything is zero.
+// Reader decodes values. After the first error all reads return zero values.
 type Reader struct {
 	Data []byte
 	Err  error
 }
 
-// Fail notes that what was read makes no sense.
+// Fail marks the data as invalid.
 func (r *Reader) Fail() {
 	if r.Err == nil {
 		r.Err = ErrEncoding
@@ -258,7 +259,7 @@ func (r *Reader) Int() int {
 	return int(n)
 }
 
-// Text reads what AppendText has appended. It is a part of the data.
+// Text reads a value written by AppendText. The result aliases the data.
 func (r *Reader) Text() []byte {
 	n := r.Uint()
 	if n > uint64(len(r.Data)) {

@@ -9,24 +9,22 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// An item that makes the engine panic leaves its room half changed. The room
-// is computed anew from its checkpoint and the log, and the item is tried once
-// more; if it breaks the engine again, it is passed over and its session is
-// closed. Tries are counted in Redis, too, before the next one, so that the next
-// owner, who reads the same log, does not begin to count anew. What is applied in the
-// end has its count removed before anybody hears of it: whoever applies it again may
-// fail as often.
+// An item that makes the engine panic leaves its room half changed. The room is rebuilt from its
+// checkpoint and the log, and the item is retried once. If the engine panics again, the item is
+// skipped and its session is closed. Each failure is also counted in Redis before the next try, so
+// that the next owner, which reads the same log, does not start from zero. If the item succeeds in
+// the end, its count is removed before any output is sent, because a replay may fail just as often.
 //
-// An item may also end the whole process: a stack that overflows, memory that runs out. Then nobody is left
-// to count. So a replica that is Careful, as that of an owner whose predecessors have died one after the other, notes each
-// entry of the log before it applies it. If it dies, too, its successor knows which entry was the last, and counts
-// each item of that before it tries it.
+// An item can also kill the process, by a stack overflow or by exhausting memory, and then the
+// failure cannot be counted. So an owner whose predecessors died one after another uses a Careful
+// replica, which records each log entry before applying it. If that owner dies too, its successor
+// knows the last entry, and counts a try for each of its items in advance.
 
 // Place is where an item is in the log.
 type Place struct {
 	ID    ID
 	index int    // in the batch
-	room  string // of an item that is about many
+	room  string // set if the item affects several rooms
 }
 
 // Trying is an item that is being applied.
@@ -36,10 +34,10 @@ type Trying struct {
 	Room, Session string
 }
 
-// maxTries is how often an item may break the engine before it is passed over.
+// maxTries is how many times an item may break the engine before it is skipped.
 const maxTries = 2
 
-// tryItem applies to a room an item that may break the engine.
+// tryItem applies an item to a room, and retries or skips it if it breaks the engine.
 func (f *Replica) tryItem(at Place, b *Batch, it *Item, name string) []Output {
 	counted := f.Careful && at.ID == f.Suspect
 	for f.Tries[at] < maxTries {
@@ -63,8 +61,8 @@ func (f *Replica) tryItem(at Place, b *Batch, it *Item, name string) []Output {
 	return f.skip(at.ID, b, it, name)
 }
 
-// try reports false if the engine broke. The panic's own words are not
-// kept: they may quote the document.
+// try reports false if the engine panicked. The panic value is discarded because it may quote the
+// document.
 func (f *Replica) try(at Place, b *Batch, it *Item, name string) (out []Output, ok bool) {
 	f.Trying.Store(&Trying{at, f.Tries[at], name, it.Session})
 	defer f.Trying.Store(nil)
@@ -76,18 +74,18 @@ func (f *Replica) try(at Place, b *Batch, it *Item, name string) (out []Output, 
 	return f.item(at.ID, b, it, name), true
 }
 
-// broke counts an item that has broken the engine, and mends its room.
+// broke counts a failed try of an item and rebuilds its room.
 func (f *Replica) broke(at Place, name string, it *Item) {
 	f.Tries[at]++
 	f.source.Broke(at, name, it.Session, f.Tries[at])
 	f.rebuild(name, at)
 }
 
-// rebuild computes a room anew, as it was before the item at a place.
+// rebuild recomputes a room as it was just before the given place.
 func (f *Replica) rebuild(name string, before Place) {
 	again := NewReplica(f.source.Base(), f.source)
 	again.only, again.Tries, again.guards, again.BeforeApply = name, f.Tries, f.guards, f.BeforeApply
-	again.Notify = f.Notify // so that the room knows how far it has told
+	again.Notify = f.Notify // so that the room tracks which notices it has sent
 	f.source.History(again.Position, before.ID, func(id ID, b *Batch) {
 		if id == before.ID {
 			part := *b
@@ -102,12 +100,12 @@ func (f *Replica) rebuild(name string, before Place) {
 	}
 }
 
-// skip closes the session whose item cannot be applied to a room. Those of an edge
-// that is gone leave without a word.
+// skip closes the session whose item cannot be applied to a room. The sessions of a dead edge are
+// removed silently.
 func (f *Replica) skip(id ID, b *Batch, it *Item, name string) (out []Output) {
 	defer func() {
 		if r := f.Rooms[name]; recover() != nil && r != nil {
-			r.forget(it.Session) // even its leaving breaks the engine
+			r.forget(it.Session) // even the leave breaks the engine
 		}
 	}()
 	r, err := f.room(name)

@@ -46,7 +46,7 @@ func (l *memoryLog) History(base, upto ID, yield func(ID, *Batch)) {
 	}
 }
 
-// play applies all entries and returns what was told, as text.
+// play applies all entries and returns the outputs as text.
 func (l *memoryLog) play(f *Replica) (told []string) {
 	l.History(f.Position, ID{2, 0}, func(id ID, b *Batch) {
 		outputs, _ := f.Apply(id, b)
@@ -69,8 +69,8 @@ func tellText(outputs []Output) (told []string) {
 	return told
 }
 
-// breaks is an engine that a message with the text "bomb" breaks, after it has
-// been applied, for a number of times.
+// breaks returns a hook that makes the engine panic on a message containing "bomb", the given
+// number of times.
 func breaks(times int) func(room.Event) {
 	return func(e room.Event) {
 		if e.Kind == room.Received && strings.Contains(string(e.Message.Document.Raw), "bomb") && times > 0 {
@@ -98,7 +98,7 @@ func bombLog() *memoryLog {
 
 var roomWriter = room.Grant{Permission: room.ReadWrite}
 
-// What breaks the engine once is applied as if nothing had been.
+// An item that breaks the engine once is applied as if nothing had happened.
 func TestBrokenOnce(t *testing.T) {
 	log := bombLog()
 	want := log.play(NewReplica(PartitionCheckpoint{}, log))
@@ -114,8 +114,8 @@ func TestBrokenOnce(t *testing.T) {
 		t.Errorf("what was applied is still counted: %v", f.Tries)
 	}
 
-	// It has been acknowledged. The next owner, whom it breaks once, too, must not
-	// take that for the second time.
+	// The item has been acknowledged. If it also fails once at the next owner, that must not count
+	// as the second failure.
 	next := NewReplica(PartitionCheckpoint{}, log)
 	next.Tries, next.BeforeApply = f.Tries, breaks(1)
 	if got := log.play(next); !reflect.DeepEqual(got, want) {
@@ -123,8 +123,8 @@ func TestBrokenOnce(t *testing.T) {
 	}
 }
 
-// The same if the room's checkpoint is all that there is of it: the log begins
-// with what breaks the engine.
+// The same holds when the room exists only as a checkpoint and the log starts with the failing
+// item.
 func TestBrokenFirst(t *testing.T) {
 	log := bombLog()
 	whole := NewReplica(PartitionCheckpoint{}, log)
@@ -157,7 +157,7 @@ func TestBrokenFirst(t *testing.T) {
 	}
 }
 
-// What breaks it twice costs its sender the session, and nobody else anything.
+// An item that breaks the engine twice closes its sender's session and affects no other.
 func TestBrokenTwice(t *testing.T) {
 	log := bombLog()
 	f := NewReplica(PartitionCheckpoint{}, log)
@@ -252,8 +252,8 @@ func TestQuestions(t *testing.T) {
 	}
 }
 
-// A careful replica has noted what ends its process, first the entry and then the item, so the next owner knows. That takes one
-// note an entry, but for the one that did it.
+// A careful replica records what kills its process, first the entry and then the item, so the next
+// owner knows. That costs one note per entry, except for the fatal entry.
 func TestWhatEndsTheProcessIsCounted(t *testing.T) {
 	log := bombLog()
 	tries := map[Place]int{}

@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// What an output has, as bits.
+// Flags for the fields that are set in an output.
 const (
 	outTo uint64 = 1 << iota
 	outExcept
@@ -25,11 +25,11 @@ const (
 	outHold
 	outLate
 	outPassed
-	outEdit // nothing goes with it, so a build that does not know it reads the rest
+	outEdit // has no payload, so builds that do not know it can read the rest
 )
 
-// EncodeBundle returns the bundle's encoding in a version of the format. Diffs must
-// have become frames.
+// EncodeBundle encodes a bundle in the given format version. Diffs must already have been converted
+// to frames.
 func EncodeBundle(x *Bundle, version int) []byte {
 	b := format.Append(nil, version)
 	b = AppendText(b, x.Owner)
@@ -74,7 +74,7 @@ func appendOutput(b []byte, o *Output) []byte {
 	return b
 }
 
-// has is what an output has, as bits.
+// has returns the output's flags.
 func (o *Output) has() (bits uint64) {
 	set := func(bit uint64, is bool) {
 		if is {
@@ -116,7 +116,7 @@ func appendID(b []byte, id ID) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, id.MS), id.Seq)
 }
 
-// ParseBundle reads what encodeBundle wrote. What it returns does not keep data.
+// ParseBundle decodes the result of EncodeBundle. The bundle does not retain data.
 func ParseBundle(data []byte) (x Bundle, err error) {
 	_, data, err = format.Cut(data)
 	if err != nil {
@@ -143,8 +143,8 @@ func ParseBundle(data []byte) (x Bundle, err error) {
 	return x, r.Err
 }
 
-// Missing is the bundle without what rooms are told, for an edge that is too slow for so much. The edge finds that
-// missing: the sessions of these rooms close, and their clients come back for it.
+// Missing returns the bundle without its room updates, for an edge that cannot keep up. The edge
+// detects the gap and closes the sessions of those rooms, and their clients reconnect to catch up.
 func (x *Bundle) Missing() *Bundle {
 	short := *x
 	short.Outputs = nil
@@ -162,7 +162,7 @@ func (x *Bundle) Missing() *Bundle {
 	return &short
 }
 
-// BundleEpoch reads of a bundle's encoding which partition it is about and the owner's epoch.
+// BundleEpoch reads the partition and the owner's epoch from an encoded bundle.
 func BundleEpoch(data []byte) (partition int, epoch uint64, ok bool) {
 	_, data, err := format.Cut(data)
 	if err != nil {
@@ -227,8 +227,7 @@ func (r *Reader) reply() *Reply {
 
 func (r *Reader) id() ID { return ID{r.Uint(), r.Uint()} }
 
-// Encode returns the encoding of all but the position of a partition's checkpoint in a version
-// of the format.
+// Encode encodes the checkpoint, except for its position, in the given format version.
 func (c *PartitionCheckpoint) Encode(version int) []byte {
 	b := format.Append(nil, version)
 	b = binary.AppendUvarint(b, c.Lost.MS)
@@ -242,7 +241,7 @@ func (c *PartitionCheckpoint) Encode(version int) []byte {
 	return b
 }
 
-// Parse reads what Encode wrote, and in which version; nothing at all is no edges.
+// Parse decodes the result of Encode and returns its format version. Empty data means no edges.
 func (c *PartitionCheckpoint) Parse(data []byte) (version int, err error) {
 	c.Edges, c.Lost = map[string]edgeMark{}, ID{}
 	if len(data) == 0 {

@@ -1,6 +1,7 @@
-// Package replog is what the nodes of a cluster decide, without I/O and time. A [Sender] numbers what an edge
-// appends to the log of a partition, a [Replica] computes the partition's rooms from checkpoints and that log, and a [Receiver] passes on
-// what is new of what owners tell. [Batch] is an entry of a log, [Bundle] what an owner tells one edge.
+// Package replog holds the cluster's replication logic, free of I/O and clocks. A [Sender] numbers
+// the batches that an edge appends to a partition's log, a [Replica] computes the partition's rooms
+// from checkpoints and that log, and a [Receiver] deduplicates the owners' outputs. A [Batch] is a
+// log entry, and a [Bundle] is a group of outputs from an owner to one edge.
 //
-// A simulator tries them in the tests, with a Redis, nodes and clients that fail in every way.
+// The tests run them in a simulator in which Redis, nodes and clients fail in every way.
 package replog

@@ -6,7 +6,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Happened is what an entry of the log has made of a room, for an application: one of these.
+// Happened describes to the application an effect of a log entry on a room. Exactly one field is
+// set.
 type Happened struct {
 	Noticed *Noticed
 	Joined  *room.SessionAdded
@@ -14,13 +15,14 @@ type Happened struct {
 	Changed *room.DocumentPatch
 }
 
-// Noticed is what a room has to tell a backend.
+// Noticed holds a room's notices for a backend.
 type Noticed struct {
 	Room    string
 	Notices []room.Notice
 }
 
-// tell tells of an event that was applied. client is whose it was, if the room knew the session before.
+// tell reports an applied event to f.Told. client is the session's client, if the room knew the
+// session before the event.
 func (r *RoomReplica) tell(f *Replica, id ID, e room.Event, client string, known, changed bool) {
 	if changed {
 		if p := r.State.Changed(r.name, e, r.answer); p.Patches != nil {

@@ -7,9 +7,8 @@ import (
 	"strings"
 )
 
-// ID is the place of an entry in a partition's log: the id of a Redis stream
-// entry, milliseconds and a number within them. The zero ID comes before all
-// entries.
+// ID is the position of an entry in a partition's log. It is a Redis stream id: milliseconds and a
+// sequence number. The zero ID comes before all entries.
 type ID struct{ MS, Seq uint64 }
 
 // Compare orders ids as the log orders its entries.
@@ -20,7 +19,7 @@ func (a ID) Compare(b ID) int {
 // After reports whether a comes after b.
 func (a ID) After(b ID) bool { return a.Compare(b) > 0 }
 
-// clock is when the entry came, as [room.Clock] has it.
+// clock returns the entry's time in the units of [room.Clock].
 func (a ID) clock() int64 { return int64(a.MS) * 100 }
 
 // Next is the first id after a.

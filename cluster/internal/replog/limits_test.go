@@ -9,8 +9,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// limitsLog is a log of two edges with different limits: strict refuses what
-// generous lets in, of every limit that there is.
+// limitsLog returns a log from two edges with different limits. For every limit, strict refuses
+// something that generous accepts.
 func limitsLog() *memoryLog {
 	strict := room.Limits{MaxDocumentBytes: 3000, MaxPresenceBytes: 2000, MaxSessions: 3}
 	generous := room.Limits{}.WithDefaults()
@@ -39,9 +39,8 @@ func limitsLog() *memoryLog {
 	return log
 }
 
-// What an edge has let in is applied by whoever owns the room; what one edge refuses
-// is refused for its own sessions alone. This is the same for a node that takes
-// over at any place, from whichever checkpoints.
+// Any owner applies what an edge's limits allow, and an edge's limits affect only its own sessions.
+// The result is the same for a node that takes over at any position, from any checkpoints.
 func TestLimitsAreThoseOfTheEdge(t *testing.T) {
 	log := limitsLog()
 	want := log.play(NewReplica(PartitionCheckpoint{}, log))

@@ -2,10 +2,10 @@ package replog
 
 import "github.com/cespare/xxhash/v2"
 
-// Partitions is how many parts the rooms are divided into. A part is what is
-// owned, logged and handed over. It is prime, and of no use but with every node
-// of a cluster having the same: see ringParameters.
+// Partitions is the number of partitions that rooms are divided into. A partition is the unit of
+// ownership, logging and handover. The number is prime and must be the same on every node of a
+// cluster; see ringParameters.
 const Partitions = 271
 
-// PartitionOf is the partition of a room, from 0 to partitions-1.
+// PartitionOf returns the partition of a room, from 0 to Partitions-1.
 func PartitionOf(room string) int { return int(xxhash.Sum64String(room) % Partitions) }

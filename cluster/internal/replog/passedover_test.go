@@ -10,8 +10,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// A room that has forgotten timestamps passes over them, in the same way at every
-// owner, and no edge takes that for something missing.
+// A room that has lost timestamps skips them the same way at every owner, and no edge mistakes that
+// for a gap.
 func TestForgottenTimestampsAreNoGap(t *testing.T) {
 	join := func(session string) Item {
 		return Item{Kind: ItemJoin, Room: "r", Session: session, Client: session, Grant: roomWriter}
@@ -42,7 +42,7 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 		t.Log(text)
 	}
 
-	// A new owner, from a checkpoint before the timestamps are passed over.
+	// A new owner starts from a checkpoint taken before the skip.
 	first := NewReplica(PartitionCheckpoint{}, log)
 	var before []string
 	log.History(ID{}, ID{1, 3}, func(id ID, b *Batch) {
@@ -87,7 +87,7 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 		}
 	}
 
-	// What was passed over is still missing to who had not heard of the last before.
+	// The skip is still a gap for an edge that missed the last timestamp before it.
 	late := Receiver{rooms: map[string]received{"r": {timestamp: 3}}}
 	if _, lost := takeAll(&late, &Bundle{Epoch: 1, Upto: ID{1, 1}, Outputs: []Output{
 		{ID: ID{1, 1}, Room: "r", passed: true, passedFrom: 4, timestamp: 100},
@@ -95,7 +95,7 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 		t.Error("an edge that has missed a timestamp does not notice")
 	}
 
-	// A room that has lost what was seen at an edge may pass over that, too.
+	// A room may also skip lost timestamps that an edge has already seen.
 	ahead := Receiver{rooms: map[string]received{"r": {timestamp: 5}}}
 	if _, lost := takeAll(&ahead, &Bundle{Epoch: 1, Upto: ID{1, 1}, Outputs: []Output{
 		{ID: ID{1, 1}, Room: "r", passed: true, passedFrom: 4, timestamp: 100},
@@ -104,8 +104,8 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 	}
 }
 
-// Redis may have lost entries just before one: rooms that have changed since then pass over the timestamps that they may
-// have given out, from whatever checkpoint they are computed.
+// If Redis may have lost entries, rooms that change afterwards skip the timestamps that they may
+// have issued, whichever checkpoint they start from.
 func TestRoomsPassOverWhatRedisMayHaveLost(t *testing.T) {
 	join := func(room string) Item {
 		return Item{Kind: ItemJoin, Room: room, Session: "in " + room, Client: "c", Grant: roomWriter}
@@ -144,8 +144,9 @@ func TestRoomsPassOverWhatRedisMayHaveLost(t *testing.T) {
 	}
 }
 
-// Redis loses an entry that the owner has read, so that one applies the next. The owner dies, too, and its successor applies
-// neither: it must not give out again the timestamps that clients have seen for them.
+// Redis loses an entry that the owner has read, and the owner applies the next one too. The owner
+// then dies, and its successor applies neither. The successor must not reuse the timestamps that
+// clients saw for them.
 func TestRoomsPassOverWhatAPreviousOwnerKnew(t *testing.T) {
 	join := func(session string) Item {
 		return Item{Kind: ItemJoin, Room: "r", Session: session, Client: session, Grant: roomWriter}
@@ -186,8 +187,8 @@ func TestRoomsPassOverWhatAPreviousOwnerKnew(t *testing.T) {
 	}
 }
 
-// Redis has forgotten everything, and a room is in no owner's memory, as after its partition has changed hands. Clients may have
-// seen more of it than there is.
+// Redis has lost everything, and no owner has the room in memory, as after a change of owner.
+// Clients may be ahead of the room.
 func TestRoomsPassOverWhatNobodyKnows(t *testing.T) {
 	log := &memoryLog{rooms: map[string]*RoomCheckpoint{}}
 	f := NewReplica(PartitionCheckpoint{Position: ID{MS: 5}, Edges: map[string]edgeMark{"e": {Number: 7}}}, log)

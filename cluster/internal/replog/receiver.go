@@ -1,49 +1,48 @@
 package replog
 
-// Bundle is what an owner tells one edge at a time about one partition.
+// Bundle is a group of outputs for one partition, sent by its owner to one edge.
 type Bundle struct {
-	Edge      string // whom it is for
+	Edge      string // recipient
 	Owner     string // incarnation
 	Partition int
 	Epoch     uint64
-	Upto      ID     // the last entry of which it tells; zero: of no particular one
+	Upto      ID     // the last entry covered; zero: no particular entry
 	Confirmed uint64 // the last of the edge's batches that the owner has read
 	Expected  uint64 // the batch that is missing; 0: none
 	Outputs   []Output
 }
 
-// Receiver is an edge's end of what owners tell it about one partition: it
-// passes on what is new, of each room once and in order, whichever owner says it.
-// Rooms may come in any order among each other, for an owner does not let one wait
-// for another. It is a pure state machine.
+// Receiver filters the outputs that an edge receives for one partition. It passes on each room's
+// outputs once and in order, whichever owner sends them. There is no order across rooms, because an
+// owner never makes one room wait for another. It is a pure state machine.
 type Receiver struct {
 	Epoch  uint64
-	rooms  map[string]received // that sessions here have entered
-	fresh  []string            // rooms of which the bundle under way has told something
+	rooms  map[string]received // rooms that local sessions have joined
+	fresh  []string            // rooms with outputs in the current bundle
 	guards guards
 }
 
-// received is how much of a room has been received.
+// received tracks how far a room's outputs have been received.
 type received struct {
 	seen      ID // everything up to here
-	newest    ID // the same, with the bundle that is under way
+	newest    ID // like seen, but including the current bundle
 	timestamp int64
 }
 
-// judgement is what a receiver makes of an output.
+// judgement is a receiver's decision about an output.
 type judgement struct {
 	Deliver bool
-	// lost says that something of the room is missing, here or at the owner: its
-	// sessions must close, after the output has been delivered, if it is to be.
+	// Lost means that the edge or the owner has missed updates to the room. Its sessions must be
+	// closed, after the output is delivered if Deliver is set.
 	Lost bool
 }
 
-// Forget tells that no session here is in a room any more.
+// Forget drops a room that no longer has local sessions.
 func (r *Receiver) Forget(room string) { delete(r.rooms, room) }
 
-// Open begins with a bundle, whose outputs are then to be taken one by one. stale says that it
-// comes from an owner that is none any more, and must be dropped; other that it
-// comes from another owner than what was heard before.
+// Open starts a bundle; the caller then passes its outputs to Take one by one. stale means that the
+// bundle comes from a former owner and must be dropped. other means that the owner has changed
+// since the previous bundle.
 func (r *Receiver) Open(b *Bundle) (stale, other bool) {
 	if b.Epoch < r.Epoch && !r.guards.noEpochCheck {
 		return true, false
@@ -60,8 +59,8 @@ func (r *Receiver) Open(b *Bundle) (stale, other bool) {
 	return false, other
 }
 
-// Take judges an output. here says that the session for which it is, if it is for
-// one, is at this edge.
+// Take decides what to do with an output. here means that it is addressed to a session at this
+// edge.
 func (r *Receiver) Take(o *Output, here bool) judgement {
 	if o.Late && o.passed {
 		return judgement{Lost: r.rooms[o.Room].timestamp > o.timestamp} // see [Replica.Compare]
@@ -72,11 +71,11 @@ func (r *Receiver) Take(o *Output, here bool) judgement {
 	x, known := r.rooms[o.Room]
 	switch {
 	case !known && o.Joined && here:
-		// From here on the edge gets everything of the room.
+		// From here on the edge gets all of the room's outputs.
 	case !known:
-		return judgement{Deliver: here} // nothing but the end of a session that never was in its room
+		return judgement{Deliver: here} // can only be the close of a session that never joined
 	case !o.ID.After(x.seen):
-		return judgement{} // told before
+		return judgement{} // duplicate
 	}
 	next := x.timestamp + 1
 	if o.passed && o.passedFrom <= x.timestamp {
@@ -85,9 +84,10 @@ func (r *Receiver) Take(o *Output, here bool) judgement {
 	if known && o.timestamp > next && !r.guards.noContiguityCheck {
 		return judgement{Lost: true}
 	}
-	// The room may have lost what its sessions here have seen: they come back and say so.
+	// The room may have lost changes that local sessions have seen. Their clients reconnect and
+	// report that.
 	back := o.timestamp < x.timestamp && o.Close == nil || o.passed && o.passedFrom < x.timestamp
-	if o.Close == nil { // one of a room that cannot be loaded has no timestamp
+	if o.Close == nil { // a close from a room that failed to load has no timestamp
 		x.timestamp = o.timestamp
 	}
 	x.timestamp, x.newest = max(x.timestamp, o.timestamp), o.ID

@@ -9,8 +9,8 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// takeAll takes a whole bundle at an edge that has every session for which
-// something is. It returns what is to be delivered, and how often something is lost.
+// takeAll processes a bundle at an edge that has all the addressed sessions. It returns the outputs
+// to deliver and the number of losses.
 func takeAll(r *Receiver, b *Bundle) (delivered []Output, lost int) {
 	if stale, _ := r.Open(b); stale {
 		return nil, 0
@@ -28,8 +28,8 @@ func takeAll(r *Receiver, b *Bundle) (delivered []Output, lost int) {
 	return delivered, lost
 }
 
-// tells is what an owner tells: "ms room timestamp", and "+" if a session joins
-// with it, of entries of the log at ms.
+// tells builds a bundle from outputs written as "ms room timestamp", with "+" if a session joins.
+// ms is the time of the log entry.
 func tells(epoch uint64, outputs ...string) *Bundle {
 	b := &Bundle{Epoch: epoch}
 	for _, text := range outputs {
@@ -50,7 +50,7 @@ func tells(epoch uint64, outputs ...string) *Bundle {
 func TestReceiver(t *testing.T) {
 	for name, c := range map[string]struct {
 		bundles []*Bundle
-		want    string // how many are delivered of each, with "!" if something is lost
+		want    string // outputs delivered per bundle, with "!" for a loss
 	}{
 		"once":                    {[]*Bundle{tells(1, "1 r 3+", "2 r 4", "3 r 5", "3 r 5")}, "4"},
 		"told again":              {[]*Bundle{tells(1, "1 r 3+", "2 r 4"), tells(2, "1 r 3+", "2 r 4", "3 r 5")}, "2 1"},
@@ -77,8 +77,8 @@ func TestReceiver(t *testing.T) {
 	}
 }
 
-// A session that waits to join while the last of its room leaves misses nothing: what the
-// others were told meanwhile was not for this edge.
+// A session that is joining while the room's last local session leaves misses nothing. The outputs
+// in between were not for this edge.
 func TestWhoJoinsAfterTheLastHasLeftMissesNothing(t *testing.T) {
 	var r Receiver
 	takeAll(&r, tells(1, "1 r 3+", "2 r 4"))
@@ -89,7 +89,7 @@ func TestWhoJoinsAfterTheLastHasLeftMissesNothing(t *testing.T) {
 	}
 }
 
-// The end of a session whose room cannot be loaded has no timestamp.
+// The close for a session whose room cannot be loaded has no timestamp.
 func TestRoomThatCannotBeLoadedIsNotOneThatWentBack(t *testing.T) {
 	var r Receiver
 	takeAll(&r, tells(1, "1 r 3+"))

@@ -13,161 +13,161 @@ import (
 	"github.com/weftsync/weft/room/span"
 )
 
-// Replica is what the owner of a partition computes: the rooms as a function of
-// their checkpoints and the log, and of nothing else. Two nodes that apply the
-// same log say the same things, whoever of them is the owner, and when. No setting
-// of a node is an input: the limits by which a batch is judged came with it.
+// Replica is the state that a partition's owner computes: the rooms as a pure function of their
+// checkpoints and the log. Two nodes that apply the same log produce the same outputs, no matter
+// which is the owner or when. No node setting is an input, since each batch carries its own limits.
 //
-// Rooms do not wait for each other: what concerns one that is on its way into memory
-// is applied when that has come.
+// Rooms do not wait for each other. Items for a room that is being loaded are applied once it is in
+// memory.
 type Replica struct {
 	Rooms    map[string]*RoomReplica
 	Awaited  map[string]*awaitedRoom
-	Waiting  int // bytes of the items that wait for them
+	Waiting  int // bytes of items queued for awaited rooms
 	Edges    map[string]edgeMark
-	Position ID // of the last entry that was applied
-	origin   ID // its position before it has read anything
+	Position ID // the last entry applied
+	origin   ID // the initial position
 	Lost     ID // the last entry before which Redis may have lost others; zero: it never has
-	// Forgotten is up to where Redis has forgotten something that is not written again yet; zero: nothing.
+	// Forgotten is the position up to which Redis has lost data that is not yet restored; zero:
+	// none.
 	Forgotten ID
 	source    source
 	parser    *protocol.Parser
 	longText  int // see [Replica.isWork]
 	guards    guards
 
-	// Told, unless it is nil, hears what an application may want to know.
+	// Told, if not nil, is called with events of interest to the application.
 	Told func(ID, Happened)
-	// Notify has the rooms yield notices, which Told hears.
+	// Notify makes the rooms produce notices, which are passed to Told.
 	Notify bool
 
-	// What broke the engine, see broken.go.
+	// Items that broke the engine; see broken.go.
 	Tries       map[Place]int
-	Careful     bool                    // each entry is noted before it is applied
-	Suspect     ID                      // the last one that a careful predecessor has noted
-	begun       ID                      // the last one that this one has
-	Trying      atomic.Pointer[Trying]  // nil: nothing
-	only        string                  // if set, what concerns other rooms is passed over
-	except      map[string]*RoomReplica // what concerns these is passed over, see adopt
+	Careful     bool                    // record each entry before applying it
+	Suspect     ID                      // the last entry recorded by a careful predecessor
+	begun       ID                      // the last entry recorded by this replica
+	Trying      atomic.Pointer[Trying]  // nil when idle
+	only        string                  // if set, all other rooms are skipped
+	except      map[string]*RoomReplica // rooms to skip; see Adopt
 	BeforeApply func(room.Event)        // tests break the engine here
 }
 
-// source is where a replica gets what is not in the log's next entry.
+// source provides everything a replica needs other than the next log entry.
 type source interface {
-	// load reads a room's checkpoint, nil if there is none. An error says
-	// that it is unreadable: other trouble is waited out.
+	// Load reads a room's checkpoint, or returns nil if there is none. An error means that the
+	// checkpoint is unreadable; other failures are retried.
 	Load(room string) (*RoomCheckpoint, error)
-	// live lists the rooms whose checkpoints have sessions.
+	// Live lists the rooms whose checkpoints have sessions.
 	Live() []string
-	// base is where the log begins, of which the replica knows no more than that it may have been trimmed. After
-	// broke has returned it stays there until the replica has gone on.
+	// Base returns the start of the log, which the replica does not track across trims. After Broke
+	// returns, the base does not move until the replica has continued.
 	Base() PartitionCheckpoint
-	// history yields the log's entries after base up to a place, that included.
+	// History yields the log entries after base, up to and including upto.
 	History(base, upto ID, yield func(ID, *Batch))
-	// text fetches the text of an item of an edge that is beside the log. An error says that
-	// there is none.
+	// Text fetches the text of an edge's large item. An error means that the text does not exist.
 	Text(edge string, it *Item) ([]byte, error)
-	// broke tells that an item has broken the engine, and how often by now.
+	// Broke reports that an item has broken the engine, and how many times so far.
 	Broke(at Place, room, session string, tries int)
-	// begin keeps for the next owner which entry is about to be applied.
+	// Begin records for the next owner which entry is about to be applied.
 	Begin(ID)
-	// note keeps for the next owner how often an item was tried in vain; 0: it has been applied.
+	// Note records for the next owner how many tries of an item have failed; 0 means that it was
+	// applied.
 	Note(at Place, tries int)
 }
 
-// edgeMark is what an owner remembers of an edge.
+// edgeMark is what an owner remembers about an edge.
 type edgeMark struct {
 	Number uint64 // of its last batch
-	// gone is when its sessions were sent off, in the log's milliseconds; 0:
-	// they were not. Whatever comes of it later is passed over.
+	// Gone is when the edge's sessions were removed, in log milliseconds, or 0 if they were not.
+	// Later batches from the edge are skipped.
 	Gone uint64
 }
 
-// RememberGone is for how long an edge that was sent off is remembered, in the
-// log's milliseconds: much longer than anything of it could still be on its way.
+// RememberGone is how long a removed edge is remembered, in log milliseconds. It is much longer
+// than any of its batches could stay in flight.
 const RememberGone = 3600_000
 
-// RoomCheckpoint is a room at a place in the log.
+// RoomCheckpoint is a room's state at a log position.
 type RoomCheckpoint struct {
 	Applied  ID
 	Snapshot *room.Snapshot
 	Sessions []room.SessionState
 	EdgeOf   map[string]string // session → edge
-	Stored   any               // what the storage wants to know at the next save
+	Stored   any               // storage state for the next save
 }
 
-// Output is what one entry of the log makes the owner tell one edge.
+// Output is a result of one log entry that the owner sends to one edge.
 type Output struct {
 	ID     ID
 	Edge   string
 	Room   string
-	To     string // a session; empty: all of the room at the edge
+	To     string // a session; empty: all of the room's sessions at the edge
 	Except string // a session that does not get it
 	Frame  protocol.Frame
 	Diff   *room.Diff
 	Close  *protocol.Close
 	Grant  *room.Grant // what the session may do from here on
-	Reply  *Reply      // of no session, but to a question of the edge
-	// joined says that the session is in the room from here on: what comes
-	// before in the log is not for it.
+	Reply  *Reply      // answers a question from the edge; not for a session
+	// Joined means that the session is in the room from here on. It gets no outputs from earlier in
+	// the log.
 	Joined bool
-	// hold says that a large diff for the session is being built: what comes
-	// after for it waits at the edge until it comes, late, with that.
+	// Hold means that a large diff is being built for the session. The edge queues the session's
+	// later frames until the diff arrives in an output marked Late.
 	Hold, Late bool
-	// timestamp is the room's after the entry. What an edge gets of a room
-	// has every timestamp, so that it notices when something is missing.
+	// timestamp is the room's timestamp after the entry. An edge sees every timestamp of a room, so
+	// it can detect gaps.
 	timestamp int64
-	// passed says that all timestamps after passedFrom and before timestamp are passed
-	// over; there is nothing else to tell.
+	// passed means that the timestamps strictly between passedFrom and timestamp are skipped. The
+	// output carries nothing else.
 	passed     bool
 	passedFrom int64
-	// Edit says that it tells of an edit that a session has made. That is only for [Output.Trace]: an edge that does not know it
-	// does all the same.
+	// Edit means that the output results from a session's edit. It is used only for [Output.Trace],
+	// so an edge that does not know the flag behaves the same.
 	Edit bool
 }
 
-// Trace is that of the edit of which the output tells, at its owner and at every edge.
+// Trace returns the trace of the output's edit, which is the same at the owner and at every edge.
 func (o *Output) Trace() span.Trace { return span.Of(o.Room, o.timestamp, o.ID.MS) }
 
 // Reply answers a question that an edge has asked through the log.
 type Reply struct {
 	Ask      uint64
-	Found    bool // what it was about: a session, or a room in memory
+	Found    bool // the session exists, or the room is in memory
 	Sessions []room.SessionInfo
 	Answer   []byte // a [room.Answer], or a list of the sessions' edges, as JSON
-	Document []byte // what was read, as JSON; it comes by itself
+	Document []byte // the document read, as JSON; sent separately
 }
 
-// DocumentFor is whom an output is for that has the document for which a question has asked. No session
-// is called so.
+// DocumentFor returns the recipient name for the output that carries the document a question asked
+// for. It never collides with a session id.
 func DocumentFor(ask uint64) string { return askMark + strconv.FormatUint(ask, 10) }
 
-// AskOf is the question of which [DocumentFor] has told; 0: it has not.
+// AskOf is the inverse of [DocumentFor]. It returns 0 for any other name.
 func AskOf(to string) uint64 {
 	number, ok := strings.CutPrefix(to, askMark)
 	if !ok {
 		return 0
 	}
-	ask, _ := strconv.ParseUint(number, 10, 64) // 0 if it is none
+	ask, _ := strconv.ParseUint(number, 10, 64) // 0 if not a number
 	return ask
 }
 
 const askMark = "?"
 
-// PartitionCheckpoint is what is known of a partition beside its rooms, at the
-// place up to which the log has been trimmed.
+// PartitionCheckpoint is a partition's state, excluding its rooms, at the position to which the log
+// has been trimmed.
 type PartitionCheckpoint struct {
 	Position ID
 	Edges    map[string]edgeMark
 	Lost     ID // see [Replica.Lost]
 }
 
-// guards can be taken away, one by one, by tests that show what for they are.
+// guards lets tests disable individual safety checks to show why each is needed.
 type guards struct {
 	noBatchCheck, noEpochCheck, noContiguityCheck, noTrimBound, noChain, noAdoption bool
 }
 
-// noLimits is for the parser of what edges have let in: the length of a buffer is
-// for them to judge. It is the longest that JavaScript counts without a gap.
+// noLimits configures the parser for messages that edges have already accepted, since buffer length
+// is checked there. The value is JavaScript's largest safe integer.
 var noLimits = protocol.Limits{MaxBufferLength: min(math.MaxInt, 1<<53-1)}
 
 // NewReplica returns the replica of a partition as of a checkpoint.
@@ -183,21 +183,21 @@ func NewReplica(base PartitionCheckpoint, s source) *Replica {
 	}
 }
 
-// checkpoint is what is known of the partition beside its rooms, as of now.
+// checkpoint returns the partition's current state, excluding its rooms.
 func (f *Replica) checkpoint() PartitionCheckpoint {
 	return PartitionCheckpoint{Position: f.Position, Edges: maps.Clone(f.Edges), Lost: f.Lost}
 }
 
-// Verdict is what an owner thinks of a batch.
+// Verdict is an owner's decision about a batch.
 type Verdict int
 
 const (
 	Applied   Verdict = iota
-	Duplicate         // it has been applied before
-	Gap               // one before it is missing
+	Duplicate         // already applied
+	Gap               // an earlier batch is missing
 )
 
-// Apply applies the entry and returns what to tell whom, in order.
+// Apply applies an entry and returns its outputs in order.
 func (f *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 	f.Position = id
 	if b.Lossy {
@@ -210,7 +210,8 @@ func (f *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 		case b.Number <= mark.Number:
 			return nil, Duplicate
 		case b.Number > mark.Number+1:
-			// What is missing is lost. A previous owner may have known it, and have applied this one, too.
+			// The missing batch was lost. A previous owner may have seen it, and applied this one
+			// too.
 			f.Lost = ID{MS: id.MS + 1}
 			return nil, Gap
 		}
@@ -220,7 +221,7 @@ func (f *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 	for i := range b.Items {
 		more := f.take(Place{ID: id, index: i}, b, &b.Items[i])
 		if out == nil {
-			out = more // mostly there is one item
+			out = more // most batches have one item
 		} else {
 			out = append(out, more...)
 		}
@@ -228,7 +229,7 @@ func (f *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 	return out, Applied
 }
 
-// take applies an item, or lets it wait for its room.
+// take applies an item, or queues it if its room is awaited.
 func (f *Replica) take(at Place, b *Batch, it *Item) []Output {
 	switch {
 	case it.Kind == ItemEdgeGone:
@@ -242,7 +243,7 @@ func (f *Replica) take(at Place, b *Batch, it *Item) []Output {
 	return f.tryItem(at, b, it, it.Room)
 }
 
-// item applies what an item means for a room.
+// item applies an item to one room.
 func (f *Replica) item(id ID, b *Batch, it *Item, name string) []Output {
 	if !f.about(name) {
 		return nil
@@ -252,7 +253,7 @@ func (f *Replica) item(id ID, b *Batch, it *Item, name string) []Output {
 		return f.refuse(id, b, it)
 	}
 	if !id.After(r.Saved) {
-		return nil // the checkpoint has it
+		return nil // already in the checkpoint
 	}
 	return r.item(f, id, b, it)
 }
@@ -261,7 +262,7 @@ func (f *Replica) item(id ID, b *Batch, it *Item, name string) []Output {
 func (f *Replica) refuse(id ID, b *Batch, it *Item) []Output {
 	switch {
 	case it.Kind == ItemEdgeGone:
-		return nil // nobody there hears of it
+		return nil // there is nobody to notify
 	case it.Ask != 0:
 		return []Output{{ID: id, Edge: b.Edge, Room: it.Room, Reply: &Reply{Ask: it.Ask}}}
 	}
@@ -269,13 +270,13 @@ func (f *Replica) refuse(id ID, b *Batch, it *Item) []Output {
 	return []Output{{ID: id, Edge: b.Edge, Room: it.Room, To: it.Session, Close: &why}}
 }
 
-// about reports whether the replica is about a room.
+// about reports whether the replica covers a room.
 func (f *Replica) about(room string) bool {
 	return (f.only == "" || f.only == room) && f.except[room] == nil
 }
 
-// edgeGone lets all sessions of a dead edge leave. The edge is told, in case that it
-// only slept: its clients come back.
+// edgeGone removes all sessions of a dead edge. The edge is notified in case it was only paused, so
+// that its clients reconnect.
 func (f *Replica) edgeGone(at Place, b *Batch, it *Item) (out []Output) {
 	f.Edges[it.Session] = edgeMark{Number: math.MaxUint64, Gone: max(1, at.ID.MS)}
 	for other, mark := range f.Edges {
@@ -296,7 +297,8 @@ func (f *Replica) edgeGone(at Place, b *Batch, it *Item) (out []Output) {
 	return out
 }
 
-// NewRoom makes a room of its checkpoint; nil: there is none. That may take long, so any goroutine may do it.
+// NewRoom builds a room from its checkpoint, which is nil if there is none. It can be slow, so it
+// may be called from any goroutine.
 func (f *Replica) NewRoom(name string, c *RoomCheckpoint) *RoomReplica {
 	r := newRoomReplica(name, c)
 	if f.Notify {
@@ -309,7 +311,7 @@ func (f *Replica) NewRoom(name string, c *RoomCheckpoint) *RoomReplica {
 	return r
 }
 
-// room returns a room, from its checkpoint if need be.
+// room returns a room, loading it from its checkpoint if necessary.
 func (f *Replica) room(name string) (*RoomReplica, error) {
 	if r := f.Rooms[name]; r != nil {
 		return r, nil

@@ -6,7 +6,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// request carries out what is asked of the room by nobody who is in it.
+// request executes a request that does not come from a session.
 func (r *RoomReplica) request(f *Replica, id ID, b *Batch, it *Item) []Output {
 	q := &room.Request{Kind: room.AskInfo}
 	if it.Kind == ItemRequest {
@@ -34,7 +34,7 @@ func (r *RoomReplica) request(f *Replica, id ID, b *Batch, it *Item) []Output {
 	}
 	text, err := json.Marshal(a)
 	if err != nil {
-		text = nil // it has nothing that could fail
+		text = nil // cannot happen
 	}
 	if it.Ask == 0 {
 		return out

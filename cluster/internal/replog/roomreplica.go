@@ -16,16 +16,16 @@ type RoomReplica struct {
 	name    string
 	State   *room.State
 	applied ID                // the last entry that changed it
-	Saved   ID                // the last entry that its checkpoint has
-	Stored  any               // what the storage wants to know at the next save
+	Saved   ID                // the last entry in its checkpoint
+	Stored  any               // storage state for the next save
 	EdgeOf  map[string]string // session → edge
-	perEdge map[string]int    // sessions
+	perEdge map[string]int    // edge → number of sessions
 	answer  *room.Answer      // to the last request
-	// outdated: Redis has it in a version of the format that is not to be there any more.
+	// Outdated means that the room is stored in a format version that should no longer be in Redis.
 	Outdated bool
-	// Oldest is when the oldest change to the document was made that the checkpoint does not have, in the
-	// log's milliseconds; 0: it has all. next is the same of the checkpoint that was taken last, which may
-	// not be stored yet.
+	// Oldest is the time of the oldest document change that is not in the checkpoint, in log
+	// milliseconds, or 0 if there is none. next is the same for the latest checkpoint taken, which
+	// may not be stored yet.
 	Oldest, next uint64
 }
 
@@ -45,7 +45,7 @@ func newRoomReplica(name string, c *RoomCheckpoint) *RoomReplica {
 	return r
 }
 
-// Checkpoint is the room as it is now. Who has stored it tells so by [RoomReplica.Stores].
+// Checkpoint returns the room's current state. After storing it, call [RoomReplica.Stores].
 func (r *RoomReplica) Checkpoint() *RoomCheckpoint {
 	r.next = 0
 	return &RoomCheckpoint{
@@ -57,7 +57,7 @@ func (r *RoomReplica) Checkpoint() *RoomCheckpoint {
 	}
 }
 
-// Stores tells that the checkpoint that was taken last is stored, up to a place in the log.
+// Stores records that the latest checkpoint, which covers the log up to applied, has been stored.
 func (r *RoomReplica) Stores(stored any, applied ID) {
 	r.Stored, r.Outdated = stored, false
 	if applied.After(r.Saved) {
@@ -66,21 +66,23 @@ func (r *RoomReplica) Stores(stored any, applied ID) {
 	r.Oldest = r.next
 }
 
-// Dirty reports whether the room is to be saved: it has changed since its checkpoint, or that
-// is outdated.
+// Dirty reports whether the room needs saving: it has changed since its checkpoint, or the
+// checkpoint is outdated.
 func (r *RoomReplica) Dirty() bool { return r.Outdated || r.applied.After(r.Saved) }
 
-// passOver lets the room go on from the clock if Redis may have lost entries after the last one that changed it. Who
-// was told of what is lost would else take for it what comes now.
+// passOver makes the room's timestamps continue from the clock if Redis may have lost entries since
+// the room last changed. Otherwise clients that saw the lost changes would mistake new changes for
+// them.
 func (r *RoomReplica) passOver(lost ID) {
 	if lost.After(r.applied) {
 		r.State.Forget(lost.clock())
 	}
 }
 
-// Compare tells the edges that have sessions of a room at which timestamp it is, if Redis may have lost something of it: an edge
-// that has heard of a later one closes its sockets, and their clients come back and say what they have. Else nobody would ask
-// somebody who does nothing. The room must be as the log has it, with nothing that waits.
+// Compare sends a room's timestamp to the edges that have its sessions, if Redis may have lost
+// changes to the room. An edge that has seen a later timestamp closes its sockets, and the clients
+// reconnect and report what they have. Otherwise idle clients would never be asked. The room must
+// be caught up with the log, with no waiting items.
 func (f *Replica) Compare(name string) (out []Output) {
 	r := f.Rooms[name]
 	if r == nil || f.Awaited[name] != nil || !f.Lost.After(r.applied) {
@@ -92,7 +94,7 @@ func (f *Replica) Compare(name string) (out []Output) {
 	return out
 }
 
-// item applies what an edge tells the room.
+// item applies an item to the room.
 func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 	r.passOver(b.lost)
 	edge := b.Edge
@@ -142,10 +144,10 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 		out = append(out, r.event(f, id, e)...)
 		_, grant, _ = r.State.Session(it.Session)
 		return append(out, Output{ID: id, Edge: r.EdgeOf[it.Session], Room: r.name, To: it.Session, Grant: &grant, timestamp: r.timestamp()})
-	default: // itemMessage
+	default: // ItemMessage
 		if !known {
-			// It has left by the word of somebody else, who took its edge for
-			// dead; the client comes back.
+			// The session was removed by a node that declared its edge dead. The client will
+			// reconnect.
 			why := protocol.CloseRestart
 			return []Output{r.close(id, edge, it.Session, &why)}
 		}
@@ -195,13 +197,13 @@ func (r *RoomReplica) sessions() []room.SessionInfo {
 	return list
 }
 
-// edgesOf is a list of the edges that have the sockets of some sessions, as JSON.
+// edgesOf returns the edges of the given sessions as a JSON list.
 func (r *RoomReplica) edgesOf(sessions []room.SessionInfo) []byte {
 	edges := make([]string, len(sessions))
 	for i, s := range sessions {
 		edges[i] = r.EdgeOf[s.ID]
 	}
-	text, _ := json.Marshal(edges) // of texts
+	text, _ := json.Marshal(edges) // strings cannot fail
 	return text
 }
 
@@ -244,7 +246,7 @@ func (r *RoomReplica) event(f *Replica, id ID, e room.Event) []Output {
 		}
 		for _, edge := range slices.Sorted(maps.Keys(r.perEdge)) {
 			if r.perEdge[edge] == 1 && r.EdgeOf[x.Except] == edge {
-				continue // the sender is alone there
+				continue // the sender is the only session at that edge
 			}
 			o.Edge = edge
 			out = append(out, o)
@@ -262,14 +264,14 @@ func (r *RoomReplica) event(f *Replica, id ID, e room.Event) []Output {
 	return out
 }
 
-// expel closes a session, which leaves.
+// expel closes a session and removes it from the room.
 func (r *RoomReplica) expel(f *Replica, id ID, session string, why protocol.Close, cause room.Cause) []Output {
 	out := []Output{r.close(id, r.EdgeOf[session], session, &why)}
 	r.forget(session)
 	return append(out, r.event(f, id, room.Event{Kind: room.Leave, Session: session, Cause: cause})...)
 }
 
-// edgeGone sends off all sessions of an edge.
+// edgeGone expels all sessions of an edge.
 func (r *RoomReplica) edgeGone(f *Replica, id ID, edge string) []Output {
 	var gone []string
 	for session, home := range r.EdgeOf {

@@ -1,16 +1,17 @@
 package replog
 
-// Saving is one round of what an owner writes: checkpoints of rooms and then, if these are all that have changed,
-// where the log begins. It is as of one place in the log, or later for rooms that were awaited there. Before any of it is
-// stored, all that came of the log up to there must have been told: what is in a checkpoint nobody tells again.
+// Saving is one round of an owner's writes: room checkpoints and then, if they cover every changed
+// room, the new base of the log. It reflects one log position, or a later one for rooms that were
+// awaited there. All outputs up to that position must be sent before any of it is stored, because
+// outputs covered by a checkpoint are never sent again.
 type Saving struct {
-	Base  PartitionCheckpoint // up to which the log can be cut
+	Base  PartitionCheckpoint // the log can be trimmed up to here
 	Rooms map[string]*RoomCheckpoint
-	Tries []Place // that are over then
+	Tries []Place // counts that the trim makes obsolete
 	whole bool    // no other room has changed
 }
 
-// Changed lists the rooms whose checkpoints are behind, in no order.
+// Changed lists the rooms whose checkpoints are behind, in no particular order.
 func (f *Replica) Changed() (names []string) {
 	for name, r := range f.Rooms {
 		if r.Dirty() {
@@ -20,11 +21,11 @@ func (f *Replica) Changed() (names []string) {
 	return names
 }
 
-// MaySave reports whether the log may be cut at its settled place: not while something that Redis has forgotten waits for
-// its room.
+// MaySave reports whether the log may be trimmed to its settled position. It may not while an item
+// that Redis has lost is waiting for its room.
 func (f *Replica) MaySave() bool { return !f.Forgotten.After(f.Settled().Position) }
 
-// Save begins to save some rooms that have changed, or all.
+// Save starts saving some or all of the changed rooms.
 func (f *Replica) Save(names []string) *Saving {
 	s := &Saving{Base: f.Settled(), Rooms: map[string]*RoomCheckpoint{}}
 	for _, name := range names {
@@ -32,7 +33,7 @@ func (f *Replica) Save(names []string) *Saving {
 	}
 	s.whole = f.guards.noTrimBound || len(names) == len(f.Changed())
 	for range f.works() {
-		s.whole = false // the room may have changed before
+		s.whole = false // the room may have unsaved changes
 	}
 	for at := range f.Tries {
 		if !at.ID.After(s.Base.Position) {
@@ -42,10 +43,10 @@ func (f *Replica) Save(names []string) *Saving {
 	return s
 }
 
-// MayTrim reports whether the log may be cut, so many of the rooms being stored.
+// MayTrim reports whether the log may be trimmed, given the number of rooms stored.
 func (s *Saving) MayTrim(stored int) bool { return s.whole && stored == len(s.Rooms) }
 
-// Stored tells that a room is stored, and what the storage wants to know at its next save.
+// Stored records that a room has been stored, along with the storage state for its next save.
 func (f *Replica) Stored(s *Saving, name string, stored any) {
 	if r := f.Rooms[name]; r != nil {
 		r.Stores(stored, s.Rooms[name].Applied)
@@ -57,7 +58,8 @@ func (f *Replica) Stored(s *Saving, name string, stored any) {
 	}
 }
 
-// Trimmed tells that the log is cut. It reports whether all is written again that Redis had forgotten.
+// Trimmed records that the log has been trimmed. It reports whether this completes the restore of
+// data that Redis had lost.
 func (f *Replica) Trimmed(s *Saving) (restored bool) {
 	for _, at := range s.Tries {
 		delete(f.Tries, at)

@@ -2,5 +2,5 @@
 
 package replog
 
-// The race detector makes a world ten times as slow, and looks for something else.
+// The race detector makes a world ten times slower, and targets a different kind of bug.
 const defaultSeeds = 300

@@ -6,35 +6,32 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Sender is an edge's way into one partition's log. It makes of a log that may
-// lose an entry, take one twice, or not say which it did, one that every item
-// goes through once and in order:
+// Sender manages an edge's appends to one partition's log. The log may lose an entry, duplicate it,
+// or leave the outcome unknown, yet every item gets through exactly once and in order:
 //
-//   - one append is under way at a time; what comes meanwhile waits and goes
-//     with the next, as one batch; if it is too much for that, sessions take turns;
-//   - batches are numbered, and kept until the owner has confirmed them;
-//   - an append whose outcome is not known is made again, for the owner passes
-//     over a number that it has had;
-//   - an owner that misses a number says which, and the sender goes back to it.
+//   - One append is in flight at a time. Items that arrive meanwhile form the next batch. If they
+//     do not all fit, sessions take turns.
+//   - Batches are numbered, and kept until the owner confirms them.
+//   - An append with an unknown outcome is retried, since the owner skips numbers it has seen.
+//   - An owner that finds a gap reports the missing number, and the sender rewinds to it.
 //
-// It is a pure state machine: it does no I/O and knows no time.
+// It is a pure state machine, with no I/O and no clock.
 type Sender struct {
 	edge    string
 	limits  room.Limits
 	Waiting []Item
-	turns   turns    // what waited when there was too much for one batch
-	last    []Item   // that the edge is gone: what came after would be passed over
-	Batches []*Batch // made, not confirmed, in order
-	Next    int      // the one to append next, as an index of batches
-	Number  uint64   // of the last batch that was made
-	done    uint64   // of the last batch that is confirmed
-	doneAt  ID       // the last place in the log at which it was
-	under   bool     // an append is under way
-	hurry   bool     // something waits that is not soft
+	turns   turns    // items that did not fit in one batch
+	last    []Item   // this edge's ItemEdgeGone; anything after it would be skipped
+	Batches []*Batch // unconfirmed, in order
+	Next    int      // index in Batches of the next one to append
+	Number  uint64   // number of the last batch made
+	done    uint64   // number of the last batch confirmed
+	doneAt  ID       // the latest log position at which it was confirmed
+	under   bool     // an append is in flight
+	hurry   bool     // a waiting item is not soft
 }
 
-// NewSender returns the sender of an edge that vouches for what it takes with its
-// limits; see [Batch].
+// NewSender returns a sender whose batches carry the edge's limits; see [Batch].
 func NewSender(edge string, limits room.Limits) *Sender {
 	return &Sender{edge: edge, limits: room.Limits{
 		MaxDocumentBytes: limits.MaxDocumentBytes, MaxPresenceBytes: limits.MaxPresenceBytes, MaxSessions: limits.MaxSessions,
@@ -52,14 +49,14 @@ func (s *Sender) Add(it Item) {
 	s.hurry = s.hurry || !it.Soft
 }
 
-// Patient reports whether all that is to be appended is soft.
+// Patient reports whether all pending items are soft.
 func (s *Sender) Patient() bool {
 	return !s.under && s.Next == len(s.Batches) && !s.hurry
 }
 
-// Take returns the batch to append now, or nil: there is none, or one is being
-// appended. It has about so many bytes at most, unless it may be long: then there may be an item that has more. The
-// caller must tell the outcome.
+// Take returns the next batch to append, or nil if there is none or an append is in flight. The
+// batch is limited to roughly most bytes, but if long is set it may contain a larger item. The
+// caller must report the outcome.
 func (s *Sender) Take(most int, long bool) *Batch {
 	if s.under {
 		return nil
@@ -77,7 +74,7 @@ func (s *Sender) Take(most int, long bool) *Batch {
 	return s.Batches[s.Next]
 }
 
-// Short reports whether all that is to be appended has at most so many bytes.
+// Short reports whether the pending items fit in most bytes.
 func (s *Sender) Short(most int) bool {
 	if s.Next < len(s.Batches) {
 		return isShort(s.Batches[s.Next].Items, most)
@@ -94,7 +91,7 @@ func isShort(items []Item, most int) bool {
 	return true
 }
 
-// TakeUrgent is Take for what is urgent, and what must go before that.
+// TakeUrgent is like Take, but returns only urgent items and the batches that must precede them.
 func (s *Sender) TakeUrgent() *Batch {
 	is := func(it Item) bool { return it.Urgent }
 	if s.under || slices.ContainsFunc(s.Batches[s.Next:], func(b *Batch) bool { return slices.ContainsFunc(b.Items, is) }) {
@@ -105,17 +102,16 @@ func (s *Sender) TakeUrgent() *Batch {
 	if l == nil {
 		return nil
 	}
-	if s.Next == len(s.Batches) { // it overtakes what came before it
+	if s.Next == len(s.Batches) { // the urgent item jumps the queue
 		s.makeBatch([]Item{s.turns.takeOut(l, n)})
 	}
 	return s.Take(maxBatch, true)
 }
 
-// maxBatch is how many bytes are gathered into one batch, unless a single item
-// has more.
+// maxBatch is the maximum size of a batch in bytes, unless a single item is larger.
 const maxBatch = 128 << 10
 
-// gather takes items for a batch from those that wait: all, if they fit.
+// gather takes waiting items for a batch, all of them if they fit.
 func (s *Sender) gather(most int, long bool) []Item {
 	if len(s.Waiting) == 0 && s.turns.items == 0 {
 		s.Waiting, s.last = s.last, nil
@@ -130,7 +126,7 @@ func (s *Sender) gather(most int, long bool) []Item {
 
 func isBeside(it Item) bool { return it.Large != 0 }
 
-// takeTurns lets all that waits take turns.
+// takeTurns moves all waiting items to s.turns.
 func (s *Sender) takeTurns() {
 	for _, it := range s.Waiting {
 		s.turns.add(it)
@@ -138,17 +134,17 @@ func (s *Sender) takeTurns() {
 	s.Waiting = nil
 }
 
-// makeBatch makes a batch of items that do not wait any more.
+// makeBatch makes a batch from dequeued items.
 func (s *Sender) makeBatch(items []Item) {
 	s.Number++
 	s.Batches = append(s.Batches, &Batch{Edge: s.edge, Number: s.Number, limits: s.limits, Items: items})
 	s.hurry = s.hurry && s.waits()
 }
 
-// waits reports whether there is something of which no batch has been made.
+// waits reports whether any item is not yet in a batch.
 func (s *Sender) waits() bool { return len(s.Waiting) > 0 || s.turns.items > 0 || len(s.last) > 0 }
 
-// Appended tells that the log has taken a batch.
+// Appended records that a batch is in the log.
 func (s *Sender) Appended(b *Batch) {
 	s.under = false
 	if s.Next < len(s.Batches) && s.Batches[s.Next] == b {
@@ -156,12 +152,12 @@ func (s *Sender) Appended(b *Batch) {
 	}
 }
 
-// Unknown tells that nobody knows whether the log has taken the batch.
+// Unknown records that the outcome of the append is unknown.
 func (s *Sender) Unknown() { s.under = false }
 
-// Confirmed tells that the owner, at a place in the log, had applied all batches
-// up to a number, and returns those that need not be kept any longer. A replay
-// may tell less than is known already.
+// Confirmed records that, at the given log position, the owner had applied all batches up to
+// number. It returns the batches that can now be released. A replay may confirm less than is
+// already known.
 func (s *Sender) Confirmed(number uint64, at ID) []*Batch {
 	if number < s.done {
 		return nil
@@ -180,12 +176,12 @@ func (s *Sender) Confirmed(number uint64, at ID) []*Batch {
 	return done
 }
 
-// Expected tells which number the owner, at a place in the log, wanted next. It
-// reports false if the sender does not have it any more: owner and log have
-// lost together what was confirmed, and only the clients can heal that.
+// Expected records which batch number the owner expected next at the given log position. It reports
+// false if the sender no longer has that batch: both the owner and the log have lost confirmed
+// data, and only the clients can recover it.
 func (s *Sender) Expected(number uint64, at ID) bool {
 	if number <= s.done {
-		// A replay of how it once was, unless the place is a later one.
+		// This is the replay of an old gap, unless the position is a later one.
 		return !at.After(s.doneAt)
 	}
 	for i, b := range s.Batches {
@@ -196,9 +192,9 @@ func (s *Sender) Expected(number uint64, at ID) bool {
 	return true
 }
 
-// Probe tells that no confirmation has come for too long. The last batch is appended
-// again, an empty one if need be: to that the owner says what it has, and only what
-// the log has lost is appended again. An owner that is merely slow gets little more to do.
+// Probe is called when a confirmation is overdue. It queues an empty batch, or requeues the last
+// batch if that is empty. The owner responds with what it has, so only batches that the log has
+// lost are retransmitted. An owner that is merely slow gets little extra work.
 func (s *Sender) Probe() {
 	last := len(s.Batches) - 1
 	if last >= 0 && len(s.Batches[last].Items) == 0 {
@@ -209,7 +205,7 @@ func (s *Sender) Probe() {
 	s.Batches = append(s.Batches, &Batch{Edge: s.edge, Number: s.Number, limits: s.limits})
 }
 
-// Pending reports whether there is something to append, or being appended.
+// Pending reports whether an append is needed or in flight.
 func (s *Sender) Pending() bool {
 	return s.under || s.Next < len(s.Batches) || s.waits()
 }

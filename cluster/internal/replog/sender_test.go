@@ -7,7 +7,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// What is urgent overtakes what waits, but not what may be in the log already.
+// Urgent items overtake waiting items, but not batches that may already be in the log.
 func TestUrgentItemsOvertake(t *testing.T) {
 	s := NewSender("edge", room.Limits{})
 	add := func(name string, urgent bool) { s.Add(Item{Kind: ItemRequest, Room: name, Urgent: urgent}) }

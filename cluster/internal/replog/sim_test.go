@@ -15,34 +15,34 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// world is a partition, the nodes that serve it and their clients, with a fake
-// Redis between them and a seeded fate: which of them moves next, and what goes
-// wrong. Everything that decides in it is the real code.
+// world simulates a partition, the nodes that serve it and their clients, with a fake Redis between
+// them. A seed determines which of them acts next and what goes wrong. All decision logic is the
+// real code.
 type world struct {
 	rng    *rand.Rand
 	guards guards
 	trace  []string
 
-	*simRedis                      // as it is now
-	history   []*simRedis          // as it was before each of the last commands
+	*simRedis                      // current state
+	history   []*simRedis          // state before each recent command
 	clock     uint64               // ms
 	epochs    uint64               // the highest that was ever claimed
 	told      ID                   // the last entry that any owner has applied
 	streams   map[string][]emitted // by edge
 	emitted   map[string]uint64    // bundles, by edge
 	late      []entry              // appends that arrive again
-	// fragile is the owner while it alone knows what Redis has forgotten.
+	// fragile is the owner while it has the only copy of data that Redis has lost.
 	fragile *node
 
 	nodes   []*node
 	clients []*simClient
 	boots   int
-	full    bool            // Redis is, and refuses what needs much memory
+	full    bool            // Redis is full and refuses large writes
 	resting bool            // there are no more faults
-	gone    map[string]bool // edges whose sessions have been sent off
-	dead    []string        // edges that are to be sent off
-	passed  map[int64]bool  // timestamps to which rooms may pass
-	// doubtful says that clients may be asked for what Redis still has.
+	gone    map[string]bool // edges whose sessions have been expelled
+	dead    []string        // edges still to be expelled
+	passed  map[int64]bool  // timestamps that rooms may skip to
+	// doubtful means that clients may be asked for data that Redis still has.
 	doubtful bool
 }
 
@@ -61,7 +61,7 @@ func (e entry) batch() (Batch, error) {
 // emitted is a bundle in an edge's stream.
 type emitted struct {
 	Bundle
-	number uint64 // from 1, whoever put it there
+	number uint64 // from 1, across all senders
 }
 
 type node struct {
@@ -77,24 +77,24 @@ type simEdge struct {
 	sender   *Sender
 	receiver Receiver
 	sessions map[string]*simClient
-	read     int    // of its stream
+	read     int    // position in its stream
 	number   uint64 // of the last bundle
 }
 
 type simOwner struct {
 	epoch     uint64
 	replica   *Replica
-	delivered ID // the previous owner has told everything up to here
+	delivered ID // the previous owner has sent all outputs up to here
 	last      ID // the last entry that was read; zero: not known
 	fence     checkpoint.Fence
 	pending   []Bundle // to be emitted, in order
-	emitted   int      // how many were
+	emitted   int      // bundles emitted so far
 
-	arriving []entry                    // a reply with entries of the log, of which the rest is on its way
-	loading  map[string]*RoomCheckpoint // the same of rooms
-	saving   *Saving                    // under way; nil: none is
-	stored   int                        // rooms of it
-	told     int                        // bundles that must be emitted before
+	arriving []entry                    // the rest of a log read that is in flight
+	loading  map[string]*RoomCheckpoint // room loads in flight
+	saving   *Saving                    // in progress, or nil
+	stored   int                        // rooms that it has stored
+	told     int                        // bundles that must be emitted first
 }
 
 const (
@@ -119,8 +119,8 @@ func newWorld(seed uint64, g guards) *world {
 	return w
 }
 
-// simLimits are a node's: the last one takes few sessions, and nothing into a
-// room of more than a few edits.
+// simLimits returns a node's limits. The last node allows few sessions, and no writes to a room
+// with more than a few edits.
 func simLimits(node int) room.Limits {
 	l := room.Limits{}.WithDefaults()
 	if node == simNodes-1 {
@@ -144,7 +144,7 @@ func (w *world) boot(n *node) {
 	w.note("boot %s", inc)
 }
 
-// run lets the world live for a number of steps, then come to rest.
+// run simulates a number of steps and then lets the world settle.
 func (w *world) run(steps int) error {
 	for range steps {
 		if err := w.step(); err != nil {
@@ -154,7 +154,7 @@ func (w *world) run(steps int) error {
 	return w.rest()
 }
 
-// step lets somebody do something.
+// step performs one random action.
 func (w *world) step() error {
 	n := w.nodes[w.rng.IntN(len(w.nodes))]
 	if w.chance(10) {
@@ -254,7 +254,7 @@ func (w *world) store(data []byte) {
 	w.last, w.generated = id, id
 }
 
-// arriveLate stores an append again that was taken long before.
+// arriveLate stores a duplicate of a much earlier append.
 func (w *world) arriveLate() {
 	if len(w.late) > 0 {
 		w.note("late append")
@@ -263,7 +263,7 @@ func (w *world) arriveLate() {
 	}
 }
 
-// ownerOf is the node if it thinks that it owns, else whoever does so.
+// ownerOf returns n if it believes it is the owner, or else any node that does.
 func (w *world) ownerOf(n *node) *node {
 	if n.own != nil && n.up && !n.paused {
 		return n
@@ -271,7 +271,7 @@ func (w *world) ownerOf(n *node) *node {
 	return w.active()
 }
 
-// active is a node that is up and thinks that it owns; there may be several.
+// active returns a running node that believes it is the owner. There may be several.
 func (w *world) active() *node {
 	var list []*node
 	for _, n := range w.nodes {
@@ -299,7 +299,7 @@ func (w *world) ownerReads() {
 			}
 		}
 		if !w.resting && w.chance(30) {
-			return // it takes its time
+			return // the reply is delayed
 		}
 	}
 	if len(o.arriving) == 0 {
@@ -319,7 +319,7 @@ func (w *world) ownerReads() {
 	o.replica.Await(&b)
 	outputs, v := w.apply(o.replica, e.id, &b)
 	if n.own != o {
-		return // it has found out, and says nothing more
+		return // it found that it is fenced and sends nothing more
 	}
 	o.last = e.id
 	o.fence.Chain.Read(e.id.String())
@@ -332,7 +332,8 @@ func (w *world) ownerReads() {
 	}
 }
 
-// apply applies an entry. After a gap rooms pass over what a previous owner may have known.
+// apply applies an entry. After a gap, rooms skip the timestamps that a previous owner may have
+// issued.
 func (w *world) apply(r *Replica, id ID, b *Batch) ([]Output, Verdict) {
 	outputs, v := r.Apply(id, b)
 	if v == Gap {
@@ -344,7 +345,8 @@ func (w *world) apply(r *Replica, id ID, b *Batch) ([]Output, Verdict) {
 // simReply is how many entries a read of the log yields at most.
 const simReply = 3
 
-// ownerLoads reads a room that an owner awaits, or lets it arrive, unless Redis has forgotten something meanwhile.
+// ownerLoads starts loading an awaited room, or completes the load unless Redis has lost writes
+// meanwhile.
 func (w *world) ownerLoads(n *node) {
 	if n == nil || n.own == nil || len(n.own.replica.Awaited) == 0 {
 		return
@@ -371,7 +373,7 @@ func (w *world) ownerLoads(n *node) {
 	w.proceed(n, name)
 }
 
-// proceed ends what work there is on a room, or begins the next.
+// proceed finishes any work on a room, or starts the next.
 func (w *world) proceed(n *node, name string) {
 	f := n.own.replica
 	outputs := f.Worked(name)
@@ -381,14 +383,14 @@ func (w *world) proceed(n *node, name string) {
 	}
 }
 
-// tell makes bundles of outputs that come later than those of other rooms.
+// tell bundles outputs that were delayed relative to other rooms.
 func (w *world) tell(n *node, outputs []Output) {
 	outputs = slices.DeleteFunc(outputs, func(x Output) bool { return !x.ID.After(n.own.delivered) })
 	w.address(n.own, n, "", ID{}, outputs, Applied)
 }
 
-// address makes bundles of an entry's outputs, one for each edge, and one for
-// the sender in any case: it waits for the confirmation.
+// address groups an entry's outputs into one bundle per edge. The sender always gets one, because
+// it is waiting for the confirmation.
 func (w *world) address(o *simOwner, n *node, from string, id ID, outputs []Output, v Verdict) {
 	byEdge := map[string][]Output{}
 	if from != "" {
@@ -511,7 +513,7 @@ func (w *world) closeSession(n *node, session string) {
 	c.closed()
 }
 
-// remove lets a session leave.
+// remove removes a session.
 func (e *simEdge) remove(session string) {
 	room := e.sessions[session].room
 	delete(e.sessions, session)
@@ -525,7 +527,7 @@ func (e *simEdge) remove(session string) {
 	e.sender.Add(Item{Kind: ItemLeave, Room: room, Session: session})
 }
 
-// ownerSaves begins to save rooms, or stores one, or cuts the log.
+// ownerSaves starts a save, stores one room, or trims the log.
 func (w *world) ownerSaves(n *node) {
 	if n == nil {
 		return
@@ -538,7 +540,7 @@ func (w *world) ownerSaves(n *node) {
 		}
 		names := slices.Sorted(slices.Values(o.replica.Changed()))
 		if !w.resting && w.chance(20) {
-			names = names[:w.rng.IntN(len(names)+1)] // those that nobody uses any more
+			names = names[:w.rng.IntN(len(names)+1)] // only the idle rooms
 		}
 		o.saving, o.stored, o.told = o.replica.Save(names), 0, o.emitted+len(o.pending)
 		return
@@ -566,7 +568,7 @@ func (w *world) ownerSaves(n *node) {
 	}
 }
 
-// endSave lets an owner end the save that is under way.
+// endSave finishes an owner's save in progress.
 func (w *world) endSave(n *node) {
 	for n.own != nil && n.own.saving != nil {
 		for n.own.emitted < n.own.told {
@@ -576,7 +578,7 @@ func (w *world) endSave(n *node) {
 	}
 }
 
-// claim makes a node the owner, if nobody is who could be.
+// claim makes a node the owner, unless there is a viable owner already.
 func (w *world) claim(n *node) {
 	if !n.up || n.paused || n.own != nil || w.fragile != nil {
 		return
@@ -596,7 +598,7 @@ func (w *world) claim(n *node) {
 	if w.chance(50) {
 		f.longText = w.rng.IntN(200)
 	}
-	f.BeforeApply = func(room.Event) { // at the first try: what breaks it twice is lost, acknowledged or not
+	f.BeforeApply = func(room.Event) { // first try only: an item that fails twice is lost, even if acknowledged
 		x := f.Trying.Load()
 		for work := range f.works() {
 			x = cmp.Or(x, work.Trying())
@@ -611,7 +613,7 @@ func (w *world) claim(n *node) {
 	w.note("%s claims epoch %d", n.edge.inc, w.epoch)
 }
 
-// nodeOf is an incarnation's node, if that is up and not paused.
+// nodeOf returns an incarnation's node if it is up and not paused.
 func (w *world) nodeOf(inc string) *node {
 	for _, n := range w.nodes {
 		if n.edge.inc == inc && n.up && !n.paused {
@@ -627,7 +629,7 @@ func (w *world) newReplica() *Replica {
 	return f
 }
 
-// simSource is the world as an owner reads it, or, without a node, as it is.
+// simSource reads the world as an owner does, or directly if n is nil.
 type simSource struct {
 	w *world
 	n *node
@@ -639,7 +641,7 @@ func (s simSource) Live() []string                            { return slices.So
 func (s simSource) Text(string, *Item) ([]byte, error)        { return nil, ErrEncoding }
 func (s simSource) Begin(ID)                                  {}
 
-// Broke waits for the save that is under way.
+// Broke waits for any save in progress.
 func (s simSource) Broke(at Place, _, _ string, tries int) {
 	if s.n != nil {
 		s.w.endSave(s.n)
@@ -647,7 +649,7 @@ func (s simSource) Broke(at Place, _, _ string, tries int) {
 	s.Note(at, tries)
 }
 
-// Note writes until it is known that Redis has it, or that another node owns.
+// Note retries until Redis confirms the write or another node is the owner.
 func (s simSource) Note(at Place, tries int) {
 	for written := s.n == nil; !written && s.n.own != nil; {
 		written = s.w.write(s.n, func(x *simRedis) {
@@ -666,7 +668,7 @@ func (s simSource) History(base, upto ID, yield func(ID, *Batch)) {
 	}
 }
 
-// handOff lets the owner finish what it has begun and release.
+// handOff makes the owner finish its pending work and release the partition.
 func (w *world) handOff() {
 	n := w.nodeOf(w.owner)
 	if w.free || n == nil || n == w.fragile || n.own == nil || n.own.epoch != w.epoch {
@@ -695,7 +697,7 @@ func (w *world) handOff() {
 	}
 }
 
-// crash ends a node with all that it has in memory, and boots it anew.
+// crash kills a node, discarding its memory, and restarts it.
 func (w *world) crash(n *node) {
 	if !n.up || n == w.fragile {
 		return
@@ -708,7 +710,7 @@ func (w *world) crash(n *node) {
 	w.boot(n)
 }
 
-// learn lets a node find out that it was taken for dead: it begins anew.
+// learn makes a node discover that it was declared dead, and restart.
 func (w *world) learn(n *node) {
 	if n.up && !n.paused && w.gone[n.edge.inc] {
 		w.note("%s learns that it was sent off", n.edge.inc)
@@ -716,8 +718,8 @@ func (w *world) learn(n *node) {
 	}
 }
 
-// sendOff lets an owner tell the log that an edge is gone: one that is, or one
-// that has only been silent for too long.
+// sendOff makes an owner log that an edge is gone. The edge may be dead, or may only have been
+// silent for too long.
 func (w *world) sendOff() {
 	n := w.active()
 	if n == nil {
@@ -738,8 +740,7 @@ func (w *world) sendOff() {
 	w.dead = nil
 }
 
-// loseBundle drops the oldest bundle that an edge has not read, as a stream
-// with a bound does to make room for another.
+// loseBundle drops an edge's oldest unread bundle, as a bounded stream does when it is full.
 func (w *world) loseBundle(n *node) {
 	s := w.streams[n.edge.inc]
 	if n.edge.read+1 < len(s) {
@@ -748,7 +749,7 @@ func (w *world) loseBundle(n *node) {
 	}
 }
 
-// rest ends all faults and lets everything that is under way arrive.
+// rest stops all faults and delivers everything in flight.
 func (w *world) rest() error {
 	w.note("rest")
 	w.resting, w.full = true, false
@@ -773,7 +774,7 @@ func (w *world) rest() error {
 		}
 		for _, n := range w.nodes {
 			if n.own != nil && n.own.epoch != w.epoch {
-				n.own = nil // its lease told it
+				n.own = nil // it learned this from its lease
 			}
 		}
 		for _, c := range w.clients {
@@ -815,7 +816,7 @@ func (w *world) rest() error {
 	return w.check()
 }
 
-// check says what must be true at rest.
+// check verifies the invariants that must hold at rest.
 func (w *world) check() error {
 	owner := w.nodeOf(w.owner)
 	if owner == nil || owner.own == nil {

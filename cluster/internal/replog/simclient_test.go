@@ -10,10 +10,9 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// simClient is a client as the published one behaves: it sends what it has not
-// had acknowledged again when it comes back. Every patch creates a key of its
-// own and bears a mark that no other sending of it has, so that a patch which is
-// lost or applied twice shows.
+// simClient behaves like the published client: on reconnect it resends its unacknowledged patches.
+// Every patch creates its own key, and every transmission has a unique mark, so that lost and
+// twice-applied patches are detected.
 type simClient struct {
 	w       *world
 	number  int
@@ -109,7 +108,7 @@ func (c *simClient) leave() {
 
 func (c *simClient) closed() { c.node, c.synced = nil, false }
 
-// settle brings a client to rest: connected, and told all that there is.
+// settle brings a client to rest: connected and up to date.
 func (c *simClient) settle() {
 	if c.node == nil {
 		c.connect()
@@ -179,8 +178,7 @@ func (c *simClient) acknowledge(id string, timestamp int64) error {
 	return nil
 }
 
-// mark notes the marks of somebody's edit: one that comes again was applied
-// twice.
+// mark records the marks in an edit. A repeated mark means that the edit was applied twice.
 func (c *simClient) mark(list patches) error {
 	for _, p := range list {
 		for key, component := range p {

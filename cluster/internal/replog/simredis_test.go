@@ -8,25 +8,25 @@ import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 )
 
-// simRedis is what Redis has, as a value: what it was before a command can be
-// kept, and Redis go back to it.
+// simRedis is the contents of Redis as a value, so that it can be copied before a command and
+// rolled back.
 type simRedis struct {
 	guards    guards
 	log       []entry
-	last      ID // the log's last entry, as it is told beside it
-	generated ID // after which new ids come
+	last      ID // the log's last entry, according to its metadata
+	generated ID // new ids come after this one
 	epoch     uint64
 	link      uint64
 	owner     string // incarnation
 	free      bool   // the owner has released
-	cut       ID     // the place up to which it had told everything then
+	cut       ID     // all outputs up to here were sent before the release
 	base      PartitionCheckpoint
 	tries     map[Place]int
 	rooms     map[string]*RoomCheckpoint
-	another   bool // it has another history than when the last entry came
+	another   bool // the history has changed since the last entry
 }
 
-// standing is what fence.lua is given: what Redis must have.
+// standing is the input to fence.lua: the state that Redis must have.
 type standing struct {
 	epoch uint64
 	owner string
@@ -47,7 +47,7 @@ const (
 	lookFenced
 )
 
-// look is what fence.lua finds.
+// look models the check in fence.lua.
 func (r *simRedis) look(must standing) lookResult {
 	has := must.read == "" || must.read == r.last.String() || must.read == r.base.Position.String() ||
 		slices.ContainsFunc(r.log, func(e entry) bool { return e.id.String() == must.read })
@@ -72,14 +72,14 @@ func (r *simRedis) clone() *simRedis {
 	return &x
 }
 
-// trim is what trim.lua does.
+// trim models trim.lua.
 func (r *simRedis) trim(base PartitionCheckpoint) {
 	r.base = base
 	r.log = slices.DeleteFunc(r.log, func(e entry) bool { return !e.id.After(base.Position) })
 	maps.DeleteFunc(r.tries, func(at Place, _ int) bool { return !at.ID.After(base.Position) })
 }
 
-// fence is what fence.lua does.
+// fence models fence.lua.
 func (r *simRedis) fence(must standing, next uint64, retake bool) lookResult {
 	is := r.look(must)
 	if is == lookFenced || is == lookForgotten && !retake {
@@ -92,7 +92,7 @@ func (r *simRedis) fence(must standing, next uint64, retake bool) lookResult {
 	return lookWell
 }
 
-// command notes what Redis was before one.
+// command records the state of Redis before a command.
 func (w *world) command() {
 	w.history = append(w.history, w.simRedis.clone())
 	if len(w.history) > simForgets {
@@ -103,8 +103,8 @@ func (w *world) command() {
 // simForgets is how many commands Redis may forget at once.
 const simForgets = 12
 
-// write writes something in the name of a node that thinks that it owns. It reports
-// false if that is refused, and draws the conclusions.
+// write writes on behalf of a node that believes it is the owner. If the write is refused, it
+// handles the refusal and reports false.
 func (w *world) write(n *node, do func(*simRedis)) bool {
 	f := n.own.fence
 	must := dueOf(f)
@@ -121,16 +121,16 @@ func (w *world) write(n *node, do func(*simRedis)) bool {
 	}
 	do(w.simRedis)
 	if w.chance(10) {
-		return false // nobody hears of it
+		return false // the reply is lost
 	}
 	f.Chain.Done(next)
 	return true
 }
 
-// lookAt is what a node that thinks that it owns finds when it looks.
+// lookAt runs the fence check for a node that believes it is the owner.
 func (w *world) lookAt(n *node) lookResult { return w.look(dueOf(n.own.fence)) }
 
-// ownerLooks lets an owner look whether Redis has forgotten something.
+// ownerLooks makes an owner check whether Redis has lost writes.
 func (w *world) ownerLooks(n *node) {
 	if n == nil || n.own == nil {
 		return
@@ -143,12 +143,12 @@ func (w *world) ownerLooks(n *node) {
 		w.mend(n)
 	default:
 		if w.fragile == n && n.own.replica.Forgotten == (ID{}) && len(n.own.arriving) == 0 {
-			w.fragile = nil // nothing was forgotten that it wrote or read
+			w.fragile = nil // nothing that it wrote or read was lost
 		}
 	}
 }
 
-// mend lets an owner take up the chain again, and begin to write all that it knows.
+// mend makes an owner resume the chain and start rewriting everything it knows.
 func (w *world) mend(n *node) {
 	o := n.own
 	for len(o.pending) > 0 {
@@ -172,7 +172,7 @@ func (w *world) mend(n *node) {
 		w.tell(n, o.replica.Worked(name))
 	}
 	o.replica.Adopt(w.base)
-	for _, r := range o.replica.Awaited { // these may lack what Redis had before this one was the owner
+	for _, r := range o.replica.Awaited { // these may lack data from before this node was the owner
 		w.doubtful = w.doubtful || slices.ContainsFunc(r.items, func(x awaitingItem) bool { return x.batch.lost == o.replica.Position })
 	}
 	w.passed[o.replica.Lost.clock()] = true
@@ -180,7 +180,7 @@ func (w *world) mend(n *node) {
 	clear(o.loading)
 }
 
-// restored tells that an owner has written again all that Redis had forgotten.
+// restored records that an owner has rewritten everything that Redis lost.
 func (w *world) restored(n *node) {
 	o := n.own
 	if o.last == (ID{}) {
@@ -191,8 +191,8 @@ func (w *world) restored(n *node) {
 	}
 }
 
-// ownerEvicts lets go of a room, as [partition.evict] does: what the log had of it is
-// too old to be forgotten.
+// ownerEvicts evicts a room, as [partition.evict] does, once its log entries are too old for Redis
+// to lose.
 func (w *world) ownerEvicts(n *node) {
 	if n == nil || n.own == nil || len(w.history) < simForgets {
 		return
@@ -206,8 +206,8 @@ func (w *world) ownerEvicts(n *node) {
 	}
 }
 
-// forget lets Redis go back by some commands, unless what is lost nobody knows
-// any more: there is an owner, and what it has not applied itself Redis keeps.
+// forget rolls Redis back by a few commands, but only if the loss is recoverable: there is an
+// owner, and Redis keeps whatever that owner has not applied.
 func (w *world) forget() {
 	n := w.nodeOf(w.owner)
 	if w.free || n == nil || n.own == nil || n.own.epoch != w.epoch || len(w.history) == 0 || w.told.After(n.own.replica.Position) {
@@ -219,7 +219,7 @@ func (w *world) forget() {
 		name := roomName(i)
 		upto := n.own.replica.Position
 		if r := n.own.replica.Awaited[name]; r != nil {
-			upto = r.before.Position // what waits for it the owner knows
+			upto = r.before.Position // the owner has the room's waiting items
 		}
 		if n.own.replica.Rooms[name] == nil && w.knownTo(then, name, upto) != w.knownTo(w.simRedis, name, upto) {
 			return
@@ -237,7 +237,7 @@ func (w *world) forget() {
 	}
 }
 
-// knownTo is a room as a replay of what Redis has computes it, up to a place in the log.
+// knownTo returns a room as computed by replaying r up to a log position.
 func (w *world) knownTo(r *simRedis, name string, upto ID) string {
 	now := w.simRedis
 	defer func() { w.simRedis = now }()

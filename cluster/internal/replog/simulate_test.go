@@ -14,10 +14,9 @@ var (
 	simSteps = 400
 )
 
-// TestSimulation lives through many worlds, each with its own accidents, and
-// wants the invariants to hold in all of them: nothing acknowledged is lost,
-// nothing is applied twice, everybody sees everything in order, and who replays
-// the log ends where the owner stood.
+// TestSimulation runs many worlds, each with its own faults, and checks the invariants in all of
+// them: nothing acknowledged is lost, nothing is applied twice, every client sees everything in
+// order, and a replay of the log reaches the owner's state.
 func TestSimulation(t *testing.T) {
 	if *oneSeed != 0 {
 		w := newWorld(*oneSeed, guards{})
@@ -37,7 +36,7 @@ func TestSimulation(t *testing.T) {
 	}
 }
 
-// firstFailure lives through worlds until one fails, two at a time.
+// firstFailure runs worlds, two at a time, until one fails.
 func firstFailure(n int, g guards) (seed uint64, err error) {
 	var next atomic.Uint64
 	var mu sync.Mutex
@@ -69,8 +68,8 @@ func live(seed uint64, g guards) (err error) {
 	return newWorld(seed, g).run(simSteps)
 }
 
-// TestEveryGuardIsNeeded takes the guards away, one at a time: without it some
-// world must come to harm, or the guard guards nothing.
+// TestEveryGuardIsNeeded disables the guards one at a time. Some world must then fail, or the guard
+// is useless.
 func TestEveryGuardIsNeeded(t *testing.T) {
 	for name, g := range map[string]guards{
 		"batch numbers": {noBatchCheck: true},

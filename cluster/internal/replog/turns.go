@@ -5,12 +5,13 @@ import (
 	"slices"
 )
 
-// turns are items that wait for a log that cannot take all at once, in one line for each session, or, of what no session has sent, for
-// each room. The lines take turns, so that nobody waits for all that another has sent: each time a line may have quantum bytes more.
-// Who was not there before goes before those who were.
+// turns is a fair queue for items that the log cannot take all at once. There is one line per
+// session, and one per room for items without a session. The lines take turns, each gaining quantum
+// bytes of credit per turn, so that no session waits for another's whole backlog. New lines go
+// first.
 type turns struct {
-	ring  []*line // in the order of their turns; an empty one goes when its turn comes
-	fresh int     // of these, at the beginning, have not had a turn
+	ring  []*line // in turn order; an empty line is removed on its turn
+	fresh int     // how many lines at the front have not had a turn
 	lines map[string]*line
 	items int // in all lines
 }
@@ -18,7 +19,7 @@ type turns struct {
 type line struct {
 	name   string
 	items  []Item
-	credit int // bytes that it may have
+	credit int // bytes that it may send
 }
 
 const quantum = 1 << 10
@@ -38,11 +39,12 @@ func (t *turns) add(it Item) {
 	t.items++
 }
 
-// take takes items of at most so many bytes, and, if it may be long, one that has more when it is its turn. One whose text is beside
-// the log goes alone. There are none if nothing is as short as that.
+// take dequeues up to most bytes of items. If long is set, it also takes one larger item when its
+// turn comes. An item whose text is beside the log is returned alone. The result is empty if no
+// item is short enough.
 func (t *turns) take(most int, long bool) (batch []Item) {
 	size := 0
-	for passed := 0; passed < len(t.ring); { // else all that is left is too long
+	for passed := 0; passed < len(t.ring); { // until all remaining items are too long
 		l := t.ring[0]
 		t.ring = append(t.ring[1:], l)
 		t.fresh = max(0, t.fresh-1)
@@ -60,7 +62,7 @@ func (t *turns) take(most int, long bool) (batch []Item) {
 			beside := l.items[0].Large != 0
 			switch {
 			case n > l.credit:
-				passed = 0 // it has more next time
+				passed = 0 // it gets more credit next turn
 			case beside && len(batch) > 0:
 				t.ring = slices.Insert(t.ring[:len(t.ring)-1], 0, l)
 				return batch
@@ -85,7 +87,7 @@ func (t *turns) take(most int, long bool) (batch []Item) {
 	return batch
 }
 
-// find finds an item that is as wanted: its line, and where it is there. If there is none the line is nil.
+// find returns the line and index of a wanted item. The line is nil if there is none.
 func (t *turns) find(wanted func(Item) bool) (*line, int) {
 	for _, l := range t.ring {
 		if n := slices.IndexFunc(l.items, wanted); n >= 0 {
@@ -95,7 +97,7 @@ func (t *turns) find(wanted func(Item) bool) (*line, int) {
 	return nil, 0
 }
 
-// takeOut takes an item that was found.
+// takeOut removes and returns an item located by find.
 func (t *turns) takeOut(l *line, n int) Item {
 	it := l.items[n]
 	l.items = slices.Delete(l.items, n, n+1)

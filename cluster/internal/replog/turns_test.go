@@ -9,7 +9,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Whoever has sent much waits for itself: the others' next messages go with the next batch, each in its order.
+// A heavy sender delays only itself. Other sessions' messages go in the next batch, each session's
+// in order.
 func TestSessionsTakeTurns(t *testing.T) {
 	s := NewSender("edge", room.Limits{})
 	say := func(session string, n, size int) {

@@ -6,18 +6,19 @@ import (
 	"sync"
 )
 
-// Work is an entry that may take seconds to apply to a room: there is a long message, or a request about a large room. It has the
-// room for itself until it is done. So another goroutine can do it, and the other rooms of the partition go on.
+// Work is an entry that may take seconds to apply to a room, because it has a long message or a
+// request about a large room. It has exclusive use of the room until it is done, so it can run on
+// another goroutine while the partition's other rooms continue.
 type Work struct {
 	name   string
-	items  []awaitingItem // of the entry
-	done   int            // of them
+	items  []awaitingItem // the entry's items
+	done   int            // how many have been applied
 	room   *RoomReplica
-	alone  *Replica // with that room and no other
+	alone  *Replica // contains only this room
 	once   sync.Once
-	stores []func() // what a save that began before has told meanwhile
+	stores []func() // deferred results of a save that started earlier
 
-	document, presence int // what the room took before, in bytes
+	document, presence int // the room's size before the work, in bytes
 
 	told []told
 	out  []Output
@@ -29,11 +30,11 @@ type told struct {
 }
 
 const (
-	longText  = 64 << 10 // A text that has more bytes is work.
-	largeRoom = 1 << 20  // So is a request about a room that takes more in memory.
+	longText  = 64 << 10 // A text with more bytes than this is work.
+	largeRoom = 1 << 20  // So is a request about a room that uses more memory than this.
 )
 
-// isWork reports whether an item may take long.
+// isWork reports whether an item may be slow to apply.
 func (f *Replica) isWork(r *RoomReplica, it *Item) bool {
 	if len(it.Text) > f.longText {
 		return true
@@ -42,8 +43,8 @@ func (f *Replica) isWork(r *RoomReplica, it *Item) bool {
 	return it.Kind == ItemRequest && document > largeRoom
 }
 
-// begin makes work of an entry that has waited. It returns nil if that is to be applied as any other is. So is one that has
-// broken the engine before, and so are all if the owner is careful.
+// begin turns a waiting entry into Work. It returns nil if the entry should be applied inline,
+// which is always the case if the entry has broken the engine before or the replica is careful.
 func (f *Replica) begin(name string, entry []awaitingItem) *Work {
 	r := f.Rooms[name]
 	if r == nil || !entry[0].at.ID.After(r.Saved) || f.Careful ||
@@ -62,7 +63,7 @@ func (f *Replica) begin(name string, entry []awaitingItem) *Work {
 	return w
 }
 
-// Do does the work. If another goroutine is doing it, Do waits for that.
+// Do does the work, or waits for it if another goroutine has started it.
 func (w *Work) Do() {
 	w.once.Do(func() {
 		for _, x := range w.items {
@@ -76,11 +77,12 @@ func (w *Work) Do() {
 	})
 }
 
-// Trying is the item while it is being applied.
+// Trying returns the item being applied, or nil.
 func (w *Work) Trying() *Trying { return w.alone.Trying.Load() }
 
-// Worked takes a room back from the work on it, which it does if nobody has, and returns what comes of it. [Replica.Proceed]
-// is to follow. If there is no work on the room nothing happens.
+// Worked takes a room back from its Work, doing the work first if necessary, and returns the
+// outputs. The caller must then call [Replica.Proceed]. Worked does nothing if the room has no
+// work.
 func (f *Replica) Worked(name string) []Output {
 	r := f.Awaited[name]
 	if r == nil || r.work == nil {
@@ -105,7 +107,7 @@ func (f *Replica) Worked(name string) []Output {
 	return append(w.out, f.proceed(name, left)...)
 }
 
-// works yields the work on rooms.
+// works yields all work in progress.
 func (f *Replica) works() iter.Seq[*Work] {
 	return func(yield func(*Work) bool) {
 		for _, r := range f.Awaited {
@@ -116,7 +118,7 @@ func (f *Replica) works() iter.Seq[*Work] {
 	}
 }
 
-// Memory is about how many bytes the documents and the presence of the rooms take.
+// Memory estimates the bytes used by the rooms' documents and presence.
 func (f *Replica) Memory() (documents, presence int) {
 	for _, r := range f.Rooms {
 		d, p := r.State.Memory()

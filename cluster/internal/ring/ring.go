@@ -1,4 +1,5 @@
-// Package ring says which node should own which partition, by consistent hashing: the same on all nodes that know the same members.
+// Package ring assigns partitions to nodes by consistent hashing. Nodes that know the same members
+// compute the same assignment.
 package ring
 
 import (
@@ -14,14 +15,14 @@ import (
 )
 
 const (
-	load    = 1.25 // most a member owns, as a multiple of the average
+	load    = 1.25 // a member's largest share, as a multiple of the average
 	hash    = "xxhash64"
 	library = "buraksezer/consistent v1.0.0" // v0.10 places members elsewhere
 )
 
-// replication is how many points of a member are on the ring, from a version of the
-// shared formats on. All nodes have the ring of the version that they write, so any of this but
-// the number of partitions can change with a version.
+// replication is the number of ring points per member, keyed by the format version that introduced
+// it. All nodes use the ring of the version they write, so a new version can change any parameter
+// but the number of partitions.
 var replication = map[int]int{1: 100}
 
 func replicationOf(version int) int {
@@ -30,12 +31,11 @@ func replicationOf(version int) int {
 	return replication[version]
 }
 
-// VersionParameter is the name under which the version stands in Redis that all nodes write.
+// VersionParameter names the parameter in Redis that holds the version that all nodes write.
 const VersionParameter = "version"
 
-// Parameters are the names and values of all that nodes must agree on
-// before they may share rooms, in a version. They stand in Redis; a node that has others must
-// not take part.
+// Parameters returns the values that nodes must agree on, for a version, before they can share
+// rooms. They are stored in Redis, and a node with different values must not join.
 func Parameters(version int) map[string]string {
 	return map[string]string{
 		VersionParameter: strconv.Itoa(version),
@@ -47,19 +47,18 @@ func Parameters(version int) map[string]string {
 	}
 }
 
-// Ring says which member should own which partition; Redis says which does. It
-// depends on the set of members alone, so nodes that know the same members say
-// the same. Members are node names and not incarnations: a node that is
-// restarted in place is to get what it had. Names may as well all change, as those
-// of a Deployment's pods do. See [gossip.NewestOf] for the way from a name to an incarnation.
+// Ring says which member should own each partition; Redis says which one does. It depends only on
+// the set of members, so nodes that know the same members agree. Members are node names rather than
+// incarnations, so a node restarted in place gets its partitions back. Names may also all change,
+// as a Deployment's pod names do. [gossip.NewestOf] maps names to incarnations.
 //
-// A ring does not change, and any goroutine may ask it.
+// A Ring is immutable and safe for concurrent use.
 type Ring struct {
 	owners [replog.Partitions]string
 }
 
-// New makes the ring of some members, in any order; one named twice counts
-// once. Without members nobody owns anything.
+// New returns the ring for members, ignoring order and duplicates. With no members, no partition
+// has an owner.
 func New(members []string, version int) *Ring {
 	members = slices.Clone(members)
 	slices.Sort(members)
@@ -70,8 +69,8 @@ func New(members []string, version int) *Ring {
 	}
 	owners, err := distribute(members, load, replicationOf(version))
 	if err != nil {
-		// Cannot be with this load and hashes that differ. All nodes have the
-		// same members and meet the same error, so let them agree on this.
+		// Cannot happen with this load and distinct hashes. All nodes would hit the same error for
+		// the same members, so use a deterministic fallback.
 		for p := range r.owners {
 			r.owners[p] = members[p%len(members)]
 		}

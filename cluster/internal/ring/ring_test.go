@@ -32,8 +32,8 @@ func TestRingPartitionsAreTheLibrarys(t *testing.T) {
 	}
 }
 
-// The same members must give the same ring on every node, with every build:
-// these owners may only change together with ringParameters.
+// The same members must give the same ring on every node and in every build. These owners may
+// change only together with Parameters.
 func TestRingIsTheSameEverywhere(t *testing.T) {
 	names := nodeNames(7)
 	want := New(names, 1)

@@ -14,10 +14,10 @@ const (
 	inPlaceRestart = "same names, one fewer, then one more, three times"
 )
 
-// A rolling restart is a sequence of sets of nodes. These are those of three
-// nodes, for names that do and do not stay.
+// rollingRestarts returns the successive member sets of a three-node rolling restart, with stable
+// names and with changing ones.
 func rollingRestarts(r *rand.Rand) map[string][][]string {
-	pods := func(n int) (names []string) { // as a Deployment calls them
+	pods := func(n int) (names []string) { // named like a Deployment's pods
 		for range n {
 			names = append(names, fmt.Sprintf("weft-7d4b9c6f58-%05x", r.Uint32()))
 		}

@@ -1,4 +1,4 @@
-// Package schema is what the cluster has in Redis: the names of its keys, and the scripts that use them.
+// Package schema defines the cluster's Redis keys and the scripts that use them.
 package schema
 
 import (
@@ -13,7 +13,7 @@ import (
 //go:embed scripts/*.lua
 var scriptFiles embed.FS
 
-// The scripts; each file says what its script does, and which keys and arguments it wants.
+// The scripts. Each file documents its script's purpose, keys and arguments.
 var (
 	AppendScript    = plainScript("append")
 	ClaimScript     = plainScript("claim")
@@ -29,7 +29,7 @@ var (
 	AgreeScript     = plainScript("agree")
 	PermitScript    = plainScript("permit")
 
-	// These write in an owner's name: run them by a [checkpoint.Fence].
+	// These write on behalf of an owner. Run them through a [checkpoint.Fence].
 	ReleaseScript = fencedScript("release")
 	TrimScript    = fencedScript("trim")
 	RetakeScript  = fencedScript("retake")
@@ -45,7 +45,7 @@ func scriptText(name string) string {
 	return string(text)
 }
 
-// scriptNames are the names of the scripts, by what a command has of them: the hash or the text.
+// scriptNames maps a script's hash or text, whichever a command carries, to its name.
 var scriptNames = map[string]string{}
 
 func plainScript(name string) *redis.Script {
@@ -69,8 +69,8 @@ func init() {
 	}
 }
 
-// CommandName is a command as a metric has it: the name of its script, or that of the command. All are names that this program
-// uses, so there are not many.
+// CommandName returns the metric label for a command: the name of its script, or else of the
+// command itself. Only names that this program uses occur, so cardinality is low.
 func CommandName(cmd redis.Cmder) string {
 	name := cmd.Name()
 	if args := cmd.Args(); len(args) > 1 && (name == "evalsha" || name == "eval") {

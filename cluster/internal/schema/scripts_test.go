@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// What a user may not do is found out at the start, so every command must be tried there.
+// Missing permissions are detected at startup, so permit.lua must try every command.
 func TestPermitTriesEveryCommand(t *testing.T) {
 	called := regexp.MustCompile(`redis\.p?call\('([A-Za-z]+)'`)
 	permit := scriptText("permit")
@@ -25,7 +25,7 @@ func TestPermitTriesEveryCommand(t *testing.T) {
 		}
 		for _, found := range called.FindAllStringSubmatch(string(script), -1) {
 			if found[1] == "INFO" {
-				continue // a user who may not ask that is served as well
+				continue // INFO is optional
 			}
 			if !strings.Contains(permit, "{ '"+found[1]+"'") {
 				t.Errorf("%s calls %s, which permit.lua does not try", file, found[1])

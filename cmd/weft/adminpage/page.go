@@ -1,5 +1,6 @@
-// Package adminpage is the page for the one on call: nodes, rooms and people as they are now. It is one file, index.html, which
-// asks the HTTP API at its own address for all that it shows. [Handler] is all there is to use.
+// Package adminpage serves the on-call page, a live view of nodes, rooms and people. The page is a
+// single file, index.html, which gets all its data from the HTTP API at the same address. [Handler]
+// is the only entry point.
 package adminpage
 
 import (
@@ -14,12 +15,12 @@ import (
 //go:embed index.html
 var page []byte
 
-// policy lets the page run its own script, which nothing that it shows can become a part of, and ask only the server that it
-// is from.
+// policy allows the page to run only its own script, so displayed data cannot inject code, and to
+// contact only its own server.
 var policy = "default-src 'none'; script-src " + hashOf("script") + "; style-src " + hashOf("style") + "; img-src data:; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// hashOf is the source, as a policy names it, of the text in the page's only element of this name.
+// hashOf returns the CSP hash source for the content of the page's only element with this name.
 func hashOf(element string) string {
 	_, rest, _ := bytes.Cut(page, []byte("<"+element+">"))
 	text, _, _ := bytes.Cut(rest, []byte("</"+element+">"))

@@ -24,7 +24,8 @@ func TestOnlyThePageItselfRuns(t *testing.T) {
 			t.Errorf("there are %d of <%s, and the policy lets one in", n, element)
 		}
 	}
-	// What a page can be made to run or to load, and no browser has to stop.
+	// Patterns that could make the page run or load untrusted content. Do not rely on the browser
+	// to block them.
 	for _, no := range []string{`\b(inner|outer)HTML\b`, `insertAdjacentHTML`, `document\.write`, `\beval\(`, `\sstyle="`, `\son[a-z]+="`, `(src|href)="(https?:)?//`, `@import`} {
 		if found := regexp.MustCompile(no).Find(page); found != nil {
 			t.Errorf("the page has %s", found)

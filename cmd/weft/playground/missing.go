@@ -1,6 +1,6 @@
 package playground
 
-// missingPage is what "/" says when this weft was built without the playground.
+// missingPage is served at "/" when weft was built without the playground.
 const missingPage = `<!doctype html>
 <html lang="en">
 <head>

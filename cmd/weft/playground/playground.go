@@ -1,13 +1,12 @@
-// Package playground is Weft's whiteboard: a page on which everybody who opens
-// the same link draws together, made with the published canvas-store client.
+// Package playground is Weft's whiteboard: a page on which everyone who opens the same link draws
+// together. It uses the published canvas-store client.
 //
-// The page's sources lie beside this file (index.html, src) and are built with
+// The page's sources are in this directory (index.html, src) and are built with
 //
 //	npm ci && npm run build
 //
-// into the folder dist, which is embedded here. The build is not committed: a
-// weft built without it serves, in the playground's place, a page that says how
-// to get it. [Handler] is all there is to use.
+// into the dist folder, which is embedded here. The build output is not committed. A weft built
+// without it serves a page with build instructions instead. [Handler] is the only entry point.
 package playground
 
 import (
@@ -30,18 +29,17 @@ var embedded embed.FS
 // indexFile is the page; without it there is no build.
 const indexFile = "index.html"
 
-// pagePolicy allows what the page is made of and nothing else. Sockets may go
-// anywhere, because the page can be pointed at another server for tests, and
-// requests too, which tell a server that refuses from one that is not there.
+// pagePolicy allows only the page's own resources. Sockets may connect anywhere, because tests can
+// point the page at another server. So may HTTP requests, which the page uses to tell a refusal
+// from an unreachable server.
 const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; " +
 	"connect-src 'self' ws: wss: http: https:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// missingPolicy fits the page that stands in for a missing build.
+// missingPolicy is the policy for missingPage.
 const missingPolicy = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// contentTypes names the kinds of file that a build has. The system's own
-// table is not asked: it differs between machines, and a wrong type for a
-// script means an empty page.
+// contentTypes covers the file types in a build. The system's MIME table is not used because it
+// varies between machines, and a wrong type for a script leaves the page blank.
 var contentTypes = map[string]string{
 	".css":  "text/css; charset=utf-8",
 	".html": "text/html; charset=utf-8",
@@ -51,14 +49,13 @@ var contentTypes = map[string]string{
 	".txt":  "text/plain; charset=utf-8",
 }
 
-// Handler returns a handler that serves the playground that was built into this
-// binary: the page at "/", its files beside it, 404 for any other path, 405 for
-// methods other than GET and HEAD. Files carry an ETag and are revalidated by
-// the browser on each use, so a new weft never meets an old page.
+// Handler serves the playground built into this binary: the page at "/" and its assets next to it.
+// Other paths get 404, and methods other than GET and HEAD get 405. Files carry an ETag and are
+// revalidated on each use, so browsers never load a stale page from a new weft.
 //
-// Without a build, "/" answers 503 with a page that says how to make one.
+// Without a build, "/" responds with 503 and build instructions.
 //
-// The handler may be used by any number of goroutines at once.
+// The handler is safe for concurrent use.
 func Handler() http.Handler {
 	dist, err := fs.Sub(embedded, "dist")
 	if err != nil {
@@ -81,8 +78,8 @@ type file struct {
 	etag        string
 }
 
-// newHandler serves the build in dist. It reads every file once, now. Without a
-// page in dist, the error is errNotBuilt.
+// newHandler serves the build in dist, reading all files up front. It returns errNotBuilt if dist
+// has no page.
 func newHandler(dist fs.FS) (http.Handler, error) {
 	files := make(map[string]file)
 	err := fs.WalkDir(dist, ".", func(name string, entry fs.DirEntry, err error) error {
@@ -127,7 +124,7 @@ func newHandler(dist fs.FS) (http.Handler, error) {
 	}), nil
 }
 
-// serveMissing answers in the place of a playground that was not built.
+// serveMissing handles requests when the playground was not built.
 func serveMissing(w http.ResponseWriter, r *http.Request) {
 	if !readOnly(w, r) {
 		return
@@ -147,7 +144,7 @@ func serveMissing(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// readOnly answers methods that make no sense here, and reports whether to go on.
+// readOnly rejects methods other than GET and HEAD, and reports whether to continue.
 func readOnly(w http.ResponseWriter, r *http.Request) bool {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		return true
@@ -157,8 +154,8 @@ func readOnly(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-// secure sets the headers that every answer with a page or its parts carries.
-// The address may hold a token, so it is never given away as a referrer.
+// secure sets the security headers for pages and their assets. The URL may hold a token, so it is
+// never sent as a referrer.
 func secure(header http.Header, policy string) {
 	header.Set("Content-Security-Policy", policy)
 	header.Set("X-Content-Type-Options", "nosniff")

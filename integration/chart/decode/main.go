@@ -1,11 +1,9 @@
-// Command decode reads rendered manifests, a stream of YAML documents, and
-// decodes each strictly into its API type: an unknown field, a field that is
-// there twice and a value of the wrong type are errors. It prints what it has
-// decoded, a line each: the kind and the name.
+// Command decode reads rendered manifests as a stream of YAML documents and decodes each strictly
+// into its API type. Unknown fields, duplicate fields and values of the wrong type are errors. It
+// prints the kind and name of each object, one per line.
 //
-// The module is built twice: go.mod has the API types of the newest Kubernetes,
-// oldest.mod those of the oldest that the chart supports. One binary cannot have
-// both.
+// The module is built twice: go.mod pins the API types of the newest Kubernetes, and oldest.mod
+// pins the oldest that the chart supports. One binary cannot link both.
 package main
 
 import (

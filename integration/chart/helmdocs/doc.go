@@ -1,3 +1,3 @@
-// Package helmdocs is empty: its module pins helm-docs, which makes the chart's
-// README. It needs other versions of the same libraries than Helm does.
+// Package helmdocs is empty. Its module pins helm-docs, which generates the chart's README and
+// needs different library versions than Helm does.
 package helmdocs

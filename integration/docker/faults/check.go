@@ -11,7 +11,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Rule is something that must hold whatever breaks.
+// Rule is an invariant that must hold under any fault.
 type Rule string
 
 const (
@@ -44,14 +44,14 @@ type Result struct {
 	Violations []Violation
 	Acked      int // frames with an ack
 	Applied    int // timestamps in all rooms
-	// Leaps is how often a room that may have forgotten timestamps went on from the clock.
+	// Leaps is how often a room that may have lost timestamps resumed from the clock.
 	Leaps int
-	// Unseen is how many timestamps nobody saw as a broadcast or an ack, since every client of the
-	// room was away; of those only the number can be checked.
+	// Unseen counts the timestamps that appeared in no broadcast or ack because all of the room's
+	// clients were disconnected. Only their number can be checked.
 	Unseen int
 }
 
-// Of is the number of violations of some rules; of all, if none is given.
+// Of returns the number of violations of the given rules, or of all rules if none is given.
 func (r Result) Of(rules ...Rule) int {
 	n := 0
 	for _, v := range r.Violations {
@@ -62,7 +62,7 @@ func (r Result) Of(rules ...Rule) int {
 	return n
 }
 
-// Check holds what the clients recorded against the rules, room by room. It is a pure function.
+// Check verifies the clients' recordings against the rules, room by room. It is a pure function.
 func Check(run Run) Result {
 	rooms := map[string]*roomCheck{}
 	of := func(name string) *roomCheck {
@@ -85,11 +85,11 @@ func Check(run Run) Result {
 	return result
 }
 
-// frame is one sending.
+// frame is one transmission of a frame.
 type frame struct {
 	mark      string
 	text      []byte
-	timestamp int64 // 0 while nobody has seen it
+	timestamp int64 // 0 until a client sees it
 	acked     bool
 }
 
@@ -137,8 +137,8 @@ func (c *roomCheck) check(result *Result) {
 func (c *roomCheck) walk(r *Recording) {
 	var (
 		node  string
-		seen  int64 // the last timestamp on this socket; -1 before there was any
-		known int64 // the last timestamp that the client had, complete
+		seen  int64 // last timestamp on this socket; -1 if none
+		known int64 // the client's document is complete up to here
 	)
 	for _, e := range r.Events {
 		switch e.Kind {
@@ -179,7 +179,7 @@ func (c *roomCheck) walk(r *Recording) {
 	}
 }
 
-// next checks that a socket sees one timestamp after the other.
+// next checks that a socket sees consecutive timestamps.
 func (c *roomCheck) next(r *Recording, e Event, seen int64) {
 	switch {
 	case seen < 0 || e.Timestamp == seen+1 || c.leaps(seen, e.Timestamp):
@@ -192,7 +192,7 @@ func (c *roomCheck) next(r *Recording, e Event, seen int64) {
 	}
 }
 
-// place notes which frame has a timestamp.
+// place records which frame a timestamp belongs to.
 func (c *roomCheck) place(e Event, client string) {
 	f := c.sent[e.Mark]
 	if f == nil {
@@ -215,7 +215,7 @@ func (c *roomCheck) place(e Event, client string) {
 	f.timestamp = e.Timestamp
 }
 
-// equal checks that all nodes and all clients ended with the same.
+// equal checks that all nodes and clients ended with the same document.
 func (c *roomCheck) equal() {
 	if len(c.finals) == 0 {
 		c.violated(RuleDiverged, "no node was asked")
@@ -237,7 +237,8 @@ func (c *roomCheck) equal() {
 	}
 }
 
-// complete checks that the document is made of all that was acked, and of nothing but what was sent.
+// complete checks that the document contains everything that was acked and nothing that was not
+// sent.
 func (c *roomCheck) complete(result *Result) {
 	final := c.finals[0]
 	deleted := map[string]bool{}
@@ -277,13 +278,14 @@ func (c *roomCheck) complete(result *Result) {
 		c.violated(RuleUnknown, "%d frames had no answer, but nobody saw %d timestamps", len(pending), unseen)
 	}
 	if unseen == 0 && leaps == 0 {
-		pending = nil // and so is all of them in the document that ever will be
+		pending = nil // so no pending frame was applied
 	}
 	c.replay(final, pending)
 }
 
-// unseen counts the timestamps up to the room's that nobody saw, and how often the room went on from the
-// clock: what it passes over is not its own. Nobody may have seen the first after that either.
+// unseen counts the timestamps up to last that no client saw, and how often the room resumed from
+// the clock. Timestamps skipped by such a leap do not count. The first one after a leap may be
+// unseen too.
 func (c *roomCheck) unseen(last int64) (unseen, leaps int) {
 	before := int64(0)
 	for _, t := range append(c.timestamps(last), last+1) {
@@ -298,22 +300,24 @@ func (c *roomCheck) unseen(last int64) (unseen, leaps int) {
 	return unseen, leaps
 }
 
-// leaps reports whether a room went on from the clock between two timestamps: it passes over more than it can have given out.
+// leaps reports whether a room resumed from the clock between two timestamps, that is, skipped more
+// than it could have assigned.
 func (c *roomCheck) leaps(from, to int64) bool {
 	return to >= leastClock && to-from-1 > int64(len(c.sent))
 }
 
-// leastClock is a room.Clock long before any run, and more than any room counts to.
+// leastClock is a room.Clock from long before any run, yet higher than a room reaches by counting.
 var leastClock = room.Clock(time.Unix(1e9, 0))
 
-// timestamps are those up to the last that somebody saw, in order.
+// timestamps returns the observed timestamps up to last, in order.
 func (c *roomCheck) timestamps(last int64) []int64 {
 	seen := slices.Sorted(maps.Keys(c.at))
 	n, _ := slices.BinarySearch(seen, last+1)
 	return seen[:n]
 }
 
-// differences says in which keys two documents differ, but for some, "" if in none.
+// differences lists the keys in which two documents differ, ignoring the keys in but. It returns ""
+// if there are none.
 func differences(a, b Patch, but map[string]bool) string {
 	keys := map[string]bool{}
 	for key := range a {

@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// script is a client's recording in words:
+// script builds a client's recording from lines like these:
 //
-//	open n1         a socket on n1
-//	sent m1         a frame m1, which makes the key of its mark
-//	acked m1 1      …has an ack with timestamp 1
-//	heard m2 2      another's frame m2, with timestamp 2
-//	diff 3          synced 3          synced m4 4          resync 0
-//	closed 1006     closed 0
+//	open n1       a socket on n1
+//	sent m1       frame m1, which creates a key named after its mark
+//	acked m1 1    its ack, with timestamp 1
+//	heard m2 2    another client's frame m2, with timestamp 2
+//	diff 3        synced 3    synced m4 4    resync 0
+//	closed 1006   closed 0
 func script(client string, lines ...string) Recording {
 	r := Recording{Client: client, Room: "r", Document: Patch{}}
 	for i, line := range lines {
@@ -50,7 +50,7 @@ func script(client string, lines ...string) Recording {
 	return r
 }
 
-// textOf is a frame that makes a key of its own, and writes one that all write.
+// textOf returns a frame that creates its own key and writes a shared one.
 func textOf(mark string) json.RawMessage {
 	return mustMarshal([]Patch{{
 		"u/" + mark: {"_exists": rawJSON("true")},
@@ -67,7 +67,8 @@ func after(marks ...string) Patch {
 	return p
 }
 
-// good is a run without a violation: b's socket breaks while m3 is under way, and m3 comes to nothing.
+// good returns a run without violations: b's socket breaks while m3 is in flight, and m3 is never
+// applied.
 func good() Run {
 	a := script("a", "open n1", "synced 0", "sent m1", "acked m1 1", "heard m2 2", "heard m4 3", "sent m5", "heard m6 4", "acked m5 5", "synced 5")
 	b := script("b", "open n2", "heard m1 1", "diff 1", "synced 1", "sent m2", "acked m2 2", "sent m3", "closed 1006",
@@ -170,7 +171,7 @@ func TestCheckFindsEveryViolation(t *testing.T) {
 		}},
 		{"a timestamp of nobody's", RuleUnknown, func(t *testing.T, run *Run, a, b *Recording) {
 			for i := range run.Finals {
-				run.Finals[i].Timestamp = 7 // m3 may have one of the two
+				run.Finals[i].Timestamp = 7 // m3 can explain only one of the two
 			}
 		}},
 		{"nodes differ", RuleDiverged, func(t *testing.T, run *Run, a, b *Recording) {
@@ -218,8 +219,8 @@ func TestCheckFindsEveryViolation(t *testing.T) {
 	}
 }
 
-// When all clients of a room are away, a frame may be applied that nobody sees: then only its own keys
-// are in doubt.
+// While all of a room's clients are disconnected, a frame may be applied unseen. Only that frame's
+// keys are then in doubt.
 func TestCheckToleratesWhatNobodyCouldSee(t *testing.T) {
 	run := good()
 	a, b := &run.Recordings[0], &run.Recordings[1]
@@ -238,7 +239,7 @@ func TestCheckToleratesWhatNobodyCouldSee(t *testing.T) {
 	}
 }
 
-// A room that may have forgotten what it gave out goes on from the clock.
+// A room that may have lost timestamps resumes from the clock.
 func TestCheckKnowsARoomThatGoesOnFromTheClock(t *testing.T) {
 	goingOnAt := func(timestamp int64) Run {
 		run := good()

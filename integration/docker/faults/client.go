@@ -14,46 +14,46 @@ import (
 )
 
 const (
-	// minBackoff is the published client's. It doubles up to maxBackoff, which is shorter than the
-	// published client's ten seconds so that a short run comes to rest.
+	// minBackoff matches the published client. The backoff doubles up to maxBackoff, which is below
+	// the published client's ten seconds so that a short run can settle.
 	minBackoff = 500 * time.Millisecond
 	maxBackoff = 2 * time.Second
-	// dialTimeout is longer than what a stopped node sleeps, since a browser waits as well.
+	// dialTimeout outlasts the pause of a stopped node, because a browser would keep waiting too.
 	dialTimeout  = 15 * time.Second
 	writeTimeout = 60 * time.Second
 )
 
-// Target is a node as clients know it, or what is in front of nodes.
+// Target is an endpoint that clients connect to: a node or a load balancer.
 type Target struct {
 	Name, Addr string
-	// Token returns a token for a room. Nil is for servers that take any.
+	// Token returns a token for a room. It is nil if the server accepts any token.
 	Token func(room string) string
 }
 
-// client edits one room, through one socket at a time. What has no ack when a socket closes is sent
-// again when there is another.
+// client edits one room through one socket at a time. Edits that are unacked when a socket closes
+// are retransmitted on the next one.
 //
-// A frame holds
+// A frame holds these keys:
 //
-//	frame/<client>   mark: names the sending; every frame has it
-//	u/<client>.<n>   an edit's own key, never touched again
-//	shared/S         by: the edit; what the last frame of the room says counts
-//	t/<client>       a component that comes and goes
+//	frame/<client>   mark: identifies the transmission; present in every frame
+//	u/<client>.<n>   unique to an edit, never written again
+//	shared/S         by: the edit; the room's last frame wins
+//	t/<client>       a component that is repeatedly created and deleted
 type client struct {
 	// Fixed after construction.
 	id, room string
 	targets  []Target
-	home     int // in targets: which is tried first, then the next ones
+	home     int // index of the target to try first
 	start    time.Time
 	every    time.Duration
 	pad      rawJSON
 
-	at int // in targets; owned by stay
+	at int // index into targets; owned by stay
 
 	mu       sync.Mutex
 	conn     *canvas.Conn // nil while closed
 	isSynced bool         // all reconnects of this socket have been answered
-	rejoins  []string     // the marks of those that have not, "" for one without patches
+	rejoins  []string     // marks of unanswered reconnects; "" if without patches
 	edits    int
 	sendings int
 	last     int64 // the timestamp up to which the document is complete
@@ -117,7 +117,7 @@ func dial(ctx context.Context, t Target, room, id string) (*canvas.Conn, error) 
 	return canvas.Dial(ctx, canvas.URL("ws://"+t.Addr, room, id, token))
 }
 
-// open says hello on a new socket, with all that has no ack.
+// open sends the reconnect on a new socket, with all unacked edits.
 func (c *client) open(ctx context.Context, conn *canvas.Conn) {
 	c.mu.Lock()
 	c.conn, c.isSynced, c.rejoins = conn, false, nil
@@ -140,7 +140,7 @@ func (c *client) reconnectLocked() string {
 	return string(mustMarshal(message))
 }
 
-// sendLocked turns what is waiting into one frame's list of patches, which is in flight from now on.
+// sendLocked turns the waiting edits into one frame's patch list and marks them in flight.
 func (c *client) sendLocked() (mark string, list json.RawMessage) {
 	c.sendings++
 	mark = fmt.Sprintf("%s#%d", c.id, c.sendings)
@@ -155,7 +155,7 @@ func (c *client) sendLocked() (mark string, list json.RawMessage) {
 	return mark, list
 }
 
-// edit makes edits at its pace until the context ends.
+// edit makes edits at a fixed rate until ctx is done.
 func (c *client) edit(ctx context.Context) {
 	tick := time.NewTicker(c.every)
 	defer tick.Stop()
@@ -199,7 +199,7 @@ func (c *client) nextEdit() Patch {
 	return p
 }
 
-// write sends one text frame. That it failed shows in the reading.
+// write sends one text frame. Failures surface in the read loop.
 func (c *client) write(ctx context.Context, conn *canvas.Conn, text string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 	defer cancel()
@@ -235,7 +235,7 @@ func (c *client) heard(m canvas.Message) error {
 		}
 		c.completeLocked(*m.Timestamp)
 		var mark string
-		_ = json.Unmarshal(changes["frame/"+m.ClientID]["mark"], &mark) // without one, the checker says so
+		_ = json.Unmarshal(changes["frame/"+m.ClientID]["mark"], &mark) // the checker reports a missing mark
 		c.noteLocked(Event{Kind: Broadcast, Mark: mark, Text: m.DocumentPatches, Timestamp: *m.Timestamp})
 	case "ack":
 		if m.Timestamp == nil {
@@ -250,7 +250,7 @@ func (c *client) heard(m canvas.Message) error {
 		}
 		mark := c.rejoins[0]
 		c.rejoins = c.rejoins[1:]
-		delete(c.inFlight, mark) // the diff had it
+		delete(c.inFlight, mark) // included in the diff
 		c.isSynced = len(c.rejoins) == 0
 		c.completeLocked(*m.Timestamp)
 		c.noteLocked(Event{Kind: Synced, Mark: mark, Timestamp: *m.Timestamp})
@@ -263,15 +263,16 @@ func (c *client) heard(m canvas.Message) error {
 	return nil
 }
 
-// completeLocked notes how far the document is complete: before the diff has come, it is not, though
-// broadcasts may have.
+// completeLocked records that the document is complete up to timestamp. It is incomplete until the
+// diff arrives, even if broadcasts arrive first.
 func (c *client) completeLocked(timestamp int64) {
 	if c.isSynced {
 		c.last = max(c.last, timestamp)
 	}
 }
 
-// takeLocked applies a frame of this client's, now that it has its place among the others'.
+// takeLocked applies one of the client's own frames, once its position in the room's order is
+// known.
 func (c *client) takeLocked(mark string) {
 	frame := Patch{"frame/" + c.id: {"_exists": rawJSON("true"), "mark": mustMarshal(mark)}}
 	for _, p := range c.inFlight[mark] {
@@ -281,7 +282,7 @@ func (c *client) takeLocked(mark string) {
 	delete(c.inFlight, mark)
 }
 
-// closed puts what was in flight back in front of what waits.
+// closed requeues the in-flight edits ahead of the waiting ones.
 func (c *client) closed(ctx context.Context, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -317,8 +318,7 @@ func sending(mark string) (n int) {
 	return n
 }
 
-// settle waits until all that the client did has its ack, then asks for what it may have missed: after
-// that it has seen all that there is if everybody else has stopped, too.
+// settle waits until the client is connected and synced, and all its edits are acked.
 func (c *client) settle(ctx context.Context) error {
 	return c.wait(ctx, func() bool {
 		return c.conn != nil && c.isSynced && len(c.inFlight) == 0 && len(c.waiting) == 0
@@ -339,7 +339,7 @@ func (c *client) refresh(ctx context.Context) error {
 	return c.settle(ctx)
 }
 
-// wait returns when holds, which is called with mu held, does.
+// wait blocks until holds returns true. It calls holds with mu held.
 func (c *client) wait(ctx context.Context, holds func() bool) error {
 	for {
 		c.mu.Lock()
@@ -356,7 +356,7 @@ func (c *client) wait(ctx context.Context, holds func() bool) error {
 	}
 }
 
-// ackedLocked is how many edits have their acks, which come in the order of the edits.
+// ackedLocked returns the number of acked edits. Acks arrive in edit order.
 func (c *client) ackedLocked() int { return c.edits - c.unackedLocked() }
 
 func (c *client) unackedLocked() int {
@@ -374,7 +374,7 @@ func (c *client) recording() Recording {
 	return Recording{Client: c.id, Room: c.room, Events: c.events, Document: c.document, Unacked: unacked}
 }
 
-// reasonOf is an error in short; those of the network repeat the addresses.
+// reasonOf shortens an error message, because network errors repeat the addresses.
 func reasonOf(err error) string {
 	s := err.Error()
 	return s[strings.LastIndexByte(s, ':')+1:]

@@ -1,18 +1,19 @@
-// Package faults breaks a cluster of Weft while clients edit, and checks what the clients saw.
+// Package faults breaks a Weft cluster while clients edit, and checks what the clients saw.
 //
-// A run is three nodes, Redis, and a [Load]: clients that behave as the published one, reconnect as it
-// does, and record everything. Meanwhile something breaks: nodes are killed or stopped, Redis goes away,
-// a network is cut. Afterwards [Check] holds the recordings against the rooms as every node has them.
+// A run consists of three nodes, Redis, and a [Load]: clients that behave and reconnect like the
+// published client and record everything. Meanwhile nodes are killed or stopped, Redis goes down,
+// or the network is cut. Afterwards [Check] compares the recordings with the rooms as each node
+// serves them.
 //
-// This package is what it takes; the faults themselves, which need Redis in a container, are the tests
-// TestFault… of the package above.
+// This package is only the harness. The scenarios need Redis in a container and are the TestFault…
+// tests of the parent package.
 //
 // Where to look:
 //
-//   - client.go, load.go: the clients; record.go: what they record
-//   - check.go, replay.go, measure.go: what is made of it
-//   - proxy.go, resp.go, gossip.go: what lies between the nodes and Redis, and between the nodes
-//   - node.go: the processes; ownership.go: who owns what, from Redis
+//   - client.go, load.go: the clients; record.go: their recordings
+//   - check.go, replay.go, measure.go: analysis of the recordings
+//   - proxy.go, resp.go, gossip.go: the proxies between the nodes and Redis, and among the nodes
+//   - node.go: the processes; ownership.go: partition ownership, read from Redis
 //
-// No privileges are needed: what cuts a network is a proxy.
+// No privileges are needed, because the proxies simulate network faults.
 package faults

@@ -13,10 +13,10 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// GossipNet carries the gossip between nodes. Each advertises an address of the net's, which passes on to
-// where it listens; so the net sees who speaks to whom, and can cut one off from all others: packets by
-// the port that they come from, which is where their node listens, connections by the process that has
-// the other end.
+// GossipNet proxies the gossip between nodes and can isolate any of them. Each node advertises a
+// proxy address that forwards to its listen address. The sender of a packet is identified by its
+// source port, which is that node's listen port. The sender on a connection is identified by the
+// process that holds the other end.
 type GossipNet struct {
 	running sync.WaitGroup
 
@@ -32,7 +32,7 @@ type gossipPort struct {
 	listen string // where the node listens, TCP and UDP
 	tcp    net.Listener
 	udp    *net.UDPConn
-	pid    int // 0 while it does not run
+	pid    int // 0 while not running
 	cut    bool
 }
 
@@ -47,10 +47,11 @@ func NewGossipNet() *GossipNet {
 	return &GossipNet{ports: map[string]*gossipPort{}, links: map[*gossipLink]bool{}}
 }
 
-// Add gives a node that listens on an address of the loopback interface the one to advertise.
+// Add registers a node that listens on a loopback address and returns the address it should
+// advertise.
 func (g *GossipNet) Add(node, listen string) (advertise string, err error) {
 	p := &gossipPort{net: g, node: node, listen: listen}
-	for range 10 { // somebody else may take the port in between
+	for range 10 { // another process may take the port meanwhile
 		if advertise, err = program.FreeAddr(); err != nil {
 			return "", err
 		}
@@ -83,17 +84,17 @@ func (p *gossipPort) bind(addr string) error {
 	return err
 }
 
-// Started tells the net a node's process.
+// Started records a node's process id.
 func (g *GossipNet) Started(node string, pid int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.ports[node].pid = pid
 }
 
-// Cut cuts a node off from all others, as a network does that drops packets.
+// Cut isolates a node from all others, like a network that drops packets.
 func (g *GossipNet) Cut(node string) { g.set(node, true) }
 
-// Heal ends that.
+// Heal undoes Cut.
 func (g *GossipNet) Heal(node string) { g.set(node, false) }
 
 func (g *GossipNet) set(node string, cut bool) {
@@ -110,7 +111,7 @@ func (g *GossipNet) isCutLocked(from, to string) bool {
 	return a != nil && a.cut || b != nil && b.cut
 }
 
-// Close ends it, and all connections.
+// Close shuts down the net and closes all connections.
 func (g *GossipNet) Close() {
 	g.mu.Lock()
 	for _, p := range g.ports {
@@ -144,7 +145,7 @@ func (p *gossipPort) packets() {
 	}
 }
 
-// listeningLocked is the node that listens on an address.
+// listeningLocked returns the node that listens on addr.
 func (g *GossipNet) listeningLocked(addr string) string {
 	for name, p := range g.ports {
 		if p.listen == addr {
@@ -182,7 +183,7 @@ func (l *gossipLink) run(g *GossipNet, listen string) {
 	}
 	b, err := net.Dial("tcp", listen)
 	if err != nil {
-		return // and close: refused is what the other side would have got
+		return // closing stands in for a refused connection
 	}
 	g.mu.Lock()
 	l.b = b
@@ -196,7 +197,7 @@ func (l *gossipLink) run(g *GossipNet, listen string) {
 	<-back
 }
 
-// pump passes on what one side says, and its end.
+// pump forwards data and EOF in one direction.
 func (l *gossipLink) pump(to, from net.Conn) {
 	_, err := io.Copy(gated{to, l.gate}, from)
 	if !l.gate.pass() {
@@ -230,7 +231,7 @@ func (l *gossipLink) close() {
 	}
 }
 
-// owner is the node whose process has the other end of a connection; "" if none has.
+// owner returns the node whose process holds the other end of conn, or "".
 func (g *GossipNet) owner(conn net.Conn) string {
 	g.mu.Lock()
 	pids := map[string]int{}
@@ -245,7 +246,7 @@ func (g *GossipNet) owner(conn net.Conn) string {
 		return ""
 	}
 	for name, pid := range pids {
-		fds, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is good
+		fds, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
 		for _, fd := range fds {
 			if link, err := os.Readlink(fd); err == nil && link == "socket:["+inode+"]" {
 				return name
@@ -255,7 +256,7 @@ func (g *GossipNet) owner(conn net.Conn) string {
 	return ""
 }
 
-// inodeOf finds a connection between two ports of this machine in the kernel's tables.
+// inodeOf looks up a connection between two local ports in the kernel's tables.
 func inodeOf(local, remote int) string {
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		b, err := os.ReadFile(table)
@@ -273,6 +274,6 @@ func inodeOf(local, remote int) string {
 }
 
 func portOf(hex string) int {
-	n, _ := strconv.ParseUint(hex[strings.LastIndexByte(hex, ':')+1:], 16, 16) // 0 in the table's head
+	n, _ := strconv.ParseUint(hex[strings.LastIndexByte(hex, ':')+1:], 16, 16) // 0 for the header line
 	return int(n)
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 )
 
-// LoadConfig says who edits what.
+// LoadConfig describes a Load.
 type LoadConfig struct {
-	Targets          []Target // clients spread over them evenly, those of a room over different ones
+	Targets          []Target // used evenly; a room's clients use different targets
 	Rooms            int
 	ClientsPerRoom   int
-	PatchesPerSecond int // of all clients
+	PatchesPerSecond int // total over all clients
 	RoomPrefix       string
-	Pad              int // bytes that every patch has beside what it needs
+	Pad              int // bytes of padding per patch
 }
 
-// Load is clients at work.
+// Load is a set of editing clients.
 type Load struct {
 	start   time.Time
 	clients []*client
@@ -28,7 +28,7 @@ type Load struct {
 	editors, sockets       sync.WaitGroup
 }
 
-// StartLoad connects the clients and lets them edit. The caller ends it by Finish.
+// StartLoad connects the clients and starts their edits. The caller must call Finish.
 func StartLoad(c LoadConfig) *Load {
 	l := &Load{start: time.Now()}
 	edits, stopEdits := context.WithCancel(context.Background())
@@ -43,7 +43,7 @@ func StartLoad(c LoadConfig) *Load {
 	for i, c := range l.clients {
 		l.sockets.Go(func() { c.stay(sockets) })
 		l.editors.Go(func() {
-			// Not all at once.
+			// Stagger the clients.
 			select {
 			case <-time.After(every * time.Duration(i) / time.Duration(len(l.clients))):
 				c.edit(edits)
@@ -70,7 +70,7 @@ func (l *Load) AwaitSynced(ctx context.Context) error {
 	return nil
 }
 
-// AwaitAcked returns when all edits made before the call have their acks.
+// AwaitAcked waits until all edits made before the call are acked.
 func (l *Load) AwaitAcked(ctx context.Context) error {
 	made := make([]int, len(l.clients))
 	for i, c := range l.clients {
@@ -86,8 +86,8 @@ func (l *Load) AwaitAcked(ctx context.Context) error {
 	return nil
 }
 
-// Finish ends the edits, waits until all have their acks, and everybody has seen everything, for as long
-// as ctx lasts; then it closes the sockets. What was not acked by then the recordings say.
+// Finish stops the edits and waits until all are acked and every client has seen them, or until ctx
+// is done. It then closes the sockets. The recordings report any edits left unacked.
 func (l *Load) Finish(ctx context.Context) []Recording {
 	l.stopEdits()
 	l.editors.Wait()
@@ -107,7 +107,7 @@ func (l *Load) Finish(ctx context.Context) []Recording {
 	return recordings
 }
 
-// ReadFinal reads a room as a client does that knows nothing.
+// ReadFinal reads a room as a new client would.
 func ReadFinal(ctx context.Context, t Target, room string) (Final, error) {
 	f := Final{Node: t.Name, Room: room, Document: Patch{}}
 	conn, err := dial(ctx, t, room, "reader")

@@ -28,8 +28,8 @@ var weftBinary = sync.OnceValues(func() (path string, err error) {
 	return program.Weft(builtDir)
 })
 
-// alone runs clients at one node that keeps rooms in files, and gives them back with the rooms at the end.
-// break happens while they edit.
+// alone runs clients against one node with file storage, and returns their recordings and the final
+// rooms. It calls breaks while they edit.
 func alone(t *testing.T, breaks func(ctx context.Context, n *Node, l *Load), args ...string) Run {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
@@ -124,7 +124,7 @@ func TestLoadOnOneNodeThatRestarts(t *testing.T) {
 	}
 }
 
-// A node that forgets what it said is found out.
+// The checker catches a node that loses acked edits.
 func TestLoadOnOneNodeThatForgets(t *testing.T) {
 	t.Parallel()
 	run := alone(t, func(ctx context.Context, n *Node, l *Load) {

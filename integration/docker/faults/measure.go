@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// Waits is how long frames waited for their acks on sockets that stayed open, sorted.
+// Waits holds the sorted ack latencies of frames on sockets that stayed open.
 type Waits []time.Duration
 
-// Percentile returns the wait that p of 100 waits are not longer than; 0 if there are none.
+// Percentile returns the pth percentile, or 0 if there are no waits.
 func (w Waits) Percentile(p float64) time.Duration {
 	if len(w) == 0 {
 		return 0
@@ -19,7 +19,7 @@ func (w Waits) Percentile(p float64) time.Duration {
 // Max is the longest wait.
 func (w Waits) Max() time.Duration { return w.Percentile(100) }
 
-// WaitsOf returns every wait for an ack, but for those that end in one of the windows.
+// WaitsOf returns all waits for an ack, except those that end in one of the windows.
 func WaitsOf(recordings []Recording, but []Window) Waits {
 	var all Waits
 	eachWait(recordings, func(_ int, node string, from, to time.Duration) {
@@ -31,8 +31,8 @@ func WaitsOf(recordings []Recording, but []Window) Waits {
 	return all
 }
 
-// WaitsDuring returns every wait for an ack on a node other than the one at fault that was under way at
-// some time of the fault's window.
+// WaitsDuring returns all waits for an ack that overlap a fault's window, on nodes other than the
+// faulty one.
 func WaitsDuring(recordings []Recording, faults []Window) Waits {
 	var all Waits
 	eachWait(recordings, func(_ int, node string, from, to time.Duration) {
@@ -47,8 +47,8 @@ func WaitsDuring(recordings []Recording, faults []Window) Waits {
 	return all
 }
 
-// LongestWaits returns, for every fault and every socket on another node, the longest wait for an ack
-// that was under way at some time of the fault's window.
+// LongestWaits returns, for every fault and every socket on another node, the longest wait for an
+// ack that overlaps the fault's window.
 func LongestWaits(recordings []Recording, faults []Window) Waits {
 	type key struct{ fault, socket int }
 	longest := map[key]time.Duration{}
@@ -68,8 +68,8 @@ func LongestWaits(recordings []Recording, faults []Window) Waits {
 	return all
 }
 
-// eachWait calls back for every frame that got its ack on the socket on which it was sent. Sockets are
-// numbered through all recordings.
+// eachWait calls wait for every frame that was acked on the socket it was sent on. Socket numbers
+// are unique across recordings.
 func eachWait(recordings []Recording, wait func(socket int, node string, from, to time.Duration)) {
 	socket := 0
 	for _, r := range recordings {
@@ -93,7 +93,8 @@ func eachWait(recordings []Recording, wait func(socket int, node string, from, t
 	}
 }
 
-// LastAck is when the last ack came for what was sent before a time; 0 if nothing was waiting then.
+// LastAck returns the time of the last ack for a frame sent before the given time, or 0 if no frame
+// was waiting then.
 func LastAck(recordings []Recording, before time.Duration) time.Duration {
 	var last time.Duration
 	eachWait(recordings, func(_ int, _ string, from, to time.Duration) {

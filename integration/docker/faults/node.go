@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// Node is a place for a process of Weft, with addresses that stay over restarts.
+// Node is a restartable Weft process with stable addresses.
 type Node struct {
 	// Fixed after construction.
 	Target        // where clients connect
@@ -17,14 +17,14 @@ type Node struct {
 	Gossip string // host:port
 	binary string
 	args   []string
-	log    program.Log // of all its processes
+	log    program.Log // kept across restarts
 
-	// Owned by whoever starts and stops it.
-	process *program.Process // nil while there is none
+	// Owned by the goroutine that starts and stops the node.
+	process *program.Process // nil while not running
 }
 
-// NewNode takes addresses for a node. Its process has args of `serve` beside those for them; a Redis URL
-// and what belongs to it is for the caller to add, by SetArgs, once it knows all addresses.
+// NewNode allocates addresses for a node. Once all addresses are known, the caller passes the other
+// `serve` arguments, such as the Redis URL, to SetArgs.
 func NewNode(name, binary string) (*Node, error) {
 	n := &Node{Target: Target{Name: name}, binary: binary}
 	for _, addr := range []*string{&n.Addr, &n.Admin, &n.Gossip} {
@@ -36,7 +36,7 @@ func NewNode(name, binary string) (*Node, error) {
 	return n, nil
 }
 
-// SetArgs sets the arguments of `serve` beside the addresses to listen at for clients and operators.
+// SetArgs sets the `serve` arguments other than the client and admin listen addresses.
 func (n *Node) SetArgs(args ...string) { n.args = args }
 
 // SetBinary sets which program the next Start runs.
@@ -57,15 +57,15 @@ func (n *Node) Start() error {
 // PID is the process's id; 0 if there is none.
 func (n *Node) PID() int { return n.process.PID() }
 
-// AwaitReady returns when /readyz says so.
+// AwaitReady waits until /readyz succeeds.
 func (n *Node) AwaitReady(ctx context.Context) error {
 	return n.process.Await(ctx, program.Ready(n.Admin))
 }
 
-// Signal sends the process a signal; an error if there is none.
+// Signal sends a signal to the process. It returns an error if there is no process.
 func (n *Node) Signal(s syscall.Signal) error { return n.process.Signal(s) }
 
-// Wait waits for the process's end and returns how it went: nil after exit code 0.
+// Wait waits for the process to exit. It returns nil for exit code 0.
 func (n *Node) Wait(ctx context.Context) error {
 	err := n.process.Wait(ctx)
 	if ctx.Err() == nil {
@@ -74,7 +74,7 @@ func (n *Node) Wait(ctx context.Context) error {
 	return err
 }
 
-// Kill ends the process by SIGKILL, which a stopped one obeys, too, and waits for it.
+// Kill sends SIGKILL, which also works on a stopped process, and waits for the exit.
 func (n *Node) Kill() {
 	n.process.Kill()
 	n.process = nil
@@ -87,5 +87,5 @@ func (n *Node) Metric(ctx context.Context, name string) (float64, error) {
 	return program.Metric(ctx, n.Admin, name)
 }
 
-// Log is the end of what all processes of the node have written, at most max bytes.
+// Log returns up to the last max bytes of the node's output, across restarts.
 func (n *Node) Log(max int) string { return n.log.Tail(max) }

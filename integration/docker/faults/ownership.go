@@ -18,7 +18,8 @@ const Partitions = 271
 // PartitionOf is the partition of a room.
 func PartitionOf(room string) int { return int(xxhash.Sum64String(room) % Partitions) }
 
-// Claim is that a partition got an owner: an incarnation, which begins with its node's name and a dot.
+// Claim records that a partition got an owner. The owner is an incarnation, whose id starts with
+// the node's name and a dot.
 type Claim struct {
 	At        time.Duration // when it was seen
 	Partition int
@@ -38,8 +39,8 @@ func NodeOf(incarnation string) string {
 	return incarnation
 }
 
-// Ownership watches in Redis who owns what. It looks again and again, so of two claims of a partition
-// within one look it sees the later one only.
+// Ownership tracks partition ownership in Redis. It polls, so if a partition is claimed twice
+// between polls it sees only the later claim.
 type Ownership struct {
 	client redis.UniversalClient
 	prefix string
@@ -49,12 +50,12 @@ type Ownership struct {
 	done   chan struct{}
 
 	mu     sync.Mutex
-	now    [Partitions]Claim // what stands in Redis
+	now    [Partitions]Claim // current state in Redis
 	claims []Claim
 }
 
-// WatchOwnership watches until Close; since is the clock of the claims. While Redis does not answer, it
-// sees nothing.
+// WatchOwnership polls until Close, and timestamps claims with since. It sees nothing while Redis
+// is unavailable.
 func WatchOwnership(client redis.UniversalClient, prefix string, every time.Duration, since func() time.Duration) *Ownership {
 	ctx, stop := context.WithCancel(context.Background())
 	o := &Ownership{client: client, prefix: prefix, every: every, since: since, stop: stop, done: make(chan struct{})}
@@ -65,20 +66,20 @@ func WatchOwnership(client redis.UniversalClient, prefix string, every time.Dura
 	return o
 }
 
-// Close ends the watching.
+// Close stops polling.
 func (o *Ownership) Close() {
 	o.stop()
 	<-o.done
 }
 
-// Claims are all that were seen since it began, in order. Who owned before does not count.
+// Claims returns the claims seen so far, in order, excluding the initial owners.
 func (o *Ownership) Claims() []Claim {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return append([]Claim(nil), o.claims...)
 }
 
-// Owner is the last claim of a partition that was seen; the zero Claim if there is none.
+// Owner returns the last claim seen for a partition, or the zero Claim.
 func (o *Ownership) Owner(partition int) Claim {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -127,7 +128,7 @@ func (o *Ownership) look(ctx context.Context) {
 	}
 }
 
-// PerPartition counts the claims of each partition within a time.
+// PerPartition counts each partition's claims in the given interval.
 func PerPartition(claims []Claim, from, to time.Duration) [Partitions]int {
 	var n [Partitions]int
 	for _, c := range claims {

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// pace is how fast a proxy passes things on, each way.
+// pace is a proxy's rate limit in each direction.
 type pace struct{ up, down way }
 
-// way lets bytes pass at a rate; the zero value lets all pass at once.
+// way limits the byte rate in one direction. The zero value is unlimited.
 type way struct {
 	mu        sync.Mutex
 	perSecond int
-	free      time.Time // when what has passed is through
+	free      time.Time // when the bytes admitted so far have passed
 }
 
 func (w *way) set(perSecond int) {
@@ -21,7 +21,7 @@ func (w *way) set(perSecond int) {
 	w.perSecond, w.free = perSecond, time.Time{}
 }
 
-// wait returns when n more bytes are through.
+// wait blocks for as long as n more bytes take to pass.
 func (w *way) wait(n int) {
 	w.mu.Lock()
 	if w.perSecond == 0 {

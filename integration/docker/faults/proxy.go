@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// RedisProxy stands between one node and Redis. As made it passes everything on.
+// RedisProxy sits between one node and Redis. Initially it forwards everything.
 type RedisProxy struct {
 	listener net.Listener
 	running  sync.WaitGroup
@@ -19,14 +19,14 @@ type RedisProxy struct {
 	links  map[*redisLink]bool
 	cut    bool
 	pace   pace
-	holds  func(words [][]byte) bool // a connection with such a command stands still
-	loses  func(words [][]byte) bool // some replies to such commands are lost
+	holds  func(words [][]byte) bool // a matching command stalls its connection
+	loses  func(words [][]byte) bool // some replies to matching commands are dropped
 	share  float64
 	lost   int
 	closed bool
 }
 
-// redisLink is one connection of the node's and the one that it became.
+// redisLink pairs a connection from the node with its upstream connection.
 type redisLink struct {
 	proxy    *RedisProxy
 	node, up net.Conn
@@ -48,26 +48,26 @@ func NewRedisProxy(target string) (*RedisProxy, error) {
 // Addr is where the node finds Redis.
 func (p *RedisProxy) Addr() string { return p.listener.Addr().String() }
 
-// Cut stops everything both ways, as a network does that drops packets: nothing is closed, what is on its
-// way arrives after Heal.
+// Cut stalls all traffic in both directions, like a network that drops packets. Connections stay
+// open, and data in flight arrives after Heal.
 func (p *RedisProxy) Cut() { p.set(func() { p.cut = true }) }
 
-// Hold does the same to those connections alone on which such a command comes.
+// Hold is like Cut, but stalls only connections that carry a matching command.
 func (p *RedisProxy) Hold(such func(words [][]byte) bool) { p.set(func() { p.holds = such }) }
 
-// Lose closes the connection in place of the replies to such commands, for a share of them, 0 to 1. Redis
-// has carried them out.
+// Lose closes the connection instead of forwarding the reply, for a share (0 to 1) of matching
+// commands. Redis still executes them.
 func (p *RedisProxy) Lose(share float64, such func(words [][]byte) bool) {
 	p.set(func() { p.loses, p.share = such, share })
 }
 
-// Slow lets only so many bytes a second pass each way, those of all connections together.
+// Slow limits the combined rate of all connections, in each direction.
 func (p *RedisProxy) Slow(bytesPerSecond int) {
 	p.pace.up.set(bytesPerSecond)
 	p.pace.down.set(bytesPerSecond)
 }
 
-// Heal ends all that.
+// Heal undoes Cut, Hold, Lose and Slow.
 func (p *RedisProxy) Heal() {
 	p.Slow(0)
 	p.set(func() {
@@ -85,7 +85,7 @@ func (p *RedisProxy) Lost() int {
 	return p.lost
 }
 
-// Redirect sends the node to another Redis: all connections are closed.
+// Redirect points the proxy at another Redis and closes all connections.
 func (p *RedisProxy) Redirect(target string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -95,7 +95,7 @@ func (p *RedisProxy) Redirect(target string) {
 	}
 }
 
-// Close ends it, and all connections.
+// Close stops the proxy and closes all connections.
 func (p *RedisProxy) Close() {
 	p.mu.Lock()
 	p.closed = true
@@ -174,8 +174,8 @@ func (l *redisLink) run() {
 	<-replies
 }
 
-// requests passes commands on until there are no more, or until the reply to one is to be lost: then what
-// came with it is passed on as well, Redis is told that this was all, and its replies go nowhere.
+// requests forwards commands until EOF, or until a reply is picked to be dropped. In that case it
+// forwards the rest of the pipeline and signals EOF to Redis, whose replies are discarded.
 func (l *redisLink) requests(lose func()) error {
 	in, out := bufio.NewReaderSize(l.node, 64<<10), bufio.NewWriterSize(l.up, 64<<10)
 	appends := false
@@ -210,7 +210,8 @@ func (l *redisLink) requests(lose func()) error {
 	}
 }
 
-// replies passes them on until Redis closes, or reads them for nobody once they are to be lost.
+// replies forwards replies until Redis closes the connection. Once losing is closed it discards
+// them.
 func (l *redisLink) replies(losing <-chan struct{}) {
 	defer l.node.Close()
 	b := make([]byte, 64<<10)
@@ -226,13 +227,13 @@ func (l *redisLink) replies(losing <-chan struct{}) {
 		default:
 		}
 		if _, err := l.node.Write(b[:n]); err != nil {
-			_, _ = io.Copy(io.Discard, l.up) // so that Redis does not block; requests notice and close
+			_, _ = io.Copy(io.Discard, l.up) // keep Redis from blocking; requests notices and closes
 			return
 		}
 	}
 }
 
-// sees lets the proxy's rules look at a command, and says whether its reply may get lost.
+// sees applies the proxy's rules to a command and reports whether its reply may be dropped.
 func (p *RedisProxy) sees(l *redisLink, words [][]byte) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -253,7 +254,7 @@ func (p *RedisProxy) chance() bool {
 	return true
 }
 
-// close is called with the proxy's mu held, or before anybody else knows the link.
+// close is called with the proxy's mu held, or before the link is shared.
 func (l *redisLink) close() {
 	l.gate.close()
 	_ = l.node.Close()
@@ -262,7 +263,7 @@ func (l *redisLink) close() {
 	}
 }
 
-// gate lets pass or keeps waiting. Made by newGate, open.
+// gate blocks callers while it is shut. newGate returns an open gate.
 type gate struct{ state *gateState }
 
 type gateState struct {
@@ -285,7 +286,7 @@ func (g gate) set(shut bool) {
 	}
 }
 
-// close opens it for good: whoever passes learns that there is nothing to pass for.
+// close releases all waiters and makes pass return false from then on.
 func (g gate) close() {
 	g.set(false)
 	g.state.mu.Lock()
@@ -293,7 +294,7 @@ func (g gate) close() {
 	g.state.closed = true
 }
 
-// pass returns when the gate is open; false if it is closed for good.
+// pass waits until the gate is open. It returns false after close.
 func (g gate) pass() bool {
 	for {
 		g.state.mu.Lock()

@@ -15,10 +15,10 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// patience bounds every wait of these tests; none waits this long unless it fails.
+// patience bounds every wait in these tests. Only a failing test waits this long.
 const patience = 20 * time.Second
 
-// fakeRedis answers +OK to every command and keeps them all.
+// fakeRedis records every command and replies +OK.
 type fakeRedis struct {
 	listener net.Listener
 	running  sync.WaitGroup
@@ -79,7 +79,7 @@ func (r *fakeRedis) heard(t *testing.T, want string) {
 	}
 }
 
-// peer is a connection of a node's.
+// peer is the node's end of a connection.
 type peer struct {
 	t *testing.T
 	net.Conn
@@ -111,7 +111,7 @@ func (p *peer) say(lines ...string) {
 	}
 }
 
-// hears reads one line within a time; "" if there is none by then.
+// hears reads one line, or returns "" on timeout.
 func (p *peer) hears(within time.Duration) string {
 	p.t.Helper()
 	if err := p.SetReadDeadline(time.Now().Add(within)); err != nil {
@@ -311,7 +311,7 @@ func TestGossipNetCutsOneNodeOff(t *testing.T) {
 		g.Started(name, pid)
 		return n
 	}
-	// This process is a; the connections of b and c belong to nobody.
+	// This process plays a; b and c have no process.
 	a, b, c := add("a", os.Getpid()), add("b", 0), add("c", 0)
 
 	arrives := func(from, to node) bool {

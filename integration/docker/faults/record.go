@@ -8,7 +8,7 @@ import (
 // Patch is a document or a change to one: component data by key, every field's value as JSON.
 type Patch map[string]map[string]json.RawMessage
 
-// Kind tells events apart.
+// Kind is the type of an Event.
 type Kind uint8
 
 const (
@@ -22,8 +22,8 @@ const (
 	Broadcast
 	// Diff: what the client had missed, as one patch. Timestamp.
 	Diff
-	// Synced: the answer to a reconnect is complete. Timestamp; Mark, if the reconnect had patches:
-	// it stands for their ack.
+	// Synced: the reply to a reconnect is complete. Timestamp, and Mark if the reconnect had
+	// patches, in which case this event acks them.
 	Synced
 	// Resync: the room has lost what the client had seen. Timestamp.
 	Resync
@@ -41,31 +41,31 @@ type Event struct {
 	Kind      Kind
 	Node      string
 	Timestamp int64
-	// Mark names one sending of one frame: what is sent again gets another.
+	// Mark identifies one transmission of a frame. A retransmission gets a new mark.
 	Mark   string
 	Text   json.RawMessage // the list of document patches
 	Code   int
 	Reason string
 }
 
-// Recording is what one client saw, in the order in which it saw it.
+// Recording is what one client saw, in order.
 type Recording struct {
 	Client, Room string
 	Events       []Event
-	// Document is what the client had in the end.
+	// Document is the client's final document.
 	Document Patch
 	// Unacked is how many edits never got an ack, though the client waited for them.
 	Unacked int
 }
 
-// Final is a room as one node tells it to a client that knows nothing, when all is over.
+// Final is a room as one node serves it to a new client after the run.
 type Final struct {
 	Node, Room string
 	Timestamp  int64
 	Document   Patch
 }
 
-// Window is a time during which something holds for the clients of a node; an empty Node means all.
+// Window is a time interval that applies to a node's clients. An empty Node means all nodes.
 type Window struct {
 	Node     string
 	From, To time.Duration
@@ -84,10 +84,10 @@ func anyHolds(windows []Window, node string, at time.Duration) bool {
 	return false
 }
 
-// Run is all there is to say about a run.
+// Run is the complete record of a run.
 type Run struct {
 	Recordings []Recording
 	Finals     []Final
-	// MayClose says when whose sockets may close.
+	// MayClose lists the windows in which sockets may close.
 	MayClose []Window
 }

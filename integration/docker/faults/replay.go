@@ -10,9 +10,9 @@ import (
 
 type rawJSON = json.RawMessage
 
-// replay applies the frames in the order of their timestamps to an empty room, and compares what comes
-// out with the room as it is. Where nobody saw which frame a timestamp has, only the keys of the frames
-// that come into question are left out of the comparison.
+// replay applies the frames to an empty room in timestamp order and compares the result with the
+// actual room. If no client saw which frame got a timestamp, only the keys of the candidate frames
+// are excluded from the comparison.
 func (c *roomCheck) replay(final Final, pending []*frame) {
 	state := room.NewState(nil, room.Limits{})
 	state.Apply(room.Event{
@@ -50,7 +50,7 @@ func (c *roomCheck) replay(final Final, pending []*frame) {
 	}
 }
 
-// keysOf is what a list of patches says of each key; of one that is no such list, nothing.
+// keysOf returns what a patch list writes to each key, or nothing if text is not a patch list.
 func keysOf(text []byte) Patch {
 	var patches []Patch
 	if json.Unmarshal(text, &patches) != nil {

@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// maxCommand bounds one command to Redis; a proxy reads it as a whole.
+// maxCommand limits the size of a Redis command, which the proxy buffers whole.
 const maxCommand = 64 << 20
 
-// readCommand reads one command of the Redis protocol: its words, and the bytes as they came.
+// readCommand reads one Redis command and returns its words and raw bytes.
 func readCommand(r *bufio.Reader) (words [][]byte, raw []byte, err error) {
 	line, err := r.ReadBytes('\n')
 	if err != nil {
@@ -58,7 +58,7 @@ func number(line []byte) (int, error) {
 	return n, nil
 }
 
-// keysOfCommand are the keys of a script or of one of the commands on streams.
+// keysOfCommand returns the keys of a script or a stream command.
 func keysOfCommand(words [][]byte) []string {
 	word := func(i int) string {
 		if i < len(words) {
@@ -69,7 +69,7 @@ func keysOfCommand(words [][]byte) []string {
 	var keys []string
 	switch strings.ToUpper(word(0)) {
 	case "EVAL", "EVALSHA", "FCALL":
-		n, _ := strconv.Atoi(word(2)) // none if it is no number, as Redis will say
+		n, _ := strconv.Atoi(word(2)) // 0 if not a number, which Redis rejects
 		for i := 3; i < min(3+n, len(words)); i++ {
 			keys = append(keys, word(i))
 		}
@@ -89,14 +89,14 @@ func keysOfCommand(words [][]byte) []string {
 	return keys
 }
 
-// IsAppend says whether a command adds to a partition's log: it is XADD, or the script whose first key is
-// the log. The scripts of owners have other keys first.
+// IsAppend reports whether a command appends to a partition's log: XADD, or the script whose first
+// key is the log. Owners' scripts have a different first key.
 func IsAppend(words [][]byte) bool {
 	keys := keysOfCommand(words)
 	return len(keys) > 0 && strings.HasSuffix(keys[0], ":log") && !IsLogRead(words)
 }
 
-// IsLogRead says whether a command waits for what is new in partitions' logs.
+// IsLogRead reports whether a command waits for new entries in partition logs.
 func IsLogRead(words [][]byte) bool {
 	return len(words) > 0 && strings.EqualFold(string(words[0]), "XREAD") &&
 		slices.ContainsFunc(keysOfCommand(words), func(key string) bool { return strings.HasSuffix(key, ":log") })

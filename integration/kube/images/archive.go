@@ -1,5 +1,5 @@
-// Package images makes images of containers without a daemon and without a registry: a layer of files
-// from this machine, and what is to run. What it writes, `ctr images import` and `docker load` read.
+// Package images builds container images without a daemon or a registry. An image is one layer of
+// host files and a command to run. `ctr images import` and `docker load` accept the output.
 package images
 
 import (
@@ -27,7 +27,7 @@ type Image struct {
 	dirs  []string // in the layer already
 }
 
-// Config is what a container of the image runs, under the names that image formats give these.
+// Config describes what a container runs. Field names follow the image formats.
 type Config struct {
 	User         string              `json:",omitempty"`
 	Env          []string            `json:",omitempty"`
@@ -46,8 +46,8 @@ func New(name string, config Config) *Image {
 	return i
 }
 
-// Add puts a file of this machine at a path in the image, or a folder with all that is in it. Links are
-// followed. What it adds belongs to a user and a group by their numbers.
+// Add copies a host file or directory tree to target in the image, following symlinks. The copies
+// are owned by uid and gid.
 func (i *Image) Add(source, target string, uid, gid int) error {
 	info, err := os.Stat(source)
 	if err != nil {
@@ -89,7 +89,8 @@ func (i *Image) addFile(source, target string, info fs.FileInfo, uid, gid int) e
 	return nil
 }
 
-// Dir makes a folder in the image, unless it has it, and those above it, which are root's.
+// Dir creates a directory in the image unless it exists. Missing parents are created and owned by
+// root.
 func (i *Image) Dir(target string, mode fs.FileMode, uid, gid int) error {
 	target = path.Clean("/" + target)
 	if target == "/" || slices.Contains(i.dirs, target) {
@@ -99,7 +100,8 @@ func (i *Image) Dir(target string, mode fs.FileMode, uid, gid int) error {
 		return err
 	}
 	i.dirs = append(i.dirs, target)
-	// The bits beyond those of the permissions, such as that of /tmp, have other places in a mode of Go's.
+	// fs.FileMode keeps non-permission bits, such as /tmp's sticky bit, in different positions than
+	// tar.
 	bits := int64(mode.Perm())
 	if mode&fs.ModeSticky != 0 {
 		bits |= 0o1000

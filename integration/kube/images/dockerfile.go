@@ -18,9 +18,9 @@ var (
 	quoted    = regexp.MustCompile(`(\S+?)=(?:"([^"]*)"|(\S*))`)
 )
 
-// FromDockerfile makes the image that the file in a folder describes, as `docker build` would with these
-// arguments. Only what needs no container to be run can be done: a file FROM scratch, without RUN. An
-// instruction that it does not know is an error, so that the image never differs silently.
+// FromDockerfile builds an image as `docker build` would with the same context folder, file and
+// arguments. It cannot run containers, so it supports only FROM scratch without RUN. An unknown
+// instruction is an error, so that the image never differs silently.
 func FromDockerfile(name, folder, file string, args map[string]string) (*Image, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// files reads what a tar holds, by name.
+// files returns a tar archive's entries by name.
 func files(t *testing.T, r io.Reader) (map[string][]byte, map[string]*tar.Header) {
 	t.Helper()
 	contents, headers := map[string][]byte{}, map[string]*tar.Header{}
@@ -112,7 +112,7 @@ CMD ["serve"]
 	}
 }
 
-// What cannot be done must not be passed over.
+// An instruction that cannot be executed must fail, not be skipped.
 func TestDockerfileWithWhatCannotBeDone(t *testing.T) {
 	for _, text := range []string{"FROM debian", "FROM scratch\nRUN true", "FROM scratch\nCOPY --from=x a b", "FROM scratch\nCOPY missing /x", "FROM scratch\nCOPY --chown=weft:weft Dockerfile /x"} {
 		dir := t.TempDir()

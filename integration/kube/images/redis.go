@@ -7,11 +7,11 @@ import (
 	"regexp"
 )
 
-// library finds a library's file in a line of ldd.
+// library matches a library's path in a line of ldd output.
 var library = regexp.MustCompile(`(/\S+) \(0x`)
 
-// Redis is this machine's own redis-server, with the libraries that it needs, where the official image
-// has it: in the path, with /data to write to, and as the user that the official image has for it.
+// Redis builds an image from the host's redis-server and its libraries. It mirrors the official
+// image: the binary is on the PATH, /data is writable, and the user is the same.
 func Redis(name string) (*Image, error) {
 	const user = 999
 	i := New(name, Config{

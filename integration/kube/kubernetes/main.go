@@ -1,8 +1,9 @@
-// Command kubernetes is a whole Kubernetes in one program: it is the component by whose name it is
-// called (kube-apiserver, kube-controller-manager, kube-scheduler, kubelet, kube-proxy or kubectl).
+// Command kubernetes is all of Kubernetes in one binary. The name it is invoked by selects the
+// component: kube-apiserver, kube-controller-manager, kube-scheduler, kubelet, kube-proxy or
+// kubectl.
 //
-// The test in .. needs a real cluster on machines that reach Go's module proxy and no registry of
-// images. One program of six components takes half the time and a third of the space of six programs.
+// The test in .. needs a real cluster on machines that can reach the Go module proxy but no image
+// registry. One binary takes half the build time and a third of the space of six.
 package main
 
 import (

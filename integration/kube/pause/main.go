@@ -1,4 +1,4 @@
-// Command pause is the process that holds a pod's network: it does nothing until it is told to end.
+// Command pause holds a pod's network namespace. It sleeps until it is terminated.
 package main
 
 import (

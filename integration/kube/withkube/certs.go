@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// writeKeys writes the keys that the components know each other by: the one that signs the tokens of
-// service accounts, and the certificate with which the API server comes to the kubelet. Its own
-// certificate the API server makes itself.
+// writeKeys writes the components' credentials: the key that signs service account tokens, and the
+// client certificate that the API server presents to the kubelet. The API server generates its own
+// serving certificate.
 func writeKeys(dir string) error {
 	accounts, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {

@@ -18,17 +18,17 @@ import (
 	"github.com/weftsync/weft/integration/kube/images"
 )
 
-// Everything is below one folder, so that the next run finds what a killed one has left.
+// All state is under one directory, so that the next run finds the leftovers of a killed run.
 const (
 	stateDir   = "/var/lib/weft-kube"
 	logDir     = stateDir + "/logs"
 	socket     = stateDir + "/containerd.sock"
 	kubeconfig = stateDir + "/admin.conf"
 
-	// nodeIP is an address that only this machine has.
+	// nodeIP is an address local to the host.
 	nodeIP   = "10.244.255.1"
 	podRange = "10.244.0.0/16"
-	ipRange  = "10.244.0.0/17" // of which pods get their addresses
+	ipRange  = "10.244.0.0/17" // pod addresses come from this range
 	services = "10.96.0.0/16"
 	dnsIP    = "10.96.0.10"
 	nodeName = "weft-kube"
@@ -37,20 +37,21 @@ const (
 	dnsImage   = "localhost/weft-kube-coredns:1"
 )
 
-// ports are those of the components, which must be free.
+// ports lists the components' ports, which must be free.
 var ports = []int{2379, 2380, 6443, 10248, 10249, 10250, 10256, 10257, 10259}
 
 //go:embed system.yaml
 var systemManifest string
 
-// cluster is a Kubernetes of one node.
+// cluster is a single-node Kubernetes.
 type cluster struct {
 	programs programs
 	machine  *machine
-	running  []*process // in the order in which they were started
+	running  []*process // in start order
 }
 
-// start starts one component after the other, and returns when pods can be run and find each other's names.
+// start starts the components in order and returns once pods can run and resolve each other's
+// names.
 func (c *cluster) start(ctx context.Context) error {
 	for _, dir := range []string{"etcd", "keys", "apiserver", "kubelet", "cni", "logs"} {
 		if err := os.MkdirAll(filepath.Join(stateDir, dir), 0o700); err != nil {
@@ -58,7 +59,7 @@ func (c *cluster) start(ctx context.Context) error {
 		}
 	}
 	volume := filepath.Join(stateDir, "volume")
-	if err := errors.Join(os.Mkdir(volume, 0o700), os.Chmod(volume, 0o777)); err != nil { // for any user of a pod
+	if err := errors.Join(os.Mkdir(volume, 0o700), os.Chmod(volume, 0o777)); err != nil { // pods may run as any user
 		return err
 	}
 	if err := writeKeys(filepath.Join(stateDir, "keys")); err != nil {
@@ -84,7 +85,7 @@ func (c *cluster) writeConfigs() error {
 		"cni/10-weft.conf": fmt.Sprintf(networkConf, stateDir, ipRange),
 		"kubelet.yaml":     fmt.Sprintf(kubeletConf, socket, stateDir, nodeIP, dnsIP, cgroupRoot),
 		"system.yaml":      strings.NewReplacer("IMAGE", dnsImage, "ADDRESS", dnsIP, "FOLDER", stateDir+"/volume").Replace(systemManifest),
-		"resolv.conf":      "", // pods resolve names of the cluster, and no others
+		"resolv.conf":      "", // pods resolve only cluster names
 	} {
 		if err := os.WriteFile(filepath.Join(stateDir, name), []byte(text), 0o600); err != nil {
 			return err
@@ -170,7 +171,7 @@ func (c *cluster) startNode(ctx context.Context) error {
 	if _, err := c.launch("kube-proxy", c.programs.kubernetes+"/kube-proxy",
 		"--kubeconfig="+kubeconfig, "--hostname-override="+nodeName, "--proxy-mode=iptables", "--cluster-cidr="+podRange,
 		"--healthz-bind-address="+nodeIP+":10256", "--metrics-bind-address=127.0.0.1:10249",
-		// The kernel's settings stay as they are.
+		// Leave the kernel settings alone.
 		"--conntrack-max-per-core=0", "--conntrack-tcp-timeout-established=0", "--conntrack-tcp-timeout-close-wait=0",
 		"--iptables-localhost-nodeports=false"); err != nil {
 		return err
@@ -187,7 +188,7 @@ func (c *cluster) startNode(ctx context.Context) error {
 }
 
 func (c *cluster) startSystem(ctx context.Context) error {
-	// What pods of a namespace run as comes a moment after the namespace.
+	// The default service account appears shortly after its namespace.
 	err := c.running[len(c.running)-1].await(ctx, time.Minute, func(ctx context.Context) error {
 		return c.kubectl(ctx, "get", "serviceaccount", "default", "--namespace=kube-system")
 	})
@@ -200,8 +201,8 @@ func (c *cluster) startSystem(ctx context.Context) error {
 	return c.kubectl(ctx, "rollout", "status", "deployment/coredns", "--namespace=kube-system", "--timeout=120s")
 }
 
-// stop ends the pods, so that the runtime and the plugins take their containers and networks back, and
-// then the components.
+// stop deletes the pods, so that the runtime and the plugins release their containers and networks,
+// and then stops the components.
 func (c *cluster) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
 	defer cancel()
@@ -211,7 +212,7 @@ func (c *cluster) stop() error {
 	}
 	var err error
 	if byName["kubelet"] != nil {
-		for _, name := range []string{"kube-scheduler", "kube-controller-manager"} { // which would make new ones
+		for _, name := range []string{"kube-scheduler", "kube-controller-manager"} { // they would recreate the pods
 			byName[name].stop(10 * time.Second)
 		}
 		err = c.kubectl(ctx, "delete", "pods", "--all", "--all-namespaces", "--grace-period=1", "--wait=false")

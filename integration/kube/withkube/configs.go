@@ -1,6 +1,6 @@
 package main
 
-// adminConf takes the node's address, the state's folder and a token.
+// adminConf takes the node's address, the state directory and a token.
 const adminConf = `apiVersion: v1
 kind: Config
 clusters:
@@ -15,7 +15,7 @@ contexts:
 current-context: weft-kube
 `
 
-// containerdConf takes the state's folder, the socket, the pause image and the folder of the plugins.
+// containerdConf takes the state directory, the socket, the pause image and the plugin directory.
 const containerdConf = `version = 2
 root = "%[1]s/containerd"
 state = "%[1]s/containerd-state"
@@ -31,9 +31,9 @@ disabled_plugins = ["io.containerd.internal.v1.opt"]
     conf_dir = "%[1]s/cni"
 `
 
-// networkConf takes the state's folder and the pods' addresses. Every pod is routed, on links of its
-// own: on a bridge, answers of a pod to its neighbour would not pass the rules that undo what a Service's
-// address was made into. Nothing is masqueraded, so pods reach this machine and no further.
+// networkConf takes the state directory and the pod address range. Each pod is routed over its own
+// link. On a bridge, replies between pods would bypass the rules that reverse a Service's address
+// translation. Nothing is masqueraded, so pods cannot reach beyond the host.
 const networkConf = `{
   "cniVersion": "0.4.0",
   "name": "weft-kube",
@@ -47,8 +47,8 @@ const networkConf = `{
 }
 `
 
-// kubeletConf takes the socket, the state's folder, the node's address, that of the DNS, and the cgroup
-// of all pods.
+// kubeletConf takes the socket, the state directory, the node's address, the DNS address and the
+// pods' root cgroup.
 const kubeletConf = `apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 containerRuntimeEndpoint: "unix://%[1]s"

@@ -20,28 +20,28 @@ import (
 const (
 	lockFile   = "/run/weft-kube.lock"
 	cgroupRoot = "weft-kube"
-	namespaces = "/run/netns" // of networks: the runtime names its own cni-…
+	namespaces = "/run/netns" // network namespaces; the runtime's are named cni-…
 	pluginDir  = "/var/lib/cni"
 )
 
-// settings of the kernel that the components change.
+// settings lists the sysctls that the components change.
 var settings = []string{
 	"net/ipv4/ip_forward", "vm/overcommit_memory", "vm/panic_on_oom", "kernel/panic", "kernel/panic_on_oops",
 	"kernel/keys/root_maxkeys", "kernel/keys/root_maxbytes",
 }
 
-// machine is this machine, of which a cluster has taken what it needs.
+// machine is the host, reserved for a cluster.
 type machine struct {
 	lock    *os.File
-	plugins string // the folder of the network plugins
+	plugins string // network plugin directory
 
-	// What was there before, in a file beside the rest of the state.
+	// The host's original state, saved to a file in the state directory.
 	Settings   map[string]string
 	Namespaces []string
 }
 
-// takeMachine checks that the machine has all that a cluster needs and nothing that would be in its way,
-// takes back what an earlier run has left, and notes what the cluster will change.
+// takeMachine checks that the host has the cluster's prerequisites and no conflicts, cleans up
+// after an earlier run, and saves the state that the cluster will change.
 func takeMachine() (*machine, error) {
 	if err := os.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin:/sbin"); err != nil {
 		return nil, err
@@ -99,7 +99,8 @@ func (m *machine) takeBackOld() error {
 	return old.giveBack()
 }
 
-// checkFree refuses a machine that has a Kubernetes, or something else where ours would be.
+// checkFree fails if the host already runs Kubernetes or anything else that conflicts with the
+// cluster.
 func checkFree() error {
 	for _, port := range ports {
 		l, err := net.Listen("tcp", fmt.Sprint(":", port))
@@ -137,7 +138,7 @@ func (m *machine) note() error {
 	for _, s := range settings {
 		value, err := os.ReadFile("/proc/sys/" + s)
 		if err != nil {
-			continue // a kernel without it
+			continue // not in this kernel
 		}
 		m.Settings[s] = string(value)
 	}
@@ -171,7 +172,7 @@ func (m *machine) change() error {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
-		for _, file := range []string{"cpuset.mems", "cpuset.cpus"} { // which a new one lacks in version 1
+		for _, file := range []string{"cpuset.mems", "cpuset.cpus"} { // unset in a new v1 cgroup
 			if value, err := os.ReadFile(filepath.Join(dir, "..", file)); err == nil {
 				if err := os.WriteFile(filepath.Join(dir, file), value, 0o644); err != nil {
 					return err
@@ -182,7 +183,7 @@ func (m *machine) change() error {
 	return nil
 }
 
-// cgroups are our folder in each hierarchy.
+// cgroups returns our directory in each cgroup hierarchy.
 func cgroups() []string {
 	var all []string
 	for _, m := range mounts() {
@@ -209,7 +210,8 @@ func mounts() []mount {
 	return all
 }
 
-// giveBack takes back all that a cluster has made here, whatever state it is in. It can be called again.
+// giveBack undoes all of the cluster's changes to the host, whatever state the cluster is in. It is
+// idempotent.
 func (m *machine) giveBack() error {
 	m.killAll()
 	var errs []error
@@ -255,7 +257,7 @@ func (m *machine) giveBack() error {
 	return os.RemoveAll(stateDir)
 }
 
-// killAll kills what is left of containers: those who watch them, and then themselves.
+// killAll kills leftover containers: first their shims, then their processes.
 func (m *machine) killAll() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -265,7 +267,7 @@ func (m *machine) killAll() {
 			return
 		}
 		for _, pid := range pids {
-			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended by itself
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have exited already
 		}
 		select {
 		case <-ctx.Done():
@@ -274,7 +276,7 @@ func (m *machine) killAll() {
 	}
 }
 
-// shims are the processes that keep containers for our containerd, and it itself.
+// shims returns the pids of our containerd and its shims.
 func shims() []int {
 	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {
@@ -300,7 +302,7 @@ func members() []int {
 	for _, dir := range cgroups() {
 		_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 			if err == nil && e.Name() == "cgroup.procs" {
-				text, _ := os.ReadFile(path) // a group that just went has no members
+				text, _ := os.ReadFile(path) // a removed cgroup has no members
 				for line := range strings.Lines(string(text)) {
 					all = append(all, number(strings.TrimSpace(line)))
 				}

@@ -1,16 +1,16 @@
-// Command withkube runs a command with a Kubernetes of one node that it makes on this machine, and ends
-// as the command does:
+// Command withkube creates a single-node Kubernetes on the host, runs a command against it, and
+// exits with the command's status:
 //
 //	withkube COMMAND…
 //
-// The command finds helm and kubectl in its PATH, the cluster in KUBECONFIG, and by WEFT_KUBE_IMPORT a
-// program that takes an image, as `docker save` writes it, from its standard input.
+// The command finds helm and kubectl in its PATH and the cluster in KUBECONFIG. WEFT_KUBE_IMPORT
+// names a program that imports an image in `docker save` format from standard input.
 //
-// The components come from Kubernetes' own Go modules, as do helm and CoreDNS; etcd, containerd, runc
-// and the network plugins are Debian's. They are started as root, listen at addresses that only this
-// machine has, and keep everything below one folder. When the command has ended, or a signal came,
-// all is stopped and taken back: containers, networks, rules, settings of the kernel. What a run left
-// that was killed, the next one takes back.
+// Kubernetes, helm and CoreDNS are built from their Go modules; etcd, containerd, runc and the
+// network plugins come from Debian. They run as root, listen on host-local addresses, and keep all
+// state under one directory. When the command exits or a signal arrives, withkube stops everything,
+// removes containers, networks and firewall rules, and restores the kernel settings. If a run is
+// killed, the next run cleans up after it.
 package main
 
 import (
@@ -66,7 +66,7 @@ func run(only bool, limit time.Duration, command []string) (code int, err error)
 	return c.run(ctx, limit, command)
 }
 
-// run runs the command for a limited time. A signal reaches it, too.
+// run runs the command with a time limit. A signal to withkube also terminates the command.
 func (c *cluster) run(ctx context.Context, limit time.Duration, command []string) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -81,13 +81,13 @@ func (c *cluster) run(ctx context.Context, limit time.Duration, command []string
 		"KUBECONFIG="+kubeconfig,
 		"PATH="+c.programs.path()+":"+os.Getenv("PATH"),
 		"WEFT_KUBE_IMPORT="+importer)
-	// A group of its own: what the command has started ends with it.
+	// Use a separate process group, so that the command's children are terminated with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM, Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = 30 * time.Second
 	err := cmd.Run()
 	if cmd.Process != nil {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // there may be nobody left
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // the group may be empty
 	}
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && ctx.Err() == nil {
 		return exit.ExitCode(), nil

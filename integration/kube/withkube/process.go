@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// process is a component that runs. What it says is in a file of its name.
+// process is a running component. Its output goes to a log file named after it.
 type process struct {
 	name string
 	cmd  *exec.Cmd
-	end  chan struct{} // closed when it has ended
+	end  chan struct{} // closed on exit
 }
 
-// startProcess starts a component that ends with this process, if not before.
+// startProcess starts a component that cannot outlive this process.
 func startProcess(name, program string, args ...string) (*process, error) {
 	log, err := os.Create(filepath.Join(logDir, name+".log"))
 	if err != nil {
@@ -27,21 +27,22 @@ func startProcess(name, program string, args ...string) (*process, error) {
 	p := &process{name: name, cmd: exec.Command(program, args...), end: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	p.cmd.Dir = stateDir
-	// A group of its own, so that a Ctrl-C does not end it before what runs in it.
+	// Use a separate process group, so that Ctrl-C does not stop the component before its
+	// workloads.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	if err := errors.Join(p.cmd.Start(), log.Close()); err != nil {
 		return nil, fmt.Errorf("starting %s: %w", name, err)
 	}
 	go func() {
 		defer close(p.end)
-		_ = p.cmd.Wait() // nobody asks how it ended
+		_ = p.cmd.Wait() // the exit status is unused
 	}()
 	return p, nil
 }
 
-// stop asks the process to end, and kills it if it has not after a while.
+// stop sends SIGTERM, and kills the process if it is still running after patience.
 func (p *process) stop(patience time.Duration) {
-	_ = p.cmd.Process.Signal(syscall.SIGTERM) // fails if it has ended
+	_ = p.cmd.Process.Signal(syscall.SIGTERM) // fails if it has exited
 	select {
 	case <-p.end:
 	case <-time.After(patience):
@@ -50,7 +51,7 @@ func (p *process) stop(patience time.Duration) {
 	}
 }
 
-// await returns when ready does not return an error any more, or when the process has ended.
+// await waits until ready succeeds or the process exits.
 func (p *process) await(ctx context.Context, patience time.Duration, ready func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -69,7 +70,7 @@ func (p *process) await(ctx context.Context, patience time.Duration, ready func(
 	}
 }
 
-// said is the end of what the process said.
+// said returns the tail of the process's log.
 func (p *process) said() string {
 	text, err := os.ReadFile(filepath.Join(logDir, p.name+".log"))
 	if err != nil {

@@ -14,17 +14,18 @@ import (
 	"time"
 )
 
-// programs are those that are built from Go modules, in folders beside what Go itself keeps: building
-// Kubernetes takes minutes.
+// programs holds the directories of the binaries built from Go modules. They are cached next to
+// Go's own cache, because building Kubernetes takes minutes.
 type programs struct{ kubernetes, tools, pause string }
 
-// components are the names by which the one program of ../kubernetes is called.
+// components lists the names by which the ../kubernetes binary is invoked.
 var components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"}
 
-// path is the folders of programs, for PATH.
+// path returns the directories to add to PATH.
 func (p programs) path() string { return p.kubernetes + ":" + p.tools }
 
-// build builds what is not there in its version yet. It must run in the folder of this module.
+// build builds any program whose current version is not cached. It must run in this module's
+// directory.
 func build(ctx context.Context) (p programs, err error) {
 	version, err := goTool(ctx, "kubernetes", "list", "-m", "-f", "{{.Version}}", "k8s.io/kubernetes")
 	if err != nil {
@@ -51,8 +52,8 @@ func build(ctx context.Context) (p programs, err error) {
 	return p, err
 }
 
-// buildModule builds packages in a folder, which is a module or a part of one, into a folder that it
-// returns: one beside what Go keeps, whose name has a hash of all that they are made of.
+// buildModule builds packages in dir, which is a module or part of one. It returns the output
+// directory, which is next to Go's cache and named with a hash of all inputs.
 func buildModule(ctx context.Context, dir, ldflags, name string, packages ...string) (string, error) {
 	hash := sha256.New()
 	fmt.Fprintln(hash, ldflags, packages)
@@ -98,7 +99,7 @@ func buildModule(ctx context.Context, dir, ldflags, name string, packages ...str
 	return target, os.Rename(unfinished, target)
 }
 
-// forget removes builds that nobody has used for a week.
+// forget removes builds unused for a week.
 func forget(cache, dir string) {
 	old, err := filepath.Glob(filepath.Join(cache, dir+"-*"))
 	if err != nil {
@@ -111,7 +112,7 @@ func forget(cache, dir string) {
 	}
 }
 
-// suffix tells go build that a name is of a folder.
+// suffix returns the slash that marks go build's output as a directory, if name is empty.
 func suffix(name string) string {
 	if name == "" {
 		return "/"

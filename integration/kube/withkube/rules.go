@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// rules let pods reach each other where the machine forwards nothing else, as it does where Docker runs, and
-// nobody beyond this machine where it forwards everything. The last one inserted comes first.
+// rules returns the firewall rules that let pods reach each other on a host that drops forwarded
+// traffic (as with Docker), and confine them on a host that forwards everything. The rule inserted
+// last is matched first.
 func rules(action string) [][]string {
 	var all [][]string
 	for _, r := range [][]string{
@@ -18,12 +19,13 @@ func rules(action string) [][]string {
 	return all
 }
 
-// removeKubeRules removes the chains of Kubernetes and what leads there. There were none before.
+// removeKubeRules removes the Kubernetes chains and the rules that jump to them. None existed
+// before the run.
 func removeKubeRules() error {
 	for _, program := range []string{"iptables", "ip6tables"} {
 		saved, err := exec.Command(program + "-save").Output()
 		if err != nil {
-			continue // a machine without
+			continue // not available on this host
 		}
 		for _, script := range removals(string(saved)) {
 			cmd := exec.Command(program+"-restore", "--noflush", "--wait", "10")
@@ -36,8 +38,8 @@ func removeKubeRules() error {
 	return nil
 }
 
-// removals are what iptables-restore has to read, one after the other, so that of the rules that
-// iptables-save wrote those of Kubernetes go. There is nothing to do if it has none.
+// removals returns the iptables-restore scripts that, run in order, remove the Kubernetes rules
+// found in iptables-save output. It returns none if there are no such rules.
 func removals(saved string) []string {
 	var empty, remove strings.Builder
 	found := false
@@ -49,7 +51,7 @@ func removals(saved string) []string {
 		case strings.HasPrefix(line, ":KUBE-"):
 			found = true
 			chain, _, _ := strings.Cut(line[1:], " ")
-			// Declaring a chain empties it. When no rule leads from one to another, all can go.
+			// Declaring a chain flushes it. Once no chain refers to another, all can be deleted.
 			empty.WriteString(":" + chain + " - [0:0]\n")
 			remove.WriteString("-X " + chain + "\n")
 		case strings.HasPrefix(line, "-A ") && strings.Contains(line, "-j KUBE-") && !strings.HasPrefix(line, "-A KUBE-"):

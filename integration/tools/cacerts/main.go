@@ -1,6 +1,6 @@
-// Command cacerts prints, as PEM, the certificates of the authorities that Mozilla trusts, for the
-// container image. They come from a pinned module and not from the machine that builds the image,
-// so that the same source makes the same image, without what that machine trusts besides.
+// Command cacerts prints Mozilla's root certificates as PEM, for the container image. They come
+// from a pinned module rather than the build host, so the image is reproducible and does not
+// inherit the host's extra roots.
 package main
 
 import (
@@ -27,7 +27,8 @@ func main() {
 
 func write(out *bufio.Writer) error {
 	for root := range bundle.Roots() {
-		// A PEM file cannot say until when an authority is trusted. Leaving it out errs on the safe side.
+		// PEM cannot express a date after which a root is distrusted, so it is safer to omit the
+		// root.
 		if root.Constraint != nil {
 			continue
 		}

@@ -22,14 +22,14 @@ const (
 	playground  = "cmd/weft/playground"
 )
 
-// release is what a document says something about.
+// release is the subject of a document.
 type release struct {
 	version string
 	created int64  // seconds since 1970
 	root    string // the repository
 }
 
-// describe makes the document of these binaries.
+// describe builds the document for the given binaries.
 func (r *release) describe(binaries []string) (*spdx.Document, error) {
 	doc := &spdx.Document{
 		SPDXVersion:    spdx.Version,
@@ -41,7 +41,7 @@ func (r *release) describe(binaries []string) (*spdx.Document, error) {
 			Created:  time.Unix(r.created, 0).UTC().Format(time.RFC3339),
 		},
 	}
-	all := sha256.New() // names the document: other binaries, another document
+	all := sha256.New() // identifies the document by its binaries
 	parts := map[spdx.ElementID]*spdx.Package{}
 	page, err := npmPackages(filepath.Join(r.root, playground))
 	if err != nil {
@@ -90,7 +90,8 @@ func relate(a spdx.ElementID, relation string, b spdx.ElementID) *spdx.Relations
 	}
 }
 
-// newPackage has what each package must say. Its identifier is made of what it is and its name.
+// newPackage returns a package with the required fields set. Its identifier is derived from kind,
+// name and version.
 func newPackage(kind, name, version, purl string) *spdx.Package {
 	return &spdx.Package{
 		PackageSPDXIdentifier:   identifier(kind, name, version),
@@ -106,7 +107,7 @@ func newPackage(kind, name, version, purl string) *spdx.Package {
 	}
 }
 
-// identifier keeps to letters, digits, dots and hyphens.
+// identifier builds an id using only letters, digits, dots and hyphens.
 func identifier(words ...string) spdx.ElementID {
 	return spdx.ElementID(strings.Map(func(r rune) rune {
 		switch {
@@ -117,7 +118,7 @@ func identifier(words ...string) spdx.ElementID {
 	}, strings.Join(words, "-")))
 }
 
-// binary describes a file that Go has linked.
+// binary describes a Go executable.
 func (r *release) binary(path string) (*spdx.Package, *debug.BuildInfo, error) {
 	info, err := buildinfo.ReadFile(path)
 	if err != nil {
@@ -141,7 +142,7 @@ func (r *release) binary(path string) (*spdx.Package, *debug.BuildInfo, error) {
 	return p, info, nil
 }
 
-// standardLibrary is Go's, of which a binary always holds a part.
+// standardLibrary describes the Go standard library, part of which is in every binary.
 func standardLibrary(version string) *spdx.Package {
 	version = strings.TrimPrefix(version, "go")
 	p := newPackage("go", "stdlib", version, "pkg:golang/stdlib@"+version)

@@ -1,6 +1,6 @@
-// Command sbom writes what Weft's binaries are made of, as SPDX 2.3 in JSON: the Go modules that the
-// linker put in, the standard library, and the npm packages of the page that is embedded. The same
-// input gives the same bytes.
+// Command sbom writes the bill of materials for Weft's binaries as SPDX 2.3 JSON: the linked Go
+// modules, the standard library, and the npm packages of the embedded page. The output is
+// deterministic.
 //
 //	sbom -version v1.2.3 -created 1700000000 -out weft.spdx.json weft-v1.2.3-linux-amd64 …
 package main
@@ -57,7 +57,7 @@ func run(args []string, usage io.Writer) error {
 	return os.WriteFile(*out, text, 0o644)
 }
 
-// encode also reads what it has written: a document that SPDX's own library refuses is none.
+// encode serializes doc and reads it back, to check that the SPDX library accepts it.
 func encode(doc *spdx.Document) ([]byte, error) {
 	var text bytes.Buffer
 	if err := spdxjson.Write(doc, &text, spdxjson.Indent("  "), spdxjson.EscapeHTML(false)); err != nil {

@@ -18,10 +18,11 @@ import (
 	"github.com/spdx/tools-golang/spdx/v2/common"
 )
 
-// bundled matches a heading of the list that the page's build makes of what it has put in.
+// bundled matches a heading in the list of bundled packages that the page's build generates.
 var bundled = regexp.MustCompile(`(?m)^## (\S+) - (\S+) \((.*)\)$`)
 
-// npmPackages are those that are in the page; package-lock.json has more, and their checksums.
+// npmPackages returns the packages bundled in the page. Checksums come from package-lock.json,
+// which lists other packages too.
 func npmPackages(page string) ([]*spdx.Package, error) {
 	list, err := os.ReadFile(filepath.Join(page, "dist/licenses.md"))
 	if err != nil {
@@ -61,7 +62,7 @@ func npmPackages(page string) ([]*spdx.Package, error) {
 	return packages, nil
 }
 
-// addLicenses says of each Go module what the license files in its root are.
+// addLicenses sets each Go module's license from the license files in its root.
 func addLicenses(root string, parts map[spdx.ElementID]*spdx.Package) error {
 	list := exec.Command("go", "list", "-m", "-f", "{{.Path}} {{.Version}} {{.Dir}}", "all")
 	list.Dir = root
@@ -85,7 +86,7 @@ func addLicenses(root string, parts map[spdx.ElementID]*spdx.Package) error {
 	return nil
 }
 
-// licenseOf is an SPDX expression, NOASSERTION if a part of a license file's text is not known.
+// licenseOf returns an SPDX expression, or NOASSERTION if part of a license file is not recognized.
 func licenseOf(dir string) (string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package queuetest has the suite that every [webhook.Queue] passes.
+// Package queuetest is the conformance suite for [webhook.Queue] implementations.
 package queuetest
 
 import (
@@ -18,7 +18,7 @@ type Queue struct {
 	Append func(t *testing.T, e webhook.Event)
 }
 
-// Run tries queues that open returns, each an empty one.
+// Run runs the suite. open must return an empty queue each time.
 func Run(t *testing.T, open func(t *testing.T) Queue) {
 	for name, test := range map[string]func(*testing.T, Queue){
 		"Order": testOrder, "Endpoints": testEndpoints, "Parked": testParked, "Off": testOff,
@@ -27,7 +27,7 @@ func Run(t *testing.T, open func(t *testing.T) Queue) {
 	}
 }
 
-// event is the nth of a room.
+// event returns the nth event of a room.
 func event(id string, n int) webhook.Event {
 	at := room.Clock(time.Now())
 	return webhook.Event{Room: id, Notice: room.Notice{Kind: room.DocumentChanged, Sequence: at + int64(n), At: at, From: int64(n), To: int64(n + 1)}}
@@ -49,7 +49,7 @@ func (q Queue) serve(t *testing.T, endpoints ...string) map[string]webhook.Curso
 	return places
 }
 
-// readAll reads all after a place, some at a time, and returns the numbers of the events.
+// readAll reads all events after a cursor, in batches, and returns their numbers.
 func (q Queue) readAll(t *testing.T, after webhook.Cursor) (numbers []int, places []webhook.Cursor) {
 	t.Helper()
 	for {

@@ -1,6 +1,6 @@
--- Returns the fields and values of a room's checkpoint and of its sessions, and
--- the pages too if they are few.
--- KEYS: meta, pages, sessions. ARGV[1]: how many pages are few.
+-- Returns the fields and values of a room's checkpoint and sessions, and its pages if there are
+-- few.
+-- KEYS: meta, pages, sessions. ARGV[1]: the most page fields to return.
 local pages = {}
 if redis.call('HLEN', KEYS[2]) <= tonumber(ARGV[1]) then
   pages = redis.call('HGETALL', KEYS[2])

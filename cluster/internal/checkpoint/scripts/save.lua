@@ -1,12 +1,11 @@
--- Writes some pages of a checkpoint ahead, or what is left of it, which
--- completes it, or removes what no checkpoint has any more. Returns how many
--- fields the pages have then, or the id of the checkpoint that Redis has if it
--- is not the one that this one follows; then nothing is written.
--- KEYS: those of the fence, meta, pages, sessions, live, and the rooms in each version of the format
--- but the oldest.
--- ARGV: those of the fence, id of the checkpoint before, id of this one, room,
--- "ahead", "changes", "whole" or "remove", number of sessions, how many
--- versions the format is later than the oldest, and the lists that are read below, each with its length before it.
+-- Writes some pages of a checkpoint ahead, or writes the rest and commits it, or removes obsolete
+-- fields. Returns the resulting number of page fields. If the checkpoint in Redis is not the one
+-- that this save is based on, writes nothing and returns that checkpoint's id.
+-- KEYS: the fence's keys, meta, pages, sessions, live, and the room set of each format version but
+-- the oldest.
+-- ARGV: the fence's arguments, previous checkpoint id, new checkpoint id, room, kind ("ahead",
+-- "changes", "whole" or "remove"), session count, format version minus the oldest version, and the
+-- length-prefixed lists that are read below.
 local has = redis.call('HGET', KEYS[5], 'id') or ''
 local came = has == ARGV[7]
 if not came and has ~= ARGV[6] then return has end

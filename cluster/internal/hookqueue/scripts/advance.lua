@@ -1,6 +1,6 @@
--- Notes up to which event an endpoint needs none any more, and removes those that no endpoint needs.
--- KEYS: queue, done (endpoint → id of an event). ARGV: endpoint, id.
-redis.call('HDEL', KEYS[2], '') -- first, so that a full Redis takes what follows
+-- Records the event up to which an endpoint is done, and removes the events that no endpoint needs.
+-- KEYS: queue, done (endpoint → event id). ARGV: endpoint, id.
+redis.call('HDEL', KEYS[2], '') -- first, so that a full Redis accepts the rest
 redis.call('HSET', KEYS[2], ARGV[1], ARGV[2])
 local ms, seq
 for _, id in ipairs(redis.call('HVALS', KEYS[2])) do

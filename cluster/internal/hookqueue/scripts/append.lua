@@ -1,8 +1,9 @@
--- Appends events of a partition's rooms to its queue of webhooks, but those that are there already. Returns how many of the oldest
--- had to go. Fenced.
--- KEYS: those of the fence, queue, told (room → sequence of its last event). ARGV: those of the fence, how many events there may be,
--- and how many bytes if they are like these, sequences below this one need not be remembered, and for each event its room, sequence and text.
-local bytes, entry = 0, 100 -- what Redis needs for one beside its text
+-- Appends room events to a partition's webhook queue, skipping duplicates. Returns the number of
+-- oldest events dropped. Fenced.
+-- KEYS: the fence's keys, queue, told (room → sequence of its last event).
+-- ARGV: the fence's arguments, event limit, byte limit (assuming events of this size), lowest
+-- sequence to remember, then each event's room, sequence and text.
+local bytes, entry = 0, 100 -- Redis's overhead per entry
 for i = 9, #ARGV, 3 do
   bytes = bytes + #ARGV[i + 2] + entry
   local sequence = tonumber(ARGV[i + 1])

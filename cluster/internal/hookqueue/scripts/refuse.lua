@@ -1,5 +1,7 @@
--- Counts clients that did not get into a room, until tell.lua tells of them. Returns 1 if there is no place for the room.
--- KEYS: refusals (room → count, when the last were told of, text of the event). ARGV: how many rooms there may be, room, count, text.
+-- Counts the clients that a room refused until tell.lua reports them. Returns 1 if there is no
+-- space for the room.
+-- KEYS: refusals (room → count, time of the last report, event text).
+-- ARGV: room limit, room, count, text.
 local known, count, told = redis.call('HGET', KEYS[1], ARGV[2]), 0, '0'
 if known then
   count, told = string.match(known, '^(%d+) (%d+) ')

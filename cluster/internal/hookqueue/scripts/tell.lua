@@ -1,7 +1,9 @@
--- Appends events of clients that did not get into rooms, for each room one in a second. No log has these events, since the sessions never
--- were in the room: a sequence follows the last that was told of the room, so that what the log brings next has a later one.
--- Returns how many rooms are to be looked at again, and how many of the oldest events had to go.
--- KEYS: queue, told, refused (room → sequence of the last such event), refusals. ARGV: how many events there may be.
+-- Appends events for refused clients, at most one per room per second. These events are not in any
+-- log, because the sessions never joined. Each takes the sequence right after the room's last
+-- event, so that the next event from the log has a higher one.
+-- Returns the number of rooms to check again and the number of oldest events dropped.
+-- KEYS: queue, told, refused (room → sequence of the last such event), refusals.
+-- ARGV: event limit.
 local refusals = redis.call('HGETALL', KEYS[4])
 if #refusals == 0 then
   return { 0, 0 }
@@ -26,7 +28,8 @@ for i = 1, #refusals, 2 do
     if told or refused then
       sequence = math.max(tonumber(told or '0'), tonumber(refused or '0')) + 1
     end
-    for name, value in pairs({ sequence = sequence, at = now, count = count }) do -- no text within JSON has bare quotes
+    for name, value in pairs({ sequence = sequence, at = now, count = count }) do
+      -- This cannot match inside a JSON string, where quotes are escaped.
       text = string.gsub(text, '"' .. name .. '":0', string.format('"%s":%.0f', name, value), 1)
     end
     redis.call('ZADD', KEYS[3], string.format('%.0f', sequence), room)

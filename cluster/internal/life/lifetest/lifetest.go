@@ -1,4 +1,4 @@
-// Package lifetest makes lives for tests.
+// Package lifetest builds Life values for tests.
 package lifetest
 
 import (
@@ -19,7 +19,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// Offline is a life in which no Redis can be reached, and that has no lease. It ends with the test, or by cancel.
+// Offline returns a Life with no reachable Redis and no lease. It ends with the test or when cancel
+// is called.
 func Offline(t *testing.T) (l *life.Life, cancel context.CancelFunc) {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:1", Dialer: func(context.Context, string, string) (net.Conn, error) {

@@ -1,8 +1,9 @@
--- Agrees with the other nodes on what all must have in common.
--- KEYS: cfg. ARGV: names and values, in turns.
--- Returns the names and values in which Redis differs, in turns; of another version only that, since
--- the rest belongs to it. If there are none, what Redis did not have yet is written.
--- The cluster's id is seen to elsewhere.
+-- Agrees with the other nodes on the settings that all must share.
+-- KEYS: cfg. ARGV: alternating names and values.
+-- Returns the names and values that differ in Redis, alternating. If the version differs, only the
+-- version is returned, since the rest depends on it. If nothing differs, missing fields are
+-- written.
+-- The cluster id is handled elsewhere.
 local mine, other = {}, {}
 for i = 1, #ARGV, 2 do
   mine[ARGV[i]] = ARGV[i + 1]

@@ -1,14 +1,15 @@
--- Appends a batch to a partition's log, unless that is full. The last one to go
--- in may be more than its bound, or a large one would wait for ever among small ones. What is beside
--- the log does not count: its edge has seen to that before, so that nobody else has to wait.
--- KEYS: log, meta, and the text of the batch's large message if there is one. ARGV: batch, the
--- log's bound in bytes, 1 if a Redis that is full is to take it, and how many parts that text has.
--- Returns the entry's id and that of the one before it, or nothing if the log is full. The error PARTS says that some of the
--- large message is missing: an entry is never there without it.
+-- Appends a batch to a partition's log unless the log is full. The last batch may exceed the limit;
+-- otherwise small batches could starve a large one. Large messages beside the log do not count: the
+-- edge checks their limit beforehand, so that other messages do not have to wait.
+-- KEYS: log, meta, and the text of the batch's large message, if any.
+-- ARGV: batch, the log's limit in bytes, 1 to append even if Redis is full, the number of parts in
+-- the large message.
+-- Returns the ids of the new entry and the previous one, or nil if the log is full. The error PARTS
+-- means that the large message is incomplete: an entry never exists without its text.
 --
--- Every entry carries the id of the one before it, so that an owner who reads
--- on after Redis has lost its last entries notices. A ! after that id says that Redis may have lost others in
--- between: it has another history, the id that it draws anew when it starts, and when it takes over as a replica.
+-- Every entry carries the previous entry's id, so that an owner notices when Redis has lost the
+-- tail of the log. A ! after that id means that Redis may have lost entries in between, because its
+-- history (the replication id) has changed. That happens on restart and when a replica is promoted.
 local m = redis.call('HMGET', KEYS[2], 'put', 'cut', 'last', 'history')
 local put = tonumber(m[1] or '0')
 if put - tonumber(m[2] or '0') >= tonumber(ARGV[2]) then
@@ -18,15 +19,15 @@ if KEYS[3] and redis.call('LLEN', KEYS[3]) ~= tonumber(ARGV[4]) then
   return redis.error_reply('PARTS of a large message are missing')
 end
 if ARGV[3] == '1' then
-  redis.call('HDEL', KEYS[2], '') -- after which Redis takes what follows
+  redis.call('HDEL', KEYS[2], '') -- after this write a full Redis accepts the rest
 end
--- To ask for that takes as long as to append. A Redis that starts, or takes over, hardly does so within a tenth of a
--- second of the last entry that it has.
+-- Asking for the replication id costs as much as the append itself. A restart or failover is
+-- unlikely to finish within 100 ms of the last entry that Redis has.
 local before, history = m[3] or '', m[4] or ''
 local time = redis.call('TIME')
 if math.abs(time[1] * 1000 + time[2] / 1000 - tonumber(string.match(before, '%d+') or '0')) > 100 then
-  local info = redis.pcall('INFO', 'replication')
-  history = type(info) == 'string' and string.match(info, 'master_replid:(%w+)') or '' -- this user may not ask
+  local info = redis.pcall('INFO', 'replication') -- the Redis user may lack permission
+  history = type(info) == 'string' and string.match(info, 'master_replid:(%w+)') or ''
   if m[4] and history ~= m[4] then
     before = before .. '!'
   end
@@ -36,7 +37,7 @@ redis.call('HSET', KEYS[2], 'put', string.format('%.0f', put + #ARGV[1]), 'last'
 if history ~= m[4] then
   redis.call('HSET', KEYS[2], 'history', history)
 end
-if KEYS[3] and redis.call('PERSIST', KEYS[3]) == 1 then -- and not appended before
+if KEYS[3] and redis.call('PERSIST', KEYS[3]) == 1 then -- only on the first append
   redis.call('HINCRBY', KEYS[2], 'large', ARGV[4]) -- until the owner removes it with the entry
 end
 return id .. ' ' .. before

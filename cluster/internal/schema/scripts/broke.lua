@@ -1,6 +1,7 @@
--- Notes how often an item of the log was tried in vain, or how many owners have died, for both of which 0 is that this
--- is over; or at which entry one may be about to die. Fenced.
--- KEYS: own, meta, log, base. ARGV: those of the fence, the item's place, "deaths" or "suspect", how often or which.
+-- Records an item's failed tries, the number of owner deaths, or the entry on which an owner may be
+-- about to die. A count of 0 clears the record. Fenced.
+-- KEYS: own, meta, log, base.
+-- ARGV: fence arguments, the field (an item's place, "deaths" or "suspect"), the count or entry id.
 if ARGV[7] == '0' then
   redis.call('HDEL', KEYS[4], ARGV[6])
 else

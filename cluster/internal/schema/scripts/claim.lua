@@ -1,17 +1,19 @@
--- Makes a node the owner of a partition whose epoch is still the one it has seen.
--- KEYS: own, meta, log, base. ARGV: the epoch seen, incarnation, time in µs, 1 if the last owner is dead.
--- Returns the new epoch, the place up to which the last owner has told everything if it
--- released, the fields and values of base, and the rooms that were used just before a release; or nothing.
+-- Makes a node the owner of a partition, if the epoch is still the one that the node saw.
+-- KEYS: own, meta, log, base.
+-- ARGV: the epoch seen, incarnation, time in µs, 1 if the previous owner is dead.
+-- Returns the new epoch, the position up to which the previous owner sent all outputs (if it
+-- released), the fields and values of base, and the rooms in use just before the release. Returns
+-- nil if the epoch has changed.
 --
--- From then on all four keys are there. In a Redis Cluster no script can run while its slot
--- moves unless all of its keys are.
+-- After a claim all four keys exist. In a Redis Cluster, a script can run during a slot migration
+-- only if all its keys exist.
 local seen = redis.call('HMGET', KEYS[1], 'epoch', 'released', 'cut', 'recent')
 local epoch = tonumber(seen[1] or '0')
 if epoch ~= tonumber(ARGV[1]) then
   return false
 end
 local new = string.format('%.0f', math.max(epoch + 1, tonumber(ARGV[3])))
-redis.call('HDEL', KEYS[1], 'cut', 'next', 'recent') -- first, so that a full Redis takes what follows
+redis.call('HDEL', KEYS[1], 'cut', 'next', 'recent') -- first, so a full Redis accepts the rest
 redis.call('HSET', KEYS[1], 'epoch', new, 'owner', ARGV[2], 'released', '0', 'link', '0')
 if redis.call('HLEN', KEYS[2]) == 0 then
   local info = redis.pcall('INFO', 'replication') -- as in append.lua
@@ -25,7 +27,7 @@ if redis.call('HLEN', KEYS[4]) == 0 then
   redis.call('HSET', KEYS[4], 'edges', '')
 end
 if ARGV[4] == '1' and redis.call('XLEN', KEYS[3]) > 0 then
-  redis.call('HINCRBY', KEYS[4], 'deaths', 1) -- until an owner has survived what is in the log
+  redis.call('HINCRBY', KEYS[4], 'deaths', 1) -- reset once an owner survives the log
 end
 local cut, recent = '', ''
 if seen[2] == '1' then

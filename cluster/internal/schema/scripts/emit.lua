@@ -1,16 +1,17 @@
--- Puts an entry of what an owner's node tells an edge into the edge's stream.
--- KEYS: out, meta. ARGV: the owner's node, the entry's number, 1 if it goes in though some
--- before it are missing, the stream's bound in bytes, data, 1 if there was patience enough,
--- the bound while Redis is full.
--- Returns 1 if it is there, perhaps since before; 0 if the edge has been taken for dead; -1
--- if the stream is full and the edge may soon have read it; or -2 less the last number that
--- is there, if some before it are missing.
+-- Adds an entry from an owner's node to an edge's stream.
+-- KEYS: out, meta.
+-- ARGV: the owner's node, the entry's number, 1 to add it even if earlier entries are missing, the
+-- stream's limit in bytes, data, 1 if the sender has waited long enough, the limit while Redis is
+-- full.
+-- Returns 1 if the entry was added, now or earlier; 0 if the edge was declared dead; -1 if the
+-- stream is full and the edge may soon catch up; or, if earlier entries are missing, -2 minus the
+-- last number added.
 --
--- A Redis that is full takes this, too, a little at a time: no log is trimmed before all
--- that came of it is told.
+-- Entries are added even when Redis is full, a few at a time, because a log cannot be trimmed until
+-- all its outputs are sent.
 --
--- A stream that its edge does not read is cut. The next entry says so, for the edge cannot
--- know whose entries were in it.
+-- A stream that its edge does not read is emptied. The next entry is flagged, because the edge
+-- cannot know whose entries were dropped.
 local m = redis.call('HMGET', KEYS[2], 'put', 'got', 'gone', 'o:' .. ARGV[1])
 if m[3] then
   return 0
@@ -33,7 +34,7 @@ if before == got or put - got <= bound then
   id = add()
   if type(id) == 'table' and string.find(id.err, 'OOM ', 1, true) then
     bound = math.min(bound, tonumber(ARGV[7]))
-    redis.call('HDEL', KEYS[2], '') -- needs no memory; after such a write Redis takes others
+    redis.call('HDEL', KEYS[2], '') -- needs no memory; Redis then accepts further writes
     id = nil
   end
 end

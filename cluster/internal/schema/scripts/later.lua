@@ -1,6 +1,6 @@
--- Says whether Redis has anything of a partition in a later version than one: 1 or 0.
--- KEYS: base, log, the rooms whose checkpoints are in later versions. ARGV: version.
--- Of a log its beginning will do, since it is trimmed until nothing later is there.
+-- Returns 1 if any of a partition's data is in a version later than the given one, otherwise 0.
+-- KEYS: base, log, the sets of rooms whose checkpoints are in later versions. ARGV: version.
+-- Checking the start of the log is enough, since it is trimmed until no later version remains.
 local function later(text)
   return text and #text > 0 and string.byte(text) > tonumber(ARGV[1])
 end

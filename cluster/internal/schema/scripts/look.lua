@@ -1,2 +1,2 @@
--- Looks whether Redis has forgotten something. Fenced.
+-- Checks whether Redis has lost writes. Fenced.
 return 1

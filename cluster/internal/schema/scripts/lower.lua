@@ -1,7 +1,7 @@
--- Asks the nodes to write an earlier version of what they share, for a while.
--- KEYS: lower. ARGV: version, for how long in ms.
--- Returns for how long, in ms, they have been asked.
-redis.call('PEXPIRE', KEYS[1], ARGV[2]) -- first, so that a full Redis takes what follows
+-- Asks the nodes to write shared data in an earlier version for a while.
+-- KEYS: lower. ARGV: version, duration in ms.
+-- Returns the age of the request in ms.
+redis.call('PEXPIRE', KEYS[1], ARGV[2]) -- first, so a full Redis accepts the rest
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local had = redis.call('HMGET', KEYS[1], 'version', 'since')

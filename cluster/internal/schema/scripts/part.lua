@@ -1,7 +1,7 @@
--- Puts a part of a large message beside its partition's log.
--- KEYS: the message. ARGV: how many parts come before this one, the part, for how many ms the
--- message stays unless an entry of the log wants it.
--- Returns how many parts there are now.
+-- Stores one part of a large message beside its partition's log.
+-- KEYS: the message.
+-- ARGV: the number of preceding parts, the part, the TTL in ms unless a log entry refers to it.
+-- Returns the number of parts now stored.
 local has = redis.call('LLEN', KEYS[1])
 if has == tonumber(ARGV[1]) then
   has = redis.call('RPUSH', KEYS[1], ARGV[2])

@@ -1,6 +1,5 @@
--- Does, to a key that nobody uses, everything that a node does, so that a user who
--- may not is found out at the start.
--- KEYS: a key that does not exist, and does not afterwards.
+-- Runs every command that a node uses on an unused key, to detect missing permissions at startup.
+-- KEYS: a key that exists neither before nor after the call.
 -- Returns the first error.
 local key = KEYS[1]
 for _, command in ipairs({

@@ -1,8 +1,7 @@
--- Takes up the chain again after Redis has forgotten something. New entries of the
--- log come after all that the owner knows. Fenced.
--- KEYS: own, meta, log, base. ARGV: those of the fence, the place up to which the owner
--- has read.
--- Returns where Redis thinks that the log begins: position, edges.
+-- Resumes the chain after Redis has lost writes. New log entries get ids after every entry that the
+-- owner has seen. Fenced.
+-- KEYS: own, meta, log, base. ARGV: fence arguments, the position up to which the owner has read.
+-- Returns the base of the log as stored in Redis: position, edges.
 if redis.call('HLEN', KEYS[4]) == 0 then
   redis.call('HSET', KEYS[4], 'edges', '') -- as a claim does
 end

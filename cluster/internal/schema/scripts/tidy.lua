@@ -1,6 +1,6 @@
--- Cuts off what a node has read of its stream, and lets the stream outlive it for some time.
--- KEYS: out, meta. ARGV: first id that stays (or none), bytes read, for how long the stream outlives
--- its node in ms.
+-- Trims the entries that a node has read from its stream, and renews the stream's TTL.
+-- KEYS: out, meta.
+-- ARGV: first id to keep (or empty), bytes read, how long the stream outlives its node in ms.
 redis.call('PEXPIRE', KEYS[1], ARGV[3])
 redis.call('PEXPIRE', KEYS[2], ARGV[3])
 if ARGV[1] ~= '' then

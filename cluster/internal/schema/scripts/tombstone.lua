@@ -1,7 +1,8 @@
--- Takes a node for dead, for good, unless it has a lease and the death is not proved.
--- KEYS: leases. ARGV: incarnation, its tombstone, 1 if the death is proved, for how long in ms the
--- dead are remembered, how many of them.
--- Returns 1, or 0 if the node lives.
+-- Declares a node permanently dead, unless its lease is valid and its death is unproven.
+-- KEYS: leases.
+-- ARGV: incarnation, its tombstone, 1 if the death is proven, how long tombstones are kept in ms,
+-- how many are kept.
+-- Returns 1, or 0 if the node is alive.
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 if ARGV[3] ~= '1' and tonumber(redis.call('ZSCORE', KEYS[1], ARGV[1]) or '0') > now then

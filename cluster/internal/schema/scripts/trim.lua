@@ -1,6 +1,7 @@
--- Cuts a partition's log below what the checkpoints have. Fenced.
--- KEYS: own, meta, log, base, large messages of what is cut off... ARGV: those of the fence, the first id that
--- stays, position, edges, bytes that are cut off or -1 if that is not known, tries that are over...
+-- Trims the entries that the checkpoints cover from a partition's log. Fenced.
+-- KEYS: own, meta, log, base, large messages of the trimmed entries...
+-- ARGV: fence arguments, first id to keep, position, edges, bytes trimmed or -1 if unknown, places
+-- whose try counts are obsolete...
 redis.call('XTRIM', KEYS[3], 'MINID', '=', ARGV[6])
 redis.call('HSET', KEYS[4], 'position', ARGV[7], 'edges', ARGV[8])
 if ARGV[9] == '-1' or redis.call('XLEN', KEYS[3]) == 0 then
@@ -14,7 +15,7 @@ else
 end
 for i = 5, #KEYS do
   local parts = redis.call('LLEN', KEYS[i])
-  if parts > 0 then -- it may have been removed before, and -0 is no integer to Redis
+  if parts > 0 then -- it may already be gone, and Redis rejects -0 as an integer
     redis.call('HINCRBY', KEYS[2], 'large', -parts)
     redis.call('UNLINK', KEYS[i])
   end

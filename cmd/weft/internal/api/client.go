@@ -1,4 +1,4 @@
-// Package api asks a running Weft over its HTTP API.
+// Package api is a client for Weft's HTTP API.
 package api
 
 import (
@@ -15,29 +15,29 @@ import (
 	"time"
 )
 
-// Client asks one node, which answers for all rooms of its cluster.
+// Client talks to one node, which answers for all rooms in its cluster.
 type Client struct {
 	URL string // such as http://127.0.0.1:9090
 	Key string // API key, if the server wants one
 }
 
-// Request is something to ask.
+// Request is an API request.
 type Request struct {
 	Method string
 	Path   string // after /v1, escaped: see [Path]
 	Query  url.Values
 	Header http.Header
 	Body   []byte
-	// Again says that it does no harm to ask twice. Then a server that has no time is asked again.
+	// Again marks the request as safe to repeat, so it is retried if the server is busy.
 	Again bool
 }
 
-// Path makes a path of its elements, whatever is in them.
+// Path escapes arbitrary elements and joins them into a path.
 func Path(elements ...string) string {
 	var b strings.Builder
 	for _, e := range elements {
 		e = url.PathEscape(e)
-		if strings.Trim(e, ".") == "" { // which would otherwise lead elsewhere
+		if strings.Trim(e, ".") == "" { // dot segments would change the path
 			e = strings.ReplaceAll(e, ".", "%2E")
 		}
 		b.WriteString("/" + e)
@@ -45,8 +45,8 @@ func Path(elements ...string) string {
 	return b.String()
 }
 
-// ErrUnreachable is wrapped by errors that another request would meet, too: nobody answers, or nobody who knows the API,
-// or the key is not accepted.
+// ErrUnreachable is wrapped by errors that any other request would hit too: the server does not
+// respond, does not serve the API, or rejects the key.
 var ErrUnreachable = errors.New("the API cannot be used")
 
 type unreachable struct{ error }
@@ -54,31 +54,31 @@ type unreachable struct{ error }
 func (unreachable) Is(target error) bool { return target == ErrUnreachable }
 func (u unreachable) Unwrap() error      { return u.error }
 
-// Problem is what the server says went wrong.
+// Problem is an error reported by the server.
 type Problem struct {
 	Status int    `json:"status"`
 	Title  string `json:"title"`
 	Detail string `json:"detail"`
-	JSON   []byte `json:"-"` // the answer; nil if it was something else
+	JSON   []byte `json:"-"` // the response body; nil if it was not a problem document
 }
 
 func (p *Problem) Error() string {
 	if p.Detail == "" {
 		return fmt.Sprintf("the server answers %d %s", p.Status, p.Title)
 	}
-	what, _, _ := strings.Cut(p.Detail, "; ") // what follows is for those who send requests by hand
+	what, _, _ := strings.Cut(p.Detail, "; ") // the rest is advice for hand-written requests
 	return what
 }
 
 const (
-	// mostTries is how often a server without time is asked, and maxPause how long it is left in peace at most.
+	// mostTries limits the attempts against a busy server, and maxPause the delay between them.
 	mostTries = 5
 	maxPause  = 5 * time.Second
-	// maxProblem bounds what is read of an answer that is an error.
+	// maxProblem limits how much of an error response is read.
 	maxProblem = 64 << 10
 )
 
-// Do asks, and returns the answer if that is a success. Its body must be closed.
+// Do sends r and returns the response if it succeeded. The caller must close the body.
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	for try := 1; ; try++ {
 		response, pause, err := c.once(ctx, r)
@@ -93,7 +93,7 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	}
 }
 
-// once asks once. It returns a pause if it may help to ask again after that.
+// once makes one attempt. A nonzero pause means that a retry after that delay may succeed.
 func (c *Client) once(ctx context.Context, r Request) (_ *http.Response, pause time.Duration, err error) {
 	at := strings.TrimSuffix(c.URL, "/") + "/v1" + r.Path
 	if len(r.Query) > 0 {
@@ -150,7 +150,7 @@ func (c *Client) once(ctx context.Context, r Request) (_ *http.Response, pause t
 	return nil, pause, p
 }
 
-// where is the server's address, without who gets in.
+// where returns the server's address without credentials.
 func (c *Client) where() string {
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Host == "" {
@@ -159,7 +159,7 @@ func (c *Client) where() string {
 	return u.Host
 }
 
-// JSON asks, and reads the answer into a value, or returns its text if that is nil.
+// JSON sends r and returns the response body. It also decodes the body if into is not nil.
 func (c *Client) JSON(ctx context.Context, r Request, into any) (text []byte, err error) {
 	response, err := c.Do(ctx, r)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// meaning tells, of an error, which one of a [room.Host] its status stands for.
+// meaning attaches to err the [room.Host] error that its HTTP status stands for.
 func meaning(err error, of map[int]error) error {
 	var p *Problem
 	if errors.As(err, &p) && of[p.Status] != nil {
@@ -22,7 +22,7 @@ func meaning(err error, of map[int]error) error {
 	return err
 }
 
-// meant is what the server has said, and what that means.
+// meant pairs a server error with the error it stands for.
 type meant struct {
 	error
 	means error
@@ -64,7 +64,8 @@ func (c *Client) Document(ctx context.Context, id string, keys ...string) (*room
 	return s, nil
 }
 
-// Write changes a document, as [room.Host] does. It makes up a key unless there is one, so that it can ask again.
+// Write changes a document, as [room.Host] does. It generates a key if there is none, so that it
+// can retry.
 func (c *Client) Write(ctx context.Context, id string, w room.Write) (timestamp int64, err error) {
 	body, err := json.Marshal(struct {
 		Patches json.RawMessage `json:"documentPatches"`
@@ -103,5 +104,5 @@ func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info 
 	})
 }
 
-// NewKey makes an Idempotency-Key, with which a change can be sent again.
+// NewKey returns a new Idempotency-Key, which makes a change safe to retry.
 func NewKey() string { return rand.Text() }

@@ -13,20 +13,19 @@ import (
 )
 
 const (
-	// maxAddresses bounds how many addresses of a name are joined.
+	// maxAddresses limits how many addresses are tried for one name.
 	maxAddresses = 16
-	// knockTime bounds how long it takes to find out that nobody listens.
+	// knockTime is the timeout for checking whether an address accepts connections.
 	knockTime = 3 * time.Second
 )
 
-// EveryAddress puts in the place of each URL one for each address that its
-// host's name stands for, so that each server behind the name is joined, and not
-// whichever one the resolver names first. It is for names inside of a network,
-// such as a headless Service's: wss and https are refused, since a certificate
-// is for the name.
+// EveryAddress replaces each URL with one URL per address of its host, so that the canary joins
+// every server behind the name and not just the resolver's first. It is meant for internal names,
+// such as a headless Service. It rejects wss and https, because certificates are issued for the
+// name.
 //
-// An address at which nobody listens is passed over, and told to report: a server
-// that starts or ends is still in the name.
+// Addresses with no listener are skipped and noted in report, since the name also resolves to
+// servers that are starting or stopping.
 func EveryAddress(ctx context.Context, urls []string, report io.Writer) ([]string, error) {
 	return everyAddress(ctx, urls, report, net.DefaultResolver.LookupNetIP, knock)
 }
@@ -41,7 +40,7 @@ func everyAddress(
 		if err != nil || u.Host == "" || u.Scheme != "ws" && u.Scheme != "http" {
 			return nil, fmt.Errorf("%w: URL %d does not begin with ws:// or http://, of which every address could be joined", ErrConfig, i+1)
 		}
-		// A name that has both kinds names every server twice.
+		// A name with both IPv4 and IPv6 addresses lists every server twice.
 		addresses, err := lookup(ctx, "ip4", u.Hostname())
 		if err != nil || len(addresses) == 0 {
 			if addresses, err = lookup(ctx, "ip6", u.Hostname()); err != nil {
@@ -73,7 +72,7 @@ func everyAddress(
 	return all, nil
 }
 
-// knock finds out whether somebody listens.
+// knock checks whether address accepts connections.
 func knock(ctx context.Context, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, knockTime)
 	defer cancel()

@@ -33,7 +33,7 @@ func TestEveryAddress(t *testing.T) {
 		return nil
 	}
 	for text, want := range map[string][]string{
-		"ws://pods:8080/x?y=1": {"ws://10.0.0.1:8080/x?y=1", "ws://10.0.0.3:8080/x?y=1"}, // one starts or ends
+		"ws://pods:8080/x?y=1": {"ws://10.0.0.1:8080/x?y=1", "ws://10.0.0.3:8080/x?y=1"}, // one pod is starting or stopping
 		"http://pods":          {"http://10.0.0.1:80", "http://10.0.0.2:80", "http://10.0.0.3:80"},
 		"ws://six:1":           {"ws://[fd00::1]:1", "ws://[fd00::2]:1"},
 		"ws://crowd":           slices.Repeat([]string{"ws://10.0.0.1:80"}, maxAddresses),

@@ -1,6 +1,6 @@
-// Package canary tries out whether servers of Weft do what they are there for:
-// it joins a room through each of some URLs, edits through the first, sees the
-// edit through the others, and takes it away again. [Run] is all there is.
+// Package canary checks Weft servers end to end. It joins a room through each of several URLs,
+// makes an edit through the first, waits for it on the others, and then deletes it. [Run] is the
+// entry point.
 package canary
 
 import (
@@ -20,33 +20,32 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 )
 
-// Config says what to try.
+// Config describes what to check.
 type Config struct {
-	// URLs are those of the servers: ws, wss, http or https, any path and query.
-	// A single one is joined twice, as two clients are behind a load balancer.
+	// URLs are the server URLs: ws, wss, http or https, with any path and query. A single URL is
+	// joined twice, like two clients behind a load balancer.
 	URLs []string
-	// Room and Token are what every client connects with; the token must allow to
-	// write. What the canary writes is under one key, of which a tombstone stays.
+	// Room and Token are used by every client. The token must grant write access. The canary writes
+	// a single key, which leaves a tombstone.
 	Room, Token string
-	// Client is what the clients' ids begin with before a colon, so that a token will do that is
-	// for this client only.
+	// Client is the part of each client id before the colon, so a token restricted to this client
+	// works.
 	Client string
-	// Report gets a line for each thing that went well, with the time it took.
+	// Report receives a line for each successful step, with its duration.
 	Report io.Writer
 }
 
 // ErrConfig is wrapped by errors about the config.
 var ErrConfig = errors.New("wrong config")
 
-// key is where the canary writes: the same each time, since what is deleted
-// leaves a trace in the room.
+// key is the key the canary writes. It is the same on every run, because each deleted key leaves a
+// tombstone in the room.
 const key = "weft-canary/probe"
 
-// cleanTime bounds the taking away of an edit after a failure.
+// cleanTime is the timeout for deleting the edit after a failure.
 const cleanTime = 2 * time.Second
 
-// Run tries the servers out. The error says what failed and through which URL;
-// ctx bounds it all.
+// Run checks the servers. The error names the step and URL that failed. ctx bounds the whole run.
 func Run(ctx context.Context, c Config) (err error) {
 	targets, err := c.targets()
 	if err != nil {
@@ -68,7 +67,7 @@ func Run(ctx context.Context, c Config) (err error) {
 	if err := c.patch(ctx, writer, clients, nonce, edit); err != nil {
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTime)
 		defer cancel()
-		_ = writer.send(clean, nonce+"-clean", map[string]any{"_exists": false}) // it has failed already
+		_ = writer.send(clean, nonce+"-clean", map[string]any{"_exists": false}) // best effort; the run has already failed
 		return err
 	}
 	if err := c.patch(ctx, writer, clients, nonce+"-delete", map[string]any{"_exists": false}); err != nil {
@@ -78,8 +77,8 @@ func Run(ctx context.Context, c Config) (err error) {
 	return err
 }
 
-// patch writes through one client and waits until it has its acknowledgement,
-// and the others have the same content.
+// patch writes through one client and waits until the write is acknowledged and the other clients
+// have received it.
 func (c Config) patch(ctx context.Context, writer *client, clients []*client, id string, content map[string]any) error {
 	sent := make(chan struct{})
 	names := func(k *client) string {
@@ -116,11 +115,11 @@ func (c Config) connect(ctx context.Context, clients []*client) error {
 	})
 }
 
-// errGivenUp is why the others end when one has failed.
+// errGivenUp cancels the remaining clients when one fails.
 var errGivenUp = errors.New("another client has failed")
 
-// hop does something with all clients at once, and reports how long each took.
-// When one fails, the others are given up.
+// hop runs one step on all clients concurrently and reports how long each took. If one fails, the
+// others are canceled.
 func (c Config) hop(ctx context.Context, name func(*client) string, clients []*client, do func(context.Context, *client) (time.Duration, error)) error {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -157,8 +156,7 @@ func each(clients []*client, do func(int, *client) error) []error {
 	return errs
 }
 
-// target is a URL to connect to, and what it is called: without what may be
-// secret in it.
+// target is a URL to connect to, with a display name that omits possible secrets.
 type target struct {
 	url, name string
 }
@@ -193,7 +191,7 @@ func (c Config) targets() ([]target, error) {
 	return list, nil
 }
 
-// has reports whether a message says that a client has written a content.
+// has reports whether m is a patch in which client wrote content.
 func has(m canvas.Message, client string, content map[string]any) bool {
 	var patches []map[string]any
 	if m.Type != "patch" || m.ClientID != client || json.Unmarshal(m.DocumentPatches, &patches) != nil {

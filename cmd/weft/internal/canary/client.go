@@ -14,13 +14,13 @@ type client struct {
 	target
 	id     string
 	socket *canvas.Conn // nil until connected
-	pinged func()       // is told of each ping of the server; may be nil
+	pinged func()       // called for each server ping; may be nil
 }
 
-// maxMessage bounds what the room may hold that is joined, in bytes.
+// maxMessage limits the size of the joined room, in bytes.
 const maxMessage = 64 << 20
 
-// connect joins the room and waits until the server has told what is in it.
+// connect joins the room and waits until the server has sent its content.
 func (k *client) connect(ctx context.Context, room, token string) (err error) {
 	if k.socket, err = canvas.Dial(ctx, canvas.URL(k.url, room, k.id, token)); err != nil {
 		return err
@@ -41,7 +41,7 @@ func (k *client) connect(ctx context.Context, room, token string) (err error) {
 	return err
 }
 
-// send writes a patch of the canary's key.
+// send sends a patch for the canary's key.
 func (k *client) send(ctx context.Context, id string, content map[string]any) error {
 	patches, err := json.Marshal([]any{map[string]any{key: content}})
 	if err != nil {
@@ -54,12 +54,12 @@ func (k *client) write(ctx context.Context, text string) error {
 	return k.ended(ctx, "to write", k.socket.Send(ctx, text))
 }
 
-// await reads until a message is the one.
+// await reads until a message matches.
 func (k *client) await(ctx context.Context, what string, is func(canvas.Message) bool) error {
 	return k.ended(ctx, what, k.socket.Await(ctx, is))
 }
 
-// ended says why there was nothing more to read or write; nil if there was.
+// ended explains a read or write error. It returns nil if err is nil.
 func (k *client) ended(ctx context.Context, what string, err error) error {
 	end := canvas.EndOf(err)
 	switch {
@@ -73,12 +73,12 @@ func (k *client) ended(ctx context.Context, what string, err error) error {
 	return fmt.Errorf("waiting for %s: the connection broke: %w", what, err)
 }
 
-// close ends the connection, in order if that is to be waited for.
+// close closes the connection, waiting for a clean close if inOrder is set.
 func (k *client) close(inOrder bool) {
 	switch {
 	case k.socket == nil:
 	case inOrder:
-		_ = k.socket.Leave() // it has done its work
+		_ = k.socket.Leave() // the check is already done
 	default:
 		_ = k.socket.CloseNow()
 	}

@@ -10,12 +10,12 @@ import (
 	"github.com/weftsync/weft/internal/canvas"
 )
 
-// ErrSilenced is wrapped by [Hold]'s error about a socket that was closed because nothing went over it.
+// ErrSilenced is wrapped by the error [Hold] returns when the socket was closed for being idle.
 var ErrSilenced = errors.New("the socket was closed")
 
-// Hold joins a room and says nothing, as a page does that nobody touches, until the server has pinged twice. It returns the
-// time between the two pings. The error says whether something on the way has closed the socket before, or that ctx has
-// ended.
+// Hold joins a room and stays silent, like an idle page, until the server has pinged twice. It
+// returns the time between the two pings. It fails if an intermediary closes the socket first or
+// ctx ends.
 func Hold(ctx context.Context, c Config) (between time.Duration, err error) {
 	targets, err := c.targets()
 	if err != nil {

@@ -1,5 +1,6 @@
-// Package doctor looks whether what Weft stands on is as it should be: Redis, the ports between nodes, clocks, descriptors, and
-// what is between clients and nodes. [Run] makes findings, and [Report] tells them to people and programs.
+// Package doctor checks Weft's environment: Redis, the ports between nodes, clocks, file
+// descriptors, and the path from clients to nodes. [Run] produces findings, and a [Report] formats
+// them for people or programs.
 package doctor
 
 import (
@@ -13,7 +14,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/canary"
 )
 
-// Config says what to look at. What is not set is not looked at.
+// Config selects what to check. Unset fields are skipped.
 type Config struct {
 	Redis  *redis.UniversalOptions
 	Prefix string // of the cluster's keys
@@ -23,25 +24,26 @@ type Config struct {
 	GossipKeys []string
 	PeerPort   string // of the same nodes
 
-	MaxFiles       int // descriptors that a process may have; 0: any number
-	MaxConnections int // sockets that a node is to take; 0: that is not known
+	MaxFiles       int // descriptor limit per process; 0 means unlimited
+	MaxConnections int // sockets a node should accept; 0 if unknown
 
-	// Balancer is what clients connect to, and Hold how long a socket is held there at most.
+	// Balancer is the endpoint clients connect to. Hold limits how long a socket is kept open
+	// there.
 	Balancer *canary.Config
 	Hold     time.Duration
 
-	// Ready asks a server whether it is ready, and for each thing that somebody should see to.
+	// Ready asks a server whether it is ready and what needs attention.
 	Ready func(ctx context.Context) (ready bool, notes []string, err error)
-	// MayBeAway says that it is all right if no server answers.
+	// MayBeAway means that it is not an error if no server responds.
 	MayBeAway bool
 
 	Timeout time.Duration // for everything but Hold
 }
 
-// Level is how bad a finding is.
+// Level is the severity of a finding.
 type Level int
 
-// The levels, which are exit statuses, too.
+// The levels double as exit statuses.
 const (
 	OK Level = iota
 	Warning
@@ -50,22 +52,22 @@ const (
 
 func (l Level) String() string { return [...]string{"ok", "warning", "error"}[l] }
 
-// MarshalText is for JSON.
+// MarshalText encodes the level by name in JSON.
 func (l Level) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
 
-// Finding is what came of a check.
+// Finding is the result of a check.
 type Finding struct {
 	Check string `json:"check"` // such as "redis latency"
 	Level Level  `json:"status"`
-	At    string `json:"at,omitempty"` // of what, if there may be several
+	At    string `json:"at,omitempty"` // the target, if there can be several
 	Text  string `json:"finding"`
 	Todo  string `json:"todo,omitempty"`
-	// Metric is a name with a unit, empty if there is nothing to measure; then the value means nothing.
+	// Metric names the measurement, including its unit. If it is empty, Value is meaningless.
 	Metric string  `json:"metric,omitempty"`
 	Value  float64 `json:"value"`
 }
 
-// Run looks at everything, at once.
+// Run runs all checks concurrently.
 func Run(ctx context.Context, c Config) (all []Finding) {
 	checks := []func(context.Context) []Finding{c.redis, c.nodes, c.ports, c.descriptors, c.server}
 	found := make([][]Finding, len(checks)+1)
@@ -93,7 +95,7 @@ func Worst(all []Finding) (worst Level) {
 	return worst
 }
 
-// bad makes a finding of a sentence that says what to do after its first colon.
+// bad builds a finding from a sentence that gives the remedy after its first colon.
 func bad(check string, level Level, at, sentence string) Finding {
 	text, todo, _ := strings.Cut(sentence, ": ")
 	return Finding{Check: check, Level: level, At: at, Text: text, Todo: todo}

@@ -9,7 +9,7 @@ import (
 const (
 	// besideSockets is how many descriptors a node needs for Redis, the other nodes and files.
 	besideSockets = 300
-	// fewFiles is a limit that nobody has chosen for a server.
+	// fewFiles is the threshold below which a limit was clearly not chosen for a server.
 	fewFiles = 4096
 )
 
@@ -24,7 +24,7 @@ func (c Config) descriptors(context.Context) []Finding {
 	return []Finding{f}
 }
 
-// server asks a running server how it is.
+// server checks the health of a running server.
 func (c Config) server(ctx context.Context) (all []Finding) {
 	if c.Ready == nil {
 		return nil

@@ -11,10 +11,10 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/canary"
 )
 
-// mostNodes is how many nodes are tried.
+// mostNodes limits how many nodes are probed per name.
 const mostNodes = 100
 
-// ports tries the ports of the nodes that are named.
+// ports probes the ports of the nodes in Join.
 func (c Config) ports(ctx context.Context) (all []Finding) {
 	for _, join := range c.Join {
 		name, port, err := net.SplitHostPort(join)
@@ -51,7 +51,7 @@ func (c Config) reach(ctx context.Context, gossip, peer string) []Finding {
 	}
 }
 
-// cause is the innermost error, which says what happened without where.
+// cause returns the innermost error's message, which omits the address.
 func cause(err error) string {
 	for next := errors.Unwrap(err); next != nil; next = errors.Unwrap(err) {
 		err = next
@@ -59,7 +59,7 @@ func cause(err error) string {
 	return err.Error()
 }
 
-// balancer holds a socket through what is between clients and nodes.
+// balancer holds an idle socket open through the load balancer.
 func (c Config) balancer(ctx context.Context) []Finding {
 	if c.Balancer == nil {
 		return nil

@@ -14,10 +14,11 @@ import (
 )
 
 const (
-	// slowRedis is a latency that everybody feels, since each edit waits for Redis; with deadRedis leases are in danger.
+	// slowRedis is a latency that users notice, since every edit waits for Redis. At deadRedis,
+	// leases are at risk.
 	slowRedis = 10 * time.Millisecond
 	deadRedis = 300 * time.Millisecond
-	// wrongClock is a difference between clocks with which tokens are refused too early or too late.
+	// wrongClock is the clock skew at which tokens expire noticeably early or late.
 	wrongClock = 2 * time.Second
 )
 
@@ -39,7 +40,7 @@ func (c Config) redis(ctx context.Context) (all []Finding) {
 	return all
 }
 
-// judged is what the cluster thinks of a server, and what is well.
+// judged converts the cluster's remarks on a server to findings, and adds the checks that passed.
 func judged(s cluster.Examined) (all []Finding) {
 	for _, about := range []struct{ name, well string }{
 		{"kind", ""}, {"version", "it is " + s.Info["redis_version"]}, {"policy", "a full Redis throws nothing away"}, {"persistence", "it keeps an append-only file"},
@@ -57,7 +58,7 @@ func judged(s cluster.Examined) (all []Finding) {
 		}
 		all = append(all, bad("redis "+r.About, level, s.Address, "Redis "+r.Text))
 		if r.Unfit && r.About != "policy" {
-			break // nothing else was looked at
+			break // the remaining checks did not run
 		}
 	}
 	return all
@@ -82,7 +83,8 @@ func clock(s cluster.Examined) Finding {
 	return f
 }
 
-// memory looks how far a server is from full. Weft takes no more edits in when an eighth is left, or 256 MiB if that is less.
+// memory checks how close a server is to full. Weft stops accepting edits when an eighth is left,
+// or 256 MiB if that is less.
 func memory(s cluster.Examined) (f Finding, known bool) {
 	number := func(name string) int64 {
 		n, _ := strconv.ParseInt(s.Info[name], 10, 64)
@@ -108,14 +110,14 @@ func memory(s cluster.Examined) (f Finding, known bool) {
 	return f, true
 }
 
-// nodes says who lives in Redis.
+// nodes reports the live nodes in Redis.
 func (c Config) nodes(ctx context.Context) []Finding {
 	if c.Redis == nil {
 		return nil
 	}
 	names, err := cluster.Living(ctx, c.Redis, c.Prefix)
 	if err != nil {
-		return nil // which is told of Redis
+		return nil // the Redis check reports this
 	}
 	f := Finding{Check: "nodes", Text: "none lives in this Redis", Metric: "nodes", Value: float64(len(names))}
 	if len(names) > 0 {

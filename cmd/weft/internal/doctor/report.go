@@ -11,7 +11,7 @@ import (
 // Report writes findings in a format.
 type Report func(w io.Writer, all []Finding) error
 
-// JSON writes them as one object.
+// JSON writes the findings as one object.
 func JSON(w io.Writer, all []Finding) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
@@ -22,7 +22,7 @@ func JSON(w io.Writer, all []Finding) error {
 	}{Worst(all), append([]Finding{}, all...)})
 }
 
-// Prometheus writes them as metrics, for the textfile collector of the node exporter.
+// Prometheus writes the findings as metrics for the node exporter's textfile collector.
 func Prometheus(w io.Writer, all []Finding) error {
 	var b strings.Builder
 	label := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
@@ -59,7 +59,8 @@ func Prometheus(w io.Writer, all []Finding) error {
 	return err
 }
 
-// Nagios writes them as a plugin of Nagios, Icinga and the like does: a line for the service, then the rest.
+// Nagios writes the findings in the plugin format of Nagios, Icinga and similar tools: a status
+// line, then the details.
 func Nagios(w io.Writer, all []Finding) error {
 	worst := Worst(all)
 	var first []string
@@ -92,7 +93,7 @@ func Nagios(w io.Writer, all []Finding) error {
 	return err
 }
 
-// plugin takes out of a text what separates it from the numbers.
+// plugin replaces the characters that separate plugin text from performance data.
 var plugin = strings.NewReplacer("|", "/", "\n", " ")
 
 func nagiosName(l Level) string { return [...]string{"OK", "WARNING", "CRITICAL"}[l] }

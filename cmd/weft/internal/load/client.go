@@ -25,24 +25,24 @@ type client struct {
 	counts   bool // its deliveries are measured
 	mask     [4]byte
 	conn     wire
-	synced   chan struct{} // closed when the server has said `synced`
-	acked    chan struct{} // receives for every ack of a seeding patch
-	ended    chan struct{} // closed when nothing is received any more
+	synced   chan struct{} // closed when the server sends `synced`
+	acked    chan struct{} // signaled for each ack of a seeding patch
+	ended    chan struct{} // closed when receiving has stopped
 
-	// Owned by whoever receives.
+	// Owned by the receiving goroutine.
 	frames   frames
 	isSynced bool
 	handle   func(ws.OpCode, []byte, bool)
-	scratch  *scratch // of the current piece of input
-	now      int64    // when that was read
+	scratch  *scratch // for the current chunk of input
+	now      int64    // when that chunk was read
 	tally    tally
 	closed   error // a closedError, once the server has sent a close frame
 
-	closing atomic.Bool // we ended it: its end is no error
+	closing atomic.Bool // we closed it, so the end is not an error
 	lost    atomic.Bool // it has ended or cannot be written to
 }
 
-// tally is what one piece of input amounted to. It is added up before it goes to the recorder's
+// tally accumulates the counts for one chunk of input before they are added to the recorder's
 // shared counters.
 type tally struct{ delivered, acks, arrivals int64 }
 
@@ -67,7 +67,7 @@ func dial(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, room, 
 	target.RawQuery = query.Encode()
 
 	dialer := ws.Dialer{NetDial: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		d := net.Dialer{KeepAlive: -1} // ten thousand of them need no probes
+		d := net.Dialer{KeepAlive: -1} // no keepalive probes for ten thousand connections
 		if source != nil {
 			d.LocalAddr = &net.TCPAddr{IP: source}
 		}
@@ -77,9 +77,9 @@ func dial(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, room, 
 	if err != nil {
 		return nil, err
 	}
-	var early []byte // frames that came together with the handshake's answer
+	var early []byte // frames that arrived with the handshake response
 	if buffered != nil {
-		peeked, _ := buffered.Peek(buffered.Buffered()) // cannot fail: no more than there is
+		peeked, _ := buffered.Peek(buffered.Buffered()) // cannot fail: the bytes are buffered
 		early = bytes.Clone(peeked)
 		ws.PutReader(buffered)
 	}
@@ -129,7 +129,7 @@ type closedError ws.StatusCode
 
 func (e closedError) Error() string { return "closed " + strconv.Itoa(int(e)) }
 
-// process handles one piece of input. All frames in it arrived at one time: that of the read.
+// process handles one chunk of input. All its frames count as arriving at the time of the read.
 func (c *client) process(b []byte, s *scratch) error {
 	c.scratch, c.now, c.tally = s, c.rec.now(), tally{}
 	err := c.frames.feed(b, c.handle)
@@ -218,7 +218,7 @@ func (c *client) sync(ctx context.Context) error {
 	}
 }
 
-// close ends the connection as a browser does that leaves, and awaits the end of the receiving.
+// close closes the connection like a departing browser and waits for receiving to stop.
 func (c *client) close() {
 	c.closing.Store(true)
 	var out bytes.Buffer
@@ -227,7 +227,7 @@ func (c *client) close() {
 	_ = c.conn.Close()
 }
 
-// closeAll ends every client, some at a time.
+// closeAll closes every client, several at a time.
 func closeAll(clients []*client) {
 	work := make(chan *client)
 	var wait sync.WaitGroup

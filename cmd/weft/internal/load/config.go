@@ -15,7 +15,7 @@ import (
 type Workload string
 
 const (
-	// Document moves blocks that are already there: patches of one or two fields.
+	// Document moves existing blocks, with patches of one or two fields.
 	Document Workload = "document"
 	// Presence moves every writer's cursor: ephemeral patches, which no server keeps on disk.
 	Presence Workload = "presence"
@@ -23,22 +23,22 @@ const (
 	Pen Workload = "pen"
 	// Idle only connects and holds, to see what an open connection costs.
 	Idle Workload = "idle"
-	// Large is Document in a big room, with somebody joining it afresh every JoinInterval.
+	// Large is Document in a big room that a new client joins every JoinInterval.
 	Large Workload = "large"
 )
 
-// Workloads lists every Workload, in the order in which a help text names them.
+// Workloads lists every Workload in help-text order.
 func Workloads() []Workload { return []Workload{Document, Presence, Pen, Idle, Large} }
 
 // Errors that Run returns before it connects anything.
 var (
-	// ErrConfig is wrapped by every error about a Config that makes no sense.
+	// ErrConfig is wrapped by every error about an invalid Config.
 	ErrConfig = errors.New("load: bad setting")
-	// ErrRemote is returned for a URL that leaves this machine when AllowRemote is not set.
+	// ErrRemote is returned for a non-loopback URL unless AllowRemote is set.
 	ErrRemote = errors.New("load: refusing a host that is not loopback")
 )
 
-// Bounds of one run. They keep a slip of the finger from taking a machine down.
+// Limits for one run, so that a typo cannot take a machine down.
 const (
 	maxClients    = 200_000
 	maxComponents = 2_000_000
@@ -46,7 +46,7 @@ const (
 	maxDuration   = 24 * time.Hour
 )
 
-// plainName is what a room prefix may be: it goes into JSON and file names as it is.
+// plainName matches valid room prefixes, which appear unescaped in JSON and file names.
 var plainName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,100}$`)
 
 // Config says what to do to which server. The zero value of every field but URL is usable.
@@ -88,12 +88,13 @@ type Config struct {
 	Workload Workload
 	// Rooms; 0: 1. They are called RoomPrefix-0, RoomPrefix-1, …
 	Rooms int
-	// RoomPrefix; empty: "load". Two runs at once against one server need different ones: a run
-	// takes every tagged patch in its rooms for its own.
+	// RoomPrefix; empty: "load". Concurrent runs against one server need different prefixes,
+	// because a run counts every tagged patch in its rooms as its own.
 	RoomPrefix string
 	// Clients that connect to each room; 0: 10.
 	Clients int
-	// Writers are the first so many clients of each room; 0: all of them. Idle has none.
+	// Writers is how many of each room's clients write, starting with the first; 0: all. Idle has
+	// none.
 	Writers int
 	// Rate is the number of patches per writer per second, up to 500; 0: 10.
 	Rate float64
@@ -102,34 +103,34 @@ type Config struct {
 	Warmup time.Duration
 	// Duration of the measured window; 0: 10 s.
 	Duration time.Duration
-	// Drain is the longest wait, after the window, for what is still under way; 0: 5 s, negative: none.
+	// Drain is the longest wait for in-flight messages after the window; 0: 5 s, negative: none.
 	Drain time.Duration
 
 	// Components that each room holds before the writers start; 0: 100, for Large 100 000.
 	Components int
-	// NoSeed: the rooms hold their components already (see WriteSnapshot), so do not create them.
+	// NoSeed skips creating the components because the rooms already have them; see WriteSnapshot.
 	NoSeed bool
 	// StrokePoints is how long a Pen stroke grows before the writer begins another; 0: 4000.
 	StrokePoints int
 	// PointsPerPatch is how many points one Pen patch appends; 0: 4.
 	PointsPerPatch int
 
-	// JoinInterval is the time between two fresh joins of Large; 0: 2 s.
+	// JoinInterval is the time between new joins in Large; 0: 2 s.
 	JoinInterval time.Duration
 	// JoinTimeout bounds every connection from its dial to `synced`; 0: 30 s.
 	JoinTimeout time.Duration
 	// RampTimeout bounds the time in which all clients connect and the rooms are seeded; 0: 2 min.
 	RampTimeout time.Duration
-	// Dials is how many connections are being made at once during the ramp; 0: 32.
+	// Dials is the number of concurrent dials during the ramp; 0: 32.
 	Dials int
 
-	// Token returns the token that a client connects with; nil: the word "load", which a server
-	// without authorization takes. It is called from several goroutines at once.
+	// Token returns a client's token; nil: the word "load", which a server without authorization
+	// accepts. It is called concurrently.
 	Token func(room, client string) string
 
 	// PID of the server's process on this machine, whose CPU and memory are then reported; 0: none.
 	PID int
-	// Children adds the processes that PID has started, and theirs.
+	// Children includes the descendants of PID.
 	Children bool
 }
 
@@ -172,11 +173,11 @@ func def[T comparable](field *T, value T) {
 	}
 }
 
-// validate expects a Config that has its defaults.
+// validate expects defaults to have been applied.
 func (c Config) validate() error {
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Host == "" || (u.Scheme != "ws" && u.Scheme != "wss") {
-		// The URL is not repeated: it may carry a token.
+		// Do not quote the URL: it may carry a token.
 		return fmt.Errorf("%w: url: want ws://host:port or wss://host:port", ErrConfig)
 	}
 	if !c.AllowRemote && !isLoopback(u.Hostname()) {

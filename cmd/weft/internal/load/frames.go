@@ -7,23 +7,23 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// maxInspect is how much of one message is kept for inspection when the message does not arrive
-// in one piece. A join of a big room answers with tens of megabytes of which nothing is needed.
+// maxInspect is how much of a message is kept for inspection when it arrives in pieces. Joining a
+// big room returns tens of megabytes, none of which are needed.
 const maxInspect = 64 << 10
 
 var errFrame = errors.New("malformed frame")
 
-// frames cuts a byte stream of unmasked server frames into messages. It is fed whatever a read
-// returned: many frames in one piece are handled where they lie, without a copy; only what is cut
-// off at the end of a piece is kept, so that an idle connection holds no buffer at all.
+// frames splits a stream of unmasked server frames into messages. It is fed the result of each read
+// and handles complete frames in place, without copying. Only a trailing partial frame is kept, so
+// an idle connection holds no buffer.
 type frames struct {
 	head    []byte // an incomplete frame header
 	left    int64  // payload bytes of the current frame that are still to come
-	message []byte // what has come of the current message, at most maxInspect of it
-	inside  bool   // a data message has begun, whose last frame has not come
+	message []byte // the current message so far, up to maxInspect bytes
+	inside  bool   // a data message is waiting for its final frame
 	op      ws.OpCode
 	fin     bool
-	control []byte // what has come of the current control frame
+	control []byte // the current control frame so far
 	ctrlOp  ws.OpCode
 }
 
@@ -61,7 +61,7 @@ func (f *frames) feed(b []byte, handle func(op ws.OpCode, payload []byte, whole 
 	return nil
 }
 
-// begin reads a frame header from the start of b and returns its length, or 0 if b has not all of it.
+// begin parses the frame header at the start of b and returns its length, or 0 if it is incomplete.
 func (f *frames) begin(b []byte) (int, error) {
 	if len(b) < 2 {
 		return 0, nil

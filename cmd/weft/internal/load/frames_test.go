@@ -10,7 +10,7 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// stream is a sequence of frames with every shape of length field, and what feed must make of it.
+// stream returns frames with every form of length field, and the messages that feed should produce.
 func stream() (bytesOnWire []byte, want []string) {
 	var b bytes.Buffer
 	put := func(f ws.Frame) { ws.MustWriteFrame(&b, f) }
@@ -38,7 +38,7 @@ func TestFramesInPiecesOfAnySize(t *testing.T) {
 				t.Fatalf("pieces of %d: %v", piece, err)
 			}
 		}
-		// A message of maxInspect bytes or more that came in pieces is cut to that.
+		// A message that arrives in pieces is truncated to maxInspect bytes.
 		if !slices.Equal(got, want) {
 			t.Errorf("pieces of %d:\n got %v\nwant %v", piece, got, want)
 		}

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// maxJoins is how many fresh joins may be under way at once. A join that would be one more is
-// counted as skipped: the server is then further behind than any join time could tell.
+// maxJoins limits concurrent joins. Further joins are counted as skipped, since the server is then
+// further behind than any join time could show.
 const maxJoins = 4
 
-// joins sends somebody new into the rooms, in turn, every JoinInterval between p.start and p.end.
-// It returns when the last of them has been answered, has timed out, or ctx is done.
+// joins adds a new client to the rooms, round-robin, every JoinInterval from p.start to p.end. It
+// returns when the last join has completed or timed out, or ctx is done.
 func joins(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, p plan) {
 	var wait sync.WaitGroup
 	defer wait.Wait()

@@ -15,17 +15,17 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// recorder holds the clock and all that is counted. Times are nanoseconds since base, on the
-// monotonic clock; senders and receivers share it because they share the process.
+// recorder holds the clock and all counters. Times are nanoseconds since base on the monotonic
+// clock, which senders and receivers share because they run in one process.
 type recorder struct {
 	base time.Time
 
-	// The measured window, set once before the writers start; until then it lies in no time.
+	// The measured window, set once before the writers start. It is empty until then.
 	from, to atomic.Int64
 
 	sends     atomic.Int64 // patches planned within the window and written
-	expected  atomic.Int64 // deliveries which these must cause
-	delivered atomic.Int64 // those that came, whenever they came
+	expected  atomic.Int64 // deliveries those patches should cause
+	delivered atomic.Int64 // expected deliveries that arrived, at any time
 	acks      atomic.Int64 // acks of patches planned within the window, whenever they came
 	arrivals  atomic.Int64 // deliveries that came within the window, whenever they were sent
 	bytes     atomic.Int64 // bytes received within the window
@@ -39,8 +39,8 @@ type recorder struct {
 	errors map[string]int64
 }
 
-// scratch is what one needs to work on received bytes: histograms that nobody else touches
-// meanwhile, and a buffer to read into. A receiver has its own; other readers borrow one.
+// scratch is working space for received bytes: a read buffer and histograms, used by one goroutine
+// at a time. A receiver has its own; other readers borrow one.
 type scratch struct {
 	buf           []byte
 	delivery, ack *hdrhistogram.Histogram // µs
@@ -61,7 +61,7 @@ func newRecorder() *recorder {
 	return r
 }
 
-// newScratch makes a scratch that will be counted. Only before the run.
+// newScratch returns a scratch that is included in the results. Call it only before the run.
 func (r *recorder) newScratch() *scratch {
 	s := &scratch{buf: make([]byte, 64<<10), delivery: newHistogram(), ack: newHistogram()}
 	r.all = append(r.all, s)
@@ -72,7 +72,7 @@ func (r *recorder) borrow() *scratch    { return <-r.free }
 func (r *recorder) giveBack(s *scratch) { r.free <- s }
 func (r *recorder) now() int64          { return int64(time.Since(r.base)) }
 
-// inWindow tells whether the time t lies in the measured window.
+// inWindow reports whether t is in the measured window.
 func (r *recorder) inWindow(t int64) bool { return t >= r.from.Load() && t < r.to.Load() }
 
 func (r *recorder) fail(kind string) {
@@ -87,23 +87,24 @@ func (r *recorder) failures() map[string]int64 {
 	return maps.Clone(r.errors)
 }
 
-// complete tells whether all that was sent has come back.
+// complete reports whether every patch sent has been acked and delivered.
 func (r *recorder) complete() bool {
 	return r.delivered.Load() >= r.expected.Load() && r.acks.Load() >= r.sends.Load()
 }
 
-// newHistogram counts microseconds from 1 µs to 10 min, to three digits. Beyond the ends it clamps.
+// newHistogram returns a histogram of microseconds from 1 µs to 10 min, with three significant
+// digits. record clamps values to that range.
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, maxMicros, 3) }
 
 const maxMicros = int64(10 * time.Minute / time.Microsecond)
 
 // record adds a duration of ns nanoseconds to h.
 func record(h *hdrhistogram.Histogram, ns int64) {
-	// The value is within the histogram's range, so that there is no error to handle.
+	// The value is in range, so this cannot fail.
 	_ = h.RecordValue(min(max(ns/1000, 1), maxMicros))
 }
 
-// histogram is one that several goroutines may add to.
+// histogram is safe for concurrent recording.
 type histogram struct {
 	mu sync.Mutex
 	h  *hdrhistogram.Histogram
@@ -115,7 +116,8 @@ func (h *histogram) record(ns int64) {
 	record(h.h, ns)
 }
 
-// merged adds up the histogram that pick chooses of every scratch. Only when all readers have ended.
+// merged sums the histogram that pick selects from each scratch. Call it only after all readers
+// have stopped.
 func (r *recorder) merged(pick func(*scratch) *hdrhistogram.Histogram) *hdrhistogram.Histogram {
 	sum := newHistogram()
 	for _, s := range r.all {
@@ -124,7 +126,7 @@ func (r *recorder) merged(pick func(*scratch) *hdrhistogram.Histogram) *hdrhisto
 	return sum
 }
 
-// reason turns a network error into a short kind, which names neither address nor token.
+// reason maps a network error to a short category that contains no address or token.
 func reason(err error) string {
 	var timeout net.Error
 	switch {

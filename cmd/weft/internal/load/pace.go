@@ -11,12 +11,12 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// grid is what planned sending times are rounded up to, so that a pacer that serves thousands of
-// writers sleeps a thousand times a second at most.
+// grid is the unit that planned send times are rounded up to, so a pacer serving thousands of
+// writers sleeps at most a thousand times per second.
 const grid = int64(time.Millisecond)
 
-// plan says when every writer sends. Each sends once an interval, and their phases are spread
-// evenly over it: writers that follow each other in the list follow each other in time.
+// plan is the send schedule. Each writer sends once per interval, and the writers are spread evenly
+// over the interval in list order.
 type plan struct {
 	start, end int64 // ns on the recorder's clock
 	interval   float64
@@ -29,15 +29,15 @@ func (p plan) at(round, k int) int64 {
 	return p.start + (t+grid-1)/grid*grid
 }
 
-// pace drives all writers along p, with one goroutine a processor, and returns when p has ended or
+// pace runs all writers on schedule p, with one goroutine per processor, and returns when p ends or
 // ctx is done.
 //
-// Latency is counted from the planned time, not from the write: when the load itself or a full
-// socket is late, the patches that had to wait show it. Measuring from the write would leave out
-// just the moments in which things went badly ("coordinated omission").
+// Latency is measured from the planned time, not from the write, so delays caused by the load
+// generator or a full socket show up in the results. Measuring from the write would omit exactly
+// the worst moments ("coordinated omission").
 //
-// A write that the server does not take in blocks its pacer, for Drain after the end at most (and at
-// least a second), and then breaks that connection.
+// If the server does not accept a write, the pacer blocks until at most Drain (but at least a
+// second) after the end, and that connection then fails.
 func pace(ctx context.Context, cfg *Config, rec *recorder, p plan, writers []*writer) {
 	pacers := min(runtime.GOMAXPROCS(0), len(writers))
 	limit := rec.base.Add(time.Duration(p.end) + max(cfg.Drain, time.Second))
@@ -103,8 +103,8 @@ func send(cfg *Config, rec *recorder, w *writer, tag int64, payload []byte, fram
 	return payload
 }
 
-// newWriters lists the writers so that neighbours are in different rooms as far as possible: a
-// room's writers then are spread over the whole interval. clients are those of each room in turn.
+// newWriters orders the writers so that neighbours are in different rooms where possible, which
+// spreads each room's writers over the whole interval. clients is grouped by room.
 func newWriters(cfg *Config, clients []*client) []*writer {
 	var writers []*writer
 	for i := range cfg.Writers {
@@ -112,7 +112,7 @@ func newWriters(cfg *Config, clients []*client) []*writer {
 			if c := clients[room*cfg.Clients+i]; c != nil {
 				w := &writer{client: c, random: rand.New(rand.NewPCG(uint64(room), uint64(i)))}
 				if w.points = startPoints(cfg, i, cfg.Writers); cfg.NoSeed {
-					w.points = cfg.StrokePoints // no stroke is there yet: begin with creating one
+					w.points = cfg.StrokePoints // no stroke exists yet, so start by creating one
 				}
 				writers = append(writers, w)
 			}

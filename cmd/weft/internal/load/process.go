@@ -14,7 +14,7 @@ import (
 // been ported to.
 const ticksPerSecond = 100
 
-// usage is what a process, or a family of them, has used.
+// usage is the resource usage of a process or process tree.
 type usage struct {
 	cpu time.Duration // user and system, since it began
 	rss int64         // bytes
@@ -31,7 +31,7 @@ func measure(pid int, children bool) (usage, error) {
 		u, err := measureOne(p)
 		if err != nil {
 			if p != pid {
-				continue // a child that has ended meanwhile
+				continue // the child has exited
 			}
 			return usage{}, fmt.Errorf("load: process %d: %w", pid, err)
 		}
@@ -97,7 +97,7 @@ func parseRSS(status []byte) (int64, error) {
 	return 0, fmt.Errorf("status has no VmRSS: the process has ended")
 }
 
-// descendants lists pid and every process below it that is there now.
+// descendants lists pid and all its current descendants.
 func descendants(pid int) []int {
 	children := map[int][]int{}
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is well-formed

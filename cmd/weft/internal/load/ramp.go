@@ -11,19 +11,19 @@ import (
 	"time"
 )
 
-// portsPerSource is how many connections leave from one loopback address before the next one is
-// used: a machine has some 28 000 ports to give for each pair of addresses.
+// portsPerSource is how many connections use one loopback source address before moving to the next.
+// A machine has about 28,000 ports for each pair of addresses.
 const portsPerSource = 20_000
 
 func roomID(cfg *Config, room int) string { return cfg.RoomPrefix + "-" + strconv.Itoa(room) }
 func clientID(room string, i int) string  { return room + "-c" + strconv.Itoa(i) }
 
-// ramp connects every client, the first of each room before the others: it seeds the room, and a
-// server that creates rooms on the first join sees no race for that. The list holds the clients of
-// each room in turn, nil for one that could not connect; that is counted as an error of the run,
-// while a room whose first client fails ends it.
+// ramp connects all clients. Each room's first client connects before the others: it seeds the
+// room, and this avoids a race on servers that create a room on first join. The result is grouped
+// by room, with nil for a client that could not connect. Such a failure is only counted, but the
+// failure of a room's first client ends the run.
 //
-// On an error too, the caller closes the clients.
+// The caller closes the clients, even on error.
 func ramp(ctx context.Context, cfg *Config, rec *recorder, rx *receivers) ([]*client, error) {
 	ctx, cancel := context.WithTimeout(ctx, cfg.RampTimeout)
 	defer cancel()
@@ -70,8 +70,8 @@ func ramp(ctx context.Context, cfg *Config, rec *recorder, rx *receivers) ([]*cl
 	return clients, nil
 }
 
-// enter connects client i and waits until it is synced. It returns the client with an error too, if
-// there is one to close.
+// enter connects client i and waits until it is synced. On error it still returns the client if it
+// needs closing.
 func enter(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, i int) (*client, error) {
 	ctx, cancel := context.WithTimeout(ctx, cfg.JoinTimeout)
 	defer cancel()
@@ -101,8 +101,8 @@ func source(cfg *Config, i int) net.IP {
 	return net.IPv4(127, 0, 0, byte(1+i/portsPerSource))
 }
 
-// each calls do for every item, at most parallel at once, and returns when all have returned. Once
-// ctx is done it begins no more.
+// each calls do for every item, at most parallel at a time, and waits for all calls. It starts no
+// new calls once ctx is done.
 func each(ctx context.Context, parallel int, items []int, do func(int)) {
 	work := make(chan int)
 	var wait sync.WaitGroup

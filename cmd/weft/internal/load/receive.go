@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// wire is a connection as a client uses it. Writes may come from several goroutines: each ends up
-// in one piece. Close ends the receiving too, and returns when nothing of it runs any more.
+// wire is a client's connection. Concurrent writes are allowed and are not interleaved. Close also
+// stops receiving and waits until it has stopped.
 type wire interface {
 	io.WriteCloser
 	SetWriteDeadline(time.Time) error
 }
 
-// attach hands conn to whoever will call c.process with what it receives and c.finish when it has
-// ended. Where that can be done, it is a receiver that reads many connections (receive_linux.go).
-// Otherwise, and for TLS, it is a goroutine of the connection's own.
+// attach arranges for c.process to be called with the data from conn, and c.finish when it ends.
+// Where possible it uses a receiver shared by many connections (receive_linux.go). Otherwise, and
+// for TLS, the connection gets its own goroutine.
 //
-// early is what has been received already. attach sets c.conn, which whoever receives may use at
-// once, to answer a ping. On an error it leaves conn to the caller to close.
+// early is data already received. attach sets c.conn, which the reader may use immediately to
+// answer a ping. On error the caller must close conn.
 func attach(c *client, rx *receivers, conn net.Conn, early []byte) error {
 	if ok, err := rx.adopt(c, conn, early); ok || err != nil {
 		return err
@@ -32,7 +32,8 @@ func attach(c *client, rx *receivers, conn net.Conn, early []byte) error {
 	return nil
 }
 
-// ownReader is a connection with a reader, a buffer and a scratch for each piece of input.
+// ownReader is a connection with its own reader and buffer. It borrows a scratch for each chunk of
+// input.
 type ownReader struct {
 	net.Conn
 	ended chan struct{}
@@ -40,7 +41,7 @@ type ownReader struct {
 
 func (o *ownReader) read(c *client, early []byte) error {
 	buf := make([]byte, 8<<10)
-	n := copy(buf, early) // it came out of a smaller buffer
+	n := copy(buf, early) // fits, since it came from a smaller buffer
 	for {
 		if n > 0 {
 			s := c.rec.borrow()

@@ -13,14 +13,14 @@ import (
 	"time"
 )
 
-// sweepEvery is how often a receiver looks at its connections. Latencies are up to this much too
-// long, for every server alike.
+// sweepEvery is how often a receiver polls its connections. It inflates latencies by up to this
+// much, equally for every server.
 const sweepEvery = time.Millisecond
 
-// receivers read many connections each, once a millisecond, instead of one goroutine a connection
-// that is woken by every frame. That costs the load a fraction; and, since on one machine the
-// sender's system call pays for waking the reader, it keeps the load from making the server look
-// expensive. Browsers on other machines cost a server no such wakes either.
+// receivers each poll many connections once per millisecond, instead of waking a goroutine per
+// connection for every frame. This is much cheaper for the load generator. It also avoids inflating
+// the server's cost: on one machine the sender's system call pays for waking the reader, which it
+// does not for remote browsers.
 type receivers struct {
 	list []*receiver
 	next atomic.Uint32
@@ -34,13 +34,14 @@ type receiver struct {
 	epoll   int
 	scratch *scratch
 
-	// mu is held during a sweep, so that whoever holds it knows that no client's reading side runs.
+	// mu is held during a sweep, so holding it guarantees that no client's read path is running.
 	mu      sync.Mutex
 	clients map[int32]*client // by descriptor
 	events  []syscall.EpollEvent
 }
 
-// startReceivers starts one for each processor. The caller stops them, after all clients are closed.
+// startReceivers starts one receiver per processor. The caller stops them after closing all
+// clients.
 func startReceivers(rec *recorder) (*receivers, error) {
 	r := &receivers{quit: make(chan struct{})}
 	for range runtime.GOMAXPROCS(0) {
@@ -67,8 +68,8 @@ func (r *receivers) stop() {
 	}
 }
 
-// adopt takes conn's descriptor away from the runtime's own poller, which would be woken by every
-// frame, and gives it to a receiver. It does nothing, and says so, if conn is no plain TCP connection.
+// adopt moves conn's descriptor to a receiver, away from the runtime poller, which would wake for
+// every frame. It does nothing and returns false if conn is not a plain TCP connection.
 func (r *receivers) adopt(c *client, conn net.Conn, early []byte) (adopted bool, err error) {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
@@ -121,8 +122,7 @@ func (r *receiver) run(quit <-chan struct{}) {
 	}
 }
 
-// sweep reads, once, every connection that has something to read; again, if that were so many that
-// there may be more.
+// sweep reads every readable connection once, and repeats if the event buffer was full.
 func (r *receiver) sweep() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -147,7 +147,8 @@ func (r *receiver) sweep() {
 	}
 }
 
-// receive reads fd until it is empty or, lest one connection starve the others, a few times.
+// receive reads fd until it is empty, but only a few times, so that one connection cannot starve
+// the others.
 func (r *receiver) receive(c *client, fd int) error {
 	for range 16 {
 		n, err := syscall.Read(fd, r.scratch.buf)
@@ -185,11 +186,11 @@ type fdWire struct {
 	deadline atomic.Int64
 }
 
-// longestWait bounds a write for which no deadline is set: a receiver that answers a ping must not
-// wait for ever for a server that does not read.
+// longestWait limits a write without a deadline, so that a receiver answering a ping does not block
+// forever on a server that is not reading.
 const longestWait = 10 * time.Second
 
-// SetWriteDeadline never fails. Unlike a net.Conn's, it ends a write only that has to wait.
+// SetWriteDeadline never fails. Unlike on a net.Conn, the deadline affects only writes that block.
 func (w *fdWire) SetWriteDeadline(t time.Time) error {
 	if t.IsZero() {
 		w.deadline.Store(0)
@@ -221,7 +222,7 @@ func (w *fdWire) Write(b []byte) (int, error) {
 			if d != 0 && time.Now().UnixNano() > d || time.Since(began) > longestWait {
 				return written, os.ErrDeadlineExceeded
 			}
-			time.Sleep(sweepEvery) // the server does not read: let it
+			time.Sleep(sweepEvery) // give the server time to read
 		}
 	}
 }

@@ -4,7 +4,7 @@ package load
 
 import "net"
 
-// receivers are not to be had here.
+// receivers are not available on this platform.
 type receivers struct{}
 
 func startReceivers(*recorder) (*receivers, error) { return &receivers{}, nil }

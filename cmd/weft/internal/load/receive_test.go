@@ -17,8 +17,8 @@ func newTestClient(rec *recorder) *client {
 	return c
 }
 
-// pair returns the two ends of a connection: over loopback TCP, which a receiver adopts, or of a
-// kind that only an own reader can read, as with TLS.
+// pair returns the two ends of a connection: either loopback TCP, which a receiver adopts, or a
+// kind that needs an ownReader, as TLS does.
 func pair(t *testing.T, tcp bool) (client, server net.Conn) {
 	t.Helper()
 	if !tcp {
@@ -67,7 +67,7 @@ func TestBothReadersTakeInEverything(t *testing.T) {
 			mine, theirs := pair(t, tcp)
 			c := newTestClient(rec)
 			synced := ws.MustCompileFrame(ws.NewTextFrame([]byte(`{"type":"synced","timestamp":1}`)))
-			// The beginning came with the handshake's answer.
+			// The first bytes arrived with the handshake response.
 			if err := attach(c, rx, mine, synced[:7]); err != nil {
 				t.Fatal(err)
 			}
@@ -82,7 +82,7 @@ func TestBothReadersTakeInEverything(t *testing.T) {
 			if err != nil || pong.Header.OpCode != ws.OpPong || !pong.Header.Masked || string(ws.UnmaskFrameInPlace(pong).Payload) != "hi" {
 				t.Errorf("answer to a ping: %+v, %v", pong, err)
 			}
-			// The last message and the end come together.
+			// The last message and EOF arrive together.
 			if _, err := theirs.Write(ws.MustCompileFrame(ws.NewTextFrame([]byte(`{"type":"ack","messageId":"seed-1"}`)))); err != nil {
 				t.Fatal(err)
 			}

@@ -12,9 +12,10 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Report is what a run measured. Latencies are in milliseconds, from the time for which a patch was
-// planned; a patch that has not arrived when the run ends is in no percentile but lowers
-// DeliveredShare. "Of the window" means: planned within it, whenever it arrived.
+// Report holds the results of a run. Latencies are in milliseconds from a patch's planned send
+// time. A patch that has not arrived by the end of the run is excluded from the percentiles but
+// lowers DeliveredShare. A patch belongs to the window if it was planned within it, no matter when
+// it arrived.
 type Report struct {
 	Workload       Workload `json:"workload"`
 	Rooms          int      `json:"rooms"`
@@ -26,11 +27,11 @@ type Report struct {
 	// Seconds is the length of the measured window; shorter than asked for if the run was cut off.
 	Seconds float64 `json:"seconds"`
 
-	// Sends and Acks are patches of the window that were written, and acked.
+	// Sends and Acks count the window's patches that were written and acked, respectively.
 	Sends int64 `json:"sends"`
 	Acks  int64 `json:"acks"`
-	// Expected is Sends × (ClientsPerRoom − 1). Delivered is how many of them arrived before the
-	// drain ended. More than expected means that the server repeats itself.
+	// Expected is Sends × (ClientsPerRoom − 1). Delivered is how many of those arrived before the
+	// drain ended. More than Expected means that the server sends duplicates.
 	Expected       int64   `json:"expected"`
 	Delivered      int64   `json:"delivered"`
 	DeliveredShare float64 `json:"deliveredShare"`
@@ -40,20 +41,21 @@ type Report struct {
 
 	Delivery Latency `json:"delivery"` // at the other clients
 	Ack      Latency `json:"ack"`      // at the sender
-	Lag      Latency `json:"lag"`      // how late this process was itself, which is part of the two above
-	Ramp     Latency `json:"ramp"`     // dial to `synced`, of the clients at the start
-	Join     Latency `json:"join"`     // dial to `synced`, of the fresh joins of Large
+	Lag      Latency `json:"lag"`      // this process's own delay, included in the two above
+	Ramp     Latency `json:"ramp"`     // dial to `synced` for the initial clients
+	Join     Latency `json:"join"`     // dial to `synced` for the new joins in Large
 
 	// Server is nil without a PID.
 	Server *ServerUse `json:"server,omitempty"`
-	// LoadCPUSeconds is what this process itself used during the window; 0 where it cannot tell.
+	// LoadCPUSeconds is this process's CPU time during the window, or 0 if unavailable.
 	LoadCPUSeconds float64 `json:"loadCPUSeconds"`
 
-	// Errors counts by kind what went wrong from the first dial to the end.
+	// Errors counts failures by kind, from the first dial to the end.
 	Errors map[string]int64 `json:"errors"`
 }
 
-// Latency is a distribution in milliseconds, to three digits. All is zero when Count is.
+// Latency is a distribution in milliseconds, with three significant digits. All fields are zero if
+// Count is.
 type Latency struct {
 	Count int64   `json:"count"`
 	P50   float64 `json:"p50"`
@@ -69,7 +71,7 @@ type ServerUse struct {
 	CPUMicrosPerDelivery float64 `json:"cpuMicrosPerDelivery"` // per delivery that arrived during the window; 0: none did
 	RSSBefore            int64   `json:"rssBefore"`            // before the first dial
 	RSSAfter             int64   `json:"rssAfter"`             // at the end of the window, with all clients connected
-	RSSPeak              int64   `json:"rssPeak"`              // the highest of some samples a second in the window
+	RSSPeak              int64   `json:"rssPeak"`              // maximum in the window, sampled several times per second
 	RSSPerConnection     int64   `json:"rssPerConnection"`     // (RSSAfter − RSSBefore) / Connected
 }
 

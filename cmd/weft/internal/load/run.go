@@ -1,11 +1,11 @@
-// Package load puts a server of the canvas-store protocol under load and measures what comes of it:
-// deliveries, latencies, and the CPU and memory of the server's process. It speaks only the
-// protocol, so that it holds Weft and the published Node server to the same measure.
+// Package load generates load on a canvas-store protocol server and measures deliveries, latencies,
+// and the server's CPU and memory use. It relies only on the protocol, so it measures Weft and the
+// published Node server the same way.
 //
-// Run is the way in: it connects clients (ramp.go), seeds their rooms (seed.go), lets writers send
-// at planned times (pace.go, workload.go), counts what every client receives (receive.go, client.go,
-// frames.go, scan.go) and returns a Report (report.go). It shares a machine with the server that it
-// measures, so the receiving path decodes no JSON and allocates nothing.
+// Run is the entry point. It connects clients (ramp.go), seeds their rooms (seed.go), has writers
+// send at planned times (pace.go, workload.go), counts what each client receives (receive.go,
+// client.go, frames.go, scan.go) and returns a Report (report.go). It shares a machine with the
+// server under test, so the receive path decodes no JSON and does not allocate.
 package load
 
 import (
@@ -20,16 +20,16 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// sampleEvery is the time between two looks at the server's memory.
+// sampleEvery is how often the server's memory is sampled.
 const sampleEvery = 250 * time.Millisecond
 
-// Run performs one run and returns what it measured. It ends by itself, after at most RampTimeout,
-// Warmup, Duration, twice Drain and JoinTimeout together, with every connection closed.
+// Run performs one run and returns its results. It takes at most RampTimeout + Warmup + Duration +
+// 2×Drain + JoinTimeout, and closes every connection.
 //
-// An error before the window comes with an empty Report: a bad Config (ErrConfig, ErrRemote), a PID
-// that cannot be read, a room that could not be entered. When ctx ends in the middle, or the PID
-// does, the Report covers what was measured until then. Single clients that fail are no error of
-// the run: Report.Errors and Report.Connected tell of them.
+// An error before the window comes with an empty Report: a bad Config (ErrConfig, ErrRemote), an
+// unreadable PID, or a room that could not be joined. If ctx ends or the server process exits
+// midway, the Report covers the time until then. Individual client failures do not fail the run;
+// they show in Report.Errors and Report.Connected.
 func Run(ctx context.Context, cfg Config) (Report, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -100,7 +100,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 	return r, w.err
 }
 
-// window is what the processes used between the ends of the measured window.
+// window is the processes' resource usage over the measured window.
 type window struct {
 	length         time.Duration
 	from, to       usage // the server
@@ -158,7 +158,7 @@ func drive(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, write
 	w.length = time.Duration(rec.now() - began)
 	if w.err != nil {
 		rec.to.Store(rec.now())
-		cancel() // also when it was the server's process that ended
+		cancel() // also needed if the server process exited
 	}
 	return w
 }
@@ -184,7 +184,7 @@ func sleepUntil(ctx context.Context, rec *recorder, t int64) error {
 	}
 }
 
-// measureServer reads the usage of the server's process; nothing, if there is no PID.
+// measureServer returns the server's usage, or zero if there is no PID.
 func (c *Config) measureServer() (usage, error) {
 	if c.PID == 0 {
 		return usage{}, nil

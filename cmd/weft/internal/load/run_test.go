@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// small is a run that takes a moment.
+// small returns the config for a short run.
 func small(e *echo, workload Workload) Config {
 	return Config{
 		URL: e.url, Workload: workload, Rooms: 2, Clients: 4, Rate: 50, Components: 30,
@@ -153,7 +153,7 @@ func TestTokensGoToTheServerAndNowhereElse(t *testing.T) {
 			t.Errorf("dialled %s", r.URL)
 		}
 	}
-	// A refused dial must not repeat the URL.
+	// The error for a refused dial must not quote the URL.
 	cfg.URL = "ws://127.0.0.1:1/"
 	_, err := Run(t.Context(), cfg)
 	if err == nil || strings.Contains(err.Error(), secret) {

@@ -2,7 +2,7 @@ package load
 
 import "bytes"
 
-// kind is a server message's type, as far as the load needs to tell them apart.
+// kind is a server message type that the load generator distinguishes.
 type kind byte
 
 const (
@@ -16,13 +16,13 @@ const (
 var (
 	typeField = []byte(`"type":"`)
 	ackField  = []byte(`"messageId":"`)
-	// tagField holds, in every patch of the load, the time for which its sending was planned. The
-	// servers pass patches on byte for byte, or as the same JSON numbers.
+	// tagField holds the planned send time in every generated patch. Servers forward patches byte
+	// for byte, or with the same JSON numbers.
 	tagField = []byte(`"sentAt":`)
 )
 
-// kindOf finds a message's type without decoding it. It takes the first "type" member that it
-// meets, which is the right one: the load writes no such field into a document.
+// kindOf finds a message's type without decoding it. The first "type" member is the right one,
+// because the load generator never writes such a field to a document.
 func kindOf(message []byte) kind {
 	i := bytes.Index(message, typeField)
 	if i < 0 {

@@ -11,10 +11,11 @@ import (
 	"github.com/gobwas/ws"
 )
 
-// seedBytes is about how long one seeding frame gets. The next goes out when it has been acked.
+// seedBytes is the approximate size of a seeding frame. Each frame is sent after the previous one
+// is acked.
 const seedBytes = 256 << 10
 
-// seed creates, through c, what the workload's patches need to find in c's room.
+// seed uses c to create the components that the workload expects in c's room.
 func seed(ctx context.Context, c *client, writers int) error {
 	cfg := c.cfg
 	s := seeder{client: c}

@@ -18,8 +18,8 @@ import (
 // their components, and hands them to whoever joins.
 type echo struct {
 	// Fixed after construction.
-	dropEvery  int  // leave out every so-manieth delivery; 0: none
-	closeAfter int  // close the sender with 1013 after so many patches; 0: never
+	dropEvery  int  // drop every nth delivery; 0: none
+	closeAfter int  // close the sender with 1013 after this many patches; 0: never
 	fragment   bool // send every message in two frames, with a ping between them
 	noSync     bool // never answer the first frame
 	url        string
@@ -106,7 +106,7 @@ func (e *echo) message(c *echoConn, room, id string, payload []byte) error {
 		if e.noSync {
 			return nil
 		}
-		// What the room holds: more than fits any buffer, with a tag that must not be counted.
+		// The room's content: larger than any buffer, with a tag that must not be counted.
 		stored := `{"type":"patch","clientId":"","documentPatches":[{"old/Block":{"sentAt":1,"text":"` +
 			strings.Repeat("x", 3*maxInspect) + `"}}],"timestamp":1}`
 		e.send(c, stored)
@@ -156,7 +156,7 @@ func (e *echo) message(c *echoConn, room, id string, payload []byte) error {
 	return nil
 }
 
-// send writes in one piece or, to be unkind, in two frames with a ping between them.
+// send writes one frame or, if e.fragment is set, two frames with a ping between them.
 func (e *echo) send(c *echoConn, message string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -173,5 +173,5 @@ func (e *echo) send(c *echoConn, message string) {
 	for _, frame := range frames {
 		ws.MustWriteFrame(&c.out, frame)
 	}
-	_, _ = c.Write(c.out.Bytes()) // a client that has gone is noticed by its reader
+	_, _ = c.Write(c.out.Bytes()) // the reader notices a disconnected client
 }

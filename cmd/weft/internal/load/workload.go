@@ -28,8 +28,8 @@ func hello(cfg *Config, id string, writes bool) string {
 	return string(append(b, '}'))
 }
 
-// patch appends the writer's next patch to dst. tag, which goes into it twice, is the time for
-// which its sending was planned.
+// patch appends the writer's next patch to dst. tag is the planned send time and appears in the
+// patch twice.
 func (w *writer) patch(dst []byte, cfg *Config, tag int64) []byte {
 	dst = append(dst, `{"type":"patch","messageId":"`...)
 	dst = strconv.AppendInt(dst, tag, 10)
@@ -115,7 +115,8 @@ func appendStrokeKey(dst []byte, client string, stroke int) []byte {
 	return append(dst, "/PenStroke"...)
 }
 
-// appendBlockKey appends the key of block i: an id as long as the client's, and the component.
+// appendBlockKey appends the key of block i: an id of the length the real client uses, and the
+// component name.
 func appendBlockKey(dst []byte, i int) []byte {
 	dst = append(dst, "5eed0000-0000-4000-8000-"...)
 	return fmt.Appendf(dst, "%012d/Block", i)

@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/authz/webhook"
 )
 
-// Auth says who may connect: the one of JWT and Webhook that is set, or nobody.
+// Auth configures who may connect, through either JWT or Webhook. If neither is set, nobody may.
 type Auth struct {
 	JWT         jwtauth.Config
 	Webhook     webhook.Config
@@ -41,17 +41,17 @@ const (
 	secretFileName = "auth-jwt-secret-file"
 )
 
-// authorizers are the settings one of which says who may connect.
+// authorizers are the mutually exclusive settings that select an authorizer.
 var authorizers = []string{secretName, secretFileName, "auth-jwks-url", "auth-public-key-file", "auth-webhook-url"}
 
-// secretSetting is the shared secret of tokens, which other commands than the
-// server sign with.
+// secretSetting returns the setting for the shared token secret, which commands other than serve
+// use for signing.
 func (a *Auth) secretSetting(usage string) *Setting {
 	return &Setting{Name: secretName, Kind: Parsed(&a.JWT.Secret, "SECRET", bytesOrNone), Secret: true, Field: "jwtauth.Config.Secret",
 		Usage: usage + "; other users of the machine can see flags, so prefer the variable or the file"}
 }
 
-// MintGroup is what a command needs to make tokens by itself.
+// MintGroup returns the settings a command needs to mint tokens.
 func (a *Auth) MintGroup(usage string) Group {
 	return Group{"Tokens", append([]*Setting{
 		a.secretSetting(usage),
@@ -60,8 +60,8 @@ func (a *Auth) MintGroup(usage string) Group {
 	}, a.claimSettings()...)}
 }
 
-// MintSecret is the secret that signs, once the table t with the MintGroup has
-// been read; empty if none is set.
+// MintSecret returns the signing secret, which is empty if none is set. Call it after reading t,
+// which must include MintGroup.
 func (a *Auth) MintSecret(t Table) ([]byte, error) {
 	if a.secretFile == "" {
 		return a.JWT.Secret, nil
@@ -88,7 +88,7 @@ func bytesOrNone(text string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// claimSettings say what is in a JWT.
+// claimSettings returns the settings for JWT claims.
 func (a *Auth) claimSettings() []*Setting {
 	c := &a.JWT.Claims
 	return []*Setting{
@@ -109,14 +109,14 @@ func (a *Auth) claimSettings() []*Setting {
 	}
 }
 
-// chosen lists those of the authorizers that are set.
+// chosen lists the authorizer settings that are set.
 func (t Table) chosen() []*Setting {
 	return slices.DeleteFunc(t.All(), func(s *Setting) bool {
 		return !slices.Contains(authorizers, s.Name) || s.text == ""
 	})
 }
 
-// chosenMode is the mode of the first of them; Always if there is none.
+// chosenMode returns the mode of the first chosen authorizer, or Always if there is none.
 func (t Table) chosenMode() Mode {
 	chosen := t.chosen()
 	switch {

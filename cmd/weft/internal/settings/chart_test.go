@@ -9,8 +9,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// The Helm chart puts its value settings into a ConfigMap, which many may read. So it refuses all that is secret there, and
-// says where it belongs.
+// The Helm chart puts its settings value in a ConfigMap, which is widely readable. It therefore
+// rejects secrets there and says where they belong.
 func TestTheChartRefusesSecrets(t *testing.T) {
 	refused := map[string]string{}
 	chartList(t, "weft.reservedSettings", refused)
@@ -28,7 +28,7 @@ func TestTheChartRefusesSecrets(t *testing.T) {
 	}
 }
 
-// The chart knows which settings weft refuses without a Redis, or with another way to say who may connect.
+// The chart knows which settings weft rejects without Redis or with a different authorizer.
 func TestTheChartKnowsWhereSettingsMeanSomething(t *testing.T) {
 	refused, only := map[string]string{}, map[string][]string{}
 	chartList(t, "weft.reservedSettings", refused)

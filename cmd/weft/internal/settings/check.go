@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// Read is [Table.Read] for the server's own table t, and finds what no setting
-// can find by itself. It connects to nothing.
+// Read calls [Table.Read] on the server's table t, then runs the checks that span several settings.
+// It opens no connections.
 func (o *Server) Read(t Table, from Sources) (problems []error) {
 	from.InFile = t
 	rest, problems := t.Read(from)
@@ -20,21 +20,20 @@ func (o *Server) Read(t Table, from Sources) (problems []error) {
 		problems = append(problems, NoArguments(from.Command))
 	}
 	if wrong := o.readFiles(t); len(wrong) > 0 {
-		return append(problems, wrong...) // what else there is to say may come of it
+		return append(problems, wrong...) // further problems could be side effects of these
 	}
 	o.finish()
 	problems = append(problems, o.check(t, slices.ContainsFunc(problems, isUnread))...)
 	return slices.CompactFunc(problems, func(a, b error) bool { return a.Error() == b.Error() })
 }
 
-// NoArguments is the error about arguments where there can be only flags. They
-// are not quoted: one may be half of a secret.
+// NoArguments returns the error for positional arguments to a command that takes only flags. It
+// does not quote them, since one may be part of a secret.
 func NoArguments(command string) error {
 	return Misused("%s takes flags only, and an argument is none; a switch is turned off like this: --flag=false", command)
 }
 
-// check finds what does not fit together; unread says that there may be more
-// settings than are known.
+// check finds conflicting settings. unread means that some settings could not be read.
 func (o *Server) check(t Table, unread bool) (problems []error) {
 	add := func(err error) {
 		if err != nil {
@@ -50,7 +49,7 @@ func (o *Server) check(t Table, unread bool) (problems []error) {
 	if o.redis = "redis-url-file"; t.find(o.redis).text == "" {
 		o.redis = "redis-url"
 	}
-	shared := t.find(o.redis).text != "" // be it right or wrong
+	shared := t.find(o.redis).text != "" // whether or not it is valid
 	if first, second := o.clash(shared); first != "" {
 		add(t.find(second).Wrong("has the port of %s: each needs its own", first))
 	}
@@ -69,8 +68,7 @@ func (o *Server) check(t Table, unread bool) (problems []error) {
 	return append(problems, o.checkAuth(t, unread)...)
 }
 
-// validate asks the packages what they think of their configs. What is not
-// there yet is not asked about.
+// validate has each package validate its config, with placeholders for the parts not built yet.
 func (o *Server) validate() error {
 	sockets, shared := o.Sockets, o.Cluster
 	sockets.Rooms, sockets.Authorizer = new(room.Manager), authz.Insecure{}
@@ -80,7 +78,7 @@ func (o *Server) validate() error {
 	return errors.Join(sockets.Validate(), shared.Validate())
 }
 
-// clash returns two of the addresses to listen at that cannot be used at a time.
+// clash returns the names of two listen addresses that conflict, if any.
 func (o *Server) clash(shared bool) (first, second string) {
 	listeners := [][2]string{{"listen", o.Listen}, {"admin-listen", o.AdminListen}, {"api-listen", o.APIListen}}
 	if shared {
@@ -90,7 +88,7 @@ func (o *Server) clash(shared bool) (first, second string) {
 	for n, b := range listeners {
 		hostB, portB, err := net.SplitHostPort(b[1])
 		if err != nil || portB == "0" {
-			continue // nowhere, or at any port
+			continue // disabled, or any free port
 		}
 		for _, a := range listeners[:n] {
 			hostA, portA, err := net.SplitHostPort(a[1])
@@ -102,15 +100,14 @@ func (o *Server) clash(shared bool) (first, second string) {
 	return "", ""
 }
 
-// checkAuth makes sure that there is one kind of authorization, and not two: it
-// would be a guess which of them was meant.
+// checkAuth requires exactly one kind of authorization, since two would be ambiguous.
 func (o *Server) checkAuth(t Table, unread bool) (problems []error) {
 	chosen := t.chosen()
 	switch {
 	case o.Dev && len(chosen) > 0:
 		return []error{chosen[0].Wrong("cannot be set together with dev, which lets everyone in")}
 	case len(chosen) == 0 && !o.Dev && unread:
-		return nil // somebody may be chosen in what could not be read
+		return nil // the unread settings may choose an authorizer
 	case len(chosen) == 0 && !o.Dev:
 		return []error{Wrong("authorization", "nothing says who may connect: set --auth-jwt-secret, --auth-jwt-secret-file, --auth-jwks-url, --auth-public-key-file or --auth-webhook-url, or --dev to let everyone in on your own machine")}
 	case len(chosen) > 1:
@@ -138,12 +135,12 @@ func (o *Server) checkAuth(t Table, unread bool) (problems []error) {
 	return problems
 }
 
-// errorList takes apart what errors.Join has joined.
+// errorList splits an error built by errors.Join.
 func errorList(err error) (list []error) {
 	if err == nil {
 		return nil
 	}
-	joined, ok := err.(interface{ Unwrap() []error }) // what is wrapped deeper stays together
+	joined, ok := err.(interface{ Unwrap() []error }) // joins inside a wrapped error stay intact
 	if !ok {
 		return []error{err}
 	}

@@ -26,9 +26,8 @@ type fileValue struct{ text, from string }
 // maxConfigFile bounds the file, in bytes.
 const maxConfigFile = 1 << 20
 
-// readFile reads a YAML file of settings: a mapping from their names to their
-// values, as the flags are called and written. A list is a YAML list too. The
-// problems complete the sentence "the file …".
+// readFile reads a YAML config file: a mapping from flag names to values in flag syntax. A list may
+// also be a YAML list. The errors complete the sentence "the file …".
 func readFile(path string, known Table) (map[string]fileValue, []error) {
 	text, err := ReadFile(path, maxConfigFile)
 	if err != nil {
@@ -90,8 +89,8 @@ func (t Table) fileText(key, value *yaml.Node) (string, error) {
 	return text, nil
 }
 
-// scalar is a value as it stands in the file, so that 1h, true and 8MiB are
-// read by the setting and not by YAML.
+// scalar returns a value's literal text, so that 1h, true and 8MiB are parsed by the setting and
+// not by YAML.
 func scalar(n *yaml.Node) (string, bool) {
 	return n.Value, n.Kind == yaml.ScalarNode && n.Tag != "!!null"
 }
@@ -113,8 +112,8 @@ func list(n *yaml.Node) (string, bool) {
 
 var yamlLine = regexp.MustCompile(`line \d+`)
 
-// yamlError keeps of the library's error the line only: the rest may quote the
-// file, which may hold secrets.
+// yamlError keeps only the line number of the library's error. The rest may quote the file, which
+// may hold secrets.
 func yamlError(err error) error {
 	if line := yamlLine.FindString(err.Error()); line != "" {
 		return fmt.Errorf("is not YAML: %s", line)
@@ -137,11 +136,11 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 	case int64(len(text)) > limit:
 		return nil, fmt.Errorf("is larger than %d bytes", limit)
 	}
-	return bytes.TrimPrefix(text, []byte("\ufeff")), nil // which some editors put first
+	return bytes.TrimPrefix(text, []byte("\ufeff")), nil // some editors write a byte order mark
 }
 
-// rootCause is the innermost error: of `open x: no such file or directory` the
-// part that a sentence about x needs.
+// rootCause returns the innermost error, such as `open x: no such file or directory` without `open
+// x`, for messages that already name x.
 func rootCause(err error) error {
 	for next := errors.Unwrap(err); next != nil; next = errors.Unwrap(err) {
 		err = next

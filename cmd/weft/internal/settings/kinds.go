@@ -14,23 +14,23 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// A Kind is how text becomes a value.
+// A Kind parses a setting's text into a value.
 type Kind struct {
-	metavar  string // what stands for the value in the help
+	metavar  string // placeholder for the value in the help text
 	isSwitch bool   // needs no value on the command line
 	isList   bool   // may be a list in YAML
-	plain    bool   // is no text for YAML, which needs no quotes
-	// set takes a value. Its error completes the sentence "the value …", and
-	// does not quote the value.
+	plain    bool   // not a YAML string, so written without quotes
+	// set parses and stores a value. Its error completes the sentence "the value …" and does not
+	// quote the value.
 	set func(text string) error
 }
 
-// Text is any text, of which metavar says what it is.
+// Text is any string. metavar describes it in the help text.
 func Text(p *string, metavar string) Kind {
 	return Kind{metavar: metavar, set: func(text string) error { *p = text; return nil }}
 }
 
-// Filled is a text that is not empty.
+// Filled is a non-empty string.
 func Filled(p *string, metavar string) Kind {
 	return Parsed(p, metavar, func(text string) (string, error) {
 		if text == "" {
@@ -40,7 +40,7 @@ func Filled(p *string, metavar string) Kind {
 	})
 }
 
-// Parsed is what parse makes of the text.
+// Parsed is a value produced by parse.
 func Parsed[T any](p *T, metavar string, parse func(string) (T, error)) Kind {
 	return Kind{metavar: metavar, set: func(text string) (err error) {
 		v, err := parse(text)
@@ -51,7 +51,7 @@ func Parsed[T any](p *T, metavar string, parse func(string) (T, error)) Kind {
 	}}
 }
 
-// Address is an address to listen at.
+// Address is a listen address.
 func Address(p *string) Kind {
 	return Parsed(p, "HOST:PORT", func(text string) (string, error) {
 		_, port, err := net.SplitHostPort(text)
@@ -65,7 +65,7 @@ func Address(p *string) Kind {
 	})
 }
 
-// AddressOrNone is an address to listen at, or nothing.
+// AddressOrNone is a listen address or the empty string.
 func AddressOrNone(p *string) Kind {
 	k := Address(p)
 	set := k.set
@@ -79,7 +79,7 @@ func AddressOrNone(p *string) Kind {
 	return k
 }
 
-// Choice is one of several texts.
+// Choice is one of the given strings.
 func Choice(p *string, choices ...string) Kind {
 	return Parsed(p, strings.Join(choices, "|"), func(text string) (string, error) {
 		if !slices.Contains(choices, text) {
@@ -102,7 +102,7 @@ func Switch(p *bool) Kind {
 	return k
 }
 
-// Duration is a time of at least least.
+// Duration is a duration no shorter than least.
 func Duration(p *time.Duration, least time.Duration) Kind {
 	return Parsed(p, "DURATION", func(text string) (time.Duration, error) {
 		v, err := time.ParseDuration(text)
@@ -116,11 +116,10 @@ func Duration(p *time.Duration, least time.Duration) Kind {
 	})
 }
 
-// shortest is the least that a duration can be set to where none at all makes
-// no sense.
+// shortest is the minimum for durations where zero makes no sense.
 const shortest = time.Millisecond
 
-// maxDuration bounds every duration: longer ones are slips, and overflow sums.
+// maxDuration limits every duration. Longer ones are typos and would overflow when added.
 const maxDuration = 10_000 * time.Hour
 
 // ShortDuration writes 1m rather than 1m0s.
@@ -163,7 +162,7 @@ func SizeOrNone(p *int, least int) Kind {
 	return k
 }
 
-// shortSize writes 8MiB, as one would set it.
+// shortSize formats n as a user would write it, such as 8MiB.
 func shortSize(n int) string {
 	return strings.NewReplacer(" ", "", ".0", "").Replace(humanize.IBytes(uint64(n)))
 }
@@ -208,8 +207,7 @@ func JSON(p *json.RawMessage) Kind {
 	})
 }
 
-// List takes texts between commas; blanks around them and empty ones do not
-// count.
+// List is a comma-separated list. Surrounding whitespace and empty items are ignored.
 func List(p *[]string, metavar string) Kind {
 	k := Parsed(p, metavar, func(text string) ([]string, error) {
 		var items []string

@@ -98,19 +98,18 @@ func code(text string) string {
 	return "`" + text + "`"
 }
 
-// cell keeps a text in one cell of a table.
+// cell escapes text for a Markdown table cell.
 func cell(text string) string {
 	return strings.NewReplacer("|", "\\|", "<", "&lt;").Replace(text)
 }
 
-// String says, for those who read about a setting, when it has an effect.
+// String describes, for the documentation, when a setting applies.
 func (m Mode) String() string {
 	return [...]string{Always: "", OneNode: "one node only", InCluster: "in a cluster only", ByJWT: "with a JWT only", ByWebhook: "with a webhook only"}[m]
 }
 
-// WriteYAML writes the settings that have an effect as a file that can be read
-// back, and where each comes from. Secrets are written as ***. The server has
-// been read without a problem.
+// WriteYAML writes the settings in effect, with their sources, as a file that can be read back.
+// Secrets are written as ***. The settings must have been read without errors.
 func (o *Server) WriteYAML(w io.Writer, t Table) error {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	var unset []string
@@ -153,10 +152,10 @@ func (o *Server) WriteYAML(w io.Writer, t Table) error {
 	return err
 }
 
-// Value is what a setting is now.
+// Value is a setting's current value and its source.
 type Value struct{ Value, Source string }
 
-// Values are the settings that have an effect, by name. Secrets that are set are ***.
+// Values returns the settings in effect, by name. Secrets that are set appear as ***.
 func (o *Server) Values(t Table) map[string]Value {
 	values := map[string]Value{}
 	for _, s := range t.All() {
@@ -185,7 +184,7 @@ func (s *Setting) yaml() *yaml.Node {
 	return n
 }
 
-// hasEffect reports whether a setting does anything as the others are.
+// hasEffect reports whether s applies, given the other settings.
 func (o *Server) hasEffect(s *Setting, t Table) bool {
 	switch s.Only {
 	case OneNode:

@@ -16,15 +16,15 @@ var ErrHelp = pflag.ErrHelp
 
 // Sources is where the values of settings come from.
 type Sources struct {
-	Command string            // which is called, such as "weft serve"
+	Command string            // the command being run, such as "weft serve"
 	Args    []string          // after the command's name
 	Env     map[string]string // environment variables
-	// InFile lists the settings that may be in the YAML file, which --config
-	// names; without any there is no such flag.
+	// InFile lists the settings allowed in the YAML file named by --config. If nil, there is no
+	// --config flag.
 	InFile Table
 }
 
-// Environment makes a map of what [os.Environ] returns.
+// Environment converts the result of [os.Environ] to a map.
 func Environment(pairs []string) map[string]string {
 	env := map[string]string{}
 	for _, pair := range pairs {
@@ -35,10 +35,9 @@ func Environment(pairs []string) map[string]string {
 	return env
 }
 
-// Read sets every setting of the table: to the flag among the arguments, else
-// to the environment variable, else to what the file says, else to its default.
-// It returns the arguments that are no flags, and all that is wrong, each
-// wrapping [ErrWrong].
+// Read fills in every setting of the table from, in order of precedence, its flag, its environment
+// variable, the config file and its default. It returns the non-flag arguments and all problems,
+// each wrapping [ErrWrong].
 func (t Table) Read(from Sources) (rest []string, problems []error) {
 	if from.InFile != nil {
 		t = append(Table{{Settings: []*Setting{configSetting()}}}, t...)
@@ -56,7 +55,7 @@ func (t Table) Read(from Sources) (rest []string, problems []error) {
 		return nil, []error{unread{t.flagError(from.Command, err)}}
 	}
 	var file map[string]fileValue
-	for _, s := range t.All() { // --config is the first
+	for _, s := range t.All() { // --config comes first
 		text, source, ok := s.lookUp(flags, from.Env, file)
 		if !ok {
 			continue
@@ -75,15 +74,14 @@ func (t Table) Read(from Sources) (rest []string, problems []error) {
 	return flags.Args(), append(problems, t.twins()...)
 }
 
-// unread is an error for which some settings are not known.
+// unread is an error that prevented some settings from being read.
 type unread struct{ error }
 
 func (e unread) Unwrap() error { return e.error }
 
 func isUnread(err error) bool { return errors.As(err, new(unread)) }
 
-// twins are settings that are set both by themselves and by a file: it would be
-// a guess which was meant.
+// twins reports settings given both directly and through their -file variant, which is ambiguous.
 func (t Table) twins() (problems []error) {
 	for _, s := range t.All() {
 		if file := t.find(s.Name + "-file"); file != nil && s.text != "" && file.text != "" {
@@ -93,7 +91,7 @@ func (t Table) twins() (problems []error) {
 	return problems
 }
 
-// lookUp asks the sources in their order.
+// lookUp checks the sources in order of precedence.
 func (s *Setting) lookUp(flags *pflag.FlagSet, env map[string]string, file map[string]fileValue) (text, source string, ok bool) {
 	if f := flags.Lookup(s.Name); f.Changed {
 		return f.Value.String(), "--" + s.Name, true
@@ -109,8 +107,8 @@ func (s *Setting) lookUp(flags *pflag.FlagSet, env map[string]string, file map[s
 	return v.text, v.from, ok
 }
 
-// flags makes flags that keep their text: the settings read it, so that one
-// error text serves all sources.
+// flags defines every flag as a string. The settings parse the text, so all sources share the same
+// error messages.
 func (t Table) flags() *pflag.FlagSet {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
@@ -143,16 +141,16 @@ func (t Table) flagError(command string, err error) error {
 	return Misused("a flag is not written like --name or --name=value: see %s --help", command)
 }
 
-// Unknown is an environment variable with Weft's prefix that means nothing.
+// Unknown is an unrecognized environment variable with Weft's prefix.
 type Unknown struct {
 	Name string
 	Hint string // ", did you mean WEFT_…?", or nothing
 }
 
-// ofCommands are variables that mean something only to the commands that ask a server.
+// ofCommands lists variables used only by the commands that call a server.
 var ofCommands = []string{"WEFT_API_URL", "WEFT_API_KEY"}
 
-// UnknownVariables lists them, sorted by name.
+// UnknownVariables lists the unrecognized variables in env, sorted by name.
 func (t Table) UnknownVariables(env map[string]string) []Unknown {
 	known := append([]string{envName(configName)}, ofCommands...)
 	for _, s := range t.All() {
@@ -170,8 +168,8 @@ func (t Table) UnknownVariables(env map[string]string) []Unknown {
 	return list
 }
 
-// orchestrated reports whether it is a variable that Kubernetes and Docker links
-// put into every container beside a service that is called weft or weft-….
+// orchestrated reports whether a variable is one that Kubernetes or Docker links inject into every
+// container for a service named weft or weft-….
 func orchestrated(name, value string) bool {
 	return linkName.MatchString(name) || strings.HasSuffix(name, "_PORT") && linkValue.MatchString(value)
 }

@@ -20,8 +20,7 @@ func writeFile(t *testing.T, text string) (path string) {
 	return path
 }
 
-// parse reads the settings of the server, and returns them and where each is
-// from.
+// parse reads the server's settings and returns them with their sources.
 func parse(t *testing.T, env map[string]string, args ...string) (o *Server, from map[string]string) {
 	t.Helper()
 	o, from = new(Server), map[string]string{}
@@ -64,15 +63,15 @@ func sample(s *Setting) [2]string {
 	return [2]string{"eleven", "twelve"}
 }
 
-// Every setting takes the value of the flag before that of the environment
-// before that of the file, whichever of them there are.
+// For every setting and any combination of sources, the flag overrides the environment, which
+// overrides the file.
 func TestFlagBeforeEnvironmentBeforeFile(t *testing.T) {
 	for i, s := range new(Server).Table().All() {
 		win, lose := sample(s)[0], sample(s)[1]
 		// Bit 2 is the flag, bit 1 the environment, bit 0 the file.
 		for sources := range 8 {
 			value := func(bit int) string {
-				if sources>>bit == 1 { // the highest that there is
+				if sources>>bit == 1 { // the highest-priority source present
 					return win
 				}
 				return lose
@@ -188,7 +187,7 @@ func TestHelpListsEverySetting(t *testing.T) {
 		if initial == "" {
 			continue
 		}
-		// The default is what it says: setting it changes nothing.
+		// Explicitly setting the documented default changes nothing.
 		if got, _ := parse(t, nil, "--"+name+"="+initial); !reflect.DeepEqual(got, defaults) {
 			t.Errorf("--%s=%s is not the default: %+v", name, initial, got)
 		}
@@ -207,7 +206,7 @@ func TestUnknownVariables(t *testing.T) {
 	}
 }
 
-// What is printed can be read back, and is the same then.
+// The printed settings can be read back unchanged.
 func TestWriteYAML(t *testing.T) {
 	for name, args := range map[string][]string{
 		"one node": {"--dev", "--allowed-origins=https://a.example,https://b.example", "--admin-listen=", "--gather=0s", "--data-dir=a: #b", "--log-format=json"},
@@ -237,7 +236,7 @@ func TestWriteYAML(t *testing.T) {
 				if s.IsSet() != strings.Contains(text.String(), "\n"+s.Name+`: "***" # from --`+s.Name) || s.IsSet() && strings.Contains(text.String(), s.text) {
 					t.Errorf("%s is set: %v\n%s", s.Name, s.IsSet(), &text)
 				}
-				if s.IsSet() { // who reads it back knows it
+				if s.IsSet() { // the secret has to be supplied again
 					again = append(again, "--"+s.Name+"="+s.text)
 				}
 			}

@@ -16,8 +16,8 @@ import (
 // A File is a file of secrets that a setting names.
 type File struct {
 	Setting *Setting
-	Path    string // as it is set
-	Content []byte // when it was read for the settings
+	Path    string // as configured
+	Content []byte // as read with the settings
 }
 
 // maxSecretFile bounds a file of keys or certificates, in bytes.
@@ -26,7 +26,7 @@ const maxSecretFile = 1 << 20
 // Read reads the file again. The error completes the sentence "the file …".
 func (f *File) Read() ([]byte, error) { return ReadFile(f.Path, maxSecretFile) }
 
-// Refuse says of the file what is wrong with it, in the setting's name.
+// Refuse reports a problem with the file as an error of its setting.
 func (f *File) Refuse(why error) error {
 	if bad, ok := errors.AsType[*room.ConfigError](why); ok {
 		why = bad.Problem
@@ -34,8 +34,8 @@ func (f *File) Refuse(why error) error {
 	return f.Setting.refuse(why)
 }
 
-// Lines are the secrets in a file, one a line. Blanks around them and empty lines
-// do not count.
+// Lines returns the secrets in a file, one per line. Surrounding whitespace and empty lines are
+// ignored.
 func Lines(content []byte) (lines []string) {
 	for line := range strings.Lines(string(content)) {
 		if line = strings.TrimSpace(line); line != "" {
@@ -45,7 +45,7 @@ func Lines(content []byte) (lines []string) {
 	return lines
 }
 
-// Secrets are those of a file of shared secrets.
+// Secrets parses a file of shared secrets.
 func Secrets(content []byte) (secrets [][]byte) {
 	for _, line := range Lines(content) {
 		secrets = append(secrets, []byte(line))
@@ -53,7 +53,7 @@ func Secrets(content []byte) (secrets [][]byte) {
 	return secrets
 }
 
-// RedisURL is the one in a file.
+// RedisURL parses a file that holds a Redis URL.
 func RedisURL(content []byte) (*redis.UniversalOptions, error) {
 	return cluster.ParseRedisURL(string(bytes.TrimSpace(content)))
 }
@@ -65,7 +65,7 @@ func atLeastOne[T any](lines []T) error {
 	return nil
 }
 
-// readFiles reads the files that settings name into what they are for.
+// readFiles loads the files named by settings into the corresponding fields.
 func (o *Server) readFiles(t Table) (problems []error) {
 	read := func(name, path string, use func(content []byte) error) *File {
 		if path == "" {
@@ -100,7 +100,7 @@ func (o *Server) readFiles(t Table) (problems []error) {
 	o.APIKeysFile = read("api-keys-file", o.files.apiKeys, new(apikeys.Keys).Set)
 	read("redis-ca-file", o.files.redisCA, func(content []byte) error {
 		if o.Cluster.Redis == nil {
-			return nil // which is told as well
+			return nil // reported elsewhere
 		}
 		return cluster.TrustOnly(o.Cluster.Redis, content)
 	})

@@ -10,8 +10,7 @@ import (
 	"github.com/weftsync/weft/wsconn"
 )
 
-// Server is what can be set of `weft serve`. Most of it goes into the configs of
-// the packages that do the work.
+// Server holds the settings of `weft serve`. Most of them go into the configs of other packages.
 type Server struct {
 	Listen, AdminListen string
 	AdminHosts          []string
@@ -21,13 +20,13 @@ type Server struct {
 	DeletedRoomTTL time.Duration
 
 	Store, DataDir string
-	Rooms          room.Config    // of one node
-	Cluster        cluster.Config // its Redis is nil on one node
+	Rooms          room.Config    // for a single node
+	Cluster        cluster.Config // Redis is nil on a single node
 	Sockets        wsconn.Config
 	Auth           Auth
 	Webhooks       Webhooks
 
-	MemoryLimit int // bytes; 0: what suits the machine
+	MemoryLimit int // bytes; 0 derives it from the machine
 
 	StartTimeout, DrainTimeout, ShutdownTimeout time.Duration
 	LogLevel, LogFormat                         string
@@ -36,11 +35,11 @@ type Server struct {
 	SecretFile, GossipKeyFile, RedisURLFile, APIKeysFile *File
 
 	files struct{ gossipKeys, redisURL, redisCA, apiKeys string }
-	redis string // which setting names it
+	redis string // name of the setting that specifies Redis
 }
 
-// RedisSetting is the name of the setting that names the Redis, once the settings have been
-// read.
+// RedisSetting returns the name of the setting that specifies Redis. Call it after reading the
+// settings.
 func (o *Server) RedisSetting() string { return o.redis }
 
 // The kinds of storage.
@@ -49,7 +48,7 @@ const (
 	StoreMemory = "memory"
 )
 
-// Table lists the settings, which fill o in.
+// Table returns the settings, bound to the fields of o.
 func (o *Server) Table() Table {
 	const mib = 1 << 20
 	limits, shared, sockets := &o.Rooms.Limits, &o.Cluster, &o.Sockets
@@ -220,7 +219,7 @@ func oneOrNone(text string) ([]string, error) {
 // Shared reports whether rooms are shared with other nodes.
 func (o *Server) Shared() bool { return o.Cluster.Redis != nil }
 
-// finish derives what is set in one place and wanted in several.
+// finish copies settings that several configs need.
 func (o *Server) finish() {
 	o.Rooms.AuthorizeTimeout = o.Sockets.HandshakeTimeout
 	o.Rooms.MaxWaitingBytes = o.Sockets.MaxQueueBytes
@@ -231,6 +230,6 @@ func (o *Server) finish() {
 	o.Cluster.NoticeInterval = o.Rooms.NoticeInterval
 	o.Sockets.MaxMessageBytes = o.Rooms.Limits.MaxMessageBytes
 	if o.Sockets.GatherDelay == 0 {
-		o.Sockets.GatherDelay = -1 // there, 0 is the default
+		o.Sockets.GatherDelay = -1 // in wsconn, 0 selects the default
 	}
 }

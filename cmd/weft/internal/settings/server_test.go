@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// readAll reads the server's settings, without a problem.
+// readAll reads the server's settings and expects no errors.
 func readAll(t *testing.T, args ...string) *Server {
 	t.Helper()
 	o := new(Server)
@@ -20,7 +20,7 @@ func readAll(t *testing.T, args ...string) *Server {
 	return o
 }
 
-// What is set in one place arrives in every config that wants it.
+// Each setting reaches every config that needs it.
 func TestSettingsReachTheConfigs(t *testing.T) {
 	o := readAll(t, "--dev", "--redis-url=rediss://h", "--handshake-timeout=7s", "--save-interval=3s", "--room-idle-timeout=5s", "--max-message-bytes=2KiB",
 		"--max-queue-bytes=3KiB", "--gather=0s", "--accept-rate=11", "--max-connection-age=1h", "--rebalance", "--drain-rate=12", "--peer-listen=:1", "--auth-negative-ttl=0s")
@@ -53,7 +53,7 @@ func TestFilesOfSecrets(t *testing.T) {
 	if o.RedisSetting() != "redis-url-file" || o.SecretFile.Path != keys || o.GossipKeyFile.Path != keys || o.RedisURLFile == nil {
 		t.Errorf("%+v", o)
 	}
-	// Nothing of a file's content is shown.
+	// Errors never show a file's content.
 	for _, name := range []string{"--auth-jwt-secret-file", "--gossip-key-file", "--redis-url-file"} {
 		o := new(Server)
 		problems := o.Read(o.Table(), Sources{Args: []string{"--dev", "--redis-url=redis://h", name, writeFile(t, "hunter2\nhunter3 hunter4")}})
@@ -68,7 +68,7 @@ func TestFilesOfSecrets(t *testing.T) {
 	}
 }
 
-// Some editors begin a file with a byte order mark, which is no part of a secret.
+// Some editors start a file with a byte order mark, which is not part of the secret.
 func TestByteOrderMarkIsNoSecret(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(path, []byte("\ufeff0123456789abcdef\r\n"), 0o600); err != nil {
@@ -80,7 +80,7 @@ func TestByteOrderMarkIsNoSecret(t *testing.T) {
 	}
 }
 
-// What could not be read may have said who may connect.
+// Settings that could not be read may have chosen an authorizer.
 func TestNothingIsMissingInWhatCouldNotBeRead(t *testing.T) {
 	for _, args := range [][]string{
 		{"--lisen", ":1", "--auth-jwt-secret", "0123456789abcdef"},

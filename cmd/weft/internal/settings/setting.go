@@ -1,12 +1,11 @@
-// Package settings is what can be set of weft, and how it is read.
+// Package settings defines and reads weft's settings.
 //
-// A command has a [Table], whose rows say everything about a setting: its name,
-// its kind, its default and when it has an effect. [Table.Read] fills in what
-// the rows point to, from flags before environment variables before a YAML
-// file. [Server] is the table of `weft serve`, in server.go; a new setting is a
-// row there. What is wrong with a value is said by its kind (kinds.go), by the
-// package whose Config it goes into (see [room.ConfigError]), or, where
-// settings contradict each other, by [Server.Check].
+// Each command has a [Table] whose rows describe its settings: name, kind, default and when the
+// setting applies. [Table.Read] fills in the variables the rows point to. Flags override
+// environment variables, which override the YAML file. [Server], in server.go, has the table of
+// `weft serve`; add a row there for a new setting. A value is validated by its kind (kinds.go) and
+// by the package whose Config receives it (see [room.ConfigError]). [Server.Read] reports conflicts
+// between settings.
 package settings
 
 import (
@@ -23,10 +22,10 @@ import (
 // its value arrives as text.
 type Setting struct {
 	Name    string // of the flag and the YAML key
-	Kind    Kind   // how text becomes a value, and where that goes
-	Default string // as one would set it
+	Kind    Kind   // parses and stores the value
+	Default string // as a user would write it
 	Usage   string
-	Field   string // which the value goes to, as a [room.ConfigError] names it
+	Field   string // the target field, as named in a [room.ConfigError]
 	Only    Mode   // when it has an effect
 
 	FlagOnly bool
@@ -34,28 +33,28 @@ type Setting struct {
 	CanEmpty bool // an empty environment variable is a value, not "not set"
 
 	text string // its value
-	from string // where that comes from; empty while it is the default
+	from string // source of the value; empty for the default
 }
 
-// Mode is when a setting has an effect.
+// Mode says when a setting applies.
 type Mode int
 
-// The modes. Settings for one that is not chosen are refused.
+// The modes. Settings for an inactive mode are rejected.
 const (
 	Always    Mode = iota
-	OneNode        // without a Redis
-	InCluster      // with a Redis
-	ByJWT          // where a JWT says who may connect
-	ByWebhook      // where a webhook does
+	OneNode        // without Redis
+	InCluster      // with Redis
+	ByJWT          // with JWT authorization
+	ByWebhook      // with webhook authorization
 )
 
 // Env is the name of the setting's environment variable.
 func (s *Setting) Env() string { return envName(s.Name) }
 
-// From says where the value comes from; empty while it is the default.
+// From returns the source of the value, or "" for the default.
 func (s *Setting) From() string { return s.from }
 
-// IsSet reports whether anybody has set it.
+// IsSet reports whether the setting was set explicitly.
 func (s *Setting) IsSet() bool { return s.from != "" }
 
 const envPrefix = "WEFT_"
@@ -64,7 +63,7 @@ func envName(name string) string {
 	return envPrefix + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }
 
-// take sets the value that source holds.
+// take sets the value and records its source.
 func (s *Setting) take(text, source string) error {
 	s.text, s.from = text, source
 	if err := s.Kind.set(text); err != nil {
@@ -73,19 +72,19 @@ func (s *Setting) take(text, source string) error {
 	return nil
 }
 
-// refuse says why the value cannot be: why completes the sentence "the value …".
+// refuse returns an error that rejects the value. why completes the sentence "the value …".
 func (s *Setting) refuse(why error) error {
 	shown := strconv.Quote(s.text)
 	switch {
 	case s.Secret:
 		shown = "the value"
 	case len(s.text) > maxShown:
-		shown = strconv.Quote(Cut(s.text, maxShown)) // with its mark
+		shown = strconv.Quote(Cut(s.text, maxShown)) // includes the ellipsis
 	}
 	return s.Wrong("%s %w", shown, why)
 }
 
-// Wrong says what is wrong with a setting, and where its value is from.
+// Wrong returns an error about the setting that names the source of its value.
 func (s *Setting) Wrong(format string, args ...any) error {
 	if s.from != "" {
 		format += " (from " + strings.ReplaceAll(s.from, "%", "%%") + ")"
@@ -96,7 +95,7 @@ func (s *Setting) Wrong(format string, args ...any) error {
 // maxShown is how much of a wrong value is shown, in bytes.
 const maxShown = 300
 
-// Cut shows no more of a text than n bytes.
+// Cut truncates s to n bytes, adding an ellipsis if it was longer.
 func Cut(s string, n int) string {
 	if len(s) > n {
 		return strings.ToValidUTF8(s[:n], "") + "…"
@@ -104,7 +103,7 @@ func Cut(s string, n int) string {
 	return s
 }
 
-// ErrWrong is wrapped by every error about what the user has set.
+// ErrWrong is wrapped by every error about the user's settings.
 var ErrWrong = errors.New("wrong setting")
 
 type wrong struct{ error }
@@ -112,17 +111,17 @@ type wrong struct{ error }
 func (wrong) Is(target error) bool { return target == ErrWrong }
 func (e wrong) Unwrap() error      { return e.error }
 
-// Wrong names what is set wrong and says what is wrong with it.
+// Wrong returns an error about the named setting.
 func Wrong(name, format string, args ...any) error {
 	return wrong{fmt.Errorf(name+": "+format, args...)}
 }
 
-// Misused is an error about how a command was called, in its own words.
+// Misused returns a usage error with no setting name as a prefix.
 func Misused(format string, args ...any) error {
 	return wrong{fmt.Errorf(format, args...)}
 }
 
-// A Table lists what can be set, under headings.
+// A Table lists settings, grouped under headings.
 type Table []Group
 
 // A Group is a part of a table.
@@ -140,7 +139,7 @@ func (t Table) All() []*Setting {
 	return all
 }
 
-// find returns the setting of a name, nil if there is none.
+// find returns the named setting, or nil.
 func (t Table) find(name string) *Setting {
 	for _, s := range t.All() {
 		if s.Name == name {
@@ -150,9 +149,9 @@ func (t Table) find(name string) *Setting {
 	return nil
 }
 
-// Translate makes of what a package says about a field of its Config what the
-// setting behind that field says, which wraps [ErrWrong] unless it may do later.
-// Other errors stay as they are.
+// Translate converts a package's error about a Config field to an error about the corresponding
+// setting. The result wraps [ErrWrong] unless the problem is temporary. Other errors are returned
+// unchanged.
 func (t Table) Translate(err error) error {
 	bad, ok := errors.AsType[*room.ConfigError](err)
 	if !ok {
@@ -173,7 +172,7 @@ func (t Table) Translate(err error) error {
 		err = behind.refuse(bad.Problem)
 	}
 	if bad.Temporary {
-		return errors.New(err.Error()) // which may be right without a change
+		return errors.New(err.Error()) // the same value may work later
 	}
 	return err
 }

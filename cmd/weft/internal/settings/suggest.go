@@ -7,8 +7,8 @@ import (
 	"github.com/agnivade/levenshtein"
 )
 
-// Suggest is ", did you mean x?" for the one of known that a text was most
-// likely meant to be; empty if none is near. All begin with prefix.
+// Suggest returns ", did you mean x?" for the name in known closest to text, or "" if none is
+// close. All names start with prefix.
 func Suggest(prefix, text string, known []string) string {
 	text = strings.TrimPrefix(text, prefix)
 	if len(text) > maxSuggested {
@@ -26,5 +26,5 @@ func Suggest(prefix, text string, known []string) string {
 	return fmt.Sprintf(", did you mean %s?", nearest)
 }
 
-// maxSuggested bounds the work, in bytes; no name is as long.
+// maxSuggested limits the input length in bytes, to bound the work. No name is that long.
 const maxSuggested = 100

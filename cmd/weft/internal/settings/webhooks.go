@@ -8,17 +8,18 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// Webhooks says who is told what happens to rooms.
+// Webhooks configures the endpoints that receive room events.
 type Webhooks struct {
 	Endpoints    []webhook.Endpoint
 	AllowPrivate bool
-	// File and SecretFile hold them, and are read again when they change; at most one is set.
+	// File and SecretFile are the sources of Endpoints and are reread when they change. At most one
+	// is set.
 	File, SecretFile *File
 
 	url, secretFile, file string
 }
 
-// Wanted reports whether anybody is told.
+// Wanted reports whether webhooks are configured.
 func (w *Webhooks) Wanted() bool { return w.File != nil || w.SecretFile != nil }
 
 func (w *Webhooks) settings(interval *time.Duration) []*Setting {
@@ -36,7 +37,7 @@ func (w *Webhooks) settings(interval *time.Duration) []*Setting {
 	}
 }
 
-// WithSecret is the one endpoint that webhook-url names, with the secrets of a file.
+// WithSecret returns the single endpoint named by webhook-url, with the secrets in content.
 func (w *Webhooks) WithSecret(content []byte) ([]webhook.Endpoint, error) {
 	secret := strings.Join(Lines(content), " ")
 	if err := webhook.CheckSecret(secret); err != nil {
@@ -45,7 +46,7 @@ func (w *Webhooks) WithSecret(content []byte) ([]webhook.Endpoint, error) {
 	return []webhook.Endpoint{{URL: w.url, Secret: secret}}, nil
 }
 
-// check finds what does not fit together.
+// check finds conflicting settings.
 func (w *Webhooks) check(t Table) error {
 	switch {
 	case w.url != "" && w.secretFile == "":

@@ -9,10 +9,10 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// IfExists is what happens to a room that is there already.
+// IfExists says what to do with a room that already exists.
 type IfExists string
 
-// What may happen to it.
+// The values of IfExists.
 const (
 	IsFailure  IfExists = "fail"
 	IsSkipped  IfExists = "skip"
@@ -22,12 +22,12 @@ const (
 // ImportOptions says how rooms are imported.
 type ImportOptions struct {
 	IfExists IfExists
-	DryRun   bool // only say what would happen
+	DryRun   bool // only report what would happen
 	Verify   bool // read back what was written
-	Resume   bool // what an earlier import has brought is not there already, but done
+	Resume   bool // treat rooms from an earlier import as done, not as conflicts
 }
 
-// Import brings the rooms of a source to a place.
+// Import copies the rooms of a source to a destination.
 func (j *Job) Import(ctx context.Context, from Source, to Rooms, o ImportOptions) error {
 	return j.run(ctx, from.IDs, func(ctx context.Context, id string) (Result, error) {
 		s, err := from.Load(ctx, id)
@@ -79,7 +79,7 @@ func bring(ctx context.Context, to Rooms, id string, s *room.Snapshot, o ImportO
 
 var errExists = fmt.Errorf("%w: --if-exists skip leaves it as it is, --if-exists restore makes it as its file is", room.ErrExists)
 
-// verify compares a room with what it should be. Somebody may have edited it since.
+// verify compares a room with the imported snapshot, allowing for later edits.
 func verify(ctx context.Context, to Rooms, id string, s *room.Snapshot) error {
 	is, err := to.Document(ctx, id)
 	if err != nil {
@@ -91,15 +91,16 @@ func verify(ctx context.Context, to Rooms, id string, s *room.Snapshot) error {
 	return nil
 }
 
-// mostTries bounds how often a restore begins anew since somebody edits the room, and tryAgain is the
-// longest time in between.
+// mostTries limits how often a restore starts over because of concurrent edits. tryAgain is the
+// longest delay between attempts.
 const (
 	mostTries = 100
 	tryAgain  = 100 * time.Millisecond
 )
 
-// Restore makes a room's document as a snapshot has it, by new edits: whoever is in the room sees them, and nobody
-// who comes back undoes them. A room that does not exist is made. It returns the document's timestamp.
+// Restore makes a room's document match a snapshot. It does so with new edits, so connected clients
+// see the change and reconnecting clients do not undo it. It creates the room if needed, and
+// returns the document's timestamp.
 func Restore(ctx context.Context, to Rooms, id string, s *room.Snapshot) (_ Result, timestamp int64, err error) {
 	for try := range mostTries {
 		is, err := to.Document(ctx, id)

@@ -1,5 +1,5 @@
-// Package transfer brings rooms from one place to another: from a server, a data folder or a Redis into a folder of
-// files, and back.
+// Package transfer copies rooms from a server, a data folder or Redis to a folder of files, and
+// back.
 package transfer
 
 import (
@@ -15,8 +15,8 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-// Rooms is a place that has rooms. Its methods are those of [room.Host]; what they have written outlives the
-// process when they return.
+// Rooms is a collection of rooms. Its methods match those of [room.Host], and writes are durable
+// once they return.
 type Rooms interface {
 	List(ctx context.Context, o room.ListOptions) (rooms []room.Info, more bool, err error)
 	Document(ctx context.Context, room string, keys ...string) (*room.Snapshot, error)
@@ -26,13 +26,13 @@ type Rooms interface {
 
 // Source is where rooms come from.
 type Source struct {
-	// IDs yields the rooms' ids. After an error there are no more.
+	// IDs yields the room ids. It stops after an error.
 	IDs iter.Seq2[string, error]
-	// Load reads a room. With [room.ErrDeleted] it is passed over.
+	// Load reads a room. If it returns [room.ErrDeleted], the room is skipped.
 	Load func(ctx context.Context, id string) (*room.Snapshot, error)
 }
 
-// FromRooms is a source of all rooms of a place.
+// FromRooms returns a source of all rooms in r.
 func FromRooms(ctx context.Context, r Rooms) Source {
 	return Source{Load: func(ctx context.Context, id string) (*room.Snapshot, error) { return r.Document(ctx, id) }, IDs: func(yield func(string, error) bool) {
 		after := ""
@@ -55,7 +55,7 @@ func FromRooms(ctx context.Context, r Rooms) Source {
 	}}
 }
 
-// FromFolder is a source of all rooms of a folder. Those that were deleted are known only when they are loaded.
+// FromFolder returns a source of all rooms in a folder. Deleted rooms are detected only on load.
 func FromFolder(f *store.Folder) Source {
 	ids := f.Rooms()
 	return Source{IDs: These(ids), Load: func(ctx context.Context, id string) (*room.Snapshot, error) {
@@ -70,7 +70,7 @@ func FromFolder(f *store.Folder) Source {
 	}}
 }
 
-// These yields some ids.
+// These yields the given ids.
 func These(ids []string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		for _, id := range ids {
@@ -81,7 +81,7 @@ func These(ids []string) iter.Seq2[string, error] {
 	}
 }
 
-// Result is what became of a room.
+// Result is the outcome for one room.
 type Result string
 
 // The results.
@@ -89,24 +89,24 @@ const (
 	Exported  Result = "exported"
 	Created   Result = "created"
 	Restored  Result = "restored"
-	Unchanged Result = "unchanged" // it was already as it should be
+	Unchanged Result = "unchanged" // already up to date
 	Skipped   Result = "skipped"
 	Failed    Result = "failed"
 )
 
-// Job is what the transfers of several rooms have in common.
+// Job holds the callbacks for a transfer of several rooms.
 type Job struct {
-	// Each is told what became of every room, of one at a time. An error says why one has failed.
+	// Each is called with the result for each room, one call at a time. err explains a failure.
 	Each func(id string, result Result, err error)
-	// Hopeless reports whether, after an error, no other room need be tried.
+	// Hopeless reports whether an error makes it pointless to try other rooms.
 	Hopeless func(error) bool
 }
 
-// atOnce is how many rooms are on their way at once.
+// atOnce is how many rooms are transferred concurrently.
 const atOnce = 4
 
-// run does something with every room. A room that fails does not keep the others from their turn. The error is why
-// not all had theirs.
+// run calls do for every room. A failed room does not stop the others. An error explains why some
+// rooms were not attempted.
 func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx context.Context, id string) (Result, error)) error {
 	var telling sync.Mutex
 	g, working := errgroup.WithContext(ctx)

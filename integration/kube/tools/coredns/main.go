@@ -1,5 +1,5 @@
-// Command coredns is CoreDNS with the plugins that a small cluster needs, and without the dozens of others
-// that the usual one has: those take longer to build than it does.
+// Command coredns is CoreDNS with only the plugins that a small cluster needs. The dozens of other
+// standard plugins take longer to build than CoreDNS itself.
 package main
 
 import (
@@ -12,6 +12,6 @@ import (
 )
 
 func main() {
-	dnsserver.Directives = []string{"errors", "health", "ready", "kubernetes"} // in the order in which they act
+	dnsserver.Directives = []string{"errors", "health", "ready", "kubernetes"} // in execution order
 	coremain.Run()
 }
