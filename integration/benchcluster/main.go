@@ -51,6 +51,7 @@ type bench struct {
 // options holds the command-line flags.
 type options struct {
 	weft     string
+	against  string
 	rounds   int
 	duration time.Duration
 	idle     int
@@ -84,6 +85,7 @@ func partNames() (names []string) {
 func parse(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("benchcluster", flag.ContinueOnError)
 	flags.StringVar(&o.weft, "weft", "../bin/weft", "the weft program")
+	flags.StringVar(&o.against, "against", "", "another weft program, measured in turns with the first")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often everything is measured")
 	flags.DurationVar(&o.duration, "duration", 6*time.Second, "the length of one measurement")
 	flags.IntVar(&o.idle, "idle-rooms", 10_000, "rooms that are opened and left")
@@ -121,45 +123,63 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	load := machineLoad()
+	var all table
+	for _, p := range parts {
+		if o.only != "" && !slices.Contains(strings.Split(o.only, ","), p.name) {
+			continue
+		}
+		t, err := measure(ctx, o, o.weft, p)
+		if err != nil {
+			return fmt.Errorf("%s: %w", p.name, err)
+		}
+		if o.against != "" {
+			other, err := measure(ctx, o, o.against, p)
+			if err != nil { // an older build may not survive the load, which is a result too
+				other.note("%s failed: %v", p.name, err)
+			}
+			t.compare(other)
+		}
+		all.rows, all.notes, all.redis = append(all.rows, t.rows...), append(all.notes, t.notes...), t.redis
+	}
+	all.write(os.Stdout, o, load)
+	return ctx.Err()
+}
+
+// measure runs one part on a fresh cluster of the given weft program.
+func measure(ctx context.Context, o options, weft string, p part) (table, error) {
 	dir, err := os.MkdirTemp("", "weft-bench-cluster-")
 	if err != nil {
-		return err
+		return table{}, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // the OS removes any leftovers
-	c := local.Config{Weft: o.weft, Dir: dir, Args: []string{"--dev", "--pprof", "--room-idle-timeout", idleTimeout.String(), "--drain-timeout", "20s"}}
+	defer func() { _ = os.RemoveAll(dir) }() // the system cleans up what is left
+	c := local.Config{Weft: weft, Dir: dir, Args: []string{"--dev", "--pprof", "--room-idle-timeout", idleTimeout.String(), "--drain-timeout", "20s"}}
 	if o.verbose {
 		c.Log = os.Stderr
 	}
 	b := &bench{options: o}
 	if b.cluster, err = local.Start(ctx, c); err != nil {
-		return err
+		return table{}, err
 	}
 	defer b.cluster.Close()
 	b.redis = redis.NewClient(&redis.Options{Addr: b.cluster.Redis.Addr})
 	defer func() { _ = b.redis.Close() }()
-	if b.single, err = local.NewSingle(o.weft, filepath.Join(dir, "single"), "--dev"); err != nil {
-		return err
+	b.table.redis = b.redis.InfoMap(ctx, "server").Item("Server", "redis_version")
+	if b.single, err = local.NewSingle(weft, filepath.Join(dir, "single"), "--dev"); err != nil {
+		return table{}, err
 	}
-	load := machineLoad()
 	if err := b.settle(ctx); err != nil {
-		return err
+		return table{}, err
 	}
-	for _, p := range parts {
-		if o.only != "" && !slices.Contains(strings.Split(o.only, ","), p.name) {
-			continue
-		}
-		began, busyBefore, ownBefore := time.Now(), local.BusyTime(), b.own()
-		if err := p.do(b, ctx); err != nil {
-			return fmt.Errorf("%s: %w", p.name, err)
-		}
-		took := time.Since(began)
-		others := max(0, (local.BusyTime()-busyBefore-(b.own()-ownBefore)).Seconds()/took.Seconds())
-		fmt.Fprintf(os.Stderr, "%s: measured in %v; other programs used %.2f cores\n", p.name, took.Round(time.Second), others)
-		if others > noisy {
-			b.table.note("%s: other programs used %.2f cores: doubtful numbers", p.name, others)
-		}
+	began, busyBefore, ownBefore := time.Now(), local.BusyTime(), b.own()
+	if err := p.do(b, ctx); err != nil {
+		return table{}, err
 	}
-	version, _ := b.redis.InfoMap(ctx, "server").Result()
-	b.table.write(os.Stdout, o, version["Server"]["redis_version"], load)
-	return nil
+	took := time.Since(began)
+	others := max(0, (local.BusyTime()-busyBefore-(b.own()-ownBefore)).Seconds()/took.Seconds())
+	fmt.Fprintf(os.Stderr, "%s, %s: measured in %v; other programs used %.2f cores\n", p.name, weft, took.Round(time.Second), others)
+	if others > noisy {
+		b.table.note("%s: other programs used %.2f cores: doubtful numbers", p.name, others)
+	}
+	return b.table, nil
 }

@@ -14,6 +14,7 @@ const (
 	cursors      = 20
 	cursorEvery  = time.Second / 60
 	redisTarget  = 60 // µs of Redis's CPU
+	cursorTarget = 30 // the same, for one frame in a room of moving cursors
 	quietAfter   = 4 * time.Second
 	longestQuiet = 10 * time.Second
 )
@@ -93,7 +94,8 @@ func (b *bench) redisCPU(ctx context.Context) error {
 	}{{"a patch at 5000/s", documents}, {"a presence frame at 5000/s", presences}, {"a frame of 20 cursors × 60/s", moving}} {
 		b.table.note("Redis for %s, calls and time of the commands (those of scripts within evalsha and again by themselves): %s", x.what, x.cost.commands)
 	}
-	b.table.value("Redis CPU of 20 cursors × 60/s", moving.text(), "", noTarget, "1 room, its clients spread over three nodes")
+	b.table.value("Redis CPU of 20 cursors × 60/s", moving.text(), fmt.Sprintf("≤ %d µs", cursorTarget), within(moving.perFrame, cursorTarget),
+		"1 room, its clients spread over three nodes")
 	return nil
 }
 

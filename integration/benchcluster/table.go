@@ -17,6 +17,7 @@ import (
 type table struct {
 	rows  []row
 	notes []string
+	redis string // the version of Redis
 }
 
 // row is one figure.
@@ -130,9 +131,21 @@ func (t *table) note(format string, args ...any) {
 	t.notes = append(t.notes, fmt.Sprintf(format, args...))
 }
 
-func (t *table) write(w io.Writer, o options, redis, load string) {
+// compare puts each figure of another build below the same figure of t.
+func (t *table) compare(other table) {
+	for _, r := range other.rows {
+		if n := slices.IndexFunc(t.rows, func(x row) bool { return x.figure == r.figure }); n >= 0 {
+			t.rows = slices.Insert(t.rows, n+1, row{figure: "↳ the other build", p50: r.p50, p99: r.p99, max: r.max, one: r.one})
+		}
+	}
+	for _, n := range other.notes {
+		t.note("the other build: %s", n)
+	}
+}
+
+func (t *table) write(w io.Writer, o options, load string) {
 	fmt.Fprintf(w, "%d cores (%s), %s. Three nodes, Redis %s (AOF, everysec) and the clients share the machine, over loopback. Rounds: %d. Load of the machine before: %s.\n\n",
-		runtime.NumCPU(), local.CPUModel(), runtime.Version(), redis, o.rounds, load)
+		runtime.NumCPU(), local.CPUModel(), runtime.Version(), t.redis, o.rounds, load)
 	fmt.Fprintln(w, "| figure | p50 | p99 | max | target | met | measured on |")
 	fmt.Fprintln(w, "|---|--:|--:|--:|---|---|---|")
 	for _, r := range t.rows {

@@ -42,7 +42,7 @@ func TestTableSaysWhatIsMissed(t *testing.T) {
 	table.value("a number", "7 µs", "≤ 9 µs", within(7, 9), "there")
 	table.note("and so on")
 	var b strings.Builder
-	table.write(&b, options{rounds: 3}, "7", "0.1")
+	table.write(&b, options{rounds: 3}, "0.1")
 	for _, want := range []string{
 		"| both met | 1.00 ms | 20.00 ms | 20.00 ms | p50 ≤ 2ms, p99 ≤ 30ms | yes | here; 3 values |",
 		"| p99 missed | 1.00 ms | 20.00 ms | 20.00 ms | p50 ≤ 2ms, p99 ≤ 3ms | **no** |",
@@ -78,5 +78,22 @@ func TestOptions(t *testing.T) {
 		if _, err := parse(bad); err == nil {
 			t.Errorf("parse(%v): no error", bad)
 		}
+	}
+}
+
+func TestTheOtherBuildStandsBelowTheSameFigure(t *testing.T) {
+	var ours, other table
+	ours.value("CPU", "1", "", noTarget, "")
+	ours.value("bytes", "2", "", noTarget, "")
+	ours.value("memory", "3", "", noTarget, "")
+	other.value("memory", "30", "", noTarget, "")
+	other.value("CPU", "10", "", noTarget, "")
+	ours.compare(other)
+	var got []string
+	for _, r := range ours.rows {
+		got = append(got, r.one)
+	}
+	if got, want := strings.Join(got, " "), "1 10 2 3 30"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
