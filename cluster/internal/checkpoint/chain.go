@@ -82,20 +82,22 @@ func FencedScript(body string) *redis.Script { return redis.NewScript(fenceLua +
 // Run runs a [FencedScript], prepending the fence's keys and arguments. Writes on the same chain
 // are serialized.
 func (f Fence) Run(ctx context.Context, c redis.Scripter, prefix string, script *redis.Script, keys []string, args ...any) *redis.Cmd {
-	sure, read := f.Chain.Due()
-	return f.run(ctx, c, prefix, script, strconv.FormatUint(sure, 10), read, keys, args)
+	f.Chain.writing.Lock()
+	defer f.Chain.writing.Unlock()
+	sure, read := f.Chain.Due() // under the lock, so that it includes the write this one waited for
+	return f.runLocked(ctx, c, prefix, script, strconv.FormatUint(sure, 10), read, keys, args)
 }
 
 // Retake runs a [FencedScript] that resumes the chain after the owner has found that Redis lost
 // data. It does not restore that data.
 func (f Fence) Retake(ctx context.Context, c redis.Scripter, prefix string, script *redis.Script, keys []string, args ...any) *redis.Cmd {
-	_, read := f.Chain.Due()
-	return f.run(ctx, c, prefix, script, "", read, keys, args)
-}
-
-func (f Fence) run(ctx context.Context, c redis.Scripter, prefix string, script *redis.Script, sure, read string, keys []string, args []any) *redis.Cmd {
 	f.Chain.writing.Lock()
 	defer f.Chain.writing.Unlock()
+	_, read := f.Chain.Due()
+	return f.runLocked(ctx, c, prefix, script, "", read, keys, args)
+}
+
+func (f Fence) runLocked(ctx context.Context, c redis.Scripter, prefix string, script *redis.Script, sure, read string, keys []string, args []any) *redis.Cmd {
 	link := f.Chain.Next()
 	keys = append(f.keys(prefix), keys...)
 	args = append([]any{f.Epoch, f.Owner, sure, link, read}, args...)

@@ -47,6 +47,9 @@ func (r *Store) Load(ctx context.Context, partition int, roomID string) (*Checkp
 	for range loadAttempts {
 		var l *loading
 		l, err = r.read(ctx, partition, roomID)
+		if errors.Is(err, errReplaced) {
+			continue
+		}
 		if err != nil || l == nil {
 			break
 		}
