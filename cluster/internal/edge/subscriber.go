@@ -190,7 +190,7 @@ func (s *subscriber) acknowledged(ack *replog.Output) {
 		return
 	}
 	acks := s.edge.config.Counts.AcksForwarded
-	if s.partition.owner == s.edge.life.ID {
+	if s.edge.OwnerOf(s.partition.number) == s.edge.life.ID {
 		acks = s.edge.config.Counts.AcksLocal
 	}
 	took := time.Since(s.edge.life.Start) - came
