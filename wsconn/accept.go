@@ -67,7 +67,7 @@ func Accept(ctx context.Context, o AcceptOptions) *Connection {
 	c.client.init(newEntrance(&config), q, &c.tasks)
 	q.client = c
 	if o.Server != nil {
-		c.guest, q.budget = &guest{server: o.Server, left: make(chan struct{})}, o.Server.config.Budget
+		c.guest, q.budget = &guest{server: o.Server, conn: c, left: make(chan struct{})}, o.Server.config.Budget
 	}
 	u, err := url.Parse(o.URL)
 	if err != nil {

@@ -6,16 +6,30 @@ import (
 )
 
 // CloseBearers closes the sockets of clients whose grants have been revoked, as reported by is. The
-// grant passed to is has only the subject and token id set.
+// grant passed to is has only the subject and token id set. Sockets passed to [Accept] with this
+// server are included.
 func (s *Server) CloseBearers(is func(client string, g room.Grant) bool, why protocol.Close) {
-	for _, c := range s.open() {
-		c.client.mu.Lock()
-		client, bearer := c.client.target.client, c.client.bearer
-		c.client.mu.Unlock()
-		if is(client, room.Grant{Subject: bearer.subject, TokenID: bearer.token}) {
-			c.Close(why)
+	for _, c := range s.clients() {
+		c.mu.Lock()
+		joined, client, bearer := c.session != nil, c.target.client, c.bearer
+		c.mu.Unlock()
+		if joined && is(client, room.Grant{Subject: bearer.subject, TokenID: bearer.token}) {
+			c.greeting.Close(why)
 		}
 	}
+}
+
+// clients lists the clients on the server's own sockets and on those of other libraries.
+func (s *Server) clients() (list []*client) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.conns {
+		list = append(list, &c.client)
+	}
+	for g := range s.guests {
+		list = append(list, &g.conn.client)
+	}
+	return list
 }
 
 // bearer identifies a client's token and its subject.

@@ -84,7 +84,9 @@ func (c *client) authorize(ctx context.Context, t admission, r *http.Request) (g
 
 // enter adds an authorized client to its room.
 func (c *client) enter(ctx context.Context, t target, grant room.Grant) error {
+	c.mu.Lock() // for CloseBearers
 	c.target = t
+	c.mu.Unlock()
 	session, err := c.rooms.Connect(ctx, t.room, room.ConnectOptions{
 		ID:     c.id,
 		Socket: c.greeting,

@@ -152,7 +152,7 @@ func (c *Connection) Session() room.Session { return c.client.inRoom() }
 // If [AcceptOptions.Server] is set, OnMessage instead blocks until the session is ready and there
 // is memory for the message.
 func (c *Connection) OnMessage(text []byte) {
-	turn, ok := c.guest.turn(c, text)
+	turn, ok := c.guest.turn(text)
 	defer turn.Free()
 	if !ok {
 		return

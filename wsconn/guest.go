@@ -10,12 +10,12 @@ import (
 // has no limits.
 type guest struct {
 	server *Server
+	conn   *Connection
 	left   chan struct{} // closed when its connection has ended
 	of     part          // fixed before the session is ready
 
 	// guarded by the server's mu, as for any other connection
 	part
-	arrived bool
 }
 
 // arrive counts the connection, or returns the reason it is refused.
@@ -35,7 +35,8 @@ func (g *guest) arrive(r *http.Request, t *target) error {
 	if no != nil {
 		return &errLimited{no.text}
 	}
-	g.address, g.arrived = from, true
+	g.address = from
+	g.server.guests[g] = struct{}{}
 	return nil
 }
 
@@ -55,10 +56,11 @@ func (g *guest) enroll(t target, subject string) error {
 
 // turn waits until the session is ready and the message may be handled. It returns false if the
 // message must be dropped.
-func (g *guest) turn(c *Connection, text []byte) (*budget.Claim, bool) {
+func (g *guest) turn(text []byte) (*budget.Claim, bool) {
 	if g == nil {
 		return nil, true
 	}
+	c := g.conn
 	<-c.ready
 	if c.client.inRoom() == nil {
 		return nil, false
@@ -86,7 +88,8 @@ func (g *guest) depart() {
 	close(g.left)
 	g.server.mu.Lock()
 	defer g.server.mu.Unlock()
-	if g.arrived {
+	if _, arrived := g.server.guests[g]; arrived {
+		delete(g.server.guests, g)
 		g.server.arriving--
 	}
 	g.server.departLocked(&g.part)

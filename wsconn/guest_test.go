@@ -10,6 +10,7 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -182,6 +183,20 @@ func TestAMessageThatIsTooDearToRead(t *testing.T) {
 	until(t, "the text to be taken", func() bool { return b.Used(budget.Documents) > length })
 	c.OnMessage(edit(`[` + strings.Repeat("1,", length/2) + `1]`))
 	if got := next(t, p.closed); !strings.HasPrefix(got, "1009 ") {
+		t.Errorf("closed with %s", got)
+	}
+}
+
+func TestRevocationClosesAcceptedSockets(t *testing.T) {
+	rooms := newManager(t, room.Config{})
+	server, p := newServer(t, wsconn.Config{Rooms: rooms}), newPlain(t)
+	c := accept(t, p, wsconn.AcceptOptions{Server: server, Rooms: rooms, URL: "/?token=t&roomId=r&clientId=a"})
+	if _, err := c.Ready(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	server.CloseBearers(func(client string, _ room.Grant) bool { return client == "b" }, protocol.PolicyViolation("not a"))
+	server.CloseBearers(func(client string, _ room.Grant) bool { return client == "a" }, protocol.PolicyViolation("revoked"))
+	if got := next(t, p.closed); got != "1008 revoked" {
 		t.Errorf("closed with %s", got)
 	}
 }

@@ -145,6 +145,7 @@ type Server struct {
 
 	mu       sync.Mutex
 	conns    map[*conn]struct{}
+	guests   map[*guest]struct{} // counted in arriving
 	accounts [allWho]map[string]*account
 	parted   []*account      // accounts without connections; some may be in use again
 	arriving int             // unanswered requests, and calls that outlived theirs
@@ -161,6 +162,7 @@ func NewServer(c Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{config: c.withDefaults(), began: time.Now(), conns: map[*conn]struct{}{}, idle: make(chan struct{})}
+	s.guests = map[*guest]struct{}{}
 	s.allowances = s.config.allowances()
 	for w := range s.accounts {
 		s.accounts[w] = map[string]*account{}
