@@ -323,6 +323,14 @@ func TestHeadersHaveFewLines(t *testing.T) {
 	if _, err := io.Copy(io.Discard, v.open("GET / HTTP/1.1\r\nHost: h\r\n"+strings.Repeat("a:\n", 10_000))); errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Error("a request of ten thousand lines may go on")
 	}
+	reused := v.open("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")
+	if _, err := http.ReadResponse(bufio.NewReader(reused), nil); err != nil {
+		t.Fatal(err)
+	}
+	_, _ = io.WriteString(reused, "\r\nGET / HTTP/1.1\r\nHost: h\r\n"+strings.Repeat("a:\n", 10_000))
+	if _, err := io.Copy(io.Discard, reused); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("a blank line before the request lifts the limit")
+	}
 	_, _ = io.Copy(io.Discard, v.open("GET /upgrade HTTP/1.1\r\nHost: h\r\n\r\n"))
 	c := v.open("")
 	in := bufio.NewReader(c)

@@ -49,8 +49,10 @@ func (c *headerConn) Read(b []byte) (int, error) {
 		line, after, whole := bytes.Cut(rest, []byte{'\n'})
 		c.started = c.started || len(bytes.TrimSuffix(line, []byte{'\r'})) > 0
 		if rest = after; whole {
-			c.ended = !c.started
-			c.lines++
+			c.ended = !c.started && c.lines > 0 // net/http skips blank lines before a request
+			if c.started {
+				c.lines++
+			}
 			c.started = false
 		}
 	}
