@@ -379,6 +379,9 @@ func (q *File) sync() error {
 // trim rotates the current file if it is large, and removes files that no endpoint needs.
 func (q *File) trim() error {
 	need, some := q.ledger.least()
+	if err := q.ledger.sync(); err != nil { // it is about to hold the only copy of parked events
+		return err
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.size > maxEventsFile && len(q.unwritten) == 0 {

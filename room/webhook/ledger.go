@@ -21,6 +21,7 @@ type ledger struct {
 	mu        sync.Mutex
 	endpoints map[string]*account
 	file      *os.File
+	unsynced  bool
 	size      int64
 	whole     int64 // size after the last compaction
 }
@@ -140,6 +141,25 @@ func (l *ledger) tidy() error {
 	return nil
 }
 
+// sync flushes the ledger to stable storage. It does not hold l.mu during the fsync.
+func (l *ledger) sync() error {
+	l.mu.Lock()
+	file, unsynced := l.file, l.unsynced
+	l.unsynced = false
+	l.mu.Unlock()
+	if !unsynced {
+		return nil
+	}
+	err := file.Sync()
+	if err == nil || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, os.ErrClosed) { // closed: compacted, which syncs
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unsynced = true
+	return err
+}
+
 // note appends an entry and applies it only if the write succeeds.
 func (l *ledger) note(e entry) error {
 	text, err := json.Marshal(e)
@@ -152,6 +172,7 @@ func (l *ledger) note(e entry) error {
 		return err
 	}
 	l.size += int64(len(text) + 1)
+	l.unsynced = true
 	l.learn(&e)
 	return nil
 }
