@@ -94,7 +94,7 @@ func (t *Tracer) Look(room string) bool {
 	return true
 }
 
-var typeOf = regexp.MustCompile(`"type"\s*:\s*"([A-Za-z]{1,30})"`)
+var typeOf = regexp.MustCompile(`"type"\s*:\s*"([A-Za-z-]{1,30})"`)
 
 // Note records a frame if its room is being watched.
 func (t *Tracer) Note(room, session string, way Way, text []byte) {

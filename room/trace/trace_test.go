@@ -9,13 +9,13 @@ import (
 func TestNothingIsNotedWhileNobodyLooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var x Tracer
-		text := []byte(`{"type":"patch"}`)
+		text := []byte(`{"type":"auth-refresh"}`)
 		x.Note("r", "s", In, text)
 		x.Look("r")
 		x.Note("r", "s", In, text)
 		x.Note("other", "s", In, text)
 		frames, next := x.Frames("r", 0)
-		if len(frames) != 1 || next != 1 || frames[0].Kind != "patch" || frames[0].Size != len(text) {
+		if len(frames) != 1 || next != 1 || frames[0].Kind != "auth-refresh" || frames[0].Size != len(text) {
 			t.Errorf("%+v, %d", frames, next)
 		}
 		time.Sleep(lookFor + time.Second)
