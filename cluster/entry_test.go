@@ -31,16 +31,16 @@ func TestConnectToARealRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	second, _, err := enter()
-	if !errors.Is(err, room.ErrFull) || len(second.Heard()) > 0 {
-		t.Errorf("one too many: %v, which hears %q", err, second.Heard())
+	if !errors.Is(err, room.ErrFull) || len(second.Recorded()) > 0 {
+		t.Errorf("one too many: %v, which hears %q", err, second.Recorded())
 	}
 	session.Receive([]byte(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`))
-	for deadline := time.Now().Add(20 * time.Second); !slices.ContainsFunc(first.Heard(), func(f string) bool { return strings.Contains(f, "synced") }); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(20 * time.Second); !slices.ContainsFunc(first.Recorded(), func(f string) bool { return strings.Contains(f, "synced") }); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("the first hears %q", first.Heard())
+			t.Fatalf("the first hears %q", first.Recorded())
 		}
 	}
-	if got := first.Heard(); got[0] != `{"type":"clientCount","count":1}` {
+	if got := first.Recorded(); got[0] != `{"type":"clientCount","count":1}` {
 		t.Errorf("the first hears %q", got)
 	}
 	session.Leave()

@@ -21,8 +21,8 @@ import (
 const (
 	// holdInterval is how often a node polls for its requested state.
 	holdInterval = 500 * time.Millisecond
-	// toldFor is how long the request stays in Redis, in case the node cannot read it right away.
-	toldFor = time.Hour
+	// stateRequestTTL is how long the request stays in Redis, in case the node cannot read it right away.
+	stateRequestTTL = time.Hour
 	// obeyedAfter limits how long a caller waits for the request to take effect.
 	obeyedAfter = 10 * time.Second
 	obeyedPoll  = 20 * time.Millisecond
@@ -43,12 +43,12 @@ func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) 
 		return info, err
 	}
 	name := info.Name
-	told := redisx.Write{"SET", n.life.Load().Keys.Told(name), string(s), "PX", toldFor.Milliseconds()}
-	if err := redisx.Anyway(ctx, n.clients.Control, told).Err(); err != nil {
+	write := redisx.Write{"SET", n.life.Load().Keys.RequestedState(name), string(s), "PX", stateRequestTTL.Milliseconds()}
+	if err := redisx.Anyway(ctx, n.clients.Control, write).Err(); err != nil {
 		return info, fitness.ExplainAt(ctx, n.config.Redis, err)
 	}
 	select {
-	case n.toldSomething <- struct{}{}: // the target may be this node
+	case n.stateRequests <- struct{}{}: // the target may be this node
 	default:
 	}
 	late := time.NewTimer(obeyedAfter)
@@ -94,15 +94,15 @@ func (n *Node) State() room.NodeState {
 		return room.NodeDraining
 	}
 	shown := n.life.Load().gossip.Shown()
-	if told := n.told(); shown == room.NodeActive && told != room.NodeActive {
-		return told // not gossiped yet
+	if requested := n.requested(); shown == room.NodeActive && requested != room.NodeActive {
+		return requested // not gossiped yet
 	}
 	return shown
 }
 
-// told returns the most recently requested state.
-func (n *Node) told() room.NodeState {
-	if s := n.toldState.Load(); s != nil {
+// requested returns the most recently requested state.
+func (n *Node) requested() room.NodeState {
+	if s := n.requestedState.Load(); s != nil {
 		return *s
 	}
 	return room.NodeActive
@@ -114,14 +114,14 @@ func (n *Node) obey() {
 	defer func() { h.end() }()
 	for {
 		n.listen()
-		if i, told := n.life.Load(), n.told(); h.inc != i || h.told != told {
+		if i, requested := n.life.Load(), n.requested(); h.inc != i || h.requested != requested {
 			h.end()
-			h = newHold(n.ctx, i, told)
-			i.Log.Info("the node was told to be " + string(told))
-			n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "told to be " + string(told), Subject: i.ID})
+			h = newHold(n.ctx, i, requested)
+			i.Log.Info("the node was told to be " + string(requested))
+			n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "told to be " + string(requested), Subject: i.ID})
 		}
 		h.show()
-		if !pace.Every(n.ctx, holdInterval, n.toldSomething) {
+		if !pace.Every(n.ctx, holdInterval, n.stateRequests) {
 			return
 		}
 	}
@@ -129,25 +129,25 @@ func (n *Node) obey() {
 
 // listen reads the requested state from Redis. If the read fails, the state is unchanged.
 func (n *Node) listen() {
-	text, err := n.clients.Control.Get(n.ctx, n.life.Load().Keys.Told(n.config.NodeName)).Result()
+	text, err := n.clients.Control.Get(n.ctx, n.life.Load().Keys.RequestedState(n.config.NodeName)).Result()
 	if s := room.NodeState(text); err == nil && s.CanBeTold() {
-		n.toldState.Store(&s)
+		n.requestedState.Store(&s)
 	}
 }
 
 // hold applies a requested state to one incarnation.
 type hold struct {
-	inc    *incarnation
-	told   room.NodeState
-	cancel context.CancelFunc
-	closed chan struct{} // closed when the hold is done closing sockets
+	inc       *incarnation
+	requested room.NodeState
+	cancel    context.CancelFunc
+	closed    chan struct{} // closed when the hold is done closing sockets
 }
 
-func newHold(ctx context.Context, i *incarnation, told room.NodeState) *hold {
-	h := &hold{inc: i, told: told, closed: make(chan struct{})}
+func newHold(ctx context.Context, i *incarnation, requested room.NodeState) *hold {
+	h := &hold{inc: i, requested: requested, closed: make(chan struct{})}
 	ctx, h.cancel = context.WithCancel(ctx)
-	i.hold(told)
-	if told != room.NodeDrained {
+	i.hold(requested)
+	if requested != room.NodeDrained {
 		close(h.closed)
 		return h
 	}
@@ -175,7 +175,7 @@ func (h *hold) end() {
 
 // show gossips the hold's progress.
 func (h *hold) show() {
-	state := h.told
+	state := h.requested
 	if state == room.NodeDrained {
 		select {
 		case <-h.closed:
@@ -196,7 +196,7 @@ func (h *hold) show() {
 }
 
 // hold restricts the incarnation to the sockets and partitions that the state allows.
-func (i *incarnation) hold(told room.NodeState) {
-	i.edge.Refuse(told == room.NodeDrained)
-	i.ownership.SetState(told)
+func (i *incarnation) hold(requested room.NodeState) {
+	i.edge.Refuse(requested == room.NodeDrained)
+	i.ownership.SetState(requested)
 }

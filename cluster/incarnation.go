@@ -59,7 +59,7 @@ func newIncarnationID(name string) string {
 // begin starts an incarnation. On return it holds a lease, has joined the gossip and, if told is
 // active, contends for partitions. A node's first incarnation must also verify that it belongs to
 // this cluster, and calls waits while that is in doubt.
-func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, told room.NodeState, waits func(error)) (_ *incarnation, err error) {
+func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, requested room.NodeState, waits func(error)) (_ *incarnation, err error) {
 	i := &incarnation{
 		Life:   life.Life{ID: newIncarnationID(c.NodeName), Start: time.Now(), Keys: schema.Keys{Prefix: c.Prefix}, Clients: clients, Spans: c.Spans, Ended: make(chan error, 1)},
 		config: c, stats: s,
@@ -73,7 +73,7 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, tol
 	i.ownership = newOwnership(i)
 	i.Lease = newLease(i)
 	i.Headroom, i.versions, i.company = newHeadroom(i), newVersions(i), company.New(i.ID, i.Log)
-	i.hold(told)
+	i.hold(requested)
 	defer func() {
 		if err != nil {
 			i.abandon()
@@ -102,7 +102,7 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, tol
 		return nil, fmt.Errorf("take a lease: %w", fitness.ExplainAt(ctx, c.Redis, err))
 	}
 	i.Tasks.Go(func() { i.Lease.Run(i.Ctx) })
-	if err := i.gossip.Show(told); err != nil {
+	if err := i.gossip.Show(requested); err != nil {
 		return nil, fmt.Errorf("tell the others of this node: %w", err)
 	}
 	if err := i.Lease.Others.Meet(ctx); err != nil {

@@ -39,7 +39,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	if c.keyring == nil && !c.GossipInsecure && !c.staysHere() {
 		c.Logger.Warn("THE GOSSIP HAS NO KEY: whoever reaches its port can disturb this cluster; set the same --gossip-key on all nodes, or --gossip-insecure if nobody else can reach it", "listen", c.GossipListen)
 	}
-	n := &Node{config: c, clients: redisx.NewClients(c.Redis), toldSomething: make(chan struct{}, 1)}
+	n := &Node{config: c, clients: redisx.NewClients(c.Redis), stateRequests: make(chan struct{}, 1)}
 	if c.Registerer != nil {
 		n.time()
 	}
@@ -55,7 +55,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	if err == nil {
 		err = w.until(ctx, func() (err error) {
 			// Clear any state requested for an earlier process.
-			if err := n.clients.Control.Del(ctx, schema.Keys{Prefix: c.Prefix}.Told(c.NodeName)).Err(); err != nil {
+			if err := n.clients.Control.Del(ctx, schema.Keys{Prefix: c.Prefix}.RequestedState(c.NodeName)).Err(); err != nil {
 				return fitness.ExplainAt(ctx, c.Redis, err)
 			}
 			i, err = begin(ctx, &n.config, n.clients, &n.stats, room.NodeActive, w.report)

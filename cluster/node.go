@@ -34,9 +34,9 @@ type Node struct {
 	leaving sync.Mutex
 	keys    sync.Mutex // one SetGossipKeys at a time
 	// see hold.go
-	toldState     atomic.Pointer[room.NodeState]
-	toldSomething chan struct{}
-	left          bool
+	requestedState atomic.Pointer[room.NodeState]
+	stateRequests  chan struct{}
+	left           bool
 }
 
 // Errors returned by a Node.
@@ -68,7 +68,7 @@ func (n *Node) live() {
 		i.abandon()
 		var said time.Time
 		for wait := 50 * time.Millisecond; ; wait = min(2*wait, 2*time.Second) {
-			again, err := begin(n.ctx, &n.config, n.clients, &n.stats, n.told(), nil)
+			again, err := begin(n.ctx, &n.config, n.clients, &n.stats, n.requested(), nil)
 			if err == nil {
 				n.life.Store(again)
 				break
@@ -151,7 +151,7 @@ func (n *Node) change(ctx context.Context, it replog.Item) error {
 // Ready reports whether the node should receive new clients: it has a valid lease, is not leaving,
 // and is neither cordoned nor drained; see [Node.SetNodeState].
 func (n *Node) Ready() bool {
-	return n.ctx.Err() == nil && n.told() == room.NodeActive && n.life.Load().Lease.Valid()
+	return n.ctx.Err() == nil && n.requested() == room.NodeActive && n.life.Load().Lease.Valid()
 }
 
 // RedisTrouble returns the last error from Redis or the connection to it, with an explanation. It

@@ -14,21 +14,21 @@ func (i *incarnation) about() gossip.About {
 
 // census gossips a node's room and partition counts when they change significantly.
 type census struct {
-	inc  *incarnation
-	told gossip.About
-	at   time.Time
+	inc       *incarnation
+	announced gossip.About
+	at        time.Time
 }
 
 func newCensus(i *incarnation) *census { return &census{inc: i} }
 
 func (c *census) announce() {
 	now := c.inc.about()
-	if time.Since(c.at) < announceEvery || now.Partitions == c.told.Partitions && !notable(now.Rooms, c.told.Rooms) {
+	if time.Since(c.at) < announceEvery || now.Partitions == c.announced.Partitions && !notable(now.Rooms, c.announced.Rooms) {
 		return
 	}
 	c.at = time.Now()
-	if c.inc.gossip.TellAgain() == nil {
-		c.told = now
+	if c.inc.gossip.Rebroadcast() == nil {
+		c.announced = now
 	}
 }
 

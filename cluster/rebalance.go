@@ -69,7 +69,7 @@ type balancer struct {
 	move    bool   // if false, only gossip the count
 	sockets func() int64
 	members func() []gossip.Member
-	tell    func(sockets int64) error // gossips the count
+	publish func(sockets int64) error // gossips the count
 	close   func(n int)               // closes n random sockets
 	also    func()                    // gossips the node's other counts
 
@@ -84,7 +84,7 @@ type balancer struct {
 func newBalancer(i *incarnation) *balancer {
 	return &balancer{
 		self: i.ID, move: i.config.Rebalance, sockets: i.edge.Sessions, members: i.members,
-		tell: i.gossip.SetSockets, close: i.edge.CloseSome, also: newCensus(i).announce,
+		publish: i.gossip.SetSockets, close: i.edge.CloseSome, also: newCensus(i).announce,
 	}
 }
 
@@ -114,7 +114,7 @@ func (b *balancer) announce(sockets int64) {
 		return
 	}
 	b.announcedAt = time.Now()
-	if b.tell(sockets) == nil { // on failure, the next full sync or announce sends it
+	if b.publish(sockets) == nil { // on failure, the next full sync or announce sends it
 		b.announced = sockets
 	}
 }

@@ -80,7 +80,7 @@ func TestRebalancing(t *testing.T) {
 				self: fmt.Sprintf("%d.1", n), move: true,
 				sockets: func() int64 { return now[n] },
 				members: func() []gossip.Member { return ready(told...) },
-				tell: func(sockets int64) error {
+				publish: func(sockets int64) error {
 					if tells++; tells%10 == 0 {
 						return errors.New("nobody heard it")
 					}
@@ -166,7 +166,7 @@ func TestFewSocketsMoveSlowly(t *testing.T) {
 func TestSocketsAreTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got []int64
-		b := &balancer{tell: func(n int64) error { got = append(got, n); return nil }}
+		b := &balancer{publish: func(n int64) error { got = append(got, n); return nil }}
 		for _, n := range []int64{0, 1, 2, 1000, 1015, 1030, 1031, 0, 0} {
 			b.announce(n)
 			time.Sleep(announceEvery)

@@ -41,8 +41,8 @@ const (
 	// askFor is how long nodes keep writing an older version after the last downgrade request. By
 	// then the requester is a member.
 	askFor = 10 * time.Second
-	// heardAfter is how long it takes for all nodes to see a downgrade request.
-	heardAfter = 3 * format.LookInterval
+	// propagationDelay is how long it takes for all nodes to see a downgrade request.
+	propagationDelay = 3 * format.LookInterval
 )
 
 func newVersions(i *incarnation) *versions {
@@ -159,7 +159,7 @@ func (v *versions) turn(version int) {
 	}
 	v.inc.Log.Info("what the nodes share is written in another format version from now on", "version", version, "before", before)
 	v.inc.ownership.WakeUp() // the ring may have changed
-	if err := v.inc.gossip.TellAgain(); err != nil {
+	if err := v.inc.gossip.Rebroadcast(); err != nil {
 		v.inc.Log.Warn("the others hear later of this node's format version", "error", err)
 	}
 }
@@ -185,7 +185,7 @@ func (v *versions) goBack(ctx context.Context, cluster int) error {
 	if err != nil {
 		return err
 	}
-	if left > 0 || time.Duration(asked)*time.Millisecond < heardAfter {
+	if left > 0 || time.Duration(asked)*time.Millisecond < propagationDelay {
 		return fitness.Errorf("the cluster writes format version %d, and this build of Weft reads %s: the newer nodes are writing everything anew for it, "+
 			"so let at least one of them run until this one is ready (partitions left: %d of %d)", cluster, format.Known(), left, replog.Partitions)
 	}

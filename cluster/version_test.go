@@ -40,7 +40,7 @@ func TestANodeWaitsUntilTheClusterHasGoneBack(t *testing.T) {
 				t.Errorf("it waits since %v", err)
 			}
 			asked, _ := db.HGet(t.Context(), k.Lower(), "since").Int64()
-			if now, _ := db.Time(t.Context()).Result(); now.UnixMilli()-asked > heardAfter.Milliseconds() {
+			if now, _ := db.Time(t.Context()).Result(); now.UnixMilli()-asked > propagationDelay.Milliseconds() {
 				db.Del(t.Context(), left) // the only thing it was still waiting for
 			}
 		}

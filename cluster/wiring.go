@@ -47,7 +47,7 @@ func newLease(i *incarnation) *lease.Lease {
 	return lease.New(lease.Config{
 		ID: i.ID, TTL: i.config.LeaseTTL, Control: i.Control, Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal,
 		Trouble: i.Trouble, Owner: i.ownership, Counts: &i.stats.leases, End: i.End,
-		TellDead: func(incarnation string) { i.gossip.TellDead(incarnation) }, // i.gossip is set later
+		NotifyDead: func(incarnation string) { i.gossip.NotifyDead(incarnation) }, // i.gossip is set later
 	})
 }
 
@@ -72,15 +72,15 @@ func (o owners) Appended(partition int, owner, id string, batch []byte) {
 	switch {
 	case owner == "" || clustered:
 	case owner == o.i.ID:
-		o.Hear(partition, id, before, batch)
+		o.ReceiveBatch(partition, id, before, batch)
 	default:
 		o.i.outbox.Appended(owner, partition, id, before, batch)
 	}
 }
 
-// Hear, Offer and Taken implement [delivery.Owners].
-func (o owners) Hear(partition int, id, before string, batch []byte) {
-	o.i.ownership.Hear(partition, id, before, batch)
+// ReceiveBatch, Offer and Taken implement [delivery.Owners].
+func (o owners) ReceiveBatch(partition int, id, before string, batch []byte) {
+	o.i.ownership.ReceiveBatch(partition, id, before, batch)
 }
 func (o owners) Offer(partition int, epoch uint64, from string) {
 	o.i.ownership.Offer(partition, epoch, from)

@@ -58,13 +58,13 @@ func (r *Room) holdCount(f protocol.Frame) bool {
 	}
 	d, held := r.counts.Hold(f, len(r.order), time.Now())
 	if d > 0 {
-		r.counting = r.manager.rearm(r.counting, d, r.tellCount)
+		r.counting = r.manager.rearm(r.counting, d, r.broadcastCount)
 	}
 	return held
 }
 
-// tellCount broadcasts the current client count.
-func (r *Room) tellCount() {
+// broadcastCount broadcasts the current client count.
+func (r *Room) broadcastCount() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if f := r.counts.Take(len(r.order), time.Now()); !f.IsZero() && !r.closed {

@@ -77,24 +77,24 @@ type Diff struct {
 	expired  int64  // tombstones up to this timestamp are left out
 	presence []byte // an object, or nil
 	whole    bool   // build the snapshot's JSON instead of a message
-	// components, if any, are sent instead; see tells.
+	// components, if any, are sent instead; see newCorrection.
 	components []*component
-	told       func() protocol.Frame
+	correction func() protocol.Frame
 }
 
-// tells returns a message with the current state of the given components, marking missing ones as
+// newCorrection returns a message with the current state of the given components, marking missing ones as
 // deleted. It is built once for all recipients. For presence, timestamp is noTimestamp.
-func tells(components []*component, timestamp int64) *Diff {
+func newCorrection(components []*component, timestamp int64) *Diff {
 	size := 0
 	for _, c := range components {
 		size += c.textSize()
 	}
 	d := &Diff{snapshot: &Snapshot{timestamp: timestamp, size: size}, components: components}
-	d.told = sync.OnceValue(d.tell)
+	d.correction = sync.OnceValue(d.encodeCorrection)
 	return d
 }
 
-func (d *Diff) tell() protocol.Frame {
+func (d *Diff) encodeCorrection() protocol.Frame {
 	list, timestamp := `,"documentPatches":[{`, d.snapshot.timestamp
 	if timestamp == noTimestamp {
 		list = `,"ephemeralPatches":[{`
@@ -129,8 +129,8 @@ func WholeDiff(s *Snapshot) *Diff { return &Diff{snapshot: s, whole: true} }
 
 // Frame builds the message. It returns the zero Frame if there is nothing to send.
 func (d *Diff) Frame() protocol.Frame {
-	if d.told != nil {
-		return d.told()
+	if d.correction != nil {
+		return d.correction()
 	}
 	if d.whole {
 		w := appender{b: protocol.Begin(d.snapshot.size + 64)}
@@ -142,7 +142,7 @@ func (d *Diff) Frame() protocol.Frame {
 
 // Size estimates the message's size in bytes. It may overestimate.
 func (d *Diff) Size() int {
-	if d.told != nil || d.whole {
+	if d.correction != nil || d.whole {
 		return d.snapshot.size
 	}
 	return max(1, d.changed()+len(d.presence))
@@ -173,7 +173,7 @@ func (d *Diff) changed() (size int) {
 // Same reports whether another diff of the same room yields the same message, so that it need only
 // be built once.
 func (d *Diff) Same(other *Diff) bool {
-	if d.told != nil || other.told != nil || d.whole != other.whole {
+	if d.correction != nil || other.correction != nil || d.whole != other.whole {
 		return d == other
 	}
 	return d.snapshot == other.snapshot && d.whole ||

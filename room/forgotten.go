@@ -131,7 +131,7 @@ const shortLoss = 1000
 // rightReader starts to correct a read-only client that has diverged from the document. A client
 // only removes a component when it receives that component's key, so the room asks for everything
 // the client has received since they last agreed. The reply changes nothing, and the room responds
-// with the actual state; see [State.tellTruth]. An oversized reply would close the socket on every
+// with the actual state; see [State.sendCorrection]. An oversized reply would close the socket on every
 // attempt, so the client is not asked after a long loss. A backend does not reply, but still needs
 // to know.
 func (s *State) rightReader(id string, last, since float64) {

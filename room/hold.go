@@ -47,7 +47,7 @@ func (m *Manager) SetState(s NodeState) error {
 	if !s.CanBeTold() {
 		return fmt.Errorf("a node cannot be told to be %q", s)
 	}
-	told := s
+	requested := s
 	m.hold.mu.Lock()
 	defer m.hold.mu.Unlock()
 	if s == NodeDrained && m.hold.refusing.Load() {
@@ -67,7 +67,7 @@ func (m *Manager) SetState(s NodeState) error {
 		s, m.hold.stop = NodeDraining, cancel
 		m.tasks.Go(func() { m.drain(ctx) })
 	}
-	m.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "told to be " + string(told)})
+	m.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "told to be " + string(requested)})
 	m.hold.refusing.Store(s == NodeDraining)
 	m.hold.state = s
 	return nil

@@ -281,9 +281,9 @@ func (r *Refresher) ask(in *Inbound, t TokenRefresh) (Grant, error) {
 // meant for clients, from a ClientReason() string method on an error in the chain. Anything else
 // might reveal more than a client should know.
 func ClientReason(err error) string {
-	var told interface{ ClientReason() string }
-	if errors.As(err, &told) {
-		return told.ClientReason()
+	var reasoner interface{ ClientReason() string }
+	if errors.As(err, &reasoner) {
+		return reasoner.ClientReason()
 	}
 	return "authorization failed"
 }

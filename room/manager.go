@@ -334,7 +334,7 @@ func (m *Manager) evict(r *Room) bool {
 	if r.closed || len(r.order) > 0 || !r.savedLocked() {
 		return false
 	}
-	r.tellAllLocked()
+	r.flushChangesLocked()
 	r.closed = true
 	r.forgetLocked()
 	m.stop(r.idle)

@@ -84,7 +84,7 @@ type NoticeMark struct {
 	Changed int64 `json:"changed"`           // document changes are reported up to this timestamp
 	Created bool  `json:"created,omitempty"` // RoomCreated was reported, with no RoomDeleted since
 
-	// Visits is a [Clock] value that recent joins push into the future; see [NoticeMark.mayTell].
+	// Visits is a [Clock] value that recent joins push into the future; see [NoticeMark.mayNotify].
 	Visits int64 `json:"visits,omitempty"`
 	// Untold counts the joins suppressed since the last notice. Suppressed room creations and
 	// deletions count too.
@@ -100,9 +100,9 @@ const (
 	visitsEver = 1000
 )
 
-// mayTell reports whether the rate limit allows a notice for a join at time now, given the number
+// mayNotify reports whether the rate limit allows a notice for a join at time now, given the number
 // of sessions.
-func (m *NoticeMark) mayTell(now int64, sessions int) bool {
+func (m *NoticeMark) mayNotify(now int64, sessions int) bool {
 	if now == 0 {
 		return true
 	}
@@ -152,14 +152,14 @@ func (s *State) visible() int { return len(s.sessions) - s.hidden }
 func (s *State) noticing(e Event) []Effect {
 	clear(s.notices)
 	s.notices = s.notices[:0]
-	existed, before, unheard := s.exists(), s.visible(), s.unheard
+	existed, before, unannounced := s.exists(), s.visible(), s.unannounced
 	x, known := s.sessions[e.Session] // the event may remove it
 	effects := s.apply(e)
 	after := s.visible()
 	joined := e.Kind == Join && after > before
-	tells := joined && s.doc.noticed.mayTell(e.Now, after)
+	announce := joined && s.doc.noticed.mayNotify(e.Now, after)
 	if joined {
-		s.sessions[e.Session].untold = !tells
+		s.sessions[e.Session].suppressed = !announce
 	}
 
 	if !existed && s.exists() && !s.doc.noticed.Created {
@@ -167,21 +167,21 @@ func (s *State) noticing(e Event) []Effect {
 		if e.Kind == Asked { // the initial document is not a change
 			s.doc.noticed.Changed = s.doc.timestamp
 		}
-		if e.Kind != Asked || s.doc.noticed.mayTell(e.Now, after) {
+		if e.Kind != Asked || s.doc.noticed.mayNotify(e.Now, after) {
 			s.notice(e, Notice{Kind: RoomCreated})
 		}
 	}
-	if tells && (before == 0 || s.unheard) {
+	if announce && (before == 0 || s.unannounced) {
 		s.notice(e, Notice{Kind: RoomOccupied})
 	}
-	s.unheard = after > 0 && !tells && (before == 0 || s.unheard)
-	if tells {
+	s.unannounced = after > 0 && !announce && (before == 0 || s.unannounced)
+	if announce {
 		s.notice(e, Notice{Kind: SessionJoined, Session: s.sessions[e.Session].info(e.Session)})
 	}
-	if e.Kind == Leave && known && !isHidden(e.Session) && !x.untold {
+	if e.Kind == Leave && known && !isHidden(e.Session) && !x.suppressed {
 		s.notice(e, Notice{Kind: SessionLeft, Session: x.info(e.Session), Cause: cmp.Or(e.Cause, x.cause, CauseClosed)})
 	}
-	if before > 0 && after == 0 && !unheard {
+	if before > 0 && after == 0 && !unannounced {
 		s.notice(e, Notice{Kind: RoomVacated})
 	}
 	if e.Kind == Asked {
@@ -196,7 +196,7 @@ func (s *State) noticing(e Event) []Effect {
 	if s.ending && after == 0 { // all sessions have now left
 		s.ending = false
 		s.doc.noticed.Created, s.doc.noticed.Changed = false, s.doc.timestamp
-		if s.doc.noticed.mayTell(e.Now, 0) {
+		if s.doc.noticed.mayNotify(e.Now, 0) {
 			s.notice(e, Notice{Kind: RoomDeleted})
 		}
 	}

@@ -57,31 +57,31 @@ func (m *Manager) goOn() {
 	}
 }
 
-// tellLocked reports document changes, either now or once the notice interval has passed. The
+// notifyChangesLocked reports document changes, either now or once the notice interval has passed. The
 // caller holds r.mu.
-func (r *Room) tellLocked() {
-	if r.telling != nil || !r.state.Untold() {
+func (r *Room) notifyChangesLocked() {
+	if r.noticeTimer != nil || !r.state.Untold() {
 		return
 	}
-	if wait := time.Until(r.told.Add(r.config.NoticeInterval)); wait > 0 && !r.closed {
-		r.telling = r.manager.after(wait, func() {
+	if wait := time.Until(r.notifiedAt.Add(r.config.NoticeInterval)); wait > 0 && !r.closed {
+		r.noticeTimer = r.manager.after(wait, func() {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			if r.telling = nil; !r.closed {
-				r.tellLocked()
+			if r.noticeTimer = nil; !r.closed {
+				r.notifyChangesLocked()
 			}
 		})
 		return
 	}
-	r.told = time.Now()
-	_, _ = r.tryApply(Event{Kind: Asked, Request: &Request{Kind: AskTell}, Now: Clock(r.told)}) // cannot fail
+	r.notifiedAt = time.Now()
+	_, _ = r.tryApply(Event{Kind: Asked, Request: &Request{Kind: AskTell}, Now: Clock(r.notifiedAt)}) // cannot fail
 }
 
-// tellAllLocked reports pending changes immediately because the room is closing.
-func (r *Room) tellAllLocked() {
-	r.manager.stop(r.telling)
-	r.telling, r.told = nil, time.Time{}
-	r.tellLocked()
+// flushChangesLocked reports pending changes immediately because the room is closing.
+func (r *Room) flushChangesLocked() {
+	r.manager.stop(r.noticeTimer)
+	r.noticeTimer, r.notifiedAt = nil, time.Time{}
+	r.notifyChangesLocked()
 }
 
 // forgetLocked releases the budget and notice state of a closing room that has been saved.

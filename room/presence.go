@@ -81,7 +81,7 @@ func (s *State) leave(id string, x *session) {
 	if c.presence != nil {
 		s.goodbye(c, x)
 	}
-	s.tellCount(id)
+	s.broadcastCount(id)
 }
 
 // goodbye deletes a departing session's presence.
@@ -223,7 +223,7 @@ func (s *State) greeting(to *client) *Diff {
 	if shown == nil {
 		return nil
 	}
-	d := tells(shown, noTimestamp)
+	d := newCorrection(shown, noTimestamp)
 	if d.Size() > smallDocument {
 		for _, c := range s.present {
 			c.presence.epoch++ // the diff's data must not be changed in place

@@ -62,12 +62,12 @@ type Room struct {
 
 	document, presence int // bytes last reported to the budget
 
-	saver     saver
-	callbacks Callbacks
-	answer    *Answer     // answer to the current request
-	telling   *time.Timer // fires the next document change notice; nil if none is pending
-	told      time.Time   // time of the last document change notice
-	applied   time.Time   // when the last event was applied, if Spans is set
+	saver       saver
+	callbacks   Callbacks
+	answer      *Answer     // answer to the current request
+	noticeTimer *time.Timer // fires the next document change notice; nil if none is pending
+	notifiedAt  time.Time   // time of the last document change notice
+	applied     time.Time   // when the last event was applied, if Spans is set
 }
 
 // subscriber is a session's connection state in a room.
@@ -194,7 +194,7 @@ func (r *Room) applyLocked(e Event) {
 	for _, s := range closed {
 		r.leaveLocked(s, "")
 	}
-	r.tellLocked()
+	r.notifyChangesLocked()
 }
 
 func (r *Room) tryApply(e Event) (effects []Effect, err error) {
@@ -422,7 +422,7 @@ func (r *Room) shut(c protocol.Close) {
 	for _, s := range r.order {
 		s.close(c) // close all first, so no client sees the others leave
 	}
-	r.tellAllLocked()
+	r.flushChangesLocked()
 	for _, s := range slices.Clone(r.order) {
 		r.leaveLocked(s, CauseOf(c))
 	}

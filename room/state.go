@@ -59,10 +59,10 @@ type State struct {
 	makers       map[string]*client // creator of each presence key
 	greets       *Diff              // greeting cached at the last join; nil if stale
 
-	notifies bool // notices are enabled
-	notices  []Notice
-	ending   bool // the room was deleted, but some sessions have yet to leave
-	unheard  bool // none of the current sessions produced a notice
+	notifies    bool // notices are enabled
+	notices     []Notice
+	ending      bool // the room was deleted, but some sessions have yet to leave
+	unannounced bool // none of the current sessions produced a notice
 }
 
 type session struct {
@@ -73,13 +73,13 @@ type session struct {
 	keys map[string]bool
 	// answered counts the session's catch-up diffs; see mostAnswered.
 	answered int
-	// told is the number of correction bytes sent beyond the session's allowance; see plainAnswer.
-	told int
+	// excessBytes is the number of correction bytes sent beyond the session's allowance; see plainAnswer.
+	excessBytes int
 	// cause is why the room itself has closed the session.
 	cause Cause
-	// untold means that the join notice was suppressed. Checkpoints do not store it, so a restored
+	// suppressed means that the join notice was suppressed. Checkpoints do not store it, so a restored
 	// session does produce a leave notice.
-	untold bool
+	suppressed bool
 }
 
 // granted is the part of a [Grant] that a room keeps. The rest is for the socket handler.
@@ -178,9 +178,9 @@ func (s *State) send(to string, f protocol.Frame) {
 	s.effects = append(s.effects, Effect{To: to, Frame: f})
 }
 
-// tell sends a diff to a session. Unless atOnce is set, the diff is built later, without blocking
+// sendDiff sends a diff to a session. Unless atOnce is set, the diff is built later, without blocking
 // the room.
-func (s *State) tell(to string, d *Diff, atOnce bool) {
+func (s *State) sendDiff(to string, d *Diff, atOnce bool) {
 	if atOnce {
 		s.send(to, d.Frame())
 	} else {
@@ -214,15 +214,15 @@ func (s *State) join(e Event, limits *Limits) {
 	}
 	x := s.enter(e.Session, e.Client, e.Grant)
 	if d := s.greeting(x.client); d != nil {
-		s.tell(e.Session, d, d.Size() <= smallDocument)
+		s.sendDiff(e.Session, d, d.Size() <= smallDocument)
 	}
-	s.tellCount(e.Session)
+	s.broadcastCount(e.Session)
 	s.welcome(e.Session, x)
 }
 
-// tellCount broadcasts the session count after a session joins or leaves, unless that session is
+// broadcastCount broadcasts the session count after a session joins or leaves, unless that session is
 // hidden.
-func (s *State) tellCount(session string) {
+func (s *State) broadcastCount(session string) {
 	if !isHidden(session) {
 		s.broadcast("", protocol.ClientCount(len(s.sessions)-s.hidden))
 	}
@@ -240,9 +240,9 @@ func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits
 	}
 	s.send(id, protocol.Ack(m.ID, s.doc.timestamp))
 	if x.grant.Permission != ReadWrite {
-		s.tellTruth(id, x, &m.Document)
+		s.sendCorrection(id, x, &m.Document)
 	}
-	s.tellTruth(id, x, &m.Tell)
+	s.sendCorrection(id, x, &m.Tell)
 }
 
 func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Limits, now int64) {
@@ -274,9 +274,9 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 		expired = s.doc.old(now, limits.TombstoneTTL)
 	}
 	if s.catchUp(id, x, since, expired) && !writes {
-		s.tellTruth(id, x, &m.Document)
+		s.sendCorrection(id, x, &m.Document)
 	}
-	s.tellTruth(id, x, &m.Tell)
+	s.sendCorrection(id, x, &m.Tell)
 	s.send(id, protocol.Synced(s.doc.timestamp))
 }
 
@@ -294,14 +294,14 @@ func (s *State) catchUp(id string, x *session, since float64, expired int64) (wr
 	others := s.othersPresence(x.client)
 	if !s.doc.hasAfter(since) {
 		if others != nil {
-			s.tell(id, others, true)
+			s.sendDiff(id, others, true)
 		}
 		return false
 	}
 	presence := others.greeted()
 	if x.answered++; s.doc.size > smallDocument || x.answered > mostAnswered {
 		diff := &Diff{snapshot: s.doc.Snapshot(), since: since, expired: expired, presence: presence}
-		s.tell(id, diff, false)
+		s.sendDiff(id, diff, false)
 		return true
 	}
 	if f := diffFrame(s.doc.pages, s.doc.timestamp, 0, since, expired, presence); !f.IsZero() {

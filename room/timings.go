@@ -18,11 +18,11 @@ type Timings struct {
 	Save Observer
 }
 
-func (t *Timings) patched(took time.Duration, heard bool) {
+func (t *Timings) patched(took time.Duration, delivered bool) {
 	if t.Ack != nil {
 		t.Ack.Observe(took.Seconds())
 	}
-	if heard && t.Broadcast != nil {
+	if delivered && t.Broadcast != nil {
 		t.Broadcast.Observe(took.Seconds())
 	}
 }

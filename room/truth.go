@@ -32,27 +32,27 @@ var closeAsksMuch = protocol.Close{Code: protocol.CodeTryLater, Reason: "too muc
 // the session if not.
 func (s *State) mayAsk(id string, x *session, m *protocol.Message) bool {
 	asks := len(m.Tell.Patches) > 0 || x.grant.Permission != ReadWrite && len(m.Document.Patches) > 0
-	if asks && x.told > mostAnswers {
+	if asks && x.excessBytes > mostAnswers {
 		s.close(id, closeAsksMuch)
 		return false
 	}
 	return true
 }
 
-// tellTruth sends a session the actual state of the components that l names, marking missing ones
+// sendCorrection sends a session the actual state of the components that l names, marking missing ones
 // as deleted.
-func (s *State) tellTruth(id string, x *session, l *protocol.List) {
-	named := s.doc.named(l, x.told <= longAnswers)
+func (s *State) sendCorrection(id string, x *session, l *protocol.List) {
+	named := s.doc.named(l, x.excessBytes <= longAnswers)
 	if named == nil {
 		return
 	}
-	d := tells(named, s.doc.timestamp)
-	x.told = max(0, x.told+d.Size()-plainAnswer*len(l.Raw))
+	d := newCorrection(named, s.doc.timestamp)
+	x.excessBytes = max(0, x.excessBytes+d.Size()-plainAnswer*len(l.Raw))
 	atOnce := d.Size() <= smallDocument
 	if !atOnce {
 		s.doc.epoch++ // the diff's data must not be changed in place
 	}
-	s.tell(id, d, atOnce)
+	s.sendDiff(id, d, atOnce)
 }
 
 // named returns the components that l names, without duplicates. Unless whole is set, a live

@@ -28,7 +28,7 @@ func fileName(id string) string {
 	if len(stem)+len(extension) > longestName {
 		sum := sha256.Sum256([]byte(id))
 		suffix := marker + hex.EncodeToString(sum[:])
-		stem = cut(stem, longestName-len(suffix)-len(extension)) + suffix
+		stem = truncate(stem, longestName-len(suffix)-len(extension)) + suffix
 	}
 	return stem + extension
 }
@@ -57,9 +57,9 @@ func escape(id string) string {
 	return b.String()
 }
 
-// cut returns the longest prefix of an escaped name that fits in most bytes and splits neither an
+// truncate returns the longest prefix of an escaped name that fits in most bytes and splits neither an
 // escape nor a character.
-func cut(stem string, most int) string {
+func truncate(stem string, most int) string {
 	end := most
 	for !utf8.RuneStart(stem[end]) {
 		end--

@@ -127,7 +127,7 @@ func (l *roomList) readFolder(dir string) error {
 		if ok {
 			ids[id] = true
 		}
-		if ok && isCut(name) {
+		if ok && isTruncated(name) {
 			long[name] = id
 		}
 	}
@@ -141,7 +141,7 @@ func roomOf(dir, name string) (id string, ok bool) {
 	if !ok {
 		return "", false
 	}
-	if isCut(name) {
+	if isTruncated(name) {
 		stem, _ = wholeName(filepath.Join(dir, name))
 	}
 	if id, err := url.PathUnescape(strings.TrimPrefix(stem, marker)); err == nil && fileName(id) == name {
@@ -150,8 +150,8 @@ func roomOf(dir, name string) (id string, ok bool) {
 	return stem, publishedName(stem) == name
 }
 
-// isCut reports whether a file name holds a truncated id.
-func isCut(name string) bool { return strings.LastIndex(name, marker) > 0 }
+// isTruncated reports whether a file name holds a truncated id.
+func isTruncated(name string) bool { return strings.LastIndex(name, marker) > 0 }
 
 // A file with a truncated name starts with the full name. Other Weft versions and the published
 // server ignore this member.
@@ -165,7 +165,7 @@ type named struct {
 
 // withName returns the content to write to a room's file.
 func withName(id string, s *room.Snapshot) io.WriterTo {
-	if isCut(fileName(id)) {
+	if isTruncated(fileName(id)) {
 		return named{escape(id), s}
 	}
 	return s

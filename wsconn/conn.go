@@ -48,7 +48,7 @@ type conn struct {
 	leavesFor   room.Cause    // cause to leave with once the socket closes; empty: another cause, or already left
 	closing     bool          // the close frame is queued; nothing may follow it
 	isDrained   bool
-	cutFor      uint8  // the closeReason passed to cut; 0: not cut
+	abortReason uint8  // the closeReason passed to abort; 0: not aborted
 	retire      uint32 // fixed: when it reaches its maximum age, in retireTicks since server start; 0: never
 }
 
@@ -81,7 +81,7 @@ func (c *conn) enqueue(f protocol.Frame) bool {
 	if f.Soft() {
 		return c.gatherLocked(soft)
 	}
-	return c.gatherLocked(soon)
+	return c.gatherLocked(normal)
 }
 
 // Close sends the queued frames and then the close frame. The connection ends when the peer replies
@@ -199,14 +199,14 @@ func (c *conn) abandon() {
 	c.tasks.Wait()
 }
 
-// cut ends the connection without a close frame, which would not get through.
-func (c *conn) cut(reason closeReason) {
+// abort ends the connection without a close frame, which would not get through.
+func (c *conn) abort(reason closeReason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.drop()
 	if !c.closing {
 		c.closing = true
-		c.cutFor = uint8(reason)
+		c.abortReason = uint8(reason)
 		c.server.countClose(reason)
 	}
 	_ = c.net.Close() // wakes the reader and the writer, if any
@@ -277,7 +277,7 @@ func (c *conn) read() {
 		switch err := c.in.wait(c); err {
 		case nil:
 			why = c.in.frame(c)
-		case errQuiet: //nolint:errorlint // wait does not wrap it
+		case errIdle: //nolint:errorlint // wait does not wrap it
 			c.in.shed()
 			c.grown.Store(false)
 			c.server.tasks.Go(c.read)
@@ -307,21 +307,21 @@ func (c *conn) interrupt() {
 	}
 }
 
-// cutCauses maps the reason a connection was cut to the cause its session leaves with. Other
+// abortCauses maps the reason a connection was aborted to the cause its session leaves with. Other
 // reasons count as a plain close.
-var cutCauses = [closeReasons]room.Cause{closedStalled: room.CauseTimeout, closedLate: room.CauseTimeout, closedMemory: room.CauseLimit}
+var abortCauses = [closeReasons]room.Cause{closedStalled: room.CauseTimeout, closedLate: room.CauseTimeout, closedMemory: room.CauseLimit}
 
 // end tears down the connection.
 func (c *conn) end(why closeReason) {
 	c.mu.Lock()
-	cause := cmp.Or(c.leavesFor, cutCauses[c.cutFor])
+	cause := cmp.Or(c.leavesFor, abortCauses[c.abortReason])
 	c.mu.Unlock()
 	c.client.leave(cause)
 	c.mu.Lock()
 	closing := c.closing
 	c.mu.Unlock()
 	if !closing {
-		c.cut(why) // the peer vanished without a close frame, so send none
+		c.abort(why) // the peer vanished without a close frame, so send none
 	}
 	<-c.drained()
 	_ = c.net.Close()

@@ -56,7 +56,7 @@ func (c *Connection) run(ctx context.Context, query string, r *http.Request) {
 	c.client.mu.Unlock()
 	if !errors.Is(err, ErrConnectionClosed) {
 		reason := closeFor(err)
-		c.client.log.Info("a connection was refused", "room", cut(asks.room, maxLogged), "client", cut(asks.client, maxLogged), "from", asks.from, "code", reason.Code, "reason", reason.Reason, "error", causeOf(err, asks.token))
+		c.client.log.Info("a connection was refused", "room", truncate(asks.room, maxLogged), "client", truncate(asks.client, maxLogged), "from", asks.from, "code", reason.Code, "reason", reason.Reason, "error", causeOf(err, asks.token))
 		c.client.greeting.Close(reason)
 	}
 }
@@ -98,7 +98,7 @@ func (c *Connection) join(ctx context.Context, asks admission, r *http.Request) 
 func closeFor(err error) protocol.Close {
 	var query *ConnectError
 	var refused *errAuthorization
-	var told interface{ CloseSocket() protocol.Close }
+	var closer interface{ CloseSocket() protocol.Close }
 	var much *errLimited
 	switch {
 	case errors.As(err, &query):
@@ -113,8 +113,8 @@ func closeFor(err error) protocol.Close {
 			why.Code = protocol.CodeTryLater
 		}
 		return why
-	case errors.As(err, &told):
-		return told.CloseSocket()
+	case errors.As(err, &closer):
+		return closer.CloseSocket()
 	case errors.Is(err, room.ErrFull):
 		return protocol.CloseRoomFull
 	case errors.Is(err, room.ErrClosed):

@@ -61,8 +61,8 @@ func (s *Server) End(c EndConfig) error {
 // frame.
 const lastWords = time.Second
 
-// hearOut waits until all clients have acknowledged the close, or lastWords has passed.
-func (s *Server) hearOut(ctx context.Context) {
+// awaitCloseAcks waits until all clients have acknowledged the close, or lastWords has passed.
+func (s *Server) awaitCloseAcks(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lastWords)
 	defer cancel()
 	tick := time.NewTicker(2 * time.Millisecond)
@@ -87,7 +87,7 @@ func (s *Server) handOver(c EndConfig) error {
 		if err := s.Drain(ctx, c.DrainRate, protocol.CloseRestart); err != nil {
 			s.config.Logger.Warn("there was no time left to close the sockets at their pace: the rest closes at once", "error", err)
 		}
-		s.hearOut(ctx)
+		s.awaitCloseAcks(ctx)
 		return nil
 	}
 	if err := node.Leave(ctx, protocol.CloseRestart); err != nil {

@@ -15,7 +15,7 @@ func TestUnderLoadTheSenderDoesNotWrite(t *testing.T) {
 		sends := func(c *conn) (writes bool) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			return c.gatherLocked(soon)
+			return c.gatherLocked(normal)
 		}
 		if !sends(&conn{server: s}) {
 			t.Error("a goroutine writes although there is little to do")

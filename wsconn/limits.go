@@ -208,8 +208,8 @@ func parseProxies(texts []string) ([]netip.Prefix, error) {
 	return list, nil
 }
 
-// homeNetwork is the length of the IPv6 prefix shared by all addresses of one home or machine.
-const homeNetwork = 64
+// subnetBits is the length of the IPv6 prefix shared by all addresses of one home or machine.
+const subnetBits = 64
 
 // hopsBack yields the X-Forwarded-For hops from last to first. The start of the list is untrusted
 // and may be long.
@@ -252,8 +252,8 @@ func (s *Server) addressOf(r *http.Request) netip.Addr {
 		from = a.Unmap().WithZone("")
 	}
 	if from.Is6() {
-		home, _ := from.Prefix(homeNetwork)
-		return home.Addr()
+		subnet, _ := from.Prefix(subnetBits)
+		return subnet.Addr()
 	}
 	return from
 }

@@ -115,9 +115,9 @@ const (
 	// a small message any byte counts as progress, and the timeout is shortPatience times as long.
 	leastRate     = 4 << 10
 	shortPatience = 6
-	// soonGone is how many seconds a socket may take to transfer everything it holds while others
+	// maxTransferSeconds is how many seconds a socket may take to transfer everything it holds while others
 	// wait for memory.
-	soonGone = 30
+	maxTransferSeconds = 30
 	// collectAfter is how stale the live memory measurement may get while it keeps clients out.
 	collectAfter = 5 * time.Second
 )
@@ -193,19 +193,19 @@ func (h *hoarders) see(c *conn) {
 func (h *hoarders) judge() {
 	b := h.server.config.Budget
 	h.known, h.seen = h.seen, nil
-	anew := b.Look()
+	fresh := b.Look()
 	if wanted := b.Wanted(budget.Reading); wanted > 0 {
 		h.close(wanted, func(x *hoarder) (int64, *pace) { return x.partial, &x.read }, func(c *conn) { c.giveUp(closeMemory, closedMemory) })
 	}
 	wanted := b.Wanted(budget.Sending)
-	if anew {
+	if fresh {
 		wanted = max(wanted, b.Excess())
 	}
 	if wanted > 0 {
 		h.close(wanted, func(x *hoarder) (int64, *pace) { return x.queue, &x.write }, (*conn).unload)
 	}
 	switch now := h.server.now(); {
-	case anew || !b.Full():
+	case fresh || !b.Full():
 		h.counted = now
 	case time.Duration(now-h.counted) > collectAfter:
 		// No client is admitted until the next garbage collection, and there may be no other
@@ -219,7 +219,7 @@ func (h *hoarders) judge() {
 func (h *hoarders) close(wanted int64, of func(*hoarder) (held int64, p *pace), end func(*conn)) {
 	var slow []*hoarder
 	for _, x := range h.known {
-		if held, p := of(x); held > smallMessage && p.at != 0 && p.rate < held/soonGone {
+		if held, p := of(x); held > smallMessage && p.at != 0 && p.rate < held/maxTransferSeconds {
 			slow = append(slow, x)
 		}
 	}
@@ -270,7 +270,7 @@ func (c *conn) unload() {
 	}
 	c.mu.Unlock()
 	if stuck {
-		c.cut(closedMemory)
+		c.abort(closedMemory)
 	}
 }
 

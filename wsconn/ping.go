@@ -13,7 +13,7 @@ import (
 // cheaper than a timer per socket.
 func (s *Server) ping() {
 	shortest := min(s.config.PingInterval, s.config.PongTimeout, s.config.WriteTimeout)
-	tick := time.NewTicker(min(max(shortest/4, time.Millisecond), quietAfter))
+	tick := time.NewTicker(min(max(shortest/4, time.Millisecond), idleAfter))
 	defer tick.Stop()
 	var open []*conn
 	h := hoarders{server: s}
@@ -43,8 +43,8 @@ func (s *Server) ping() {
 	}
 }
 
-// quietAfter is how long a socket must be silent to be treated as one of the many that only listen.
-const quietAfter = 250 * time.Millisecond
+// idleAfter is how long a socket must be silent to be treated as one of the many that only listen.
+const idleAfter = 250 * time.Millisecond
 
 // waitedFor is how long handling a message may take before the pinger checks that the sender is
 // still connected.
@@ -58,13 +58,13 @@ var pingFrame = ws.MustCompileFrame(ws.NewPingFrame(nil))
 func (s *Server) check(c *conn) {
 	now := s.now()
 	if since := c.writeSince.Load(); since != 0 && time.Duration(now-since) > s.config.WriteTimeout {
-		c.cut(closedStalled)
+		c.abort(closedStalled)
 		return
 	}
 	if c.retire != 0 && inTicks(now) >= c.retire && !s.draining.Load() {
 		c.closeGently(closeOld, closedOld)
 	}
-	if c.grown.Load() && time.Duration(now-c.lastRead.Load()) > quietAfter {
+	if c.grown.Load() && time.Duration(now-c.lastRead.Load()) > idleAfter {
 		c.interrupt()
 	}
 	if c.handling.Load() && time.Duration(now-c.lastRead.Load()) > waitedFor && c.net.Gone() {

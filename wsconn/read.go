@@ -29,8 +29,8 @@ type reader struct {
 }
 
 const (
-	quietBuffer = 128
-	busyBuffer  = 2 << 10 // for sockets whose messages exceed quietBuffer
+	idleBuffer  = 128
+	busyBuffer  = 2 << 10 // for sockets whose messages exceed idleBuffer
 	keepMessage = 256 << 10
 )
 
@@ -41,15 +41,15 @@ var (
 
 // shed shrinks the buffer of a socket that has gone quiet.
 func (r *reader) shed() {
-	if len(r.buf) > quietBuffer {
-		r.buf = make([]byte, quietBuffer)
+	if len(r.buf) > idleBuffer {
+		r.buf = make([]byte, idleBuffer)
 	}
 	r.start, r.end = 0, 0
 }
 
 // newReader returns a reader that starts with the bytes already read.
 func newReader(early []byte) reader {
-	r := reader{buf: make([]byte, max(quietBuffer, len(early)))}
+	r := reader{buf: make([]byte, max(idleBuffer, len(early)))}
 	r.end = copy(r.buf, early)
 	return r
 }
@@ -60,7 +60,7 @@ func (r *reader) wait(c *conn) error {
 	for r.start == r.end {
 		n, err := c.readSome(r.buf)
 		r.start, r.end = 0, n
-		if err != nil && (err != errQuiet || r.message == nil) { //nolint:errorlint // readSome does not wrap it, and a stack may not grow here
+		if err != nil && (err != errIdle || r.message == nil) { //nolint:errorlint // readSome does not wrap it, and a stack may not grow here
 			return err
 		}
 	}
@@ -247,7 +247,7 @@ func (r *reader) need(c *conn, n int) error {
 		}
 		got, err := c.readSome(r.buf[r.end:])
 		r.end += got
-		if err != nil && err != errQuiet { //nolint:errorlint // readSome does not wrap it
+		if err != nil && err != errIdle { //nolint:errorlint // readSome does not wrap it
 			return err
 		}
 	}
@@ -306,7 +306,7 @@ func (r *reader) readData(c *conn, h ws.Header) ([]byte, error) {
 		message = message[:len(message)+got]
 		c.partial.Store(int64(len(message)))
 		rest -= got
-		if err != nil && err != errQuiet { //nolint:errorlint // readSome does not wrap it
+		if err != nil && err != errIdle { //nolint:errorlint // readSome does not wrap it
 			*r.message = message
 			return nil, err
 		}
@@ -323,8 +323,8 @@ func (r *reader) readData(c *conn, h ws.Header) ([]byte, error) {
 // errGivenUp aborts reading a message that the pinger has given up on.
 var errGivenUp = errors.New("the message was given up")
 
-// errQuiet interrupts a read of a socket that has been quiet.
-var errQuiet = errors.New("the socket is quiet")
+// errIdle interrupts a read of a socket that has been quiet.
+var errIdle = errors.New("the socket is quiet")
 
 // readSome reads the available bytes, blocking if there are none. It returns bytes or an error,
 // never both.
@@ -340,7 +340,7 @@ func (c *conn) readSome(b []byte) (int, error) {
 		defer c.mu.Unlock()
 		if !c.closing {
 			_ = c.net.SetReadDeadline(time.Time{})
-			return 0, errQuiet
+			return 0, errIdle
 		}
 	}
 	return 0, err

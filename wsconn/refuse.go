@@ -75,7 +75,7 @@ const notInTime = "the session was not ready in time"
 func refusalFor(err error) *refusal {
 	var query *ConnectError
 	var unauthorized *errAuthorization
-	var told interface{ CloseSocket() protocol.Close }
+	var closer interface{ CloseSocket() protocol.Close }
 	var much *errLimited
 	switch {
 	case err == nil, errors.Is(err, ErrConnectionClosed):
@@ -100,8 +100,8 @@ func refusalFor(err error) *refusal {
 		return &refusal{reason: roomDeleted, text: protocol.CloseRoomDeleted.Reason}
 	case errors.Is(err, room.ErrBanned):
 		return &refusal{reason: banned, text: closeFor(err).Reason}
-	case errors.As(err, &told):
-		return toldFor(told.CloseSocket(), err)
+	case errors.As(err, &closer):
+		return refusalForCloser(closer.CloseSocket(), err)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func refusalFor(err error) *refusal {
 func unauthorizedFor(err error) *refusal {
 	text := room.ClientReason(err)
 	var denied *authz.Denied
-	var told interface{ ClientReason() string }
+	var reasoner interface{ ClientReason() string }
 	switch {
 	case errors.As(err, &denied):
 		reason, ok := kindReasons[denied.Kind]
@@ -119,7 +119,7 @@ func unauthorizedFor(err error) *refusal {
 			reason = refused
 		}
 		return &refusal{reason: reason, text: text}
-	case errors.As(err, &told):
+	case errors.As(err, &reasoner):
 		return &refusal{reason: refused, text: text}
 	case errors.Is(err, context.DeadlineExceeded):
 		return &refusal{reason: authorizerDown, text: notInTime, cause: err}
@@ -127,8 +127,8 @@ func unauthorizedFor(err error) *refusal {
 	return &refusal{reason: authorizerDown, text: text, cause: err}
 }
 
-// toldFor is refusalFor for an error with a CloseSocket method.
-func toldFor(why protocol.Close, err error) *refusal {
+// refusalForCloser is refusalFor for an error with a CloseSocket method.
+func refusalForCloser(why protocol.Close, err error) *refusal {
 	no := &refusal{text: why.Reason, cause: err}
 	switch {
 	case why == protocol.CloseRoomFull:

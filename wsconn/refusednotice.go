@@ -16,7 +16,7 @@ type Refusals struct {
 // refusalNotices reports refusals to the application, at most once a second per room. None is lost,
 // unless so many rooms are named at once that the ids must be made up.
 type refusalNotices struct {
-	tell func(Refusals) // nil: no reports
+	notify func(Refusals) // nil: no reports
 
 	mu    sync.Mutex
 	rooms map[string]*roomRefusals
@@ -35,7 +35,7 @@ const (
 
 // note reports a refusal, or counts it toward the next report.
 func (n *refusalNotices) note(no *refusal, t target) {
-	if n.tell == nil || t.room == "" || t.fits() != nil {
+	if n.notify == nil || t.room == "" || t.fits() != nil {
 		return
 	}
 	now := time.Now()
@@ -54,13 +54,13 @@ func (n *refusalNotices) note(no *refusal, t target) {
 	}
 	r.Refusals = Refusals{Room: t.room, Count: r.Count + 1, Reason: refusalTable[no.reason].label, Client: t.client}
 	due := !now.Before(r.next)
-	told := r.Refusals
+	summary := r.Refusals
 	if due {
 		*r = roomRefusals{next: now.Add(refusalsEvery)}
 	}
 	n.mu.Unlock()
 	if due {
-		n.tell(told)
+		n.notify(summary)
 	}
 }
 
@@ -81,6 +81,6 @@ func (n *refusalNotices) flush(atEnd bool) {
 	}
 	n.mu.Unlock()
 	for _, r := range due {
-		n.tell(r)
+		n.notify(r)
 	}
 }

@@ -48,7 +48,7 @@ const (
 
 // note logs a refusal, or counts it for the next line.
 func (l *refusalLog) note(no *refusal, t admission) {
-	why := cut(withoutToken(no.text, t.token), maxCause)
+	why := truncate(withoutToken(no.text, t.token), maxCause)
 	if no.cause != nil {
 		why = causeOf(no.cause, t.token)
 	}
@@ -70,12 +70,12 @@ func (l *refusalLog) add(r *refusals, what, reason, why string, t admission) {
 	var due []line
 	l.mu.Lock()
 	r.count++
-	r.last, r.reason, r.why = target{room: cut(t.room, maxLogged), client: cut(t.client, maxLogged), from: t.from}, reason, why
+	r.last, r.reason, r.why = target{room: truncate(t.room, maxLogged), client: truncate(t.client, maxLogged), from: t.from}, reason, why
 	if !now.Before(r.next) {
 		due = append(due, r.takeLocked(what, now))
 	}
 	l.mu.Unlock()
-	l.tell(due)
+	l.emit(due)
 }
 
 const (
@@ -100,7 +100,7 @@ func (l *refusalLog) flush(atEnd bool) {
 	}
 	look(&l.closed, closedConnections)
 	l.mu.Unlock()
-	l.tell(due)
+	l.emit(due)
 }
 
 // line is one log line.
@@ -115,9 +115,9 @@ func (r *refusals) takeLocked(what string, now time.Time) line {
 	return took
 }
 
-// tell logs lines, each with the details of its latest refusal. No lock is held, since logging may
+// emit logs lines, each with the details of its latest refusal. No lock is held, since logging may
 // be slow.
-func (l *refusalLog) tell(due []line) {
+func (l *refusalLog) emit(due []line) {
 	for _, r := range due {
 		if r.what != closedConnections { // the journal records those as closes
 			l.journal.Note(journal.Entry{Kind: journal.Refused, Cause: r.reason, Count: r.count, Subject: r.last.room})
@@ -132,7 +132,9 @@ func (l *refusalLog) tell(due []line) {
 }
 
 // causeOf returns an error's text for the log, truncated and with the token redacted.
-func causeOf(err error, token string) string { return cut(withoutToken(err.Error(), token), maxCause) }
+func causeOf(err error, token string) string {
+	return truncate(withoutToken(err.Error(), token), maxCause)
+}
 
 // withoutToken redacts a token from text, including its URL-escaped forms.
 func withoutToken(text, token string) string {
@@ -142,8 +144,8 @@ func withoutToken(text, token string) string {
 	return strings.NewReplacer(token, "…", url.QueryEscape(token), "…", url.PathEscape(token), "…").Replace(text)
 }
 
-// cut truncates s to n bytes at a rune boundary.
-func cut(s string, n int) string {
+// truncate truncates s to n bytes at a rune boundary.
+func truncate(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}

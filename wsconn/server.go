@@ -168,7 +168,7 @@ func NewServer(c Config) (*Server, error) {
 		s.accounts[w] = map[string]*account{}
 	}
 	s.entrance = newEntrance(&s.config)
-	s.refused.tell = c.OnRefused
+	s.refused.notify = c.OnRefused
 	s.passedOver = rate.NewLimiter(passOverRate, passOverRate)
 	if c.AcceptRate > 0 {
 		s.arrivals = rate.NewLimiter(rate.Limit(c.AcceptRate), c.AcceptRate)

@@ -17,7 +17,7 @@ func (c *client) tracing() bool { return c.log.Enabled(context.Background(), slo
 // trace logs a session event.
 func (c *client) trace(what string, s room.Session, more ...any) {
 	c.log.Debug(what, append([]any{
-		"room", cut(c.target.room, maxLogged), "client", cut(c.target.client, maxLogged), "session", s.ID(), "from", c.target.from,
+		"room", truncate(c.target.room, maxLogged), "client", truncate(c.target.client, maxLogged), "session", s.ID(), "from", c.target.from,
 	}, more...)...)
 }
 

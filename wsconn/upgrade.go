@@ -203,7 +203,7 @@ func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request
 func (s *Server) ask(ctx context.Context, c *conn, t admission, r *http.Request, granted *atomic.Bool) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.config.Logger.Error("a room broke while a client joined it", "room", cut(t.room, maxLogged), "panic", fmt.Sprintf("%T", p))
+			s.config.Logger.Error("a room broke while a client joined it", "room", truncate(t.room, maxLogged), "panic", fmt.Sprintf("%T", p))
 			err = errors.New("the room panicked")
 		}
 	}()

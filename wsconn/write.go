@@ -120,8 +120,8 @@ func (o *outbox) empty() bool { return o.head == len(o.queue) && o.answer == nil
 type urgency uint8
 
 const (
-	soon urgency = 1 + iota // for the gathering time
-	soft                    // for twice that: presence
+	normal urgency = 1 + iota // for the gathering time
+	soft                      // for twice that: presence
 )
 
 // wakeLocked ensures that the queue is flushed immediately.
@@ -192,8 +192,8 @@ func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 	}
 	now := c.server.now()
 	if begun && !c.closing && c.queued+c.large < batchBytes {
-		if rest := c.server.gatherer.rest(c.began, now, soon); rest > 0 {
-			c.patience = soon
+		if rest := c.server.gatherer.rest(c.began, now, normal); rest > 0 {
+			c.patience = normal
 			c.writing, c.slot = false, c.server.gatherer.wait(c, now, rest)
 			return nil, false
 		}

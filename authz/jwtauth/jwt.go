@@ -213,8 +213,8 @@ func (j *Authorizer) SetSecrets(secrets ...[]byte) error {
 func (j *Authorizer) useSecrets(secrets [][]byte) {
 	keys := make([]jwt.VerificationKey, len(secrets))
 	for i, secret := range secrets {
-		for _, doubt := range doubtSecret(secret) {
-			j.log.Warn(doubt, "secret", i+1, "of", len(secrets))
+		for _, warning := range secretWarnings(secret) {
+			j.log.Warn(warning, "secret", i+1, "of", len(secrets))
 		}
 		keys[i] = bytes.Clone(secret)
 	}

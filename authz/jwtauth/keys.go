@@ -83,22 +83,22 @@ const minSecretBytes = 16
 // as text.
 const fewDifferent = 6
 
-// doubtSecret returns warnings about a secret that is accepted but suspect.
-func doubtSecret(secret []byte) (doubts []string) {
+// secretWarnings returns warnings about a secret that is accepted but suspect.
+func secretWarnings(secret []byte) (warnings []string) {
 	if len(secret) < adviceSecretBytes {
-		doubts = append(doubts, "a JWT secret is short and may be guessed: use at least 32 random bytes")
+		warnings = append(warnings, "a JWT secret is short and may be guessed: use at least 32 random bytes")
 	}
 	twice := slices.Concat(secret, secret)
 	if different := len(slices.Compact(slices.Sorted(slices.Values(secret)))); different < fewDifferent || bytes.Contains(twice[1:len(twice)-1], secret) {
-		doubts = append(doubts, "a JWT secret has few different characters, or is a short text again and again, and may be guessed: use at least 32 random bytes")
+		warnings = append(warnings, "a JWT secret has few different characters, or is a short text again and again, and may be guessed: use at least 32 random bytes")
 	}
 	if quote := secret[0]; (quote == '"' || quote == '\'') && quote == secret[len(secret)-1] {
-		doubts = append(doubts, "a JWT secret has quotes around it, which the issuer's must have, too, or every token is refused: take them off unless they are meant")
+		warnings = append(warnings, "a JWT secret has quotes around it, which the issuer's must have, too, or every token is refused: take them off unless they are meant")
 	}
 	if len(bytes.TrimSpace(secret)) != len(secret) {
-		doubts = append(doubts, "a JWT secret begins or ends with a blank or the end of a line, which the issuer's must, too, or every token is refused: take it off unless it is meant")
+		warnings = append(warnings, "a JWT secret begins or ends with a blank or the end of a line, which the issuer's must, too, or every token is refused: take it off unless it is meant")
 	}
-	return doubts
+	return warnings
 }
 
 // checkSecret refuses secrets that protect nothing.

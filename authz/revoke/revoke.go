@@ -173,7 +173,7 @@ func (l *List) learnUntil(ctx context.Context, until time.Time) error {
 		l.read = began
 		return nil
 	}
-	told := map[string]revocation{}
+	received := map[string]revocation{}
 	for name, text := range memos {
 		var r revocation
 		switch {
@@ -181,11 +181,11 @@ func (l *List) learnUntil(ctx context.Context, until time.Time) error {
 		case json.Unmarshal([]byte(text), &r) != nil || l.now().Sub(r.Until) > skew:
 			_ = l.memos.SetMemo(ctx, name, "") // retried at the next change
 		default:
-			told[name] = r
+			received[name] = r
 		}
 	}
-	l.learn(told)
-	for name, r := range l.forgotten(told) {
+	l.learn(received)
+	for name, r := range l.forgotten(received) {
 		if err := l.write(ctx, name, r); err != nil {
 			return err
 		}
@@ -195,10 +195,10 @@ func (l *List) learnUntil(ctx context.Context, until time.Time) error {
 }
 
 // learn merges in the records that are newer than the known ones.
-func (l *List) learn(told map[string]revocation) {
+func (l *List) learn(received map[string]revocation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for name, r := range told {
+	for name, r := range received {
 		if r.Set.After(l.known[name].Set) {
 			l.known[name] = r
 		}
@@ -207,12 +207,12 @@ func (l *List) learn(told map[string]revocation) {
 }
 
 // forgotten returns the known records that are missing or outdated in the memos.
-func (l *List) forgotten(told map[string]revocation) map[string]revocation {
+func (l *List) forgotten(received map[string]revocation) map[string]revocation {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	now, forgotten := l.now(), map[string]revocation{}
 	for name, r := range l.known {
-		if r.Until.After(now) && r.Set.After(told[name].Set) {
+		if r.Until.After(now) && r.Set.After(received[name].Set) {
 			forgotten[name] = r
 		}
 	}
@@ -256,8 +256,8 @@ func (l *List) Authorizer(next authz.Authorizer) authz.Authorizer {
 
 const (
 	readEvery = time.Second
-	// toldFrom is the number of consecutive failed reads that triggers a warning.
-	toldFrom = 5
+	// warnAfterFailures is the number of consecutive failed reads that triggers a warning.
+	warnAfterFailures = 5
 	// arriving is how long after a change clients authorized before it may still be joining their
 	// rooms.
 	arriving = 30 * time.Second
@@ -274,7 +274,7 @@ func (l *List) Run(ctx context.Context, log *slog.Logger, sweep func()) {
 		if failed++; err == nil {
 			failed = 0
 		}
-		if failed == toldFrom {
+		if failed == warnAfterFailures {
 			log.Warn("what other nodes revoke cannot be read: what is known of it holds", "error", err)
 		}
 		l.mu.RLock()

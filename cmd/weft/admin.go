@@ -50,7 +50,7 @@ func (h *health) wait(why error) {
 
 func oneLine(err error) string {
 	line, _, _ := strings.Cut(err.Error(), "\n")
-	return settings.Cut(line, maxErrorShown)
+	return settings.Truncate(line, maxErrorShown)
 }
 
 // watch sets the function that lists reasons to send the process no new clients, one per line.

@@ -106,7 +106,7 @@ func (p *program) dispatch(ctx context.Context, args []string, commands []comman
 		}
 		called = strings.Join(args[:min(2, len(args))], " ")
 	}
-	called = settings.Cut(called, 100)
+	called = settings.Truncate(called, 100)
 	return settings.Misused("there is no command %q%s: see weft --help", called, settings.Suggest("", called, names))
 }
 

@@ -31,7 +31,7 @@ func (p *program) config(name, usage string, then func(*settings.Server, setting
 			return settings.ErrHelp
 		}
 		for _, v := range t.UnknownVariables(p.env) {
-			fmt.Fprintf(p.stderr, "weft: %s is no setting%s\n", v.Name, v.Hint)
+			fmt.Fprintf(p.stderr, "weft: %s is no setting%s\n", v.Name, v.Suggestion)
 		}
 		for _, problem := range problems {
 			fmt.Fprintf(p.stderr, "weft: %v\n", problem)

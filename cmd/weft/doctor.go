@@ -89,7 +89,7 @@ func (p *program) doctor() command {
 			}
 			return err
 		}
-		redis.SetLogger(quietRedis{})
+		redis.SetLogger(discardRedisLog{})
 		all := doctor.Run(ctx, o.config)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)

@@ -35,7 +35,7 @@ func (p *program) keysNew() command {
 		}
 		for _, s := range scopes {
 			if !slices.Contains(apikeys.Scopes, s) {
-				return settings.Wrong("scopes", "there is no %q, only %s", settings.Cut(s, 50), strings.Join(apikeys.Scopes, ", "))
+				return settings.Wrong("scopes", "there is no %q, only %s", settings.Truncate(s, 50), strings.Join(apikeys.Scopes, ", "))
 			}
 		}
 		secret, hash := apikeys.New()

@@ -49,10 +49,10 @@ func shorten(_ []string, a slog.Attr) slog.Attr {
 	}
 	switch v := a.Value; v.Kind() {
 	case slog.KindString:
-		a.Value = slog.StringValue(settings.Cut(v.String(), maxLogged))
+		a.Value = slog.StringValue(settings.Truncate(v.String(), maxLogged))
 	case slog.KindAny:
 		if err, ok := v.Any().(error); ok {
-			a.Value = slog.StringValue(settings.Cut(err.Error(), maxLogged))
+			a.Value = slog.StringValue(settings.Truncate(err.Error(), maxLogged))
 		}
 	}
 	return a

@@ -12,11 +12,11 @@ import (
 // cannot block weft. Lines that arrive while it is full are dropped and counted. It is safe for
 // concurrent use.
 type logQueue struct {
-	to      io.Writer
-	lines   chan []byte
-	size    atomic.Int64               // bytes in lines
-	dropped atomic.Int64               // total
-	tell    func(dropped int64) []byte // formats the line that reports dropped lines
+	to            io.Writer
+	lines         chan []byte
+	size          atomic.Int64               // bytes in lines
+	dropped       atomic.Int64               // total
+	formatDropped func(dropped int64) []byte // formats the line that reports dropped lines
 
 	stop  sync.Once
 	quit  chan struct{}
@@ -30,8 +30,8 @@ const (
 	lastWords = time.Second
 )
 
-func newLogQueue(to io.Writer, tell func(dropped int64) []byte) *logQueue {
-	q := &logQueue{to: to, tell: tell, lines: make(chan []byte, logQueueLines), quit: make(chan struct{}), ended: make(chan struct{})}
+func newLogQueue(to io.Writer, formatDropped func(dropped int64) []byte) *logQueue {
+	q := &logQueue{to: to, formatDropped: formatDropped, lines: make(chan []byte, logQueueLines), quit: make(chan struct{}), ended: make(chan struct{})}
 	go q.write()
 	return q
 }
@@ -53,13 +53,13 @@ func (q *logQueue) Write(line []byte) (int, error) {
 
 func (q *logQueue) write() {
 	defer close(q.ended)
-	told := int64(0)
+	reported := int64(0)
 	put := func(line []byte) {
 		_, _ = q.to.Write(line) // a reader that is gone does not need the line
 		q.size.Add(-int64(len(line)))
-		if n := q.dropped.Load(); n > told {
-			_, _ = q.to.Write(q.tell(n - told))
-			told = n
+		if n := q.dropped.Load(); n > reported {
+			_, _ = q.to.Write(q.formatDropped(n - reported))
+			reported = n
 		}
 	}
 	for {

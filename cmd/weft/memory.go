@@ -74,16 +74,16 @@ func (m *memory) start(sockets func() int) (stop func()) {
 		task.Go(func() {
 			tick := time.NewTicker(memoryEvery)
 			defer tick.Stop()
-			for told := time.Now(); ; {
+			for reportedAt := time.Now(); ; {
 				select {
 				case <-ctx.Done():
 					return
 				case <-tick.C:
 				}
 				m.leave(sockets())
-				if time.Since(told) >= memoryLogEvery {
-					told = time.Now()
-					m.tell(sockets())
+				if time.Since(reportedAt) >= memoryLogEvery {
+					reportedAt = time.Now()
+					m.report(sockets())
 				}
 			}
 		})
@@ -94,7 +94,7 @@ func (m *memory) start(sockets func() int) (stop func()) {
 	}
 }
 
-func (m *memory) tell(sockets int) {
+func (m *memory) report(sockets int) {
 	const mib = 1 << 20
 	args := []any{"limit_mib", m.Limit() / mib, "live_mib", m.Live() / mib}
 	for what := range budget.Kinds {

@@ -49,8 +49,8 @@ func (p *program) running() command {
 	})
 }
 
-// tellNode returns a command that changes a node's state.
-func (p *program) tellNode(verb, usage string) command {
+// setNodeState returns a command that changes a node's state.
+func (p *program) setNodeState(verb, usage string) command {
 	var r remote
 	return p.remote(verb, "NODE", usage, nil, &r, func(ctx context.Context, args []string) error {
 		var n room.NodeInfo

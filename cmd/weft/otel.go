@@ -144,7 +144,7 @@ func (t tracer) Record(s span.Span) {
 	if s.Name != span.Edit {
 		_, one = t.to.Start(ctx, string(s.Name), began)
 	}
-	one.SetAttributes(attribute.String("room", settings.Cut(s.Room, maxLogged)), attribute.String("session", s.Session))
+	one.SetAttributes(attribute.String("room", settings.Truncate(s.Room, maxLogged)), attribute.String("session", s.Session))
 	one.End(trace.WithTimestamp(s.Ended))
 }
 

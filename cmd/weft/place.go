@@ -234,7 +234,7 @@ func openFolder(dir string, stderr io.Writer) (transfer.Rooms, func() error, err
 // joinAlone makes this process the cluster's only node for the duration of the command, so that it
 // reads the data in Redis exactly as a node would.
 func (p *place) joinAlone(ctx context.Context) (transfer.Rooms, func() error, error) {
-	redis.SetLogger(quietRedis{})
+	redis.SetLogger(discardRedisLog{})
 	starting, cancel := context.WithTimeoutCause(ctx, closeTimeout, fmt.Errorf("%s were over", closeTimeout))
 	defer cancel()
 	names, err := cluster.Living(starting, p.redis, p.cluster.Prefix)
@@ -258,7 +258,7 @@ func (p *place) joinAlone(ctx context.Context) (transfer.Rooms, func() error, er
 	}, nil
 }
 
-// quietRedis discards the Redis client's log messages. The returned errors cover them.
-type quietRedis struct{}
+// discardRedisLog discards the Redis client's log messages. The returned errors cover them.
+type discardRedisLog struct{}
 
-func (quietRedis) Printf(context.Context, string, ...any) {}
+func (discardRedisLog) Printf(context.Context, string, ...any) {}

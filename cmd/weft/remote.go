@@ -25,9 +25,9 @@ import (
 func (p *program) overAPI() []command {
 	return append([]command{
 		p.rooms(), p.room(), p.sessions(), p.kick(), p.patch(), p.restore(), p.export(), p.imports(), p.nodes(),
-		p.tellNode("drain", "let a node hand its rooms over and close its sockets; its process stays"),
-		p.tellNode("cordon", "let a node take nothing new; what is there stays"),
-		p.tellNode("uncordon", "let a node take part again"),
+		p.setNodeState("drain", "let a node hand its rooms over and close its sockets; its process stays"),
+		p.setNodeState("cordon", "let a node take nothing new; what is there stays"),
+		p.setNodeState("uncordon", "let a node take part again"),
 		p.events(), p.trace(), p.running(),
 	}, p.webhookCommands()...)
 }

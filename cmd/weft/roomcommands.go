@@ -90,7 +90,7 @@ func (p *program) sessions() command {
 			if metadata == "null" {
 				metadata = ""
 			}
-			return []cell{{text: printable(s.ClientID)}, {text: s.Permissions}, {text: ago(s.ConnectedAt)}, {text: s.Node}, {text: settings.Cut(metadata, 200)}}
+			return []cell{{text: printable(s.ClientID)}, {text: s.Permissions}, {text: ago(s.ConnectedAt)}, {text: s.Node}, {text: settings.Truncate(metadata, 200)}}
 		}))
 	})
 }

@@ -33,7 +33,7 @@ func (p *program) serve() command {
 		log, queue := newQueuedLogger(p.stderr, o.LogLevel, o.LogFormat)
 		defer queue.close()
 		for _, v := range table.UnknownVariables(p.env) {
-			log.Warn("an environment variable begins like a setting and is none"+v.Hint, "name", v.Name)
+			log.Warn("an environment variable begins like a setting and is none"+v.Suggestion, "name", v.Name)
 		}
 		err := serve(ctx, o, table, log, queue.dropped.Load)
 		if err == nil {

@@ -193,7 +193,7 @@ func awaitText(t *testing.T, conn *canvas.Conn, part string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	if err := conn.Hear(ctx, part); err != nil {
+	if err := conn.ReadUntil(ctx, part); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -27,8 +27,8 @@ func untilSignal(exit func(code int)) (ctx context.Context, release func()) {
 	if !signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(signals, syscall.SIGHUP)
 	}
-	tell := new(atomic.Pointer[func()])
-	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), impatience{}, tell))
+	notify := new(atomic.Pointer[func()])
+	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), impatience{}, notify))
 	released, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -45,7 +45,7 @@ func untilSignal(exit func(code int)) (ctx context.Context, release func()) {
 					same = sameSignal
 					cancel()
 				case 2:
-					if f := tell.Load(); f != nil {
+					if f := notify.Load(); f != nil {
 						(*f)()
 						continue
 					}
@@ -72,8 +72,8 @@ type impatience struct{}
 
 // onImpatience sets the function that a second signal calls. It should report what would be lost by
 // exiting now, and must not block. Without one, the second signal ends the process.
-func onImpatience(ctx context.Context, tell func()) {
+func onImpatience(ctx context.Context, notify func()) {
 	if p, ok := ctx.Value(impatience{}).(*atomic.Pointer[func()]); ok {
-		p.Store(&tell)
+		p.Store(&notify)
 	}
 }

@@ -123,7 +123,7 @@ func (t *tally) each(id string, result transfer.Result, err error) {
 	if err != nil {
 		t.progress.clear()
 		one.Error = oneLine(err)
-		fmt.Fprintf(t.p.stderr, "weft: room %q: %s\n", settings.Cut(id, maxErrorShown), one.Error)
+		fmt.Fprintf(t.p.stderr, "weft: room %q: %s\n", settings.Truncate(id, maxErrorShown), one.Error)
 	}
 	if t.asJSON || t.dryRun {
 		t.rooms = append(t.rooms, one)

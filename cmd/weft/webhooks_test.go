@@ -262,7 +262,7 @@ func scribble(listen, room, client string, entered func()) bool {
 		return false
 	}
 	defer conn.CloseNow()
-	if conn.Hear(ctx, "clientCount") != nil {
+	if conn.ReadUntil(ctx, "clientCount") != nil {
 		return false
 	}
 	entered()

@@ -117,7 +117,7 @@ func TestBalancerCarriesSocketsAndFollowsItsNodes(t *testing.T) {
 	defer cancel()
 	ends := make(chan error, len(conns))
 	for _, conn := range conns {
-		go func() { ends <- conn.Hear(ctx, `"again"`) }()
+		go func() { ends <- conn.ReadUntil(ctx, `"again"`) }()
 	}
 	if code := one.Stop(t); code != 0 {
 		t.Errorf("exit code %d after docker stop", code)

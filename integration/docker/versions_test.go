@@ -150,7 +150,7 @@ func TestANodeThatCanReadAnEntryTakesItsPartitionOver(t *testing.T) {
 	c.start(t, n)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	if err := conn.Hear(ctx, `"messageId":"during"`); err != nil {
+	if err := conn.ReadUntil(ctx, `"messageId":"during"`); err != nil {
 		t.Error(err)
 	}
 	waitFor(t, "no partition to be stopped", func() bool { return c.metric(t, "weft_cluster_stopped_partitions") == 0 })

@@ -111,7 +111,7 @@ func finds(t testing.TB, conn *canvas.Conn, id string) {
 	defer cancel()
 	err := conn.Send(ctx, canvas.Hello)
 	if err == nil {
-		err = conn.Hear(ctx, fmt.Sprintf(`"by":%q`, id))
+		err = conn.ReadUntil(ctx, fmt.Sprintf(`"by":%q`, id))
 	}
 	if err != nil {
 		t.Error(err)

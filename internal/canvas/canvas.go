@@ -154,8 +154,8 @@ func (c *Conn) Await(ctx context.Context, is func(Message) bool) error {
 	}
 }
 
-// Hear reads until a message contains text.
-func (c *Conn) Hear(ctx context.Context, text string) error {
+// ReadUntil reads until a message contains text.
+func (c *Conn) ReadUntil(ctx context.Context, text string) error {
 	err := c.Await(ctx, func(m Message) bool { return bytes.Contains(m.Text, []byte(text)) })
 	if err != nil {
 		return fmt.Errorf("waiting for %s: %w", text, err)
@@ -168,7 +168,7 @@ func (c *Conn) Edit(ctx context.Context, id, documentPatches string) error {
 	if err := c.Send(ctx, Patch(id, documentPatches)); err != nil {
 		return err
 	}
-	return c.Hear(ctx, fmt.Sprintf(`{"type":"ack","messageId":%q`, id))
+	return c.ReadUntil(ctx, fmt.Sprintf(`{"type":"ack","messageId":%q`, id))
 }
 
 // Leave sends a close frame and waits for the server's reply.

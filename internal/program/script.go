@@ -12,8 +12,8 @@ import (
 // Its methods are not safe for concurrent use.
 type Script struct {
 	*Process
-	stdin io.WriteCloser
-	heard int // log offset after the last echo; output is too small for the log to drop any
+	stdin      io.WriteCloser
+	readOffset int // log offset after the last echo; output is too small for the log to drop any
 }
 
 // StartScript starts a script as [Start] does.
@@ -31,9 +31,9 @@ func StartScript(name string, cmd *exec.Cmd) (*Script, error) {
 func (s *Script) Say(ctx context.Context, word string) (answer string, err error) {
 	_, _ = fmt.Fprintln(s.stdin, word) // fails if the script has exited, which Await detects
 	back := func(context.Context) bool {
-		before, _, ok := strings.Cut("\n"+s.Log.String()[s.heard:], "\n"+word+"\n")
+		before, _, ok := strings.Cut("\n"+s.Log.String()[s.readOffset:], "\n"+word+"\n")
 		if ok {
-			s.heard += len(before) + len(word) + 1
+			s.readOffset += len(before) + len(word) + 1
 			answer = before[strings.LastIndexByte(before, '\n')+1:]
 		}
 		return ok

@@ -2,5 +2,5 @@
 
 package rawtcp
 
-func toldWrite()       {}
-func toldRead(uintptr) {}
+func raceWrite()       {}
+func raceRead(uintptr) {}

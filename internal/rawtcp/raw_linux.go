@@ -88,14 +88,14 @@ func newRawOp(trap uintptr, b []byte, flags uintptr, wait bool) *rawOp {
 // call makes the system call once. It returns false if it must be retried when the socket is ready.
 func (op *rawOp) call(fd uintptr) (done bool) {
 	if op.trap == syscall.SYS_SENDTO {
-		toldWrite()
+		raceWrite()
 	}
 	for {
 		n, _, errno := syscall.RawSyscall6(op.trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(op.b))), uintptr(len(op.b)), op.flags, 0, 0)
 		switch errno {
 		case 0:
 			if op.n = int(n); op.trap == syscall.SYS_RECVFROM {
-				toldRead(fd)
+				raceRead(fd)
 			}
 			return true
 		case syscall.EINTR:

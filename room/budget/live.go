@@ -11,7 +11,7 @@ const (
 
 // Look samples memory use and reports whether the figure is new, that is, whether a GC cycle has
 // finished since the last call.
-func (b *Budget) Look() (anew bool) {
+func (b *Budget) Look() (fresh bool) {
 	if b == nil {
 		return false
 	}
@@ -22,11 +22,11 @@ func (b *Budget) Look() (anew bool) {
 	}
 	metrics.Read(s)
 	b.live.Store(int64(s[1].Value.Uint64() + s[2].Value.Uint64()))
-	anew = b.collected.Swap(s[0].Value.Uint64()) != s[0].Value.Uint64()
-	if anew {
+	fresh = b.collected.Swap(s[0].Value.Uint64()) != s[0].Value.Uint64()
+	if fresh {
 		b.counted.Store(b.keeps())
 	}
-	return anew
+	return fresh
 }
 
 func (b *Budget) keeps() (n int64) {

@@ -17,41 +17,41 @@ import (
 
 // App provides the application callbacks for the hosts under test. The zero value is ready for use.
 type App struct {
-	mu   sync.Mutex
-	told []string
+	mu     sync.Mutex
+	events []string
 }
 
 // OnSessionJoined records the call. Like the other methods, it is a [room.Config] callback.
 func (a *App) OnSessionJoined(s room.SessionAdded) {
-	a.tell(s.Room, fmt.Sprintf("%s joined, %d present", s.Client, s.Present))
+	a.record(s.Room, fmt.Sprintf("%s joined, %d present", s.Client, s.Present))
 }
 
 // OnSessionRemoved records the call.
 func (a *App) OnSessionRemoved(s room.SessionRemoved) {
-	a.tell(s.Room, fmt.Sprintf("%s left, %d remain", s.Client, s.Remaining))
+	a.record(s.Room, fmt.Sprintf("%s left, %d remain", s.Client, s.Remaining))
 }
 
 // OnDocumentPatch records the call.
 func (a *App) OnDocumentPatch(p room.DocumentPatch) {
-	a.tell(p.Room, fmt.Sprintf("%s made %d: %s", p.Client, p.Timestamp, p.Patches))
+	a.record(p.Room, fmt.Sprintf("%s made %d: %s", p.Client, p.Timestamp, p.Patches))
 }
 
-func (a *App) tell(roomID, what string) {
+func (a *App) record(roomID, what string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.told = append(a.told, roomID+": "+what)
+	a.events = append(a.events, roomID+": "+what)
 }
 
 // of returns the calls recorded for a room.
-func (a *App) of(roomID string) (told []string) {
+func (a *App) of(roomID string) (events []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, s := range a.told {
+	for _, s := range a.events {
 		if what, ok := strings.CutPrefix(s, roomID+": "); ok {
-			told = append(told, what)
+			events = append(events, what)
 		}
 	}
-	return told
+	return events
 }
 
 func testCallbacks(x *x) {
@@ -71,8 +71,8 @@ func testCallbacks(x *x) {
 	for len(x.app.of(x.room)) < len(want) && x.ctx.Err() == nil {
 		time.Sleep(time.Millisecond)
 	}
-	if told := x.app.of(x.room); !slices.Equal(told, want) {
-		x.Errorf("told %q", told)
+	if events := x.app.of(x.room); !slices.Equal(events, want) {
+		x.Errorf("told %q", events)
 	}
 }
 

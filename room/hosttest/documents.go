@@ -140,7 +140,7 @@ func testDelete(x *x) {
 }
 
 // A returning client learns what was deleted and what is new.
-func testDeletedAnew(x *x) {
+func testDeletedAndRecreated(x *x) {
 	x.create(example)
 	x.must(x.host().Delete(x.ctx, x.room, time.Hour))
 	x.create(`{"timestamp":1,"state":{"new":{"_exists":true,"n":1}},"timestamps":{"new":{"_exists":1,"n":1}}}`)

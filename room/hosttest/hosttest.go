@@ -33,7 +33,7 @@ func Run(t *testing.T, start func(t *testing.T, app *App) []room.Host) {
 		{"creating", testCreate},
 		{"creating without timestamps", testCreateWithoutTimestamps},
 		{"deleting", testDelete},
-		{"a deleted room that is made anew", testDeletedAnew},
+		{"a deleted room that is made anew", testDeletedAndRecreated},
 		{"banning", testBan},
 		{"sessions", testSessions},
 		{"sessions that nobody sees", testHidden},

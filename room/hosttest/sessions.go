@@ -34,8 +34,8 @@ func testBan(x *x) {
 func (x *x) barred(err, want error, closed protocol.Close) {
 	x.Helper()
 	x.fails(err, want)
-	var told interface{ CloseSocket() protocol.Close }
-	if !errors.As(err, &told) || told.CloseSocket() != closed {
+	var closer interface{ CloseSocket() protocol.Close }
+	if !errors.As(err, &closer) || closer.CloseSocket() != closed {
 		x.Errorf("%v does not close with %v", err, closed)
 	}
 }

@@ -101,7 +101,7 @@ var members = map[string]*memberOf{
 	`"messageId"`:        {"messageId", (*Parser).readID, [...]bool{Patch: true, AuthRefresh: false}},
 	`"documentPatches"`:  {"documentPatches", (*Parser).readDocument, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"ephemeralPatches"`: {"ephemeralPatches", (*Parser).readPresence, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
-	`"weft:tell"`:        {"weft:tell", (*Parser).readTell, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
+	`"weft:tell"`:        {"weft:tell", (*Parser).readResend, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"lastTimestamp"`:    {"lastTimestamp", (*Parser).readLastTimestamp, [...]bool{Reconnect: true, AuthRefresh: false}},
 	`"protocolVersion"`:  {versionMember, (*Parser).readProtocolVersion, [...]bool{Reconnect: true, AuthRefresh: false}},
 	`"token"`:            {"token", (*Parser).readToken, [...]bool{AuthRefresh: true}},

@@ -116,11 +116,11 @@ func (x *agent) say(ctx context.Context, patches []byte) (why *protocol.Close, e
 		defer x.mu.Unlock()
 		return x.closed, nil
 	}
-	heard := make(chan struct{})
+	acked := make(chan struct{})
 	x.mu.Lock()
 	x.said++
 	id := strconv.Itoa(x.said)
-	x.acks[id] = heard
+	x.acks[id] = acked
 	x.mu.Unlock()
 	defer func() {
 		x.mu.Lock()
@@ -129,7 +129,7 @@ func (x *agent) say(ctx context.Context, patches []byte) (why *protocol.Close, e
 	}()
 	x.session.Receive(fmt.Appendf(nil, `{"type":"patch","messageId":"%s","ephemeralPatches":%s}`, id, patches))
 	select {
-	case <-heard:
+	case <-acked:
 		return nil, nil
 	case <-x.ended:
 		return x.closed, nil
@@ -149,8 +149,8 @@ func (x *agent) Send(f protocol.Frame) {
 	id, _, _ := bytes.Cut(rest, []byte{'"'})
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if heard := x.acks[string(id)]; heard != nil {
-		close(heard)
+	if acked := x.acks[string(id)]; acked != nil {
+		close(acked)
 		delete(x.acks, string(id))
 	}
 }

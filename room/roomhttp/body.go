@@ -135,9 +135,9 @@ func (b *bodies) decode(x *exchange, into any) error {
 	var wrong *json.SemanticError
 	switch {
 	case errors.As(err, &wrong) && errors.Is(wrong, json.ErrUnknownName):
-		return problem(http.StatusBadRequest, "%s is not known here; /v1/docs says what the body may have", cut(string(wrong.JSONPointer)))
+		return problem(http.StatusBadRequest, "%s is not known here; /v1/docs says what the body may have", truncate(string(wrong.JSONPointer)))
 	case errors.As(err, &wrong):
-		return problem(http.StatusBadRequest, "%s has the wrong type; /v1/docs says what the body may have", cmp.Or(cut(string(wrong.JSONPointer)), "the body"))
+		return problem(http.StatusBadRequest, "%s has the wrong type; /v1/docs says what the body may have", cmp.Or(truncate(string(wrong.JSONPointer)), "the body"))
 	case errors.As(err, new(*jsontext.SyntacticError)):
 		return problem(http.StatusBadRequest, "the body is not JSON")
 	}

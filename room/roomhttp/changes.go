@@ -125,7 +125,7 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 	for {
 		frames, closed := f.take()
 		for _, frame := range frames {
-			if err := s.tell(frame); err != nil {
+			if err := s.sendChange(frame); err != nil {
 				return err
 			}
 		}
@@ -138,7 +138,7 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 		if closed != nil {
 			if *closed == protocol.CloseSlowConsumer {
 				a.metrics.slow.Inc()
-				a.config.Logger.Info("a reader of changes was too slow and has to come back", "room", cut(x.room), "by", x.caller.ID())
+				a.config.Logger.Info("a reader of changes was too slow and has to come back", "room", truncate(x.room), "by", x.caller.ID())
 			}
 			return nil
 		}
@@ -163,8 +163,8 @@ type stream struct {
 	synced bool      // the initial diff has been sent
 }
 
-// tell writes the event for a frame, if the frame is a change.
-func (s *stream) tell(frame protocol.Frame) error {
+// sendChange writes the event for a frame, if the frame is a change.
+func (s *stream) sendChange(frame protocol.Frame) error {
 	t, err := readFrame(frame)
 	if err != nil {
 		return err

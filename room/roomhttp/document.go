@@ -195,7 +195,7 @@ func readChange(text []byte, w *room.Write) error {
 				return checkID("clientId", w.Client)
 			}
 		default:
-			return problem(http.StatusBadRequest, "%s is not known here: a change has documentPatches and clientId", cut(name))
+			return problem(http.StatusBadRequest, "%s is not known here: a change has documentPatches and clientId", truncate(name))
 		}
 		return nil
 	})

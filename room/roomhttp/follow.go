@@ -60,7 +60,7 @@ func (f *follower) Send(frame protocol.Frame) {
 		f.queue = append(f.queue, frame)
 		f.bytes += frame.Len()
 	}
-	f.tell()
+	f.notify()
 }
 
 // Close marks the session as closed. Queued frames can still be read.
@@ -70,10 +70,10 @@ func (f *follower) Close(c protocol.Close) {
 	if f.closed == nil {
 		f.closed = &c
 	}
-	f.tell()
+	f.notify()
 }
 
-func (f *follower) tell() {
+func (f *follower) notify() {
 	select {
 	case f.wake <- struct{}{}:
 	default:
@@ -89,15 +89,15 @@ func (f *follower) take() ([]protocol.Frame, *protocol.Close) {
 	return queue, f.closed
 }
 
-// told is a parsed server message.
-type told struct {
+// serverMessage is a parsed server message.
+type serverMessage struct {
 	kind      string
 	client    string
 	patches   jsontext.Value // nil if the document has not changed
 	timestamp int64
 }
 
-func readFrame(frame protocol.Frame) (t told, err error) {
+func readFrame(frame protocol.Frame) (t serverMessage, err error) {
 	err = members(frame.Text(), func(name string, value jsontext.Value) error {
 		switch name {
 		case "type":

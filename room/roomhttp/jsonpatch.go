@@ -76,7 +76,7 @@ func parseSteps(text []byte) ([]Step, error) {
 	var wrong *json.SemanticError
 	switch {
 	case errors.As(err, &wrong):
-		return nil, problem(http.StatusBadRequest, "%s has the wrong type: a JSON Patch is a list of operations", cmp.Or(cut(string(wrong.JSONPointer)), "the body"))
+		return nil, problem(http.StatusBadRequest, "%s has the wrong type: a JSON Patch is a list of operations", cmp.Or(truncate(string(wrong.JSONPointer)), "the body"))
 	case err != nil:
 		return nil, problem(http.StatusBadRequest, "the body is not JSON")
 	}
@@ -214,13 +214,13 @@ func patchesOf(steps []Step, snapshot []byte) ([]byte, error) {
 }
 
 func noRemoval(field string) *Problem {
-	return problem(http.StatusUnprocessableEntity, "this would remove the field %q, which clients would keep; set it to null, or remove the whole component, which may then be added anew", cut(field))
+	return problem(http.StatusUnprocessableEntity, "this would remove the field %q, which clients would keep; set it to null, or remove the whole component, which may then be added anew", truncate(field))
 }
 
 var movesTooMuch = problem(http.StatusRequestEntityTooLarge, "this moves too many elements of lists; send it in parts, or write the lists as a whole")
 
 func noSuch(what string) *Problem {
-	return problem(http.StatusConflict, "there is nothing at %s; GET the document, and send what fits it", cut(what))
+	return problem(http.StatusConflict, "there is nothing at %s; GET the document, and send what fits it", truncate(what))
 }
 
 // component returns a component, or nil if it is missing or deleted.
@@ -266,7 +266,7 @@ func (p *patching) apply(s *Step) *Problem {
 		c["_exists"] = true
 	}
 	if found, ok := p.get(s.path); !ok || !equal(found, value) {
-		return problem(http.StatusConflict, "the test of %s failed; GET the document, and send what fits it", cut(*s.Path))
+		return problem(http.StatusConflict, "the test of %s failed; GET the document, and send what fits it", truncate(*s.Path))
 	}
 	return nil
 }

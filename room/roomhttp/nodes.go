@@ -27,15 +27,15 @@ func (a *api) nodeOperations() []operation {
 			status: http.StatusOK, gives: asJSON(map[string]Setting{}),
 			do: a.getConfig,
 		},
-		a.tellNode("cordon", room.NodeCordoned, "Lets a node take nothing new: it has no new partitions, and /readyz is 503, so that a load balancer sends nobody. What is there stays."),
-		a.tellNode("drain", room.NodeDrained, "Lets a node hand its partitions over to others, close its sockets bit by bit, and take no new ones. The process stays."),
-		a.tellNode("uncordon", room.NodeActive, "Lets a node take part again that was cordoned or drained."),
+		a.setNodeState("cordon", room.NodeCordoned, "Lets a node take nothing new: it has no new partitions, and /readyz is 503, so that a load balancer sends nobody. What is there stays."),
+		a.setNodeState("drain", room.NodeDrained, "Lets a node hand its partitions over to others, close its sockets bit by bit, and take no new ones. The process stays."),
+		a.setNodeState("uncordon", room.NodeActive, "Lets a node take part again that was cordoned or drained."),
 	}
 }
 
-// tellNode returns the operation that sets a node's state. The response describes the node once it
+// setNodeState returns the operation that sets a node's state. The response describes the node once it
 // has started the transition.
-func (a *api) tellNode(verb string, state room.NodeState, does string) operation {
+func (a *api) setNodeState(verb string, state room.NodeState, does string) operation {
 	return operation{
 		method: "POST", path: "/v1/nodes/{node}/" + verb, id: verb + "Node", scope: Nodes,
 		does:   does + " The node is named by its id or its name. This holds until the process ends.",

@@ -77,7 +77,7 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 	}
 	a.metrics.requests.WithLabelValues(o.id, strconv.Itoa(noted.answered())).Inc()
 	if o.method != http.MethodGet && x.caller != nil {
-		a.config.Logger.Info("the API was asked to change something", "operation", o.id, "room", cut(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", cut(x.about()))
+		a.config.Logger.Info("the API was asked to change something", "operation", o.id, "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
 	}
 }
 
@@ -114,7 +114,7 @@ func (a *api) allow(x *exchange) error {
 	}
 	for name := range x.values {
 		if !x.reads("query", name) {
-			return problem(http.StatusBadRequest, "there is no parameter %q here; /v1/docs lists those that there are", cut(name))
+			return problem(http.StatusBadRequest, "there is no parameter %q here; /v1/docs lists those that there are", truncate(name))
 		}
 	}
 	return nil
@@ -222,7 +222,7 @@ func (n *noting) Unwrap() http.ResponseWriter { return n.ResponseWriter }
 // maxLogged is how many bytes of a room's id go into a log or an error.
 const maxLogged = 200
 
-func cut(s string) string {
+func truncate(s string) string {
 	if len(s) <= maxLogged {
 		return s
 	}

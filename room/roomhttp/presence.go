@@ -87,7 +87,7 @@ func (a *api) putPresence(x *exchange) error {
 func readPresence(text []byte) (patches []byte, err error) {
 	err = members(text, func(name string, value jsontext.Value) error {
 		if name != "ephemeralPatches" {
-			return problem(http.StatusBadRequest, "%s is not known here: presence has ephemeralPatches", cut(name))
+			return problem(http.StatusBadRequest, "%s is not known here: presence has ephemeralPatches", truncate(name))
 		}
 		if value.Kind() != '[' {
 			return problem(http.StatusBadRequest, "ephemeralPatches is not a list")

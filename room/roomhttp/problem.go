@@ -115,7 +115,7 @@ func (a *api) fail(x *exchange, noted *noting, err error) {
 	p := problemOf(err)
 	if p == nil {
 		p = x.trouble(err)
-		a.config.Logger.Warn("a request to the API has failed", "operation", x.op.id, "room", cut(x.room), "error", err)
+		a.config.Logger.Warn("a request to the API has failed", "operation", x.op.id, "room", truncate(x.room), "error", err)
 	}
 	if noted.status == 0 {
 		refuse(noted, x.r, p)

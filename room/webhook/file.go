@@ -43,10 +43,10 @@ type File struct {
 	tasks  sync.WaitGroup
 
 	mu        sync.Mutex
-	rooms     map[string]*told // rooms currently loaded
-	left      []string         // rooms left over from the previous process
-	sequence  int64            // the highest so far
-	next      int64            // number of the next event
+	rooms     map[string]*roomRecord // rooms currently loaded
+	left      []string               // rooms left over from the previous process
+	sequence  int64                  // the highest so far
+	next      int64                  // number of the next event
 	file      *os.File
 	size      int64   // of file
 	firsts    []int64 // number of each file's first event; the current file is last
@@ -57,8 +57,8 @@ type File struct {
 	failed, lost rate.Sometimes // rate limits for logging disk failures
 }
 
-// told is a room's notice mark and sessions.
-type told struct {
+// roomRecord is a room's notice mark and sessions.
+type roomRecord struct {
 	Mark     room.NoticeMark             `json:"mark"`
 	Sessions map[string]room.SessionInfo `json:"sessions,omitempty"`
 }
@@ -74,9 +74,9 @@ type line struct {
 	Mark   *room.NoticeMark `json:"mark,omitempty"`
 	Forget string           `json:"forget,omitempty"`
 
-	Rooms    map[string]*told `json:"rooms,omitempty"`
-	Sequence int64            `json:"sequence,omitempty"`
-	First    int64            `json:"first,omitempty"`
+	Rooms    map[string]*roomRecord `json:"rooms,omitempty"`
+	Sequence int64                  `json:"sequence,omitempty"`
+	First    int64                  `json:"first,omitempty"`
 }
 
 const (
@@ -102,7 +102,7 @@ func OpenFile(dir string, log *slog.Logger, dropped func(events int64)) (*File, 
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	q := &File{dir: dir, log: log, drop: dropped, rooms: map[string]*told{}, places: map[int64]place{}, next: 1, woken: make(chan struct{}, 1), stop: make(chan struct{}),
+	q := &File{dir: dir, log: log, drop: dropped, rooms: map[string]*roomRecord{}, places: map[int64]place{}, next: 1, woken: make(chan struct{}, 1), stop: make(chan struct{}),
 		failed: rate.Sometimes{Interval: logAgain}, lost: rate.Sometimes{Interval: logAgain}}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("the folder of webhooks cannot be created: %w", err)
@@ -196,7 +196,7 @@ func (q *File) learn(l *line) {
 	}
 	t := q.rooms[l.Event.Room]
 	if t == nil {
-		t = &told{}
+		t = &roomRecord{}
 		q.rooms[l.Event.Room] = t
 	}
 	t.Mark = *l.Mark

@@ -24,9 +24,9 @@ const (
 	maxParked = 10_000
 	// lookEvery is how often a queue is polled when there are no wakeups.
 	lookEvery = 30 * time.Second
-	// lookSoon is the delay before checking for due retries after an event is parked or can be sent
+	// retryCheckDelay is the delay before checking for due retries after an event is parked or can be sent
 	// again.
-	lookSoon = 100 * time.Millisecond
+	retryCheckDelay = 100 * time.Millisecond
 	// dueAtOnce is how many parked events a routine check reads.
 	dueAtOnce = 64
 	// outageFrom is how many events must fail in a row for an endpoint to count as down. A failure
@@ -180,14 +180,14 @@ func (l *lane) start(ctx context.Context, f *flight) {
 		if err != nil && !errors.Is(err, errGone) {
 			f.park = &Parked{Event: f.Event, Tries: tries, Error: err.Error()}
 			f.park.plan(l.sender.config.schedule)
-			var told answered
-			f.mute = !errors.As(err, &told)
+			var response answered
+			f.mute = !errors.As(err, &response)
 		}
-		l.tell(ctx, f)
+		l.sendResult(ctx, f)
 	})
 }
 
-func (l *lane) tell(ctx context.Context, f *flight) {
+func (l *lane) sendResult(ctx context.Context, f *flight) {
 	select {
 	case l.results <- f:
 	case <-ctx.Done():
@@ -227,16 +227,16 @@ func (l *lane) land(ctx context.Context, f *flight) (next time.Duration) {
 		}
 		if err := l.queue.Park(ctx, l.target.name, *f.park); err != nil {
 			l.sender.trouble(ctx, err)
-			l.later(ctx, func() { l.tell(ctx, f) })
+			l.later(ctx, func() { l.sendResult(ctx, f) })
 			return 0
 		}
-		next = lookSoon // to see when it is due
+		next = retryCheckDelay // to see when it is due
 	}
 	if f.park == nil || f.park.State == Settled {
 		l.comeBack = l.comeBack || l.outage >= outageFrom
 		l.outage = 0
 		if l.comeBack {
-			next = lookSoon
+			next = retryCheckDelay
 		}
 	} else if l.outage++; f.mute {
 		l.outage++
@@ -309,7 +309,7 @@ func (l *lane) retry(ctx context.Context) time.Duration {
 		}
 		if len(l.parked) >= maxRetries {
 			l.comeBack = comeBack
-			return lookSoon
+			return retryCheckDelay
 		}
 		wait := time.Until(p.Next)
 		hurry := comeBack && !p.Hurried && wait > 0
@@ -354,6 +354,6 @@ func (l *lane) tryParked(ctx context.Context, p Parked, hurry bool) {
 			p.Error = err.Error()
 			p.plan(l.sender.config.schedule)
 		}
-		l.tell(ctx, &flight{Queued: Queued{Event: p.Event}, park: &p, retry: true})
+		l.sendResult(ctx, &flight{Queued: Queued{Event: p.Event}, park: &p, retry: true})
 	})
 }

@@ -56,10 +56,10 @@ type Sender struct {
 // target is an endpoint in use.
 type target struct {
 	Endpoint
-	name     string
-	settings string        // fingerprint of all endpoints' settings
-	anew     bool          // the settings changed while this process was running
-	slots    chan struct{} // semaphore for concurrent requests
+	name         string
+	settings     string        // fingerprint of all endpoints' settings
+	reconfigured bool          // the settings changed while this process was running
+	slots        chan struct{} // semaphore for concurrent requests
 
 	mu   sync.Mutex
 	gone bool // it responded with 410
@@ -90,10 +90,10 @@ func (s *Sender) Dropped(events int64) { s.metrics.dropped.Add(float64(events)) 
 func (s *Sender) SetEndpoints(list []Endpoint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	settings, anew := settingsOf(list), s.targets != nil
+	settings, reconfigured := settingsOf(list), s.targets != nil
 	s.targets = make([]*target, len(list))
 	for i, e := range list {
-		s.targets[i] = &target{Endpoint: e, name: e.Name(), settings: settings, anew: anew, slots: make(chan struct{}, postsAtOnce), untaken: rate.Sometimes{Interval: 5 * time.Minute}}
+		s.targets[i] = &target{Endpoint: e, name: e.Name(), settings: settings, reconfigured: reconfigured, slots: make(chan struct{}, postsAtOnce), untaken: rate.Sometimes{Interval: 5 * time.Minute}}
 	}
 	close(s.changed)
 	s.changed = make(chan struct{})
@@ -174,7 +174,7 @@ func remember(ctx context.Context, q Queue, targets []*target) error {
 	for _, t := range targets {
 		switch {
 		case err != nil || off[t.name] == "" || t.isGone():
-		case off[t.name] == t.settings && !t.anew:
+		case off[t.name] == t.settings && !t.reconfigured:
 			t.leave()
 		default:
 			err = q.SwitchOff(ctx, t.name, "")

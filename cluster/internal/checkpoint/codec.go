@@ -22,7 +22,7 @@ func appendJSON(b []byte, text json.RawMessage) []byte {
 }
 
 // encodeSession leaves out the session's id, which is the field's name.
-func encodeSession(x *room.SessionState, home string) []byte {
+func encodeSession(x *room.SessionState, edge string) []byte {
 	b := appendText(nil, x.Client)
 	b = appendText(b, x.Grant.Permission)
 	b = appendJSON(b, x.Grant.Metadata)
@@ -33,14 +33,14 @@ func encodeSession(x *room.SessionState, home string) []byte {
 		}
 	}
 	b = appendJSON(b, x.Presence)
-	return appendText(b, home)
+	return appendText(b, edge)
 }
 
 // keysFollow marks a list of keys, in the position of the presence flag. Few sessions have keys.
 const keysFollow = 2
 
 // decodeSession reverses encodeSession; ok is false if text is malformed.
-func decodeSession(id string, text []byte) (x room.SessionState, home string, ok bool) {
+func decodeSession(id string, text []byte) (x room.SessionState, edge string, ok bool) {
 	r := textReader{rest: text}
 	x.ID = id
 	x.Client = r.text()
@@ -54,8 +54,8 @@ func decodeSession(id string, text []byte) (x room.SessionState, home string, ok
 		}
 	}
 	x.Presence = r.json()
-	home = r.text()
-	return x, home, !r.bad && len(r.rest) == 0 && (x.Presence == nil || json.Valid(x.Presence))
+	edge = r.text()
+	return x, edge, !r.bad && len(r.rest) == 0 && (x.Presence == nil || json.Valid(x.Presence))
 }
 
 func encodeOrder(sessions []room.SessionState) []byte {

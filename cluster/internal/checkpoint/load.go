@@ -190,13 +190,13 @@ func (l *loading) readSessions(c *Checkpoint, s *Stored) error {
 	c.Sessions = make([]room.SessionState, 0, len(ids))
 	for _, id := range ids {
 		text := []byte(l.sessions[id])
-		x, home, ok := decodeSession(id, text)
+		x, edge, ok := decodeSession(id, text)
 		if !ok {
 			return bad(fmt.Sprintf("session %q", id))
 		}
 		c.Sessions = append(c.Sessions, x)
-		if home != "" {
-			c.EdgeOf[id] = home
+		if edge != "" {
+			c.EdgeOf[id] = edge
 		}
 		s.sessions[id] = hashOf(text)
 	}

@@ -25,8 +25,8 @@ func (e *Ear) note(what string) {
 	e.got = append(e.got, what)
 }
 
-// Heard returns everything recorded so far.
-func (e *Ear) Heard() []string {
+// Recorded returns everything recorded so far.
+func (e *Ear) Recorded() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return slices.Clone(e.got)

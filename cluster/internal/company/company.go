@@ -26,8 +26,8 @@ type Company struct {
 }
 
 type oddity struct {
-	since, told time.Time // told is zero until the first report
-	strange     bool      // the gossip has never heard of the node
+	since, reportedAt time.Time // reportedAt is zero until the first report
+	strange           bool      // the gossip has never heard of the node
 }
 
 const (
@@ -35,8 +35,8 @@ const (
 	// oddFor is how long an anomaly must last before it is reported. Nodes that start, stop or are
 	// briefly cut off also look odd.
 	oddFor = 5 * time.Second
-	// tellAgain is the interval between reports of a lasting anomaly.
-	tellAgain = 10 * time.Minute
+	// reportInterval is the interval between reports of a lasting anomaly.
+	reportInterval = 10 * time.Minute
 	// remembersKnown is how long a node seen in the gossip does not count as a stranger.
 	remembersKnown = 24 * time.Hour
 )
@@ -69,28 +69,28 @@ func (c *Company) Run(ctx context.Context, living func() []string, members func(
 // When two clusters share their rooms by mistake, none of the nodes missing from the gossip was
 // ever in it. That distinguishes the case from a network split. A node that starts behind a split
 // was never in the gossip either, but then known nodes are missing too.
-func (c *Company) look(now time.Time, living []string, members []gossip.Member) (told []string) {
+func (c *Company) look(now time.Time, living []string, members []gossip.Member) (reports []string) {
 	states := map[string]gossip.State{}
 	for _, m := range members {
 		states[m.Incarnation] = m.State
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	isCut := false
+	partitioned := false
 	for _, id := range living {
 		_, here := states[id]
 		_, known := c.known[gossip.NameOf(id)]
 		if here {
 			c.known[gossip.NameOf(id)] = now
 		}
-		isCut = isCut || known && !here
+		partitioned = partitioned || known && !here
 	}
 	maps.DeleteFunc(c.known, func(_ string, at time.Time) bool { return now.Sub(at) > remembersKnown })
 	odd := map[string]bool{} // true for a stranger
 	for _, id := range living {
 		state, here := states[id]
 		switch {
-		case !here && isCut:
+		case !here && partitioned:
 			odd[fmt.Sprintf("node %s lives in this Redis and is not in this node's gossip, from which others have gone, too, or it has itself: check that the nodes reach each other's gossip port by TCP and UDP", id)] = false
 		case !here:
 			odd[fmt.Sprintf("node %s lives in this Redis, under the same prefix, and is not in this node's gossip: TWO CLUSTERS MAY SHARE THEIR ROOMS; if so, give one of them another --redis-prefix, and each a --cluster-id; if it belongs to this cluster, check that --join names a node of it, that all have the same gossip keys, and that they reach each other's gossip port by TCP and UDP", id)] = true
@@ -104,14 +104,14 @@ func (c *Company) look(now time.Time, living []string, members []gossip.Member) 
 		switch {
 		case !known:
 			x = oddity{since: now, strange: strange}
-		case now.Sub(x.since) >= oddFor && (x.told.IsZero() || now.Sub(x.told) >= tellAgain):
-			told = append(told, what)
-			x.told = now
+		case now.Sub(x.since) >= oddFor && (x.reportedAt.IsZero() || now.Sub(x.reportedAt) >= reportInterval):
+			reports = append(reports, what)
+			x.reportedAt = now
 		}
 		c.odd[what] = x
 	}
-	slices.Sort(told)
-	return told
+	slices.Sort(reports)
+	return reports
 }
 
 // Troubles returns the reported anomalies that persist.
@@ -119,7 +119,7 @@ func (c *Company) Troubles() (list []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for what, x := range c.odd {
-		if !x.told.IsZero() {
+		if !x.reportedAt.IsZero() {
 			list = append(list, what)
 		}
 	}
@@ -132,7 +132,7 @@ func (c *Company) Strangers() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, x := range c.odd {
-		if x.strange && !x.told.IsZero() {
+		if x.strange && !x.reportedAt.IsZero() {
 			n++
 		}
 	}

@@ -67,7 +67,7 @@ func TestTwoClustersAndOneThatIsCut(t *testing.T) {
 	if told := look(strangers, in("b.2", "c.1")); len(told) != 2 || !strings.Contains(told[0], "TWO CLUSTERS") || c.Strangers() != 2 {
 		t.Errorf("of another cluster it says %q", told)
 	}
-	now = now.Add(tellAgain)
+	now = now.Add(reportInterval)
 	if told := look(strangers, in("b.2", "c.1")); len(told) != 2 {
 		t.Errorf("later it says %q", told)
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// maxTelling is the backlog in a link's small lane at which batches are no longer forwarded. The
+// maxForwardBacklog is the backlog in a link's small lane at which batches are no longer forwarded. The
 // owner then has to poll for them, which it does only periodically.
-const maxTelling = 256 << 10
+const maxForwardBacklog = 256 << 10
 
 // Appended forwards a batch that this node has appended to the partition's owner, with the ids of
 // its entry and the previous one. Without a link nothing is sent, since the owner can read the log.
@@ -26,12 +26,12 @@ func (o *Outbox) Appended(owner string, partition int, id, before string, batch 
 		return
 	}
 	q := o.queueLocked(owner)
-	told := q.linked && q.waiting[laneSmall] < maxTelling
-	if told {
+	forward := q.linked && q.waiting[laneSmall] < maxForwardBacklog
+	if forward {
 		o.addLocked(q, laneSmall, outItem{kind: outAppended, head: head, data: batch})
 	}
 	o.mu.Unlock()
-	if told {
+	if forward {
 		o.writeNow(q)
 	}
 }

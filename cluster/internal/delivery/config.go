@@ -49,9 +49,9 @@ type Owners interface {
 	Offer(partition int, epoch uint64, from string)
 	// Taken is called when the new owner is serving a partition that this node released.
 	Taken(partition int)
-	// Hear accepts a batch that an edge has appended to a partition's log, with the ids of its
+	// ReceiveBatch accepts a batch that an edge has appended to a partition's log, with the ids of its
 	// entry and the previous one.
-	Hear(partition int, id, before string, batch []byte)
+	ReceiveBatch(partition int, id, before string, batch []byte)
 }
 
 // Owner is an owned partition that sends outputs to edges.

@@ -226,9 +226,9 @@ func (x *Inbox) entry(m redis.XMessage) {
 	x.take(owner, number, m.Values["c"] == "1", []byte(data))
 }
 
-// take handles an entry from an owner's node. cut means that earlier entries, from any node, were
+// take handles an entry from an owner's node. trimmed means that earlier entries, from any node, were
 // lost.
-func (x *Inbox) take(owner string, number uint64, cut bool, data []byte) {
+func (x *Inbox) take(owner string, number uint64, trimmed bool, data []byte) {
 	h := x.senderState(owner)
 	h.taking.Lock()
 	defer h.taking.Unlock()
@@ -236,7 +236,7 @@ func (x *Inbox) take(owner string, number uint64, cut bool, data []byte) {
 	if number <= last {
 		return // duplicate
 	}
-	if number > last+1 || cut {
+	if number > last+1 || trimmed {
 		x.life.Log.Warn("updates of other nodes were lost; the sockets close, and their clients come back for a diff", "peer", owner)
 		x.config.Edge.Missed()
 		h.part, h.diff = nil, nil
@@ -298,7 +298,7 @@ func (x *Inbox) item(h *senderState, kind byte, data []byte) {
 			x.unreadable(err)
 			return
 		}
-		x.config.Owners.Hear(partition, id, before, batch)
+		x.config.Owners.ReceiveBatch(partition, id, before, batch)
 	case outDiffPart:
 		x.diff(h, data)
 	default:

@@ -31,8 +31,8 @@ func (o *Outbox) link(ctx context.Context, edge string, q *outQueue) {
 	pause := pace.ShortestBackoff
 	for {
 		began := time.Now()
-		if l, heard, err := o.dial(ctx, edge); err == nil {
-			o.sendTo(ctx, l, q, heard)
+		if l, received, err := o.dial(ctx, edge); err == nil {
+			o.sendTo(ctx, l, q, received)
 			if time.Since(began) > linkPause {
 				pause = pace.ShortestBackoff
 			}
@@ -62,7 +62,7 @@ func (o *Outbox) dial(ctx context.Context, edge string) (*peer.Link, uint64, err
 }
 
 // sendTo sends entries over a link until it breaks.
-func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, heard uint64) {
+func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, received uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	var reading sync.WaitGroup
 	defer reading.Wait()
@@ -73,7 +73,7 @@ func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, heard ui
 	}
 	o.mu.Lock()
 	q.conn = l
-	o.confirmLocked(q, heard)
+	o.confirmLocked(q, received)
 	o.mu.Unlock()
 	defer o.broken(q)
 	reading.Go(func() {

@@ -18,12 +18,12 @@ type told struct {
 	taken  []int
 }
 
-func (e *told) Receive(b *replog.Bundle)           { e.epochs[b.Partition] = b.Epoch }
-func (e *told) Missed()                            { e.gaps++ }
-func (e *told) IsNew(partition int, n uint64) bool { return e.epochs[partition] < n }
-func (e *told) Offer(n int, _ uint64, from string) { e.from[n] = from }
-func (e *told) Taken(n int)                        { e.taken = append(e.taken, n) }
-func (*told) Hear(int, string, string, []byte)     {}
+func (e *told) Receive(b *replog.Bundle)               { e.epochs[b.Partition] = b.Epoch }
+func (e *told) Missed()                                { e.gaps++ }
+func (e *told) IsNew(partition int, n uint64) bool     { return e.epochs[partition] < n }
+func (e *told) Offer(n int, _ uint64, from string)     { e.from[n] = from }
+func (e *told) Taken(n int)                            { e.taken = append(e.taken, n) }
+func (*told) ReceiveBatch(int, string, string, []byte) {}
 
 // owner is a fake sending partition.
 type owner struct {

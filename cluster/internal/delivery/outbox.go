@@ -197,10 +197,10 @@ func (o *Outbox) Start() {
 	o.life.Tasks.Go(func() { o.watch(o.life.Ctx) })
 }
 
-// Tell queues an encoded bundle for an edge. It never blocks, so a slow edge cannot slow down the
+// Send queues an encoded bundle for an edge. It never blocks, so a slow edge cannot slow down the
 // others. If an edge falls behind, its backlog is dropped. The edge detects the gap and closes its
 // sockets, and the clients reconnect to catch up.
-func (o *Outbox) Tell(edge string, from Owner, bundle []byte) { o.put(edge, outBundle, from, bundle) }
+func (o *Outbox) Send(edge string, from Owner, bundle []byte) { o.put(edge, outBundle, from, bundle) }
 
 // Release notifies a node that a partition has been released to it.
 func (o *Outbox) Release(to string, partition int, epoch uint64) {

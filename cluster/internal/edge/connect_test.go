@@ -77,7 +77,7 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 				if refused := c.is != nil || c.says != ""; refused != (err != nil) || refused != (session == nil) || c.is != nil && !errors.Is(err, c.is) || refused && !strings.Contains(err.Error(), c.says) {
 					t.Errorf("%v, error %v", session, err)
 				}
-				if got := socket.Heard(); !slices.Equal(got, c.gets) {
+				if got := socket.Recorded(); !slices.Equal(got, c.gets) {
 					t.Errorf("the socket gets %q, want %q", got, c.gets)
 				}
 				if err == nil {
@@ -132,7 +132,7 @@ func TestSocketsCloseAtTheirPace(t *testing.T) {
 				t.Errorf("with %v left it took %v", c.left, took)
 			}
 			for _, socket := range ears {
-				if got := socket.Heard(); len(got) != 1 || !strings.HasPrefix(got[0], "closed") {
+				if got := socket.Recorded(); len(got) != 1 || !strings.HasPrefix(got[0], "closed") {
 					t.Fatalf("a socket heard %q", got)
 				}
 			}

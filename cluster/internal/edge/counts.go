@@ -15,18 +15,18 @@ func (e *Edge) holdCountLocked(p *partition, r *localRoom, o *replog.Output) boo
 		roomID := o.Room
 		e.life.Tasks.Go(func() {
 			if pace.Sleep(e.life.Ctx, d, nil) {
-				e.tellCount(p, roomID, r)
+				e.broadcastCount(p, roomID, r)
 			}
 		})
 	}
 	return held
 }
 
-// tellCount sends the current client count to a room's clients.
-func (e *Edge) tellCount(p *partition, roomID string, r *localRoom) {
+// broadcastCount sends the current client count to a room's clients.
+func (e *Edge) broadcastCount(p *partition, roomID string, r *localRoom) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if f := r.counts.Take(len(r.subscribers), time.Now()); !f.IsZero() && p.rooms[roomID] == r {
-		e.tellRoomLocked(r, &replog.Output{Frame: f})
+		e.broadcastLocked(r, &replog.Output{Frame: f})
 	}
 }

@@ -87,10 +87,10 @@ func TestSomeSocketsClose(t *testing.T) {
 		e.CloseSome(20)
 		got := 0
 		for socket := range ears {
-			if len(socket.Heard()) == 0 {
+			if len(socket.Recorded()) == 0 {
 				got++
-			} else if socket.Heard()[0] != "closed: "+closeRebalance.Reason {
-				t.Fatalf("a socket heard %q", socket.Heard())
+			} else if socket.Recorded()[0] != "closed: "+closeRebalance.Reason {
+				t.Fatalf("a socket heard %q", socket.Recorded())
 			}
 		}
 		if closed := want - got; closed > 20 || closed < 1 || int(e.Sessions()) != got || int(e.config.Counts.Rebalanced.Load()) != 200-got {

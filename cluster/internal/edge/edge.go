@@ -428,12 +428,12 @@ func (e *Edge) deliverLocked(p *partition, o *replog.Output) {
 	}
 	r := p.rooms[o.Room]
 	if r != nil && !e.holdCountLocked(p, r, o) {
-		e.tellRoomLocked(r, o)
+		e.broadcastLocked(r, o)
 	}
 }
 
-// tellRoomLocked broadcasts an output to all sessions of a room.
-func (e *Edge) tellRoomLocked(r *localRoom, o *replog.Output) {
+// broadcastLocked broadcasts an output to all sessions of a room.
+func (e *Edge) broadcastLocked(r *localRoom, o *replog.Output) {
 	sent := int64(0)
 	for n := len(r.subscribers) - 1; n >= 0; n-- { // delivery may close a subscriber and remove it from the list
 		if s := r.subscribers[n]; s.joined && s.id != o.Except {

@@ -39,10 +39,10 @@ func TestALargeUpdateThatASlowEdgeMisses(t *testing.T) {
 		}
 		e.Receive(&got)
 	}
-	if got := socket["large"].Heard(); len(got) != 1 || got[0] != "closed: "+closeMissed.Reason {
+	if got := socket["large"].Recorded(); len(got) != 1 || got[0] != "closed: "+closeMissed.Reason {
 		t.Errorf("the room was told %q", got)
 	}
-	if got := socket["small"].Heard(); len(got) != 0 {
+	if got := socket["small"].Recorded(); len(got) != 0 {
 		t.Errorf("the other room was told %q", got)
 	}
 }

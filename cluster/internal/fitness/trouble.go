@@ -17,15 +17,15 @@ type Trouble struct {
 
 	mu     sync.Mutex
 	failed time.Time // last failure; zero while Redis responds
-	told   []string  // problems logged during this outage
+	logged []string  // problems logged during this outage
 }
 
 const (
 	// calm is how long nothing must fail before an outage is over. A Redis that is slow or short of
 	// connections responds intermittently.
 	calm = 5 * time.Second
-	// mostTold limits the problems logged per outage.
-	mostTold = 8
+	// maxLogged limits the problems logged per outage.
+	maxLogged = 8
 )
 
 // NewTrouble returns a Trouble that writes to log.
@@ -48,10 +48,10 @@ func (t *Trouble) isNews(err error) bool {
 	if !errors.Is(err, ErrUnfit) {
 		return first
 	}
-	if len(t.told) == mostTold || slices.Contains(t.told, err.Error()) {
+	if len(t.logged) == maxLogged || slices.Contains(t.logged, err.Error()) {
 		return false
 	}
-	t.told = append(t.told, err.Error())
+	t.logged = append(t.logged, err.Error())
 	return true
 }
 
@@ -69,7 +69,7 @@ func (t *Trouble) Over() {
 	t.mu.Lock()
 	over := !t.failed.IsZero() && time.Since(t.failed) >= calm
 	if over {
-		t.failed, t.told = time.Time{}, nil
+		t.failed, t.logged = time.Time{}, nil
 	}
 	t.mu.Unlock()
 	if over {

@@ -68,9 +68,9 @@ func (*delegate) MergeRemoteState([]byte, bool)   {}
 // declaredDead begins the message for an incarnation that was declared dead.
 const declaredDead = "declared dead: "
 
-// TellDead notifies a node that it was declared dead, if it is still in the gossip. It does not
+// NotifyDead notifies a node that it was declared dead, if it is still in the gossip. It does not
 // block, and the message may be lost.
-func (m *Membership) TellDead(incarnation string) {
+func (m *Membership) NotifyDead(incarnation string) {
 	m.mu.Lock()
 	to, lives := m.alive[incarnation]
 	m.mu.Unlock()
@@ -94,14 +94,14 @@ func (e *events) NotifyLeave(n *memberlist.Node) {
 	m.mu.Lock()
 	delete(m.alive, n.Name)
 	m.mu.Unlock()
-	m.tell()
+	m.notify()
 	pace.Wake(m.lost)
 }
 
 func (e *events) put(n *memberlist.Node) {
 	m := (*Membership)(e)
 	ip, _ := netip.AddrFromSlice(n.Addr)
-	a := heardMember{at: netip.AddrPortFrom(ip.Unmap(), n.Port)}
+	a := knownMember{at: netip.AddrPortFrom(ip.Unmap(), n.Port)}
 	var meta meta
 	err := json.Unmarshal(n.Meta, &meta)
 	if err == nil {
@@ -125,7 +125,7 @@ func (e *events) put(n *memberlist.Node) {
 	m.alive[n.Name] = a
 	m.mu.Unlock()
 	if before.Sockets, before.About = a.Sockets, a.About; before != a { // counts alone wake nobody
-		m.tell()
+		m.notify()
 	}
 }
 
@@ -135,4 +135,4 @@ func sameMachine(address string, ip netip.Addr) bool {
 	return err == nil && at.Addr().Unmap() == ip.Unmap()
 }
 
-func (m *Membership) tell() { pace.Wake(m.signal) }
+func (m *Membership) notify() { pace.Wake(m.signal) }

@@ -78,11 +78,11 @@ type Membership struct {
 	state   State
 	held    room.NodeState // see [Member]
 	sockets int64
-	alive   map[string]heardMember // by incarnation
+	alive   map[string]knownMember // by incarnation
 	outcome map[string]string      // of the last round of joins, "" for success
 }
 
-type heardMember struct {
+type knownMember struct {
 	Member
 	at netip.AddrPort // its gossip address
 	ok bool           // its meta is valid
@@ -126,7 +126,7 @@ func Join(ctx context.Context, c Config) (*Membership, error) {
 		signal: make(chan struct{}, 1),
 		lost:   make(chan struct{}, 1),
 		state:  Joining,
-		alive:  make(map[string]heardMember),
+		alive:  make(map[string]knownMember),
 	}
 	if m.peer, err = peerAddress(c.PeerAdvertise, advertise.Addr(), c.PeerPort); err != nil {
 		return nil, err
@@ -260,8 +260,8 @@ func (m *Membership) setHeld(s State, held room.NodeState) error {
 	return fmt.Errorf("telling the gossip that this node is %s: %w", s, cmp.Or(err, errors.New("it was not taken")))
 }
 
-// TellAgain rebroadcasts this node's current metadata in the current format version.
-func (m *Membership) TellAgain() error {
+// Rebroadcast rebroadcasts this node's current metadata in the current format version.
+func (m *Membership) Rebroadcast() error {
 	m.updating.Lock()
 	defer m.updating.Unlock()
 	if m.closed {

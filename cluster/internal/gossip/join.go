@@ -117,17 +117,17 @@ func (j joinNames) lookupOne(ctx context.Context, host string) ([]netip.Addr, er
 // find each other on their own. It searches more often at first if no node has been reached, and
 // after a member is lost: a node that restarts at once may have nobody to join and must be found.
 func (m *Membership) rejoin(reached bool) {
-	soon := m.config.Rejoin / 20
+	minWait := m.config.Rejoin / 20
 	wait := m.config.Rejoin
 	if !reached {
-		wait = soon
+		wait = minWait
 	}
 	for {
 		select {
 		case <-m.ctx.Done():
 			return
 		case <-m.lost:
-			if wait = soon; !pace.Sleep(m.ctx, jittered(soon), nil) {
+			if wait = minWait; !pace.Sleep(m.ctx, jittered(minWait), nil) {
 				return
 			}
 		case <-time.After(jittered(wait)):

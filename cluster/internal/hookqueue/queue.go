@@ -36,16 +36,16 @@ var appendLua string
 var refuseLua string
 
 //go:embed scripts/tell.lua
-var tellLua string
+var reportRefusedLua string
 
 //go:embed scripts/advance.lua
 var advanceLua string
 
 var (
-	appendScript  = checkpoint.FencedScript(appendLua)
-	refuseScript  = redis.NewScript(refuseLua)
-	tellScript    = redis.NewScript(tellLua)
-	advanceScript = redis.NewScript(advanceLua)
+	appendScript        = checkpoint.FencedScript(appendLua)
+	refuseScript        = redis.NewScript(refuseLua)
+	reportRefusedScript = redis.NewScript(reportRefusedLua)
+	advanceScript       = redis.NewScript(advanceLua)
 )
 
 // Queue is the [webhook.Queue] of a partition.
@@ -70,7 +70,7 @@ func (q *Queue) key(parts ...string) string {
 const maxRefusals = 10_000
 
 // Refused records that clients were refused entry to a room. Any node may call it; the owner must
-// then call [Queue.TellRefused]. It returns false if there is no space for the record.
+// then call [Queue.ReportRefused]. It returns false if there is no space for the record.
 func (q *Queue) Refused(ctx context.Context, id string, r webhook.Refusals) (noted bool, err error) {
 	count := r.Count
 	r.Count = 0 // set when the event is queued, like the sequence and the time
@@ -85,10 +85,10 @@ func (q *Queue) Refused(ctx context.Context, id string, r webhook.Refusals) (not
 	return !full, err
 }
 
-// TellRefused appends an event for each room that refused clients, at most one per room per second.
+// ReportRefused appends an event for each room that refused clients, at most one per room per second.
 // It reports whether it must be called again. dropped is as for [Writer.Flush].
-func (q *Queue) TellRefused(ctx context.Context) (again bool, dropped int, err error) {
-	n, err := tellScript.Run(ctx, q.client, []string{q.key(), q.key("told"), q.key("refused"), q.key("refusals")}, MaxEvents).Int64Slice()
+func (q *Queue) ReportRefused(ctx context.Context) (again bool, dropped int, err error) {
+	n, err := reportRefusedScript.Run(ctx, q.client, []string{q.key(), q.key("told"), q.key("refused"), q.key("refusals")}, MaxEvents).Int64Slice()
 	if err != nil {
 		return true, 0, err
 	}

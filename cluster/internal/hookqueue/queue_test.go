@@ -125,7 +125,7 @@ func testRefused(t *testing.T, o *owned) {
 	}
 	tell := func(wantAgain bool) {
 		t.Helper()
-		if again, dropped, err := o.TellRefused(t.Context()); again != wantAgain || dropped != 0 || err != nil {
+		if again, dropped, err := o.ReportRefused(t.Context()); again != wantAgain || dropped != 0 || err != nil {
 			t.Fatal(again, dropped, err)
 		}
 	}

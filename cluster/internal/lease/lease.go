@@ -34,9 +34,9 @@ type Config struct {
 	Trouble Trouble
 	Owner   Owner
 	Counts  *Counts
-	// TellDead notifies a node that it was declared dead. It bypasses Redis, which that node may be
+	// NotifyDead notifies a node that it was declared dead. It bypasses Redis, which that node may be
 	// unable to reach. The message may be lost.
-	TellDead func(incarnation string)
+	NotifyDead func(incarnation string)
 	// End is called with the reason why the incarnation cannot continue.
 	End func(error)
 }

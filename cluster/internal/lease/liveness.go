@@ -36,7 +36,7 @@ type pulse struct {
 	proved     bool      // proved dead
 	provedAt   time.Time
 	tombstoned bool
-	told       time.Time // when it was last notified of its tombstone
+	notifiedAt time.Time // when it was last notified of its tombstone
 	risen      bool      // tombstoned, but Redis has its lease and no tombstone
 }
 
@@ -242,24 +242,24 @@ func (l *Liveness) Run(ctx context.Context, deaths <-chan string) {
 			l.Owner.WakeUp()
 		}
 		l.declareDead(ctx)
-		l.tellDead()
+		l.notifyDead()
 	}
 }
 
-// tellDead notifies nodes that were declared dead but are still running. A node that cannot reach
+// notifyDead notifies nodes that were declared dead but are still running. A node that cannot reach
 // Redis would otherwise keep its clients waiting while other nodes have their rooms.
-func (l *Liveness) tellDead() {
+func (l *Liveness) notifyDead() {
 	var due []string
 	l.mu.Lock()
 	for id, p := range l.pulses {
-		if p.tombstoned && time.Since(p.told) > l.TTL {
-			p.told = time.Now()
+		if p.tombstoned && time.Since(p.notifiedAt) > l.TTL {
+			p.notifiedAt = time.Now()
 			due = append(due, id)
 		}
 	}
 	l.mu.Unlock()
 	for _, id := range due {
-		l.TellDead(id)
+		l.NotifyDead(id)
 	}
 }
 

@@ -40,7 +40,7 @@ const ttl = 2 * time.Second
 func config(t testing.TB, id string, control redis.UniversalClient) Config {
 	return Config{
 		ID: id, TTL: ttl, Control: control, Keys: schema.Keys{Prefix: "weft:"}, Logger: slog.New(slog.DiscardHandler),
-		Journal: journal.New(id), Trouble: nothing{}, Owner: nothing{}, Counts: new(Counts), End: func(error) {}, TellDead: func(string) {},
+		Journal: journal.New(id), Trouble: nothing{}, Owner: nothing{}, Counts: new(Counts), End: func(error) {}, NotifyDead: func(string) {},
 	}
 }
 

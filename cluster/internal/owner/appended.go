@@ -30,14 +30,14 @@ const (
 	maxEarly = 64
 )
 
-// Hear accepts a batch that an edge has appended to a partition's log, with the ids of its entry
+// ReceiveBatch accepts a batch that an edge has appended to a partition's log, with the ids of its entry
 // and the previous one.
-func (o *Ownership) Hear(partition int, id, before string, batch []byte) {
-	o.readers.hear(partition, id, before, batch)
+func (o *Ownership) ReceiveBatch(partition int, id, before string, batch []byte) {
+	o.readers.receiveBatch(partition, id, before, batch)
 }
 
-// hear handles a forwarded entry.
-func (r *readers) hear(partition int, id, before string, data []byte) {
+// receiveBatch handles a forwarded entry.
+func (r *readers) receiveBatch(partition int, id, before string, data []byte) {
 	p := r.all.get(partition)
 	at, err := replog.ParseID(id)
 	if p == nil || err != nil || r.hot == nil {
@@ -50,7 +50,7 @@ func (r *readers) hear(partition int, id, before string, data []byte) {
 		return
 	}
 	if !at.After(x.after) { // a reader got it first; blocking reads are not needed
-		x.told = x.told || at == x.after && time.Now().After(x.alone)
+		x.forwarded = x.forwarded || at == x.after && time.Now().After(x.alone)
 		return
 	}
 	e := newLogEntry(at, before, data)
@@ -70,7 +70,7 @@ func (r *readers) hear(partition int, id, before string, data []byte) {
 		entries = append(entries, next)
 	}
 	if x.give(p, entries) && time.Now().After(x.alone) {
-		x.told = true
+		x.forwarded = true
 	}
 }
 
@@ -114,11 +114,11 @@ func (r *readers) polled(all bool) (list []*partition, streams, ids []string) {
 	cooled := false
 	r.mu.Lock()
 	for p, x := range r.reading {
-		if !x.told || !all && len(x.early) == 0 {
+		if !x.forwarded || !all && len(x.early) == 0 {
 			continue
 		}
 		if time.Since(x.used) > coolAfter {
-			x.told, x.hot, cooled = false, false, true
+			x.forwarded, x.hot, cooled = false, false, true
 			continue
 		}
 		if !p.skipReading() {
@@ -145,7 +145,7 @@ func (r *readers) found(p *partition, stream redis.XStream) {
 	}
 	r.mu.Lock()
 	x := r.reading[p]
-	if x != nil && x.told {
+	if x != nil && x.forwarded {
 		x.give(p, entries)
 		for id, e := range x.early {
 			if !e.id.After(x.after) {
@@ -153,7 +153,7 @@ func (r *readers) found(p *partition, stream redis.XStream) {
 			}
 		}
 		if alone {
-			x.told, x.hot, x.alone = false, true, time.Now().Add(aloneFor)
+			x.forwarded, x.hot, x.alone = false, true, time.Now().Add(aloneFor)
 		}
 	}
 	r.mu.Unlock()

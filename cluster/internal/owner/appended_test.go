@@ -18,7 +18,7 @@ func TestEntriesThatAreToldComeInTheOrderOfTheLog(t *testing.T) {
 	x := &reading{hot: true, used: time.Now(), after: replog.ID{MS: 1, Seq: 0}}
 	o.readers.reading[p] = x
 	tell := func(n uint64) {
-		o.readers.hear(7, replog.ID{MS: n, Seq: 0}.String(), replog.ID{MS: n - 1, Seq: 0}.String(), []byte{byte(n)})
+		o.readers.receiveBatch(7, replog.ID{MS: n, Seq: 0}.String(), replog.ID{MS: n - 1, Seq: 0}.String(), []byte{byte(n)})
 	}
 	got := func() (ids []uint64) {
 		for len(p.queue) > 0 {
@@ -42,7 +42,7 @@ func TestEntriesThatAreToldComeInTheOrderOfTheLog(t *testing.T) {
 			t.Fatalf("told %v: %v", c.told, ids)
 		}
 	}
-	if !x.told {
+	if !x.forwarded {
 		t.Error("it is still read as if nobody told")
 	}
 	select {
@@ -69,13 +69,13 @@ func TestEntriesThatAreToldComeInTheOrderOfTheLog(t *testing.T) {
 func TestALogThatCoolsIsReadAgain(t *testing.T) {
 	o := offline(t)
 	p := newPartition(o, 7, claimed{epoch: 1})
-	x := &reading{told: true, used: time.Now()}
+	x := &reading{forwarded: true, used: time.Now()}
 	o.readers.reading[p] = x
-	if list, _, _ := o.readers.polled(true); len(list) != 1 || !x.told {
-		t.Fatalf("while it is used %d logs are asked for, told %v", len(list), x.told)
+	if list, _, _ := o.readers.polled(true); len(list) != 1 || !x.forwarded {
+		t.Fatalf("while it is used %d logs are asked for, told %v", len(list), x.forwarded)
 	}
 	x.used = time.Now().Add(-2 * coolAfter)
-	if list, _, _ := o.readers.polled(true); len(list) != 0 || x.told || x.hot {
-		t.Errorf("later %d logs are asked for, told %v, hot %v", len(list), x.told, x.hot)
+	if list, _, _ := o.readers.polled(true); len(list) != 0 || x.forwarded || x.hot {
+		t.Errorf("later %d logs are asked for, told %v, hot %v", len(list), x.forwarded, x.hot)
 	}
 }

@@ -26,24 +26,24 @@ func (p *partition) callBack(id replog.ID, h replog.Happened) {
 	}
 }
 
-// askToTell asks rooms with unreported document changes to emit a notice, at most once per
+// requestNotices asks rooms with unreported document changes to emit a notice, at most once per
 // NoticeInterval.
-func (p *partition) askToTell() {
+func (p *partition) requestNotices() {
 	if !p.replica.Notify {
 		return
 	}
 	for name, r := range p.replica.Rooms {
-		if !r.State.Untold() || time.Since(p.toldAt[name]) < p.config.NoticeInterval {
+		if !r.State.Untold() || time.Since(p.noticeRequestedAt[name]) < p.config.NoticeInterval {
 			continue
 		}
-		p.toldAt[name] = time.Now()
-		tell := room.Request{Kind: room.AskTell}
-		p.config.Edge.Send(p.number, replog.Item{Kind: replog.ItemRequest, Room: name, Text: tell.Encode()})
+		p.noticeRequestedAt[name] = time.Now()
+		request := room.Request{Kind: room.AskTell}
+		p.config.Edge.Send(p.number, replog.Item{Kind: replog.ItemRequest, Room: name, Text: request.Encode()})
 	}
 }
 
-// fetchUntold loads the rooms that may have unreported changes even though they are not in use.
-func (p *partition) fetchUntold() {
+// fetchUnreported loads the rooms that may have unreported changes even though they are not in use.
+func (p *partition) fetchUnreported() {
 	if !p.replica.Notify || p.stopped {
 		return
 	}
@@ -64,7 +64,7 @@ func (p *partition) later(call func()) {
 // calledBack waits until the callbacks for all applied entries have run. It reports false if the
 // context ends first.
 func (p *partition) calledBack(ctx context.Context) bool {
-	if p.replica.Told == nil {
+	if p.replica.OnEvent == nil {
 		return true
 	}
 	done := make(chan struct{})

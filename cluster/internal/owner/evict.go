@@ -18,7 +18,7 @@ func (p *partition) expelDeadEdges() {
 			continue
 		}
 		const again = 10 * time.Second // the item may have been lost
-		if since, told := p.expelled[edge]; told && time.Since(since) < again {
+		if since, notified := p.expelled[edge]; notified && time.Since(since) < again {
 			continue
 		}
 		p.expelled[edge] = time.Now()
@@ -40,6 +40,6 @@ func (p *partition) evict() {
 	}
 	gone := func(name string, _ time.Time) bool { return p.replica.Rooms[name] == nil }
 	maps.DeleteFunc(p.lastUse, gone)
-	maps.DeleteFunc(p.toldAt, gone)
+	maps.DeleteFunc(p.noticeRequestedAt, gone)
 	p.config.Counts.Rooms.Set(p.number, len(p.replica.Rooms))
 }

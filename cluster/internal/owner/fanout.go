@@ -77,7 +77,7 @@ func (t *fanout) emit() {
 		if len(data) > peer.MaxEntry && p.config.Outbox.Behind(edge) {
 			data = replog.EncodeBundle(b.Missing(), p.config.Written())
 		}
-		p.config.Outbox.Tell(edge, p, data)
+		p.config.Outbox.Send(edge, p, data)
 	}
 	diffs := t.diffs
 	t.edges, t.order, t.diffs = nil, nil, nil

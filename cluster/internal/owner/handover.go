@@ -41,7 +41,7 @@ func (o *Ownership) takeOffers(ctx context.Context) {
 	var chances []chance
 	o.mu.Lock()
 	for n, x := range o.offered {
-		if o.owned[n] == nil && !o.leaving && o.told == room.NodeActive {
+		if o.owned[n] == nil && !o.leaving && o.requested == room.NodeActive {
 			chances = append(chances, chance{partition: n, seen: strconv.FormatUint(x.epoch, 10), from: x.from})
 		}
 	}
@@ -150,8 +150,8 @@ func (p *partition) handOver(to string) bool {
 // together, and would delay other traffic too.
 const takeTimeout, maxRest = 50 * time.Millisecond, 10 * time.Millisecond
 
-// tellTaken notifies the previous owner once no room is waiting to be loaded.
-func (p *partition) tellTaken() {
+// notifyTaken notifies the previous owner once no room is waiting to be loaded.
+func (p *partition) notifyTaken() {
 	if p.from != "" && len(p.replica.Awaited) == 0 {
 		p.config.Outbox.Taken(p.from, p.number)
 		p.from = ""

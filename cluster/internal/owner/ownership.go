@@ -41,17 +41,17 @@ type Ownership struct {
 	looking    sync.Mutex
 	lookScript redisx.Pipelined
 
-	mu      sync.Mutex
-	owned   map[int]*partition
-	stopped map[int]*stopped
-	offered map[int]offer
-	leaving bool
-	told    room.NodeState // see SetState
-	rounds  int            // rounds of contend
-	ring    *ring.Ring
-	names   []string  // of the nodes in the ring
-	version int       // of the ring
-	since   time.Time // when the ring last changed
+	mu        sync.Mutex
+	owned     map[int]*partition
+	stopped   map[int]*stopped
+	offered   map[int]offer
+	leaving   bool
+	requested room.NodeState // see SetState
+	rounds    int            // rounds of contend
+	ring      *ring.Ring
+	names     []string  // of the nodes in the ring
+	version   int       // of the ring
+	since     time.Time // when the ring last changed
 }
 
 // New returns an Ownership with no partitions, which is inactive until [Ownership.Start].
@@ -63,7 +63,7 @@ func New(l *life.Life, c Config) *Ownership {
 		workers:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		handing:    make(chan struct{}, handsAtOnce),
 		lookScript: redisx.Pipelined{Script: schema.LookScript},
-		told:       room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stopped{}, offered: map[int]offer{},
+		requested:  room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stopped{}, offered: map[int]offer{},
 	}
 	o.readers = newReaders(o)
 	return o
@@ -86,10 +86,10 @@ func (o *Ownership) Stop() { o.readers.wake() }
 func (o *Ownership) Remove() { o.readers.removeInterrupters() }
 
 // SetState sets the node's state. Only an active node accepts new partitions.
-func (o *Ownership) SetState(told room.NodeState) {
+func (o *Ownership) SetState(requested room.NodeState) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.told = told
+	o.requested = requested
 }
 
 // Partitions returns the number of partitions that this node owns.
@@ -249,7 +249,7 @@ func (o *Ownership) contend(ctx context.Context) {
 			wanted = append(wanted, n)
 		case p == nil && !o.leaving && o.rounds%strayRounds == 0:
 			others = append(others, n)
-		case p != nil && settled && o.told != room.NodeCordoned && !s.lastResort && p.latest.Load() != 0 && should != "" && should != o.life.ID:
+		case p != nil && settled && o.requested != room.NodeCordoned && !s.lastResort && p.latest.Load() != 0 && should != "" && should != o.life.ID:
 			select {
 			case p.handOverTo <- should:
 			default: // already requested

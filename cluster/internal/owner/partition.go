@@ -61,26 +61,26 @@ type partition struct {
 	replayed replog.ID    // the last entry in the log at the claim
 	reads    atomic.Int64 // Redis calls attempted by partitionSource
 
-	diffs           wantedDiffs
-	queued          atomic.Int64 // bytes in queue
-	passed          atomic.Bool  // readers are waiting for space in queue
-	unverified      atomic.Bool  // reads are paused: the lease lapsed, so another node may own it
-	queue           chan []logEntry
-	verifyRequested chan struct{} // Redis may have lost writes
-	doubted         atomic.Bool   // restore even if Redis has the end of the chain
-	woken           chan struct{} // something needs checking
-	handOverTo      chan string   // the incarnation to hand over to; "": any node
-	saving          chan saved    // result of the save in progress; nil: none
-	look            *time.Timer   // next check whether a save is due
-	nextSave        time.Time     // earliest time for the next save
-	failures        int           // consecutive failed saves
-	callbacks       room.Callbacks
-	calling         atomic.Bool          // a goroutine is about to run callbacks
-	hooks           *hooks               // nil: there are no webhooks
-	toldAt          map[string]time.Time // when each room was last asked for a change notice
-	lastUse         map[string]time.Time
-	expelled        map[string]time.Time // when each dead edge was expelled
-	finished        chan struct{}
+	diffs             wantedDiffs
+	queued            atomic.Int64 // bytes in queue
+	passed            atomic.Bool  // readers are waiting for space in queue
+	unverified        atomic.Bool  // reads are paused: the lease lapsed, so another node may own it
+	queue             chan []logEntry
+	verifyRequested   chan struct{} // Redis may have lost writes
+	forceRestore      atomic.Bool   // restore even if Redis has the end of the chain
+	woken             chan struct{} // something needs checking
+	handOverTo        chan string   // the incarnation to hand over to; "": any node
+	saving            chan saved    // result of the save in progress; nil: none
+	look              *time.Timer   // next check whether a save is due
+	nextSave          time.Time     // earliest time for the next save
+	failures          int           // consecutive failed saves
+	callbacks         room.Callbacks
+	calling           atomic.Bool          // a goroutine is about to run callbacks
+	hooks             *hooks               // nil: there are no webhooks
+	noticeRequestedAt map[string]time.Time // when each room was last asked for a change notice
+	lastUse           map[string]time.Time
+	expelled          map[string]time.Time // when each dead edge was expelled
+	finished          chan struct{}
 }
 
 // logState is the owner's log bookkeeping outside the replica.
@@ -126,7 +126,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 		all: o, life: o.life, config: &o.config, number: number, epoch: c.epoch, log: &logState{begins: c.base.Position, deliveredUpto: c.deliveredUpto}, caughtUp: c.from != "", from: c.from, orphaned: c.orphaned, recent: c.recent,
 		arrivals: make(chan arrival),
 		queue:    make(chan []logEntry, maxQueue), verifyRequested: make(chan struct{}, 1), woken: make(chan struct{}, 1),
-		handOverTo: make(chan string, 1), taken: make(chan struct{}, 1), lastUse: map[string]time.Time{}, toldAt: map[string]time.Time{}, expelled: map[string]time.Time{},
+		handOverTo: make(chan string, 1), taken: make(chan struct{}, 1), lastUse: map[string]time.Time{}, noticeRequestedAt: map[string]time.Time{}, expelled: map[string]time.Time{},
 		look:     time.NewTimer(untilLook(o.config.SaveInterval, number)),
 		finished: make(chan struct{}), baseVersion: c.version, unknown: c.unknown,
 	}
@@ -148,7 +148,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p.deaths, p.replica.Careful, p.replica.Suspect = c.deaths, c.deaths >= carefulAfter, c.suspect
 	p.replica.BeforeApply = o.config.BeforeApply
 	if c := &o.config; c.OnSessionJoined != nil || c.OnSessionRemoved != nil || c.OnDocumentPatch != nil || c.Webhooks != nil {
-		p.replica.Told, p.replica.Notify = p.callBack, c.Webhooks != nil
+		p.replica.OnEvent, p.replica.Notify = p.callBack, c.Webhooks != nil
 	}
 	p.hooks = newHooks(p)
 	return p
@@ -200,7 +200,7 @@ func (p *partition) run() {
 		return
 	}
 	p.fetchRecent()
-	p.fetchUntold()
+	p.fetchUnreported()
 	if !p.stopped {
 		p.all.readers.add(p, p.replica.Position)
 		p.all.reads(p.number)
@@ -218,7 +218,7 @@ func (p *partition) run() {
 	defer p.all.readers.remove(p)
 	p.replayed = p.replica.Position
 	p.survived()
-	p.tellTaken()
+	p.notifyTaken()
 	p.expelDeadEdges()
 	var to string            // handover target
 	asked := false           // a handover was requested
@@ -233,9 +233,9 @@ func (p *partition) run() {
 		case a := <-p.arrivals:
 			p.arrive(a)
 			p.survived()
-			p.tellTaken()
+			p.notifyTaken()
 		case <-p.verifyRequested:
-			if p.process(p.drain(nil)); p.doubted.Swap(false) || p.forgotten() {
+			if p.process(p.drain(nil)); p.forceRestore.Swap(false) || p.forgotten() {
 				p.restore()
 			}
 		case <-p.woken:
@@ -252,7 +252,7 @@ func (p *partition) run() {
 			}
 			p.look.Reset(untilLook(p.config.SaveInterval, p.number))
 			p.expelDeadEdges()
-			p.askToTell()
+			p.requestNotices()
 			p.evict()
 			p.weigh()
 			p.noteOldest()

@@ -32,13 +32,13 @@ type readers struct {
 
 // reading is how far a log has been read.
 type reading struct {
-	after replog.ID
-	hot   bool
-	used  time.Time // when the last entry arrived
-	own   *logReader
-	told  bool                // edges forward its entries, so neither hot nor cold reads it
-	alone time.Time           // until then, assume that some edge does not forward
-	early map[string]logEntry // entries that arrived before their predecessor, by its id
+	after     replog.ID
+	hot       bool
+	used      time.Time // when the last entry arrived
+	own       *logReader
+	forwarded bool                // edges forward its entries, so neither hot nor cold reads it
+	alone     time.Time           // until then, assume that some edge does not forward
+	early     map[string]logEntry // entries that arrived before their predecessor, by its id
 }
 
 // coolAfter is how long a log must be idle before it moves to the cold reader.
@@ -236,7 +236,7 @@ func (r *logReader) mine(p *partition, x *reading) bool {
 	if r.only != nil {
 		return r.only == p && x.own == r
 	}
-	return !x.told && x.hot == (r == r.readers.hot)
+	return !x.forwarded && x.hot == (r == r.readers.hot)
 }
 
 // give passes the entries read to their partitions.

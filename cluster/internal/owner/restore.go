@@ -116,7 +116,7 @@ func (o *Ownership) verify(ctx context.Context, wait bool) (trouble, err error) 
 // each chain, since earlier data may be missing.
 func (o *Ownership) Restore() {
 	for _, p := range o.list() {
-		p.doubted.Store(true)
+		p.forceRestore.Store(true)
 		p.requestVerify()
 	}
 }

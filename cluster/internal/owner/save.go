@@ -57,14 +57,14 @@ func (p *partition) save(atOnce bool) bool {
 			return false
 		}
 	}
-	cut := 0
+	trimBytes := 0
 	for _, e := range p.log.entries {
 		if !e.id.After(base.Position) {
-			cut += e.size
+			trimBytes += e.size
 		}
 	}
 	if restore {
-		cut = -1 // the log in Redis may differ
+		trimBytes = -1 // the log in Redis may differ
 	}
 	if restore || p.redisFull() { // cheapest first, which frees space for the others
 		costs := map[string]int{}
@@ -85,7 +85,7 @@ func (p *partition) save(atOnce bool) bool {
 	builds := slices.Clone(p.diffs.over)
 	s := saved{Saving: p.replica.Save(changed), stored: map[string]any{}}
 	p.tasks.Go(func() {
-		p.store(&s, builds, changed, cut, large)
+		p.store(&s, builds, changed, trimBytes, large)
 		outcome <- s
 	})
 	return true
@@ -93,7 +93,7 @@ func (p *partition) save(atOnce bool) bool {
 
 // store waits until pending outputs are sent, including diffs still being built. It then writes the
 // checkpoints and, if they cover all changed rooms, trims the log.
-func (p *partition) store(s *saved, builds []<-chan struct{}, order []string, cut int, large []string) {
+func (p *partition) store(s *saved, builds []<-chan struct{}, order []string, trimBytes int, large []string) {
 	for _, build := range builds {
 		select {
 		case <-build:
@@ -123,7 +123,7 @@ func (p *partition) store(s *saved, builds []<-chan struct{}, order []string, cu
 		return
 	}
 	s.version = p.config.Written()
-	err := p.trim(s, cut, large)
+	err := p.trim(s, trimBytes, large)
 	if err != nil && p.ctx.Err() == nil && !checkpoint.IsFenced(err) && !checkpoint.IsForgotten(err) {
 		p.life.Trouble.Note("a log cannot be trimmed", err)
 	}
@@ -167,9 +167,9 @@ func (p *partition) storeRoom(s *saved, name string) bool {
 	return false
 }
 
-func (p *partition) trim(s *saved, cut int, large []string) error {
+func (p *partition) trim(s *saved, trimBytes int, large []string) error {
 	base := s.Base
-	args := []any{base.Position.Next().String(), base.Position.String(), base.Encode(s.version), cut}
+	args := []any{base.Position.Next().String(), base.Position.String(), base.Encode(s.version), trimBytes}
 	for _, at := range s.Tries {
 		args = append(args, at.String())
 	}

@@ -126,7 +126,7 @@ func (o *Ownership) LookForRefusals(ctx context.Context, partitions []int) {
 
 // look reports the refusals that other nodes have queued.
 func (h *hooks) look(ctx context.Context) {
-	again, dropped, err := h.queue.TellRefused(ctx)
+	again, dropped, err := h.queue.ReportRefused(ctx)
 	h.refusals = again
 	h.p.config.Webhooks.Dropped(int64(dropped))
 	if err == nil { // Redis errors are reported elsewhere

@@ -9,21 +9,21 @@ import (
 
 // Sleep waits for d or for a value on sooner, which may be nil. It returns false if ctx is done
 // first.
-func Sleep(ctx context.Context, d time.Duration, sooner <-chan struct{}) bool {
+func Sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
 	case <-ctx.Done():
 		return false
 	case <-t.C:
-	case <-sooner:
+	case <-wake:
 	}
 	return true
 }
 
 // Every is [Sleep] for periodic work: it waits for the next tick of period d.
-func Every(ctx context.Context, d time.Duration, sooner <-chan struct{}) bool {
-	return Sleep(ctx, Next(d, 0), sooner)
+func Every(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	return Sleep(ctx, Next(d, 0), wake)
 }
 
 // Next returns the time until the next tick of period d, offset by after from the ticks of [Every].

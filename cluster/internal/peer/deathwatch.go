@@ -67,14 +67,14 @@ type watched struct {
 }
 
 const (
-	hello        = "weft-peer "
-	timeout      = time.Second           // to connect, and for the hello
-	soon         = 10 * time.Millisecond // between the first attempts after a loss
-	soonTimes    = 10
-	longestPause = 5 * time.Second // between later attempts
-	patience     = 5 * time.Second // before a silent peer is reported as unreachable
-	maxWatched   = 512
-	maxLine      = 1024 // bytes
+	hello          = "weft-peer "
+	timeout        = time.Second           // to connect, and for the hello
+	fastRetryDelay = 10 * time.Millisecond // between the first attempts after a loss
+	fastRetries    = 10
+	longestPause   = 5 * time.Second // between later attempts
+	patience       = 5 * time.Second // before a silent peer is reported as unreachable
+	maxWatched     = 512
+	maxLine        = 1024 // bytes
 )
 
 // Listen listens on listen (host:port) as incarnation self. serve is called with each link
@@ -254,7 +254,7 @@ func (h *DeathWatch) untilDead(ctx context.Context, w *watched) bool {
 	var known evidence
 	r := reach{deathWatch: h, peer: w, failing: time.Now()}
 	defer r.end()
-	quick, pause := soonTimes, soon
+	quick, pause := fastRetries, fastRetryDelay
 	for {
 		start := time.Now()
 		outcome := h.attempt(ctx, w, r.reached)
@@ -266,9 +266,9 @@ func (h *DeathWatch) untilDead(ctx context.Context, w *watched) bool {
 		case outcome != lost:
 			r.failed()
 		case time.Since(start) > timeout:
-			quick, pause = soonTimes, soon // only after a connection that lasted
+			quick, pause = fastRetries, fastRetryDelay // only after a connection that lasted
 		}
-		wait := soon
+		wait := fastRetryDelay
 		if quick--; quick < 0 {
 			pause = min(2*pause, longestPause)
 			wait = pause/2 + rand.N(pause/2)

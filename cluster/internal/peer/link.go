@@ -192,7 +192,7 @@ func (l *Link) Close() { _ = l.conn.Close() }
 
 // Dial connects to an edge's peer port. It returns the link and the number of the last entry that
 // the edge has received from this node.
-func Dial(ctx context.Context, addr, self, edge string, secret func(context.Context) ([]byte, error)) (_ *Link, heard uint64, err error) {
+func Dial(ctx context.Context, addr, self, edge string, secret func(context.Context) ([]byte, error)) (_ *Link, received uint64, err error) {
 	d := net.Dialer{Timeout: HandshakeTimeout, KeepAliveConfig: keepAlive}
 	tcp, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {

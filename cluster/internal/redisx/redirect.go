@@ -32,7 +32,7 @@ func (r redirects) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		for wait := shortestSplit; IsMoving(err) && wait < longestSplit && pause(ctx, wait); wait *= 2 {
 			err = next(ctx, once)
 		}
-		r.heard(err)
+		r.observe(err)
 		return err
 	}
 }
@@ -53,7 +53,7 @@ func (r redirects) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 		}
 		for _, cmd := range cmds {
 			if err = cmd.Err(); err != nil {
-				r.heard(err)
+				r.observe(err)
 				return err
 			}
 		}
@@ -67,9 +67,9 @@ const (
 	longestSplit  = 32 * time.Millisecond
 )
 
-// heard reloads the slot map if a master does not respond. A dead master cannot redirect clients to
+// observe reloads the slot map if a master does not respond. A dead master cannot redirect clients to
 // its successor.
-func (r redirects) heard(err error) {
+func (r redirects) observe(err error) {
 	if reply := redis.Error(nil); err != nil && !errors.As(err, &reply) {
 		r.client.ReloadState(context.Background())
 	}

@@ -116,7 +116,7 @@ func (f *Replica) skip(id ID, b *Batch, it *Item, name string) (out []Output) {
 	if it.Kind == ItemEdgeGone {
 		if loaded {
 			r.applied = id
-			maps.DeleteFunc(r.EdgeOf, func(_, home string) bool { return home == it.Session })
+			maps.DeleteFunc(r.EdgeOf, func(_, edge string) bool { return edge == it.Session })
 			delete(r.perEdge, it.Session)
 		}
 		return nil

@@ -35,9 +35,9 @@ type Replica struct {
 	longText  int // see [Replica.isWork]
 	guards    guards
 
-	// Told, if not nil, is called with events of interest to the application.
-	Told func(ID, Happened)
-	// Notify makes the rooms produce notices, which are passed to Told.
+	// OnEvent, if not nil, is called with events of interest to the application.
+	OnEvent func(ID, Happened)
+	// Notify makes the rooms produce notices, which are passed to OnEvent.
 	Notify bool
 
 	// Items that broke the engine; see broken.go.

@@ -252,8 +252,8 @@ func (r *RoomReplica) event(f *Replica, id ID, e room.Event) []Output {
 			out = append(out, o)
 		}
 	}
-	if f.Told != nil {
-		r.tell(f, id, e, client, known, timestamp != before)
+	if f.OnEvent != nil {
+		r.report(f, id, e, client, known, timestamp != before)
 	}
 	for _, session := range closed {
 		r.forget(session)
@@ -274,8 +274,8 @@ func (r *RoomReplica) expel(f *Replica, id ID, session string, why protocol.Clos
 // edgeGone expels all sessions of an edge.
 func (r *RoomReplica) edgeGone(f *Replica, id ID, edge string) []Output {
 	var gone []string
-	for session, home := range r.EdgeOf {
-		if home == edge {
+	for session, sessionEdge := range r.EdgeOf {
+		if sessionEdge == edge {
 			gone = append(gone, session)
 		}
 	}

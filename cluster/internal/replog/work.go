@@ -20,11 +20,11 @@ type Work struct {
 
 	document, presence int // the room's size before the work, in bytes
 
-	told []told
-	out  []Output
+	events []pendingEvent
+	out    []Output
 }
 
-type told struct {
+type pendingEvent struct {
 	id ID
 	Happened
 }
@@ -55,8 +55,8 @@ func (f *Replica) begin(name string, entry []awaitingItem) *Work {
 	w := &Work{name: name, items: entry, room: r, alone: NewReplica(PartitionCheckpoint{}, f.source)}
 	w.document, w.presence = r.State.Memory()
 	w.alone.Rooms[name], w.alone.Notify, w.alone.BeforeApply = r, f.Notify, f.BeforeApply
-	if f.Told != nil {
-		w.alone.Told = func(id ID, h Happened) { w.told = append(w.told, told{id, h}) }
+	if f.OnEvent != nil {
+		w.alone.OnEvent = func(id ID, h Happened) { w.events = append(w.events, pendingEvent{id, h}) }
 	}
 	delete(f.Rooms, name)
 	f.Awaited[name].work = w
@@ -94,8 +94,8 @@ func (f *Replica) Worked(name string) []Output {
 	for _, store := range w.stores {
 		store()
 	}
-	for _, t := range w.told {
-		f.Told(t.id, t.Happened)
+	for _, t := range w.events {
+		f.OnEvent(t.id, t.Happened)
 	}
 	for range w.done {
 		f.next(r)

@@ -83,9 +83,9 @@ func (k Keys) Lower() string { return k.Prefix + "lower" }
 // update.
 func (k Keys) Memos() string { return k.Prefix + "memos" }
 
-// Told is a string, kept for an hour: the state that an operator has set for a node (active,
+// RequestedState is a string, kept for an hour: the state that an operator has set for a node (active,
 // cordoned or drained).
-func (k Keys) Told(node string) string { return k.Prefix + "told:" + node }
+func (k Keys) RequestedState(node string) string { return k.Prefix + "told:" + node }
 
 // Events is a stream of notable events from all nodes: e, see [journal.Entry].
 //

@@ -77,7 +77,7 @@ func (t Table) fileText(key, value *yaml.Node) (string, error) {
 		for _, s := range t.All() {
 			names = append(names, s.Name)
 		}
-		return "", fmt.Errorf("line %d: unknown setting %q%s", key.Line, Cut(key.Value, maxShown), Suggest("", key.Value, names))
+		return "", fmt.Errorf("line %d: unknown setting %q%s", key.Line, Truncate(key.Value, maxShown), Suggest("", key.Value, names))
 	}
 	text, ok := scalar(value)
 	if !ok && s.Kind.isList {

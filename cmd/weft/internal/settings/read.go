@@ -133,7 +133,7 @@ func (t Table) flagError(command string, err error) error {
 		for _, s := range t.All() {
 			names = append(names, "--"+s.Name)
 		}
-		return Misused("there is no flag --%s%s: see %s --help", Cut(name, maxShown), Suggest("--", name, names), command)
+		return Misused("there is no flag --%s%s: see %s --help", Truncate(name, maxShown), Suggest("--", name, names), command)
 	}
 	if bare, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		return Misused("--%s needs a value", bare.GetSpecifiedName())
@@ -143,8 +143,8 @@ func (t Table) flagError(command string, err error) error {
 
 // Unknown is an unrecognized environment variable with Weft's prefix.
 type Unknown struct {
-	Name string
-	Hint string // ", did you mean WEFT_…?", or nothing
+	Name       string
+	Suggestion string // ", did you mean WEFT_…?", or nothing
 }
 
 // ofCommands lists variables used only by the commands that call a server.

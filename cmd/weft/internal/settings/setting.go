@@ -79,7 +79,7 @@ func (s *Setting) refuse(why error) error {
 	case s.Secret:
 		shown = "the value"
 	case len(s.text) > maxShown:
-		shown = strconv.Quote(Cut(s.text, maxShown)) // includes the ellipsis
+		shown = strconv.Quote(Truncate(s.text, maxShown)) // includes the ellipsis
 	}
 	return s.Wrong("%s %w", shown, why)
 }
@@ -95,8 +95,8 @@ func (s *Setting) Wrong(format string, args ...any) error {
 // maxShown is how much of a wrong value is shown, in bytes.
 const maxShown = 300
 
-// Cut truncates s to n bytes, adding an ellipsis if it was longer.
-func Cut(s string, n int) string {
+// Truncate truncates s to n bytes, adding an ellipsis if it was longer.
+func Truncate(s string, n int) string {
 	if len(s) > n {
 		return strings.ToValidUTF8(s[:n], "") + "…"
 	}

@@ -108,7 +108,7 @@ const atOnce = 4
 // run calls do for every room. A failed room does not stop the others. An error explains why some
 // rooms were not attempted.
 func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx context.Context, id string) (Result, error)) error {
-	var telling sync.Mutex
+	var reportMu sync.Mutex
 	g, working := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
 	for id, err := range ids {
@@ -127,8 +127,8 @@ func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx
 			if err != nil {
 				result = Failed
 			}
-			telling.Lock()
-			defer telling.Unlock()
+			reportMu.Lock()
+			defer reportMu.Unlock()
 			j.Each(id, result, err)
 			return nil
 		})
