@@ -39,7 +39,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		(*h).ServeHTTP(w, r)
 		return
 	}
-	unavailable(w, r, "starting: /readyz at the admin address says what is waited for")
+	unavailable(w, r, "starting: /readyz at the admin address shows what the server is waiting for")
 }
 
 // unavailable responds with 503. API requests get a problem document, as they would from the API.
@@ -143,11 +143,11 @@ func (m onThisMachine) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 	}
 	switch {
 	case !direct:
-		return nil, forbidden("without API keys only programs on the machine of the server may ask, and directly: set --api-keys-file")
+		return nil, forbidden("without API keys, only direct requests from the server's own machine are allowed: set --api-keys-file")
 	case !m.known.has(r.Host):
-		return nil, forbidden("this name is not known here: call the address by its IP")
+		return nil, forbidden("unknown host name: use the IP address")
 	case !fromNoOtherSite(r):
-		return nil, forbidden("a page of another site may not ask")
+		return nil, forbidden("requests from another site's page are not allowed")
 	}
 	return local{}, nil
 }

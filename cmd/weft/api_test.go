@@ -126,7 +126,7 @@ func TestAPIKeys(t *testing.T) {
 		is(one, "GET", "/v1/rooms/other", 401, "not known")
 		is(two, "GET", "/v1/rooms/other", 200, `"other"`)
 	}
-	if !strings.Contains(log.String(), "line 1: key 1") || !strings.Contains(log.String(), "what it held before stays in use") || strings.Contains(log.String(), two) {
+	if !strings.Contains(log.String(), "line 1: key 1") || !strings.Contains(log.String(), "its previous content stays in use") || strings.Contains(log.String(), two) {
 		t.Errorf("logged %s", log)
 	}
 }

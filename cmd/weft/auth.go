@@ -27,7 +27,7 @@ func authorizer(ctx context.Context, o *settings.Server, h *health, files *rotat
 	config := o.Auth.JWT
 	config.Logger = log
 	if config.JWKSURL != "" {
-		h.wait(errors.New("the key set that tokens are verified with is being read"))
+		h.wait(errors.New("loading the key set that verifies tokens"))
 	}
 	jwt, err := jwtauth.New(ctx, config)
 	if err != nil {

@@ -27,7 +27,7 @@ type authFailure struct {
 
 func watchAuthorizer(a authz.Authorizer, metrics prometheus.Registerer) (*authWatch, error) {
 	w := &authWatch{Authorizer: a, results: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weft_authorizations_total", Help: "What the authorizer said of clients that connected or sent a new token; failed: it could not decide.",
+		Name: "weft_authorizations_total", Help: "Authorizer results for clients that connected or sent a new token; failed means it could not decide.",
 	}, []string{"result"})}
 	for _, result := range []string{"granted", "refused", "failed"} {
 		w.results.WithLabelValues(result)
@@ -68,5 +68,5 @@ func (w *authWatch) troubles() []string {
 	if f == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("authorizer: cannot decide since %s, and no new client gets in: %s", f.since.UTC().Format(time.RFC3339), oneLine(f.err))}
+	return []string{fmt.Sprintf("authorizer: cannot decide since %s, so no new client can connect: %s", f.since.UTC().Format(time.RFC3339), oneLine(f.err))}
 }

@@ -19,13 +19,13 @@ func (p *program) canary() command {
 		auth                settings.Auth
 	)
 	table := settings.Table{{Settings: []*settings.Setting{
-		{Name: "room", FlagOnly: true, Kind: settings.Filled(&room, "ID"), Default: "weft-canary", Usage: "room that is joined"},
-		{Name: "token", FlagOnly: true, Kind: settings.Text(&token, "TOKEN"), Secret: true, Usage: "token that may write to that room; without it, one is made with the server's secret"},
-		{Name: "client", FlagOnly: true, Kind: settings.Filled(&client, "ID"), Default: "weft-canary", Usage: "client that the token is for, if the server looks at that: see auth-client-claim"},
-		{Name: "timeout", FlagOnly: true, Kind: settings.Duration(&timeout, time.Millisecond), Default: "10s", Usage: "how long all of it may take"},
-		{Name: "every-address", FlagOnly: true, Kind: settings.Switch(&every), Default: "false", Usage: "join through every address that the name in a URL stands for, such as all pods behind a headless service, instead of one of them; those where nobody listens are passed over. For ws:// and http:// only"},
+		{Name: "room", FlagOnly: true, Kind: settings.Filled(&room, "ID"), Default: "weft-canary", Usage: "room to join"},
+		{Name: "token", FlagOnly: true, Kind: settings.Text(&token, "TOKEN"), Secret: true, Usage: "token with write access to that room; by default one is signed with the server's secret"},
+		{Name: "client", FlagOnly: true, Kind: settings.Filled(&client, "ID"), Default: "weft-canary", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
+		{Name: "timeout", FlagOnly: true, Kind: settings.Duration(&timeout, time.Millisecond), Default: "10s", Usage: "timeout for the whole check"},
+		{Name: "every-address", FlagOnly: true, Kind: settings.Switch(&every), Default: "false", Usage: "join through every address that a URL's host resolves to, such as all pods behind a headless service; addresses where nothing listens are skipped. For ws:// and http:// only"},
 	}}, auth.MintGroup("the server's secret, which signs the token (HS256)")}
-	return command{name: "canary", args: "URL…", usage: "join a room through each URL, edit through the first, see it through the others", table: table, inFile: inServerFile(), run: func(ctx context.Context, from settings.Sources) error {
+	return command{name: "canary", args: "URL…", usage: "join a room through each URL, edit through the first, and check that the others see the edit", table: table, inFile: inServerFile(), run: func(ctx context.Context, from settings.Sources) error {
 		urls, problems := table.Read(from)
 		if err := first(problems); err != nil {
 			return err
@@ -36,7 +36,7 @@ func (p *program) canary() command {
 				return err
 			}
 		}
-		ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("the timeout of %s is over", settings.ShortDuration(timeout)))
+		ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timeout after %s", settings.ShortDuration(timeout)))
 		defer cancel()
 		if every {
 			var err error

@@ -70,9 +70,9 @@ func TestCanaryFails(t *testing.T) {
 		"refused":       {[]string{secret, "ws://" + s.listen, refusing.URL}, "connect " + strings.Replace(refusing.URL, "http", "ws", 1) + ": answered with 503 Service Unavailable (draining): server is restarting"},
 		"another room":  {[]string{"ws://" + s.listen, "--token", mint(t, "elsewhere")}, "): answered with 403 Forbidden (wrong_room): token is for another room"},
 		"nobody there":  {[]string{secret, "ws://" + freeAddress(t)}, "no connection: connection refused"},
-		"silence":       {[]string{secret, "ws://" + silent.Addr().String(), "--timeout", "100ms"}, "no connection: the timeout of 100ms is over"},
+		"silence":       {[]string{secret, "ws://" + silent.Addr().String(), "--timeout", "100ms"}, "no connection: timeout after 100ms"},
 		"not shared":    {[]string{secret, "ws://" + s.listen, "ws://" + other.listen, "--timeout", "300ms"}, "broadcast ws://" + other.listen + ": waiting for the edit"},
-		"may not write": {[]string{"ws://" + s.listen, "--token", readonly, "--timeout", "300ms"}, "broadcast ws://" + s.listen + " (2): waiting for the edit, which a client that may not write cannot make: the timeout of 300ms is over"},
+		"may not write": {[]string{"ws://" + s.listen, "--token", readonly, "--timeout", "300ms"}, "broadcast ws://" + s.listen + " (2): waiting for the edit (which needs write access): timeout after 300ms"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, stderr := weft(t, nil, append([]string{"canary"}, c.args...)...)

@@ -44,23 +44,23 @@ func (o *doctorOptions) table() settings.Table {
 	c := &o.config
 	return settings.Table{{Settings: []*settings.Setting{
 		{Name: "format", FlagOnly: true, Kind: settings.Choice(&o.format, "text", "json", "prometheus", "nagios"), Default: "text",
-			Usage: "text for people, json, prometheus for the textfile collector of the node exporter, nagios for a plugin"},
-		{Name: "timeout", FlagOnly: true, Kind: settings.Duration(&c.Timeout, time.Millisecond), Default: "10s", Usage: "how long everything but --hold may take"},
-		{Name: "url", FlagOnly: true, Secret: true, Kind: settings.Text(&o.url, "URL"), Usage: "what browsers connect to, such as wss://canvas.example.com: a socket is held there in silence, to see whether something on the way closes it between two pings"},
-		{Name: "hold", FlagOnly: true, Kind: settings.Duration(&c.Hold, time.Millisecond), Default: "1m", Usage: "how long at most; two pings must come in that time"},
-		{Name: "room", FlagOnly: true, Kind: settings.Filled(&o.room, "ID"), Default: "weft-doctor", Usage: "room in which it is held"},
-		{Name: "token", FlagOnly: true, Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token for that room; without it, one is made with the server's secret"},
-		{Name: "client", FlagOnly: true, Kind: settings.Filled(&o.client, "ID"), Default: "weft-doctor", Usage: "client that the token is for, if the server looks at that: see auth-client-claim"},
-	}}, o.server.group(), {Heading: "What the server is set to", Settings: []*settings.Setting{
+			Usage: "output format: text, json, prometheus for the node exporter's textfile collector, or nagios for a plugin"},
+		{Name: "timeout", FlagOnly: true, Kind: settings.Duration(&c.Timeout, time.Millisecond), Default: "10s", Usage: "timeout for all checks, not counting --hold"},
+		{Name: "url", FlagOnly: true, Secret: true, Kind: settings.Text(&o.url, "URL"), Usage: "URL that browsers connect to, such as wss://canvas.example.com; an idle socket is held open there to check whether a proxy closes it between two pings"},
+		{Name: "hold", FlagOnly: true, Kind: settings.Duration(&c.Hold, time.Millisecond), Default: "1m", Usage: "maximum time to hold the socket; two pings must arrive in that time"},
+		{Name: "room", FlagOnly: true, Kind: settings.Filled(&o.room, "ID"), Default: "weft-doctor", Usage: "room that the socket joins"},
+		{Name: "token", FlagOnly: true, Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token for that room; by default one is signed with the server's secret"},
+		{Name: "client", FlagOnly: true, Kind: settings.Filled(&o.client, "ID"), Default: "weft-doctor", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
+	}}, o.server.group(), {Heading: "Server settings", Settings: []*settings.Setting{
 		{Name: "redis-url", Kind: settings.Parsed(&c.Redis, "URL", redisOrNone), Secret: true, Usage: "Redis of the cluster"},
 		{Name: "redis-url-file", Kind: settings.Text(&o.redisFile, "FILE"), Usage: "file with the redis-url"},
-		{Name: "redis-ca-file", Kind: settings.Text(&o.caFile, "FILE"), Usage: "certificates in PEM of the authorities that vouch for Redis"},
+		{Name: "redis-ca-file", Kind: settings.Text(&o.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis"},
 		{Name: "redis-prefix", Kind: settings.Filled(&c.Prefix, "TEXT"), Default: "weft:", Usage: "prefix of all keys in Redis"},
-		{Name: "join", Kind: settings.List(&c.Join, "HOST:PORT,…"), Usage: "where the gossip of nodes is: their ports are tried"},
-		{Name: "gossip-key", Kind: settings.Parsed(&c.GossipKeys, "KEY", func(text string) ([]string, error) { return settings.Lines([]byte(text)), nil }), Secret: true, Usage: "encrypts the gossip"},
-		{Name: "gossip-key-file", Kind: settings.Text(&o.keyFile, "FILE"), Usage: "file with such keys, one a line"},
-		{Name: "peer-listen", Kind: settings.Address(&o.peerListen), Default: ":7947", Usage: "of this, the port counts"},
-		{Name: "max-connections", Kind: settings.Count(&o.connections, 0), Default: "0", Usage: "most sockets in all: each takes a descriptor"},
+		{Name: "join", Kind: settings.List(&c.Join, "HOST:PORT,…"), Usage: "gossip addresses of the nodes whose ports to check"},
+		{Name: "gossip-key", Kind: settings.Parsed(&c.GossipKeys, "KEY", func(text string) ([]string, error) { return settings.Lines([]byte(text)), nil }), Secret: true, Usage: "key that encrypts gossip"},
+		{Name: "gossip-key-file", Kind: settings.Text(&o.keyFile, "FILE"), Usage: "file with gossip keys, one per line"},
+		{Name: "peer-listen", Kind: settings.Address(&o.peerListen), Default: ":7947", Usage: "peer address of the nodes; only the port is used"},
+		{Name: "max-connections", Kind: settings.Count(&o.connections, 0), Default: "0", Usage: "maximum total sockets; each needs a file descriptor"},
 	}}, o.auth.MintGroup("the server's secret, which signs the token (HS256)")}
 }
 
@@ -74,7 +74,7 @@ func redisOrNone(text string) (*redis.UniversalOptions, error) {
 func (p *program) doctor() command {
 	o := &doctorOptions{}
 	table := o.table()
-	return command{name: "doctor", usage: "look whether Redis, ports, clocks, limits and load balancer are as they should be; exits with 1 if there are warnings, with 2 if there are errors", table: table, inFile: inServerFile(), run: func(ctx context.Context, from settings.Sources) error {
+	return command{name: "doctor", usage: "check Redis, ports, clocks, limits and the load balancer; exits with 1 on warnings and 2 on errors", table: table, inFile: inServerFile(), run: func(ctx context.Context, from settings.Sources) error {
 		err := flagsOnly(table, from)
 		if err == nil {
 			err = o.prepare(table)
@@ -144,7 +144,7 @@ func (o *doctorOptions) prepare(table settings.Table) (err error) {
 func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(o.server.URL, "/")+"/readyz?verbose", nil)
 	if err != nil {
-		return false, nil, errors.New("the URL is none")
+		return false, nil, errors.New("the URL is invalid")
 	}
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
@@ -172,7 +172,7 @@ func (o *doctorOptions) anyActive(ctx context.Context) (ready bool, notes []stri
 		if n.State == room.NodeActive {
 			ready = true
 		} else {
-			notes = append(notes, fmt.Sprintf("node %s is %s: weft uncordon lets it take part again", printable(n.Name), n.State))
+			notes = append(notes, fmt.Sprintf("node %s is %s: run weft uncordon to return it to service", printable(n.Name), n.State))
 		}
 	}
 	return ready, notes, nil

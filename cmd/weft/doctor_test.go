@@ -103,7 +103,7 @@ func TestDoctorAsksTheAPI(t *testing.T) {
 	if code, out, stderr := weft(t, nil, "cordon", nodeName(new(settings.Server)), "--api-url", open); code != 0 {
 		t.Fatalf("status %d, %s%s", code, out, stderr)
 	}
-	examine(2, open, "is cordoned: weft uncordon lets it take part again")
+	examine(2, open, "is cordoned: run weft uncordon to return it to service")
 	examine(2, at("--api-keys-file", writeFile(t, "[]")), "set --api-key or WEFT_API_KEY")
 }
 
@@ -118,7 +118,7 @@ func TestDoctorHoldsASocket(t *testing.T) {
 		}
 	}
 	hold(0, "ws://"+s.listen, "from one ping to the next")
-	hold(1, "ws://"+s.listen, "no two pings came in 50ms", "--hold", "50ms")
+	hold(1, "ws://"+s.listen, "fewer than two pings arrived in 50ms", "--hold", "50ms")
 	quiet := start(t, withSecret) // pings every 25 s
 	hold(2, "ws://"+impatient(t, quiet.listen, 500*time.Millisecond), "the socket was closed after")
 }

@@ -185,7 +185,7 @@ func (g *gate) guard(next http.Handler) http.Handler {
 			g.refused.Add(1)
 			w.Header().Set("Weft-Reason", "overloaded")
 			w.Header().Set("Connection", "close")
-			unavailable(w, r, "more requests are being answered than the server takes at a time")
+			unavailable(w, r, "the server is handling too many concurrent requests")
 			return
 		}
 		if r.Body != http.NoBody {
@@ -238,7 +238,7 @@ func (g *gate) counted(port string, metrics prometheus.Registerer) *gate {
 	}
 	metrics.MustRegister(
 		counter("weft_http_evicted_total", "HTTP connections that kept the server waiting and were closed to make room for others.", &g.evicted),
-		counter("weft_http_refused_total", "HTTP requests that were answered with 503 because there were too many at a time.", &g.refused))
+		counter("weft_http_refused_total", "HTTP requests refused with 503 because of too many concurrent requests.", &g.refused))
 	return g
 }
 
@@ -273,7 +273,7 @@ func publicGate(o *settings.Server, m *memory, log *slog.Logger) *gate {
 		g.all -= partOfFiles(apiConnections)
 	}
 	if most := max(1, g.all-min(halfOpen, g.all/4)); o.Sockets.MaxConnections > most {
-		log.Warn("max-connections is more than this process may have: it is lowered; allow more open files (ulimit -n, LimitNOFILE) to have more",
+		log.Warn("max-connections was lowered to fit this process's limit on open files; raise the limit (ulimit -n, LimitNOFILE) to allow more",
 			"max_connections", o.Sockets.MaxConnections, "lowered_to", most, "open_files", files)
 		o.Sockets.MaxConnections = most
 	}

@@ -106,7 +106,7 @@ func TestPanicsOfHandlersHoldNoQuery(t *testing.T) {
 		resp.Body.Close()
 		t.Error("there is an answer")
 	}
-	if got := log.String(); !strings.Contains(got, "a request broke its handler") || strings.Contains(got, testSecret) {
+	if got := log.String(); !strings.Contains(got, "a request handler panicked") || strings.Contains(got, testSecret) {
 		t.Errorf("logged %s", got)
 	}
 }

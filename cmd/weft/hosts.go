@@ -26,7 +26,7 @@ func (k knownHosts) only(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asksHealth := r.URL.Path == "/livez" || r.URL.Path == "/readyz"
 		if r.Host != "" && !asksHealth && !k.has(r.Host) {
-			plain(w, http.StatusMisdirectedRequest, "this name is not known here: call the address by its IP, or set --admin-known-hosts")
+			plain(w, http.StatusMisdirectedRequest, "unknown host name: use the IP address, or set --admin-known-hosts")
 			return
 		}
 		next.ServeHTTP(w, r)

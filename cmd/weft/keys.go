@@ -20,12 +20,12 @@ func (p *program) keysNew() command {
 		ttl           time.Duration
 	)
 	table := settings.Table{{Settings: []*settings.Setting{
-		{Name: "id", FlagOnly: true, Kind: settings.Text(&id, "NAME"), Usage: "what the log calls whoever uses the key; without it, key- and the time"},
-		{Name: "scopes", FlagOnly: true, Kind: settings.List(&scopes, "SCOPE,…"), Default: "rooms:read,rooms:write,sessions", Usage: "what it is for: " + strings.Join(apikeys.Scopes, ", ")},
-		{Name: "rooms", FlagOnly: true, Kind: settings.List(&rooms, "GLOB,…"), Usage: "for which rooms, such as team-*, in which * stands for no slash; without it, for all"},
-		{Name: "ttl", FlagOnly: true, Kind: settings.Duration(&ttl, 0), Default: "0s", Usage: "how long it is good for; 0s for ever"},
+		{Name: "id", FlagOnly: true, Kind: settings.Text(&id, "NAME"), Usage: "name of the key in the log; defaults to key- followed by the time"},
+		{Name: "scopes", FlagOnly: true, Kind: settings.List(&scopes, "SCOPE,…"), Default: "rooms:read,rooms:write,sessions", Usage: "scopes to grant: " + strings.Join(apikeys.Scopes, ", ")},
+		{Name: "rooms", FlagOnly: true, Kind: settings.List(&rooms, "GLOB,…"), Usage: "rooms that the key may access, such as team-*, where * does not match a slash; defaults to all"},
+		{Name: "ttl", FlagOnly: true, Kind: settings.Duration(&ttl, 0), Default: "0s", Usage: "how long the key is valid; 0s means forever"},
 	}}}
-	return command{name: "keys new", usage: "make a key for the HTTP API, and its entry for the server's api-keys-file", table: table, run: func(_ context.Context, from settings.Sources) error {
+	return command{name: "keys new", usage: "create a key for the HTTP API, and its entry for the server's api-keys-file", table: table, run: func(_ context.Context, from settings.Sources) error {
 		if err := flagsOnly(table, from); err != nil {
 			return err
 		}
@@ -55,9 +55,9 @@ func (p *program) keysNew() command {
 			err = new(apikeys.Keys).Set(text)
 		}
 		if err != nil {
-			return settings.Misused("the key would not do: %w", err)
+			return settings.Misused("the key would be invalid: %w", err)
 		}
-		_, err = fmt.Fprintf(p.stdout, "# The key, which is shown only now and does not belong into the file:\n# %s\n%s", secret, text)
+		_, err = fmt.Fprintf(p.stdout, "# The key is shown only once. Do not put it in the file:\n# %s\n%s", secret, text)
 		return err
 	}}
 }

@@ -34,25 +34,25 @@ func (o *loadOptions) table() settings.Table {
 		{Name: "workload", Kind: settings.Choice(&o.workload, workloads...), Default: string(load.Document), Usage: "what the writers do: move blocks, move cursors, draw strokes, nothing, or move blocks in a large room that others join"},
 		{Name: "rooms", Kind: settings.Count(&c.Rooms, 1), Default: "1", Usage: "rooms"},
 		{Name: "clients", Kind: settings.Count(&c.Clients, 1), Default: "10", Usage: "clients in each room"},
-		{Name: "writers", Kind: settings.Count(&c.Writers, 0), Default: "0", Usage: "how many of the clients of a room write; 0 for all"},
-		{Name: "rate", Kind: settings.Number(&c.Rate), Default: "10", Usage: "patches a second from each writer, up to 500"},
+		{Name: "writers", Kind: settings.Count(&c.Writers, 0), Default: "0", Usage: "writing clients in each room; 0 for all"},
+		{Name: "rate", Kind: settings.Number(&c.Rate), Default: "10", Usage: "patches per second from each writer, up to 500"},
 		{Name: "warmup", Kind: settings.Duration(&c.Warmup, 0), Default: "2s", Usage: "time under load before the measurement"},
 		{Name: "duration", Kind: settings.Duration(&c.Duration, time.Millisecond), Default: "10s", Usage: "length of the measurement"},
-		{Name: "drain", Kind: settings.Duration(&c.Drain, 0), Default: "5s", Usage: "longest wait afterwards for what is under way"},
+		{Name: "drain", Kind: settings.Duration(&c.Drain, 0), Default: "5s", Usage: "maximum wait for in-flight messages after the measurement"},
 		{Name: "components", Kind: settings.Count(&c.Components, 0), Default: "0", Usage: "components that a room holds before the writers start; 0 for 100, or 100000 in a large room"},
 		{Name: "no-seed", Kind: settings.Switch(&c.NoSeed), Default: "false", Usage: "the rooms hold their components already: see --write-snapshot"},
 		{Name: "stroke-points", Kind: settings.Count(&c.StrokePoints, 1), Default: "4000", Usage: "length of a stroke, after which its writer begins another"},
 		{Name: "points-per-patch", Kind: settings.Count(&c.PointsPerPatch, 1), Default: "4", Usage: "points that one patch appends to a stroke"},
 		{Name: "join-interval", Kind: settings.Duration(&c.JoinInterval, 10*time.Millisecond), Default: "2s", Usage: "time between two joins of a large room"},
-		{Name: "join-timeout", Kind: settings.Duration(&c.JoinTimeout, time.Millisecond), Default: "30s", Usage: "longest time in which a client must be in its room"},
-		{Name: "ramp-timeout", Kind: settings.Duration(&c.RampTimeout, time.Millisecond), Default: "2m", Usage: "longest time in which all clients must be in their rooms"},
-		{Name: "dials", Kind: settings.Count(&c.Dials, 1), Default: "32", Usage: "connections that are being made at once"},
+		{Name: "join-timeout", Kind: settings.Duration(&c.JoinTimeout, time.Millisecond), Default: "30s", Usage: "timeout for one client to join its room"},
+		{Name: "ramp-timeout", Kind: settings.Duration(&c.RampTimeout, time.Millisecond), Default: "2m", Usage: "timeout for all clients to join their rooms"},
+		{Name: "dials", Kind: settings.Count(&c.Dials, 1), Default: "32", Usage: "concurrent connection attempts"},
 		{Name: "room-prefix", Kind: settings.Filled(&c.RoomPrefix, "TEXT"), Default: "load", Usage: "the rooms are called TEXT-0, TEXT-1, …"},
-		{Name: "token", Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token of every client; without it and without a secret it is a word that `serve --dev` takes"},
-		{Name: "pid", Kind: settings.Count(&c.PID, 0), Default: "0", Usage: "process of the server, to measure its CPU and memory; 0 for none"},
-		{Name: "children", Kind: settings.Switch(&c.Children), Default: "false", Usage: "measure the processes that it has started, too"},
+		{Name: "token", Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token for all clients; with neither a token nor a secret, a placeholder that `serve --dev` accepts is used"},
+		{Name: "pid", Kind: settings.Count(&c.PID, 0), Default: "0", Usage: "process id of the server, to measure its CPU and memory; 0 for none"},
+		{Name: "children", Kind: settings.Switch(&c.Children), Default: "false", Usage: "also measure the server's child processes"},
 		{Name: "json", Kind: settings.Switch(&o.json), Default: "false", Usage: "print the report as JSON"},
-		{Name: "write-snapshot", Kind: settings.Text(&o.writeSnapshot, "FILE"), Usage: "write a room of --components as the file store keeps it, and do nothing else"},
+		{Name: "write-snapshot", Kind: settings.Text(&o.writeSnapshot, "FILE"), Usage: "write a room with --components components in the file store's format, then exit"},
 	}
 	for _, s := range own {
 		s.FlagOnly = true
@@ -148,7 +148,7 @@ func (o *loadOptions) snapshot() error {
 		return settings.Misused("%w", err)
 	}
 	if err != nil {
-		return fmt.Errorf("%s is not written: %w", o.writeSnapshot, err)
+		return fmt.Errorf("cannot write %s: %w", o.writeSnapshot, err)
 	}
 	return nil
 }

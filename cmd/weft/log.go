@@ -21,7 +21,7 @@ import (
 func newQueuedLogger(w io.Writer, level, format string) (log *slog.Logger, queue *logQueue) {
 	queue = newLogQueue(w, func(dropped int64) []byte {
 		var line bytes.Buffer
-		newLogger(&line, level, format).Error("lines of this log were dropped, since nobody read it fast enough", "count", dropped)
+		newLogger(&line, level, format).Error("log lines were dropped because the log was not read fast enough", "count", dropped)
 		return line.Bytes()
 	})
 	return newLogger(queue, level, format), queue
@@ -77,7 +77,7 @@ func (h *httpErrors) Write(text []byte) (int, error) {
 	h.some.Do(func() {
 		line, _, _ := strings.Cut(string(text), "\n")
 		line, _, _ = strings.Cut(line, "?")
-		h.log.Warn("trouble with an HTTP connection", "text", line, "count", h.count.Swap(0))
+		h.log.Warn("HTTP connection error", "text", line, "count", h.count.Swap(0))
 	})
 	return len(text), nil
 }
@@ -87,5 +87,5 @@ func (h *httpErrors) Write(text []byte) (int, error) {
 type redisLog struct{ log *slog.Logger }
 
 func (r redisLog) Printf(ctx context.Context, format string, args ...any) {
-	r.log.DebugContext(ctx, "a remark of the Redis client", "text", fmt.Sprintf(format, args...))
+	r.log.DebugContext(ctx, "message from the Redis client", "text", fmt.Sprintf(format, args...))
 }

@@ -37,7 +37,7 @@ type clusterNode interface {
 // reports them meanwhile.
 func joinCluster(ctx context.Context, o *settings.Server, h *health, files *rotation, metrics prometheus.Registerer, log *slog.Logger) (*sharedRooms, error) {
 	redis.SetLogger(redisLog{log}) // process-wide
-	ctx, cancel := context.WithTimeoutCause(ctx, o.StartTimeout, fmt.Errorf("start-timeout is over, which is %s", settings.ShortDuration(o.StartTimeout)))
+	ctx, cancel := context.WithTimeoutCause(ctx, o.StartTimeout, fmt.Errorf("start-timeout of %s exceeded", settings.ShortDuration(o.StartTimeout)))
 	defer cancel()
 	config := o.Cluster
 	config.Logger, config.Registerer, config.OnWait = log, metrics, h.wait
@@ -94,7 +94,7 @@ func (s *sharedRooms) finish(err error) error {
 }
 
 func (s *sharedRooms) unsaved() string {
-	return "all that was acknowledged is in Redis; the other nodes take over what is not handed to them within some seconds"
+	return "all acknowledged edits are in Redis; within seconds, other nodes take over any rooms that were not handed over"
 }
 
 func (s *sharedRooms) drop() error {
@@ -111,11 +111,11 @@ func setLogin(logins *cluster.Credentials, inUse *redis.UniversalOptions, conten
 		return err
 	}
 	if !slices.Equal(now.Addrs, inUse.Addrs) || now.DB != inUse.DB || now.MasterName != inUse.MasterName {
-		return errors.New("names another Redis, which takes a restart of all nodes")
+		return errors.New("names another Redis, which requires a restart of all nodes")
 	}
 	if (now.TLSConfig == nil) != (inUse.TLSConfig == nil) || now.IsClusterMode != inUse.IsClusterMode ||
 		now.SentinelUsername != inUse.SentinelUsername || now.SentinelPassword != inUse.SentinelPassword {
-		return errors.New("changes more than the user and the password of Redis, which takes a restart of this node")
+		return errors.New("changes more than the user and the password of Redis, which requires a restart of this node")
 	}
 	logins.Set(now.Username, now.Password)
 	return nil

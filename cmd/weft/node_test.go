@@ -92,7 +92,7 @@ func serveShared(ctx context.Context, t *testing.T, address string) (code int, l
 func TestRedisThatCannotBeReached(t *testing.T) {
 	address := freeAddress(t)
 	code, log := serveShared(t.Context(), t, address)
-	for _, want := range []string{fmt.Sprintf("redis at %s cannot be reached", address), "start-timeout is over, which is 1s"} {
+	for _, want := range []string{fmt.Sprintf("redis at %s cannot be reached", address), "start-timeout of 1s exceeded"} {
 		if code != exitFailed || !strings.Contains(log, want) {
 			t.Errorf("status %d, want %q in:\n%s", code, want, log)
 		}

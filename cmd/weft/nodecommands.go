@@ -36,7 +36,7 @@ func (p *program) nodes() command {
 // other commands.
 func (p *program) running() command {
 	var r remote
-	return p.remote("config", "", "print what is set at a running server; weft config check and weft config print look at settings that no server need have", nil, &r, func(ctx context.Context, _ []string) error {
+	return p.remote("config", "", "print a running server's settings; weft config check and weft config print work without a server", nil, &r, func(ctx context.Context, _ []string) error {
 		var all map[string]struct{ Value, Source string }
 		if printed, err := p.get(ctx, &r, "/config", &all); err != nil || printed {
 			return err
@@ -69,7 +69,7 @@ func (p *program) setNodeState(verb, usage string) command {
 // events prints past events and follows new ones until interrupted.
 func (p *program) events() command {
 	var r remote
-	return p.remote("events", "", "print what has mattered to the nodes for a day, and then what happens", nil, &r, func(ctx context.Context, _ []string) error {
+	return p.remote("events", "", "print the nodes' notable events of the last day, then follow new ones", nil, &r, func(ctx context.Context, _ []string) error {
 		return p.follow(ctx, &r, "/events", func(data []byte) string {
 			var e struct {
 				Time                       time.Time
@@ -102,7 +102,7 @@ func (p *program) events() command {
 // trace prints a room's frames live until interrupted.
 func (p *program) trace() command {
 	var r remote
-	return p.remote("trace", "ROOM", "print which frames go through a room, without their content", nil, &r, func(ctx context.Context, args []string) error {
+	return p.remote("trace", "ROOM", "print the frames that pass through a room, without their content", nil, &r, func(ctx context.Context, args []string) error {
 		return p.follow(ctx, &r, "/trace?"+url.Values{"room": args}.Encode(), func(data []byte) string {
 			var f trace.Frame
 			if json.Unmarshal(data, &f) != nil {

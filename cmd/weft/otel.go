@@ -100,7 +100,7 @@ func wantsTelemetry(signal string, log *slog.Logger) bool {
 		log.Warn("nothing is sent to OpenTelemetry: the only exporter is otlp", "name", name)
 		return false
 	case of("PROTOCOL") == "grpc":
-		log.Warn("nothing is sent to OpenTelemetry by grpc: set OTEL_EXPORTER_OTLP_PROTOCOL to http/protobuf, for which collectors have another port, as a rule 4318", "of", strings.ToLower(signal))
+		log.Warn("nothing is sent to OpenTelemetry: grpc is not supported; set OTEL_EXPORTER_OTLP_PROTOCOL to http/protobuf and use the collector's HTTP port, usually 4318", "of", strings.ToLower(signal))
 		return false
 	}
 	return true
@@ -111,7 +111,7 @@ func wantsTelemetry(signal string, log *slog.Logger) bool {
 func troubleOfTelemetry(log *slog.Logger) otel.ErrorHandlerFunc {
 	some := rate.Sometimes{First: 3, Interval: time.Minute}
 	return func(err error) {
-		some.Do(func() { log.Warn("trouble with OpenTelemetry", "error", err) })
+		some.Do(func() { log.Warn("OpenTelemetry error", "error", err) })
 	}
 }
 
@@ -123,7 +123,7 @@ func (t *telemetry) end() {
 	for _, end := range t.ends {
 		all.Go(func() {
 			if err := end(ctx); err != nil {
-				t.log.Warn("the last of what OpenTelemetry should get has not gone", "error", err)
+				t.log.Warn("the final flush to OpenTelemetry failed", "error", err)
 			}
 		})
 	}

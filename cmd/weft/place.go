@@ -28,9 +28,9 @@ type server struct{ client.Client }
 func (s *server) group() settings.Group {
 	return settings.Group{Heading: "Server", Settings: []*settings.Setting{
 		{Name: "api-url", Kind: settings.Filled(&s.URL, "URL"), Secret: true, Default: "http://127.0.0.1:9090",
-			Usage: "where the API of a node is, which answers for all rooms: its admin address, or its --api-listen"},
+			Usage: "API URL of any node (each answers for all rooms): its admin address or its --api-listen"},
 		{Name: "api-key", Kind: settings.Text(&s.Key, "KEY"), Secret: true,
-			Usage: "API key, if the server wants one. Other users of the machine can see flags, so prefer the variable"},
+			Usage: "API key, if the server requires one. Other users of the machine can see flags, so prefer the variable"},
 	}}
 }
 
@@ -52,9 +52,9 @@ func (p *place) groups() settings.Table {
 		{Name: "redis-url", FlagOnly: true, Secret: true, Field: "cluster.Config.Redis", Kind: settings.Parsed(&p.redis, "URL", redisOrNone),
 			Usage: "Redis of a cluster, instead of a server. Other users of the machine can see flags, so prefer the file"},
 		{Name: "redis-url-file", FlagOnly: true, Kind: settings.Text(&p.redisFile, "FILE"), Usage: "file with the redis-url"},
-		{Name: "redis-ca-file", FlagOnly: true, Kind: settings.Text(&p.caFile, "FILE"), Usage: "certificates in PEM of the authorities that vouch for Redis, instead of the system's"},
+		{Name: "redis-ca-file", FlagOnly: true, Kind: settings.Text(&p.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis, instead of the system's"},
 		{Name: "redis-prefix", FlagOnly: true, Kind: settings.Filled(&p.cluster.Prefix, "TEXT"), Default: "weft:", Field: "cluster.Config.Prefix", Usage: "prefix of the cluster's keys"},
-		{Name: "cluster-id", FlagOnly: true, Kind: settings.Text(&p.cluster.ClusterID, "TEXT"), Field: "cluster.Config.ClusterID", Usage: "what the cluster's nodes call it, if they do"},
+		{Name: "cluster-id", FlagOnly: true, Kind: settings.Text(&p.cluster.ClusterID, "TEXT"), Field: "cluster.Config.ClusterID", Usage: "the nodes' cluster-id, if they have one"},
 	}}}
 	return p.table
 }
@@ -144,7 +144,7 @@ func openSource(dir string, stderr io.Writer) (from transfer.Source, close func(
 		return from, nil, inUse(err)
 	}
 	if folder.NotAllSaved() {
-		fmt.Fprintf(stderr, "weft: the process that used %s last did not end in order, so the last changes of some rooms may be missing\n", dir)
+		fmt.Fprintf(stderr, "weft: the last process to use %s did not shut down cleanly, so the last changes of some rooms may be missing\n", dir)
 	}
 	return transfer.FromFolder(folder), folder.Close, nil
 }
@@ -152,7 +152,7 @@ func openSource(dir string, stderr io.Writer) (from transfer.Source, close func(
 // inUse adds advice to the error for a folder that another process is using.
 func inUse(err error) error {
 	if errors.Is(err, store.ErrInUse) {
-		return fmt.Errorf("%w: go through the API of the server that does (--api-url), or end it first", err)
+		return fmt.Errorf("%w: use that server's API (--api-url), or stop it first", err)
 	}
 	return err
 }
@@ -161,7 +161,7 @@ func inUse(err error) error {
 type readOnly struct{ *store.Folder }
 
 func (readOnly) Save(context.Context, string, *room.Snapshot) error {
-	return errors.New("nothing is to be changed")
+	return errors.New("changes are not allowed")
 }
 
 // lookInto opens a folder to see which rooms it has. It need not exist.
@@ -235,14 +235,14 @@ func openFolder(dir string, stderr io.Writer) (transfer.Rooms, func() error, err
 // reads the data in Redis exactly as a node would.
 func (p *place) joinAlone(ctx context.Context) (transfer.Rooms, func() error, error) {
 	redis.SetLogger(discardRedisLog{})
-	starting, cancel := context.WithTimeoutCause(ctx, closeTimeout, fmt.Errorf("%s were over", closeTimeout))
+	starting, cancel := context.WithTimeoutCause(ctx, closeTimeout, fmt.Errorf("timeout after %s", closeTimeout))
 	defer cancel()
 	names, err := cluster.Living(starting, p.redis, p.cluster.Prefix)
 	if err != nil {
 		return nil, nil, err
 	}
 	if len(names) > 0 {
-		return nil, nil, fmt.Errorf("nodes use this Redis, such as %s: go through their API (--api-url), or end them first", names[0])
+		return nil, nil, fmt.Errorf("nodes use this Redis, such as %s: use their API (--api-url), or stop them first", names[0])
 	}
 	c := p.cluster
 	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, "weft-command", "127.0.0.1:0", "127.0.0.1:0"

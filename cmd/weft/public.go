@@ -33,7 +33,7 @@ func reportPanic(log *slog.Logger) {
 		return
 	}
 	if err, ok := p.(error); !ok || !errors.Is(err, http.ErrAbortHandler) {
-		log.Error("a request broke its handler; its connection is closed", "panic", fmt.Sprintf("%T", p), stackKey, string(debug.Stack()))
+		log.Error("a request handler panicked; its connection was closed", "panic", fmt.Sprintf("%T", p), stackKey, string(debug.Stack()))
 	}
 	panic(http.ErrAbortHandler)
 }

@@ -25,9 +25,9 @@ import (
 func (p *program) overAPI() []command {
 	return append([]command{
 		p.rooms(), p.room(), p.sessions(), p.kick(), p.patch(), p.restore(), p.export(), p.imports(), p.nodes(),
-		p.setNodeState("drain", "let a node hand its rooms over and close its sockets; its process stays"),
-		p.setNodeState("cordon", "let a node take nothing new; what is there stays"),
-		p.setNodeState("uncordon", "let a node take part again"),
+		p.setNodeState("drain", "make a node hand over its rooms and close its sockets; the process keeps running"),
+		p.setNodeState("cordon", "stop a node from taking new work; it keeps what it has"),
+		p.setNodeState("uncordon", "return a node to service"),
 		p.events(), p.trace(), p.running(),
 	}, p.webhookCommands()...)
 }
@@ -40,7 +40,7 @@ type remote struct {
 
 // remote builds a command that calls a running server and takes the arguments named in args.
 func (p *program) remote(name, args, usage string, own []*settings.Setting, r *remote, do func(ctx context.Context, args []string) error) command {
-	table := settings.Table{{Settings: append(own, jsonSwitch(&r.asJSON, "print what the API answers"))}, r.group()}
+	table := settings.Table{{Settings: append(own, jsonSwitch(&r.asJSON, "print the API's response"))}, r.group()}
 	return command{name: name, args: args, usage: usage, table: table, run: func(ctx context.Context, from settings.Sources) error {
 		given, problems := table.Read(from)
 		if err := first(problems); err != nil {
@@ -61,7 +61,7 @@ func (p *program) remote(name, args, usage string, own []*settings.Setting, r *r
 // counted checks that a command has the right number of arguments and that none is empty.
 func counted(name, want string, given []string) error {
 	if len(given) != len(strings.Fields(want)) {
-		return settings.Misused("it is called like this: weft %s", strings.TrimSpace(name+" "+want))
+		return settings.Misused("usage: weft %s", strings.TrimSpace(name+" "+want))
 	}
 	for i, one := range given {
 		if one == "" {
@@ -127,7 +127,7 @@ func printList(p *program, r *remote, items page[json.RawMessage], head []string
 	for _, item := range items.Items {
 		cells, err := row(item)
 		if err != nil {
-			return errors.New("the server is of another version: it answers what this one does not understand")
+			return errors.New("cannot understand the response: the server runs another version")
 		}
 		rows = append(rows, cells)
 	}
@@ -165,7 +165,7 @@ const maxInput = 2 << 30
 // readInput reads a file, or standard input if name is "-".
 func readInput(name string) ([]byte, error) {
 	if name == "" {
-		return nil, settings.Wrong("file", "say which file: --file FILE, or --file - for standard input")
+		return nil, settings.Wrong("file", "is required: --file FILE, or --file - for standard input")
 	}
 	if name != "-" {
 		text, err := settings.ReadFile(name, maxInput)
@@ -197,7 +197,7 @@ func (p *program) follow(ctx context.Context, r *remote, path string, line func(
 		case err != nil && ctx.Err() != nil:
 			return nil // interrupted by the user
 		case err != nil:
-			return errors.New("the server has ended the stream: ask again to go on")
+			return errors.New("the server has ended the stream: run the command again to continue")
 		case name == "data":
 			data := []byte(strings.TrimPrefix(value, " "))
 			out := string(data)

@@ -104,7 +104,7 @@ func TestPatch(t *testing.T) {
 	}
 	defer os.Stdin.Close()
 	contains(t, asks(t, url, 0, "patch", "r", "--file", "-"), "timestamp 4")
-	contains(t, asks(t, url, 2, "patch", "r"), "say which file")
+	contains(t, asks(t, url, 2, "patch", "r"), "is required: --file")
 	contains(t, asks(t, url, 1, "patch", "r", "--file", filepath.Join(t.TempDir(), "none")), "cannot be read")
 }
 
@@ -175,7 +175,7 @@ func TestAPIKeyOfCommands(t *testing.T) {
 		t.Errorf("status %d, %s", code, stderr)
 	}
 	code, _, stderr = weft(t, nil, "rooms", "--api-url", "http://"+s.listen)
-	if code != exitFailed || !strings.Contains(stderr, "is not the API of Weft") {
+	if code != exitFailed || !strings.Contains(stderr, "is not the Weft API") {
 		t.Errorf("status %d, %s", code, stderr)
 	}
 }

@@ -24,9 +24,9 @@ func (p *program) rooms() command {
 		limit         int
 	)
 	own := []*settings.Setting{
-		{Name: "prefix", FlagOnly: true, Kind: settings.Text(&prefix, "TEXT"), Usage: "only rooms whose ids begin with it"},
+		{Name: "prefix", FlagOnly: true, Kind: settings.Text(&prefix, "TEXT"), Usage: "only rooms whose ids have this prefix"},
 		{Name: "after", FlagOnly: true, Kind: settings.Text(&after, "ID"), Usage: "only rooms after this one"},
-		{Name: "limit", FlagOnly: true, Kind: settings.Count(&limit, 0), Default: "0", Usage: "how many at most; 0 for all"},
+		{Name: "limit", FlagOnly: true, Kind: settings.Count(&limit, 0), Default: "0", Usage: "maximum number to list; 0 for all"},
 	}
 	return p.remote("rooms", "", "list rooms", own, &r, func(ctx context.Context, _ []string) error {
 		query := url.Values{}
@@ -47,7 +47,7 @@ func (p *program) rooms() command {
 
 func (p *program) room() command {
 	var r remote
-	return p.remote("room", "ROOM", "say what is known of a room", nil, &r, func(ctx context.Context, args []string) error {
+	return p.remote("room", "ROOM", "show the details of a room", nil, &r, func(ctx context.Context, args []string) error {
 		var i room.Info
 		if printed, err := p.get(ctx, &r, client.Path("rooms", args[0]), &i); err != nil || printed {
 			return err
@@ -80,7 +80,7 @@ type session struct {
 
 func (p *program) sessions() command {
 	var r remote
-	return p.remote("sessions", "ROOM", "list who is in a room", nil, &r, func(ctx context.Context, args []string) error {
+	return p.remote("sessions", "ROOM", "list the sessions in a room", nil, &r, func(ctx context.Context, args []string) error {
 		sessions, err := listAll[json.RawMessage](ctx, &r, client.Path("rooms", args[0], "sessions"), url.Values{}, 0)
 		if err != nil {
 			return err
@@ -102,10 +102,10 @@ func (p *program) kick() command {
 		reason string
 	)
 	own := []*settings.Setting{
-		{Name: "ban", FlagOnly: true, Kind: settings.Duration(&ban, 0), Default: "0s", Usage: "for how long the client may not come back, at any node; without it, it comes back at once"},
-		{Name: "reason", FlagOnly: true, Kind: settings.Text(&reason, "TEXT"), Usage: "what the client is told"},
+		{Name: "ban", FlagOnly: true, Kind: settings.Duration(&ban, 0), Default: "0s", Usage: "how long to ban the client, on all nodes; by default it can reconnect immediately"},
+		{Name: "reason", FlagOnly: true, Kind: settings.Text(&reason, "TEXT"), Usage: "reason sent to the client"},
 	}
-	return p.remote("kick", "ROOM CLIENT", "send a client out of a room, with all its sessions there", own, &r, func(ctx context.Context, args []string) error {
+	return p.remote("kick", "ROOM CLIENT", "disconnect all of a client's sessions from a room", own, &r, func(ctx context.Context, args []string) error {
 		path := client.Path("rooms", args[0], "sessions")
 		all, err := listAll[session](ctx, &r, path, url.Values{}, 0)
 		if err != nil {
@@ -157,7 +157,7 @@ func (p *program) patch() command {
 	own := []*settings.Setting{
 		{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: `what to change: {"documentPatches":[…]}, a list of patches from key to fields, or a JSON Patch; - for standard input`},
 	}
-	return p.remote("patch", "ROOM", "change a room's document, of which everybody there hears", own, &r, func(ctx context.Context, args []string) error {
+	return p.remote("patch", "ROOM", "change a room's document and broadcast the change to its clients", own, &r, func(ctx context.Context, args []string) error {
 		text, err := readInput(file)
 		if err != nil {
 			return err
@@ -205,7 +205,7 @@ func (p *program) restore() command {
 		{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: "document as weft export writes it; - for standard input"},
 		jsonSwitch(&asJSON, "print the document's timestamp as JSON"),
 	}}}, to.groups()...)
-	return command{name: "restore", args: "ROOM", usage: "make a room's document as a file has it, by edits that everybody there sees and nobody undoes by coming back", table: table, run: func(ctx context.Context, from settings.Sources) (err error) {
+	return command{name: "restore", args: "ROOM", usage: "restore a room's document from a file, as edits that all clients see and that reconnecting clients do not undo", table: table, run: func(ctx context.Context, from settings.Sources) (err error) {
 		args, problems := table.Read(from)
 		if err := cmp.Or(first(problems), counted("restore", "ROOM", args), to.check()); err != nil {
 			return err
@@ -216,7 +216,7 @@ func (p *program) restore() command {
 		}
 		s, err := readDocument(text)
 		if err != nil {
-			return fmt.Errorf("the file is none that a room can be like: %w", err)
+			return fmt.Errorf("the file is not a valid room document: %w", err)
 		}
 		rooms, close, err := to.rooms(ctx, false, p.stderr)
 		if err != nil {

@@ -79,7 +79,7 @@ func heldLines(s room.NodeState) []string {
 	if s == room.NodeActive {
 		return nil
 	}
-	return []string{"this node is " + string(s) + "; weft's API has an uncordon for it"}
+	return []string{"this node is " + string(s) + "; run weft uncordon to return it to service"}
 }
 
 // finish closes the storage. It returns an error if rooms were not saved, and logs which ones.

@@ -80,11 +80,11 @@ func (f *rotating) look(log *slog.Logger) {
 	}
 	if err == nil {
 		f.Content, f.trouble = content, ""
-		log.Info("a file of secrets has changed: what it holds is in use from now on", "setting", f.Setting.Name)
+		log.Info("a secrets file has changed: its new content is now in use", "setting", f.Setting.Name)
 		return
 	}
 	if f.trouble != err.Error() {
 		f.trouble = err.Error()
-		log.Warn("a file of secrets has changed and cannot be used: what it held before stays in use", "setting", f.Setting.Name, "error", f.Refuse(err))
+		log.Warn("a secrets file has changed and cannot be used: its previous content stays in use", "setting", f.Setting.Name, "error", f.Refuse(err))
 	}
 }

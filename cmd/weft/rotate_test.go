@@ -56,12 +56,12 @@ func TestSecretsAreReadAgain(t *testing.T) {
 		logged     string // since the step before
 	}{
 		{"\n  " + testSecret + " \r\n\n", true, false, ""},
-		{other + "\n" + testSecret, true, true, "what it holds is in use"},
-		{other + "\n", false, true, "what it holds is in use"},
+		{other + "\n" + testSecret, true, true, "its new content is now in use"},
+		{other + "\n", false, true, "its new content is now in use"},
 		{"too short", false, true, `auth-jwt-secret-file: \"` + path + `\" has a secret, number 1 of 1, which has less than 16 bytes`},
 		{"too short", false, true, ""},
 		{"", false, true, "has no secret"},
-		{testSecret, true, false, "what it holds is in use"},
+		{testSecret, true, false, "its new content is now in use"},
 	} {
 		write(step.content)
 		before := len(lines.String())

@@ -33,7 +33,7 @@ func (p *program) serve() command {
 		log, queue := newQueuedLogger(p.stderr, o.LogLevel, o.LogFormat)
 		defer queue.close()
 		for _, v := range table.UnknownVariables(p.env) {
-			log.Warn("an environment variable begins like a setting and is none"+v.Suggestion, "name", v.Name)
+			log.Warn("an environment variable has the WEFT_ prefix but is not a setting"+v.Suggestion, "name", v.Name)
 		}
 		err := serve(ctx, o, table, log, queue.dropped.Load)
 		if err == nil {
@@ -54,7 +54,7 @@ func serve(ctx context.Context, o *settings.Server, table settings.Table, log *s
 	memory := newMemory(o.MemoryLimit, log)
 	o.Rooms.Budget, o.Cluster.Budget, o.Sockets.Budget = memory.Budget, memory.Budget, memory.Budget
 	metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewBuildInfoCollector(), buildMetric(), prometheus.NewCounterFunc(prometheus.CounterOpts{
-		Name: "weft_log_lines_dropped_total", Help: "Lines of the log that were dropped because nobody read it fast enough.",
+		Name: "weft_log_lines_dropped_total", Help: "Log lines dropped because the log was not read fast enough.",
 	}, func() float64 { return float64(dropped()) }))
 	o.Rooms.Journal = journal.New(nodeName(o))
 	o.Cluster.Journal, o.Sockets.Journal = o.Rooms.Journal, o.Rooms.Journal
@@ -91,7 +91,7 @@ func serve(ctx context.Context, o *settings.Server, table settings.Table, log *s
 	rooms, err := openRooms(ctx, o, &h, files, metrics, log)
 	if err != nil {
 		if ctx.Err() != nil {
-			log.Info("weft has ended before it was ready", "error", err)
+			log.Info("weft stopped before it was ready", "error", err)
 			return nil
 		}
 		return err
@@ -132,7 +132,7 @@ func serve(ctx context.Context, o *settings.Server, table settings.Table, log *s
 	log.Info("ready", "url", clickable(public.address()), "listen", public.address(), "admin", admin.address(), "api", cmp.Or(apart.address(), admin.address()), "store", storeName(o))
 	select {
 	case <-ctx.Done():
-		log.Info("shutting down: sockets are closed and rooms kept; a second signal says what is not saved yet, a third ends weft at once")
+		log.Info("shutting down: closing sockets and saving rooms; a second signal reports what is not saved yet, a third ends weft at once")
 	case <-public.ended:
 		err = public.err
 	case <-admin.ended:
@@ -234,7 +234,7 @@ func (g *gate) listen(address string, handler http.Handler, headerTimeout time.D
 	go func() {
 		defer close(s.ended)
 		if err := s.server.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-			s.err = fmt.Errorf("listening at %s has ended: %w", s.address(), err)
+			s.err = fmt.Errorf("stopped listening at %s: %w", s.address(), err)
 		}
 	}()
 	return s, nil

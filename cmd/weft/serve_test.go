@@ -397,7 +397,7 @@ func TestReadyzWhileStarting(t *testing.T) {
 	if status, body, _ := get(t, admin, "/livez"); status != http.StatusOK || body != "ok\n" {
 		t.Errorf("/livez: %d %q", status, body)
 	}
-	if status, body, _ := get(t, admin, "/readyz"); status != http.StatusServiceUnavailable || body != "starting\nthe key set that tokens are verified with is being read\n" {
+	if status, body, _ := get(t, admin, "/readyz"); status != http.StatusServiceUnavailable || body != "starting\nloading the key set that verifies tokens\n" {
 		t.Errorf("/readyz: %d %q", status, body)
 	}
 	close(answer)

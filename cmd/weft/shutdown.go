@@ -24,7 +24,7 @@ func end(o *settings.Server, h *health, public *listener, sockets *wsconn.Server
 func reportUnsaved(err error, log *slog.Logger) error {
 	unsaved := errorList(err)
 	for _, err := range unsaved {
-		log.Error("a room was not saved at the end; its last changes are lost", "error", err)
+		log.Error("a room was not saved at shutdown; its last changes are lost", "error", err)
 	}
 	if len(unsaved) > 0 {
 		return fmt.Errorf("rooms that were not saved: %d", len(unsaved))

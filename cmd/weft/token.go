@@ -21,9 +21,9 @@ func (p *program) token() command {
 	)
 	table := settings.Table{{Settings: []*settings.Setting{
 		{Name: "room", FlagOnly: true, Kind: settings.Text(&roomID, "ID"), Usage: "room that the token is for"},
-		{Name: "client", FlagOnly: true, Kind: settings.Text(&client, "ID"), Usage: "client that the token is for, if the server looks at that: see auth-client-claim"},
+		{Name: "client", FlagOnly: true, Kind: settings.Text(&client, "ID"), Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
 		{Name: "write", FlagOnly: true, Kind: settings.Switch(&write), Default: "false", Usage: "let the bearer change the room"},
-		{Name: "ttl", FlagOnly: true, Kind: settings.Duration(&ttl, time.Second), Default: "1h", Usage: "how long the token is good for"},
+		{Name: "ttl", FlagOnly: true, Kind: settings.Duration(&ttl, time.Second), Default: "1h", Usage: "how long the token is valid"},
 		{Name: "metadata", FlagOnly: true, Kind: settings.JSON(&metadata), Usage: "metadata of the session, for the server's callbacks"},
 	}}, auth.MintGroup("the server's secret, which signs the token (HS256)")}
 	return command{name: "token", usage: "print a token for a room, signed with the server's secret", table: table, inFile: inServerFile(), run: func(_ context.Context, from settings.Sources) error {
@@ -60,7 +60,7 @@ func ownToken(table settings.Table, auth *settings.Auth, c jwtauth.MintConfig) (
 		return "", err
 	}
 	if len(secret) == 0 {
-		return "", settings.Wrong("token", "is not set, nor is auth-jwt-secret or auth-jwt-secret-file, with which one could be made")
+		return "", settings.Wrong("token", "is not set, and there is no auth-jwt-secret or auth-jwt-secret-file to sign one with")
 	}
 	c.Issuer, c.Audience, c.Claims = auth.JWT.Issuer, auth.JWT.Audience, auth.JWT.Claims
 	token, err := jwtauth.Mint(secret, c)

@@ -21,8 +21,8 @@ func (p *program) export() command {
 		asJSON bool
 	)
 	table := append(settings.Table{{Settings: []*settings.Setting{
-		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "folder that gets a file for each room, as `weft serve --data-dir` keeps them; created if need be. Files of rooms that are exported again are replaced"},
-		jsonSwitch(&asJSON, "print what became of each room as JSON"),
+		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "output folder, created if missing, with one file per room in the format of `weft serve --data-dir`. Existing files of exported rooms are replaced"},
+		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}}}, from.groups()...)
 	return command{name: "export", args: "[ROOM…]", usage: "write rooms to files, all if none are named", table: table, run: func(ctx context.Context, sources settings.Sources) (err error) {
 		ids, problems := table.Read(sources)
@@ -59,14 +59,14 @@ func (p *program) imports() command {
 	)
 	table := append(settings.Table{{Settings: []*settings.Setting{
 		{Name: "if-exists", FlagOnly: true, Kind: settings.Choice(&ifExists, "skip", "fail", "restore"), Default: "fail",
-			Usage: "what to do with a room that is there already: leave it as it is; the same, and call that a failure; or make its document as the file has it, by edits that everybody in the room sees"},
-		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&o.DryRun), Default: "false", Usage: "change nothing, and say what would become of each room"},
+			Usage: "what to do with a room that already exists: skip it; leave it and report a failure; or restore its document from the file, as edits that all its clients see"},
+		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&o.DryRun), Default: "false", Usage: "change nothing, and report what would happen to each room"},
 		{Name: "verify", FlagOnly: true, Kind: settings.Switch(&o.Verify), Default: "false", Usage: "read back what was written, and compare it with the file"},
 		{Name: "resume", FlagOnly: true, Kind: settings.Switch(&o.Resume), Default: "false",
-			Usage: "go on with an import that was broken off: rooms that have come from their files count as done, whatever has been edited in them since"},
-		jsonSwitch(&asJSON, "print what became of each room as JSON"),
+			Usage: "resume an interrupted import: rooms already imported from their files count as done, even if edited since"},
+		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}}}, to.groups()...)
-	return command{name: "import", args: "FOLDER", usage: "bring in all rooms of a data folder, of Weft or of the published server", table: table, run: func(ctx context.Context, sources settings.Sources) (err error) {
+	return command{name: "import", args: "FOLDER", usage: "import all rooms from a data folder written by Weft or the published server", table: table, run: func(ctx context.Context, sources settings.Sources) (err error) {
 		dirs, problems := table.Read(sources)
 		if err := cmp.Or(first(problems), to.check()); err != nil {
 			return err
@@ -167,7 +167,7 @@ func (t *tally) end(err error) error {
 		fmt.Fprintln(t.p.stdout, sum)
 	}
 	if err != nil {
-		return fmt.Errorf("not all rooms had their turn: %w", err)
+		return fmt.Errorf("not all rooms were processed: %w", err)
 	}
 	if t.count[transfer.Failed] > 0 {
 		return errReported

@@ -218,7 +218,7 @@ func TestNothingGoesPastAServer(t *testing.T) {
 	dir := t.TempDir()
 	start(t, withSecret, "--data-dir", dir)
 	for _, args := range [][]string{{"export", "--dir", t.TempDir(), "--data-dir", dir}, {"import", t.TempDir(), "--data-dir", dir}, {"export", "--dir", dir, "--data-dir", t.TempDir()}} {
-		if code, _, stderr := weft(t, nil, args...); code != exitFailed || !strings.Contains(stderr, "go through the API") {
+		if code, _, stderr := weft(t, nil, args...); code != exitFailed || !strings.Contains(stderr, "use that server's API") {
 			t.Errorf("%q: status %d, %s", args, code, stderr)
 		}
 	}

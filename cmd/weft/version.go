@@ -69,7 +69,7 @@ func (b build) String() string {
 func buildMetric() prometheus.Collector {
 	b := whatWasBuilt(version, commit, buildInfo())
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "weft_build_info", Help: "Which weft this is: always 1, with the labels saying what.",
+		Name: "weft_build_info", Help: "Always 1; the labels identify this build of weft.",
 		ConstLabels: prometheus.Labels{"version": b.version, "commit": b.commit, "goversion": runtime.Version()},
 	}, func() float64 { return 1 })
 }

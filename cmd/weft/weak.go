@@ -18,13 +18,13 @@ func weaknesses(o *settings.Server) (list []string) {
 		}
 	}
 	open := o.AdminListen != "" && !isLoopback(o.AdminListen)
-	add(open && o.Pprof, "everyone who can reach the admin address can read this process's memory and keep it busy, by --pprof: turn that off, or set --admin-listen 127.0.0.1:9090")
-	add(open && !o.Pprof, "the admin address can be reached from other machines: let only those that watch weft reach it, or set --admin-listen 127.0.0.1:9090")
-	add(o.APIListen != "" && !isLoopback(o.APIListen) && o.APIKeysFile == nil, "the HTTP API can be reached from other machines, and answers none of them without keys: set --api-keys-file; `weft keys new` makes one")
-	add(plainHTTP(o.Auth.JWT.JWKSURL), "the keys that tokens are verified with come over plain http: who can change that on its way can make tokens for every room; use https")
-	add(plainHTTP(o.Auth.Webhook.URL), "every client's token goes to the webhook over plain http, where others can read it and answer instead; use https")
+	add(open && o.Pprof, "--pprof lets anyone who can reach the admin address read this process's memory and keep it busy: turn it off, or set --admin-listen 127.0.0.1:9090")
+	add(open && !o.Pprof, "the admin address can be reached from other machines: restrict it to monitoring and operators, or set --admin-listen 127.0.0.1:9090")
+	add(o.APIListen != "" && !isLoopback(o.APIListen) && o.APIKeysFile == nil, "the HTTP API can be reached from other machines, but refuses their requests without keys: set --api-keys-file; `weft keys new` creates a key")
+	add(plainHTTP(o.Auth.JWT.JWKSURL), "the keys that verify tokens are fetched over plain http: anyone who can alter them in transit can forge tokens for every room; use https")
+	add(plainHTTP(o.Auth.Webhook.URL), "every client's token goes to the webhook over plain http, where others can read it and forge the answer; use https")
 	cookie := slices.ContainsFunc(o.Auth.Webhook.ForwardHeaders, func(name string) bool { return strings.EqualFold(strings.TrimSpace(name), "Cookie") })
-	add(cookie && len(o.Sockets.AllowedOrigins) == 0, "the webhook gets the client's cookies, and any page may connect: another site could act for those who visit it; set --allowed-origins")
+	add(cookie && len(o.Sockets.AllowedOrigins) == 0, "the webhook gets the client's cookies, and any page may connect: another site could act on behalf of its visitors; set --allowed-origins")
 	return list
 }
 

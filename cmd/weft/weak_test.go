@@ -24,9 +24,9 @@ func TestWeaknesses(t *testing.T) {
 	}{
 		{"defaults", func(*settings.Server) {}, ""},
 		{"admin everywhere", func(o *settings.Server) { o.AdminListen = ":9090" }, "the admin address can be reached"},
-		{"pprof everywhere", func(o *settings.Server) { o.AdminListen, o.Pprof = "10.0.0.1:9090", true }, "everyone who can reach the admin address"},
+		{"pprof everywhere", func(o *settings.Server) { o.AdminListen, o.Pprof = "10.0.0.1:9090", true }, "--pprof lets anyone who can reach the admin address"},
 		{"no admin", func(o *settings.Server) { o.AdminListen = "" }, ""},
-		{"keys over http", func(o *settings.Server) { o.Auth.JWT.JWKSURL = "http://id.example.com/keys" }, "the keys that tokens"},
+		{"keys over http", func(o *settings.Server) { o.Auth.JWT.JWKSURL = "http://id.example.com/keys" }, "the keys that verify tokens"},
 		{"keys from here", func(o *settings.Server) { o.Auth.JWT.JWKSURL = "http://localhost:1/keys" }, ""},
 		{"keys over https", func(o *settings.Server) { o.Auth.JWT.JWKSURL = "https://id.example.com/keys" }, ""},
 		{"webhook over http", func(o *settings.Server) { o.Auth.Webhook.URL = "http://10.0.0.2/auth" }, "every client's token goes"},

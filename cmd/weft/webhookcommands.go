@@ -20,7 +20,7 @@ func (p *program) webhookCommands() []command {
 
 func (p *program) webhooksList() command {
 	var r remote
-	return p.remote("webhooks list", "", "list the endpoints that are told what happens to rooms, and how they do", nil, &r, func(ctx context.Context, _ []string) error {
+	return p.remote("webhooks list", "", "list the webhook endpoints and their status", nil, &r, func(ctx context.Context, _ []string) error {
 		endpoints, err := listAll[json.RawMessage](ctx, &r, "/webhooks", url.Values{}, 0)
 		if err != nil {
 			return err
@@ -49,7 +49,7 @@ func orAll(names []string) string {
 
 // ofEndpoint returns the flag that selects an endpoint by id.
 func ofEndpoint(to *string) *settings.Setting {
-	return &settings.Setting{Name: "endpoint", FlagOnly: true, Kind: settings.Text(to, "ID"), Usage: "only for this endpoint, as weft webhooks list calls it"}
+	return &settings.Setting{Name: "endpoint", FlagOnly: true, Kind: settings.Text(to, "ID"), Usage: "only this endpoint, by its id in weft webhooks list"}
 }
 
 func (p *program) webhooksFailed() command {
@@ -57,7 +57,7 @@ func (p *program) webhooksFailed() command {
 		r        remote
 		endpoint string
 	)
-	return p.remote("webhooks failed", "", "list events that an endpoint has not taken, and that were given up", []*settings.Setting{ofEndpoint(&endpoint)}, &r, func(ctx context.Context, _ []string) error {
+	return p.remote("webhooks failed", "", "list events whose delivery failed and is no longer retried", []*settings.Setting{ofEndpoint(&endpoint)}, &r, func(ctx context.Context, _ []string) error {
 		query := url.Values{}
 		if endpoint != "" {
 			query.Set("endpoint", endpoint)
@@ -85,7 +85,7 @@ func (p *program) webhooksReplay() command {
 		}
 	)
 	own := []*settings.Setting{ofEndpoint(&which.Endpoint), {Name: "id", FlagOnly: true, Kind: settings.Text(&which.ID, "ID"), Usage: "only this event"}}
-	return p.remote("webhooks replay", "", "try events again that were given up, all unless flags say which", own, &r, func(ctx context.Context, _ []string) error {
+	return p.remote("webhooks replay", "", "retry failed events: all of them, unless flags select some", own, &r, func(ctx context.Context, _ []string) error {
 		body, err := json.Marshal(which)
 		if err != nil {
 			return err
@@ -98,14 +98,14 @@ func (p *program) webhooksReplay() command {
 		if r.asJSON {
 			return p.writeBody(text)
 		}
-		_, err = fmt.Fprintf(p.stdout, "events that are tried again: %d\n", answer.Replayed)
+		_, err = fmt.Fprintf(p.stdout, "events queued for retry: %d\n", answer.Replayed)
 		return err
 	})
 }
 
 func (p *program) webhooksTest() command {
 	var r remote
-	return p.remote("webhooks test", "ENDPOINT", "send an event of the type webhook.test to an endpoint", nil, &r, func(ctx context.Context, args []string) error {
+	return p.remote("webhooks test", "ENDPOINT", "send a webhook.test event to an endpoint", nil, &r, func(ctx context.Context, args []string) error {
 		body, err := json.Marshal(map[string]string{"endpoint": args[0]})
 		if err != nil {
 			return err
@@ -117,7 +117,7 @@ func (p *program) webhooksTest() command {
 			}
 			return err
 		}
-		_, err = fmt.Fprintf(p.stdout, "endpoint %s has taken it\n", printable(args[0]))
+		_, err = fmt.Fprintf(p.stdout, "endpoint %s accepted the event\n", printable(args[0]))
 		return err
 	})
 }

@@ -26,9 +26,9 @@ func TestWebhookCommands(t *testing.T) {
 	}{
 		{[]string{"webhooks", "list"}, "app       off          2       1  room.created  all\n", "GET /v1/webhooks?limit=1000 "},
 		{[]string{"webhooks", "failed", "--endpoint", "app"}, "e1     app       room.created  r     ", "GET /v1/webhooks/failed?endpoint=app&limit=1000 "},
-		{[]string{"webhooks", "replay", "--id", "e1"}, "events that are tried again: 1\n", `POST /v1/webhooks/replay {"id":"e1"}`},
+		{[]string{"webhooks", "replay", "--id", "e1"}, "events queued for retry: 1\n", `POST /v1/webhooks/replay {"id":"e1"}`},
 		{[]string{"webhooks", "replay", "--json"}, `{"replayed":1}`, "POST /v1/webhooks/replay {}"},
-		{[]string{"webhooks", "test", "app"}, "endpoint app has taken it\n", `POST /v1/webhooks/test {"endpoint":"app"}`},
+		{[]string{"webhooks", "test", "app"}, "endpoint app accepted the event\n", `POST /v1/webhooks/test {"endpoint":"app"}`},
 	} {
 		contains(t, asks(t, server.URL, 0, c.args...), c.want)
 		if asked != c.asked {

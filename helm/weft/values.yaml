@@ -1,4 +1,4 @@
-# -- How many nodes. With `autoscaling` the autoscaler decides; with `mode: file` there is always one.
+# -- Number of nodes. Ignored with `autoscaling`; `mode: file` always runs one.
 replicaCount: 3
 
 # -- `cluster`: a Deployment whose nodes share rooms through Redis. `file`: one node that keeps rooms on a volume.
@@ -9,11 +9,11 @@ image:
   registry: ""
   # -- Repository of the image.
   repository: weft
-  # -- Tag; the chart's appVersion if it is empty.
+  # -- Image tag; defaults to the chart's appVersion.
   tag: ""
-  # -- Digest, such as `sha256:…`; it wins over the tag.
+  # -- Image digest, such as `sha256:…`; overrides the tag.
   digest: ""
-  # -- When to pull.
+  # -- Image pull policy.
   pullPolicy: IfNotPresent
 
 # -- Secrets to pull the images with, such as `[{name: regcred}]`.
@@ -28,9 +28,9 @@ fullnameOverride: ""
 serviceAccount:
   # -- Create a service account. It gets no rights and no token: Weft does not talk to Kubernetes.
   create: true
-  # -- Its name; if empty, the full name when the account is created, else `default`.
+  # -- Service account name; defaults to the full name if the account is created, otherwise `default`.
   name: ""
-  # -- Its annotations.
+  # -- Service account annotations.
   annotations: {}
 
 # -- Labels of every object.
@@ -42,139 +42,139 @@ podLabels: {}
 # -- Annotations of Weft's pods.
 podAnnotations: {}
 
-# Who may connect: set one of existingSecret, jwksUrl and webhookUrl.
+# Client authorization: set one of existingSecret, jwksUrl and webhookUrl.
 auth:
-  # -- Secret that holds what signs the tokens (HS256), one secret a line; all of them are accepted, and the file is
-  # read again when it changes, so that they can be rotated without a restart.
+  # -- Secret with the token signing secrets (HS256), one per line. All are accepted, and the file is reloaded when it
+  # changes, so they can be rotated without a restart.
   existingSecret: ""
-  # -- Its key.
+  # -- Key within that Secret.
   jwtSecretKey: jwt-secret
-  # -- URL of a JSON Web Key Set whose keys sign the tokens. One with a password belongs in a Secret: see
+  # -- URL of a JSON Web Key Set for verifying tokens. A URL with a password belongs in a Secret: see
   # [Secrets](#secrets).
   jwksUrl: ""
-  # -- URL that is asked about every client. One with a password belongs in a Secret, too.
+  # -- URL called to authorize each client. A URL with a password belongs in a Secret.
   webhookUrl: ""
-  # -- What the claim `iss` of a token must be.
+  # -- Required value of a token's `iss` claim.
   issuer: ""
-  # -- What the claim `aud` of a token must be or hold.
+  # -- Value that a token's `aud` claim must equal or contain.
   audience: ""
 
 # The Redis through which nodes share rooms (`mode: cluster`).
 redis:
   # -- Secret that holds the URL of Redis, user and password included.
   existingSecret: ""
-  # -- Its key.
+  # -- Key within that Secret.
   urlKey: redis-url
-  # -- Key of the same Secret with the certificates (PEM) of the authorities that vouch for Redis; empty for the public ones.
+  # -- Key in the same Secret with CA certificates (PEM) for verifying Redis; empty to use the public CAs.
   caKey: ""
   embedded:
-    # -- Run a Redis in the cluster to try Weft out. It is one pod without a password; production needs a Redis that
-    # someone looks after.
+    # -- Run Redis in the cluster to try Weft out. It is one pod without a password; production needs a properly operated
+    # Redis.
     enabled: false
-    # -- Its image, 6.2 or later. It must have redis-server, and needs no shell.
+    # -- Redis image, 6.2 or later. It must contain redis-server and needs no shell.
     image: redis:7.4-alpine
     persistence:
-      # -- Keep it on a volume; otherwise rooms are gone with its pod.
+      # -- Store Redis data on a volume; otherwise rooms are lost with the pod.
       enabled: true
       # -- Size of the volume.
       size: 1Gi
       # -- Storage class of the volume; empty for the cluster's default.
       storageClass: ""
-    # -- Resources of its container.
+    # -- Resources of the Redis container.
     resources:
       requests:
         cpu: 50m
         memory: 64Mi
 
-# What encrypts the nodes' gossip (`mode: cluster`).
+# Gossip encryption (`mode: cluster`).
 gossip:
-  # -- Secret that holds the keys, one a line: 16, 24 or 32 bytes in base64. The first encrypts, all decrypt. Without it,
-  # everyone who reaches port 7946 can take part.
+  # -- Secret with the gossip keys, one per line: 16, 24 or 32 bytes in base64. The first encrypts, all decrypt. Without
+  # it, anyone who can reach port 7946 can take part.
   existingSecret: ""
-  # -- Its key.
+  # -- Key within that Secret.
   key: gossip-key
 
-# Who may use the HTTP API, which is at the admin port.
+# Access to the HTTP API, which is served on the admin port.
 api:
-  # -- Secret that lists the API keys, as `weft keys new` prints them; the list is read again when it changes. Without it,
-  # the API answers only who comes by `kubectl port-forward`.
+  # -- Secret that lists the API keys, as printed by `weft keys new`; reloaded when it changes. Without it, the API
+  # answers only through `kubectl port-forward`.
   existingSecret: ""
-  # -- Its key.
+  # -- Key within that Secret.
   key: api-keys
 
-# Who is told what happens to rooms.
+# Endpoints that receive room events.
 webhooks:
-  # -- Secret that lists the endpoints, `[{url: https://…, secret: whsec_…}]`; the list is read again when it changes.
+  # -- Secret that lists the endpoints, `[{url: https://…, secret: whsec_…}]`; reloaded when it changes.
   existingSecret: ""
-  # -- Its key.
+  # -- Key within that Secret.
   key: webhooks
 
-# -- Any other setting by its name in the configuration file, such as `save-interval: 1s`; docs/settings.md lists
-# them. Those that another value of this chart sets are refused here; with `mode: file` those of a cluster have no effect.
+# -- Any other setting, by its name in the configuration file, such as `save-interval: 1s`; see docs/settings.md.
+# Settings controlled by another chart value are rejected here. Cluster settings have no effect with `mode: file`.
 settings: {}
 
 drain:
-  # -- How long a node that is shutting down may take to hand over its rooms and to close its sockets.
+  # -- Time allowed at shutdown for a node to hand over its rooms and close its sockets.
   timeoutSeconds: 45
-  # -- Sockets that it closes a second; more if that would take too long.
+  # -- Sockets closed per second; raised if needed to finish in time.
   rate: 1000
 
-# -- How long it may take after that to close what is left and to save rooms.
+# -- Time allowed after the drain to close remaining sockets and save rooms.
 shutdownTimeoutSeconds: 30
 
-# -- (int) How long a pod that is to end waits first, until load balancers have stopped sending clients to it. If empty, what
-# `loadBalancer.profile` needs.
+# -- (int) How long a terminating pod waits for load balancers to stop sending it clients. The default depends on
+# `loadBalancer.profile`.
 preStopSeconds: null
 
-# -- (int) How long Kubernetes gives a pod to end. If empty, preStop + drain + shutdown + 10. Less than that is refused, and so
-# is more than 600.
+# -- (int) How long Kubernetes gives a pod to terminate. Defaults to preStop + drain + shutdown + 10. Values below
+# that or above 600 are rejected.
 terminationGracePeriodSeconds: null
 
 loadBalancer:
-  # -- What stands in front of Weft: `generic`, `alb`, `nlb`, `gke`, `envoy` or `nginx`; see
-  # [Load balancers](#load-balancers).
+  # -- Load balancer in front of Weft: `generic`, `alb`, `nlb`, `gke`, `envoy` or `nginx`; see [Load
+  # balancers](#load-balancers).
   profile: generic
 
 service:
   # -- Type of the Service for clients.
   type: ClusterIP
-  # -- Its port.
+  # -- Service port.
   port: 80
-  # -- Its annotations; they win over those of the profile.
+  # -- Service annotations; they override the profile's.
   annotations: {}
 
 admin:
   service:
     # -- Port of the Service for `/livez`, `/readyz`, `/metrics` and the HTTP API.
     port: 9090
-    # -- Its annotations.
+    # -- Admin Service annotations.
     annotations: {}
 
 # Gateway API, preferred over an Ingress.
 httpRoute:
   # -- Create an HTTPRoute.
   enabled: false
-  # -- Gateways that it belongs to; at least one.
+  # -- Gateways to attach the route to; at least one.
   parentRefs: []
-  # -- Host names that it is for.
+  # -- Host names that the route matches.
   hostnames: []
-  # -- Its annotations.
+  # -- HTTPRoute annotations.
   annotations: {}
 
 ingress:
   # -- Create an Ingress.
   enabled: false
-  # -- Its class.
+  # -- Ingress class.
   className: ""
-  # -- Its annotations; they win over those of the profile.
+  # -- Ingress annotations; they override the profile's.
   annotations: {}
   # -- Hosts and their paths: `[{host: canvas.example.com, paths: [{path: /, pathType: Prefix}]}]`.
   hosts: []
-  # -- Its TLS, as the Ingress has it.
+  # -- The `tls` section of the Ingress.
   tls: []
 
-# -- Resources of Weft's container. Size them for the load; of a memory limit, Weft uses three quarters, unless
-# `memory-limit` says otherwise.
+# -- Resources of Weft's container. Size them for the load. Weft uses three quarters of the memory limit unless
+# `memory-limit` is set.
 resources:
   requests:
     cpu: 100m
@@ -189,14 +189,14 @@ podDisruptionBudget:
 autoscaling:
   # -- Create a HorizontalPodAutoscaler (`mode: cluster`).
   enabled: false
-  # -- Fewest nodes.
+  # -- Minimum number of nodes.
   minReplicas: 3
-  # -- Most nodes.
+  # -- Maximum number of nodes.
   maxReplicas: 10
-  # -- CPU that a node should use, in percent of what it requests; 0 to not scale by CPU.
+  # -- Target CPU use per node, as a percentage of its request; 0 disables scaling by CPU.
   targetCPUUtilizationPercentage: 70
-  # -- Connections that a node should have, by the metric `weft_connections` of its pod, which needs an adapter for custom
-  # metrics in the cluster; 0 to not scale by connections.
+  # -- Target connections per node, from the pod metric `weft_connections`, which needs a custom metrics adapter; 0
+  # disables scaling by connections.
   targetConnections: 20000
 
 networkPolicy:
@@ -214,23 +214,23 @@ networkPolicy:
 serviceMonitor:
   # -- Create a ServiceMonitor for the Prometheus operator.
   enabled: false
-  # -- Labels by which Prometheus finds it.
+  # -- Labels that Prometheus selects on.
   labels: {}
   # -- How often to scrape; empty for Prometheus' default.
   interval: ""
 
 prometheusRule:
-  # -- Create a PrometheusRule with twelve alerts, on what `serviceMonitor` scrapes.
+  # -- Create a PrometheusRule with twelve alerts on the metrics that `serviceMonitor` scrapes.
   enabled: false
-  # -- Labels by which Prometheus finds it.
+  # -- Labels that Prometheus selects on.
   labels: {}
-  # -- Page that says what to do about each alert; they link to its headings.
+  # -- Runbook URL; each alert links to its heading there.
   runbookUrl: https://github.com/weftsync/weft/blob/main/docs/alerts.md
 
 dashboard:
   # -- Create a ConfigMap with a dashboard for Grafana's sidecar.
   enabled: false
-  # -- Labels by which the sidecar finds it.
+  # -- Labels that the sidecar selects on.
   labels:
     grafana_dashboard: "1"
 
@@ -238,32 +238,32 @@ dashboard:
 persistence:
   # -- Size of the volume.
   size: 8Gi
-  # -- Its storage class; empty for the cluster's default.
+  # -- Storage class of the volume; empty for the cluster's default.
   storageClass: ""
 
-# -- More environment variables, such as those of OpenTelemetry; they may refer to Secrets.
+# -- Extra environment variables, such as OpenTelemetry's; they may refer to Secrets.
 extraEnv: []
 
-# -- More sources of environment variables. They may bring what says who may connect and where Redis is, such as
-# `WEFT_REDIS_URL`: with them, the chart does not ask for either.
+# -- Extra sources of environment variables. They may supply the authorization and Redis settings, such as
+# `WEFT_REDIS_URL`, so the chart requires neither when this is set.
 extraEnvFrom: []
 
-# -- More arguments of `weft serve`.
+# -- Extra arguments for `weft serve`.
 extraArgs: []
 
-# -- More volumes of Weft's pods.
+# -- Extra volumes for Weft's pods.
 extraVolumes: []
 
-# -- More mounts of Weft's container.
+# -- Extra volume mounts for Weft's container.
 extraVolumeMounts: []
 
-# -- More containers beside it.
+# -- Extra sidecar containers.
 extraContainers: []
 
-# -- Containers that run to completion before it.
+# -- Extra init containers.
 extraInitContainers: []
 
-# -- More objects, as YAML or as text; both are templates.
+# -- Extra objects, as YAML or strings; both are rendered as templates.
 extraObjects: []
 
 # -- Labels of the machines to run on.

@@ -124,7 +124,7 @@ func inPlace(n int) []event {
 // table formats the model's results for the chart's README.
 func table() string {
 	var b strings.Builder
-	b.WriteString("| | nodes | reconnects a client | fullest node | emptiest node |\n|---|--:|--:|--:|--:|\n")
+	b.WriteString("| | nodes | reconnects per client | fullest node | emptiest node |\n|---|--:|--:|--:|--:|\n")
 	row := func(name string, n int, events []event) {
 		o := play(n, events)
 		fmt.Fprintf(&b, "| %s | %d | %.2f | %.2f | %.2f |\n", name, n, o.reconnects, o.most, o.least)

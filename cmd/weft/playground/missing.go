@@ -29,7 +29,7 @@ code { font-family: ui-monospace, SFMono-Regular, Menlo, Consolas, monospace; fo
 <p>The server works: canvas-store clients can connect. To draw on this page, build it once (that needs Node and npm), then build weft again:</p>
 <pre>make playground
 go build -o bin/weft ./cmd/weft</pre>
-<p>Start <code>weft serve --dev</code> anew, and reload.</p>
+<p>Restart <code>weft serve --dev</code> and reload.</p>
 </main>
 </body>
 </html>

@@ -1,9 +1,8 @@
 {{/*
-What no schema can say: rules between values, each refused with a sentence that
-says what to do.
+Rules across values that the schema cannot express. Each failure says what to do.
 */}}
 
-{{/* The settings that have a value of their own in this chart, or that the chart must know. */}}
+{{/* Settings that have their own chart value, or that the chart must control. */}}
 {{- define "weft.reservedSettings" -}}
 listen: the chart's ports are fixed; set service.port
 admin-listen: the chart's ports are fixed; set admin.service.port
@@ -35,19 +34,19 @@ webhooks-file: set webhooks.existingSecret and webhooks.key
 config: the chart makes the file
 {{- end }}
 
-{{/* What extraEnv and extraArgs may not set, since the chart's arithmetic and Services would be wrong. */}}
+{{/* Settings that extraEnv and extraArgs may not set, because the chart's timings and Services depend on them. */}}
 {{- define "weft.fixedSettings" -}}
 [listen, admin-listen, gossip-listen, gossip-advertise, peer-listen, peer-advertise, node-name, join, store, data-dir, drain-timeout, drain-rate, shutdown-timeout, start-timeout, config]
 {{- end }}
 
-{{/* The settings that mean something only in a cluster, or with one way to say who may connect. Weft ends at once if it has one of them elsewhere. */}}
+{{/* Settings that apply only in a cluster or with one kind of authorizer. Weft refuses to start with them otherwise. */}}
 {{- define "weft.settingsOnlyFor" -}}
 cluster: [redis-prefix, cluster-id, gossip-insecure, lease-ttl, rebalance, max-session-buffer, max-node-buffer, max-log-bytes, max-out-bytes, start-timeout]
 jwt: [auth-room-claim, auth-write-claim, auth-metadata-claim, auth-client-claim, auth-require-exp, auth-issuer, auth-audience]
 webhook: [auth-webhook-headers]
 {{- end }}
 
-{{/* The name of a setting if an extra variable or argument sets it, "" if none does: a dict of root and settings. */}}
+{{/* The name of a setting that an extra variable or argument sets, or "". Takes a dict of root and settings. */}}
 {{- define "weft.setOutside" -}}
 {{- $root := .root }}
 {{- $found := "" }}
@@ -108,7 +107,7 @@ webhook: [auth-webhook-headers]
 {{- $_ := include "weft.graceSeconds" . }}
 {{- end }}
 
-{{/* A variable that is there twice is refused by Kubernetes, and a secret and its file by Weft. */}}
+{{/* Kubernetes rejects duplicate variables, and Weft rejects a secret set together with its file. */}}
 {{- define "weft.checkTwice" -}}
 {{- range fromYamlArray (include "weft.env" .) }}
 {{- $setting := .name | trimPrefix "WEFT_" | lower | replace "_" "-" }}
@@ -129,7 +128,7 @@ webhook: [auth-webhook-headers]
 {{- if include "weft.dev" . }}{{ $kinds = append $kinds "settings.dev" }}{{ end }}
 {{- with $outside }}{{ $kinds = append $kinds (printf "%s in extraEnv or extraArgs" .) }}{{ end }}
 {{- if not (or $kinds .Values.extraEnvFrom) }}
-{{- /* What extraEnvFrom brings nobody knows before the pod starts. */}}
+{{- /* The content of extraEnvFrom is unknown until the pod starts. */}}
 {{- fail (printf `auth: nothing says who may connect. Create a Secret with what signs the tokens
 
   kubectl create secret generic weft-auth --namespace %s --from-literal=%s="$(openssl rand -base64 32)"
@@ -144,7 +143,7 @@ and name it: --set auth.existingSecret=weft-auth. Or set auth.jwksUrl or auth.we
 {{- end }}
 {{- end }}
 
-{{/* What is asked of tokens where nobody looks at them would be a guard that is not there, and Weft does not start with it. */}}
+{{/* Token requirements that nothing checks would give false security, so Weft refuses to start with them. */}}
 {{- define "weft.checkIdle" -}}
 {{- $v := .root.Values }}
 {{- $only := fromYaml (include "weft.settingsOnlyFor" .root) }}

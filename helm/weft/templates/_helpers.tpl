@@ -1,4 +1,4 @@
-{{/* The chart's name is what a parent chart calls it, which may be weftProd or weft_prod. */}}
+{{/* A parent chart may alias this chart's name, for example to weftProd or weft_prod. */}}
 {{- define "weft.chartName" -}}
 {{- default (.Chart.Name | lower | replace "_" "-" | replace "." "-") .Values.nameOverride }}
 {{- end }}
@@ -8,9 +8,9 @@
 {{- end }}
 
 {{/*
-The full name leaves room for the suffixes and for what a StatefulSet adds to make labels, which end at 63. What is
-cut off leaves a hash, or two long names would be one. A Service's name has no dots and does not begin with a digit,
-which a release's may.
+The full name leaves room for our suffixes and a StatefulSet's within the 63-character label limit. A
+truncated name gets a hash so that long names do not collide. Unlike a release name, a Service name cannot
+contain dots or begin with a digit.
 */}}
 {{- define "weft.fullname" -}}
 {{- $name := include "weft.chartName" . }}
@@ -59,7 +59,7 @@ app.kubernetes.io/component: {{ .component }}
 {{- toYaml (merge $labels (deepCopy (.extra | default dict)) (deepCopy (.root.Values.commonLabels | default dict)) (dict "app.kubernetes.io/part-of" "weft")) }}
 {{- end }}
 
-{{/* metadata of an object: a dict of root, component, and perhaps suffix, annotations and extra labels. */}}
+{{/* An object's metadata. Takes a dict of root, component, and optionally suffix, annotations and extra labels. */}}
 {{- define "weft.metadata" -}}
 name: {{ printf "%s%s" (include "weft.fullname" .root) (.suffix | default "") | quote }}
 namespace: {{ .root.Release.Namespace | quote }}
@@ -71,7 +71,7 @@ annotations:
 {{- end }}
 {{- end }}
 
-{{/* One of `settings` as text, "" if it is not there or empty: a list of root and name. */}}
+{{/* One of `settings` as a string, or "" if missing or empty. Takes a list of root and name. */}}
 {{- define "weft.setting" -}}
 {{- with get ((first .).Values.settings | default dict) (last .) }}{{ toString . }}{{ end }}
 {{- end }}
@@ -93,7 +93,7 @@ annotations:
 {{- if and (eq .Values.mode "cluster") (or .Values.autoscaling.enabled (gt (int .Values.replicaCount) 1)) }}true{{ end }}
 {{- end }}
 
-{{/* A duration as Weft writes it, such as 1m30s, in whole seconds, rounded up. */}}
+{{/* Converts a Weft duration, such as 1m30s, to whole seconds, rounded up. */}}
 {{- define "weft.seconds" -}}
 {{- $text := toString . }}
 {{- if not (regexMatch "^([0-9]+([.][0-9]+)?(ms|h|m|s))+$" $text) }}
@@ -107,7 +107,7 @@ annotations:
 {{- int (ceil $sum) }}
 {{- end }}
 
-{{/* Seconds in which a pod must be ready after its start. */}}
+{{/* Seconds that a starting pod has to become ready. */}}
 {{- define "weft.startupSeconds" -}}
 {{- add 30 (int (include "weft.seconds" (include "weft.setting" (list . "start-timeout") | default "60s"))) }}
 {{- end }}

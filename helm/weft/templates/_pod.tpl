@@ -1,4 +1,4 @@
-{{/* A value as text. toString would make 1e+06 of a million. */}}
+{{/* A value as a string. toString would render a million as 1e+06. */}}
 {{- define "weft.text" -}}
 {{- if kindIs "float64" . }}{{ toJson . }}{{ else }}{{ toString . }}{{ end }}
 {{- end }}
@@ -19,7 +19,7 @@
 {{- end }}
 {{- end }}
 
-{{/* The names by which the admin port may be called: those of its Service, and what the settings say. */}}
+{{/* Host names accepted at the admin port: its Service's names and those in the settings. */}}
 {{- define "weft.adminHosts" -}}
 {{- $name := printf "%s-admin" (include "weft.fullname" .) }}
 {{- $hosts := list $name }}
@@ -35,7 +35,7 @@
 {{- join "," $hosts }}
 {{- end }}
 
-{{/* What Weft's pods have of the Secrets: env, mounts and volumes. The files change when the Secrets do. */}}
+{{/* The Secrets that Weft's pods use, for env, mounts and volumes. The files change when the Secrets do. */}}
 {{- define "weft.secrets" -}}
 {{- $v := .Values }}
 {{- with $v.auth.existingSecret }}
@@ -92,7 +92,7 @@
       {{- end }}
 {{- end }}
 
-{{/* What a pod is told of the tokens: the server checks them, and the test makes one. */}}
+{{/* Token claims, for the server that checks tokens and the test that signs one. */}}
 {{- define "weft.claimEnv" -}}
 {{- with .Values.auth.issuer }}
 - name: WEFT_AUTH_ISSUER
@@ -104,7 +104,7 @@
 {{- end }}
 {{- end }}
 
-{{/* The variables by which the chart sets Weft. */}}
+{{/* The environment variables through which the chart configures Weft. */}}
 {{- define "weft.env" -}}
 {{- $v := .Values }}
 - name: WEFT_CONFIG
@@ -163,7 +163,7 @@
 {{- include "weft.claimEnv" . }}
 {{- end }}
 
-{{/* Variables of the user's. A value that YAML takes for a number or a switch is text all the same. */}}
+{{/* User-supplied variables. Values that YAML parses as numbers or booleans become strings. */}}
 {{- define "weft.extraEnv" -}}
 {{- range . }}
 {{- $variable := deepCopy . }}
@@ -180,12 +180,12 @@ metadata:
   labels:
     {{- include "weft.labels" (dict "root" . "component" "server" "extra" $v.podLabels) | nindent 4 }}
   annotations:
-    {{- /* The chart's own wins: without it, pods would not restart when settings change. */}}
+    {{- /* The chart's checksum takes precedence: without it, pods would not restart when settings change. */}}
     {{- toYaml (merge (dict "checksum/settings" (include "weft.settings" . | sha256sum)) (deepCopy ($v.podAnnotations | default dict))) | nindent 4 }}
 spec:
   serviceAccountName: {{ include "weft.serviceAccountName" . | quote }}
   automountServiceAccountToken: false
-  # Variables about Services would look like settings.
+  # Service link variables would look like settings.
   enableServiceLinks: false
   terminationGracePeriodSeconds: {{ include "weft.graceSeconds" . }}
   securityContext:
@@ -247,7 +247,7 @@ spec:
         periodSeconds: 2
         timeoutSeconds: 2
         failureThreshold: {{ div (add 1 (int (include "weft.startupSeconds" .))) 2 }}
-      # 15 seconds, so that a Redis that is away for a moment does not empty the Service.
+      # 15 seconds, so that a brief Redis outage does not empty the Service.
       readinessProbe:
         httpGet:
           path: /readyz
@@ -255,7 +255,7 @@ spec:
         periodSeconds: 5
         timeoutSeconds: 3
         failureThreshold: 3
-      # It does not depend on Redis: a restart would not mend that.
+      # Independent of Redis: a restart would not fix a Redis outage.
       livenessProbe:
         httpGet:
           path: /livez
@@ -317,7 +317,7 @@ spec:
     {{- if not .labelSelector }}
     {{- $_ := set $constraint "labelSelector" (dict "matchLabels" (fromYaml (include "weft.selectorLabels" $self))) }}
     {{- if and (include "weft.clustered" $) (not .matchLabelKeys) }}
-    {{- /* Old pods, which are there until the new ones are ready, do not count. */}}
+    {{- /* Ignore old pods, which remain until the new ones are ready. */}}
     {{- $_ := set $constraint "matchLabelKeys" (list "pod-template-hash") }}
     {{- end }}
     {{- end }}

@@ -1,6 +1,6 @@
 {{/*
-How a pod ends: preStop (load balancers stop sending clients), then drain and
-shutdown, which Weft does, and 10 seconds for what is slower than it should be.
+Pod termination: preStop (load balancers stop sending clients), then Weft's drain and shutdown, plus a
+10-second margin.
 */}}
 {{- define "weft.preStopSeconds" -}}
 {{- if or (kindIs "invalid" .Values.preStopSeconds) (kindIs "string" .Values.preStopSeconds) }}
@@ -14,7 +14,7 @@ shutdown, which Weft does, and 10 seconds for what is slower than it should be.
 {{- get (dict "alb" 30 "nlb" 120 "gke" 60 "envoy" 15 "nginx" 15) .Values.loadBalancer.profile | default 10 }}
 {{- end }}
 
-{{/* How long a load balancer must leave the sockets of a target alone that is being deregistered: until Weft has closed them. */}}
+{{/* How long a load balancer must keep a deregistering target's sockets open: until Weft has closed them. */}}
 {{- define "weft.deregistrationSeconds" -}}
 {{- add (int (include "weft.preStopSeconds" .)) (int .Values.drain.timeoutSeconds) 15 }}
 {{- end }}
@@ -41,7 +41,7 @@ shutdown, which Weft does, and 10 seconds for what is slower than it should be.
 
 {{/*
 The annotations that each kind of load balancer needs; the chart's README says why.
-Those that the user sets win.
+The user's annotations take precedence.
 */}}
 {{- define "weft.profile" -}}
 {{- $profile := .Values.loadBalancer.profile }}

@@ -1,4 +1,4 @@
-{{/* What is not safe yet, a paragraph each, for the notes. */}}
+{{/* Warnings about unsafe configuration, one paragraph each, for the notes. */}}
 {{- define "weft.warnings" -}}
 {{- $name := include "weft.fullname" . }}
 {{- $v := .Values }}

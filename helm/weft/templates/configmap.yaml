@@ -4,5 +4,5 @@ metadata:
   {{- include "weft.metadata" (dict "root" . "component" "server") | nindent 2 }}
 data:
   weft.yaml: |
-    # What `settings` says; the rest is in the pod's variables.
+    # From `settings`; the rest is in the pod's environment variables.
     {{- include "weft.settings" . | trim | nindent 4 }}

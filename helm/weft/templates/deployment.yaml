@@ -10,7 +10,7 @@ spec:
   replicas: {{ int .Values.replicaCount }}
   {{- end }}
   revisionHistoryLimit: 3
-  # All new nodes come before the first old one goes, so that clients move once and end up evenly spread.
+  # All new nodes start before any old one stops, so clients move once and end up evenly spread.
   strategy:
     type: RollingUpdate
     rollingUpdate:

@@ -36,7 +36,7 @@ spec:
         - type: Percent
           value: 100
           periodSeconds: 60
-    # A node that goes makes its clients reconnect, and those of a lunch break come back.
+    # Removing a node makes its clients reconnect, and load returns after a lull such as a lunch break.
     scaleDown:
       stabilizationWindowSeconds: 1800
       policies:

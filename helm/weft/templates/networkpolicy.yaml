@@ -25,7 +25,7 @@ spec:
               {{- include "weft.selectorLabels" (dict "root" $ "component" "test") | nindent 14 }}
       {{- end }}
     {{- if include "weft.clustered" . }}
-    # The nodes among themselves.
+    # Node-to-node traffic.
     - ports:
         {{- include "weft.nodePorts" . | trim | nindent 8 }}
       from:
@@ -42,7 +42,7 @@ spec:
         {{- toYaml . | nindent 8 }}
     {{- end }}
   egress:
-    # DNS. A cache on the machine is no pod, so there is no `to`.
+    # DNS. A node-local cache is not a pod, so there is no `to`.
     - ports:
         - port: 53
           protocol: UDP
@@ -77,7 +77,7 @@ spec:
     {{- end }}
     {{- $outside := include "weft.setOutside" (dict "root" . "settings" (list "webhook-url" "webhooks-file" "auth-jwks-url" "auth-webhook-url")) }}
     {{- if or .Values.webhooks.existingSecret $outside }}
-    # Those who are told by webhooks, and an authorizer whose URL is in a Secret.
+    # Webhook endpoints, and an authorizer whose URL is in a Secret.
     - ports:
         - port: 443
           protocol: TCP

@@ -6,7 +6,7 @@ metadata:
   {{- include "weft.metadata" $self | nindent 2 }}
 spec:
   maxUnavailable: {{ toJson .Values.podDisruptionBudget.maxUnavailable }}
-  # A pod that does not work must not keep its machine from being drained.
+  # An unhealthy pod must not block draining its machine.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

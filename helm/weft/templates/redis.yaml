@@ -37,7 +37,7 @@ spec:
       {{- include "weft.selectorLabels" $self | nindent 6 }}
   template:
     metadata:
-      # Without the versions: it need not restart when the chart changes.
+      # No version labels, so a chart upgrade does not restart Redis.
       labels:
         {{- toYaml (merge (fromYaml (include "weft.selectorLabels" $self)) (deepCopy (.Values.commonLabels | default dict))) | nindent 8 }}
     spec:
@@ -57,7 +57,7 @@ spec:
       containers:
         - name: redis
           image: {{ $redis.image | quote }}
-          # The official image would begin with a shell script, which another may not have.
+          # Bypass the official image's entrypoint script, which other images may lack.
           command:
             - redis-server
           args:

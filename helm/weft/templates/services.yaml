@@ -16,7 +16,7 @@ spec:
       targetPort: client
       appProtocol: kubernetes.io/ws
 ---
-# For probes, scrapers and people; never for the world.
+# For probes, scrapers and operators; never expose it publicly.
 apiVersion: v1
 kind: Service
 metadata:
@@ -32,7 +32,7 @@ spec:
       appProtocol: http
 {{- if include "weft.clustered" . }}
 ---
-# Through which the nodes find each other, also while they start and end.
+# For node discovery, including during startup and shutdown.
 apiVersion: v1
 kind: Service
 metadata:

@@ -5,7 +5,7 @@ kind: StatefulSet
 metadata:
   {{- include "weft.metadata" $self | nindent 2 }}
 spec:
-  # Two nodes must never have the same files.
+  # Two nodes must never share the same files.
   replicas: 1
   revisionHistoryLimit: 3
   serviceName: {{ include "weft.fullname" . | quote }}

@@ -101,7 +101,7 @@ func (c *Client) once(ctx context.Context, r Request) (_ *http.Response, pause t
 	}
 	request, err := http.NewRequestWithContext(ctx, r.Method, at, bytes.NewReader(r.Body))
 	if err != nil {
-		return nil, 0, unreachable{errors.New("the URL of the API is none: it is like http://127.0.0.1:9090")}
+		return nil, 0, unreachable{errors.New("the API URL is invalid: expected a URL such as http://127.0.0.1:9090")}
 	}
 	for name, values := range r.Header {
 		request.Header[name] = values
@@ -121,7 +121,7 @@ func (c *Client) once(ctx context.Context, r Request) (_ *http.Response, pause t
 		if errors.As(err, &of) {
 			err = of.Err // without the URL, which may hold a password
 		}
-		return nil, 0, unreachable{fmt.Errorf("the API at %s does not answer: see that weft runs there, and that --api-url is its admin address: %w", c.where(), err)}
+		return nil, 0, unreachable{fmt.Errorf("the API at %s does not answer: check that weft is running there and that --api-url is its admin address: %w", c.where(), err)}
 	}
 	if response.StatusCode < 300 {
 		return response, 0, nil
@@ -145,7 +145,7 @@ func (c *Client) once(ctx context.Context, r Request) (_ *http.Response, pause t
 	case p.Status == http.StatusUnauthorized:
 		return nil, 0, unreachable{fmt.Errorf("%w: set --api-key or WEFT_API_KEY", p)}
 	case !known:
-		return nil, 0, unreachable{fmt.Errorf("what answers at %s is not the API of Weft, which is at the admin address: %d %s", c.where(), p.Status, p.Title)}
+		return nil, 0, unreachable{fmt.Errorf("the server at %s is not the Weft API (use the admin address): %d %s", c.where(), p.Status, p.Title)}
 	}
 	return nil, pause, p
 }
@@ -154,7 +154,7 @@ func (c *Client) once(ctx context.Context, r Request) (_ *http.Response, pause t
 func (c *Client) where() string {
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Host == "" {
-		return "the URL that is set"
+		return "the configured URL"
 	}
 	return u.Host
 }
@@ -168,11 +168,11 @@ func (c *Client) JSON(ctx context.Context, r Request, into any) (text []byte, er
 	defer response.Body.Close()
 	text, err = io.ReadAll(response.Body)
 	if err != nil {
-		return nil, unreachable{fmt.Errorf("the API at %s has broken off: %w", c.where(), err)}
+		return nil, unreachable{fmt.Errorf("the response from the API at %s was interrupted: %w", c.where(), err)}
 	}
 	if into != nil {
 		if err := json.Unmarshal(text, into); err != nil {
-			return text, unreachable{fmt.Errorf("what answers at %s is not the API of Weft, which is at the admin address", c.where())}
+			return text, unreachable{fmt.Errorf("the server at %s is not the Weft API (use the admin address)", c.where())}
 		}
 	}
 	return text, nil

@@ -38,13 +38,13 @@ func everyAddress(
 	for i, text := range urls {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" || u.Scheme != "ws" && u.Scheme != "http" {
-			return nil, fmt.Errorf("%w: URL %d does not begin with ws:// or http://, of which every address could be joined", ErrConfig, i+1)
+			return nil, fmt.Errorf("%w: URL %d must begin with ws:// or http:// to join through every address", ErrConfig, i+1)
 		}
 		// A name with both IPv4 and IPv6 addresses lists every server twice.
 		addresses, err := lookup(ctx, "ip4", u.Hostname())
 		if err != nil || len(addresses) == 0 {
 			if addresses, err = lookup(ctx, "ip6", u.Hostname()); err != nil {
-				return nil, fmt.Errorf("the addresses of URL %d: %w", i+1, err)
+				return nil, fmt.Errorf("resolving the addresses of URL %d: %w", i+1, err)
 			}
 		}
 		slices.SortFunc(addresses, netip.Addr.Compare)
@@ -59,14 +59,14 @@ func everyAddress(
 			at.Host = net.JoinHostPort(address.Unmap().String(), port)
 			if err := knock(ctx, at.Host); err != nil {
 				why = errors.Join(why, err)
-				fmt.Fprintf(report, "passed over %s: %v\n", at.Host, err)
+				fmt.Fprintf(report, "skipped %s: %v\n", at.Host, err)
 				continue
 			}
 			joined++
 			all = append(all, at.String())
 		}
 		if joined == 0 {
-			return nil, fmt.Errorf("nobody listens at any address of URL %d: %w", i+1, why)
+			return nil, fmt.Errorf("nothing is listening at any address of URL %d: %w", i+1, why)
 		}
 	}
 	return all, nil

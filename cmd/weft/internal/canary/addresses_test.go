@@ -47,7 +47,7 @@ func TestEveryAddress(t *testing.T) {
 		if !slices.Equal(got, want) || (err != nil) != (want == nil) {
 			t.Errorf("%s: %v, %v; want %v", text, got, err, want)
 		}
-		if refused := strings.Contains(text, "pods:8080/"); refused != (report.String() == "passed over 10.0.0.2:8080: refused\n") && text != "ws://gone" {
+		if refused := strings.Contains(text, "pods:8080/"); refused != (report.String() == "skipped 10.0.0.2:8080: refused\n") && text != "ws://gone" {
 			t.Errorf("%s: reports %q", text, report.String())
 		}
 	}

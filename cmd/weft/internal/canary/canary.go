@@ -71,7 +71,7 @@ func Run(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	if err := c.patch(ctx, writer, clients, nonce+"-delete", map[string]any{"_exists": false}); err != nil {
-		return fmt.Errorf("taking the edit away: %w", err)
+		return fmt.Errorf("removing the edit: %w", err)
 	}
 	_, err = fmt.Fprintf(c.Report, "ok: an edit through %s was acknowledged and seen by %d more, in room %q\n", writer.name, len(clients)-1, c.Room)
 	return err
@@ -101,7 +101,7 @@ func (c Config) patch(ctx context.Context, writer *client, clients []*client, id
 			}
 			return time.Since(began), err
 		}
-		err := k.await(ctx, "the edit, which a client that may not write cannot make", func(m canvas.Message) bool { return has(m, writer.id, content) })
+		err := k.await(ctx, "the edit (which needs write access)", func(m canvas.Message) bool { return has(m, writer.id, content) })
 		<-sent
 		return time.Since(began), err
 	})
@@ -173,14 +173,14 @@ func (c Config) targets() ([]target, error) {
 	for i, text := range urls {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" {
-			return nil, fmt.Errorf("%w: URL %d is none, such as wss://canvas.example.com", ErrConfig, i+1)
+			return nil, fmt.Errorf("%w: URL %d is invalid: expected a URL such as wss://canvas.example.com", ErrConfig, i+1)
 		}
 		switch u.Scheme {
 		case "ws", "wss":
 		case "http", "https":
 			u.Scheme = "ws" + strings.TrimPrefix(u.Scheme, "http")
 		default:
-			return nil, fmt.Errorf("%w: URL %d begins with none of ws://, wss://, http:// and https://", ErrConfig, i+1)
+			return nil, fmt.Errorf("%w: URL %d must begin with ws://, wss://, http:// or https://", ErrConfig, i+1)
 		}
 		name := u.Scheme + "://" + u.Host + u.EscapedPath()
 		if len(c.URLs) == 1 {

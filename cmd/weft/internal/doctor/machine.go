@@ -14,11 +14,11 @@ const (
 )
 
 func (c Config) descriptors(context.Context) []Finding {
-	f := Finding{Check: "descriptors", Text: "a process may have any number"}
+	f := Finding{Check: "descriptors", Text: "no limit per process"}
 	if c.MaxFiles > 0 {
-		f.Text, f.Metric, f.Value = fmt.Sprintf("a process may have %d", c.MaxFiles), "descriptors", float64(c.MaxFiles)
+		f.Text, f.Metric, f.Value = fmt.Sprintf("the limit per process is %d", c.MaxFiles), "descriptors", float64(c.MaxFiles)
 		if c.MaxFiles < fewFiles || c.MaxFiles < c.MaxConnections+besideSockets {
-			f.Level, f.Todo = Warning, fmt.Sprintf("every socket takes one: raise the limit (ulimit -n, or LimitNOFILE of systemd) above %d", max(c.MaxConnections+besideSockets, fewFiles))
+			f.Level, f.Todo = Warning, fmt.Sprintf("each socket needs one: raise the limit (ulimit -n, or systemd's LimitNOFILE) above %d", max(c.MaxConnections+besideSockets, fewFiles))
 		}
 	}
 	return []Finding{f}
@@ -35,12 +35,12 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 		return nil
 	case err != nil:
 		f := bad("server", Error, "", err.Error())
-		f.Todo = cmp.Or(f.Todo, "see that weft runs, and that --api-url is its admin address")
+		f.Todo = cmp.Or(f.Todo, "check that weft is running and that --api-url is its admin address")
 		return []Finding{f}
 	case ready:
 		all = append(all, Finding{Check: "server", Text: "it is ready"})
 	default:
-		all = append(all, Finding{Check: "server", Level: Error, Text: "it is not ready", Todo: "see what follows, and its log"})
+		all = append(all, Finding{Check: "server", Level: Error, Text: "it is not ready", Todo: "see the findings below and the server's log"})
 	}
 	for _, note := range notes {
 		level := Warning

@@ -23,7 +23,7 @@ func (c Config) ports(ctx context.Context) (all []Finding) {
 		}
 		hosts, err := net.DefaultResolver.LookupHost(ctx, name)
 		if err != nil {
-			all = append(all, Finding{Check: "gossip port", Level: Error, At: join, Text: "the name has no address", Todo: "see --join, and the DNS: " + cause(err)})
+			all = append(all, Finding{Check: "gossip port", Level: Error, At: join, Text: "the name does not resolve", Todo: "check --join and DNS: " + cause(err)})
 			continue
 		}
 		for _, host := range hosts[:min(len(hosts), mostNodes)] {
@@ -36,7 +36,7 @@ func (c Config) ports(ctx context.Context) (all []Finding) {
 func (c Config) reach(ctx context.Context, gossip, peer string) []Finding {
 	r, err := cluster.Reach(ctx, gossip, peer, c.GossipKeys)
 	if err != nil {
-		return []Finding{{Check: "gossip port", Level: Error, At: gossip, Text: "it cannot be tried", Todo: err.Error()}}
+		return []Finding{{Check: "gossip port", Level: Error, At: gossip, Text: "it cannot be checked", Todo: err.Error()}}
 	}
 	tried := func(check, at, well string, err error, level Level, todo string) Finding {
 		if err == nil {
@@ -45,9 +45,9 @@ func (c Config) reach(ctx context.Context, gossip, peer string) []Finding {
 		return Finding{Check: check, Level: level, At: at, Text: cause(err), Todo: todo}
 	}
 	return []Finding{
-		tried("gossip port, TCP", gossip, "it can be reached", r.GossipTCP, Error, "see that a node runs there, and open the port for TCP between all nodes"),
-		tried("gossip port, UDP", gossip, "it answers, and the answer comes back", r.GossipUDP, Error, "open the port for UDP between all nodes, both ways, and see that all have the same gossip key"),
-		tried("peer port", peer, "it can be reached", r.Peer, Warning, "open the port for TCP between all nodes: without it updates take the longer way through Redis, and a node's death is noticed late"),
+		tried("gossip port, TCP", gossip, "it can be reached", r.GossipTCP, Error, "check that a node is running there, and open the port for TCP between all nodes"),
+		tried("gossip port, UDP", gossip, "it answers, and the answer comes back", r.GossipUDP, Error, "open the port for UDP between all nodes, both ways, and check that all have the same gossip key"),
+		tried("peer port", peer, "it can be reached", r.Peer, Warning, "open the port for TCP between all nodes: otherwise updates take the slower path through Redis, and node failures are detected late"),
 	}
 }
 
@@ -72,13 +72,13 @@ func (c Config) balancer(ctx context.Context) []Finding {
 	case err == nil:
 		f.Text, f.Value = fmt.Sprintf("a silent socket stays open from one ping to the next, %s later", between.Round(100*time.Millisecond)), between.Seconds()
 	case errors.Is(err, errHeld):
-		f.Metric, f.Level, f.Text, f.Todo = "", Warning, fmt.Sprintf("no two pings came in %s", c.Hold), "hold longer than two of --ping-interval, by --hold; if that is what it was, something on the way swallows pings"
+		f.Metric, f.Level, f.Text, f.Todo = "", Warning, fmt.Sprintf("fewer than two pings arrived in %s", c.Hold), "set --hold to more than twice --ping-interval; if it already is, a proxy is dropping pings"
 	case errors.Is(err, canary.ErrSilenced):
-		f.Metric, f.Level, f.Text, f.Todo = "", Error, err.Error(), "raise the idle timeout of the load balancer above --ping-interval, or lower that, and let no timeout end a whole request"
+		f.Metric, f.Level, f.Text, f.Todo = "", Error, err.Error(), "raise the idle timeout of the load balancer above --ping-interval, or lower --ping-interval; also disable any timeout on whole requests"
 	default:
-		f.Metric, f.Level, f.Text, f.Todo = "", Error, err.Error(), "see that the URL is what clients connect to, and that the token is good"
+		f.Metric, f.Level, f.Text, f.Todo = "", Error, err.Error(), "check that clients connect to this URL and that the token is valid"
 	}
 	return []Finding{f}
 }
 
-var errHeld = errors.New("the time is over")
+var errHeld = errors.New("the hold time has elapsed")

@@ -43,7 +43,7 @@ func (c Config) redis(ctx context.Context) (all []Finding) {
 // judged converts the cluster's remarks on a server to findings, and adds the checks that passed.
 func judged(s cluster.Examined) (all []Finding) {
 	for _, about := range []struct{ name, well string }{
-		{"kind", ""}, {"version", "it is " + s.Info["redis_version"]}, {"policy", "a full Redis throws nothing away"}, {"persistence", "it keeps an append-only file"},
+		{"kind", ""}, {"version", "it is " + s.Info["redis_version"]}, {"policy", "Redis evicts nothing when it is full"}, {"persistence", "it keeps an append-only file"},
 	} {
 		at := slices.IndexFunc(s.Remarks, func(r cluster.Remark) bool { return r.About == about.name })
 		if at < 0 {
@@ -67,7 +67,7 @@ func judged(s cluster.Examined) (all []Finding) {
 func latency(s cluster.Examined) Finding {
 	f := Finding{Check: "redis latency", At: s.Address, Text: fmt.Sprintf("a command takes %s", s.Latency.Round(10*time.Microsecond)), Metric: "redis_latency_seconds", Value: s.Latency.Seconds()}
 	if s.Latency >= slowRedis {
-		f.Level, f.Todo = Warning, "every edit waits for Redis: have it near the nodes, and look at its CPU, its disk and SLOWLOG GET"
+		f.Level, f.Todo = Warning, "every edit waits for Redis: run it close to the nodes, and check its CPU, its disk and SLOWLOG GET"
 	}
 	if s.Latency >= deadRedis {
 		f.Level = Error
@@ -78,7 +78,7 @@ func latency(s cluster.Examined) Finding {
 func clock(s cluster.Examined) Finding {
 	f := Finding{Check: "clock", At: s.Address, Text: fmt.Sprintf("Redis's clock and this machine's are %s apart", s.Ahead.Abs().Round(time.Millisecond)), Metric: "clock_offset_seconds", Value: s.Ahead.Seconds()}
 	if s.Ahead.Abs() > wrongClock+s.Latency {
-		f.Level, f.Todo = Warning, "let both machines set their clocks by NTP, since tokens expire by them"
+		f.Level, f.Todo = Warning, "sync both clocks with NTP, because token expiry depends on them"
 	}
 	return f
 }
@@ -103,9 +103,9 @@ func memory(s cluster.Examined) (f Finding, known bool) {
 	reserve := min(most/8, 256<<20)
 	switch {
 	case free <= reserve:
-		f.Level, f.Todo = Error, "no edits are taken in: raise maxmemory, or remove what else Redis keeps"
+		f.Level, f.Todo = Error, "edits are not being accepted: raise maxmemory, or remove other data from Redis"
 	case free <= 2*reserve:
-		f.Level, f.Todo = Warning, "soon no edits are taken in: raise maxmemory, or remove what else Redis keeps"
+		f.Level, f.Todo = Warning, "edits will soon stop being accepted: raise maxmemory, or remove other data from Redis"
 	}
 	return f, true
 }
@@ -119,7 +119,7 @@ func (c Config) nodes(ctx context.Context) []Finding {
 	if err != nil {
 		return nil // the Redis check reports this
 	}
-	f := Finding{Check: "nodes", Text: "none lives in this Redis", Metric: "nodes", Value: float64(len(names))}
+	f := Finding{Check: "nodes", Text: "no live nodes in this Redis", Metric: "nodes", Value: float64(len(names))}
 	if len(names) > 0 {
 		f.Text = fmt.Sprintf("%d live: %s", len(names), strings.Join(names[:min(len(names), 10)], ", "))
 	}

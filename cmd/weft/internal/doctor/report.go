@@ -26,7 +26,7 @@ func JSON(w io.Writer, all []Finding) error {
 func Prometheus(w io.Writer, all []Finding) error {
 	var b strings.Builder
 	label := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-	b.WriteString("# HELP weft_doctor_status What came of a check: 0 well, 1 a warning, 2 an error.\n# TYPE weft_doctor_status gauge\n")
+	b.WriteString("# HELP weft_doctor_status Result of a check: 0 ok, 1 warning, 2 error.\n# TYPE weft_doctor_status gauge\n")
 	type series struct{ check, at string }
 	worst, order := map[series]Level{}, []series(nil)
 	for _, f := range all {
@@ -54,7 +54,7 @@ func Prometheus(w io.Writer, all []Finding) error {
 	for _, name := range names {
 		b.WriteString(values[name])
 	}
-	fmt.Fprintf(&b, "# HELP weft_doctor_run_timestamp_seconds When weft doctor looked.\n# TYPE weft_doctor_run_timestamp_seconds gauge\nweft_doctor_run_timestamp_seconds %d\n", time.Now().Unix())
+	fmt.Fprintf(&b, "# HELP weft_doctor_run_timestamp_seconds When weft doctor ran.\n# TYPE weft_doctor_run_timestamp_seconds gauge\nweft_doctor_run_timestamp_seconds %d\n", time.Now().Unix())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -87,7 +87,7 @@ func Nagios(w io.Writer, all []Finding) error {
 		}
 	}
 	if worst == OK {
-		first = []string{fmt.Sprintf("%d checks are well", len(all))}
+		first = []string{fmt.Sprintf("%d checks passed", len(all))}
 	}
 	_, err := fmt.Fprintf(w, "WEFT %s - %s |%s\n%s", nagiosName(worst), plugin.Replace(strings.Join(first, "; ")), data.String(), rest.String())
 	return err

@@ -181,7 +181,7 @@ func (c Config) validate() error {
 		return fmt.Errorf("%w: url: want ws://host:port or wss://host:port", ErrConfig)
 	}
 	if !c.AllowRemote && !isLoopback(u.Hostname()) {
-		return fmt.Errorf("%w: %q (allow it explicitly if the load on it is yours to make)", ErrRemote, u.Hostname())
+		return fmt.Errorf("%w: %q (allow it explicitly if you are permitted to load-test it)", ErrRemote, u.Hostname())
 	}
 	for _, check := range []struct {
 		bad  bool

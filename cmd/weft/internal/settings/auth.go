@@ -19,20 +19,20 @@ type Auth struct {
 
 func (a *Auth) settings() []*Setting {
 	return append([]*Setting{
-		a.secretSetting("accept JWTs signed with this shared secret (HS256), best 32 random bytes or more"),
+		a.secretSetting("accept JWTs signed with this shared secret (HS256), ideally 32 random bytes or more"),
 		{Name: secretFileName, Kind: Text(&a.secretFile, "FILE"), Field: "jwtauth.Config.Secrets",
-			Usage: "accept JWTs signed with one of the shared secrets in this file, one a line, at most 16. It is read again when it changes, so that a secret can be replaced while weft runs"},
+			Usage: "accept JWTs signed with any shared secret in this file, one per line, at most 16. Reloaded when it changes, so secrets can be rotated without a restart"},
 		{Name: "auth-jwks-url", Kind: Text(&a.JWT.JWKSURL, "URL"), Secret: true, Field: "jwtauth.Config.JWKSURL",
 			Usage: "accept JWTs signed by a key of this JSON Web Key Set (RS256, ES256, EdDSA)"},
 		{Name: "auth-public-key-file", Kind: Text(&a.publicKeyFile, "FILE"), Field: "jwtauth.Config.PublicKey",
-			Usage: "accept JWTs signed by the private half of the public key in this PEM file (RS256, ES256, EdDSA). Read at the start only"},
+			Usage: "accept JWTs that verify against the public key in this PEM file (RS256, ES256, EdDSA). Read only at startup"},
 		{Name: "auth-webhook-url", Kind: Text(&a.Webhook.URL, "URL"), Secret: true, Field: "webhook.Config.URL",
-			Usage: "ask this URL about every client"},
+			Usage: "call this URL to authorize each client"},
 		{Name: "auth-webhook-headers", Kind: List(&a.Webhook.ForwardHeaders, "NAME,…"), Only: ByWebhook, Field: "webhook.Config.ForwardHeaders",
-			Usage: "headers of the client's request that are passed on to the webhook, such as Cookie"},
+			Usage: "client request headers to forward to the webhook, such as Cookie"},
 	}, append(a.claimSettings(), &Setting{
 		Name: "auth-negative-ttl", Kind: Duration(&a.NegativeTTL, 0), Default: "10s",
-		Usage: "how long a refusal is remembered, and repeated to whoever comes with the same token for the same room; 0 turns this off",
+		Usage: "how long a refusal is cached for the same token and room; 0 disables the cache",
 	})...)
 }
 
@@ -56,7 +56,7 @@ func (a *Auth) MintGroup(usage string) Group {
 	return Group{"Tokens", append([]*Setting{
 		a.secretSetting(usage),
 		{Name: secretFileName, Kind: Text(&a.secretFile, "FILE"), Field: "jwtauth.Config.Secrets",
-			Usage: "file with the server's secrets, one a line, of which the first signs"},
+			Usage: "file with the server's secrets, one per line; the first is used to sign"},
 	}, a.claimSettings()...)}
 }
 
@@ -99,13 +99,13 @@ func (a *Auth) claimSettings() []*Setting {
 		{Name: "auth-metadata-claim", Kind: Filled(&c.Metadata, "NAME"), Default: "metadata", Only: ByJWT, Field: "jwtauth.ClaimNames.Metadata",
 			Usage: "claim that becomes the session's metadata"},
 		{Name: "auth-client-claim", Kind: Text(&c.Client, "NAME"), Only: ByJWT, Field: "jwtauth.ClaimNames.Client",
-			Usage: "claim, for instance sub, that the client's id must be, or begin with before a colon, so that nobody can be somebody else; without it, any client may use a token"},
+			Usage: "claim, such as sub, that must equal the client id or its prefix before a colon, to prevent impersonation; if unset, any client may use a token"},
 		{Name: "auth-require-exp", Kind: Switch(&a.JWT.RequireExpiry), Default: "false", Only: ByJWT,
-			Usage: "refuse tokens without the claim exp, which are good for ever"},
+			Usage: "refuse tokens without an exp claim, which never expire"},
 		{Name: "auth-issuer", Kind: Text(&a.JWT.Issuer, "TEXT"), Only: ByJWT,
-			Usage: "required value of the claim iss"},
+			Usage: "required value of the iss claim"},
 		{Name: "auth-audience", Kind: Text(&a.JWT.Audience, "TEXT"), Only: ByJWT,
-			Usage: "value that the claim aud must be or contain"},
+			Usage: "value that the aud claim must equal or contain"},
 	}
 }
 

@@ -30,7 +30,7 @@ func (o *Server) Read(t Table, from Sources) (problems []error) {
 // NoArguments returns the error for positional arguments to a command that takes only flags. It
 // does not quote them, since one may be part of a secret.
 func NoArguments(command string) error {
-	return Misused("%s takes flags only, and an argument is none; a switch is turned off like this: --flag=false", command)
+	return Misused("%s takes flags only, not arguments; to turn a switch off, write --flag=false", command)
 }
 
 // check finds conflicting settings. unread means that some settings could not be read.
@@ -51,17 +51,17 @@ func (o *Server) check(t Table, unread bool) (problems []error) {
 	}
 	shared := t.find(o.redis).text != "" // whether or not it is valid
 	if first, second := o.clash(shared); first != "" {
-		add(t.find(second).Wrong("has the port of %s: each needs its own", first))
+		add(t.find(second).Wrong("uses the same port as %s: each needs its own", first))
 	}
 	if keys := t.find("api-keys-file"); keys.IsSet() && o.AdminListen == "" && o.APIListen == "" {
-		add(keys.Wrong("means nothing without an address for the HTTP API: set api-listen"))
+		add(keys.Wrong("has no effect without an address for the HTTP API: set api-listen"))
 	}
 	for _, s := range t.All() {
 		if s.IsSet() && s.Only == OneNode && shared {
-			add(s.Wrong("means nothing with redis-url, since rooms are kept in Redis then"))
+			add(s.Wrong("has no effect with redis-url, because rooms are then stored in Redis"))
 		}
 		if s.IsSet() && s.Only == InCluster && !shared {
-			add(s.Wrong("means nothing without redis-url, the Redis by which nodes share rooms"))
+			add(s.Wrong("has no effect without redis-url, the Redis through which nodes share rooms"))
 		}
 	}
 	add(o.Webhooks.check(t))
@@ -109,7 +109,7 @@ func (o *Server) checkAuth(t Table, unread bool) (problems []error) {
 	case len(chosen) == 0 && !o.Dev && unread:
 		return nil // the unread settings may choose an authorizer
 	case len(chosen) == 0 && !o.Dev:
-		return []error{Wrong("authorization", "nothing says who may connect: set --auth-jwt-secret, --auth-jwt-secret-file, --auth-jwks-url, --auth-public-key-file or --auth-webhook-url, or --dev to let everyone in on your own machine")}
+		return []error{Wrong("authorization", "no method is configured: set --auth-jwt-secret, --auth-jwt-secret-file, --auth-jwks-url, --auth-public-key-file or --auth-webhook-url, or --dev to let everyone in on your own machine")}
 	case len(chosen) > 1:
 		return []error{chosen[0].Wrong("cannot be set together with %s", chosen[1].Name)}
 	}
@@ -119,7 +119,7 @@ func (o *Server) checkAuth(t Table, unread bool) (problems []error) {
 	}
 	for _, s := range t.All() {
 		if s.IsSet() && (s.Only == ByJWT || s.Only == ByWebhook) && s.Only != mode {
-			problems = append(problems, s.Wrong("means nothing with %s", kind))
+			problems = append(problems, s.Wrong("has no effect with %s", kind))
 		}
 	}
 	var err error

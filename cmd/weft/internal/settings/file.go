@@ -18,7 +18,7 @@ const configName = "config"
 // looked up in the file.
 func configSetting() *Setting {
 	return &Setting{Name: configName, Kind: Text(new(string), "FILE"),
-		Usage: "YAML file of settings, by the names of the flags: `save-interval: 2s`. Flags and environment variables override it."}
+		Usage: "YAML file of settings, keyed by flag name: `save-interval: 2s`. Flags and environment variables override it."}
 }
 
 type fileValue struct{ text, from string }
@@ -56,7 +56,7 @@ func readFile(path string, known Table) (map[string]fileValue, []error) {
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		key, value := root.Content[i], root.Content[i+1]
 		if _, twice := values[key.Value]; twice {
-			problems = append(problems, fmt.Errorf("line %d: %s is there twice", key.Line, key.Value))
+			problems = append(problems, fmt.Errorf("line %d: %s appears twice", key.Line, key.Value))
 			continue
 		}
 		text, err := known.fileText(key, value)
@@ -84,7 +84,7 @@ func (t Table) fileText(key, value *yaml.Node) (string, error) {
 		text, ok = list(value)
 	}
 	if !ok {
-		return "", fmt.Errorf("line %d: %s has no plain value", value.Line, key.Value)
+		return "", fmt.Errorf("line %d: %s must have a plain value", value.Line, key.Value)
 	}
 	return text, nil
 }

@@ -127,7 +127,7 @@ func (t Table) flagError(command string, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := unknown.GetSpecifiedName()
 		if short := unknown.GetSpecifiedShortnames(); short != "" {
-			return Misused("there is no flag -%s, all begin with two dashes: see %s --help", string([]rune(short)[0]), command)
+			return Misused("there is no flag -%s (flags begin with two dashes): see %s --help", string([]rune(short)[0]), command)
 		}
 		names := []string{"--help"}
 		for _, s := range t.All() {
@@ -138,7 +138,7 @@ func (t Table) flagError(command string, err error) error {
 	if bare, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		return Misused("--%s needs a value", bare.GetSpecifiedName())
 	}
-	return Misused("a flag is not written like --name or --name=value: see %s --help", command)
+	return Misused("flags must be written as --name or --name=value: see %s --help", command)
 }
 
 // Unknown is an unrecognized environment variable with Weft's prefix.

@@ -60,7 +60,7 @@ func RedisURL(content []byte) (*redis.UniversalOptions, error) {
 
 func atLeastOne[T any](lines []T) error {
 	if len(lines) == 0 {
-		return errors.New("has no line that is not empty")
+		return errors.New("is empty or has only blank lines")
 	}
 	return nil
 }

@@ -25,15 +25,15 @@ func (w *Webhooks) Wanted() bool { return w.File != nil || w.SecretFile != nil }
 func (w *Webhooks) settings(interval *time.Duration) []*Setting {
 	return []*Setting{
 		{Name: "webhooks-file", Kind: Text(&w.file, "FILE"),
-			Usage: "YAML list of endpoints that are told what happens to rooms: {url, secret: whsec_…, events, rooms}; events such as session.joined or room.*, and patterns of rooms, each none for all. It is read again when it changes"},
+			Usage: "YAML list of endpoints that receive room events: {url, secret: whsec_…, events, rooms}; events (such as session.joined or room.*) and room patterns both default to all. Reloaded when it changes"},
 		{Name: "webhook-url", Kind: Text(&w.url, "URL"), Secret: true,
-			Usage: "tell this one endpoint everything instead; needs webhook-secret-file"},
+			Usage: "send all events to this one endpoint instead; needs webhook-secret-file"},
 		{Name: "webhook-secret-file", Kind: Text(&w.secretFile, "FILE"),
-			Usage: "file with the secret that signs what webhook-url gets, whsec_ and 24 to 64 bytes in base64; while it is replaced two of them, one a line. It is read again when it changes"},
+			Usage: "file with the secret that signs requests to webhook-url: whsec_ followed by 24 to 64 bytes in base64; during rotation, two secrets, one per line. Reloaded when it changes"},
 		{Name: "webhook-allow-private", Kind: Switch(&w.AllowPrivate), Default: "false",
-			Usage: "let webhooks go to this machine and to private networks, too"},
+			Usage: "also allow webhooks to this machine and to private networks"},
 		{Name: "webhook-interval", Kind: Duration(interval, shortest), Default: "5s",
-			Usage: "how often at most a room tells that its document has changed"},
+			Usage: "minimum interval between a room's document change events"},
 	}
 }
 
@@ -52,9 +52,9 @@ func (w *Webhooks) check(t Table) error {
 	case w.url != "" && w.secretFile == "":
 		return t.find("webhook-url").Wrong("needs a webhook-secret-file")
 	case w.url == "" && w.secretFile != "":
-		return t.find("webhook-secret-file").Wrong("means nothing without webhook-url")
+		return t.find("webhook-secret-file").Wrong("has no effect without webhook-url")
 	case w.url != "" && w.file != "":
-		return t.find("webhook-url").Wrong("cannot be set together with webhooks-file, which can name it")
+		return t.find("webhook-url").Wrong("cannot be set together with webhooks-file: list the URL in that file")
 	case w.url != "" && len(w.Endpoints) > 0:
 		if err := w.Endpoints[0].Validate(); err != nil {
 			return t.find("webhook-url").refuse(errors.New("does not begin with https:// or http:// and a host"))

@@ -77,7 +77,7 @@ func bring(ctx context.Context, to Rooms, id string, s *room.Snapshot, o ImportO
 	return result, err
 }
 
-var errExists = fmt.Errorf("%w: --if-exists skip leaves it as it is, --if-exists restore makes it as its file is", room.ErrExists)
+var errExists = fmt.Errorf("%w: --if-exists skip leaves it unchanged, --if-exists restore makes it match its file", room.ErrExists)
 
 // verify compares a room with the imported snapshot, allowing for later edits.
 func verify(ctx context.Context, to Rooms, id string, s *room.Snapshot) error {
@@ -86,7 +86,7 @@ func verify(ctx context.Context, to Rooms, id string, s *room.Snapshot) error {
 		return fmt.Errorf("it cannot be read back: %w", err)
 	}
 	if !is.Continues(s) && string(room.Difference(is, s)) != "[]" {
-		return errors.New("what is read back is not what was written, or somebody edits the room")
+		return errors.New("the document read back differs from what was written; someone may be editing the room")
 	}
 	return nil
 }
@@ -128,5 +128,5 @@ func Restore(ctx context.Context, to Rooms, id string, s *room.Snapshot) (_ Resu
 		case <-time.After(min(time.Duration(try)*time.Millisecond, tryAgain)):
 		}
 	}
-	return "", 0, errors.New("the room is edited all the time, and each time before it could be written: try again when it is quieter")
+	return "", 0, errors.New("the room was edited during every attempt to write it: try again when it is quieter")
 }

@@ -1,4 +1,4 @@
-// Where the person looks: world = screen / zoom + (x, y).
+// The viewport: world = screen / zoom + (x, y).
 export interface Point {
   x: number
   y: number
@@ -36,7 +36,7 @@ export class Camera {
     return { x: (world.x - this.x) * this.zoom, y: (world.y - this.y) * this.zoom }
   }
 
-  /** What is in sight, in world pixels. */
+  /** The visible area, in world pixels. */
   get view(): Box {
     return {
       left: this.x,
@@ -70,7 +70,7 @@ export class Camera {
     this.onMove()
   }
 
-  /** Shows all of `box` and `margin` screen pixels around it, zoomed in by `most` at most; without a box, the origin. */
+  /** Fits `box` plus `margin` screen pixels, with zoom capped at `most`. Without a box, shows the origin. */
   fit(box: Box | null, margin = Math.min(96, innerWidth / 8), most = 1): void {
     const width = box ? box.right - box.left : 0
     const height = box ? box.bottom - box.top : 0

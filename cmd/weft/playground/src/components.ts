@@ -4,9 +4,9 @@ import { type ComponentDef, type Context, type EntityId, field, hasComponent, is
 import { longestSeen } from './draft'
 
 /**
- * The most points in one stroke. A buffer has its full size from the start (a
- * new stroke is one message of about 4 KB, each append then a few bytes), so a
- * longer line goes on as a further stroke that begins where the last one ended.
+ * The maximum points per stroke. A buffer has its full size from the start (a new stroke is
+ * one message of about 4 KB, each append a few bytes), so a longer line continues as a new
+ * stroke from where the last one ended.
  */
 export const pointsPerStroke = 1024
 
@@ -44,12 +44,12 @@ export const Note = defineCanvasComponent(
     colour: field.uint8(),
     z: field.float64(),
     text: field.string().max(longestText),
-    /** Whose changes are in the text, see Draft. */
+    /** Which writers' changes the text includes; see Draft. */
     seen: field.string().max(longestSeen),
   },
 )
 
-/** Somebody in the room, where they point and what they look at; gone when they are. */
+/** A person in the room, with their pointer and viewport; removed when they leave. */
 export const Person = defineCanvasComponent(
   { name: 'Person', sync: 'ephemeral' },
   {
@@ -62,14 +62,14 @@ export const Person = defineCanvasComponent(
     top: field.int32(),
     right: field.int32(),
     bottom: field.int32(),
-    /** When they came, in milliseconds by their own clock: the order in which colours are given. */
+    /** Join time in milliseconds by their own clock. Colours are assigned in this order. */
     since: field.float64(),
   },
 )
 
 export const components = [Stroke, Note, Person]
 
-/** True if the entity is there and has the component; both may have gone at any time. */
+/** True if the entity exists and has the component; either can be removed at any time. */
 export function has(ctx: Context, id: EntityId, component: ComponentDef<any>): boolean {
   return isAlive(ctx, id) && hasComponent(ctx, id, component, false)
 }

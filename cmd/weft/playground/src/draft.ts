@@ -1,35 +1,34 @@
-// A text that several people write on at once. The room keeps the last text that
-// anybody sent, whole; so a letter typed at the same moment as somebody else's
-// would be lost, and one deleted then would come back. So each text says which
-// changes its writer had seen. Each writer's draft remembers what was typed and
-// deleted here, and does again what a text that comes does not know of.
+// A text that several people edit at once. The room keeps only the last whole text sent, so
+// a concurrent insertion would be lost and a concurrent deletion undone. Each text therefore
+// records which changes its writer had seen. A draft remembers local insertions and
+// deletions, and reapplies those that an incoming text lacks.
 
 interface Letter {
   text: string
-  /** The number of the change by which it was typed here; others' letters have 0. */
+  /** The number of the local change that typed it; 0 for other writers' letters. */
   typed: number
-  /** The same for its deletion; such a letter is no part of the text. */
+  /** The number of the local change that deleted it. A deleted letter is not part of the text. */
   deleted?: number
 }
 
-/** Stands for this page among those who write. */
+/** This page's writer id. */
 const me = crypto.randomUUID().slice(0, 8)
 /** How many changes were made here, to any text. */
 let changes = 0
 
-/** How many writers a text remembers, those who wrote last. */
+/** How many of its most recent writers a text remembers. */
 const mostWriters = 12
-/** The longest that `seen` can be. */
+/** The maximum length of `seen`. */
 export const longestSeen = mostWriters * 18
 
-/** After so many more changes everybody has seen a deletion. */
+/** After this many further changes, everyone is assumed to have seen a deletion. */
 const rememberDeleted = 500
 
 export class Draft {
   private letters: Letter[]
   /** By writer: the last of their changes that is in the text. */
   private known: Map<string, number>
-  /** The last change made here that a text which came was known to contain. */
+  /** The last local change that an incoming text was known to contain. */
   private returned = 0
 
   constructor(text: string, seen: string) {
@@ -41,14 +40,14 @@ export class Draft {
     return this.letters.map(shown).join('')
   }
 
-  /** Whose changes are in the text, up to which; to be sent with it. */
+  /** Each writer's last change included in the text; sent along with it. */
   get seen(): string {
     const others = [...this.known].filter(([writer]) => writer !== me)
     const list = [[me, changes] as const, ...others].slice(0, mostWriters)
     return list.map(([writer, change]) => `${writer}:${change}`).join(' ')
   }
 
-  /** The person here made it `text`. */
+  /** Records a local edit that resulted in `text`. */
   write(text: string): void {
     if (text === this.text) return
     changes++
@@ -71,13 +70,14 @@ export class Draft {
   }
 
   /**
-   * Others made it `text`, and had `seen` so much: what was typed here since stays, and what was deleted goes.
-   * Returns where the carets, given as offsets into the text before, now belong.
+   * Merges a remote `text` that includes the changes in `seen`, reapplying later local
+   * insertions and deletions. Returns the new positions of the carets, which are given as
+   * offsets into the old text.
    */
   takeIn(text: string, seen: string, carets: number[]): number[] {
-    // Not what was known before, too: what others typed and this text lacks goes, and they put it back.
+    // Replace, do not merge: other writers' letters that this text lacks are dropped, and they restore them.
     this.known = parse(seen)
-    // Who is missing in a full list wrote long ago.
+    // A writer missing from a full list last wrote long ago.
     const mine = this.known.get(me) ?? (this.known.size < mostWriters ? 0 : this.returned)
     this.returned = Math.max(this.returned, mine)
     const next = lettersOf(text, 0)
@@ -125,13 +125,13 @@ function lettersOf(text: string, typed: number): Letter[] {
   return Array.from(text, (letter) => ({ text: letter, typed }))
 }
 
-/** A letter that is there counts for more than all that are deleted. */
+/** One live letter outweighs all deleted letters. */
 const there = 4096
 
 /**
- * The longest common subsequence, as pairs of places in `a` and `b`. Letters of `a` that were
- * typed by a change after `seen` cannot be in `b`, so a letter like them is somebody else's. Those
- * that were deleted after it are paired, but only where that costs no other.
+ * The longest common subsequence, as pairs of indexes into `a` and `b`. Letters of `a` typed
+ * after change `seen` cannot be in `b`, so an equal letter there is another writer's.
+ * Letters deleted after `seen` are paired only where that displaces no other pair.
  */
 function common(a: readonly Letter[], b: readonly Letter[], seen: number): [number, number][] {
   const worth = ({ typed, deleted }: Letter): number => {
@@ -145,7 +145,7 @@ function common(a: readonly Letter[], b: readonly Letter[], seen: number): [numb
   while (start < shorter && same(start, start)) pairs.push([start, start++])
   let end = 0
   while (end < shorter - start && same(a.length - 1 - end, b.length - 1 - end)) end++
-  // most[i][j]: what the letters are worth that the parts from (i, j) on have in common, ends left out.
+  // most[i][j]: the score of the common letters from (i, j) on, excluding the shared prefix and suffix.
   const rows = a.length - start - end
   const columns = b.length - start - end
   const most = Array.from({ length: rows + 1 }, () => new Uint32Array(columns + 1))

@@ -1,8 +1,8 @@
 // Random names and ids.
 
 /**
- * Gives pages opened over plain http from another machine the one function
- * that browsers keep for secure pages and that canvas-store calls.
+ * Polyfills crypto.randomUUID for pages opened over plain http from another machine.
+ * canvas-store calls it, but browsers provide it only in secure contexts.
  */
 export function provideRandomUUID(): void {
   if (typeof crypto.randomUUID === 'function') return

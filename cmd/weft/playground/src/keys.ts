@@ -1,4 +1,4 @@
-// The keyboard, which alone is enough to make, select, move and remove things.
+// Keyboard control: enough on its own to create, select, move and remove things.
 import type { Camera } from './camera'
 import type { Notes } from './notes'
 import type { Scene } from './scene'
@@ -18,7 +18,7 @@ const arrows: Record<string, [x: number, y: number]> = {
 const steps = { thing: 8, far: 48, paper: 64 }
 
 export class Keys {
-  /** Escape was pressed: the next Tab goes on to the buttons, however much lies on the paper. */
+  /** Escape was pressed: the next Tab skips everything on the paper and moves to the buttons. */
   private leaving = false
 
   constructor(
@@ -50,7 +50,7 @@ export class Keys {
     this.notes.create(at, this.tools.colour)
   }
 
-  /** True if the key meant something here. */
+  /** True if the key was handled. */
   private pressed(event: KeyboardEvent): boolean {
     const key = event.key.toLowerCase()
     if (event.ctrlKey || event.metaKey) {

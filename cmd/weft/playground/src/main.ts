@@ -1,5 +1,5 @@
-// Weft's playground: a whiteboard for as many as open the same link. This file
-// puts the parts together and turns the crank.
+// Weft's playground: a whiteboard shared by everyone who opens the same link. This file
+// wires the parts together and runs the frame loop.
 import './style.css'
 import './panels.css'
 import './tools.css'
@@ -20,7 +20,7 @@ import { UI } from './ui'
 
 declare global {
   interface Window {
-    /** For tests and the curious: what this page knows. */
+    /** The page's state, for tests and debugging. */
     weft?: {
       state(): Record<string, unknown>
       strokes(): number
@@ -62,8 +62,7 @@ async function start(): Promise<void> {
     requestAnimationFrame(turn)
   }
   requestAnimationFrame(turn)
-  // A hidden page gets no animation frames, yet has to send what it has and
-  // take in what comes.
+  // A hidden page gets no animation frames, but must still send and receive.
   setInterval(() => {
     if (document.hidden) session.frame()
   }, 500)
@@ -72,7 +71,7 @@ async function start(): Promise<void> {
   addEventListener('offline', () => session.networkLost())
   addEventListener('pagehide', () => session.close())
   addEventListener('pageshow', (event) => {
-    // Back from the browser's cache with the session closed: begin anew.
+    // Restored from the browser's cache with the session closed: start over.
     if (event.persisted) location.reload()
   })
 

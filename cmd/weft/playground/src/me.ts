@@ -25,7 +25,7 @@ export function loadMe(): Me {
       return fresh
     }
   } catch {
-    // Unreadable or forbidden storage: be somebody new.
+    // Storage is unreadable or blocked: use a new identity.
   }
   saveMe(fresh)
   return fresh

@@ -11,10 +11,10 @@ import type { Selection } from './selection'
 import type { Session } from './session'
 import { heightOf, noteFont, notePadding, setText } from './text'
 
-/** A new note's sides in world pixels; long texts make it higher. */
+/** A new note's side length in world pixels; long texts make it taller. */
 const side = 176
 
-/** How many milliseconds after the last key somebody who types is taken to have seen that the note is gone. */
+/** Milliseconds without a key press after which a typist is assumed to have noticed that the note is gone. */
 const untilSeen = 1000
 
 export class Notes {
@@ -22,11 +22,11 @@ export class Notes {
   private readonly measure = document.createElement('canvas').getContext('2d')!
 
   private draft = new Draft('', '')
-  /** The note's text when it was last compared with the draft, and what it had seen. */
+  /** The note's `text` and `seen` when it was last compared with the draft. */
   private known = { text: '', seen: '' }
-  /** A letter is being put together, which a change of the input would end. */
+  /** An IME composition is in progress; changing the input would end it. */
   private composing = false
-  /** When a key was pressed last that was meant for a note which somebody else has removed. */
+  /** Time of the last key press meant for a note that someone else removed. */
   private missedAt = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -93,7 +93,7 @@ export class Notes {
     this.input.setSelectionRange(note.text.length, note.text.length)
   }
 
-  /** Ends the writing, which is then one undo step. */
+  /** Ends editing; the whole edit is one undo step. */
   stopEditing(): void {
     if (this.painter.editing === null) return
     this.painter.editing = null
@@ -102,7 +102,7 @@ export class Notes {
     this.session.end()
   }
 
-  /** Keeps the text input on its note and true to it, and the selection on what still exists; called after each frame. */
+  /** Keeps the text input in sync with its note, and deselects removed things; called after each frame. */
   follow(): void {
     const { editing, selected } = this.painter
     if (selected !== null && !this.scene.thing(selected)) this.selection.select(null)
@@ -118,7 +118,7 @@ export class Notes {
     this.place(note)
   }
 
-  /** True for a key that somebody presses who has not seen yet that the note is gone: it is no command. */
+  /** True if a key press was still meant for a removed note, and so is not a command. */
   misses(): boolean {
     const now = performance.now()
     if (now - this.missedAt > untilSeen) return false
@@ -137,13 +137,13 @@ export class Notes {
       this.session.onTrouble(`A note has space for about ${longestText} letters; the rest was left out.`)
     }
     this.draft.write(text)
-    // What has come from others meanwhile must be in the text before it is sent.
+    // Merge pending remote changes before sending the text.
     this.session.frame()
     const note = this.scene.note(id)
     if (note) this.exchange(note)
   }
 
-  /** Takes in what others wrote and sends what was written here. */
+  /** Merges remote edits and sends local ones. */
   private exchange(note: Block): void {
     const { input, draft } = this
     if (note.text !== this.known.text || note.seen !== this.known.seen) {
@@ -165,7 +165,7 @@ export class Notes {
       if (!has(ctx, note.id, Note)) return
       Note.patch(ctx, note.id, { text, seen, h: Math.max(side, heightOf(this.measure, text, note.w)) })
     })
-    // At once: the client would let a text that arrives first replace one that it has not sent.
+    // Flush now, or the client would let an incoming text replace the unsent one.
     this.session.flush()
   }
 
@@ -184,7 +184,7 @@ export class Notes {
   }
 }
 
-/** `text` without what does not fit into a note, never ending inside a letter. */
+/** Truncates `text` to fit a note, without splitting a character. */
 function cut(text: string): string {
   return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(longestText)).read)
 }

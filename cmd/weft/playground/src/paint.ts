@@ -5,7 +5,7 @@ import { ink, isDark, noteText, onThemeChange, paper } from './palette'
 import type { Block, Scene } from './scene'
 import { noteFont, notePadding, setText } from './text'
 
-/** Between two dots of the grid at natural size, in world pixels. */
+/** Grid spacing at natural size, in world pixels. */
 const gridStep = 24
 
 export class Painter {
@@ -13,7 +13,7 @@ export class Painter {
   selected: EntityId | null = null
   /** The note whose text an input shows instead. */
   editing: EntityId | null = null
-  /** True if there is a drawing, and none of it in sight. */
+  /** True if there is a drawing but none of it is visible. */
   lost = false
   private readonly context: CanvasRenderingContext2D
   private stale = true
@@ -30,7 +30,7 @@ export class Painter {
     onThemeChange(() => this.refresh())
   }
 
-  /** Has the next `paint` paint. */
+  /** Forces the next `paint` to repaint. */
   refresh(): void {
     this.stale = true
   }

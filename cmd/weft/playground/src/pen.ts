@@ -1,5 +1,4 @@
-// Drawing: points are appended to a stroke's buffer, of which the store sends
-// only what is new.
+// Drawing: points are appended to a stroke's buffer, and the store sends only the new ones.
 import { addComponent, createEntity, type Context, type EntityId } from '@woven-ecs/core'
 import { Synced } from '@woven-ecs/canvas-store'
 import type { Point } from './camera'
@@ -11,14 +10,14 @@ export class Pen {
   private count = 0
   private last: Point | null = null
 
-  /** `width` in world pixels, `top` gives the height of a new stroke. */
+  /** `width` is in world pixels; `top` returns the z of a new stroke. */
   constructor(
     private readonly colour: number,
     private readonly width: number,
     private readonly top: () => number,
   ) {}
 
-  /** Draws on to `points`, in world pixels. */
+  /** Extends the line through `points`, in world pixels. */
   draw(ctx: Context, points: readonly Point[]): void {
     for (const point of points) {
       if (this.id !== null && !has(ctx, this.id, Stroke)) this.id = null

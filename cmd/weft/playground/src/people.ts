@@ -1,12 +1,11 @@
-// The company's corner: how many are here and who, whom to follow, and the name
-// and colour of this page's own person.
+// The people panel: who is here, whom to follow, and the local user's name and colour.
 import { longestName, type Me, saveMe } from './me'
 import { colours, ink, onThemeChange } from './palette'
 import type { Other, Presence } from './presence'
 import type { Session } from './session'
 import { element, newSwatch, press } from './ui'
 
-/** The most faces shown beside each other; the rest is a number. */
+/** The maximum number of faces shown; the rest appear as a count. */
 const mostFaces = 4
 
 export class People {
@@ -36,14 +35,14 @@ export class People {
       swatch.addEventListener('click', () => this.introduce({ colour: i + 1 }))
       element('#my-colours').append(swatch)
     })
-    // Who looks elsewhere by themselves no longer follows.
+    // Navigating by hand stops following.
     for (const type of ['pointerdown', 'wheel']) element('#paper').addEventListener(type, () => presence.follow(null))
     for (const id of ['#zoom', '#back', '#following']) element(id).addEventListener('click', () => presence.follow(null))
     presence.onChange = () => this.settleColour()
     onThemeChange(() => (this.shown = ''))
   }
 
-  /** Brings the corner up to date; called once a frame. */
+  /** Updates the panel; called once per frame. */
   refresh(): void {
     const { others, following } = this.presence
     const count = this.session.wire.people
@@ -81,7 +80,7 @@ export class People {
     this.presence.introduce(this.me)
   }
 
-  /** Two people in one colour: the later one takes another, in this room only. */
+  /** If two people share a colour, the later arrival switches, in this room only. */
   private settleColour(): void {
     const colour = this.presence.colourFor(this.me)
     if (colour === this.me.colour) return

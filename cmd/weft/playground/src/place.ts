@@ -8,7 +8,7 @@ export interface Place {
   /** The WebSocket address, without query. */
   server: string
   token: string
-  /** This page looks on, and does not edit. */
+  /** This page is read-only. */
   reader: boolean
   /** The address to give to a friend. It never carries the token. */
   link: string

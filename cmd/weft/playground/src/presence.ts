@@ -12,7 +12,7 @@ export interface Other {
   id: EntityId
   name: string
   colour: number
-  /** When they came, by their own clock. */
+  /** When they joined, by their own clock. */
   since: number
   /** What is in their window, in world pixels. */
   view: Box
@@ -26,23 +26,23 @@ interface Cursor extends Other {
   element: HTMLElement
 }
 
-/** A cursor covers two thirds of its way in this many milliseconds. */
+/** A cursor covers two thirds of the distance in this many milliseconds. */
 const ease = 55
 
 const everyone = defineQuery((q) => q.tracking(Person))
 
 export class Presence {
-  /** Called when somebody came, went, or changed their name or colour. */
+  /** Called when someone joins, leaves, or changes their name or colour. */
   onChange: () => void = () => {}
-  /** Whose view this page shows; null: its person's own. */
+  /** The person being followed, or null. */
   following: EntityId | null = null
   private readonly cursors = new Map<EntityId, Cursor>()
   private own: EntityId | null = null
   private pointed: Point | null = null
   private view: Box = { left: 0, top: 0, right: 0, bottom: 0 }
-  /** The fraction keeps two who come in one millisecond apart. */
+  /** The fraction breaks ties between people who join in the same millisecond. */
   private readonly since = Date.now() + Math.random()
-  /** A signal is on its way that will tell what this person points and looks at by then. */
+  /** A presence update is queued; it will send the latest pointer and viewport. */
   private waiting = false
   private last = performance.now()
 
@@ -69,19 +69,19 @@ export class Presence {
     })
   }
 
-  /** Everyone else, in the order in which they came to be known. */
+  /** Everyone else, in the order first seen. */
   get others(): Other[] {
     return [...this.cursors.values()]
   }
 
-  /** Tells the others who this is. */
+  /** Publishes the user's name and colour. */
   introduce(me: Me): void {
     this.session.signal((ctx) => {
       if (this.own !== null) Person.patch(ctx, this.own, { name: me.name, colour: me.colour })
     })
   }
 
-  /** Tells the others where this person points, in world pixels; null is nowhere. */
+  /** Publishes the user's pointer in world pixels; null means no pointer. */
   pointAt(world: Point | null): void {
     const to = world && { x: Math.round(world.x), y: Math.round(world.y) }
     if (to?.x === this.pointed?.x && to?.y === this.pointed?.y) return
@@ -90,9 +90,8 @@ export class Presence {
   }
 
   /**
-   * Follows whom this person follows, or else tells the others what is in sight
-   * here. Never both, or two who follow each other would chase their views.
-   * Called once a frame.
+   * Adopts the followed person's viewport, or else publishes the local one. Never both, or two
+   * people following each other would chase each other's views. Called once per frame.
    */
   look(): void {
     const leader = this.following === null ? undefined : this.cursors.get(this.following)
@@ -115,7 +114,7 @@ export class Presence {
     this.onChange()
   }
 
-  /** The colour for `me`: the own one, or a free one if somebody who came earlier has the same. */
+  /** The colour for `me`: the current one, or a free one if an earlier arrival has it. */
   colourFor(me: Me): number {
     if (!this.others.some((other) => other.colour === me.colour && other.since < this.since)) return me.colour
     const free = colours.findIndex((_, i) => i > 0 && !this.others.some((other) => other.colour === i))
@@ -132,7 +131,7 @@ export class Presence {
     })
   }
 
-  /** Moves the cursors on their way; called once a frame. */
+  /** Moves the cursors towards their targets; called once per frame. */
   animate(now: number): void {
     const part = 1 - Math.exp(-(now - this.last) / ease)
     this.last = now
@@ -162,7 +161,7 @@ export class Presence {
       this.cursors.set(id, cursor)
       this.layer.append(cursor.element)
     }
-    // Who comes back from elsewhere appears there, and does not fly across.
+    // A cursor that reappears jumps to its position instead of flying across.
     if (!cursor.pointing) cursor.at = { x: person.x, y: person.y }
     cursor.to = { x: person.x, y: person.y }
     cursor.name = person.name

@@ -1,6 +1,5 @@
-// What is on the paper, in a form that is quick to paint and to hit: kept in
-// step with the world by its subscriptions, so whoever made a change, it arrives
-// here the same way.
+// What is on the paper, in a form that is quick to paint and hit-test. Subscriptions keep it
+// in sync with the world, so local and remote changes arrive the same way.
 import { type Context, defineQuery, type EntityId } from '@woven-ecs/core'
 import type { Box, Point } from './camera'
 import { has, Note, quarter, Stroke } from './components'
@@ -8,7 +7,7 @@ import type { Session } from './session'
 
 export interface InkLine {
   id: EntityId
-  /** The origin, which moving changes; `points` are in world coordinates all the same. */
+  /** The origin, which changes on a move. `points` are in world coordinates, not relative to it. */
   x: number
   y: number
   colour: number
@@ -43,7 +42,7 @@ export class Scene {
   /** From bottom to top. */
   strokes: InkLine[] = []
   notes: Block[] = []
-  /** Something changed since the painter last looked. */
+  /** Something changed since the last paint. */
   dirty = true
   private readonly inks = new Map<EntityId, InkLine>()
   private readonly blocks = new Map<EntityId, Block>()
@@ -75,7 +74,7 @@ export class Scene {
     return this.inks.get(id) ?? this.blocks.get(id)
   }
 
-  /** What is on top at `p`; a line also within `slack` world pixels. */
+  /** The topmost thing at `p`; lines match within `slack` world pixels. */
   thingAt(p: Point, slack: number): Thing | undefined {
     return this.strokeAt(p, slack) ?? this.noteAt(p)
   }
@@ -100,12 +99,12 @@ export class Scene {
     })
   }
 
-  /** A height above everything: later than all that is known, and than most that is not. */
+  /** A z above everything known and, being time-based, above most things not yet received. */
   get top(): number {
     return Math.max(Date.now(), (this.strokes.at(-1)?.z ?? 0) + 1, (this.notes.at(-1)?.z ?? 0) + 1)
   }
 
-  /** Around everything; null on empty paper. */
+  /** The bounding box of everything; null on empty paper. */
   get bounds(): Box | null {
     const boxes = [...this.strokes, ...this.notes].map((thing) => thing.box)
     if (boxes.length === 0) return null
@@ -165,7 +164,7 @@ function smooth(p: Float64Array): Path2D {
   return path
 }
 
-/** From `p` to the segment (ax, ay)–(bx, by). */
+/** The distance from `p` to the segment (ax, ay)–(bx, by). */
 function distance(p: Point, ax: number, ay: number, bx: number, by: number): number {
   const dx = bx - ax
   const dy = by - ay

@@ -23,7 +23,7 @@ export class Selection {
     this.painter.refresh()
   }
 
-  /** Selects what comes `step` after the selected thing, from bottom to top; false, and nothing, past the end. */
+  /** Moves the selection by `step`, from bottom to top. Past the end, selects nothing and returns false. */
   next(step: 1 | -1): boolean {
     const things = [...this.scene.notes, ...this.scene.strokes]
     const at = things.findIndex((thing) => thing.id === this.id)
@@ -33,7 +33,7 @@ export class Selection {
     return thing !== undefined
   }
 
-  /** Moves `id` to `to`, and to the height `z`; part of the gesture under way. */
+  /** Moves `id` to `to` and `z`, as part of the current gesture. */
   move(id: EntityId, to: Point, z: number): void {
     this.change(id, { x: Math.round(to.x), y: Math.round(to.y), z })
   }

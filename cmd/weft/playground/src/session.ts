@@ -19,7 +19,7 @@ export class Session {
   readonly world = new World([...components, Synced], { maxEntities: mostEntities, threads: 1 })
   readonly wire = new Wire()
   readonly clientId = crypto.randomUUID()
-  /** True if the document may be looked at only: then edits come to nothing. */
+  /** True if the document is read-only; edits are then ignored. */
   readonly reader: boolean
   /** Called when an edit could not be made. */
   onTrouble: (message: string) => void = () => {}
@@ -30,9 +30,9 @@ export class Session {
   private checkpoint: string | null = null
   /** False while the person chose to work offline, or the browser lost its network. */
   private wanted = true
-  /** The browser lost its network, and nobody chose anything since. */
+  /** The browser lost its network, and the user has not connected or disconnected since. */
   private cutOff = false
-  /** True once the store was told to connect, and looks after it. */
+  /** True once the store was asked to connect; it then manages the connection. */
   private started = false
 
   private constructor(place: Place) {
@@ -62,8 +62,8 @@ export class Session {
   }
 
   /**
-   * Opens the room on this browser's disk. What was there arrives in the first
-   * frame, so whoever wants to hear of it subscribes before; then `connect`.
+   * Opens the room from this browser's disk. Stored content arrives in the first frame, so
+   * subscribe before that, then call `connect`.
    */
   static async open(place: Place): Promise<Session> {
     const session = new Session(place)
@@ -71,21 +71,21 @@ export class Session {
     return session
   }
 
-  /** Has `change` made to the document in the next frame. */
+  /** Queues a document `change` for the next frame. */
   edit(change: Edit): void {
     if (this.reader) return
     this.editedAt = performance.now()
     this.edits.push(change)
   }
 
-  /** Has `change` made to this person's presence in the next frame. */
+  /** Queues a presence `change` for the next frame. */
   signal(change: Edit): void {
     this.edits.push(change)
   }
 
   /**
-   * One turn: make the waiting edits, exchange changes with disk, history and
-   * server, and tell the world's subscribers. Runs through without a pause.
+   * Runs one frame synchronously: applies queued edits, exchanges changes with disk, history
+   * and server, and notifies the world's subscribers.
    */
   frame(): void {
     const edits = this.edits
@@ -155,8 +155,8 @@ export class Session {
   /** Connected, up to date, and everything drawn here is acknowledged. */
   get settled(): boolean {
     if (this.wire.state !== 'synced' || this.wire.unacknowledged.size > 0) return false
-    // The client sends at most once a second while alone; an edit that came to
-    // nothing is never sent, hence the limit.
+    // The client sends at most once per second while alone. A no-op edit is never sent, hence
+    // the time limit.
     const unsent = this.editedAt > this.wire.sentAt
     return !(unsent && performance.now() - this.editedAt < 1500)
   }
@@ -190,13 +190,13 @@ export class Session {
     this.cutOff = true
   }
 
-  /** The browser has a network again: tries now instead of when the store next would. */
+  /** The network is back: reconnects now instead of waiting for the store's next retry. */
   networkFound(): void {
     if (this.cutOff) this.connect()
     else if (this.wanted && this.started && !this.wire.busy) this.store.connect().catch(() => {})
   }
 
-  /** Sends what waits now, not when the client would. */
+  /** Sends pending edits immediately. */
   flush(): void {
     this.frame()
     // Alone in a room the client gathers edits for up to a second, and forgets
@@ -205,7 +205,7 @@ export class Session {
     adapter?.flush?.()
   }
 
-  /** For the moment before the page goes away: sends and stores what waits. */
+  /** Sends and stores pending edits just before the page unloads. */
   close(): void {
     this.end()
     this.flush()
@@ -214,9 +214,8 @@ export class Session {
   }
 
   private start(): void {
-    // A socket that `disconnect` is still closing must end first, or the store
-    // would take its end for the end of the new one. Once started, the store
-    // reconnects by itself.
+    // Wait for a socket that `disconnect` is still closing, or the store would mistake its close
+    // event for the new socket's. Once started, the store reconnects by itself.
     if (!this.wanted || this.started || this.wire.busy) return
     this.started = true
     this.store.connect().catch(() => {})

@@ -1,4 +1,4 @@
-// Setting a note's text: the largest size at which it fits, broken into lines.
+// Text layout for notes: finds the largest size that fits and breaks the lines.
 
 export interface SetText {
   lines: string[]
@@ -12,11 +12,11 @@ export const noteFont = 'ui-rounded, "SF Pro Rounded", "Segoe UI", system-ui, -a
 /** Space between a note's edge and its text, in world pixels. */
 export const notePadding = 16
 
-/** A text too long for the smallest size makes its note higher. */
+/** A text too long for the smallest size makes its note taller. */
 const sizes = [24, 20, 17, 15]
 const kept = new Map<string, SetText>()
 
-/** Sets `text` in `w` × `h` world pixels; what does not fit at the smallest size runs over. */
+/** Lays out `text` in `w` × `h` world pixels; it overflows if it does not fit at the smallest size. */
 export function setText(canvas: CanvasRenderingContext2D, text: string, w: number, h: number): SetText {
   const key = `${w} ${h} ${text}`
   const known = kept.get(key)
@@ -34,7 +34,7 @@ export function setText(canvas: CanvasRenderingContext2D, text: string, w: numbe
   return result
 }
 
-/** How high a note `w` wide must be for all of `text`, in world pixels. */
+/** The height that a note of width `w` needs for `text`, in world pixels. */
 export function heightOf(canvas: CanvasRenderingContext2D, text: string, w: number): number {
   const { lines, leading } = setText(canvas, text, w - 2 * notePadding, 0)
   return lines.length * leading + 2 * notePadding

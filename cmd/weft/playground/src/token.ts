@@ -1,5 +1,5 @@
-// What a token says of itself. Browsers hide why a server refused to open a
-// socket, but a JWT that is too old or for another room can be read here.
+// Reads a token's claims. Browsers hide why a server refused a socket, but the page can
+// detect a JWT that has expired or is for another room.
 
 interface Claims {
   roomId?: unknown
@@ -7,15 +7,15 @@ interface Claims {
   exp?: unknown
 }
 
-/** The token with which `weft serve --dev` is joined as a reader. */
+/** The token for joining `weft serve --dev` as a reader. */
 export const readerToken = 'reader'
 
-/** True if who joins with `token` is to look on only. */
+/** True if `token` is read-only. */
 export function isReader(token: string): boolean {
   return token === readerToken || claimsOf(token).canWrite === false
 }
 
-/** Why no server can let `token` into `room`, as a sentence; empty if the token does not tell. */
+/** A sentence saying why `token` cannot be valid for `room`; empty if its claims show no problem. */
 export function faultOf(token: string, room: string): string {
   const { exp, roomId } = claimsOf(token)
   if (typeof exp === 'number' && exp * 1000 <= Date.now()) return `The token in the address expired at ${new Date(exp * 1000).toLocaleString()}.`
@@ -30,7 +30,7 @@ function claimsOf(token: string): Claims {
     const claims: unknown = JSON.parse(new TextDecoder().decode(bytes))
     return claims && typeof claims === 'object' ? claims : {}
   } catch {
-    // Not a JWT, which is no fault.
+    // Not a JWT, which is fine.
     return {}
   }
 }

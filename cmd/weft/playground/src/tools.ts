@@ -1,5 +1,5 @@
 // Turns pointers and the wheel into gestures: drawing, dragging, erasing, and
-// moving the paper. One finger or button works, two fingers move and zoom.
+// moving the paper. One finger or button uses the tool, two fingers pan and zoom.
 import { type EntityId, removeEntity } from '@woven-ecs/core'
 import type { Camera, Point } from './camera'
 import { has, Note, Stroke } from './components'
@@ -19,7 +19,7 @@ export const widths = [2.5, 5, 10] as const
 /** Points closer than this to the last one add nothing, in screen pixels. */
 const leastStep = 1.5
 
-/** How far from a line it can still be erased or taken, in screen pixels. */
+/** Hit distance for erasing or grabbing a line, in screen pixels. */
 const reach = 8
 
 type Gesture =
@@ -36,7 +36,7 @@ export class Tools {
   /** Called when the tool, colour or width changed. */
   onChange: () => void = () => {}
   private gesture: Gesture | null = null
-  /** Where each finger or button that is down was last, in screen pixels. */
+  /** The last position of each pressed finger or button, in screen pixels. */
   private readonly down = new Map<number, Point>()
   private space = false
 
@@ -181,7 +181,7 @@ export class Tools {
     if (!this.down.delete(event.pointerId)) return
     if (event.type === 'pointerup' && this.gesture?.kind === 'draw') this.drawOn(this.gesture, event, 0)
     if (event.type === 'pointerup' && this.gesture?.kind === 'place') {
-      // Only now: a press would take the focus from the note's text again.
+      // Wait for the release: the press would take focus away from the note's text.
       this.gesture = null
       this.choose('move')
       this.notes.create(this.camera.toWorld({ x: event.clientX, y: event.clientY }), this.colour)
@@ -199,7 +199,7 @@ export class Tools {
   }
 
   private drawOn(gesture: Gesture & { kind: 'draw' }, event: PointerEvent, step = leastStep): void {
-    // A fast hand makes several events a frame; the browser hands over the rest here.
+    // Fast movement produces several events per frame, which the browser coalesces.
     const events = event.getCoalescedEvents?.() ?? []
     if (events.length === 0) events.push(event)
     const points: Point[] = []

@@ -1,5 +1,5 @@
-// The controls around the paper. The markup is in index.html; this fills it,
-// listens to it, and keeps it true.
+// The controls around the paper. The markup is in index.html; this file fills it in, handles
+// its events and keeps it up to date.
 import type { Camera } from './camera'
 import type { Keys } from './keys'
 import type { Painter } from './paint'
@@ -60,7 +60,7 @@ export class UI {
     this.showLink()
   }
 
-  /** Says something for a few seconds. */
+  /** Shows a message for a few seconds. */
   toast(message: string): void {
     const toast = element('#toast')
     toast.textContent = message
@@ -80,7 +80,7 @@ export class UI {
   private buildToolbar(): void {
     for (const button of document.querySelectorAll<HTMLButtonElement>('[data-tool]')) {
       button.addEventListener('click', (e) => {
-        // Pressed by a key, the button for notes makes one: there is no pointer to place it.
+        // From the keyboard, the note button creates a note directly: there is no pointer to place it.
         if (button.dataset.tool === 'note' && e.detail === 0) this.keys.placeNote()
         else this.tools.choose(button.dataset.tool as Tool)
       })
@@ -110,7 +110,7 @@ export class UI {
     const share = element<HTMLAnchorElement>('#share')
     share.href = link
     share.addEventListener('click', (e) => {
-      // With a modifier it is the link that it looks like.
+      // With a modifier key, behave like a normal link.
       if (e.ctrlKey || e.metaKey || e.shiftKey) return
       e.preventDefault()
       copy(link).then(
@@ -175,10 +175,10 @@ export function newSwatch(name: string, testid: string): HTMLButtonElement {
   return swatch
 }
 
-/** Copies `text`; fails where the browser allows no way. */
+/** Copies `text`; fails if the browser does not allow it. */
 async function copy(text: string): Promise<void> {
   if (navigator.clipboard) return navigator.clipboard.writeText(text)
-  // Plain http from another machine: only the old way is left.
+  // Plain http from another machine: only the legacy API is available.
   const area = document.createElement('textarea')
   area.value = text
   area.className = 'offscreen'

@@ -1,7 +1,6 @@
-// What the store does not tell: it reports that a socket opened or closed, and
-// its first load. The badge wants more: synced again after each reconnect, how
-// many people the server counts, whether an edit is still on its way, and why a
-// server refused. All of that is in the frames, so the wire watches them pass.
+// The store reports only that a socket opened or closed, and its first load. The badge needs
+// more: whether the page has synced after a reconnect, the server's count of people, whether
+// an edit is in flight, and why a server refused. Wire gets these by watching the frames.
 
 import type { Place } from './place'
 import { faultOf } from './token'
@@ -11,7 +10,7 @@ export type LinkState = 'offline' | 'connecting' | 'synced'
 
 export class Wire {
   state: LinkState = 'connecting'
-  /** Sessions in the room by the server's count, this one too; 1 while offline. */
+  /** Sessions in the room by the server's count, including this one; 1 while offline. */
   people = 1
   /** Why the server refuses, as a sentence; empty once it lets the page in. */
   refusal = ''
@@ -64,7 +63,7 @@ export class Wire {
     }
   }
 
-  /** Says at once what the closing of a socket will say later. */
+  /** Reports offline now, without waiting for the socket to close. */
   giveUp(): void {
     this.become('offline', 1)
   }
@@ -76,7 +75,7 @@ export class Wire {
   }
 
   private sent(frame: string): void {
-    // The client writes the type, then the id, then the patches: the beginning tells.
+    // The client writes the type, then the id, then the patches, so the start of the frame is enough.
     const head = frame.slice(0, 200)
     if (!head.includes('"documentPatches"')) return
     this.sentAt = performance.now()
@@ -85,7 +84,7 @@ export class Wire {
   }
 
   private received(frame: unknown): void {
-    // Patches are the bulk, and the store's business alone.
+    // Patches are most of the traffic, and only the store needs them.
     if (typeof frame !== 'string' || frame.startsWith('{"type":"patch"')) return
     let message: { type?: unknown; count?: unknown; messageId?: unknown }
     try {
@@ -116,8 +115,8 @@ export class Wire {
   }
 
   /**
-   * Browsers hide what a server says instead of opening a socket. That it
-   * answers at all tells a refusal from a server that is not there.
+   * Browsers hide the response to a failed upgrade. Any answer to a plain request
+   * distinguishes a refusal from an unreachable server.
    */
   private async findOutWhy(address: string): Promise<void> {
     try {

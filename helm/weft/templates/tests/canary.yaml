@@ -1,6 +1,6 @@
 {{- /*
-It needs what signs tokens. Behind a JWKS or a webhook nobody but the
-application can make one, so there is no test then.
+The test needs the signing secret. With a JWKS or a webhook only the application can issue tokens, so there is
+no test.
 */}}
 {{- $dev := include "weft.dev" . }}
 {{- if or .Values.auth.existingSecret $dev }}
@@ -28,7 +28,7 @@ spec:
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       args:
         - canary
-        # By the Service, as clients come, and by each pod.
+        # Through the Service, as clients connect, and through each pod.
         - {{ $client | quote }}
         {{- if include "weft.clustered" . }}
         - {{ $pods | quote }}
@@ -50,7 +50,7 @@ spec:
         {{- end }}
         {{- range .Values.extraEnv }}
         {{- if hasPrefix "WEFT_AUTH_" .name }}
-        {{- /* It may name a claim of the tokens. */}}
+        {{- /* The variable may name a token claim. */}}
         {{- include "weft.extraEnv" (list .) | trim | nindent 8 }}
         {{- end }}
         {{- end }}
