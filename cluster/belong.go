@@ -28,7 +28,7 @@ func (i *incarnation) belong(ctx context.Context, waits func(error)) error {
 	for began := time.Now(); ; {
 		leases, err := lease.List(ctx, i.Control, i.Keys.Leases())
 		if err != nil {
-			return fmt.Errorf("look who lives in this Redis: %w", fitness.ExplainAt(ctx, i.config.Redis, err))
+			return fmt.Errorf("list the live nodes in this Redis: %w", fitness.ExplainAt(ctx, i.config.Redis, err))
 		}
 		known := len(leases) == 0
 		for _, m := range i.gossip.Members() {
@@ -56,7 +56,7 @@ type strangersError struct {
 
 func (e *strangersError) Error() string {
 	some := e.living[:min(len(e.living), 3)]
-	return fmt.Sprintf("other nodes (%s) live in this Redis under the prefix %q, and this node's gossip has none of them: "+
-		"if this is another application, set another --redis-prefix; if not, let --join name one of them, with the same gossip keys, "+
-		"or set the same --cluster-id on all", strings.Join(some, ", "), e.prefix)
+	return fmt.Sprintf("other nodes (%s) are live in this Redis under the prefix %q, but none is in this node's gossip: "+
+		"if this is another application, set another --redis-prefix; if not, point --join at one of them, with the same gossip keys, "+
+		"or set the same --cluster-id on all nodes", strings.Join(some, ", "), e.prefix)
 }

@@ -157,7 +157,7 @@ func TestNodesThatDoNotKnowEachOtherSaySo(t *testing.T) {
 	a := startNode(t, addr, func(c *Config) { c.Logger = log.Logger() })
 	startNode(t, addr, func(c *Config) { c.NodeName = "b" })
 	clustertest.Eventually(t, "the stranger to be told of", func() bool {
-		return log.Count("lives in this Redis") == 1 && len(a.Troubles()) == 1
+		return log.Count("is live in this Redis") == 1 && len(a.Troubles()) == 1
 	})
 }
 
@@ -166,7 +166,7 @@ func TestClustersHaveIDs(t *testing.T) {
 	startNode(t, addr, func(c *Config) { c.ClusterID = "" }) // like a node that predates cluster ids
 	startNode(t, addr, func(c *Config) { c.NodeName, c.ClusterID = "b", "maps" })
 	startNode(t, addr, func(c *Config) { c.NodeName, c.ClusterID = "c", "maps" })
-	for id, want := range map[string]string{"": "says nothing of its own", "notes": `"notes"`} {
+	for id, want := range map[string]string{"": "has no cluster id", "notes": `"notes"`} {
 		c := joinConfig(addr)
 		c.ClusterID = id
 		if _, err := Join(t.Context(), c); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), `"maps"`) || !strings.Contains(err.Error(), want) {

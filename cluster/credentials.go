@@ -36,7 +36,7 @@ func (c *Credentials) get() (user, password string) {
 // certificates.
 func TrustOnly(o *redis.UniversalOptions, pem []byte) error {
 	if o.TLSConfig == nil {
-		return errors.New("means nothing without TLS: begin the URL of Redis with rediss://")
+		return errors.New("has no effect without TLS: begin the Redis URL with rediss://")
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {

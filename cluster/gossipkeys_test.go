@@ -17,7 +17,7 @@ func TestGossipKeysThatCannotBe(t *testing.T) {
 	for want, keys := range map[string][]string{
 		"is not base64":          {clustertest.GossipKey(2), "c2VjcmV0LWtleQ!"},
 		"16, 24 or 32 bytes":     {"QUJD"},
-		"stand for 16, 24 or 32": {clustertest.GossipKey(2), ""},
+		"decode to 16, 24 or 32": {clustertest.GossipKey(2), ""},
 		"restart of all":         nil,
 	} {
 		if err := n.SetGossipKeys(keys); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "c2Vj") {

@@ -36,7 +36,7 @@ const (
 // error.
 func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) (room.NodeInfo, error) {
 	if !s.CanBeTold() {
-		return room.NodeInfo{}, fmt.Errorf("a node cannot be told to be %q", s)
+		return room.NodeInfo{}, fmt.Errorf("a node's state cannot be set to %q", s)
 	}
 	info, err := n.findNode(ctx, node)
 	if err != nil {
@@ -117,7 +117,7 @@ func (n *Node) obey() {
 		if i, requested := n.life.Load(), n.requested(); h.inc != i || h.requested != requested {
 			h.end()
 			h = newHold(n.ctx, i, requested)
-			i.Log.Info("the node was told to be " + string(requested))
+			i.Log.Info("the node's state was set to " + string(requested))
 			n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "told to be " + string(requested), Subject: i.ID})
 		}
 		h.show()
@@ -190,7 +190,7 @@ func (h *hold) show() {
 		return
 	}
 	if err := h.inc.gossip.Show(state); err != nil && !errors.Is(err, gossip.ErrClosed) {
-		h.inc.Log.Warn("the others do not know yet that this node is "+string(state), "error", err)
+		h.inc.Log.Warn("other nodes do not know yet that this node is "+string(state), "error", err)
 	}
 	h.inc.ownership.WakeUp()
 }

@@ -103,10 +103,10 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 	}
 	i.Tasks.Go(func() { i.Lease.Run(i.Ctx) })
 	if err := i.gossip.Show(requested); err != nil {
-		return nil, fmt.Errorf("tell the others of this node: %w", err)
+		return nil, fmt.Errorf("announce this node: %w", err)
 	}
 	if err := i.Lease.Others.Meet(ctx); err != nil {
-		return nil, fmt.Errorf("look who else has a lease: %w", fitness.ExplainAt(ctx, c.Redis, err))
+		return nil, fmt.Errorf("list the other nodes' leases: %w", fitness.ExplainAt(ctx, c.Redis, err))
 	}
 	i.Tasks.Go(func() { i.Lease.Others.Run(i.Ctx, i.deaths.Dead()) })
 	i.Tasks.Go(func() { i.company.Run(i.Ctx, i.Lease.Others.Living, i.gossip.Members) })
@@ -139,12 +139,12 @@ func (i *incarnation) abandon() {
 func (i *incarnation) handOver(ctx context.Context) {
 	i.edge.CloseAll(protocol.CloseRestart)
 	if err := i.gossip.SetState(gossip.Draining); err != nil {
-		i.Log.Warn("the others do not know yet that this node begins anew", "error", err)
+		i.Log.Warn("other nodes do not know yet that this node is rejoining", "error", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	if err := i.ownership.Drain(ctx); err != nil {
-		i.Log.Warn("a node that begins anew leaves partitions to be taken over", "error", err)
+		i.Log.Warn("not all partitions were handed over before rejoining; the rest will be taken over", "error", err)
 	}
 }
 
@@ -161,7 +161,7 @@ func (i *incarnation) stop() {
 	i.inbox.Remove()
 	if i.gossip != nil {
 		if err := i.gossip.Close(); err != nil {
-			i.Log.Warn("the gossip did not close in order", "error", err)
+			i.Log.Warn("the gossip did not close cleanly", "error", err)
 		}
 	}
 	if i.deaths != nil {
@@ -174,7 +174,7 @@ func (i *incarnation) stop() {
 // because no other node can remove their sessions from the rooms.
 func (i *incarnation) leave(ctx context.Context, c protocol.Close) error {
 	if err := i.gossip.SetState(gossip.Draining); err != nil {
-		i.Log.Warn("the others do not know yet that this node leaves", "error", err)
+		i.Log.Warn("other nodes do not know yet that this node is leaving", "error", err)
 	}
 	alone := i.ownership.Alone()
 	var err error
@@ -183,14 +183,14 @@ func (i *incarnation) leave(ctx context.Context, c protocol.Close) error {
 	}
 	i.edge.ClosePaced(ctx, c)
 	if err := i.edge.Depart(ctx); err != nil { // no data is lost if this fails
-		i.Log.Warn("sessions of this node stay in their rooms until the other nodes, or the next that starts, remove them", "error", err)
+		i.Log.Warn("this node's sessions stay in their rooms until another node, or the next to start, removes them", "error", err)
 	}
 	if alone {
 		err = i.ownership.Drain(ctx)
 	}
 	i.removeFromRedis(ctx)
 	if err := i.gossip.Leave(ctx); err != nil {
-		i.Log.Warn("the others were not told that this node has left", "error", err)
+		i.Log.Warn("other nodes were not notified that this node has left", "error", err)
 	}
 	i.stop()
 	return err
@@ -199,6 +199,6 @@ func (i *incarnation) leave(ctx context.Context, c protocol.Close) error {
 // removeFromRedis deletes this incarnation's records from Redis.
 func (i *incarnation) removeFromRedis(ctx context.Context) {
 	if err := i.Lease.GiveUp(ctx); err != nil {
-		i.Log.Warn("what Redis has of this node stays there until the others remove it", "error", err)
+		i.Log.Warn("this node's data stays in Redis until other nodes remove it", "error", err)
 	}
 }

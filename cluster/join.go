@@ -37,7 +37,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 		return nil, err
 	}
 	if c.keyring == nil && !c.GossipInsecure && !c.staysHere() {
-		c.Logger.Warn("THE GOSSIP HAS NO KEY: whoever reaches its port can disturb this cluster; set the same --gossip-key on all nodes, or --gossip-insecure if nobody else can reach it", "listen", c.GossipListen)
+		c.Logger.Warn("THE GOSSIP HAS NO KEY: anyone who can reach its port can disrupt this cluster; set the same --gossip-key on all nodes, or --gossip-insecure if nobody else can reach it", "listen", c.GossipListen)
 	}
 	n := &Node{config: c, clients: redisx.NewClients(c.Redis), stateRequests: make(chan struct{}, 1)}
 	if c.Registerer != nil {
@@ -132,7 +132,7 @@ func (w *waiting) until(ctx context.Context, attempt func() error) error {
 type waitError struct{ last, ended, cause error }
 
 func (e *waitError) Error() string {
-	return fmt.Sprintf("%v; it was waited for until: %v", e.last, e.cause)
+	return fmt.Sprintf("%v; stopped waiting: %v", e.last, e.cause)
 }
 func (e *waitError) Unwrap() []error { return []error{e.last, e.ended, e.cause} }
 
@@ -147,6 +147,6 @@ func (w *waiting) report(err error) {
 	what := ownPort.ReplaceAllString(err.Error(), "->")
 	if what != w.reported || time.Since(w.reportedAt) >= reportAgain {
 		w.reported, w.reportedAt = what, time.Now()
-		w.log.Warn("this node cannot take part yet; it goes on trying", "error", err)
+		w.log.Warn("this node cannot join the cluster yet; retrying", "error", err)
 	}
 }

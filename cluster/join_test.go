@@ -96,7 +96,7 @@ func TestJoinOfAFakeRedis(t *testing.T) {
 		unfit             bool
 		want              string
 	}{
-		{name: "loads, then wants a password", first: "-LOADING Redis is loading the dataset in memory\r\n", then: "-NOAUTH Authentication required.\r\n", unfit: true, want: "wants a password"},
+		{name: "loads, then requires a password", first: "-LOADING Redis is loading the dataset in memory\r\n", then: "-NOAUTH Authentication required.\r\n", unfit: true, want: "requires a password"},
 		{name: "is a replica, then refuses", first: "-READONLY You can't write against a read only replica.\r\n", then: "-NOPERM this user has no permissions to run the 'eval' command\r\n", unfit: true, want: "~weft:*"},
 		{name: "hangs up, then is full", first: "", then: "-OOM command not allowed\r\n", want: "is full"},
 		{name: "is down", first: "-CLUSTERDOWN The cluster is down\r\n", then: "-MASTERDOWN Link with MASTER is down\r\n", want: "has lost its master"},
@@ -250,7 +250,7 @@ func TestJoinOfARealRedisThatIsUnfit(t *testing.T) {
 			t.Fatal(err)
 		}
 		if rule[0] == '-' { // the first denies a direct command, the second one used in a script
-			if _, err := Join(t.Context(), config); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "run "+rule[1:]+", which Weft needs: permit it by ACL SETUSER weft +"+rule[1:]) {
+			if _, err := Join(t.Context(), config); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "run "+rule[1:]+", which Weft needs: allow it with ACL SETUSER weft +"+rule[1:]) {
 				t.Errorf("%s: %v", rule, err)
 			}
 		}

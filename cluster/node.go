@@ -58,7 +58,7 @@ func (n *Node) live() {
 		case <-n.ctx.Done():
 			return
 		case why := <-i.Ended:
-			n.config.Logger.Error("the node begins anew, and its sockets close: their clients come back", "node", i.ID, "error", why)
+			n.config.Logger.Error("the node is rejoining the cluster; its sockets close, and their clients reconnect", "node", i.ID, "error", why)
 			if errors.Is(why, edge.ErrLost) {
 				i.handOver(n.ctx)
 			}
@@ -75,7 +75,7 @@ func (n *Node) live() {
 			}
 			if time.Since(said) > time.Minute {
 				said = time.Now()
-				n.config.Logger.Error("the node cannot begin anew; it goes on trying", "error", err)
+				n.config.Logger.Error("the node cannot rejoin the cluster; retrying", "error", err)
 			}
 			select {
 			case <-n.ctx.Done():

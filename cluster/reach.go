@@ -56,11 +56,11 @@ func Reach(ctx context.Context, gossipAt, peerAt string, keys []string) (r Reach
 	}
 	list, err := memberlist.Create(c)
 	if err != nil {
-		return r, fmt.Errorf("the gossip cannot be tried from here: %w", err)
+		return r, fmt.Errorf("the gossip cannot be tested from here: %w", err)
 	}
 	defer list.Shutdown() //nolint:errcheck // nobody knows of it
 	if _, err := list.Ping("", to); err != nil {
-		r.GossipUDP = errors.New("no answer comes back")
+		r.GossipUDP = errors.New("no answer received")
 	}
 	return r, nil
 }

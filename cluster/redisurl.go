@@ -35,7 +35,7 @@ func ParseRedisURL(s string) (*redis.UniversalOptions, error) {
 		return nil, errors.New("is not a URL such as redis://user:password@host:6379")
 	}
 	if strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
-		return nil, errors.New("has a blank or a control character: percent-encode what belongs to the password")
+		return nil, errors.New("has a space or a control character: percent-encode it if it is part of the password")
 	}
 	rest, query, _ := strings.Cut(rest, "?")
 	login, path := rest, ""
@@ -47,7 +47,7 @@ func ParseRedisURL(s string) (*redis.UniversalOptions, error) {
 	case strings.Contains(rest, "://"):
 		return nil, errors.New("names the scheme twice: put only commas between addresses, as in redis://host1,host2")
 	case strings.ContainsAny(path+query, "@") || strings.Contains(rest+query, "#"):
-		return nil, errors.New("has an @ or # where none can be: percent-encode /, ?, # and @ in the password")
+		return nil, errors.New("has a misplaced @ or #: percent-encode /, ?, # and @ in the password")
 	}
 	o := &redis.UniversalOptions{}
 	if err := parseLogin(o, strings.TrimSuffix(login[:len(login)-len(hosts)], "@")); err != nil {
@@ -65,16 +65,16 @@ func ParseRedisURL(s string) (*redis.UniversalOptions, error) {
 		port = "26379"
 		o.MasterName, db, _ = strings.Cut(path, "/")
 		if o.MasterName, err = url.PathUnescape(o.MasterName); err != nil || o.MasterName == "" {
-			return nil, errors.New("does not say how the Sentinels call their Redis: redis+sentinel://host1,host2/mymaster")
+			return nil, errors.New("lacks the Sentinel master name: redis+sentinel://host1,host2/mymaster")
 		}
 		o.SentinelUsername, o.SentinelPassword = options["sentinel_username"], options["sentinel_password"]
 	case "unix":
 		if hosts != "" || path == "" {
-			return nil, errors.New("has no path of a socket: unix:///run/redis.sock, or unix://user:password@/run/redis.sock")
+			return nil, errors.New("has no socket path: unix:///run/redis.sock, or unix://user:password@/run/redis.sock")
 		}
 		file, err := url.PathUnescape("/" + path)
 		if err != nil {
-			return nil, errors.New("has a path with a % that is no percent-encoding")
+			return nil, errors.New("has a path with a % that is not valid percent-encoding")
 		}
 		o.Addrs = []string{file}
 		if o.DB, err = parseDB(options["db"]); err != nil {
@@ -82,7 +82,7 @@ func ParseRedisURL(s string) (*redis.UniversalOptions, error) {
 		}
 		return o, nil
 	default:
-		return nil, errors.New("begins with none of redis://, rediss://, unix://, redis+sentinel:// and rediss+sentinel://")
+		return nil, errors.New("must begin with redis://, rediss://, unix://, redis+sentinel:// or rediss+sentinel://")
 	}
 
 	if o.Addrs, err = parseHosts(hosts, port); err != nil {
@@ -97,7 +97,7 @@ func ParseRedisURL(s string) (*redis.UniversalOptions, error) {
 		}
 	}
 	if o.IsClusterMode && o.DB != 0 {
-		return nil, errors.New("names a database, and a Redis Cluster has none but 0")
+		return nil, errors.New("names a database, but a Redis Cluster has only database 0")
 	}
 	if strings.HasPrefix(scheme, "rediss") {
 		o.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: options["server_name"]}
@@ -112,7 +112,7 @@ func parseLogin(o *redis.UniversalOptions, login string) error {
 	o.Password, err2 = url.PathUnescape(password)
 	switch {
 	case err1 != nil || err2 != nil:
-		return errors.New("has a user or a password with a % that is no percent-encoding: write %25")
+		return errors.New("has a user or a password with a % that is not valid percent-encoding: write %25")
 	case login != "" && (!ok || password == ""):
 		return errors.New("has a user without a password: write user:password@host, or :password@host")
 	}
@@ -131,13 +131,13 @@ var queryOptions = map[string][]string{
 func parseQuery(scheme, query string) (map[string]string, error) {
 	values, err := url.ParseQuery(query)
 	if err != nil {
-		return nil, errors.New("has options after the ? that are not percent-encoded as they should be")
+		return nil, errors.New("has options after the ? that are not correctly percent-encoded")
 	}
 	options := map[string]string{}
 	for name, texts := range values {
 		known, ok := queryOptions[scheme]
 		if ok && !slices.Contains(known, name) { // not quoted: it may be part of a password
-			return nil, fmt.Errorf("has an option that %s:// does not have: there is %s, and a ? in a password must be percent-encoded", scheme, strings.Join(known, ", "))
+			return nil, fmt.Errorf("has an option that %s:// does not support (supported: %s); a ? in a password must be percent-encoded", scheme, strings.Join(known, ", "))
 		}
 		if len(texts) > 1 {
 			return nil, errors.New("has an option twice")
@@ -155,7 +155,7 @@ func parseHosts(list, port string) ([]string, error) {
 		}
 		name, number, err := net.SplitHostPort(host)
 		if err != nil || !isHost(name) {
-			return nil, fmt.Errorf("has no host, or none that can be one, as address %d: host:port, or [::1]:port", i+1)
+			return nil, fmt.Errorf("has a missing or invalid host in address %d: use host:port or [::1]:port", i+1)
 		}
 		if n, err := strconv.ParseUint(number, 10, 16); err != nil || n == 0 {
 			return nil, fmt.Errorf("has no port between 1 and 65535 in address %d; a /, ? or # in a password must be percent-encoded", i+1)
@@ -194,7 +194,7 @@ func parseCluster(text string, hosts int) (bool, error) {
 	case text == "" || text == "true":
 		return hosts > 1 || text == "true", nil
 	case text != "false":
-		return false, errors.New("has the option cluster, which is neither true nor false")
+		return false, errors.New("has a cluster option that is neither true nor false")
 	case hosts > 1:
 		return false, errors.New("names several hosts, and cluster=false; if they are Sentinels, begin with redis+sentinel://")
 	}

@@ -95,63 +95,63 @@ func (n *Node) register(reg prometheus.Registerer) error {
 		add(prometheus.CounterValue, name, help, func() float64 { return time.Duration(value.Load()).Seconds() })
 	}
 	s := &n.stats
-	gauge("lease_valid", "1 while this node's lease is valid; without it the node tells clients nothing.", func() float64 {
+	gauge("lease_valid", "1 while this node's lease is valid; without it the node sends nothing to clients.", func() float64 {
 		if n.life.Load().Lease.Valid() {
 			return 1
 		}
 		return 0
 	})
 	gauge("owned_partitions", "Partitions that this node owns.", func() float64 { return float64(n.life.Load().ownership.Partitions()) })
-	gauge("buffered_bytes", "Bytes of sessions that wait for Redis and the owners.", func() float64 { return float64(n.life.Load().edge.Buffered()) })
+	gauge("buffered_bytes", "Bytes from sessions waiting for Redis and the owners.", func() float64 { return float64(n.life.Load().edge.Buffered()) })
 	gauge("members", "Nodes in the gossip, this one included.", func() float64 {
 		return float64(len(n.life.Load().gossip.Members()))
 	})
-	gauge("redis_full", "Redis servers, one unless it is a Redis Cluster, that are full: what their rooms' clients send waits.", func() float64 {
+	gauge("redis_full", "Redis servers that are full (at most 1 without Redis Cluster); client messages for their rooms wait.", func() float64 {
 		return float64(len(n.life.Load().Headroom.Full()))
 	})
-	gauge("strangers", "Nodes with a lease in this Redis of which the gossip has never heard: two clusters may share their rooms.", func() float64 {
+	gauge("strangers", "Nodes with a lease in this Redis that gossip has never seen: two clusters may share their rooms.", func() float64 {
 		return float64(n.life.Load().company.Strangers())
 	})
-	gauge("stopped_partitions", "Partitions that have stopped at this node, since Redis has something of them that it cannot read.", func() float64 {
+	gauge("stopped_partitions", "Partitions stopped on this node because it cannot read some of their data in Redis.", func() float64 {
 		return float64(len(n.life.Load().ownership.Stopped()))
 	})
-	gauge("format_version", "Version in which this node writes what the nodes share.", func() float64 {
+	gauge("format_version", "Format version in which this node writes shared data.", func() float64 {
 		return float64(n.life.Load().versions.written())
 	})
 	gauge("peers_unreachable", "Nodes in the gossip whose peer port this node cannot reach; their deaths are noticed late.", func() float64 {
 		return float64(n.life.Load().deaths.Unreached())
 	})
 	counter("appended_total", "Batches that were appended to logs.", &s.edge.Appended)
-	counter("append_errors_total", "Appends whose outcome is not known; they are made again.", &s.edge.AppendErrors)
+	counter("append_errors_total", "Appends with an unknown outcome; they are retried.", &s.edge.AppendErrors)
 	counter("log_full_total", "Appends refused because a partition's log is full: its owner does not keep up.", &s.edge.LogFull)
 	counter("doubts_total", "Times that unconfirmed batches were appended again.", &s.edge.Retransmits)
-	counter("held_total", "Messages whose session had to wait because too much of it was on its way.", &s.edge.Held)
+	counter("held_total", "Messages that had to wait because their session had too much data in flight.", &s.edge.Held)
 	counter("applied_total", "Log entries that this node read as an owner.", &s.owner.Applied)
-	counter("duplicates_total", "Log entries that were passed over because they had been applied.", &s.owner.Duplicates)
+	counter("duplicates_total", "Log entries skipped because they were already applied.", &s.owner.Duplicates)
 	counter("unreadable_total", "Times that something in Redis could not be read: a partition has stopped, or a large message was lost.", &s.owner.Unreadable)
 	counter("panics_total", "Messages that broke the engine.", &s.owner.Panics)
-	counter("endless_total", "Messages that the engine did not come back from; each keeps a processor busy until the node is restarted.", &s.owner.Endless)
+	counter("endless_total", "Messages that hung the engine; each keeps a CPU busy until the node is restarted.", &s.owner.Endless)
 	counter("emitted_total", "Entries put into the streams of other nodes.", &s.delivery.Emitted)
-	counter("emit_errors_total", "Entries for other nodes whose outcome is not known; they are put again.", &s.delivery.EmitErrors)
-	counter("linked_total", "Entries told to other nodes by the links to them, and not by their streams.", &s.delivery.Linked)
-	counter("link_errors_total", "Links of other nodes to this one that did not come about.", &s.delivery.LinkErrors)
-	counter("retold_total", "Times that Redis had forgotten what other nodes had been told, which was told again.", &s.delivery.Resent)
-	counter("dropped_for_dead_total", "Entries for nodes that were taken for dead.", &s.delivery.ToDead)
-	counter("stale_bundles_total", "Updates dropped because their sender owns no more.", &s.edge.StaleBundles)
+	counter("emit_errors_total", "Entries for other nodes with an unknown outcome; they are retried.", &s.delivery.EmitErrors)
+	counter("linked_total", "Entries sent to other nodes over links instead of streams.", &s.delivery.Linked)
+	counter("link_errors_total", "Links from other nodes to this one that could not be established.", &s.delivery.LinkErrors)
+	counter("retold_total", "Times that Redis lost updates for other nodes and they were resent.", &s.delivery.Resent)
+	counter("dropped_for_dead_total", "Entries for nodes that were declared dead.", &s.delivery.ToDead)
+	counter("stale_bundles_total", "Updates dropped because their sender is no longer the owner.", &s.edge.StaleBundles)
 	counter("gaps_total", "Times that sockets closed because updates for them were lost.", &s.edge.Gaps)
 	counter("claims_total", "Partitions claimed.", &s.owner.Claims)
 	counter("takeovers_total", "Partitions claimed from a node without a lease.", &s.owner.Takeovers)
 	counter("handovers_total", "Partitions handed over to another node.", &s.owner.HandOvers)
 	seconds("handover_seconds_total", "Time spent on handing over, from the last entry read until the next owner serves the rooms.", &s.owner.HandOverTime)
 	counter("fenced_total", "Partitions lost to another node.", &s.owner.Fenced)
-	counter("stale_saves_total", "Checkpoints refused because another node owns.", &s.owner.StaleSaves)
-	counter("mended_total", "Times that Redis had forgotten something of a partition and its owner wrote again all that it knew.", &s.owner.Restored)
-	counter("replayed_total", "Log entries read again by a new owner.", &s.owner.Replayed)
-	seconds("replay_seconds_total", "Time spent on that.", &s.owner.ReplayTime)
+	counter("stale_saves_total", "Checkpoints refused because another node owns the partition.", &s.owner.StaleSaves)
+	counter("mended_total", "Times that Redis lost some of a partition's data and its owner restored it.", &s.owner.Restored)
+	counter("replayed_total", "Log entries replayed by a new owner.", &s.owner.Replayed)
+	seconds("replay_seconds_total", "Time spent replaying log entries as a new owner.", &s.owner.ReplayTime)
 	counter("lease_lapses_total", "Times that the lease was not renewed in time.", &s.leases.Lapsed)
-	counter("rebirths_total", "Times that this node had to begin anew because it was taken for dead.", &s.rebirths)
+	counter("rebirths_total", "Times that this node had to rejoin because it was declared dead.", &s.rebirths)
 	counter("proved_dead_total", "Nodes whose death was proved by their closed ports.", &s.leases.ProvedDead)
-	counter("buried_total", "Nodes that this one has taken for dead.", &s.leases.DeclaredDead)
+	counter("buried_total", "Nodes that this node declared dead.", &s.leases.DeclaredDead)
 	counter("rebalanced_total", "Sockets that this node closed because it had many more than the others.", &s.edge.Rebalanced)
 	errs := []error{reg.Register(m)}
 	for _, c := range s.times {

@@ -89,7 +89,7 @@ func TestCheckpointsOfAnUnknownVersionStopTheirPartitions(t *testing.T) {
 		why             string
 	}{
 		"of a room":      {"r:r", "format", "3", "the checkpoint of a room"},
-		"of a partition": {"base", "edges", "\x03", "the place where its log begins"},
+		"of a partition": {"base", "edges", "\x03", "the start position of its log"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			addr := clustertest.StartRealRedis(t)

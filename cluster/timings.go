@@ -21,20 +21,20 @@ func (n *Node) time() {
 		all = append(all, h)
 		return h
 	}
-	acks := seconds("weft_ack_seconds", "How long edits took: from when a patch of the document was read from its socket until the ack was handed to that socket. "+
+	acks := seconds("weft_ack_seconds", "How long edits took: from when a document patch was read from its socket until the ack was handed to that socket. "+
 		"The path says whether this node owns the room, or another does.", "path")
 	n.stats.edge.AcksLocal, n.stats.edge.AcksForwarded = acks.WithLabelValues("local"), acks.WithLabelValues("forwarded")
-	n.stats.edge.Broadcasts = seconds("weft_broadcast_seconds", "How long others waited for an edit: from when a patch of the document was in the log, which counts in milliseconds "+
-		"by Redis's clock, until it was handed to the sockets of this node whose sessions are in the room.").WithLabelValues()
+	n.stats.edge.Broadcasts = seconds("weft_broadcast_seconds", "How long other clients waited for an edit: from when a document patch entered the log (in milliseconds, "+
+		"by Redis's clock) until it was handed to the sockets of this node whose sessions are in the room.").WithLabelValues()
 	o := &n.stats.owner
-	o.Lag = seconds("weft_log_lag_seconds", "How far this node is behind as an owner: from when an entry was in a log, which counts in milliseconds by Redis's clock, "+
-		"until it was applied and what came of it was on its way. What a new owner reads again does not count.").WithLabelValues()
+	o.Lag = seconds("weft_log_lag_seconds", "How far this node lags as an owner: from when an entry entered a log (in milliseconds, by Redis's clock) "+
+		"until it was applied and its output was dispatched. Entries replayed by a new owner do not count.").WithLabelValues()
 	o.Saving = seconds("weft_checkpoint_seconds", "How long saving a room took: from when writing it to Redis began until Redis had all of it. Failures do not count.").WithLabelValues()
-	o.TakingOver = seconds("weft_takeover_seconds", "How long a partition was without an owner after a node's death: from when that had no lease any more, or was proved dead, "+
-		"until this node had read the log and went on.").WithLabelValues()
-	o.HandingOver = seconds("weft_handoff_seconds", "How long a partition stood still to be handed over: from when this node stopped reading its log until the next owner served its rooms.").WithLabelValues()
+	o.TakingOver = seconds("weft_takeover_seconds", "How long a partition was without an owner after a node's death: from when that node lost its lease or was proved dead "+
+		"until this node had replayed the log and resumed.").WithLabelValues()
+	o.HandingOver = seconds("weft_handoff_seconds", "How long a partition was paused for a handover: from when this node stopped reading its log until the next owner served its rooms.").WithLabelValues()
 	commands := seconds("weft_redis_command_seconds", "How long Redis took to answer: from when a command was given to a connection until there was a reply, or an error. "+
-		"Scripts go by their names; a pipeline counts once, as its last command; reads that wait for news do not count.", "command")
+		"Scripts are labeled by name; a pipeline counts once, as its last command; blocking reads do not count.", "command")
 	n.stats.times = all
 	n.clients.Hook(redisTimer{commands})
 }

@@ -74,7 +74,7 @@ func checkName(text, others string) error {
 	}
 	for _, c := range text {
 		if !strings.ContainsRune(others, c) && (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') {
-			return errors.New("has something else than letters, digits and " + others)
+			return errors.New("has characters other than letters, digits and " + others)
 		}
 	}
 	return nil

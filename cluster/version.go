@@ -98,7 +98,7 @@ func (v *versions) look(ctx context.Context) (cluster, asked int, err error) {
 func (v *versions) run(ctx context.Context) {
 	for pace.Every(ctx, format.LookInterval, nil) {
 		if err := v.update(ctx); err != nil && ctx.Err() == nil {
-			v.inc.Trouble.Note("it is not known which format version the cluster writes", err)
+			v.inc.Trouble.Note("cannot determine which format version the cluster writes", err)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func (v *versions) update(ctx context.Context) error {
 		err := v.goBack(ctx, cluster)
 		if waits := (*fitness.Error)(nil); errors.As(err, &waits) {
 			if !v.behind {
-				v.inc.Log.Warn("this node has joined while the others went up: " + err.Error())
+				v.inc.Log.Warn("this node joined while the others were raising the format version: " + err.Error())
 			}
 			v.behind, err = true, nil
 		}
@@ -157,10 +157,10 @@ func (v *versions) turn(version int) {
 	if before == version {
 		return
 	}
-	v.inc.Log.Info("what the nodes share is written in another format version from now on", "version", version, "before", before)
+	v.inc.Log.Info("shared data is now written in another format version", "version", version, "before", before)
 	v.inc.ownership.WakeUp() // the ring may have changed
 	if err := v.inc.gossip.Rebroadcast(); err != nil {
-		v.inc.Log.Warn("the others hear later of this node's format version", "error", err)
+		v.inc.Log.Warn("other nodes will learn this node's format version later", "error", err)
 	}
 }
 
@@ -186,8 +186,8 @@ func (v *versions) goBack(ctx context.Context, cluster int) error {
 		return err
 	}
 	if left > 0 || time.Duration(asked)*time.Millisecond < propagationDelay {
-		return fitness.Errorf("the cluster writes format version %d, and this build of Weft reads %s: the newer nodes are writing everything anew for it, "+
-			"so let at least one of them run until this one is ready (partitions left: %d of %d)", cluster, format.Known(), left, replog.Partitions)
+		return fitness.Errorf("the cluster writes format version %d, and this build of Weft reads %s: the newer nodes are rewriting all data for this build, "+
+			"so keep at least one of them running until this one is ready (partitions left: %d of %d)", cluster, format.Known(), left, replog.Partitions)
 	}
 	return v.move(ctx, cluster, format.Newest)
 }

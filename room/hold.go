@@ -45,7 +45,7 @@ func (m *Manager) State() NodeState {
 // [ErrClosed].
 func (m *Manager) SetState(s NodeState) error {
 	if !s.CanBeTold() {
-		return fmt.Errorf("a node cannot be told to be %q", s)
+		return fmt.Errorf("a node's state cannot be set to %q", s)
 	}
 	requested := s
 	m.hold.mu.Lock()

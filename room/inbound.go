@@ -91,7 +91,7 @@ func (in *Inbound) Receive(s InboundSession, r *Refresher, text []byte) (taken [
 		violations := in.config.Violations.Add(1)
 		in.misfits.Do(func() {
 			roomID, session, _ := s.Describe()
-			in.config.Logger.Info("a message has the wrong shape; its sender is closed", "room", roomID, "session", session, "at", violation.Member, "count", violations)
+			in.config.Logger.Info("a message has the wrong shape; its sender is disconnected", "room", roomID, "session", session, "at", violation.Member, "count", violations)
 		})
 		s.Refuse(violation.Close())
 	case m.Kind == protocol.AuthRefresh:

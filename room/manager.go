@@ -215,7 +215,7 @@ func (m *Manager) load(id string, l *loading) {
 	if err != nil && !errors.Is(err, errNoMemory) { // outside the lock: logging may be slow
 		failures := m.stats.loadFailures.Add(1)
 		m.unloaded.Do(func() {
-			config.Logger.Error("the room cannot be loaded; it stays closed and what is stored stays as it is", "room", id, "error", err, "failures", failures)
+			config.Logger.Error("the room cannot be loaded; it stays closed and its stored data is left untouched", "room", id, "error", err, "failures", failures)
 		})
 	}
 	m.mu.Lock()

@@ -32,8 +32,8 @@ const (
 // Errors returned by node control operations.
 var (
 	ErrNoNode    = errors.New("there is no such node")
-	ErrTraced    = errors.New("people look at the frames of as many rooms as they may")
-	ErrNotObeyed = errors.New("the node does not answer; it may do yet what it was told")
+	ErrTraced    = errors.New("too many rooms are being traced")
+	ErrNotObeyed = errors.New("the node does not answer; it may still carry out the command")
 )
 
 // CanBeTold reports whether a node can be asked to enter state s.

@@ -258,7 +258,7 @@ func (l *loader) timestamp() (int64, error) {
 // forgotten reads the ranges of timestamps that are forgotten.
 func (l *loader) forgotten() error {
 	l.doc.forgotten = nil
-	return l.pairs("forgotten", "a range of what is forgotten", func(after, before int64) {
+	return l.pairs("forgotten", "a forgotten range", func(after, before int64) {
 		l.doc.forgotten = append(l.doc.forgotten, Forgotten{after, before})
 	})
 }
@@ -266,7 +266,7 @@ func (l *loader) forgotten() error {
 // written reads the document's write times.
 func (l *loader) written() error {
 	l.doc.written, l.doc.writtenBefore = nil, 0
-	return l.pairs("written", "a note of when it was written", func(upto, before int64) {
+	return l.pairs("written", "a write-time entry", func(upto, before int64) {
 		if l.doc.writtenBefore != 0 {
 			l.doc.written = append(l.doc.written, Written{l.writtenUpto, l.doc.writtenBefore})
 		}
@@ -281,7 +281,7 @@ func (l *loader) record() error {
 	}
 	l.doc.record = new(Record)
 	if json.Unmarshal(text, l.doc.record) != nil {
-		return errors.New("the record is not one")
+		return errors.New("the record is invalid")
 	}
 	return nil
 }
@@ -296,7 +296,7 @@ func (l *loader) pairs(what, one string, each func(a, b int64)) error {
 			return err
 		})
 		if err == nil && (len(pair) != 2 || pair[0] >= pair[1]) {
-			err = errors.New(one + " is not two timestamps, the lesser first")
+			err = errors.New(one + " is not two timestamps in ascending order")
 		}
 		if err == nil {
 			each(pair[0], pair[1])

@@ -123,7 +123,7 @@ func (s *Snapshot) WithRecord(text json.RawMessage) (*Snapshot, error) {
 	if text != nil {
 		r := new(keptRecord)
 		if err := json.Unmarshal(text, r); err != nil {
-			return nil, fmt.Errorf("%w: the record is not one", ErrBadSnapshot)
+			return nil, fmt.Errorf("%w: the record is invalid", ErrBadSnapshot)
 		}
 		t.record = &r.Record
 		if r.Noticed != nil {

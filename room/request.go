@@ -77,15 +77,15 @@ type Answer struct {
 // Reasons for refusing a request.
 var (
 	ErrNoRoom    = errors.New("there is no such room")
-	ErrExists    = errors.New("the room exists already")
+	ErrExists    = errors.New("the room already exists")
 	ErrDeleted   = errors.New("the room was deleted")
 	ErrBanned    = errors.New("the client is banned from the room")
-	ErrChanged   = errors.New("the document has another timestamp")
+	ErrChanged   = errors.New("the document has a different timestamp")
 	ErrKeyReused = errors.New("the key was used for another write")
 	ErrTooLarge  = errors.New("the room cannot hold that")
-	ErrNoSpace   = errors.New("there is not enough space where rooms are kept; what is left is for what clients edit")
+	ErrNoSpace   = errors.New("there is not enough space in room storage; what is left is reserved for client edits")
 	// ErrManyKeys means that nothing was written because the room could not remember another key.
-	ErrManyKeys = errors.New("there were too many writes with a key in the last minutes")
+	ErrManyKeys = errors.New("there were too many writes with a key in the last few minutes")
 	// ErrBadPatch is wrapped by an error that gives the location.
 	ErrBadPatch = errors.New("malformed patches")
 )
@@ -120,7 +120,7 @@ func ParseRequest(text []byte) (*Request, error) {
 	head, rest, ok := bytes.Cut(text, []byte("\n"))
 	r := &Request{Text: rest}
 	if !ok {
-		return nil, errors.New("a request has no end")
+		return nil, errors.New("a request is truncated")
 	}
 	return r, json.Unmarshal(head, r)
 }

@@ -168,7 +168,7 @@ func (s *saver) finished(snapshot *Snapshot, took time.Duration, err error) {
 	if err == nil {
 		s.succeeded(snapshot, took)
 		if last != nil {
-			log.Info("the room is saved again", "room", r.id, "failures", last.Failures)
+			log.Info("the room was saved after earlier failures", "room", r.id, "failures", last.Failures)
 		}
 		return
 	}

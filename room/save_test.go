@@ -183,7 +183,7 @@ func TestFailedSavesAreTriedAgain(t *testing.T) {
 			t.Error("not back to the usual interval")
 		}
 	})
-	if n := strings.Count(out.String(), "not saved"); n != 8 || !strings.Contains(out.String(), "saved again") {
+	if n := strings.Count(out.String(), "not saved"); n != 8 || !strings.Contains(out.String(), "saved after earlier failures") {
 		t.Errorf("logged %d failures: %s", n, out)
 	}
 }

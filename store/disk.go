@@ -127,8 +127,8 @@ func read(ctx context.Context, path string) ([]byte, error) {
 const maxFile = 2 << 30
 
 var (
-	errTooLarge   = errors.New("it has more than 2 GiB")
-	errNotRegular = errors.New("it is no ordinary file, and symbolic links, devices and pipes are not followed: put the file itself there")
+	errTooLarge   = errors.New("it is larger than 2 GiB")
+	errNotRegular = errors.New("it is not a regular file, and symbolic links, devices and pipes are not followed: put the file itself there")
 )
 
 // openRegular opens path only if it is a regular file. Otherwise anyone who can write to the folder
@@ -185,7 +185,7 @@ func makeFolder(dir string) error {
 	case err == nil && info.IsDir():
 		return nil
 	case err == nil:
-		return errors.New("there is a file of that name")
+		return errors.New("a file with that name exists")
 	case !errors.Is(err, os.ErrNotExist):
 		return err
 	}

@@ -205,7 +205,7 @@ func wholeName(path string) (string, error) {
 	r := bufio.NewReader(io.LimitReader(file, maxFile))
 	head := make([]byte, len(nameMember))
 	if _, err := io.ReadFull(r, head); err != nil || string(head) != nameMember {
-		return "", errors.New("the file does not say which room's it is")
+		return "", errors.New("the file does not name its room")
 	}
 	stem, err := r.ReadString('"')
 	return strings.TrimSuffix(stem, `"`), err

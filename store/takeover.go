@@ -55,11 +55,11 @@ func (f *File) takeOver() error {
 			return err
 		}
 		if n < mostNoted {
-			f.notes = append(f.notes, fmt.Sprintf("the published server's file %q is %q from now on: it is of the room %q, as before", r.From, r.To, strings.TrimSuffix(r.From, extension)))
+			f.notes = append(f.notes, fmt.Sprintf("the published server's file %q was renamed to %q; it still holds the room %q", r.From, r.To, strings.TrimSuffix(r.From, extension)))
 		}
 	}
 	if more := len(list) - mostNoted; more > 0 {
-		f.notes = append(f.notes, fmt.Sprintf("so are %d more files, which %s lists", more, path))
+		f.notes = append(f.notes, fmt.Sprintf("%d more files were renamed; %s lists them", more, path))
 	}
 	if err := f.disk.syncFolder(f.dir); err != nil && !notOffered(err) {
 		return err
@@ -94,7 +94,7 @@ func readRenamings(path string) (list []renaming, err error) {
 	for d.More() {
 		var r renaming
 		if err := d.Decode(&r); err != nil || !plainName(r.From) || !plainName(r.To) {
-			return nil, fmt.Errorf("%s has something that is not Weft's: see what it is, and remove it if none of the files in it was renamed", path)
+			return nil, fmt.Errorf("%s has content that Weft did not write: inspect it, and remove it if none of the files it lists was renamed", path)
 		}
 		list = append(list, r)
 	}

@@ -156,7 +156,7 @@ func (c *client) leave(why room.Cause) (first bool) {
 	c.mu.Unlock()
 	if session != nil {
 		if first && c.tracing() {
-			c.trace("a client has gone", session)
+			c.trace("a client has disconnected", session)
 		}
 		if s, ok := session.(room.LeavesFor); ok {
 			s.LeaveFor(why)

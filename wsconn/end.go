@@ -85,7 +85,7 @@ func (s *Server) handOver(c EndConfig) error {
 	})
 	if !ok {
 		if err := s.Drain(ctx, c.DrainRate, protocol.CloseRestart); err != nil {
-			s.config.Logger.Warn("there was no time left to close the sockets at their pace: the rest closes at once", "error", err)
+			s.config.Logger.Warn("no time left to close sockets gradually; closing the rest at once", "error", err)
 		}
 		s.awaitCloseAcks(ctx)
 		return nil

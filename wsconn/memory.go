@@ -285,7 +285,7 @@ func registerMemory(reg prometheus.Registerer, b *budget.Budget) error {
 type memoryCollector struct{ *budget.Budget }
 
 var memoryDesc = prometheus.NewDesc("weft_memory_bytes",
-	"Memory in use, by what for: reading is messages of which a part has come, handling those being applied, loading rooms being read from their files, sending large frames on their way, documents and presence those of the rooms of a node without Redis, live all that was in use when garbage was last collected.", []string{"what"}, nil)
+	"Memory in use, by purpose: reading (partly received messages), handling (messages being applied), loading (rooms being read from files), sending (large frames in flight), documents and presence (rooms on a node without Redis), live (everything in use at the last garbage collection).", []string{"what"}, nil)
 
 func (memoryCollector) Describe(ch chan<- *prometheus.Desc) { ch <- memoryDesc }
 

@@ -64,7 +64,7 @@ func newMetrics(reg prometheus.Registerer, remaining func() float64) (*metrics, 
 		receivedBytes: counter("weft_received_bytes_total", "Bytes read from sockets."),
 		sent:          counter("weft_frames_sent_total", "Frames written to sockets."),
 		sentBytes:     counter("weft_sent_bytes_total", "Bytes written to sockets."),
-		writes:        counter("weft_writes_total", "Writes to sockets; frames per write tells how well gathering works."),
+		writes:        counter("weft_writes_total", "Writes to sockets; frames per write shows how well batching works."),
 		joins: prometheus.NewHistogram(histogram.Seconds("weft_join_seconds",
 			"How long clients took to get in: from the arrival of the request until it was authorized, the room had the session, and the socket was open. Refusals do not count.")),
 		perWrite: prometheus.NewHistogram(histogram.Counts("weft_frames_per_write", "Frames that were written to a socket together.")),
@@ -77,11 +77,11 @@ func newMetrics(reg prometheus.Registerer, remaining func() float64) (*metrics, 
 	for i := range m.refusals {
 		m.refusals[i] = refused.WithLabelValues(refusalTable[i].label)
 	}
-	limited := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "weft_limited_total", Help: "Sockets that were refused or closed because somebody had too much of something, by what."}, []string{"limit"})
+	limited := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "weft_limited_total", Help: "Sockets refused or closed because a limit was exceeded, by limit."}, []string{"limit"})
 	for i := range m.limited {
 		m.limited[i] = limited.WithLabelValues(limitLabels[i])
 	}
-	left := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weft_drain_sockets_remaining", Help: "Open sockets of a server that goes away; 0 before."}, remaining)
+	left := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weft_drain_sockets_remaining", Help: "Sockets still open during shutdown; 0 before it."}, remaining)
 	all = append(all, m.joins, m.perWrite, m.connections, closes, refused, limited, left)
 	if reg == nil {
 		return m, nil
@@ -107,11 +107,11 @@ func (s *Server) countLimit(l limit) {
 // NewRoomTimings registers histograms and returns them for use as the Timings of a [room.Config].
 func NewRoomTimings(reg prometheus.Registerer) (room.Timings, error) {
 	acks := prometheus.NewHistogramVec(histogram.Seconds("weft_ack_seconds",
-		"How long edits took: from when a patch of the document was read from its socket until the ack was handed to that socket."), []string{"path"})
+		"How long edits took: from when a document patch was read from its socket until the ack was handed to that socket."), []string{"path"})
 	broadcasts := prometheus.NewHistogram(histogram.Seconds("weft_broadcast_seconds",
-		"How long others waited for an edit: from when a patch of the document was read from its socket until it was handed to the sockets of all others in the room."))
+		"How long other clients waited for an edit: from when a document patch was read from its socket until it was handed to the sockets of all others in the room."))
 	saves := prometheus.NewHistogram(histogram.Seconds("weft_checkpoint_seconds",
-		"How long saving a room took: from when the snapshot was given to the storage until that had it. Failures do not count."))
+		"How long saving a room took: from when the snapshot was given to the storage until it was stored. Failures do not count."))
 	return room.Timings{Ack: acks.WithLabelValues("local"), Broadcast: broadcasts, Save: saves},
 		errors.Join(reg.Register(acks), reg.Register(broadcasts), reg.Register(saves))
 }
@@ -142,7 +142,7 @@ var roomMetrics = []struct {
 	{desc("weft_room_load_failures_total", "Rooms that could not be loaded."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.LoadFailures) }},
 	{desc("weft_room_saves_total", "Rooms saved."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Saves) }},
 	{desc("weft_room_save_failures_total", "Saves that failed; each is tried again."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.SaveFailures) }},
-	{desc("weft_checkpoint_age_seconds", "Since when the oldest edit that was acknowledged waits to be saved; 0 if all are."), prometheus.GaugeValue, func(s room.Stats) float64 {
+	{desc("weft_checkpoint_age_seconds", "Age of the oldest acknowledged edit that is not saved yet; 0 if all are saved."), prometheus.GaugeValue, func(s room.Stats) float64 {
 		if s.OldestChange.IsZero() {
 			return 0
 		}

@@ -321,7 +321,7 @@ func (r *reader) readData(c *conn, h ws.Header) ([]byte, error) {
 }
 
 // errGivenUp aborts reading a message that the pinger has given up on.
-var errGivenUp = errors.New("the message was given up")
+var errGivenUp = errors.New("the message was abandoned")
 
 // errIdle interrupts a read of a socket that has been quiet.
 var errIdle = errors.New("the socket is quiet")

@@ -242,7 +242,7 @@ func TestTraceOfAClient(t *testing.T) {
 		client.send(`{"type":"patch","messageId":"1","documentPatches":[{}]}`)
 		client.Close()
 		synctest.Wait()
-		for _, want := range []string{"a client has connected", "a client has sent a message", "a client has gone"} {
+		for _, want := range []string{"a client has connected", "a client has sent a message", "a client has disconnected"} {
 			line := ""
 			for l := range strings.Lines(log.String()) {
 				if strings.Contains(l, want) {

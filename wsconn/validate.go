@@ -32,7 +32,7 @@ func (c Config) Validate() error {
 	negative("MaxFramesPerAddress", c.MaxFramesPerAddress < 0)
 	negative("MaxBytesPerAddress", c.MaxBytesPerAddress < 0)
 	_, err := parseProxies(c.TrustedProxies)
-	check("TrustedProxies", "has something that is neither an address nor a range such as 10.0.0.0/8", err != nil)
+	check("TrustedProxies", "has an entry that is neither an address nor a range such as 10.0.0.0/8", err != nil)
 	for _, d := range []struct {
 		field string
 		value time.Duration
@@ -42,7 +42,7 @@ func (c Config) Validate() error {
 	}
 	for _, origin := range c.AllowedOrigins {
 		if !isOrigin(origin) {
-			check("AllowedOrigins", "has something that no browser sends as an origin, such as https://app.example.com: without a path, in small letters, and without the port where it is the usual one; https://*.example.com stands for all names below example.com", true)
+			check("AllowedOrigins", "has an entry that is not an origin as browsers send it, such as https://app.example.com: lower case, without a path or a default port; https://*.example.com matches all subdomains of example.com", true)
 			break
 		}
 	}

@@ -34,7 +34,7 @@ var Scopes = roomhttp.Scopes
 // Authentication errors.
 var (
 	ErrMissing = errors.New("an API key is needed: send the header Authorization: Bearer KEY")
-	ErrUnknown = errors.New("this API key is not known")
+	ErrUnknown = errors.New("unknown API key")
 	ErrExpired = errors.New("this API key has expired: ask for another")
 )
 

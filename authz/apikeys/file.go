@@ -21,7 +21,7 @@ func parse(file []byte) ([]key, error) {
 	var doc yaml.Node
 	switch err := decoder.Decode(&doc); {
 	case errors.Is(err, io.EOF):
-		return nil, errors.New("is empty: it should be a YAML list of keys, and [] if there are none")
+		return nil, errors.New("is empty: it must be a YAML list of keys, or [] for none")
 	case err != nil:
 		return nil, notYAML(err)
 	}
@@ -42,7 +42,7 @@ func parse(file []byte) ([]key, error) {
 			case other.id == k.id:
 				err = errors.New("another key has this id")
 			case other.hash == k.hash:
-				err = fmt.Errorf("this is the sha256 of %s, too", other.id)
+				err = fmt.Errorf("%s has the same sha256", other.id)
 			}
 		}
 		if err != nil {
@@ -84,7 +84,7 @@ func parseKey(entry *yaml.Node) (k key, line int, err error) {
 	for i := 0; i+1 < len(entry.Content); i += 2 {
 		name, value := entry.Content[i], resolved(entry.Content[i+1])
 		if seen[name.Value] {
-			return k, name.Line, fmt.Errorf("%.50s is there twice", name.Value)
+			return k, name.Line, fmt.Errorf("%.50s appears twice", name.Value)
 		}
 		seen[name.Value] = true
 		if err := k.take(name.Value, value); err != nil {
@@ -104,7 +104,7 @@ func (k *key) take(name string, value *yaml.Node) (err error) {
 	switch name {
 	case "id":
 		if k.id = text(value); k.id == "" {
-			return errors.New("id is not a text")
+			return errors.New("id is not a string")
 		}
 	case "sha256":
 		hash, err := hex.DecodeString(text(value))
@@ -114,11 +114,11 @@ func (k *key) take(name string, value *yaml.Node) (err error) {
 		copy(k.hash[:], hash)
 	case "scopes":
 		if k.scopes = texts(value); len(k.scopes) == 0 {
-			return errors.New("scopes is not a list with at least one")
+			return errors.New("scopes must be a non-empty list")
 		}
 		for _, s := range k.scopes {
 			if !slices.Contains(Scopes, s) {
-				return fmt.Errorf("there is no scope %.50q, only %s", s, strings.Join(Scopes, ", "))
+				return fmt.Errorf("unknown scope %.50q; the scopes are %s", s, strings.Join(Scopes, ", "))
 			}
 		}
 	case "rooms":
@@ -135,7 +135,7 @@ func (k *key) take(name string, value *yaml.Node) (err error) {
 			return errors.New("expires is not a date or a time, such as 2027-01-31 or 2027-01-31T12:00:00Z")
 		}
 	default:
-		return fmt.Errorf("there is no %.50q, only id, sha256, scopes, rooms and expires", name)
+		return fmt.Errorf("unknown field %.50q; the fields are id, sha256, scopes, rooms and expires", name)
 	}
 	return nil
 }

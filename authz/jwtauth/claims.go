@@ -39,9 +39,9 @@ func (n ClaimNames) withDefaults() (ClaimNames, error) {
 		var problem error
 		switch {
 		case slices.Contains(registered, f.name) && (f.name != "sub" || f.field != "Room" && f.field != "Client") && (f.name != "aud" || f.field != "Room"):
-			problem = errors.New("is taken by the JWT standard")
+			problem = errors.New("is reserved by the JWT standard")
 		case slices.ContainsFunc(fields[:i], func(other struct{ field, name string }) bool { return other.name == f.name }):
-			problem = errors.New("is also the name of another claim that is read, and they must differ")
+			problem = errors.New("is also the name of another configured claim; they must differ")
 		}
 		if problem != nil {
 			return n, &room.ConfigError{Field: "jwtauth.ClaimNames." + f.field, Problem: problem}

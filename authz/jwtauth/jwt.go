@@ -123,7 +123,7 @@ func (cfg Config) check() (key any, algs []string, err error) {
 	case [3]bool{}:
 		err = errors.New("is not set, nor are PublicKey and JWKSURL: one of them must be")
 	default:
-		err = errors.New("cannot be set together with PublicKey or JWKSURL, nor can those two")
+		err = errors.New("cannot be set together with PublicKey or JWKSURL: set only one of the three")
 	}
 	if err != nil {
 		return nil, nil, &room.ConfigError{Field: "jwtauth.Config." + field, Problem: err}
@@ -302,7 +302,7 @@ func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 		return room.Grant{}, badToken("token has no exp claim, which this server needs; get one that ends")
 	default:
 		j.endless.Do(func() {
-			j.log.Warn("a token without exp was accepted, which is good for ever, also for who steals it: let the issuer set exp, and then --auth-require-exp", "room", info.RoomID)
+			j.log.Warn("a token without exp was accepted; it never expires, even if stolen: make the issuer set exp, then set --auth-require-exp", "room", info.RoomID)
 		})
 	}
 	return g, nil

@@ -50,7 +50,7 @@ func parsePublicKey(text []byte) (key any, alg string, err error) {
 		return nil, "", errors.New("is not PEM: it must begin with -----BEGIN PUBLIC KEY-----")
 	}
 	if len(bytes.TrimSpace(rest)) > 0 {
-		return nil, "", errors.New("does not hold just one key in PEM, and nothing after it")
+		return nil, "", errors.New("must hold exactly one PEM key and nothing after it")
 	}
 	switch block.Type {
 	case "PUBLIC KEY":
@@ -64,7 +64,7 @@ func parsePublicKey(text []byte) (key any, alg string, err error) {
 		}
 	default:
 		// Most likely a private key, which has no business on this server.
-		return nil, "", fmt.Errorf("holds a %q block of PEM: give the public key", block.Type)
+		return nil, "", fmt.Errorf("holds a %q PEM block: give the public key", block.Type)
 	}
 	if err != nil {
 		return nil, "", fmt.Errorf("holds a key that cannot be read: %w", err)
@@ -90,13 +90,13 @@ func secretWarnings(secret []byte) (warnings []string) {
 	}
 	twice := slices.Concat(secret, secret)
 	if different := len(slices.Compact(slices.Sorted(slices.Values(secret)))); different < fewDifferent || bytes.Contains(twice[1:len(twice)-1], secret) {
-		warnings = append(warnings, "a JWT secret has few different characters, or is a short text again and again, and may be guessed: use at least 32 random bytes")
+		warnings = append(warnings, "a JWT secret has few different characters or repeats a short string, and may be guessed: use at least 32 random bytes")
 	}
 	if quote := secret[0]; (quote == '"' || quote == '\'') && quote == secret[len(secret)-1] {
-		warnings = append(warnings, "a JWT secret has quotes around it, which the issuer's must have, too, or every token is refused: take them off unless they are meant")
+		warnings = append(warnings, "a JWT secret has quotes around it; every token is refused unless the issuer's secret has them too: remove them if unintended")
 	}
 	if len(bytes.TrimSpace(secret)) != len(secret) {
-		warnings = append(warnings, "a JWT secret begins or ends with a blank or the end of a line, which the issuer's must, too, or every token is refused: take it off unless it is meant")
+		warnings = append(warnings, "a JWT secret begins or ends with whitespace or a newline; every token is refused unless the issuer's secret does too: remove it if unintended")
 	}
 	return warnings
 }
@@ -108,9 +108,9 @@ func checkSecret(secret []byte) error {
 		return errors.New("is empty")
 	case bytes.Contains(secret, []byte("-----BEGIN ")):
 		// Anyone with the public key could sign tokens.
-		return errors.New("is a PEM text: give it as the public key")
+		return errors.New("is PEM data: give it as the public key")
 	case len(secret) < minSecretBytes:
-		return fmt.Errorf("has less than %d bytes and can be guessed: use 32 random ones", minSecretBytes)
+		return fmt.Errorf("has less than %d bytes and can be guessed: use 32 random bytes", minSecretBytes)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func Mint(secret []byte, cfg MintConfig) (string, error) {
 	case cfg.Client == "" && names.Client != "":
 		return "", fmt.Errorf("authz: token needs a client, for the claim %q", names.Client)
 	case cfg.TTL < time.Second:
-		return "", errors.New("authz: token must be valid for a second at least")
+		return "", errors.New("authz: token must be valid for at least a second")
 	case cfg.Metadata != nil && !json.Valid(cfg.Metadata):
 		return "", errors.New("authz: token metadata is not JSON")
 	}

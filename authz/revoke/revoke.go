@@ -37,7 +37,7 @@ type Memos interface {
 }
 
 // ErrTooMany is returned when the maximum number of revocations is reached.
-var ErrTooMany = errors.New("there are 10,000 revocations, and there cannot be more until some have ended")
+var ErrTooMany = errors.New("the limit of 10,000 revocations is reached; no more can be added until some expire")
 
 const most = 10_000
 
@@ -275,7 +275,7 @@ func (l *List) Run(ctx context.Context, log *slog.Logger, sweep func()) {
 			failed = 0
 		}
 		if failed == warnAfterFailures {
-			log.Warn("what other nodes revoke cannot be read: what is known of it holds", "error", err)
+			log.Warn("revocations from other nodes cannot be read; those already known still apply", "error", err)
 		}
 		l.mu.RLock()
 		due := len(l.known) > 0 && time.Since(l.changed) < arriving

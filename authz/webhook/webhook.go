@@ -81,7 +81,7 @@ func (cfg Config) Validate() error {
 func (cfg Config) check() (call.Endpoint, error) {
 	for _, name := range cfg.ForwardHeaders {
 		if !isHeaderName(strings.TrimSpace(name)) {
-			return call.Endpoint{}, &room.ConfigError{Field: "webhook.Config.ForwardHeaders", Problem: errors.New("has something that is not a header's name")}
+			return call.Endpoint{}, &room.ConfigError{Field: "webhook.Config.ForwardHeaders", Problem: errors.New("has an invalid header name")}
 		}
 	}
 	return call.ParseEndpoint("webhook.Config.URL", cfg.URL)

@@ -110,7 +110,7 @@ func TestAPIKeys(t *testing.T) {
 		}
 	}
 	is("", "GET", "/v1/rooms/team-1", 401, "Authorization: Bearer")
-	is(two, "GET", "/v1/rooms/team-1", 401, "not known")
+	is(two, "GET", "/v1/rooms/team-1", 401, "unknown API key")
 	is(one, "GET", "/v1/rooms/team-1", 200, `"team-1"`)
 	is(one, "GET", "/v1/rooms/other", 403, "other rooms")
 	is(one, "DELETE", "/v1/rooms/team-1", 403, "rooms:write")
@@ -123,7 +123,7 @@ func TestAPIKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		files.files[0].look(files.log)
-		is(one, "GET", "/v1/rooms/other", 401, "not known")
+		is(one, "GET", "/v1/rooms/other", 401, "unknown API key")
 		is(two, "GET", "/v1/rooms/other", 200, `"other"`)
 	}
 	if !strings.Contains(log.String(), "line 1: key 1") || !strings.Contains(log.String(), "its previous content stays in use") || strings.Contains(log.String(), two) {

@@ -17,7 +17,7 @@ func TestConfigCheck(t *testing.T) {
 	code, out, stderr = weft(t, env, "config", "check", "--gather", "x", "--redis-url", "redis://h", "--data-dir", "d", "--auth-webhook-headers", "Cookie")
 	for _, want := range []string{
 		`line 1: unknown setting "listn", did you mean listen? (from WEFT_CONFIG)`, `gather: "x" is not a duration`, `ping-interval: "often" is not`,
-		`node-name: "a b" has something else`, `lease-ttl: "1ms" is not between 200ms and`, "data-dir: has no effect with redis-url", "auth-webhook-headers: has no effect with auth-jwt-secret",
+		`node-name: "a b" has characters other`, `lease-ttl: "1ms" is not between 200ms and`, "data-dir: has no effect with redis-url", "auth-webhook-headers: has no effect with auth-jwt-secret",
 	} {
 		if !strings.Contains(stderr, want) {
 			t.Errorf("%q is not in\n%s", want, stderr)

@@ -115,7 +115,7 @@ func launchShared(t *testing.T, redis string) (s *instance, admin, public string
 	admin, public = freeAddress(t), freeAddress(t)
 	s = launchWithout(t, withSecret, "--listen", public, "--admin-listen", admin, "--gossip-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0",
 		"--redis-url-file", writeFile(t, "redis://"+redis+"\n"))
-	if _, ok := s.log.await("this node cannot take part yet", s.status); !ok {
+	if _, ok := s.log.await("this node cannot join the cluster yet", s.status); !ok {
 		t.Fatalf("it does not wait:\n%s", s.log)
 	}
 	return s, admin, public

@@ -174,7 +174,7 @@ func TestImportOfWhatExists(t *testing.T) {
 		t.Errorf("a dry run has made %v of %v", now, was)
 	}
 	code, out, stderr := weft(t, nil, at...)
-	if code != exitFailed || out != "rooms: 3 created, 1 failed\n" || !strings.Contains(stderr, `"plain": the room exists already`) {
+	if code != exitFailed || out != "rooms: 3 created, 1 failed\n" || !strings.Contains(stderr, `"plain": the room already exists`) {
 		t.Errorf("status %d, %q, %q", code, out, stderr)
 	}
 	// An interrupted import resumes. Rooms already imported count as done, even if they were edited

@@ -1,5 +1,6 @@
-// The admin page in a real browser: of one node, and of three of which one is killed. `go test -run TestAdminPage` in the
-// folder above runs it, which starts the three, and names them in WEFT_NODES. Pictures go to ../screenshots.
+// Tests the admin page in a real browser, with one node and with three, one of which is killed. Run `go
+// test -run TestAdminPage` in the parent folder: it starts the three nodes and lists them in WEFT_NODES.
+// Screenshots go to ../screenshots.
 
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
@@ -35,7 +36,7 @@ async function open(browser, url, { width = 1200, height = 900, colorScheme = 'l
   return page
 }
 
-/** Somebody in a room, who can change its document. */
+/** A client in a room that can change its document. */
 async function enter(t, node, room, client) {
   const query = new URLSearchParams({ roomId: room, clientId: client, token: token(room) })
   const socket = new WebSocket(`ws://${node}/?${query}`)
@@ -47,7 +48,7 @@ async function enter(t, node, room, client) {
   return socket
 }
 
-/** Pictures at both widths in both schemes, for people to look at. */
+/** Takes screenshots at both widths and in both color schemes, for manual review. */
 async function pictures(browser, url, name, ready) {
   for (const width of [1200, 390]) {
     for (const colorScheme of ['light', 'dark']) {
@@ -64,7 +65,7 @@ async function pictures(browser, url, name, ready) {
 
 const heading = (page, name) => page.getByRole('heading', { name, exact: true })
 
-/** Opens a page that has a key already, as after it was typed in. */
+/** Opens a page with the key already entered. */
 async function openWith(browser, key, url) {
   const page = await open(browser, url)
   await type(page, key)
@@ -96,7 +97,7 @@ test('the page of one node', { timeout: 120_000 }, async (t) => {
   await t.test('asks for a key, and says what is wrong with it', async () => {
     const page = await open(browser, url)
     await type(page, 'no-such-key')
-    await page.getByText('this API key is not known').waitFor()
+    await page.getByText('unknown API key').waitFor()
     await type(page, 'key-of-all')
     await heading(page, 'All is well').waitFor()
     assert.equal(await page.evaluate(() => localStorage.length + document.cookie.length), 0, 'the key is kept in the tab only')
@@ -205,13 +206,13 @@ test('the page of three nodes, of which one is killed', { timeout: 120_000 }, as
   await page.locator('#moves li', { hasText: `${victim.name} is gone: ` }).waitFor()
   await page.locator('#ring', { hasText: '271of 271 partitions owned' }).waitFor()
   await heading(page, 'One thing to look at').waitFor()
-  await page.locator('#events li', { hasText: `Node: died, ${victim.name}` }).first().waitFor() // as the others remember it
+  await page.locator('#events li', { hasText: `Node: died, ${victim.name}` }).first().waitFor() // from the other nodes' event history
   await page.locator('#wrong', { hasText: `${victim.name} is gone` }).waitFor()
   assert.equal(await page.locator(`#ring path.n${nodes.length - 1}`).count(), 0, 'it owns nothing any more')
   await page.screenshot({ path: join(screenshots, 'admin-killed.png') })
   assert.deepEqual(page.errors, [])
 
-  // The node that the page is from goes as well. The page says so, and keeps what it knew.
+  // The node serving the page stops too. The page reports that and keeps its last data.
   process.kill(nodes[0].pid, 'SIGKILL')
   await heading(page, 'This node does not answer').waitFor()
   await page.getByRole('link', { name: 'team-7/roadmap' }).waitFor()

@@ -1,5 +1,5 @@
-// The playground in a real browser: two people draw on one page, and the server is restarted under
-// them. `go test -run TestBrowser` in the folder above runs it; pictures go to ../screenshots.
+// Tests the playground in a real browser: two users draw on one page while the server restarts. Run `go
+// test -run TestBrowser` in the parent folder. Screenshots go to ../screenshots.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -15,7 +15,7 @@ mkdirSync(screenshots, { recursive: true })
 
 const patience = 20_000
 
-/** One person: a browser context of their own, so that they share nothing but the server. */
+/** One user, in a separate browser context so that users share only the server. */
 async function open(browser, url, name) {
   const context = await browser.newContext({ viewport: { width: 1000, height: 700 }, colorScheme: 'light' })
   const page = await context.newPage()
@@ -34,7 +34,7 @@ async function badge(page, state) {
   await page.locator(`[data-testid=badge][data-state=${state}]`).waitFor()
 }
 
-/** Draws a line with the pen and waits until the page has all of it acknowledged. */
+/** Draws a line with the pen and waits until all of it is acknowledged. */
 async function draw(page, points) {
   await page.getByTestId('tool-pen').click()
   await page.mouse.move(...points[0])
@@ -44,8 +44,8 @@ async function draw(page, points) {
   await page.waitForFunction(() => window.weft.synced())
 }
 
-/** Waits until as many strokes are known, and the point is painted, as the one above it and to the right
- *  is not. */
+/** Waits until the page has that many strokes and the point is painted, unlike a point above it and to the
+ *  right. */
 async function sees(page, strokes, [x, y]) {
   await page.waitForFunction((n) => window.weft.strokes() === n, strokes)
   await page.waitForFunction(
@@ -76,7 +76,7 @@ async function launch(t) {
   return browser
 }
 
-/** Notes as the page's store has them. */
+/** The notes in the page's store. */
 function notes(page) {
   return page.evaluate(() =>
     Object.entries(window.weft.state()).flatMap(([key, value]) => (key.endsWith('/Note') && value._exists !== false ? [value] : [])),
@@ -106,7 +106,7 @@ test('two people draw on one page, and a restart of the server does not part the
   await ann.screenshot({ path: `${screenshots}ann.png` })
   await bob.screenshot({ path: `${screenshots}bob.png` })
 
-  // The server goes. Bob goes on drawing.
+  // The server stops. Bob keeps drawing.
   await server.stop()
   for (const page of everybody) await badge(page, 'offline')
   await bob.getByTestId('tool-pen').click()
@@ -118,7 +118,7 @@ test('two people draw on one page, and a restart of the server does not part the
   await bob.screenshot({ path: `${screenshots}offline.png` })
   assert.equal(await ann.evaluate(() => window.weft.strokes()), 2)
 
-  // It comes back, and so do they: with what was there, what was drawn meanwhile, and what follows.
+  // The server restarts and both reconnect. Earlier, offline and new strokes all sync.
   await server.start()
   for (const page of everybody) await badge(page, 'synced')
   await sees(ann, 3, [500, 600])
@@ -127,7 +127,7 @@ test('two people draw on one page, and a restart of the server does not part the
   await bob.getByTestId('cursor').filter({ hasText: 'Ann' }).waitFor()
   await bob.screenshot({ path: `${screenshots}after-restart.png` })
 
-  // Somebody who comes later sees it all.
+  // A user who joins later sees everything.
   const late = await open(browser, url, 'Late')
   await sees(late, 4, [350, 250])
   await late.screenshot({ path: `${screenshots}late.png` })
@@ -164,7 +164,7 @@ test('a letter deleted while somebody else types stays deleted', { timeout: 120_
     })(),
   ])
   await both('what both have done, on both pages', `Text${typed}`)
-  // Nor does any come back later.
+  // None reappears later either.
   await ann.keyboard.type('A ')
   await both("Ann's word", `A Text${typed}`)
   for (const page of [ann, bob]) assert.deepEqual(page.errors, [])
@@ -211,7 +211,7 @@ test('the first minute of newcomers', { timeout: 120_000 }, async (t) => {
     await bob.screenshot({ path: `${screenshots}people.png` })
     await ann.mouse.wheel(0, 5000)
     await bob.getByTestId('following').waitFor()
-    // Bob first: who follows comes along.
+    // Bob goes first, because a follower moves with the user they follow.
     for (const page of [bob, ann]) {
       await page.getByTestId('back-to-content').click()
       await page.getByTestId('back-to-content').waitFor({ state: 'hidden' })
@@ -303,7 +303,7 @@ test('the first minute of newcomers', { timeout: 120_000 }, async (t) => {
       await page.goto(`${server.page}?${new URLSearchParams({ room: 'closed', token: secret, server: url })}`)
       await page.getByTestId('notice').filter({ hasText: why }).waitFor({ timeout: patience })
     }
-    // The client comes back again and again, and is told the same.
+    // The client keeps reconnecting and gets the same answer.
     await once(closes, 'connection')
     assert.ok(await page.getByTestId('notice').isVisible())
     await page.close()

@@ -1,5 +1,5 @@
-// The published client against the server: what people who draw together rely on. Every test has a
-// server of its own; `go test -run TestClient` in the folder above runs them.
+// Tests the published client against the server, for the behavior that users drawing together rely on. Each
+// test has its own server. Run `go test -run TestClient` in the parent folder.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -10,8 +10,8 @@ import { published, Server, shared, token, until } from './lib/server.mjs'
 
 let marks = 0
 
-/** Waits until nothing is under way between the boards: all is acked, and all have seen of each a
- *  cursor that it set after that. */
+/** Waits until nothing is in flight between the boards: every edit is acked, and every board has seen a
+ *  cursor that each of the others set afterwards. */
 async function quiet(...boards) {
   await until('all to be settled', () => boards.every((b) => b.settled))
   for (const b of boards) {
@@ -41,7 +41,7 @@ async function converge(...boards) {
   return boards[0].document()
 }
 
-/** What the server itself holds, asked for by somebody new. */
+/** The server's document, fetched by a new client. */
 async function asksAnew(t, server, room) {
   const visitor = await Board.open(t, { server, room, token: token(room, { canWrite: false }), name: 'visitor' })
   await until('the visitor to have applied all', () => visitor.settled)
@@ -70,9 +70,9 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
         }
       }),
     )
-    // The client lets a field that comes in win over its own edit of that field if that edit still
-    // waits to be sent, and then sends its own: it alone ends with the other's value. So somebody has
-    // the last word once all is quiet.
+    // The client lets an incoming field overwrite its own unsent edit of that field, then sends the edit
+    // anyway, so it alone ends up with the other value. One client therefore writes last, once all is
+    // quiet.
     await quiet(...boards)
     await boards[1].change(shared, Block, { x: -1, y: -2, label: 'the last word' })
     await boards[1].zoom(-3)
@@ -192,7 +192,7 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     assert.deepEqual(ann.cursors(), [])
     assert.deepEqual(await asksAnew(t, server, room), ann.document())
     if (published) return
-    // She does not go on seeing what nobody else does.
+    // She must not keep seeing an edit that nobody else sees.
     await until('eve to see what is true', () => isDeepStrictEqual(eve.document(), ann.document()))
     eve.store.disconnect()
     await until('eve to be offline', () => !eve.online)
@@ -211,7 +211,7 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     await until('the early block to be acked', () => dan.settled && dan.traffic.received.some((m) => m.type === 'ack'))
 
     dan.store.setToken(token(room))
-    // The change has no answer: try until an edit gets through.
+    // The change is not acknowledged, so retry until an edit gets through.
     await until('dan to be allowed to write', async () => {
       await dan.create(Block, { x: 2, y: 2, label: 'allowed' })
       await until('dan to be acked', () => dan.settled)
@@ -276,7 +276,7 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     assert.deepEqual(await asksAnew(t, server, room), want)
   })
 
-  // On the published server bob misses what ann has made under the timestamp that he saw last.
+  // On the published server, bob misses ann's edit that has the last timestamp he saw.
   test('clients that come back to a rolled back server one after the other agree', { skip: published }, async (t) => {
     const room = 'rollback-later'
     const server = await Server.start(t)
@@ -309,7 +309,7 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     assert.deepEqual(await asksAnew(t, server, room), document)
   })
 
-  // The published server upgrades first, and then closes: its clients come back every half second for ever.
+  // The published server upgrades and then closes, so its clients reconnect every half second forever.
   test('a client that is refused waits longer each time', { skip: published }, async (t) => {
     const server = await Server.start(t)
     const forged = `${token('closed').slice(0, -6)}forged`
@@ -362,7 +362,7 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     assert.deepEqual(await asksAnew(t, server, copy), { [`${block}/Block`]: { x: 2, y: 1, label: 'offline' } })
   })
 
-  // When both come back at once, the published server makes two rooms of one and loses one of them.
+  // If both reconnect at once, the published server creates the room twice and loses one copy.
   const testWeft = published ? test.skip : test
 
   testWeft('a restart in the middle of edits loses nothing', async (t) => {
@@ -371,8 +371,8 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     const boards = []
     for (const name of ['ann', 'bob']) boards.push(await Board.open(t, { server, room, token: token(room), name }))
     const made = []
-    // One edits while the other looks on: a client that is sent a patch and a close at once forgets
-    // what it had in flight, whatever server it talks to.
+    // Only one client edits: with any server, a client that receives a patch and a close together drops its
+    // in-flight edits.
     for (const editor of boards) {
       let done = false
       const block = await editor.create(Block, { x: 0, y: 0, label: editor.id })
@@ -390,8 +390,8 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
       for (const b of boards) await until('the boards to come back', () => b.online)
       done = true
       await editing
-      // The client sends an edit that waited for its turn when the socket closed after the later ones
-      // that it made offline, so the last word must be said once more.
+      // The client sends an edit that was pending at the close after its newer offline edits, so the last
+      // write must be repeated.
       await quiet(...boards)
       await editor.change(block, Block, { x: -1 })
     }
@@ -401,9 +401,8 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     assert.deepEqual([...new Set(boards.flatMap((b) => b.traffic.closes.map((c) => c.code)))], [1012])
   })
 
-  // What was acked but not saved is gone from a killed server's disk. The clients that saw it bring
-  // it back; the one who had it only in flight sends it again. Nodes that share a Redis have lost
-  // nothing that was acked.
+  // A killed server loses edits that were acked but not saved. Clients that saw them restore them, and a
+  // client with an edit still in flight resends it. Nodes that share a Redis lose nothing that was acked.
   testWeft('after kill -9 the clients bring back what the server lost', async (t) => {
     const room = 'killed'
     const server = await Server.start(t, ['--save-interval', '1h'])

@@ -1,5 +1,5 @@
-// Several people write on one note of the playground at once: src/draft.ts, over a room that
-// keeps the last text whole. The order in which letters, texts and answers come is random.
+// Tests src/draft.ts: several users type in one playground note at once, in a room where the last whole
+// text wins. Keystrokes, texts and acks arrive in random order.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
@@ -10,7 +10,7 @@ const ts = createRequire(playground)('typescript')
 const source = await readFile(new URL('src/draft.ts', playground), 'utf8')
 const { outputText } = ts.transpileModule(source, { compilerOptions: { module: 'esnext', target: 'es2022' } })
 
-/** The same numbers for the same seed, from 0 to below 1. */
+/** Seeded random numbers in [0, 1). */
 function randoms(seed) {
   let state = seed + 1
   return () => {
@@ -19,9 +19,9 @@ function randoms(seed) {
   }
 }
 
-/** A page: its draft is written to, and exchanged with the note as the client of the room does. */
+/** A page whose draft is edited and synced with the note the way the real client does it. */
 class Page {
-  /** What the room says, in order, and what it has not answered yet. */
+  /** Messages from the room, in order, and writes it has not acknowledged yet. */
   inbox = []
   unanswered = 0
 
@@ -40,7 +40,7 @@ class Page {
   hear(room) {
     const note = this.inbox.shift()
     if (note === 'answer') this.unanswered--
-    // The client drops what it hears of a field while one of its own is on its way.
+    // The client ignores updates to a field while its own write to it is in flight.
     else if (this.unanswered === 0) this.note = note
     this.exchange(room)
   }
@@ -61,7 +61,7 @@ test('letters typed at once stay, and deleted ones stay away', async () => {
   for (let seed = 0; seed < 4000; seed++) {
     const random = randoms(seed)
     const pick = (list) => list[Math.floor(random() * list.length)]
-    // Either letters that are often the same, or each only once, so that it is known which was deleted.
+    // Letters either repeat often or are unique, which shows which one was deleted.
     const alike = seed % 2 === 0
     const start = { text: alike ? 'Ann was here, and Bob' : '0123456789', seen: '' }
     const pages = modules.slice(0, pick([2, 3])).map(({ Draft }) => new Page(Draft, start))

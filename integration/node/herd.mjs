@@ -1,10 +1,11 @@
-// A herd of tabs that were left open over a weekend: each with the published client, and a token that
-// has expired, unlike any other's. A word a line on the standard input:
+// A herd of tabs left open over a weekend, each with the published client and its own expired token. It
+// reads one command per line on standard input:
 //
-//   stats   a line of JSON comes before the word comes back: tried (how often a connection was begun),
-//           opened (how many came about), seconds (since all had tried once)
+//   stats   print a line of JSON, then echo the command: tried (connection attempts),
+//           opened (successful attempts), seconds (since all had tried once)
 //
-// It ends with its standard input. WEFT_URL is where all connect; HERD_CLIENTS is how many there are.
+// It exits when standard input closes. WEFT_URL is the URL to connect to; HERD_CLIENTS is the number of
+// clients.
 
 import { createHmac } from 'node:crypto'
 import { createInterface } from 'node:readline'
@@ -25,9 +26,9 @@ globalThis.WebSocket = class extends NodeWebSocket {
     this.on('open', () => count.opened++)
   }
 }
-console.warn = () => {} // what the client says of each failure
+console.warn = () => {} // the client warns on every failure
 
-/** A token that ended an hour ago. */
+/** A token that expired an hour ago. */
 function expired(roomId, subject) {
   const part = (value) => Buffer.from(JSON.stringify(value)).toString('base64url')
   const signed = `${part({ alg: 'HS256', typ: 'JWT' })}.${part({ roomId, sub: subject, exp: Math.floor(Date.now() / 1000) - 3600 })}`
@@ -39,7 +40,7 @@ const Block = defineCanvasComponent({ name: 'Block', sync: 'document' }, { x: fi
 for (let n = 0; n < tabs; n++) {
   const [documentId, clientId] = [`herd-${n % 20}`, `tab-${n}`]
   const store = new CanvasStore({ websocket: { documentId, url: process.env.WEFT_URL, clientId, token: expired(documentId, clientId) } })
-  store.initialize({ components: [Block], singletons: [] }) // which goes on trying for ever
+  store.initialize({ components: [Block], singletons: [] }) // retries forever
 }
 
 for await (const word of createInterface({ input: process.stdin })) {

@@ -1,5 +1,5 @@
-// The published canvas-store server, run the way its documentation shows, so that tests can hold
-// Weft against it.
+// The published canvas-store server, run as its documentation shows, so that tests can compare Weft with
+// it.
 //
 //   WEFT_AUTH_JWT_SECRET=… node published-server.mjs --port N --data DIR [--save-ms N]
 //
@@ -36,7 +36,7 @@ function authorize({ roomId, token }) {
   return { permissions: claims.canWrite === true ? 'readwrite' : 'readonly' }
 }
 
-// Rooms stay until the end: a room that unloads while a test waits would only add chance.
+// Rooms stay loaded: unloading one while a test waits would only make the test less deterministic.
 const manager = new RoomManager({ idleTimeout: 3_600_000 })
 const wss = new WebSocketServer({
   host: '127.0.0.1',

@@ -85,7 +85,7 @@ func Dial(ctx context.Context, url string) (*Conn, error) {
 		c.Conn = socket
 		return c, nil
 	case answer != nil && answer.StatusCode == http.StatusSwitchingProtocols:
-		return nil, errors.New("the answer to the upgrade is none of a WebSocket server")
+		return nil, errors.New("the upgrade response is not from a WebSocket server")
 	case answer != nil:
 		r := &Refusal{Status: answer.StatusCode, Reason: answer.Header.Get("Weft-Reason")}
 		if strings.HasPrefix(answer.Header.Get("Content-Type"), "text/plain") {

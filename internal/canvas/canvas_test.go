@@ -27,7 +27,7 @@ func TestDialSaysWhyItFailed(t *testing.T) {
 	defer server.Close()
 	for url, want := range map[string]string{
 		server.URL:              "answered with 503 Service Unavailable (draining): come back",
-		server.URL + "/upgrade": "the answer to the upgrade is none of a WebSocket server",
+		server.URL + "/upgrade": "the upgrade response is not from a WebSocket server",
 		"ws://127.0.0.1:1":      "no connection: connection refused",
 		"ws://127.0.0.1:port/":  "no connection: ",
 		"tape://h":              "no connection: ",

@@ -195,7 +195,7 @@ func TestWebhooksOfTheKeysRooms(t *testing.T) {
 	if len(failed.Items) != 2 || failed.Items[0].Room[0] != 'a' || failed.Items[1].Room[0] != 'a' {
 		t.Errorf("%+v", failed)
 	}
-	x.do("POST", "/v1/webhooks/replay", `{"id":"`+ids["b1"]+`"}`, key...).refused(http.StatusNotFound, "no event")
+	x.do("POST", "/v1/webhooks/replay", `{"id":"`+ids["b1"]+`"}`, key...).refused(http.StatusNotFound, "no failed event")
 	x.do("POST", "/v1/webhooks/replay", `{}`, key...).is(http.StatusOK, `{"replayed":2}`)
 }
 

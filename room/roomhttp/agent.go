@@ -55,10 +55,10 @@ func (l *agents) get(ctx context.Context, host room.Host, by string, key agentKe
 		return x, false, nil
 	}
 	if n >= maxAgents {
-		return nil, false, problem(http.StatusServiceUnavailable, "this node shows the presence of as many clients as it may; try again later")
+		return nil, false, problem(http.StatusServiceUnavailable, "this node has reached its limit of clients with presence; try again later")
 	}
 	if of >= maxAgentsOf {
-		return nil, false, problem(http.StatusTooManyRequests, "you show the presence of as many clients as you may at this node; delete some, or let them end sooner")
+		return nil, false, problem(http.StatusTooManyRequests, "you have reached your limit of clients with presence on this node; delete some, or let them expire sooner")
 	}
 	if _, err := host.Info(ctx, key.room); err != nil {
 		return nil, false, err

@@ -179,7 +179,7 @@ func (a *api) route(w http.ResponseWriter, r *http.Request) {
 }
 
 func nothing(w http.ResponseWriter, _ *http.Request) {
-	problem(http.StatusNotFound, "there is nothing at this address; /v1/docs lists what there is. "+
+	problem(http.StatusNotFound, "there is nothing at this address; /v1/docs lists the endpoints. "+
 		"A slash in a room's id is written %%2F").Answer(w)
 }
 

@@ -15,26 +15,26 @@ func (a *api) banOperations() []operation {
 	return []operation{
 		{
 			method: "GET", path: "/v1/rooms/{room}/bans", id: "listBans", scope: Sessions,
-			does:   "Lists the clients that are kept out of a room.",
-			params: []*huma.Param{query("after", "string", "Only clients after this one: `next` of the page before."), pageLimit},
+			does:   "Lists the clients banned from a room.",
+			params: []*huma.Param{query("after", "string", "Only clients after this one: `next` from the previous page."), pageLimit},
 			status: http.StatusOK, gives: asJSON(List[Ban]{}),
 			do: a.listBans,
 		},
 		{
 			method: "DELETE", path: "/v1/rooms/{room}/bans", id: "liftBans", scope: Sessions,
-			does:   "Lets all clients in again.",
+			does:   "Lifts all bans in a room.",
 			status: http.StatusNoContent,
 			do:     a.liftBans,
 		},
 		{
 			method: "GET", path: "/v1/rooms/{room}/bans/{client}", id: "getBan", scope: Sessions,
-			does:   "Says until when a client is kept out of a room.",
+			does:   "Returns when a client's ban from a room expires.",
 			status: http.StatusOK, gives: asJSON(Ban{}), errors: []int{http.StatusNotFound},
 			do: a.getBan,
 		},
 		{
 			method: "DELETE", path: "/v1/rooms/{room}/bans/{client}", id: "liftBan", scope: Sessions,
-			does:   "Lets a client in again.",
+			does:   "Lifts a client's ban.",
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			do: a.liftBan,
 		},
@@ -45,7 +45,7 @@ func (a *api) banOperations() []operation {
 type Ban struct {
 	ClientID string    `json:"clientId"`
 	Until    time.Time `json:"until"`
-	Reason   string    `json:"reason" doc:"What the client is told."`
+	Reason   string    `json:"reason" doc:"The reason sent to the client."`
 }
 
 func (a *api) bans(x *exchange) ([]Ban, error) {

@@ -56,7 +56,7 @@ func grow(x *exchange, claim *budget.Claim, size int64) error {
 	ctx, cancel := context.WithTimeout(x.r.Context(), timeLimit)
 	defer cancel()
 	if !claim.Grow(ctx.Done(), int(size)) {
-		return problem(http.StatusServiceUnavailable, "other large documents come and go; try again")
+		return problem(http.StatusServiceUnavailable, "other large documents are being transferred; try again")
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func (b *bodies) read(x *exchange, most int64) (text []byte, free func(), err er
 	switch {
 	case errors.As(err, &long):
 	case !errors.Is(err, io.EOF):
-		err = problem(http.StatusBadRequest, "the body has not come as a whole; send it again")
+		err = problem(http.StatusBadRequest, "the body is incomplete; send it again")
 	case !utf8.Valid(text): // browsers close a socket that delivers invalid UTF-8
 		err = problem(http.StatusBadRequest, "the body is not UTF-8")
 	case len(text) > shortBody && b.process.Full(): // part of any body may have to stay in memory
@@ -135,9 +135,9 @@ func (b *bodies) decode(x *exchange, into any) error {
 	var wrong *json.SemanticError
 	switch {
 	case errors.As(err, &wrong) && errors.Is(wrong, json.ErrUnknownName):
-		return problem(http.StatusBadRequest, "%s is not known here; /v1/docs says what the body may have", truncate(string(wrong.JSONPointer)))
+		return problem(http.StatusBadRequest, "%s is not a known field; /v1/docs describes the body", truncate(string(wrong.JSONPointer)))
 	case errors.As(err, &wrong):
-		return problem(http.StatusBadRequest, "%s has the wrong type; /v1/docs says what the body may have", cmp.Or(truncate(string(wrong.JSONPointer)), "the body"))
+		return problem(http.StatusBadRequest, "%s has the wrong type; /v1/docs describes the body", cmp.Or(truncate(string(wrong.JSONPointer)), "the body"))
 	case errors.As(err, new(*jsontext.SyntacticError)):
 		return problem(http.StatusBadRequest, "the body is not JSON")
 	}

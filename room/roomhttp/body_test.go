@@ -99,7 +99,7 @@ func TestBrokenHost(t *testing.T) {
 	x := serve(t, broken{}, func(c *Config) { c.Logger = textLog(log) })
 	x.do("PATCH", doc, `{"documentPatches":[]}`).refused(http.StatusGatewayTimeout, "not known whether this was done")
 	x.do("PATCH", doc, `{"documentPatches":[]}`, "Idempotency-Key", "k").refused(http.StatusServiceUnavailable, "the same Idempotency-Key")
-	x.do("DELETE", "/v1/rooms/r", "").refused(http.StatusGatewayTimeout, "GET what it is about")
+	x.do("DELETE", "/v1/rooms/r", "").refused(http.StatusGatewayTimeout, "GET the resource")
 	x.do("PUT", "/v1/rooms/r", "").refused(http.StatusServiceUnavailable, "nothing has changed")
 	a := x.get("/v1/rooms/r").refused(http.StatusServiceUnavailable, "try again")
 	if strings.Contains(a.body, "redis") || a.header.Get("Retry-After") == "" {
@@ -123,7 +123,7 @@ func TestRoomsThatCannotBeRead(t *testing.T) {
 	rooms := room.NewManager(room.Config{Storage: new(unreadable)})
 	defer func() { _ = rooms.CloseAll(context.Background(), protocol.CloseRestart) }()
 	x := serve(t, rooms)
-	if a := x.get(doc).refused(http.StatusServiceUnavailable, "the log of the node says why"); strings.Contains(a.body, "/data") {
+	if a := x.get(doc).refused(http.StatusServiceUnavailable, "see the node's log"); strings.Contains(a.body, "/data") {
 		t.Error(a.body)
 	}
 	x.do("PATCH", doc, `{"documentPatches":[]}`).refused(http.StatusServiceUnavailable, "nothing has changed")

@@ -23,11 +23,11 @@ import (
 func (a *api) changeOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/rooms/{room}/changes", id: "getChanges", scope: RoomsRead,
-		does: "Returns what has changed since a timestamp, merged, as a client gets it that comes back. With `Accept: text/event-stream` " +
-			"every change follows as it comes: events named patch, whose ids are timestamps.",
+		does: "Returns what has changed since a timestamp, merged, as a reconnecting client receives it. With `Accept: text/event-stream` " +
+			"later changes are streamed as events named patch, whose ids are timestamps.",
 		params: []*huma.Param{
 			query("since", "integer", "A timestamp that the caller has. Default 0: everything."),
-			header("Last-Event-ID", "The same, for an EventSource that comes back."),
+			header("Last-Event-ID", "The same as since, for a reconnecting EventSource."),
 		},
 		status: http.StatusOK, gives: types{"application/json": Changes{}, eventStream: Event{}}, errors: []int{http.StatusNotFound},
 		streams: true, do: a.getChanges,
@@ -38,8 +38,8 @@ const eventStream = "text/event-stream"
 
 // Changes is what has changed in a document.
 type Changes struct {
-	Since           int64   `json:"since" doc:"As in the request; or 0 if the room has lost that timestamp: then this is all that it has, and whatever else you have of it is void."`
-	Timestamp       int64   `json:"timestamp" doc:"Of the document with the changes."`
+	Since           int64   `json:"since" doc:"As in the request, or 0 if the room has lost that timestamp. In that case this is the whole document: discard your copy."`
+	Timestamp       int64   `json:"timestamp" doc:"The document's timestamp after the changes."`
 	DocumentPatches []Patch `json:"documentPatches" nullable:"false"`
 }
 
@@ -47,10 +47,10 @@ type Changes struct {
 type Event struct {
 	Timestamp int64     `json:"timestamp"`
 	Time      time.Time `json:"time"`
-	ClientID  string    `json:"clientId" doc:"Whose change it is; empty for the first event, which has all that came before."`
+	ClientID  string    `json:"clientId" doc:"The client that made the change; empty for the first event, which has all earlier changes."`
 	Subject   *string   `json:"subject" doc:"The subject in the metadata of the client's session; null if that is not known."`
 	// DocumentPatches must come last. It is written out without being parsed.
-	DocumentPatches []Patch `json:"documentPatches" nullable:"false" doc:"As the client has sent them."`
+	DocumentPatches []Patch `json:"documentPatches" nullable:"false" doc:"The patches as the client sent them."`
 }
 
 func (a *api) getChanges(x *exchange) error {
@@ -89,7 +89,7 @@ func (a *api) getChanges(x *exchange) error {
 func timestampOf(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 0 {
-		return 0, problem(http.StatusBadRequest, "since must be a timestamp, a whole number that a document or a change has had")
+		return 0, problem(http.StatusBadRequest, "since must be a timestamp: a whole number taken from a document or a change")
 	}
 	return n, nil
 }
@@ -138,7 +138,7 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 		if closed != nil {
 			if *closed == protocol.CloseSlowConsumer {
 				a.metrics.slow.Inc()
-				a.config.Logger.Info("a reader of changes was too slow and has to come back", "room", truncate(x.room), "by", x.caller.ID())
+				a.config.Logger.Info("a reader of changes was too slow and must reconnect", "room", truncate(x.room), "by", x.caller.ID())
 			}
 			return nil
 		}

@@ -21,7 +21,7 @@ import (
 )
 
 func (a *api) documentOperations() []operation {
-	keys := query("keys", "array", "Only what the document has of these keys. Say it once for each.")
+	keys := query("keys", "array", "Return only these keys. Repeat the parameter for each key.")
 	keys.Schema.Items = &huma.Schema{Type: "string"}
 	return []operation{
 		{
@@ -33,10 +33,10 @@ func (a *api) documentOperations() []operation {
 		},
 		{
 			method: "PATCH", path: "/v1/rooms/{room}/document", id: "patchDocument", scope: RoomsWrite,
-			does: "Changes a document as one change, of which everybody in the room hears. When it is answered, the change is as safe as that of a client.",
+			does: "Applies one change to a document and broadcasts it to the room. Once the request is answered, the change is as durable as a client's.",
 			params: []*huma.Param{
 				header("If-Match", "An ETag that the document must have, or `*`. Otherwise the answer is 412."),
-				header(idempotencyKey, "Any text. For a day, the same body with the same key changes nothing more, and is answered alike."),
+				header(idempotencyKey, "Any string. For a day, repeating the same body with the same key changes nothing and gets the same response."),
 			},
 			takes:  types{"application/json": Change{}, jsonPatch: []Step{}},
 			status: http.StatusOK, gives: asJSON(Changed{}),
@@ -65,13 +65,13 @@ type Patch map[string]map[string]any
 
 // Change is a change to a document.
 type Change struct {
-	DocumentPatches []Patch `json:"documentPatches" nullable:"false" doc:"As clients send them: each from key to fields."`
-	ClientID        string  `json:"clientId,omitempty" doc:"Whose change the others see. Default: server."`
+	DocumentPatches []Patch `json:"documentPatches" nullable:"false" doc:"Patches as clients send them: each maps keys to fields."`
+	ClientID        string  `json:"clientId,omitempty" doc:"The author that other clients see. Default: server."`
 }
 
 // Changed is the result of a change.
 type Changed struct {
-	Timestamp int64 `json:"timestamp" doc:"Of the document after the change."`
+	Timestamp int64 `json:"timestamp" doc:"The document's timestamp after the change."`
 }
 
 func etag(timestamp int64) string { return `"` + strconv.FormatInt(timestamp, 10) + `"` }
@@ -140,7 +140,7 @@ func (a *api) patchDocument(x *exchange) error {
 	text, free, err := a.bodies.read(x, int64(a.config.Limits.MaxMessageBytes))
 	defer free()
 	if errors.As(err, new(*http.MaxBytesError)) {
-		return problem(http.StatusRequestEntityTooLarge, "a change may have %d bytes; send it in parts, or set max-message-bytes to more", a.config.Limits.MaxMessageBytes)
+		return problem(http.StatusRequestEntityTooLarge, "a change is limited to %d bytes; send it in parts, or raise max-message-bytes", a.config.Limits.MaxMessageBytes)
 	}
 	if err != nil {
 		return err
@@ -195,7 +195,7 @@ func readChange(text []byte, w *room.Write) error {
 				return checkID("clientId", w.Client)
 			}
 		default:
-			return problem(http.StatusBadRequest, "%s is not known here: a change has documentPatches and clientId", truncate(name))
+			return problem(http.StatusBadRequest, "%s is not a known field: a change has documentPatches and clientId", truncate(name))
 		}
 		return nil
 	})
@@ -318,5 +318,5 @@ func (a *api) writeSteps(x *exchange, w room.Write, text []byte) (int64, error) 
 			return timestamp, err
 		}
 	}
-	return 0, problem(http.StatusServiceUnavailable, "others change the same components all the time; try again")
+	return 0, problem(http.StatusServiceUnavailable, "other writers keep changing the same components; try again")
 }

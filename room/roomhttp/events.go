@@ -17,9 +17,9 @@ import (
 func (a *api) eventOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/events", id: "getEvents", scope: Admin,
-		does: "Tells what has mattered to any node for a day, and then what happens: nodes that came and went, who owns what, refusals, closes, " +
-			"limits, slow saves. What happens again and again is one event with a count.",
-		params: []*huma.Param{header("Last-Event-ID", "Only what came after this event, for an EventSource that comes back.")},
+		does: "Streams the last day's notable events from all nodes, then live events: nodes joining and leaving, ownership changes, refusals, closes, " +
+			"limits, slow saves. Repeats are merged into one event with a count.",
+		params: []*huma.Param{header("Last-Event-ID", "Only events after this one, for a reconnecting EventSource.")},
 		status: http.StatusOK, gives: types{eventStream: journal.Entry{}},
 		streams: true, do: a.getEvents,
 	}}
@@ -38,11 +38,11 @@ var eventID = regexp.MustCompile(`^\d{1,18}-\d{1,18}$`)
 func (a *api) getEvents(x *exchange) error {
 	host, ok := a.config.Host.(historian)
 	if !ok {
-		return problem(http.StatusNotImplemented, "the rooms of this server do not remember what has happened")
+		return problem(http.StatusNotImplemented, "this server keeps no event history")
 	}
 	last := x.header("Last-Event-ID")
 	if last != "" && !eventID.MatchString(last) {
-		return problem(http.StatusBadRequest, "Last-Event-ID is none that an event has had")
+		return problem(http.StatusBadRequest, "Last-Event-ID is not a valid event id")
 	}
 	return a.streamPolled(x, eventsEvery, func(ctx context.Context) (some bool, err error) {
 		events, err := host.Events(ctx, last)

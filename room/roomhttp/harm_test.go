@@ -28,7 +28,7 @@ func TestJSONPatchesTakeLittle(t *testing.T) {
 		x.do("PATCH", doc, "["+steps+"]", "Content-Type", jsonPatch).refused(status, why)
 	}
 	patch(http.StatusRequestEntityTooLarge, "too large for a JSON Patch", `{"op":"test","path":"/large~1A/f/0","value":1}`)
-	patch(http.StatusRequestEntityTooLarge, "moves too many elements", strings.TrimSuffix(strings.Repeat(`{"op":"add","path":"/long~1A/f/0","value":1},`, 9_999), ","))
+	patch(http.StatusRequestEntityTooLarge, "moves too many list elements", strings.TrimSuffix(strings.Repeat(`{"op":"add","path":"/long~1A/f/0","value":1},`, 9_999), ","))
 	patch(http.StatusRequestEntityTooLarge, "10000 operations", strings.TrimSuffix(strings.Repeat("{},", 5_000_000), ","))
 	patch(http.StatusBadRequest, "path has more than", `{"op":"remove","path":"`+strings.Repeat("/", 1_000_000)+`"}`)
 	patch(http.StatusBadRequest, "not JSON", `{"op":"remove","path":"/a"}] [`)
@@ -168,7 +168,7 @@ func TestOneCallerShowsOnlySomeOfThePresence(t *testing.T) {
 	a := agents{all: map[agentKey]*agent{}, by: map[string]int{"greedy": maxAgentsOf}}
 	x := start(t)
 	x.create("r")
-	if _, _, err := a.get(t.Context(), x.host, "greedy", agentKey{room: "r", client: "a"}); !strings.Contains(fmt.Sprint(err), "as many clients as you may") {
+	if _, _, err := a.get(t.Context(), x.host, "greedy", agentKey{room: "r", client: "a"}); !strings.Contains(fmt.Sprint(err), "your limit of clients") {
 		t.Errorf("error %v", err)
 	}
 	modest, _, err := a.get(t.Context(), x.host, "modest", agentKey{room: "r", client: "a"})

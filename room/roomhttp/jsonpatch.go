@@ -26,7 +26,7 @@ type Step struct {
 	Op    string             `json:"op" doc:"add, remove, replace, move, copy or test."`
 	Path  *string            `json:"path" nullable:"false" doc:"/key/field, and further into the field's value. In a key, / is written ~1 and ~ is ~0."`
 	From  *string            `json:"from,omitempty" doc:"For move and copy."`
-	Value stdjson.RawMessage `json:"value,omitempty" doc:"For add, replace and test. To add a component, or to a component, makes it if need be."`
+	Value stdjson.RawMessage `json:"value,omitempty" doc:"For add, replace and test. Adding a component, or adding to one, creates it if needed."`
 
 	path, from []string
 }
@@ -57,7 +57,7 @@ func parseSteps(text []byte) ([]Step, error) {
 	} else if _, err = d.ReadToken(); err == nil {
 		for err == nil && d.PeekKind() != ']' {
 			if len(steps) == maxSteps {
-				return nil, problem(http.StatusRequestEntityTooLarge, "a JSON Patch may have %d operations; send it in parts", maxSteps)
+				return nil, problem(http.StatusRequestEntityTooLarge, "a JSON Patch is limited to %d operations; send it in parts", maxSteps)
 			}
 			steps = append(steps, Step{})
 			err = json.UnmarshalDecode(d, &steps[len(steps)-1])
@@ -90,7 +90,7 @@ func parseSteps(text []byte) ([]Step, error) {
 
 func (s *Step) check() (err error) {
 	if s.Path == nil {
-		return errors.New("there is no path")
+		return errors.New("path is missing")
 	}
 	if s.path, err = pointer("path", *s.Path); err != nil {
 		return err
@@ -98,11 +98,11 @@ func (s *Step) check() (err error) {
 	switch s.Op {
 	case "add", "replace", "test":
 		if s.Value == nil {
-			return errors.New("there is no value")
+			return errors.New("value is missing")
 		}
 	case "move", "copy":
 		if s.From == nil {
-			return errors.New("there is no from")
+			return errors.New("from is missing")
 		}
 		if s.from, err = pointer("from", *s.From); err != nil {
 			return err
@@ -214,13 +214,13 @@ func patchesOf(steps []Step, snapshot []byte) ([]byte, error) {
 }
 
 func noRemoval(field string) *Problem {
-	return problem(http.StatusUnprocessableEntity, "this would remove the field %q, which clients would keep; set it to null, or remove the whole component, which may then be added anew", truncate(field))
+	return problem(http.StatusUnprocessableEntity, "this would remove the field %q, which clients would keep; set it to null, or remove the whole component, which may then be added again", truncate(field))
 }
 
-var movesTooMuch = problem(http.StatusRequestEntityTooLarge, "this moves too many elements of lists; send it in parts, or write the lists as a whole")
+var movesTooMuch = problem(http.StatusRequestEntityTooLarge, "this moves too many list elements; send it in parts, or replace the lists whole")
 
 func noSuch(what string) *Problem {
-	return problem(http.StatusConflict, "there is nothing at %s; GET the document, and send what fits it", truncate(what))
+	return problem(http.StatusConflict, "there is nothing at %s; GET the document and adjust the patch", truncate(what))
 }
 
 // component returns a component, or nil if it is missing or deleted.
@@ -266,7 +266,7 @@ func (p *patching) apply(s *Step) *Problem {
 		c["_exists"] = true
 	}
 	if found, ok := p.get(s.path); !ok || !equal(found, value) {
-		return problem(http.StatusConflict, "the test of %s failed; GET the document, and send what fits it", truncate(*s.Path))
+		return problem(http.StatusConflict, "the test of %s failed; GET the document and adjust the patch", truncate(*s.Path))
 	}
 	return nil
 }

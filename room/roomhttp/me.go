@@ -7,7 +7,7 @@ import (
 func (a *api) meOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/me", id: "getMe", scope: anyScope,
-		does:   "Says who asks, and what they may do.",
+		does:   "Returns the caller's identity and permissions.",
 		status: http.StatusOK, gives: asJSON(Me{}),
 		do: a.getMe,
 	}}
@@ -19,7 +19,7 @@ const anyScope = ""
 // Me is the caller.
 type Me struct {
 	ID     string   `json:"id" doc:"The id of the API key."`
-	Scopes []string `json:"scopes" nullable:"false" doc:"What the key is for. It may be for some rooms only."`
+	Scopes []string `json:"scopes" nullable:"false" doc:"The key's scopes. The key may be limited to some rooms."`
 }
 
 func (a *api) getMe(x *exchange) error {

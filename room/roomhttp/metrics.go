@@ -13,8 +13,8 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "weft_api_requests_total", Help: "Requests to the HTTP API that were answered, by operation and status."}, []string{"operation", "status"}),
-		streams:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "weft_api_streams", Help: "Callers who follow changes."}),
-		slow:     prometheus.NewCounter(prometheus.CounterOpts{Name: "weft_api_slow_readers_total", Help: "Callers who did not keep up with the changes that they follow, and have to come back."}),
+		streams:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "weft_api_streams", Help: "Callers following changes."}),
+		slow:     prometheus.NewCounter(prometheus.CounterOpts{Name: "weft_api_slow_readers_total", Help: "Callers that fell behind while following changes and must reconnect."}),
 	}
 	if reg == nil {
 		return m, nil

@@ -17,19 +17,19 @@ func (a *api) nodeOperations() []operation {
 		{
 			method: "GET", path: "/v1/nodes", id: "listNodes", scope: Nodes,
 			does:   "Lists the nodes that serve rooms.",
-			params: []*huma.Param{query("after", "string", "Only nodes after this one: `next` of the page before."), pageLimit},
+			params: []*huma.Param{query("after", "string", "Only nodes after this one: `next` from the previous page."), pageLimit},
 			status: http.StatusOK, gives: asJSON(List[Node]{}),
 			do: a.listNodes,
 		},
 		{
 			method: "GET", path: "/v1/config", id: "getConfig", scope: Admin,
-			does:   "Says what is set at the node that answers, by the names of the settings.",
+			does:   "Returns the settings of the node that answers, by name.",
 			status: http.StatusOK, gives: asJSON(map[string]Setting{}),
 			do: a.getConfig,
 		},
-		a.setNodeState("cordon", room.NodeCordoned, "Lets a node take nothing new: it has no new partitions, and /readyz is 503, so that a load balancer sends nobody. What is there stays."),
-		a.setNodeState("drain", room.NodeDrained, "Lets a node hand its partitions over to others, close its sockets bit by bit, and take no new ones. The process stays."),
-		a.setNodeState("uncordon", room.NodeActive, "Lets a node take part again that was cordoned or drained."),
+		a.setNodeState("cordon", room.NodeCordoned, "Cordons a node: it takes no new partitions, and /readyz returns 503 so that load balancers send no new clients. Its partitions and sockets stay."),
+		a.setNodeState("drain", room.NodeDrained, "Drains a node: it hands its partitions over, closes its sockets gradually, and accepts no new ones. The process keeps running."),
+		a.setNodeState("uncordon", room.NodeActive, "Returns a cordoned or drained node to service."),
 	}
 }
 
@@ -38,7 +38,7 @@ func (a *api) nodeOperations() []operation {
 func (a *api) setNodeState(verb string, state room.NodeState, does string) operation {
 	return operation{
 		method: "POST", path: "/v1/nodes/{node}/" + verb, id: verb + "Node", scope: Nodes,
-		does:   does + " The node is named by its id or its name. This holds until the process ends.",
+		does:   does + " Identify the node by id or name. The state lasts until the process exits.",
 		status: http.StatusOK, gives: asJSON(Node{}), errors: []int{http.StatusNotFound},
 		do: func(x *exchange) error {
 			node := x.r.PathValue("node")
@@ -54,7 +54,7 @@ func (a *api) setNodeState(verb string, state room.NodeState, does string) opera
 			}
 			one, ok := a.config.Host.(single)
 			if !ok {
-				return problem(http.StatusNotImplemented, "the rooms of this server have no node that could be told anything")
+				return problem(http.StatusNotImplemented, "this server has no node that can be controlled")
 			}
 			if err := one.SetState(state); err != nil {
 				return err
@@ -66,12 +66,12 @@ func (a *api) setNodeState(verb string, state room.NodeState, does string) opera
 
 // Node describes a node.
 type Node struct {
-	ID         string         `json:"id" doc:"Another one each time that it starts."`
+	ID         string         `json:"id" doc:"Changes each time the node starts."`
 	Name       string         `json:"name"`
 	State      room.NodeState `json:"state" enum:"active,cordoned,draining,drained"`
 	Sockets    int64          `json:"sockets"`
-	Rooms      int64          `json:"rooms" doc:"In its memory."`
-	Partitions int            `json:"partitions" doc:"The parts of all rooms that it owns, of 271; 0 if it is alone."`
+	Rooms      int64          `json:"rooms" doc:"Rooms in the node's memory."`
+	Partitions int            `json:"partitions" doc:"Partitions the node owns, out of 271; 0 without a cluster."`
 	Version    string         `json:"version"`
 	StartedAt  time.Time      `json:"startedAt"`
 }

@@ -96,7 +96,7 @@ var crossOrigin = http.NewCrossOriginProtection()
 // allow authenticates the caller and authorizes the request.
 func (a *api) allow(x *exchange) error {
 	if x.r.Header.Get("Authorization") == "" && crossOrigin.Check(x.r) != nil {
-		return problem(http.StatusForbidden, "a page of another site may not do this without an API key")
+		return problem(http.StatusForbidden, "cross-site requests need an API key for this operation")
 	}
 	var err error
 	if x.caller, err = a.config.Access.Authenticate(x.r); err != nil {
@@ -104,7 +104,7 @@ func (a *api) allow(x *exchange) error {
 		return unauthorized(err)
 	}
 	if x.values, err = url.ParseQuery(x.r.URL.RawQuery); err != nil {
-		return problem(http.StatusBadRequest, "the part of the address after ? cannot be read; write %% as %%25")
+		return problem(http.StatusBadRequest, "the query string cannot be parsed; write %% as %%25")
 	}
 	if err := x.findRoom(); err != nil {
 		return err
@@ -114,7 +114,7 @@ func (a *api) allow(x *exchange) error {
 	}
 	for name := range x.values {
 		if !x.reads("query", name) {
-			return problem(http.StatusBadRequest, "there is no parameter %q here; /v1/docs lists those that there are", truncate(name))
+			return problem(http.StatusBadRequest, "unknown parameter %q; /v1/docs lists the valid ones", truncate(name))
 		}
 	}
 	return nil
@@ -164,7 +164,7 @@ func (x *exchange) reads(in, name string) bool {
 // query returns the values of a query parameter, which the operation must declare.
 func (x *exchange) query(name string) []string {
 	if !x.reads("query", name) {
-		panic("the operation does not say that it reads " + name)
+		panic("the operation does not declare that it reads " + name)
 	}
 	return x.values[name]
 }
@@ -180,7 +180,7 @@ func (x *exchange) text(name string) string {
 // header is like text for a header. It returns the first value.
 func (x *exchange) header(name string) string {
 	if !x.reads("header", name) {
-		panic("the operation does not say that it reads " + name)
+		panic("the operation does not declare that it reads " + name)
 	}
 	return x.r.Header.Get(name)
 }

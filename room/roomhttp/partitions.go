@@ -8,7 +8,7 @@ import (
 func (a *api) partitionOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/partitions", id: "listPartitions", scope: Nodes,
-		does:   "Says which node owns which part of all rooms.",
+		does:   "Returns the node that owns each partition.",
 		status: http.StatusOK, gives: asJSON(Partitions{}),
 		do: a.listPartitions,
 	}}

@@ -14,20 +14,20 @@ import (
 )
 
 func (a *api) presenceOperations() []operation {
-	count := query("count", "boolean", "Whether the others count the client as one of them. Default: false.")
+	count := query("count", "boolean", "Whether the client is included in the room's client count. Default: false.")
 	return []operation{
 		{
 			method: "PUT", path: "/v1/rooms/{room}/presence/{client}", id: "putPresence", scope: RoomsWrite,
-			does: "Shows a client's cursor, or other presence, to everybody in a room, for a while. The next request may come to another node, " +
-				"which knows nothing of this one: say all that is to be seen each time, with `_exists: true`.",
-			params: []*huma.Param{query("ttl", "string", "For how long, if no other request follows. Default: 30s."), count},
+			does: "Shows a client's cursor, or other presence, to everybody in a room, for a while. The next request may reach another node, " +
+				"which knows nothing of this one: send the full presence each time, with `_exists: true`.",
+			params: []*huma.Param{query("ttl", "string", "How long the presence lasts if no other request follows. Default: 30s."), count},
 			takes:  asJSON(Presence{}),
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			do: a.putPresence,
 		},
 		{
 			method: "DELETE", path: "/v1/rooms/{room}/presence/{client}", id: "deletePresence", scope: RoomsWrite,
-			does:   "Ends what was shown of a client by PUT.",
+			does:   "Removes a client's presence that was set by PUT.",
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			do: a.deletePresence,
 		},
@@ -36,7 +36,7 @@ func (a *api) presenceOperations() []operation {
 
 // Presence is what everybody in a room sees of a client.
 type Presence struct {
-	EphemeralPatches []Patch `json:"ephemeralPatches" doc:"As clients send them: each from key to fields."`
+	EphemeralPatches []Patch `json:"ephemeralPatches" doc:"Patches as clients send them: each maps keys to fields."`
 }
 
 // Bounds of how long presence is shown.
@@ -87,7 +87,7 @@ func (a *api) putPresence(x *exchange) error {
 func readPresence(text []byte) (patches []byte, err error) {
 	err = members(text, func(name string, value jsontext.Value) error {
 		if name != "ephemeralPatches" {
-			return problem(http.StatusBadRequest, "%s is not known here: presence has ephemeralPatches", truncate(name))
+			return problem(http.StatusBadRequest, "%s is not a known field: presence has ephemeralPatches", truncate(name))
 		}
 		if value.Kind() != '[' {
 			return problem(http.StatusBadRequest, "ephemeralPatches is not a list")
@@ -156,7 +156,7 @@ func (a *api) endPresence(x *exchange, client, before string) error {
 		_ = a.config.Host.Disconnect(x.r.Context(), x.room, s.ID, protocol.CloseNormal)
 	}
 	if !found && before == "" {
-		return problem(http.StatusNotFound, "no presence of this client is shown here")
+		return problem(http.StatusNotFound, "this client has no presence set here")
 	}
 	return nil
 }

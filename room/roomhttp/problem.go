@@ -57,17 +57,17 @@ var problems = []struct {
 	{room.ErrNoRoom, http.StatusNotFound, "PUT makes one"},
 	{room.ErrNoSession, http.StatusNotFound, "it may have left; GET the sessions"},
 	{room.ErrExists, http.StatusConflict, "DELETE it first, or PATCH its document"},
-	{room.ErrDeleted, http.StatusNotFound, "PUT makes it anew"},
+	{room.ErrDeleted, http.StatusNotFound, "PUT recreates it"},
 	{room.ErrBanned, http.StatusForbidden, "DELETE the ban first"},
 	{room.ErrChanged, http.StatusPreconditionFailed, "GET it again, and send what still applies with the new ETag"},
 	{room.ErrKeyReused, http.StatusUnprocessableEntity, "give every change an Idempotency-Key of its own"},
-	{room.ErrManyKeys, http.StatusTooManyRequests, "nothing has changed; send it again in a minute, or many changes as one"},
+	{room.ErrManyKeys, http.StatusTooManyRequests, "nothing has changed; send it again in a minute, or combine changes into one"},
 	{room.ErrTooLarge, http.StatusRequestEntityTooLarge, "send less, or delete something first"},
-	{room.ErrNoSpace, http.StatusInsufficientStorage, "delete rooms, or have it made larger"},
+	{room.ErrNoSpace, http.StatusInsufficientStorage, "delete rooms, or add storage"},
 	{room.ErrFull, http.StatusServiceUnavailable, "try again later"},
-	{room.ErrNoNode, http.StatusNotFound, "GET /v1/nodes lists those that there are"},
-	{room.ErrTraced, http.StatusServiceUnavailable, "try again when somebody has stopped"},
-	{room.ErrNotObeyed, http.StatusServiceUnavailable, "GET /v1/nodes says what it does"},
+	{room.ErrNoNode, http.StatusNotFound, "GET /v1/nodes lists the nodes"},
+	{room.ErrTraced, http.StatusServiceUnavailable, "try again when another trace has ended"},
+	{room.ErrNotObeyed, http.StatusServiceUnavailable, "GET /v1/nodes shows its state"},
 	{webhook.ErrNoEndpoint, http.StatusNotFound, "GET /v1/webhooks lists them"},
 	{room.ErrNotListed, http.StatusNotImplemented, "ask for rooms by their ids"},
 }
@@ -79,7 +79,7 @@ func problemOf(err error) (p *Problem) {
 	}
 	var long *http.MaxBytesError
 	if errors.As(err, &long) {
-		return problem(http.StatusRequestEntityTooLarge, "the body may have %d bytes; send it in parts", long.Limit)
+		return problem(http.StatusRequestEntityTooLarge, "the body is limited to %d bytes; send it in parts", long.Limit)
 	}
 	if errors.Is(err, room.ErrBadPatch) {
 		return problem(http.StatusBadRequest, "%s", err.Error())
@@ -95,19 +95,19 @@ func problemOf(err error) (p *Problem) {
 // trouble returns the response for a failure that is not the caller's fault. It says whether the
 // request may have taken effect.
 func (x *exchange) trouble(err error) *Problem {
-	const away = "the room cannot be reached now, and the log of the node says why; "
+	const away = "the room cannot be reached now (see the node's log); "
 	switch {
 	case x.r.Method == http.MethodGet || x.r.Method == http.MethodHead:
 		return problem(http.StatusServiceUnavailable, away+"try again")
 	case x.reads("header", idempotencyKey) && x.header(idempotencyKey) != "":
-		return problem(http.StatusServiceUnavailable, away+"send this again with the same Idempotency-Key, and it is done once")
+		return problem(http.StatusServiceUnavailable, away+"send this again with the same Idempotency-Key, and it is applied only once")
 	case errors.As(err, new(*room.NotAsked)):
 		return problem(http.StatusServiceUnavailable, away+"nothing has changed, so try again")
 	case x.room == "":
-		return problem(http.StatusGatewayTimeout, "it is not known whether this was done, and the log of the node says why; send it again, which does no harm")
+		return problem(http.StatusGatewayTimeout, "it is not known whether this was done (see the node's log); it is safe to send it again")
 	}
-	return problem(http.StatusGatewayTimeout, "it is not known whether this was done, since the room has not answered; GET what it is about before "+
-		"you send it again. A change to a document that has an Idempotency-Key can be sent again at once")
+	return problem(http.StatusGatewayTimeout, "it is not known whether this was done, since the room has not answered; GET the resource before "+
+		"you send it again. A document change with an Idempotency-Key can be sent again at once")
 }
 
 // fail sends an error response, unless the response has already started.

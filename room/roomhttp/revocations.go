@@ -31,21 +31,21 @@ func (a *api) revocationOperations() []operation {
 	return []operation{
 		{
 			method: "GET", path: "/v1/revocations", id: "listRevocations", scope: Admin,
-			does:   "Lists what is revoked.",
-			params: []*huma.Param{query("after", "string", "Only those after this one: `next` of the page before."), pageLimit},
+			does:   "Lists the revocations.",
+			params: []*huma.Param{query("after", "string", "Only those after this one: `next` from the previous page."), pageLimit},
 			status: http.StatusOK, gives: asJSON(List[Revocation]{}),
 			do: a.listRevocations,
 		},
 		{
 			method: "POST", path: "/v1/revocations", id: "revoke", scope: Admin,
-			does: "Sends a client out of all rooms, and keeps it out, at every node: by its token's id, by its subject, which all its tokens " +
-				"share, or by its clientId. Give it the time that the tokens still have.",
+			does: "Disconnects a client from all rooms and keeps it out, on every node: by its token's id, by its subject, which all its tokens " +
+				"share, or by its clientId. Set ttl to the tokens' remaining lifetime.",
 			takes: asJSON(Revoke{}), status: http.StatusCreated, gives: asJSON(Revocation{}),
 			do: a.revoke,
 		},
 		{
 			method: "DELETE", path: "/v1/revocations", id: "endRevocation", scope: Admin,
-			does:   "Ends a revocation, which one of the parameters names, or the body that made it.",
+			does:   "Removes a revocation, identified by one of the parameters or by the body that created it.",
 			params: whose, takes: asJSON(Revoke{}), status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			do: a.endRevocation,
 		},
@@ -61,7 +61,7 @@ func (a *api) revocationOperations() []operation {
 // Whose identifies the target of a revocation. Exactly one field is set.
 type Whose struct {
 	JTI      string `json:"jti,omitempty" doc:"The id of one token."`
-	Subject  string `json:"subject,omitempty" doc:"The claim sub of tokens."`
+	Subject  string `json:"subject,omitempty" doc:"The tokens' sub claim."`
 	ClientID string `json:"clientId,omitempty" doc:"With a webhook, only this one has an effect."`
 }
 
@@ -88,7 +88,7 @@ func (w Whose) name() (string, error) {
 			continue
 		}
 		if name != "" {
-			return "", problem(http.StatusBadRequest, "say only one of jti, subject and clientId")
+			return "", problem(http.StatusBadRequest, "specify only one of jti, subject and clientId")
 		}
 		if err := checkID(strings.TrimSuffix(revocationKinds[i], ":"), who); err != nil {
 			return "", err
@@ -96,7 +96,7 @@ func (w Whose) name() (string, error) {
 		name = revocationKinds[i] + who
 	}
 	if name == "" {
-		return "", problem(http.StatusBadRequest, "say one of jti, subject and clientId")
+		return "", problem(http.StatusBadRequest, "specify one of jti, subject and clientId")
 	}
 	return name, nil
 }
@@ -136,7 +136,7 @@ func (a *api) revoke(x *exchange) error {
 	}
 	ttl, err := time.ParseDuration(cmp.Or(r.TTL, "none"))
 	if err != nil || ttl <= 0 || ttl > maxBan {
-		return problem(http.StatusBadRequest, "ttl must be a time such as 30s, 10m or 24h")
+		return problem(http.StatusBadRequest, "ttl must be a duration such as 30s, 10m or 24h")
 	}
 	until := time.Now().Add(ttl)
 	if err := a.config.Revocations.Set(x.r.Context(), name, until); err != nil {

@@ -19,10 +19,10 @@ func (a *api) roomOperations() []operation {
 	return []operation{
 		{
 			method: "GET", path: "/v1/rooms", id: "listRooms", scope: RoomsRead,
-			does: "Lists rooms, those that nobody is in included, sorted by their ids, byte by byte.",
+			does: "Lists rooms, including those without sessions, sorted bytewise by id.",
 			params: []*huma.Param{
-				query("prefix", "string", "Only rooms whose ids begin with it."),
-				query("after", "string", "Only rooms after this one: `next` of the page before."),
+				query("prefix", "string", "Only rooms whose ids begin with this prefix."),
+				query("after", "string", "Only rooms after this one: `next` from the previous page."),
 				pageLimit,
 			},
 			status: http.StatusOK, gives: asJSON(List[Room]{}), errors: []int{http.StatusNotImplemented},
@@ -30,13 +30,13 @@ func (a *api) roomOperations() []operation {
 		},
 		{
 			method: "GET", path: "/v1/rooms/{room}", id: "getRoom", scope: RoomsRead,
-			does:   "Says what is known of a room.",
+			does:   "Returns information about a room.",
 			status: http.StatusOK, gives: asJSON(Room{}), errors: []int{http.StatusNotFound},
 			do: a.getRoom,
 		},
 		{
 			method: "PUT", path: "/v1/rooms/{room}", id: "createRoom", scope: RoomsWrite,
-			does:   "Makes a room, empty or with the document of a snapshot.",
+			does:   "Creates a room, empty or from a snapshot.",
 			params: []*huma.Param{header("If-None-Match", "`*`: if the room exists already, the answer is 412 and not 409.")},
 			takes:  asJSON(Snapshot{}),
 			status: http.StatusCreated, gives: asJSON(Room{}),
@@ -45,13 +45,13 @@ func (a *api) roomOperations() []operation {
 		},
 		{
 			method: "DELETE", path: "/v1/rooms/{room}", id: "deleteRoom", scope: RoomsWrite,
-			does:   "Deletes a room. Who is in it is sent away, and nobody can enter it for a day, or until it is made anew.",
+			does:   "Deletes a room. Its clients are disconnected, and nobody can join it for a day, or until it is recreated.",
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			do: a.deleteRoom,
 		},
 		{
 			method: "POST", path: "/v1/rooms/{room}/copy", id: "copyRoom", scope: RoomsWrite,
-			does:   "Makes another room with the document that this one has now. It keeps nothing of what was deleted here.",
+			does:   "Creates another room from this room's current document. Deleted components are not copied.",
 			takes:  asJSON(Copy{}),
 			status: http.StatusCreated, gives: asJSON(Room{}),
 			errors: []int{http.StatusNotFound, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusInsufficientStorage},
@@ -63,12 +63,12 @@ func (a *api) roomOperations() []operation {
 // Room describes a room.
 type Room struct {
 	ID         string     `json:"id"`
-	Timestamp  int64      `json:"timestamp" doc:"Of its document; it grows with every change."`
+	Timestamp  int64      `json:"timestamp" doc:"The document's timestamp; it grows with every change."`
 	Keys       int        `json:"keys" doc:"Components, without deleted ones."`
-	Bytes      int        `json:"bytes" doc:"About the length of its document."`
+	Bytes      int        `json:"bytes" doc:"The approximate size of its document."`
 	Sessions   int        `json:"sessions" doc:"Connected now."`
 	LastChange *time.Time `json:"lastChange" doc:"When its document was changed last; null if that is not known."`
-	Owner      string     `json:"owner" doc:"The name of the node that has it."`
+	Owner      string     `json:"owner" doc:"The name of the node that owns it."`
 }
 
 // Copy says where a room is copied to.
@@ -79,12 +79,12 @@ type Copy struct {
 // List is a page of a list.
 type List[T any] struct {
 	Items []T     `json:"items" nullable:"false"`
-	Next  *string `json:"next" doc:"For the parameter after of the next page; null if this is the last."`
+	Next  *string `json:"next" doc:"Pass this as the after parameter to get the next page; null if this is the last."`
 }
 
 // pageLimit is a parameter of every list.
 var pageLimit = func() *huma.Param {
-	p := query("limit", "integer", "How many at most.")
+	p := query("limit", "integer", "The maximum number of results.")
 	least, most := 1.0, float64(maxLimit)
 	p.Schema.Minimum, p.Schema.Maximum, p.Schema.Default = &least, &most, defaultLimit
 	return p
@@ -100,7 +100,7 @@ func (x *exchange) limit() (int, error) {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > maxLimit {
-		return 0, problem(http.StatusBadRequest, "limit must be a number from 1 to %d; the next page begins after the id that next says", maxLimit)
+		return 0, problem(http.StatusBadRequest, "limit must be a number from 1 to %d; to get the next page, set after to the value of next", maxLimit)
 	}
 	return n, nil
 }

@@ -37,8 +37,8 @@ func TestRoomsComeAndGo(t *testing.T) {
 	x.get(at).refused(http.StatusNotFound, "PUT makes one")
 	x.do("DELETE", at, "").refused(http.StatusNotFound, "no such room")
 	x.do("PUT", at, "").is(http.StatusCreated, `{"id":"a/b é%","timestamp":0,"keys":0,"bytes":0,"sessions":0,"lastChange":"*","owner":"n1"}`)
-	x.do("PUT", at, "").refused(http.StatusConflict, "exists already")
-	x.do("PUT", at, "", "If-None-Match", "*").refused(http.StatusPreconditionFailed, "exists already")
+	x.do("PUT", at, "").refused(http.StatusConflict, "already exists")
+	x.do("PUT", at, "", "If-None-Match", "*").refused(http.StatusPreconditionFailed, "already exists")
 	x.do("DELETE", at, "").is(http.StatusNoContent, "")
 	x.get(at).refused(http.StatusNotFound, "")
 	x.do("PUT", at, example, "If-None-Match", "*").is(http.StatusCreated, `{"id":"a/b é%","timestamp":"*","keys":1,"bytes":"*","sessions":0,"lastChange":"*","owner":"n1"}`)
@@ -123,12 +123,12 @@ func TestCopyRoom(t *testing.T) {
 	x.do("PUT", "/v1/rooms/r", example)
 	x.do("POST", "/v1/rooms/r/copy", `{"to":"s/2"}`).is(http.StatusCreated, `{"id":"s/2","timestamp":7,"keys":1,"bytes":"*","sessions":0,"lastChange":"*","owner":"n1"}`)
 	x.get("/v1/rooms/s%2F2/document").is(http.StatusOK, `{"timestamp":7,"state":{"a/B":{"_exists":true,"x":1}},"timestamps":{"a/B":{"_exists":3,"x":7}}}`)
-	x.do("POST", "/v1/rooms/r/copy", `{"to":"s/2"}`).refused(http.StatusConflict, "exists already")
-	x.do("POST", "/v1/rooms/r/copy", `{"to":"r"}`).refused(http.StatusConflict, "exists already")
+	x.do("POST", "/v1/rooms/r/copy", `{"to":"s/2"}`).refused(http.StatusConflict, "already exists")
+	x.do("POST", "/v1/rooms/r/copy", `{"to":"r"}`).refused(http.StatusConflict, "already exists")
 	x.do("POST", "/v1/rooms/none/copy", `{"to":"t"}`).refused(http.StatusNotFound, "no such room")
 	x.do("POST", "/v1/rooms/r/copy", `{"to":""}`).refused(http.StatusBadRequest, "to is empty")
 	x.do("POST", "/v1/rooms/r/copy", `{"to":7}`).refused(http.StatusBadRequest, "/to has the wrong type")
-	x.do("POST", "/v1/rooms/r/copy", `{"too":"t"}`).refused(http.StatusBadRequest, "/too is not known")
+	x.do("POST", "/v1/rooms/r/copy", `{"too":"t"}`).refused(http.StatusBadRequest, "/too is not a known field")
 	x.do("POST", "/v1/rooms/r/copy", `{`).refused(http.StatusBadRequest, "not JSON")
 	x.do("POST", "/v1/rooms/r/copy", ``).refused(http.StatusBadRequest, "not JSON")
 }
@@ -236,7 +236,7 @@ func TestOnlyRoomsThatTheCallerMaySeeAreLookedAt(t *testing.T) {
 func TestOtherSites(t *testing.T) {
 	x := start(t)
 	x.create("r")
-	x.do("POST", "/v1/rooms/r/copy", `{"to":"s"}`, "Origin", "https://example.com", "Sec-Fetch-Site", "cross-site").refused(http.StatusForbidden, "another site")
+	x.do("POST", "/v1/rooms/r/copy", `{"to":"s"}`, "Origin", "https://example.com", "Sec-Fetch-Site", "cross-site").refused(http.StatusForbidden, "cross-site")
 	x.do("POST", "/v1/rooms/r/copy", `{"to":"s"}`, "Origin", x.server.URL, "Sec-Fetch-Site", "same-origin").is(http.StatusCreated, `"*"`)
 }
 

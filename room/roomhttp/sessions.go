@@ -19,23 +19,23 @@ func (a *api) sessionOperations() []operation {
 	return []operation{
 		{
 			method: "GET", path: "/v1/rooms/{room}/sessions", id: "listSessions", scope: Sessions,
-			does:   "Lists who is in a room, at whichever node.",
-			params: []*huma.Param{query("after", "string", "Only sessions after this one: `next` of the page before."), pageLimit},
+			does:   "Lists a room's sessions on all nodes.",
+			params: []*huma.Param{query("after", "string", "Only sessions after this one: `next` from the previous page."), pageLimit},
 			status: http.StatusOK, gives: asJSON(List[Session]{}), errors: []int{http.StatusNotFound},
 			do: a.listSessions,
 		},
 		{
 			method: "PATCH", path: "/v1/rooms/{room}/sessions/{session}", id: "changeSession", scope: Sessions,
-			does:  "Changes what a session may do, and its metadata. When its client sends a new token, that decides anew.",
+			does:  "Changes a session's permissions and metadata. A new token from its client overrides them.",
 			takes: asJSON(Regrant{}), status: http.StatusOK, gives: asJSON(Session{}), errors: []int{http.StatusNotFound},
 			do: a.changeSession,
 		},
 		{
 			method: "DELETE", path: "/v1/rooms/{room}/sessions/{session}", id: "endSession", scope: Sessions,
-			does: "Sends somebody out of a room. Their client comes back at once, unless it is banned.",
+			does: "Removes a session from a room. Its client reconnects at once, unless it is banned.",
 			params: []*huma.Param{
-				query("ban", "string", "For how long the client may not come back, at any node, such as 10m."),
-				query("reason", "string", "What the client is told."),
+				query("ban", "string", "How long to ban the client, on all nodes, such as 10m."),
+				query("reason", "string", "The reason sent to the client."),
 			},
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			do: a.endSession,
@@ -48,15 +48,15 @@ type Session struct {
 	ID          string          `json:"id"`
 	ClientID    string          `json:"clientId"`
 	Permissions room.Permission `json:"permissions" enum:"readonly,readwrite"`
-	Metadata    json.RawMessage `json:"metadata" doc:"What the token, or the webhook, says of them; null if nothing."`
-	Node        string          `json:"node" doc:"The name of the node that has their socket."`
+	Metadata    json.RawMessage `json:"metadata" doc:"Metadata from the token or the webhook; null if there is none."`
+	Node        string          `json:"node" doc:"The name of the node that holds the session's socket."`
 	ConnectedAt *time.Time      `json:"connectedAt" doc:"null if it is not known."`
 }
 
 // Regrant is a change to a session. Omitted fields are left unchanged.
 type Regrant struct {
 	Permissions *room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
-	Metadata    json.RawMessage  `json:"metadata,omitempty" doc:"Replaces what there is; null leaves none."`
+	Metadata    json.RawMessage  `json:"metadata,omitempty" doc:"Replaces the metadata; null clears it."`
 }
 
 // sessions returns the room's sessions, sorted by id. The room must exist.
@@ -187,7 +187,7 @@ func (x *exchange) duration(name string, otherwise, least, most time.Duration) (
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d < least || d > most {
-		return 0, problem(http.StatusBadRequest, "%s must be a time such as 30s, 10m or 24h, from %s to %s", name, least, most)
+		return 0, problem(http.StatusBadRequest, "%s must be a duration such as 30s, 10m or 24h, from %s to %s", name, least, most)
 	}
 	return d, nil
 }

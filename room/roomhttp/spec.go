@@ -24,7 +24,7 @@ func newSpec() *huma.OpenAPI {
 		Info: &huma.Info{
 			Title: "Weft", Version: "1",
 			Description: "Rooms, their documents, and who is in them. Any node answers for every room. " +
-				"A room's id is any text: in an address, a slash in it is written %2F.",
+				"A room id is any string; in a URL, write a slash in it as %2F.",
 		},
 		Components: &huma.Components{
 			Schemas:         huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer),

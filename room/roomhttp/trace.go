@@ -15,7 +15,7 @@ import (
 func (a *api) traceOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/trace", id: "traceRoom", scope: Admin,
-		does: "Shows the frames of a room as they go, at whichever nodes: their kind, size, way and time, never their content. If there are more than " +
+		does: "Streams a room's frames from all nodes: their kind, size, direction and time, never their content. If there are more than " +
 			"can be shown, it says how many were left out.",
 		params: []*huma.Param{query("room", "string", "The room's id.")},
 		status: http.StatusOK, gives: types{eventStream: trace.Frame{}},
@@ -34,7 +34,7 @@ const traceEvery = 500 * time.Millisecond
 func (a *api) traceRoom(x *exchange) error {
 	host, ok := a.config.Host.(tracer)
 	if !ok {
-		return problem(http.StatusNotImplemented, "the rooms of this server do not show their frames")
+		return problem(http.StatusNotImplemented, "this server does not support tracing frames")
 	}
 	after := ""
 	return a.streamPolled(x, traceEvery, func(ctx context.Context) (bool, error) {

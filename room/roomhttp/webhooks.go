@@ -13,24 +13,24 @@ func (a *api) webhookOperations() []operation {
 	return []operation{
 		{
 			method: "GET", path: "/v1/webhooks", id: "listWebhooks", scope: Webhooks,
-			does:   "Lists the endpoints that are told what happens to rooms, and how they do.",
-			params: []*huma.Param{query("after", "string", "Only endpoints after this one: `next` of the page before."), pageLimit},
+			does:   "Lists the webhook endpoints and their delivery status.",
+			params: []*huma.Param{query("after", "string", "Only endpoints after this one: `next` from the previous page."), pageLimit},
 			status: http.StatusOK, gives: asJSON(List[webhook.Status]{}),
 			do: a.listWebhooks,
 		},
 		{
 			method: "GET", path: "/v1/webhooks/failed", id: "listFailedWebhooks", scope: Webhooks,
-			does: "Lists events that an endpoint has not taken in a day, and that were given up. They are kept for a week.",
+			does: "Lists events that failed because an endpoint did not accept them within a day. They are kept for a week.",
 			params: []*huma.Param{
 				query("endpoint", "string", "Only those for this endpoint, by its id."),
-				query("after", "string", "`next` of the page before."), pageLimit,
+				query("after", "string", "`next` from the previous page."), pageLimit,
 			},
 			status: http.StatusOK, gives: asJSON(List[webhook.Failure]{}), errors: []int{http.StatusNotFound},
 			do: a.listFailedWebhooks,
 		},
 		{
 			method: "POST", path: "/v1/webhooks/replay", id: "replayWebhooks", scope: Webhooks,
-			does:   "Tries events again that were given up: all, or those for an endpoint, or one.",
+			does:   "Retries failed events: all of them, those for one endpoint, or a single event.",
 			takes:  asJSON(Replay{}),
 			status: http.StatusOK, gives: asJSON(Replayed{}), errors: []int{http.StatusNotFound},
 			do: a.replayWebhooks,
@@ -95,7 +95,7 @@ func (a *api) listWebhooks(x *exchange) (err error) {
 // desk returns the webhook desk, or an error if no webhooks are configured.
 func (a *api) desk() (*webhook.Desk, error) {
 	if a.config.Webhooks == nil {
-		return nil, problem(http.StatusNotFound, "nobody is told what happens to rooms; docs/webhooks.md says how to set an endpoint")
+		return nil, problem(http.StatusNotFound, "no webhook endpoint is configured; see docs/webhooks.md")
 	}
 	return a.config.Webhooks, nil
 }
@@ -129,7 +129,7 @@ func (a *api) replayWebhooks(x *exchange) error {
 		return err
 	}
 	if n == 0 && which.ID != "" {
-		return problem(http.StatusNotFound, "no event with this id was given up; GET /v1/webhooks/failed lists those that were")
+		return problem(http.StatusNotFound, "no failed event has this id; GET /v1/webhooks/failed lists them")
 	}
 	return x.send(http.StatusOK, Replayed{n})
 }
@@ -145,7 +145,7 @@ func (a *api) testWebhook(x *exchange) error {
 	}
 	var no *webhook.NotTaken
 	if errors.As(err, &no) {
-		return problem(http.StatusBadGateway, "%s; see what it says in its own log", no.Error())
+		return problem(http.StatusBadGateway, "%s; check the endpoint's log", no.Error())
 	}
 	if err == nil {
 		x.w.WriteHeader(http.StatusNoContent)

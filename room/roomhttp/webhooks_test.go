@@ -75,7 +75,7 @@ func TestWebhooks(t *testing.T) {
 	if id := <-got; id != ids[1] {
 		t.Errorf("%s was tried again", id)
 	}
-	x.do("POST", "/v1/webhooks/replay", `{"id":"x"}`).refused(404, "given up")
+	x.do("POST", "/v1/webhooks/replay", `{"id":"x"}`).refused(404, "no failed event")
 	x.do("POST", "/v1/webhooks/replay", `{}`).is(200, `{"replayed":2}`)
 
 	none := start(t)

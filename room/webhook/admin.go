@@ -159,5 +159,5 @@ func (d *Desk) Test(ctx context.Context, endpoint string) error {
 // NotTaken is the error for a test event that the endpoint did not accept.
 type NotTaken struct{ Why error }
 
-func (e *NotTaken) Error() string { return "the endpoint has not taken it: " + e.Why.Error() }
+func (e *NotTaken) Error() string { return "the endpoint did not accept the event: " + e.Why.Error() }
 func (e *NotTaken) Unwrap() error { return e.Why }

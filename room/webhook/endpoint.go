@@ -63,19 +63,19 @@ const minSecret, maxSecret = 24, 64
 func (e *Endpoint) Validate() error {
 	u, err := url.Parse(e.URL)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
-		return errors.New("url is none that begins with https:// or http://")
+		return errors.New("url must begin with https:// or http://")
 	}
 	if err := CheckSecret(e.Secret); err != nil {
 		return fmt.Errorf("secret %w", err)
 	}
 	for _, pattern := range e.Events {
 		if !slices.ContainsFunc(Kinds, func(k room.NoticeKind) bool { return anyMatches([]string{pattern}, string(k)) }) {
-			return fmt.Errorf("events has %q, and there is no such event", pattern)
+			return fmt.Errorf("events has %q, which is not a known event", pattern)
 		}
 	}
 	for _, pattern := range e.Rooms {
 		if _, err := path.Match(pattern, ""); err != nil {
-			return fmt.Errorf("rooms has %q, which is no pattern", pattern)
+			return fmt.Errorf("rooms has %q, which is not a valid pattern", pattern)
 		}
 	}
 	return nil
@@ -100,7 +100,7 @@ func checkOne(secret string) error {
 		return errors.New("does not begin with whsec_")
 	}
 	if _, err := standardwebhooks.NewWebhook(secret); err != nil {
-		return errors.New("is not whsec_ and base64")
+		return errors.New("is not whsec_ followed by base64")
 	}
 	if n := len(strings.TrimRight(secret, "=")) - len("whsec_"); n*3/4 < minSecret || n*3/4 > maxSecret {
 		return fmt.Errorf("does not have %d to %d bytes in base64; make one with: echo whsec_$(openssl rand -base64 32)", minSecret, maxSecret)
@@ -120,7 +120,7 @@ func ParseEndpoints(text []byte) ([]Endpoint, error) {
 	names := map[string]bool{}
 	for i := range list {
 		if err := list[i].Validate(); err != nil {
-			return nil, fmt.Errorf("is wrong at endpoint %d: %w", i+1, err)
+			return nil, fmt.Errorf("has an error in endpoint %d: %w", i+1, err)
 		}
 		name := list[i].Name()
 		if names[name] {

@@ -105,7 +105,7 @@ func OpenFile(dir string, log *slog.Logger, dropped func(events int64)) (*File, 
 	q := &File{dir: dir, log: log, drop: dropped, rooms: map[string]*roomRecord{}, places: map[int64]place{}, next: 1, woken: make(chan struct{}, 1), stop: make(chan struct{}),
 		failed: rate.Sometimes{Interval: logAgain}, lost: rate.Sometimes{Interval: logAgain}}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("the folder of webhooks cannot be created: %w", err)
+		return nil, fmt.Errorf("the webhook folder cannot be created: %w", err)
 	}
 	err := q.restore()
 	if err == nil {
@@ -116,7 +116,7 @@ func OpenFile(dir string, log *slog.Logger, dropped func(events int64)) (*File, 
 		err = q.begin()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the queue of webhooks in %s: %w", dir, err)
+		return nil, fmt.Errorf("the webhook queue in %s: %w", dir, err)
 	}
 	q.left = slices.Sorted(maps.Keys(q.rooms))
 	q.tasks.Go(q.keep)
@@ -309,7 +309,7 @@ func (q *File) Forget(id string) {
 func (q *File) putLocked(l *line) {
 	text, err := json.Marshal(l)
 	if err != nil || len(q.unwritten) > maxUnwritten {
-		q.lost.Do(func() { q.log.Error("webhooks are lost: the disk takes nothing", "error", err) })
+		q.lost.Do(func() { q.log.Error("webhooks are lost: they cannot be written to disk", "error", err) })
 		q.drop(1)
 		return
 	}
@@ -354,7 +354,7 @@ func (q *File) keep() {
 			return
 		case <-tick.C:
 			if err := errors.Join(q.sync(), q.ledger.tidy(), q.trim()); err != nil {
-				q.log.Error("the queue of webhooks cannot be kept", "folder", q.dir, "error", err)
+				q.log.Error("the webhook queue cannot be synced or trimmed", "folder", q.dir, "error", err)
 			}
 		}
 	}
@@ -391,7 +391,7 @@ func (q *File) trim() error {
 	}
 	for len(q.firsts) > 1 && (!some || q.firsts[1] <= need+1 || len(q.firsts) > maxEventFiles) {
 		if some && q.firsts[1] > need+1 {
-			q.log.Error("the oldest webhooks are dropped, since an endpoint has not taken them and there are too many", "dropped", q.firsts[1]-need-1)
+			q.log.Error("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "dropped", q.firsts[1]-need-1)
 			q.drop(q.firsts[1] - need - 1)
 		}
 		if err := os.Remove(q.path(q.firsts[0])); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -503,7 +503,7 @@ func (q *File) Read(_ context.Context, after Cursor, n int) (events []Queued, mo
 		at.offset += int64(len(text))
 		var l line
 		if err := json.Unmarshal(bytes.TrimSpace(text), &l); err != nil {
-			return nil, 0, fmt.Errorf("%s has something that is no line of it: %w", file.Name(), err)
+			return nil, 0, fmt.Errorf("%s has an invalid line: %w", file.Name(), err)
 		}
 		if l.Event != nil && l.Number > last {
 			last = l.Number

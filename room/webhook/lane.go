@@ -243,12 +243,12 @@ func (l *lane) land(ctx context.Context, f *flight) (next time.Duration) {
 	}
 	if f.park != nil && f.park.State == Waiting {
 		l.target.untaken.Do(func() {
-			l.sender.config.Logger.Warn("an endpoint does not take webhooks; they are tried again", "endpoint", l.target.name, "error", f.park.Error)
+			l.sender.config.Logger.Warn("an endpoint is not accepting webhooks; retrying", "endpoint", l.target.name, "error", f.park.Error)
 		})
 	}
 	if f.park != nil && f.park.State == Failed {
 		l.sender.metrics.failed.Inc()
-		l.sender.config.Logger.Warn("a webhook was given up; it is kept for a week", "endpoint", l.target.name, "id", f.ID(), "room", f.Room, "tries", f.park.Tries, "error", f.park.Error)
+		l.sender.config.Logger.Warn("gave up delivering a webhook; it is kept for a week", "endpoint", l.target.name, "id", f.ID(), "room", f.Room, "tries", f.park.Tries, "error", f.park.Error)
 	}
 	if f.retry {
 		delete(l.parked, f.ID())

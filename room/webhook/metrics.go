@@ -26,7 +26,7 @@ type backlog struct {
 
 func newMetrics() *metrics {
 	m := &metrics{lanes: map[*lane]backlog{}, deliveries: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "weft_webhook_deliveries_total", Help: "Tries to deliver a webhook: delivered, or refused and tried again later; failed counts webhooks that were given up, dropped those for which there was no place.",
+		Name: "weft_webhook_deliveries_total", Help: "Webhook delivery attempts: delivered, or refused and retried later; failed counts webhooks that ran out of retries, dropped those that did not fit in the queue.",
 	}, []string{"result"})}
 	m.delivered, m.refused, m.failed = m.deliveries.WithLabelValues("delivered"), m.deliveries.WithLabelValues("refused"), m.deliveries.WithLabelValues("failed")
 	m.dropped = m.deliveries.WithLabelValues("dropped")
@@ -37,10 +37,10 @@ func (m *metrics) register(reg prometheus.Registerer) error {
 	return errors.Join(
 		reg.Register(m.deliveries),
 		reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "weft_webhook_queue_length", Help: "Webhooks that are still to be delivered, those included that are tried again later.",
+			Name: "weft_webhook_queue_length", Help: "Webhooks waiting for delivery, including those waiting for a retry.",
 		}, func() float64 { n, _ := m.total(); return float64(n) })),
 		reg.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "weft_webhook_oldest_age_seconds", Help: "Age of the oldest webhook that is still to be delivered; 0: there is none.",
+			Name: "weft_webhook_oldest_age_seconds", Help: "Age of the oldest webhook waiting for delivery; 0 if there is none.",
 		}, func() float64 {
 			if _, oldest := m.total(); !oldest.IsZero() {
 				return max(0, time.Since(oldest).Seconds())

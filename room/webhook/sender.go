@@ -186,7 +186,7 @@ func remember(ctx context.Context, q Queue, targets []*target) error {
 // trouble logs a queue error.
 func (s *Sender) trouble(ctx context.Context, err error) {
 	if ctx.Err() == nil {
-		s.config.Logger.Warn("the queue of webhooks does not answer; it is tried again", "error", err)
+		s.config.Logger.Warn("the webhook queue does not answer; retrying", "error", err)
 	}
 }
 

@@ -70,7 +70,7 @@ var (
 	// ErrFenced means that the partition has another owner, or none. Nothing was written.
 	ErrFenced = errors.New("another node owns the partition")
 	// ErrForgotten means that Redis has lost data that the owner knows it had. Nothing was written.
-	ErrForgotten = errors.New("redis has forgotten what was written before")
+	ErrForgotten = errors.New("redis has lost earlier writes")
 )
 
 // FencedScript returns a script that only a partition's owner can run, with [Fence.Run]. The fence

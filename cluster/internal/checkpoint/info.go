@@ -49,7 +49,7 @@ func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]roo
 		return nil, nil
 	}
 	if _, err := pipe.Exec(ctx); err != nil {
-		return nil, fmt.Errorf("what is known of rooms cannot be read: %w", err)
+		return nil, fmt.Errorf("room metadata cannot be read: %w", err)
 	}
 	infos := map[string]room.Info{}
 	for id, cmd := range cmds {

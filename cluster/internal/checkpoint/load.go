@@ -74,7 +74,7 @@ func (r *Store) Load(ctx context.Context, partition int, roomID string) (*Checkp
 	case err == nil:
 		return nil, nil, nil
 	case redis.HasErrorPrefix(err, "WRONGTYPE"):
-		err = bad("a key has another type")
+		err = bad("a key has the wrong type")
 	}
 	return nil, nil, fmt.Errorf("room %q cannot be loaded: %w", roomID, err)
 }
@@ -126,7 +126,7 @@ func (r *Store) read(ctx context.Context, partition int, roomID string) (*loadin
 			name, ok1 := pair[0].(string)
 			value, ok2 := pair[len(pair)-1].(string)
 			if !ok1 || !ok2 {
-				return nil, errors.New("the script replied with something else than texts")
+				return nil, errors.New("the script replied with something other than strings")
 			}
 			(*m)[name] = value
 		}
@@ -167,7 +167,7 @@ func (l *loading) checkpoint(ctx context.Context) (*Checkpoint, *Stored, error) 
 	c := &Checkpoint{Applied: applied}
 	s := &Stored{id: l.meta["id"], format: version}
 	if s.id == "" || !ok {
-		return nil, nil, bad("it does not say which moment it is of")
+		return nil, nil, bad("its id or log position is missing")
 	}
 	if err := l.readSessions(c, s); err != nil {
 		return nil, nil, err
@@ -182,7 +182,7 @@ func (l *loading) readSessions(c *Checkpoint, s *Stored) error {
 	order := []byte(l.meta["order"])
 	ids, ok := decodeOrder(order)
 	if !ok || len(ids) != len(l.sessions) {
-		return bad("the order of the sessions is not that of the sessions")
+		return bad("the session order does not match the sessions")
 	}
 	s.order = hashOf(order)
 	s.sessions = make(map[string]uint64, len(ids))
@@ -250,13 +250,13 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 	}
 	forgotten, ok := decodeForgotten([]byte(l.meta["forgotten"]))
 	if !ok {
-		return bad("which timestamps it has forgotten")
+		return bad("its forgotten timestamp ranges")
 	}
 	var samePages bool
 	c.Snapshot, samePages = parser.Snapshot(s.timestamp, forgotten...)
 	written, ok := decodeWritten([]byte(l.meta["written"]))
 	if !ok {
-		return bad("when it was written")
+		return bad("its write times")
 	}
 	c.Snapshot = c.Snapshot.WithWritten(written)
 	if c.Snapshot, err = l.withRecord(c.Snapshot); err != nil {
@@ -284,7 +284,7 @@ func (l *loading) withRecord(s *room.Snapshot) (*room.Snapshot, error) {
 func pagesOf(meta map[string]string) ([]storedPage, error) {
 	n, err := strconv.Atoi(meta["pages"])
 	if err != nil || n < 0 || n > len(meta)*directoryLen {
-		return nil, bad("the number of its pages is not that of its versions")
+		return nil, bad("its page count does not match its page versions")
 	}
 	pages := make([]storedPage, 0, n)
 	for i := 0; len(pages) < n; i++ {

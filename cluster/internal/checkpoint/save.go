@@ -313,7 +313,7 @@ func (w *writing) call(ctx context.Context, kind string, sessions int, lists ...
 	case int64:
 		return int(reply), nil
 	}
-	return 0, errors.New("the script replied with something else")
+	return 0, errors.New("the script returned an unexpected reply")
 }
 
 // remove deletes page fields, best effort.

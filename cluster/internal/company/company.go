@@ -91,11 +91,11 @@ func (c *Company) look(now time.Time, living []string, members []gossip.Member) 
 		state, here := states[id]
 		switch {
 		case !here && partitioned:
-			odd[fmt.Sprintf("node %s lives in this Redis and is not in this node's gossip, from which others have gone, too, or it has itself: check that the nodes reach each other's gossip port by TCP and UDP", id)] = false
+			odd[fmt.Sprintf("node %s is live in this Redis but not in this node's gossip, which has lost contact with it or with other nodes: check that the nodes reach each other's gossip port by TCP and UDP", id)] = false
 		case !here:
-			odd[fmt.Sprintf("node %s lives in this Redis, under the same prefix, and is not in this node's gossip: TWO CLUSTERS MAY SHARE THEIR ROOMS; if so, give one of them another --redis-prefix, and each a --cluster-id; if it belongs to this cluster, check that --join names a node of it, that all have the same gossip keys, and that they reach each other's gossip port by TCP and UDP", id)] = true
+			odd[fmt.Sprintf("node %s is live in this Redis, under the same prefix, but not in this node's gossip: TWO CLUSTERS MAY SHARE THEIR ROOMS; if so, give one of them another --redis-prefix, and each a --cluster-id; if it belongs to this cluster, check that --join names a node of it, that all have the same gossip keys, and that they reach each other's gossip port by TCP and UDP", id)] = true
 		case state != gossip.Draining && gossip.NameOf(id) == gossip.NameOf(c.id):
-			odd[fmt.Sprintf("another node, %s, has this one's name: give each its own by --node-name, or only the one that started last owns rooms", id)] = false
+			odd[fmt.Sprintf("another node, %s, has the same name as this one: give each its own --node-name, or only the one that started last owns rooms", id)] = false
 		}
 	}
 	maps.DeleteFunc(c.odd, func(what string, _ oddity) bool { _, is := odd[what]; return !is })

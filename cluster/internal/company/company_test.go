@@ -24,7 +24,7 @@ func TestCompany(t *testing.T) {
 	}{
 		{0, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Ready)}, nil},
 		{oddFor - 1, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Ready)}, nil},
-		{oddFor, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Ready)}, []string{"another node, a.4, has this one's name", "c.1 lives in this Redis"}},
+		{oddFor, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Ready)}, []string{"another node, a.4, has the same name as this one", "c.1 is live in this Redis"}},
 		{2 * oddFor, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Draining)}, nil},
 		{3 * oddFor, []string{"b.1"}, []gossip.Member{in("b.1", gossip.Ready)}, nil},
 	} {

@@ -119,7 +119,7 @@ func (o *Outbox) settle(round []emitting) bool {
 		case err != nil:
 			o.config.Counts.EmitErrors.Add(1)
 			if !strings.HasPrefix(err.Error(), "NOSCRIPT") {
-				o.life.Trouble.Note("what nodes tell each other cannot be stored", err)
+				o.life.Trouble.Note("updates for other nodes cannot be stored", err)
 				well = false
 			}
 		case code == 0:

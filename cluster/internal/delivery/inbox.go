@@ -63,7 +63,7 @@ func (x *Inbox) Open(ctx context.Context) error {
 	pipe.XTrimMaxLen(ctx, out, 0)
 	redisx.Anyway(ctx, pipe, redisx.Write{"HSET", meta, "got", 0}, redisx.Write{"PEXPIRE", meta, replog.RememberGone})
 	if _, err := pipe.Exec(ctx); err != nil {
-		return fmt.Errorf("begin this node's stream: %w", err)
+		return fmt.Errorf("create this node's stream: %w", err)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (x *Inbox) tidy(ctx context.Context) {
 		case err == nil:
 			x.trimmed(got)
 		case ctx.Err() == nil:
-			x.life.Trouble.Note("what was read cannot be removed", err)
+			x.life.Trouble.Note("entries already read cannot be removed from this node's stream", err)
 		}
 	}
 }
@@ -155,7 +155,7 @@ func (x *Inbox) run(ctx context.Context) {
 			if ctx.Err() == nil {
 				sure = false
 				allowed.Failed()
-				x.life.Trouble.Note("what other nodes tell cannot be read", err)
+				x.life.Trouble.Note("updates from other nodes cannot be read", err)
 				wait.Wait(ctx)
 			}
 			continue
@@ -237,7 +237,7 @@ func (x *Inbox) take(owner string, number uint64, trimmed bool, data []byte) {
 		return // duplicate
 	}
 	if number > last+1 || trimmed {
-		x.life.Log.Warn("updates of other nodes were lost; the sockets close, and their clients come back for a diff", "peer", owner)
+		x.life.Log.Warn("updates from other nodes were lost; closing sockets so that clients reconnect for a diff", "peer", owner)
 		x.config.Edge.Missed()
 		h.part, h.diff = nil, nil
 	}
@@ -308,7 +308,7 @@ func (x *Inbox) item(h *senderState, kind byte, data []byte) {
 
 // unreadable closes all sockets, since any of them may have missed an update.
 func (x *Inbox) unreadable(err error) {
-	x.life.Log.Error("what another node tells is unreadable; is it of another version?", "error", err)
+	x.life.Log.Error("an update from another node is unreadable; does that node run another version?", "error", err)
 	x.config.Edge.Missed()
 }
 

@@ -161,7 +161,7 @@ func (x *Inbox) barrier(ctx context.Context, entry []byte) bool {
 		if ctx.Err() != nil {
 			return false
 		}
-		x.life.Trouble.Note("it is not known what other nodes have told", err)
+		x.life.Trouble.Note("cannot check for updates from other nodes", err)
 		pace.Sleep(ctx, pace.Retry, nil)
 	}
 	return true

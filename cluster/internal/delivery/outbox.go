@@ -139,7 +139,7 @@ func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueu
 	}
 	q := o.queueLocked(edge)
 	if o.behindLocked(edge, laneSmall) {
-		o.life.Log.Warn("a node is too slow for what it is told; its sockets close, and their clients come back for it", "peer", edge)
+		o.life.Log.Warn("a node is too slow to receive its updates; its sockets close, and their clients reconnect to catch up", "peer", edge)
 		o.clearLocked(q)
 		q.number++ // leave a gap for the edge to detect
 	}

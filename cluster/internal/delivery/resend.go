@@ -73,7 +73,7 @@ func (o *Outbox) goBackLocked(edge string, number uint64) {
 func (o *Outbox) watch(ctx context.Context) {
 	for pace.Every(ctx, verifyInterval, nil) {
 		if err := o.look(ctx); err != nil && ctx.Err() == nil {
-			o.life.Trouble.Note("it is not known whether what nodes tell each other is stored", err)
+			o.life.Trouble.Note("cannot check whether updates for other nodes are stored", err)
 		}
 	}
 }

@@ -117,7 +117,7 @@ func refusal(roomID string, c protocol.Close) error {
 type notEntered struct{ close protocol.Close }
 
 func (e *notEntered) Error() string {
-	return "the session was closed before its room had it: " + e.close.Reason
+	return "the session was closed before it joined its room: " + e.close.Reason
 }
 func (e *notEntered) Is(target error) bool {
 	return target == room.ErrClosed && e.close.Code == protocol.CloseRestart.Code

@@ -105,7 +105,7 @@ func (e *Edge) dismissLocked(s *subscriber, c protocol.Close) {
 func (e *Edge) ClosePaced(ctx context.Context, c protocol.Close) {
 	e.closed.Store(true)
 	if left := e.closeSlowly(ctx, c, func(*subscriber) bool { return true }); left > 0 {
-		e.life.Log.Warn("there was no time left to close the sockets at their pace: the rest closes at once", "sockets", left)
+		e.life.Log.Warn("no time left to close sockets gradually; closing the rest at once", "sockets", left)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastWords)
 	defer cancel()

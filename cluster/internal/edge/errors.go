@@ -16,15 +16,17 @@ var (
 	ErrOverloaded error = overloaded{}
 	// ErrNoAnswer means that another node's reply was lost. The request may have been carried out,
 	// and may be retried.
-	ErrNoAnswer = errors.New("the answer of another node got lost; ask again")
+	ErrNoAnswer = errors.New("another node's answer was lost; try again")
 )
 
 // ErrLost ends an incarnation whose confirmed batches were lost.
-var ErrLost = errors.New("redis and an owner have lost what was confirmed")
+var ErrLost = errors.New("redis and an owner have lost confirmed batches")
 
 type overloaded struct{}
 
-func (overloaded) Error() string { return "as much waits for Redis as may: it is slow or away" }
+func (overloaded) Error() string {
+	return "the backlog for Redis is full: Redis is slow or unreachable"
+}
 
 // CloseSocket returns the close that a socket handler sends to the client.
 func (overloaded) CloseSocket() protocol.Close {

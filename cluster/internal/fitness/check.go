@@ -56,7 +56,7 @@ func checkServer(ctx context.Context, c *redis.Client, where string, clustered b
 	text, err := c.Info(ctx).Result()
 	switch {
 	case (redis.HasErrorPrefix(err, "NOPERM") || redis.HasErrorPrefix(err, "unknown command")) && strings.Contains(strings.ToLower(err.Error()), "'info'"):
-		log.Warn("redis does not tell about itself: make sure that it is version 6.2 or later, that its maxmemory-policy is noeviction, and that it keeps an append-only file; or let this user ask, by ACL SETUSER weft +info", "redis", where)
+		log.Warn("redis does not answer INFO: make sure that it is version 6.2 or later, that its maxmemory-policy is noeviction, and that it keeps an append-only file; or allow it with ACL SETUSER weft +info", "redis", where)
 		return nil
 	case err != nil:
 		return Explain(err, where, secretOf(ctx, c))
@@ -116,7 +116,7 @@ func Agree(ctx context.Context, client redis.UniversalClient, prefix string, par
 	if err != nil || len(other) < 2 {
 		return err
 	}
-	name, theirs, mine := other[0], other[1], "does not know it"
+	name, theirs, mine := other[0], other[1], "does not know that parameter"
 	if version, err := strconv.Atoi(theirs); err == nil && name == ring.VersionParameter {
 		if format.Check(version) != nil {
 			return nil // the node handles this before it joins; see cluster/version.go

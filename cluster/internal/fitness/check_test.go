@@ -37,8 +37,8 @@ func TestJudge(t *testing.T) {
 		{name: "10.0", old: "7.4.1", new: "10.0.0"},
 		{name: "6.0", old: "7.4.1", new: "6.0.16", wrong: "is version 6.0.16, which is too old: upgrade it to 6.2 or later"},
 		{name: "5.0", old: "7.4.1", new: "5.0.14", wrong: "is version 5.0.14"},
-		{name: "odd version", old: "7.4.1", new: "unstable", doubts: []string{"does not say which version"}},
-		{name: "no version", old: "redis_version:7.4.1\r\n", doubts: []string{"does not say which version"}},
+		{name: "odd version", old: "7.4.1", new: "unstable", doubts: []string{"does not report its version"}},
+		{name: "no version", old: "redis_version:7.4.1\r\n", doubts: []string{"does not report its version"}},
 		{name: "in a cluster", old: "cluster_enabled:0", new: "cluster_enabled:1", clustered: true},
 		{name: "of a cluster", old: "cluster_enabled:0", new: "cluster_enabled:1", wrong: "?cluster=true"},
 		{name: "sentinel", old: "redis_mode:standalone", new: "redis_mode:sentinel", wrong: "redis+sentinel://"},
@@ -47,15 +47,15 @@ func TestJudge(t *testing.T) {
 		{name: "would evict", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction", new: "maxmemory:0\r\nmaxmemory_policy:allkeys-lru", wrong: "has the maxmemory-policy allkeys-lru"},
 		{name: "evicts, says CONFIG", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", settings: settings{"maxmemory": "1", "maxmemory-policy": "allkeys-lfu"}, wrong: "allkeys-lfu"},
 		{name: "does not evict, says CONFIG", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", settings: settings{"maxmemory": "1", "maxmemory-policy": "noeviction"}},
-		{name: "evicts perhaps", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", doubts: []string{"does not tell its maxmemory-policy"}},
+		{name: "evicts perhaps", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", doubts: []string{"does not report its maxmemory-policy"}},
 		{name: "evicts, limit unknown", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction", new: "maxmemory_policy:allkeys-lru", wrong: "allkeys-lru"},
 		{name: "keeps nothing", old: "aof_enabled:1", new: "aof_enabled:0", settings: settings{"save": ""}, doubts: []string{"keeps nothing on disk"}},
 		{name: "keeps snapshots", old: "aof_enabled:1", new: "aof_enabled:0", settings: open, doubts: []string{"keeps snapshots only"}},
 		{name: "keeps no AOF", old: "aof_enabled:1", new: "aof_enabled:0", doubts: []string{"keeps no append-only file"}},
-		{name: "keeps what?", old: "aof_enabled:1\r\n", doubts: []string{"does not tell whether it keeps"}},
+		{name: "keeps what?", old: "aof_enabled:1\r\n", doubts: []string{"does not report whether it keeps"}},
 		{name: "keeps, says CONFIG", old: "aof_enabled:1\r\n", settings: settings{"appendonly": "yes"}},
-		{name: "syncs some time", settings: settings{"appendfsync": "no"}, doubts: []string{"leaves it to its system"}},
-		{name: "tells nothing", old: clustertest.GoodInfo, doubts: []string{"does not say which version", "does not tell its maxmemory-policy", "does not tell whether it keeps"}},
+		{name: "syncs some time", settings: settings{"appendfsync": "no"}, doubts: []string{"lets the operating system decide"}},
+		{name: "tells nothing", old: clustertest.GoodInfo, doubts: []string{"does not report its version", "does not report its maxmemory-policy", "does not report whether it keeps"}},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -127,17 +127,17 @@ func TestCheckRedis(t *testing.T) {
 		{name: "old", answer: answers(clustertest.Bulk("redis_version:4.0.1\r\n"), same), want: "upgrade it"},
 		{name: "evicts", answer: answers(clustertest.Bulk(strings.Replace(clustertest.GoodInfo, "noeviction", "allkeys-lru", 1)), same), want: "set it to noeviction"},
 		{name: "keeps nothing", answer: answers(clustertest.Bulk(strings.Replace(clustertest.GoodInfo, "aof_enabled:1", "aof_enabled:0", 1)), same), log: "keeps no append-only file"},
-		{name: "tells nothing", answer: answers("-NOPERM this user has no permissions to run the 'info' command\r\n", same), log: "does not tell about itself"},
-		{name: "no INFO", answer: answers("-ERR unknown command 'INFO'\r\n", same), log: "does not tell about itself"},
+		{name: "tells nothing", answer: answers("-NOPERM this user has no permissions to run the 'info' command\r\n", same), log: "does not answer INFO"},
+		{name: "no INFO", answer: answers("-ERR unknown command 'INFO'\r\n", same), log: "does not answer INFO"},
 		{name: "other ring", answer: answers(good, "*2\r\n"+clustertest.Bulk("partitions")+clustertest.Bulk("128")), want: `the nodes that share the prefix "weft:" in Redis have "128" for their parameter "partitions", and this node has "271": run the same version`},
-		{name: "newer ring", answer: answers(good, "*2\r\n"+clustertest.Bulk("colour")+clustertest.Bulk("blue")), want: `have "blue" for their parameter "colour", and this node does not know it`},
+		{name: "newer ring", answer: answers(good, "*2\r\n"+clustertest.Bulk("colour")+clustertest.Bulk("blue")), want: `have "blue" for their parameter "colour", and this node does not know that parameter`},
 		{name: "no scripts", answer: answers(good, "-NOPERM this user has no permissions to run the 'eval' command\r\n"), want: "~weft:*"},
 		{name: "not every command", answer: func(command []string) string {
 			if strings.HasPrefix(strings.ToUpper(command[0]), "EVAL") && strings.Contains(command[3], "permit") {
 				return "-ERR ACL failure in script: User weft has no permissions to run the 'xadd' command\r\n"
 			}
 			return answers(good, same)(command)
-		}, want: "does not let this user run xadd, which Weft needs: permit it by ACL SETUSER weft +xadd,"},
+		}, want: "does not let this user run xadd, which Weft needs: allow it with ACL SETUSER weft +xadd,"},
 		{name: "full", answer: answers(good, "-OOM command not allowed when used memory > 'maxmemory'.\r\n"), want: "maxmemory", fit: true},
 		{name: "read only", answer: answers(good, "-READONLY You can't write against a read only replica.\r\n"), want: "is a replica", fit: true},
 		{name: "replica", answer: answers(clustertest.Bulk(strings.NewReplacer("role:master", "role:slave", "noeviction", "allkeys-lru").Replace(clustertest.GoodInfo)), same), want: "is a replica", fit: true},
@@ -181,7 +181,7 @@ func TestCheckRedisIsNoCluster(t *testing.T) {
 		}
 		return clustertest.OK(command)
 	})
-	if !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "is no Redis Cluster") {
+	if !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "is not a Redis Cluster") {
 		t.Error(err)
 	}
 }
@@ -212,7 +212,7 @@ func TestCheckRedisHeedsItsContext(t *testing.T) {
 
 func TestCheckRedisBySentinels(t *testing.T) {
 	for _, c := range []struct{ reply, want string }{
-		{"*-1\r\n", "know no Redis by the name"},
+		{"*-1\r\n", "do not know the master name"},
 		{"-ERR unknown command 'sentinel', with args beginning with: 'get-master-addr-by-name'\r\n", "begin the URL with redis://"},
 		{"-NOAUTH Authentication required.\r\n", "sentinel_password"},
 		{"", "cannot be reached"},

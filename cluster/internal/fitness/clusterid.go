@@ -28,8 +28,8 @@ func Identify(ctx context.Context, client redis.UniversalClient, prefix, id stri
 	case theirs == id:
 		return nil
 	case id == "":
-		return Unfit("the rooms under the prefix %q in Redis belong to the cluster %q, and this node says nothing of its own: "+
-			"set --cluster-id to that if it belongs there, or else --redis-prefix to another prefix", prefix, theirs)
+		return Unfit("the rooms under the prefix %q in Redis belong to the cluster %q, and this node has no cluster id: "+
+			"set --cluster-id to that id if the node belongs there, or else set --redis-prefix to another prefix", prefix, theirs)
 	}
 	return Unfit("the rooms under the prefix %q in Redis belong to the cluster %q, and this node to %q: set --redis-prefix to another prefix; "+
 		"if the cluster has a new name, stop all its nodes and remove the old one by HDEL %s %s", prefix, theirs, id, key, clusterField)

@@ -17,7 +17,7 @@ import (
 // ErrUnfit is wrapped by errors about a Redis that responds but is unusable. It needs a different
 // password, version, certificate or setting, and retries fail until an operator fixes that.
 // Transient errors do not wrap it: Redis is unreachable, loading, full, or currently a replica.
-var ErrUnfit = errors.New("redis cannot be used as it is")
+var ErrUnfit = errors.New("redis cannot be used as configured")
 
 // Error is an error that needs no further explanation.
 type Error struct {
@@ -62,34 +62,34 @@ func Explain(err error, where, password string) error {
 	var reply redis.Error
 	switch {
 	case errors.As(err, new(x509.HostnameError)):
-		return &Error{unfit: true, cause: err, text: fmt.Sprintf("redis at %s has a TLS certificate for another name: name it as its certificate does, or add the option server_name to the URL: %v", where, err)}
+		return &Error{unfit: true, cause: err, text: fmt.Sprintf("redis at %s has a TLS certificate for another name: use the host name in the certificate, or add the option server_name to the URL: %v", where, err)}
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return &Error{unfit: true, cause: err, text: fmt.Sprintf("redis at %s has a TLS certificate that is not trusted: name its authority by redis-ca-file, or renew it if it has expired: %v", where, err)}
+		return &Error{unfit: true, cause: err, text: fmt.Sprintf("redis at %s has a TLS certificate that is not trusted: set redis-ca-file to its CA, or renew it if it has expired: %v", where, err)}
 	case has("tls: certificate required") || has("tls: bad certificate"):
-		return Unfit("redis at %s wants to see a TLS certificate of its clients, and Weft has none: set its tls-auth-clients to no or optional, and let users prove themselves by passwords", where)
+		return Unfit("redis at %s requires a client TLS certificate, and Weft has none: set its tls-auth-clients to no or optional, and authenticate with passwords", where)
 	case has("all sentinels specified"):
 		return explainSentinels(err)
 	case is("WRONGPASS") || is("invalid password"):
 		return Unfit("redis at %s refuses the user or the password: check them in the URL, where special characters must be percent-encoded", where)
 	case is("NOAUTH") || is("Authentication required"):
-		return Unfit("redis at %s wants a password: write redis://:password@host, or redis://user:password@host", where)
+		return Unfit("redis at %s requires a password: write redis://:password@host, or redis://user:password@host", where)
 	case is("NOPERM") || has("ACL failure in script") || has("The user executing the script can't"):
 		if found := refusedCommand.FindStringSubmatch(err.Error()); found != nil {
-			return Unfit("redis at %s does not let this user run %s, which Weft needs: permit it by ACL SETUSER weft +%[2]s, with the user's name, or all that Weft does on its keys by ACL SETUSER weft ~weft:* +@all", where, found[1])
+			return Unfit("redis at %s does not let this user run %s, which Weft needs: allow it with ACL SETUSER weft +%[2]s, using this user's name, or allow all commands on Weft's keys with ACL SETUSER weft ~weft:* +@all", where, found[1])
 		}
-		return Unfit("redis at %s does not let this user do what Weft does: give it all commands on the keys with Weft's prefix, as in ACL SETUSER weft on >password ~weft:* +@all", where)
+		return Unfit("redis at %s does not let this user run the commands Weft needs: give it all commands on the keys with Weft's prefix, as in ACL SETUSER weft on >password ~weft:* +@all", where)
 	case is("This instance has cluster support disabled"):
-		return Unfit("redis at %s is no Redis Cluster: name one host, without cluster=true", where)
+		return Unfit("redis at %s is not a Redis Cluster: name one host, without cluster=true", where)
 	case is("DB index is out of range"):
-		return Unfit("redis at %s does not have so many databases: name another one in the URL, or raise the setting databases", where)
+		return Unfit("redis at %s does not have that many databases: name another one in the URL, or raise its databases setting", where)
 	case is("READONLY"):
 		return ExplainReplica(where, err)
 	case is("OOM") || redisx.IsFull(err):
 		return &Error{cause: err, text: fmt.Sprintf("redis at %s is full: raise its maxmemory", where)}
 	case is("MASTERDOWN"):
-		return &Error{cause: err, text: fmt.Sprintf("redis at %s is a replica that has lost its master: see that one of them is the master", where)}
+		return &Error{cause: err, text: fmt.Sprintf("redis at %s is a replica that has lost its master: make sure that one server is the master", where)}
 	case is("LOADING"):
-		return &Error{cause: err, text: fmt.Sprintf("redis at %s is still loading what it kept: try again when it has finished", where)}
+		return &Error{cause: err, text: fmt.Sprintf("redis at %s is still loading its data: try again when it has finished", where)}
 	case is("CLUSTERDOWN"):
 		return &Error{cause: err, text: fmt.Sprintf("redis at %s is a Redis Cluster that does not serve all of its slots: see redis-cli --cluster check, and try again when it does", where)}
 	case errors.As(err, &reply) && !errors.Is(err, redis.Nil):
@@ -99,15 +99,15 @@ func Explain(err error, where, password string) error {
 		}
 		return &Error{text: fmt.Sprintf("redis at %s refuses: %s", where, strings.Join(strings.Fields(text), " "))}
 	case has("first record does not look like a TLS handshake"):
-		return Unfit("redis at %s speaks no TLS there: begin the URL with redis:// instead of rediss://, or name its TLS port", where)
+		return Unfit("redis at %s does not use TLS on that port: begin the URL with redis:// instead of rediss://, or name its TLS port", where)
 	}
-	return &Error{cause: err, text: fmt.Sprintf("redis at %s cannot be reached: check the address, that Redis runs, and whether it speaks TLS there (rediss://) or not (redis://): %v", where, err)}
+	return &Error{cause: err, text: fmt.Sprintf("redis at %s cannot be reached: check the address, that Redis is running, and whether it uses TLS on that port (rediss://) or not (redis://): %v", where, err)}
 }
 
 // ExplainReplica explains that the server is a read-only replica, perhaps one that is about to be
 // promoted.
 func ExplainReplica(where string, cause error) error {
-	return &Error{cause: cause, text: fmt.Sprintf("redis at %s is a replica, which nothing can be written to: name the master, or the Sentinels that know it, unless it is about to become the master", where)}
+	return &Error{cause: cause, text: fmt.Sprintf("redis at %s is a replica and is read-only: name the master, or the Sentinels that know it, unless it is about to become the master", where)}
 }
 
 // explainSentinels explains why no Sentinel named a Redis.
@@ -115,20 +115,20 @@ func explainSentinels(err error) error {
 	is := func(prefix string) bool { return redis.HasErrorPrefix(err, prefix) }
 	switch {
 	case errors.Is(err, redis.Nil):
-		return &Error{cause: err, text: "the Sentinels know no Redis by the name that the URL ends with: it is what follows sentinel monitor in their configuration"}
+		return &Error{cause: err, text: "the Sentinels do not know the master name at the end of the URL: use the name after sentinel monitor in their configuration"}
 	case is("unknown command"):
-		return Unfit("redis is there where the URL says that Sentinels are: name the Sentinels and their port, or begin the URL with redis://")
+		return Unfit("the URL points to Redis instead of Sentinels: name the Sentinels and their port, or begin the URL with redis://")
 	case is("WRONGPASS") || is("NOAUTH") || is("invalid password"):
-		return Unfit("the Sentinels refuse the user or the password: set them by the options sentinel_username and sentinel_password of the URL; the others are Redis's own")
+		return Unfit("the Sentinels refuse the user or the password: set them with the options sentinel_username and sentinel_password of the URL; its other credentials are for Redis itself")
 	}
-	return &Error{cause: err, text: fmt.Sprintf("the Sentinels cannot be reached: check their addresses, and that they run: %v", err)}
+	return &Error{cause: err, text: fmt.Sprintf("the Sentinels cannot be reached: check their addresses, and that they are running: %v", err)}
 }
 
 // Describe names Redis in logs and errors, with addresses but never credentials.
 func Describe(o *redis.UniversalOptions) string {
 	where := strings.Join(o.Addrs, ", ")
 	if o.MasterName != "" {
-		return fmt.Sprintf("%s by the Sentinels %s", o.MasterName, where)
+		return fmt.Sprintf("%s via the Sentinels %s", o.MasterName, where)
 	}
 	return where
 }

@@ -40,13 +40,13 @@ func Remarks(info map[string]string, config func(name string) (string, bool), cl
 	known, enough := atLeast62(version)
 	switch {
 	case info["redis_mode"] == "sentinel":
-		return unfit("kind", "is a Sentinel: begin the URL with redis+sentinel:// and end it with the name that the Sentinels give their Redis")
+		return unfit("kind", "is a Sentinel: begin the URL with redis+sentinel:// and end it with the master name")
 	case info["cluster_enabled"] == "1" && !clustered:
 		return unfit("kind", "belongs to a Redis Cluster: name several of its nodes, or add ?cluster=true to the URL")
 	case known && !enough:
 		return unfit("version", "is version %s, which is too old: upgrade it to 6.2 or later", version)
 	case !known:
-		warn("version", "does not say which version it is: make sure that it is 6.2 or later")
+		warn("version", "does not report its version: make sure that it is 6.2 or later")
 	}
 
 	policy := info["maxmemory_policy"]
@@ -55,7 +55,7 @@ func Remarks(info map[string]string, config func(name string) (string, bool), cl
 	}
 	switch policy {
 	case "":
-		warn("policy", "does not tell its maxmemory-policy: make sure that it is noeviction, since with any other a full Redis throws rooms away")
+		warn("policy", "does not report its maxmemory-policy: make sure that it is noeviction, since with any other a full Redis evicts rooms")
 	default: // even without maxmemory, which can be set while the nodes run
 		if wrong := redisx.Evicts(policy); wrong != "" {
 			list = unfit("policy", "%s", wrong)
@@ -77,7 +77,7 @@ func warnPersistence(aof string, config func(name string) (string, bool)) string
 	switch aof {
 	case "1":
 		if sync, _ := config("appendfsync"); sync == "no" {
-			return "leaves it to its system when the append-only file reaches the disk, so that a crash of its machine can lose half a minute of acknowledged work" + advice
+			return "lets the operating system decide when to flush the append-only file, so a machine crash can lose half a minute of acknowledged work" + advice
 		}
 		return ""
 	case "0":
@@ -86,11 +86,11 @@ func warnPersistence(aof string, config func(name string) (string, bool)) string
 		case !known:
 			return "keeps no append-only file, so that a crash can lose acknowledged work" + advice
 		case snapshots == "":
-			return "keeps nothing on disk, so that its end loses every room" + advice
+			return "keeps nothing on disk, so it loses every room when it stops" + advice
 		}
 		return "keeps snapshots only, so that a crash loses all acknowledged work since the last one" + advice
 	}
-	return "does not tell whether it keeps an append-only file, without which a crash can lose acknowledged work" + advice
+	return "does not report whether it keeps an append-only file, without which a crash can lose acknowledged work" + advice
 }
 
 // atLeast62 reports whether text is a version of Redis, and whether Weft can

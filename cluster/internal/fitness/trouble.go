@@ -36,7 +36,7 @@ func (t *Trouble) Note(what string, err error) {
 	err = Explain(err, "its address", "")
 	t.last.Store(&err)
 	if t.isNews(err) {
-		t.log.Warn("trouble with Redis: "+what+"; sockets stay open, and nothing is acknowledged until it is over", "error", err)
+		t.log.Warn("trouble with Redis: "+what+"; sockets stay open, and nothing is acknowledged until Redis recovers", "error", err)
 	}
 }
 

@@ -21,7 +21,7 @@ func ListenAddress(s string) (netip.AddrPort, error) {
 	}
 	ip, bad := netip.ParseAddr(host)
 	if err == nil && bad != nil {
-		err = fmt.Errorf("%q is no IP address", host)
+		err = fmt.Errorf("%q is not an IP address", host)
 	}
 	if err != nil {
 		return netip.AddrPort{}, badconfig.Field("GossipListen", "is not an address of this machine and a port, such as 10.0.0.1:7946 or :7946: %w", err)
@@ -72,7 +72,7 @@ func advertised(s string) (netip.AddrPort, error) {
 	ip, err := netip.ParseAddr(host)
 	switch {
 	case err != nil:
-		return netip.AddrPort{}, fmt.Errorf("%q is no IP address", host)
+		return netip.AddrPort{}, fmt.Errorf("%q is not an IP address", host)
 	case ip.IsUnspecified() || ip.IsMulticast() || ip.Zone() != "":
 		return netip.AddrPort{}, fmt.Errorf("no node can be reached at %s", ip)
 	}
@@ -96,7 +96,7 @@ func splitAddress(s string, otherwise uint16) (host string, port uint16, err err
 	}
 	n, err := strconv.ParseUint(digits, 10, 16)
 	if err != nil {
-		return "", 0, fmt.Errorf("its port %q is no number from 0 to 65535", digits)
+		return "", 0, fmt.Errorf("its port %q is not a number from 0 to 65535", digits)
 	}
 	return host, uint16(n), nil
 }
@@ -184,11 +184,11 @@ func (m machine) advertised(join []netip.AddrPort) (netip.Addr, error) {
 	case len(v4) == 0 && len(v6) == 1:
 		return v6[0], nil
 	case len(v4)+len(v6) > 1:
-		return netip.Addr{}, badconfig.ForNow("GossipAdvertise", "is not set, and this machine has several addresses and no default route, so that it does not know"+
+		return netip.Addr{}, badconfig.ForNow("GossipAdvertise", "is not set, and this machine has several addresses and no default route, so it cannot tell"+
 			" which of %v the other nodes reach", append(v4, v6...))
 	case local:
 		return netip.AddrFrom4([4]byte{127, 0, 0, 1}), nil
 	}
 	return netip.Addr{}, badconfig.ForNow("GossipAdvertise", "is not set, and this machine has no address but loopback that the other nodes could reach:"+
-		" set it to one, or listen at 127.0.0.1 if all nodes are on this machine")
+		" set it to one, or listen on 127.0.0.1 if all nodes are on this machine")
 }

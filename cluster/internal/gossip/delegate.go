@@ -118,7 +118,7 @@ func (e *events) put(n *memberlist.Node) {
 			a.Peer = "" // otherwise anyone could make the nodes connect anywhere
 		}
 	} else {
-		m.logger.Log(context.Background(), m.memberlistLog.warning(), "passing over a member of the gossip that is no node of Weft, or of another version", "peer", n.Name, "addr", a.at.String(), "error", err)
+		m.logger.Log(context.Background(), m.memberlistLog.warning(), "ignoring a gossip member that is not a Weft node or runs another version", "peer", n.Name, "addr", a.at.String(), "error", err)
 	}
 	m.mu.Lock()
 	before := m.alive[n.Name]

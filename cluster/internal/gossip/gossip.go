@@ -132,10 +132,10 @@ func Join(ctx context.Context, c Config) (*Membership, error) {
 		return nil, err
 	}
 	if c.Keyring == nil && m.peer != "" && !sameMachine(m.peer, advertise.Addr()) {
-		return nil, badconfig.Field("PeerAdvertise", "is another IP address than that of the gossip, which is %s: the other nodes connect there only if the gossip has a key", advertise.Addr())
+		return nil, badconfig.Field("PeerAdvertise", "differs from the gossip IP address, %s: the other nodes connect there only if the gossip has a key", advertise.Addr())
 	}
 	if n := len(m.encode(Draining, room.NodeCordoned, math.MaxInt64)); n > memberlist.MetaMaxSize {
-		return nil, badconfig.Field("NodeName", "is too long: what the gossip says of a node may have %d bytes, this has %d", memberlist.MetaMaxSize, n)
+		return nil, badconfig.Field("NodeName", "is too long: a node's gossip metadata is limited to %d bytes, and this has %d", memberlist.MetaMaxSize, n)
 	}
 	m.memberlistLog = &logWriter{logger: c.Logger}
 	logger := log.New(m.memberlistLog, "", 0)
@@ -257,7 +257,7 @@ func (m *Membership) setHeld(s State, held room.NodeState) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("telling the gossip that this node is %s: %w", s, cmp.Or(err, errors.New("it was not taken")))
+	return fmt.Errorf("announcing by gossip that this node is %s: %w", s, cmp.Or(err, errors.New("the update was not accepted")))
 }
 
 // Rebroadcast rebroadcasts this node's current metadata in the current format version.

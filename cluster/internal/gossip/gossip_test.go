@@ -268,7 +268,7 @@ func TestMembersAreLookedForAgain(t *testing.T) {
 	awaitMembers(t, b, "a.1 joining", "b.1 joining")
 	awaitMembers(t, a, "a.1 joining", "b.1 joining")
 	receive(t, more)
-	if n := log.Count("reached what could not be reached before"); n != 1 {
+	if n := log.Count("a previously unreachable join address is now reachable"); n != 1 {
 		t.Errorf("that the name resolves was said %d times", n)
 	}
 	if at := b.Address().String(); log.Count("addr="+at) > 0 || log.Count("with:  "+at) > 0 {
@@ -414,13 +414,13 @@ func TestMemberSettings(t *testing.T) {
 	}{
 		{Config{Listen: "here"}, "GossipListen is not an address"},
 		{Config{Listen: "127.0.0.1:x"}, "GossipListen is not an address"},
-		{Config{Listen: taken.Addr().String()}, "GossipListen cannot be listened at"},
-		{Config{Listen: "203.0.113.77:0"}, "GossipListen cannot be listened at"},
+		{Config{Listen: taken.Addr().String()}, "GossipListen cannot be listened on"},
+		{Config{Listen: "203.0.113.77:0"}, "GossipListen cannot be listened on"},
 		{Config{Advertise: "weft"}, "GossipAdvertise is not the IP address"},
 		{Config{Advertise: "0.0.0.0"}, "GossipAdvertise is not the IP address"},
 		{Config{Advertise: "10.0.0.1:99999"}, "GossipAdvertise is not the IP address"},
 		{Config{PeerAdvertise: "0.0.0.0:1"}, "PeerAdvertise is not the IP address"},
-		{Config{Join: []string{"weft:x"}}, "Join has something that is not an address with a port"},
+		{Config{Join: []string{"weft:x"}}, "Join has an entry that is not an address with a port"},
 		{Config{Name: strings.Repeat("n", 500)}, "NodeName is too long"},
 	} {
 		c.Incarnation = "a.1"

@@ -69,7 +69,7 @@ func joinAddress(entry string) (host string, port uint16, err error) {
 	host, digits, err := net.SplitHostPort(entry)
 	n, bad := strconv.ParseUint(digits, 10, 16)
 	if err != nil || host == "" || bad != nil || n == 0 {
-		return "", 0, errors.New("has something that is not an address with a port, such as weft.internal:7946 or 10.0.0.1:7946")
+		return "", 0, errors.New("has an entry that is not an address with a port, such as weft.internal:7946 or 10.0.0.1:7946")
 	}
 	return host, uint16(n), nil
 }
@@ -213,10 +213,10 @@ func (m *Membership) report(outcome map[string]error) {
 			text = strings.TrimPrefix(text, "1 error occurred: * failed to join "+at+": ")
 			now[at] = text[strings.LastIndex(text, ": ")+1:]
 			if now[at] != before[at] {
-				m.logger.Warn("cannot reach a node to join, going on trying", "addr", at, "error", text)
+				m.logger.Warn("cannot reach a node to join; retrying", "addr", at, "error", text)
 			}
 		} else if before[at] != "" {
-			m.logger.Info("reached what could not be reached before", "addr", at)
+			m.logger.Info("a previously unreachable join address is now reachable", "addr", at)
 		}
 	}
 }

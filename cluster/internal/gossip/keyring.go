@@ -53,7 +53,7 @@ func ParseKeys(texts []string) ([][]byte, error) {
 			return nil, errors.New("is not base64: `openssl rand -base64 32` makes a key")
 		}
 		if err := memberlist.ValidateKey(key); err != nil {
-			return nil, errors.New("does not stand for 16, 24 or 32 bytes: `openssl rand -base64 32` makes a key")
+			return nil, errors.New("does not decode to 16, 24 or 32 bytes: `openssl rand -base64 32` makes a key")
 		}
 		keys = append(keys, key)
 	}

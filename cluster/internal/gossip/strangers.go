@@ -42,7 +42,7 @@ const (
 	checksum = 5 // bytes, the type included
 )
 
-var errStranger = errors.New("this is not what a node of Weft says")
+var errStranger = errors.New("not a message from a Weft node")
 
 // start forwards incoming connections and packets until [transport.Shutdown].
 func (t *transport) start() {

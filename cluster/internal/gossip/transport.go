@@ -60,7 +60,7 @@ func bind(listen netip.AddrPort, logger *log.Logger) (*memberlist.NetTransport, 
 			break
 		}
 	}
-	return nil, badconfig.ForNow("GossipListen", "cannot be listened at, by TCP and UDP: %w", err)
+	return nil, badconfig.ForNow("GossipListen", "cannot be listened on (TCP and UDP): %w", err)
 }
 
 // logWriter receives memberlist's log. It logs warnings and errors as warnings, up to a rate limit:

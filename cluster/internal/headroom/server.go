@@ -55,7 +55,7 @@ func (s *Server) setPolicy(policy string) {
 		s.h.Logger.Error(s.name() + " " + now)
 		s.h.Journal.Note(journal.Entry{Kind: journal.Limited, Cause: "Redis may throw rooms away"})
 	case now == "" && before != "":
-		s.h.Logger.Warn(s.name() + " throws nothing away any more; all rooms that are in memory are written again")
+		s.h.Logger.Warn(s.name() + " no longer evicts keys; all rooms in memory are being written again")
 		s.h.Restore()
 	}
 }
@@ -130,7 +130,7 @@ func (s *Server) turn(full bool) {
 
 // advice says what to do. The caller holds s.mu.
 func (s *Server) advice() string {
-	const advice = "raise its maxmemory, delete rooms, or remove what else it keeps"
+	const advice = "raise its maxmemory, delete rooms, or remove other data from it"
 	if s.max <= 0 {
 		return advice
 	}

@@ -139,7 +139,7 @@ const start = "0-0"
 func (q *Queue) Serve(ctx context.Context, endpoints []string) (map[string]webhook.Cursor, error) {
 	done, err := q.client.HGetAll(ctx, q.key("done")).Result()
 	if err != nil {
-		return nil, fmt.Errorf("the endpoints of webhooks cannot be read: %w", err)
+		return nil, fmt.Errorf("webhook endpoints cannot be read: %w", err)
 	}
 	least := ""
 	for _, id := range done {
@@ -169,7 +169,7 @@ func (q *Queue) Serve(ctx context.Context, endpoints []string) (map[string]webho
 	}
 	if len(writes) > 0 {
 		if err := redisx.Anyway(ctx, q.client, writes...).Err(); err != nil {
-			return nil, fmt.Errorf("the endpoints of webhooks cannot be noted: %w", err)
+			return nil, fmt.Errorf("webhook endpoints cannot be stored: %w", err)
 		}
 	}
 	return places, nil

@@ -62,7 +62,7 @@ type Owner interface {
 type Counts struct{ Lapsed, ProvedDead, DeclaredDead atomic.Int64 }
 
 // ErrDeclaredDead ends an incarnation that has had no lease for too long.
-var ErrDeclaredDead = errors.New("the other nodes took this one for dead")
+var ErrDeclaredDead = errors.New("the other nodes declared this node dead")
 
 // Lease is this node's lease.
 type Lease struct {
@@ -168,7 +168,7 @@ func (l *Lease) Renew(ctx context.Context) error {
 	if l.until.Load() > 0 && !l.Valid() && !l.lapsed {
 		l.lapsed = true
 		l.Counts.Lapsed.Add(1)
-		l.Logger.Warn("the lease has lapsed: until it is renewed, nothing is told to clients; is Redis slow or unreachable?", "ttl", l.TTL)
+		l.Logger.Warn("the lease has lapsed: until it is renewed, nothing is sent to clients; is Redis slow or unreachable?", "ttl", l.TTL)
 		l.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "lease lapsed", Subject: l.ID})
 	}
 	began := time.Since(l.start)

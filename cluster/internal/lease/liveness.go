@@ -344,7 +344,7 @@ func (l *Liveness) declareDead(ctx context.Context) {
 			continue // retried after the next reading, unless that shows the tombstone
 		}
 		l.Counts.DeclaredDead.Add(1)
-		l.Logger.Warn("a node is taken for dead; its sessions are sent off", "peer", id)
+		l.Logger.Warn("a node was declared dead; its sessions are being removed", "peer", id)
 		l.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "died", Subject: id})
 		l.mu.Lock()
 		if p := l.pulses[id]; p != nil {

@@ -81,7 +81,7 @@ func (o *Ownership) Drain(ctx context.Context) error {
 			return nil
 		}
 		if !o.life.Lease.Wait(patient) {
-			return fmt.Errorf("partitions not handed over since the lease is not valid any more: %d", len(list))
+			return fmt.Errorf("partitions not handed over because the lease is no longer valid: %d", len(list))
 		}
 		for _, p := range list {
 			select {
@@ -170,7 +170,7 @@ const handOverTimeout = 3 * time.Second
 
 func (p *partition) release(ctx context.Context, to string) error {
 	if len(p.replica.Awaited) > 0 && !p.stopped || p.restoring() {
-		return errors.New("rooms are still being loaded, or written again")
+		return errors.New("rooms are still being loaded or rewritten")
 	}
 	p.diffs.building.Wait() // takes milliseconds; otherwise the sessions would lose their sockets
 	select {
@@ -182,7 +182,7 @@ func (p *partition) release(ctx context.Context, to string) error {
 		return ctx.Err()
 	}
 	if !p.hooks.flush(ctx) {
-		return errors.New("webhooks are not in their queue")
+		return errors.New("webhooks are not queued yet")
 	}
 	// A stopped partition may still have waiting items, whose outputs have not been sent.
 	err := p.fencedRun(ctx, schema.ReleaseScript, nil, p.replica.Settled().Position.String(), to, p.usedJustNow())

@@ -57,7 +57,7 @@ func (s partitionSource) Text(edge string, it *replog.Item) ([]byte, error) {
 		if err != nil {
 			if p.ctx.Err() == nil {
 				p.config.Counts.Unreadable.Add(1)
-				p.life.Log.Error("a large message that the log names is not in Redis; its sender is closed and says it again", "room", it.Room, "session", it.Session)
+				p.life.Log.Error("a large message that the log refers to is not in Redis; its sender is disconnected and will resend it", "room", it.Room, "session", it.Session)
 			}
 			return nil, err
 		}

@@ -195,7 +195,7 @@ func (p *partition) run() {
 	p.hooks.start()
 	if err := p.load(); err != nil {
 		if p.ctx.Err() == nil {
-			p.life.Log.Error("a partition cannot be loaded; another try follows", "partition", p.number, "error", err)
+			p.life.Log.Error("a partition cannot be loaded; retrying", "partition", p.number, "error", err)
 		}
 		return
 	}
@@ -295,11 +295,11 @@ func (p *partition) redisFull() bool { return p.life.Headroom.Of(p.ctx, p.number
 // load brings the rooms up to date with the log.
 func (p *partition) load() error {
 	if p.unknown != nil {
-		p.stop("the place where its log begins", p.unknown)
+		p.stop("the start position of its log", p.unknown)
 		return nil
 	}
 	if !p.caughtUp {
-		err := partitionSource{p}.retry("it is not known what the previous owner has told", p.config.Inbox.CaughtUp)
+		err := partitionSource{p}.retry("cannot determine what the previous owner sent", p.config.Inbox.CaughtUp)
 		if err != nil {
 			return err
 		}

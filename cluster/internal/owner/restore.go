@@ -26,7 +26,7 @@ func (p *partition) restoring() bool { return p.replica.Forgotten != (replog.ID{
 
 // forgotten reports whether Redis has lost anything that the owner wrote or read.
 func (p *partition) forgotten() (is bool) {
-	_ = partitionSource{p}.retry("it is not known what Redis has forgotten", func(ctx context.Context) error {
+	_ = partitionSource{p}.retry("cannot determine what Redis has lost", func(ctx context.Context) error {
 		err := p.all.look(ctx, []*partition{p})[0]
 		is = checkpoint.IsForgotten(err)
 		if answered(err) {
@@ -128,7 +128,7 @@ const verifyInterval = time.Second
 func (o *Ownership) watch(ctx context.Context) {
 	for pace.Every(ctx, verifyInterval, o.verifyRequests) {
 		if err, _ := o.verify(ctx, false); err != nil && ctx.Err() == nil {
-			o.life.Trouble.Note("it is not known what Redis has forgotten", err)
+			o.life.Trouble.Note("cannot determine what Redis has lost", err)
 		}
 	}
 }
@@ -142,7 +142,7 @@ func (o *Ownership) requestVerify() {
 func (p *partition) restore() {
 	p.restores++
 	p.config.Counts.Restored.Add(1)
-	p.life.Log.Warn("Redis has forgotten something of a partition; its owner writes what it knows", "partition", p.number)
+	p.life.Log.Warn("Redis has lost some of a partition's data; its owner is restoring it from memory", "partition", p.number)
 	_ = partitionSource{p}.retry("a partition cannot be restored", func(context.Context) error { return p.tryRestore() })
 }
 
@@ -207,7 +207,7 @@ func parseBase(values []any) (base replog.PartitionCheckpoint, err error) {
 	edges, _ := values[1].(string)
 	if position != "" {
 		if base.Position, err = replog.ParseID(position); err != nil {
-			return base, fmt.Errorf("where the log begins: %w", err)
+			return base, fmt.Errorf("find the start of the log: %w", err)
 		}
 	}
 	_, err = base.Parse([]byte(edges))

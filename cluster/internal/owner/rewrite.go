@@ -22,7 +22,7 @@ func (p *partition) rewrite() {
 	for version := written + 1; version <= format.Newest; version++ {
 		names, err := p.life.Control.SRandMemberN(p.ctx, checkpoint.VersionKey(p.life.Keys.Prefix, p.number, version), rewriteAtOnce).Result()
 		if err != nil {
-			p.life.Trouble.Note("it is not known which rooms are to be written anew", err)
+			p.life.Trouble.Note("cannot list the rooms to rewrite", err)
 			return
 		}
 		for _, name := range names {

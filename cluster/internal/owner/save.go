@@ -162,7 +162,7 @@ func (p *partition) storeRoom(s *saved, name string) bool {
 	case p.ctx.Err() == nil:
 		p.config.Counts.SaveFailures.Add(1)
 		p.config.Journal.Saved(name, time.Since(began), err)
-		p.life.Log.Warn("a room cannot be saved; its changes are in the log, and it is tried again", "room", name, "error", err)
+		p.life.Log.Warn("a room cannot be saved; its changes are in the log, and the save will be retried", "room", name, "error", err)
 	}
 	return false
 }

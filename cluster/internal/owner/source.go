@@ -64,7 +64,7 @@ func (s partitionSource) read(allowed *redisx.Allowance, after replog.ID, upto s
 
 // Base reads where the log begins.
 func (s partitionSource) Base() (base replog.PartitionCheckpoint) {
-	_ = s.retry("it is not known where the log begins", func(ctx context.Context) error {
+	_ = s.retry("cannot find the start of the log", func(ctx context.Context) error {
 		values, err := s.p.life.Storing.HMGet(ctx, s.p.life.Keys.Base(s.p.number), "position", "edges").Result()
 		if err == nil {
 			base, err = parseBase(values)
@@ -101,7 +101,7 @@ func (s partitionSource) Broke(at replog.Place, room, session string, tries int)
 		p.saved(<-p.saving)
 	}
 	p.config.Counts.Panics.Add(1)
-	p.life.Log.Error("a message broke the room's engine; its room is computed anew", "room", room, "session", session, "failures", tries)
+	p.life.Log.Error("a message broke the room's engine; rebuilding the room", "room", room, "session", session, "failures", tries)
 	s.Note(at, tries)
 }
 
@@ -111,7 +111,7 @@ func (s partitionSource) Begin(id replog.ID) { s.note("suspect", id.String()) }
 
 // note stores a count or an id in the base hash; 0 removes it.
 func (s partitionSource) note(what string, n any) {
-	_ = s.retry("a broken message cannot be noted", func(ctx context.Context) error {
+	_ = s.retry("a broken message cannot be recorded", func(ctx context.Context) error {
 		err := s.p.fencedRun(ctx, schema.BrokeScript, nil, what, n)
 		if checkpoint.IsFenced(err) || checkpoint.IsForgotten(err) {
 			return fmt.Errorf("%w: %w", errUnreadable, err) // retrying would not help
@@ -137,7 +137,7 @@ func (s partitionSource) Load(name string) (*replog.RoomCheckpoint, error) {
 		if p.ctx.Err() == nil && !errors.As(err, new(*format.UnknownError)) {
 			failures := p.config.Counts.LoadFailures.Add(1)
 			p.all.unloaded.Do(func() {
-				p.life.Log.Error("the room cannot be loaded; it stays closed and what is stored stays as it is", "room", name, "error", err, "failures", failures)
+				p.life.Log.Error("the room cannot be loaded; it stays closed and its stored data is left untouched", "room", name, "error", err, "failures", failures)
 			})
 		}
 		return nil, err

@@ -48,7 +48,7 @@ func (o *Ownership) stop(n int, what string, err error) {
 	o.mu.Unlock()
 	if before == nil || before.text != x.text {
 		o.config.Counts.Unreadable.Add(1)
-		o.life.Log.Error("a partition has stopped; nothing of it is lost, and its clients wait for a node that can read it", "partition", n, "error", x.text)
+		o.life.Log.Error("a partition has stopped; no data is lost, and its clients wait for a node that can read it", "partition", n, "error", x.text)
 	}
 	o.WakeUp()
 }
@@ -60,7 +60,7 @@ func (o *Ownership) reads(n int) {
 	delete(o.stopped, n)
 	o.mu.Unlock()
 	if before != nil {
-		o.life.Log.Info("a partition that had stopped goes on", "partition", n)
+		o.life.Log.Info("a stopped partition has resumed", "partition", n)
 	}
 }
 
@@ -117,7 +117,7 @@ func (o *Ownership) Troubles() (list []string) {
 			return append(list, fmt.Sprintf("%d more partitions have stopped", len(all)-i))
 		}
 		if x := o.stopped[n]; x != nil {
-			list = append(list, fmt.Sprintf("partition %d has stopped, and its clients wait: %s; start a node of a version that reads it", n, x.text))
+			list = append(list, fmt.Sprintf("partition %d has stopped, and its clients wait: %s; start a node with a version that can read it", n, x.text))
 		}
 	}
 	return list

@@ -82,7 +82,7 @@ func (h *hooks) flush(ctx context.Context) bool {
 	dropped, err := h.writer.Flush(ctx, h.p.fenceOf(), redisx.LastingAfter, h.most(ctx))
 	if dropped > 0 {
 		h.p.config.Webhooks.Dropped(int64(dropped))
-		h.p.life.Log.Error("the oldest webhooks are dropped, since an endpoint has not taken them and there are too many", "partition", h.p.number, "dropped", dropped)
+		h.p.life.Log.Error("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "partition", h.p.number, "dropped", dropped)
 	}
 	h.p.refused(err)
 	pace.Wake(h.sent)

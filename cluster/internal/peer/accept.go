@@ -25,7 +25,7 @@ func (h *DeathWatch) accept() {
 		}
 		if err != nil {
 			// Out of file descriptors, for example. Connections wait in the kernel's queue.
-			h.logger.Warn("cannot accept another node's watch connection, going on trying", "error", err)
+			h.logger.Warn("cannot accept another node's watch connection; retrying", "error", err)
 			select {
 			case <-h.ctx.Done():
 				return

@@ -21,7 +21,7 @@ func Answers(ctx context.Context, addr string) error {
 	_ = conn.SetReadDeadline(time.Now().Add(timeout)) // cannot fail on an open connection
 	line, err := bufio.NewReader(io.LimitReader(conn, maxLine)).ReadString('\n')
 	if err != nil || !strings.HasPrefix(line, hello) {
-		return errors.New("what answers is no peer port of Weft")
+		return errors.New("the remote end is not a Weft peer port")
 	}
 	return nil
 }

@@ -103,7 +103,7 @@ func Listen(listen, self string, logger *slog.Logger, serve func(*rawtcp.Conn, *
 	var err error
 	if h.listener, err = config.Listen(h.ctx, "tcp", listen); err != nil {
 		h.cancel()
-		return nil, badconfig.ForNow("PeerListen", "cannot be listened at, by TCP: %w", err)
+		return nil, badconfig.ForNow("PeerListen", "cannot be listened on (TCP): %w", err)
 	}
 	h.running.Go(h.accept)
 	return h, nil
@@ -199,7 +199,7 @@ func (r *reach) failed() {
 	}
 	r.reported = true
 	r.deathWatch.unreachable.Add(1)
-	r.deathWatch.logger.Warn("the peer port of another node cannot be reached though the gossip says that the node lives: its death would be noticed late, when its lease ends; let the nodes reach each other there by TCP, and see that what it advertises as its peer address is right",
+	r.deathWatch.logger.Warn("the peer port of another node cannot be reached although gossip reports the node alive; its death would be noticed only when its lease expires: allow TCP between the nodes on that port, and check the peer address it advertises",
 		"peer", r.peer.incarnation, "addr", r.peer.addr, "for", time.Since(r.failing).Round(time.Second))
 }
 

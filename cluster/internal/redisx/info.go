@@ -32,7 +32,7 @@ func Evicts(policy string) string {
 	if policy == "noeviction" {
 		return ""
 	}
-	return "has the maxmemory-policy " + policy + ", with which it throws rooms away when it is full: set it to noeviction, in its configuration and by CONFIG SET maxmemory-policy noeviction"
+	return "has the maxmemory-policy " + policy + ", which evicts rooms when memory is full: set it to noeviction, in its configuration and by CONFIG SET maxmemory-policy noeviction"
 }
 
 // IsFull reports whether Redis refused a command, inside or outside a script, because it is full.

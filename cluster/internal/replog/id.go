@@ -45,5 +45,5 @@ func ParseID(s string) (ID, error) {
 			return ID{m, n}, nil
 		}
 	}
-	return ID{}, fmt.Errorf("%q is no stream id", s)
+	return ID{}, fmt.Errorf("%q is not a stream id", s)
 }

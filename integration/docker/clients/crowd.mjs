@@ -1,19 +1,19 @@
-// A crowd of people who all draw, each with the published client, while servers come and go. Nobody
-// draws on another's blocks, so what the document must hold in the end is known exactly: of every
-// block, what its owner said last. Whoever started this says when to go on, a word a line on the
-// standard input, and gets the same word back once it is done:
+// A crowd of users draws with the published client while servers come and go. Nobody edits another user's
+// blocks, so the final document is known exactly: each block holds its owner's last write. The parent
+// process sends one command per line on standard input, and each is echoed when done:
 //
-//   mark    all are online, and each has had another edit acknowledged since
-//   reset   forget how often and how long people were offline so far
-//   stats   a line of JSON comes before the word: clients, reconnects (of all), perClient (their
-//           mean), longest and p99 (of the times offline, in milliseconds), acks, resyncs, lost (see Person)
-//   end     all agree with each other and with people who come anew, and every edit is there; then
-//           the process ends, with 0
+//   mark    wait until all are online and each has had another edit acknowledged
+//   reset   clear the counts and durations of outages
+//   stats   print a line of JSON before the echo: clients, reconnects (total), perClient (mean),
+//           longest and p99 (outages, in milliseconds), acks, resyncs, lost (see Person)
+//   end     check that all agree with each other and with fresh clients, and that every edit is
+//           there; then exit 0
 //
-// What is wrong goes to the standard error, and the exit status is 1.
+// Failures go to standard error, with exit status 1.
 //
-// WEFT_URL is where all connect, or a list with commas that they share out. CROWD_CLIENTS people are in CROWD_ROOMS rooms. WEFT_NODES lists, with
-// commas, the URLs at which those who come anew look; by default WEFT_URL.
+// WEFT_URL is the URL to connect to, or a comma-separated list to spread the clients over. CROWD_CLIENTS
+// users share CROWD_ROOMS rooms. WEFT_NODES is a comma-separated list of the URLs that the fresh clients
+// check; it defaults to WEFT_URL.
 
 import assert from 'node:assert/strict'
 import { createInterface } from 'node:readline'
@@ -26,14 +26,14 @@ const visits = process.env.WEFT_NODES?.split(',') ?? urls
 const people = Number(process.env.CROWD_CLIENTS ?? 200)
 const rooms = Number(process.env.CROWD_ROOMS ?? 40)
 const patience = 120_000
-const frame = 50 // milliseconds, of people and of those who visit
-const editEvery = 1000 // milliseconds, of one person
-const maxBlocks = 40 // of one person
+const frame = 50 // milliseconds, for users and visitors
+const editEvery = 1000 // milliseconds, per user
+const maxBlocks = 40 // per user
 
 const closing = []
-const t = { after: (close) => closing.push(close) } // what a Board takes for its test
+const t = { after: (close) => closing.push(close) } // stands in for a Board's test context
 
-/** Lets n things be done, a few at a time: the machine has other work. */
+/** Runs n tasks, a few at a time, to limit the load on the machine. */
 async function few(list, work) {
   const rest = [...list]
   await Promise.all(Array.from({ length: 10 }, async () => {
@@ -41,7 +41,7 @@ async function few(list, work) {
   }))
 }
 
-/** What is wrong with the document that somebody sees. */
+/** Describes what is wrong with a client's document. */
 function lacks(board, expected) {
   const has = board.document()
   const wrong = Object.keys({ ...expected, ...has }).filter((key) => !isDeepStrictEqual(expected[key], has[key]))
@@ -49,7 +49,7 @@ function lacks(board, expected) {
   return `${wrong.length} of ${Object.keys(expected).length} blocks are missing or wrong, such as ${some.join('; ')}`
 }
 
-/** How far somebody said to know the document, and what came when, without who was there. */
+/** The timestamps a client reconnected with and those it received, without presence. */
 function history(board) {
   const returns = board.traffic.sent.filter((m) => m.type === 'reconnect').map((m) => m.lastTimestamp)
   const heard = board.traffic.received.filter((m) => m.timestamp !== undefined || m.type === 'resync')
@@ -60,7 +60,7 @@ class Person {
   constructor(number) {
     this.room = `crowd-${number % rooms}`
     this.name = `person-${number}`
-    this.url = urls[Math.floor(number / rooms) % urls.length] // so that a room has people everywhere
+    this.url = urls[Math.floor(number / rooms) % urls.length] // spreads each room over all URLs
     this.blocks = []
     this.drawing = true
   }
@@ -82,9 +82,10 @@ class Person {
     return this.board.traffic.received.filter((m) => m.type === 'ack').length
   }
 
-  /** The blocks that this person's client has lost itself. When a socket closes while an edit is under way, the client keeps
-   *  that for its return, but forgets what it has kept as soon as it takes in what others did just before. If the server never
-   *  read the edit, it is gone. So such a block has no ack, and nobody else has heard of its beginning. */
+  /** The blocks that this user's client lost by itself. If a socket closes with an edit in flight, the
+   *  client keeps the edit for the reconnect, but drops it on applying changes that others made just
+   *  before. If the server never read the edit, it is gone. Such a block has no ack, and no other client
+   *  saw it created. */
   lost(others) {
     const begins = (m, key) => m.documentPatches?.some((p) => p[key]?._exists)
     const acked = new Set(this.board.traffic.received.filter((m) => m.type === 'ack').map((m) => m.messageId))
@@ -93,8 +94,8 @@ class Person {
       !others.some((p) => p.board.traffic.received.some((m) => begins(m, key))))
   }
 
-  /** Field by field, what this person said last of each own block. Of others' blocks a client speaks only when the server
-   *  asks for what it has lost. */
+  /** This user's last write to each field of their own blocks. A client sends other users' blocks only when
+   *  the server asks for data it has lost. */
   said() {
     const own = new Set(this.blocks.map((id) => `${id}/Block`))
     const last = {}
@@ -107,7 +108,7 @@ class Person {
 
 class Crowd {
   constructor() {
-    this.lost = 0 // blocks, by clients
+    this.lost = 0 // blocks lost by clients
     this.all = Array.from({ length: people }, (_, n) => new Person(n))
   }
 
@@ -146,8 +147,8 @@ class Crowd {
     for (const p of this.all) p.drawing = false
     await Promise.all(this.all.map((p) => p.done))
     for (const p of this.all) await until(`${p.name} to be settled`, () => p.board.settled, patience)
-    // What waited when a socket closed the client sends after what it did offline, which is later: all
-    // say their last word once more.
+    // The client sends edits that were pending at a close after its newer offline edits, so every user
+    // repeats their last write.
     for (const p of this.all) await Promise.all(p.blocks.map((block) => p.board.change(block, Block, { x: -1, y: -1 })))
     for (const p of this.all) await until(`${p.name} to be settled at last`, () => p.board.settled, patience)
     for (let n = 0; n < rooms; n++) await this.agree(`crowd-${n}`)

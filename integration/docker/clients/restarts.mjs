@@ -1,15 +1,15 @@
-// People who draw while servers restart: in each room one draws without pause and two look on, with
-// their cursors, all with the published client. Whoever started this says when to go on, a word a
-// line on the standard input, and gets the same word back once it is done:
+// Users draw with the published client while servers restart. In each room one draws continuously and two
+// watch, with cursors. The parent process sends one command per line on standard input, and each is echoed
+// when done:
 //
-//   mark   all are online, all have what was drawn, and more of it has been acknowledged since
-//   end    all agree, everything acknowledged is there, at every node, and nobody saw more than
-//          reconnects; then the process ends, with 0
+//   mark   wait until all are online and up to date, and more edits have been acknowledged
+//   end    check that all agree, every node has every acknowledged edit, and no client saw anything
+//          worse than reconnects; then exit 0
 //
-// What is wrong goes to the standard error, and the exit status is 1.
+// Failures go to standard error, with exit status 1.
 //
-// WEFT_URL is where all connect. WEFT_NODES lists the nodes' own URLs, with commas. WEFT_CLOSES is
-// how often a client may lose its socket, which it must at least once.
+// WEFT_URL is the URL to connect to. WEFT_NODES is a comma-separated list of the nodes' own URLs.
+// WEFT_CLOSES is how many times a client may lose its socket; each must lose it at least once.
 
 import assert from 'node:assert/strict'
 import { createInterface } from 'node:readline'
@@ -21,10 +21,10 @@ const url = process.env.WEFT_URL
 const nodes = process.env.WEFT_NODES.split(',')
 const maxCloses = Number(process.env.WEFT_CLOSES)
 const patience = 60_000
-const maxBlocks = 500 // of a room; a board's world holds 2000 entities, cursors among them
+const maxBlocks = 500 // per room; a board's world holds 2000 entities, including cursors
 
 const closing = []
-const t = { after: (close) => closing.push(close) } // what a Board takes for its test
+const t = { after: (close) => closing.push(close) } // stands in for a Board's test context
 
 class Room {
   constructor(number) {
@@ -43,8 +43,8 @@ class Room {
     this.done = this.draw()
   }
 
-  // One draws while the others look on: the published client forgets what it has in flight if it
-  // gets somebody's edit and a close at once, whatever server it talks to.
+  // Only one user draws: with any server, the published client drops its in-flight edits if it receives
+  // another user's edit and a close together.
   async draw() {
     for (let i = 0; this.drawing; i++) {
       if (i % 4 === 0 && this.blocks.length < maxBlocks) {
@@ -71,8 +71,8 @@ class Room {
     this.drawing = false
     await this.done
     await until(`all in ${this.id} to be settled`, () => this.boards.every((b) => b.settled), patience)
-    // The client sends an edit that waited when its socket closed after later ones that it made
-    // offline, so all get their last word said once more.
+    // The client sends an edit that was pending at a close after its newer offline edits, so the last
+    // writes are repeated.
     for (const block of this.blocks) await this.artist.change(block, Block, { x: -1, y: -1 })
     for (const b of this.boards) await b.create(Cursor, { x: 0, y: 0, name: `${b.id} is done` })
     const done = this.boards.map((b) => `${b.id} is done`)
@@ -89,7 +89,7 @@ class Room {
     for (const b of this.boards) this.check(b, document)
   }
 
-  /** What must hold for one client over all its sockets. */
+  /** Checks one client's invariants across all its sockets. */
   check(board, document) {
     const { sent, received, closes } = board.traffic
     const acked = new Set(received.filter((m) => m.type === 'ack').map((m) => m.messageId))

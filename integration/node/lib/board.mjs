@@ -7,11 +7,11 @@ import { addComponent, createEntity, field, hasComponent, removeComponent, remov
 import { WebSocket as NodeWebSocket } from 'ws'
 import { until } from './server.mjs'
 
-/** What went over the sockets of each client, by clientId: {sent, received}, parsed, in order; when
- *  it tried to connect, and how its sockets closed. */
+/** Each client's traffic, by clientId: the parsed messages in order ({sent, received}), when it tried to
+ *  connect, and how its sockets closed. */
 export const traffic = new Map()
 
-// Node 20 has no WebSocket of its own. This one also keeps what passes.
+// Node 20 has no built-in WebSocket. This one also records the traffic.
 globalThis.WebSocket = class extends NodeWebSocket {
   constructor(url) {
     super(url)
@@ -20,7 +20,7 @@ globalThis.WebSocket = class extends NodeWebSocket {
     this.seen = traffic.get(id)
     this.seen.attempts.push(performance.now())
     this.on('message', (data) => this.seen.received.push(JSON.parse(String(data))))
-    // A connection that never came about is no close.
+    // A failed connection attempt does not count as a close.
     this.on('open', () => this.on('close', (code, reason) => this.seen.closes.push({ code, reason: String(reason) })))
   }
 
@@ -56,9 +56,9 @@ export class Board {
     const board = new Board()
     board.id = `${name}-${++boards}`
     board.frame = frame // milliseconds between two syncs
-    board.entities = new Map() // stable id → entity of this world, of those made here
+    board.entities = new Map() // stable id → entity, for entities created on this board
     board.online = false
-    board.offlineSince = null // performance.now() of the moment when it was last online, while it is not
+    board.offlineSince = null // while offline, the performance.now() when it was last online
     board.outages = [] // how long it was offline between two sockets, in milliseconds
     board.store = new CanvasStore({
       ...(persist && { persistence: { documentId: room } }),
@@ -81,7 +81,7 @@ export class Board {
     return board
   }
 
-  /** The client says false again for every connect that fails. */
+  /** The client reports false again on every failed connect. */
   connectivity(online) {
     if (online && this.offlineSince !== null) this.outages.push(performance.now() - this.offlineSince)
     if (online) this.offlineSince = null
@@ -157,7 +157,7 @@ export class Board {
     return entity
   }
 
-  /** What the world holds of an entity's component, null if it has none. */
+  /** An entity's component in this world, or null if it has none. */
   see(id, component) {
     return this.edit((ctx) => {
       const entity = this.store.ecsAdapter.stableIdToEntity.get(id)
@@ -169,7 +169,7 @@ export class Board {
     })
   }
 
-  /** The document as this board has it, without the deleted and without presence. */
+  /** This board's document, without deleted components or presence. */
   document() {
     const live = {}
     for (const [key, value] of Object.entries(this.store.getState())) {
@@ -187,7 +187,7 @@ export class Board {
       .sort()
   }
 
-  /** Nothing sent is unconfirmed, nothing to be sent is waiting. */
+  /** Whether all edits are sent and acknowledged. */
   get settled() {
     const ws = this.store.websocketAdapter
     return (

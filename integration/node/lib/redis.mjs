@@ -1,9 +1,9 @@
-// Just enough of Redis's protocol to take a backup of what a cluster has there, and to put it back.
+// Just enough of the Redis protocol to back up and restore a cluster's data.
 
 import { once } from 'node:events'
 import { connect } from 'node:net'
 
-/** Runs one command and resolves to its answer: numbers, null, lists, and Buffers for texts.
+/** Runs one command and resolves to its reply: numbers, null, arrays, and Buffers for strings.
  *  @param {string} url redis://host:port
  *  @param {(string | number | Buffer)[]} words */
 async function command(url, ...words) {
@@ -29,7 +29,7 @@ async function command(url, ...words) {
   }
 }
 
-/** The value at an offset and where it ends, null if not all of it has come. */
+/** Parses the value at an offset and returns it with its end, or null if it is incomplete. */
 function parse(bytes, at) {
   const end = bytes.indexOf('\r\n', at)
   if (end < 0) return null
@@ -63,7 +63,7 @@ function parse(bytes, at) {
   }
 }
 
-/** All keys that begin so, at one moment, for putBack. */
+/** An atomic snapshot of all keys with the prefix, for putBack. */
 export function backUp(url, prefix) {
   return command(
     url,
@@ -78,7 +78,7 @@ export function backUp(url, prefix) {
   )
 }
 
-/** Makes the keys that begin so what they were. */
+/** Restores the keys with the prefix from a snapshot. */
 export async function putBack(url, prefix, keys) {
   await command(url, 'EVAL', `for _, key in ipairs(redis.call('KEYS', ARGV[1] .. '*')) do redis.call('DEL', key) end`, 0, prefix)
   for (const [key, ttl, value] of keys) await command(url, 'RESTORE', key, Math.max(ttl, 0), value)

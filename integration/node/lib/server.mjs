@@ -15,7 +15,7 @@ import { backUp, putBack } from './redis.mjs'
 
 export const published = process.env.WEFT_SUBJECT === 'published'
 
-/** The Redis by which three nodes of Weft share their rooms; empty if there is one that shares none. */
+/** The Redis that three Weft nodes share; empty for a single standalone node. */
 export const shared = (!published && process.env.WEFT_TEST_REDIS) || ''
 
 if (!published && !process.env.WEFT_BIN) throw new Error('WEFT_BIN names no binary of weft: run these tests by `go test` in the folder above')
@@ -41,8 +41,8 @@ export async function until(what, holds, patience = 20_000) {
 
 let nextPort = Math.floor(Math.random() * 2_500)
 
-/** A loopback port nobody listens on, which this process has not given out, from below those that the system gives to
- *  outgoing connections: one of these might take it while the server restarts. The Go tests take theirs from below 30 000. */
+/** A free loopback port that this process has not handed out yet. It is below the ephemeral range, where an
+ *  outgoing connection could take it while the server restarts. The Go tests use ports below 30,000. */
 async function freePort() {
   for (;;) {
     const port = 30_000 + (nextPort++ % 2_500)
@@ -59,11 +59,11 @@ async function freePort() {
 }
 
 /** A server with data and addresses that outlive its processes: one process and a data folder, or
- *  three nodes of Weft that share their rooms by the Redis in WEFT_TEST_REDIS. */
+ *  three Weft nodes that share their rooms through the Redis in WEFT_TEST_REDIS. */
 export class Server {
-  /** @param {import('node:test').TestContext} t ends the server with the test
-   *  @param {string[]} args flags for weft, after and above the usual ones; with --dev among them any
-   *  token will do */
+  /** @param {import('node:test').TestContext} t stops the server when the test ends
+   *  @param {string[]} args flags for weft, which override the usual ones; with --dev any token
+   *  is accepted */
   static async start(t, args = []) {
     const server = new Server(args)
     server.dir = mkdtempSync(join(tmpdir(), 'weft-client-test-'))
@@ -88,7 +88,7 @@ export class Server {
     this.turn = 0
   }
 
-  /** Where a client connects, every time at another node; a client comes back to the same. */
+  /** The URL for a new client, on another node each time. A client reconnects to the same node. */
   get url() {
     return `ws://127.0.0.1:${this.nodes[this.turn++ % this.nodes.length].port}/`
   }
@@ -154,8 +154,8 @@ export class Server {
     )
   }
 
-  /** What is kept of a room, {timestamp, state}, null if nothing is: of its data file, or, since nodes
-   *  that share rooms acknowledge nothing that is not kept, as somebody new is told. */
+  /** A room's stored {timestamp, state}, or null. It comes from the data file or, in a cluster, from a new
+   *  client, since a cluster acknowledges only what it has stored. */
   async kept(roomId) {
     if (shared) return asked(this.url, roomId)
     try {
@@ -165,13 +165,13 @@ export class Server {
     }
   }
 
-  /** A copy of all that is kept, for putBack. */
+  /** A copy of all stored data, for putBack. */
   async backUp() {
     if (shared) return backUp(shared, this.prefix)
     return readdirSync(this.dir).map((name) => [name, readFileSync(join(this.dir, name))])
   }
 
-  /** Makes what is kept what it was; nothing may run meanwhile. */
+  /** Restores the stored data. The server must be stopped. */
   async putBack(copy) {
     if (shared) return putBack(shared, this.prefix, copy)
     rmSync(this.dir, { recursive: true })
@@ -180,7 +180,7 @@ export class Server {
   }
 }
 
-/** Asks for all of a room. */
+/** Fetches a room's whole document. */
 async function asked(url, roomId) {
   const query = new URLSearchParams({ roomId, clientId: 'asks', token: token(roomId, { canWrite: false }) })
   const socket = new WebSocket(`${url}?${query}`)
