@@ -63,7 +63,6 @@ func (a *appender) kickThose() {
 		p.sending.Lock()
 		p.later = false
 		if p.sender.Pending() && !p.full {
-			p.softAt = time.Time{}
 			a.edge.kickLocked(p)
 		}
 		p.sending.Unlock()

@@ -3,7 +3,6 @@ package edge
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
@@ -33,11 +32,17 @@ func TestPresenceIsAppendedAtAPace(t *testing.T) {
 		if n := kicked(); n != 0 || !p.later {
 			t.Fatalf("%d cursors did not wait", n)
 		}
-		time.Sleep(presencePace)
-		<-e.appender.laterTimer.C
-		e.appender.kickThose()
-		if n := kicked(); n != 5 {
-			t.Fatalf("%d cursors after the pace", n)
+		tick := func() int {
+			<-e.appender.laterTimer.C
+			e.appender.kickThose()
+			return kicked()
+		}
+		if got := [...]int{tick(), tick(), tick()}; got != [...]int{0, 0, 5} {
+			t.Fatalf("many cursors were appended as %v, want all after the longest pace", got)
+		}
+		e.Send(3, cursor)
+		if got := [...]int{kicked(), tick()}; got != [...]int{0, 1} {
+			t.Fatalf("a single cursor was appended as %v, want it after the shortest pace", got)
 		}
 		e.Send(3, cursor)
 		e.Send(3, replog.Item{Kind: replog.ItemMessage, Room: "r", Session: "s"})

@@ -163,9 +163,21 @@ func (e *Edge) queue(p *partition, it replog.Item) {
 // Send queues an item that belongs to no session.
 func (e *Edge) Send(n int, it replog.Item) { e.send(&e.partitions[n], nil, it) }
 
-// presencePace is the interval between a partition's presence-only appends. A cursor moves sixty
-// times a second, and appending many moves at once costs Redis little more than appending one.
-const presencePace = 8 * time.Millisecond
+// Presence-only appends to a partition are spaced out: a cursor moves sixty times a second, and one
+// append for many moves costs Redis hardly more than for one. One or two cursors wait presencePace.
+// More wait longer, up to about one display frame, because there is more to gain.
+const (
+	presencePace        = 8 * time.Millisecond
+	presencePacePerItem = 6 * time.Millisecond
+	longestPresencePace = 20 * time.Millisecond
+)
+
+// presenceDueLocked reports whether the pending presence should be appended now. The caller holds
+// p.sending.
+func (p *partition) presenceDueLocked() bool {
+	pace := time.Duration(len(p.sender.Waiting)) * presencePacePerItem
+	return time.Since(p.softAt) >= min(max(pace, presencePace), longestPresencePace)
+}
 
 // kickLocked schedules an append of a partition's pending items. The caller holds p.sending.
 func (e *Edge) kickLocked(p *partition) {
@@ -173,7 +185,7 @@ func (e *Edge) kickLocked(p *partition) {
 		return
 	}
 	if p.sender.Patient() {
-		if time.Since(p.softAt) < presencePace {
+		if !p.presenceDueLocked() {
 			e.appenderOf(p).kickLater(p)
 			return
 		}
