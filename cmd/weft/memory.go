@@ -28,7 +28,6 @@ func tuneGC() {
 const (
 	// kernelPerSocket is the approximate kernel memory used by a socket.
 	kernelPerSocket = 4 << 10
-	memoryEvery     = 10 * time.Second
 	memoryLogEvery  = time.Minute
 )
 
@@ -65,15 +64,16 @@ func (m *memory) leave(sockets int) {
 	}
 }
 
-// start keeps Go's limit up to date and logs memory use once a minute. stop ends the loop and waits
-// for it.
+// start keeps Go's limit up to date, releases memory after bursts, and logs memory use once a
+// minute. stop ends the loop and waits for it.
 func (m *memory) start(sockets func() int) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var task sync.WaitGroup
 	if m.Budget != nil {
 		task.Go(func() {
-			tick := time.NewTicker(memoryEvery)
+			tick := time.NewTicker(sampleEvery)
 			defer tick.Stop()
+			var burst bursts
 			for reportedAt := time.Now(); ; {
 				select {
 				case <-ctx.Done():
@@ -81,6 +81,9 @@ func (m *memory) start(sockets func() int) (stop func()) {
 				case <-tick.C:
 				}
 				m.leave(sockets())
+				if burst.over(heapUse()) {
+					debug.FreeOSMemory()
+				}
 				if time.Since(reportedAt) >= memoryLogEvery {
 					reportedAt = time.Now()
 					m.report(sockets())
