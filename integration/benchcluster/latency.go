@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -81,5 +82,34 @@ func (b *bench) latency(ctx context.Context) error {
 	b.table.value("what forwarding adds", millis(adds), "p50 ≤ 300µs", within(float64(adds), float64(300*time.Microsecond)), "difference of the first two p50")
 	adds = own.percentile(50) - single.percentile(50)
 	b.table.value("what the log adds", millis(adds), "", noTarget, "difference of the second and third p50")
+	return nil
+}
+
+const (
+	lightClients = 50
+	lightEvery   = 200 * time.Millisecond
+)
+
+// lightRoom times deliveries in one lightly loaded room on a standalone node. `weft load` cannot
+// resolve these: it sends and polls on a millisecond grid.
+func (b *bench) lightRoom(ctx context.Context) error {
+	if err := b.single.Start(ctx); err != nil {
+		return err
+	}
+	defer b.single.Stop()
+	clients, err := b.place(ctx, slices.Repeat([]placement{{"light", b.single}}, lightClients))
+	if err != nil {
+		return err
+	}
+	defer leaveAll(clients)
+	var waits spread
+	for range b.rounds {
+		if _, err := writeFor(ctx, clients, documentPatch, lightEvery, b.duration); err != nil {
+			return err
+		}
+		waits.add(deliveriesOf(clients))
+	}
+	b.table.times("an update reaches the others in a light room", waits, 1500*time.Microsecond, 0,
+		fmt.Sprintf("%d clients × %d patches/s, one node with the file store", lightClients, time.Second/lightEvery))
 	return nil
 }

@@ -68,6 +68,7 @@ type part struct {
 var parts = []part{
 	{"delivery", (*bench).delivery},
 	{"latency", (*bench).latency},
+	{"light", (*bench).lightRoom},
 	{"redis", (*bench).redisCPU},
 	{"fanout", (*bench).fanOut},
 	{"joins", (*bench).joins},
