@@ -103,3 +103,24 @@ func TestNobodyIsLetInWithoutMemory(t *testing.T) {
 		t.Fatalf("%v instead of 503", err)
 	}
 }
+
+// An incomplete message is counted in full, however it is split and whatever buffer it reuses.
+func TestIncompleteMessagesAreCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := budget.New(1 << 30)
+		c, g := meet(t, wsconn.Config{Budget: b})
+		const size = 100_000
+		for _, piece := range []int{100, 2000, size, size} {
+			c.raw(frame(ws.OpText, false, ""))
+			for range size / piece {
+				c.raw(frame(ws.OpContinuation, false, strings.Repeat("x", piece)))
+			}
+			synctest.Wait()
+			if got := b.Used(budget.Reading); got < size || got > 2*size {
+				t.Errorf("in frames of %d bytes, %d are counted as %d", piece, size, got)
+			}
+			c.raw(frame(ws.OpContinuation, true, ""))
+			g.expect(t, strings.Repeat("x", size))
+		}
+	})
+}

@@ -38,19 +38,20 @@ var (
 // alone and never copied.
 func isLarge(frame []byte) bool { return len(frame) > batchBytes }
 
-// afford waits until the budget lets a message grow from takes to size bytes. It returns false if
-// the connection ends first.
-func (r *reader) afford(c *conn, takes, size int) bool {
+// afford waits until the budget lets a message grow to size bytes. It returns false if the
+// connection ends first.
+func (r *reader) afford(c *conn, size int) bool {
 	b := c.server.config.Budget
-	if b == nil || size <= smallMessage {
+	if b == nil {
 		return true
 	}
-	if r.claim == nil {
-		r.claim = b.Claim(budget.Reading).For(c.client.target.room)
+	claimed := cap(*r.message)
+	if r.claim == nil { // the first buffer needed no claim
+		r.claim, claimed = b.Claim(budget.Reading).For(c.client.target.room), 0
 	}
 	c.handling.Store(true)
 	defer c.handling.Store(false)
-	return r.claim.Grow(c.drained(), size-takes)
+	return r.claim.Grow(c.drained(), size-claimed)
 }
 
 // turn waits until there is memory to handle a large message. It returns false if the connection

@@ -3,6 +3,7 @@ package wsconn
 import (
 	"bytes"
 	"errors"
+	"math/bits"
 	"os"
 	"runtime"
 	"sync"
@@ -29,15 +30,39 @@ type reader struct {
 }
 
 const (
-	idleBuffer  = 128
-	busyBuffer  = 2 << 10 // for sockets whose messages exceed idleBuffer
-	keepMessage = 256 << 10
+	idleBuffer = 128
+	busyBuffer = 2 << 10 // for sockets whose messages exceed idleBuffer
+	// Message buffers are pooled in sizes that double from smallMessage to keepMessage.
+	sizeClasses = 5
+	keepMessage = smallMessage << (sizeClasses - 1)
 )
 
 var (
-	messages = sync.Pool{New: func() any { return new([]byte) }}
+	// messages has a pool per size, so that a short message cannot hold a large, unclaimed buffer.
+	messages [sizeClasses]sync.Pool
 	headers  = sync.Pool{New: func() any { return new(headerReader) }}
 )
+
+// sizeClass returns the index of the smallest pooled size that holds n bytes.
+func sizeClass(n int) int { return bits.Len(uint(n-1) / smallMessage) }
+
+// getMessage returns an empty buffer. size must be a pooled size or exceed keepMessage.
+func getMessage(size int) *[]byte {
+	if size <= keepMessage {
+		if b, ok := messages[sizeClass(size)].Get().(*[]byte); ok {
+			return b
+		}
+	}
+	b := pieces.Make(size)[:0:size]
+	return &b
+}
+
+func putMessage(b *[]byte) {
+	if cap(*b) <= keepMessage {
+		*b = (*b)[:0]
+		messages[sizeClass(cap(*b))].Put(b)
+	}
+}
 
 // shed shrinks the buffer of a socket that has gone quiet.
 func (r *reader) shed() {
@@ -197,10 +222,7 @@ func (r *reader) release(c *conn) {
 	c.partial.Store(0)
 	r.claim.Free()
 	r.claim = nil
-	if cap(*r.message) <= keepMessage {
-		*r.message = (*r.message)[:0]
-		messages.Put(r.message)
-	}
+	putMessage(r.message)
 	r.message = nil
 }
 
@@ -281,28 +303,30 @@ func (r *reader) readData(c *conn, h ws.Header) ([]byte, error) {
 		return body, err
 	}
 	if r.message == nil {
-		r.message = messages.Get().(*[]byte)
+		r.message = getMessage(smallMessage)
 	}
 	message := *r.message
 	begin := len(message)
-	early := min(n, r.end-r.start)
-	message = append(message, r.buf[r.start:r.start+early]...)
-	r.start += early
-	for rest := n - early; rest > 0; {
+	for rest := n; rest > 0; {
 		if len(message) == cap(message) {
 			// Grow with the bytes received, not the announced length. Grow by more than this frame
 			// needs if it is one of many small fragments.
-			more := max(len(message), busyBuffer)
+			more := len(message)
 			if h.Fin {
 				more = min(more, rest)
 			}
-			if !r.afford(c, cap(message), len(message)+more) {
+			if !r.grow(c, message, more) {
 				return nil, errGivenUp
 			}
-			message = pieces.Grow(message, more)
+			message = *r.message
 		}
 		into := message[len(message):min(cap(message), len(message)+rest)]
-		got, err := c.readSome(into)
+		got := copy(into, r.buf[r.start:r.end])
+		r.start += got
+		var err error
+		if got == 0 {
+			got, err = c.readSome(into)
+		}
 		message = message[:len(message)+got]
 		c.partial.Store(int64(len(message)))
 		rest -= got
@@ -318,6 +342,23 @@ func (r *reader) readData(c *conn, h ws.Header) ([]byte, error) {
 	*r.message = message
 	c.partial.Store(int64(max(1, len(message))))
 	return message, nil
+}
+
+// grow moves the message to a buffer with space for more bytes, once the budget allows it. It
+// returns false if the connection ends first.
+func (r *reader) grow(c *conn, message []byte, more int) bool {
+	size := len(message) + more
+	if size <= keepMessage {
+		size = smallMessage << sizeClass(size)
+	}
+	if !r.afford(c, size) {
+		return false
+	}
+	grown := getMessage(size)
+	*grown = pieces.Append(*grown, message)
+	putMessage(r.message)
+	r.message = grown
+	return true
 }
 
 // errGivenUp aborts reading a message that the pinger has given up on.
