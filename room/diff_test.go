@@ -254,3 +254,20 @@ func TestASmallDiffOfALargeComponentIsSmall(t *testing.T) {
 		}
 	}
 }
+
+func TestDiffSizeWithUnevenPages(t *testing.T) {
+	doc := newDocument()
+	for i := range 200 * pageLen {
+		edit(t, doc, fmt.Sprintf(`[{"%d":{"_exists":true}}]`, i))
+	}
+	for _, value := range []string{`"long":"` + strings.Repeat("x", 50_000) + `"`, `"short":1`} {
+		since := float64(doc.Timestamp())
+		for i := range fewPages + 1 {
+			edit(t, doc, fmt.Sprintf(`[{"%d":{%s}}]`, i*pageLen, value))
+		}
+		d := &Diff{snapshot: doc.Snapshot(), since: since}
+		if got, n := d.Size(), d.Frame().Len(); got < n/2 || got > 3*n {
+			t.Errorf("a diff of %d bytes is estimated at %d", n, got)
+		}
+	}
+}

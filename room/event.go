@@ -148,19 +148,19 @@ func (d *Diff) Size() int {
 	return max(1, d.changed()+len(d.presence))
 }
 
-// fewPages is the most changed pages for which a diff's size is computed field by field.
+// fewPages is the most pages a document may have for its diffs always to be sized field by field.
 const fewPages = 8
 
-// changed estimates the bytes written after since, and may overestimate. If many pages changed, it
-// assumes all pages are the same size. If few did, it adds up the fields, because only one of a
-// component's hundred thousand fields may have changed.
+// changed estimates the bytes written after since, and may overestimate. It adds up the fields,
+// because pages differ widely in size and only one of a component's hundred thousand fields may
+// have changed. If every page changed, as for a new client, the document's size saves that work.
 func (d *Diff) changed() (size int) {
 	s, changed := d.snapshot, 0
 	for range pagesAfter(s.pages, d.since) {
 		changed++
 	}
-	if changed > fewPages {
-		return s.size / len(s.pages) * changed
+	if changed > fewPages && changed == len(s.pages) {
+		return s.size
 	}
 	for p := range pagesAfter(s.pages, d.since) {
 		for _, c := range p.components {
