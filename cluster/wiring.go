@@ -19,7 +19,7 @@ func newEdge(i *incarnation) *edge.Edge {
 	c := i.config
 	return edge.New(&i.Life, edge.Config{
 		FilterPatch: c.FilterPatch, Limits: c.Limits, AuthorizeTimeout: c.AuthorizeTimeout, DrainRate: c.DrainRate,
-		MaxSessionBytes: c.MaxSessionBytes, MaxBufferBytes: c.MaxBufferBytes, MaxLogBytes: c.MaxLogBytes,
+		MaxSessionBytes: c.MaxSessionBytes, MaxBufferBytes: c.MaxBufferBytes, MaxLogBytes: c.MaxLogBytes, Budget: c.Budget,
 		Written: func() int { return i.versions.written() }, Owners: owners{i}, Tracer: c.tracer, Counts: &i.stats.edge,
 	})
 }

@@ -191,3 +191,36 @@ func TestLargeRoomsAreLoadedWhenThereIsMemory(t *testing.T) {
 		}
 	})
 }
+
+// When memory is scarce, a session that piles up replies behind its diff is closed. One that has
+// only broadcasts and a single long reply waiting is not.
+func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
+	b := budget.New(64 << 20)
+	managed(t, Config{Budget: b, Storage: large(t)}, func(t *testing.T, m *Manager) {
+		writer, _ := connect(t, m, "r", "writer", ReadWrite)
+		greedy, greedySocket := connect(t, m, "r", "greedy", ReadOnly)
+		honest, honestSocket := connect(t, m, "r", "honest", ReadOnly)
+		release := hold(m)
+		defer release()
+		receive(greedy, reconnect)
+		receive(honest, reconnect)
+		write := fmt.Sprintf(`{"type":"patch","messageId":"m","documentPatches":[{"a":{"t":%q}}]}`, strings.Repeat("x", 200_000))
+		const ask = `{"type":"patch","messageId":"m","documentPatches":[{"a":{"t":0}}]}`
+		receive(writer, write)
+		receive(greedy, ask)
+		receive(greedy, ask)
+		wantClosed(t, greedySocket)
+
+		b.Keep(budget.Documents, 50<<20)
+		receive(honest, ask)
+		receive(writer, write)
+		receive(greedy, ask)
+		wantClosed(t, greedySocket, protocol.CloseSlowConsumer)
+		wantClosed(t, honestSocket)
+		release()
+		synctest.Wait()
+		if got := b.Used(budget.Sending); got != 0 {
+			t.Errorf("%d bytes are still counted", got)
+		}
+	})
+}

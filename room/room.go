@@ -245,7 +245,8 @@ func (r *Room) deliver(s *subscriber, e *Effect) int64 {
 	case e.Close != nil:
 		s.close(*e.Close)
 	case s.backlog.Building():
-		if !s.backlog.Keep(*e, e.held(), r.config.MaxWaitingBytes) {
+		if !s.backlog.Keep(*e, e.held(), r.config.MaxWaitingBytes) ||
+			e.To != "" && !s.backlog.Charge(r.config.Budget, e.held()) {
 			r.manager.stats.slow.Add(1)
 			s.close(protocol.CloseSlowConsumer)
 		}

@@ -5,12 +5,14 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/trace"
 )
 
 // Config holds what an [Edge] needs in addition to its incarnation.
 type Config struct {
 	FilterPatch      room.PatchFilter // may be nil
+	Budget           *budget.Budget   // may be nil
 	Limits           room.Limits
 	AuthorizeTimeout time.Duration
 	MaxSessionBytes  int // in flight per session

@@ -449,7 +449,7 @@ func (e *Edge) broadcastLocked(r *localRoom, o *replog.Output) {
 	sent := int64(0)
 	for n := len(r.subscribers) - 1; n >= 0; n-- { // delivery may close a subscriber and remove it from the list
 		if s := r.subscribers[n]; s.joined && s.id != o.Except {
-			s.deliver(o.Frame)
+			s.deliver(o.Frame, false)
 			sent++
 		}
 	}
@@ -480,7 +480,7 @@ func (e *Edge) deliverTo(s *subscriber, o *replog.Output) {
 			s.backlog.Begin()
 		}
 	case s.joined && !o.Frame.IsZero():
-		s.deliver(o.Frame)
+		s.deliver(o.Frame, true)
 		if protocol.IsAck(o.Frame) {
 			s.acknowledged(o)
 		}
@@ -511,6 +511,7 @@ func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
 	if s.left.Swap(true) {
 		return
 	}
+	s.backlog.End()
 	p := s.partition
 	r := p.rooms[s.room]
 	delete(r.byID, s.id)

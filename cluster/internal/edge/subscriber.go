@@ -73,12 +73,14 @@ func (s *subscriber) LeaveFor(why room.Cause) {
 	s.edge.removeLocked(s, why)
 }
 
-// deliver sends a frame, or queues it behind a pending diff. The partition must be locked.
-func (s *subscriber) deliver(f protocol.Frame) {
+// deliver sends a frame, or queues it behind a pending diff. reply is true if the frame is for
+// this session alone. The partition must be locked.
+func (s *subscriber) deliver(f protocol.Frame, reply bool) {
 	switch {
 	case !s.backlog.Building():
 		s.send(f)
-	case !s.backlog.Keep(f, f.Len(), room.DefaultMaxWaitingBytes):
+	case !s.backlog.Keep(f, f.Len(), room.DefaultMaxWaitingBytes),
+		reply && !s.backlog.Charge(s.edge.config.Budget, f.Len()):
 		s.edge.config.Counts.Slow.Add(1)
 		s.edge.closeSubscriberLocked(s, protocol.CloseSlowConsumer)
 	}
