@@ -266,5 +266,5 @@ func sameJSON(t *testing.T, a, b string) bool {
 	if err := errors.Join(err, err2); err != nil {
 		t.Fatalf("%s and %s: %v", a, b, err)
 	}
-	return equal(x, y)
+	return new(patching).equal(x, y)
 }

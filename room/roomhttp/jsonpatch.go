@@ -34,7 +34,7 @@ type Step struct {
 const (
 	// maxSteps is how many operations a JSON Patch may have.
 	maxSteps = 10_000
-	// maxCopied limits how much a patch may copy, counting values and bytes of text.
+	// maxCopied limits how much a patch may copy or compare, counting values and bytes of text.
 	maxCopied = 32 << 20
 	// maxMoved limits how many list elements may be shifted by insertions and removals.
 	maxMoved = 100_000_000
@@ -265,8 +265,11 @@ func (p *patching) apply(s *Step) *Problem {
 	if c, ok := value.(object); ok && len(s.path) == 1 && c["_exists"] == nil {
 		c["_exists"] = true
 	}
-	if found, ok := p.get(s.path); !ok || !equal(found, value) {
+	if found, ok := p.get(s.path); !ok || !p.equal(found, value) {
 		return problem(http.StatusConflict, "the test of %s failed; GET the document and adjust the patch", truncate(*s.Path))
+	}
+	if p.copied > maxCopied {
+		return problem(http.StatusRequestEntityTooLarge, "this compares too much; send it in parts")
 	}
 	return nil
 }

@@ -101,15 +101,16 @@ func encode(b []byte, value any) []byte {
 }
 
 // equal compares JSON values: numbers by value, strings regardless of escaping, and objects
-// regardless of member order.
-func equal(a, b any) bool {
+// regardless of member order. It counts the text of a that it has to parse, which may be far longer
+// than b: 1.000 equals 1 with any number of zeros.
+func (p *patching) equal(a, b any) bool {
 	switch a := a.(type) {
 	case object:
 		b, ok := b.(object)
-		return ok && maps.EqualFunc(a, b, equal)
+		return ok && maps.EqualFunc(a, b, p.equal)
 	case []any:
 		b, ok := b.([]any)
-		return ok && slices.EqualFunc(a, b, equal)
+		return ok && slices.EqualFunc(a, b, p.equal)
 	case jsontext.Value:
 		b, ok := b.(jsontext.Value)
 		switch {
@@ -117,7 +118,9 @@ func equal(a, b any) bool {
 			return false
 		case bytes.Equal(a, b):
 			return true
-		case a.Kind() == '"':
+		}
+		p.copied += len(a)
+		if a.Kind() == '"' {
 			x, _ := jsontext.AppendUnquote(nil, a) // already validated by decode
 			y, _ := jsontext.AppendUnquote(nil, b)
 			return bytes.Equal(x, y)

@@ -35,3 +35,19 @@ func TestJSONValues(t *testing.T) {
 		}
 	}
 }
+
+// A short number can equal a very long one, which each test operation has to parse again.
+func TestJSONPatchBoundsComparisons(t *testing.T) {
+	snapshot := []byte(`{"state":{"k":{"n":[1.` + strings.Repeat("0", maxCopied/32) + `]}}}`)
+	const step = `{"op":"test","path":"/k/n","value":[1]}`
+	for n, refused := range map[int]bool{1: false, 33: true} {
+		steps, err := parseSteps([]byte("[" + strings.Repeat(step+",", n-1) + step + "]"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = patchesOf(steps, snapshot)
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "too much") {
+			t.Errorf("%d operations: %v", n, err)
+		}
+	}
+}
