@@ -3,6 +3,7 @@ package wsconn
 import (
 	"context"
 	"math/rand/v2"
+	"time"
 
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -51,9 +52,13 @@ func (s *Server) remaining() float64 {
 	return float64(len(s.conns))
 }
 
+// cutOffPatience is how long Shutdown waits for connections to end after it has cut them off.
+const cutOffPatience = time.Second
+
 // Shutdown stops accepting connections, closes all open ones at once, and waits for them to end. If
 // the context ends first, Shutdown cuts them off, stops waiting for authorizers that ignore their
-// context, and returns the context's error.
+// context, and returns the context's error within a second, whatever a room does. A connection that
+// is stuck in its room ends when the room lets go of it; call Shutdown again to wait for that.
 func (s *Server) Shutdown(ctx context.Context, why protocol.Close) error {
 	s.mu.Lock()
 	s.draining.Store(true)
@@ -86,6 +91,9 @@ func (s *Server) Shutdown(ctx context.Context, why protocol.Close) error {
 	for _, c := range open {
 		_ = c.net.Close()
 	}
-	<-ended
+	select {
+	case <-ended:
+	case <-time.After(cutOffPatience):
+	}
 	return ctx.Err()
 }

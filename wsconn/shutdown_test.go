@@ -180,3 +180,26 @@ func TestStress(t *testing.T) {
 		t.Error("nobody left")
 	}
 }
+
+func TestShutdownDoesNotWaitForAStuckRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rooms := newLobby()
+		server := newServer(t, wsconn.Config{Rooms: rooms})
+		client := plug(t, server, who)
+		g := next(t, rooms.guests)
+		for range cap(g.got) {
+			g.got <- ""
+		}
+		client.send("blocks in Receive")
+		synctest.Wait()
+		defer func() { <-g.got }()
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		done := make(chan error, 1)
+		go func() { done <- server.Shutdown(ctx, evening) }()
+		if err := next(t, done); !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+		client.expectEnd()
+	})
+}
