@@ -136,6 +136,7 @@ func (n *Node) SetMetadata(ctx context.Context, roomID, session string, metadata
 
 // Disconnect removes a session on any node and closes its socket. Otherwise it behaves like
 // [Node.SetPermission].
+// The client reconnects at once; to keep it out, use [Node.Ban].
 func (n *Node) Disconnect(ctx context.Context, roomID, session string, c protocol.Close) error {
 	return n.change(ctx, replog.Item{Kind: replog.ItemDisconnect, Room: roomID, Session: session, Close: c})
 }

@@ -55,6 +55,7 @@ type Host interface {
 	// SetMetadata replaces a session's metadata; nil clears it.
 	SetMetadata(ctx context.Context, room, session string, metadata json.RawMessage) error
 	// Disconnect closes a session's socket, and removes the session.
+	// The client reconnects at once; to keep it out, use [Host.Ban].
 	Disconnect(ctx context.Context, room, session string, c protocol.Close) error
 	// Ban closes a client's sessions and keeps it out of the room for d, on every node. A zero
 	// duration lifts the ban.

@@ -393,6 +393,7 @@ func (r *Room) regrant(id string, change func(*Grant)) error {
 }
 
 // Disconnect closes a session's socket and removes the session. It may return [ErrNoSession].
+// The client reconnects at once; to keep it out, use [Manager.Ban].
 func (r *Room) Disconnect(id string, c protocol.Close) error {
 	return r.expel(id, c, CauseKicked)
 }
