@@ -40,7 +40,7 @@ type outQueue struct {
 	lanes   [lanes][]outItem // items not yet in an entry
 	waiting [lanes]int       // their size in bytes
 	turn    int              // the lane of the last entry
-	behind  map[Owner]int    // items in laneLarge, by partition
+	behind  map[Owner]uint64 // number of each partition's last item in laneLarge
 	entries []outEntry       // sent and retained entries, then unsent ones
 	next    int              // index of the first unsent entry
 	number  uint64           // of the last entry that was made
@@ -69,7 +69,7 @@ const (
 )
 
 func newOutQueue() *outQueue {
-	return &outQueue{behind: map[Owner]int{}, woken: make(chan struct{}, 1), gone: make(chan struct{})}
+	return &outQueue{behind: map[Owner]uint64{}, woken: make(chan struct{}, 1), gone: make(chan struct{})}
 }
 
 // wake wakes the link's goroutine.
@@ -80,6 +80,7 @@ func (q *outQueue) wake() {
 // outItem is an item queued for an edge.
 type outItem struct {
 	number uint64 // sequence number across all queues
+	after  uint64 // an item in laneLarge that must be sent first; 0: none
 	from   Owner  // nil: not subject to fencing
 	kind   byte
 	head   []byte   // comes before data, which may be shared
@@ -166,7 +167,8 @@ func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueu
 	return nil
 }
 
-// PutDiff queues a diff for sessions of an edge.
+// PutDiff queues a diff for sessions of an edge. It follows everything that the partition has
+// queued so far, because the edge drops a diff that arrives before its Hold.
 func (o *Outbox) PutDiff(edge string, from Owner, room string, sessions []string, text []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -183,7 +185,7 @@ func (o *Outbox) PutDiff(edge string, from Owner, room string, sessions []string
 		for _, session := range some {
 			head = replog.AppendText(head, session)
 		}
-		o.addLocked(q, laneDiffs, outItem{from: from, kind: outDiff, head: head})
+		o.addLocked(q, laneDiffs, outItem{from: from, after: q.behind[from], kind: outDiff, head: head})
 		for part := range slices.Chunk(text, maxEntry) {
 			o.addLocked(q, laneDiffs, outItem{from: from, kind: outDiffPart, data: part})
 		}
@@ -273,7 +275,7 @@ func (o *Outbox) addLocked(q *outQueue, lane int, x outItem) {
 	q.lanes[lane] = append(q.lanes[lane], x)
 	o.countLocked(q, lane, x.size())
 	if lane == laneLarge {
-		q.behind[x.from]++
+		q.behind[x.from] = x.number
 	}
 }
 
@@ -347,17 +349,22 @@ func (o *Outbox) readyLocked(q *outQueue, large bool) bool {
 func (q *outQueue) nextLane(large bool) int {
 	for range lanes {
 		q.turn = (q.turn + 1) % lanes
-		items, small := q.lanes[q.turn], q.lanes[laneSmall]
+		items := q.lanes[q.turn]
 		switch {
 		case len(items) == 0, q.turn != laneSmall && !large:
-		case len(small) > 0 && small[0].number < items[0].number:
+		case q.holds(laneSmall, items[0].number-1):
 			q.turn = laneSmall
 			return laneSmall
-		default:
+		case !q.holds(laneLarge, items[0].after):
 			return q.turn
 		}
 	}
 	return lanes
+}
+
+// holds reports whether a lane still has an item numbered upto or lower.
+func (q *outQueue) holds(lane int, upto uint64) bool {
+	return len(q.lanes[lane]) > 0 && q.lanes[lane][0].number <= upto
 }
 
 // makeLocked builds an entry from the items in a lane.
@@ -366,14 +373,15 @@ func (o *Outbox) makeLocked(q *outQueue, lane int) (e outEntry) {
 	n := 0
 	for n < len(items) && (n == 0 || len(e.data)+items[n].size() <= maxEntry) {
 		x := &items[n]
+		if lane == laneDiffs && (q.holds(laneSmall, x.number) || q.holds(laneLarge, x.after)) {
+			break // its Hold may still be queued; nextLane has checked only the first item
+		}
 		if x.from == nil || !x.from.IsFenced() {
 			e.data = binary.AppendUvarint(append(e.data, x.kind), uint64(x.size()))
 			e.data = append(append(e.data, x.head...), x.data...)
 		}
-		if lane == laneLarge {
-			if q.behind[x.from]--; q.behind[x.from] == 0 {
-				delete(q.behind, x.from)
-			}
+		if lane == laneLarge && q.behind[x.from] == x.number {
+			delete(q.behind, x.from)
 		}
 		e.then = append(e.then, x.then...)
 		o.countLocked(q, lane, -x.size())

@@ -116,3 +116,42 @@ func TestAPartitionGoesToAnotherNode(t *testing.T) {
 		t.Errorf("partitions came from %v, and %v were taken", e.from, e.taken)
 	}
 }
+
+// An edge drops a diff that arrives before the bundle with its Hold, and then waits for it forever.
+func TestADiffNeverOvertakesItsHold(t *testing.T) {
+	for name, c := range map[string]struct{ large, packed bool }{
+		"behind a large bundle":    {large: true},
+		"packed with another diff": {packed: true},
+		"both":                     {large: true, packed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o, _, _ := offline(t)
+			p := &owner{partition: 1, epoch: 1}
+			if c.packed {
+				o.PutDiff("e", &owner{partition: 2, epoch: 1}, "other", []string{"s"}, nil)
+			}
+			if c.large {
+				o.Send("e", p, make([]byte, 4*maxEntry))
+			}
+			o.Send("e", p, []byte("hold"))
+			o.PutDiff("e", p, "r", []string{"s"}, []byte("diff"))
+			want := []string{"hold", "diff"}
+			if c.large { // the diff does not wait for later bundles
+				o.Send("e", p, make([]byte, 4*maxEntry))
+				o.Send("e", p, []byte("later"))
+				want = append(want, "later")
+			}
+			var got []string
+			for q := o.queues["e"]; o.readyLocked(q, true); q.next++ {
+				_ = eachItem(q.entries[q.next].data, func(kind byte, item []byte) {
+					if kind == outBundle || kind == outDiffPart {
+						got = append(got, string(item))
+					}
+				})
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("the edge got %v", got)
+			}
+		})
+	}
+}
