@@ -37,16 +37,17 @@ type Outbox struct {
 
 // outQueue is the send queue for one edge.
 type outQueue struct {
-	lanes   [lanes][]outItem // items not yet in an entry
-	waiting [lanes]int       // their size in bytes
-	turn    int              // the lane of the last entry
-	behind  map[Owner]uint64 // number of each partition's last item in laneLarge
-	entries []outEntry       // sent and retained entries, then unsent ones
-	next    int              // index of the first unsent entry
-	number  uint64           // of the last entry that was made
-	force   bool             // add the next entry even if earlier ones are missing
-	full    time.Time        // when the edge's stream became full; zero: not full
-	tried   time.Time        // when it was last found full
+	lanes    [lanes][]outItem // items not yet in an entry
+	waiting  [lanes]int       // their size in bytes
+	turn     int              // the lane of the last entry
+	behind   map[Owner]uint64 // number of each partition's last item in laneLarge
+	trailing int              // bytes of small items in laneLarge
+	entries  []outEntry       // sent and retained entries, then unsent ones
+	next     int              // index of the first unsent entry
+	number   uint64           // of the last entry that was made
+	force    bool             // add the next entry even if earlier ones are missing
+	full     time.Time        // when the edge's stream became full; zero: not full
+	tried    time.Time        // when it was last found full
 
 	writing   sync.Mutex    // serializes link writes; acquire before Outbox.mu
 	conn      *peer.Link    // nil: there is none
@@ -139,7 +140,8 @@ func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueu
 		return nil
 	}
 	q := o.queueLocked(edge)
-	if o.behindLocked(edge, laneSmall) {
+	// Callers shed only large bundles, so small ones need a limit in either lane.
+	if o.behindLocked(edge, laneSmall) || o.waiting[laneLarge] > maxOutbox && q.trailing > maxOutbox/len(o.queues) {
 		o.life.Log.Warn("a node is too slow to receive its updates; its sockets close, and their clients reconnect to catch up", "peer", edge)
 		o.clearLocked(q)
 		q.number++ // leave a gap for the edge to detect
@@ -220,10 +222,13 @@ func (o *Outbox) behindLocked(edge string, lane int) bool {
 	return q != nil && o.waiting[lane] > maxOutbox && q.waiting[lane] > maxOutbox/len(o.queues)
 }
 
-// Behind reports whether an edge has more than its share of a full lane for large items.
-func (o *Outbox) Behind(edge string) bool { return o.behind(edge, laneLarge) }
+// TooLarge reports whether the caller should shed a bundle of the given size: it would be sent in
+// parts, and the edge has more than its share of a full lane for those.
+func (o *Outbox) TooLarge(edge string, size int) bool {
+	return size > maxEntry && o.behind(edge, laneLarge)
+}
 
-// DiffsBehind is like Behind, for diffs.
+// DiffsBehind reports whether an edge has more than its share of a full lane for diffs.
 func (o *Outbox) DiffsBehind(edge string) bool { return o.behind(edge, laneDiffs) }
 
 func (o *Outbox) behind(edge string, lane int) bool {
@@ -276,6 +281,9 @@ func (o *Outbox) addLocked(q *outQueue, lane int, x outItem) {
 	o.countLocked(q, lane, x.size())
 	if lane == laneLarge {
 		q.behind[x.from] = x.number
+		if x.kind != outPart {
+			q.trailing += x.size()
+		}
 	}
 }
 
@@ -380,8 +388,13 @@ func (o *Outbox) makeLocked(q *outQueue, lane int) (e outEntry) {
 			e.data = binary.AppendUvarint(append(e.data, x.kind), uint64(x.size()))
 			e.data = append(append(e.data, x.head...), x.data...)
 		}
-		if lane == laneLarge && q.behind[x.from] == x.number {
-			delete(q.behind, x.from)
+		if lane == laneLarge {
+			if q.behind[x.from] == x.number {
+				delete(q.behind, x.from)
+			}
+			if x.kind != outPart {
+				q.trailing -= x.size()
+			}
 		}
 		e.then = append(e.then, x.then...)
 		o.countLocked(q, lane, -x.size())
@@ -451,4 +464,5 @@ func (o *Outbox) clearLocked(q *outQueue) {
 		q.lanes[lane] = nil
 	}
 	clear(q.behind)
+	q.trailing = 0
 }

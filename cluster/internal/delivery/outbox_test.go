@@ -155,3 +155,27 @@ func TestADiffNeverOvertakesItsHold(t *testing.T) {
 		})
 	}
 }
+
+// Whatever the size of its bundles, an edge that reads nothing has a bounded backlog.
+func TestTheLargeLaneIsBounded(t *testing.T) {
+	for _, size := range []int{maxEntry, maxEntry + 1, 8 * maxEntry} {
+		o, _, _ := offline(t)
+		p := &owner{partition: 1, epoch: 1}
+		o.Send("e", p, make([]byte, 2*maxEntry))
+		bundle := make([]byte, size)
+		for range 3 * maxOutbox / 2 / size {
+			if o.TooLarge("e", size) {
+				o.Send("e", p, []byte("missing"))
+			} else {
+				o.Send("e", p, bundle)
+			}
+		}
+		if n := o.waiting[laneLarge]; n > maxOutbox+2*size {
+			t.Errorf("bundles of %d bytes: %d bytes wait", size, n)
+		}
+		// Shedding a large bundle must not close the sockets of other rooms.
+		if gap := o.queues["e"].number > 0; gap != (size <= maxEntry) {
+			t.Errorf("bundles of %d bytes: backlog dropped: %v", size, gap)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package owner
 
 import (
-	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
@@ -74,7 +73,7 @@ func (t *fanout) emit() {
 			continue
 		}
 		data := replog.EncodeBundle(b, p.config.Written())
-		if len(data) > peer.MaxEntry && p.config.Outbox.Behind(edge) {
+		if p.config.Outbox.TooLarge(edge, len(data)) {
 			data = replog.EncodeBundle(b.Missing(), p.config.Written())
 		}
 		p.config.Outbox.Send(edge, p, data)
