@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/pieces"
@@ -17,17 +18,35 @@ import (
 
 // largeText is the key of a large message and the entry that refers to it.
 type largeText struct {
-	id  replog.ID
-	key string
+	id    replog.ID
+	key   string
+	edge  string
+	batch uint64
 }
 
 // noteLarge records the large messages that an entry refers to.
 func (p *partition) noteLarge(id replog.ID, b *replog.Batch) {
 	for n := range b.Items {
 		if it := &b.Items[n]; it.Large != 0 {
-			p.log.large = append(p.log.large, largeText{id, p.life.Keys.Large(p.number, b.Edge, it.Large)})
+			p.log.large = append(p.log.large, largeText{id, p.life.Keys.Large(p.number, b.Edge, it.Large), b.Edge, b.Number})
 		}
 	}
+}
+
+// trimTexts returns the keys of the texts for trim.lua, and the arguments that protect those whose
+// batch is not applied as of base. Such a batch followed a gap, so its edge appends it again with
+// the same key. Only the script can tell whether that has happened yet. If not, the text can go:
+// the edge uploads it again, and nothing is left behind if the edge dies first.
+func trimTexts(texts []largeText, base replog.PartitionCheckpoint) (keys []string, skipped []any) {
+	for _, x := range texts {
+		keys = append(keys, x.key)
+		if x.batch > base.Edges[x.edge].Number {
+			for version := format.Oldest; version <= format.Newest; version++ {
+				skipped = append(skipped, x.key, replog.BatchPrefix(x.edge, x.batch, version))
+			}
+		}
+	}
+	return keys, skipped
 }
 
 // Text fetches the text of a large item, retrying on Redis errors. An error means that the text is

@@ -73,10 +73,10 @@ func (p *partition) save(atOnce bool) bool {
 		}
 		slices.SortFunc(changed, func(a, b string) int { return cmp.Compare(costs[a], costs[b]) })
 	}
-	var large []string
+	var large []largeText
 	for _, x := range p.log.large {
 		if !x.id.After(base.Position) {
-			large = append(large, x.key)
+			large = append(large, x)
 		}
 	}
 	outcome := make(chan saved, 1)
@@ -93,7 +93,7 @@ func (p *partition) save(atOnce bool) bool {
 
 // store waits until pending outputs are sent, including diffs still being built. It then writes the
 // checkpoints and, if they cover all changed rooms, trims the log.
-func (p *partition) store(s *saved, builds []<-chan struct{}, order []string, trimBytes int, large []string) {
+func (p *partition) store(s *saved, builds []<-chan struct{}, order []string, trimBytes int, large []largeText) {
 	for _, build := range builds {
 		select {
 		case <-build:
@@ -167,13 +167,15 @@ func (p *partition) storeRoom(s *saved, name string) bool {
 	return false
 }
 
-func (p *partition) trim(s *saved, trimBytes int, large []string) error {
+func (p *partition) trim(s *saved, trimBytes int, large []largeText) error {
 	base := s.Base
-	args := []any{base.Position.Next().String(), base.Position.String(), base.Encode(s.version), trimBytes}
+	keys, skipped := trimTexts(large, base)
+	args := []any{base.Position.Next().String(), base.Position.String(), base.Encode(s.version), trimBytes, len(skipped)}
+	args = append(args, skipped...)
 	for _, at := range s.Tries {
 		args = append(args, at.String())
 	}
-	return p.fencedRun(p.ctx, schema.TrimScript, large, args...)
+	return p.fencedRun(p.ctx, schema.TrimScript, keys, args...)
 }
 
 // saved records the result of a save.

@@ -90,11 +90,14 @@ type Batch struct {
 	lost  ID
 }
 
+// BatchPrefix returns the start of a batch's encoding, which identifies it within a log.
+func BatchPrefix(edge string, number uint64, version int) []byte {
+	return binary.AppendUvarint(AppendText(format.Append(nil, version), edge), number)
+}
+
 // EncodeBatch encodes a batch in the given format version.
 func EncodeBatch(x *Batch, version int) []byte {
-	b := format.Append(nil, version)
-	b = AppendText(b, x.Edge)
-	b = binary.AppendUvarint(b, x.Number)
+	b := BatchPrefix(x.Edge, x.Number, version)
 	for _, limit := range []int{x.limits.MaxDocumentBytes, x.limits.MaxPresenceBytes, x.limits.MaxSessions} {
 		b = binary.AppendUvarint(b, uint64(limit))
 	}
