@@ -227,6 +227,9 @@ const urgentBytes = 4 << 20
 // when the owner changes, because a later owner will not resend the document.
 func (e *Edge) Question(ctx context.Context, it replog.Item, reads bool) (*replog.Reply, error) {
 	n := replog.PartitionOf(it.Room)
+	if it.Session != "" {
+		it.Client = e.partitions[n].clientOf(it.Room, it.Session) // queue behind the session's items
+	}
 	answer := make(chan *replog.Reply, 1)
 	e.asking.Lock()
 	e.asked++
@@ -426,6 +429,16 @@ func (p *partition) subscriber(roomID, session string) *subscriber {
 	return nil
 }
 
+// clientOf returns a session's client, or "" if the session is not at this edge.
+func (p *partition) clientOf(roomID, session string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s := p.subscriber(roomID, session); s != nil {
+		return s.client
+	}
+	return ""
+}
+
 // deliverLocked delivers an output to its recipients.
 func (e *Edge) deliverLocked(p *partition, o *replog.Output) {
 	if o.Reply != nil {
@@ -525,7 +538,7 @@ func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
 	}
 	e.count.Add(-1)
 	if e.life.Ctx.Err() == nil {
-		it := replog.Item{Kind: replog.ItemLeave, Room: s.room, Session: s.id}
+		it := replog.Item{Kind: replog.ItemLeave, Room: s.room, Session: s.id, Client: s.client}
 		if why != room.CauseClosed {
 			it.Kind, it.Close.Reason = replog.ItemDisconnect, string(why)
 		}

@@ -110,7 +110,7 @@ func (s *subscriber) Receive(text []byte) {
 	s.edge.config.Tracer.Note(s.room, s.id, trace.In, text)
 	if text = s.edge.inbound.Receive(s, &s.refresher, text); text != nil {
 		s.edge.config.Counts.Received.Add(1)
-		s.submit(replog.Item{Kind: replog.ItemMessage, Room: s.room, Session: s.id, Text: text, Soft: s.soft})
+		s.submit(replog.Item{Kind: replog.ItemMessage, Room: s.room, Session: s.id, Client: s.client, Text: text, Soft: s.soft})
 	}
 }
 
@@ -131,7 +131,7 @@ func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 
 // Regrant forwards a grant to the room's owner.
 func (s *subscriber) Regrant(g room.Grant) bool {
-	s.submit(replog.Item{Kind: replog.ItemRegrant, Room: s.room, Session: s.id, Grant: g})
+	s.submit(replog.Item{Kind: replog.ItemRegrant, Room: s.room, Session: s.id, Client: s.client, Grant: g})
 	return !s.left.Load()
 }
 

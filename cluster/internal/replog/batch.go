@@ -33,7 +33,7 @@ type Item struct {
 	Kind    ItemKind
 	Room    string
 	Session string
-	Client  string
+	Client  string     // encoded only for a join; on other items it keeps them in order at the edge
 	Grant   room.Grant // without Expires, which the edge enforces
 	Text    []byte
 	Close   protocol.Close

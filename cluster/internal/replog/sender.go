@@ -10,7 +10,7 @@ import (
 // or leave the outcome unknown, yet every item gets through exactly once and in order:
 //
 //   - One append is in flight at a time. Items that arrive meanwhile form the next batch. If they
-//     do not all fit, sessions take turns.
+//     do not all fit, clients take turns.
 //   - Batches are numbered, and kept until the owner confirms them.
 //   - An append with an unknown outcome is retried, since the owner skips numbers it has seen.
 //   - An owner that finds a gap reports the missing number, and the sender rewinds to it.

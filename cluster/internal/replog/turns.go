@@ -1,35 +1,43 @@
 package replog
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // turns is a fair queue for items that the log cannot take all at once. There is one line per
-// session, and one per room for items without a session. The lines take turns, each gaining quantum
-// bytes of credit per turn, so that no session waits for another's whole backlog. New lines go
-// first.
+// client in a room; see lineOf. The lines take turns, each gaining quantum bytes of credit per
+// turn, so that no client waits for another's whole backlog. New lines go first.
 type turns struct {
 	ring  []*line // in turn order; an empty line is removed on its turn
 	fresh int     // how many lines at the front have not had a turn
-	lines map[string]*line
+	lines map[lineName]*line
 	items int // in all lines
 }
 
 type line struct {
-	name   string
+	name   lineName
 	items  []Item
 	credit int // bytes that it may send
+}
+
+type lineName struct{ room, client, session string }
+
+// lineOf names an item's line. A client's sessions share one, or the edits left over from before a
+// reconnect would overwrite those made after it. Items without a client have one line per session,
+// or one per room if they have no session either.
+func lineOf(it *Item) lineName {
+	if it.Client != "" {
+		return lineName{room: it.Room, client: it.Client}
+	}
+	return lineName{room: it.Room, session: it.Session}
 }
 
 const quantum = 1 << 10
 
 func (t *turns) add(it Item) {
-	name := cmp.Or(it.Session, it.Room)
+	name := lineOf(&it)
 	l := t.lines[name]
 	if l == nil {
 		if t.lines == nil {
-			t.lines = map[string]*line{}
+			t.lines = map[lineName]*line{}
 		}
 		l = &line{name: name}
 		t.lines[name], t.ring = l, slices.Insert(t.ring, t.fresh, l)
