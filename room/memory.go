@@ -31,7 +31,11 @@ func (m *Manager) frame(room string, d *Diff, done <-chan struct{}) (protocol.Fr
 	if !claim.Grow(done, d.Size()) {
 		return protocol.Frame{}, claim
 	}
-	m.builders <- struct{}{}
+	select {
+	case m.builders <- struct{}{}:
+	case <-done:
+		return protocol.Frame{}, claim
+	}
 	defer func() { <-m.builders }()
 	return d.Frame(), claim
 }

@@ -128,6 +128,7 @@ func (p *partition) arrive(a arrival) {
 		return
 	case a.worked:
 		t.addOutputs(p.replica.Worked(a.room))
+		p.dropAbandonedDiffs() // before more work takes the room away again
 		p.proceed(&t, a.room)
 	case a.item != nil:
 		a.item.Text, a.item.Lost = a.text, a.err != nil
@@ -142,6 +143,7 @@ func (p *partition) arrive(a arrival) {
 		t.addOutputs(p.replica.Compare(a.room))
 	}
 	t.emit()
+	p.dropAbandonedDiffs()
 	if p.restoring() {
 		p.save(true) // the save may have been waiting for this room
 	}

@@ -1,6 +1,8 @@
 package owner
 
 import (
+	"context"
+	"maps"
 	"slices"
 	"sync"
 
@@ -21,32 +23,76 @@ type wantedDiffs struct {
 
 // wantedDiff is a diff whose build has not started.
 type wantedDiff struct {
-	replog.Output                     // with the diff
-	sessions      map[string][]string // by edge
-	over          chan struct{}       // closed once it is sent
+	replog.Output // with the diff
+	waiters       map[waiter]bool
+	cancel        context.CancelFunc // abandons the build
+	over          chan struct{}      // closed once it is sent or abandoned
 }
 
-// want schedules a diff for a session.
+// waiter is the recipient of a diff: a session, or a question (see [replog.DocumentFor]).
+type waiter struct{ edge, to string }
+
+// want schedules a diff for a session, in place of any that is still pending for it. The edge has
+// no use for the earlier one: either it closes the session for asking twice, or the earlier request
+// is a replay that the previous owner has answered.
 func (p *partition) want(o *replog.Output) {
+	if p.hasLeft(o.Room, o.To) {
+		return
+	}
+	who := waiter{o.Edge, o.To}
 	d := &p.diffs
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.pruneLocked(func(w *wantedDiff) {
+		if w.Room == o.Room {
+			delete(w.waiters, who)
+		}
+	})
 	for _, w := range d.wanted {
 		if w.Room == o.Room && w.Diff.Same(o.Diff) && // a build waits for its edge if that is slow
 			(w.Edge == o.Edge || !p.config.Outbox.DiffsBehind(w.Edge)) {
-			w.sessions[o.Edge] = append(w.sessions[o.Edge], o.To)
+			w.waiters[who] = true
 			return
 		}
 	}
-	w := &wantedDiff{Output: *o, sessions: map[string][]string{o.Edge: {o.To}}, over: make(chan struct{})}
+	ctx, cancel := context.WithCancel(p.ctx)
+	w := &wantedDiff{Output: *o, waiters: map[waiter]bool{who: true}, cancel: cancel, over: make(chan struct{})}
 	d.wanted = append(d.wanted, w)
 	d.over = append(slices.DeleteFunc(d.over, isOver), w.over)
 	d.building.Add(1)
 	p.tasks.Go(func() {
 		defer d.building.Done()
 		defer close(w.over)
-		for !p.build(w) {
+		defer cancel()
+		for !p.build(ctx, w) {
 		}
+	})
+}
+
+// dropAbandonedDiffs drops the pending diffs whose sessions have all left.
+func (p *partition) dropAbandonedDiffs() {
+	p.diffs.mu.Lock()
+	defer p.diffs.mu.Unlock()
+	p.diffs.pruneLocked(func(w *wantedDiff) {
+		maps.DeleteFunc(w.waiters, func(who waiter, _ bool) bool { return p.hasLeft(w.Room, who.to) })
+	})
+}
+
+// hasLeft reports whether a diff's recipient is a session that is known to have left. That cannot
+// be known while the room is being worked on.
+func (p *partition) hasLeft(room, to string) bool {
+	r := p.replica.Rooms[room]
+	return r != nil && r.EdgeOf[to] == "" && replog.AskOf(to) == 0
+}
+
+// pruneLocked lets remove take waiters off each pending diff, and drops the diffs left with none.
+func (d *wantedDiffs) pruneLocked(remove func(*wantedDiff)) {
+	d.wanted = slices.DeleteFunc(d.wanted, func(w *wantedDiff) bool {
+		if remove(w); len(w.waiters) > 0 {
+			return false
+		}
+		w.cancel()
+		return true
 	})
 }
 
@@ -61,26 +107,30 @@ func isOver(build <-chan struct{}) bool {
 
 // build builds and sends a diff as soon as there is space for it. It reports false if other diffs
 // took the space first.
-func (p *partition) build(w *wantedDiff) bool {
-	p.config.Outbox.AwaitDiffs(p.ctx, w.Edge)
+func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
+	p.config.Outbox.AwaitDiffs(ctx, w.Edge)
 	claim := p.config.Budget.Claim(budget.Sending).For(w.Room)
 	defer claim.Free() // by then the sockets have accounted for the frame
-	if !claim.Grow(p.ctx.Done(), w.Diff.Size()) {
+	if ctx.Err() != nil || !claim.Grow(ctx.Done(), w.Diff.Size()) {
 		return true
 	}
 	select {
 	case p.all.builders <- struct{}{}:
-	case <-p.ctx.Done():
+	case <-ctx.Done():
 		return true
 	}
 	if p.config.Outbox.DiffsBehind(w.Edge) {
 		<-p.all.builders
-		return p.ctx.Err() != nil
+		return ctx.Err() != nil
 	}
 	d := &p.diffs
 	d.mu.Lock()
 	d.wanted = slices.DeleteFunc(d.wanted, func(x *wantedDiff) bool { return x == w })
 	d.mu.Unlock()
+	if ctx.Err() != nil { // dropped just as its turn came
+		<-p.all.builders
+		return true
+	}
 	frame := w.Diff.Frame()
 	<-p.all.builders
 	if !p.life.Lease.Wait(p.ctx) {
@@ -90,7 +140,11 @@ func (p *partition) build(w *wantedDiff) bool {
 	if !frame.IsZero() {
 		text = frame.Text()
 	}
-	for edge, sessions := range w.sessions {
+	byEdge := map[string][]string{}
+	for who := range w.waiters {
+		byEdge[who.edge] = append(byEdge[who.edge], who.to)
+	}
+	for edge, sessions := range byEdge {
 		if edge == p.life.ID {
 			p.config.Edge.Receive(delivery.DiffBundle(p.number, p.epoch, w.Room, sessions, frame))
 		} else {

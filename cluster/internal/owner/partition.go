@@ -333,6 +333,7 @@ func (p *partition) replay() error {
 // process applies entries and sends their outputs to the edges.
 func (p *partition) process(entries []logEntry) {
 	t := fanout{p: p}
+	left := false // a session may have left
 	p.callbacks.Wait(p.ctx.Done())
 	for n := range entries {
 		for p.replica.Waiting > maxWaiting && p.ctx.Err() == nil {
@@ -374,6 +375,8 @@ func (p *partition) process(entries []logEntry) {
 		outputs, verdict := p.replica.Apply(e.id, &b)
 		p.chain.Read(p.log.last)
 		for k := range b.Items {
+			kind := b.Items[k].Kind
+			left = left || kind == replog.ItemLeave || kind == replog.ItemDisconnect || kind == replog.ItemEdgeGone
 			if name := b.Items[k].Room; name != "" {
 				p.lastUse[name] = time.Now()
 				p.noteChange(name)
@@ -389,6 +392,9 @@ func (p *partition) process(entries []logEntry) {
 		p.bring(&t, awaited)
 	}
 	t.emit()
+	if left {
+		p.dropAbandonedDiffs()
+	}
 	p.noteLag(entries)
 }
 

@@ -1,0 +1,26 @@
+package room
+
+import (
+	"testing"
+	"testing/synctest"
+)
+
+func TestADiffIsNotBuiltForASessionThatHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &Manager{builders: make(chan struct{}, 1)}
+		m.builders <- struct{}{}
+		left, built := make(chan struct{}), make(chan bool)
+		go func() {
+			frame, claim := m.frame("r", WholeDiff(newDocument().Snapshot()), left)
+			claim.Free()
+			built <- !frame.IsZero()
+		}()
+		synctest.Wait()
+		close(left)
+		synctest.Wait()
+		<-m.builders
+		if <-built {
+			t.Error("the diff was built")
+		}
+	})
+}
