@@ -49,7 +49,7 @@ func (p *partition) fetch(names []string) {
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return p.replica.Rooms[name] != nil || p.replica.Awaited[name] != nil
 	})
-	t := fanout{p: p}
+	t := p.newFanout()
 	p.bring(&t, p.replica.Fetch(names))
 	t.emit()
 }
@@ -99,7 +99,7 @@ func (p *partition) work(room string, w *replog.Work) {
 func (p *partition) proceed(t *fanout, name string) {
 	outputs, need := p.replica.Proceed(name)
 	p.noteChange(name)
-	t.addOutputs(outputs)
+	t.Add(outputs)
 	switch {
 	case need == nil:
 	case need.Work != nil:
@@ -121,26 +121,26 @@ func (p *partition) arrive(a arrival) {
 		return
 	}
 	p.lastUse[a.room] = time.Now()
-	t := fanout{p: p}
+	t := p.newFanout()
 	switch {
 	case errors.As(a.err, new(*format.UnknownError)):
 		p.stop("the checkpoint of a room", a.err) // the room stays awaited
 		return
 	case a.worked:
-		t.addOutputs(p.replica.Worked(a.room))
+		t.Add(p.replica.Worked(a.room))
 		p.dropAbandonedDiffs() // before more work takes the room away again
 		p.proceed(&t, a.room)
 	case a.item != nil:
 		a.item.Text, a.item.Lost = a.text, a.err != nil
 		p.proceed(&t, a.room)
 	default:
-		t.addOutputs(p.replica.Arrived(a.room, a.replica, a.err))
+		t.Add(p.replica.Arrived(a.room, a.replica, a.err))
 		if a.err == nil {
 			p.proceed(&t, a.room)
 		}
 	}
 	if p.loaded {
-		t.addOutputs(p.replica.Compare(a.room))
+		t.Add(p.replica.Compare(a.room))
 	}
 	t.emit()
 	p.dropAbandonedDiffs()

@@ -1,86 +1,49 @@
 package owner
 
-import (
-	"github.com/weftsync/weft/cluster/internal/replog"
-)
+import "github.com/weftsync/weft/cluster/internal/replog"
 
-// fanout collects outputs into one bundle per edge.
+// fanout collects a partition's outputs and sends them to the edges.
 type fanout struct {
-	p     *partition
-	edges map[string]*replog.Bundle
-	order []string
-	diffs []replog.Output // still to be built
+	replog.Fanout
+	p *partition
 }
 
-func (t *fanout) add(id replog.ID, from string, outputs []replog.Output, v replog.Verdict) {
-	b := t.bundle(from, id)
-	b.Confirmed = t.p.replica.Edges[from].Number
-	switch v {
-	case replog.Gap:
-		b.Expected = b.Confirmed + 1
-	case replog.Applied:
-		b.Expected = 0
-	}
-	t.addOutputs(outputs)
+func (p *partition) newFanout() fanout {
+	return fanout{replog.Fanout{Owner: p.life.ID, Partition: p.number, Epoch: p.epoch, Delivered: p.log.deliveredUpto}, p}
 }
 
-// addOutputs collects outputs, except those that the previous owner has sent.
-func (t *fanout) addOutputs(outputs []replog.Output) {
-	for n := range outputs {
-		o := &outputs[n]
-		if !o.Late && !o.ID.After(t.p.log.deliveredUpto) {
-			continue
-		}
-		if o.Diff != nil {
-			t.diffs = append(t.diffs, *o)
-			o.Diff, o.Hold = nil, true
-		}
-		t.p.life.RecordApplied(o)
-		b := t.bundle(o.Edge, o.ID)
-		b.Outputs = append(b.Outputs, *o)
-	}
-}
-
-func (t *fanout) bundle(edge string, upto replog.ID) *replog.Bundle {
-	b := t.edges[edge]
-	if b == nil {
-		if t.edges == nil {
-			t.edges = map[string]*replog.Bundle{}
-		}
-		b = &replog.Bundle{Edge: edge, Owner: t.p.life.ID, Partition: t.p.number, Epoch: t.p.epoch}
-		t.edges[edge] = b
-		t.order = append(t.order, edge)
-	}
-	if upto.After(b.Upto) {
-		b.Upto = upto
-	}
-	return b
-}
-
-// emit sends the collected bundles, if the node is still allowed to.
+// emit sends the collected bundles, if the node is still allowed to. Large diffs are replaced by a
+// Hold, and follow when they have been built.
 func (t *fanout) emit() {
-	p := t.p
-	if len(t.order) == 0 {
+	p, bundles := t.p, t.Take()
+	if len(bundles) == 0 || !p.life.Lease.Wait(p.ctx) || p.ctx.Err() != nil {
 		return
 	}
-	if !p.life.Lease.Wait(p.ctx) || p.ctx.Err() != nil {
-		return
-	}
-	for _, edge := range t.order {
-		b := t.edges[edge]
-		if edge == p.life.ID {
-			p.config.Edge.Receive(b)
-			continue
+	var diffs []replog.Output
+	for _, b := range bundles {
+		for n := range b.Outputs {
+			o := &b.Outputs[n]
+			if o.Diff != nil {
+				diffs = append(diffs, *o)
+				o.Diff, o.Hold = nil, true
+			}
+			p.life.RecordApplied(o)
 		}
-		data := replog.EncodeBundle(b, p.config.Written())
-		if p.config.Outbox.TooLarge(edge, len(data)) {
-			data = replog.EncodeBundle(b.Missing(), p.config.Written())
-		}
-		p.config.Outbox.Send(edge, p, data)
+		p.send(b)
 	}
-	diffs := t.diffs
-	t.edges, t.order, t.diffs = nil, nil, nil
 	for n := range diffs {
 		p.want(&diffs[n])
 	}
+}
+
+func (p *partition) send(b *replog.Bundle) {
+	if b.Edge == p.life.ID {
+		p.config.Edge.Receive(b)
+		return
+	}
+	data := replog.EncodeBundle(b, p.config.Written())
+	if p.config.Outbox.TooLarge(b.Edge, len(data)) {
+		data = replog.EncodeBundle(b.Missing(), p.config.Written())
+	}
+	p.config.Outbox.Send(b.Edge, p, data)
 }

@@ -332,7 +332,7 @@ func (p *partition) replay() error {
 
 // process applies entries and sends their outputs to the edges.
 func (p *partition) process(entries []logEntry) {
-	t := fanout{p: p}
+	t := p.newFanout()
 	left := false // a session may have left
 	p.callbacks.Wait(p.ctx.Done())
 	for n := range entries {
@@ -386,9 +386,7 @@ func (p *partition) process(entries []logEntry) {
 		if verdict == replog.Duplicate {
 			p.config.Counts.Duplicates.Add(1)
 		}
-		if e.id.After(p.log.deliveredUpto) {
-			t.add(e.id, b.Edge, outputs, verdict)
-		}
+		t.AddEntry(p.replica, e.id, b.Edge, outputs, verdict)
 		p.bring(&t, awaited)
 	}
 	t.emit()

@@ -151,9 +151,9 @@ func (p *partition) tryRestore() error {
 		p.saved(<-p.saving)
 	}
 	p.chain.Read("") // until the log is trimmed to the owner's position
-	t := fanout{p: p}
+	t := p.newFanout()
 	for name := range p.replica.Awaited {
-		t.addOutputs(p.replica.Worked(name))
+		t.Add(p.replica.Worked(name))
 	}
 	t.emit()
 	base, err := p.retake()
@@ -178,9 +178,9 @@ func (p *partition) compare() {
 		return
 	}
 	p.compared = p.replica.Lost
-	t := fanout{p: p}
+	t := p.newFanout()
 	for name := range p.replica.Rooms {
-		t.addOutputs(p.replica.Compare(name))
+		t.Add(p.replica.Compare(name))
 	}
 	t.emit()
 	p.fetch(partitionSource{p}.Live())

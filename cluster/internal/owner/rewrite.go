@@ -34,7 +34,7 @@ func (p *partition) rewrite() {
 			}
 		}
 	}
-	t := fanout{p: p}
+	t := p.newFanout()
 	p.bring(&t, p.replica.Fetch(absent))
 	t.emit()
 	if p.rewriting {

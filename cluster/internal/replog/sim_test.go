@@ -82,13 +82,13 @@ type simEdge struct {
 }
 
 type simOwner struct {
-	epoch     uint64
-	replica   *Replica
-	delivered ID // the previous owner has sent all outputs up to here
-	last      ID // the last entry that was read; zero: not known
-	fence     checkpoint.Fence
-	pending   []Bundle // to be emitted, in order
-	emitted   int      // bundles emitted so far
+	epoch   uint64
+	replica *Replica
+	fanout  Fanout
+	last    ID // the last entry that was read; zero: not known
+	fence   checkpoint.Fence
+	pending []Bundle // to be emitted, in order
+	emitted int      // bundles emitted so far
 
 	arriving []entry                    // the rest of a log read that is in flight
 	loading  map[string]*RoomCheckpoint // room loads in flight
@@ -307,7 +307,7 @@ func (w *world) ownerReads() {
 	}
 	e := o.arriving[0]
 	o.arriving = o.arriving[1:]
-	if o.last != (ID{}) && e.before != o.last && !w.guards.noEpochCheck {
+	if o.last != (ID{}) && e.before != o.last {
 		if w.mend(n); n.own != o {
 			return
 		}
@@ -327,9 +327,8 @@ func (w *world) ownerReads() {
 	if e.id.After(w.told) {
 		w.told = e.id
 	}
-	if e.id.After(o.delivered) {
-		w.address(o, n, b.Edge, e.id, outputs, v)
-	}
+	o.fanout.AddEntry(o.replica, e.id, b.Edge, outputs, v)
+	o.queue()
 }
 
 // apply applies an entry. After a gap, rooms skip the timestamps that a previous owner may have
@@ -385,34 +384,19 @@ func (w *world) proceed(n *node, name string) {
 
 // tell bundles outputs that were delayed relative to other rooms.
 func (w *world) tell(n *node, outputs []Output) {
-	outputs = slices.DeleteFunc(outputs, func(x Output) bool { return !x.ID.After(n.own.delivered) })
-	w.address(n.own, n, "", ID{}, outputs, Applied)
+	n.own.fanout.Add(outputs)
+	n.own.queue()
 }
 
-// address groups an entry's outputs into one bundle per edge. The sender always gets one, because
-// it is waiting for the confirmation.
-func (w *world) address(o *simOwner, n *node, from string, id ID, outputs []Output, v Verdict) {
-	byEdge := map[string][]Output{}
-	if from != "" {
-		byEdge[from] = nil
-	}
-	for _, x := range outputs {
-		byEdge[x.Edge] = append(byEdge[x.Edge], x)
-	}
-	for _, edge := range slices.Sorted(maps.Keys(byEdge)) {
-		b := Bundle{Edge: edge, Owner: n.edge.inc, Epoch: o.epoch, Upto: id, Outputs: byEdge[edge]}
-		if edge == from {
-			b.Confirmed = o.replica.Edges[from].Number
-			if v == Gap {
-				b.Expected = b.Confirmed + 1
-			}
-		}
+// queue makes the collected bundles pending. Their diffs are built at once.
+func (o *simOwner) queue() {
+	for _, b := range o.fanout.Take() {
 		for i := range b.Outputs {
 			if d := b.Outputs[i].Diff; d != nil {
 				b.Outputs[i].Frame = d.Frame()
 			}
 		}
-		o.pending = append(o.pending, b)
+		o.pending = append(o.pending, *b)
 	}
 }
 
@@ -608,8 +592,9 @@ func (w *world) claim(n *node) {
 			panic("the engine broke")
 		}
 	}
-	n.own = &simOwner{epoch: w.epoch, replica: f, delivered: delivered, last: f.Position, loading: map[string]*RoomCheckpoint{},
-		fence: checkpoint.Fence{Epoch: w.epoch, Owner: n.edge.inc, Chain: &checkpoint.Chain{}}}
+	n.own = &simOwner{epoch: w.epoch, replica: f, last: f.Position, loading: map[string]*RoomCheckpoint{},
+		fanout: Fanout{Owner: n.edge.inc, Epoch: w.epoch, Delivered: delivered},
+		fence:  checkpoint.Fence{Epoch: w.epoch, Owner: n.edge.inc, Chain: &checkpoint.Chain{}}}
 	w.note("%s claims epoch %d", n.edge.inc, w.epoch)
 }
 
