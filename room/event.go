@@ -127,6 +127,27 @@ func seal(b []byte) protocol.Frame {
 // WholeDiff returns a Diff for a snapshot's JSON, so that it is built the same way as large diffs.
 func WholeDiff(s *Snapshot) *Diff { return &Diff{snapshot: s, whole: true} }
 
+// DiffKind is the purpose of a [Diff]. A client that joins may need one of each kind.
+type DiffKind uint8
+
+// The kinds of diffs.
+const (
+	DiffDocument   DiffKind = iota // what the client has missed, or the whole document
+	DiffPresence                   // the other clients' presence
+	DiffCorrection                 // the actual state of what the client was not allowed to change
+)
+
+// Kind returns the diff's purpose.
+func (d *Diff) Kind() DiffKind {
+	switch {
+	case d.correction == nil:
+		return DiffDocument
+	case d.snapshot.timestamp == noTimestamp:
+		return DiffPresence
+	}
+	return DiffCorrection
+}
+
 // Frame builds the message. It returns the zero Frame if there is nothing to send.
 func (d *Diff) Frame() protocol.Frame {
 	if d.correction != nil {

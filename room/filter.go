@@ -20,13 +20,47 @@ import (
 // tried to change, so that it displays that state.
 //
 // The filter blocks only that session's messages. The context ends after Config.AuthorizeTimeout.
-// The filter is not called for read-only sessions or for backend writes through [Host.Write].
+// The filter is not called for backend writes through [Host.Write]. Nor is it called for read-only
+// sessions, unless a cluster cannot confirm the permission within that timeout.
 type PatchFilter func(ctx context.Context, s SessionInfo, patches json.RawMessage) (json.RawMessage, error)
+
+// vet returns the message to apply in place of one that has document patches.
+//
+// The room ignores a reader's patches anyway. They are stripped here if they are too long to be
+// worth forwarding, or if there is a filter: the session might be a writer by the time they reach
+// the room, and they would be applied unfiltered.
+func (in *Inbound) vet(s InboundSession, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
+	_, remote := s.(RemoteSession)
+	filtered := in.config.FilterPatch != nil
+	if (filtered || remote && len(text) >= longMessage) && in.isReader(s) {
+		text = rewrite(m, &protocol.List{Raw: []byte("[]")})
+		m, err := in.parse(parser, text)
+		return text, m, err
+	}
+	if filtered {
+		return in.filter(s, parser, text, m)
+	}
+	return text, m, nil
+}
+
+// isReader reports whether a session is known to be read-only. Stripping the edit of a session that
+// has just become a writer would lose it.
+func (in *Inbound) isReader(s InboundSession) bool {
+	info, err := s.Info()
+	if remote, ok := s.(RemoteSession); ok && err == nil && info.Permission != ReadWrite {
+		ctx, cancel := context.WithTimeout(in.ctx, in.config.AuthorizeTimeout)
+		defer cancel()
+		if err = remote.SyncGrant(ctx); err == nil {
+			info, err = s.Info()
+		}
+	}
+	return err == nil && info.Permission != ReadWrite
+}
 
 // filter runs a message through the filter and returns the message to apply.
 func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
 	info, err := s.Info()
-	if err != nil || info.Permission != ReadWrite {
+	if err != nil { // the session has left
 		return text, m, nil
 	}
 	patches, err := in.askFilter(info, m.Document.Raw)

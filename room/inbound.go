@@ -57,6 +57,12 @@ type InboundSession interface {
 	Go(task func()) bool
 }
 
+// RemoteSession is an [InboundSession] whose room may be on another node, so that its Info may lag.
+type RemoteSession interface {
+	// SyncGrant waits until Info reflects every change to the grant that was made before the call.
+	SyncGrant(ctx context.Context) error
+}
+
 // NewInbound returns an Inbound whose authorizations are canceled when ctx ends.
 func NewInbound(ctx context.Context, c InboundConfig) *Inbound {
 	in := &Inbound{ctx: ctx, config: c, parsing: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
@@ -83,8 +89,8 @@ func (in *Inbound) Receive(s InboundSession, r *Refresher, text []byte) (taken [
 	came := time.Now()
 	parser := in.parsers.Get().(*protocol.Parser)
 	m, err := in.parse(parser, text)
-	if err == nil && in.config.FilterPatch != nil && len(m.Document.Patches) > 0 {
-		text, m, err = in.filter(s, parser, text, m)
+	if err == nil && len(m.Document.Patches) > 0 {
+		text, m, err = in.vet(s, parser, text, m)
 	}
 	switch violation := (*protocol.Violation)(nil); {
 	case errors.As(err, &violation):

@@ -446,7 +446,8 @@ func (e *Edge) deliverLocked(p *partition, o *replog.Output) {
 		return
 	}
 	if o.To != "" {
-		if s := p.subscriber(o.Room, o.To); s != nil {
+		session, _ := replog.SessionOf(o.To)
+		if s := p.subscriber(o.Room, session); s != nil {
 			e.deliverTo(s, o)
 		}
 		return
@@ -483,14 +484,13 @@ func (e *Edge) deliverTo(s *subscriber, o *replog.Output) {
 	case o.Grant != nil:
 		s.grant = *o.Grant
 	case o.Late:
-		s.built(o.Frame)
+		_, kind := replog.SessionOf(o.To)
+		s.built(kind, o.Frame)
 		e.config.Counts.Deliveries.Add(1)
-	case o.Hold && s.backlog.Building():
-		// The client asked again before it was answered. Only its last request counts.
-		e.closeSubscriberLocked(s, closeMissed)
 	case o.Hold:
 		if s.joined {
-			s.backlog.Begin()
+			_, kind := replog.SessionOf(o.To)
+			s.hold(kind)
 		}
 	case s.joined && !o.Frame.IsZero():
 		s.deliver(o.Frame, true)

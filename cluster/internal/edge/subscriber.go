@@ -2,6 +2,7 @@ package edge
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -31,7 +32,8 @@ type subscriber struct {
 	joined bool // the session now receives the room's outputs
 	grant  room.Grant
 	// backlog holds later frames while the owner builds a large diff for the session.
-	backlog room.Backlog[protocol.Frame]
+	backlog room.Backlog[held]
+	awaited uint8 // one bit for each kind of diff that has a place in the backlog
 
 	// unacked holds the arrival times of the messages awaiting an ack, in order, relative to the
 	// start of the incarnation. Presence-only messages are not measured and have 0.
@@ -42,6 +44,13 @@ type subscriber struct {
 	soft  bool // it contains only presence
 	acked bool // it will be acknowledged
 	came  time.Duration
+}
+
+// held is a frame in a backlog, or the place of a diff that has not arrived.
+type held struct {
+	frame protocol.Frame // zero for a place
+	reply bool
+	kind  room.DiffKind
 }
 
 func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) *subscriber {
@@ -77,9 +86,10 @@ func (s *subscriber) LeaveFor(why room.Cause) {
 // this session alone. The partition must be locked.
 func (s *subscriber) deliver(f protocol.Frame, reply bool) {
 	switch {
+	case f.IsZero():
 	case !s.backlog.Building():
 		s.send(f)
-	case !s.backlog.Keep(f, f.Len(), room.DefaultMaxWaitingBytes),
+	case !s.backlog.Keep(held{frame: f, reply: reply}, f.Len(), room.DefaultMaxWaitingBytes),
 		reply && !s.backlog.Charge(s.edge.config.Budget, f.Len()):
 		s.edge.config.Counts.Slow.Add(1)
 		s.edge.closeSubscriberLocked(s, protocol.CloseSlowConsumer)
@@ -91,16 +101,36 @@ func (s *subscriber) send(f protocol.Frame) {
 	s.socket.Send(f)
 }
 
-// built sends the diff and then the frames queued behind it.
-func (s *subscriber) built(diff protocol.Frame) {
-	if !s.backlog.Building() {
+// hold reserves a place for a large diff; later frames queue behind it. A session that asks again
+// before it has its answer is closed. The partition must be locked.
+func (s *subscriber) hold(kind room.DiffKind) {
+	if s.awaited&(1<<kind) != 0 {
+		s.edge.closeSubscriberLocked(s, closeMissed)
+		return
+	}
+	s.awaited |= 1 << kind
+	s.backlog.Begin()
+	s.backlog.Keep(held{kind: kind}, 0, room.DefaultMaxWaitingBytes)
+}
+
+// built puts a diff in its place, and sends the backlog up to the first diff that is still missing.
+// The partition must be locked.
+func (s *subscriber) built(kind room.DiffKind, diff protocol.Frame) {
+	if s.awaited&(1<<kind) == 0 {
 		return // the previous owner already sent it, or started to
 	}
-	if !diff.IsZero() {
-		s.send(diff)
-	}
-	for _, f := range s.backlog.End() {
-		s.send(f)
+	s.awaited = 0
+	for _, h := range s.backlog.End() {
+		switch {
+		case s.left.Load():
+			return
+		case !h.frame.IsZero():
+			s.deliver(h.frame, h.reply)
+		case h.kind != kind:
+			s.hold(h.kind)
+		case !diff.IsZero():
+			s.deliver(diff, true)
+		}
 	}
 }
 
@@ -122,11 +152,18 @@ func (s *subscriber) Describe() (roomID, session, client string) { return s.room
 // Handle accepts every message, since only the owner knows whether it fits in the room.
 func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	s.soft = m.Kind == protocol.Patch && len(m.Document.Patches) == 0
-	s.acked = m.Kind == protocol.Patch && m.HasPatches()
+	s.acked = m.Kind == protocol.Patch && (m.HasPatches() || len(m.Tell.Patches) > 0)
 	if s.came = 0; !s.soft {
 		s.came = came.Sub(s.edge.life.Start)
 	}
 	return true
+}
+
+// SyncGrant implements [room.RemoteSession]. It asks to change the grant of no session, which does
+// nothing, but is answered after all earlier changes.
+func (s *subscriber) SyncGrant(ctx context.Context) error {
+	_, err := s.edge.Question(ctx, replog.Item{Kind: replog.ItemRegrant, Room: s.room, Client: s.client}, false)
+	return err
 }
 
 // Regrant forwards a grant to the room's owner.

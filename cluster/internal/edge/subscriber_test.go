@@ -1,8 +1,10 @@
 package edge
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
@@ -29,5 +31,29 @@ func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 	}
 	if got := b.Used(budget.Sending); !s.left.Load() || got != 0 {
 		t.Errorf("closed: %v; %d bytes are still counted", s.left.Load(), got)
+	}
+}
+
+func TestDiffsMayArriveInAnyOrder(t *testing.T) {
+	for _, order := range [][]room.DiffKind{{0, 1, 2}, {2, 1, 0}, {1, 1, 0, 0, 2}} {
+		e, _ := offline(t, nil)
+		var socket clustertest.Ear
+		s, err := e.admit("r", room.ConnectOptions{Socket: &socket, Grant: writer})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.partition.mu.Lock()
+		e.deliverTo(s, &replog.Output{Joined: true})
+		for kind := range room.DiffKind(3) {
+			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.id, kind), Hold: true})
+			e.deliverLocked(s.partition, &replog.Output{Room: "r", Frame: protocol.NewFrame([]byte{"abc"[kind]})})
+		}
+		for _, kind := range order {
+			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.id, kind), Late: true, Frame: protocol.NewFrame([]byte{"ABC"[kind]})})
+		}
+		s.partition.mu.Unlock()
+		if got := strings.Join(socket.Recorded(), ""); got != "AaBbCc" {
+			t.Errorf("diffs in the order %v: the client got %s", order, got)
+		}
 	}
 }

@@ -29,10 +29,10 @@ type wantedDiff struct {
 	over          chan struct{}      // closed once it is sent or abandoned
 }
 
-// waiter is the recipient of a diff: a session, or a question (see [replog.DocumentFor]).
+// waiter is the recipient of a diff: see [replog.DiffFor] and [replog.DocumentFor].
 type waiter struct{ edge, to string }
 
-// want schedules a diff for a session, in place of any that is still pending for it. The edge has
+// want schedules a diff for a session, in place of a pending one of the same kind. The edge has
 // no use for the earlier one: either it closes the session for asking twice, or the earlier request
 // is a replay that the previous owner has answered.
 func (p *partition) want(o *replog.Output) {
@@ -82,7 +82,8 @@ func (p *partition) dropAbandonedDiffs() {
 // be known while the room is being worked on.
 func (p *partition) hasLeft(room, to string) bool {
 	r := p.replica.Rooms[room]
-	return r != nil && r.EdgeOf[to] == "" && replog.AskOf(to) == 0
+	session, _ := replog.SessionOf(to)
+	return r != nil && r.EdgeOf[session] == "" && replog.AskOf(to) == 0
 }
 
 // pruneLocked lets remove take waiters off each pending diff, and drops the diffs left with none.

@@ -24,6 +24,7 @@ func (t *fanout) emit() {
 		for n := range b.Outputs {
 			o := &b.Outputs[n]
 			if o.Diff != nil {
+				o.To = replog.DiffFor(o.To, o.Diff.Kind())
 				diffs = append(diffs, *o)
 				o.Diff, o.Hold = nil, true
 			}

@@ -153,6 +153,22 @@ func AskOf(to string) uint64 {
 
 const askMark = "?"
 
+// DiffFor returns the recipient name for a session's large diff and for the Hold that announces it.
+// The name includes the kind, because diffs are built and sent in any order.
+func DiffFor(session string, kind room.DiffKind) string { return diffMarks[kind] + session }
+
+// SessionOf is the inverse of [DiffFor]. It returns any other name unchanged.
+func SessionOf(to string) (session string, kind room.DiffKind) {
+	for kind, mark := range diffMarks {
+		if session, ok := strings.CutPrefix(to, mark); ok && mark != "" {
+			return session, room.DiffKind(kind)
+		}
+	}
+	return to, room.DiffDocument
+}
+
+var diffMarks = [...]string{room.DiffPresence: askMark + "p", room.DiffCorrection: askMark + "c"}
+
 // PartitionCheckpoint is a partition's state, excluding its rooms, at the position to which the log
 // has been trimmed.
 type PartitionCheckpoint struct {
