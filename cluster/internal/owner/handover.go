@@ -108,14 +108,12 @@ func (o *Ownership) Drain(ctx context.Context) error {
 func (p *partition) handOver(to string) bool {
 	began := time.Now()
 	p.all.readers.remove(p)
-	ctx, cancel := context.WithTimeout(p.ctx, handOverTimeout)
-	defer cancel()
 	for len(p.queue) > 0 {
 		p.process(p.drain(nil))
 	}
-	for len(p.replica.Awaited) > 0 && !p.stopped && ctx.Err() == nil {
-		p.arriveNext(ctx)
-	}
+	p.finishAwaited()
+	ctx, cancel := context.WithTimeout(p.ctx, handOverTimeout)
+	defer cancel()
 	p.handedOver.Store(true)
 	err := p.release(ctx, to)
 	if err != nil {
@@ -143,6 +141,17 @@ func (p *partition) handOver(to string) bool {
 		pace.Sleep(p.ctx, min(took, maxRest), nil)
 	}
 	return true
+}
+
+// finishAwaited waits for the awaited rooms for as long as they make progress. With a limit on the
+// total time, a room with a long backlog would make every attempt fail.
+func (p *partition) finishAwaited() {
+	for stalled := false; len(p.replica.Awaited) > 0 && !p.stopped && !stalled; {
+		ctx, cancel := context.WithTimeout(p.ctx, handOverTimeout)
+		p.arriveNext(ctx)
+		stalled = ctx.Err() != nil
+		cancel()
+	}
 }
 
 // The next handover waits up to takeTimeout for the new owner to serve this partition's rooms, and

@@ -53,6 +53,9 @@ type partition struct {
 	rewriting   bool
 	baseVersion int // format version of the log's base
 
+	lateTrim, lateHandOver postponed // see busy.go
+	paused                 bool      // no entries are taken, so that the awaited rooms can finish
+
 	restores int       // number of restores
 	compared replog.ID // the latest loss checked with the edges; see compare
 	weighed  weighed
@@ -225,10 +228,14 @@ func (p *partition) run() {
 	var turn chan<- struct{} // nil until ready to hand over
 	for {
 		p.compare()
+		queue := p.queue
+		if p.pursueTrim(); p.paused {
+			queue = nil
+		}
 		select {
 		case <-p.ctx.Done():
 			return
-		case entries := <-p.queue:
+		case entries := <-queue:
 			p.process(p.drain(entries))
 		case a := <-p.arrivals:
 			p.arrive(a)
@@ -264,7 +271,7 @@ func (p *partition) run() {
 				turn = p.all.handing
 			}
 		case to = <-p.handOverTo:
-			if len(p.replica.Awaited) > 0 && !p.stopped || p.restoring() {
+			if !p.mayHandOver(to) {
 				break // this ends soon, and the request will be repeated
 			}
 			first := !asked
@@ -280,7 +287,7 @@ func (p *partition) run() {
 			}
 		case turn <- struct{}{}:
 			over := p.handOver(to)
-			asked, turn = false, nil
+			asked, turn, p.lateHandOver = false, nil, postponed{}
 			<-p.all.handing
 			if over {
 				return

@@ -29,7 +29,13 @@ const savesAtOnce = 8
 func (p *partition) save(atOnce bool) bool {
 	base := p.replica.Settled()
 	restore := p.restoring()
+	awaited := len(p.replica.Awaited) > 0
+	if awaited && (atOnce || restore || p.mustTrim()) {
+		p.lateTrim.begin(p.replica)
+	}
 	switch {
+	case awaited && p.paused: // a save that cannot trim would only end the pause
+		return false
 	case p.saving != nil || time.Now().Before(p.nextSave):
 		return false
 	case p.stopped && !restore:
@@ -198,6 +204,7 @@ func (p *partition) saved(s saved) {
 	if !s.trimmed {
 		return
 	}
+	p.lateTrim = postponed{}
 	p.log.begins, p.baseVersion = s.Base.Position, s.version
 	if p.replica.Trimmed(s.Saving) && p.log.last == "" {
 		p.chain.Read(s.Base.Position.String())

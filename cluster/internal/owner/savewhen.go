@@ -42,6 +42,12 @@ func saveBudget(log int, age time.Duration, bound int) int {
 	return savePerLog*log + int(savePerSecond*age.Seconds())
 }
 
+// mustTrim reports whether the log is so long or old that it is trimmed regardless of cost.
+func (p *partition) mustTrim() bool {
+	size := p.logBytes()
+	return size > 0 && saveBudget(size, time.Since(p.log.since), p.config.MaxLogBytes) == math.MaxInt
+}
+
 // saveBackoff returns the delay before retrying a save. failures must be at least 1.
 func saveBackoff(interval time.Duration, failures int) time.Duration {
 	return min(min(interval, firstSaveBackoff)<<min(failures-1, 16), longestSaveBackoff)

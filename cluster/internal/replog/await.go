@@ -154,6 +154,17 @@ func (f *Replica) Settled() PartitionCheckpoint {
 	return c
 }
 
+// CaughtUpTo reports whether no room is being loaded and all items up to a position are applied.
+func (f *Replica) CaughtUpTo(id ID) bool {
+	for name, r := range f.Awaited {
+		loading := f.Rooms[name] == nil && r.work == nil
+		if loading || len(r.items) > 0 && !r.items[0].at.ID.After(id) {
+			return false
+		}
+	}
+	return true
+}
+
 // Adopt handles a Redis that has rolled back to an earlier state. It marks rooms that are not in
 // memory as awaited and returns their names. The earlier state is consistent: checkpoints, the base
 // of the log, and the entries after it. So each room is rebuilt from its checkpoint and those

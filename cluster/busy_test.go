@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/room"
+)
+
+// A room that always has another long message waiting does not hold up its partition's upkeep.
+func TestARoomThatIsAlwaysBusy(t *testing.T) {
+	t.Parallel()
+	for _, upkeep := range []string{"trim", "restore", "handover"} {
+		t.Run(upkeep, func(t *testing.T) {
+			t.Parallel()
+			r := clustertest.StartForgetfulRedis(t)
+			ctx, stop := context.WithCancel(t.Context())
+			var applied atomic.Int64
+			n := startNode(t, r.Addr, func(c *Config) {
+				if upkeep == "trim" {
+					c.MaxLogBytes = 8 << 20
+				}
+				c.beforeApply = func(e room.Event) {
+					if isBomb(e) {
+						applied.Add(1)
+						pace.Sleep(ctx, 100*time.Millisecond, nil) // slower than the client
+					}
+				}
+			})
+			l, p := n.life.Load(), replog.PartitionOf("busy")
+			w := visit(t, n, "busy", "w")
+			var tasks sync.WaitGroup
+			defer tasks.Wait()
+			defer stop()
+			sent := 0
+			tasks.Go(func() {
+				for ; ctx.Err() == nil; sent++ {
+					w.say(`{"type":"patch","messageId":"m%d","documentPatches":[{"bomb":{"_exists":true,"text":"%070000d"}}]}`, sent, sent)
+				}
+			})
+			clustertest.Eventually(t, "the room to be busy", func() bool { return applied.Load() > 2 })
+			last := r.XRevRangeN(ctx, l.Keys.Log(p), "+", "-", 1).Val()[0].ID
+			done := func() bool { return len(r.XRange(ctx, l.Keys.Log(p), last, last).Val()) == 0 }
+			switch upkeep {
+			case "restore":
+				l.ownership.Restore()
+			case "handover":
+				b := startNode(t, r.Addr, func(c *Config) { c.NodeName, c.Join = "b", []string{l.gossip.Address().String()} })
+				clustertest.Eventually(t, "a second owner", func() bool { return b.Stats().OwnedPartitions > 0 })
+				tasks.Go(func() { _ = l.ownership.Drain(ctx) })
+				done = func() bool { return !l.ownership.Owns(p) }
+			}
+			clustertest.Eventually(t, "the "+upkeep, done)
+			if n.stats.edge.LogFull.Load() > 0 {
+				t.Error("the log filled up first")
+			}
+			stop()
+			tasks.Wait()
+			for m := range sent {
+				w.gets(fmt.Sprintf(`"ack","messageId":"m%d"`, m))
+			}
+		})
+	}
+}
