@@ -87,7 +87,8 @@ type Config struct {
 	Rebalance bool
 	// Limits bounds what a room holds.
 	Limits room.Limits
-	// Budget is the process's memory budget, which large diffs wait for. Nil means no limit.
+	// Budget is the process's memory budget, which large diffs and the fetches of large messages
+	// wait for. Nil means no limit.
 	Budget *budget.Budget
 
 	// MaxSessionBytes is how much data from one session may be waiting for Redis and the room's

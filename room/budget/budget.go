@@ -31,7 +31,7 @@ const (
 	Reading What = iota
 	// Handling is for messages being parsed and applied.
 	Handling
-	// Loading is for rooms being read from storage.
+	// Loading is for rooms, and a cluster's large messages, being read from storage.
 	Loading
 	// Sending is for large frames, from when they are built until every socket has
 	// written them.

@@ -72,7 +72,7 @@ func (c *Claim) Grow(done <-chan struct{}, n int) bool {
 	return false
 }
 
-// Free releases all of the claim's memory. The claim can be reused.
+// Free releases all of the claim's memory. The claim can be reused. Calls to Free may overlap.
 func (c *Claim) Free() {
 	if c == nil {
 		return

@@ -19,6 +19,7 @@ type arrival struct {
 	replica   *replog.RoomReplica
 	item      *replog.Item
 	text      []byte
+	memory    *textMemory // reserved for text
 	err       error
 	forgotten bool // Redis has lost writes to the partition, perhaps to this room
 	restores  int  // the partition's restore count at the time of the request
@@ -32,7 +33,7 @@ const maxWaiting = 8 << 20
 func (p *partition) bring(t *fanout, names []string) {
 	for _, name := range names {
 		if p.replica.Rooms[name] != nil {
-			p.proceed(t, name)
+			p.proceed(t, name, nil)
 			continue
 		}
 		p.get(arrival{room: name}, func(a *arrival) {
@@ -70,16 +71,19 @@ func (p *partition) bringIn(a arrival) {
 	select {
 	case p.arrivals <- a:
 	case <-p.ctx.Done():
+		a.memory.free()
 	}
 }
 
 // work runs w once a worker slot is free. The limit leaves CPU for the small messages of all rooms.
-func (p *partition) work(room string, w *replog.Work) {
+func (p *partition) work(room string, w *replog.Work, memory *textMemory) {
+	memory.keep()
 	a := arrival{room: room, worked: true, restores: p.restores}
 	p.tasks.Go(func() {
 		select {
 		case p.all.workers <- struct{}{}:
 		case <-p.ctx.Done():
+			memory.free()
 			return
 		}
 		done := make(chan struct{})
@@ -89,30 +93,37 @@ func (p *partition) work(room string, w *replog.Work) {
 		}()
 		ended := p.supervise(done, func() (*replog.Trying, int64) { return w.Trying(), 0 })
 		<-p.all.workers
+		memory.free()
 		if ended {
 			p.bringIn(a)
 		}
 	})
 }
 
-// proceed resumes a room that is in memory.
-func (p *partition) proceed(t *fanout, name string) {
+// proceed resumes a room that is in memory. It takes over the memory of a text that was just
+// fetched, if any, and frees it once the text is applied.
+func (p *partition) proceed(t *fanout, name string, memory *textMemory) {
 	outputs, need := p.replica.Proceed(name)
 	p.noteChange(name)
 	t.Add(outputs)
 	switch {
 	case need == nil:
 	case need.Work != nil:
-		p.work(name, need.Work)
+		p.work(name, need.Work, memory)
+		return
 	default:
 		p.get(arrival{room: name, item: need.Fetch}, func(a *arrival) {
-			a.text, a.err = partitionSource{p}.Text(need.Edge, need.Fetch)
+			if a.memory, a.err = p.affordText(need.Fetch); a.err == nil {
+				a.text, a.err = partitionSource{p}.Text(need.Edge, need.Fetch)
+			}
 		})
 	}
+	memory.free()
 }
 
 // arrive handles an arrival and sends the resulting outputs.
 func (p *partition) arrive(a arrival) {
+	defer func() { a.memory.free() }() // unless proceed has taken it over
 	if a.restores != p.restores {
 		return // it is being read again
 	}
@@ -129,14 +140,15 @@ func (p *partition) arrive(a arrival) {
 	case a.worked:
 		t.Add(p.replica.Worked(a.room))
 		p.dropAbandonedDiffs() // before more work takes the room away again
-		p.proceed(&t, a.room)
+		p.proceed(&t, a.room, nil)
 	case a.item != nil:
 		a.item.Text, a.item.Lost = a.text, a.err != nil
-		p.proceed(&t, a.room)
+		p.proceed(&t, a.room, a.memory)
+		a.memory = nil
 	default:
 		t.Add(p.replica.Arrived(a.room, a.replica, a.err))
 		if a.err == nil {
-			p.proceed(&t, a.room)
+			p.proceed(&t, a.room, nil)
 		}
 	}
 	if p.loaded {

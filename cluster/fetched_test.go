@@ -1,0 +1,48 @@
+package cluster
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/budget"
+)
+
+// Large messages stay in Redis while those fetched before them have used up their share of memory.
+func TestLargeMessagesAreFetchedWithinTheBudget(t *testing.T) {
+	t.Parallel()
+	const size, share = 2 << 20, 5 << 20
+	b, end := budget.New(4*share), make(chan struct{})
+	release := sync.OnceFunc(func() { close(end) })
+	n := startNode(t, clustertest.StartForgetfulRedis(t).Addr, func(c *Config) {
+		c.Budget = b
+		c.beforeApply = func(e room.Event) {
+			if isBomb(e) {
+				<-end
+			}
+		}
+	})
+	var sent sync.WaitGroup
+	defer sent.Wait()
+	defer release()
+	var clients []*witness
+	for i := range 4 {
+		w := visit(t, n, fmt.Sprint("large", i), "w")
+		clients = append(clients, w)
+		sent.Go(func() { w.scrawl("bomb", size) })
+	}
+	clustertest.Eventually(t, "a fetch to wait", func() bool { return b.Wanted(budget.Loading) > 0 })
+	if used := b.Used(budget.Loading); used > share {
+		t.Errorf("%d bytes are held", used)
+	}
+	visit(t, n, besides("large3"), "v").drawn("small")
+	release()
+	for _, w := range clients {
+		w.gets(`"ack","messageId":"bomb"`)
+	}
+	if used := b.Used(budget.Loading); used != 0 {
+		t.Errorf("%d bytes are still held", used)
+	}
+}
