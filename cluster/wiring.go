@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
@@ -11,6 +12,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/headroom"
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/owner"
+	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
 // Constructors for the components of an incarnation.
@@ -21,6 +23,10 @@ func newEdge(i *incarnation) *edge.Edge {
 		FilterPatch: c.FilterPatch, Limits: c.Limits, AuthorizeTimeout: c.AuthorizeTimeout, DrainRate: c.DrainRate,
 		MaxSessionBytes: c.MaxSessionBytes, MaxBufferBytes: c.MaxBufferBytes, MaxLogBytes: c.MaxLogBytes, Budget: c.Budget,
 		Written: func() int { return i.versions.written() }, Owners: owners{i}, Tracer: c.tracer, Counts: &i.stats.edge,
+		StoredSize: func(ctx context.Context, id string) int {
+			infos, _ := i.store.Infos(ctx, map[string]int{id: replog.PartitionOf(id)}) // the join reports an outage
+			return infos[id].Bytes
+		},
 	})
 }
 

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 
 // Config holds what an [Edge] needs in addition to its incarnation.
 type Config struct {
+	// StoredSize returns the bytes in a room's checkpoint, or 0 if that is not known.
+	StoredSize func(ctx context.Context, room string) int
+
 	FilterPatch      room.PatchFilter // may be nil
 	Budget           *budget.Budget   // may be nil
 	Limits           room.Limits

@@ -18,6 +18,9 @@ func (e *Edge) Connect(ctx context.Context, roomID string, o room.ConnectOptions
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("join room %q: %w", roomID, err)
 	}
+	if err := e.affordJoin(ctx, roomID); err != nil {
+		return nil, err
+	}
 	s, err := e.admit(roomID, o)
 	if err != nil {
 		return nil, err

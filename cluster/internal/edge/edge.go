@@ -67,6 +67,7 @@ type partition struct {
 	buffered buffered // this partition's share of Edge.buffered
 	// populated is the number of rooms.
 	populated atomic.Int64
+	unasked   atomic.Int64 // bytes of long messages since the owner last had memory
 
 	// crowd queues bundles for a dedicated goroutine if the partition has, or had, a room with many
 	// local sockets, so that its broadcasts do not delay other rooms. Otherwise it is nil.

@@ -139,6 +139,10 @@ func (s *subscriber) built(kind room.DiffKind, diff protocol.Frame) {
 func (s *subscriber) Receive(text []byte) {
 	s.edge.config.Tracer.Note(s.room, s.id, trace.In, text)
 	if text = s.edge.inbound.Receive(s, &s.refresher, text); text != nil {
+		if !s.affordMessage(len(text)) {
+			s.Refuse(closeNoMemory)
+			return
+		}
 		s.edge.config.Counts.Received.Add(1)
 		s.submit(replog.Item{Kind: replog.ItemMessage, Room: s.room, Session: s.id, Client: s.client, Text: text, Soft: s.soft})
 	}

@@ -147,6 +147,7 @@ func (p *partition) arrive(a arrival) {
 		a.memory = nil
 	default:
 		t.Add(p.replica.Arrived(a.room, a.replica, a.err))
+		p.endAdmission(a.room)
 		if a.err == nil {
 			p.proceed(&t, a.room, nil)
 		}

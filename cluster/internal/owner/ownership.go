@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -37,6 +38,8 @@ type Ownership struct {
 	// handing limits concurrent handovers. A partition is paused during its handover, and the pause
 	// grows with the number in progress.
 	handing chan struct{}
+	// reserved is the memory in bytes for large rooms that are being loaded; see admission.go.
+	reserved atomic.Int64
 
 	looking    sync.Mutex
 	lookScript redisx.Pipelined

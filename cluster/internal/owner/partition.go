@@ -59,6 +59,7 @@ type partition struct {
 	restores int       // number of restores
 	compared replog.ID // the latest loss checked with the edges; see compare
 	weighed  weighed
+	admitted map[string]int // bytes reserved, by room
 
 	deaths   int          // see claimed; 0: this owner has survived the log
 	replayed replog.ID    // the last entry in the log at the claim
@@ -149,6 +150,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p.compared = c.base.Lost
 	p.replica.Tries = c.tries
 	p.deaths, p.replica.Careful, p.replica.Suspect = c.deaths, c.deaths >= carefulAfter, c.suspect
+	p.replica.Admit, p.admitted = p.admit, map[string]int{}
 	p.replica.BeforeApply = o.config.BeforeApply
 	if c := &o.config; c.OnSessionJoined != nil || c.OnSessionRemoved != nil || c.OnDocumentPatch != nil || c.Webhooks != nil {
 		p.replica.OnEvent, p.replica.Notify = p.callBack, c.Webhooks != nil
@@ -194,6 +196,7 @@ func (p *partition) run() {
 	defer p.tasks.Wait()
 	defer p.cancel()
 	defer p.look.Stop()
+	defer p.releaseMemory()
 	began := time.Now()
 	p.hooks.start()
 	if err := p.load(); err != nil {
@@ -217,7 +220,6 @@ func (p *partition) run() {
 	}
 	p.noteLatest()
 	p.weigh()
-	defer p.keep(weighed{})
 	defer p.all.readers.remove(p)
 	p.replayed = p.replica.Position
 	p.survived()
@@ -400,6 +402,7 @@ func (p *partition) process(entries []logEntry) {
 	if left {
 		p.dropAbandonedDiffs()
 	}
+	p.loadAdmitted()
 	p.noteLag(entries)
 }
 

@@ -69,5 +69,9 @@ func (p *partition) logBytes() (n int) {
 
 // idle reports whether a room could be evicted once it is saved.
 func (p *partition) idle(name string) bool {
-	return len(p.replica.Rooms[name].EdgeOf) == 0 && time.Since(p.lastUse[name]) > max(p.config.RoomIdleTimeout, redisx.LastingAfter)
+	timeout := p.config.RoomIdleTimeout
+	if p.config.Budget.Excess() > 0 {
+		timeout = 0
+	}
+	return len(p.replica.Rooms[name].EdgeOf) == 0 && time.Since(p.lastUse[name]) > max(timeout, redisx.LastingAfter)
 }

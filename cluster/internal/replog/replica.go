@@ -49,6 +49,8 @@ type Replica struct {
 	only        string                  // if set, all other rooms are skipped
 	except      map[string]*RoomReplica // rooms to skip; see Adopt
 	BeforeApply func(room.Event)        // tests break the engine here
+	// Admit answers a [MemoryQuestion]. If it is nil, everything is admitted.
+	Admit func(room string, bytes int) Admission
 }
 
 // source provides everything a replica needs other than the next log entry.
@@ -250,6 +252,8 @@ func (f *Replica) take(at Place, b *Batch, it *Item) []Output {
 	switch {
 	case it.Kind == ItemEdgeGone:
 		return f.edgeGone(at, b, it)
+	case it.Kind == ItemLook && it.Session != "":
+		return []Output{{ID: at.ID, Edge: b.Edge, Room: it.Room, Reply: f.admission(it)}}
 	case it.Kind == ItemLook && f.Rooms[it.Room] == nil && f.Awaited[it.Room] == nil:
 		return []Output{{ID: at.ID, Edge: b.Edge, Room: it.Room, Reply: &Reply{Ask: it.Ask}}}
 	}

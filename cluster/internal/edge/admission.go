@@ -1,0 +1,84 @@
+package edge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// An owner has to apply whatever is in its log, so it is the edge that keeps the owner within its
+// memory budget; see [replog.MemoryQuestion].
+
+const (
+	// smallRoom is the largest stored size, in bytes, of a room that is joined without asking.
+	smallRoom = 1 << 20
+	// perStored is the most memory that a room takes per stored byte.
+	perStored = 4
+	// shortMessage is the size up to which a message is forwarded even to an owner without memory.
+	shortMessage = 1 << 10
+	// askEvery is how many bytes of longer messages a partition gets between two questions.
+	askEvery = 256 << 10
+	// askPatience is how long a check may delay a client. Without an answer the client goes ahead:
+	// an outage must not close sockets.
+	askPatience = time.Second
+)
+
+var closeNoMemory = protocol.Close{Code: protocol.CodeTryLater, Reason: "server has no memory left for this room; come back later"}
+
+// affordJoin waits until the owner has memory to load a room, or returns why the join is refused.
+func (e *Edge) affordJoin(ctx context.Context, roomID string) error {
+	if e.config.Budget == nil || e.partitions[replog.PartitionOf(roomID)].hasJoined(roomID) {
+		return nil
+	}
+	reading, cancel := context.WithTimeout(ctx, askPatience)
+	defer cancel()
+	stored := e.config.StoredSize(reading, roomID)
+	if stored <= smallRoom {
+		return nil
+	}
+	question := replog.MemoryQuestion(roomID, min(perStored*stored, e.config.Limits.MaxDocumentBytes))
+	for wait := (pace.Backoff{}); ctx.Err() == nil; wait.Wait(ctx) {
+		r, err := e.Question(ctx, question, false)
+		switch {
+		case errors.Is(err, ErrNoAnswer) && e.life.Ctx.Err() == nil: // ask again
+		case err != nil:
+			return fmt.Errorf("join room %q: %w", roomID, err)
+		case replog.Admission(r.Answer) == replog.MemoryFull:
+			return &notEntered{closeNoMemory}
+		case replog.Admission(r.Answer) != replog.MemoryBusy:
+			return nil
+		}
+	}
+	return fmt.Errorf("join room %q: %w", roomID, ctx.Err())
+}
+
+// hasJoined reports whether a room has a session at this edge, and so is in its owner's memory.
+func (p *partition) hasJoined(roomID string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.rooms[roomID]
+	return r != nil && slices.ContainsFunc(r.subscribers, func(s *subscriber) bool { return s.joined })
+}
+
+// affordMessage reports whether a message of the given size may be forwarded. After a refusal, it
+// asks for every long message until the owner has memory again.
+func (s *subscriber) affordMessage(size int) bool {
+	e, p := s.edge, s.partition
+	if size <= shortMessage || e.config.Budget == nil || p.unasked.Add(int64(size)) < askEvery {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(e.life.Ctx, askPatience)
+	defer cancel()
+	r, err := e.Question(ctx, replog.MemoryQuestion(s.room, 0), false)
+	if err == nil && replog.Admission(r.Answer) == replog.MemoryFull {
+		return false
+	}
+	p.unasked.Store(0)
+	return true
+}
