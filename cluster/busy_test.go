@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
@@ -39,10 +40,14 @@ func TestARoomThatIsAlwaysBusy(t *testing.T) {
 			var tasks sync.WaitGroup
 			defer tasks.Wait()
 			defer stop()
+			ack := func(m int) string { return fmt.Sprintf(`"ack","messageId":"m%d"`, m) }
 			sent := 0
 			tasks.Go(func() {
 				for ; ctx.Err() == nil; sent++ {
 					w.say(`{"type":"patch","messageId":"m%d","documentPatches":[{"bomb":{"_exists":true,"text":"%070000d"}}]}`, sent, sent)
+					const ahead = 6
+					for sent >= ahead && !w.has(ack(sent-ahead)) && pace.Sleep(ctx, time.Millisecond, nil) {
+					}
 				}
 			})
 			clustertest.Eventually(t, "the room to be busy", func() bool { return applied.Load() > 2 })
@@ -54,6 +59,9 @@ func TestARoomThatIsAlwaysBusy(t *testing.T) {
 			case "handover":
 				b := startNode(t, r.Addr, func(c *Config) { c.NodeName, c.Join = "b", []string{l.gossip.Address().String()} })
 				clustertest.Eventually(t, "a second owner", func() bool { return b.Stats().OwnedPartitions > 0 })
+				if err := l.gossip.SetState(gossip.Draining); err != nil {
+					t.Fatal(err)
+				}
 				tasks.Go(func() { _ = l.ownership.Drain(ctx) })
 				done = func() bool { return !l.ownership.Owns(p) }
 			}
@@ -64,7 +72,7 @@ func TestARoomThatIsAlwaysBusy(t *testing.T) {
 			stop()
 			tasks.Wait()
 			for m := range sent {
-				w.gets(fmt.Sprintf(`"ack","messageId":"m%d"`, m))
+				w.gets(ack(m))
 			}
 		})
 	}
