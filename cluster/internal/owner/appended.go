@@ -23,9 +23,9 @@ const (
 	pollInterval = 100 * time.Millisecond
 	// missingPause is how long to wait for a missing entry after its successor has arrived.
 	missingPause = 2 * time.Millisecond
-	// aloneFor is how long a log stays on blocking reads after an entry from an edge without a
-	// link.
-	aloneFor = 30 * time.Second
+	// After an entry from an edge without a link, a log is read with a blocking command for a time
+	// that doubles from firstAlone to longestAlone. Usually the link is just not up yet.
+	firstAlone, longestAlone = time.Second, 30 * time.Second
 	// maxEarly limits the out-of-order entries buffered per partition.
 	maxEarly = 64
 )
@@ -153,7 +153,8 @@ func (r *readers) found(p *partition, stream redis.XStream) {
 			}
 		}
 		if alone {
-			x.forwarded, x.hot, x.alone = false, true, time.Now().Add(aloneFor)
+			x.aloneFor = min(max(2*x.aloneFor, firstAlone), longestAlone)
+			x.forwarded, x.hot, x.alone = false, true, time.Now().Add(x.aloneFor)
 		}
 	}
 	r.mu.Unlock()

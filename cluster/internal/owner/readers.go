@@ -38,6 +38,7 @@ type reading struct {
 	own       *logReader
 	forwarded bool                // edges forward its entries, so neither hot nor cold reads it
 	alone     time.Time           // until then, assume that some edge does not forward
+	aloneFor  time.Duration       // the length of the last such period
 	early     map[string]logEntry // entries that arrived before their predecessor, by its id
 }
 
