@@ -17,10 +17,6 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// handsAtOnce limits concurrent handovers; see [Ownership]. Other partitions keep running until
-// their turn.
-const handsAtOnce = 2
-
 // offer is a partition that its owner has released to this node.
 type offer struct {
 	epoch uint64

@@ -37,7 +37,7 @@ type Ownership struct {
 	savers, builders, workers chan struct{}
 	// handing limits concurrent handovers. A partition is paused during its handover, and the pause
 	// grows with the number in progress.
-	handing chan struct{}
+	handing handOverTurns
 	// reserved is the memory in bytes for large rooms that are being loaded; see admission.go.
 	reserved atomic.Int64
 
@@ -64,7 +64,7 @@ func New(l *life.Life, c Config) *Ownership {
 		woken: make(chan struct{}, 1), offers: make(chan struct{}, 1), verifyRequests: make(chan struct{}, 1), savers: make(chan struct{}, savesAtOnce),
 		builders:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		workers:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		handing:    make(chan struct{}, handsAtOnce),
+		handing:    newHandOverTurns(),
 		lookScript: redisx.Pipelined{Script: schema.LookScript},
 		requested:  room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stopped{}, offered: map[int]offer{},
 	}
@@ -79,6 +79,7 @@ func (o *Ownership) Start(ctx context.Context) {
 	o.readers.start(l.Ctx)
 	o.contend(ctx)
 	l.Tasks.Go(func() { o.run(l.Ctx) })
+	l.Tasks.Go(func() { o.handing.run(l.Ctx) })
 	l.Tasks.Go(func() { o.watch(l.Ctx) })
 }
 

@@ -227,7 +227,7 @@ func (p *partition) run() {
 	p.expelDeadEdges()
 	var to string            // handover target
 	asked := false           // a handover was requested
-	var turn chan<- struct{} // nil until ready to hand over
+	var turn <-chan struct{} // nil until ready to hand over
 	for {
 		p.compare()
 		queue := p.queue
@@ -270,7 +270,7 @@ func (p *partition) run() {
 		case s := <-p.saving:
 			p.saved(s)
 			if asked && !(to == "" && p.save(true)) {
-				turn = p.all.handing
+				turn = p.all.handing.next
 			}
 		case to = <-p.handOverTo:
 			if !p.mayHandOver(to) {
@@ -285,12 +285,12 @@ func (p *partition) run() {
 				// Spare the successor a long replay. A repeated request does not wait for this
 				// save.
 			default:
-				turn = p.all.handing
+				turn = p.all.handing.next
 			}
-		case turn <- struct{}{}:
+		case <-turn:
 			over := p.handOver(to)
 			asked, turn, p.lateHandOver = false, nil, postponed{}
-			<-p.all.handing
+			p.all.handing.done <- struct{}{}
 			if over {
 				return
 			}
