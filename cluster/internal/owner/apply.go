@@ -1,0 +1,113 @@
+package owner
+
+import (
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/replog"
+)
+
+// load brings the rooms up to date with the log.
+func (p *partition) load() error {
+	if p.unknown != nil {
+		p.stop("the start position of its log", p.unknown)
+		return nil
+	}
+	if !p.caughtUp {
+		err := partitionSource{p}.retry("cannot determine what the previous owner sent", p.config.Inbox.CaughtUp)
+		if err != nil {
+			return err
+		}
+	}
+	return p.replay()
+}
+
+// replay applies the log up to its current end.
+func (p *partition) replay() error {
+	began := time.Now()
+	after, count := p.replica.Position, 0
+	var allowed redisx.Allowance
+	for more := true; more && !p.stopped; {
+		var entries []logEntry
+		var err error
+		if entries, more, err = (partitionSource{p}).read(&allowed, after, "+"); err != nil {
+			return err
+		}
+		if len(entries) > 0 {
+			after = entries[len(entries)-1].id
+			count += len(entries)
+			p.config.Outbox.AwaitSpace(p.ctx) // a replay may resend a lot at once
+			p.process(entries)
+		}
+	}
+	p.config.Counts.Replayed.Add(int64(count))
+	p.config.Counts.ReplayTime.Add(int64(time.Since(began)))
+	return p.ctx.Err()
+}
+
+// process applies entries and sends their outputs to the edges.
+func (p *partition) process(entries []logEntry) {
+	t := p.newFanout()
+	left := false // a session may have left
+	p.callbacks.Wait(p.ctx.Done())
+	for n := range entries {
+		for p.replica.Waiting > maxWaiting && p.ctx.Err() == nil {
+			t.emit()
+			p.arriveNext(p.ctx)
+		}
+		if p.stopped {
+			break
+		}
+		e := &entries[n]
+		b, err := e.batch()
+		if err != nil {
+			t.emit()
+			p.stop("entry "+e.id.String()+" of its log", err)
+			break
+		}
+		if p.log.last != "" && e.before != p.log.last {
+			t.emit()
+			p.restore()
+		}
+		p.log.last = e.id.String()
+		if len(p.log.entries) == 0 {
+			p.log.since = time.Now()
+		}
+		large := 0
+		for k := range b.Items {
+			large += b.Items[k].Length
+		}
+		version := int(e.data[0])
+		p.log.entries = append(p.log.entries, entrySize{e.id, len(e.data), large, version})
+		if int32(version) > p.latest.Load() {
+			p.latest.Store(int32(version))
+		}
+		if _, known := p.replica.Edges[b.Edge]; !known {
+			p.life.Lease.Others.Watch(b.Edge) // expelDeadEdges renews the watch
+		}
+		p.noteLarge(e.id, &b)
+		awaited := p.replica.Await(&b)
+		outputs, verdict := p.replica.Apply(e.id, &b)
+		p.chain.Read(p.log.last)
+		for k := range b.Items {
+			kind := b.Items[k].Kind
+			left = left || kind == replog.ItemLeave || kind == replog.ItemDisconnect || kind == replog.ItemEdgeGone
+			if name := b.Items[k].Room; name != "" {
+				p.lastUse[name] = time.Now()
+				p.noteChange(name)
+			}
+		}
+		p.config.Counts.Applied.Add(1)
+		if verdict == replog.Duplicate {
+			p.config.Counts.Duplicates.Add(1)
+		}
+		t.AddEntry(p.replica, e.id, b.Edge, outputs, verdict)
+		p.bring(&t, awaited)
+	}
+	t.emit()
+	if left {
+		p.dropAbandonedDiffs()
+	}
+	p.loadAdmitted()
+	p.noteLag(entries)
+}
