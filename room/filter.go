@@ -21,7 +21,7 @@ import (
 //
 // The filter blocks only that session's messages. The context ends after Config.AuthorizeTimeout.
 // The filter is not called for backend writes through [Host.Write]. Nor is it called for read-only
-// sessions, unless a cluster cannot confirm the permission within that timeout.
+// sessions, except during an outage in which a cluster cannot confirm the permission.
 type PatchFilter func(ctx context.Context, s SessionInfo, patches json.RawMessage) (json.RawMessage, error)
 
 // vet returns the message to apply in place of one that has document patches.
@@ -48,9 +48,7 @@ func (in *Inbound) vet(s InboundSession, parser *protocol.Parser, text []byte, m
 func (in *Inbound) isReader(s InboundSession) bool {
 	info, err := s.Info()
 	if remote, ok := s.(RemoteSession); ok && err == nil && info.Permission != ReadWrite {
-		ctx, cancel := context.WithTimeout(in.ctx, in.config.AuthorizeTimeout)
-		defer cancel()
-		if err = remote.SyncGrant(ctx); err == nil {
+		if err = remote.SyncGrant(in.ctx); err == nil {
 			info, err = s.Info()
 		}
 	}

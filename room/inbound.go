@@ -60,6 +60,7 @@ type InboundSession interface {
 // RemoteSession is an [InboundSession] whose room may be on another node, so that its Info may lag.
 type RemoteSession interface {
 	// SyncGrant waits until Info reflects every change to the grant that was made before the call.
+	// It fails rather than wait for long.
 	SyncGrant(ctx context.Context) error
 }
 

@@ -273,10 +273,13 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 	if !(m.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
 		expired = s.doc.old(now, limits.TombstoneTTL)
 	}
-	if s.catchUp(id, x, since, expired) && !writes {
+	written := s.catchUp(id, x, since, expired)
+	if written && !writes {
 		s.sendCorrection(id, x, &m.Document)
 	}
-	s.sendCorrection(id, x, &m.Tell)
+	if written || writes { // a reader's patches are treated alike whether or not they were stripped
+		s.sendCorrection(id, x, &m.Tell)
+	}
 	s.send(id, protocol.Synced(s.doc.timestamp))
 }
 

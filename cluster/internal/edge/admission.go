@@ -46,7 +46,9 @@ func (e *Edge) affordJoin(ctx context.Context, roomID string) error {
 	for wait := (pace.Backoff{}); ctx.Err() == nil; wait.Wait(ctx) {
 		r, err := e.Question(ctx, question, false)
 		switch {
-		case errors.Is(err, ErrNoAnswer) && e.life.Ctx.Err() == nil: // ask again
+		case e.life.Ctx.Err() != nil:
+			return &notEntered{protocol.CloseRestart}
+		case errors.Is(err, ErrNoAnswer): // ask again
 		case err != nil:
 			return fmt.Errorf("join room %q: %w", roomID, err)
 		case replog.Admission(r.Answer) == replog.MemoryFull:
@@ -73,12 +75,25 @@ func (s *subscriber) affordMessage(size int) bool {
 	if size <= shortMessage || e.config.Budget == nil || p.unasked.Add(int64(size)) < askEvery {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(e.life.Ctx, askPatience)
-	defer cancel()
-	r, err := e.Question(ctx, replog.MemoryQuestion(s.room, 0), false)
+	r, err := s.askBriefly(e.life.Ctx, replog.MemoryQuestion(s.room, 0))
 	if err == nil && replog.Admission(r.Answer) == replog.MemoryFull {
 		return false
 	}
 	p.unasked.Store(0)
 	return true
+}
+
+// askBriefly asks a question that holds up the session's socket. It waits at most askPatience, and
+// not at all if the partition has already been stalled for that long.
+func (s *subscriber) askBriefly(ctx context.Context, it replog.Item) (*replog.Reply, error) {
+	p := s.partition
+	p.sending.Lock()
+	stalled := !p.sender.Idle() && time.Since(p.progress) >= askPatience
+	p.sending.Unlock()
+	if stalled {
+		return nil, ErrNoAnswer
+	}
+	ctx, cancel := context.WithTimeout(ctx, askPatience)
+	defer cancel()
+	return s.edge.Question(ctx, it, false)
 }

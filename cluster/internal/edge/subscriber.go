@@ -50,6 +50,7 @@ type subscriber struct {
 type held struct {
 	frame protocol.Frame // zero for a place
 	reply bool
+	diff  bool
 	kind  room.DiffKind
 }
 
@@ -84,13 +85,19 @@ func (s *subscriber) LeaveFor(why room.Cause) {
 
 // deliver sends a frame, or queues it behind a pending diff. reply is true if the frame is for
 // this session alone. The partition must be locked.
-func (s *subscriber) deliver(f protocol.Frame, reply bool) {
+func (s *subscriber) deliver(f protocol.Frame, reply bool) { s.pass(held{frame: f, reply: reply}) }
+
+func (s *subscriber) pass(h held) {
+	f, size := h.frame, h.frame.Len()
+	if h.diff && s.edge.config.Budget.Excess() == 0 {
+		size = 0 // a whole document may have overtaken the presence that goes before it
+	}
 	switch {
 	case f.IsZero():
 	case !s.backlog.Building():
 		s.send(f)
-	case !s.backlog.Keep(held{frame: f, reply: reply}, f.Len(), room.DefaultMaxWaitingBytes),
-		reply && !s.backlog.Charge(s.edge.config.Budget, f.Len()):
+	case !s.backlog.Keep(h, size, room.DefaultMaxWaitingBytes),
+		h.reply && !s.backlog.Charge(s.edge.config.Budget, f.Len()):
 		s.edge.config.Counts.Slow.Add(1)
 		s.edge.closeSubscriberLocked(s, protocol.CloseSlowConsumer)
 	}
@@ -125,11 +132,11 @@ func (s *subscriber) built(kind room.DiffKind, diff protocol.Frame) {
 		case s.left.Load():
 			return
 		case !h.frame.IsZero():
-			s.deliver(h.frame, h.reply)
+			s.pass(h)
 		case h.kind != kind:
 			s.hold(h.kind)
-		case !diff.IsZero():
-			s.deliver(diff, true)
+		default:
+			s.pass(held{frame: diff, reply: true, diff: true})
 		}
 	}
 }
@@ -166,7 +173,7 @@ func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 // SyncGrant implements [room.RemoteSession]. It asks to change the grant of no session, which does
 // nothing, but is answered after all earlier changes.
 func (s *subscriber) SyncGrant(ctx context.Context) error {
-	_, err := s.edge.Question(ctx, replog.Item{Kind: replog.ItemRegrant, Room: s.room, Client: s.client}, false)
+	_, err := s.askBriefly(ctx, replog.Item{Kind: replog.ItemRegrant, Room: s.room, Client: s.client})
 	return err
 }
 

@@ -1,8 +1,9 @@
 package edge
 
 import (
-	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
@@ -49,11 +50,35 @@ func TestDiffsMayArriveInAnyOrder(t *testing.T) {
 			e.deliverLocked(s.partition, &replog.Output{Room: "r", Frame: protocol.NewFrame([]byte{"abc"[kind]})})
 		}
 		for _, kind := range order {
-			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.id, kind), Late: true, Frame: protocol.NewFrame([]byte{"ABC"[kind]})})
+			text := append(make([]byte, room.DefaultMaxWaitingBytes), "ABC"[kind])
+			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.id, kind), Late: true, Frame: protocol.NewFrame(text)})
 		}
 		s.partition.mu.Unlock()
-		if got := strings.Join(socket.Recorded(), ""); got != "AaBbCc" {
+		got := ""
+		for _, text := range socket.Recorded() {
+			got += text[len(text)-1:]
+		}
+		if got != "AaBbCc" {
 			t.Errorf("diffs in the order %v: the client got %s", order, got)
 		}
 	}
+}
+
+func TestAnOutageDelaysASocketOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, _ := offline(t, func(c *Config) { c.Budget = budget.New(1 << 30) })
+		s, err := e.admit("r", room.ConnectOptions{Socket: new(clustertest.Ear), Grant: writer})
+		if err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		for range 5 {
+			if s.SyncGrant(t.Context()) == nil || !s.affordMessage(askEvery) {
+				t.Error("a grant was confirmed, or a message refused, without an owner")
+			}
+		}
+		if waited := time.Since(began); waited != askPatience {
+			t.Errorf("waited %v", waited)
+		}
+	})
 }

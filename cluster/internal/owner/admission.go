@@ -3,6 +3,8 @@ package owner
 import (
 	"maps"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
@@ -18,7 +20,7 @@ func (p *partition) admit(room string, bytes int) replog.Admission {
 	switch {
 	case bytes <= 0 && b.Full():
 		return replog.MemoryFull
-	case bytes <= 0 || b == nil || p.replica.Rooms[room] != nil || p.replica.Awaited[room] != nil || p.admitted[room] > 0:
+	case bytes <= 0 || b == nil || p.replica.Rooms[room] != nil || p.replica.Awaited[room] != nil || p.admitted[room] != nil:
 		return replog.Admitted
 	case !b.Fits(bytes):
 		return replog.MemoryFull
@@ -27,7 +29,12 @@ func (p *partition) admit(room string, bytes int) replog.Admission {
 		p.all.reserved.Add(-int64(bytes))
 		return replog.MemoryBusy
 	}
-	p.admitted[room] = bytes
+	release := sync.OnceFunc(func() { p.all.reserved.Add(-int64(bytes)) })
+	lapse := time.AfterFunc(memoryLapse, release)
+	p.admitted[room] = func() {
+		lapse.Stop()
+		release()
+	}
 	return replog.Admitted
 }
 
@@ -41,17 +48,17 @@ func (p *partition) loadAdmitted() {
 
 // endAdmission replaces a room's reservation, if it has one, with its actual size.
 func (p *partition) endAdmission(room string) {
-	if bytes, ok := p.admitted[room]; ok {
+	if release := p.admitted[room]; release != nil {
 		p.weigh()
-		p.all.reserved.Add(-int64(bytes))
+		release()
 		delete(p.admitted, room)
 	}
 }
 
 // releaseMemory returns all that the partition has reserved or counted, when it ends.
 func (p *partition) releaseMemory() {
-	for _, bytes := range p.admitted {
-		p.all.reserved.Add(-int64(bytes))
+	for _, release := range p.admitted {
+		release()
 	}
 	p.keep(weighed{})
 }

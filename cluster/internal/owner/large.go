@@ -57,9 +57,9 @@ type textMemory struct {
 	lapse *time.Timer
 }
 
-// textLapse is how long a text counts against the budget before it reaches the workers' queue. A
+// memoryLapse is how long memory stays reserved for a text or a room that has not arrived. A
 // partition that is stuck, on its Redis master or in a callback, must not block the others forever.
-const textLapse = 30 * time.Second
+const memoryLapse = 30 * time.Second
 
 // affordText waits for memory to fetch an item's text. It fails only if the partition ends. It does
 // not use the share for handling, which a socket may hold while it waits for this very message.
@@ -68,7 +68,7 @@ func (p *partition) affordText(it *replog.Item) (*textMemory, error) {
 	if !claim.Grow(p.ctx.Done(), it.Length) {
 		return nil, p.ctx.Err()
 	}
-	return &textMemory{claim, time.AfterFunc(textLapse, claim.Free)}, nil
+	return &textMemory{claim, time.AfterFunc(memoryLapse, claim.Free)}, nil
 }
 
 // keep stops the reservation from lapsing.

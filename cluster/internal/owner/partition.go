@@ -58,7 +58,7 @@ type partition struct {
 	restores int       // number of restores
 	compared replog.ID // the latest loss checked with the edges; see compare
 	weighed  weighed
-	admitted map[string]int // bytes reserved, by room
+	admitted map[string]func() // releases a room's reserved memory
 
 	deaths   int          // see claimed; 0: this owner has survived the log
 	replayed replog.ID    // the last entry in the log at the claim
@@ -149,7 +149,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p.compared = c.base.Lost
 	p.replica.Tries = c.tries
 	p.deaths, p.replica.Careful, p.replica.Suspect = c.deaths, c.deaths >= carefulAfter, c.suspect
-	p.replica.Admit, p.admitted = p.admit, map[string]int{}
+	p.replica.Admit, p.admitted = p.admit, map[string]func(){}
 	p.replica.BeforeApply = o.config.BeforeApply
 	if c := &o.config; c.OnSessionJoined != nil || c.OnSessionRemoved != nil || c.OnDocumentPatch != nil || c.Webhooks != nil {
 		p.replica.OnEvent, p.replica.Notify = p.callBack, c.Webhooks != nil
