@@ -2,6 +2,7 @@ package wsconn
 
 import (
 	"bytes"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,10 @@ type gatherer struct {
 	server  *Server
 	longest time.Duration // 0: nothing is gathered
 	slot    time.Duration
+	// writers limits how many slots are written at once. On a saturated machine, writes would
+	// otherwise starve the readers. A slot that has to wait gathers more per write, which is what
+	// lets the server catch up.
+	writers chan struct{}
 
 	delay  atomic.Int64 // current gathering time
 	frames atomic.Int64 // dequeued for writing in this window
@@ -33,7 +38,10 @@ const atOnce = -1
 const slotsPerDelay = 4
 
 func newGatherer(s *Server, longest time.Duration) *gatherer {
-	return &gatherer{server: s, longest: longest, slot: max(1, longest/slotsPerDelay), slots: map[int64][]*conn{}}
+	return &gatherer{
+		server: s, longest: longest, slot: max(1, longest/slotsPerDelay), slots: map[int64][]*conn{},
+		writers: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+	}
 }
 
 const (
@@ -93,6 +101,8 @@ func (g *gatherer) wait(c *conn, now int64, d time.Duration) (number int64) {
 		due := g.slots[number]
 		delete(g.slots, number)
 		g.mu.Unlock()
+		g.writers <- struct{}{}
+		defer func() { <-g.writers }()
 		serve(due, number)
 	})
 	return number
