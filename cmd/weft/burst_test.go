@@ -7,19 +7,23 @@ func TestMemoryIsReleasedOnceAfterABurst(t *testing.T) {
 	for _, step := range []struct {
 		name            string
 		allocated, live uint64 // MiB
-		want            bool
+		samples, want   int
 	}{
-		{"start", 10, 5, false},
-		{"idle, with little to gain", 10, 5, false},
-		{"burst", 200, 50, false},
-		{"still busy", 202, 50, false},
-		{"idle", 202, 50, true},
-		{"still idle", 202, 50, false},
-		{"a burst smaller than the heap", 242, 50, false},
-		{"idle after that", 242, 50, false},
+		{"idle, with little to gain", 10, 5, 100, 0},
+		{"a burst and a short pause", 100, 50, idleSamples, 0},
+		{"a burst and a longer pause", 200, 50, idleSamples + 1, 1},
+		{"another soon after", 300, 50, restSamples - 1, 0},
+		{"later", 300, 50, 1000, 1},
+		{"a burst smaller than the heap", 340, 50, 1000, 0},
 	} {
-		if got := b.over(step.allocated<<20, step.live<<20); got != step.want {
-			t.Errorf("%s: release is %v", step.name, got)
+		got := 0
+		for range step.samples {
+			if b.over(step.allocated<<20, step.live<<20) {
+				got++
+			}
+		}
+		if got != step.want {
+			t.Errorf("%s: %d releases, want %d", step.name, got, step.want)
 		}
 	}
 }
