@@ -37,7 +37,7 @@ func TestPresenceIsAppendedAtAPace(t *testing.T) {
 			e.appender.kickThose()
 			return kicked()
 		}
-		if got := [...]int{tick(), tick(), tick()}; got != [...]int{0, 0, 5} {
+		if got := [...]int{tick(), tick(), tick(), tick()}; got != [...]int{0, 0, 0, 5} {
 			t.Fatalf("many cursors were appended as %v, want all after the longest pace", got)
 		}
 		e.Send(3, cursor)

@@ -161,11 +161,11 @@ func (e *Edge) Send(n int, it replog.Item) { e.send(&e.partitions[n], nil, it) }
 
 // Presence-only appends to a partition are spaced out: a cursor moves sixty times a second, and one
 // append for many moves costs Redis hardly more than for one. One or two cursors wait presencePace.
-// More wait longer, up to about one display frame, because there is more to gain.
+// More wait longer, up to two display frames, because there is more to gain.
 const (
 	presencePace        = 8 * time.Millisecond
 	presencePacePerItem = 6 * time.Millisecond
-	longestPresencePace = 20 * time.Millisecond
+	longestPresencePace = 30 * time.Millisecond
 )
 
 // presenceDueLocked reports whether the pending presence should be appended now. The caller holds
