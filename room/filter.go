@@ -24,15 +24,19 @@ import (
 // sessions, except during an outage in which a cluster cannot confirm the permission.
 type PatchFilter func(ctx context.Context, s SessionInfo, patches json.RawMessage) (json.RawMessage, error)
 
-// vet returns the message to apply in place of one that has document patches.
+// vet returns the message to apply in place of a patch or reconnect.
 //
 // The room ignores a reader's patches anyway. They are stripped here if they are too long to be
 // worth forwarding, or if there is a filter: the session might be a writer by the time they reach
 // the room, and they would be applied unfiltered.
 func (in *Inbound) vet(s InboundSession, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
 	_, remote := s.(RemoteSession)
-	filtered := in.config.FilterPatch != nil
+	filtered := in.config.FilterPatch != nil && len(m.Document.Patches) > 0
 	if (filtered || remote && len(text) >= longMessage) && in.isReader(s) {
+		m.Presence.Raw = nil
+		if len(m.Presence.Patches) > 0 {
+			m.Presence.Raw = []byte("[{}]") // a message without any patch gets no ack
+		}
 		text = rewrite(m, &protocol.List{Raw: []byte("[]")})
 		m, err := in.parse(parser, text)
 		return text, m, err

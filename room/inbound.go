@@ -90,7 +90,7 @@ func (in *Inbound) Receive(s InboundSession, r *Refresher, text []byte) (taken [
 	came := time.Now()
 	parser := in.parsers.Get().(*protocol.Parser)
 	m, err := in.parse(parser, text)
-	if err == nil && len(m.Document.Patches) > 0 {
+	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {
 		text, m, err = in.vet(s, parser, text, m)
 	}
 	switch violation := (*protocol.Violation)(nil); {
