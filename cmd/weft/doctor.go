@@ -140,7 +140,7 @@ func (o *doctorOptions) prepare(table settings.Table) (err error) {
 }
 
 // ready queries the server's /readyz, or the API on an address that serves nothing else, such as
-// --api-listen.
+// --api-listen or a host name that the server does not know.
 func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(o.server.URL, "/")+"/readyz?verbose", nil)
 	if err != nil {
@@ -151,7 +151,7 @@ func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, 
 		return false, nil, errors.New("it does not answer")
 	}
 	defer response.Body.Close()
-	if response.StatusCode == http.StatusNotFound {
+	if response.StatusCode == http.StatusNotFound || response.StatusCode == http.StatusMisdirectedRequest {
 		return o.anyActive(ctx)
 	}
 	for lines := bufio.NewScanner(response.Body); lines.Scan(); {

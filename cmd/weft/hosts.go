@@ -21,16 +21,33 @@ func hostsOf(listen string, also []string) knownHosts {
 }
 
 // only rejects requests for unknown host names. An empty Host is allowed, since browsers never send
-// one. Load balancers may use any name for health checks.
+// one. Load balancers may use any name for health checks, but get only the status.
 func (k knownHosts) only(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asksHealth := r.URL.Path == "/livez" || r.URL.Path == "/readyz"
-		if r.Host != "" && !asksHealth && !k.has(r.Host) {
-			plain(w, http.StatusMisdirectedRequest, "unknown host name: use the IP address, or set --admin-known-hosts")
-			return
+		switch {
+		case r.Host == "" || k.has(r.Host):
+			next.ServeHTTP(w, r)
+		case (r.URL.Path == "/livez" || r.URL.Path == "/readyz") && !r.URL.Query().Has("verbose"):
+			next.ServeHTTP(statusOnly{w}, r)
+		default:
+			plain(w, http.StatusMisdirectedRequest, unknownHost)
 		}
-		next.ServeHTTP(w, r)
 	})
+}
+
+const unknownHost = "unknown host name: use the IP address, or set --admin-known-hosts"
+
+// statusOnly replaces the body of a health check, which may name rooms and quote errors.
+type statusOnly struct{ http.ResponseWriter }
+
+func (statusOnly) Write(b []byte) (int, error) { return len(b), nil }
+
+func (w statusOnly) WriteHeader(status int) {
+	text := "ok"
+	if status != http.StatusOK {
+		text = "the reason is not shown to an " + unknownHost
+	}
+	plain(w.ResponseWriter, status, text)
 }
 
 // has reports whether a request's Host is a known name or an IP address.

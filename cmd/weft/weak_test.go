@@ -101,3 +101,16 @@ func TestAuthorizerThatIsDownIsSeen(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownHostsGetNoHealthDetails(t *testing.T) {
+	h := hostsOf("", nil).only(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		plain(w, http.StatusServiceUnavailable, "room merger-plans cannot be saved")
+	}))
+	for path, status := range map[string]int{"/readyz": 503, "/readyz?verbose": 421} {
+		answer := httptest.NewRecorder()
+		h.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "http://evil.example.com"+path, nil))
+		if answer.Code != status || strings.Contains(answer.Body.String(), "merger") {
+			t.Errorf("%s: %d %q, want %d and no details", path, answer.Code, answer.Body, status)
+		}
+	}
+}
