@@ -53,6 +53,7 @@ type File struct {
 	places    map[int64]place // event number to the position of the following event
 
 	failed, lost rate.Sometimes // rate limits for logging disk failures
+	unlogged     room.Callbacks // log calls for keep to make, since callers hold a room's lock
 }
 
 // roomRecord is a room's notice mark and sessions.
@@ -307,7 +308,7 @@ func (q *File) Forget(id string) {
 func (q *File) putLocked(l *line) {
 	text, err := json.Marshal(l)
 	if err != nil || len(q.unwritten) > maxUnwritten {
-		q.lost.Do(func() { q.log.Error("webhooks are lost: they cannot be written to disk", "error", err) })
+		q.lost.Do(func() { q.logLater("webhooks are lost: they cannot be written to disk", "error", err) })
 		q.drop(1)
 		return
 	}
@@ -320,7 +321,7 @@ func (q *File) writeLocked() {
 		return
 	}
 	if _, err := q.file.WriteAt(q.unwritten, q.size); err != nil {
-		q.failed.Do(func() { q.log.Error("webhooks cannot be written; they wait in memory", "error", err) })
+		q.failed.Do(func() { q.logLater("webhooks cannot be written; they wait in memory", "error", err) })
 		return
 	}
 	q.size += int64(len(q.unwritten))
@@ -354,8 +355,13 @@ func (q *File) keep() {
 			if err := errors.Join(q.sync(), q.ledger.tidy(), q.trim()); err != nil {
 				q.log.Error("the webhook queue cannot be synced or trimmed", "folder", q.dir, "error", err)
 			}
+			q.unlogged.Run(q.log)
 		}
 	}
+}
+
+func (q *File) logLater(message string, args ...any) {
+	q.unlogged.Add(func() { q.log.Error(message, args...) })
 }
 
 // sync flushes the current file to stable storage. It does not hold q.mu during the fsync.
@@ -389,7 +395,7 @@ func (q *File) trim() error {
 	}
 	for len(q.firsts) > 1 && (!some || q.firsts[1] <= need+1 || len(q.firsts) > maxEventFiles) {
 		if some && q.firsts[1] > need+1 {
-			q.log.Error("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "dropped", q.firsts[1]-need-1)
+			q.logLater("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "dropped", q.firsts[1]-need-1)
 			q.drop(q.firsts[1] - need - 1)
 		}
 		if err := os.Remove(q.path(q.firsts[0])); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -405,6 +411,7 @@ func (q *File) Close() error {
 	close(q.stop)
 	q.tasks.Wait()
 	err := q.sync()
+	q.unlogged.Run(q.log)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return errors.Join(err, q.file.Close(), q.ledger.close())

@@ -50,9 +50,13 @@ func (o *Outbox) run(ctx context.Context) {
 				}
 				continue
 			}
-			if o.settle(round) {
+			err := o.settle(round)
+			if err == nil {
 				wait = pace.Backoff{}
-			} else if !wait.Wait(ctx) {
+				continue
+			}
+			o.life.Trouble.Note("updates for other nodes cannot be stored", err)
+			if !wait.Wait(ctx) {
 				return
 			}
 		}
@@ -102,11 +106,10 @@ func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
 	return round, full
 }
 
-// settle handles the results of a round. It reports false if something should be retried later.
-func (o *Outbox) settle(round []emitting) bool {
+// settle handles the results of a round. It returns an error if something should be retried later.
+func (o *Outbox) settle(round []emitting) (failure error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	well := true
 	for n := range round {
 		x := &round[n]
 		q := o.queues[x.edge]
@@ -119,8 +122,7 @@ func (o *Outbox) settle(round []emitting) bool {
 		case err != nil:
 			o.config.Counts.EmitErrors.Add(1)
 			if !strings.HasPrefix(err.Error(), "NOSCRIPT") {
-				o.life.Trouble.Note("updates for other nodes cannot be stored", err)
-				well = false
+				failure = err
 			}
 		case code == 0:
 			o.config.Counts.ToDead.Add(1)
@@ -138,5 +140,5 @@ func (o *Outbox) settle(round []emitting) bool {
 		}
 	}
 	o.space.Broadcast()
-	return well
+	return failure
 }

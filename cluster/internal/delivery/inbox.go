@@ -229,6 +229,12 @@ func (x *Inbox) entry(m redis.XMessage) {
 // take handles an entry from an owner's node. trimmed means that earlier entries, from any node, were
 // lost.
 func (x *Inbox) take(owner string, number uint64, trimmed bool, data []byte) {
+	lost := false
+	defer func() { // after unlocking
+		if lost {
+			x.life.Log.Warn("updates from other nodes were lost; closing sockets so that clients reconnect for a diff", "peer", owner)
+		}
+	}()
 	h := x.senderState(owner)
 	h.taking.Lock()
 	defer h.taking.Unlock()
@@ -237,7 +243,7 @@ func (x *Inbox) take(owner string, number uint64, trimmed bool, data []byte) {
 		return // duplicate
 	}
 	if number > last+1 || trimmed {
-		x.life.Log.Warn("updates from other nodes were lost; closing sockets so that clients reconnect for a diff", "peer", owner)
+		lost = true
 		x.config.Edge.Missed()
 		h.part, h.diff = nil, nil
 	}

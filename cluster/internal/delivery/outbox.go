@@ -113,6 +113,12 @@ func (o *Outbox) put(edge string, kind byte, from Owner, data []byte) {
 
 // queue queues an item for an edge. It returns the queue if it is linked.
 func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueue {
+	dropped := false
+	defer func() { // after unlocking
+		if dropped {
+			o.life.Log.Warn("a node is too slow to receive its updates; its sockets close, and their clients reconnect to catch up", "peer", edge)
+		}
+	}()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.closed {
@@ -121,7 +127,7 @@ func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueu
 	q := o.queueLocked(edge)
 	// Callers shed only large bundles, so small ones need a limit in either lane.
 	if o.behindLocked(edge, laneSmall) || o.waiting[laneLarge] > maxOutbox && q.trailing > maxOutbox/len(o.queues) {
-		o.life.Log.Warn("a node is too slow to receive its updates; its sockets close, and their clients reconnect to catch up", "peer", edge)
+		dropped = true
 		o.clearLocked(q)
 		q.number++ // leave a gap for the edge to detect
 	}

@@ -201,7 +201,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		x.cmd = a.script.Eval(ctx, pipe, keys, args...)
 	}
 	_, _ = pipe.Exec(ctx) // each command has its own error
-	well := true
+	var failure error
 	for n := range round {
 		x := &round[n]
 		id, err := x.cmd.Text()
@@ -239,9 +239,8 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 			x.p.sender.Unknown()
 			a.edge.config.Counts.AppendErrors.Add(1)
 			if !strings.HasPrefix(err.Error(), "NOSCRIPT") {
-				a.edge.life.Trouble.Note("the log cannot be appended to", err)
 				x.redis.Failed(err)
-				well = false
+				failure = err
 			}
 		}
 		switch {
@@ -257,7 +256,10 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		x.p.sending.Unlock()
 		a.edge.config.Owners.Appended(x.p.number, owner, id, x.data)
 	}
-	return well
+	if failure != nil {
+		a.edge.life.Trouble.Note("the log cannot be appended to", failure)
+	}
+	return failure == nil
 }
 
 // enlist adds rooms to the set of all rooms.

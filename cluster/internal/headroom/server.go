@@ -113,19 +113,19 @@ func (s *Server) turn(full bool) {
 	if s.full.Swap(full) == full {
 		return
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	if full {
 		s.h.Journal.Note(journal.Entry{Kind: journal.Limited, Cause: "Redis is full"})
 	}
+	s.mu.Lock()
 	switch {
 	case full && time.Since(s.warnedAt) > warnAgain:
 		s.warnedAt, s.said = time.Now(), true
-		s.h.Logger.Warn("Redis is full; sockets stay open, and nothing is acknowledged until it has space: " + s.advice())
+		defer s.h.Logger.Warn("Redis is full; sockets stay open, and nothing is acknowledged until it has space: " + s.advice())
 	case !full && s.said:
 		s.said = false
-		s.h.Logger.Info("Redis has space again")
+		defer s.h.Logger.Info("Redis has space again")
 	}
+	s.mu.Unlock() // before the deferred logging
 }
 
 // advice says what to do. The caller holds s.mu.

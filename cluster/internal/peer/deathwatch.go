@@ -132,6 +132,9 @@ func (h *DeathWatch) Dead() <-chan string { return h.proved }
 // Watch sets the nodes to watch. peers maps incarnations to peer addresses (host:port). Nodes that
 // are no longer listed are dropped, and this node itself is ignored.
 func (h *DeathWatch) Watch(peers map[string]string) {
+	if len(peers) > maxWatched {
+		h.logger.Warn("too many members: their deaths are noticed by gossip and lease only", "count", maxWatched)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {
@@ -148,7 +151,6 @@ func (h *DeathWatch) Watch(peers map[string]string) {
 			continue
 		}
 		if len(h.watched) == maxWatched {
-			h.logger.Warn("too many members: their deaths are noticed by gossip and lease only", "count", maxWatched)
 			break
 		}
 		ctx, cancel := context.WithCancel(h.ctx)
