@@ -286,7 +286,7 @@ func registerMemory(reg prometheus.Registerer, b *budget.Budget) error {
 type memoryCollector struct{ *budget.Budget }
 
 var memoryDesc = prometheus.NewDesc("weft_memory_bytes",
-	"Memory in use, by purpose: reading (partly received messages), handling (messages being applied), loading (rooms being read from files), sending (large frames in flight), documents and presence (rooms on a node without Redis), live (everything in use at the last garbage collection).", []string{"what"}, nil)
+	"Memory in use, by purpose: reading (partly received messages), handling (messages being applied), loading (rooms being read from storage), sending (large frames in flight), documents and presence (rooms in memory), live (everything in use at the last garbage collection).", []string{"what"}, nil)
 
 func (memoryCollector) Describe(ch chan<- *prometheus.Desc) { ch <- memoryDesc }
 

@@ -38,8 +38,7 @@ func newLogger(w io.Writer, level, format string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, options))
 }
 
-// maxLogged limits each logged string, in bytes. Any admitted client can choose a room id of 50 KB,
-// and an error may quote it.
+// maxLogged limits each logged string, in bytes. An error may quote whatever a client sent.
 const maxLogged = 1000
 
 // shorten truncates long values, except stack traces, which clients do not control.
