@@ -29,7 +29,7 @@ type gatherer struct {
 	window atomic.Int64 // window start, in nanoseconds since server start
 
 	mu    sync.Mutex
-	slots map[int64][]*conn // waiting sockets, by slot
+	slots map[int64]*[]*conn // waiting sockets, by slot
 }
 
 // atOnce is the slot of a socket that does not wait: the sender writes inline.
@@ -39,7 +39,7 @@ const slotsPerDelay = 4
 
 func newGatherer(s *Server, longest time.Duration) *gatherer {
 	return &gatherer{
-		server: s, longest: longest, slot: max(1, longest/slotsPerDelay), slots: map[int64][]*conn{},
+		server: s, longest: longest, slot: max(1, longest/slotsPerDelay), slots: map[int64]*[]*conn{},
 		writers: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 	}
 }
@@ -90,23 +90,29 @@ func (g *gatherer) wait(c *conn, now int64, d time.Duration) (number int64) {
 	number = (now + int64(d) + int64(g.slot) - 1) / int64(g.slot)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.slots[number] = append(g.slots[number], c)
-	if len(g.slots[number]) > 1 {
-		return number // the slot's first socket set the timer
+	if due := g.slots[number]; due != nil { // the slot's first socket set the timer
+		*due = append(*due, c)
+		return number
 	}
+	due := connLists.Get().(*[]*conn)
+	*due = append((*due)[:0], c)
+	g.slots[number] = due
 	g.server.tasks.Add(1)
 	time.AfterFunc(time.Duration(number*int64(g.slot)-now), func() {
 		defer g.server.tasks.Done()
 		g.mu.Lock()
-		due := g.slots[number]
 		delete(g.slots, number)
 		g.mu.Unlock()
 		g.writers <- struct{}{}
 		defer func() { <-g.writers }()
-		serve(due, number)
+		serve(*due, number)
+		clear(*due)
+		connLists.Put(due)
 	})
 	return number
 }
+
+var connLists = sync.Pool{New: func() any { return new([]*conn) }}
 
 func serve(due []*conn, slot int64) {
 	buffer := buffers.Get().(*[]byte)

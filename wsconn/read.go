@@ -159,12 +159,15 @@ const turnTime = int64(200 * time.Microsecond)
 // after ten milliseconds, so a few hundred sockets that always have input would stall all others
 // for seconds.
 func (r *reader) yield(c *conn) {
-	now := c.server.now()
-	r.busy += now - max(c.lastRead.Load(), r.handled)
+	now, began := c.server.now(), max(c.lastRead.Load(), r.handled)
+	if began-r.handled > turnTime { // others ran while it waited for input
+		r.busy = 0
+	}
+	r.busy += now - began
 	r.handled = now
 	if r.busy > turnTime {
-		r.busy = 0
 		runtime.Gosched()
+		r.busy, r.handled = 0, c.server.now()
 	}
 }
 

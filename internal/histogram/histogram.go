@@ -1,5 +1,5 @@
-// Package histogram keeps the histograms in /metrics consistent. Each is both a classic histogram,
-// which any Prometheus can read and sum across nodes, and a finer native one.
+// Package histogram keeps the histograms in /metrics consistent. Each is a classic histogram,
+// which any Prometheus can read and sum across nodes.
 package histogram
 
 import (
@@ -15,15 +15,16 @@ var seconds = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1
 // counts holds the classic buckets for counts.
 var counts = prometheus.ExponentialBuckets(1, 2, 10)
 
-// Seconds returns the options for a histogram of durations.
-func Seconds(name, help string) prometheus.HistogramOpts { return options(name, help, seconds) }
+// Counts returns the options for a histogram of counts. It has no native buckets: they cost several
+// times as much to observe, and small integers do not need their resolution.
+func Counts(name, help string) prometheus.HistogramOpts {
+	return prometheus.HistogramOpts{Name: name, Help: help, Buckets: counts}
+}
 
-// Counts returns the options for a histogram of counts.
-func Counts(name, help string) prometheus.HistogramOpts { return options(name, help, counts) }
-
-func options(name, help string, buckets []float64) prometheus.HistogramOpts {
+// Seconds returns the options for a histogram of durations. It also has finer, native buckets.
+func Seconds(name, help string) prometheus.HistogramOpts {
 	return prometheus.HistogramOpts{
-		Name: name, Help: help, Buckets: buckets,
+		Name: name, Help: help, Buckets: seconds,
 		// Native buckets are 10% apart. Beyond 100 buckets, adjacent ones are merged, for at least
 		// an hour.
 		NativeHistogramBucketFactor: 1.1, NativeHistogramMaxBucketNumber: 100, NativeHistogramMinResetDuration: time.Hour,
