@@ -238,11 +238,10 @@ func (x *Inbox) take(owner string, number uint64, trimmed bool, data []byte) {
 	h := x.senderState(owner)
 	h.taking.Lock()
 	defer h.taking.Unlock()
-	last := h.number()
-	if number <= last {
-		return // duplicate
-	}
-	if number > last+1 || trimmed {
+	switch replog.Sequence(h.number(), number, trimmed) {
+	case replog.Duplicate:
+		return
+	case replog.Gap:
 		lost = true
 		x.config.Edge.Missed()
 		h.part, h.diff = nil, nil

@@ -8,8 +8,7 @@ import (
 
 // noteClock records a reading of Redis's clock taken between began (relative to start) and now.
 func (l *Lease) noteClock(clock time.Time, began time.Duration) {
-	middle := (began + time.Since(l.start)) / 2
-	l.origin.Store(clock.Add(-middle).UnixMicro())
+	l.clock.Observe(clock, began, time.Since(l.start))
 }
 
 // Age returns how long ago an entry was appended to a log, by the clock of the Redis that holds the
@@ -20,4 +19,4 @@ func (l *Lease) Age(id replog.ID) time.Duration {
 }
 
 // Now returns the time on the Redis that holds the leases, in µs.
-func (l *Lease) Now() int64 { return l.origin.Load() + time.Since(l.start).Microseconds() }
+func (l *Lease) Now() int64 { return l.clock.RedisMicros(time.Since(l.start)) }

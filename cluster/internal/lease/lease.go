@@ -13,11 +13,13 @@ import (
 	"errors"
 	"log/slog"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room/journal"
@@ -70,37 +72,14 @@ type Lease struct {
 	// Others are the other nodes.
 	Others *Liveness
 
-	start  time.Time    // reference for the times below
-	until  atomic.Int64 // when the node must stop acting as an owner, relative to start
-	origin atomic.Int64 // Redis's clock at start, in µs, give or take half a round trip
-	over   atomic.Bool  // the node has removed itself from Redis
-	lapsed bool         // ownership must be verified again
-
-	// Used only by the renewing goroutine.
-	renewals int     // acknowledged by Redis
-	stored   float64 // the score that the last renewal wrote
-	// The last reading of Redis's clock, in ms, and when it was requested, relative to start. Times
-	// extrapolated from it are at most a round trip late and never early: a lease must not expire
-	// before the node falls silent.
-	clock   int64
-	clockAt time.Duration
-}
-
-// looked is the state of the leases as a renewal saw it.
-type looked struct {
-	// forgot means that Redis has lost this node's last renewal.
-	forgot bool
-	// scores holds the tombstones and the end times of expired leases, or of every lease if all is
-	// set.
-	scores map[string]float64
-	now    float64 // by Redis's clock, in ms
-	all    bool
-	at     time.Time
+	start time.Time // reference for the clock's times
+	clock *liveness.Clock
+	over  atomic.Bool // the node has removed itself from Redis
 }
 
 // New returns a lease that is invalid until its first renewal.
 func New(c Config) *Lease {
-	l := &Lease{Config: c, start: time.Now()}
+	l := &Lease{Config: c, start: time.Now(), clock: liveness.NewClock(c.TTL)}
 	l.Others = newLiveness(c)
 	return l
 }
@@ -109,13 +88,13 @@ func New(c Config) *Lease {
 // anyone can send one, so it counts only if the lease has lapsed long enough for it to be
 // plausible.
 func (l *Lease) DeclaredDead() {
-	if time.Since(l.start)-time.Duration(l.until.Load()) > declareDeadAfter*l.TTL/2 {
+	if l.clock.LongLapsed(time.Since(l.start)) {
 		l.End(ErrDeclaredDead)
 	}
 }
 
 // Valid reports whether the node may act as an owner.
-func (l *Lease) Valid() bool { return int64(time.Since(l.start)) < l.until.Load() }
+func (l *Lease) Valid() bool { return l.clock.Valid(time.Since(l.start)) }
 
 // Run renews the lease until the incarnation ends. It renews more often while another node's lease
 // is in doubt.
@@ -123,11 +102,8 @@ func (l *Lease) Run(ctx context.Context) {
 	pause := time.NewTimer(0)
 	defer pause.Stop()
 	for {
-		every := l.TTL / renewals
-		if unsure, _ := l.Others.suspects(); unsure || l.lapsed { // while lapsed, clients receive nothing
-			every = l.TTL / looksPerLease
-		}
-		pause.Reset(l.untilNext(every))
+		unsure, _ := l.Others.suspects()
+		pause.Reset(l.clock.UntilNext(unsure, time.Since(l.start)))
 		select {
 		case <-ctx.Done():
 			return
@@ -145,28 +121,10 @@ func (l *Lease) Run(ctx context.Context) {
 	}
 }
 
-// untilNext returns the delay before the next renewal. All nodes renew at the same moments by
-// Redis's clock, so Redis wakes once for all of them. That costs a third as much as separate
-// renewals.
-func (l *Lease) untilNext(every time.Duration) time.Duration {
-	now := time.Duration(l.redisTime(time.Since(l.start))) * time.Millisecond
-	wait := every - now%every
-	if wait < every/4 { // too close, or this renewal has just run
-		wait += every
-	}
-	return wait
-}
-
-// redisTime estimates Redis's clock, in ms. The estimate may be slightly ahead.
-func (l *Lease) redisTime(at time.Duration) int64 {
-	return l.clock + (at - l.clockAt).Milliseconds()
-}
-
 // Renew renews the lease once and checks the other nodes' leases. A lapsed lease becomes valid
 // again only after the node has verified which partitions it still owns.
 func (l *Lease) Renew(ctx context.Context) error {
-	if l.until.Load() > 0 && !l.Valid() && !l.lapsed {
-		l.lapsed = true
+	if l.clock.Lapse(time.Since(l.start)) {
 		l.Counts.Lapsed.Add(1)
 		l.Logger.Warn("the lease has lapsed: until it is renewed, nothing is sent to clients; is Redis slow or unreachable?", "ttl", l.TTL)
 		l.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "lease lapsed", Subject: l.ID})
@@ -176,19 +134,18 @@ func (l *Lease) Renew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, gone := seen.scores[tombstone+l.ID]; gone {
+	if seen.Tombstoned(l.ID) {
 		l.End(ErrDeclaredDead)
 		return ErrDeclaredDead
 	}
 	l.Others.seen(seen)
-	if l.lapsed {
+	if l.clock.MustVerify() {
 		if err := l.Owner.Verify(ctx); err != nil {
 			return err
 		}
-		l.lapsed = false
 		l.Logger.Info("the lease is valid again")
 	}
-	l.until.Store(int64(began + l.TTL*8/10))
+	l.clock.Extend(began)
 	l.Trouble.Over()
 	return nil
 }
@@ -196,57 +153,48 @@ func (l *Lease) Renew(ctx context.Context) error {
 // exchange writes the lease's expiry and reads the other leases. It reads this node's tombstone
 // after the write, so either the node that writes a tombstone sees the renewal, or this node sees
 // the tombstone.
-func (l *Lease) exchange(ctx context.Context) (looked, error) {
+func (l *Lease) exchange(ctx context.Context) (liveness.Reading, error) {
 	key := l.Keys.Leases()
-	if l.clock == 0 {
+	if !l.clock.Synced() {
 		began := time.Since(l.start)
 		clock := clockOf(ctx, l.Control, key)
 		if err := l.Control.Process(ctx, clock); err != nil {
-			return looked{}, err
+			return liveness.Reading{}, err
 		}
-		l.clock, l.clockAt = clock.Val().UnixMilli(), began
+		l.clock.Sync(clock.Val(), began)
 		l.noteClock(clock.Val(), began)
 	}
 	began := time.Since(l.start)
-	now := l.redisTime(began)
-	till := float64(now + (l.TTL * 8 / 10).Milliseconds())
 	_, absent := l.Others.suspects()
-	seen := looked{scores: map[string]float64{}, all: absent || l.renewals%looksAtAll == 0}
+	plan := l.clock.Plan(absent, began)
 	pipe := l.Control.Pipeline()
 	clock := clockOf(ctx, l.Control, key)
 	_ = pipe.Process(ctx, clock)
 	had := pipe.ZScore(ctx, key, l.ID)
-	wrote := pipe.ZAdd(ctx, key, redis.Z{Score: till, Member: l.ID})
+	wrote := pipe.ZAdd(ctx, key, redis.Z{Score: plan.Expiry, Member: l.ID})
 	gone := pipe.ZScore(ctx, key, tombstone+l.ID)
-	last := strconv.FormatInt(now+10, 10) // a margin: the exact time decides what has expired
-	if seen.all {
-		last = "+inf"
-	}
+	last := strings.ToLower(strconv.FormatFloat(plan.Upto, 'f', -1, 64)) // may be +inf
 	others := pipe.ZRangeByScoreWithScores(ctx, key, &redis.ZRangeBy{Min: "-inf", Max: last})
 	_, _ = pipe.Exec(ctx) // each command has its own error
 	if clock.Err() == nil {
 		l.noteClock(clock.Val(), began)
 	}
 	if redis.HasErrorPrefix(wrote.Err(), "OOM") {
-		wrote.SetErr(schema.RenewScript.Run(ctx, l.Control, []string{key}, l.ID, till).Err())
+		wrote.SetErr(schema.RenewScript.Run(ctx, l.Control, []string{key}, l.ID, plan.Expiry).Err())
 	}
 	for _, cmd := range []redis.Cmder{clock, had, wrote, gone, others} {
 		if err := cmd.Err(); err != nil && !errors.Is(err, redis.Nil) {
-			return looked{}, err
+			return liveness.Reading{}, err
 		}
 	}
-	seen.forgot = had.Val() < l.stored // 0 if the lease is missing
+	reply := liveness.Reply{Time: clock.Val(), Previous: had.Val(), Scores: map[string]float64{}}
 	for _, z := range others.Val() {
-		seen.scores[z.Member.(string)] = z.Score
+		reply.Scores[z.Member.(string)] = z.Score
 	}
 	if gone.Err() == nil {
-		seen.scores[tombstone+l.ID] = gone.Val()
+		reply.Scores[tombstone+l.ID] = gone.Val()
 	}
-	l.clock, l.clockAt = clock.Val().UnixMilli(), began
-	seen.now, seen.at = float64(l.clock), time.Now()
-	l.stored = till
-	l.renewals++
-	return seen, nil
+	return l.clock.Renewed(plan, reply, time.Now()), nil
 }
 
 // clockOf returns a command that reads the clock of the server that holds key. Each Redis Cluster
@@ -267,14 +215,6 @@ func (l *Lease) Wait(ctx context.Context) bool {
 	}
 	return true
 }
-
-const (
-	// renewals is the number of renewals per TTL.
-	renewals = 6
-	// looksAtAll is the interval, in renewals, between reads of all leases rather than only the
-	// expired ones. Only a full read shows that a node has no lease at all.
-	looksAtAll = 6
-)
 
 // leasePoll is the interval at which a lapsed lease is polled.
 const leasePoll = 5 * time.Millisecond

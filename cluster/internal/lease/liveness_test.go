@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room/journal"
@@ -51,7 +52,7 @@ func newLooks(t *testing.T) *looks {
 func (x *looks) look(all, forgot bool, scores map[string]float64) {
 	x.at += 100 * time.Millisecond
 	now := x.from.Add(x.at)
-	x.l.judge(looked{all: all, forgot: forgot, scores: scores, now: float64(x.at.Milliseconds()), at: now}, now)
+	x.l.read(liveness.Reading{All: all, Forgot: forgot, Scores: scores, Now: float64(x.at.Milliseconds()), At: now}, now)
 }
 
 func TestALeaseThatIsMissingCountsAfterAMoment(t *testing.T) {
@@ -157,16 +158,16 @@ func TestATombstoneCountsAtOnce(t *testing.T) {
 func TestNoLookAtAllLeasesGoesMissing(t *testing.T) {
 	l := newLooks(t).l
 	now := time.Now()
-	l.seen(looked{all: true, at: now})
+	l.seen(liveness.Reading{All: true, At: now})
 	if _, absent := l.suspects(); absent {
 		t.Error("once more, though it will be judged")
 	}
-	l.seen(looked{forgot: true, at: now})
-	l.seen(looked{at: now})
+	l.seen(liveness.Reading{Forgot: true, At: now})
+	l.seen(liveness.Reading{At: now})
 	if _, absent := l.suspects(); !absent {
 		t.Error("nobody looks again at all leases")
 	}
-	if s := <-l.looks; !s.forgot {
+	if s := <-l.looks; !s.Forgot {
 		t.Error("nobody hears that Redis has forgotten something")
 	}
 }
@@ -181,17 +182,17 @@ func renewing(t testing.TB, addr, id string) *Lease {
 func TestLeasesInRedis(t *testing.T) {
 	r := clustertest.StartForgetfulRedis(t)
 	a, b := renewing(t, r.Addr, "a.1"), renewing(t, r.Addr, "b.1")
-	renew := func(l *Lease) looked {
+	renew := func(l *Lease) liveness.Reading {
 		t.Helper()
 		if err := l.Renew(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		return <-l.Others.looks
 	}
-	if s := renew(a); !s.all || s.forgot || !a.Valid() {
+	if s := renew(a); !s.All || s.Forgot || !a.Valid() {
 		t.Errorf("the first look: %+v", s)
 	}
-	if s := renew(b); s.scores["a.1"] < s.now+1000 {
+	if s := renew(b); s.Scores["a.1"] < s.Now+1000 {
 		t.Errorf("b sees %+v", s)
 	}
 	before := r.ZScore(t.Context(), "weft:leases", "a.1").Val()
@@ -203,10 +204,10 @@ func TestLeasesInRedis(t *testing.T) {
 	if err := r.ZAdd(t.Context(), "weft:leases", redis.Z{Score: before - 1, Member: "a.1"}).Err(); err != nil {
 		t.Fatal(err)
 	}
-	if s := renew(a); !s.forgot {
+	if s := renew(a); !s.Forgot {
 		t.Errorf("a does not notice that Redis has gone back: %+v", s)
 	}
-	if s := renew(a); s.forgot {
+	if s := renew(a); s.Forgot {
 		t.Errorf("a goes on to think that Redis has gone back: %+v", s)
 	}
 	// A node with a valid lease is not declared dead without proof.
@@ -216,7 +217,7 @@ func TestLeasesInRedis(t *testing.T) {
 	if is, err := a.writeTombstone(t.Context(), "b.1", true); !is || err != nil {
 		t.Errorf("b, which is dead: %v, %v", is, err)
 	}
-	if s := renew(a); s.scores["!b.1"] == 0 {
+	if s := renew(a); s.Scores["!b.1"] == 0 {
 		t.Errorf("a sees no tombstone: %+v", s)
 	}
 	if err := b.Renew(t.Context()); err == nil {
@@ -244,7 +245,7 @@ func TestLeasesInRedis(t *testing.T) {
 	if r.ZScore(t.Context(), "weft:leases", fmt.Sprint("!x.", maxTombstones+19)).Val() == 0 {
 		t.Error("the last tombstone is not there")
 	}
-	if s := renew(a); s.forgot {
+	if s := renew(a); s.Forgot {
 		t.Error("a's lease went with the tombstones")
 	}
 }
@@ -255,11 +256,11 @@ func TestATombstoneThatRedisForgets(t *testing.T) {
 	a, b := renewing(t, r.Addr, "a.1"), renewing(t, r.Addr, "b.1")
 	look := func() {
 		t.Helper()
-		for range looksAtAll {
+		for range 6 { // one of them reads all leases
 			if err := a.Renew(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			a.Others.judge(<-a.Others.looks, time.Now())
+			a.Others.read(<-a.Others.looks, time.Now())
 			a.Others.declareDead(t.Context())
 		}
 	}
@@ -289,7 +290,7 @@ func BenchmarkLeases(b *testing.B) {
 	const nodes = 100
 	r := clustertest.StartForgetfulRedis(b)
 	ping := func(ctx context.Context, n int, l *Lease) {
-		every := ttl / renewals
+		every := ttl / 6 // as often as a lease is renewed
 		time.Sleep(time.Duration(n) * every / nodes)
 		for tick := time.NewTicker(every); ctx.Err() == nil; <-tick.C {
 			_ = l.Control.Ping(ctx).Err()

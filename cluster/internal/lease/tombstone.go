@@ -7,6 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -40,7 +41,7 @@ func (l *Lease) GiveUp(ctx context.Context) error {
 }
 
 // tombstone prefixes the entry of a node that was declared dead.
-const tombstone = "!"
+const tombstone = liveness.TombstonePrefix
 
 // Tombstone returns the member of the lease set that marks an incarnation as dead.
 func Tombstone(incarnation string) string { return tombstone + incarnation }

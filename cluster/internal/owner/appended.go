@@ -23,11 +23,6 @@ const (
 	pollInterval = 100 * time.Millisecond
 	// missingPause is how long to wait for a missing entry after its successor has arrived.
 	missingPause = 2 * time.Millisecond
-	// After an entry from an edge without a link, a log is read with a blocking command for a time
-	// that doubles from firstAlone to longestAlone. Usually the link is just not up yet.
-	firstAlone, longestAlone = time.Second, 30 * time.Second
-	// maxEarly limits the out-of-order entries buffered per partition.
-	maxEarly = 64
 )
 
 // ReceiveBatch accepts a batch that an edge has appended to a partition's log, with the ids of its entry
@@ -49,28 +44,8 @@ func (r *readers) receiveBatch(partition int, id, before string, data []byte) {
 	if x == nil || p.full() {
 		return
 	}
-	if !at.After(x.after) { // a reader got it first; blocking reads are not needed
-		x.forwarded = x.forwarded || at == x.after && time.Now().After(x.alone)
-		return
-	}
-	e := newLogEntry(at, before, data)
-	if e.before != x.after.String() && (e.before != "" || x.after != replog.ID{}) {
-		if x.early == nil {
-			x.early = map[string]logEntry{}
-		}
-		if len(x.early) < maxEarly {
-			x.early[e.before] = e
-		}
+	if x.Forwarded(replog.NewEntry(at, before, data), time.Now()) {
 		pace.Wake(r.missing)
-		return
-	}
-	entries := []logEntry{e}
-	for next, ok := x.early[id]; ok; next, ok = x.early[next.id.String()] {
-		delete(x.early, next.before)
-		entries = append(entries, next)
-	}
-	if x.give(p, entries) && time.Now().After(x.alone) {
-		x.forwarded = true
 	}
 }
 
@@ -111,20 +86,20 @@ func (r *readers) poll(ctx context.Context) {
 // polled lists the partitions to poll, in no particular order: all of them, or only those with a
 // gap. Partitions that have been quiet for a while move to the cold reader.
 func (r *readers) polled(all bool) (list []*partition, streams, ids []string) {
-	cooled := false
+	cooled, now := false, time.Now()
 	r.mu.Lock()
 	for p, x := range r.reading {
-		if !x.forwarded || !all && len(x.early) == 0 {
+		if !x.PollDue(all) {
 			continue
 		}
-		if time.Since(x.used) > coolAfter {
-			x.forwarded, x.hot, cooled = false, false, true
+		if x.Cool(replog.ReadPolled, now) {
+			cooled = true
 			continue
 		}
 		if !p.skipReading() {
 			list = append(list, p)
 			streams = append(streams, r.life.Keys.Log(p.number))
-			ids = append(ids, x.after.String())
+			ids = append(ids, x.After.String())
 		}
 	}
 	r.mu.Unlock()
@@ -140,22 +115,12 @@ func (r *readers) found(p *partition, stream redis.XStream) {
 	entries := logEntries(stream.Messages)
 	alone := false
 	for n := range entries {
-		edge := edgeOf(entries[n].data)
+		edge := edgeOf(entries[n].Data)
 		alone = alone || edge != r.life.ID && !r.all.config.Inbox.LinkedFrom(edge)
 	}
 	r.mu.Lock()
-	x := r.reading[p]
-	if x != nil && x.forwarded {
-		x.give(p, entries)
-		for id, e := range x.early {
-			if !e.id.After(x.after) {
-				delete(x.early, id)
-			}
-		}
-		if alone {
-			x.aloneFor = min(max(2*x.aloneFor, firstAlone), longestAlone)
-			x.forwarded, x.hot, x.alone = false, true, time.Now().Add(x.aloneFor)
-		}
+	if x := r.reading[p]; x != nil {
+		x.Polled(entries, alone, time.Now())
 	}
 	r.mu.Unlock()
 	if alone {

@@ -11,39 +11,39 @@ import (
 
 // Forwarded entries reach the partition once and in log order, even if some are late, duplicated or
 // lost.
-func TestEntriesThatAreToldComeInTheOrderOfTheLog(t *testing.T) {
+func TestForwardedEntriesComeInTheOrderOfTheLog(t *testing.T) {
 	o := offline(t)
 	p := newPartition(o, 7, claimed{epoch: 1})
 	o.owned[7] = p
-	x := &reading{hot: true, used: time.Now(), after: replog.ID{MS: 1, Seq: 0}}
+	x := &reading{Cursor: replog.NewCursor(replog.ID{MS: 1}, p.enqueue, time.Now())}
 	o.readers.reading[p] = x
-	tell := func(n uint64) {
+	forward := func(n uint64) {
 		o.readers.receiveBatch(7, replog.ID{MS: n, Seq: 0}.String(), replog.ID{MS: n - 1, Seq: 0}.String(), []byte{byte(n)})
 	}
 	got := func() (ids []uint64) {
 		for len(p.queue) > 0 {
 			for _, e := range p.drain(<-p.queue) {
-				ids = append(ids, e.id.MS)
+				ids = append(ids, e.ID.MS)
 			}
 		}
 		return ids
 	}
-	for _, c := range []struct{ told, want []uint64 }{
+	for _, c := range []struct{ forwarded, want []uint64 }{
 		{[]uint64{2}, []uint64{2}},
 		{[]uint64{2, 1}, nil},
 		{[]uint64{5, 4}, nil},
 		{[]uint64{3}, []uint64{3, 4, 5}},
 		{[]uint64{8, 7}, nil}, // 6 gets lost
 	} {
-		for _, n := range c.told {
-			tell(n)
+		for _, n := range c.forwarded {
+			forward(n)
 		}
 		if ids := got(); !slices.Equal(ids, c.want) {
-			t.Fatalf("told %v: %v", c.told, ids)
+			t.Fatalf("forwarded %v: %v", c.forwarded, ids)
 		}
 	}
-	if !x.forwarded {
-		t.Error("it is still read as if nobody told")
+	if x.Mode != replog.ReadPolled {
+		t.Error("it is still read as if nobody forwarded")
 	}
 	select {
 	case <-o.readers.missing:
@@ -51,17 +51,11 @@ func TestEntriesThatAreToldComeInTheOrderOfTheLog(t *testing.T) {
 		t.Error("nobody looks for what is missing")
 	}
 	o.readers.mu.Lock()
-	x.give(p, []logEntry{{id: replog.ID{MS: 5, Seq: 0}}, {id: replog.ID{MS: 6, Seq: 0}}, {id: replog.ID{MS: 7, Seq: 0}}}) // read
+	x.Polled([]logEntry{{ID: replog.ID{MS: 5, Seq: 0}}, {ID: replog.ID{MS: 6, Seq: 0}}, {ID: replog.ID{MS: 7, Seq: 0}}}, false, time.Now())
 	o.readers.mu.Unlock()
-	tell(8)
+	forward(8)
 	if ids := got(); fmt.Sprint(ids) != "[6 7 8]" {
 		t.Errorf("%v after what was missing was read", ids)
-	}
-	for n := range uint64(2 * maxEarly) {
-		tell(100 + n)
-	}
-	if len(x.early) > maxEarly {
-		t.Errorf("%d entries are kept", len(x.early))
 	}
 }
 
@@ -69,13 +63,15 @@ func TestEntriesThatAreToldComeInTheOrderOfTheLog(t *testing.T) {
 func TestALogThatCoolsIsReadAgain(t *testing.T) {
 	o := offline(t)
 	p := newPartition(o, 7, claimed{epoch: 1})
-	x := &reading{forwarded: true, used: time.Now()}
+	x := &reading{Cursor: replog.NewCursor(replog.ID{}, p.enqueue, time.Now())}
+	x.Mode = replog.ReadPolled
 	o.readers.reading[p] = x
-	if list, _, _ := o.readers.polled(true); len(list) != 1 || !x.forwarded {
-		t.Fatalf("while it is used %d logs are asked for, told %v", len(list), x.forwarded)
+	if list, _, _ := o.readers.polled(true); len(list) != 1 || x.Mode != replog.ReadPolled {
+		t.Fatalf("while it is used %d logs are asked for, mode %v", len(list), x.Mode)
 	}
-	x.used = time.Now().Add(-2 * coolAfter)
-	if list, _, _ := o.readers.polled(true); len(list) != 0 || x.forwarded || x.hot {
-		t.Errorf("later %d logs are asked for, told %v, hot %v", len(list), x.forwarded, x.hot)
+	x.Cursor = replog.NewCursor(replog.ID{}, p.enqueue, time.Now().Add(-time.Minute))
+	x.Mode = replog.ReadPolled
+	if list, _, _ := o.readers.polled(true); len(list) != 0 || x.Mode != replog.ReadCold {
+		t.Errorf("later %d logs are asked for, mode %v", len(list), x.Mode)
 	}
 }

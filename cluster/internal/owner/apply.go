@@ -34,7 +34,7 @@ func (p *partition) replay() error {
 			return err
 		}
 		if len(entries) > 0 {
-			after = entries[len(entries)-1].id
+			after = entries[len(entries)-1].ID
 			count += len(entries)
 			p.config.Outbox.AwaitSpace(p.ctx) // a replay may resend a lot at once
 			p.process(entries)
@@ -59,17 +59,17 @@ func (p *partition) process(entries []logEntry) {
 			break
 		}
 		e := &entries[n]
-		b, err := e.batch()
+		b, err := e.Batch()
 		if err != nil {
 			t.emit()
-			p.stop("entry "+e.id.String()+" of its log", err)
+			p.stop("entry "+e.ID.String()+" of its log", err)
 			break
 		}
-		if p.log.last != "" && e.before != p.log.last {
+		if !e.Follows(p.log.last) {
 			t.emit()
 			p.restore()
 		}
-		p.log.last = e.id.String()
+		p.log.last = e.ID.String()
 		if len(p.log.entries) == 0 {
 			p.log.since = time.Now()
 		}
@@ -77,17 +77,17 @@ func (p *partition) process(entries []logEntry) {
 		for k := range b.Items {
 			large += b.Items[k].Length
 		}
-		version := int(e.data[0])
-		p.log.entries = append(p.log.entries, entrySize{e.id, len(e.data), large, version})
+		version := int(e.Data[0])
+		p.log.entries = append(p.log.entries, entrySize{e.ID, len(e.Data), large, version})
 		if int32(version) > p.latest.Load() {
 			p.latest.Store(int32(version))
 		}
 		if _, known := p.replica.Edges[b.Edge]; !known {
 			p.life.Lease.Others.Watch(b.Edge) // expelDeadEdges renews the watch
 		}
-		p.noteLarge(e.id, &b)
+		p.noteLarge(e.ID, &b)
 		awaited := p.replica.Await(&b)
-		outputs, verdict := p.replica.Apply(e.id, &b)
+		outputs, verdict := p.replica.Apply(e.ID, &b)
 		p.chain.Read(p.log.last)
 		for k := range b.Items {
 			kind := b.Items[k].Kind
@@ -101,7 +101,7 @@ func (p *partition) process(entries []logEntry) {
 		if verdict == replog.Duplicate {
 			p.config.Counts.Duplicates.Add(1)
 		}
-		t.AddEntry(p.replica, e.id, b.Edge, outputs, verdict)
+		t.AddEntry(p.replica, e.ID, b.Edge, outputs, verdict)
 		p.bring(&t, awaited)
 	}
 	t.emit()

@@ -38,7 +38,7 @@ func (x *postponed) overdue(f *replog.Replica) bool {
 func (p *partition) pursueTrim() {
 	p.paused = false
 	switch {
-	case !p.lateTrim.pending() || p.saving != nil || time.Now().Before(p.nextSave):
+	case !p.lateTrim.pending() || p.saving != nil || p.schedule.BackingOff(time.Now()):
 	case len(p.replica.Awaited) == 0:
 		p.lateTrim = postponed{}
 		p.save(true)

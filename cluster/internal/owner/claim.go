@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
@@ -49,24 +50,10 @@ func (o *Ownership) chances(ctx context.Context, wanted, others []int) ([]chance
 		epoch, _ := values[0].(string)
 		owner, _ := values[1].(string)
 		released, _ := values[2].(string)
-		if at >= mine && (owner != o.life.ID || released == "1") {
-			continue
+		record := liveness.Record{Epoch: epoch, Owner: owner, Released: released == "1"}
+		if c := o.life.Lease.Others.Claim(record, at < mine); c.Allowed {
+			chances = append(chances, chance{partition: wanted[at], seen: c.Epoch, taken: c.Takeover, since: c.Since})
 		}
-		c := chance{partition: wanted[at], seen: epoch, taken: owner != "" && owner != o.life.ID && released != "1"}
-		if c.taken {
-			o.life.Lease.Others.Watch(owner)
-			if !o.life.Lease.Others.Dead(owner) {
-				continue
-			}
-			c.since = o.life.Lease.Others.DeadSince(owner)
-		}
-		if !c.taken && o.life.Lease.Others.Blind() {
-			continue // Redis may have lost the claim; let a live owner retake it first
-		}
-		if epoch == "" {
-			c.seen = "0"
-		}
-		chances = append(chances, c)
 	}
 	return chances, err
 }

@@ -45,7 +45,7 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	}
 	leave := func(session string) {
 		id, b := entry(replog.ItemLeave, session, "")
-		p.process([]logEntry{{id: id, before: p.log.last, data: replog.EncodeBatch(b, format.Newest)}})
+		p.process([]logEntry{{ID: id, Before: p.log.last, Data: replog.EncodeBatch(b, format.Newest)}})
 	}
 	pending := func(when string, want int) {
 		t.Helper()

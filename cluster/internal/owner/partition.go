@@ -75,8 +75,7 @@ type partition struct {
 	handOverTo        chan string   // the incarnation to hand over to; "": any node
 	saving            chan saved    // result of the save in progress; nil: none
 	look              *time.Timer   // next check whether a save is due
-	nextSave          time.Time     // earliest time for the next save
-	failures          int           // consecutive failed saves
+	schedule          replog.SaveSchedule
 	callbacks         room.Callbacks
 	calling           atomic.Bool          // a goroutine is about to run callbacks
 	hooks             *hooks               // nil: there are no webhooks
@@ -146,6 +145,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	}
 	p.ctx, p.cancel = context.WithCancel(o.life.Ctx)
 	p.replica = replog.NewReplica(c.base, partitionSource{p})
+	p.schedule = replog.SaveSchedule{Interval: o.config.SaveInterval, Unsaved: unsaved, Idle: p.idle}
 	p.compared = c.base.Lost
 	p.replica.Tries = c.tries
 	p.deaths, p.replica.Careful, p.replica.Suspect = c.deaths, c.deaths >= carefulAfter, c.suspect

@@ -29,7 +29,7 @@ func (p *partition) enqueue(entries []logEntry) bool {
 	}
 	size := int64(0)
 	for n := range entries {
-		size += int64(len(entries[n].data))
+		size += int64(len(entries[n].Data))
 	}
 	p.queued.Add(size)
 	select {
@@ -55,7 +55,7 @@ func (p *partition) drain(entries []logEntry) []logEntry {
 	}
 	size := 0
 	for n := range entries {
-		size += len(entries[n].data)
+		size += len(entries[n].Data)
 	}
 	p.queued.Add(-int64(size))
 	if p.passed.Swap(false) {

@@ -2,7 +2,6 @@ package owner
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"time"
 
@@ -32,24 +31,16 @@ type readers struct {
 
 // reading is how far a log has been read.
 type reading struct {
-	after     replog.ID
-	hot       bool
-	used      time.Time // when the last entry arrived
-	own       *logReader
-	forwarded bool                // edges forward its entries, so neither hot nor cold reads it
-	alone     time.Time           // until then, assume that some edge does not forward
-	aloneFor  time.Duration       // the length of the last such period
-	early     map[string]logEntry // entries that arrived before their predecessor, by its id
+	*replog.Cursor
+	own *logReader // in a Redis Cluster
 }
-
-// coolAfter is how long a log must be idle before it moves to the cold reader.
-const coolAfter = 3 * time.Second
 
 func newReaders(o *Ownership) *readers {
 	l := o.life
 	r := &readers{all: o, life: l, reading: map[*partition]*reading{}, missing: make(chan struct{}, 1)}
 	if _, ok := l.Reading.(*redis.Client); ok {
 		r.hot, r.cold = newLogReader(r, interrupt.New(l, "hot")), newLogReader(r, interrupt.New(l, "cold"))
+		r.cold.mode = replog.ReadCold
 	}
 	return r
 }
@@ -64,7 +55,7 @@ func (r *readers) start(ctx context.Context) {
 
 // add starts feeding a partition the entries after a position.
 func (r *readers) add(p *partition, after replog.ID) {
-	x := &reading{after: after, hot: true, used: time.Now()}
+	x := &reading{Cursor: replog.NewCursor(after, p.enqueue, time.Now())}
 	reader := r.hot
 	if reader == nil {
 		reader = newLogReader(r, nil)
@@ -116,6 +107,7 @@ func (r *readers) removeInterrupters() {
 // logReader reads the logs of some partitions with one blocking command at a time.
 type logReader struct {
 	readers     *readers
+	mode        replog.ReadMode
 	interrupter *interrupt.Interrupter // nil in a Redis Cluster
 	only        *partition             // in a Redis Cluster
 	kicked      chan struct{}          // there is something to read again
@@ -204,7 +196,7 @@ const blockWhenIdle = 250 * time.Millisecond
 func (r *logReader) blockInCluster() time.Duration {
 	r.readers.mu.Lock()
 	defer r.readers.mu.Unlock()
-	if x := r.readers.reading[r.only]; x != nil && time.Since(x.used) < coolAfter {
+	if x := r.readers.reading[r.only]; x != nil && x.Active(time.Now()) {
 		return interrupt.BlockWhenUsed
 	}
 	return blockWhenIdle
@@ -212,18 +204,18 @@ func (r *logReader) blockInCluster() time.Duration {
 
 // todo lists this reader's partitions in no particular order, except those under backpressure.
 func (r *logReader) todo() (list []*partition, streams, ids []string) {
-	cooled := false
+	cooled, now := false, time.Now()
 	r.readers.mu.Lock()
 	for p, x := range r.readers.reading {
-		if r == r.readers.hot && x.hot && time.Since(x.used) > coolAfter {
-			x.hot, cooled = false, true
+		if r == r.readers.hot && x.Cool(replog.ReadHot, now) {
+			cooled = true
 		}
 		if !r.mine(p, x) || p.skipReading() {
 			continue
 		}
 		list = append(list, p)
 		streams = append(streams, r.readers.life.Keys.Log(p.number))
-		ids = append(ids, x.after.String())
+		ids = append(ids, x.After.String())
 	}
 	r.readers.mu.Unlock()
 	if cooled {
@@ -237,7 +229,7 @@ func (r *logReader) mine(p *partition, x *reading) bool {
 	if r.only != nil {
 		return r.only == p && x.own == r
 	}
-	return !x.forwarded && x.hot == (r == r.readers.hot)
+	return x.Mode == r.mode
 }
 
 // give passes the entries read to their partitions.
@@ -254,11 +246,8 @@ func (r *logReader) give(list []*partition, streams []string, found []redis.XStr
 		if x == nil || !r.mine(p, x) || len(stream.Messages) == 0 {
 			continue
 		}
-		if !x.give(p, logEntries(stream.Messages)) {
-			continue
-		}
-		if r == r.readers.cold {
-			x.hot, warmed = true, true
+		if x.Read(r.mode, logEntries(stream.Messages), time.Now()) {
+			warmed = true
 		}
 	}
 	r.readers.mu.Unlock()
@@ -267,40 +256,8 @@ func (r *logReader) give(list []*partition, streams []string, found []redis.XStr
 	}
 }
 
-// give queues the entries that p has not seen. It reports false if there are none or there is no
-// space. The caller holds readers.mu.
-func (x *reading) give(p *partition, entries []logEntry) bool {
-	n := 0
-	for n < len(entries) && !entries[n].id.After(x.after) {
-		n++
-	}
-	if entries = entries[n:]; len(entries) == 0 || !p.enqueue(entries) {
-		return false
-	}
-	x.after, x.used = entries[len(entries)-1].id, time.Now()
-	return true
-}
-
 // logEntry is one entry of a partition's log.
-type logEntry struct {
-	id     replog.ID
-	before string // id of the entry before it
-	lossy  bool   // Redis may have lost others between the two
-	data   []byte
-}
-
-// newLogEntry builds an entry. before is in the form that append.lua writes.
-func newLogEntry(id replog.ID, before string, data []byte) logEntry {
-	before, lossy := strings.CutSuffix(before, "!")
-	return logEntry{id, before, lossy, data}
-}
-
-// batch decodes the entry. It returns the errors of [replog.ParseBatch].
-func (e *logEntry) batch() (replog.Batch, error) {
-	b, err := replog.ParseBatch(e.data)
-	b.Lossy = e.lossy
-	return b, err
-}
+type logEntry = replog.Entry
 
 func logEntries(messages []redis.XMessage) []logEntry {
 	list := make([]logEntry, 0, len(messages))
@@ -311,7 +268,7 @@ func logEntries(messages []redis.XMessage) []logEntry {
 		}
 		before, _ := m.Values["p"].(string)
 		data, _ := m.Values["b"].(string)
-		list = append(list, newLogEntry(id, before, []byte(data)))
+		list = append(list, replog.NewEntry(id, before, []byte(data)))
 	}
 	return list
 }

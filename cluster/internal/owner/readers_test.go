@@ -32,12 +32,12 @@ func TestAReaderComesBackToAPartitionThatWasFull(t *testing.T) {
 	var sent commandLog
 	o.life.Control.AddHook(&sent)
 	p := newPartition(o, 7, claimed{epoch: 1})
-	o.readers.reading[p] = &reading{hot: true, used: time.Now()}
+	o.readers.reading[p] = &reading{Cursor: replog.NewCursor(replog.ID{}, p.enqueue, time.Now())}
 	for n := range maxQueue {
 		if list, _, _ := o.readers.hot.todo(); len(list) != 1 {
 			t.Fatalf("it is not read although %d reads wait", n)
 		}
-		p.enqueue([]logEntry{{id: replog.ID{MS: uint64(n + 1), Seq: 0}}})
+		p.enqueue([]logEntry{{ID: replog.ID{MS: uint64(n + 1), Seq: 0}}})
 	}
 	if list, _, _ := o.readers.hot.todo(); len(list) != 0 {
 		t.Fatal("it is read although its queue is full")

@@ -163,7 +163,7 @@ func (p *partition) tryRestore() error {
 	p.hooks.again()
 	names := p.replica.Adopt(base)
 	p.log.last = "" // accept any predecessor for the next entry
-	p.nextSave = time.Time{}
+	p.schedule.Resume()
 	p.bring(&t, names)
 	t.emit()
 	p.save(true)

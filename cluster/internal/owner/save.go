@@ -30,38 +30,18 @@ func (p *partition) save(atOnce bool) bool {
 	base := p.replica.Settled()
 	restore := p.restoring()
 	awaited := len(p.replica.Awaited) > 0
-	if awaited && (atOnce || restore || p.mustTrim()) {
+	if awaited && (atOnce || restore || p.backlog().MustTrim(time.Now())) {
 		p.lateTrim.begin(p.replica)
 	}
 	switch {
 	case awaited && p.paused: // a save that cannot trim would only end the pause
 		return false
-	case p.saving != nil || time.Now().Before(p.nextSave):
-		return false
-	case p.stopped && !restore:
-		return false
-	case !p.replica.MaySave():
-		return false
-	case !restore && !p.rewriting && base.Position == p.log.begins:
+	case p.saving != nil, p.stopped && !restore:
 		return false
 	}
-	atOnce = atOnce || restore
-	changed := p.replica.Changed()
-	var idle []string
-	budget := saveBudget(p.logBytes(), time.Since(p.log.since), p.config.MaxLogBytes)
-	cost := perSave
-	for _, name := range changed {
-		if cost <= budget {
-			cost += saveCost(p.replica.Rooms[name], budget-cost)
-		}
-		if p.idle(name) {
-			idle = append(idle, name)
-		}
-	}
-	if !atOnce && cost > budget {
-		if changed = idle; len(idle) == 0 {
-			return false
-		}
+	changed, due := p.schedule.Plan(p.replica, replog.SaveRequest{Log: p.backlog(), AtOnce: atOnce, Rewrite: p.rewriting}, time.Now())
+	if !due {
+		return false
 	}
 	trimBytes := 0
 	for _, e := range p.log.entries {
@@ -75,7 +55,7 @@ func (p *partition) save(atOnce bool) bool {
 	if restore || p.redisFull() { // cheapest first, which frees space for the others
 		costs := map[string]int{}
 		for _, name := range changed {
-			costs[name] = saveCost(p.replica.Rooms[name], math.MaxInt)
+			costs[name] = p.schedule.Cost(p.replica.Rooms[name], math.MaxInt)
 		}
 		slices.SortFunc(changed, func(a, b string) int { return cmp.Compare(costs[a], costs[b]) })
 	}
@@ -187,12 +167,10 @@ func (p *partition) trim(s *saved, trimBytes int, large []largeText) error {
 // saved records the result of a save.
 func (p *partition) saved(s saved) {
 	p.saving = nil
-	if p.failures++; !s.failed {
-		p.failures = 0
+	if s.failed {
+		p.look.Reset(p.schedule.Failed(time.Now()))
 	} else {
-		wait := saveBackoff(p.config.SaveInterval, p.failures)
-		p.nextSave = time.Now().Add(wait)
-		p.look.Reset(wait)
+		p.schedule.Succeeded()
 	}
 	for name, stored := range s.stored {
 		p.replica.Stored(s.Saving, name, stored)

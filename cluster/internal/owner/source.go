@@ -83,10 +83,10 @@ func (s partitionSource) History(base, upto replog.ID, yield func(replog.ID, *re
 			return
 		}
 		for _, e := range entries {
-			after = e.id
-			if b, err := e.batch(); err == nil {
-				s.p.noteLarge(e.id, &b)
-				yield(e.id, &b)
+			after = e.ID
+			if b, err := e.Batch(); err == nil {
+				s.p.noteLarge(e.ID, &b)
+				yield(e.ID, &b)
 			}
 		}
 	}

@@ -6,7 +6,7 @@ import "github.com/weftsync/weft/cluster/internal/life"
 func (p *partition) noteLag(entries []logEntry) {
 	if lag := p.config.Counts.Lag; lag != nil && p.loaded {
 		for n := range entries {
-			life.Observe(lag, p.life.Lease.Age(entries[n].id))
+			life.Observe(lag, p.life.Lease.Age(entries[n].ID))
 		}
 	}
 }

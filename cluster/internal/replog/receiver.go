@@ -12,6 +12,19 @@ type Bundle struct {
 	Outputs   []Output
 }
 
+// Sequence judges an entry from an owner's node by its number, given the last number that the edge
+// took from that node. trimmed means that earlier entries, from any node, were dropped. After a
+// [Gap] the edge must close its sockets, and then takes the entry.
+func Sequence(last, number uint64, trimmed bool) Verdict {
+	switch {
+	case number <= last:
+		return Duplicate
+	case number > last+1 || trimmed:
+		return Gap
+	}
+	return Applied
+}
+
 // Receiver filters the outputs that an edge receives for one partition. It passes on each room's
 // outputs once and in order, whichever owner sends them. There is no order across rooms, because an
 // owner never makes one room wait for another. It is a pure state machine.

@@ -206,7 +206,7 @@ func (f *Replica) checkpoint() PartitionCheckpoint {
 	return PartitionCheckpoint{Position: f.Position, Edges: maps.Clone(f.Edges), Lost: f.Lost}
 }
 
-// Verdict is an owner's decision about a batch.
+// Verdict is an owner's decision about a batch, or an edge's about an entry; see [Sequence].
 type Verdict int
 
 const (

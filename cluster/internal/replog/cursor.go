@@ -1,0 +1,155 @@
+package replog
+
+import (
+	"maps"
+	"strings"
+	"time"
+)
+
+// Entry is one entry of a partition's log.
+type Entry struct {
+	ID     ID
+	Before string // id of the entry before it
+	Lossy  bool   // Redis may have lost others between the two
+	Data   []byte
+}
+
+// NewEntry builds an entry. before is in the form that append.lua writes.
+func NewEntry(id ID, before string, data []byte) Entry {
+	before, lossy := strings.CutSuffix(before, "!")
+	return Entry{id, before, lossy, data}
+}
+
+// Batch decodes the entry. It returns the errors of [ParseBatch].
+func (e *Entry) Batch() (Batch, error) {
+	b, err := ParseBatch(e.Data)
+	b.Lossy = e.Lossy
+	return b, err
+}
+
+// Follows reports whether the entry comes directly after last, which is empty if unknown. If it
+// does not, Redis has lost entries that the owner has read.
+func (e *Entry) Follows(last string) bool { return last == "" || e.Before == last }
+
+const (
+	// coolAfter is how long a log must be idle before it moves to the cold reader.
+	coolAfter = 3 * time.Second
+	// After an entry from an edge without a link, a log is read with a blocking command for a time
+	// that doubles from firstAlone to longestAlone. Usually the link is just not up yet.
+	firstAlone, longestAlone = time.Second, 30 * time.Second
+	// maxEarly limits the out-of-order entries buffered per partition.
+	maxEarly = 64
+)
+
+// ReadMode says which of a node's readers is responsible for a log.
+type ReadMode int
+
+const (
+	ReadHot    ReadMode = iota // a blocking read shared by the active logs
+	ReadCold                   // a blocking read shared by the idle logs
+	ReadPolled                 // edges forward the entries, and polls find those that are missing
+)
+
+// Cursor plans the reads of one log. It merges the entries that edges forward with those read from
+// Redis, and passes each on once and in order.
+type Cursor struct {
+	After ID // the last entry passed on; reads start after it
+	Mode  ReadMode
+
+	enqueue  func([]Entry) bool
+	used     time.Time        // when the last entry arrived
+	alone    time.Time        // until then, assume that some edge does not forward
+	aloneFor time.Duration    // the length of the last such period
+	early    map[string]Entry // entries that arrived before their predecessor, by its id
+}
+
+// NewCursor returns a cursor that passes the entries after a position to enqueue. If enqueue
+// reports that it has no space, they are read again.
+func NewCursor(after ID, enqueue func([]Entry) bool, now time.Time) *Cursor {
+	return &Cursor{After: after, enqueue: enqueue, used: now}
+}
+
+// Active reports whether an entry has arrived recently.
+func (c *Cursor) Active(now time.Time) bool { return now.Sub(c.used) <= coolAfter }
+
+// Cool moves an idle log from the given reader to the cold one, and reports whether it did.
+func (c *Cursor) Cool(from ReadMode, now time.Time) bool {
+	if c.Mode != from || c.Active(now) {
+		return false
+	}
+	c.Mode = ReadCold
+	return true
+}
+
+// PollDue reports whether a poll includes the log. One that is not periodic only fills gaps.
+func (c *Cursor) PollDue(periodic bool) bool {
+	return c.Mode == ReadPolled && (periodic || len(c.early) > 0)
+}
+
+// Forwarded takes an entry from an edge. It reports whether an earlier entry is missing.
+func (c *Cursor) Forwarded(e Entry, now time.Time) (gap bool) {
+	if !e.ID.After(c.After) { // a reader got it first; blocking reads are not needed
+		if e.ID == c.After && now.After(c.alone) {
+			c.Mode = ReadPolled
+		}
+		return false
+	}
+	if e.Before != c.After.String() && (e.Before != "" || c.After != ID{}) {
+		if c.early == nil {
+			c.early = map[string]Entry{}
+		}
+		if len(c.early) < maxEarly {
+			c.early[e.Before] = e
+		}
+		return true
+	}
+	entries := []Entry{e}
+	for len(c.early) > 0 {
+		next, ok := c.early[entries[len(entries)-1].ID.String()]
+		if !ok {
+			break
+		}
+		delete(c.early, next.Before)
+		entries = append(entries, next)
+	}
+	if c.pass(entries, now) && now.After(c.alone) {
+		c.Mode = ReadPolled
+	}
+	return false
+}
+
+// Read takes the result of a blocking read, unless the log has moved to another reader meanwhile.
+// It reports whether the log moves to the hot reader.
+func (c *Cursor) Read(by ReadMode, entries []Entry, now time.Time) (warmed bool) {
+	if c.Mode != by || !c.pass(entries, now) {
+		return false
+	}
+	c.Mode = ReadHot
+	return by == ReadCold
+}
+
+// Polled takes the result of a poll. unlinked means that one of the entries is from an edge that
+// cannot forward. The log then moves to the hot reader.
+func (c *Cursor) Polled(entries []Entry, unlinked bool, now time.Time) {
+	if c.Mode != ReadPolled {
+		return
+	}
+	c.pass(entries, now)
+	maps.DeleteFunc(c.early, func(_ string, e Entry) bool { return !e.ID.After(c.After) })
+	if unlinked {
+		c.aloneFor = min(max(2*c.aloneFor, firstAlone), longestAlone)
+		c.Mode, c.alone = ReadHot, now.Add(c.aloneFor)
+	}
+}
+
+// pass queues the entries that are new. It reports false if there are none or there is no space.
+func (c *Cursor) pass(entries []Entry, now time.Time) bool {
+	for len(entries) > 0 && !entries[0].ID.After(c.After) {
+		entries = entries[1:]
+	}
+	if len(entries) == 0 || !c.enqueue(entries) {
+		return false
+	}
+	c.After, c.used = entries[len(entries)-1].ID, now
+	return true
+}

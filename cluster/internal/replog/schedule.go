@@ -1,0 +1,121 @@
+package replog
+
+import (
+	"math"
+	"time"
+)
+
+// Between checkpoints the log is the record. A checkpoint may write whole pages for a few bytes of
+// log, so one is taken only when the log has grown enough to justify the cost, or has become long
+// or old.
+const (
+	// savePerLog is how many bytes checkpoints may write for each byte of log.
+	savePerLog = 4
+	// savePerSecond is an extra allowance of bytes per second and partition, so that small logs are
+	// eventually trimmed. It is below the rate of slow editing, at one edit per room every few
+	// seconds.
+	savePerSecond = 32
+	// oldLog is the age at which a log is trimmed regardless of cost.
+	oldLog = time.Hour
+	// longLog divides the log's limit to give the size at which it is trimmed regardless of cost. A
+	// long log is slow to replay, and a full one blocks the sessions.
+	longLog = 4
+	// The approximate bytes that a save writes in addition to pages, per room and per session.
+	perSave, perSavedSession = 512, 32
+	// A failed save is retried after firstSaveBackoff, or the save interval if that is shorter.
+	// The delay then doubles up to longestSaveBackoff.
+	firstSaveBackoff, longestSaveBackoff = time.Second, 30 * time.Second
+)
+
+// saveBudget returns how many bytes checkpoints may write, given the log's size, age and limit.
+func saveBudget(log int, age time.Duration, bound int) int {
+	if log >= bound/longLog || age >= oldLog {
+		return math.MaxInt
+	}
+	return savePerLog*log + int(savePerSecond*age.Seconds())
+}
+
+// saveBackoff returns the delay before retrying a save. failures must be at least 1.
+func saveBackoff(interval time.Duration, failures int) time.Duration {
+	return min(min(interval, firstSaveBackoff)<<min(failures-1, 16), longestSaveBackoff)
+}
+
+// Backlog is the untrimmed part of a log.
+type Backlog struct {
+	Begins ID // the last entry that was trimmed
+	Bytes  int
+	Since  time.Time // approximate time of its first entry
+	Limit  int       // the size at which appends are refused
+}
+
+func (b Backlog) budget(now time.Time) int { return saveBudget(b.Bytes, now.Sub(b.Since), b.Limit) }
+
+// MustTrim reports whether the log is so long or old that it is trimmed regardless of cost.
+func (b Backlog) MustTrim(now time.Time) bool { return b.Bytes > 0 && b.budget(now) == math.MaxInt }
+
+// SaveSchedule decides when an owner saves which rooms.
+type SaveSchedule struct {
+	Interval time.Duration // between checks whether a save is due
+	// Unsaved estimates the bytes in a room's changed pages. It may stop counting above enough.
+	Unsaved func(r *RoomReplica, enough int) int
+	// Idle reports whether a room could be evicted once it is saved.
+	Idle func(room string) bool
+
+	next     time.Time // earliest time for the next save
+	failures int       // consecutive failed saves
+}
+
+// SaveRequest is the situation in which an owner considers a save.
+type SaveRequest struct {
+	Log     Backlog
+	AtOnce  bool // regardless of cost
+	Rewrite bool // even if the log has no new entries
+}
+
+// Plan reports whether to start a save, and of which rooms: all changed rooms if the log justifies
+// the cost, and otherwise the idle ones. A save of no rooms only trims the log.
+func (s *SaveSchedule) Plan(f *Replica, r SaveRequest, now time.Time) (rooms []string, due bool) {
+	restore := f.Forgotten != (ID{})
+	if s.BackingOff(now) || !f.MaySave() || !restore && !r.Rewrite && f.Settled().Position == r.Log.Begins {
+		return nil, false
+	}
+	changed := f.Changed()
+	if r.AtOnce || restore {
+		return changed, true
+	}
+	budget, cost := r.Log.budget(now), perSave
+	for _, name := range changed {
+		if cost <= budget {
+			cost += s.Cost(f.Rooms[name], budget-cost)
+		}
+		if s.Idle(name) {
+			rooms = append(rooms, name)
+		}
+	}
+	if cost > budget {
+		return rooms, len(rooms) > 0
+	}
+	return changed, true
+}
+
+// Cost estimates how many bytes saving a room would write. It stops counting above enough.
+func (s *SaveSchedule) Cost(r *RoomReplica, enough int) int {
+	return perSave + perSavedSession*len(r.EdgeOf) + s.Unsaved(r, enough)
+}
+
+// BackingOff reports whether it is too early to retry a failed save.
+func (s *SaveSchedule) BackingOff(now time.Time) bool { return now.Before(s.next) }
+
+// Failed records a failed save and returns the delay before the next.
+func (s *SaveSchedule) Failed(now time.Time) time.Duration {
+	s.failures++
+	wait := saveBackoff(s.Interval, s.failures)
+	s.next = now.Add(wait)
+	return wait
+}
+
+// Succeeded records a save that did not fail.
+func (s *SaveSchedule) Succeeded() { s.failures = 0 }
+
+// Resume ends the current backoff.
+func (s *SaveSchedule) Resume() { s.next = time.Time{} }
