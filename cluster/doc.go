@@ -16,8 +16,8 @@
 // (headroom), and what Redis errors mean (fitness). Ownership is decided by the ring of nodes that
 // are in the gossip and hold a lease. company compares those two sets, and guests limits unknown
 // connections on the ports between nodes. checkpoint and hookqueue hold what an owner stores
-// besides the log. The decision logic is in replog, which uses no I/O or clocks and is tested by a
-// simulator.
+// besides the log. The decision logic is in replog and liveness, which use no I/O or clocks and are
+// tested by a simulator.
 //
 // In this package, join.go waits for a node's first incarnation, incarnation.go implements an
 // incarnation, wiring.go builds its components, and node.go starts a new one when the node is

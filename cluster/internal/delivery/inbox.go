@@ -238,12 +238,15 @@ func (x *Inbox) take(owner string, number uint64, trimmed bool, data []byte) {
 	h := x.senderState(owner)
 	h.taking.Lock()
 	defer h.taking.Unlock()
-	switch replog.Sequence(h.number(), number, trimmed) {
-	case replog.Duplicate:
-		return
-	case replog.Gap:
+	duplicate, missed := replog.Sequence(h.number(), number, trimmed)
+	if missed {
 		lost = true
 		x.config.Edge.Missed()
+	}
+	if duplicate {
+		return
+	}
+	if missed {
 		h.part, h.diff = nil, nil
 	}
 	if err := eachItem(data, func(kind byte, item []byte) { x.item(h, kind, item) }); err != nil {

@@ -179,3 +179,14 @@ func TestTheLargeLaneIsBounded(t *testing.T) {
 		}
 	}
 }
+
+// The entry that empties a full stream may already have come over a link. Other nodes' entries are
+// lost all the same.
+func TestTrimIsNoticedOnADuplicate(t *testing.T) {
+	_, x, edge := offline(t)
+	x.take("n", 1, false, nil)
+	x.take("n", 1, true, nil)
+	if edge.gaps != 1 {
+		t.Errorf("%d gaps", edge.gaps)
+	}
+}

@@ -179,11 +179,8 @@ func (f *Replica) Adopt(base PartitionCheckpoint) []string {
 	if f.Position.After(f.Lost) {
 		f.Lost = f.Position // affects rooms that are not in memory
 	}
-	if f.guards.noAdoption {
-		return nil
-	}
 	then := NewReplica(base, f.source)
-	then.except, then.guards = f.Rooms, f.guards
+	then.except = f.Rooms
 	f.source.History(base.Position, f.Position, func(id ID, b *Batch) {
 		then.Await(b)
 		then.Apply(id, b)

@@ -84,7 +84,7 @@ func (f *Replica) broke(at Place, name string, it *Item) {
 // rebuild recomputes a room as it was just before the given place.
 func (f *Replica) rebuild(name string, before Place) {
 	again := NewReplica(f.source.Base(), f.source)
-	again.only, again.Tries, again.guards, again.BeforeApply = name, f.Tries, f.guards, f.BeforeApply
+	again.only, again.Tries, again.BeforeApply = name, f.Tries, f.BeforeApply
 	again.Notify = f.Notify // so that the room tracks which notices it has sent
 	f.source.History(again.Position, before.ID, func(id ID, b *Batch) {
 		if id == before.ID {

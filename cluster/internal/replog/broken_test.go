@@ -47,15 +47,15 @@ func (l *memoryLog) History(base, upto ID, yield func(ID, *Batch)) {
 }
 
 // play applies all entries and returns the outputs as text.
-func (l *memoryLog) play(f *Replica) (told []string) {
+func (l *memoryLog) play(f *Replica) (sent []string) {
 	l.History(f.Position, ID{2, 0}, func(id ID, b *Batch) {
 		outputs, _ := f.Apply(id, b)
-		told = append(told, tellText(outputs)...)
+		sent = append(sent, outputTexts(outputs)...)
 	})
-	return told
+	return sent
 }
 
-func tellText(outputs []Output) (told []string) {
+func outputTexts(outputs []Output) (sent []string) {
 	for _, o := range outputs {
 		text := fmt.Sprintf("%s %s/%s", o.Edge, o.Room, o.To)
 		switch {
@@ -64,9 +64,9 @@ func tellText(outputs []Output) (told []string) {
 		case !o.Frame.IsZero():
 			text += " " + string(o.Frame.Text())
 		}
-		told = append(told, text)
+		sent = append(sent, text)
 	}
-	return told
+	return sent
 }
 
 // breaks returns a hook that makes the engine panic on a message containing "bomb", the given
@@ -119,7 +119,7 @@ func TestBrokenOnce(t *testing.T) {
 	next := NewReplica(PartitionCheckpoint{}, log)
 	next.Tries, next.BeforeApply = f.Tries, breaks(1)
 	if got := log.play(next); !reflect.DeepEqual(got, want) {
-		t.Errorf("the next owner told\n%s\nwant %s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("the next owner sent\n%s\nwant %s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
@@ -133,7 +133,7 @@ func TestBrokenFirst(t *testing.T) {
 
 	f := NewReplica(PartitionCheckpoint{}, log)
 	f.BeforeApply = breaks(1000)
-	var told []string
+	var sent []string
 	log.History(ID{}, ID{2, 0}, func(id ID, b *Batch) {
 		if id == (ID{1, 3}) {
 			b = &Batch{Edge: b.Edge, Number: b.Number, limits: b.limits, Items: b.Items[1:]}
@@ -145,15 +145,15 @@ func TestBrokenFirst(t *testing.T) {
 			clear(f.Rooms)
 		}
 		outputs, _ := f.Apply(id, b)
-		told = append(told, tellText(outputs)...)
+		sent = append(sent, outputTexts(outputs)...)
 	})
 	want = slices.DeleteFunc(want, func(s string) bool { return strings.Contains(s, `"two"`) })
-	told = slices.DeleteFunc(told, func(s string) bool { return strings.Contains(s, `"two"`) })
+	sent = slices.DeleteFunc(sent, func(s string) bool { return strings.Contains(s, `"two"`) })
 	for n := range want { // one frame less was applied
 		want[n] = strings.ReplaceAll(want[n], `"timestamp":3`, `"timestamp":2`)
 	}
-	if !reflect.DeepEqual(told, want) {
-		t.Errorf("\n got %s\nwant %s", strings.Join(told, "\n"), strings.Join(want, "\n"))
+	if !reflect.DeepEqual(sent, want) {
+		t.Errorf("\n got %s\nwant %s", strings.Join(sent, "\n"), strings.Join(want, "\n"))
 	}
 }
 
@@ -162,9 +162,9 @@ func TestBrokenTwice(t *testing.T) {
 	log := bombLog()
 	f := NewReplica(PartitionCheckpoint{}, log)
 	f.BeforeApply = breaks(1000)
-	told := strings.Join(log.play(f), "\n")
-	if strings.Count(told, "closed 1011") != 1 || !strings.Contains(told, "e1 r/a closed 1011") {
-		t.Errorf("told:\n%s", told)
+	sent := strings.Join(log.play(f), "\n")
+	if strings.Count(sent, "closed 1011") != 1 || !strings.Contains(sent, "e1 r/a closed 1011") {
+		t.Errorf("sent:\n%s", sent)
 	}
 	if len(log.broken) != 2 {
 		t.Errorf("tried %d times: %v", len(log.broken), log.broken)
@@ -183,8 +183,8 @@ func TestBrokenTwice(t *testing.T) {
 	log.broken = nil
 	next := NewReplica(PartitionCheckpoint{}, log)
 	next.Tries, next.BeforeApply = f.Tries, breaks(1000)
-	if again := strings.Join(log.play(next), "\n"); again != told || len(log.broken) != 0 {
-		t.Errorf("the next owner tried %v and told\n%s", log.broken, again)
+	if again := strings.Join(log.play(next), "\n"); again != sent || len(log.broken) != 0 {
+		t.Errorf("the next owner tried %v and sent\n%s", log.broken, again)
 	}
 }
 
@@ -254,7 +254,7 @@ func TestQuestions(t *testing.T) {
 
 // A careful replica records what kills its process, first the entry and then the item, so the next
 // owner knows. That costs one note per entry, except for the fatal entry.
-func TestWhatEndsTheProcessIsCounted(t *testing.T) {
+func TestItemsThatCrashTheProcessAreCounted(t *testing.T) {
 	log := bombLog()
 	tries := map[Place]int{}
 	suspect := ID{}
@@ -294,7 +294,7 @@ func TestWhatEndsTheProcessIsCounted(t *testing.T) {
 	}
 	f := NewReplica(PartitionCheckpoint{}, log)
 	f.Careful, f.Tries, f.Suspect, f.BeforeApply = true, tries, suspect, breaks(1)
-	if told := strings.Join(log.play(f), "\n"); strings.Count(told, "closed 1011") != 1 {
-		t.Errorf("told:\n%s", told)
+	if sent := strings.Join(log.play(f), "\n"); strings.Count(sent, "closed 1011") != 1 {
+		t.Errorf("sent:\n%s", sent)
 	}
 }

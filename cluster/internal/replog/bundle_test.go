@@ -43,7 +43,7 @@ func TestBundleRoundTrip(t *testing.T) {
 	}
 	want.Partition = Partitions
 	if _, err := ParseBundle(EncodeBundle(&want, format.Newest)); err == nil {
-		t.Error("a partition that there is not")
+		t.Error("an unknown partition is accepted")
 	}
 }
 

@@ -52,18 +52,18 @@ func TestLimitsAreThoseOfTheEdge(t *testing.T) {
 	}
 	for _, closed := range []string{"strict r/full closed 1013 room is full", "strict r/c closed 1008 document is full: it may have 3000 bytes"} {
 		if !strings.Contains(text, closed) {
-			t.Errorf("nobody is told: %s", closed)
+			t.Errorf("missing output: %s", closed)
 		}
 	}
 	if n := strings.Count(text, " closed "); n != 2 {
 		t.Errorf("%d sessions are closed:\n%s", n, text)
 	}
-	for cut := range log.entries {
+	for upto := range log.entries {
 		first := NewReplica(PartitionCheckpoint{}, log)
-		var told []string
-		log.History(ID{}, ID{1, uint64(cut) + 1}, func(id ID, b *Batch) {
+		var sent []string
+		log.History(ID{}, ID{1, uint64(upto) + 1}, func(id ID, b *Batch) {
 			outputs, _ := first.Apply(id, b)
-			told = append(told, tellText(outputs)...)
+			sent = append(sent, outputTexts(outputs)...)
 		})
 		restored := &memoryLog{entries: log.entries, rooms: map[string]*RoomCheckpoint{}}
 		for name, r := range first.Rooms {
@@ -77,9 +77,9 @@ func TestLimitsAreThoseOfTheEdge(t *testing.T) {
 			}
 			restored.rooms[name] = c
 		}
-		told = append(told, restored.play(NewReplica(first.checkpoint(), restored))...)
-		if !reflect.DeepEqual(told, want) {
-			t.Errorf("from a checkpoint after entry %d is told\n%s\nwant\n%s", cut+1, strings.Join(told, "\n"), strings.Join(want, "\n"))
+		sent = append(sent, restored.play(NewReplica(first.checkpoint(), restored))...)
+		if !reflect.DeepEqual(sent, want) {
+			t.Errorf("from a checkpoint after entry %d the outputs are\n%s\nwant\n%s", upto+1, strings.Join(sent, "\n"), strings.Join(want, "\n"))
 		}
 	}
 }

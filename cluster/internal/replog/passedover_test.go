@@ -26,8 +26,8 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 		{Edge: "e1", Number: 3, Items: []Item{patchItem("a", "two"), patchItem("a", "three")}},
 		{Edge: "e2", Number: 2, Items: []Item{says("b", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":4}`)}},
 	}}
-	told := log.play(NewReplica(PartitionCheckpoint{}, log))
-	text := strings.Join(told, "\n")
+	sent := log.play(NewReplica(PartitionCheckpoint{}, log))
+	text := strings.Join(sent, "\n")
 	for _, want := range []string{
 		`e1 r/a {"type":"resync","since":1}` + "\n" + `e1 r/a {"type":"synced","timestamp":1}`,
 		`e1 r/a {"type":"ack","messageId":"two","timestamp":100}`, // the log's millisecond is 1
@@ -35,7 +35,7 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 		`e2 r/b {"type":"resync","since":1}` + "\n" + `e2 r/b {"type":"patch","clientId":"","documentPatches":[{"two":{"_exists":true},"three":{"_exists":true}}],"timestamp":101}`,
 	} {
 		if !strings.Contains(text, want) {
-			t.Errorf("nobody is told\n%s", want)
+			t.Errorf("missing output\n%s", want)
 		}
 	}
 	if t.Failed() {
@@ -47,12 +47,12 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 	var before []string
 	log.History(ID{}, ID{1, 3}, func(id ID, b *Batch) {
 		outputs, _ := first.Apply(id, b)
-		before = append(before, tellText(outputs)...)
+		before = append(before, outputTexts(outputs)...)
 	})
 	next := &memoryLog{entries: log.entries, rooms: map[string]*RoomCheckpoint{"r": first.Rooms["r"].Checkpoint()}}
 	after := next.play(NewReplica(first.checkpoint(), next))
-	if again := slices.Concat(before, after); !reflect.DeepEqual(again, told) {
-		t.Errorf("from a checkpoint is told\n%s\nwant\n%s", strings.Join(again, "\n"), text)
+	if again := slices.Concat(before, after); !reflect.DeepEqual(again, sent) {
+		t.Errorf("from a checkpoint the outputs are\n%s\nwant\n%s", strings.Join(again, "\n"), text)
 	}
 
 	// The edges.
@@ -76,14 +76,14 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 			wholeMissing += lost
 			for _, o := range delivered {
 				if o.passed {
-					t.Error("an edge is to deliver that timestamps are passed over")
+					t.Error("a skipped range is delivered to sessions")
 				}
 			}
 			_, lost = takeAll(&holed, &y)
 			holedMissing += lost
 		})
 		if wholeMissing != 0 || holedMissing == 0 {
-			t.Errorf("%s misses %d, and %d if it is not told", edge, wholeMissing, holedMissing)
+			t.Errorf("%s misses %d, and %d without the skipped range", edge, wholeMissing, holedMissing)
 		}
 	}
 
@@ -120,11 +120,11 @@ func TestRoomsPassOverWhatRedisMayHaveLost(t *testing.T) {
 		{Edge: "e", Number: 2, Items: []Item{edit("a", "a2")}, Lossy: true},
 		{Edge: "e", Number: 3, Items: []Item{edit("a", "a3"), edit("b", "b2"), join("c"), edit("c", "c1")}},
 	}}
-	told := log.play(NewReplica(PartitionCheckpoint{}, log))
-	text := strings.Join(told, "\n")
+	sent := log.play(NewReplica(PartitionCheckpoint{}, log))
+	text := strings.Join(sent, "\n")
 	for key, timestamp := range map[string]int{"a1": 1, "b1": 1, "a2": 100, "a3": 101, "b2": 100, "c1": 100} { // the log's millisecond is 1
 		if want := fmt.Sprintf(`"ack","messageId":%q,"timestamp":%d}`, key, timestamp); !strings.Contains(text, want) {
-			t.Errorf("nobody is told\n%s", want)
+			t.Errorf("missing output\n%s", want)
 		}
 	}
 	for upto := range log.entries {
@@ -132,14 +132,14 @@ func TestRoomsPassOverWhatRedisMayHaveLost(t *testing.T) {
 		var again []string
 		log.History(ID{}, ID{1, uint64(upto)}, func(id ID, b *Batch) {
 			outputs, _ := first.Apply(id, b)
-			again = append(again, tellText(outputs)...)
+			again = append(again, outputTexts(outputs)...)
 		})
 		next := &memoryLog{entries: log.entries, rooms: map[string]*RoomCheckpoint{}}
 		for name, r := range first.Rooms {
 			next.rooms[name] = r.Checkpoint()
 		}
-		if again = append(again, next.play(NewReplica(first.checkpoint(), next))...); !reflect.DeepEqual(again, told) {
-			t.Errorf("from a checkpoint after %d entries is told\n%s\nwant\n%s", upto, strings.Join(again, "\n"), text)
+		if again = append(again, next.play(NewReplica(first.checkpoint(), next))...); !reflect.DeepEqual(again, sent) {
+			t.Errorf("from a checkpoint after %d entries the outputs are\n%s\nwant\n%s", upto, strings.Join(again, "\n"), text)
 		}
 	}
 }
@@ -167,7 +167,7 @@ func TestRoomsPassOverWhatAPreviousOwnerKnew(t *testing.T) {
 				continue
 			}
 			outputs, _ := f.Apply(ID{MS: uint64(n) + 1}, b)
-			for _, text := range tellText(outputs) {
+			for _, text := range outputTexts(outputs) {
 				if _, ack, is := strings.Cut(text, `"ack","messageId":"`); is {
 					key, timestamp, _ := strings.Cut(ack, `","timestamp":`)
 					found[key] = timestamp
@@ -196,7 +196,7 @@ func TestRoomsPassOverWhatNobodyKnows(t *testing.T) {
 	b := &Batch{Edge: "e", Number: 8, Items: []Item{{Kind: ItemJoin, Room: "r", Session: "a", Client: "a", Grant: roomWriter}, patchItem("a", "one")}}
 	b.limits = room.Limits{}.WithDefaults()
 	outputs, _ := f.Apply(ID{MS: 6}, b)
-	if text := strings.Join(tellText(outputs), "\n"); !strings.Contains(text, `"ack","messageId":"one","timestamp":500}`) {
+	if text := strings.Join(outputTexts(outputs), "\n"); !strings.Contains(text, `"ack","messageId":"one","timestamp":500}`) {
 		t.Errorf("the first change does not go on from the clock:\n%s", text)
 	}
 }

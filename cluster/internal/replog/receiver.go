@@ -13,26 +13,19 @@ type Bundle struct {
 }
 
 // Sequence judges an entry from an owner's node by its number, given the last number that the edge
-// took from that node. trimmed means that earlier entries, from any node, were dropped. After a
-// [Gap] the edge must close its sockets, and then takes the entry.
-func Sequence(last, number uint64, trimmed bool) Verdict {
-	switch {
-	case number <= last:
-		return Duplicate
-	case number > last+1 || trimmed:
-		return Gap
-	}
-	return Applied
+// took from that node. missed means that the edge must close its sockets. trimmed means that earlier
+// entries were dropped. They may be from any node, so that counts even on a duplicate.
+func Sequence(last, number uint64, trimmed bool) (duplicate, missed bool) {
+	return number <= last, number > last+1 || trimmed
 }
 
 // Receiver filters the outputs that an edge receives for one partition. It passes on each room's
 // outputs once and in order, whichever owner sends them. There is no order across rooms, because an
 // owner never makes one room wait for another. It is a pure state machine.
 type Receiver struct {
-	Epoch  uint64
-	rooms  map[string]received // rooms that local sessions have joined
-	fresh  []string            // rooms with outputs in the current bundle
-	guards guards
+	Epoch uint64
+	rooms map[string]received // rooms that local sessions have joined
+	fresh []string            // rooms with outputs in the current bundle
 }
 
 // received tracks how far a room's outputs have been received.
@@ -57,7 +50,7 @@ func (r *Receiver) Forget(room string) { delete(r.rooms, room) }
 // bundle comes from a former owner and must be dropped. other means that the owner has changed
 // since the previous bundle.
 func (r *Receiver) Open(b *Bundle) (stale, other bool) {
-	if b.Epoch < r.Epoch && !r.guards.noEpochCheck {
+	if b.Epoch < r.Epoch {
 		return true, false
 	}
 	for _, room := range r.fresh {
@@ -94,8 +87,9 @@ func (r *Receiver) Take(o *Output, here bool) judgement {
 	if o.passed && o.passedFrom <= x.timestamp {
 		next = o.timestamp
 	}
-	if known && o.timestamp > next && !r.guards.noContiguityCheck {
-		return judgement{Lost: true}
+	if known && o.timestamp > next {
+		// Only sessions that have joined are closed, so a join must still get its answer.
+		return judgement{Deliver: here && (o.Joined || o.Close != nil), Lost: true}
 	}
 	// The room may have lost changes that local sessions have seen. Their clients reconnect and
 	// report that.

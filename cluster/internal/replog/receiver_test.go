@@ -28,9 +28,9 @@ func takeAll(r *Receiver, b *Bundle) (delivered []Output, lost int) {
 	return delivered, lost
 }
 
-// tells builds a bundle from outputs written as "ms room timestamp", with "+" if a session joins.
+// bundleOf builds a bundle from outputs written as "ms room timestamp", with "+" if a session joins.
 // ms is the time of the log entry.
-func tells(epoch uint64, outputs ...string) *Bundle {
+func bundleOf(epoch uint64, outputs ...string) *Bundle {
 	b := &Bundle{Epoch: epoch}
 	for _, text := range outputs {
 		var o Output
@@ -52,14 +52,14 @@ func TestReceiver(t *testing.T) {
 		bundles []*Bundle
 		want    string // outputs delivered per bundle, with "!" for a loss
 	}{
-		"once":                    {[]*Bundle{tells(1, "1 r 3+", "2 r 4", "3 r 5", "3 r 5")}, "4"},
-		"told again":              {[]*Bundle{tells(1, "1 r 3+", "2 r 4"), tells(2, "1 r 3+", "2 r 4", "3 r 5")}, "2 1"},
-		"by who owns no more":     {[]*Bundle{tells(2, "1 r 3+"), tells(1, "2 r 4")}, "1 0"},
-		"before the join":         {[]*Bundle{tells(1, "1 r 3", "2 r 4", "5 r 9+", "6 r 10")}, "2"},
-		"rooms in any order":      {[]*Bundle{tells(1, "1 r 3+", "1 q 3+"), tells(1, "9 q 4"), tells(1, "2 r 4", "3 r 5")}, "2 1 2"},
-		"something is missing":    {[]*Bundle{tells(1, "1 r 3+", "1 q 3+"), tells(1, "3 r 5", "4 r 6", "4 q 4")}, "2 1!"},
-		"the room goes back":      {[]*Bundle{tells(1, "1 r 3+", "2 r 4", "3 r 5", "1 q 1+"), tells(2, "4 r 4", "5 r 5", "5 q 2")}, "4 2!"},
-		"another entry of a room": {[]*Bundle{tells(1, "1 r 3+"), tells(1, "2 r 4", "2 r 5"), tells(2, "2 r 4", "2 r 5", "3 r 6")}, "1 2 1"},
+		"once":                    {[]*Bundle{bundleOf(1, "1 r 3+", "2 r 4", "3 r 5", "3 r 5")}, "4"},
+		"sent again":              {[]*Bundle{bundleOf(1, "1 r 3+", "2 r 4"), bundleOf(2, "1 r 3+", "2 r 4", "3 r 5")}, "2 1"},
+		"from a previous owner":   {[]*Bundle{bundleOf(2, "1 r 3+"), bundleOf(1, "2 r 4")}, "1 0"},
+		"before the join":         {[]*Bundle{bundleOf(1, "1 r 3", "2 r 4", "5 r 9+", "6 r 10")}, "2"},
+		"rooms in any order":      {[]*Bundle{bundleOf(1, "1 r 3+", "1 q 3+"), bundleOf(1, "9 q 4"), bundleOf(1, "2 r 4", "3 r 5")}, "2 1 2"},
+		"something is missing":    {[]*Bundle{bundleOf(1, "1 r 3+", "1 q 3+"), bundleOf(1, "3 r 5", "4 r 6", "4 q 4")}, "2 1!"},
+		"the room goes back":      {[]*Bundle{bundleOf(1, "1 r 3+", "2 r 4", "3 r 5", "1 q 1+"), bundleOf(2, "4 r 4", "5 r 5", "5 q 2")}, "4 2!"},
+		"another entry of a room": {[]*Bundle{bundleOf(1, "1 r 3+"), bundleOf(1, "2 r 4", "2 r 5"), bundleOf(2, "2 r 4", "2 r 5", "3 r 6")}, "1 2 1"},
 	} {
 		var r Receiver
 		var got []string
@@ -79,20 +79,20 @@ func TestReceiver(t *testing.T) {
 
 // A session that is joining while the room's last local session leaves misses nothing. The outputs
 // in between were not for this edge.
-func TestWhoJoinsAfterTheLastHasLeftMissesNothing(t *testing.T) {
+func TestJoinOfAnEmptiedRoomIsNoGap(t *testing.T) {
 	var r Receiver
-	takeAll(&r, tells(1, "1 r 3+", "2 r 4"))
+	takeAll(&r, bundleOf(1, "1 r 3+", "2 r 4"))
 	r.Forget("r") // the session leaves; the owner does not know it yet
-	delivered, lost := takeAll(&r, tells(1, "3 r 5", "9 r 12+", "10 r 13"))
+	delivered, lost := takeAll(&r, bundleOf(1, "3 r 5", "9 r 12+", "10 r 13"))
 	if len(delivered) != 2 || lost != 0 {
 		t.Error(delivered, lost)
 	}
 }
 
 // The close for a session whose room cannot be loaded has no timestamp.
-func TestRoomThatCannotBeLoadedIsNotOneThatWentBack(t *testing.T) {
+func TestFailedLoadIsNoRollback(t *testing.T) {
 	var r Receiver
-	takeAll(&r, tells(1, "1 r 3+"))
+	takeAll(&r, bundleOf(1, "1 r 3+"))
 	why := protocol.CloseInternal
 	b := &Bundle{Epoch: 1, Outputs: []Output{{ID: ID{MS: 3}, Room: "r", To: "s", Close: &why}}}
 	if delivered, lost := takeAll(&r, b); !reflect.DeepEqual(delivered, b.Outputs) || lost != 0 {

@@ -33,7 +33,6 @@ type Replica struct {
 	source    source
 	parser    *protocol.Parser
 	longText  int // see [Replica.isWork]
-	guards    guards
 
 	// OnEvent, if not nil, is called with events of interest to the application.
 	OnEvent func(ID, Happened)
@@ -179,11 +178,6 @@ type PartitionCheckpoint struct {
 	Lost     ID // see [Replica.Lost]
 }
 
-// guards lets tests disable individual safety checks to show why each is needed.
-type guards struct {
-	noBatchCheck, noEpochCheck, noContiguityCheck, noTrimBound, noChain, noAdoption bool
-}
-
 // noLimits configures the parser for messages that edges have already accepted, since buffer length
 // is checked there. The value is JavaScript's largest safe integer.
 var noLimits = protocol.Limits{MaxBufferLength: min(math.MaxInt, 1<<53-1)}
@@ -206,7 +200,7 @@ func (f *Replica) checkpoint() PartitionCheckpoint {
 	return PartitionCheckpoint{Position: f.Position, Edges: maps.Clone(f.Edges), Lost: f.Lost}
 }
 
-// Verdict is an owner's decision about a batch, or an edge's about an entry; see [Sequence].
+// Verdict is an owner's decision about a batch.
 type Verdict int
 
 const (
@@ -223,16 +217,14 @@ func (f *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 	}
 	b.lost = f.Lost
 	mark := f.Edges[b.Edge]
-	if !f.guards.noBatchCheck {
-		switch {
-		case b.Number <= mark.Number:
-			return nil, Duplicate
-		case b.Number > mark.Number+1:
-			// The missing batch was lost. A previous owner may have seen it, and applied this one
-			// too.
-			f.Lost = ID{MS: id.MS + 1}
-			return nil, Gap
-		}
+	switch {
+	case b.Number <= mark.Number:
+		return nil, Duplicate
+	case b.Number > mark.Number+1:
+		// The missing batch was lost. A previous owner may have seen it, and applied this one
+		// too.
+		f.Lost = ID{MS: id.MS + 1}
+		return nil, Gap
 	}
 	f.Edges[b.Edge] = edgeMark{Number: b.Number}
 	var out []Output

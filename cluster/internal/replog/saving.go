@@ -31,7 +31,7 @@ func (f *Replica) Save(names []string) *Saving {
 	for _, name := range names {
 		s.Rooms[name] = f.Rooms[name].Checkpoint()
 	}
-	s.whole = f.guards.noTrimBound || len(names) == len(f.Changed())
+	s.whole = len(names) == len(f.Changed())
 	for range f.works() {
 		s.whole = false // the room may have unsaved changes
 	}

@@ -3,3 +3,5 @@
 package replog
 
 const defaultSeeds = 10_000
+
+const raceDetector = false

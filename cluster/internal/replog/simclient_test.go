@@ -17,24 +17,28 @@ type simClient struct {
 	w       *world
 	number  int
 	room    string
+	quiet   bool  // see quietRoom
 	node    *node // nil: closed
 	session string
 	tries   int
 	sent    int
 
-	last     int64 // the last timestamp
-	joined   bool
-	synced   bool
-	rejoined bool              // the last reconnect has been sent
-	unacked  map[string]string // key → the message that carries it
-	acked    map[string]bool
-	view     map[string]bool
-	marks    map[string]bool
+	last    int64 // the last timestamp
+	joined  bool
+	synced  bool
+	unacked map[string]string // key → the message that carries it
+	acked   map[string]bool
+	view    map[string]bool
+	marks   map[string]bool
 }
 
 func newSimClient(w *world, number int) *simClient {
+	in := number % quietRoom
+	if number == simClients-1 {
+		in = quietRoom
+	}
 	return &simClient{
-		w: w, number: number, room: roomName(number % simRooms),
+		w: w, number: number, room: roomName(in), quiet: in == quietRoom,
 		unacked: map[string]string{}, acked: map[string]bool{}, view: map[string]bool{}, marks: map[string]bool{},
 	}
 }
@@ -42,9 +46,13 @@ func newSimClient(w *world, number int) *simClient {
 // act does what a client might do next.
 func (c *simClient) act() {
 	switch {
+	case c.quiet && c.sent > 0:
+		if c.node != nil && len(c.acked) > 0 {
+			c.leave()
+		}
 	case c.node == nil:
 		c.connect()
-	case !c.node.up || c.node.paused:
+	case c.node.paused:
 		if c.w.chance(20) {
 			c.leave() // it has waited for long enough
 		}
@@ -57,12 +65,13 @@ func (c *simClient) act() {
 
 func (c *simClient) connect() {
 	n := c.w.nodes[c.w.rng.IntN(len(c.w.nodes))]
-	if !n.up || n.paused {
+	if n.paused {
 		return
 	}
 	c.tries++
 	c.session = fmt.Sprintf("c%d.%d", c.number, c.tries)
 	c.node, c.joined, c.synced = n, false, false
+	c.w.note("%s connects to %s", c.session, n.id)
 	n.edge.sessions[c.session] = c
 	n.edge.sender.Add(Item{Kind: ItemJoin, Room: c.room, Session: c.session, Client: fmt.Sprint("c", c.number), Grant: room.Grant{Permission: room.ReadWrite}})
 	c.reconnect()
@@ -100,6 +109,17 @@ func (c *simClient) send() {
 	c.say(map[string]any{"type": "patch", "messageId": id, "documentPatches": []any{map[string]any{key: component}}})
 }
 
+// resync sends everything that the client has.
+func (c *simClient) resync() {
+	id, patch := fmt.Sprint("resync ", c.sent), map[string]any{}
+	for _, key := range slices.Sorted(maps.Keys(c.view)) {
+		patch[key], c.unacked[key] = c.component(), id
+	}
+	if len(patch) > 0 {
+		c.say(map[string]any{"type": "patch", "messageId": id, "documentPatches": []any{patch}})
+	}
+}
+
 // leave closes the socket from the client's side.
 func (c *simClient) leave() {
 	c.node.edge.remove(c.session)
@@ -108,13 +128,10 @@ func (c *simClient) leave() {
 
 func (c *simClient) closed() { c.node, c.synced = nil, false }
 
-// settle brings a client to rest: connected and up to date.
+// settle reconnects a client whose socket is closed.
 func (c *simClient) settle() {
 	if c.node == nil {
 		c.connect()
-	} else if c.synced && len(c.unacked) == 0 && !c.rejoined {
-		c.rejoined = true
-		c.reconnect()
 	}
 }
 
@@ -139,7 +156,8 @@ func (c *simClient) receive(text []byte) error {
 		c.synced = true
 		return c.acknowledge("synced", *m.Timestamp)
 	case "resync":
-		if c.w.doubtful {
+		if c.w.mayResync {
+			c.resync()
 			return nil
 		}
 		return fmt.Errorf("the room has lost what the client has seen: %s", text)

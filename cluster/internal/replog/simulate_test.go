@@ -3,15 +3,15 @@ package replog
 import (
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
 )
 
 var (
-	seeds    = flag.Int("seeds", 0, "how many worlds TestSimulation lives through; 0: 10 000, under the race detector 300")
-	oneSeed  = flag.Uint64("seed", 0, "live through this one only, and tell its story")
-	simSteps = 400
+	seeds   = flag.Int("seeds", 0, "how many worlds TestSimulation runs; 0: 10 000, under the race detector 300")
+	oneSeed = flag.Uint64("seed", 0, "run only this world, and print its trace")
 )
 
 // TestSimulation runs many worlds, each with its own faults, and checks the invariants in all of
@@ -19,32 +19,31 @@ var (
 // order, and a replay of the log reaches the owner's state.
 func TestSimulation(t *testing.T) {
 	if *oneSeed != 0 {
-		w := newWorld(*oneSeed, guards{})
-		err := w.run(simSteps)
-		t.Logf("%s", w.story())
-		if err != nil {
+		if err := simulate(*oneSeed, newSimScripts(), t.Logf); err != nil {
 			t.Fatal(err)
 		}
 		return
 	}
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // the heap is tiny, and nearly all garbage
 	n := *seeds
 	if n == 0 {
 		n = defaultSeeds
 	}
-	if seed, err := firstFailure(n, guards{}); err != nil {
-		t.Fatalf("seed %d: %v\nlive through it again: go test -run TestSimulation ./cluster -seed %d -v", seed, err, seed)
+	if seed, err := firstFailure(n); err != nil {
+		t.Fatalf("seed %d: %v\nto reproduce: go test -run TestSimulation ./cluster/internal/replog -seed %d -v", seed, err, seed)
 	}
 }
 
 // firstFailure runs worlds, two at a time, until one fails.
-func firstFailure(n int, g guards) (seed uint64, err error) {
+func firstFailure(n int) (seed uint64, err error) {
 	var next atomic.Uint64
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for range 2 {
 		all.Go(func() {
+			scripts := newSimScripts()
 			for s := next.Add(1); s <= uint64(n); s = next.Add(1) {
-				if e := live(s, g); e != nil {
+				if e := simulate(s, scripts, nil); e != nil {
 					mu.Lock()
 					if err == nil || s < seed {
 						seed, err = s, e
@@ -59,32 +58,22 @@ func firstFailure(n int, g guards) (seed uint64, err error) {
 	return seed, err
 }
 
-func live(seed uint64, g guards) (err error) {
+// simulate runs one world to its end.
+func simulate(seed uint64, scripts *simScripts, logf func(string, ...any)) (err error) {
 	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v", p)
+		switch p := recover().(type) {
+		case nil:
+		case violation:
+			err = fmt.Errorf("violation: %w", p)
+		default:
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 		}
 	}()
-	return newWorld(seed, g).run(simSteps)
-}
-
-// TestEveryGuardIsNeeded disables the guards one at a time. Some world must then fail, or the guard
-// is useless.
-func TestEveryGuardIsNeeded(t *testing.T) {
-	for name, g := range map[string]guards{
-		"batch numbers": {noBatchCheck: true},
-		"epochs":        {noEpochCheck: true},
-		"contiguity":    {noContiguityCheck: true},
-		"trim bound":    {noTrimBound: true},
-		"chain":         {noChain: true},
-		"adoption":      {noAdoption: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			seed, err := firstFailure(2000, g)
-			if err == nil {
-				t.Fatal("nobody misses it")
-			}
-			t.Logf("seed %d: %v", seed, err)
-		})
+	w := newWorld(seed, scripts, logf)
+	for range simSteps {
+		w.step()
 	}
+	w.rest()
+	w.check()
+	return nil
 }

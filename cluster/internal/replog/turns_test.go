@@ -51,13 +51,13 @@ func TestSessionsTakeTurns(t *testing.T) {
 		}
 	}
 	if a, b := sent["much"]*5_000, sent["more"]*60_000; a < 100_000 || b < 100_000 {
-		t.Errorf("of those who send much %d and %d bytes went", a, b)
+		t.Errorf("the heavy senders sent %d and %d bytes", a, b)
 	}
 	s.Add(Item{Kind: ItemEdgeGone, Session: "edge"})
 	say("little", 50, 100)
 	for s.Pending() {
 		if b := s.Take(most, false); b == nil && take(true) == nil {
-			t.Fatal("nothing goes any more")
+			t.Fatal("no batch is taken")
 		} else if b != nil {
 			for _, it := range b.Items {
 				sent[it.Session]++
@@ -66,7 +66,7 @@ func TestSessionsTakeTurns(t *testing.T) {
 		}
 	}
 	if sent["much"] != 100 || sent["more"] != 100 || sent["little"] != 51 || sent["edge"] != 1 {
-		t.Errorf("went: %v", sent)
+		t.Errorf("sent: %v", sent)
 	}
 	if last := s.Batches[len(s.Batches)-1].Items; last[len(last)-1].Kind != ItemEdgeGone {
 		t.Errorf("the last is %+v", last[len(last)-1])
