@@ -1,6 +1,6 @@
 apiVersion: v2
 name: weft
-description: A server for multiplayer canvases. Several nodes share their rooms by Redis; a rolling restart is something nobody notices.
+description: A server for multiplayer canvases. Nodes share rooms through Redis, so rooms stay available during a rolling restart.
 type: application
 version: 0.1.0
 appVersion: v0.1.0

@@ -365,7 +365,7 @@ func checkMeta(t *testing.T, r rendering) {
 	if strings.Contains(r.notes, "<no value>") || strings.Contains(r.notes, "%!") {
 		t.Errorf("the notes have a hole:\n%s", r.notes)
 	}
-	for _, heading := range []string{"HOW TO CONNECT", "WHAT IS NOT SAFE YET", "WHAT TO LOOK AT"} {
+	for _, heading := range []string{"HOW TO CONNECT", "SECURITY WARNINGS", "HOW TO CHECK STATUS"} {
 		if !strings.Contains(r.notes, heading) {
 			t.Errorf("the notes do not say %s", strconv.Quote(heading))
 		}

@@ -6,7 +6,7 @@
   labels:
     severity: warning
   annotations:
-    summary: 'A Weft node does not answer.'
+    summary: 'A Weft node is not responding.'
     runbook_url: '{{ .runbook }}#weftnodedown'
 - alert: WeftLeaseLost
   expr: max by (namespace, pod) (weft_cluster_lease_valid{ {{ .ours }} }) == 0
@@ -30,7 +30,7 @@
   labels:
     severity: critical
   annotations:
-    summary: 'Some of the 271 partitions have no owner: the clients of their rooms wait.'
+    summary: 'Some of the 271 partitions have no owner: their rooms are stalled.'
     runbook_url: '{{ .runbook }}#weftpartitionsunowned'
 - alert: WeftPartitionsStopped
   expr: sum by (namespace) (weft_cluster_stopped_partitions{ {{ .ours }} }) > 0
@@ -38,7 +38,7 @@
   labels:
     severity: critical
   annotations:
-    summary: 'Redis has something that no Weft node can read: the clients of some rooms wait.'
+    summary: 'Redis holds data that no Weft node can read: some rooms are stalled.'
     runbook_url: '{{ .runbook }}#weftpartitionsstopped'
 - alert: WeftRoomsUnsaved
   expr: max by (namespace, pod) (weft_rooms_unsaved{ {{ .ours }} }) > 0
@@ -46,7 +46,7 @@
   labels:
     severity: critical
   annotations:
-    summary: 'Rooms are not saved: /readyz of the node names them.'
+    summary: 'Some rooms cannot be saved: /readyz on the node lists them.'
     runbook_url: '{{ .runbook }}#weftroomsunsaved'
 - alert: WeftCheckpointsLate
   expr: max by (namespace, pod) (weft_checkpoint_age_seconds{ {{ .ours }} }) > 7200
@@ -62,7 +62,7 @@
   labels:
     severity: warning
   annotations:
-    summary: 'One edit in a hundred takes more than a second to be acknowledged.'
+    summary: 'The p99 ack latency is above one second.'
     runbook_url: '{{ .runbook }}#weftacksslow'
 - alert: WeftClientsRefused
   expr: sum by (namespace, reason) (rate(weft_upgrades_refused_total{reason=~"overloaded|authorizer_down", {{ .ours }} }[5m])) > 0.1
@@ -70,7 +70,7 @@
   labels:
     severity: critical
   annotations:
-    summary: 'Clients cannot connect, and it is not their fault: the label says why.'
+    summary: 'Clients are being refused for a server-side reason: see the label.'
     runbook_url: '{{ .runbook }}#weftclientsrefused'
 - alert: WeftReconnects
   expr: |-
@@ -89,12 +89,12 @@
   labels:
     severity: warning
   annotations:
-    summary: 'A Weft node cannot reach port 7947 of another: if that one dies, its rooms wait for its lease to run out.'
+    summary: 'A Weft node cannot reach port 7947 on a peer: if that peer dies, its rooms stall until its lease expires.'
     runbook_url: '{{ .runbook }}#weftpeerunreachable'
 - alert: WeftRoomBroken
   expr: sum by (namespace, pod) (increase(weft_room_panics_total{ {{ .ours }} }[15m])) > 0
   labels:
     severity: warning
   annotations:
-    summary: 'A message broke the engine and closed its sender: a bug, please report it.'
+    summary: 'A message crashed the room engine and its sender was disconnected. Please report this bug.'
     runbook_url: '{{ .runbook }}#weftroombroken'

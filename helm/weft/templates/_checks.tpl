@@ -7,31 +7,31 @@ Rules across values that the schema cannot express. Each failure says what to do
 listen: the chart's ports are fixed; set service.port
 admin-listen: the chart's ports are fixed; set admin.service.port
 gossip-listen: the chart's ports are fixed
-gossip-advertise: it is the address of the pod
+gossip-advertise: the chart sets it to the pod's address
 peer-listen: the chart's ports are fixed
-peer-advertise: it is the address of the pod
-node-name: it is the name of the pod
-join: it is the release's gossip Service
+peer-advertise: the chart sets it to the pod's address
+node-name: the chart sets it to the pod's name
+join: the chart sets it to the release's gossip Service
 store: set mode
-data-dir: the volume of mode file is mounted at /data
-drain-timeout: set drain.timeoutSeconds, from which the chart computes how long a pod may take to end
+data-dir: in file mode the volume is always mounted at /data
+drain-timeout: set drain.timeoutSeconds, which the chart uses to compute the termination grace period
 drain-rate: set drain.rate
-shutdown-timeout: set shutdownTimeoutSeconds, from which the chart computes how long a pod may take to end
+shutdown-timeout: set shutdownTimeoutSeconds, which the chart uses to compute the termination grace period
 auth-jwks-url: set auth.jwksUrl, or, if it holds a password, WEFT_AUTH_JWKS_URL in extraEnv, from a Secret
 auth-webhook-url: set auth.webhookUrl, or, if it holds a password, WEFT_AUTH_WEBHOOK_URL in extraEnv, from a Secret
 auth-issuer: set auth.issuer
 auth-audience: set auth.audience
-auth-jwt-secret: a secret does not belong in a ConfigMap; put it into a Secret and name that in auth.existingSecret
+auth-jwt-secret: a secret does not belong in a ConfigMap; put it in a Secret and set auth.existingSecret
 auth-jwt-secret-file: set auth.existingSecret and auth.jwtSecretKey
-gossip-key: a secret does not belong in a ConfigMap; put it into a Secret and name that in gossip.existingSecret
+gossip-key: a secret does not belong in a ConfigMap; put it in a Secret and set gossip.existingSecret
 gossip-key-file: set gossip.existingSecret and gossip.key
-redis-url: a secret does not belong in a ConfigMap; put it into a Secret and name that in redis.existingSecret
+redis-url: a secret does not belong in a ConfigMap; put it in a Secret and set redis.existingSecret
 redis-url-file: set redis.existingSecret and redis.urlKey
 redis-ca-file: set redis.existingSecret and redis.caKey
 api-keys-file: set api.existingSecret and api.key
-webhook-url: a URL that may hold a secret does not belong in a ConfigMap; list it in a Secret and name that in webhooks.existingSecret
+webhook-url: a URL that may hold a secret does not belong in a ConfigMap; list it in a Secret and set webhooks.existingSecret
 webhooks-file: set webhooks.existingSecret and webhooks.key
-config: the chart makes the file
+config: the chart generates the configuration file
 {{- end }}
 
 {{/* Settings that extraEnv and extraArgs may not set, because the chart's timings and Services depend on them. */}}
@@ -71,37 +71,37 @@ webhook: [auth-webhook-headers]
 {{- end }}
 {{- $fixed := fromYamlArray (include "weft.fixedSettings" .) }}
 {{- with include "weft.setOutside" (dict "root" . "settings" $fixed) }}
-{{- fail (printf "extraEnv, extraArgs: %s is set by the chart: %s." . (get $reserved . | default "put it into settings")) }}
+{{- fail (printf "extraEnv, extraArgs: %s is set by the chart: %s." . (get $reserved . | default "move it to settings")) }}
 {{- end }}
 {{- include "weft.checkAuth" . }}
 {{- include "weft.checkTwice" . }}
 {{- if include "weft.clustered" . }}
 {{- include "weft.checkRedis" . }}
 {{- else if $v.autoscaling.enabled }}
-{{- fail "autoscaling.enabled: with mode file there is one node, since no other can have its files. Set mode: cluster, or no autoscaling." }}
+{{- fail "autoscaling.enabled: file mode runs a single node, because its files cannot be shared. Set mode: cluster, or disable autoscaling." }}
 {{- else }}
 {{- $shared := concat (list "redis-url" "redis-url-file") (get (fromYaml (include "weft.settingsOnlyFor" .)) "cluster") }}
 {{- with include "weft.setOutside" (dict "root" . "settings" $shared) }}
-{{- fail (printf "extraEnv, extraArgs: with mode file rooms are on a volume, and not in Redis, and %s means nothing. Set mode: cluster, or leave it out." .) }}
+{{- fail (printf "extraEnv, extraArgs: %s has no effect in file mode, where rooms are on a volume, not in Redis. Remove it, or set mode: cluster." .) }}
 {{- end }}
 {{- end }}
 {{- if $v.autoscaling.enabled }}
 {{- include "weft.checkAutoscaling" . }}
 {{- end }}
 {{- if and $v.ingress.enabled (not $v.ingress.hosts) }}
-{{- fail "ingress.hosts: an Ingress without a host would take everybody's clients. Name at least one: [{host: canvas.example.com, paths: [{path: /, pathType: Prefix}]}]." }}
+{{- fail "ingress.hosts: an Ingress without a host would match requests for every host. List at least one: [{host: canvas.example.com, paths: [{path: /, pathType: Prefix}]}]." }}
 {{- end }}
 {{- if and $v.httpRoute.enabled (not $v.httpRoute.parentRefs) }}
-{{- fail "httpRoute.parentRefs: an HTTPRoute without a Gateway does nothing. Name at least one: [{name: my-gateway}]." }}
+{{- fail "httpRoute.parentRefs: an HTTPRoute without a Gateway does nothing. List at least one: [{name: my-gateway}]." }}
 {{- end }}
 {{- range $v.extraVolumes }}
 {{- if has .name (list "config" "auth" "redis" "gossip" "api" "webhooks" "data") }}
-{{- fail (printf "extraVolumes: %s is a volume of the chart's. Give yours another name." .name) }}
+{{- fail (printf "extraVolumes: %s is already one of the chart's volumes. Choose a different name." .name) }}
 {{- end }}
 {{- end }}
 {{- range concat ($v.extraContainers | default list) ($v.extraInitContainers | default list) }}
 {{- if eq (toString .name) "weft" }}
-{{- fail "extraContainers, extraInitContainers: weft is the server's container. Give yours another name." }}
+{{- fail "extraContainers, extraInitContainers: weft is the server's container. Choose a different name." }}
 {{- end }}
 {{- end }}
 {{- $_ := include "weft.graceSeconds" . }}
@@ -112,7 +112,7 @@ webhook: [auth-webhook-headers]
 {{- range fromYamlArray (include "weft.env" .) }}
 {{- $setting := .name | trimPrefix "WEFT_" | lower | replace "_" "-" }}
 {{- with include "weft.setOutside" (dict "root" $ "settings" (list $setting (trimSuffix "-file" $setting))) }}
-{{- fail (printf "extraEnv, extraArgs: %s is set there and by another value of the chart. Leave one of the two out." .) }}
+{{- fail (printf "extraEnv, extraArgs: %s is also set by another chart value. Remove one of them." .) }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -129,14 +129,14 @@ webhook: [auth-webhook-headers]
 {{- with $outside }}{{ $kinds = append $kinds (printf "%s in extraEnv or extraArgs" .) }}{{ end }}
 {{- if not (or $kinds .Values.extraEnvFrom) }}
 {{- /* The content of extraEnvFrom is unknown until the pod starts. */}}
-{{- fail (printf `auth: nothing says who may connect. Create a Secret with what signs the tokens
+{{- fail (printf `auth: no authorization is configured. Create a Secret with the token signing key:
 
   kubectl create secret generic weft-auth --namespace %s --from-literal=%s="$(openssl rand -base64 32)"
 
-and name it: --set auth.existingSecret=weft-auth. Or set auth.jwksUrl or auth.webhookUrl.` .Release.Namespace $a.jwtSecretKey) }}
+Then pass --set auth.existingSecret=weft-auth. Or set auth.jwksUrl or auth.webhookUrl.` .Release.Namespace $a.jwtSecretKey) }}
 {{- end }}
 {{- if gt (len $kinds) 1 }}
-{{- fail (printf "auth: %s cannot be set together: it would be a guess which of them decides who may connect." (join " and " $kinds)) }}
+{{- fail (printf "auth: %s cannot be set together. Choose one authorization method." (join " and " $kinds)) }}
 {{- end }}
 {{- with $kinds }}
 {{- include "weft.checkIdle" (dict "root" $ "kind" (first .) "webhook" (or $a.webhookUrl (eq $outside "auth-webhook-url")) "dev" (or (include "weft.dev" $) (eq $outside "dev"))) }}
@@ -156,7 +156,7 @@ and name it: --set auth.existingSecret=weft-auth. Or set auth.jwksUrl or auth.we
 {{- end }}
 {{- if and (has "auth-issuer" $idle) (or $v.auth.issuer $v.auth.audience) }}{{ $set = "auth.issuer or auth.audience" }}{{ end }}
 {{- with $set }}
-{{- fail (printf "auth: %s means nothing with %s. Leave it out." . $.kind) }}
+{{- fail (printf "auth: %s has no effect with %s. Remove it." . $.kind) }}
 {{- end }}
 {{- end }}
 
@@ -164,14 +164,14 @@ and name it: --set auth.existingSecret=weft-auth. Or set auth.jwksUrl or auth.we
 {{- $r := .Values.redis }}
 {{- $outside := include "weft.setOutside" (dict "root" . "settings" (list "redis-url" "redis-url-file")) }}
 {{- if not (or $r.existingSecret $r.embedded.enabled $outside .Values.extraEnvFrom) }}
-{{- fail (printf `redis: in mode cluster the nodes share rooms through Redis, and nothing says where it is. Create a Secret with its URL
+{{- fail (printf `redis: cluster mode requires Redis, but none is configured. Create a Secret with its URL:
 
   kubectl create secret generic weft-redis --namespace %s --from-literal=%s='rediss://user:password@host:6379/0'
 
-and name it: --set redis.existingSecret=weft-redis. To try Weft out: --set redis.embedded.enabled=true. For one node that keeps rooms on a volume: --set mode=file.` .Release.Namespace $r.urlKey) }}
+Then pass --set redis.existingSecret=weft-redis. To try Weft out: --set redis.embedded.enabled=true. For one node that keeps rooms on a volume: --set mode=file.` .Release.Namespace $r.urlKey) }}
 {{- end }}
 {{- if and $r.existingSecret $r.embedded.enabled }}
-{{- fail "redis: existingSecret and embedded.enabled cannot be set together: rooms live in one Redis only." }}
+{{- fail "redis: existingSecret and embedded.enabled cannot be set together: Weft uses only one Redis." }}
 {{- end }}
 {{- end }}
 
@@ -182,9 +182,9 @@ and name it: --set redis.existingSecret=weft-redis. To try Weft out: --set redis
 {{- fail (printf "autoscaling.minReplicas: %d is more than maxReplicas, %d." (int $h.minReplicas) (int $h.maxReplicas)) }}
 {{- end }}
 {{- if not (or $h.targetCPUUtilizationPercentage $h.targetConnections) }}
-{{- fail "autoscaling: set targetCPUUtilizationPercentage or targetConnections: there is nothing to scale by." }}
+{{- fail "autoscaling: set targetCPUUtilizationPercentage or targetConnections; otherwise there is no metric to scale on." }}
 {{- end }}
 {{- if and $h.targetCPUUtilizationPercentage (not (dig "requests" "cpu" "" $resources)) (not (dig "limits" "cpu" "" $resources)) }}
-{{- fail "autoscaling.targetCPUUtilizationPercentage: it is a share of resources.requests.cpu, which is not set." }}
+{{- fail "autoscaling.targetCPUUtilizationPercentage: this is a percentage of resources.requests.cpu, which is not set." }}
 {{- end }}
 {{- end }}

@@ -30,11 +30,11 @@ Pod termination: preStop (load balancers stop sending clients), then Weft's drai
 {{- if .Values.terminationGracePeriodSeconds }}
 {{- $grace = int .Values.terminationGracePeriodSeconds }}
 {{- if lt $grace $computed }}
-{{- fail (printf "terminationGracePeriodSeconds: %d seconds are less than a pod may need to end, which is %s = %d: Kubernetes would kill it while it drains. Leave it empty, or shorten one of its parts." $grace $sum $computed) }}
+{{- fail (printf "terminationGracePeriodSeconds: %d seconds is too short. Shutdown can take %s = %d, so Kubernetes would kill the pod while it drains. Leave the value empty, or shorten one of those steps." $grace $sum $computed) }}
 {{- end }}
 {{- end }}
 {{- if gt $grace 600 }}
-{{- fail (printf "A pod would have %d seconds to end (%s = %d), and 600 are the most: the drain of a machine does not wait longer. Shorten preStopSeconds, drain.timeoutSeconds or shutdownTimeoutSeconds." $grace $sum $computed) }}
+{{- fail (printf "A pod would have %d seconds to shut down (%s = %d), but the maximum is 600, because a Kubernetes node drain does not wait longer. Shorten preStopSeconds, drain.timeoutSeconds or shutdownTimeoutSeconds." $grace $sum $computed) }}
 {{- end }}
 {{- $grace }}
 {{- end }}
