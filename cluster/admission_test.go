@@ -58,7 +58,7 @@ func TestJoinsLoadOnlyTheRoomsThatFit(t *testing.T) {
 	var joins sync.WaitGroup
 	for _, name := range names {
 		joins.Go(func() {
-			_, err := n.Connect(t.Context(), name, room.ConnectOptions{Client: "c", Socket: quietSocket{}, Grant: room.Grant{Permission: room.ReadOnly}})
+			_, err := n.Connect(t.Context(), name, room.ConnectOptions{Client: "c", Socket: discardSocket{}, Grant: room.Grant{Permission: room.ReadOnly}})
 			if err == nil {
 				joined <- name
 			} else if !strings.Contains(err.Error(), "no memory left") {

@@ -174,8 +174,8 @@ func untrimmed(t *testing.T, n *Node, r *redis.Client) int {
 		t.Fatal(err)
 	}
 	put, _ := strconv.Atoi(meta["put"])
-	cut, _ := strconv.Atoi(meta["cut"])
-	return put - cut
+	trimmed, _ := strconv.Atoi(meta["cut"])
+	return put - trimmed
 }
 
 // An unused room is saved regardless of cost.

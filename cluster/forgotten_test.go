@@ -125,8 +125,8 @@ func TestTimestampsGoOnWhenOnlyTheOwnerDies(t *testing.T) {
 	back.gets(`"ack","messageId":"k3","timestamp":3}`)
 }
 
-// quietAuthor makes two edits, then goes idle. It returns the moment between the edits.
-func quietAuthor(t *testing.T, r *clustertest.ForgetfulRedis, n *Node, roomID string) (author *witness, moment int64) {
+// idleAuthor makes two edits, then goes idle. It returns the moment between the edits.
+func idleAuthor(t *testing.T, r *clustertest.ForgetfulRedis, n *Node, roomID string) (author *witness, moment int64) {
 	t.Helper()
 	author = visit(t, n, roomID, "author")
 	author.drawn("kept")
@@ -151,7 +151,7 @@ func TestAQuietAuthorIsAskedForWhatTheOwnerAndRedisHaveLost(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	a, b, name := pair(t, r.Addr, nil, nil)
-	author, moment := quietAuthor(t, r, b, name)
+	author, moment := idleAuthor(t, r, b, name)
 	crash(a)
 	r.Forget(moment)
 	author.asked()
@@ -163,7 +163,7 @@ func TestAQuietAuthorIsAskedForWhatTheNextOwnerHasNotRead(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	a, b, name := pair(t, r.Addr, nil, nil)
-	author, moment := quietAuthor(t, r, b, name)
+	author, moment := idleAuthor(t, r, b, name)
 	trimmed(t, r, name)
 	h := holdLoads(b, name)
 	leave(t, a)

@@ -27,7 +27,7 @@ func twoNodes(t *testing.T) (a, b *Node) {
 
 func partitionsOf(n *Node) int { return n.life.Load().ownership.Partitions() }
 
-func tell(t *testing.T, by *Node, node string, s room.NodeState) room.NodeInfo {
+func setNodeState(t *testing.T, by *Node, node string, s room.NodeState) room.NodeInfo {
 	t.Helper()
 	info, err := by.SetNodeState(t.Context(), node, s)
 	if err != nil {
@@ -57,7 +57,7 @@ func TestACordonedNodeKeepsWhatItHasAndTakesNothingNew(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := partitionsOf(b)
-	if info := tell(t, a, "b", room.NodeCordoned); info.Name != "b" || info.State != room.NodeCordoned || b.State() != room.NodeCordoned {
+	if info := setNodeState(t, a, "b", room.NodeCordoned); info.Name != "b" || info.State != room.NodeCordoned || b.State() != room.NodeCordoned {
 		t.Errorf("%+v, and b says %s", info, b.State())
 	}
 	if b.Ready() || !a.Ready() {
@@ -88,7 +88,7 @@ func TestACordonedNodeKeepsWhatItHasAndTakesNothingNew(t *testing.T) {
 	clustertest.Eventually(t, "b begins anew, and a has everything", func() bool {
 		return b.life.Load().ID != id && partitionsOf(a) == replog.Partitions && b.State() == room.NodeCordoned && partitionsOf(b) == 0
 	})
-	tell(t, b, b.life.Load().ID, room.NodeActive)
+	setNodeState(t, b, b.life.Load().ID, room.NodeActive)
 	clustertest.Eventually(t, "b takes part again", func() bool { return partitionsOf(b) > 0 && b.Ready() })
 }
 
@@ -102,7 +102,7 @@ func TestADrainedNodeGivesEverythingAwayAndStays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tell(t, b, a.life.Load().ID, room.NodeDrained)
+	setNodeState(t, b, a.life.Load().ID, room.NodeDrained)
 	if c := <-socket.closed; c != room.CloseDrained {
 		t.Errorf("closed with %v", c)
 	}
@@ -116,7 +116,7 @@ func TestADrainedNodeGivesEverythingAwayAndStays(t *testing.T) {
 	if _, err := a.Info(t.Context(), "r"); err != nil { // it answers for every room
 		t.Error(err)
 	}
-	tell(t, b, "a", room.NodeActive)
+	setNodeState(t, b, "a", room.NodeActive)
 	clustertest.Eventually(t, "a takes part again", func() bool { return partitionsOf(a) > 0 })
 	if _, err := enter(t, a, "r"); err != nil {
 		t.Error(err)
@@ -130,7 +130,7 @@ func TestTheLastNodeKeepsTheRooms(t *testing.T) {
 	redis := clustertest.StartRealRedis(t)
 	a := startNode(t, redis, func(c *Config) { c.NodeName = "a" })
 	clustertest.Eventually(t, "a has everything", func() bool { return partitionsOf(a) == replog.Partitions })
-	tell(t, a, "a", room.NodeDrained)
+	setNodeState(t, a, "a", room.NodeDrained)
 	clustertest.Eventually(t, "a is drained", func() bool { return a.State() == room.NodeDrained })
 	if _, err := a.Create(t.Context(), "r", nil); err != nil {
 		t.Error(err)

@@ -37,7 +37,7 @@ func TestSessionsOverHTTPOfAnyNode(t *testing.T) {
 		return string(text)
 	}
 	do(0, "PUT", "", "", 201)
-	ada := room.ConnectOptions{Socket: quietSocket{}, Client: "ada", Grant: room.Grant{Permission: room.ReadWrite}}
+	ada := room.ConnectOptions{Socket: discardSocket{}, Client: "ada", Grant: room.Grant{Permission: room.ReadWrite}}
 	session, err := nodes[0].Connect(t.Context(), "r", ada)
 	if err != nil {
 		t.Fatal(err)

@@ -29,8 +29,8 @@ import (
 func TestJoinWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		var told []string
-		w := waiting{log: slog.New(slog.NewTextHandler(&log, nil)), onWait: func(err error) { told = append(told, err.Error()) }}
+		var reported []string
+		w := waiting{log: slog.New(slog.NewTextHandler(&log, nil)), onWait: func(err error) { reported = append(reported, err.Error()) }}
 		began := time.Now()
 		err := w.until(t.Context(), func() error {
 			switch since := time.Since(began); {
@@ -44,7 +44,7 @@ func TestJoinWaits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := len(told); n < 15 || n > 60 {
+		if n := len(reported); n < 15 || n > 60 {
 			t.Errorf("%d attempts in half a minute", n)
 		}
 		if n := strings.Count(log.String(), "\n"); n < 3 || n > 4 || strings.Count(log.String(), "loading") != 1 {

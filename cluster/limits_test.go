@@ -71,8 +71,8 @@ func TestTakeoverWithOtherLimits(t *testing.T) {
 
 // recorder is a socket that records what it receives.
 type recorder struct {
-	mu   sync.Mutex
-	told []string
+	mu     sync.Mutex
+	frames []string
 }
 
 func (r *recorder) Send(f protocol.Frame) { r.add(string(f.Text())) }
@@ -83,7 +83,7 @@ func (r *recorder) Close(c protocol.Close) {
 func (r *recorder) add(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.told = append(r.told, text)
+	r.frames = append(r.frames, text)
 }
 
 // want waits until the socket has received text that contains part.
@@ -91,7 +91,7 @@ func (r *recorder) want(t *testing.T, part string) {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
 		r.mu.Lock()
-		got := strings.Join(r.told, "\n")
+		got := strings.Join(r.frames, "\n")
 		r.mu.Unlock()
 		if strings.Contains(got, part) {
 			return
@@ -102,10 +102,10 @@ func (r *recorder) want(t *testing.T, part string) {
 	}
 }
 
-// quietSocket is a socket that discards everything.
-type quietSocket struct{}
+// discardSocket is a socket that discards everything.
+type discardSocket struct{}
 
-func (quietSocket) Send(protocol.Frame)  {}
-func (quietSocket) Close(protocol.Close) {}
+func (discardSocket) Send(protocol.Frame)  {}
+func (discardSocket) Close(protocol.Close) {}
 
 var writer = room.Grant{Permission: room.ReadWrite}

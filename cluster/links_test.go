@@ -63,7 +63,7 @@ func TestEdgesAreToldByLinks(t *testing.T) {
 	if n := owner.stats.delivery.Emitted.Load() - emitted; n != 0 || owner.stats.delivery.Linked.Load() < 50 {
 		t.Errorf("%d entries went through Redis, %d by the link", n, owner.stats.delivery.Linked.Load())
 	}
-	clustertest.Eventually(t, "all to be confirmed", func() bool { return quiet(owner) })
+	clustertest.Eventually(t, "all to be confirmed", func() bool { return outboxFlushed(owner) })
 }
 
 // Nodes that cannot reach each other's peer ports serve all clients through Redis.
@@ -97,12 +97,12 @@ func TestALinkThatBreaksCostsNobodyAnything(t *testing.T) {
 		}
 	}, nil)
 	writer, viewer := visit(t, owner, name, "w"), visit(t, edge, name, "v")
-	cut := make(chan struct{})
+	severed := make(chan struct{})
 	var cutting sync.WaitGroup
 	cutting.Go(func() {
 		for {
 			select {
-			case <-cut:
+			case <-severed:
 				return
 			case <-time.After(10 * time.Millisecond):
 			}
@@ -118,14 +118,14 @@ func TestALinkThatBreaksCostsNobodyAnything(t *testing.T) {
 		writer.draw(fmt.Sprint("w", n))
 		viewer.drawn(fmt.Sprint("v", n))
 	}
-	close(cut)
+	close(severed)
 	cutting.Wait()
 	for n := range 300 {
 		viewer.gets(fmt.Sprintf("%q", fmt.Sprint("w", n)))
 		writer.gets(fmt.Sprintf("%q", fmt.Sprint("v", n)))
 	}
 	clustertest.Eventually(t, "the link", func() bool { return linked(owner) })
-	clustertest.Eventually(t, "all to be confirmed", func() bool { return quiet(owner) })
+	clustertest.Eventually(t, "all to be confirmed", func() bool { return outboxFlushed(owner) })
 	if viewer.end() != nil || writer.end() != nil || edge.stats.edge.Gaps.Load() != 0 {
 		t.Errorf("%v, %v, %d gaps", viewer.end(), writer.end(), edge.stats.edge.Gaps.Load())
 	}

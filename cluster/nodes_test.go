@@ -23,7 +23,7 @@ func TestNodesKnowOfEachOther(t *testing.T) {
 			}
 		}))
 	}
-	session, err := nodes[0].Connect(t.Context(), "r", room.ConnectOptions{Socket: quietSocket{}, Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})
+	session, err := nodes[0].Connect(t.Context(), "r", room.ConnectOptions{Socket: discardSocket{}, Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})
 	if err != nil {
 		t.Fatal(err)
 	}

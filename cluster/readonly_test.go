@@ -17,14 +17,14 @@ import (
 // participant is a session in the room "r".
 type participant struct {
 	room.Session
-	clustertest.Ear
+	clustertest.RecordingSocket
 }
 
 func participate(t *testing.T, n *Node, client string, may room.Permission) *participant {
 	t.Helper()
 	p := &participant{}
 	var err error
-	p.Session, err = n.Connect(t.Context(), "r", room.ConnectOptions{Client: client, Socket: &p.Ear, Grant: room.Grant{Permission: may}})
+	p.Session, err = n.Connect(t.Context(), "r", room.ConnectOptions{Client: client, Socket: &p.RecordingSocket, Grant: room.Grant{Permission: may}})
 	if err != nil {
 		t.Fatal(err)
 	}

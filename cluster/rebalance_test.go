@@ -69,8 +69,8 @@ func TestRebalancing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		now := []int64{4000, 4000, 4000, 0} // actual socket counts
-		told := []int64{0, 0, 0, 0}         // gossiped counts
-		tells := 0
+		gossiped := []int64{0, 0, 0, 0}     // gossiped counts
+		announcements := 0
 		most := 0 // closed by a node within a second
 		closed, minute := 0, 0
 		var all []*balancer
@@ -79,12 +79,12 @@ func TestRebalancing(t *testing.T) {
 				also: func() {},
 				self: fmt.Sprintf("%d.1", n), move: true,
 				sockets: func() int64 { return now[n] },
-				members: func() []gossip.Member { return ready(told...) },
+				members: func() []gossip.Member { return ready(gossiped...) },
 				publish: func(sockets int64) error {
-					if tells++; tells%10 == 0 {
+					if announcements++; announcements%10 == 0 {
 						return errors.New("nobody heard it")
 					}
-					told[n] = sockets
+					gossiped[n] = sockets
 					return nil
 				},
 				close: func(k int) {
@@ -141,8 +141,8 @@ func TestRebalancing(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		cancel()
 		<-ended
-		if closed == before || told[0] != 50_000 {
-			t.Errorf("the loop told %d and closed %d", told[0], closed-before)
+		if closed == before || gossiped[0] != 50_000 {
+			t.Errorf("the loop told %d and closed %d", gossiped[0], closed-before)
 		}
 	})
 }

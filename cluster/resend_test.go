@@ -105,7 +105,7 @@ func TestWhatWasToldAndIsForgottenIsToldAgain(t *testing.T) {
 	writer, viewer := visit(t, owner, name, "writer"), visit(t, edge, name, "viewer")
 	writer.drawn("before")
 	viewer.gets(`"before"`)
-	clustertest.Eventually(t, "all that was told to be old", func() bool { return r.Moment() > 0 && quiet(owner) })
+	clustertest.Eventually(t, "all that was told to be old", func() bool { return r.Moment() > 0 && outboxFlushed(owner) })
 
 	emitted := owner.stats.delivery.Emitted.Load()
 	g.hold(true)
@@ -123,8 +123,8 @@ func TestWhatWasToldAndIsForgottenIsToldAgain(t *testing.T) {
 	viewer.drawn("answer")
 }
 
-// quiet reports whether a node's outbox is flushed.
-func quiet(n *Node) bool {
+// outboxFlushed reports whether a node's outbox is flushed.
+func outboxFlushed(n *Node) bool {
 	select {
 	case <-n.life.Load().outbox.Flushed():
 		return true

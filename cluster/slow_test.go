@@ -109,7 +109,7 @@ func TestMuchToReadOverASlowLink(t *testing.T) {
 			clients = append(clients, visit(t, edge, name, "c"))
 		}
 	}
-	doubts := edge.stats.edge.Retransmits.Load()
+	retransmits := edge.stats.edge.Retransmits.Load()
 	if err := r.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func TestMuchToReadOverASlowLink(t *testing.T) {
 	for _, c := range clients {
 		c.gets(fmt.Sprintf(`"ack","messageId":"m%d"`, messages-1))
 	}
-	t.Logf("%d doubts, %d duplicates", edge.stats.edge.Retransmits.Load()-doubts, owner.stats.owner.Duplicates.Load())
+	t.Logf("%d doubts, %d duplicates", edge.stats.edge.Retransmits.Load()-retransmits, owner.stats.owner.Duplicates.Load())
 	if n := owner.stats.owner.Duplicates.Load(); n > rooms {
 		t.Errorf("%d batches were appended again, though none was lost", n)
 	}

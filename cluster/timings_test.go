@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// told returns each histogram's sample count, by name and label.
-func told(t *testing.T, reg *prometheus.Registry) map[string]uint64 {
+// sampleCounts returns each histogram's sample count, by name and label.
+func sampleCounts(t *testing.T, reg *prometheus.Registry) map[string]uint64 {
 	t.Helper()
 	families, err := reg.Gather()
 	if err != nil {
@@ -69,19 +69,19 @@ func TestTimings(t *testing.T) {
 		{atA, "weft_ack_seconds local", 0}, {atA, "weft_ack_seconds forwarded", 2},
 		{atA, "weft_broadcast_seconds", 1}, {atB, "weft_broadcast_seconds", 2},
 	} {
-		if n := told(t, want.reg)[want.name]; n != want.n {
+		if n := sampleCounts(t, want.reg)[want.name]; n != want.n {
 			t.Errorf("%s: %d, want %d", want.name, n, want.n)
 		}
 	}
 	atLeastOnce := func(reg *prometheus.Registry, names ...string) {
 		t.Helper()
 		for _, name := range names {
-			clustertest.Eventually(t, name, func() bool { return told(t, reg)[name] > 0 })
+			clustertest.Eventually(t, name, func() bool { return sampleCounts(t, reg)[name] > 0 })
 		}
 	}
 	atLeastOnce(atB, "weft_log_lag_seconds", "weft_checkpoint_seconds", "weft_redis_command_seconds append.lua", "weft_redis_command_seconds save.lua")
 	atLeastOnce(atA, "weft_handoff_seconds")
-	if n := told(t, atA)["weft_takeover_seconds"]; n != 0 {
+	if n := sampleCounts(t, atA)["weft_takeover_seconds"]; n != 0 {
 		t.Errorf("%d partitions were taken over, and nobody had died", n)
 	}
 	crash(b)

@@ -11,7 +11,7 @@ import (
 func TestAnyNodeShowsTheFramesOfAll(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t)
-	s, err := b.Connect(t.Context(), "r", room.ConnectOptions{Socket: quietSocket{}, Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})
+	s, err := b.Connect(t.Context(), "r", room.ConnectOptions{Socket: discardSocket{}, Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})
 	if err != nil {
 		t.Fatal(err)
 	}

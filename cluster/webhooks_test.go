@@ -81,9 +81,9 @@ func (a *application) sender(t *testing.T) *webhook.Sender {
 	return s
 }
 
-// told waits until the application has received the wanted events for a room, and document changes
-// up to timestamp.
-func (a *application) told(t *testing.T, id string, timestamp int64, want ...string) {
+// expectEvents waits until the application has received the wanted events for a room, and
+// document changes up to timestamp.
+func (a *application) expectEvents(t *testing.T, id string, timestamp int64, want ...string) {
 	t.Helper()
 	deadline := time.Now().Add(30 * time.Second)
 	for {
@@ -121,11 +121,11 @@ func TestWebhooksOfACluster(t *testing.T) {
 		cleo.session.Leave()
 	}
 	for n := range rooms {
-		app.told(t, fmt.Sprint("room", n), 2, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed")
+		app.expectEvents(t, fmt.Sprint("room", n), 2, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed")
 	}
 	crash(b)
 	for n := range rooms {
-		app.told(t, fmt.Sprint("room", n), 2, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed", "session.left ben node_died")
+		app.expectEvents(t, fmt.Sprint("room", n), 2, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed", "session.left ben node_died")
 	}
 	c := node("c")
 	list, err := c.Sessions(t.Context(), "room0")
@@ -138,7 +138,7 @@ func TestWebhooksOfACluster(t *testing.T) {
 	if _, err := c.Write(t.Context(), "room0", room.Write{Patches: []byte(`[{}]`)}); err != nil {
 		t.Error(err)
 	}
-	app.told(t, "room0", 3, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed", "session.left ben node_died", "session.left ada kicked", "room.vacated")
+	app.expectEvents(t, "room0", 3, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed", "session.left ben node_died", "session.left ada kicked", "room.vacated")
 	if len(a.WebhookQueues()) != 271 {
 		t.Error("not all partitions have a queue")
 	}
@@ -157,7 +157,7 @@ func TestWebhooksOutliveTheOwner(t *testing.T) {
 	a := node("a")
 	w := visit(t, a, "r", "ada")
 	w.drawn("one")
-	app.told(t, "r", 1, "room.created", "room.occupied", "session.joined ada")
+	app.expectEvents(t, "r", 1, "room.created", "room.occupied", "session.joined ada")
 	w.drawn("two")
 	clustertest.Eventually(t, "a checkpoint", func() bool {
 		n, err := a.life.Load().Control.XLen(t.Context(), a.life.Load().Keys.Log(replog.PartitionOf("r"))).Result()
@@ -165,7 +165,7 @@ func TestWebhooksOutliveTheOwner(t *testing.T) {
 	})
 	crash(a)
 	node("b")
-	app.told(t, "r", 2, "room.created", "room.occupied", "session.joined ada", "session.left ada node_died", "room.vacated")
+	app.expectEvents(t, "r", 2, "room.created", "room.occupied", "session.joined ada", "session.left ada node_died", "room.vacated")
 }
 
 // Events queued by any node are sent as promptly as those queued by the owner.

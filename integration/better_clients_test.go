@@ -55,8 +55,8 @@ func TestBetterPresenceBelongsToItsMaker(t *testing.T) {
 		return compact(watcher.mustSee(t, "patch").value["ephemeralPatches"])
 	}
 	for _, c := range []struct {
-		who        *wsClient
-		says, told string
+		who              *wsClient
+		says, correction string
 	}{
 		{ann, `{"a/Cursor":{"_exists":true,"x":1}}`, `[{"a/Cursor":{"_exists":true,"x":1}}]`},
 		{eve, `{"a/Cursor":{"x":2},"e/Cursor":{"_exists":true}}`, `[{"e/Cursor":{"_exists":true}}]`},
@@ -64,7 +64,7 @@ func TestBetterPresenceBelongsToItsMaker(t *testing.T) {
 		{eve, `{"SINGLETON/slide":{"_exists":true,"n":1}}`, `[{"SINGLETON/slide":{"_exists":true,"n":1}}]`},
 		{ann, `{"SINGLETON/slide":{"_exists":true,"n":2}}`, `[{"SINGLETON/slide":{"_exists":true,"n":2}}]`},
 	} {
-		if got := say(c.who, c.says); got != c.told {
+		if got := say(c.who, c.says); got != c.correction {
 			t.Errorf("for %s the others are told %s", c.says, got)
 		}
 	}
@@ -92,15 +92,15 @@ func TestBetterPresenceGoesWithItsTab(t *testing.T) {
 		watcher.mustSee(t, "patch")
 	}
 	for _, c := range []struct {
-		leaves *wsClient
-		told   string
+		leaves     *wsClient
+		correction string
 	}{
 		{one, `[{"one/Cursor":{"_exists":false}}]`},
 		{two, `[{"both/Name":{"_exists":false},"one/Cursor":{"_exists":false},"two/Cursor":{"_exists":false}}]`},
 	} {
 		c.leaves.leave()
-		if got := compact(watcher.mustSee(t, "patch").value["ephemeralPatches"]); got != c.told {
-			t.Errorf("the others are told %s, not %s", got, c.told)
+		if got := compact(watcher.mustSee(t, "patch").value["ephemeralPatches"]); got != c.correction {
+			t.Errorf("the others are told %s, not %s", got, c.correction)
 		}
 	}
 }

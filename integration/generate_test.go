@@ -48,7 +48,7 @@ type step struct {
 	Presence bool
 
 	// Leave: without a close frame, or closed by the server for invalid UTF-8.
-	Cut, Broken bool
+	Abrupt, Broken bool
 }
 
 func (s step) String() string {
@@ -56,7 +56,7 @@ func (s step) String() string {
 	case stepJoin:
 		return fmt.Sprintf("join slot=%d client=%q write=%v path=%s defect=%q frames=%q", s.Slot, s.Client, s.Write, s.Path, s.Defect, s.Frames)
 	case stepLeave:
-		return fmt.Sprintf("leave slot=%d cut=%v broken=%v", s.Slot, s.Cut, s.Broken)
+		return fmt.Sprintf("leave slot=%d abrupt=%v broken=%v", s.Slot, s.Abrupt, s.Broken)
 	case stepRefresh:
 		return fmt.Sprintf("refresh slot=%d write=%v defect=%q", s.Slot, s.Write, s.Defect)
 	default:
@@ -81,7 +81,7 @@ func generate(seed uint64, steps int) []step {
 			s = g.join(slot)
 		case n < 18 && slot != watcher:
 			how := g.IntN(10)
-			s = step{Kind: stepLeave, Slot: slot, Cut: how < 3, Broken: how == 9}
+			s = step{Kind: stepLeave, Slot: slot, Abrupt: how < 3, Broken: how == 9}
 		case n < 23 && slot != watcher:
 			s = step{Kind: stepRefresh, Slot: slot, Write: g.chance(60)}
 			if g.chance(15) {

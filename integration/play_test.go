@@ -240,7 +240,7 @@ func (s *side) act(st step, frames []string, identity [slots]string, canWrite [s
 		s.write(c, frames, st.Split)
 	case stepLeave:
 		switch {
-		case st.Cut:
+		case st.Abrupt:
 			c.drop()
 		case st.Broken:
 			c.send("\"\xff\"")
@@ -367,14 +367,14 @@ func (s *side) write(c *wsClient, frames []string, split bool) {
 			continue
 		}
 		// Split inside a multibyte character, if there is one.
-		cut := len(text) / 2
+		half := len(text) / 2
 		for i := 1; i < len(text); i++ {
 			if !utf8.RuneStart(text[i]) {
-				cut = i
+				half = i
 				break
 			}
 		}
-		c.sendPieces([]string{text[:cut/2], text[cut/2 : cut], text[cut:]})
+		c.sendPieces([]string{text[:half/2], text[half/2 : half], text[half:]})
 	}
 }
 

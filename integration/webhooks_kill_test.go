@@ -14,15 +14,15 @@ import (
 	"testing"
 )
 
-// toldOf is a webhook receiver that checks that each room's document changes are consecutive.
-type toldOf struct {
+// changeReceiver is a webhook receiver that checks that each room's document changes are consecutive.
+type changeReceiver struct {
 	mu    sync.Mutex
 	upto  map[string]int
 	seen  map[string]bool
 	wrong []string
 }
 
-func (l *toldOf) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
+func (l *changeReceiver) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	var e struct {
 		Type string
 		Data struct {
@@ -54,7 +54,7 @@ func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 	if err != nil {
 		t.Skip("redis-server is not installed")
 	}
-	l := &toldOf{upto: map[string]int{}, seen: map[string]bool{}}
+	l := &changeReceiver{upto: map[string]int{}, seen: map[string]bool{}}
 	app := httptest.NewServer(l)
 	t.Cleanup(app.Close)
 	dir, at := t.TempDir(), freeAddr(t)

@@ -84,22 +84,22 @@ func (x *sent) check() {
 	x.t.Helper()
 	x.join++
 	id := fmt.Sprint("joins", x.join)
-	told := 0
-	tell := func(effects []Effect) {
+	delivered := 0
+	deliver := func(effects []Effect) {
 		for _, e := range effects {
 			if e.Diff != nil {
 				e.Frame = e.Diff.Frame()
 			}
-			told += e.Frame.Len()
+			delivered += e.Frame.Len()
 		}
 	}
-	tell(x.s.Apply(Event{Kind: Join, Session: id, Client: id}))
+	deliver(x.s.Apply(Event{Kind: Join, Session: id, Client: id}))
 	m, _ := x.p.Parse([]byte(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`))
-	tell(x.s.Apply(Event{Kind: Received, Session: id, Message: m}))
+	deliver(x.s.Apply(Event{Kind: Received, Session: id, Message: m}))
 	x.s.Apply(Event{Kind: Leave, Session: id})
 	const joining = 200 // the request, plus the response for an empty room
-	if told > mostFor*(x.bytes+joining) {
-		x.t.Fatalf("%d bytes sent are told as %d", x.bytes, told)
+	if delivered > mostFor*(x.bytes+joining) {
+		x.t.Fatalf("%d bytes sent are told as %d", x.bytes, delivered)
 	}
 	if counted := x.counted(); counted > mostFor*x.bytes {
 		x.t.Fatalf("%d bytes sent are counted as %d", x.bytes, counted)

@@ -81,7 +81,7 @@ func BenchmarkAppendToStroke(b *testing.B) {
 				edit(b, doc, `[{"s/Stroke":{"_exists":true,"points":[`+all+`]}}]`)
 				ten := strings.TrimSuffix(strings.Repeat("1204.5,", 20), ",")
 				grow := parsed(b, fmt.Sprintf(`{"type":"patch","documentPatches":[{"s/Stroke":{"points":{"__buf":1,"len":%d,"runs":[[%d,[%s]]]}}}]}`, n+20, n, ten)).Document.Patches[0]
-				cut := parsed(b, fmt.Sprintf(`{"type":"patch","documentPatches":[{"s/Stroke":{"points":{"__buf":1,"len":%d,"runs":[]}}}]}`, n)).Document.Patches[0]
+				truncate := parsed(b, fmt.Sprintf(`{"type":"patch","documentPatches":[{"s/Stroke":{"points":{"__buf":1,"len":%d,"runs":[]}}}]}`, n)).Document.Patches[0]
 				doc.apply(grow, 2) // the list is now split into elements
 				b.ReportAllocs()
 				for b.Loop() {
@@ -89,7 +89,7 @@ func BenchmarkAppendToStroke(b *testing.B) {
 						doc.Snapshot()
 					}
 					doc.apply(grow, 3)
-					doc.apply(cut, 4)
+					doc.apply(truncate, 4)
 				}
 			})
 		}

@@ -124,22 +124,22 @@ func TestPresenceIsMergedOnceForAllWhoJoin(t *testing.T) {
 		s.Apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: ReadWrite}})
 	}
 	says(t, s, "a", `{"type":"patch","ephemeralPatches":[{"a":{"_exists":true}}]}`)
-	told := func(id string) []byte {
+	sentTo := func(id string) []byte {
 		m := parsed(t, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`)
 		return s.Apply(Event{Kind: Received, Session: id, Message: m})[0].Frame.Text()
 	}
-	b, c := told("b"), told("c")
+	b, c := sentTo("b"), sentTo("c")
 	if string(b) != `{"type":"patch","clientId":"","ephemeralPatches":[{"a":{"_exists":true}}]}` || &b[0] != &c[0] {
 		t.Errorf("%s and %s", b, c)
 	}
 	for _, change := range []string{`{"a":{"x":1}}`, `{"a":{"_exists":false}}`} {
 		says(t, s, "a", `{"type":"patch","ephemeralPatches":[`+change+`]}`)
-		if next := told("b"); string(next) == string(b) {
+		if next := sentTo("b"); string(next) == string(b) {
 			t.Errorf("after %s it is still %s", change, next)
 		}
 	}
 	s.Apply(Event{Kind: Leave, Session: "a"})
-	if got := string(told("b")); got != `{"type":"synced","timestamp":0}` {
+	if got := string(sentTo("b")); got != `{"type":"synced","timestamp":0}` {
 		t.Errorf("after all have left: %s", got)
 	}
 }

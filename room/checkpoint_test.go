@@ -14,7 +14,7 @@ func TestRestoreState(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return told(s.Apply(Event{Kind: Received, Session: session, Message: m}))
+		return describeEffects(s.Apply(Event{Kind: Received, Session: session, Message: m}))
 	}
 	s := NewState(nil, Limits{})
 	for session, client := range map[string]string{"1": "a", "2": "a", "3": "b", "4": "c"} {
@@ -34,8 +34,8 @@ func TestRestoreState(t *testing.T) {
 		func(s *State) []string {
 			return message(s, "4", `{"type":"patch","messageId":"m","ephemeralPatches":[{"shared":{"x":1}}],"documentPatches":[{"k":{"p":{"__buf":1,"len":4,"runs":[]}}}]}`)
 		},
-		func(s *State) []string { return told(s.Apply(Event{Kind: Leave, Session: "2"})) },
-		func(s *State) []string { return told(s.Apply(Event{Kind: Leave, Session: "1"})) },
+		func(s *State) []string { return describeEffects(s.Apply(Event{Kind: Leave, Session: "2"})) },
+		func(s *State) []string { return describeEffects(s.Apply(Event{Kind: Leave, Session: "1"})) },
 		func(s *State) []string {
 			return message(s, "4", `{"type":"reconnect","lastTimestamp":1,"protocolVersion":2}`)
 		},
@@ -46,7 +46,7 @@ func TestRestoreState(t *testing.T) {
 	}
 }
 
-func told(effects []Effect) (list []string) {
+func describeEffects(effects []Effect) (list []string) {
 	for _, e := range effects {
 		list = append(list, e.To+"/"+e.Except+" "+string(e.Frame.Text()))
 	}

@@ -14,7 +14,7 @@ func TestACrowdIsCountedAtAPace(t *testing.T) {
 		const people = 1000
 		var sessions []Session
 		var sockets []*fakeSocket
-		told := func(want int, quiet bool) {
+		expectCount := func(want int, coalesced bool) {
 			t.Helper()
 			time.Sleep(time.Second)
 			synctest.Wait()
@@ -26,7 +26,7 @@ func TestACrowdIsCountedAtAPace(t *testing.T) {
 					t.Fatalf("client %d was told %.200q, last %s is wanted", n, counts, last)
 				}
 			}
-			if quiet && sum > 10*people {
+			if coalesced && sum > 10*people {
 				t.Errorf("%d numbers were told", sum)
 			}
 		}
@@ -34,17 +34,17 @@ func TestACrowdIsCountedAtAPace(t *testing.T) {
 			s, socket := connect(t, m, "r", fmt.Sprint("c", n), ReadWrite)
 			sessions, sockets = append(sessions, s), append(sockets, socket)
 		}
-		told(people, true)
+		expectCount(people, true)
 		for len(sessions) > crowd {
 			sessions[0].Leave()
 			sessions, sockets = sessions[1:], sockets[1:]
 		}
-		told(crowd, true)
+		expectCount(crowd, true)
 		for len(sessions) > 2 { // a deferred count must not arrive after a newer one
 			sessions[0].Leave()
 			sessions, sockets = sessions[1:], sockets[1:]
 		}
-		told(2, false)
+		expectCount(2, false)
 		sessions[0].Leave()
 		if got := strings.Join(sockets[1].take(), "\n"); got != one {
 			t.Errorf("a small room is told %q", got)

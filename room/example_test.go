@@ -27,16 +27,16 @@ func (name printSocket) Close(c protocol.Close) {
 	fmt.Printf("close %s: %d %s\n", name, c.Code, c.Reason)
 }
 
-// quietSocket is a client that prints nothing.
-type quietSocket struct{}
+// discardSocket is a client that prints nothing.
+type discardSocket struct{}
 
-func (quietSocket) Send(protocol.Frame)  {}
-func (quietSocket) Close(protocol.Close) {}
+func (discardSocket) Send(protocol.Frame)  {}
+func (discardSocket) Close(protocol.Close) {}
 
 // connect adds a read-write session that prints nothing.
 func connect(rooms *room.Manager, id, client string) room.Session {
 	session, err := rooms.Connect(context.Background(), id, room.ConnectOptions{
-		Socket: quietSocket{}, Client: client, Grant: room.Grant{Permission: room.ReadWrite},
+		Socket: discardSocket{}, Client: client, Grant: room.Grant{Permission: room.ReadWrite},
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -212,7 +212,7 @@ func ExampleRoom_SetMetadata() {
 		},
 	})
 	session, err := rooms.Connect(context.Background(), "sketch", room.ConnectOptions{
-		Socket: quietSocket{},
+		Socket: discardSocket{},
 		Client: "c1",
 		Grant:  room.Grant{Permission: room.ReadWrite, Metadata: json.RawMessage(`{"name":"Ada"}`)},
 	})

@@ -38,13 +38,13 @@ func says(t *testing.T, s *State, session, text string) string {
 
 func saysAt(t *testing.T, s *State, session, text string, at int64) string {
 	t.Helper()
-	var told []string
+	var received []string
 	for _, e := range effectsOf(s.Apply(Event{Kind: Received, Session: session, Message: parsed(t, text), Now: at})) {
 		if own, ok := strings.CutPrefix(e, session+"||"); ok {
-			told = append(told, own)
+			received = append(received, own)
 		}
 	}
-	return strings.Join(told, "\n")
+	return strings.Join(received, "\n")
 }
 
 func reconnectAt(last any) string {

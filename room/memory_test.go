@@ -159,10 +159,10 @@ func TestLargeRoomsAreLoadedWhenThereIsMemory(t *testing.T) {
 		for i := range 10 {
 			m.tasks.Go(func() {
 				_, err := m.Connect(context.Background(), fmt.Sprint(i), ConnectOptions{Socket: &fakeSocket{}, Client: "c", Grant: Grant{Permission: ReadOnly}})
-				var told interface{ CloseSocket() protocol.Close }
+				var closer interface{ CloseSocket() protocol.Close }
 				switch {
 				case err == nil:
-				case errors.As(err, &told) && told.CloseSocket().Code == protocol.CodeTryLater:
+				case errors.As(err, &closer) && closer.CloseSocket().Code == protocol.CodeTryLater:
 					refused.Add(1)
 				default:
 					t.Error(err)

@@ -70,18 +70,18 @@ func TestARoomTellsWhatHappensToIt(t *testing.T) {
 		return Event{Kind: Received, Session: id, Message: m, Now: now}
 	}
 	ask := func(r *Request) Event { return Event{Kind: Asked, Request: r, Now: now} }
-	tell := ask(&Request{Kind: AskTell})
+	askNotice := ask(&Request{Kind: AskTell})
 	hidden := NewHiddenSessionID()
 
 	expect(join(hidden))
 	expect(join("a"), "room.created", "room.occupied", "session.joined a")
 	expect(join("a"))
 	expect(join("b"), "session.joined b")
-	expect(tell)
+	expect(askNotice)
 	expect(edit("a", `{"k":{"_exists":true}}`))
 	expect(edit("b", `{"k":{"x":1}}`))
-	expect(tell, "document.changed 0-2")
-	expect(tell)
+	expect(askNotice, "document.changed 0-2")
+	expect(askNotice)
 	expect(edit("b", `{"k":{"x":"`+strings.Repeat("x", 3000)+`"}}`), "session.left b limit")
 	expect(Event{Kind: Leave, Session: "a", Cause: CauseTimeout, Now: now}, "session.left a timeout", "room.vacated")
 	expect(join("a"), "room.occupied", "session.joined a")
@@ -91,12 +91,12 @@ func TestARoomTellsWhatHappensToIt(t *testing.T) {
 	expect(ask(&Request{Kind: AskBan, Client: "cd", For: 1}), "session.left d kicked")
 	expect(edit("a", `{"k":{"x":2}}`))
 	expect(ask(&Request{Kind: AskDelete, For: 1}), "session.left a kicked", "room.vacated", "room.deleted")
-	expect(tell)
+	expect(askNotice)
 	expect(join("a"))
 	expect(ask(&Request{Kind: AskCreate}), "room.created")
 	expect(ask(&Request{Kind: AskDelete, For: 1}), "room.deleted")
 	expect(ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":3,"state":{"a":{"_exists":true}},"timestamps":{"a":{"_exists":3}}}`)}), "room.created")
-	expect(tell)
+	expect(askNotice)
 	expect(ask(&Request{Kind: AskWrite, Client: "server", Text: []byte(`[{"a":{"x":1}}]`)}))
 	if !s.Untold() {
 		t.Error("a change is not untold")
@@ -205,9 +205,9 @@ func TestNoticesOfWhoComesAndGoesAllTheTime(t *testing.T) {
 	s := NewState(nil, Limits{})
 	s.Notify(NoticeMark{})
 	const second = 100_000
-	now, untold := int64(1000*second), 0
+	now, unreported := int64(1000*second), 0
 	in, occupied := map[string]bool{}, false
-	visit := func(id string, stays bool) (told int) {
+	visit := func(id string, stays bool) (reported int) {
 		t.Helper()
 		events := []Event{{Kind: Join, Session: id, Client: "c", Grant: Grant{Permission: ReadWrite}, Now: now}}
 		if !stays {
@@ -215,10 +215,10 @@ func TestNoticesOfWhoComesAndGoesAllTheTime(t *testing.T) {
 		}
 		for _, e := range events {
 			for _, n := range noticed(s, e) {
-				untold += n.Untold
+				unreported += n.Untold
 				switch n.Kind {
 				case SessionJoined:
-					told++
+					reported++
 					in[n.Session.ID] = true
 				case SessionLeft:
 					if !in[n.Session.ID] {
@@ -233,20 +233,20 @@ func TestNoticesOfWhoComesAndGoesAllTheTime(t *testing.T) {
 				}
 			}
 		}
-		return told
+		return reported
 	}
-	visits := func(n int) (told int) {
+	visits := func(n int) (reported int) {
 		for i := range n {
-			told += visit(fmt.Sprintf("s%d-%d", now, i), false)
+			reported += visit(fmt.Sprintf("s%d-%d", now, i), false)
 		}
-		return told
+		return reported
 	}
 	if n := visits(1500); n != 1002 || len(in) != 0 || occupied {
 		t.Errorf("told of %d of 1500, %d are left, occupied %v", n, len(in), occupied)
 	}
 	now += 10 * second
-	if n := visits(100); n != 20 || untold != 498 {
-		t.Errorf("told of %d of 100 after ten seconds, and of %d that they were not told of", n, untold)
+	if n := visits(100); n != 20 || unreported != 498 {
+		t.Errorf("told of %d of 100 after ten seconds, and of %d that they were not told of", n, unreported)
 	}
 	visit("quiet", true) // this one stays longer
 	now += second

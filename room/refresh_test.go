@@ -25,10 +25,10 @@ type authorizer struct {
 	clash bool // two calls overlapped
 }
 
-type toldError struct{ reason string }
+type reasonError struct{ reason string }
 
-func (e *toldError) Error() string        { return "internal: " + e.reason }
-func (e *toldError) ClientReason() string { return e.reason }
+func (e *reasonError) Error() string        { return "internal: " + e.reason }
+func (e *reasonError) ClientReason() string { return e.reason }
 
 func (a *authorizer) authorize(r TokenRefresh) (Grant, error) {
 	a.mu.Lock()
@@ -58,7 +58,7 @@ func (a *authorizer) authorize(r TokenRefresh) (Grant, error) {
 	case "undecided":
 		return Grant{}, fmt.Errorf("secret: %w", ErrUndecided)
 	case "told":
-		return Grant{}, fmt.Errorf("secret: %w", &toldError{"you were let go"})
+		return Grant{}, fmt.Errorf("secret: %w", &reasonError{"you were let go"})
 	}
 	return Grant{}, errors.New("secret")
 }

@@ -235,15 +235,15 @@ func TestPerRoom(t *testing.T) {
 }
 
 func TestCallbacks(t *testing.T) {
-	var told []string
+	var received []string
 	var m *Manager
 	c := Config{
 		OnSessionJoined: func(s SessionAdded) {
-			told = append(told, fmt.Sprintf("joined %s %d", s.Client, s.Present))
+			received = append(received, fmt.Sprintf("joined %s %d", s.Client, s.Present))
 		},
 		OnDocumentPatch: func(p DocumentPatch) {
 			r, _ := m.Existing(p.Room)
-			told = append(told, fmt.Sprintf("patch %s %d %s", p.Client, p.Timestamp, p.Patches))
+			received = append(received, fmt.Sprintf("patch %s %d %s", p.Client, p.Timestamp, p.Patches))
 			if p.Timestamp == 1 { // a callback may use the room; the resulting callbacks run after it
 				if err := r.Disconnect(p.Session, protocol.CloseNormal); err != nil {
 					t.Error(err)
@@ -251,14 +251,14 @@ func TestCallbacks(t *testing.T) {
 				if n := r.SessionCount(); n != 1 || r.Snapshot().Timestamp() != 1 {
 					t.Errorf("%d sessions", n)
 				}
-				told = append(told, "end of the first")
+				received = append(received, "end of the first")
 			}
 			if p.Timestamp == 2 {
 				panic("as callbacks may")
 			}
 		},
 		OnSessionRemoved: func(s SessionRemoved) {
-			told = append(told, fmt.Sprintf("removed %s %d", s.Client, s.Remaining))
+			received = append(received, fmt.Sprintf("removed %s %d", s.Client, s.Remaining))
 			if s.Remaining == 0 {
 				if err := m.CloseRoom(context.Background(), s.Room); err != nil {
 					t.Error(err)
@@ -277,8 +277,8 @@ func TestCallbacks(t *testing.T) {
 		b.Leave()
 		wantClosed(t, as, protocol.CloseNormal)
 		want := []string{"joined alice 1", "joined bob 2", `patch alice 1 [{"a":{"_exists":true}}]`, "end of the first", "removed alice 1", `patch bob 2 [ {} ]`, `patch bob 3 [{"a":{"_exists":true}}]`, "removed bob 0"}
-		if !slices.Equal(told, want) {
-			t.Errorf("told\n%s\nwant\n%s", strings.Join(told, "\n"), strings.Join(want, "\n"))
+		if !slices.Equal(received, want) {
+			t.Errorf("told\n%s\nwant\n%s", strings.Join(received, "\n"), strings.Join(want, "\n"))
 		}
 		if ids := m.RoomIDs(); len(ids) != 0 {
 			t.Errorf("the callback closed the room, and there is %v", ids)

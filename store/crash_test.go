@@ -44,7 +44,7 @@ func TestAfterACrashRoomsMayHaveForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	soon := func(id string) {
+	touchInFuture := func(id string) {
 		t.Helper()
 		then := time.Now().Add(time.Second)
 		if err := os.Chtimes(filepath.Join(dir, fileName(id)), then, then); err != nil {
@@ -81,7 +81,7 @@ func TestAfterACrashRoomsMayHaveForgotten(t *testing.T) {
 	f = newFile(t, dir)
 	wants(f, "a", true)
 	save(f, "a", "7")
-	soon("a")
+	touchInFuture("a")
 	wants(f, "a", false)
 	wants(f, "b", true)
 	if err := f.Close(); err != nil {

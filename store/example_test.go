@@ -36,18 +36,18 @@ func (s *texts) Save(ctx context.Context, id string, snapshot *room.Snapshot) er
 	return nil
 }
 
-// quiet is a socket that nobody listens to.
-type quiet struct{}
+// discardSocket is a socket that nobody listens to.
+type discardSocket struct{}
 
-func (quiet) Send(protocol.Frame)  {}
-func (quiet) Close(protocol.Close) {}
+func (discardSocket) Send(protocol.Frame)  {}
+func (discardSocket) Close(protocol.Close) {}
 
 func Example_custom() {
 	storage := new(texts)
 	rooms := room.NewManager(room.Config{Storage: storage})
 
 	session, err := rooms.Connect(context.Background(), "atelier", room.ConnectOptions{
-		Socket: quiet{}, Client: "ada", Grant: room.Grant{Permission: room.ReadWrite},
+		Socket: discardSocket{}, Client: "ada", Grant: room.Grant{Permission: room.ReadWrite},
 	})
 	if err != nil {
 		fmt.Println(err)

@@ -112,12 +112,12 @@ func TestReasonIsCut(t *testing.T) {
 	for _, reason := range []string{strings.Repeat("long ", 30), strings.Repeat("é", 100), "not \xff UTF-8"} {
 		client, g := meet(t, wsconn.Config{})
 		g.Socket.Close(protocol.Close{Code: 4000, Reason: reason})
-		code, told, err := client.closeReason()
+		code, gotReason, err := client.closeReason()
 		if err != nil || code != 4000 {
 			t.Fatalf("close %d, %v", code, err)
 		}
-		if len(told) < 9 || len(told) > 123 || !utf8.ValidString(told) || told[:4] != strings.ToValidUTF8(reason, "")[:4] {
-			t.Errorf("told %q", told)
+		if len(gotReason) < 9 || len(gotReason) > 123 || !utf8.ValidString(gotReason) || gotReason[:4] != strings.ToValidUTF8(reason, "")[:4] {
+			t.Errorf("told %q", gotReason)
 		}
 	}
 }

@@ -11,23 +11,23 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// heard is a socket that records its frames. A timer goroutine also sends to it.
-type heard struct {
+// recordingSocket is a socket that records its frames. A timer goroutine also sends to it.
+type recordingSocket struct {
 	mu   sync.Mutex
 	list []string
 }
 
-func (h *heard) Send(f protocol.Frame)  { h.note(string(f.Text())) }
-func (h *heard) Close(c protocol.Close) { h.note("closed") }
+func (h *recordingSocket) Send(f protocol.Frame)  { h.note(string(f.Text())) }
+func (h *recordingSocket) Close(c protocol.Close) { h.note("closed") }
 
-func (h *heard) note(what string) {
+func (h *recordingSocket) note(what string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.list = append(h.list, what)
 }
 
 // take returns the frames received since the last call.
-func (h *heard) take() []string {
+func (h *recordingSocket) take() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	list := h.list
@@ -71,7 +71,7 @@ func TestChangesWaitForTheAnswer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var socket heard
+				var socket recordingSocket
 				g := newGreeting(&socket)
 				for _, f := range c.first {
 					g.Send(f)

@@ -117,8 +117,8 @@ func TestWhoSendsTooMuchIsClosed(t *testing.T) {
 					client.raw(c.frame)
 					synctest.Wait()
 				}
-				if told := <-closed; told != closeBody(1013, "too much at a time; come back later") {
-					t.Errorf("closed with %q", told)
+				if gotClose := <-closed; gotClose != closeBody(1013, "too much at a time; come back later") {
+					t.Errorf("closed with %q", gotClose)
 				}
 				<-g.left
 			})

@@ -78,20 +78,20 @@ func TestSessionsSayWhyTheyLeave(t *testing.T) {
 func TestRefusalsAreToldOnceASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
-		var told []wsconn.Refusals
+		var reported []wsconn.Refusals
 		take := func() []wsconn.Refusals {
 			synctest.Wait()
 			mu.Lock()
 			defer mu.Unlock()
-			list := told
-			told = nil
+			list := reported
+			reported = nil
 			return list
 		}
 		deny := authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) { return room.Grant{}, authz.Deny("no") })
 		server := newServer(t, wsconn.Config{Rooms: newLobby(), Authorizer: deny, OnRefused: func(r wsconn.Refusals) {
 			mu.Lock()
 			defer mu.Unlock()
-			told = append(told, r)
+			reported = append(reported, r)
 		}})
 		for _, query := range []string{"roomId=r&clientId=a&token=t", "roomId=r&clientId=b&token=t", "roomId=r&clientId=c", "clientId=a&token=t"} {
 			knock(server, upgradeRequest(query))

@@ -107,16 +107,16 @@ type brokenStorage struct{ err error }
 func (s brokenStorage) Load(context.Context, string) (*room.Snapshot, error) { return nil, s.err }
 func (s brokenStorage) Save(context.Context, string, *room.Snapshot) error   { return nil }
 
-// told is an error with a CloseSocket method.
-type told protocol.Close
+// closeError is an error with a CloseSocket method.
+type closeError protocol.Close
 
-func (e told) Error() string               { return "internal words" }
-func (e told) CloseSocket() protocol.Close { return protocol.Close(e) }
+func (e closeError) Error() string               { return "internal words" }
+func (e closeError) CloseSocket() protocol.Close { return protocol.Close(e) }
 
-// teller is an application error with a ClientReason method.
-type teller struct{ error }
+// reasonError is an application error with a ClientReason method.
+type reasonError struct{ error }
 
-func (teller) ClientReason() string { return "not on Sundays" }
+func (reasonError) ClientReason() string { return "not on Sundays" }
 
 func TestRefusalsSayWhy(t *testing.T) {
 	denial := func(err error) authz.Authorizer {
@@ -149,7 +149,7 @@ func TestRefusalsSayWhy(t *testing.T) {
 		"denied":          {authorizer: denial(authz.Deny("ask ada for access")), status: 403, reason: "refused", text: "ask ada for access"},
 		"denied, wrapped": {authorizer: denial(fmt.Errorf("rule 7: %w", authz.Deny("ask ada"))), status: 403, reason: "refused", text: "ask ada"},
 		"no kind":         {authorizer: denial(&authz.Denied{Reason: strings.Repeat(long, 5)}), status: 403, reason: "refused", text: strings.TrimSpace(strings.Repeat(long, 5))},
-		"own words":       {authorizer: denial(teller{errors.New("it is Sunday")}), status: 403, reason: "refused", text: "not on Sundays"},
+		"own words":       {authorizer: denial(reasonError{errors.New("it is Sunday")}), status: 403, reason: "refused", text: "not on Sundays"},
 
 		"other error":   {authorizer: denial(errors.New("the database at 10.0.0.7 is down")), status: 503, reason: "authorizer_down", text: "authorization failed"},
 		"no permission": {authorizer: denial(nil), status: 503, reason: "authorizer_down", text: "authorization failed"},
@@ -157,13 +157,13 @@ func TestRefusalsSayWhy(t *testing.T) {
 			status: 503, reason: "authorizer_down", text: "authorization failed"},
 
 		"full":              {rooms: rooms(fmt.Errorf("room r: %w", room.ErrFull)), status: 429, reason: "room_full", text: "room is full"},
-		"full elsewhere":    {rooms: rooms(told(protocol.CloseRoomFull)), status: 429, reason: "room_full", text: "room is full"},
+		"full elsewhere":    {rooms: rooms(closeError(protocol.CloseRoomFull)), status: 429, reason: "room_full", text: "room is full"},
 		"banned":            {rooms: rooms(fmt.Errorf("join r: %w", room.ErrBanned)), status: 403, reason: "banned", text: "the client is banned from the room"},
 		"deleted":           {rooms: rooms(fmt.Errorf("join r: %w", room.ErrDeleted)), status: 410, reason: "room_deleted", text: "the room was deleted"},
 		"closed":            {rooms: rooms(fmt.Errorf("left: %w", room.ErrClosed)), status: 503, reason: "draining", text: "server is restarting"},
-		"moves":             {rooms: rooms(told(protocol.CloseRestart)), status: 503, reason: "draining", text: "server is restarting"},
-		"overloaded":        {rooms: rooms(told{protocol.CodeTryLater, "server is overloaded"}), status: 503, reason: "overloaded", text: "server is overloaded"},
-		"refused by a room": {rooms: rooms(told(protocol.PolicyViolation("not you"))), status: 403, reason: "refused", text: "not you"},
+		"moves":             {rooms: rooms(closeError(protocol.CloseRestart)), status: 503, reason: "draining", text: "server is restarting"},
+		"overloaded":        {rooms: rooms(closeError{protocol.CodeTryLater, "server is overloaded"}), status: 503, reason: "overloaded", text: "server is overloaded"},
+		"refused by a room": {rooms: rooms(closeError(protocol.PolicyViolation("not you"))), status: 403, reason: "refused", text: "not you"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			reg := prometheus.NewRegistry()

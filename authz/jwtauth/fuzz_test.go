@@ -29,7 +29,7 @@ func FuzzJWT(f *testing.F) {
 			authztest.Refused(t, err, longer(token))
 			return
 		}
-		text, sig, _ := cutLast(token)
+		text, sig, _ := splitLast(token)
 		mac := hmac.New(sha256.New, secret)
 		mac.Write([]byte(text))
 		if sig != base64.RawURLEncoding.EncodeToString(mac.Sum(nil)) {
@@ -70,7 +70,7 @@ func longer(s string) string {
 	return s
 }
 
-func cutLast(token string) (text, sig string, ok bool) {
+func splitLast(token string) (text, sig string, ok bool) {
 	i := strings.LastIndexByte(token, '.')
 	if i < 0 {
 		return "", "", false

@@ -19,11 +19,11 @@ import (
 
 // shared is a Memos shared by two nodes.
 type shared struct {
-	mu      sync.Mutex
-	all     map[string]string
-	changes int
-	fail    error
-	told    int // number of full reads
+	mu        sync.Mutex
+	all       map[string]string
+	changes   int
+	fail      error
+	fullReads int // number of full reads
 }
 
 func (s *shared) Memos(_ context.Context, known string) (map[string]string, string, error) {
@@ -33,7 +33,7 @@ func (s *shared) Memos(_ context.Context, known string) (map[string]string, stri
 	if s.fail != nil || version == known {
 		return nil, version, s.fail
 	}
-	s.told++
+	s.fullReads++
 	return maps.Clone(s.all), version, nil
 }
 
@@ -134,8 +134,8 @@ func TestAllAreNotReadForEach(t *testing.T) {
 			}
 			time.Sleep(readEvery / 20)
 		}
-		if memos.told > 12 {
-			t.Errorf("in five seconds all were read %d times by two nodes", memos.told)
+		if memos.fullReads > 12 {
+			t.Errorf("in five seconds all were read %d times by two nodes", memos.fullReads)
 		}
 	})
 }

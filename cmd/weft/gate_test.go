@@ -206,14 +206,14 @@ func TestWhoHasManyRequestsMakesRoomFirst(t *testing.T) {
 // Event streams are idle most of the time and do not lock anyone out.
 func TestStreamsMakeRoom(t *testing.T) {
 	g := &gate{most: 16}
-	quiet := make(chan struct{})
+	release := make(chan struct{})
 	var streams sync.WaitGroup
 	handler := g.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/events" {
 			_, _ = io.WriteString(w, "data: 1\n\n")
 			_ = http.NewResponseController(w).Flush()
 			streams.Done()
-			<-quiet
+			<-release
 		}
 	}))
 	ask := func(path, from string) *httptest.ResponseRecorder {
@@ -233,7 +233,7 @@ func TestStreamsMakeRoom(t *testing.T) {
 			t.Errorf("a request is answered with %d", w.Code)
 		}
 	}
-	close(quiet)
+	close(release)
 	all.Wait()
 }
 

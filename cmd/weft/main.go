@@ -16,7 +16,7 @@
 //   - memory.go: garbage collector tuning
 //   - rotate.go: secret rotation at run time
 //   - remote.go, roomcommands.go, nodecommands.go: commands that call a running server
-//   - place.go: support for commands that also work without a server, as in transfer.go
+//   - location.go: support for commands that also work without a server, as in transfer.go
 //   - token.go, canary.go, doctor.go, load.go, version.go: the other commands
 package main
 

@@ -24,8 +24,8 @@ import (
 
 const hookSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
 
-// told is a webhook as an application sees it.
-type told struct {
+// webhookEvent is a webhook as an application sees it.
+type webhookEvent struct {
 	Type string `json:"type"`
 	Data struct {
 		Room, SessionID, ClientID, Cause, Reason string
@@ -42,7 +42,7 @@ type application struct {
 	refused map[string]int // refusals per event; more than one would stall its room
 	down    bool
 	seen    map[string]bool
-	list    []told
+	list    []webhookEvent
 	changed chan struct{}
 }
 
@@ -60,7 +60,7 @@ func newApplication(t *testing.T) *application {
 		if err := signer.Verify(body, r.Header); err != nil {
 			t.Error(err)
 		}
-		event := told{id: r.Header.Get("webhook-id")}
+		event := webhookEvent{id: r.Header.Get("webhook-id")}
 		if err := json.Unmarshal(body, &event); err != nil {
 			t.Error(err)
 		}
@@ -85,7 +85,7 @@ func newApplication(t *testing.T) *application {
 }
 
 // await waits until the received events satisfy a condition, for as long as events keep arriving.
-func (a *application) await(t *testing.T, what string, enough func([]told) bool) []told {
+func (a *application) await(t *testing.T, what string, enough func([]webhookEvent) bool) []webhookEvent {
 	t.Helper()
 	late := time.After(patience)
 	for {
@@ -116,7 +116,7 @@ func (a *application) flags(t *testing.T) []string {
 	return []string{"--webhook-url", a.URL + "/hooks", "--webhook-secret-file", path, "--webhook-allow-private", "--webhook-interval", "100ms"}
 }
 
-func countOf(list []told, kind string) (n int) {
+func countOf(list []webhookEvent, kind string) (n int) {
 	for _, e := range list {
 		if e.Type == kind {
 			n++
@@ -136,10 +136,10 @@ func TestAnApplicationIsToldOfRooms(t *testing.T) {
 	conn := s.dial(t, "r", mint(t, "r"))
 	send(t, conn, `{"type":"patch","messageId":"m","documentPatches":[{"k/A":{"_exists":true}}]}`)
 	awaitText(t, conn, `"ack"`)
-	a.await(t, "of a change", func(list []told) bool { return countOf(list, "document.changed") == 1 })
+	a.await(t, "of a change", func(list []webhookEvent) bool { return countOf(list, "document.changed") == 1 })
 	send(t, conn, `{"type":"patch","documentPatches":7}`)
 	awaitClose(t, conn)
-	list := a.await(t, "that the room is empty", func(list []told) bool { return countOf(list, "room.vacated") == 1 })
+	list := a.await(t, "that the room is empty", func(list []webhookEvent) bool { return countOf(list, "room.vacated") == 1 })
 	if status, body, _ := get(t, s.admin, "/v1/webhooks"); status != http.StatusOK || !strings.Contains(body, `"off":false,"waiting":0,"failed":0}`) {
 		t.Errorf("the endpoint: %d %s", status, body)
 	}
@@ -161,7 +161,7 @@ func TestAnApplicationIsToldOfRooms(t *testing.T) {
 	if code := s.end(t); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
-	list = a.await(t, "of all who were refused", func(list []told) bool { return countOf(list, "session.refused") == 2 })
+	list = a.await(t, "of all who were refused", func(list []webhookEvent) bool { return countOf(list, "session.refused") == 2 })
 	if refused = 0; list != nil {
 		for _, e := range list {
 			refused += e.Data.Count
@@ -233,7 +233,7 @@ func TestKilledServerLosesNoWebhook(t *testing.T) {
 	a.down = false
 	a.mu.Unlock()
 	s := start(t, nil, append([]string{"--dev", "--data-dir", dir}, a.flags(t)...)...)
-	list := a.await(t, "of everybody", func(list []told) bool {
+	list := a.await(t, "of everybody", func(list []webhookEvent) bool {
 		joined := map[string]bool{}
 		for _, e := range list {
 			if e.Type == "session.joined" {
@@ -275,7 +275,7 @@ func scribble(listen, room, client string, entered func()) bool {
 }
 
 // checkHistory verifies that each room's events form a possible history.
-func checkHistory(t *testing.T, list []told) {
+func checkHistory(t *testing.T, list []webhookEvent) {
 	t.Helper()
 	type state struct {
 		last, upto        int64

@@ -40,7 +40,7 @@ func (b *bench) fanOutTo(ctx context.Context, count int) error {
 	if _, err := writeFor(ctx, clients[:1], documentPatch, fanEvery, time.Second); err != nil { // to warm up
 		return err
 	}
-	if err := awaitQuiet(ctx, clients[1:], 0); err != nil {
+	if err := awaitIdle(ctx, clients[1:], 0); err != nil {
 		return err
 	}
 	waitsOf(clients[:1])
@@ -58,7 +58,7 @@ func (b *bench) fanOutTo(ctx context.Context, count int) error {
 	if err != nil {
 		return err
 	}
-	if err := awaitQuiet(ctx, clients[1:], seen); err != nil {
+	if err := awaitIdle(ctx, clients[1:], seen); err != nil {
 		return err
 	}
 	after, err := metricsOf(ctx, owner)

@@ -42,7 +42,7 @@ func (b *bench) joins(ctx context.Context) error {
 		return err
 	}
 	defer leaveAll(elsewhere)
-	if err := pause(ctx, quietAfter); err != nil { // until the large room is saved
+	if err := pause(ctx, idleAfter); err != nil { // until the large room is saved
 		return err
 	}
 	var without, with, took spread

@@ -15,8 +15,8 @@ const (
 	cursorEvery  = time.Second / 60
 	redisTarget  = 60 // µs of Redis's CPU
 	cursorTarget = 30 // the same, for one frame in a room of moving cursors
-	quietAfter   = 4 * time.Second
-	longestQuiet = 10 * time.Second
+	idleAfter    = 4 * time.Second
+	longestIdle  = 10 * time.Second
 )
 
 // redisCPU measures what a frame costs Redis when its writer, the room's owner and another client
@@ -61,7 +61,7 @@ func (b *bench) redisCPU(ctx context.Context) error {
 		return err
 	}
 	leaveAll(clients)
-	if err := pause(ctx, quietAfter); err != nil { // until the readers stop reading the other rooms' logs
+	if err := pause(ctx, idleAfter); err != nil { // until the readers stop reading the other rooms' logs
 		return err
 	}
 
@@ -127,7 +127,7 @@ func (b *bench) redisPerFrame(ctx context.Context, write, view []*client, what s
 		if err != nil {
 			return c, err
 		}
-		if err := awaitQuiet(ctx, view, seen); err != nil {
+		if err := awaitIdle(ctx, view, seen); err != nil {
 			return c, err
 		}
 		after, err := b.redisUse(ctx)
@@ -167,9 +167,9 @@ func got(list []*client) (n int64) {
 	return n
 }
 
-// awaitQuiet waits until the number of updates received exceeds before and stops growing.
-func awaitQuiet(ctx context.Context, list []*client, before int64) error {
-	ctx, cancel := context.WithTimeout(ctx, longestQuiet)
+// awaitIdle waits until the number of updates received exceeds before and stops growing.
+func awaitIdle(ctx context.Context, list []*client, before int64) error {
+	ctx, cancel := context.WithTimeout(ctx, longestIdle)
 	defer cancel()
 	last := int64(-1)
 	for {

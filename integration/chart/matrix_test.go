@@ -16,7 +16,7 @@ import (
 // The matrix combines every storage option, load balancer and authorizer, with all optional
 // features off and with all on.
 var (
-	keepers = map[string]string{
+	backends = map[string]string{
 		"redis":            "{redis: {existingSecret: weft-redis, caKey: ca.crt}, gossip: {existingSecret: weft-gossip}}",
 		"embedded":         "{redis: {embedded: {enabled: true, persistence: {enabled: false}}}}",
 		"embedded, volume": "{redis: {embedded: {enabled: true, persistence: {storageClass: fast}}}}",
@@ -52,14 +52,14 @@ type instance struct {
 func matrix(t *testing.T) []instance {
 	t.Helper()
 	var instances []instance
-	for keeper, k := range keepers {
+	for backend, k := range backends {
 		for _, profile := range profiles {
 			for authorizer, a := range authorizers {
 				v := merge(parse(t, k), parse(t, a), values{"loadBalancer": values{"profile": profile}})
-				name := fmt.Sprintf("%s/%s/%s", keeper, profile, authorizer)
+				name := fmt.Sprintf("%s/%s/%s", backend, profile, authorizer)
 				instances = append(instances, instance{name, v})
 				more := parse(t, everything)
-				if keeper != "file" {
+				if backend != "file" {
 					more["autoscaling"] = values{"enabled": true}
 				}
 				instances = append(instances, instance{name + "/everything", merge(v, more)})

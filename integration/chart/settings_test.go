@@ -34,9 +34,9 @@ func TestWeftTakesItsSettings(t *testing.T) {
 		check(name, v)
 	}
 	check("a file, with settings of a cluster", parse(t, "{mode: file, auth: {existingSecret: a}, settings: {start-timeout: 5m, lease-ttl: 5s, save-interval: 1s}}"))
-	for keeper, k := range keepers {
+	for backend, k := range backends {
 		for authorizer, a := range authorizers {
-			check(keeper+"/"+authorizer, merge(parse(t, k), parse(t, a)))
+			check(backend+"/"+authorizer, merge(parse(t, k), parse(t, a)))
 		}
 	}
 }
@@ -45,7 +45,7 @@ func TestWeftTakesItsSettings(t *testing.T) {
 func TestCanaryIsACommand(t *testing.T) {
 	weft := buildWeft(t)
 	for name, a := range authorizers {
-		r := mustInstall(t, merge(parse(t, keepers["redis"]), parse(t, a)))
+		r := mustInstall(t, merge(parse(t, backends["redis"]), parse(t, a)))
 		if wants := name == "secret" || name == "dev"; r.has("Pod") != wants {
 			t.Errorf("%s: a test's pod: %v, want %v", name, r.has("Pod"), wants)
 		} else if !wants {

@@ -61,13 +61,13 @@ func run(ctx context.Context, args []string) error {
 		fmt.Printf("  http://%s  # %s\n", n.Admin, n.Name)
 	}
 	fmt.Println("\nKill any of these and watch:")
-	var keepers sync.WaitGroup
+	var supervisors sync.WaitGroup
 	for _, p := range x.Programs() {
 		fmt.Printf("  kill -9 %d  # %s\n", p.PID(), p.Name)
-		keepers.Go(func() { keep(ctx, p, *again) })
+		supervisors.Go(func() { keep(ctx, p, *again) })
 	}
 	fmt.Println()
-	keepers.Wait()
+	supervisors.Wait()
 	return nil
 }
 

@@ -112,7 +112,7 @@ func TestClusterNodeIsCutOff(t *testing.T) {
 	pa.enter(0)
 	pa.gets(`"k"`)
 	before := b.Stats().Node
-	wire.Cut()
+	wire.Sever()
 	pb.draw("later")
 	pa.draw("taken-over")
 	pa.gets(`"ack","messageId":"taken-over"`)
@@ -122,7 +122,7 @@ func TestClusterNodeIsCutOff(t *testing.T) {
 	if pb.count(`"later"`) != 0 { // it may still forward what arrives over links
 		t.Errorf("the node that is cut off tells %q", pb.all())
 	}
-	wire.Mend()
+	wire.Heal()
 	pb.isClosed(1012)
 	waitFor(t, "it to begin anew", func() bool { return b.Stats().Node != before && b.Ready() })
 	c.settle(a, b)
@@ -147,7 +147,7 @@ func TestClusterLeaveWhileBeginningAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.isClosed(1012)
-	wire.Cut()
+	wire.Sever()
 	time.Sleep(200 * time.Millisecond) // any stage will do
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

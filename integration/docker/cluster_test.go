@@ -302,7 +302,7 @@ type pipe struct {
 	listener net.Listener
 	to       string
 	mu       sync.Mutex
-	cut      bool
+	severed  bool
 	conns    []net.Conn
 	running  sync.WaitGroup
 }
@@ -327,28 +327,28 @@ func startPipe(t testing.TB, to string) *pipe {
 	return p
 }
 
-// Cut silently stops all traffic through the pipe.
-func (p *pipe) Cut() {
+// Sever silently stops all traffic through the pipe.
+func (p *pipe) Sever() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cut = true
+	p.severed = true
 }
 
-// Mend lets new connections through; those that hung are closed.
-func (p *pipe) Mend() {
+// Heal lets new connections through; those that hung are closed.
+func (p *pipe) Heal() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cut = false
+	p.severed = false
 	for _, c := range p.conns {
 		c.Close()
 	}
 	p.conns = nil
 }
 
-func (p *pipe) isCut() bool {
+func (p *pipe) isSevered() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.cut
+	return p.severed
 }
 
 func (p *pipe) accept() {
@@ -359,9 +359,9 @@ func (p *pipe) accept() {
 		}
 		p.mu.Lock()
 		p.conns = append(p.conns, in)
-		cut := p.cut
+		severed := p.severed
 		p.mu.Unlock()
-		if cut {
+		if severed {
 			continue
 		}
 		out, err := net.Dial("tcp", p.to)
@@ -379,7 +379,7 @@ func (p *pipe) accept() {
 
 func (p *pipe) carry(from, to net.Conn) {
 	defer func() {
-		if !p.isCut() { // or the other end would notice
+		if !p.isSevered() { // or the other end would notice
 			from.Close()
 			to.Close()
 		}
@@ -387,7 +387,7 @@ func (p *pipe) carry(from, to net.Conn) {
 	b := make([]byte, 64<<10)
 	for {
 		n, err := from.Read(b)
-		if err != nil || p.isCut() {
+		if err != nil || p.isSevered() {
 			return
 		}
 		if _, err := to.Write(b[:n]); err != nil {

@@ -14,7 +14,7 @@ import (
 
 // A power failure costs Redis the last seconds of its file, which hold more checkpoints and trims
 // of quiet rooms than edits. All nodes survive.
-func faultTailCut(t *testing.T, r *report) {
+func faultAOFTruncated(t *testing.T, r *report) {
 	redis := newRedisProcess(t, freePort(t), append([]string{"--auto-aof-rewrite-percentage", "0"}, keeps...)...)
 	c := startFaultClusterOn(t, "redis://"+redis.addr, redis.client(t))
 	load := c.usualLoad(t)
@@ -36,10 +36,10 @@ func faultTailCut(t *testing.T, r *report) {
 		redis.start(t)
 		c.pass(t, 4*time.Second)
 	}
-	mended := c.metric(t, "weft_cluster_mended_total")
+	restored := c.metric(t, "weft_cluster_mended_total")
 	c.finish(t, r)
-	r.note(t, "partitions whose owners wrote again what they knew", mended)
-	if mended == 0 {
+	r.note(t, "partitions whose owners wrote again what they knew", restored)
+	if restored == 0 {
 		t.Error("no owner has noticed anything: this shows nothing")
 	}
 }

@@ -82,7 +82,7 @@ func (c *faultCluster) appended(t *testing.T) int {
 }
 
 // A node cannot reach Redis. Its lease expires, and other nodes take over.
-func faultCutFromRedis(t *testing.T, r *report) {
+func faultIsolatedFromRedis(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
 	var takeovers faults.Waits
@@ -91,7 +91,7 @@ func faultCutFromRedis(t *testing.T, r *report) {
 		n := c.ownerOf(t, faults.RoomName("", i))
 		owned := c.partitionsOf(n)
 		from := c.load.Since()
-		n.proxy.Cut()
+		n.proxy.Sever()
 		takeovers = append(takeovers, c.takeover(t, n, owned, from))
 		c.pass(t, lasts(t, 6*time.Second, 10*time.Second)-(c.load.Since()-from))
 		to := c.load.Since()
@@ -107,12 +107,12 @@ func faultCutFromRedis(t *testing.T, r *report) {
 }
 
 // A node is cut off from gossip, but all nodes still reach Redis. Every owner keeps working.
-func faultCutFromGossip(t *testing.T, r *report) {
+func faultIsolatedFromGossip(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
 	n := c.ownerOf(t, faults.RoomName("", 0))
 	from := c.load.Since()
-	c.gossip.Cut(n.Name)
+	c.gossip.Sever(n.Name)
 	waitFor(t, "the others to miss "+n.Name, func() bool { return c.members(t, 1, 2, n) })
 	r.note(t, "until the nodes had missed each other", c.load.Since()-from)
 	c.pass(t, lasts(t, 3*time.Second, 60*time.Second-(c.load.Since()-from)))

@@ -99,12 +99,12 @@ func (m *member) signalled(t testing.TB) (when time.Time) {
 }
 
 // endsInOrder checks that a signaled node exits promptly and cleanly.
-func (m *member) endsInOrder(t testing.TB, told time.Time) {
+func (m *member) endsInOrder(t testing.TB, signaled time.Time) {
 	t.Helper()
 	if code, _ := m.end(t); code != 0 {
 		t.Errorf("%s ended with %d", m.name, code)
 	}
-	took := time.Since(told)
+	took := time.Since(signaled)
 	t.Logf("%s was gone after %v", m.name, took.Round(time.Millisecond))
 	if took > drainLimit {
 		t.Errorf("%s took %v", m.name, took)
@@ -124,20 +124,20 @@ func (m *member) ready(t testing.TB) (code int, text string) {
 	return code, text
 }
 
-// ear is a client that records what it receives.
-type ear struct {
+// observer is a client that records what it receives.
+type observer struct {
 	name  string
 	conn  *canvas.Conn
 	ended chan struct{} // closed with the socket
 	end   canvas.End    // valid once ended is closed
 
-	mu    sync.Mutex
-	heard strings.Builder
+	mu       sync.Mutex
+	received strings.Builder
 }
 
-func listenTo(t testing.TB, m *member, room, client string) *ear {
+func listenTo(t testing.TB, m *member, room, client string) *observer {
 	t.Helper()
-	e := &ear{name: client + " at " + m.name, conn: dial(t, m.url, room, client), ended: make(chan struct{})}
+	e := &observer{name: client + " at " + m.name, conn: dial(t, m.url, room, client), ended: make(chan struct{})}
 	go func() {
 		defer close(e.ended)
 		for {
@@ -147,35 +147,35 @@ func listenTo(t testing.TB, m *member, room, client string) *ear {
 				return
 			}
 			e.mu.Lock()
-			e.heard.Write(text)
+			e.received.Write(text)
 			e.mu.Unlock()
 		}
 	}()
-	e.hears(t, "clientCount")
+	e.receives(t, "clientCount")
 	return e
 }
 
-func (e *ear) has(text string) bool {
+func (e *observer) has(text string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return strings.Contains(e.heard.String(), text)
+	return strings.Contains(e.received.String(), text)
 }
 
-func (e *ear) hears(t testing.TB, text string) {
+func (e *observer) receives(t testing.TB, text string) {
 	t.Helper()
 	waitFor(t, fmt.Sprintf("%s to hear %s", e.name, text), func() bool { return e.has(text) })
 }
 
 func ackOf(id string) string { return fmt.Sprintf(`{"type":"ack","messageId":%q`, id) }
 
-func (e *ear) says(t testing.TB, id string) {
+func (e *observer) says(t testing.TB, id string) {
 	t.Helper()
 	if err := e.conn.Send(t.Context(), canvas.Patch(id, signed(id))); err != nil {
 		t.Fatalf("%s: %v", e.name, err)
 	}
 }
 
-func (e *ear) isToldToComeBack(t testing.TB) {
+func (e *observer) expectRestartClose(t testing.TB) {
 	t.Helper()
 	select {
 	case <-e.ended:
@@ -188,44 +188,44 @@ func (e *ear) isToldToComeBack(t testing.TB) {
 }
 
 // manyEars connects one client per node to each of several rooms.
-func manyEars(t testing.TB, nodes []*member) map[*member][]*ear {
+func manyEars(t testing.TB, nodes []*member) map[*member][]*observer {
 	t.Helper()
 	const rooms = 12
-	ears := map[*member][]*ear{}
+	observers := map[*member][]*observer{}
 	for i := range rooms {
 		for _, m := range nodes {
 			e := listenTo(t, m, fmt.Sprintf("room-%d", i), "c-"+m.name)
 			e.says(t, fmt.Sprintf("before-%d-%s", i, m.name))
-			e.hears(t, ackOf(fmt.Sprintf("before-%d-%s", i, m.name)))
-			ears[m] = append(ears[m], e)
+			e.receives(t, ackOf(fmt.Sprintf("before-%d-%s", i, m.name)))
+			observers[m] = append(observers[m], e)
 		}
 	}
-	return ears
+	return observers
 }
 
 func TestNodesEndInOrder(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)
 	nodes := startMembers(t, r, 3)
-	ears := manyEars(t, nodes)
+	observers := manyEars(t, nodes)
 
 	for i, m := range nodes {
 		rest := nodes[i+1:]
-		told := m.signalled(t)
-		for n, e := range ears[m] {
-			e.isToldToComeBack(t)
+		signaled := m.signalled(t)
+		for n, e := range observers[m] {
+			e.expectRestartClose(t)
 			if n == 0 && len(rest) > 0 {
 				if left := owners(t, r)[m.name]; left > 0 {
 					t.Errorf("%s closes sockets while it owns %d partitions", m.name, left)
 				}
 			}
 		}
-		m.endsInOrder(t, told)
+		m.endsInOrder(t, signaled)
 		for _, other := range rest {
-			for n, e := range ears[other] {
+			for n, e := range observers[other] {
 				id := fmt.Sprintf("after-%d-%d-%s", i, n, other.name)
 				e.says(t, id)
-				e.hears(t, ackOf(id))
+				e.receives(t, ackOf(id))
 			}
 		}
 	}
@@ -233,14 +233,14 @@ func TestNodesEndInOrder(t *testing.T) {
 	for i := range 12 {
 		e := listenTo(t, again, fmt.Sprintf("room-%d", i), "late")
 		if !e.has(`{"type":"clientCount","count":1}`) {
-			t.Errorf("room %d: the first client after the end hears %s", i, e.heard.String())
+			t.Errorf("room %d: the first client after the end hears %s", i, e.received.String())
 		}
 		if err := e.conn.Send(t.Context(), canvas.Hello); err != nil {
 			t.Fatal(err)
 		}
-		e.hears(t, `"type":"synced"`)
+		e.receives(t, `"type":"synced"`)
 		if last := fmt.Sprintf("after-1-%d-node-3", i); !e.has(last) {
-			t.Errorf("room %d does not hold its last patch, %s: %s", i, last, e.heard.String())
+			t.Errorf("room %d does not hold its last patch, %s: %s", i, last, e.received.String())
 		}
 	}
 }
@@ -249,16 +249,16 @@ func TestNodesThatEndAtOnceEndInOrder(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)
 	nodes := startMembers(t, r, 3)
-	ears := manyEars(t, nodes)
-	var told time.Time
+	observers := manyEars(t, nodes)
+	var signaled time.Time
 	for _, m := range nodes {
-		told = m.signalled(t)
+		signaled = m.signalled(t)
 	}
 	for _, m := range nodes {
-		for _, e := range ears[m] {
-			e.isToldToComeBack(t)
+		for _, e := range observers[m] {
+			e.expectRestartClose(t)
 		}
-		m.endsInOrder(t, told)
+		m.endsInOrder(t, signaled)
 	}
 	again := startMembers(t, r, 1)[0]
 	for i := range 12 {
@@ -284,7 +284,7 @@ func TestNodeWithoutRedis(t *testing.T) {
 			m := startMembers(t, r, 1, "--drain-timeout", "5s")[0] // it waits for Redis that long
 			e := listenTo(t, m, "r", "c")
 			e.says(t, "before")
-			e.hears(t, ackOf("before"))
+			e.receives(t, ackOf("before"))
 
 			away.how(r)
 			e.says(t, "during")
@@ -296,7 +296,7 @@ func TestNodeWithoutRedis(t *testing.T) {
 				t.Error("what Redis does not have was acknowledged")
 			}
 			away.back(r)
-			e.hears(t, ackOf("during"))
+			e.receives(t, ackOf("during"))
 			m.awaitReady(t)
 			select {
 			case <-e.ended:
@@ -306,10 +306,10 @@ func TestNodeWithoutRedis(t *testing.T) {
 
 			// Without Redis nothing can be handed over. The node exits anyway and reports it.
 			away.how(r)
-			told := m.signalled(t)
-			e.isToldToComeBack(t)
+			signaled := m.signalled(t)
+			e.expectRestartClose(t)
 			code, output := m.end(t)
-			if took := time.Since(told); code != 1 || took > drainLimit {
+			if took := time.Since(signaled); code != 1 || took > drainLimit {
 				t.Errorf("status %d after %v", code, took)
 			}
 			if !strings.Contains(output, "the other nodes will") {
@@ -329,13 +329,13 @@ func TestThirdSignalEndsANodeAtOnce(t *testing.T) {
 	e := listenTo(t, m, "r", "c")
 	r.Pause(t) // so that there is something to wait for
 	m.signalled(t)
-	e.isToldToComeBack(t)
+	e.expectRestartClose(t)
 	select {
 	case <-m.Exited():
 		t.Fatalf("the node has ended although Redis is silent: this test proves nothing\n%s", m.Log)
 	default:
 	}
-	told := time.Now()
+	signaled := time.Now()
 	waitFor(t, "the node to end", func() bool {
 		_ = m.Signal(syscall.SIGTERM) // it may have exited
 		select {
@@ -346,7 +346,7 @@ func TestThirdSignalEndsANodeAtOnce(t *testing.T) {
 		}
 	})
 	code, _ := m.end(t)
-	if took := time.Since(told); code != 128+int(syscall.SIGTERM) || took < time.Second/2 {
+	if took := time.Since(signaled); code != 128+int(syscall.SIGTERM) || took < time.Second/2 {
 		t.Errorf("status %d after %v, want 143, and not by those signals that came with the first", code, took)
 	}
 	r.Unpause(t)
@@ -359,11 +359,11 @@ func TestNodeEndsInOrderThoughRedisStalls(t *testing.T) {
 	m := startMembers(t, r, 1, "--lease-ttl", "10s")[0]
 	e := listenTo(t, m, "r", "c")
 	r.Pause(t)
-	told := m.signalled(t)
-	e.isToldToComeBack(t)
-	waitFor(t, "the first try to have failed", func() bool { return time.Since(told) > 2*time.Second })
+	signaled := m.signalled(t)
+	e.expectRestartClose(t)
+	waitFor(t, "the first try to have failed", func() bool { return time.Since(signaled) > 2*time.Second })
 	r.Unpause(t)
-	m.endsInOrder(t, told)
+	m.endsInOrder(t, signaled)
 	if owned := owners(t, r); len(owned) > 0 {
 		t.Errorf("still owned: %v", owned)
 	}

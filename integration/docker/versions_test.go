@@ -58,7 +58,7 @@ func faultUpgrade(t *testing.T, r *report) {
 			waitFor(t, fmt.Sprintf("checkpoints and logs in version %d", build.version), func() bool {
 				return writtenIn(t, c.redis.Client(), build.version)
 			})
-			for i := range quietRooms {
+			for i := range idleRooms {
 				conn := dial(t, "ws://"+c.nodes[i%clusterSize].Addr+"/", fmt.Sprint("quiet-", i), "c")
 				if build.version == 2 {
 					exchangeOn(t, conn, fmt.Sprint("later-", i))
@@ -77,8 +77,8 @@ func faultUpgrade(t *testing.T, r *report) {
 	r.note(t, "wait for an ack on other nodes, max", w.Max())
 }
 
-// quietRooms is the number of rooms that are edited under the newer version and then left idle.
-const quietRooms = 50
+// idleRooms is the number of rooms that are edited under the newer version and then left idle.
+const idleRooms = 50
 
 // writtenIn reports whether all Redis data for the load's first room has the given format version.
 // For the first version it checks all rooms.

@@ -227,8 +227,8 @@ func pass(t testing.TB, d time.Duration) {
 	}
 }
 
-// tell logs cluster diagnostics after a failure.
-func tell(t *testing.T) {
+// logDiagnostics logs cluster diagnostics after a failure.
+func logDiagnostics(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for _, args := range [][]string{

@@ -7,7 +7,7 @@
 //   - kubernetes/ and tools/ are modules that pin its components; images/ builds images without a
 //     daemon
 //   - kube_test.go has the sequence of events and the assertions
-//   - cluster_test.go talks to the cluster; people_test.go drives the clients; report_test.go
+//   - cluster_test.go talks to the cluster; clients_test.go drives the clients; report_test.go
 //     reports the measurements
 //
 // The tests are skipped without the environment variables that withkube sets.

@@ -40,7 +40,7 @@ func TestKubernetes(t *testing.T) {
 	t.Cleanup(func() { k.report.write(t) })
 	t.Cleanup(func() {
 		if t.Failed() {
-			tell(t)
+			logDiagnostics(t)
 		}
 	})
 	k.prepare(t)
@@ -156,7 +156,7 @@ func (k *kubeTest) step(t *testing.T, what string, l limits, do func()) {
 	}
 	k.report.add(s)
 	if s.verdict != "ok" {
-		tell(t) // while the affected pods still exist
+		logDiagnostics(t) // while the affected pods still exist
 	}
 }
 

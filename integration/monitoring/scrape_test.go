@@ -197,11 +197,11 @@ func TestDashboardAndFaults(t *testing.T) {
 		t.Helper()
 		waitFor(t, name, func() bool { return p.fires(t, name) })
 	}
-	quiet := func(name string) {
+	awaitResolved := func(name string) {
 		t.Helper()
 		waitFor(t, name+" to be over", func() bool { return !p.fires(t, name) })
 	}
-	quiet("WeftPartitionsUnowned") // partitions start out unowned
+	awaitResolved("WeftPartitionsUnowned") // partitions start out unowned
 	for _, name := range []string{"WeftRedisFull", "WeftLeaseLost", "WeftNodeDown", "WeftRoomsUnsaved"} {
 		if p.fires(t, name) {
 			t.Errorf("%s fires before anything has happened", name)
@@ -218,7 +218,7 @@ func TestDashboardAndFaults(t *testing.T) {
 	memory("1mb")
 	fires("WeftRedisFull")
 	memory("0")
-	quiet("WeftRedisFull")
+	awaitResolved("WeftRedisFull")
 
 	signal := func(s syscall.Signal) {
 		t.Helper()
@@ -230,7 +230,7 @@ func TestDashboardAndFaults(t *testing.T) {
 	defer signal(syscall.SIGCONT)
 	fires("WeftLeaseLost")
 	signal(syscall.SIGCONT)
-	quiet("WeftLeaseLost")
+	awaitResolved("WeftLeaseLost")
 
 	cluster.Nodes[1].Kill()
 	fires("WeftNodeDown")

@@ -247,7 +247,7 @@ func TestStreamsEndWithTheirKeys(t *testing.T) {
 			done := make(chan struct{})
 			go func() {
 				defer close(done)
-				handler.ServeHTTP(&quiet{ResponseRecorder: httptest.NewRecorder()}, r)
+				handler.ServeHTTP(&streamRecorder{ResponseRecorder: httptest.NewRecorder()}, r)
 			}()
 			ended := func() bool {
 				time.Sleep(3 * heartbeat)

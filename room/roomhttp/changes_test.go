@@ -103,7 +103,7 @@ func TestFollowChanges(t *testing.T) {
 	x := start(t)
 	x.create("r")
 	c := x.connect("r", "ada")
-	c.hears(t, `"count":1`)
+	c.receives(t, `"count":1`)
 	c.session.Receive([]byte(`{"type":"patch","messageId":"1","documentPatches":[{"a":{"_exists":true,"x":1}}]}`))
 	c.session.Receive([]byte(`{"type":"patch","messageId":"2","documentPatches":[{"a":{"x":2}}]}`))
 
@@ -134,7 +134,7 @@ func TestFollowChanges(t *testing.T) {
 	again := x.follow(changes+"?since=1", "Last-Event-ID", "3")
 	again.next("10", `{"timestamp":10,"time":"*","clientId":"","subject":null,"documentPatches":[{"a":{"x":5}}]}`)
 
-	c.hears(t, `"count":2`) // followers are hidden
+	c.receives(t, `"count":2`) // followers are hidden
 
 	x.do("DELETE", "/v1/rooms/r", "").is(http.StatusNoContent, "")
 	for e.lines.Scan() {
@@ -147,19 +147,19 @@ func TestFollowChanges(t *testing.T) {
 	}
 }
 
-// quiet is a response writer that exposes what was written.
-type quiet struct {
+// streamRecorder is a response writer that exposes what was written.
+type streamRecorder struct {
 	*httptest.ResponseRecorder
 	mu sync.Mutex
 }
 
-func (q *quiet) Write(b []byte) (int, error) {
+func (q *streamRecorder) Write(b []byte) (int, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.ResponseRecorder.Write(b)
 }
 
-func (q *quiet) text() string {
+func (q *streamRecorder) text() string {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.Body.String()
@@ -180,7 +180,7 @@ func TestFollowersComeAndGo(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		r := httptest.NewRequestWithContext(ctx, http.MethodGet, changes, nil)
 		r.Header.Set("Accept", eventStream)
-		w := &quiet{ResponseRecorder: httptest.NewRecorder()}
+		w := &streamRecorder{ResponseRecorder: httptest.NewRecorder()}
 		done := make(chan struct{})
 		go func() { handler.ServeHTTP(w, r); close(done) }()
 		time.Sleep(2*heartbeat + time.Second)

@@ -58,9 +58,9 @@ func TestPatchDocument(t *testing.T) {
 	if a := x.do("PATCH", doc, put).is(http.StatusOK, `{"timestamp":1}`); a.header.Get("ETag") != `"1"` {
 		t.Error(a.header)
 	}
-	c.hears(t, `{"type":"patch","clientId":"server","documentPatches":[{"a/B":{"_exists":true,"x":1}},{"a/B":{"y":2}}],"timestamp":1}`)
+	c.receives(t, `{"type":"patch","clientId":"server","documentPatches":[{"a/B":{"_exists":true,"x":1}},{"a/B":{"y":2}}],"timestamp":1}`)
 	x.do("PATCH", doc, ` { "clientId" : "ro\u0062ot" , "documentPatches" : [{"a/B":{"x":3}}] } `).is(http.StatusOK, `{"timestamp":2}`)
-	c.hears(t, `"clientId":"robot"`)
+	c.receives(t, `"clientId":"robot"`)
 	x.get(doc).is(http.StatusOK, `{"timestamp":2,"state":{"a/B":{"_exists":true,"x":3,"y":2}},"timestamps":{"a/B":{"_exists":1,"x":2,"y":1}}}`)
 
 	x.do("PATCH", doc, `{"documentPatches":[{"a/B":{"x":4}}]}`, "If-Match", `"1"`).refused(http.StatusPreconditionFailed, "new ETag")

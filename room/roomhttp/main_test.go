@@ -86,8 +86,8 @@ func (x *x) connect(id, client string) *socket {
 	return s
 }
 
-// hears waits for a frame that contains text.
-func (s *socket) hears(t *testing.T, text string) {
+// receives waits for a frame that contains text.
+func (s *socket) receives(t *testing.T, text string) {
 	t.Helper()
 	for {
 		select {

@@ -12,11 +12,11 @@ func TestPresence(t *testing.T) {
 	x.create("r")
 	x.do("DELETE", path, "").is(404, none)
 	ada := x.join("r", "ada")
-	ada.hears(`"clientCount","count":1`)
+	ada.receives(`"clientCount","count":1`)
 	x.do("PUT", path, body).is(204, "")
-	ada.hears(`"clientId":"ro/bot","ephemeralPatches":[{"r/Cursor":{"_exists":true,"x":1}}]`)
+	ada.receives(`"clientId":"ro/bot","ephemeralPatches":[{"r/Cursor":{"_exists":true,"x":1}}]`)
 	x.do("PUT", path, `{"ephemeralPatches":[{"r/Cursor":{"x":2}}]}`).is(204, "")
-	ada.hears(`"ephemeralPatches":[{"r/Cursor":{"x":2}}]`)
+	ada.receives(`"ephemeralPatches":[{"r/Cursor":{"x":2}}]`)
 	x.do("PUT", path, `{"ephemeralPatches":[]}`).is(204, "")
 	x.get("/v1/rooms/r").is(200, `{"id":"r","timestamp":0,"keys":0,"bytes":0,"sessions":1,"lastChange":"*","owner":"n1"}`)
 	if page := x.get("/v1/rooms/r/sessions?limit=1"); page.status != 200 {
@@ -25,16 +25,16 @@ func TestPresence(t *testing.T) {
 
 	// The counted session replaces the uncounted one.
 	x.do("PUT", path+"?count=true&ttl=1h", body).is(204, "")
-	ada.hears(`"clientCount","count":2`)
+	ada.receives(`"clientCount","count":2`)
 	x.do("DELETE", path, "").is(204, "")
-	ada.hears(`"clientId":"ro/bot","ephemeralPatches":[{"r/Cursor":{"_exists":false}}]`)
-	ada.hears(`"clientCount","count":1`)
+	ada.receives(`"clientId":"ro/bot","ephemeralPatches":[{"r/Cursor":{"_exists":false}}]`)
+	ada.receives(`"clientCount","count":1`)
 	x.do("DELETE", path, "").is(404, none)
 
 	// Presence expires by itself.
 	x.do("PUT", path+"?ttl=1s", body).is(204, "")
-	ada.hears(`"x":1`)
-	ada.hears(`{"r/Cursor":{"_exists":false}}`)
+	ada.receives(`"x":1`)
+	ada.receives(`{"r/Cursor":{"_exists":false}}`)
 
 	for _, body := range []string{"", "{}", "[]", `{"ephemeralPatches":{}}`, `{"ephemeralPatches":[null]}`, `{"ephemeralPatches":[{"a":7}]}`, `{"documentPatches":[]}`} {
 		x.do("PUT", path, body).is(400, bad)

@@ -53,8 +53,8 @@ func (c *client) Send(f protocol.Frame) {
 }
 func (c *client) Close(why protocol.Close) { c.note(func() { c.closed = why.Reason }) }
 
-// hears waits for a frame that contains text, and discards it and all earlier frames.
-func (c *client) hears(text string) {
+// receives waits for a frame that contains text, and discards it and all earlier frames.
+func (c *client) receives(text string) {
 	c.x.Helper()
 	for deadline := time.After(20 * time.Second); ; {
 		c.mu.Lock()

@@ -161,8 +161,8 @@ func TestABusyRoomKeepsNobodyWaiting(t *testing.T) {
 		began := time.Now()
 		happen(q, "quiet", 1)
 		time.Sleep(10 * time.Second)
-		if quiet := r.of("quiet"); len(quiet) != 1 || quiet[0].at.Sub(began) > 2*time.Second {
-			t.Errorf("the event of a quiet room had to wait: %v, since %v", quiet, began)
+		if fromIdle := r.of("quiet"); len(fromIdle) != 1 || fromIdle[0].at.Sub(began) > 2*time.Second {
+			t.Errorf("the event of a quiet room had to wait: %v, since %v", fromIdle, began)
 		}
 	})
 }
@@ -295,7 +295,7 @@ func TestAnEndpointThatIsGoneGetsNothing(t *testing.T) {
 		r.answer = func(string, string) (int, error) { return status, nil }
 		s, stop := sending(t, q, r)
 		events := 0
-		told := func(want int) {
+		expectDeliveries := func(want int) {
 			t.Helper()
 			for range 3 {
 				events++
@@ -314,24 +314,24 @@ func TestAnEndpointThatIsGoneGetsNothing(t *testing.T) {
 			q = openQueue(t, dir)
 			s, stop = sending(t, q, r, endpoints...)
 		}
-		told(1)
+		expectDeliveries(1)
 		restart()
-		told(1)
+		expectDeliveries(1)
 		restart() // this time from a compacted ledger
-		told(1)
+		expectDeliveries(1)
 
 		same := []Endpoint{s.targets[0].Endpoint}
 		s.SetEndpoints(same) // editing the file asks for another attempt
-		told(2)
+		expectDeliveries(2)
 		restart()
-		told(2)
+		expectDeliveries(2)
 		status = 200
 		changed := same[0]
 		changed.Events = []string{"document.*"}
 		restart(changed)
-		told(5)
+		expectDeliveries(5)
 		restart(same...) // the old settings, but their 410 no longer applies
-		told(8)
+		expectDeliveries(8)
 		stop()
 		closeQueue(t, q)
 	})

@@ -64,11 +64,11 @@ func killed(t *testing.T, q *File) string {
 	return dir
 }
 
-// quiet is a socket that nobody reads.
-type quiet struct{}
+// discardSocket is a socket that nobody reads.
+type discardSocket struct{}
 
-func (quiet) Send(protocol.Frame)  {}
-func (quiet) Close(protocol.Close) {}
+func (discardSocket) Send(protocol.Frame)  {}
+func (discardSocket) Close(protocol.Close) {}
 
 // shelf is a storage.
 type shelf map[string]*room.Snapshot
@@ -82,7 +82,7 @@ func TestWhatAKilledProcessHasNotTold(t *testing.T) {
 	m := room.NewManager(room.Config{Storage: saved, Notices: q, SaveInterval: 1 << 50, NoticeInterval: 1 << 50})
 	connect := func(client string) room.Session {
 		t.Helper()
-		s, err := m.Connect(t.Context(), "r", room.ConnectOptions{Socket: quiet{}, Client: client, Grant: room.Grant{Permission: room.ReadWrite}})
+		s, err := m.Connect(t.Context(), "r", room.ConnectOptions{Socket: discardSocket{}, Client: client, Grant: room.Grant{Permission: room.ReadWrite}})
 		if err != nil {
 			t.Fatal(err)
 		}

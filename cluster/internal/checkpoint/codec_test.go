@@ -44,9 +44,9 @@ var codedSessions = []room.SessionState{
 func TestSessionCodec(t *testing.T) {
 	for _, x := range codedSessions {
 		text := encodeSession(&x, "edge.1")
-		got, home, ok := decodeSession(x.ID, text)
-		if !ok || home != "edge.1" || !reflect.DeepEqual(got, x) {
-			t.Errorf("got %+v at %q, %v\nwant %+v", got, home, ok, x)
+		got, edge, ok := decodeSession(x.ID, text)
+		if !ok || edge != "edge.1" || !reflect.DeepEqual(got, x) {
+			t.Errorf("got %+v at %q, %v\nwant %+v", got, edge, ok, x)
 		}
 		for n := range text {
 			if _, _, ok := decodeSession(x.ID, text[:n]); ok {
@@ -70,13 +70,13 @@ func FuzzDecodeSession(f *testing.F) {
 	f.Add([]byte("\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		decodeOrder(text)
-		x, home, ok := decodeSession("s", text)
+		x, edge, ok := decodeSession("s", text)
 		if !ok {
 			return
 		}
-		again, home2, ok := decodeSession("s", encodeSession(&x, home))
-		if !ok || home2 != home || !reflect.DeepEqual(again, x) {
-			t.Errorf("got %+v at %q, %v\nwant %+v at %q", again, home2, ok, x, home)
+		again, edge2, ok := decodeSession("s", encodeSession(&x, edge))
+		if !ok || edge2 != edge || !reflect.DeepEqual(again, x) {
+			t.Errorf("got %+v at %q, %v\nwant %+v at %q", again, edge2, ok, x, edge)
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-var errCut = errors.New("the connection is cut")
+var errDisconnected = errors.New("the connection is cut")
 
 // A process that ends before the last call of a save leaves the old checkpoint,
 // and pages that the next save removes.
@@ -31,9 +31,9 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 				n++
 				return call()
 			}
-			return errCut
+			return errDisconnected
 		})
-		if _, err := x.store.Save(x.ctx, x.fence, name, s.checkpoint(), last); !errors.Is(err, errCut) {
+		if _, err := x.store.Save(x.ctx, x.fence, name, s.checkpoint(), last); !errors.Is(err, errDisconnected) {
 			x.Fatal(err)
 		}
 		x.spy.set(nil)
@@ -60,9 +60,9 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 		if what == "ahead" {
 			return call()
 		}
-		return errCut
+		return errDisconnected
 	})
-	if _, err := x.store.Save(x.ctx, x.fence, "first", s.checkpoint(), nil); !errors.Is(err, errCut) {
+	if _, err := x.store.Save(x.ctx, x.fence, "first", s.checkpoint(), nil); !errors.Is(err, errDisconnected) {
 		x.Fatal(err)
 	}
 	x.spy.set(nil)
@@ -86,11 +86,11 @@ func testStoreFailingSaves(x *storeTest) {
 			s.fill(0, 20_000, `"`+strings.Repeat("more ", 20)+`"`)
 			x.spy.set(func(what string, _ redis.Cmder, call func() error) error {
 				if what == "whole" || what == "changes" {
-					return errCut
+					return errDisconnected
 				}
 				return call()
 			})
-			if _, err := x.store.Save(x.ctx, x.fence, name, s.checkpoint(), last); !errors.Is(err, errCut) {
+			if _, err := x.store.Save(x.ctx, x.fence, name, s.checkpoint(), last); !errors.Is(err, errDisconnected) {
 				x.Fatal(err)
 			}
 			x.spy.set(nil)
@@ -119,11 +119,11 @@ func testStoreUnknownOutcome(x *storeTest) {
 					return nil
 				}
 				if _, done := cmd.(*redis.Cmd).Val().(int64); done {
-					return errCut
+					return errDisconnected
 				}
 				return nil
 			})
-			if _, err := x.store.Save(x.ctx, x.fence, name, s.checkpoint(), last); !errors.Is(err, errCut) {
+			if _, err := x.store.Save(x.ctx, x.fence, name, s.checkpoint(), last); !errors.Is(err, errDisconnected) {
 				x.Fatal(err)
 			}
 			x.spy.set(nil)
@@ -166,9 +166,9 @@ func testStoreLateCalls(x *storeTest) {
 			if calls++; calls <= round {
 				return call()
 			}
-			return errCut // the call is still in flight
+			return errDisconnected // the call is still in flight
 		})
-		if _, err := x.store.Save(x.ctx, x.fence, "r", s.checkpoint(), last); !errors.Is(err, errCut) {
+		if _, err := x.store.Save(x.ctx, x.fence, "r", s.checkpoint(), last); !errors.Is(err, errDisconnected) {
 			x.Fatal(err)
 		}
 	}
@@ -191,9 +191,9 @@ func testStoreLateCalls(x *storeTest) {
 			return call()
 		}
 		whole = cmd.Args()
-		return errCut
+		return errDisconnected
 	})
-	if _, err := x.store.Save(x.ctx, x.fence, "r", s.checkpoint(), last); !errors.Is(err, errCut) {
+	if _, err := x.store.Save(x.ctx, x.fence, "r", s.checkpoint(), last); !errors.Is(err, errDisconnected) {
 		x.Fatal(err)
 	}
 	s.fill(0, 10_000, text)
@@ -286,23 +286,23 @@ func testStoreUnreachable(x *storeTest) {
 	s := newRoomState(x)
 	s.fill(0, 10_000, "1")
 	last := x.save("r", s.checkpoint(), nil)
-	x.spy.set(func(string, redis.Cmder, func() error) error { return errCut })
-	if _, err := x.store.Save(x.ctx, x.fence, "r", s.checkpoint(), last); !errors.Is(err, errCut) || IsFenced(err) {
+	x.spy.set(func(string, redis.Cmder, func() error) error { return errDisconnected })
+	if _, err := x.store.Save(x.ctx, x.fence, "r", s.checkpoint(), last); !errors.Is(err, errDisconnected) || IsFenced(err) {
 		x.Errorf("save: %v", err)
 	}
-	if _, err := x.store.Live(x.ctx, 7); !errors.Is(err, errCut) {
+	if _, err := x.store.Live(x.ctx, 7); !errors.Is(err, errDisconnected) {
 		x.Errorf("live: %v", err)
 	}
 	for n := range 3 { // calls that succeed
 		calls := 0
 		x.spy.set(func(_ string, _ redis.Cmder, call func() error) error {
 			if calls++; calls > n {
-				return errCut
+				return errDisconnected
 			}
 			return call()
 		})
 		c, stored, err := x.store.Load(x.ctx, 7, "r")
-		if !errors.Is(err, errCut) || errors.Is(err, room.ErrBadSnapshot) || c != nil || stored != nil {
+		if !errors.Is(err, errDisconnected) || errors.Is(err, room.ErrBadSnapshot) || c != nil || stored != nil {
 			x.Errorf("load after %d calls: %v", n, err)
 		}
 	}

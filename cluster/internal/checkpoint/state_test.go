@@ -21,22 +21,22 @@ type roomState struct {
 	t testing.TB
 	*room.State
 	applied int
-	homes   map[string]string
+	edges   map[string]string
 }
 
 func newRoomState(t testing.TB) *roomState {
-	return &roomState{t: t, State: room.NewState(nil, room.Limits{}), homes: map[string]string{}}
+	return &roomState{t: t, State: room.NewState(nil, room.Limits{}), edges: map[string]string{}}
 }
 
 func (s *roomState) join(id, client string, metadata json.RawMessage) {
 	s.applied++
-	s.homes[id] = "edge-of-" + client
+	s.edges[id] = "edge-of-" + client
 	s.Apply(room.Event{Kind: room.Join, Session: id, Client: client, Grant: room.Grant{Permission: room.ReadWrite, Metadata: metadata}})
 }
 
 func (s *roomState) leave(id string) {
 	s.applied++
-	delete(s.homes, id)
+	delete(s.edges, id)
 	s.Apply(room.Event{Kind: room.Leave, Session: id})
 }
 
@@ -86,7 +86,7 @@ func (s *roomState) checkpoint() *Checkpoint {
 		Applied:  fmt.Sprintf("1700000000000-%d", s.applied),
 		Snapshot: s.Document().Snapshot(),
 		Sessions: s.Checkpoint(),
-		EdgeOf:   maps.Clone(s.homes),
+		EdgeOf:   maps.Clone(s.edges),
 	}
 }
 
@@ -125,7 +125,7 @@ func (x *storeTest) randomRoom(id string, dice *rand.Rand) {
 			if got := x.oneOf(id, possible); got != nil {
 				var c *Checkpoint
 				c, last = x.load(id)
-				s.State, s.homes, older = room.RestoreState(c.Snapshot, c.Sessions, room.Limits{}), c.EdgeOf, last
+				s.State, s.edges, older = room.RestoreState(c.Snapshot, c.Sessions, room.Limits{}), c.EdgeOf, last
 				possible = []*Checkpoint{got}
 			}
 		default:
@@ -140,13 +140,13 @@ func (x *storeTest) randomRoom(id string, dice *rand.Rand) {
 					return call()
 				case failing == 0 || done:
 					done = true
-					return errCut
+					return errDisconnected
 				}
 				done = true
 				if err := call(); err != nil {
 					return err
 				}
-				return errCut
+				return errDisconnected
 			})
 			stored, err := x.store.Save(x.ctx, x.fence, id, c, from)
 			x.spy.set(nil)
@@ -154,7 +154,7 @@ func (x *storeTest) randomRoom(id string, dice *rand.Rand) {
 			case err == nil:
 				possible = []*Checkpoint{c}
 				older, last = last, stored
-			case errors.Is(err, errCut):
+			case errors.Is(err, errDisconnected):
 				possible = append(possible, c)
 			default:
 				x.Fatal(err)

@@ -285,7 +285,7 @@ func testStoreRoundTrip(x *storeTest) {
 	s.join("s0", "other", json.RawMessage{})
 	s.join("s9", "third", nil)
 	s.join("s5", "silent", nil)
-	s.homes["s9"] = ""
+	s.edges["s9"] = ""
 	s.receive("s9", `{"type":"patch","ephemeralPatches":[{"cursor":{"_exists":true,"x":1.50,"<":"\u2028é"}}]}`)
 	s.receive("s0", `{"type":"patch","ephemeralPatches":[{"cursor":{"_exists":true}}]}`)
 	s.receive("s2", `{"type":"patch","documentPatches":[{"a":{"_exists":true,"b":{"__buf":1,"len":3,"runs":[[1,[5]]]}},"b":{"_exists":true,"n":1e400},"c":{"_exists":false}},{"b":{"_exists":false}}]}`)

@@ -28,9 +28,9 @@ func TestCompany(t *testing.T) {
 		{2 * oddFor, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Draining)}, nil},
 		{3 * oddFor, []string{"b.1"}, []gossip.Member{in("b.1", gossip.Ready)}, nil},
 	} {
-		told := c.look(start.Add(step.after), step.living, step.members)
-		if !slices.EqualFunc(told, step.want, strings.Contains) {
-			t.Errorf("step %d tells %q, want %q", n, told, step.want)
+		reported := c.look(start.Add(step.after), step.living, step.members)
+		if !slices.EqualFunc(reported, step.want, strings.Contains) {
+			t.Errorf("step %d tells %q, want %q", n, reported, step.want)
 		}
 		if n == 3 && len(c.Troubles()) != 1 || n == 4 && len(c.Troubles()) != 0 {
 			t.Errorf("step %d leaves %q", n, c.Troubles())
@@ -48,27 +48,27 @@ func TestTwoClustersAndOneThatIsCut(t *testing.T) {
 		return list
 	}
 	c := New("a.5", slog.New(slog.DiscardHandler))
-	look := func(living []string, members []gossip.Member) (told []string) {
+	look := func(living []string, members []gossip.Member) (reported []string) {
 		for range 7 {
-			told = append(told, c.look(now, living, members)...)
+			reported = append(reported, c.look(now, living, members)...)
 			now = now.Add(time.Second)
 		}
-		return told
+		return reported
 	}
-	if told := look([]string{"b.1", "c.1"}, in("b.1", "c.1")); len(told) != 0 {
-		t.Errorf("when all is well it says %q", told)
+	if reported := look([]string{"b.1", "c.1"}, in("b.1", "c.1")); len(reported) != 0 {
+		t.Errorf("when all is well it says %q", reported)
 	}
-	told := look([]string{"b.2", "c.1", "d.1"}, in("b.1")) // b restarts, and d is new
-	if len(told) != 3 || strings.Contains(strings.Join(told, ""), "TWO CLUSTERS") || c.Strangers() != 0 {
-		t.Errorf("when the network is cut it says %q", told)
+	reported := look([]string{"b.2", "c.1", "d.1"}, in("b.1")) // b restarts, and d is new
+	if len(reported) != 3 || strings.Contains(strings.Join(reported, ""), "TWO CLUSTERS") || c.Strangers() != 0 {
+		t.Errorf("when the network is cut it says %q", reported)
 	}
 	look([]string{"b.2", "c.1", "d.1"}, in("b.2", "c.1", "d.1"))
 	strangers := []string{"b.2", "c.1", "x.1", "y.1"}
-	if told := look(strangers, in("b.2", "c.1")); len(told) != 2 || !strings.Contains(told[0], "TWO CLUSTERS") || c.Strangers() != 2 {
-		t.Errorf("of another cluster it says %q", told)
+	if reported := look(strangers, in("b.2", "c.1")); len(reported) != 2 || !strings.Contains(reported[0], "TWO CLUSTERS") || c.Strangers() != 2 {
+		t.Errorf("of another cluster it says %q", reported)
 	}
 	now = now.Add(reportInterval)
-	if told := look(strangers, in("b.2", "c.1")); len(told) != 2 {
-		t.Errorf("later it says %q", told)
+	if reported := look(strangers, in("b.2", "c.1")); len(reported) != 2 {
+		t.Errorf("later it says %q", reported)
 	}
 }

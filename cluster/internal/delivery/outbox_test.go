@@ -22,14 +22,14 @@ func TestAnEdgeThatIsBehindHoldsNobodyUp(t *testing.T) {
 		{ID: replog.ID{MS: 1}, Room: "r", Frame: protocol.NewFrame(make([]byte, maxEntry/2))},
 	}}, format.Newest)
 	const rounds = 3 * maxOutbox / (maxEntry / 2)
-	told := map[string]int{}
+	emitted := map[string]int{}
 	read := func(edge string) {
 		q := o.queues[edge]
 		for o.readyLocked(q, true) {
 			entry := q.entries[q.next]
 			q.next++
 			x.take(edge, entry.number, false, entry.data)
-			_ = eachItem(entry.data, func(byte, []byte) { told[edge]++ })
+			_ = eachItem(entry.data, func(byte, []byte) { emitted[edge]++ })
 		}
 	}
 	for range rounds {
@@ -42,8 +42,8 @@ func TestAnEdgeThatIsBehindHoldsNobodyUp(t *testing.T) {
 			t.Fatalf("%d bytes wait", o.waiting[laneSmall])
 		}
 	}
-	if told["quick"] != rounds || told["also quick"] != rounds || e.gaps != 0 {
-		t.Errorf("of %d updates the quick ones got %v, with %d gaps", rounds, told, e.gaps)
+	if emitted["quick"] != rounds || emitted["also quick"] != rounds || e.gaps != 0 {
+		t.Errorf("of %d updates the quick ones got %v, with %d gaps", rounds, emitted, e.gaps)
 	}
 	read("slow")
 	if e.gaps != 1 {
@@ -55,17 +55,17 @@ func TestAnEdgeThatIsBehindHoldsNobodyUp(t *testing.T) {
 // they come from the same partition.
 func TestWhatIsLargeComesInPartsBehindWhatIsSmall(t *testing.T) {
 	o, x, edge := offline(t)
-	tell := func(p *owner, size int) {
+	emit := func(p *owner, size int) {
 		o.put("e", outBundle, p, replog.EncodeBundle(&replog.Bundle{Owner: "n", Partition: p.partition, Epoch: p.epoch, Upto: replog.ID{MS: 1, Seq: 0}, Outputs: []replog.Output{
 			{ID: replog.ID{MS: 1, Seq: 0}, Room: "r", Frame: protocol.NewFrame(make([]byte, size))},
 		}}, format.Newest))
 	}
 	one, two := &owner{partition: 1, epoch: 1}, &owner{partition: 2, epoch: 1}
-	tell(one, 2*maxEntry)
-	tell(two, 10)
+	emit(one, 2*maxEntry)
+	emit(two, 10)
 	one.epoch++
-	tell(one, 10)
-	tell(two, 10)
+	emit(one, 10)
+	emit(two, 10)
 	q := o.queues["e"]
 	var order []string
 	for o.readyLocked(q, true) {

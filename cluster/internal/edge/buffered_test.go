@@ -23,7 +23,7 @@ func TestSessionsTogetherWaitForSpace(t *testing.T) {
 	done := make(chan struct{}, sessions)
 	var list []room.Session
 	for n := range sessions {
-		s, err := e.admit(fmt.Sprint("room", n), room.ConnectOptions{Client: "c", Socket: &clustertest.Ear{}, Grant: room.Grant{Permission: room.ReadWrite}})
+		s, err := e.admit(fmt.Sprint("room", n), room.ConnectOptions{Client: "c", Socket: &clustertest.RecordingSocket{}, Grant: room.Grant{Permission: room.ReadWrite}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -64,7 +64,7 @@ func TestSessionsTogetherWaitForSpace(t *testing.T) {
 func TestAPartitionThatStandsStillLeavesSpaceForOthers(t *testing.T) {
 	e, _ := offline(t, func(c *Config) { c.MaxBufferBytes = 1_000_000 })
 	enter := func(roomID string) room.Session {
-		s, err := e.admit(roomID, room.ConnectOptions{Client: "c", Socket: &clustertest.Ear{}, Grant: writer})
+		s, err := e.admit(roomID, room.ConnectOptions{Client: "c", Socket: &clustertest.RecordingSocket{}, Grant: writer})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -88,7 +88,7 @@ func TestAPartitionThatStandsStillLeavesSpaceForOthers(t *testing.T) {
 	for range 5 {
 		other.Receive(text) // must not block
 	}
-	if _, err := e.admit("r", room.ConnectOptions{Client: "d", Socket: &clustertest.Ear{}, Grant: writer}); !errors.Is(err, ErrOverloaded) {
+	if _, err := e.admit("r", room.ConnectOptions{Client: "d", Socket: &clustertest.RecordingSocket{}, Grant: writer}); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("another client of the partition: %v", err)
 	}
 	select {
@@ -108,7 +108,7 @@ func TestManyWhoSayMuchHaveLessOnTheirWay(t *testing.T) {
 	defer all.Wait()
 	defer e.CloseAll(protocol.CloseRestart)
 	for n := range sessions {
-		s, err := e.admit(fmt.Sprint("room", n), room.ConnectOptions{Client: "c", Socket: &clustertest.Ear{}, Grant: writer})
+		s, err := e.admit(fmt.Sprint("room", n), room.ConnectOptions{Client: "c", Socket: &clustertest.RecordingSocket{}, Grant: writer})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -58,7 +58,7 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
-				socket := &clustertest.Ear{}
+				socket := &clustertest.RecordingSocket{}
 				var session room.Session
 				var err error
 				returned := make(chan struct{})
@@ -114,9 +114,9 @@ func TestSocketsCloseAtTheirPace(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			defer end()
 			const sockets = 300
-			var ears []*clustertest.Ear
+			var ears []*clustertest.RecordingSocket
 			for range sockets {
-				socket := &clustertest.Ear{}
+				socket := &clustertest.RecordingSocket{}
 				s, err := e.admit("r", room.ConnectOptions{Client: "c", Socket: socket})
 				if err != nil {
 					t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 // An edge that falls behind on large updates closes only the affected rooms.
 func TestALargeUpdateThatASlowEdgeMisses(t *testing.T) {
 	e, _ := offline(t, nil)
-	socket := map[string]*clustertest.Ear{"large": {}, "small": {}}
+	socket := map[string]*clustertest.RecordingSocket{"large": {}, "small": {}}
 	enter := replog.Bundle{Owner: "n", Partition: 3, Epoch: 1}
 	missing := replog.Bundle{Owner: "n", Partition: 3, Epoch: 1, Upto: replog.ID{MS: 2}}
 	for name, s := range socket {

@@ -16,7 +16,7 @@ import (
 func TestAClientsItemsStayInOrderAcrossSessions(t *testing.T) {
 	e, _ := offline(t, nil)
 	edit := func(client string, times int) *subscriber {
-		s, err := e.admit("r", room.ConnectOptions{Client: client, Socket: &clustertest.Ear{}, Grant: writer})
+		s, err := e.admit("r", room.ConnectOptions{Client: client, Socket: &clustertest.RecordingSocket{}, Grant: writer})
 		if err != nil {
 			t.Fatal(err)
 		}

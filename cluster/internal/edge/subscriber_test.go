@@ -38,7 +38,7 @@ func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 func TestDiffsMayArriveInAnyOrder(t *testing.T) {
 	for _, order := range [][]room.DiffKind{{0, 1, 2}, {2, 1, 0}, {1, 1, 0, 0, 2}} {
 		e, _ := offline(t, nil)
-		var socket clustertest.Ear
+		var socket clustertest.RecordingSocket
 		s, err := e.admit("r", room.ConnectOptions{Socket: &socket, Grant: writer})
 		if err != nil {
 			t.Fatal(err)
@@ -67,7 +67,7 @@ func TestDiffsMayArriveInAnyOrder(t *testing.T) {
 func TestAnOutageDelaysASocketOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, _ := offline(t, func(c *Config) { c.Budget = budget.New(1 << 30) })
-		s, err := e.admit("r", room.ConnectOptions{Socket: new(clustertest.Ear), Grant: writer})
+		s, err := e.admit("r", room.ConnectOptions{Socket: new(clustertest.RecordingSocket), Grant: writer})
 		if err != nil {
 			t.Fatal(err)
 		}

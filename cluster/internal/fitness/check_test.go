@@ -29,7 +29,7 @@ func TestJudge(t *testing.T) {
 		settings  settings
 		clustered bool
 		wrong     string
-		doubts    []string
+		warnings  []string
 	}{
 		{name: "good", settings: open},
 		{name: "good, and no CONFIG"},
@@ -37,8 +37,8 @@ func TestJudge(t *testing.T) {
 		{name: "10.0", old: "7.4.1", new: "10.0.0"},
 		{name: "6.0", old: "7.4.1", new: "6.0.16", wrong: "is version 6.0.16, which is too old: upgrade it to 6.2 or later"},
 		{name: "5.0", old: "7.4.1", new: "5.0.14", wrong: "is version 5.0.14"},
-		{name: "odd version", old: "7.4.1", new: "unstable", doubts: []string{"does not report its version"}},
-		{name: "no version", old: "redis_version:7.4.1\r\n", doubts: []string{"does not report its version"}},
+		{name: "odd version", old: "7.4.1", new: "unstable", warnings: []string{"does not report its version"}},
+		{name: "no version", old: "redis_version:7.4.1\r\n", warnings: []string{"does not report its version"}},
 		{name: "in a cluster", old: "cluster_enabled:0", new: "cluster_enabled:1", clustered: true},
 		{name: "of a cluster", old: "cluster_enabled:0", new: "cluster_enabled:1", wrong: "?cluster=true"},
 		{name: "sentinel", old: "redis_mode:standalone", new: "redis_mode:sentinel", wrong: "redis+sentinel://"},
@@ -47,15 +47,15 @@ func TestJudge(t *testing.T) {
 		{name: "would evict", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction", new: "maxmemory:0\r\nmaxmemory_policy:allkeys-lru", wrong: "has the maxmemory-policy allkeys-lru"},
 		{name: "evicts, says CONFIG", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", settings: settings{"maxmemory": "1", "maxmemory-policy": "allkeys-lfu"}, wrong: "allkeys-lfu"},
 		{name: "does not evict, says CONFIG", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", settings: settings{"maxmemory": "1", "maxmemory-policy": "noeviction"}},
-		{name: "evicts perhaps", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", doubts: []string{"does not report its maxmemory-policy"}},
+		{name: "evicts perhaps", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", warnings: []string{"does not report its maxmemory-policy"}},
 		{name: "evicts, limit unknown", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction", new: "maxmemory_policy:allkeys-lru", wrong: "allkeys-lru"},
-		{name: "keeps nothing", old: "aof_enabled:1", new: "aof_enabled:0", settings: settings{"save": ""}, doubts: []string{"keeps nothing on disk"}},
-		{name: "keeps snapshots", old: "aof_enabled:1", new: "aof_enabled:0", settings: open, doubts: []string{"keeps snapshots only"}},
-		{name: "keeps no AOF", old: "aof_enabled:1", new: "aof_enabled:0", doubts: []string{"keeps no append-only file"}},
-		{name: "keeps what?", old: "aof_enabled:1\r\n", doubts: []string{"does not report whether it keeps"}},
+		{name: "keeps nothing", old: "aof_enabled:1", new: "aof_enabled:0", settings: settings{"save": ""}, warnings: []string{"keeps nothing on disk"}},
+		{name: "keeps snapshots", old: "aof_enabled:1", new: "aof_enabled:0", settings: open, warnings: []string{"keeps snapshots only"}},
+		{name: "keeps no AOF", old: "aof_enabled:1", new: "aof_enabled:0", warnings: []string{"keeps no append-only file"}},
+		{name: "keeps what?", old: "aof_enabled:1\r\n", warnings: []string{"does not report whether it keeps"}},
 		{name: "keeps, says CONFIG", old: "aof_enabled:1\r\n", settings: settings{"appendonly": "yes"}},
-		{name: "syncs some time", settings: settings{"appendfsync": "no"}, doubts: []string{"lets the operating system decide"}},
-		{name: "tells nothing", old: clustertest.GoodInfo, doubts: []string{"does not report its version", "does not report its maxmemory-policy", "does not report whether it keeps"}},
+		{name: "syncs some time", settings: settings{"appendfsync": "no"}, warnings: []string{"lets the operating system decide"}},
+		{name: "tells nothing", old: clustertest.GoodInfo, warnings: []string{"does not report its version", "does not report its maxmemory-policy", "does not report whether it keeps"}},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -65,16 +65,16 @@ func TestJudge(t *testing.T) {
 					t.Fatalf("there is no %q", c.old)
 				}
 			}
-			wrong, doubts := judge(redisx.ParseInfo(text), c.settings.get, c.clustered)
+			wrong, warnings := judge(redisx.ParseInfo(text), c.settings.get, c.clustered)
 			if (wrong == "") != (c.wrong == "") || !strings.Contains(wrong, c.wrong) {
 				t.Errorf("wrong: %q, want %q", wrong, c.wrong)
 			}
-			if len(doubts) != len(c.doubts) {
-				t.Fatalf("doubts: %q, want %q", doubts, c.doubts)
+			if len(warnings) != len(c.warnings) {
+				t.Fatalf("doubts: %q, want %q", warnings, c.warnings)
 			}
-			for i, want := range c.doubts {
-				if !strings.HasPrefix(doubts[i], want) {
-					t.Errorf("doubt: %q, want %q", doubts[i], want)
+			for i, want := range c.warnings {
+				if !strings.HasPrefix(warnings[i], want) {
+					t.Errorf("doubt: %q, want %q", warnings[i], want)
 				}
 			}
 		})

@@ -35,7 +35,7 @@ var appendLua string
 //go:embed scripts/refuse.lua
 var refuseLua string
 
-//go:embed scripts/tell.lua
+//go:embed scripts/reportrefused.lua
 var reportRefusedLua string
 
 //go:embed scripts/advance.lua

@@ -123,7 +123,7 @@ func testRefused(t *testing.T, o *owned) {
 			t.Fatal(noted, err)
 		}
 	}
-	tell := func(wantAgain bool) {
+	report := func(wantAgain bool) {
 		t.Helper()
 		if again, dropped, err := o.ReportRefused(t.Context()); again != wantAgain || dropped != 0 || err != nil {
 			t.Fatal(again, dropped, err)
@@ -146,17 +146,17 @@ func testRefused(t *testing.T, o *owned) {
 			t.Fatal(err)
 		}
 	}
-	tell(false)
+	report(false)
 	w.Put(of("a", now))
 	o.flush(t, w)
 	refuse("a", "x")
 	refuse("a", `"sequence":0 "count":0 "at":0`)
 	refuse("new %1 \u2028", "é\n")
-	tell(true)
+	report(true)
 	refuse("a", "y")
-	tell(true)
+	report(true)
 	second("a")
-	tell(true)
+	report(true)
 	w.Put(of("a", now+100), of("new %1 \u2028", now+100))
 	o.flush(t, w)
 	o.all(t) // checks the sequences
@@ -177,7 +177,7 @@ func testRefused(t *testing.T, o *owned) {
 	}
 	second("a")
 	second("new %1 \u2028")
-	tell(false)
+	report(false)
 	if n, err := o.db.Exists(t.Context(), o.key("refusals")).Result(); n != 0 || err != nil {
 		t.Errorf("rooms are remembered though nobody is refused any more: %v", err)
 	}

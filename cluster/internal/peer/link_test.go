@@ -46,9 +46,9 @@ func TestALinkCarriesRecordsBothWays(t *testing.T) {
 			}
 		}
 	})
-	l, heard, err := Dial(t.Context(), addr, "owner.1", "edge.1", knows("s"))
-	if err != nil || heard != 7 {
-		t.Fatal(heard, err)
+	l, received, err := Dial(t.Context(), addr, "owner.1", "edge.1", knows("s"))
+	if err != nil || received != 7 {
+		t.Fatal(received, err)
 	}
 	defer l.Close()
 	for n, data := range [][]byte{nil, []byte("a"), large, []byte("b")} {

@@ -41,12 +41,12 @@ type Target struct {
 //	t/<client>       a component that is repeatedly created and deleted
 type client struct {
 	// Fixed after construction.
-	id, room string
-	targets  []Target
-	home     int // index of the target to try first
-	start    time.Time
-	every    time.Duration
-	pad      rawJSON
+	id, room  string
+	targets   []Target
+	preferred int // index of the target to try first
+	start     time.Time
+	every     time.Duration
+	pad       rawJSON
 
 	at int // index into targets; owned by stay
 
@@ -64,9 +64,9 @@ type client struct {
 	changed  chan struct{} // closed and replaced whenever one of the above changes
 }
 
-func newClient(id, room string, targets []Target, home int, start time.Time, every time.Duration, pad int) *client {
+func newClient(id, room string, targets []Target, preferred int, start time.Time, every time.Duration, pad int) *client {
 	return &client{
-		id: id, room: room, targets: targets, home: home, at: home, start: start, every: every,
+		id: id, room: room, targets: targets, preferred: preferred, at: preferred, start: start, every: every,
 		pad:      mustMarshal(strings.Repeat("p", pad)),
 		inFlight: map[string][]Patch{}, document: Patch{}, changed: make(chan struct{}),
 	}
@@ -89,7 +89,7 @@ func (c *client) stay(ctx context.Context) {
 			c.open(ctx, conn)
 			err = c.read(ctx, conn)
 			c.closed(ctx, err)
-			c.at = c.home
+			c.at = c.preferred
 		} else {
 			c.at = (c.at + 1) % len(c.targets)
 		}
@@ -210,7 +210,7 @@ func (c *client) read(ctx context.Context, conn *canvas.Conn) error {
 	for {
 		m, err := conn.Next(ctx)
 		if err == nil {
-			err = c.heard(m)
+			err = c.handleMessage(m)
 		}
 		if err != nil {
 			_ = conn.CloseNow()
@@ -219,7 +219,7 @@ func (c *client) read(ctx context.Context, conn *canvas.Conn) error {
 	}
 }
 
-func (c *client) heard(m canvas.Message) error {
+func (c *client) handleMessage(m canvas.Message) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch m.Type {

@@ -27,13 +27,13 @@ type GossipNet struct {
 
 // gossipPort is the address that a node advertises.
 type gossipPort struct {
-	net    *GossipNet
-	node   string
-	listen string // where the node listens, TCP and UDP
-	tcp    net.Listener
-	udp    *net.UDPConn
-	pid    int // 0 while not running
-	cut    bool
+	net     *GossipNet
+	node    string
+	listen  string // where the node listens, TCP and UDP
+	tcp     net.Listener
+	udp     *net.UDPConn
+	pid     int // 0 while not running
+	severed bool
 }
 
 type gossipLink struct {
@@ -91,24 +91,24 @@ func (g *GossipNet) Started(node string, pid int) {
 	g.ports[node].pid = pid
 }
 
-// Cut isolates a node from all others, like a network that drops packets.
-func (g *GossipNet) Cut(node string) { g.set(node, true) }
+// Sever isolates a node from all others, like a network that drops packets.
+func (g *GossipNet) Sever(node string) { g.set(node, true) }
 
-// Heal undoes Cut.
+// Heal undoes Sever.
 func (g *GossipNet) Heal(node string) { g.set(node, false) }
 
-func (g *GossipNet) set(node string, cut bool) {
+func (g *GossipNet) set(node string, severed bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.ports[node].cut = cut
+	g.ports[node].severed = severed
 	for l := range g.links {
-		l.gate.set(g.isCutLocked(l.from, l.to))
+		l.gate.set(g.isSeveredLocked(l.from, l.to))
 	}
 }
 
-func (g *GossipNet) isCutLocked(from, to string) bool {
+func (g *GossipNet) isSeveredLocked(from, to string) bool {
 	a, b := g.ports[from], g.ports[to]
-	return a != nil && a.cut || b != nil && b.cut
+	return a != nil && a.severed || b != nil && b.severed
 }
 
 // Close shuts down the net and closes all connections.
@@ -137,9 +137,9 @@ func (p *gossipPort) packets() {
 			return
 		}
 		p.net.mu.Lock()
-		cut := p.net.isCutLocked(p.net.listeningLocked(from.String()), p.node)
+		severed := p.net.isSeveredLocked(p.net.listeningLocked(from.String()), p.node)
 		p.net.mu.Unlock()
-		if !cut {
+		if !severed {
 			_, _ = p.udp.WriteToUDP(b[:n], to) // a packet may get lost
 		}
 	}
@@ -164,7 +164,7 @@ func (p *gossipPort) accept() {
 		g := p.net
 		l := &gossipLink{from: g.owner(conn), to: p.node, a: conn, gate: newGate()}
 		g.mu.Lock()
-		l.gate.set(g.isCutLocked(l.from, l.to))
+		l.gate.set(g.isSeveredLocked(l.from, l.to))
 		g.links[l] = true
 		g.mu.Unlock()
 		g.running.Go(func() { l.run(g, p.listen) })

@@ -14,16 +14,16 @@ type RedisProxy struct {
 	listener net.Listener
 	running  sync.WaitGroup
 
-	mu     sync.Mutex
-	target string
-	links  map[*redisLink]bool
-	cut    bool
-	pace   pace
-	holds  func(words [][]byte) bool // a matching command stalls its connection
-	loses  func(words [][]byte) bool // some replies to matching commands are dropped
-	share  float64
-	lost   int
-	closed bool
+	mu      sync.Mutex
+	target  string
+	links   map[*redisLink]bool
+	severed bool
+	pace    pace
+	holds   func(words [][]byte) bool // a matching command stalls its connection
+	loses   func(words [][]byte) bool // some replies to matching commands are dropped
+	share   float64
+	lost    int
+	closed  bool
 }
 
 // redisLink pairs a connection from the node with its upstream connection.
@@ -48,11 +48,11 @@ func NewRedisProxy(target string) (*RedisProxy, error) {
 // Addr is where the node finds Redis.
 func (p *RedisProxy) Addr() string { return p.listener.Addr().String() }
 
-// Cut stalls all traffic in both directions, like a network that drops packets. Connections stay
+// Sever stalls all traffic in both directions, like a network that drops packets. Connections stay
 // open, and data in flight arrives after Heal.
-func (p *RedisProxy) Cut() { p.set(func() { p.cut = true }) }
+func (p *RedisProxy) Sever() { p.set(func() { p.severed = true }) }
 
-// Hold is like Cut, but stalls only connections that carry a matching command.
+// Hold is like Sever, but stalls only connections that carry a matching command.
 func (p *RedisProxy) Hold(such func(words [][]byte) bool) { p.set(func() { p.holds = such }) }
 
 // Lose closes the connection instead of forwarding the reply, for a share (0 to 1) of matching
@@ -67,11 +67,11 @@ func (p *RedisProxy) Slow(bytesPerSecond int) {
 	p.pace.down.set(bytesPerSecond)
 }
 
-// Heal undoes Cut, Hold, Lose and Slow.
+// Heal undoes Sever, Hold, Lose and Slow.
 func (p *RedisProxy) Heal() {
 	p.Slow(0)
 	p.set(func() {
-		p.cut, p.holds, p.loses = false, nil, nil
+		p.severed, p.holds, p.loses = false, nil, nil
 		for l := range p.links {
 			l.held = false
 		}
@@ -112,7 +112,7 @@ func (p *RedisProxy) set(change func()) {
 	defer p.mu.Unlock()
 	change()
 	for l := range p.links {
-		l.gate.set(p.cut || l.held)
+		l.gate.set(p.severed || l.held)
 	}
 }
 
@@ -127,7 +127,7 @@ func (p *RedisProxy) accept() {
 		if p.closed {
 			_ = conn.Close()
 		} else {
-			l.gate.set(p.cut)
+			l.gate.set(p.severed)
 			p.links[l] = true
 			p.running.Go(l.run)
 		}

@@ -67,7 +67,7 @@ func newFakeRedis(t *testing.T) *fakeRedis {
 
 func (r *fakeRedis) addr() string { return r.listener.Addr().String() }
 
-func (r *fakeRedis) heard(t *testing.T, want string) {
+func (r *fakeRedis) received(t *testing.T, want string) {
 	t.Helper()
 	select {
 	case got := <-r.commands:
@@ -111,8 +111,8 @@ func (p *peer) say(lines ...string) {
 	}
 }
 
-// hears reads one line, or returns "" on timeout.
-func (p *peer) hears(within time.Duration) string {
+// receives reads one line, or returns "" on timeout.
+func (p *peer) receives(within time.Duration) string {
 	p.t.Helper()
 	if err := p.SetReadDeadline(time.Now().Add(within)); err != nil {
 		p.t.Fatal(err)
@@ -127,16 +127,16 @@ func (p *peer) hears(within time.Duration) string {
 	return err.Error()
 }
 
-func (p *peer) mustHear(want string) {
+func (p *peer) mustReceive(want string) {
 	p.t.Helper()
-	if got := p.hears(patience); got != want {
+	if got := p.receives(patience); got != want {
 		p.t.Fatalf("heard %q, want %q", got, want)
 	}
 }
 
-func (p *peer) mustHearNothing() {
+func (p *peer) mustReceiveNothing() {
 	p.t.Helper()
-	if got := p.hears(50 * time.Millisecond); got != "" {
+	if got := p.receives(50 * time.Millisecond); got != "" {
 		p.t.Fatalf("heard %q, want nothing", got)
 	}
 }
@@ -200,10 +200,10 @@ func TestProxyPassesOn(t *testing.T) {
 	r := newFakeRedis(t)
 	c := connect(t, newTestProxy(t, r).Addr())
 	c.say("PING", anAppend)
-	r.heard(t, "PING")
-	r.heard(t, anAppend)
-	c.mustHear("+OK")
-	c.mustHear("+OK")
+	r.received(t, "PING")
+	r.received(t, anAppend)
+	c.mustReceive("+OK")
+	c.mustReceive("+OK")
 }
 
 func TestProxyCutIsSilentAndDeliversLater(t *testing.T) {
@@ -211,22 +211,22 @@ func TestProxyCutIsSilentAndDeliversLater(t *testing.T) {
 	p := newTestProxy(t, r)
 	old := connect(t, p.Addr())
 	old.say("PING")
-	r.heard(t, "PING")
-	old.mustHear("+OK")
-	p.Cut()
+	r.received(t, "PING")
+	old.mustReceive("+OK")
+	p.Sever()
 	young := connect(t, p.Addr())
 	old.say("OLD")
 	young.say("YOUNG")
-	old.mustHearNothing()
-	young.mustHearNothing()
+	old.mustReceiveNothing()
+	young.mustReceiveNothing()
 	select {
 	case c := <-r.commands:
 		t.Fatalf("Redis heard %q through a cut", c)
 	default:
 	}
 	p.Heal()
-	old.mustHear("+OK")
-	young.mustHear("+OK")
+	old.mustReceive("+OK")
+	young.mustReceive("+OK")
 }
 
 func TestProxyHoldsSomeConnectionsOnly(t *testing.T) {
@@ -235,13 +235,13 @@ func TestProxyHoldsSomeConnectionsOnly(t *testing.T) {
 	reader, other := connect(t, p.Addr()), connect(t, p.Addr())
 	p.Hold(IsLogRead)
 	reader.say(aRead)
-	reader.mustHearNothing()
+	reader.mustReceiveNothing()
 	other.say(anAppend)
-	r.heard(t, anAppend)
-	other.mustHear("+OK")
+	r.received(t, anAppend)
+	other.mustReceive("+OK")
 	p.Heal()
-	r.heard(t, aRead)
-	reader.mustHear("+OK")
+	r.received(t, aRead)
+	reader.mustReceive("+OK")
 }
 
 func TestProxyLosesRepliesNotCommands(t *testing.T) {
@@ -250,21 +250,21 @@ func TestProxyLosesRepliesNotCommands(t *testing.T) {
 	p.Lose(1, IsAppend)
 	c := connect(t, p.Addr())
 	c.say("PING")
-	r.heard(t, "PING")
-	c.mustHear("+OK")
+	r.received(t, "PING")
+	c.mustReceive("+OK")
 	c.say(anAppend, "PING", anAppend)
-	r.heard(t, anAppend)
-	r.heard(t, "PING")
-	r.heard(t, anAppend)
-	c.mustHear("EOF")
+	r.received(t, anAppend)
+	r.received(t, "PING")
+	r.received(t, anAppend)
+	c.mustReceive("EOF")
 	if p.Lost() != 1 {
 		t.Errorf("%d lost, want one", p.Lost())
 	}
 	p.Heal()
 	c = connect(t, p.Addr())
 	c.say(anAppend)
-	r.heard(t, anAppend)
-	c.mustHear("+OK")
+	r.received(t, anAppend)
+	c.mustReceive("+OK")
 }
 
 func TestProxyRedirects(t *testing.T) {
@@ -272,15 +272,15 @@ func TestProxyRedirects(t *testing.T) {
 	p := newTestProxy(t, first)
 	c := connect(t, p.Addr())
 	c.say("PING")
-	c.mustHear("+OK")
+	c.mustReceive("+OK")
 	p.Redirect(second.addr())
-	if got := c.hears(patience); got != "EOF" && !strings.Contains(got, "reset") {
+	if got := c.receives(patience); got != "EOF" && !strings.Contains(got, "reset") {
 		t.Errorf("heard %q, want the end", got)
 	}
 	c = connect(t, p.Addr())
 	c.say("PING")
-	second.heard(t, "PING")
-	c.mustHear("+OK")
+	second.received(t, "PING")
+	c.mustReceive("+OK")
 }
 
 func TestGossipNetCutsOneNodeOff(t *testing.T) {
@@ -352,15 +352,15 @@ func TestGossipNetCutsOneNodeOff(t *testing.T) {
 	if _, err := io.WriteString(atB, "hello\n"); err != nil {
 		t.Fatal(err)
 	}
-	toB.mustHear("hello")
+	toB.mustReceive("hello")
 
-	g.Cut("a")
+	g.Sever("a")
 	packets(false)
 	if _, err := io.WriteString(atB, "late\n"); err != nil {
 		t.Fatal(err)
 	}
-	toB.mustHearNothing()
+	toB.mustReceiveNothing()
 	g.Heal("a")
-	toB.mustHear("late")
+	toB.mustReceive("late")
 	packets(true)
 }

@@ -1,5 +1,5 @@
--- Counts the clients that a room refused until tell.lua reports them. Returns 1 if there is no
--- space for the room.
+-- Counts the clients that a room refused until reportrefused.lua reports them. Returns 1 if there
+-- is no space for the room.
 -- KEYS: refusals (room → count, time of the last report, event text).
 -- ARGV: room limit, room, count, text.
 local known, count, told = redis.call('HGET', KEYS[1], ARGV[2]), 0, '0'

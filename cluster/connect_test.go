@@ -21,8 +21,8 @@ func TestConnectToARealRoom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	enter := func() (*clustertest.Ear, room.Session, error) {
-		e := &clustertest.Ear{}
+	enter := func() (*clustertest.RecordingSocket, room.Session, error) {
+		e := &clustertest.RecordingSocket{}
 		s, err := node.Connect(t.Context(), "r", room.ConnectOptions{Client: "c", Socket: e, Grant: room.Grant{Permission: room.ReadWrite}})
 		return e, s, err
 	}
@@ -60,7 +60,7 @@ func TestConnectToARealRoom(t *testing.T) {
 
 // politeSocket is a client that sends one more edit before it acknowledges the close.
 type politeSocket struct {
-	quietSocket
+	discardSocket
 	session chan room.Session
 }
 

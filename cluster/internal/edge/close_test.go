@@ -73,20 +73,20 @@ func TestSocketsOfLostUpdatesCloseAtTheirPace(t *testing.T) {
 
 func TestSomeSocketsClose(t *testing.T) {
 	e, _ := offline(t, nil)
-	ears := map[*clustertest.Ear]bool{}
+	recorders := map[*clustertest.RecordingSocket]bool{}
 	for n := range 200 {
-		socket := &clustertest.Ear{}
+		socket := &clustertest.RecordingSocket{}
 		s, err := e.admit(fmt.Sprint("room", n%70), room.ConnectOptions{Client: "c", Socket: socket})
 		if err != nil {
 			t.Fatal(err)
 		}
 		s.enterLocked()
-		ears[socket] = true
+		recorders[socket] = true
 	}
 	for want := 200; want > 0; {
 		e.CloseSome(20)
 		got := 0
-		for socket := range ears {
+		for socket := range recorders {
 			if len(socket.Recorded()) == 0 {
 				got++
 			} else if socket.Recorded()[0] != "closed: "+closeRebalance.Reason {

@@ -24,14 +24,14 @@ func TestLittleQuestionsAskForNoMoreThanThat(t *testing.T) {
 			s.Apply(Event{Kind: Join, Session: "w", Client: "w", Grant: Grant{Permission: ReadWrite}})
 			says(t, s, "w", `{"type":"patch","documentPatches":[{"k":{"_exists":true,"x":1,"long":"`+long+`"}}]}`)
 			question := fmt.Sprintf(`{"type":"patch","documentPatches":[%s]}`, c.edit)
-			comes, sent, told := 0, 0, 0
+			comes, sent, received := 0, 0, 0
 			for range 200 {
 				if _, _, in := s.Session("r"); !in {
 					s.Apply(Event{Kind: Join, Session: "r", Client: "r", Grant: Grant{Permission: ReadOnly}})
 					comes++
 				}
 				answer := says(t, s, "r", question)
-				sent, told = sent+len(question), told+len(answer)
+				sent, received = sent+len(question), received+len(answer)
 				switch {
 				case strings.HasPrefix(answer, "close 1013"):
 					s.Apply(Event{Kind: Leave, Session: "r"})
@@ -41,8 +41,8 @@ func TestLittleQuestionsAskForNoMoreThanThat(t *testing.T) {
 					t.Fatalf("it is told %.300s", answer)
 				}
 			}
-			if most := plainAnswer*sent + comes*(mostAnswers+2*len(long)); told > most {
-				t.Errorf("it was told %d bytes for %d in %d sessions", told, sent, comes)
+			if most := plainAnswer*sent + comes*(mostAnswers+2*len(long)); received > most {
+				t.Errorf("it was told %d bytes for %d in %d sessions", received, sent, comes)
 			}
 		})
 	}

@@ -7,26 +7,26 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Ear is a socket that records what it receives. The zero value is ready to use.
-type Ear struct {
+// RecordingSocket is a socket that records what it receives. The zero value is ready to use.
+type RecordingSocket struct {
 	mu  sync.Mutex
 	got []string
 }
 
 // Send records the frame's text.
-func (e *Ear) Send(f protocol.Frame) { e.note(string(f.Text())) }
+func (e *RecordingSocket) Send(f protocol.Frame) { e.note(string(f.Text())) }
 
 // Close records the reason, prefixed with "closed: ".
-func (e *Ear) Close(c protocol.Close) { e.note("closed: " + c.Reason) }
+func (e *RecordingSocket) Close(c protocol.Close) { e.note("closed: " + c.Reason) }
 
-func (e *Ear) note(what string) {
+func (e *RecordingSocket) note(what string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.got = append(e.got, what)
 }
 
 // Recorded returns everything recorded so far.
-func (e *Ear) Recorded() []string {
+func (e *RecordingSocket) Recorded() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return slices.Clone(e.got)

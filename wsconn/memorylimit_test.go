@@ -24,19 +24,19 @@ func TestUnfinishedMessageClosesItsSocket(t *testing.T) {
 			c, _ := meet(t, wsconn.Config{})
 			closed := alive(c)
 			c.raw(frame(ws.OpText, false, strings.Repeat("x", size)))
-			began, told := time.Now(), ""
-			for told == "" {
+			began, gotClose := time.Now(), ""
+			for gotClose == "" {
 				c.raw(frame(ws.OpPong, true, ""))
 				select {
-				case told = <-closed:
+				case gotClose = <-closed:
 				case <-time.After(time.Second):
 				}
 				if time.Since(began) > most {
 					t.Fatalf("%d bytes: still open after %v", size, most)
 				}
 			}
-			if told != closeBody(1013, "the rest of a message did not come in time") {
-				t.Errorf("%d bytes: closed with %q", size, told)
+			if gotClose != closeBody(1013, "the rest of a message did not come in time") {
+				t.Errorf("%d bytes: closed with %q", size, gotClose)
 			}
 		}
 	})
@@ -84,8 +84,8 @@ func TestWhoHoldsMemoryWithoutUseMakesRoom(t *testing.T) {
 		if got := len(next(t, g.got)); got != 9*mib {
 			t.Errorf("a message of %d bytes came", got)
 		}
-		if told := <-closed; told != closeBody(1013, "server is short of memory; come back") {
-			t.Errorf("closed with %q", told)
+		if gotClose := <-closed; gotClose != closeBody(1013, "server is short of memory; come back") {
+			t.Errorf("closed with %q", gotClose)
 		}
 		synctest.Wait()
 		if got := b.Used(budget.Reading) + b.Used(budget.Handling); got != 0 {

@@ -10,10 +10,10 @@ import (
 )
 
 // slow is a socket whose Send is slow.
-type slow struct{ told, free chan struct{} }
+type slow struct{ entered, free chan struct{} }
 
 func (s *slow) Send(protocol.Frame) {
-	s.told <- struct{}{}
+	s.entered <- struct{}{}
 	<-s.free
 }
 func (*slow) Close(protocol.Close) {}
@@ -38,13 +38,13 @@ func TestNobodyWaitsWhileManyAreTold(t *testing.T) {
 	e.Receive(&replog.Bundle{Owner: "n", Partition: partition, Epoch: 1, Outputs: []replog.Output{
 		{ID: replog.ID{MS: 2}, Room: "crowd", Frame: protocol.NewFrame([]byte("x"))},
 	}})
-	<-s.told
+	<-s.entered
 	e.Send(partition, replog.Item{Kind: replog.ItemMessage, Room: "crowd", Session: "s1", Text: []byte("{}")})
 	if round := e.appender.take(t.Context()); len(round) != 1 {
 		t.Errorf("%d batches go to the log", len(round))
 	}
 	close(s.free)
 	for range crowdFrom - 1 {
-		<-s.told
+		<-s.entered
 	}
 }

@@ -121,13 +121,13 @@ func TestACheckpointThatRedisForgets(t *testing.T) {
 			r := clustertest.StartForgetfulRedis(t)
 			n := startNode(t, r.Addr, nil)
 			k := schema.Keys{Prefix: "weft:"}
-			const quiet = "quiet"
-			p, neighbour := replog.PartitionOf(quiet), besides(quiet)
+			const idleRoom = "quiet"
+			p, neighbour := replog.PartitionOf(idleRoom), besides(idleRoom)
 
-			timestamp := k.Partition(p, "r:"+quiet)
+			timestamp := k.Partition(p, "r:"+idleRoom)
 			var acked int64
 			for i := 1; ; i++ { // until the room is quiet before it is saved
-				w := visit(t, n, quiet, "w")
+				w := visit(t, n, idleRoom, "w")
 				w.drawn(fmt.Sprint("k", i))
 				w.session.Leave()
 				clustertest.Eventually(t, "all to be applied", func() bool {
@@ -156,7 +156,7 @@ func TestACheckpointThatRedisForgets(t *testing.T) {
 				return err == nil && x == 0
 			})
 			clustertest.Eventually(t, "the room to be evicted", func() bool { return n.stats.owner.Rooms.Sum() == 0 })
-			if again := visit(t, n, quiet, "again"); !again.has(`"k1"`) {
+			if again := visit(t, n, idleRoom, "again"); !again.has(`"k1"`) {
 				t.Errorf("an acknowledged edit is lost: %q", again.frames)
 			}
 		})

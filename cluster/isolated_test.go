@@ -13,15 +13,15 @@ import (
 
 // cable is a path to Redis that can be cut.
 type cable struct {
-	mu    sync.Mutex
-	cut   bool
-	conns []net.Conn
+	mu        sync.Mutex
+	unplugged bool
+	conns     []net.Conn
 }
 
 func (c *cable) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.cut {
+	if c.unplugged {
 		return nil, errors.New("no route to host")
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
@@ -31,10 +31,10 @@ func (c *cable) dial(ctx context.Context, network, addr string) (net.Conn, error
 	return conn, err
 }
 
-func (c *cable) setCut(cut bool) {
+func (c *cable) setUnplugged(unplugged bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cut = cut
+	c.unplugged = unplugged
 	for _, conn := range c.conns {
 		_ = conn.Close()
 	}
@@ -50,7 +50,7 @@ func TestANodeThatAloneDoesNotReachRedisSendsItsClientsAway(t *testing.T) {
 	name := roomOf(b) // no other node knows about its clients
 	client := visit(t, b, name, "client")
 	client.drawn("before")
-	redis.setCut(true)
+	redis.setUnplugged(true)
 	client.draw("meanwhile")
 	clustertest.Eventually(t, "the client's socket to close", func() bool { return client.end() != nil })
 	if c := client.end(); *c != protocol.CloseRestart {
@@ -60,7 +60,7 @@ func TestANodeThatAloneDoesNotReachRedisSendsItsClientsAway(t *testing.T) {
 	if b.Ready() {
 		t.Error("the node that does not reach Redis wants clients")
 	}
-	redis.setCut(false)
+	redis.setUnplugged(false)
 	clustertest.Eventually(t, "the node to take part again", func() bool { return b.Ready() && shared(a, b) })
 	visit(t, b, name, "client").drawn("again")
 }
