@@ -58,7 +58,7 @@ func TestInsecure(t *testing.T) {
 	authztest.Refused(t, err)
 }
 
-func TestDeniedIsFoundInAChain(t *testing.T) {
+func TestDeniedIsFoundInWrappedErrors(t *testing.T) {
 	var a authz.Authorizer = authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) {
 		return room.Grant{}, fmt.Errorf("member list: %w", authz.Deny("ask the owner"))
 	})

@@ -114,7 +114,7 @@ func TestRememberRefusalsBound(t *testing.T) {
 }
 
 // Concurrent callers share a refusal, but not a grant or an error.
-func TestRememberRefusalsAtOnce(t *testing.T) {
+func TestRememberRefusalsConcurrent(t *testing.T) {
 	for token, want := range map[string]int64{"old": 1, "good": 1000, "broken": 1000} {
 		synctest.Test(t, func(t *testing.T) {
 			inner := &oracle{takes: time.Second}
@@ -138,7 +138,7 @@ func TestRememberRefusalsAtOnce(t *testing.T) {
 }
 
 // If the first caller gives up, the next one calls inner. No caller waits past its own deadline.
-func TestRememberRefusalsAskerGone(t *testing.T) {
+func TestRememberRefusalsCallerCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner := &oracle{takes: time.Minute}
 		a := authz.RememberRefusals(inner, 10*time.Second)

@@ -179,7 +179,7 @@ func untrimmed(t *testing.T, n *Node, r *redis.Client) int {
 }
 
 // An unused room is saved regardless of cost.
-func TestARoomThatIsDearToSaveLeavesTheMemory(t *testing.T) {
+func TestExpensiveRoomIsEvictedWithoutSaving(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	r := redis.NewClient(&redis.Options{Addr: addr})
@@ -200,7 +200,7 @@ func TestARoomThatIsDearToSaveLeavesTheMemory(t *testing.T) {
 }
 
 // A partition's new owner does not have to replay a long log.
-func TestALongLogIsSavedBeforeItsPartitionIsHandedOver(t *testing.T) {
+func TestLongLogIsSavedBeforeHandover(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
 	r := redis.NewClient(&redis.Options{Addr: addr})
 	defer r.Close()

@@ -10,7 +10,7 @@ import (
 )
 
 // An owner that receives appended batches from the edges does not wait for Redis.
-func TestOwnersAreToldWhatEdgesAppend(t *testing.T) {
+func TestEdgesForwardAppendsToOwners(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	owner, edge, name := pair(t, r.Addr, nil, nil)

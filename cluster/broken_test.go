@@ -17,7 +17,7 @@ import (
 
 // A message breaks the engine just after a trim, before the owner learns of the trim. Changes made
 // after the checkpoint must survive.
-func TestABrokenRoomIsWholeAlthoughItsLogHasJustBeenTrimmed(t *testing.T) {
+func TestBrokenRoomRecoversAfterLogTrim(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	k, p := schema.Keys{Prefix: "weft:"}, replog.PartitionOf("room")

@@ -9,7 +9,7 @@ import (
 	"github.com/weftsync/weft/room/budget"
 )
 
-func TestRoomsOfAClusterAreInTheBudget(t *testing.T) {
+func TestClusterRoomsCountAgainstBudget(t *testing.T) {
 	t.Parallel()
 	b := budget.New(1 << 30)
 	n := startNode(t, clustertest.StartRealRedis(t), func(c *Config) {

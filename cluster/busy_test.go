@@ -16,7 +16,7 @@ import (
 )
 
 // A room that always has another long message waiting does not hold up its partition's upkeep.
-func TestARoomThatIsAlwaysBusy(t *testing.T) {
+func TestConstantlyBusyRoom(t *testing.T) {
 	t.Parallel()
 	for _, upkeep := range []string{"trim", "restore", "handover"} {
 		t.Run(upkeep, func(t *testing.T) {

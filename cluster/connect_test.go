@@ -73,7 +73,7 @@ func (s politeSocket) CloseGently(protocol.Close) {
 }
 
 // Edits that clients send before they learn that their node is leaving are still applied.
-func TestLastWordsCount(t *testing.T) {
+func TestEditSentDuringCloseIsApplied(t *testing.T) {
 	a, b := twoNodes(t)
 	rooms := []string{"one", "two", "three", "four"} // some are a's, some b's
 	for _, id := range rooms {

@@ -10,7 +10,7 @@ import (
 )
 
 // An edge's clients receive the client count, but not every intermediate value.
-func TestACrowdAtAnEdgeIsCountedAtAPace(t *testing.T) {
+func TestEdgeThrottlesClientCounts(t *testing.T) {
 	t.Parallel()
 	const people = 500
 	r := clustertest.StartForgetfulRedis(t)

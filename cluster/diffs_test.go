@@ -13,7 +13,7 @@ import (
 
 // Joining a large room through a node other than its owner puts no load on Redis and does not block
 // neighbouring rooms.
-func TestJoinsOfALargeRoomPassByRedis(t *testing.T) {
+func TestLargeRoomJoinsBypassRedis(t *testing.T) {
 	t.Parallel()
 	const megabytes, joins = 20, 10
 	r := clustertest.StartForgetfulRedis(t)

@@ -11,7 +11,7 @@ import (
 )
 
 // Any node reports the events of all nodes, including those that are gone.
-func TestEveryNodeTellsWhatHasHappened(t *testing.T) {
+func TestEveryNodeReportsEvents(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t)
 	left := b.life.Load().ID

@@ -13,7 +13,7 @@ import (
 
 // Eviction is enabled in Redis for a while. Redis does not report what it evicted, so the nodes
 // rewrite everything they have.
-func TestWhatRedisHasThrownAwayIsWrittenAgain(t *testing.T) {
+func TestKeysEvictedByRedisAreRewritten(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	db := redis.NewClient(&redis.Options{Addr: addr})

@@ -14,7 +14,7 @@ import (
 )
 
 // Checkpoints record which timestamps are forgotten.
-func TestForgottenIsKept(t *testing.T) {
+func TestForgottenRangesArePersisted(t *testing.T) {
 	options := &redis.UniversalOptions{Addrs: []string{clustertest.StartRealRedis(t)}}
 	live := func(last, wait string) {
 		n, err := Join(t.Context(), Config{Redis: options, NodeName: "a", GossipListen: "127.0.0.1:0", PeerListen: "127.0.0.1:0", SaveInterval: 50 * time.Millisecond})
@@ -64,7 +64,7 @@ func returns(t *testing.T, n *Node, roomID string, last int) *witness {
 
 // The owner dies while Redis loses a room's latest changes, or the whole room. New clients write as
 // many changes as were lost before any client that saw them reconnects.
-func TestNothingIsGivenOutAgainThatTheOwnerAndRedisHaveLost(t *testing.T) {
+func TestLostTimestampsAreNotReused(t *testing.T) {
 	for name, kept := range map[string]int{"a part": 3, "the whole room": 0} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -108,7 +108,7 @@ func TestNothingIsGivenOutAgainThatTheOwnerAndRedisHaveLost(t *testing.T) {
 }
 
 // If Redis loses nothing, a node's death does not affect timestamps.
-func TestTimestampsGoOnWhenOnlyTheOwnerDies(t *testing.T) {
+func TestTimestampsContinueWhenOnlyOwnerDies(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	first := startNode(t, addr, nil)
@@ -147,7 +147,7 @@ func (w *witness) asked() {
 
 // The owner and Redis both lose an acknowledged edit. Its author is connected to another node and
 // stays idle.
-func TestAQuietAuthorIsAskedForWhatTheOwnerAndRedisHaveLost(t *testing.T) {
+func TestIdleAuthorResyncsLostEdits(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	a, b, name := pair(t, r.Addr, nil, nil)
@@ -159,7 +159,7 @@ func TestAQuietAuthorIsAskedForWhatTheOwnerAndRedisHaveLost(t *testing.T) {
 
 // After a handover, Redis loses the last save while the new owner is still reading it. The author
 // stays idle.
-func TestAQuietAuthorIsAskedForWhatTheNextOwnerHasNotRead(t *testing.T) {
+func TestIdleAuthorResyncsEditsNextOwnerMissed(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	a, b, name := pair(t, r.Addr, nil, nil)

@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/gossip"
 )
 
-func TestGossipKeysThatCannotBe(t *testing.T) {
+func TestInvalidGossipKeys(t *testing.T) {
 	ring, err := gossip.Keyring([]string{clustertest.GossipKey(1)})
 	if err != nil {
 		t.Fatal(err)

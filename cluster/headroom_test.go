@@ -30,7 +30,7 @@ func setMaxMemory(t *testing.T, db *redis.Client, bytes int64) {
 
 // While Redis is full, leases, checkpoints, trims, claims, releases and messages between nodes keep
 // working. Client messages wait.
-func TestAFullRedisTakesAllButAppends(t *testing.T) {
+func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	db := redis.NewClient(&redis.Options{Addr: addr})
@@ -120,7 +120,7 @@ func (p *pourer) Send(f protocol.Frame) {
 // Clients send far more than Redis can hold. If they overwrite their own data, the cluster recovers
 // by itself. If the rooms themselves do not fit, it recovers once memory is available. No socket
 // closes.
-func TestASpikeThatFillsRedis(t *testing.T) {
+func TestSpikeThatFillsRedis(t *testing.T) {
 	t.Parallel()
 	const clients, messages, size = 8, 60, 100_000
 	for name, fits := range map[string]bool{"of changes": true, "of new things": false} {

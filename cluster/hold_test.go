@@ -49,7 +49,7 @@ func enter(t *testing.T, n *Node, id string) (signalSocket, error) {
 	return s, err
 }
 
-func TestACordonedNodeKeepsWhatItHasAndTakesNothingNew(t *testing.T) {
+func TestCordonedNodeKeepsPartitionsButGainsNone(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t)
 	socket, err := enter(t, b, "r")
@@ -92,7 +92,7 @@ func TestACordonedNodeKeepsWhatItHasAndTakesNothingNew(t *testing.T) {
 	clustertest.Eventually(t, "b takes part again", func() bool { return partitionsOf(b) > 0 && b.Ready() })
 }
 
-func TestADrainedNodeGivesEverythingAwayAndStays(t *testing.T) {
+func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t)
 	if _, err := a.Create(t.Context(), "r", nil); err != nil {
@@ -125,7 +125,7 @@ func TestADrainedNodeGivesEverythingAwayAndStays(t *testing.T) {
 
 // The last node keeps its rooms, since no other node can take them. A new process starts active,
 // regardless of the state requested for its name.
-func TestTheLastNodeKeepsTheRooms(t *testing.T) {
+func TestLastNodeKeepsTheRooms(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
 	a := startNode(t, redis, func(c *Config) { c.NodeName = "a" })

@@ -9,7 +9,7 @@ import (
 )
 
 // The results do not depend on which node is asked or which one owns the room.
-func TestNodesAreAHost(t *testing.T) {
+func TestNodeImplementsHost(t *testing.T) {
 	t.Parallel()
 	hosttest.Run(t, func(t *testing.T, app *hosttest.App) []room.Host {
 		addr := clustertest.StartRealRedis(t)

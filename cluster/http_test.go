@@ -13,7 +13,7 @@ import (
 )
 
 // The API of any node serves every room.
-func TestAPIOfAnyNode(t *testing.T) {
+func TestAPIWorksOnAnyNode(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
 	var nodes []string

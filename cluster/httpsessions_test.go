@@ -14,7 +14,7 @@ import (
 )
 
 // Every node reports the same sessions, bans and presence for a room.
-func TestSessionsOverHTTPOfAnyNode(t *testing.T) {
+func TestSessionsAPIWorksOnAnyNode(t *testing.T) {
 	redis := clustertest.StartRealRedis(t)
 	var nodes []*Node
 	var handlers []http.Handler

@@ -24,7 +24,7 @@ var ladder = []string{
 	"redisx", "checkpoint", "schema", "hookqueue", "headroom", "fitness", "lease", "life", "interrupt", "edge", "delivery", "owner",
 }
 
-func TestImportsGoDown(t *testing.T) {
+func TestImportLayering(t *testing.T) {
 	const weft, below, redis = "github.com/weftsync/weft/", "github.com/weftsync/weft/cluster/internal/", "github.com/redis/go-redis/"
 	deps := func(pkg string) []string {
 		out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", pkg).Output()

@@ -16,7 +16,7 @@ import (
 )
 
 // A node declared dead starts a new incarnation on the same ports, with its current gossip keys.
-func TestANodeThatBeginsAnewKeepsItsPortsAndKeys(t *testing.T) {
+func TestNewIncarnationKeepsPortsAndKeys(t *testing.T) {
 	clustertest.NoLeaks(t)
 	redisAddr := clustertest.StartRealRedis(t)
 	until := func(what string, is func() bool) {
@@ -78,7 +78,7 @@ func TestANodeThatBeginsAnewKeepsItsPortsAndKeys(t *testing.T) {
 
 // An owner and Redis both lose messages from another node's clients, so that node starts a new
 // incarnation. Redis has just lost data from that node's own partitions too.
-func TestANodeThatBeginsAnewWritesWhatRedisHasForgotten(t *testing.T) {
+func TestNewIncarnationRestoresLostData(t *testing.T) {
 	r := clustertest.StartForgetfulRedis(t)
 	a, b, name := pair(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour }, nil)
 	w := visit(t, b, name, "w")

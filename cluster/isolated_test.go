@@ -43,7 +43,7 @@ func (c *cable) setUnplugged(unplugged bool) {
 
 // When only one node loses Redis, its clients must move to the other node instead of waiting for
 // Redis to return.
-func TestANodeThatAloneDoesNotReachRedisSendsItsClientsAway(t *testing.T) {
+func TestNodeIsolatedFromRedisDisconnectsClients(t *testing.T) {
 	t.Parallel()
 	redis := &cable{}
 	a, b, _ := pair(t, clustertest.StartRealRedis(t), nil, func(c *Config) { c.Redis.Dialer = redis.dial })

@@ -53,7 +53,7 @@ func TestJoinWaits(t *testing.T) {
 	})
 }
 
-func TestJoinEndsAtOnce(t *testing.T) {
+func TestJoinFailsFast(t *testing.T) {
 	w := waiting{log: slog.New(slog.DiscardHandler)}
 	for _, mine := range []error{fitness.Unfit("wrong"), &hereError{errors.New("taken")}, fmt.Errorf("x: %w", fitness.Unfit("wrong"))} {
 		if err := w.until(t.Context(), func() error { return mine }); !errors.Is(err, mine) {
@@ -63,7 +63,7 @@ func TestJoinEndsAtOnce(t *testing.T) {
 }
 
 // The error names the reason for waiting, even if the context cut the last attempt short.
-func TestJoinSaysWhatItWaitedFor(t *testing.T) {
+func TestJoinReportsWaitReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Minute, errors.New("a minute is over"))
 		defer cancel()
@@ -90,7 +90,7 @@ func joinConfig(addr string) Config {
 	}
 }
 
-func TestJoinOfAFakeRedis(t *testing.T) {
+func TestJoinWithFakeRedis(t *testing.T) {
 	for _, c := range []struct {
 		name, first, then string
 		unfit             bool
@@ -148,7 +148,7 @@ func TestJoinOfAFakeRedis(t *testing.T) {
 }
 
 // A certificate that is untrusted or has the wrong name needs an operator.
-func TestJoinOfARedisWithAnotherCertificate(t *testing.T) {
+func TestJoinWithUntrustedRedisCertificate(t *testing.T) {
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
 	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, 0)
@@ -178,7 +178,7 @@ func TestJoinOfARedisWithAnotherCertificate(t *testing.T) {
 }
 
 // Join does not wait for a port that is in use.
-func TestJoinWithAPortThatIsTaken(t *testing.T) {
+func TestJoinWithPortInUse(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -199,7 +199,7 @@ func TestJoinWithAPortThatIsTaken(t *testing.T) {
 }
 
 // A node started before its Redis joins once Redis is up. New connections use the current password.
-func TestJoinOfARedisThatComesLater(t *testing.T) {
+func TestJoinWaitsForRedisToStart(t *testing.T) {
 	clustertest.NoLeaks(t)
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
@@ -236,7 +236,7 @@ func TestJoinOfARedisThatComesLater(t *testing.T) {
 }
 
 // A user without access to Weft's keys, or a Redis that evicts rooms, needs an operator.
-func TestJoinOfARealRedisThatIsUnfit(t *testing.T) {
+func TestJoinWithUnfitRedis(t *testing.T) {
 	addr := clustertest.StartRealRedis(t, "--user", "weft", "on", ">secret", "~other:*", "+@all", "--maxmemory", "100mb")
 	admin := redis.NewClient(&redis.Options{Addr: addr})
 	defer admin.Close()

@@ -56,7 +56,7 @@ func elsewhere(n *Node, roomID string) string {
 
 // A large message takes seconds to reach Redis and seconds to read back. Small edits overtake it in
 // both directions.
-func TestSmallEditsPassALargeMessage(t *testing.T) {
+func TestSmallEditsOvertakeLargeMessage(t *testing.T) {
 	t.Parallel()
 	const size, bytesPerSecond = 12 << 20, 8_000_000
 	r := clustertest.StartForgetfulRedis(t)
@@ -88,7 +88,7 @@ func TestSmallEditsPassALargeMessage(t *testing.T) {
 
 // Five rooms of one partition get maximum-size messages at once, which wait first for Redis and
 // then for their owner. Small edits keep flowing, in that partition and in others.
-func TestFiveOfTheLargestMessagesAtOnce(t *testing.T) {
+func TestFiveConcurrentMaxSizeMessages(t *testing.T) {
 	t.Parallel()
 	const size = 31 << 20
 	r := clustertest.StartForgetfulRedis(t)
@@ -162,7 +162,7 @@ func scrawlAtOnce(list []*witness, size int) (acked func()) {
 
 // Two maximum-size messages are in flight on a slow link. A message just large enough to be stored
 // outside the log overtakes both.
-func TestLittlePassesTheLargestMessages(t *testing.T) {
+func TestSmallerMessagesOvertakeMaxSizeOnes(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, slowLink(t, r.Addr, 8_000_000), nil)
@@ -183,7 +183,7 @@ func TestLittlePassesTheLargestMessages(t *testing.T) {
 
 // Large messages that Redis rejects, as when one Redis Cluster master is down, do not block the
 // others.
-func TestLargeMessagesThatCannotGoStopNoOthers(t *testing.T) {
+func TestStuckLargeMessagesDoNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, nil)
@@ -205,7 +205,7 @@ func TestLargeMessagesThatCannotGoStopNoOthers(t *testing.T) {
 }
 
 // A large message's text is deleted if its session ends before the message is in the log.
-func TestASenderThatHasGoneTakesItsLargeMessageAlong(t *testing.T) {
+func TestLargeMessageIsDroppedWhenSenderLeaves(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, slowLink(t, r.Addr, 2_000_000), nil)
@@ -223,7 +223,7 @@ func TestASenderThatHasGoneTakesItsLargeMessageAlong(t *testing.T) {
 
 // A large message's text is kept as long as its log entry, so it is available to the next owner,
 // after Redis loses part of it, and for a retransmit.
-func TestALargeMessageIsWholeForTheNextOwner(t *testing.T) {
+func TestLargeMessageSurvivesOwnerChange(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	first := startNode(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour })
@@ -243,7 +243,7 @@ func TestALargeMessageIsWholeForTheNextOwner(t *testing.T) {
 
 // If Redis loses part of a message's text before the entry is in the log, the text is uploaded
 // again.
-func TestALargeMessageOfWhichSomeIsForgotten(t *testing.T) {
+func TestRedisLosesPartOfLargeMessage(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour }) // a trimmed log would no longer be full
@@ -267,7 +267,7 @@ func TestALargeMessageOfWhichSomeIsForgotten(t *testing.T) {
 }
 
 // The log is still trimmed if Redis has lost the text of an applied message.
-func TestALogIsTrimmedWithoutTheTextOfALargeMessage(t *testing.T) {
+func TestLogIsTrimmedWithoutLargeMessagePayload(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, func(c *Config) { c.SaveInterval = 50 * time.Millisecond })

@@ -17,7 +17,7 @@ import (
 
 // A node with low limits takes over from one with high ones that has checkpointed
 // nothing.
-func TestTakeoverWithOtherLimits(t *testing.T) {
+func TestTakeoverWithDifferentLimits(t *testing.T) {
 	options := &redis.UniversalOptions{Addrs: []string{clustertest.StartRealRedis(t)}}
 	join := func(name string, limits room.Limits, others ...string) *Node {
 		n, err := Join(t.Context(), Config{

@@ -47,7 +47,7 @@ func shared(a, b *Node) bool {
 func linked(n *Node) bool { return n.life.Load().outbox.Links() == 1 }
 
 // An owner's output to other nodes bypasses Redis while there is a link.
-func TestEdgesAreToldByLinks(t *testing.T) {
+func TestOutputsAreDeliveredOverLinks(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	owner, edge, name := pair(t, r.Addr, nil, nil)
@@ -67,7 +67,7 @@ func TestEdgesAreToldByLinks(t *testing.T) {
 }
 
 // Nodes that cannot reach each other's peer ports serve all clients through Redis.
-func TestEdgesWithoutALinkAreToldByStreams(t *testing.T) {
+func TestOutputsFallBackToStreams(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	owner, edge, name := pair(t, r.Addr, nil, func(c *Config) { c.PeerAdvertise = "127.0.0.1:1" })
@@ -84,7 +84,7 @@ func TestEdgesWithoutALinkAreToldByStreams(t *testing.T) {
 
 // A broken link loses nothing: output that the edge has not confirmed goes through Redis until
 // there is a new link.
-func TestALinkThatBreaksCostsNobodyAnything(t *testing.T) {
+func TestBrokenLinkLosesNothing(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	var mu sync.Mutex

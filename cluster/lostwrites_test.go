@@ -114,7 +114,7 @@ func besides(roomID string) string {
 
 // A room goes quiet after an acknowledged edit. It is checkpointed and the log is trimmed, and
 // Redis loses both writes. After that only its neighbours are used.
-func TestACheckpointThatRedisForgets(t *testing.T) {
+func TestRedisLosesCheckpoint(t *testing.T) {
 	for name, wait := range map[string]bool{"and the next room to be used is another": false, "and nothing is used": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -199,7 +199,7 @@ func (f *failures) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 
 // Data that Redis lost is restored long before the next save is due, even if the first attempts
 // fail.
-func TestWhatIsForgottenIsSavedThoughTheFirstTriesFail(t *testing.T) {
+func TestRestoreRetriesFailedSaves(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour })
@@ -231,7 +231,7 @@ func trimmed(t *testing.T, r *clustertest.ForgetfulRedis, roomID string) {
 
 // A room is saved, its entries are trimmed and its partition is handed over. Then Redis loses all
 // of that.
-func TestAnEditThatIsForgottenAfterAHandover(t *testing.T) {
+func TestRedisLosesEditAfterHandover(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	a, b, name := pair(t, r.Addr, nil, nil)

@@ -64,7 +64,7 @@ func (a *away) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Process
 
 // While one of several masters is down, partitions on the others are still taken over and a lapsed
 // lease is renewed.
-func TestAMasterThatIsAwayConcernsItsPartitionsOnly(t *testing.T) {
+func TestMasterOutageAffectsOnlyItsPartitions(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	a, b, _ := pair(t, addr, nil, nil)

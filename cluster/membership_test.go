@@ -113,7 +113,7 @@ func gossiper(t *testing.T, c gossip.Config) *gossip.Membership {
 }
 
 // Another application given the same Redis gets no rooms and does not disturb their owners.
-func TestASecondClusterDoesNotTakePart(t *testing.T) {
+func TestSecondClusterCannotJoin(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	a := startNode(t, addr, func(c *Config) { c.ClusterID = "" })
@@ -137,7 +137,7 @@ func TestASecondClusterDoesNotTakePart(t *testing.T) {
 }
 
 // The seed node crashes and restarts without any join addresses.
-func TestTheFirstNodeIsFoundAgain(t *testing.T) {
+func TestFirstNodeIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	addr, at := clustertest.StartRealRedis(t), clustertest.FreeAddr(t)
 	first := func(c *Config) { c.ClusterID, c.GossipListen = "", at }
@@ -150,7 +150,7 @@ func TestTheFirstNodeIsFoundAgain(t *testing.T) {
 }
 
 // Two clusters that start simultaneously, or share an id, detect each other through their leases.
-func TestNodesThatDoNotKnowEachOtherSaySo(t *testing.T) {
+func TestNodesMissingFromGossipAreReported(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	var log clustertest.Log
@@ -176,7 +176,7 @@ func TestClustersHaveIDs(t *testing.T) {
 	startNode(t, addr, func(c *Config) { c.ClusterID, c.Prefix = "notes", "notes:" })
 }
 
-func TestGossipWithoutAKeyIsWarnedOf(t *testing.T) {
+func TestUnencryptedGossipLogsWarning(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for name, c := range map[string]struct {

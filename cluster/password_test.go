@@ -11,7 +11,7 @@ import (
 
 // Redis's password is changed before the nodes have the new one, then changed back. Edits are only
 // delayed.
-func TestARedisThatRefusesThePassword(t *testing.T) {
+func TestRedisRejectsPassword(t *testing.T) {
 	t.Parallel()
 	const password = "hunter2"
 	addr := clustertest.StartRealRedis(t, "--requirepass", password)

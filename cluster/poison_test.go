@@ -41,7 +41,7 @@ func mortal(t *testing.T, redisAddr, name string) (*Node, context.Context) {
 }
 
 // A message kills its owner and each successor, until one of them identifies it.
-func TestAMessageThatKillsItsOwners(t *testing.T) {
+func TestMessageThatCrashesOwners(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n, alive := mortal(t, r.Addr, "first")
@@ -68,7 +68,7 @@ func TestAMessageThatKillsItsOwners(t *testing.T) {
 }
 
 // A message that hangs the engine ends its sender's session and ties up a processor.
-func TestAMessageWithoutEnd(t *testing.T) {
+func TestMessageThatHangsOwner(t *testing.T) {
 	t.Parallel()
 	for name, send := range map[string]func(*witness){
 		"small": func(w *witness) { w.draw("bomb") },

@@ -48,7 +48,7 @@ func (p *participant) await(t *testing.T, text string) (at int) {
 
 // The others' presence, the document and a correction may all be large. The client would meet the
 // same on every attempt, so closing its socket would lock it out.
-func TestAJoinMayNeedSeveralLargeDiffs(t *testing.T) {
+func TestJoinMayNeedSeveralLargeDiffs(t *testing.T) {
 	t.Parallel()
 	n := joinFor(t, clustertest.StartRealRedis(t), func(*Config) {})
 	writer := participate(t, n, "writer", room.ReadWrite)
@@ -64,7 +64,7 @@ func TestAJoinMayNeedSeveralLargeDiffs(t *testing.T) {
 	}
 }
 
-func TestLongPatchesOfReadersStayOutOfRedis(t *testing.T) {
+func TestLongReadOnlyPatchesStayOutOfRedis(t *testing.T) {
 	t.Parallel()
 	n := joinFor(t, clustertest.StartRealRedis(t), func(*Config) {})
 	patch := func(id string) []byte {
@@ -91,7 +91,7 @@ func TestLongPatchesOfReadersStayOutOfRedis(t *testing.T) {
 	viewer.await(t, `"x":"xxx`)
 }
 
-func TestANewWriterCannotSlipPastTheFilter(t *testing.T) {
+func TestNewWriterCannotSlipPastTheFilter(t *testing.T) {
 	t.Parallel()
 	n := joinFor(t, clustertest.StartRealRedis(t), func(c *Config) {
 		c.FilterPatch = func(context.Context, room.SessionInfo, json.RawMessage) (json.RawMessage, error) {

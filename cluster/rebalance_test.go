@@ -163,7 +163,7 @@ func TestFewSocketsMoveSlowly(t *testing.T) {
 }
 
 // Small changes are not gossiped, and announcements are rate-limited.
-func TestSocketsAreTold(t *testing.T) {
+func TestSocketCountsAreGossiped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got []int64
 		b := &balancer{publish: func(n int64) error { got = append(got, n); return nil }}

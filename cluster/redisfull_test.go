@@ -19,7 +19,7 @@ import (
 
 // When Redis is full of rooms, deleting some is the only way to free space, so deleting must not
 // need any.
-func TestPeopleCanSeeToARedisThatIsFull(t *testing.T) {
+func TestOperatorCanFreeSpaceInFullRedis(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	db := redis.NewClient(&redis.Options{Addr: addr})

@@ -87,7 +87,7 @@ func (g *gate) pass(from, to net.Conn) {
 }
 
 // Redis loses an owner's output before the other node has read it, and the room then stays idle.
-func TestWhatWasToldAndIsForgottenIsToldAgain(t *testing.T) {
+func TestLostOutputsAreRetransmitted(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	owner := startNode(t, r.Addr, func(c *Config) { c.noLinks = true })

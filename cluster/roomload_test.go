@@ -75,7 +75,7 @@ func leave(t *testing.T, n *Node) {
 }
 
 // A room that is slow to load does not delay edits or first joins in other rooms of its partition.
-func TestRoomsDoNotWaitForALargeOneThatIsLoaded(t *testing.T) {
+func TestLoadingLargeRoomDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	const large = "large"
@@ -121,7 +121,7 @@ func TestRoomsDoNotWaitForALargeOneThatIsLoaded(t *testing.T) {
 }
 
 // Other rooms keep working while a large message, or a request to a large room, is being applied.
-func TestRoomsDoNotWaitForALargeOneThatIsWorkedOn(t *testing.T) {
+func TestBusyLargeRoomDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	begun, end := make(chan struct{}), make(chan struct{})
@@ -157,7 +157,7 @@ func TestRoomsDoNotWaitForALargeOneThatIsWorkedOn(t *testing.T) {
 }
 
 // The same holds after a takeover, when the dead node's sessions leave all live rooms.
-func TestRoomsDoNotWaitForLargeOnesThatADeadNodeLeaves(t *testing.T) {
+func TestTakeoverOfLargeRoomsDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	first := startNode(t, r.Addr, nil)

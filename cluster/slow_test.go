@@ -88,7 +88,7 @@ func (w *witness) scrawl(key string, size int) {
 }
 
 // Redis stalls briefly. The whole backlog then arrives at once and takes the owner seconds to read.
-func TestMuchToReadOverASlowLink(t *testing.T) {
+func TestLargeBacklogOverSlowLink(t *testing.T) {
 	t.Parallel()
 	const rooms, messages, size, bytesPerSecond = 40, 9, 110 << 10, 10_000_000
 	r := clustertest.StartForgetfulRedis(t)

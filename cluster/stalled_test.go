@@ -11,7 +11,7 @@ import (
 )
 
 // Redis accepts lease renewals but no client messages.
-func TestNothingCanBeAppended(t *testing.T) {
+func TestStalledAppendsAreReported(t *testing.T) {
 	t.Parallel()
 	for name, config := range map[string][2]string{
 		"full":    {"maxmemory", "1"},

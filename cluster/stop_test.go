@@ -37,7 +37,7 @@ func otherPartition(roomID string) string {
 
 // An entry with a version that no node supports is not skipped: its partition stops there, and only
 // that partition. Once the entry is removed, the backlog is applied.
-func TestAnEntryOfAnUnknownVersionStopsItsPartitionAlone(t *testing.T) {
+func TestUnknownEntryVersionStopsOnlyItsPartition(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	db := redis.NewClient(&redis.Options{Addr: addr})

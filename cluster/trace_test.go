@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/room/trace"
 )
 
-func TestAnyNodeShowsTheFramesOfAll(t *testing.T) {
+func TestTraceShowsFramesFromAllNodes(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t)
 	s, err := b.Connect(t.Context(), "r", room.ConnectOptions{Socket: discardSocket{}, Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})

@@ -18,7 +18,7 @@ import (
 
 // A node joins a cluster on a newer version once Redis holds nothing it cannot read, and reports
 // what it is waiting for until then. The cluster then writes a version the node supports.
-func TestANodeWaitsUntilTheClusterHasGoneBack(t *testing.T) {
+func TestNodeWaitsForClusterDowngrade(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	db := redis.NewClient(&redis.Options{Addr: addr})

@@ -103,7 +103,7 @@ func (a *application) expectEvents(t *testing.T, id string, timestamp int64, wan
 
 // The application receives every event once and in order, no matter which node owns the room or
 // dies.
-func TestWebhooksOfACluster(t *testing.T) {
+func TestClusterWebhooks(t *testing.T) {
 	t.Parallel()
 	app, addr := newApplication(t), clustertest.StartRealRedis(t)
 	node := func(name string) *Node {

@@ -9,7 +9,7 @@ import (
 
 // The published server acks and drops a read-only client's edits, so the client shows them forever.
 // Weft sends the actual state to that client only.
-func TestBetterReaderIsToldWhatIsTrue(t *testing.T) {
+func TestBetterReadOnlyClientGetsCorrection(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t))
 	const room = "reader"
@@ -42,7 +42,7 @@ func TestBetterReaderIsToldWhatIsTrue(t *testing.T) {
 }
 
 // On the published server anybody can move or delete the cursors of others.
-func TestBetterPresenceBelongsToItsMaker(t *testing.T) {
+func TestBetterPresenceBelongsToItsCreator(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t))
 	const room = "makers"

@@ -89,7 +89,7 @@ func TestBetterMalformedMessageClosesOnlyItsSocket(t *testing.T) {
 	}
 }
 
-func TestBetterLongestDeltaIsStillTaken(t *testing.T) {
+func TestBetterLongestDeltaIsStillAccepted(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t), "--max-buffer-length", "1000")
 	c := join(t, s, "longest", "c")

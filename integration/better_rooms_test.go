@@ -12,7 +12,7 @@ import (
 )
 
 // On the published server two concurrent first joins create two rooms, and one of them is lost.
-func TestBetterFirstJoinsAtOnceShareOneRoom(t *testing.T) {
+func TestBetterConcurrentFirstJoinsShareOneRoom(t *testing.T) {
 	t.Parallel()
 	const rooms = 60
 	s := startNodes(t, newData(t))
@@ -232,7 +232,7 @@ func TestDataFolderMovesBothWays(t *testing.T) {
 
 // The published server reuses timestamps that it has lost. A client that saw the originals and
 // reconnects after the room has reached them again misses the new changes.
-func TestBetterForgottenTimestampsAreNotGivenOutAgain(t *testing.T) {
+func TestBetterLostTimestampsAreNotReused(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t))
 	ann := join(t, s, "r", "ann")
@@ -280,7 +280,7 @@ func TestBetterForgottenTimestampsAreNotGivenOutAgain(t *testing.T) {
 
 // Timestamps are not reused even if others keep editing before any client reports the loss. A room
 // that has not been saved since a crash detects this itself.
-func TestBetterNothingIsGivenOutAgainAfterACrash(t *testing.T) {
+func TestBetterTimestampsAreNotReusedAfterCrash(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startWeft(t, dir)
@@ -321,7 +321,7 @@ func TestBetterNothingIsGivenOutAgainAfterACrash(t *testing.T) {
 
 // A room lost entirely in a crash avoids reusing timestamps, just like a room that was only rolled
 // back.
-func TestBetterNothingIsGivenOutAgainWhenARoomWasNeverSaved(t *testing.T) {
+func TestBetterTimestampsAreNotReusedInUnsavedRoom(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	edit := func(c *wsClient, by string, times int) {

@@ -154,7 +154,7 @@ func connect(t testing.TB, url string, until time.Time, frames ...string) *rawCo
 	return c
 }
 
-func TestMemoryReadersOfALargeRoomThatHardlyRead(t *testing.T) {
+func TestMemorySlowReadersOfLargeRoom(t *testing.T) {
 	dir := t.TempDir()
 	largeRoom(t, dir, "large", 240)
 	s := startWeft(t, dir, "--memory-limit", memoryLimit)
@@ -199,7 +199,7 @@ func unfinished(c *rawConn, until time.Time) {
 	}
 }
 
-func TestMemoryMessagesThatNeverEnd(t *testing.T) {
+func TestMemoryUnfinishedMessages(t *testing.T) {
 	for _, mayWrite := range []bool{false, true} {
 		t.Run(fmt.Sprintf("may write %v", mayWrite), func(t *testing.T) {
 			s := startWeft(t, t.TempDir(), "--memory-limit", memoryLimit)
@@ -216,7 +216,7 @@ func TestMemoryMessagesThatNeverEnd(t *testing.T) {
 	}
 }
 
-func TestMemoryStrangersWhileTheWebhookThinks(t *testing.T) {
+func TestMemoryClientsWaitingForSlowWebhook(t *testing.T) {
 	gone := make(chan struct{})
 	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		select {
@@ -273,7 +273,7 @@ func TestMemoryManyLargeMessagesAtOnce(t *testing.T) {
 }
 
 // Each request is short, but needs its own quarter-megabyte response.
-func TestMemoryManyAnswersThatNobodyReads(t *testing.T) {
+func TestMemoryManyUnreadResponses(t *testing.T) {
 	dir := t.TempDir()
 	f, err := os.Create(filepath.Join(dir, "small.json"))
 	if err != nil {
@@ -305,7 +305,7 @@ func TestMemoryManyAnswersThatNobodyReads(t *testing.T) {
 
 // With more connections than the open file limit, admin requests are still answered, rooms are
 // still saved, and clients can still join.
-func TestStrangersLeaveFilesForOthers(t *testing.T) {
+func TestUnauthenticatedClientsCannotExhaustDescriptors(t *testing.T) {
 	dir := t.TempDir()
 	addr, admin := freeAddr(t), freeAddr(t)
 	cmd := exec.Command("sh", "-c", `ulimit -n 1024 && exec "$0" "$@"`, need(t, weftBinary), "serve", "--listen", addr, "--admin-listen", admin,

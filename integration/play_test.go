@@ -156,7 +156,7 @@ func (p *play) hasTwinWithPresence(slot int) bool {
 var placeholder = regexp.MustCompile(`@ts([+-][0-9.]+)@`)
 
 // withoutTruth removes the corrections that Weft deliberately sends to a read-only client that
-// tried to write. TestBetterReaderIsToldWhatIsTrue covers them.
+// tried to write. TestBetterReadOnlyClientGetsCorrection covers them.
 func withoutTruth(published, weft []frame) (out []frame) {
 	for _, f := range weft {
 		more := len(out) < len(published) && sameJS(published[len(out)].value, f.value)

@@ -89,7 +89,7 @@ func TestExpiredTokenEndsTheSessionUnlessRefreshed(t *testing.T) {
 	keen.mustPatch(t, "m", `[{}]`)
 }
 
-func TestShutdownSavesAndSaysComeBack(t *testing.T) {
+func TestShutdownSavesAndAsksClientsToReconnect(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := startWeft(t, dir, "--save-interval", "1h")
@@ -124,7 +124,7 @@ func TestShutdownSavesAndSaysComeBack(t *testing.T) {
 
 // `timeout` sends its signal twice. A later signal makes weft report what is unsaved, and only the
 // next one forces an exit.
-func TestOnlyTheThirdSignalEndsAtOnce(t *testing.T) {
+func TestOnlyThirdSignalExitsImmediately(t *testing.T) {
 	t.Parallel()
 	s := startWeft(t, filepath.Join(t.TempDir(), "data"), "--save-interval", "1h")
 	join(t, s, "lost", "c").mustPatch(t, "m", `[{"k/A":{"_exists":true}}]`)
@@ -208,7 +208,7 @@ func TestBadSettingsAreOneLineAndExitCodeTwo(t *testing.T) {
 }
 
 // An unusable folder is not an invalid setting, but weft must refuse to start and name the folder.
-func TestUnusableDataFolderIsSaid(t *testing.T) {
+func TestUnusableDataFolderIsReported(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "a-file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 )
 
-func TestADiffIsNotBuiltForASessionThatHasLeft(t *testing.T) {
+func TestDiffIsNotBuiltForASessionThatHasLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &Manager{builders: make(chan struct{}, 1)}
 		m.builders <- struct{}{}

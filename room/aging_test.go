@@ -10,7 +10,7 @@ import (
 
 // A new client does not receive old tombstones. A returning client does, no matter how long it was
 // away.
-func TestOldTombstonesAreNotToldToNewcomers(t *testing.T) {
+func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 	const ttl = 30 * 24 * time.Hour
 	at := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
 	later := func(d time.Duration) { at += inClock(d) }

@@ -141,7 +141,7 @@ var lists = []string{"documentPatches", "ephemeralPatches"}
 func patch(list, patches string) string { return `{"type":"patch","` + list + `":[` + patches + `]}` }
 
 // Small messages that used to be amplified. Each is sent repeatedly.
-func TestNothingComesOfLittle(t *testing.T) {
+func TestSmallMessagesAreNotAmplified(t *testing.T) {
 	for _, list := range lists {
 		for name, next := range map[string]func(i int) string{
 			"long deltas": each(`{"k#":{"_exists":true,"f":{"__buf":1,"len":1000000,"runs":[]}}}`),
@@ -190,7 +190,7 @@ func TestNothingComesOfLittle(t *testing.T) {
 
 // Accounted memory matches heap use within a factor of two, whatever the room holds or has
 // released.
-func TestWhatIsCountedIsInMemory(t *testing.T) {
+func TestAccountingMatchesMemoryUse(t *testing.T) {
 	long, list := strings.Repeat("x", 20_000), "[1"+strings.Repeat(",1", 10_000)+"]"
 	component := func(fields string) string { return `{"k":{"_exists":true,` + fields + `}}` }
 	for _, of := range lists {
@@ -244,7 +244,7 @@ func TestWhatIsCountedIsInMemory(t *testing.T) {
 
 // Any one-megabyte message locks the room only briefly. Each of these used to take minutes, or
 // would in a naive implementation.
-func TestMessagesTakeTimeByTheirLength(t *testing.T) {
+func TestMessageTimeIsProportionalToLength(t *testing.T) {
 	text := `"` + strings.Repeat("x", 1<<20) + `"`
 	for name, c := range map[string]struct{ before, head, part, tail string }{
 		"runs in one chunk":         {`"f":[` + text + `,0]`, `{"k":{"f":{"__buf":1,"len":2,"runs":[`, `[1,[1]]`, `]}}}`},

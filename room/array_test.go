@@ -145,7 +145,7 @@ func TestDeltaOnALongValueCostsItsOwnLength(t *testing.T) {
 	}
 }
 
-func TestReplaceGivesBackMemory(t *testing.T) {
+func TestReplaceFreesMemory(t *testing.T) {
 	a := (&array{epoch: 1}).apply(&protocol.Delta{Len: 1, Runs: []protocol.Run{{Values: [][]byte{append(append([]byte{'"'}, bytes.Repeat([]byte("x"), 1<<20)...), '"')}}}}, zeros, 1)
 	a = a.apply(&protocol.Delta{Len: 1, Runs: []protocol.Run{{Values: [][]byte{[]byte("1")}}}}, zeros, 1)
 	if c := cap(a.chunks[0].text); c > 64<<10 {

@@ -20,7 +20,7 @@ func full(t *testing.T, most int, component string) (s *State, n int) {
 
 // The limit applies to a patch's result, not its length, so a client can always free space in a
 // full room.
-func TestAFullDocumentCanBeEmptied(t *testing.T) {
+func TestFullDocumentCanBeEmptied(t *testing.T) {
 	for _, component := range []string{`{"_exists":true}`, `{"_exists":true,"x":"` + strings.Repeat("x", 300) + `"}`} {
 		s, n := full(t, 20_000, component)
 		size, timestamp := s.doc.memory, s.doc.timestamp
@@ -118,7 +118,7 @@ func TestPresenceOfARoomIsBounded(t *testing.T) {
 }
 
 // All joining clients share one message with the others' presence.
-func TestPresenceIsMergedOnceForAllWhoJoin(t *testing.T) {
+func TestPresenceIsMergedOnceForAllJoins(t *testing.T) {
 	s := NewState(nil, Limits{})
 	for _, id := range []string{"a", "b", "c"} {
 		s.Apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: ReadWrite}})

@@ -9,7 +9,7 @@ import (
 
 // A read-only client whose small messages trigger large corrections gets reduced ones, and must
 // eventually reconnect. It never shows incorrect state for long.
-func TestLittleQuestionsAskForNoMoreThanThat(t *testing.T) {
+func TestCorrectionsAreNotAmplified(t *testing.T) {
 	long := strings.Repeat("x", 200_000)
 	whole := `{"k":{"_exists":true,"x":1,"long":"` + long + `"}`
 	for name, c := range map[string]struct{ edit, truth string }{
@@ -49,7 +49,7 @@ func TestLittleQuestionsAskForNoMoreThanThat(t *testing.T) {
 }
 
 // The cost of each requested field depends on its name, not on the length of its key.
-func TestAskingForManyFieldsOfALongKey(t *testing.T) {
+func TestCorrectionForManyFieldsOfLongKey(t *testing.T) {
 	d := newDocument()
 	var fields []string
 	for i := range 3000 {

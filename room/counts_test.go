@@ -9,7 +9,7 @@ import (
 )
 
 // When many clients join at once, they get the final count but not every intermediate one.
-func TestACrowdIsCountedAtAPace(t *testing.T) {
+func TestClientCountsAreThrottled(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		const people = 1000
 		var sessions []Session

@@ -219,7 +219,7 @@ func TestLargeDiffsUnderLoad(t *testing.T) {
 }
 
 // A client that requests the whole document in a loop gets it without blocking the others.
-func TestAskingInALoopHoldsNobodyUp(t *testing.T) {
+func TestRepeatedDiffRequestsDoNotBlockOthers(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		a, as := connect(t, m, "r", "a", ReadWrite)
 		receive(a, put)
@@ -239,7 +239,7 @@ func TestAskingInALoopHoldsNobodyUp(t *testing.T) {
 
 // A diff's memory use depends on its own length, not the component's, since a client may request
 // many in a row.
-func TestASmallDiffOfALargeComponentIsSmall(t *testing.T) {
+func TestSmallDiffOfALargeComponentIsSmall(t *testing.T) {
 	doc := newDocument()
 	var fields strings.Builder
 	for i := range 50_000 {

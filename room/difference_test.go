@@ -26,7 +26,7 @@ func TestDifference(t *testing.T) {
 }
 
 // For any two documents, writing the difference turns one into the other and leaves no difference.
-func TestDifferenceMakesTheOther(t *testing.T) {
+func TestDifferenceProducesTarget(t *testing.T) {
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
 	for range 100 {

@@ -140,7 +140,7 @@ func TestDocumentsOfOneSnapshotShareNoIndex(t *testing.T) {
 	recount(t, doc)
 }
 
-func TestPagesAreThoseWithChanges(t *testing.T) {
+func TestOnlyChangedPagesAreListed(t *testing.T) {
 	doc := newDocument()
 	key := func(i int) string { return fmt.Sprintf("k%d/C", i) }
 	for i := range 3*pageLen + 10 {

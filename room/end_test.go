@@ -12,7 +12,7 @@ import (
 )
 
 // A briefly full disk loses no data as long as there is time to retry.
-func TestCloseAllTriesAgain(t *testing.T) {
+func TestCloseAllRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		free := time.Now().Add(10 * time.Second)
 		storage := &fakeStorage{save: func(context.Context, string, *Snapshot) error {
@@ -56,7 +56,7 @@ func TestCloseAllSaysWhyAtItsDeadline(t *testing.T) {
 
 // Neither a room busy with a message nor a storage that ignores its context stops the other rooms
 // from being saved or the process from exiting.
-func TestCloseAllDoesNotWaitForEver(t *testing.T) {
+func TestCloseAllDoesNotWaitForever(t *testing.T) {
 	busy, release := make(chan struct{}), make(chan struct{})
 	storage := &fakeStorage{}
 	m := NewManager(Config{Storage: storage, SaveInterval: time.Hour})

@@ -9,7 +9,7 @@ import (
 
 // Several documents, created from each other's snapshots, change, delete, recreate and roll back
 // one component with many fields. None sees the others' changes.
-func TestComponentOfManyFields(t *testing.T) {
+func TestComponentWithManyFields(t *testing.T) {
 	type branch struct {
 		d    *Document
 		want map[string]string
@@ -103,7 +103,7 @@ func TestEditOfALargeComponentCopiesLittle(t *testing.T) {
 
 // The cost of a rollback depends on the message's length, not the component's size. The field index
 // is not rebuilt and does not keep the rolled-back names.
-func TestUndoingDoesNotIndexAgain(t *testing.T) {
+func TestUndoDoesNotReindex(t *testing.T) {
 	d := newDocument()
 	var fields []string
 	for i := range 5000 {

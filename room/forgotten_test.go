@@ -53,7 +53,7 @@ func reconnectAt(last any) string {
 
 // A room that is behind a client never reissues a timestamp. A client that later reconnects with a
 // forgotten timestamp is asked for the lost changes and receives everything written since.
-func TestForgottenTimestampsAreNotGivenOutAgain(t *testing.T) {
+func TestForgottenTimestampsAreNotReused(t *testing.T) {
 	s := forgetful(t)
 	check := func(s *State, session, text, want string) {
 		t.Helper()
@@ -87,7 +87,7 @@ func TestForgottenTimestampsAreNotGivenOutAgain(t *testing.T) {
 }
 
 // The patches of the client that reveals the loss are ordered after the forgotten range.
-func TestPatchesOfAReconnectAfterWhatWasForgotten(t *testing.T) {
+func TestReconnectPatchesAfterDataLoss(t *testing.T) {
 	s := forgetful(t)
 	got := says(t, s, "a", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":5,"documentPatches":[{"k/C":{"x":7}}]}`)
 	want := `{"type":"resync","since":3}` + "\n" +
@@ -99,7 +99,7 @@ func TestPatchesOfAReconnectAfterWhatWasForgotten(t *testing.T) {
 
 // A timestamp that no room could have issued does not advance the counter and gets the usual
 // response.
-func TestTimestampsThatNoRoomHasGivenOut(t *testing.T) {
+func TestTimestampsNeverIssued(t *testing.T) {
 	for _, c := range []struct {
 		last any
 		now  int64
@@ -117,7 +117,7 @@ func TestTimestampsThatNoRoomHasGivenOut(t *testing.T) {
 
 // A client that repeatedly claims the room has lost changes cannot push out a real forgotten range:
 // the two ranges with the smallest gap are merged instead.
-func TestForgottenIsBounded(t *testing.T) {
+func TestForgottenRangesAreBounded(t *testing.T) {
 	s := forgetful(t)
 	says(t, s, "a", reconnectAt(5))
 	edit := func(times int) {
@@ -153,7 +153,7 @@ func TestForgottenIsBounded(t *testing.T) {
 
 // Reading changes nothing. A read-only client or a backend that reports a timestamp the room has
 // not issued gets the whole document, and the next change's timestamp is unaffected.
-func TestReadersDoNotMakeARoomForget(t *testing.T) {
+func TestReadersCannotForceTimestampJump(t *testing.T) {
 	s := forgetful(t)
 	backend := NewHiddenSessionID()
 	s.Apply(Event{Kind: Join, Session: backend, Client: "backend", Grant: Grant{Permission: ReadOnly}})
@@ -179,7 +179,7 @@ func TestReadersDoNotMakeARoomForget(t *testing.T) {
 
 // The published server reads a snapshot with forgotten ranges like any other, using its three
 // standard members.
-func TestForgottenInASnapshot(t *testing.T) {
+func TestForgottenRangesInSnapshot(t *testing.T) {
 	s := forgetful(t)
 	before := snapshotText(t, s.doc.Snapshot())
 	says(t, s, "a", reconnectAt(5))
@@ -202,7 +202,7 @@ func TestForgottenInASnapshot(t *testing.T) {
 }
 
 // A manager's rooms know the time.
-func TestRoomGoesOnAfterWhatItHasForgotten(t *testing.T) {
+func TestRoomResumesAfterForgottenRange(t *testing.T) {
 	var patches []DocumentPatch
 	config := Config{OnDocumentPatch: func(p DocumentPatch) { patches = append(patches, p) }}
 	managed(t, config, func(t *testing.T, m *Manager) {

@@ -11,7 +11,7 @@ import (
 )
 
 // Short messages still get CPU time, however many long ones are waiting to be parsed.
-func TestMessagesThatAreNotShortTakeTurns(t *testing.T) {
+func TestLongMessagesTakeTurns(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		s, socket := connect(t, m, "r", "c", ReadWrite)
 		socket.take()
@@ -39,7 +39,7 @@ func TestMessagesThatAreNotShortTakeTurns(t *testing.T) {
 }
 
 // Clients that keep reconnecting with the same error do not flood the log.
-func TestMistakesAreLoggedNowAndThen(t *testing.T) {
+func TestClientErrorLogIsRateLimited(t *testing.T) {
 	var log bytes.Buffer
 	managed(t, Config{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, m *Manager) {
 		for range 1000 {

@@ -22,7 +22,7 @@ func (l *listing) ListRooms(context.Context, string, string, int) (list []Stored
 }
 
 // List reads a document only once until it is saved again.
-func TestAListReadsWhatIsNew(t *testing.T) {
+func TestListReadsOnlyChangedRooms(t *testing.T) {
 	storage := &listing{&fakeStorage{rooms: map[string]*Snapshot{}, busy: map[string]bool{}}, map[string]time.Time{}}
 	managed(t, Config{Storage: storage}, func(t *testing.T, m *Manager) {
 		put := func(id string, timestamp int64) {

@@ -13,7 +13,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // The engine must work without a network and must not depend on how sockets or stores are
 // implemented.
-func TestReachesNoNetwork(t *testing.T) {
+func TestImportsNoNetworkPackages(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "github.com/weftsync/weft/room", "github.com/weftsync/weft/room/protocol").CombinedOutput()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, out)

@@ -17,7 +17,7 @@ import (
 
 var errDisk = errors.New("the disk is on fire")
 
-func TestOneLoadHoweverManyAsk(t *testing.T) {
+func TestConcurrentCallersShareOneLoad(t *testing.T) {
 	release := make(chan struct{})
 	storage := &fakeStorage{load: func(context.Context, string) error { <-release; return nil }}
 	m := NewManager(Config{Storage: storage})
@@ -51,7 +51,7 @@ func TestOneLoadHoweverManyAsk(t *testing.T) {
 	}
 }
 
-func TestLoadThatFails(t *testing.T) {
+func TestLoadFailure(t *testing.T) {
 	out := &logs{}
 	var load func(ctx context.Context) error
 	storage := &fakeStorage{load: func(ctx context.Context, _ string) error { return load(ctx) }}
@@ -88,7 +88,7 @@ func TestLoadThatFails(t *testing.T) {
 }
 
 // Every client of a room that cannot be loaded retries twice a second.
-func TestLoadsThatFailAreLoggedOnceASecond(t *testing.T) {
+func TestLoadFailuresAreLoggedOnceASecond(t *testing.T) {
 	out := &logs{}
 	storage := &fakeStorage{load: func(context.Context, string) error { return errDisk }}
 	managed(t, Config{Storage: storage, Logger: out.logger()}, func(t *testing.T, m *Manager) {
@@ -120,7 +120,7 @@ func TestLoadOutlivesACaller(t *testing.T) {
 	})
 }
 
-func TestPanicOfPerRoomIsAnError(t *testing.T) {
+func TestPerRoomPanicIsAnError(t *testing.T) {
 	managed(t, Config{PerRoom: func(string, *Config) { panic("secret") }}, func(t *testing.T, m *Manager) {
 		if _, err := m.Room(t.Context(), "r"); err == nil || strings.Contains(err.Error(), "secret") {
 			t.Errorf("error %v", err)
@@ -348,7 +348,7 @@ func TestCloseAllEndsALoad(t *testing.T) {
 	})
 }
 
-func TestCloseAllStopsAtItsContext(t *testing.T) {
+func TestCloseAllHonorsContext(t *testing.T) {
 	storage := &fakeStorage{save: func(ctx context.Context, _ string, _ *Snapshot) error { <-ctx.Done(); return ctx.Err() }}
 	synctest.Test(t, func(t *testing.T) {
 		m := NewManager(Config{Storage: storage, StorageTimeout: time.Hour})

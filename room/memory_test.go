@@ -105,7 +105,7 @@ func TestDocumentsAndPresenceAreCounted(t *testing.T) {
 	}
 }
 
-func TestRoomsGoSoonerWhenMemoryIsScarce(t *testing.T) {
+func TestRoomsAreEvictedEarlyUnderMemoryPressure(t *testing.T) {
 	held := make([]byte, 4<<20)
 	runtime.GC()
 	b := budget.New(1 << 20)

@@ -42,7 +42,7 @@ func noticeLine(n Notice) string {
 	return line
 }
 
-func TestARoomTellsWhatHappensToIt(t *testing.T) {
+func TestRoomEmitsNotices(t *testing.T) {
 	s := NewState(nil, Limits{MaxDocumentBytes: 2000})
 	s.Notify(NoticeMark{})
 	now := int64(1000)
@@ -105,7 +105,7 @@ func TestARoomTellsWhatHappensToIt(t *testing.T) {
 
 // A room that existed before notices were enabled is not reported as new, and its content is not
 // reported as a change.
-func TestNoticesBeginWhereTheRoomIs(t *testing.T) {
+func TestNoticesStartFromCurrentState(t *testing.T) {
 	old, err := ParseSnapshot([]byte(`{"timestamp":3,"state":{"a":{"_exists":true}},"timestamps":{"a":{"_exists":3}}}`))
 	if err != nil {
 		t.Fatal(err)
@@ -201,7 +201,7 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 
 // Notices for a client that keeps joining and leaving may be suppressed, but always for both the
 // join and the leave.
-func TestNoticesOfWhoComesAndGoesAllTheTime(t *testing.T) {
+func TestNoticesUnderSessionChurn(t *testing.T) {
 	s := NewState(nil, Limits{})
 	s.Notify(NoticeMark{})
 	const second = 100_000

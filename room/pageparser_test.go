@@ -62,7 +62,7 @@ func TestPageParser(t *testing.T) {
 
 // A key with nothing to write leaves its page one key short, which shifts the keys of the next
 // page.
-func TestPageParserTellsThatPagesHaveMoved(t *testing.T) {
+func TestPageParserReportsMovedPages(t *testing.T) {
 	var state []string
 	for i := range pageLen + 10 {
 		state = append(state, fmt.Sprintf(`"k%d":{"_exists":true}`, i))

@@ -46,7 +46,7 @@ func TestManyWritesWithKeys(t *testing.T) {
 }
 
 // Bans and deletions expire by the clock of the room's events, not the requester's.
-func TestBansLastAsLongAsTheyShould(t *testing.T) {
+func TestBanDuration(t *testing.T) {
 	const second = 100_000
 	s, now := NewState(nil, Limits{}), int64(1000*second) // long ago
 	enters := func(client string) bool {

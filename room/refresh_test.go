@@ -188,7 +188,7 @@ func TestNewestTokenWins(t *testing.T) {
 	})
 }
 
-func TestSessionLeavesWhileItIsAuthorized(t *testing.T) {
+func TestSessionLeavesDuringAuthorization(t *testing.T) {
 	for _, text := range []string{"read", "no"} {
 		a := &authorizer{takes: time.Second}
 		managed(t, Config{OnTokenRefresh: a.authorize}, func(t *testing.T, m *Manager) {
@@ -209,7 +209,7 @@ func TestSessionLeavesWhileItIsAuthorized(t *testing.T) {
 	}
 }
 
-func TestSessionsOwnAuthorizer(t *testing.T) {
+func TestPerSessionAuthorizer(t *testing.T) {
 	rooms, own := &authorizer{}, &authorizer{}
 	managed(t, Config{OnTokenRefresh: rooms.authorize}, func(t *testing.T, m *Manager) {
 		s, err := m.Connect(t.Context(), "r", ConnectOptions{Socket: &fakeSocket{}, Grant: Grant{Permission: ReadWrite}, OnTokenRefresh: own.authorize})
@@ -249,7 +249,7 @@ func TestCloseAllEndsAnAuthorization(t *testing.T) {
 
 // An authorizer that ignores its context delays its session only until the timeout, and does not
 // delay the manager's shutdown at all.
-func TestNobodyWaitsForAnAuthorizerThatIgnoresItsContext(t *testing.T) {
+func TestAuthorizerIgnoringContextDoesNotBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hangs := make(chan struct{})
 		defer close(hangs)

@@ -19,7 +19,7 @@ const (
 	two = `{"type":"clientCount","count":2}`
 )
 
-func TestOrderOfWhatSessionsAreSent(t *testing.T) {
+func TestDeliveryOrder(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		a, as := connect(t, m, "r", "alice", ReadWrite)
 		receive(a, `{"type":"patch","messageId":"m","ephemeralPatches":[{"p":{"_exists":true}}]}`)
@@ -200,7 +200,7 @@ func TestDocumentStaysWithinItsLimit(t *testing.T) {
 
 // The limit bounds memory only if a short value does not retain a long, since removed value from
 // the same message.
-func TestShortValuesKeepNoLongOnes(t *testing.T) {
+func TestShortValuesDoNotRetainLongOnes(t *testing.T) {
 	doc := newDocument()
 	long := strings.Repeat("x", 256<<10)
 	for i := range 100 {

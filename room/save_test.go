@@ -57,7 +57,7 @@ func TestSavesAreThrottled(t *testing.T) {
 }
 
 // After a slow save, a room waits longer than the save took.
-func TestSlowSavesRest(t *testing.T) {
+func TestSlowSavesBackOff(t *testing.T) {
 	storage := &fakeStorage{save: func(context.Context, string, *Snapshot) error { time.Sleep(5 * time.Second); return nil }}
 	managed(t, Config{Storage: storage}, func(t *testing.T, m *Manager) {
 		s, _ := connect(t, m, "r", "c", ReadWrite)
@@ -143,7 +143,7 @@ func TestLargeRoomsAreSavedLessOften(t *testing.T) {
 	})
 }
 
-func TestFailedSavesAreTriedAgain(t *testing.T) {
+func TestFailedSavesAreRetried(t *testing.T) {
 	out := &logs{}
 	var broken atomic.Bool
 	broken.Store(true)
@@ -190,7 +190,7 @@ func TestFailedSavesAreTriedAgain(t *testing.T) {
 
 // A save that hangs until its timeout gets the same backoff as one that fails immediately, even
 // though the room keeps changing.
-func TestHangingSavesAreTriedAgain(t *testing.T) {
+func TestHungSavesAreRetried(t *testing.T) {
 	var broken atomic.Bool
 	broken.Store(true)
 	storage := &fakeStorage{save: func(ctx context.Context, _ string, _ *Snapshot) error {

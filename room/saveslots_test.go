@@ -10,7 +10,7 @@ import (
 
 // Empty rooms are created faster than they can be saved. A slightly larger room is still saved in
 // roughly first-come, first-served order.
-func TestEmptyRoomsKeepNoRoomFromBeingSaved(t *testing.T) {
+func TestEmptyRoomsDoNotStarveSaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slots := &saveSlots{most: 4}
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)

@@ -114,7 +114,7 @@ func TestTombstoneWithData(t *testing.T) {
 	}
 }
 
-func TestParseSnapshotKeepsNothingOfTheText(t *testing.T) {
+func TestParseSnapshotDoesNotRetainInput(t *testing.T) {
 	text := []byte(`{"timestamp":1,"state":{"key":{"name":"value","list":[1]}},"timestamps":{"key":{"name":1},"only":{"stamp":1}}}`)
 	s, err := ParseSnapshot(text)
 	if err != nil {
@@ -341,7 +341,7 @@ func TestLongTextsAreWrittenOneByOne(t *testing.T) {
 }
 
 // Pending requests for a large document do not each use extra memory.
-func TestSnapshotsOfTheSameShareTheirPages(t *testing.T) {
+func TestIdenticalSnapshotsSharePages(t *testing.T) {
 	d := newDocument()
 	for i := range 100 * pageLen {
 		d.insert(fmt.Sprintf(`"%d"`, i), 1)

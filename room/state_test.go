@@ -210,7 +210,7 @@ func compareEffects(t testing.TB, what string, got []string, want []said) {
 	compare(t, what, list, want)
 }
 
-func TestStateDoesWhatTheProtocolSays(t *testing.T) {
+func TestStateFollowsProtocol(t *testing.T) {
 	compared := 0
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { compared += play(t, seeded(seed, 15_000), nil, seed%4 > 0) })

@@ -14,7 +14,7 @@ type observed []float64
 
 func (o *observed) Observe(seconds float64) { *o = append(*o, seconds) }
 
-func TestTimingsAreOfEdits(t *testing.T) {
+func TestTimingsCoverOnlyEdits(t *testing.T) {
 	var acks, broadcasts, saves observed
 	storage := &fakeStorage{save: func(context.Context, string, *Snapshot) error { time.Sleep(3 * time.Second); return nil }}
 	managed(t, Config{Storage: storage, Timings: Timings{Ack: &acks, Broadcast: &broadcasts, Save: &saves}}, func(t *testing.T, m *Manager) {
@@ -37,7 +37,7 @@ func TestTimingsAreOfEdits(t *testing.T) {
 	})
 }
 
-func TestOldestChangeThatIsNotSaved(t *testing.T) {
+func TestOldestUnsavedChange(t *testing.T) {
 	var well atomic.Bool
 	storage := &fakeStorage{}
 	storage.save = func(context.Context, string, *Snapshot) error {

@@ -28,7 +28,7 @@ func at(t *testing.T, timestamp string) *room.Snapshot {
 	return s
 }
 
-func TestAfterACrashRoomsMayHaveForgotten(t *testing.T) {
+func TestCrashMarksRoomsAsPossiblyStale(t *testing.T) {
 	dir := t.TempDir()
 	save := func(f *File, id, timestamp string) {
 		t.Helper()
@@ -98,7 +98,7 @@ func TestAfterACrashRoomsMayHaveForgotten(t *testing.T) {
 }
 
 // A folder in which a room was not saved is left as after a crash.
-func TestClosedWithARoomThatWasNotSaved(t *testing.T) {
+func TestCloseWithUnsavedRoom(t *testing.T) {
 	for _, again := range []bool{false, true} {
 		dir := t.TempDir()
 		f := newFile(t, dir)
@@ -129,7 +129,7 @@ func TestClosedWithARoomThatWasNotSaved(t *testing.T) {
 	}
 }
 
-func TestClosedWithChangesThatSaveDidNotGet(t *testing.T) {
+func TestCloseWithUnsavedChanges(t *testing.T) {
 	dir := t.TempDir()
 	f := newFile(t, dir)
 	f.NotAllSaved()
@@ -142,7 +142,7 @@ func TestClosedWithChangesThatSaveDidNotGet(t *testing.T) {
 }
 
 // A partly written lock file indicates a crash.
-func TestLockFileThatCannotBeUnderstood(t *testing.T) {
+func TestCorruptLockFile(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, lockName), []byte(`{"open`), 0o600); err != nil {
 		t.Fatal(err)
@@ -154,7 +154,7 @@ func TestLockFileThatCannotBeUnderstood(t *testing.T) {
 
 // After a crash, a room without a file may have lost changes too: there is no way to know whether
 // it existed.
-func TestAfterACrashARoomWithoutAFileMayHaveBeen(t *testing.T) {
+func TestCrashMarksMissingRoomsAsPossiblyLost(t *testing.T) {
 	dir := t.TempDir()
 	f := newFile(t, dir)
 	if s, err := f.Load(t.Context(), "r"); s != nil || err != nil {

@@ -8,6 +8,6 @@ import (
 )
 
 // The example's storage passes the conformance suite.
-func TestCustomStorageOfTheExample(t *testing.T) {
+func TestCustomStorageExample(t *testing.T) {
 	storetest.Run(t, func(*testing.T) room.Storage { return new(texts) })
 }

@@ -156,7 +156,7 @@ func TestFileReadsPublishedNames(t *testing.T) {
 	}
 }
 
-func TestFileTellsCaseApart(t *testing.T) {
+func TestFileIsCaseSensitive(t *testing.T) {
 	dir := t.TempDir()
 	put(t, dir, "probe", "")
 	if _, err := os.Stat(filepath.Join(dir, "PROBE")); err == nil {
@@ -213,7 +213,7 @@ func TestFileRefusesUnreadableFiles(t *testing.T) {
 	}
 }
 
-func TestFileLastsAndHasModes(t *testing.T) {
+func TestFilePersistsAndSetsModes(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "data")
 	f := newFile(t, dir)
 	save(t, f, "room", 1)
@@ -317,7 +317,7 @@ func TestNewFileErrors(t *testing.T) {
 	}
 }
 
-func TestFileNoticesAnotherFolder(t *testing.T) {
+func TestFileDetectsReplacedFolder(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	f := newFile(t, dir)
 	save(t, f, "room", 1)

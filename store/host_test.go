@@ -10,7 +10,7 @@ import (
 	"github.com/weftsync/weft/store"
 )
 
-func TestManagerIsAHost(t *testing.T) {
+func TestManagerImplementsHost(t *testing.T) {
 	files, err := store.NewFile(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -28,7 +28,7 @@ func listed(t *testing.T, f *File, prefix string) map[string]time.Time {
 }
 
 // Files added from outside are listed, including those with the published server's names.
-func TestFileListsWhatLiesThere(t *testing.T) {
+func TestFileListsExistingFiles(t *testing.T) {
 	dir := t.TempDir()
 	long := strings.Repeat("long/", 100)
 	at := time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestMemosLast(t *testing.T) {
+func TestMemosPersist(t *testing.T) {
 	dir := t.TempDir()
 	f := newFile(t, dir)
 	all, first, err := f.Memos(t.Context(), "")

@@ -67,7 +67,7 @@ func TestPublishedFolderIsTakenOver(t *testing.T) {
 	}
 }
 
-func TestNothingButFilesIsRead(t *testing.T) {
+func TestOnlyRegularFilesAreRead(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	put(t, other, "secret", text(1))
 	f := newFile(t, dir)

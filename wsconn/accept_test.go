@@ -196,7 +196,7 @@ func TestAcceptSlowConsumer(t *testing.T) {
 	}
 }
 
-func TestAcceptCutsReasons(t *testing.T) {
+func TestAcceptTruncatesReasons(t *testing.T) {
 	p, rooms := newPlain(t), newLobby()
 	accept(t, p, wsconn.AcceptOptions{Rooms: rooms})
 	g := next(t, rooms.guests)

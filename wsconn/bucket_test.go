@@ -10,7 +10,7 @@ import (
 )
 
 // A bucket agrees with rate.Limiter for any sequence of takes.
-func TestABucketDecidesAsOthersDo(t *testing.T) {
+func TestBucketMatchesReference(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		perSecond, burst := 1+r.IntN(1000), 1+r.IntN(20_000)

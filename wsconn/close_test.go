@@ -108,7 +108,7 @@ func TestServerClosesUnanswered(t *testing.T) {
 }
 
 // A close reason is cut to 123 bytes of valid UTF-8, whatever the application passes.
-func TestReasonIsCut(t *testing.T) {
+func TestReasonIsTruncated(t *testing.T) {
 	for _, reason := range []string{strings.Repeat("long ", 30), strings.Repeat("é", 100), "not \xff UTF-8"} {
 		client, g := meet(t, wsconn.Config{})
 		g.Socket.Close(protocol.Close{Code: 4000, Reason: reason})

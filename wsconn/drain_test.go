@@ -109,7 +109,7 @@ func TestDrainInTime(t *testing.T) {
 
 // Messages that a client sends before it sees the shutdown are still applied, even when the rooms
 // are about to be saved.
-func TestLastWordsCount(t *testing.T) {
+func TestEditSentDuringCloseIsApplied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var storage store.Memory
 		server := newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{Storage: &storage})})
@@ -134,7 +134,7 @@ func TestLastWordsCount(t *testing.T) {
 }
 
 // An unresponsive client does not delay shutdown for long.
-func TestNoLastWords(t *testing.T) {
+func TestNoMessagesAfterClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{})})
 		client := plug(t, server, who)
@@ -148,7 +148,7 @@ func TestNoLastWords(t *testing.T) {
 	})
 }
 
-func TestDrainGivenUp(t *testing.T) {
+func TestDrainAbandoned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{})})
 		closed := crowd(t, server, 10)

@@ -78,7 +78,7 @@ func TestAcceptedSocketsHaveTheServersRates(t *testing.T) {
 }
 
 // Large messages wait for memory, and queued frames count against the budget.
-func TestAcceptedSocketsAskTheBudget(t *testing.T) {
+func TestAcceptedSocketsUseTheBudget(t *testing.T) {
 	b := budget.New(64 << 20)
 	manager := newManager(t, room.Config{Budget: b})
 	server := newServer(t, wsconn.Config{Rooms: manager, Budget: b})
@@ -127,7 +127,7 @@ func acceptWithBudget(t *testing.T) (*budget.Budget, *plain, *wsconn.Connection)
 }
 
 // A waiting message is refused if earlier messages have used up the memory.
-func TestWhoHasWaitedInVainComesBack(t *testing.T) {
+func TestMemoryWaitTimeoutAsksClientToReconnect(t *testing.T) {
 	b, p, c := acceptWithBudget(t)
 	all := b.Claim(budget.Handling)
 	all.Grow(nil, 32<<20)
@@ -144,7 +144,7 @@ func TestWhoHasWaitedInVainComesBack(t *testing.T) {
 }
 
 // No messages are accepted from a client that has no grant yet.
-func TestAcceptedStrangersWait(t *testing.T) {
+func TestAcceptedSocketsWaitForGrant(t *testing.T) {
 	server := newServer(t, wsconn.Config{Rooms: newLobby()})
 	ask, say := make(chan struct{}), make(chan struct{})
 	p := newPlain(t)
@@ -173,7 +173,7 @@ func TestAcceptedStrangersWait(t *testing.T) {
 
 // A message with many tiny values is refused if parsing it would take a large share of memory. One
 // of the same length with few values is accepted.
-func TestAMessageThatIsTooDearToRead(t *testing.T) {
+func TestMessageTooExpensiveToParse(t *testing.T) {
 	b, p, c := acceptWithBudget(t)
 	const length = 1 << 20
 	edit := func(value string) []byte {

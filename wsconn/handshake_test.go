@@ -172,7 +172,7 @@ func TestFramesBeforeTheGrant(t *testing.T) {
 }
 
 // Frames that the room sends before the upgrade response are written after it.
-func TestRoomSpeaksBeforeTheUpgrade(t *testing.T) {
+func TestRoomSendsBeforeTheUpgrade(t *testing.T) {
 	for name, c := range map[string]struct {
 		texts int
 		after func(*client)

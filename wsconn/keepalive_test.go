@@ -75,7 +75,7 @@ func TestHeldByRoom(t *testing.T) {
 }
 
 // Any incoming data is a sign of life, even part of a large message.
-func TestDataIsLife(t *testing.T) {
+func TestDataCountsAsLiveness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, g := meet(t, wsconn.Config{})
 		text := strings.Repeat("x", 100)
@@ -152,7 +152,7 @@ func TestWriteTimeoutOfAClose(t *testing.T) {
 }
 
 // A slow reader is not a dead one: a large message goes out piece by piece.
-func TestSlowReaderGetsTheWhole(t *testing.T) {
+func TestSlowReaderGetsWholeMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, g := meet(t, wsconn.Config{PingInterval: time.Hour})
 		text := strings.Repeat("x", 4<<20)

@@ -35,7 +35,7 @@ func visit(t *testing.T, server *wsconn.Server, query string, change func(*http.
 	return w.Code, w.Header()
 }
 
-func TestLimitsSayComeBack(t *testing.T) {
+func TestLimitsAskClientsToRetry(t *testing.T) {
 	for name, c := range map[string]struct {
 		config wsconn.Config
 		come   int // how many are admitted
@@ -79,7 +79,7 @@ func TestLimitsSayComeBack(t *testing.T) {
 }
 
 // A client that leaves frees its place, and no state is kept for it.
-func TestLimitsForgetWhoHasLeft(t *testing.T) {
+func TestLimitsForgetDisconnectedClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{}), MaxSessionsPerClient: 1, MaxConnectionsPerAddress: 1})
 		for range 5 {
@@ -91,7 +91,7 @@ func TestLimitsForgetWhoHasLeft(t *testing.T) {
 	})
 }
 
-func TestWhoSendsTooMuchIsClosed(t *testing.T) {
+func TestFloodingClientIsClosed(t *testing.T) {
 	for name, c := range map[string]struct {
 		config wsconn.Config
 		frame  []byte
@@ -127,7 +127,7 @@ func TestWhoSendsTooMuchIsClosed(t *testing.T) {
 }
 
 // Using several client ids, rooms or addresses does not raise the limits.
-func TestLimitsHoldForAllOfOneOwner(t *testing.T) {
+func TestLimitsAreSharedPerOwner(t *testing.T) {
 	for name, query := range map[string]string{
 		"clients": "roomId=r&clientId=c%d&token=t%[1]d",
 		"rooms":   "roomId=r%d&clientId=c&token=t%[1]d",
@@ -175,7 +175,7 @@ func TestLimitsHoldForAllOfOneOwner(t *testing.T) {
 }
 
 // Reconnecting does not reset the limits.
-func TestLimitsRememberWhoHasLeft(t *testing.T) {
+func TestLimitsSurviveReconnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{}), MaxFramesPerSecond: 10})
 		for _, n := range []int{90, 60} {
@@ -194,7 +194,7 @@ func TestLimitsRememberWhoHasLeft(t *testing.T) {
 	})
 }
 
-func TestIDsHaveABound(t *testing.T) {
+func TestIDLengthIsBounded(t *testing.T) {
 	server := newServer(t, wsconn.Config{Rooms: newLobby(), Authorizer: authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {
 		if len(info.RoomID) > 512 || len(info.ClientID) > 512 {
 			t.Error("the authorizer was asked")

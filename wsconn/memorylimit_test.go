@@ -59,7 +59,7 @@ func TestReadOnlySessionsMaySendOnlyShortMessages(t *testing.T) {
 }
 
 // A claim for memory waits until a stalled socket holding that memory is closed.
-func TestWhoHoldsMemoryWithoutUseMakesRoom(t *testing.T) {
+func TestIdleMemoryHolderIsEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(80 * mib) // 20 for outgoing frames, 10 for incoming messages
 		c, g := meet(t, wsconn.Config{Budget: b, WriteTimeout: time.Hour, MessageTimeout: time.Hour, PongTimeout: time.Hour})
@@ -94,7 +94,7 @@ func TestWhoHoldsMemoryWithoutUseMakesRoom(t *testing.T) {
 	})
 }
 
-func TestNobodyIsLetInWithoutMemory(t *testing.T) {
+func TestConnectionsAreRefusedWithoutMemory(t *testing.T) {
 	b := budget.New(mib) // less than the test itself uses
 	b.Look()
 	url, _ := start(t, wsconn.Config{Budget: b})

@@ -75,7 +75,7 @@ func TestSessionsSayWhyTheyLeave(t *testing.T) {
 	}
 }
 
-func TestRefusalsAreToldOnceASecond(t *testing.T) {
+func TestRefusalsAreReportedOnceASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var reported []wsconn.Refusals

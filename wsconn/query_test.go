@@ -11,7 +11,7 @@ import (
 var parameters = []string{"roomId", "clientId", "token"}
 
 // The parsed values match net/url's wherever net/url can parse the query.
-func TestValuesAreThoseOfTheLibrary(t *testing.T) {
+func TestQueryValuesMatchStandardLibrary(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	words := []string{
 		"roomId", "room%49d", "%72%6F%6f%6D%49%64", "roomI", "roomId%", "roomId%4", "clientId", "%63lientId", "token", "tok%65n", "%74oken%", "tokens",
@@ -34,7 +34,7 @@ func TestValuesAreThoseOfTheLibrary(t *testing.T) {
 }
 
 // An untrusted query can be as long as the longest request line the server accepts.
-func TestALongQueryTakesNoMemory(t *testing.T) {
+func TestLongQueryTakesNoMemory(t *testing.T) {
 	for _, part := range []string{"&", "%&", "+&", "%zz=&", "%72oomI%&", "x=%&"} {
 		query := strings.Repeat(part, 60_000/len(part))
 		if n := testing.AllocsPerRun(10, func() { values(query, parameters...) }); n > 5 {
@@ -43,7 +43,7 @@ func TestALongQueryTakesNoMemory(t *testing.T) {
 	}
 }
 
-func TestALongListOfProxiesTakesNoMemory(t *testing.T) {
+func TestLongListOfProxiesTakesNoMemory(t *testing.T) {
 	lines := []string{strings.Repeat(",", 60_000), "192.0.2.1"}
 	if n := testing.AllocsPerRun(10, func() {
 		for hop := range hopsBack(lines) {

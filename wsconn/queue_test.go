@@ -135,7 +135,7 @@ func TestOrderIsKept(t *testing.T) {
 }
 
 // Written frames are released while the socket stays open.
-func TestWrittenFramesAreLetGo(t *testing.T) {
+func TestWrittenFramesAreReleased(t *testing.T) {
 	client, g := meet(t, wsconn.Config{})
 	g.send("first")
 	large := protocol.NewFrame(make([]byte, 1<<20))

@@ -374,7 +374,7 @@ func TestHandshakeDeadline(t *testing.T) {
 }
 
 // An authorizer call that ignores its context still counts as a connection.
-func TestDeafAuthorizersAreBounded(t *testing.T) {
+func TestHungAuthorizersAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int64
 		auth := authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) {
@@ -408,7 +408,7 @@ func TestDeafAuthorizersAreBounded(t *testing.T) {
 
 // Shutdown waits for ServeHTTP and then closes connections, so the response must be flushed by
 // then.
-func TestRefusalIsOutBeforeServeHTTPReturns(t *testing.T) {
+func TestRefusalIsFlushedBeforeServeHTTPReturns(t *testing.T) {
 	server := newServer(t, wsconn.Config{Rooms: newLobby()})
 	w := httptest.NewRecorder()
 	server.ServeHTTP(w, upgradeRequest("clientId=c&token=t"))

@@ -70,7 +70,7 @@ func TestShutdownWhileAuthorizing(t *testing.T) {
 }
 
 // A peer that neither reads nor answers is cut off when the context ends.
-func TestShutdownCutsOff(t *testing.T) {
+func TestShutdownForcesClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rooms := newLobby()
 		server := newServer(t, wsconn.Config{Rooms: rooms})

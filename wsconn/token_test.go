@@ -84,7 +84,7 @@ func TestExpiredOnArrival(t *testing.T) {
 	})
 }
 
-func TestRefreshProlongs(t *testing.T) {
+func TestRefreshExtendsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		manager := newManager(t, room.Config{})
 		client := plug(t, newServer(t, wsconn.Config{Rooms: manager, Authorizer: forMinutes, TokenGrace: 10 * time.Second}), "roomId=r&clientId=a&token=1m")
@@ -128,7 +128,7 @@ func TestLateAnswersChangeNothing(t *testing.T) {
 }
 
 // A token without an expiry can replace one with an expiry, and vice versa.
-func TestRefreshWithoutEnd(t *testing.T) {
+func TestRefreshWithoutExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		manager := newManager(t, room.Config{})
 		client := plug(t, newServer(t, wsconn.Config{Rooms: manager, Authorizer: forMinutes}), "roomId=r&clientId=a&token=1m")

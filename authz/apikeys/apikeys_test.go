@@ -26,7 +26,7 @@ func request(headers ...string) *http.Request {
 	return r
 }
 
-func TestWhoseKey(t *testing.T) {
+func TestKeyLookup(t *testing.T) {
 	tomorrow := time.Now().Add(24 * time.Hour).UTC()
 	k := new(Keys)
 	if _, err := k.Authenticate(request("Bearer a")); !errors.Is(err, ErrUnknown) {

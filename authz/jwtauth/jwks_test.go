@@ -219,7 +219,7 @@ func TestJWKSIsReadAtIntervals(t *testing.T) {
 	})
 }
 
-func TestJWKSStrangersCannotMakeItRead(t *testing.T) {
+func TestJWKSUnknownKeysCannotForceFetches(t *testing.T) {
 	key := newEC()
 	i := &issuer{body: jwksBody(jwk("k", key, nil))}
 	inBubble(t, i, func(t *testing.T, j *Authorizer, _ *bytes.Buffer) {
@@ -281,7 +281,7 @@ func TestJWKSOutage(t *testing.T) {
 	})
 }
 
-func TestJWKSBadAnswers(t *testing.T) {
+func TestJWKSBadResponses(t *testing.T) {
 	many := make([]json.RawMessage, jwksMaxKeys+1)
 	for n := range many {
 		many[n] = json.RawMessage(`{}`)
@@ -346,7 +346,7 @@ func TestJWKSWaitsHonourContextsAndClose(t *testing.T) {
 	})
 }
 
-func TestJWKSKeysThatCameMeanwhileAreTried(t *testing.T) {
+func TestJWKSTriesConcurrentlyFetchedKeys(t *testing.T) {
 	i := &issuer{body: jwksBody()}
 	inBubble(t, i, func(t *testing.T, j *Authorizer, _ *bytes.Buffer) {
 		old, err := j.remote.current(t.Context())
@@ -370,7 +370,7 @@ func TestJWKSKeysThatCameMeanwhileAreTried(t *testing.T) {
 	})
 }
 
-func TestJWKSChangesEndWhatIsRemembered(t *testing.T) {
+func TestJWKSChangeClearsRefusalCache(t *testing.T) {
 	first, second := newEC(), newEC()
 	i := &issuer{}
 	i.set(jwksBody(jwk("1", first, nil)), nil)
@@ -392,7 +392,7 @@ func TestJWKSChangesEndWhatIsRemembered(t *testing.T) {
 	})
 }
 
-func TestJWKSEndIsNoTrouble(t *testing.T) {
+func TestJWKSCloseIsNotAnError(t *testing.T) {
 	var log bytes.Buffer
 	started := make(chan struct{})
 	ctx, cancel := context.WithCancel(t.Context())

@@ -382,7 +382,7 @@ func TestNewJWTRefusesConfigurations(t *testing.T) {
 	}
 }
 
-func TestWeakSecretIsWarnedOf(t *testing.T) {
+func TestWeakSecretLogsWarning(t *testing.T) {
 	for _, tc := range []struct {
 		secret string
 		warns  bool

@@ -47,7 +47,7 @@ func (s *shared) SetMemo(_ context.Context, name, text string) error {
 	return s.fail
 }
 
-func TestWhatIsRevokedHoldsAtEveryNode(t *testing.T) {
+func TestRevocationAppliesOnEveryNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memos := &shared{all: map[string]string{"something": "else"}}
 		here, there := New(memos), New(memos)
@@ -104,7 +104,7 @@ func TestWhatIsRevokedHoldsAtEveryNode(t *testing.T) {
 	})
 }
 
-func TestThereAreNotTooMany(t *testing.T) {
+func TestRevocationsAreBounded(t *testing.T) {
 	l := New(nil)
 	now := time.Now()
 	for n := range most {
@@ -122,7 +122,7 @@ func TestThereAreNotTooMany(t *testing.T) {
 }
 
 // In a bulk revocation, the cost of each does not grow with their number.
-func TestAllAreNotReadForEach(t *testing.T) {
+func TestRevocationsAvoidFullRereads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memos := &shared{all: map[string]string{}}
 		here, there := New(memos), New(memos)
@@ -141,7 +141,7 @@ func TestAllAreNotReadForEach(t *testing.T) {
 }
 
 // A killed Redis restarts without its last second of writes, including any revocations.
-func TestWhatTheMemosForgetIsWrittenAgain(t *testing.T) {
+func TestLostMemosAreRewritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memos := &shared{all: map[string]string{}}
 		here, there := New(memos), New(memos)
@@ -200,7 +200,7 @@ type clocked struct {
 func (c *clocked) Now() time.Time { return time.Now().Add(c.ahead) }
 
 // A node with a slow clock still revokes for the requested duration.
-func TestRevocationsHoldWhateverAClockSays(t *testing.T) {
+func TestRevocationsSurviveClockSkew(t *testing.T) {
 	memos := &clocked{shared: shared{all: map[string]string{}}, ahead: time.Hour}
 	slow, other := New(memos), New(memos)
 	if err := slow.Set(t.Context(), Client+"a", time.Now().Add(time.Minute)); err != nil {

@@ -66,7 +66,7 @@ func TestTurns(t *testing.T) {
 }
 
 // However many calls of one class there are, the other class gets a slot.
-func TestTurnsKeepSomeForTheOthers(t *testing.T) {
+func TestTurnsReserveSlotsForOthers(t *testing.T) {
 	for _, many := range []authz.Info{{}, {Refresh: true}} {
 		turns := newTurns(8)
 		for range 7 {

@@ -38,7 +38,7 @@ func newWebhook(t *testing.T, cfg Config) *Authorizer {
 	return w
 }
 
-func TestWebhookAsks(t *testing.T) {
+func TestWebhookRequest(t *testing.T) {
 	var got map[string]any
 	var user, query string
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -98,7 +98,7 @@ func TestWebhookAsks(t *testing.T) {
 }
 
 // Untrusted input does not grow on its way to the endpoint.
-func TestQuestionIsAsShortAsTheRequest(t *testing.T) {
+func TestWebhookBodyDoesNotAmplifyRequest(t *testing.T) {
 	const long = 10_000
 	asked := make(chan int64, 1)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -117,7 +117,7 @@ func TestQuestionIsAsShortAsTheRequest(t *testing.T) {
 	}
 }
 
-func TestWebhookAnswers(t *testing.T) {
+func TestWebhookResponses(t *testing.T) {
 	const fallback = "access to this room was refused; sign in again or ask for access"
 	for _, tc := range []struct {
 		name   string

@@ -132,7 +132,7 @@ func TestAPIKeys(t *testing.T) {
 }
 
 // The API is at the admin address, unless it has one of its own.
-func TestWhereTheAPIIs(t *testing.T) {
+func TestAPIListenAddress(t *testing.T) {
 	s := start(t, nil, "--auth-jwt-secret", testSecret, "--node-name", "solo")
 	if _, body, _ := get(t, s.admin, "/v1/nodes"); !strings.Contains(body, `"name":"solo"`) {
 		t.Errorf("a node that is alone has another name: %s", body)
@@ -169,7 +169,7 @@ func TestWhereTheAPIIs(t *testing.T) {
 }
 
 // A backend with a key may use any host name, since no web page knows the key.
-func TestAPIByAnyName(t *testing.T) {
+func TestAPIWithAnyHostName(t *testing.T) {
 	ask := func(address, path, key string) (status int, kind string) {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address+path, nil)

@@ -56,7 +56,7 @@ func TestHelpHidesSecrets(t *testing.T) {
 	}
 }
 
-func TestHelpOfTheProgram(t *testing.T) {
+func TestTopLevelHelp(t *testing.T) {
 	if code, out, stderr := weft(t, nil, "help", "config", "check"); code != 0 || stderr != "" || !strings.Contains(out, "weft config check - ") || !strings.Contains(out, "--save-interval") {
 		t.Errorf("status %d:\n%s%s", code, out, stderr)
 	}

@@ -90,7 +90,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-func TestLoadOnNobody(t *testing.T) {
+func TestLoadWithoutServer(t *testing.T) {
 	code, out, stderr := weft(t, nil, "load", "--url", "ws://127.0.0.1:1", "--ramp-timeout", "300ms", "--duration", "10ms")
 	if code != exitFailed || out != "" || strings.Count(stderr, "\n") != 1 || !strings.HasPrefix(stderr, "weft: ") {
 		t.Errorf("status %d, output %q, error %q", code, out, stderr)

@@ -53,7 +53,7 @@ func (v visitors) ask(path string) int {
 
 // Connections that have been answered, send nothing, or do not read their response are evicted to
 // make room.
-func TestStrangersMakeRoom(t *testing.T) {
+func TestUnauthenticatedConnectionsAreEvicted(t *testing.T) {
 	const request = "GET / HTTP/1.1\r\nHost: h\r\n"
 	large := make([]byte, 32<<20) // more than the kernel buffers for a client that does not read
 	for name, says := range map[string]string{
@@ -102,7 +102,7 @@ func TestStrangersMakeRoom(t *testing.T) {
 }
 
 // Requests in progress are not evicted, and leave room for health checks.
-func TestWhoIsBeingAnsweredStays(t *testing.T) {
+func TestActiveRequestIsNotEvicted(t *testing.T) {
 	busy, answer := make(chan struct{}), make(chan struct{})
 	g := &gate{most: 8, always: []string{"/livez"}}
 	l, err := g.listen("127.0.0.1:0", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -142,7 +142,7 @@ func TestWhoIsBeingAnsweredStays(t *testing.T) {
 }
 
 // One address with many connections does not cost another its only one.
-func TestWhoHasManyConnectionsMakesRoomFirst(t *testing.T) {
+func TestAddressWithMostConnectionsIsEvictedFirst(t *testing.T) {
 	g := &gate{most: 16}
 	conns := map[string]*farConn{}
 	for i := range 100 {
@@ -165,7 +165,7 @@ func TestWhoHasManyConnectionsMakesRoomFirst(t *testing.T) {
 }
 
 // Slow requests from one address do not lock out other addresses.
-func TestWhoHasManyRequestsMakesRoomFirst(t *testing.T) {
+func TestAddressWithMostRequestsIsEvictedFirst(t *testing.T) {
 	g := &gate{most: 16}
 	ask := func(from string) (*farConn, bool) {
 		conn := &farConn{from: from}
@@ -204,7 +204,7 @@ func TestWhoHasManyRequestsMakesRoomFirst(t *testing.T) {
 }
 
 // Event streams are idle most of the time and do not lock anyone out.
-func TestStreamsMakeRoom(t *testing.T) {
+func TestStreamsAreEvicted(t *testing.T) {
 	g := &gate{most: 16}
 	release := make(chan struct{})
 	var streams sync.WaitGroup
@@ -247,7 +247,7 @@ type farConn struct {
 func (f *farConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(f.from), Port: 1} }
 func (f *farConn) Close() error         { f.closed = true; return nil }
 
-func TestSocketsAreNoMoreThanFilesAllow(t *testing.T) {
+func TestSocketsAreCappedByFileLimit(t *testing.T) {
 	files := maxFiles()
 	if files == 0 {
 		t.Skip("any number of files may be open here")
@@ -269,7 +269,7 @@ type logged []byte
 
 func (l *logged) Write(b []byte) (int, error) { *l = append(*l, b...); return len(b), nil }
 
-func TestMemoryOfTheMachine(t *testing.T) {
+func TestMachineMemory(t *testing.T) {
 	for name, c := range map[string]struct {
 		files map[string]string
 		want  int64
@@ -299,7 +299,7 @@ func TestMemoryOfTheMachine(t *testing.T) {
 
 // A header of many short lines takes far more memory than its length. The connection is closed
 // before all of it is stored.
-func TestHeadersHaveFewLines(t *testing.T) {
+func TestHeaderLineLimit(t *testing.T) {
 	g := &gate{most: 8}
 	l, err := g.listen("127.0.0.1:0", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/upgrade" {

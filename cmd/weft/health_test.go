@@ -86,7 +86,7 @@ func TestReadyzVerbose(t *testing.T) {
 	check("/readyz?verbose=1", 503, "no lease\nRedis is full: do this\n")
 }
 
-func TestHTTPErrorLogHoldsNoQuery(t *testing.T) {
+func TestHTTPErrorLogOmitsQuery(t *testing.T) {
 	log := newLogLines()
 	httpErrorLog(newLogger(log, "info", "text")).Printf("http: panic serving 192.0.2.1: GET /?token=%s failed\ngoroutine 1", testSecret)
 	if got := log.String(); !strings.Contains(got, "http: panic serving 192.0.2.1: GET /") || strings.Contains(got, testSecret) || strings.Count(got, "\n") != 1 {
@@ -94,7 +94,7 @@ func TestHTTPErrorLogHoldsNoQuery(t *testing.T) {
 	}
 }
 
-func TestPanicsOfHandlersHoldNoQuery(t *testing.T) {
+func TestHandlerPanicLogOmitsQuery(t *testing.T) {
 	log := newLogLines()
 	broken := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { panic("cannot serve " + r.URL.String()) })
 	server := httptest.NewUnstartedServer(publicHandler(broken, nil, newLogger(log, "info", "json")))

@@ -35,7 +35,7 @@ func cordonAndBack(t *testing.T, admin string) {
 	}
 }
 
-func TestACordonedNodeIsNotReady(t *testing.T) {
+func TestCordonedNodeIsNotReady(t *testing.T) {
 	s := start(t, withSecret)
 	cordonAndBack(t, s.admin)
 	awaitText(t, s.dial(t, "r", mint(t, "r")), `"clientCount"`)

@@ -75,7 +75,7 @@ func TestAdminAnswersKnownHostsOnly(t *testing.T) {
 	}
 }
 
-func TestAuthorizerThatIsDownIsSeen(t *testing.T) {
+func TestAuthorizerOutageIsReported(t *testing.T) {
 	answer := error(nil)
 	metrics := prometheus.NewRegistry()
 	w, err := watchAuthorizer(authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) { return room.Grant{}, answer }), metrics)

@@ -8,7 +8,7 @@ import (
 )
 
 // Client-controlled values, such as the room id, must not flood the log.
-func TestLogCutsWhatIsLong(t *testing.T) {
+func TestLogTruncatesLongValues(t *testing.T) {
 	long := strings.Repeat("r", 55_000)
 	for _, format := range []string{"text", "json"} {
 		lines := newLogLines()

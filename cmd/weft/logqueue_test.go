@@ -19,7 +19,7 @@ func (w *stuckWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-func TestLogNeverWaits(t *testing.T) {
+func TestLogNeverBlocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &stuckWriter{make(chan struct{}), newLogLines()}
 		log, queue := newQueuedLogger(out, "info", "json")

@@ -65,7 +65,7 @@ func checkMetrics(t *testing.T, s *instance) (names []string) {
 
 var ofClusters = []string{`weft_ack_seconds_count{path="forwarded"}`, "weft_log_lag_seconds_count", "weft_takeover_seconds_count", "weft_handoff_seconds_count", "weft_redis_command_seconds_count"}
 
-func TestMetricsOfOneNode(t *testing.T) {
+func TestSingleNodeMetrics(t *testing.T) {
 	names := checkMetrics(t, start(t, withSecret))
 	for _, name := range names {
 		if strings.HasPrefix(name, "weft_cluster") || slices.ContainsFunc(ofClusters, func(x string) bool { return strings.HasPrefix(name, x) }) {
@@ -74,7 +74,7 @@ func TestMetricsOfOneNode(t *testing.T) {
 	}
 }
 
-func TestMetricsOfACluster(t *testing.T) {
+func TestClusterMetrics(t *testing.T) {
 	s := launchWithout(t, withSecret, "--gossip-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--redis-url", startRedis(t))
 	ready, ok := s.log.await("ready", s.status)
 	if !ok {

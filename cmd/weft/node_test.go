@@ -42,7 +42,7 @@ func (f *fakeNode) Leave(ctx context.Context, c protocol.Close) error {
 
 // Rooms are handed over within the configured time, while the sockets are still open. No new
 // sockets are accepted meanwhile.
-func TestSharedRoomsAreHandedOverBeforeTheEnd(t *testing.T) {
+func TestSharedRoomsAreHandedOverBeforeExit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &fakeNode{}
 		sockets, err := wsconn.NewServer(wsconn.Config{Rooms: node, Authorizer: authz.Insecure{}})
@@ -89,7 +89,7 @@ func serveShared(ctx context.Context, t *testing.T, address string) (code int, l
 }
 
 // A retry may help, so this is not a settings error.
-func TestRedisThatCannotBeReached(t *testing.T) {
+func TestUnreachableRedis(t *testing.T) {
 	address := freeAddress(t)
 	code, log := serveShared(t.Context(), t, address)
 	for _, want := range []string{fmt.Sprintf("redis at %s cannot be reached", address), "start-timeout of 1s exceeded"} {
@@ -161,7 +161,7 @@ func TestTemporaryTrouble(t *testing.T) {
 	}
 }
 
-func TestSignalWhileRedisIsAway(t *testing.T) {
+func TestSignalWhileRedisIsDown(t *testing.T) {
 	s, _, _ := launchShared(t, freeAddress(t))
 	if code := s.end(t); code != exitOK {
 		t.Errorf("status %d:\n%s", code, s.log)
@@ -169,7 +169,7 @@ func TestSignalWhileRedisIsAway(t *testing.T) {
 }
 
 // weft joins a Redis that comes up while it is waiting.
-func TestStartJoinsTheRedisThatComes(t *testing.T) {
+func TestStartJoinsOnceRedisIsUp(t *testing.T) {
 	address := freeAddress(t)
 	s, admin, public := launchShared(t, address)
 	startRedisAt(t, address)
@@ -187,7 +187,7 @@ func TestStartJoinsTheRedisThatComes(t *testing.T) {
 	}
 }
 
-func TestRedisThatRefuses(t *testing.T) {
+func TestRedisRejectsNode(t *testing.T) {
 	address := answerAll(t, "-WRONGPASS invalid username-password pair or user is disabled.\r\n")
 	code, log := serveShared(t.Context(), t, address)
 	want := fmt.Sprintf("weft: redis-url: redis at %s refuses the user or the password: check them in the URL, where special characters must be percent-encoded\n", address)

@@ -144,7 +144,7 @@ func endWell(t *testing.T, s *instance) {
 	}
 }
 
-func TestTelemetryOfOneNode(t *testing.T) {
+func TestSingleNodeTelemetry(t *testing.T) {
 	c := collect(t)
 	t.Setenv("OTEL_RESOURCE_ATTRIBUTES", "service.instance.id=i")
 	t.Setenv("OTEL_SERVICE_NAME", "canvas")
@@ -163,7 +163,7 @@ func TestTelemetryOfOneNode(t *testing.T) {
 
 // Two clients use two of three nodes. An edit yields a single trace, whichever node owns the room.
 // Unsampled edits have no spans on any node.
-func TestTelemetryOfThreeNodes(t *testing.T) {
+func TestClusterTelemetry(t *testing.T) {
 	redis, c := startRedis(t), collect(t)
 	t.Setenv("OTEL_TRACES_SAMPLER", "parentbased_traceidratio")
 	t.Setenv("OTEL_TRACES_SAMPLER_ARG", "0.5")
@@ -201,7 +201,7 @@ func TestTelemetryOfThreeNodes(t *testing.T) {
 }
 
 // Neither edits nor shutdown wait for a collector that accepts requests but never responds.
-func TestTelemetryThatNobodyTakes(t *testing.T) {
+func TestTelemetryWithoutCollector(t *testing.T) {
 	over := make(chan struct{})
 	hanging := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -222,7 +222,7 @@ func TestTelemetryThatNobodyTakes(t *testing.T) {
 	}
 }
 
-func TestWhatTelemetryIsWanted(t *testing.T) {
+func TestTelemetrySelection(t *testing.T) {
 	for _, x := range []struct {
 		env             string
 		traces, metrics bool

@@ -133,7 +133,7 @@ func (m *meddler) Document(ctx context.Context, id string, keys ...string) (*roo
 }
 
 // The room matches the file even if it was edited during the restore.
-func TestRestoreOfARoomThatIsEdited(t *testing.T) {
+func TestRestoreWhileRoomIsEdited(t *testing.T) {
 	m := &meddler{times: 3}
 	rooms, url := serveRooms(t, func(c *roomhttp.Config) { m.Host, c.Host = c.Host, m })
 	s, _ := room.ParseSnapshot([]byte(`{"timestamp":7,"state":{"a/B":{"_exists":true,"x":1,"y":1},"b/B":{"_exists":true}}}`))
@@ -168,7 +168,7 @@ func TestKick(t *testing.T) {
 	}
 }
 
-func TestAPIKeyOfCommands(t *testing.T) {
+func TestCommandsUseAPIKey(t *testing.T) {
 	s := start(t, withSecret, "--api-keys-file", writeFile(t, "[]"))
 	code, _, stderr := weft(t, map[string]string{"WEFT_API_KEY": "a-secret-key"}, "rooms", "--api-url", "http://"+s.admin)
 	if code != exitFailed || !strings.Contains(stderr, "set --api-key") || strings.Contains(stderr, "a-secret-key") {

@@ -25,7 +25,7 @@ func readServer(t *testing.T, args ...string) *settings.Server {
 
 // A secret is rotated in three steps. No step rejects a token that is valid both before and after
 // it.
-func TestSecretsAreReadAgain(t *testing.T) {
+func TestSecretsAreReloaded(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secrets")
 	write := func(text string) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -111,7 +111,7 @@ func TestRotationRuns(t *testing.T) {
 	stop()
 }
 
-func TestLoginIsReadAgain(t *testing.T) {
+func TestLoginIsReloaded(t *testing.T) {
 	o := readServer(t, "--dev", "--redis-url-file", writeFile(t, " redis://a:one@h1,h2/0?cluster=true\n"))
 	logins := cluster.NewCredentials(o.Cluster.Redis)
 	if err := setLogin(logins, o.Cluster.Redis, []byte("redis://b:two@h1,h2/0?cluster=true\n")); err != nil {

@@ -217,7 +217,7 @@ func mint(t *testing.T, room string) string {
 
 var withSecret = map[string]string{"WEFT_AUTH_JWT_SECRET": testSecret}
 
-func TestServeFromStartToEnd(t *testing.T) {
+func TestServeLifecycle(t *testing.T) {
 	dir := t.TempDir()
 	s := start(t, withSecret, "--data-dir", dir, "--save-interval", "1h")
 	for _, path := range []string{"/livez", "/readyz"} {
@@ -283,7 +283,7 @@ func TestDevelopmentMode(t *testing.T) {
 	}
 }
 
-func TestDevelopmentModeWarnsOfANetwork(t *testing.T) {
+func TestDevelopmentModeWarnsWhenExposed(t *testing.T) {
 	for address, want := range map[string]bool{":1": true, "0.0.0.0:1": true, "192.0.2.1:1": true, "[::]:1": true, "127.0.0.1:1": false, "[::1]:1": false, "localhost:1": false} {
 		log := newLogLines()
 		warnDev(address, newLogger(log, "info", "text"))
@@ -360,7 +360,7 @@ func TestDataFolderInUse(t *testing.T) {
 }
 
 // A signal during startup shuts weft down cleanly.
-func TestEndBeforeReady(t *testing.T) {
+func TestShutdownBeforeReady(t *testing.T) {
 	var log bytes.Buffer
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -90,7 +90,7 @@ func TestShutDownSaves(t *testing.T) {
 	})
 }
 
-func TestShutDownSaysWhatIsNotSaved(t *testing.T) {
+func TestShutDownReportsUnsavedRooms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		storage := &fakeStorage{save: func(context.Context) error { return errors.New("disk full") }}
 		_, log, err := endOn(t, storage, true)
@@ -100,7 +100,7 @@ func TestShutDownSaysWhatIsNotSaved(t *testing.T) {
 	})
 }
 
-func TestShutDownGivesUpASaveInTime(t *testing.T) {
+func TestShutDownAbandonsSlowSave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		storage := &fakeStorage{save: func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }}
 		began := time.Now()
@@ -112,7 +112,7 @@ func TestShutDownGivesUpASaveInTime(t *testing.T) {
 }
 
 // A storage that ignores its context must not keep the process from exiting.
-func TestShutDownDoesNotWaitForEver(t *testing.T) {
+func TestShutDownDoesNotWaitForever(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		storage := &fakeStorage{load: func(context.Context) error { <-release; return errors.New("late") }}
@@ -126,7 +126,7 @@ func TestShutDownDoesNotWaitForEver(t *testing.T) {
 
 // By the time the first socket closes, the server gets no new clients. The admin address serves
 // until the end, and idle HTTP connections do not delay shutdown.
-func TestEndInOrder(t *testing.T) {
+func TestGracefulShutdown(t *testing.T) {
 	s := start(t, withSecret, "--store", "memory", "--drain-rate", "20")
 	idle, err := net.Dial("tcp", s.listen)
 	if err != nil {
@@ -180,7 +180,7 @@ func TestEndInOrder(t *testing.T) {
 }
 
 // Sockets still open at the timeout close immediately.
-func TestEndOutOfTime(t *testing.T) {
+func TestShutdownTimesOut(t *testing.T) {
 	s := start(t, withSecret, "--store", "memory", "--drain-rate", "1", "--drain-timeout", "1ms")
 	var conns []*canvas.Conn
 	for range 5 {
@@ -199,7 +199,7 @@ func TestEndOutOfTime(t *testing.T) {
 
 // A request in transit when the port closes is still answered, because a load balancer turns a
 // silently closed connection into a 502.
-func TestRefusedListenerAnswersWhoIsThere(t *testing.T) {
+func TestRefusedListenerAnswersPendingConnections(t *testing.T) {
 	l, err := adminGate().listen("127.0.0.1:0", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}), time.Minute, slog.New(slog.DiscardHandler))

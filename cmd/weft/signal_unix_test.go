@@ -97,7 +97,7 @@ func TestPipeIsReadOnce(t *testing.T) {
 }
 
 // Writing to a log whose reader has gone must not kill a server with unsaved data.
-func TestServerOutlivesTheReaderOfItsLog(t *testing.T) {
+func TestServerSurvivesClosedLogPipe(t *testing.T) {
 	start(t, withSecret, "--store", "memory")
 	if !signal.Ignored(syscall.SIGPIPE) {
 		t.Error("SIGPIPE would end the process")

@@ -142,7 +142,7 @@ func TestImportAndExport(t *testing.T) {
 }
 
 // A deleted room does not come back, not even as an empty room.
-func TestDeletedRoomsStayWhereTheyAre(t *testing.T) {
+func TestDeletedRoomsAreNotTransferred(t *testing.T) {
 	from, to := publishedFolder(t), filepath.Join(t.TempDir(), "out")
 	deleted := `{"timestamp":4,"state":{"a/B":{"_exists":false}},"timestamps":{"a/B":{"_exists":4}},"record":{"deleted":4}}`
 	if err := os.WriteFile(filepath.Join(from, "deleted.json"), []byte(deleted), 0o600); err != nil {
@@ -163,7 +163,7 @@ func succeeds(t *testing.T, want string, args ...string) {
 	}
 }
 
-func TestImportOfWhatExists(t *testing.T) {
+func TestImportExistingRooms(t *testing.T) {
 	from, to := publishedFolder(t), t.TempDir()
 	writeRoom(t, to, "plain", "100")
 	at := []string{"import", from, "--data-dir", to}
@@ -193,7 +193,7 @@ func TestImportOfWhatExists(t *testing.T) {
 	}
 }
 
-func TestImportOfABrokenFile(t *testing.T) {
+func TestImportBrokenFile(t *testing.T) {
 	from, to := publishedFolder(t), t.TempDir()
 	if err := os.WriteFile(filepath.Join(from, "broken.json"), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
@@ -214,7 +214,7 @@ func TestImportOfABrokenFile(t *testing.T) {
 }
 
 // Commands do not bypass a server that is using a folder or Redis.
-func TestNothingGoesPastAServer(t *testing.T) {
+func TestTransferCannotBypassRunningServer(t *testing.T) {
 	dir := t.TempDir()
 	start(t, withSecret, "--data-dir", dir)
 	for _, args := range [][]string{{"export", "--dir", t.TempDir(), "--data-dir", dir}, {"import", t.TempDir(), "--data-dir", dir}, {"export", "--dir", dir, "--data-dir", t.TempDir()}} {
@@ -235,7 +235,7 @@ func TestNothingGoesPastAServer(t *testing.T) {
 	shared.end(t)
 }
 
-func TestPlacesThatCannotBe(t *testing.T) {
+func TestInvalidLocations(t *testing.T) {
 	dir := t.TempDir()
 	for want, args := range map[string][]string{
 		"dir: say where": {"export"},

@@ -125,7 +125,7 @@ func countOf(list []webhookEvent, kind string) (n int) {
 	return n
 }
 
-func TestAnApplicationIsToldOfRooms(t *testing.T) {
+func TestApplicationReceivesRoomEvents(t *testing.T) {
 	a := newApplication(t)
 	s := start(t, withSecret, a.flags(t)...)
 	for range 3 {

@@ -82,7 +82,7 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-func TestOwnCPUIsSeen(t *testing.T) {
+func TestOwnCPUIsMeasured(t *testing.T) {
 	if _, err := os.Stat("/proc/self/stat"); err != nil {
 		t.Skip("no /proc here")
 	}

@@ -30,7 +30,7 @@ func TestSpread(t *testing.T) {
 	}
 }
 
-func TestTableSaysWhatIsMissed(t *testing.T) {
+func TestTableShowsMissedTargets(t *testing.T) {
 	const ms = time.Millisecond
 	var table table
 	var s spread
@@ -81,7 +81,7 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-func TestTheOtherBuildStandsBelowTheSameFigure(t *testing.T) {
+func TestTableListsOtherBuildUnderSameFigure(t *testing.T) {
 	var ours, other table
 	ours.value("CPU", "1", "", noTarget, "")
 	ours.value("bytes", "2", "", noTarget, "")

@@ -71,8 +71,8 @@ func TestProfileAnnotations(t *testing.T) {
 	}
 }
 
-// TestStartupOutlastsWeft checks that the startup probe follows the configured start timeout.
-func TestStartupOutlastsWeft(t *testing.T) {
+// TestStartupProbeOutlastsStartTimeout checks that the startup probe follows the configured start timeout.
+func TestStartupProbeOutlastsStartTimeout(t *testing.T) {
 	for _, timeout := range []string{"1s", "90s", "1m30s", "1.5m", "10m", "2500ms", "1h"} {
 		r := mustInstall(t, merge(parse(t, plain), values{"settings": values{"start-timeout": timeout}}))
 		checkRules(t, r)
@@ -186,9 +186,9 @@ podDisruptionBudget: {maxUnavailable: 4000000}
 	}
 }
 
-// TestCredentialsFromOutside checks that no Secrets are required if credentials come from
+// TestExternalCredentials checks that no Secrets are required if credentials come from
 // environment variables.
-func TestCredentialsFromOutside(t *testing.T) {
+func TestExternalCredentials(t *testing.T) {
 	for _, v := range []string{
 		"{extraEnvFrom: [{secretRef: {name: weft}}]}",
 		"{mode: file, extraEnvFrom: [{secretRef: {name: weft}}]}",
@@ -284,9 +284,9 @@ func TestEmbeddedRedis(t *testing.T) {
 	}
 }
 
-// TestEmbeddedRedisStays checks that a chart upgrade does not replace the Redis pod, which could
+// TestEmbeddedRedisSurvivesUpgrade checks that a chart upgrade does not replace the Redis pod, which could
 // lose all rooms.
-func TestEmbeddedRedisStays(t *testing.T) {
+func TestEmbeddedRedisSurvivesUpgrade(t *testing.T) {
 	v := parse(t, "{auth: {existingSecret: a}, redis: {embedded: {enabled: true, persistence: {enabled: false}}}, commonLabels: {team: canvas}}")
 	newer := t.TempDir()
 	if err := os.CopyFS(newer, os.DirFS(chartDir)); err != nil {

@@ -8,8 +8,8 @@ import (
 // plain is a minimal set of valid values.
 const plain = "{auth: {existingSecret: weft-auth}, redis: {existingSecret: weft-redis}, gossip: {existingSecret: weft-gossip}}"
 
-// TestRefusesWithASentence lists invalid combinations and their error messages.
-func TestRefusesWithASentence(t *testing.T) {
+// TestInvalidValuesAreExplained lists invalid combinations and their error messages.
+func TestInvalidValuesAreExplained(t *testing.T) {
 	for name, c := range map[string]struct{ values, want string }{
 		"nobody may connect":    {"{auth: {existingSecret: ''}}", `kubectl create secret generic weft-auth --namespace rooms --from-literal=jwt-secret="$(openssl rand -base64 32)"`},
 		"no Redis":              {"{redis: {existingSecret: ''}}", "kubectl create secret generic weft-redis --namespace rooms --from-literal=redis-url='rediss://"},

@@ -11,9 +11,9 @@ import (
 	core "k8s.io/api/core/v1"
 )
 
-// TestWeftTakesItsSettings passes a pod's configuration to this repository's weft, which must
+// TestWeftAcceptsRenderedSettings passes a pod's configuration to this repository's weft, which must
 // recognize every variable and setting and accept the combination.
-func TestWeftTakesItsSettings(t *testing.T) {
+func TestWeftAcceptsRenderedSettings(t *testing.T) {
 	weft := buildWeft(t)
 	check := func(name string, v values) {
 		t.Run(name, func(t *testing.T) {

@@ -25,7 +25,7 @@ func TestClusterBounds(t *testing.T) {
 }
 
 // While Redis is down, a session stops reading at its bound and loses nothing.
-func TestClusterReadingStopsWhileRedisIsAway(t *testing.T) {
+func TestClusterReadingStopsWhileRedisIsDown(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
 	c := newNodes(t, server)

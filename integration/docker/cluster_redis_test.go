@@ -48,7 +48,7 @@ func TestClusterRedisIsEmptied(t *testing.T) {
 
 // Redis comes back without the last entries of a quiet room. The owner still has them and must hand
 // over the complete room.
-func TestClusterLostTailOfAQuietRoom(t *testing.T) {
+func TestClusterLostTailOfIdleRoom(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
 	c := newNodes(t, server)
@@ -91,7 +91,7 @@ func TestClusterLostTailOfAQuietRoom(t *testing.T) {
 
 // A node cut off from Redis for long is declared dead and loses its clients. It returns as a new
 // incarnation.
-func TestClusterNodeIsCutOff(t *testing.T) {
+func TestClusterNodeIsIsolated(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
 	c := newNodes(t, server)
@@ -134,7 +134,7 @@ func TestClusterNodeIsCutOff(t *testing.T) {
 }
 
 // A node can leave while a Redis outage keeps it from starting a new incarnation.
-func TestClusterLeaveWhileBeginningAnew(t *testing.T) {
+func TestClusterLeaveWhileRejoining(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
 	c := newNodes(t, server)
@@ -162,7 +162,7 @@ func TestClusterLeaveWhileBeginningAnew(t *testing.T) {
 }
 
 // An authorizer that never returns does not keep a node from leaving.
-func TestClusterLeaveBesideAnAuthorizerThatHangs(t *testing.T) {
+func TestClusterLeaveWithHungAuthorizer(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
 	c := newNodes(t, server)

@@ -100,9 +100,9 @@ func startNodes(t *testing.T, redis *redisServer, first, last int) []*weftServer
 	return nodes
 }
 
-// TestCrowdBearsARollingRestartOneAtATime restarts three nodes behind the balancer in turn. It runs
+// TestCrowdSurvivesRollingRestart restarts three nodes behind the balancer in turn. It runs
 // alone because it measures how long clients are offline.
-func TestCrowdBearsARollingRestartOneAtATime(t *testing.T) {
+func TestCrowdSurvivesRollingRestart(t *testing.T) {
 	network := newNetwork(t)
 	nodes := startNodes(t, startRedisOn(t, network, "redis"), 1, 3)
 	b := startHAProxy(t, network, nodes...)
@@ -122,9 +122,9 @@ func TestCrowdBearsARollingRestartOneAtATime(t *testing.T) {
 	people.leaves(t)
 }
 
-// TestCrowdBearsARestartWithSurge mimics a Deployment with 100% surge: new nodes start under new
+// TestCrowdSurvivesRestartWithSurge mimics a Deployment with 100% surge: new nodes start under new
 // names, then all old nodes stop at once. Every client reconnects once.
-func TestCrowdBearsARestartWithSurge(t *testing.T) {
+func TestCrowdSurvivesRestartWithSurge(t *testing.T) {
 	network := newNetwork(t)
 	redis := startRedisOn(t, network, "redis")
 	old := startNodes(t, redis, 1, 3)

@@ -142,7 +142,7 @@ func sweep() error {
 	return errors.Join(errs...)
 }
 
-func TestGoneTellsLivingOwnersFromDeadOnes(t *testing.T) {
+func TestGoneDetectsDeadOwners(t *testing.T) {
 	if gone(owner()) {
 		t.Errorf("this process, %s, is taken for gone", owner())
 	}

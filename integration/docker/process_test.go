@@ -203,7 +203,7 @@ func manyEars(t testing.TB, nodes []*member) map[*member][]*observer {
 	return observers
 }
 
-func TestNodesEndInOrder(t *testing.T) {
+func TestNodesShutDownGracefully(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)
 	nodes := startMembers(t, r, 3)
@@ -245,7 +245,7 @@ func TestNodesEndInOrder(t *testing.T) {
 	}
 }
 
-func TestNodesThatEndAtOnceEndInOrder(t *testing.T) {
+func TestSimultaneousShutdownsAreGraceful(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)
 	nodes := startMembers(t, r, 3)
@@ -322,7 +322,7 @@ func TestNodeWithoutRedis(t *testing.T) {
 	}
 }
 
-func TestThirdSignalEndsANodeAtOnce(t *testing.T) {
+func TestThirdSignalExitsImmediately(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)
 	m := startMembers(t, r, 1)[0]
@@ -353,7 +353,7 @@ func TestThirdSignalEndsANodeAtOnce(t *testing.T) {
 }
 
 // Redis stalls briefly, so that most handovers fail on the first attempt.
-func TestNodeEndsInOrderThoughRedisStalls(t *testing.T) {
+func TestGracefulShutdownWhileRedisStalls(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)
 	m := startMembers(t, r, 1, "--lease-ttl", "10s")[0]

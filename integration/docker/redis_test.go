@@ -104,7 +104,7 @@ func TestRedisKeepsItsDataOverKillAndRestart(t *testing.T) {
 	}
 }
 
-func TestRedisThatIsPausedIsSilentAndGoesOn(t *testing.T) {
+func TestPausedRedisIsSilentThenResumes(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)
 	r.Pause(t)

@@ -35,7 +35,7 @@ func restartUnderClients(t *testing.T, b *balancer, rounds int, nodes ...*weftSe
 	people.end(t)
 }
 
-func TestRestartOfTheOnlyNodeIsAReconnectForEverybody(t *testing.T) {
+func TestSingleNodeRestartReconnectsAllClients(t *testing.T) {
 	t.Parallel()
 	network := newNetwork(t)
 	node := startWeft(t, "weft-1", network)

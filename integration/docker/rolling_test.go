@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestRollingRestartIsAReconnectForEverybody: three nodes and Redis behind the load balancer; each node
+// TestRollingRestartReconnectsAllClients: three nodes and Redis behind the load balancer; each node
 // is stopped and started in turn while people draw.
-func TestRollingRestartIsAReconnectForEverybody(t *testing.T) {
+func TestRollingRestartReconnectsAllClients(t *testing.T) {
 	t.Parallel()
 	network := newNetwork(t)
 	redis := startRedisOn(t, network, "redis")

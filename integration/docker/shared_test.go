@@ -17,10 +17,10 @@ import (
 var sharedTests = []string{
 	"TestDifferential",
 	"TestClient",
-	"TestBetterFirstJoinsAtOnceShareOneRoom",
+	"TestBetterConcurrentFirstJoinsShareOneRoom",
 	"TestBetterHalfOpenSocketIsDropped",
 	"TestBetterLateCloseKeepsPresence",
-	"TestBetterLongestDeltaIsStillTaken",
+	"TestBetterLongestDeltaIsStillAccepted",
 	"TestBetterMalformedMessageClosesOnlyItsSocket",
 	"TestBetterSlowConsumerIsClosedAlone",
 	"TestExpiredTokenEndsTheSessionUnlessRefreshed",
@@ -28,9 +28,9 @@ var sharedTests = []string{
 	"TestRefusalsSayWhy",
 }
 
-// TestSharedRoomsAreAsOnOneNode runs sharedTests. It is not parallel, because it would hold up
+// TestSharedRoomsBehaveLikeSingleNode runs sharedTests. It is not parallel, because it would hold up
 // other tests.
-func TestSharedRoomsAreAsOnOneNode(t *testing.T) {
+func TestSharedRoomsBehaveLikeSingleNode(t *testing.T) {
 	r := startRedis(t)
 	program := filepath.Join(t.TempDir(), "integration.test")
 	build := exec.Command("go", "test", "-c", "-o", program, ".")

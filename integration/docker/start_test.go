@@ -173,7 +173,7 @@ func TestStartSaysWhatIsWrong(t *testing.T) {
 }
 
 // A Redis without persistence causes a warning but is still used.
-func TestStartWarnsOfARedisThatKeepsNothing(t *testing.T) {
+func TestStartWarnsWithoutRedisPersistence(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t, "--appendonly", "no")
 	p := runWeft(t, r.URL())
@@ -188,7 +188,7 @@ func TestStartWarnsOfARedisThatKeepsNothing(t *testing.T) {
 }
 
 // The recommended settings cause no warning.
-func TestStartIsContentWithAnAppendOnlyFile(t *testing.T) {
+func TestStartAcceptsAppendOnlyFile(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t, "--maxmemory", "1gb", "--maxmemory-policy", "noeviction")
 	p := runWeft(t, r.URL())

@@ -108,7 +108,7 @@ func writtenIn(t *testing.T, db *redis.Client, version int) bool {
 
 // In a live cluster, an entry that no node can decode stops its partition. When a newer node joins,
 // it takes the partition over and resumes it.
-func TestANodeThatCanReadAnEntryTakesItsPartitionOver(t *testing.T) {
+func TestNewerNodeTakesOverStoppedPartition(t *testing.T) {
 	t.Parallel()
 	next := nextBinary(t)
 	c := startFaultCluster(t)

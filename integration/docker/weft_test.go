@@ -124,7 +124,7 @@ func get(url string) (code int, body string, err error) {
 	return program.Get(ctx, url)
 }
 
-func TestWeftInItsImageStopsInOrderAndKeepsItsRooms(t *testing.T) {
+func TestImageStopsGracefullyAndKeepsRooms(t *testing.T) {
 	t.Parallel()
 	w := startWeft(t, "weft-1", newNetwork(t), "WEFT_SAVE_INTERVAL=1h") // so that only shutdown saves
 	exchangeOn(t, dial(t, w.URL(), "r", "ann"), "m1")

@@ -17,7 +17,7 @@ import (
 	"github.com/moby/moby/client"
 )
 
-func TestImageSaysWhatItIs(t *testing.T) {
+func TestImageMetadata(t *testing.T) {
 	t.Parallel()
 	docker := needDaemon(t)
 	image, err := docker.ImageInspect(t.Context(), needImage(t, weftImage))
@@ -63,9 +63,9 @@ func TestImageSaysWhatItIs(t *testing.T) {
 	}
 }
 
-// TestImageHoldsNothingElse checks that the image has only weft, the data folder and the CA
+// TestImageHasNoExtraFiles checks that the image has only weft, the data folder and the CA
 // certificates.
-func TestImageHoldsNothingElse(t *testing.T) {
+func TestImageHasNoExtraFiles(t *testing.T) {
 	t.Parallel()
 	c := start(t, plan{name: "files", network: newNetwork(t), image: needImage(t, weftImage), cmd: []string{"version"}, strict: true})
 	export, err := c.docker.ContainerExport(t.Context(), c.c.GetContainerID(), client.ContainerExportOptions{})

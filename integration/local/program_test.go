@@ -22,7 +22,7 @@ func TestPrefixedPassesWholeLines(t *testing.T) {
 	}
 }
 
-func TestProgramIsStartedAgain(t *testing.T) {
+func TestProgramIsRestarted(t *testing.T) {
 	p := &Program{Name: "it", args: []string{"/bin/sh", "-c", "exec sleep 60"}, ready: func(context.Context) bool { return true }}
 	for range 2 {
 		if err := p.Start(t.Context()); err != nil {

@@ -25,7 +25,7 @@ func TestBuffersOfAllSizes(t *testing.T) {
 }
 
 // Many small appends copy the buffer only a few times.
-func TestGrowingCostsLittle(t *testing.T) {
+func TestGrowingIsCheap(t *testing.T) {
 	var b []byte
 	grown := 0
 	for range 10_000 {

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-func TestAProcessThatEndsAtOnceSaysWhy(t *testing.T) {
+func TestEarlyExitIsExplained(t *testing.T) {
 	p, err := Start("it", exec.Command("/bin/sh", "-c", "echo fine; echo there is no more; exit 3"))
 	if err != nil {
 		t.Fatal(err)
@@ -30,7 +30,7 @@ func TestAProcessThatEndsAtOnceSaysWhy(t *testing.T) {
 	}
 }
 
-func TestAProcessThatDoesNotWantToStopIsKilled(t *testing.T) {
+func TestProcessIgnoringSIGTERMIsKilled(t *testing.T) {
 	p, err := Start("it", exec.Command("/bin/sh", "-c", "trap '' TERM; echo ready; while :; do sleep 1; done"))
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +46,7 @@ func TestAProcessThatDoesNotWantToStopIsKilled(t *testing.T) {
 	}
 }
 
-func TestTheLogKeepsTheEnd(t *testing.T) {
+func TestLogKeepsTail(t *testing.T) {
 	l := &Log{}
 	for n := range 5 {
 		fmt.Fprintf(l, "%d%s\n", n, strings.Repeat("x", maxLog/4))
@@ -67,7 +67,7 @@ func TestMetricSumsOverLabels(t *testing.T) {
 	}
 }
 
-func TestScriptSaysItsWordsBack(t *testing.T) {
+func TestScriptEchoesCommands(t *testing.T) {
 	s, err := StartScript("it", exec.Command("/bin/sh", "-c", `while read word; do echo "to $word"; echo "$word"; [ "$word" != end ] || exit 0; done`))
 	if err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ func connected(t *testing.T) (Conn, net.Conn) {
 	return New(near), far
 }
 
-func TestAConnectionThatIsSilent(t *testing.T) {
+func TestSilentConnection(t *testing.T) {
 	c, far := connected(t)
 	for range 2 {
 		if !c.Silent() {
@@ -54,7 +54,7 @@ func TestAConnectionThatIsSilent(t *testing.T) {
 }
 
 // A peer's close is detected even with unread data.
-func TestAConnectionWhoseOtherEndIsGone(t *testing.T) {
+func TestConnectionClosedByPeer(t *testing.T) {
 	c, far := connected(t)
 	if _, err := far.Write([]byte("last words")); err != nil {
 		t.Fatal(err)
@@ -75,7 +75,7 @@ func TestAConnectionWhoseOtherEndIsGone(t *testing.T) {
 }
 
 // Non-blocking writes and the writes that follow them arrive in order.
-func TestWritingWithoutWaiting(t *testing.T) {
+func TestNonBlockingWrite(t *testing.T) {
 	c, far := connected(t)
 	var all []byte
 	for n := 1; n > 0; {

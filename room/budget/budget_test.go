@@ -29,7 +29,7 @@ func waits(t *testing.T, answer <-chan bool) {
 	}
 }
 
-func TestWhatIsLargeWaitsItsTurnAndWhatIsSmallDoesNot(t *testing.T) {
+func TestLargeClaimsQueueAndSmallOnesDoNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(400 * mib) // 100 MiB of it for frames
 		first, second, third, small := b.Claim(budget.Sending), b.Claim(budget.Sending), b.Claim(budget.Sending), b.Claim(budget.Sending)
@@ -108,7 +108,7 @@ func TestRoomsTakeTurns(t *testing.T) {
 	})
 }
 
-func TestClaimsThatGrowNeverAllWaitForEachOther(t *testing.T) {
+func TestGrowingClaimsDoNotDeadlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(80 * mib) // 10 MiB of it for incoming messages
 		var claims []*budget.Claim
@@ -135,7 +135,7 @@ func TestClaimsThatGrowNeverAllWaitForEachOther(t *testing.T) {
 	})
 }
 
-func TestWhoGivesUpWaitingHoldsNothingMore(t *testing.T) {
+func TestCanceledWaiterHoldsNothingExtra(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(80 * mib)
 		first, second := b.Claim(budget.Handling), b.Claim(budget.Handling)
@@ -154,7 +154,7 @@ func TestWhoGivesUpWaitingHoldsNothingMore(t *testing.T) {
 	})
 }
 
-func TestAFrameIsCountedOnceHoweverManyHoldIt(t *testing.T) {
+func TestSharedFrameIsCountedOnce(t *testing.T) {
 	b := budget.New(400 * mib)
 	frame := make([]byte, mib)
 	for range 3 {
@@ -174,7 +174,7 @@ func TestAFrameIsCountedOnceHoweverManyHoldIt(t *testing.T) {
 	}
 }
 
-func TestNoBudgetHasNoLimit(t *testing.T) {
+func TestNilBudgetIsUnlimited(t *testing.T) {
 	b := budget.New(0)
 	c := b.Claim(budget.Reading)
 	if !c.Grow(nil, 1<<40) || b.Full() || b.Look() || b.Excess() != 0 || b.Wanted(budget.Reading) != 0 {
@@ -185,7 +185,7 @@ func TestNoBudgetHasNoLimit(t *testing.T) {
 	c.Free()
 }
 
-func TestWhatIsKeptCountsAtOnce(t *testing.T) {
+func TestRetainedMemoryCountsImmediately(t *testing.T) {
 	b := budget.New(1 << 30)
 	runtime.GC()
 	b.Look()
@@ -200,7 +200,7 @@ func TestWhatIsKeptCountsAtOnce(t *testing.T) {
 	}
 }
 
-func TestLiveMemoryIsSeen(t *testing.T) {
+func TestLiveMemoryIsMeasured(t *testing.T) {
 	b := budget.New(mib)
 	held := make([]byte, 2*mib)
 	runtime.GC()

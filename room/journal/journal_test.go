@@ -17,7 +17,7 @@ func read(t *testing.T, j *Journal, after string) []Entry {
 	return list
 }
 
-func TestTheSameIsCounted(t *testing.T) {
+func TestRepeatedEventsAreCoalesced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := New("a")
 		began := time.Now().UTC()
@@ -46,7 +46,7 @@ func TestTheSameIsCounted(t *testing.T) {
 }
 
 // A day of events fits at any rate, and the counts add up.
-func TestADayOfTroubleIsShort(t *testing.T) {
+func TestDayOfErrorsYieldsFewEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j := New("a")
 		noted := 0
@@ -68,7 +68,7 @@ func TestADayOfTroubleIsShort(t *testing.T) {
 	})
 }
 
-func TestWhatIsTooMuchIsCountedAsLeftOut(t *testing.T) {
+func TestOverflowIsCountedAsOmitted(t *testing.T) {
 	j := New("a")
 	for n := range 10 * maxCauses {
 		j.Note(Entry{Kind: Node, Cause: "joined", Subject: fmt.Sprint(n)})

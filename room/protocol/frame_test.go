@@ -81,7 +81,7 @@ func TestCutReason(t *testing.T) {
 }
 
 // Invalid JSON is ignored even if it contains the text of an error message.
-func TestWordsOfAnErrorInTheText(t *testing.T) {
+func TestErrorWordsInMessageText(t *testing.T) {
 	for _, text := range []string{`{"max depth":x}`, `{"type":"patch","documentPatches":[{"exceeded max depth":{`} {
 		if m := parse(t, text); m.Kind != Ignored {
 			t.Errorf("%s: kind %d", text, m.Kind)

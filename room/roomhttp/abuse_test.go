@@ -18,7 +18,7 @@ import (
 )
 
 // A request that is cheap to send is either cheap to handle or refused.
-func TestJSONPatchesTakeLittle(t *testing.T) {
+func TestJSONPatchCostIsBounded(t *testing.T) {
 	x := start(t)
 	list := strings.TrimSuffix(strings.Repeat("1,", 1_500_000), ",")
 	x.create("r")
@@ -35,7 +35,7 @@ func TestJSONPatchesTakeLittle(t *testing.T) {
 }
 
 // A stalled upload does not block other callers.
-func TestAnUnfinishedBodyHoldsWhatHasCome(t *testing.T) {
+func TestUnfinishedBodyHoldsOnlyReceivedBytes(t *testing.T) {
 	x := start(t)
 	x.create("r")
 	body, rest := io.Pipe()
@@ -59,7 +59,7 @@ func TestAnUnfinishedBodyHoldsWhatHasCome(t *testing.T) {
 	}
 }
 
-func TestWhoIsSlowFallsBehind(t *testing.T) {
+func TestSlowClientFallsBehind(t *testing.T) {
 	p := pace{}
 	for range 100 {
 		p.moved(slowest, time.Second)
@@ -76,7 +76,7 @@ func TestWhoIsSlowFallsBehind(t *testing.T) {
 }
 
 // A caller that does not read the response, or only an occasional byte, times out.
-func TestAnswersThatNobodyReadsEnd(t *testing.T) {
+func TestUnreadResponsesTimeOut(t *testing.T) {
 	for name, every := range map[string]time.Duration{"nothing is read": time.Hour, "a byte now and then": time.Second} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -136,7 +136,7 @@ func (l *oneConn) Addr() net.Addr { return &net.TCPAddr{} }
 
 // When there is no memory for a document, creating a room with it, copying it and anything else
 // that retains memory are refused. Small edits still work.
-func TestNothingIsKeptForWhichThereIsNoMemory(t *testing.T) {
+func TestNothingIsRetainedWithoutMemory(t *testing.T) {
 	process := budget.New(256 << 20)
 	x := start(t, func(c *Config) { c.Budget = process })
 	document := `{"timestamp":1,"state":{"a":{"_exists":true,"f":"` + strings.Repeat("x", 1<<20) + `"}}}`
@@ -164,7 +164,7 @@ func TestNothingIsKeptForWhichThereIsNoMemory(t *testing.T) {
 	x.do("PUT", "/v1/rooms/r/presence/c", presence).is(http.StatusNoContent, "")
 }
 
-func TestOneCallerShowsOnlySomeOfThePresence(t *testing.T) {
+func TestPresenceIsLimitedPerCaller(t *testing.T) {
 	a := agents{all: map[agentKey]*agent{}, by: map[string]int{"greedy": maxAgentsOf}}
 	x := start(t)
 	x.create("r")

@@ -81,7 +81,7 @@ func (bearer) Authenticate(r *http.Request) (Caller, error) {
 	return only(scope), nil
 }
 
-func TestEveryOperationAsksWhoMay(t *testing.T) {
+func TestEveryOperationChecksAccess(t *testing.T) {
 	x := start(t, func(c *Config) { c.Access, c.Revocations = bearer{}, revoke.New(nil) })
 	var spec struct {
 		Paths map[string]map[string]struct {
@@ -163,7 +163,7 @@ func (x *x) begin(method, path string, headers ...string) int {
 }
 
 // A key can list and replay only the webhooks of its own rooms.
-func TestWebhooksOfTheKeysRooms(t *testing.T) {
+func TestWebhooksAreScopedToKey(t *testing.T) {
 	queue, err := webhook.OpenFile(t.TempDir(), nil, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -200,7 +200,7 @@ func TestWebhooksOfTheKeysRooms(t *testing.T) {
 }
 
 // Server-wide events name only the key's rooms.
-func TestEventsNameTheKeysRooms(t *testing.T) {
+func TestEventsAreScopedToKey(t *testing.T) {
 	notes := journal.New("n1")
 	rooms := room.NewManager(room.Config{Journal: notes})
 	defer func() { _ = rooms.CloseAll(context.Background(), protocol.CloseRestart) }()

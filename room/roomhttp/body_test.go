@@ -53,7 +53,7 @@ func TestLargeBodies(t *testing.T) {
 }
 
 // Many callers send the whole body before they read the response.
-func TestRefusalsReachThoseWhoStillSend(t *testing.T) {
+func TestRefusalsReachClientsStillSending(t *testing.T) {
 	x := start(t, func(c *Config) { c.Limits.MaxDocumentBytes, c.Limits.MaxMessageBytes = smallBody, smallBody })
 	const length = 32 << 20
 	socket, err := net.Dial("tcp", x.server.Listener.Addr().String())

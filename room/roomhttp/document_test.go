@@ -125,7 +125,7 @@ func TestIdempotency(t *testing.T) {
 	x.do("PATCH", doc, two).is(http.StatusOK, `{"timestamp":4}`)
 }
 
-func TestAtOnceWithOneKey(t *testing.T) {
+func TestConcurrentWritesWithSameKey(t *testing.T) {
 	for kind, body := range map[string]string{
 		"application/json": `{"documentPatches":[{"a":{"_exists":true}}]}`,
 		jsonPatch:          `[{"op":"test","path":"/n/x","value":0},{"op":"replace","path":"/n/x","value":1}]`,
@@ -223,7 +223,7 @@ func TestJSONPatch(t *testing.T) {
 }
 
 // A JSON Patch works while other clients edit other components and the same one.
-func TestJSONPatchAmongOthers(t *testing.T) {
+func TestJSONPatchWithConcurrentWriters(t *testing.T) {
 	x := start(t)
 	x.do("PUT", "/v1/rooms/r", `{"timestamp":1,"state":{"n":{"_exists":true,"x":[]}},"timestamps":{}}`)
 	c := x.connect("r", "somebody")

@@ -25,7 +25,7 @@ func (e *events) event() (got journal.Entry) {
 	return got
 }
 
-func TestEventsOfOneNode(t *testing.T) {
+func TestSingleNodeEvents(t *testing.T) {
 	x := start(t)
 	s := x.follow("/v1/events")
 	first := s.event()

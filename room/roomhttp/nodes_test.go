@@ -6,7 +6,7 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-func TestNodesOfOne(t *testing.T) {
+func TestListSingleNode(t *testing.T) {
 	x := start(t, func(c *Config) { c.Version = "v1" })
 	x.join("r", "ada")
 	x.get("/v1/nodes").is(200, `{"items":[{"id":"n1","name":"n1","state":"active","sockets":1,"rooms":1,"partitions":0,"version":"v1","startedAt":"*"}],"next":null}`)
@@ -19,7 +19,7 @@ func TestConfig(t *testing.T) {
 	x.get("/v1/config").is(200, `{"listen":{"value":":1","source":"--listen"}}`)
 }
 
-func TestOneNodeIsToldWhatToDo(t *testing.T) {
+func TestSetSingleNodeState(t *testing.T) {
 	x := start(t)
 	socket := x.connect("r", "ada")
 	state := func(verb, is string) {

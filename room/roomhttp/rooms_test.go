@@ -31,7 +31,7 @@ func (a *answer) refused(status int, words string) *answer {
 
 const example = `{"timestamp":7,"state":{"a/B":{"_exists":true,"x":1},"c/D":{"_exists":false}},"timestamps":{"a/B":{"_exists":3,"x":7},"c/D":{"_exists":5}}}`
 
-func TestRoomsComeAndGo(t *testing.T) {
+func TestCreateAndDeleteRooms(t *testing.T) {
 	x := start(t)
 	const at = "/v1/rooms/a%2Fb%20%C3%A9%25"
 	x.get(at).refused(http.StatusNotFound, "PUT makes one")
@@ -208,7 +208,7 @@ func (l *listed) List(ctx context.Context, o room.ListOptions) ([]room.Info, boo
 	return l.Host.List(ctx, o)
 }
 
-func TestOnlyRoomsThatTheCallerMaySeeAreLookedAt(t *testing.T) {
+func TestListScansOnlyPermittedRooms(t *testing.T) {
 	rooms := start(t)
 	for _, id := range []string{"a1", "b1", "b2", "c1", "d1", "d2"} {
 		rooms.create(id)
@@ -233,7 +233,7 @@ func TestOnlyRoomsThatTheCallerMaySeeAreLookedAt(t *testing.T) {
 }
 
 // A web page may not use the API on the machine where the browser runs.
-func TestOtherSites(t *testing.T) {
+func TestCrossSiteRequests(t *testing.T) {
 	x := start(t)
 	x.create("r")
 	x.do("POST", "/v1/rooms/r/copy", `{"to":"s"}`, "Origin", "https://example.com", "Sec-Fetch-Site", "cross-site").refused(http.StatusForbidden, "cross-site")

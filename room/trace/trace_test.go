@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestNothingIsNotedWhileNobodyLooks(t *testing.T) {
+func TestNothingIsRecordedWithoutWatchers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var x Tracer
 		text := []byte(`{"type":"auth-refresh"}`)
@@ -27,7 +27,7 @@ func TestNothingIsNotedWhileNobodyLooks(t *testing.T) {
 }
 
 // A reader that returns to a room after a while gets the current frames.
-func TestWhoComesBackMissesNothing(t *testing.T) {
+func TestReturningWatcherMissesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var x Tracer
 		x.Look("r")
@@ -44,7 +44,7 @@ func TestWhoComesBackMissesNothing(t *testing.T) {
 	})
 }
 
-func TestLookingIsBounded(t *testing.T) {
+func TestWatchingIsBounded(t *testing.T) {
 	var x Tracer
 	for n := range MaxRooms + 1 {
 		if ok := x.Look(string(rune('a' + n))); ok != (n < MaxRooms) {

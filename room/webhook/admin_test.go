@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestAnOperatorTriesAgainWhatHasFailed(t *testing.T) {
+func TestOperatorRetriesFailedEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
 		defer closeQueue(t, q)

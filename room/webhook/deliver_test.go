@@ -120,7 +120,7 @@ func happen(q *File, id string, n int) {
 }
 
 // Operators must learn that an endpoint is down long before its events run out of retries.
-func TestAnEndpointThatFailsIsLogged(t *testing.T) {
+func TestFailingEndpointIsLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
 		defer closeQueue(t, q)
@@ -139,7 +139,7 @@ func TestAnEndpointThatFailsIsLogged(t *testing.T) {
 }
 
 // Neither a busy room nor a flood of refused clients delays other rooms' events.
-func TestABusyRoomKeepsNobodyWaiting(t *testing.T) {
+func TestBusyRoomDoesNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
 		defer closeQueue(t, q)
@@ -168,7 +168,7 @@ func TestABusyRoomKeepsNobodyWaiting(t *testing.T) {
 }
 
 // A room whose events are rejected does not block other rooms, however busy it is.
-func TestARoomThatFailsKeepsNobodyWaiting(t *testing.T) {
+func TestFailingRoomDoesNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
 		defer closeQueue(t, q)
@@ -199,7 +199,7 @@ func TestARoomThatFailsKeepsNobodyWaiting(t *testing.T) {
 	})
 }
 
-func TestAnEventIsTriedOnASchedule(t *testing.T) {
+func TestRetrySchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
 		defer closeQueue(t, q)
@@ -252,7 +252,7 @@ func TestAnEventIsTriedOnASchedule(t *testing.T) {
 }
 
 // Events parked during an outage do not wait for hours after it ends.
-func TestAnEndpointComesBack(t *testing.T) {
+func TestEndpointRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
 		defer closeQueue(t, q)
@@ -286,7 +286,7 @@ func TestAnEndpointComesBack(t *testing.T) {
 	})
 }
 
-func TestAnEndpointThatIsGoneGetsNothing(t *testing.T) {
+func TestGoneEndpointGetsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		q := openQueue(t, dir)
@@ -337,7 +337,7 @@ func TestAnEndpointThatIsGoneGetsNothing(t *testing.T) {
 	})
 }
 
-func TestAnEndpointGetsWhatItWants(t *testing.T) {
+func TestEndpointFiltersEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
 		defer closeQueue(t, q)

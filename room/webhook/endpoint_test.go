@@ -55,7 +55,7 @@ func TestPrivateAddresses(t *testing.T) {
 }
 
 // Neither a host name nor a redirect can reach a forbidden address.
-func TestPostsStayOutside(t *testing.T) {
+func TestPostsAvoidPrivateAddresses(t *testing.T) {
 	called := 0
 	inside := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		called++
@@ -77,7 +77,7 @@ func TestPostsStayOutside(t *testing.T) {
 }
 
 // During rotation, an endpoint may know either secret.
-func TestTwoSecretsSign(t *testing.T) {
+func TestSigningWithTwoSecrets(t *testing.T) {
 	const other = "whsec_QUJDREVGR0hJSktMTU5PUFFSU1RVVldYWVphYmNkZWY="
 	r := &receiver{}
 	client := &http.Client{Transport: r}

@@ -76,7 +76,7 @@ type shelf map[string]*room.Snapshot
 func (s shelf) Load(_ context.Context, id string) (*room.Snapshot, error) { return s[id], nil }
 func (s shelf) Save(_ context.Context, id string, x *room.Snapshot) error { s[id] = x; return nil }
 
-func TestWhatAKilledProcessHasNotTold(t *testing.T) {
+func TestUnreportedEventsAfterKill(t *testing.T) {
 	q := openQueue(t, t.TempDir())
 	saved := shelf{}
 	m := room.NewManager(room.Config{Storage: saved, Notices: q, SaveInterval: 1 << 50, NoticeInterval: 1 << 50})
@@ -132,7 +132,7 @@ func TestWhatAKilledProcessHasNotTold(t *testing.T) {
 }
 
 // A power failure may leave a partial line, a partial file, and ledger entries for lost events.
-func TestAQueueOutlivesAPowerCut(t *testing.T) {
+func TestQueueSurvivesPowerLoss(t *testing.T) {
 	q := openQueue(t, t.TempDir())
 	if _, err := q.Serve(t.Context(), []string{"a"}); err != nil {
 		t.Fatal(err)
@@ -167,7 +167,7 @@ func TestAQueueOutlivesAPowerCut(t *testing.T) {
 }
 
 // Files that are no longer needed are removed, and a late reader finds the rest.
-func TestAQueueDoesNotGrow(t *testing.T) {
+func TestQueueDoesNotGrow(t *testing.T) {
 	q := openQueue(t, t.TempDir())
 	defer closeQueue(t, q)
 	if _, err := q.Serve(t.Context(), []string{"a"}); err != nil {
@@ -206,7 +206,7 @@ func TestAQueueDoesNotGrow(t *testing.T) {
 	}
 }
 
-func TestClocksMayGoBack(t *testing.T) {
+func TestClockGoesBackwards(t *testing.T) {
 	q := openQueue(t, t.TempDir())
 	defer closeQueue(t, q)
 	far := room.NoticeMark{Last: 1 << 60}

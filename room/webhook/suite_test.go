@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/room/webhook/queuetest"
 )
 
-func TestFileIsAQueue(t *testing.T) {
+func TestFileImplementsQueue(t *testing.T) {
 	queuetest.Run(t, func(t *testing.T) queuetest.Queue {
 		q, err := webhook.OpenFile(t.TempDir(), nil, nil)
 		if err != nil {

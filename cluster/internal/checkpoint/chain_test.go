@@ -26,7 +26,7 @@ func (c linkChecker) EvalSha(_ context.Context, _ string, _ []string, args ...an
 
 // A write that required an older link would succeed after Redis lost the one in between, and the
 // loss would never be noticed.
-func TestAWriteRequiresTheLinkItWaitedFor(t *testing.T) {
+func TestWriteRequiresTheLinkItWaitedFor(t *testing.T) {
 	f, script := Fence{Chain: &Chain{}}, FencedScript("")
 	var writes sync.WaitGroup
 	for range 20 {

@@ -39,7 +39,7 @@ func TestCompany(t *testing.T) {
 }
 
 // A network split, and nodes that start behind it, are not mistaken for another cluster.
-func TestTwoClustersAndOneThatIsCut(t *testing.T) {
+func TestSecondClusterVersusNetworkSplit(t *testing.T) {
 	now := time.Now()
 	in := func(ids ...string) (list []gossip.Member) {
 		for _, id := range ids {

@@ -15,7 +15,7 @@ import (
 )
 
 // One edge reads nothing. The others still receive everything, and no sender blocks.
-func TestAnEdgeThatIsBehindHoldsNobodyUp(t *testing.T) {
+func TestSlowEdgeDoesNotBlockOthers(t *testing.T) {
 	o, x, e := offline(t)
 	p := &owner{partition: 1, epoch: 1}
 	update := replog.EncodeBundle(&replog.Bundle{Owner: "n", Partition: 1, Epoch: 1, Outputs: []replog.Output{
@@ -53,7 +53,7 @@ func TestAnEdgeThatIsBehindHoldsNobodyUp(t *testing.T) {
 
 // A large bundle is reassembled even if its parts are duplicated. Small bundles overtake it, unless
 // they come from the same partition.
-func TestWhatIsLargeComesInPartsBehindWhatIsSmall(t *testing.T) {
+func TestLargeBundlesAreSplitAndYieldToSmallOnes(t *testing.T) {
 	o, x, edge := offline(t)
 	emit := func(p *owner, size int) {
 		o.put("e", outBundle, p, replog.EncodeBundle(&replog.Bundle{Owner: "n", Partition: p.partition, Epoch: p.epoch, Upto: replog.ID{MS: 1, Seq: 0}, Outputs: []replog.Output{
@@ -101,7 +101,7 @@ func TestStreamOfANodeWithoutALeaseExpires(t *testing.T) {
 }
 
 // A node that hands over a partition learns when it is served again.
-func TestAPartitionGoesToAnotherNode(t *testing.T) {
+func TestPartitionHandover(t *testing.T) {
 	o, x, e := offline(t)
 	o.Release("next", 7, 1)
 	o.Taken("previous", 8)
@@ -118,7 +118,7 @@ func TestAPartitionGoesToAnotherNode(t *testing.T) {
 }
 
 // An edge drops a diff that arrives before the bundle with its Hold, and then waits for it forever.
-func TestADiffNeverOvertakesItsHold(t *testing.T) {
+func TestDiffNeverOvertakesItsHold(t *testing.T) {
 	for name, c := range map[string]struct{ large, packed bool }{
 		"behind a large bundle":    {large: true},
 		"packed with another diff": {packed: true},
@@ -157,7 +157,7 @@ func TestADiffNeverOvertakesItsHold(t *testing.T) {
 }
 
 // Whatever the size of its bundles, an edge that reads nothing has a bounded backlog.
-func TestTheLargeLaneIsBounded(t *testing.T) {
+func TestLargeLaneIsBounded(t *testing.T) {
 	for _, size := range []int{maxEntry, maxEntry + 1, 8 * maxEntry} {
 		o, _, _ := offline(t)
 		p := &owner{partition: 1, epoch: 1}

@@ -9,7 +9,7 @@ import (
 
 // Right after a presence append, further presence waits to be batched. Any other item flushes it at
 // once.
-func TestPresenceIsAppendedAtAPace(t *testing.T) {
+func TestPresenceAppendsAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, _ := offline(t, nil)
 		p := &e.partitions[3]
@@ -53,7 +53,7 @@ func TestPresenceIsAppendedAtAPace(t *testing.T) {
 }
 
 // Small edits do not wait behind messages that barely fit in the log, and those still get through.
-func TestBriefBatchesGoFirst(t *testing.T) {
+func TestSmallBatchesGoFirst(t *testing.T) {
 	e, _ := offline(t, nil)
 	const long = 12
 	for n := range long {

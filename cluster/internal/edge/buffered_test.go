@@ -15,7 +15,7 @@ import (
 
 // While Redis is unavailable, many sessions that are each within their own limit must not exceed
 // the node's limit together.
-func TestSessionsTogetherWaitForSpace(t *testing.T) {
+func TestSessionsShareBufferLimit(t *testing.T) {
 	e, _ := offline(t, func(c *Config) { c.MaxBufferBytes = 100_000 })
 	const sessions = 20
 	text := []byte(`{"type":"patch","messageId":"m","documentPatches":[{"` + strings.Repeat("k", 30_000) + `":{"_exists":true}}]}`)
@@ -61,7 +61,7 @@ func TestSessionsTogetherWaitForSpace(t *testing.T) {
 }
 
 // A stalled partition's backlog leaves buffer space for the others.
-func TestAPartitionThatStandsStillLeavesSpaceForOthers(t *testing.T) {
+func TestStalledPartitionLeavesSpaceForOthers(t *testing.T) {
 	e, _ := offline(t, func(c *Config) { c.MaxBufferBytes = 1_000_000 })
 	enter := func(roomID string) room.Session {
 		s, err := e.admit(roomID, room.ConnectOptions{Client: "c", Socket: &clustertest.RecordingSocket{}, Grant: writer})
@@ -100,7 +100,7 @@ func TestAPartitionThatStandsStillLeavesSpaceForOthers(t *testing.T) {
 
 // With many heavy senders, each may have less in flight, so that a light sender does not wait
 // behind a megabyte from each.
-func TestManyWhoSayMuchHaveLessOnTheirWay(t *testing.T) {
+func TestManyHeavySendersGetSmallerWindows(t *testing.T) {
 	e, _ := offline(t, nil)
 	const sessions = 12
 	text := []byte(`{"type":"patch","messageId":"m","documentPatches":[{"` + strings.Repeat("k", 10_000) + `":{"_exists":true}}]}`)

@@ -19,7 +19,7 @@ func (closings) Send(protocol.Frame)    {}
 func (c closings) Close(protocol.Close) { c.Add(1) }
 
 // A question fails if its reply may have been lost.
-func TestAQuestionWhoseAnswerGotLostEnds(t *testing.T) {
+func TestRequestEndsWhenAnswerIsLost(t *testing.T) {
 	e, _ := offline(t, nil)
 	done := make(chan error, 1)
 	go func() {
@@ -43,7 +43,7 @@ func TestAQuestionWhoseAnswerGotLostEnds(t *testing.T) {
 
 // After updates are lost, no session receives anything more, but the sockets close gradually. None
 // stays open when the node shuts down.
-func TestSocketsOfLostUpdatesCloseAtTheirPace(t *testing.T) {
+func TestClosesAfterLostUpdatesArePaced(t *testing.T) {
 	e, cancel := offline(t, func(c *Config) { c.DrainRate = 1 })
 	const sessions = 30
 	closed := closings{new(atomic.Int64)}

@@ -104,7 +104,7 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 
 // A departing node closes its sockets at the drain rate, faster if time is short, and all at once
 // if no time is left.
-func TestSocketsCloseAtTheirPace(t *testing.T) {
+func TestSocketClosesArePaced(t *testing.T) {
 	for _, c := range []struct{ left, least, most time.Duration }{
 		{time.Minute, 2900 * time.Millisecond, 3200 * time.Millisecond},
 		{2 * time.Second, 1400 * time.Millisecond, 1600 * time.Millisecond},

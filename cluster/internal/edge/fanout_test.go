@@ -20,7 +20,7 @@ func (*slow) Close(protocol.Close) {}
 
 // During a broadcast to a crowded room, the edge still receives bundles for other rooms and appends
 // edits for all rooms.
-func TestNobodyWaitsWhileManyAreTold(t *testing.T) {
+func TestLargeFanoutDoesNotBlockSenders(t *testing.T) {
 	e, cancel := offline(t, nil)
 	defer e.life.Tasks.Wait()
 	defer cancel()

@@ -11,7 +11,7 @@ import (
 )
 
 // An edge that falls behind on large updates closes only the affected rooms.
-func TestALargeUpdateThatASlowEdgeMisses(t *testing.T) {
+func TestSlowEdgeMissesLargeUpdate(t *testing.T) {
 	e, _ := offline(t, nil)
 	socket := map[string]*clustertest.RecordingSocket{"large": {}, "small": {}}
 	enter := replog.Bundle{Owner: "n", Partition: 3, Epoch: 1}

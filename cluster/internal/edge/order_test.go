@@ -13,7 +13,7 @@ import (
 
 // If a new session overtook the backlog of the client's previous one, the old edits would overwrite
 // the new ones. Other clients do overtake it.
-func TestAClientsItemsStayInOrderAcrossSessions(t *testing.T) {
+func TestClientsItemsStayInOrderAcrossSessions(t *testing.T) {
 	e, _ := offline(t, nil)
 	edit := func(client string, times int) *subscriber {
 		s, err := e.admit("r", room.ConnectOptions{Client: client, Socket: &clustertest.RecordingSocket{}, Grant: writer})

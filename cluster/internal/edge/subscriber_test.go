@@ -64,7 +64,7 @@ func TestDiffsMayArriveInAnyOrder(t *testing.T) {
 	}
 }
 
-func TestAnOutageDelaysASocketOnlyOnce(t *testing.T) {
+func TestOutageDelaysASocketOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, _ := offline(t, func(c *Config) { c.Budget = budget.New(1 << 30) })
 		s, err := e.admit("r", room.ConnectOptions{Socket: new(clustertest.RecordingSocket), Grant: writer})

@@ -167,14 +167,14 @@ func TestCheckRedis(t *testing.T) {
 	}
 }
 
-func TestCheckRedisWantsAPassword(t *testing.T) {
+func TestCheckRedisRequiresPassword(t *testing.T) {
 	_, err := check(t, redis.UniversalOptions{}, func([]string) string { return "-NOAUTH Authentication required.\r\n" })
 	if !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "redis://:password@host") {
 		t.Error(err)
 	}
 }
 
-func TestCheckRedisIsNoCluster(t *testing.T) {
+func TestCheckRedisNotACluster(t *testing.T) {
 	_, err := check(t, redis.UniversalOptions{IsClusterMode: true}, func(command []string) string {
 		if strings.EqualFold(command[0], "CLUSTER") {
 			return "-ERR This instance has cluster support disabled\r\n"
@@ -198,7 +198,7 @@ func TestCheckRedisUnreachable(t *testing.T) {
 	}
 }
 
-func TestCheckRedisHeedsItsContext(t *testing.T) {
+func TestCheckRedisHonorsContext(t *testing.T) {
 	release := make(chan struct{})
 	defer close(release)
 	f := clustertest.StartFakeRedis(t, func([]string) string { <-release; return "" })
@@ -210,7 +210,7 @@ func TestCheckRedisHeedsItsContext(t *testing.T) {
 	}
 }
 
-func TestCheckRedisBySentinels(t *testing.T) {
+func TestCheckRedisViaSentinels(t *testing.T) {
 	for _, c := range []struct{ reply, want string }{
 		{"*-1\r\n", "do not know the master name"},
 		{"-ERR unknown command 'sentinel', with args beginning with: 'get-master-addr-by-name'\r\n", "begin the URL with redis://"},
@@ -254,7 +254,7 @@ func TestCheckRedisLooksAtEveryMaster(t *testing.T) {
 	}
 }
 
-func TestExplainWantsAClientCertificate(t *testing.T) {
+func TestExplainMissingClientCertificate(t *testing.T) {
 	err := Explain(&net.OpError{Op: "remote error", Err: errors.New("tls: certificate required")}, "redis:6379", "")
 	if !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "tls-auth-clients") {
 		t.Error(err)

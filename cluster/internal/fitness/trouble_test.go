@@ -19,7 +19,7 @@ func (troubleReply) RedisError()     {}
 
 // A changed password is logged even though it first shows up as closed connections. Each problem is
 // logged once.
-func TestTroubleSaysWhatAPersonMustMend(t *testing.T) {
+func TestTroubleLogsProblemsThatNeedAnOperator(t *testing.T) {
 	var lines bytes.Buffer
 	trouble := NewTrouble(slog.New(slog.NewTextHandler(&lines, nil)))
 	for range 3 {

@@ -78,7 +78,7 @@ func receive[T any](t *testing.T, from <-chan T) {
 	}
 }
 
-func TestMembersMeetAndTellTheirState(t *testing.T) {
+func TestMembersJoinAndGossipState(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1", PeerPort: 4711})
 	awaitMembers(t, a, "a.1 joining") // being alone is not an error
@@ -135,7 +135,7 @@ func TestMembersMeetAndTellTheirState(t *testing.T) {
 
 // A node that crashed may be back before anybody noticed, at its old address
 // or at another.
-func TestMemberComesBackAsAnother(t *testing.T) {
+func TestMemberRejoinsAsNewIncarnation(t *testing.T) {
 	for _, same := range []bool{true, false} {
 		t.Run(fmt.Sprintf("same port %v", same), func(t *testing.T) {
 			clustertest.NoLeaks(t)
@@ -162,7 +162,7 @@ func TestMemberComesBackAsAnother(t *testing.T) {
 	}
 }
 
-func TestMemberNewestIncarnationCounts(t *testing.T) {
+func TestMemberNewestIncarnationWins(t *testing.T) {
 	got := NewestOf([]Member{
 		{Name: "a", Incarnation: "a.1"}, {Name: "a", Incarnation: "a.9"},
 		{Name: "b", Incarnation: "b.2"}, {Name: "b", Incarnation: "b.1"},
@@ -232,7 +232,7 @@ func (d *dns) set(ips ...netip.Addr) {
 
 // Join names are resolved repeatedly, so a node is found even if its address appears later. Each
 // failure is logged once.
-func TestMembersAreLookedForAgain(t *testing.T) {
+func TestMemberDiscoveryRepeats(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1", Listen: "127.0.0.2:0"})
 	resolver := &dns{asked: make(chan struct{}, 1)}
@@ -280,7 +280,7 @@ func TestMembersAreLookedForAgain(t *testing.T) {
 }
 
 // As after a partition, when each side has long forgotten the other.
-func TestMembersLookAgainForWhoWasNotThere(t *testing.T) {
+func TestMembersRetryUnreachableSeeds(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1"})
 	later := clustertest.FreeAddr(t)
@@ -358,7 +358,7 @@ func newWire(t *testing.T) (w *wire, connect func(node netip.AddrPort)) {
 
 // After a network split so long that each side has forgotten the other, the periodic rejoin
 // reunites them.
-func TestMembersMeetAgainAfterAPartition(t *testing.T) {
+func TestMembersRejoinAfterNetworkSplit(t *testing.T) {
 	clustertest.NoLeaks(t)
 	wa, connectA := newWire(t)
 	wb, connectB := newWire(t)
@@ -512,7 +512,7 @@ func TestForgedPeerAddress(t *testing.T) {
 }
 
 // Members learn each other's socket counts, but a new count alone does not signal a change.
-func TestMembersTellTheirSockets(t *testing.T) {
+func TestMembersGossipSocketCounts(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1"})
 	b := gossipNode(t, Config{Incarnation: "b.1", Join: []string{a.Address().String()}})

@@ -28,7 +28,7 @@ func TestResolveJoinSettings(t *testing.T) {
 	}
 }
 
-func TestResolveANameStandsForAllItsAddresses(t *testing.T) {
+func TestResolveNameToAllAddresses(t *testing.T) {
 	answers := map[string][]netip.Addr{
 		"weft":  {netip.MustParseAddr("10.0.0.2"), netip.MustParseAddr("::ffff:10.0.0.1"), netip.MustParseAddr("fd00::1%eth0")},
 		"weft2": {netip.MustParseAddr("10.0.0.1")},
@@ -57,7 +57,7 @@ func TestResolveANameStandsForAllItsAddresses(t *testing.T) {
 	}
 }
 
-func TestResolveWhatToAdvertise(t *testing.T) {
+func TestResolveAdvertiseAddress(t *testing.T) {
 	ips := func(s string) (list []netip.Addr) {
 		for _, f := range strings.Fields(s) {
 			list = append(list, netip.MustParseAddr(f))

@@ -17,7 +17,7 @@ import (
 )
 
 // Messages that declare a large size or are compressed cost no memory.
-func TestStrangersTakeLittle(t *testing.T) {
+func TestUntrustedMessagesUseLittleMemory(t *testing.T) {
 	a := gossipNode(t, Config{Incarnation: "a.1"})
 	var states bytes.Buffer
 	states.WriteByte(stateMessage)
@@ -55,7 +55,7 @@ func isReset(err error) bool {
 }
 
 // Silent connections are evicted to make room for active ones.
-func TestSilentStrangersMakeRoom(t *testing.T) {
+func TestSilentConnectionsAreEvicted(t *testing.T) {
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1"})
 	crowd := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}

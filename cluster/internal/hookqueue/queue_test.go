@@ -210,7 +210,7 @@ func testBytes(t *testing.T, o *owned) {
 }
 
 // Events that Redis loses in a rollback are written again.
-func TestWhatRedisForgets(t *testing.T) {
+func TestQueueDetectsRedisDataLoss(t *testing.T) {
 	server := clustertest.StartForgetfulRedis(t)
 	o := newOwned(t, server.Client)
 	w := NewWriter(o.Queue, 0)

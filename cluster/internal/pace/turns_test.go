@@ -9,7 +9,7 @@ import (
 )
 
 // Short jobs overtake long ones, and long jobs still finish.
-func TestLittlePassesMuch(t *testing.T) {
+func TestShortJobsOvertakeLongOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const piece = time.Millisecond
 		var turns Turns
@@ -52,7 +52,7 @@ func TestLittlePassesMuch(t *testing.T) {
 	})
 }
 
-func TestWhoGoesWantsNoTurn(t *testing.T) {
+func TestCanceledWaiterGivesUpTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var turns Turns
 		var held []func()

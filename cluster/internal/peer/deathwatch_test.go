@@ -217,7 +217,7 @@ func TestDeathWatchOfAnotherIncarnation(t *testing.T) {
 
 // A node that never answered cannot be proved dead. If the watch had ended with a proof, it would
 // not reach the right incarnation in the end.
-func TestDeathWatchNeedsToHaveMet(t *testing.T) {
+func TestDeathWatchRequiresPriorContact(t *testing.T) {
 	clustertest.NoLeaks(t)
 	addr := clustertest.FreeAddr(t)
 	other, err := Listen(addr, "other.1", nil, nil)
@@ -299,7 +299,7 @@ func strange(t *testing.T, do func(net.Conn)) string {
 	return l.Addr().String()
 }
 
-func TestDeathWatchProvesNothing(t *testing.T) {
+func TestDeathWatchInconclusiveFailures(t *testing.T) {
 	clustertest.NoLeaks(t)
 	w := newWatcher(t)
 	untilGone := func(c net.Conn) { io.Copy(io.Discard, c) }
@@ -397,7 +397,7 @@ func TestDeathWatchSettings(t *testing.T) {
 
 // A peer that is in the gossip but does not answer counts as unreachable after a while, until it
 // answers or is removed.
-func TestDeathWatchTellsUnreachablePeers(t *testing.T) {
+func TestDeathWatchReportsUnreachablePeers(t *testing.T) {
 	clustertest.NoLeaks(t)
 	unreachable := func(w *watcher, want int64) {
 		t.Helper()

@@ -33,7 +33,7 @@ func startLinks(t *testing.T, secret string, serve func(*Link, string)) string {
 	return h.addr()
 }
 
-func TestALinkCarriesRecordsBothWays(t *testing.T) {
+func TestLinkCarriesRecordsBothWays(t *testing.T) {
 	large := bytes.Repeat([]byte("x"), MaxEntry)
 	addr := startLinks(t, "s", func(l *Link, owner string) {
 		if owner != "owner.1" || l.Send(time.Second, Record{Kind: Confirm, Number: 7}) != nil {
@@ -62,7 +62,7 @@ func TestALinkCarriesRecordsBothWays(t *testing.T) {
 	}
 }
 
-func TestALinkIsOnlyForWhoKnowsTheSecret(t *testing.T) {
+func TestLinkRequiresSecret(t *testing.T) {
 	served := make(chan string, 10)
 	addr := startLinks(t, "s", func(_ *Link, owner string) { served <- owner })
 	if _, _, err := Dial(t.Context(), addr, "owner.1", "edge.1", knows("other")); err == nil {
@@ -96,7 +96,7 @@ func isReset(err error) bool {
 }
 
 // Records that do not fit in the socket's buffer still arrive, in order.
-func TestALinkGoesOnWithWhatIsLeft(t *testing.T) {
+func TestLinkResumesPartialWrite(t *testing.T) {
 	const all, size = 100, MaxEntry
 	begin := make(chan struct{})
 	var read sync.WaitGroup
@@ -141,7 +141,7 @@ func TestALinkGoesOnWithWhatIsLeft(t *testing.T) {
 }
 
 // A record that is altered or dropped in transit breaks the link.
-func TestALinkThatWasTamperedWithBreaks(t *testing.T) {
+func TestLinkDetectsTampering(t *testing.T) {
 	for name, tamper := range map[string]func([]byte) []byte{
 		"changed":  func(b []byte) []byte { b[len(b)-1]++; return b },
 		"left out": func(b []byte) []byte { return b[len(b)/2:] },

@@ -27,7 +27,7 @@ func connect(t *testing.T, o *redis.UniversalOptions, role ClientRole) redis.Uni
 }
 
 // A command that may have run is not resent, alone or in a pipeline, for any role or kind of Redis.
-func TestALostReplyIsNotRepeated(t *testing.T) {
+func TestCommandIsNotRetriedAfterLostReply(t *testing.T) {
 	for _, clustered := range []bool{false, true} {
 		for role, name := range map[ClientRole]string{ClientWrite: "append", ClientRead: "read", ClientControl: "control"} {
 			var addr string
@@ -66,7 +66,7 @@ func TestALostReplyIsNotRepeated(t *testing.T) {
 }
 
 // The client soon finds the successor of a dead Redis Cluster master, without being redirected.
-func TestASuccessorInARedisClusterIsFound(t *testing.T) {
+func TestRedisClusterFailoverIsFollowed(t *testing.T) {
 	var first, second *clustertest.FakeRedis
 	var failed atomic.Bool
 	answer := func(command []string) string {
@@ -102,7 +102,7 @@ func TestASuccessorInARedisClusterIsFound(t *testing.T) {
 	}
 }
 
-func TestNewClientLeavesItsOptions(t *testing.T) {
+func TestNewClientDoesNotModifyOptions(t *testing.T) {
 	o := &redis.UniversalOptions{Addrs: []string{"a:6379", "b:6379"}, IsClusterMode: true, Username: "u", Password: testPassword, TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
 	before := *o
 	connect(t, o, ClientRead)
@@ -131,7 +131,7 @@ func TestXRead(t *testing.T) {
 	}
 }
 
-func TestXReadOfNothing(t *testing.T) {
+func TestXReadEmpty(t *testing.T) {
 	f := clustertest.StartFakeRedis(t, func(c []string) string {
 		if c[0] == "xread" {
 			if c[3] == "block" {
@@ -148,7 +148,7 @@ func TestXReadOfNothing(t *testing.T) {
 }
 
 // A silent Redis is detected after the role's timeout, not 10 s after the read's block time.
-func TestXReadOfADeadRedis(t *testing.T) {
+func TestXReadWhenRedisIsDown(t *testing.T) {
 	release := make(chan struct{})
 	defer close(release)
 	f := clustertest.StartFakeRedis(t, func(c []string) string {
@@ -200,7 +200,7 @@ func TestClosedConnectionsAreNotUsed(t *testing.T) {
 }
 
 // However long Redis was down, the first command after its return gets through.
-func TestARedisThatIsBackIsFoundAtOnce(t *testing.T) {
+func TestReconnectsAsSoonAsRedisIsBack(t *testing.T) {
 	for _, role := range []ClientRole{ClientWrite, ClientRead, ClientControl} {
 		addr := clustertest.FreeAddr(t)
 		client := connect(t, &redis.UniversalOptions{Addrs: []string{addr}}, role)
@@ -218,7 +218,7 @@ func TestARedisThatIsBackIsFoundAtOnce(t *testing.T) {
 
 // While a Redis Cluster slot migrates, commands follow redirects, and a script refused because its
 // keys are split is resent. Lost commands are not.
-func TestCommandsFollowASlotThatMoves(t *testing.T) {
+func TestCommandsFollowMigratingSlot(t *testing.T) {
 	var source, target *clustertest.FakeRedis
 	var asked, apart atomic.Int32
 	source = clustertest.StartFakeRedis(t, func(c []string) string {
@@ -269,7 +269,7 @@ func TestCommandsFollowASlotThatMoves(t *testing.T) {
 }
 
 // A command waiting on a silent master is unblocked when another master takes its slots.
-func TestNobodyWaitsForAMasterThatIsNone(t *testing.T) {
+func TestFormerMasterDoesNotBlockCommands(t *testing.T) {
 	asked, release := make(chan struct{}), make(chan struct{})
 	defer close(release)
 	var f *clustertest.FakeRedis
@@ -298,7 +298,7 @@ func TestNobodyWaitsForAMasterThatIsNone(t *testing.T) {
 
 // Redis may reject connections for a while, for example after a password change. No command of a
 // pipeline has run in that case.
-func TestNoCommandOfAPipelineWithoutAConnection(t *testing.T) {
+func TestPipelineConnectionErrorFailsEveryCommand(t *testing.T) {
 	f := clustertest.StartFakeRedis(t, func(command []string) string {
 		if strings.EqualFold(command[0], "AUTH") {
 			return "-WRONGPASS invalid username-password pair or user is disabled.\r\n"

@@ -22,7 +22,7 @@ func nodeNames(n int) []string {
 	return names
 }
 
-func TestRingPartitionsAreTheLibrarys(t *testing.T) {
+func TestRingPartitionsMatchLibrary(t *testing.T) {
 	c := consistent.New(nil, config(load, replicationOf(1)))
 	for i := range 2000 {
 		room := fmt.Sprintf("room/%d", i)
@@ -34,7 +34,7 @@ func TestRingPartitionsAreTheLibrarys(t *testing.T) {
 
 // The same members must give the same ring on every node and in every build. These owners may
 // change only together with Parameters.
-func TestRingIsTheSameEverywhere(t *testing.T) {
+func TestRingIsDeterministic(t *testing.T) {
 	names := nodeNames(7)
 	want := New(names, 1)
 	for range 20 {
@@ -70,7 +70,7 @@ func TestRingSpreads(t *testing.T) {
 	}
 }
 
-func TestRingMovesLittle(t *testing.T) {
+func TestRingMovesFewPartitions(t *testing.T) {
 	three, four := New(nodeNames(3), 1), New(nodeNames(4), 1)
 	moved, between := 0, 0
 	for p := range replog.Partitions {

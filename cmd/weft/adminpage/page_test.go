@@ -14,7 +14,7 @@ func get(method string) *http.Response {
 	return w.Result()
 }
 
-func TestOnlyThePageItselfRuns(t *testing.T) {
+func TestPolicyAllowsOnlyOwnScripts(t *testing.T) {
 	policy := get(http.MethodGet).Header.Get("Content-Security-Policy")
 	if !strings.HasPrefix(policy, "default-src 'none';") || strings.Contains(policy, "unsafe") || strings.Count(policy, "'sha256-") != 2 {
 		t.Errorf("the policy is %s", policy)
@@ -33,7 +33,7 @@ func TestOnlyThePageItselfRuns(t *testing.T) {
 	}
 }
 
-func TestThePageIsOnlyRead(t *testing.T) {
+func TestPageIsReadOnly(t *testing.T) {
 	if r := get(http.MethodPost); r.StatusCode != http.StatusMethodNotAllowed || r.Header.Get("Allow") == "" {
 		t.Errorf("POST: %s", r.Status)
 	}

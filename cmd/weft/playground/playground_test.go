@@ -72,7 +72,7 @@ func TestBuiltPageIsServed(t *testing.T) {
 	}
 }
 
-func TestBuiltPageMayOpenSocketsAndNothingForeign(t *testing.T) {
+func TestBuiltPageSecurityPolicy(t *testing.T) {
 	response := ask(built(t), http.MethodGet, "/", nil)
 	policy := response.Header.Get("Content-Security-Policy")
 	for _, want := range []string{"default-src 'none'", "connect-src 'self' ws: wss:", "script-src 'self'", "style-src 'self'", "frame-ancestors 'none'"} {
@@ -109,7 +109,7 @@ func TestUnchangedFileIsNotSentAgain(t *testing.T) {
 	}
 }
 
-func TestMissingBuildSaysHowToMakeIt(t *testing.T) {
+func TestMissingBuildShowsInstructions(t *testing.T) {
 	if _, err := newHandler(fstest.MapFS{"placeholder.txt": {Data: []byte("keep")}}); !errors.Is(err, errNotBuilt) {
 		t.Fatalf("newHandler without a page: error %v, want %v", err, errNotBuilt)
 	}

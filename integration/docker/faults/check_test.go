@@ -221,7 +221,7 @@ func TestCheckFindsEveryViolation(t *testing.T) {
 
 // While all of a room's clients are disconnected, a frame may be applied unseen. Only that frame's
 // keys are then in doubt.
-func TestCheckToleratesWhatNobodyCouldSee(t *testing.T) {
+func TestCheckToleratesUnobservedEdits(t *testing.T) {
 	run := good()
 	a, b := &run.Recordings[0], &run.Recordings[1]
 	*a = script("a", "open n1", "synced 0", "sent m1", "acked m1 1", "closed 1006", "open n1", "diff 3", "synced 3")
@@ -240,7 +240,7 @@ func TestCheckToleratesWhatNobodyCouldSee(t *testing.T) {
 }
 
 // A room that may have lost timestamps resumes from the clock.
-func TestCheckKnowsARoomThatGoesOnFromTheClock(t *testing.T) {
+func TestCheckAcceptsTimestampJump(t *testing.T) {
 	goingOnAt := func(timestamp int64) Run {
 		run := good()
 		for i := range run.Recordings {

@@ -125,7 +125,7 @@ func TestLoadOnOneNodeThatRestarts(t *testing.T) {
 }
 
 // The checker catches a node that loses acked edits.
-func TestLoadOnOneNodeThatForgets(t *testing.T) {
+func TestLoadOnOneNodeThatLosesData(t *testing.T) {
 	t.Parallel()
 	run := alone(t, func(ctx context.Context, n *Node, l *Load) {
 		edited(ctx, t, l)

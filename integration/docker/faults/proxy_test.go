@@ -157,7 +157,7 @@ const (
 	aRenewal = "EVALSHA def 1 weft:n:a.1:lease weft:{p7}:log"
 )
 
-func TestCommandsAreToldApart(t *testing.T) {
+func TestCommandsAreClassified(t *testing.T) {
 	cases := []struct {
 		line         string
 		append, read bool
@@ -196,7 +196,7 @@ func TestBrokenCommandsAreErrors(t *testing.T) {
 	}
 }
 
-func TestProxyPassesOn(t *testing.T) {
+func TestProxyForwards(t *testing.T) {
 	r := newFakeRedis(t)
 	c := connect(t, newTestProxy(t, r).Addr())
 	c.say("PING", anAppend)
@@ -206,7 +206,7 @@ func TestProxyPassesOn(t *testing.T) {
 	c.mustReceive("+OK")
 }
 
-func TestProxyCutIsSilentAndDeliversLater(t *testing.T) {
+func TestSeveredProxyIsSilentAndDeliversLater(t *testing.T) {
 	r := newFakeRedis(t)
 	p := newTestProxy(t, r)
 	old := connect(t, p.Addr())
@@ -283,7 +283,7 @@ func TestProxyRedirects(t *testing.T) {
 	c.mustReceive("+OK")
 }
 
-func TestGossipNetCutsOneNodeOff(t *testing.T) {
+func TestGossipNetIsolatesOneNode(t *testing.T) {
 	g := NewGossipNet()
 	t.Cleanup(g.Close)
 	type node struct {

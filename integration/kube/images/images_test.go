@@ -113,7 +113,7 @@ CMD ["serve"]
 }
 
 // An instruction that cannot be executed must fail, not be skipped.
-func TestDockerfileWithWhatCannotBeDone(t *testing.T) {
+func TestUnsupportedDockerfile(t *testing.T) {
 	for _, text := range []string{"FROM debian", "FROM scratch\nRUN true", "FROM scratch\nCOPY --from=x a b", "FROM scratch\nCOPY missing /x", "FROM scratch\nCOPY --chown=weft:weft Dockerfile /x"} {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "Dockerfile")

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRemovalsAreOfKubernetesOnly(t *testing.T) {
+func TestOnlyKubernetesRulesAreRemoved(t *testing.T) {
 	const saved = `# Generated
 *filter
 :INPUT ACCEPT [1:2]

@@ -68,7 +68,7 @@ func TestFramesKeepsOnlyTheBeginningOfALongMessage(t *testing.T) {
 	}
 }
 
-func TestFramesRefusesWhatNoServerMaySend(t *testing.T) {
+func TestFramesRejectsInvalidFrames(t *testing.T) {
 	for name, in := range map[string][]byte{
 		"masked":                 {0x81, 0x80, 1, 2, 3, 4},
 		"reserved bit":           {0xc1, 0x00},

@@ -59,7 +59,7 @@ func within(t *testing.T, what string, ch <-chan struct{}) {
 	}
 }
 
-func TestBothReadersTakeInEverything(t *testing.T) {
+func TestBothReadersReceiveEverything(t *testing.T) {
 	for name, tcp := range map[string]bool{"receiver": true, "own reader": false} {
 		t.Run(name, func(t *testing.T) {
 			rec := newRecorder()

@@ -77,7 +77,7 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 	}
 }
 
-func TestMissingDeliveriesShow(t *testing.T) {
+func TestMissingDeliveriesAreReported(t *testing.T) {
 	cfg := small(newEcho(t, &echo{dropEvery: 10}), Document)
 	cfg.Drain = 2 * time.Second
 	r := mustRun(t, cfg)
@@ -230,7 +230,7 @@ func TestConfigIsChecked(t *testing.T) {
 	}
 }
 
-func TestReportReadsBack(t *testing.T) {
+func TestReportRoundTrip(t *testing.T) {
 	r := Report{Workload: Pen, Sends: 5, Server: &ServerUse{PID: 7, CPUMicrosPerDelivery: 2.5}, Errors: map[string]int64{"closed 1013": 2}}
 	var b bytes.Buffer
 	if err := r.WriteJSON(&b); err != nil {

@@ -11,7 +11,7 @@ import (
 
 // The Helm chart puts its settings value in a ConfigMap, which is widely readable. It therefore
 // rejects secrets there and says where they belong.
-func TestTheChartRefusesSecrets(t *testing.T) {
+func TestChartRefusesSecrets(t *testing.T) {
 	refused := map[string]string{}
 	chartList(t, "weft.reservedSettings", refused)
 	known := []string{"config"}
@@ -29,7 +29,7 @@ func TestTheChartRefusesSecrets(t *testing.T) {
 }
 
 // The chart knows which settings weft rejects without Redis or with a different authorizer.
-func TestTheChartKnowsWhereSettingsMeanSomething(t *testing.T) {
+func TestChartKnowsWhereSettingsApply(t *testing.T) {
 	refused, only := map[string]string{}, map[string][]string{}
 	chartList(t, "weft.reservedSettings", refused)
 	chartList(t, "weft.settingsOnlyFor", only)

@@ -65,7 +65,7 @@ func sample(s *Setting) [2]string {
 
 // For every setting and any combination of sources, the flag overrides the environment, which
 // overrides the file.
-func TestFlagBeforeEnvironmentBeforeFile(t *testing.T) {
+func TestFlagOverridesEnvironmentOverridesFile(t *testing.T) {
 	for i, s := range new(Server).Table().All() {
 		win, lose := sample(s)[0], sample(s)[1]
 		// Bit 2 is the flag, bit 1 the environment, bit 0 the file.
@@ -106,7 +106,7 @@ func TestFlagBeforeEnvironmentBeforeFile(t *testing.T) {
 	}
 }
 
-func TestConfigFlagBeforeEnvironment(t *testing.T) {
+func TestConfigFlagOverridesEnvironment(t *testing.T) {
 	a, b := writeFile(t, "save-interval: 3s\n"), writeFile(t, "save-interval: 4s\ndata-dir: elsewhere\n")
 	o, _ := parse(t, map[string]string{"WEFT_CONFIG": b}, "--config", a)
 	if o.Rooms.SaveInterval != 3*time.Second || o.DataDir != "./data" {

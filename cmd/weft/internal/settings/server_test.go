@@ -43,7 +43,7 @@ func TestSettingsReachTheConfigs(t *testing.T) {
 	}
 }
 
-func TestFilesOfSecrets(t *testing.T) {
+func TestSecretFiles(t *testing.T) {
 	const one, two = "c2l4dGVlbiBieXRlcyAxMQ==", "c2l4dGVlbiBieXRlcyAxMg=="
 	keys := writeFile(t, "\n "+two+"\t\r\n\n"+one)
 	o := readAll(t, "--auth-jwt-secret-file", keys, "--gossip-key-file", keys, "--redis-url-file", writeFile(t, "\nredis://a:b@h\n"))
@@ -69,7 +69,7 @@ func TestFilesOfSecrets(t *testing.T) {
 }
 
 // Some editors start a file with a byte order mark, which is not part of the secret.
-func TestByteOrderMarkIsNoSecret(t *testing.T) {
+func TestByteOrderMarkIsNotPartOfSecret(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(path, []byte("\ufeff0123456789abcdef\r\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -81,7 +81,7 @@ func TestByteOrderMarkIsNoSecret(t *testing.T) {
 }
 
 // Settings that could not be read may have chosen an authorizer.
-func TestNothingIsMissingInWhatCouldNotBeRead(t *testing.T) {
+func TestUnreadableSettingsAreNotReportedMissing(t *testing.T) {
 	for _, args := range [][]string{
 		{"--lisen", ":1", "--auth-jwt-secret", "0123456789abcdef"},
 		{"--config", filepath.Join(t.TempDir(), "none.yaml")},
