@@ -32,13 +32,7 @@ func TestLargeRoomJoinsBypassRedis(t *testing.T) {
 	before := r.Moment()
 	viewers := make([]*witness, joins)
 	for n := range viewers {
-		w := &witness{t: t}
-		var err error
-		w.session, err = edge.Connect(t.Context(), name, room.ConnectOptions{Client: fmt.Sprint("v", n), Socket: w, Grant: room.Grant{Permission: room.ReadOnly}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		viewers[n] = w
+		viewers[n] = connectAs(t, edge, name, fmt.Sprint("v", n), room.ReadOnly)
 	}
 	for _, w := range viewers {
 		w.say(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`)

@@ -21,16 +21,12 @@ func TestForgottenRangesArePersisted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		socket := &recorder{}
-		session, err := n.Connect(t.Context(), "r", room.ConnectOptions{Socket: socket, Client: "alice", Grant: writer})
-		if err != nil {
-			t.Fatal(err)
-		}
-		session.Receive([]byte(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":` + last + `}`))
-		socket.want(t, `"synced"`)
-		socket.want(t, wait)
-		session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true}}]}`))
-		socket.want(t, `"messageId":"m"`)
+		w := connectAs(t, n, "r", "alice", room.ReadWrite)
+		w.session.Receive([]byte(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":` + last + `}`))
+		w.gets(`"synced"`)
+		w.gets(wait)
+		w.session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true}}]}`))
+		w.gets(`"messageId":"m"`)
 		for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
 			c, _, err := n.life.Load().store.Load(t.Context(), replog.PartitionOf("r"), "r")
 			if err == nil && c != nil && c.Snapshot.Len() == 1 && len(c.Snapshot.Forgotten()) == 1 {
@@ -51,12 +47,7 @@ func TestForgottenRangesArePersisted(t *testing.T) {
 // returns reconnects a client with a timestamp and records what it receives until it is synced.
 func returns(t *testing.T, n *Node, roomID string, last int) *witness {
 	t.Helper()
-	w := &witness{t: t}
-	var err error
-	w.session, err = n.Connect(t.Context(), roomID, room.ConnectOptions{Client: fmt.Sprint("with ", last), Socket: w, Grant: writer})
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := connectAs(t, n, roomID, fmt.Sprint("with ", last), room.ReadWrite)
 	w.say(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":%d}`, last)
 	w.gets(`"type":"synced"`)
 	return w

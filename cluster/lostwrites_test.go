@@ -4,9 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,71 +13,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
-
-// witness is a client whose socket records everything it receives.
-type witness struct {
-	t       *testing.T
-	session room.Session
-
-	mu     sync.Mutex
-	frames []string
-	closed *protocol.Close
-}
-
-func (w *witness) Send(f protocol.Frame) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.frames = append(w.frames, string(f.Text()))
-}
-
-func (w *witness) Close(c protocol.Close) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.closed = &c
-}
-
-func (w *witness) has(text string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.ContainsFunc(w.frames, func(frame string) bool { return strings.Contains(frame, text) })
-}
-
-func (w *witness) gets(text string) {
-	w.t.Helper()
-	clustertest.Eventually(w.t, text, func() bool { return w.has(text) })
-}
-
-func (w *witness) say(format string, args ...any) {
-	w.session.Receive(fmt.Appendf(nil, format, args...))
-}
-
-// draw sends an edit that creates key, using key as the messageId too.
-func (w *witness) draw(key string) {
-	w.say(`{"type":"patch","messageId":%q,"documentPatches":[{%q:{"_exists":true}}]}`, key, key)
-}
-
-func (w *witness) drawn(key string) {
-	w.t.Helper()
-	w.draw(key)
-	w.gets(fmt.Sprintf(`"ack","messageId":%q`, key))
-}
-
-// visit joins a room and receives its content.
-func visit(t *testing.T, n *Node, roomID, client string) *witness {
-	t.Helper()
-	w := &witness{t: t}
-	var err error
-	w.session, err = n.Connect(t.Context(), roomID, room.ConnectOptions{Client: client, Socket: w, Grant: room.Grant{Permission: room.ReadWrite}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.say(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`)
-	w.gets(`"type":"synced"`)
-	return w
-}
 
 // startNode starts a node with a short save interval. It leaves when the test ends.
 func startNode(t *testing.T, redisAddr string, change func(*Config)) *Node {

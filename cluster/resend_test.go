@@ -7,7 +7,6 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // gate is a proxy to Redis that can be paused.
@@ -131,10 +130,4 @@ func outboxFlushed(n *Node) bool {
 	default:
 		return false
 	}
-}
-
-func (w *witness) end() *protocol.Close {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.closed
 }

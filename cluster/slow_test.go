@@ -110,7 +110,7 @@ func TestLargeBacklogOverSlowLink(t *testing.T) {
 		}
 	}
 	retransmits := edge.stats.edge.Retransmits.Load()
-	if err := r.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := r.Server.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range clients {
@@ -119,7 +119,7 @@ func TestLargeBacklogOverSlowLink(t *testing.T) {
 		}
 	}
 	time.Sleep(900 * time.Millisecond)
-	if err := r.Cmd.Process.Signal(syscall.SIGCONT); err != nil {
+	if err := r.Server.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range clients {

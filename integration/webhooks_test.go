@@ -23,15 +23,11 @@ func TestWebhookExample(t *testing.T) {
 	_, port, _ := net.SplitHostPort(address)
 	cmd := exec.Command(need(t, node), "node/example.mjs", "../docs/webhooks.md")
 	cmd.Env = append(program.Environment(), "PORT="+port, "WEBHOOK_SECRET="+secret, "WEFT_API_URL="+api)
-	var out program.Log
-	cmd.Stdout, cmd.Stderr = &out, &out
-	if err := cmd.Start(); err != nil {
+	app, err := program.Start("the example", cmd)
+	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
+	t.Cleanup(app.Kill)
 	waitFor(t, "the application to answer", func() bool {
 		code, _, err := get("http://" + address)
 		return err == nil && code == 401
@@ -41,9 +37,9 @@ func TestWebhookExample(t *testing.T) {
 	c := join(t, s, "sketch", "ada")
 	c.mustPatch(t, "m", `[{}]`)
 	const want = "room.created sketch\nroom.occupied sketch\nsession.joined sketch\ndocument.changed sketch\n"
-	waitFor(t, "the application to be told", func() bool { return strings.Count(out.String(), "\n") >= 4 })
-	if out.String() != want {
-		t.Errorf("the application was told\n%s", out.String())
+	waitFor(t, "the application to be told", func() bool { return strings.Count(app.Log.String(), "\n") >= 4 })
+	if app.Log.String() != want {
+		t.Errorf("the application was told\n%s", app.Log.String())
 	}
 	if code, document, err := get(api + "/v1/rooms/sketch/document?keys=welcome/Note"); err != nil || code != 200 || !strings.Contains(document, "Welcome to sketch") {
 		t.Errorf("%d %s, error %v", code, document, err)

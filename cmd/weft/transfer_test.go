@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	programs "github.com/weftsync/weft/internal/program"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/roomhttp"
@@ -103,11 +104,12 @@ func startRedisAt(t *testing.T, address string, args ...string) (url string) {
 		t.Skip("redis-server is not installed: integration/docker tests this, too")
 	}
 	_, port, _ := net.SplitHostPort(address)
-	server := exec.CommandContext(t.Context(), path, append([]string{"--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir()}, args...)...)
-	if err := server.Start(); err != nil {
+	cmd := exec.Command(path, append([]string{"--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir()}, args...)...)
+	server, err := programs.Start("redis", cmd)
+	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = server.Wait() }) // the test's context has ended it
+	t.Cleanup(server.Kill)
 	c := redis.NewClient(&redis.Options{Addr: address})
 	defer c.Close()
 	for deadline := time.Now().Add(patience); c.Ping(t.Context()).Err() != nil; {

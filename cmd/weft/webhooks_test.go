@@ -20,6 +20,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/weftsync/weft/internal/canvas"
+	programs "github.com/weftsync/weft/internal/program"
 )
 
 const hookSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
@@ -183,15 +184,16 @@ func TestKilledServerLosesNoWebhook(t *testing.T) {
 	var mu sync.Mutex
 	entered := map[string]bool{} // clients
 	for round := range 4 {
-		process := exec.CommandContext(t.Context(), os.Args[0], args...)
-		process.Env = append(os.Environ(), beWeft+"=1")
+		cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
+		cmd.Env = append(os.Environ(), beWeft+"=1")
 		log := newLogLines()
-		process.Stderr = log
-		if err := process.Start(); err != nil {
+		cmd.Stdout = log
+		process, err := programs.Start("weft", cmd)
+		if err != nil {
 			t.Fatal(err)
 		}
 		status := make(chan int, 1)
-		go func() { _ = process.Wait(); status <- 0 }()
+		go func() { <-process.Exited(); status <- 0 }()
 		ready, ok := log.await("ready", status)
 		if !ok {
 			t.Fatalf("weft is not ready:\n%s", log)
@@ -223,9 +225,7 @@ func TestKilledServerLosesNoWebhook(t *testing.T) {
 		a.mu.Lock()
 		a.down = !a.down
 		a.mu.Unlock()
-		if err := process.Process.Kill(); err != nil {
-			t.Fatal(err)
-		}
+		process.Kill()
 		clients.Wait()
 		<-status
 	}

@@ -51,24 +51,21 @@ func RunRealRedis(t *testing.T, path, addr string, args ...string) {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(addr)
 	cmd := exec.Command(path, append([]string{"--bind", host, "--port", port, "--dir", t.TempDir(), "--save", "", "--appendonly", "no"}, args...)...)
-	cmd.Stderr = os.Stderr
-	if err := cmd.Start(); err != nil {
+	server, err := program.Start("redis", cmd)
+	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
+	t.Cleanup(server.Kill)
 }
 
 // ForgetfulRedis is a redis-server that can be rolled back to an earlier moment by truncating its
 // append-only file.
 type ForgetfulRedis struct {
 	*redis.Client
-	t    testing.TB
-	Addr string
-	dir  string
-	Cmd  *exec.Cmd
+	t      testing.TB
+	Addr   string
+	dir    string
+	Server *program.Process
 }
 
 // StartForgetfulRedis starts a ForgetfulRedis, or skips the test if there is no redis-server.
@@ -88,18 +85,15 @@ func StartForgetfulRedis(t testing.TB) *ForgetfulRedis {
 func (r *ForgetfulRedis) start() {
 	r.t.Helper()
 	host, port, _ := strings.Cut(r.Addr, ":")
-	r.Cmd = exec.Command("redis-server", "--bind", host, "--port", port, "--dir", r.dir, "--save", "", "--appendonly", "yes", "--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0")
-	r.Cmd.Stderr = os.Stderr
-	if err := r.Cmd.Start(); err != nil {
+	cmd := exec.Command("redis-server", "--bind", host, "--port", port, "--dir", r.dir, "--save", "", "--appendonly", "yes", "--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0")
+	var err error
+	if r.Server, err = program.Start("redis", cmd); err != nil {
 		r.t.Fatal(err)
 	}
 	Eventually(r.t, "Redis to answer", func() bool { return r.Ping(context.Background()).Err() == nil })
 }
 
-func (r *ForgetfulRedis) kill() {
-	_ = r.Cmd.Process.Kill()
-	_ = r.Cmd.Wait()
-}
+func (r *ForgetfulRedis) kill() { r.Server.Kill() }
 
 func (r *ForgetfulRedis) file() string {
 	r.t.Helper()
