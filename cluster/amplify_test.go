@@ -179,7 +179,7 @@ func untrimmed(t *testing.T, n *Node, r *redis.Client) int {
 }
 
 // An unused room is saved regardless of cost.
-func TestExpensiveRoomIsEvictedWithoutSaving(t *testing.T) {
+func TestExpensiveRoomIsSavedAndEvictedWhenIdle(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	r := redis.NewClient(&redis.Options{Addr: addr})

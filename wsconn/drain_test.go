@@ -134,7 +134,7 @@ func TestEditSentDuringCloseIsApplied(t *testing.T) {
 }
 
 // An unresponsive client does not delay shutdown for long.
-func TestNoMessagesAfterClose(t *testing.T) {
+func TestUnresponsiveClientDoesNotDelayShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, wsconn.Config{Rooms: newManager(t, room.Config{})})
 		client := plug(t, server, who)

@@ -127,7 +127,7 @@ func acceptWithBudget(t *testing.T) (*budget.Budget, *plain, *wsconn.Connection)
 }
 
 // A waiting message is refused if earlier messages have used up the memory.
-func TestMemoryWaitTimeoutAsksClientToReconnect(t *testing.T) {
+func TestWaitingMessageIsRefusedWhenMemoryRunsOut(t *testing.T) {
 	b, p, c := acceptWithBudget(t)
 	all := b.Claim(budget.Handling)
 	all.Grow(nil, 32<<20)

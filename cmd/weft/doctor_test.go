@@ -69,7 +69,7 @@ func TestDoctor(t *testing.T) {
 	}
 }
 
-func TestDoctorWithNothingToCheck(t *testing.T) {
+func TestDoctorWithUnreachableTargets(t *testing.T) {
 	if code, out, _ := weft(t, nil, "doctor", "--redis-url", "redis://"+freeAddress(t)); code != 2 || !strings.Contains(out, "cannot be reached: check the address") {
 		t.Errorf("status %d, %s", code, out)
 	}

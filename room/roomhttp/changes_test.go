@@ -37,7 +37,7 @@ func TestChanges(t *testing.T) {
 
 // A caller with a timestamp that the room has lost, as after a crash, gets a reset and the whole
 // document.
-func TestChangesAfterRoomRollback(t *testing.T) {
+func TestChangesAfterDataLoss(t *testing.T) {
 	x := start(t)
 	x.do("PUT", "/v1/rooms/r", example)
 	const all = `"documentPatches":[{"a/B":{"_exists":true,"x":1},"c/D":{"_exists":false}}]}`
