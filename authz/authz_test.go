@@ -19,7 +19,7 @@ func TestDenyFitsACloseFrame(t *testing.T) {
 		{"short", "ask the owner", "ask the owner"},
 		{"exact", strings.Repeat("a", 123), strings.Repeat("a", 123)},
 		{"long", strings.Repeat("a", 124), strings.Repeat("a", 123)},
-		{"cut between characters", strings.Repeat("a", 122) + "é", strings.Repeat("a", 122)},
+		{"truncated between characters", strings.Repeat("a", 122) + "é", strings.Repeat("a", 122)},
 		{"four byte characters", strings.Repeat("🧵", 40), strings.Repeat("🧵", 30)},
 		{"very long", strings.Repeat("é", 1<<20), strings.Repeat("é", 61)},
 		{"control characters", "a\r\nb\x00c", "a  b c"},

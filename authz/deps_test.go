@@ -15,7 +15,7 @@ func TestDependencies(t *testing.T) {
 	for dep := range strings.Lines(string(out)) {
 		dep = strings.TrimSpace(dep)
 		if strings.Contains(dep, "jwt") || strings.Contains(dep, "jwk") || strings.Contains(dep, "authz/webhook") {
-			t.Errorf("it links %s", dep)
+			t.Errorf("unexpected dependency on %s", dep)
 		}
 	}
 }

@@ -92,7 +92,7 @@ func TestRememberRefusals(t *testing.T) {
 func TestRememberRefusalsOff(t *testing.T) {
 	inner := &oracle{}
 	if a := authz.RememberRefusals(inner, 0); a != authz.Authorizer(inner) {
-		t.Errorf("it is a %T", a)
+		t.Errorf("got type %T", a)
 	}
 }
 
@@ -185,7 +185,7 @@ func TestRememberRefusalsPanic(t *testing.T) {
 	func() {
 		defer func() {
 			if recover() == nil {
-				t.Error("the panic is gone")
+				t.Error("the panic was swallowed")
 			}
 		}()
 		_ = ask(a, "r", "t")
@@ -247,7 +247,7 @@ func TestRememberRefusalsHerd(t *testing.T) {
 		}
 		all.Wait()
 		if perSecond := (inner.asked.Load() - settled) / 30; perSecond > 120 {
-			t.Errorf("%d questions a second", perSecond)
+			t.Errorf("%d calls per second", perSecond)
 		}
 	})
 }
@@ -266,7 +266,7 @@ func TestRememberRefusalsUntilSecretsChange(t *testing.T) {
 	}
 	a := authz.RememberRefusals(j, time.Hour)
 	if err := ask(a, "r", token); err == nil {
-		t.Fatal("a token of another secret is accepted")
+		t.Fatal("accepted a token signed with another secret")
 	}
 	if err := j.SetSecrets(after, before); err != nil {
 		t.Fatal(err)

@@ -193,7 +193,7 @@ func TestExpensiveRoomIsSavedAndEvictedWhenIdle(t *testing.T) {
 		t.Errorf("a few edits were saved %d times", got-saves)
 	}
 	s.Leave()
-	clustertest.Eventually(t, "the room to leave the memory", func() bool { return n.Stats().Rooms == 0 })
+	clustertest.Eventually(t, "the room to be evicted", func() bool { return n.Stats().Rooms == 0 })
 	if got := n.Stats().Saves; got != saves+1 {
 		t.Errorf("it was saved %d times", got-saves)
 	}

@@ -19,5 +19,5 @@ func TestClusterRoomsCountAgainstBudget(t *testing.T) {
 	v.drawn(strings.Repeat("x", 100_000))
 	clustertest.Eventually(t, "the document to be counted", func() bool { return b.Used(budget.Documents) > 100_000 })
 	v.session.Leave()
-	clustertest.Eventually(t, "it to be gone", func() bool { return b.Used(budget.Documents) == 0 })
+	clustertest.Eventually(t, "the document to leave the budget", func() bool { return b.Used(budget.Documents) == 0 })
 }

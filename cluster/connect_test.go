@@ -32,16 +32,16 @@ func TestConnectToARealRoom(t *testing.T) {
 	}
 	second, _, err := enter()
 	if !errors.Is(err, room.ErrFull) || len(second.Recorded()) > 0 {
-		t.Errorf("one too many: %v, which hears %q", err, second.Recorded())
+		t.Errorf("client over the limit: %v, received %q", err, second.Recorded())
 	}
 	session.Receive([]byte(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`))
 	for deadline := time.Now().Add(20 * time.Second); !slices.ContainsFunc(first.Recorded(), func(f string) bool { return strings.Contains(f, "synced") }); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("the first hears %q", first.Recorded())
+			t.Fatalf("the first client received %q", first.Recorded())
 		}
 	}
 	if got := first.Recorded(); got[0] != `{"type":"clientCount","count":1}` {
-		t.Errorf("the first hears %q", got)
+		t.Errorf("the first client received %q", got)
 	}
 	session.Leave()
 	_, _, err = enter()

@@ -38,6 +38,6 @@ func TestEdgeThrottlesClientCounts(t *testing.T) {
 		w.mu.Unlock()
 	}
 	if sum > people*people/4 {
-		t.Errorf("%d numbers were told to %d clients", sum, people)
+		t.Errorf("%d counts were sent to %d clients", sum, people)
 	}
 }

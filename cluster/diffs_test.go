@@ -56,7 +56,7 @@ func TestLargeRoomJoinsBypassRedis(t *testing.T) {
 		t.Errorf("Redis has written %d bytes for %d joins", grown, joins)
 	}
 	if edits < 3 {
-		t.Errorf("only %d edits of a neighbour passed", edits)
+		t.Errorf("only %d edits to a neighbouring room got through", edits)
 	}
 	t.Logf("%d edits of a neighbour passed %d joins of %d MB", edits, joins, megabytes)
 }

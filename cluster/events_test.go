@@ -20,7 +20,7 @@ func TestEveryNodeReportsEvents(t *testing.T) {
 		t.Fatal(err)
 	}
 	var all []journal.Entry
-	clustertest.Eventually(t, "a tells of b", func() bool {
+	clustertest.Eventually(t, "a to report b's events", func() bool {
 		var err error
 		if all, err = a.Events(t.Context(), ""); err != nil {
 			t.Fatal(err)

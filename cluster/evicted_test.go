@@ -35,7 +35,7 @@ func TestKeysEvictedByRedisAreRewritten(t *testing.T) {
 	setPolicy("allkeys-lru")
 	clustertest.Eventually(t, "the node to notice", func() bool { return len(n.Troubles()) > 0 })
 	if got := n.Troubles(); len(got) != 1 || !strings.HasPrefix(got[0], "Redis has the maxmemory-policy allkeys-lru, ") {
-		t.Errorf("it says %q", got)
+		t.Errorf("got %q", got)
 	}
 	if err := db.Del(t.Context(), document).Err(); err != nil {
 		t.Fatal(err)
@@ -44,7 +44,7 @@ func TestKeysEvictedByRedisAreRewritten(t *testing.T) {
 	clustertest.Eventually(t, "the room to be saved again", has)
 	w.drawn("new")
 	if got := n.Troubles(); len(got) != 0 {
-		t.Errorf("it still says %q", got)
+		t.Errorf("still got %q", got)
 	}
 	crash(n)
 	visit(t, startNode(t, addr, nil), name, "next").gets(`"old"`)

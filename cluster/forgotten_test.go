@@ -83,16 +83,16 @@ func TestLostTimestampsAreNotReused(t *testing.T) {
 			}
 			back := returns(t, second, "r", 5)
 			if want := fmt.Sprintf(`{"type":"resync","since":%d}`, kept); !back.has(want) {
-				t.Errorf("who has seen what is lost is not asked for it: %q", back.frames)
+				t.Errorf("a client that saw lost edits got no resync: %q", back.frames)
 			}
 			for i := 1; i <= 4; i++ {
 				if key := fmt.Sprintf(`"new%d"`, i); !back.has(key) {
-					t.Errorf("it does not get %s: %q", key, back.frames)
+					t.Errorf("did not receive %s: %q", key, back.frames)
 				}
 			}
 			same := returns(t, second, "r", kept)
 			if same.has(`"resync"`) {
-				t.Errorf("who has seen nothing else is asked, too: %q", same.frames)
+				t.Errorf("a client that saw no lost edits got a resync: %q", same.frames)
 			}
 		})
 	}
@@ -129,7 +129,7 @@ func idleAuthor(t *testing.T, r *clustertest.ForgetfulRedis, n *Node, roomID str
 // asked waits until an idle client is asked to reconnect and resend what it has.
 func (w *witness) asked() {
 	w.t.Helper()
-	clustertest.Eventually(w.t, "a quiet client to be asked", func() bool {
+	clustertest.Eventually(w.t, "the idle client's socket to close", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return w.closed != nil

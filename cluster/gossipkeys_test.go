@@ -28,7 +28,7 @@ func TestInvalidGossipKeys(t *testing.T) {
 		t.Errorf("the keys are %x", keys)
 	}
 	if err := (&Node{}).SetGossipKeys([]string{clustertest.GossipKey(1)}); err == nil {
-		t.Error("a gossip without encryption got a key")
+		t.Error("an unencrypted gossip accepted a key")
 	}
 	if err := (&Node{}).SetGossipKeys(nil); err != nil {
 		t.Error(err)

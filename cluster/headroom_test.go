@@ -48,7 +48,7 @@ func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 	}
 	clustertest.Eventually(t, "the node to notice", func() bool { return len(a.Troubles()) > 0 })
 	if got := a.Troubles(); len(got) != 1 || !strings.HasPrefix(got[0], "Redis is full, ") || !strings.Contains(got[0], "raise its maxmemory") {
-		t.Errorf("it says %q", got)
+		t.Errorf("got %q", got)
 	}
 	w.draw("during")
 	log := k.Log(replog.PartitionOf(name))
@@ -82,7 +82,7 @@ func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 		t.Error(err)
 	}
 	if gone, err := db.HGet(t.Context(), k.OutMeta(b.Stats().Node), "gone").Result(); err != nil || gone != "1" {
-		t.Errorf("it has not noted that it is gone: %v", err)
+		t.Errorf("the node did not record its departure: %v", err)
 	}
 	clustertest.Eventually(t, "the partitions to come back", func() bool { return a.Stats().OwnedPartitions == replog.Partitions })
 
@@ -123,7 +123,7 @@ func (p *pourer) Send(f protocol.Frame) {
 func TestSpikeThatFillsRedis(t *testing.T) {
 	t.Parallel()
 	const clients, messages, size = 8, 60, 100_000
-	for name, fits := range map[string]bool{"of changes": true, "of new things": false} {
+	for name, fits := range map[string]bool{"updates": true, "new components": false} {
 		t.Run(name, func(t *testing.T) {
 			addr := clustertest.StartRealRedis(t)
 			db := redis.NewClient(&redis.Options{Addr: addr})
@@ -173,20 +173,20 @@ func TestSpikeThatFillsRedis(t *testing.T) {
 			isFull := func() bool { return len(a.Troubles())+len(b.Troubles()) > 0 }
 			clustertest.Eventually(t, "Redis to be full", func() bool { return isFull() || acked() == clients*messages })
 			if !fits {
-				clustertest.Eventually(t, "nothing to go on", func() bool {
+				clustertest.Eventually(t, "progress to stop", func() bool {
 					had, until := acked(), leaseEnds(t, db, a)+2*time.Second
 					clustertest.Eventually(t, "leases", func() bool { return leaseEnds(t, db, a) > until })
 					return acked() == had
 				})
 				if acked() == clients*messages {
-					t.Error("all went in: this shows nothing")
+					t.Error("every message was accepted, so the test proves nothing")
 				}
 				setMaxMemory(t, db, 0)
 			}
 			began, had := time.Now(), acked()
-			clustertest.Eventually(t, "something to go on", func() bool { return acked() > had || had == clients*messages })
+			clustertest.Eventually(t, "progress to resume", func() bool { return acked() > had || had == clients*messages })
 			t.Log("the next acknowledged after", time.Since(began))
-			clustertest.Eventually(t, "all to be acknowledged", func() bool { return acked() == clients*messages })
+			clustertest.Eventually(t, "all edits to be acknowledged", func() bool { return acked() == clients*messages })
 			t.Log("all acknowledged after", time.Since(began))
 			sending.Wait()
 			for n, p := range list {

@@ -21,7 +21,7 @@ func twoNodes(t *testing.T) (a, b *Node) {
 	b = startNode(t, redis, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{a.life.Load().gossip.Address().String()}
 	})
-	clustertest.Eventually(t, "both have partitions", func() bool { return shared(a, b) })
+	clustertest.Eventually(t, "both nodes to own partitions", func() bool { return shared(a, b) })
 	return a, b
 }
 
@@ -61,18 +61,18 @@ func TestCordonedNodeKeepsPartitionsButGainsNone(t *testing.T) {
 		t.Errorf("%+v, and b says %s", info, b.State())
 	}
 	if b.Ready() || !a.Ready() {
-		t.Error("who is ready is not who takes something new")
+		t.Error("readiness does not match the nodes' states")
 	}
 
 	// c joins and leaves: b keeps its partitions and a has the rest.
 	c := startNode(t, a.config.Redis.Addrs[0], func(c *Config) {
 		c.NodeName, c.Join = "c", []string{a.life.Load().gossip.Address().String()}
 	})
-	clustertest.Eventually(t, "c has some", func() bool { return partitionsOf(c) > 0 && partitionsOf(a)+partitionsOf(c) == replog.Partitions-before })
+	clustertest.Eventually(t, "c to own partitions", func() bool { return partitionsOf(c) > 0 && partitionsOf(a)+partitionsOf(c) == replog.Partitions-before })
 	if err := c.Leave(t.Context(), protocol.CloseRestart); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "a has them", func() bool { return partitionsOf(a) == replog.Partitions-before })
+	clustertest.Eventually(t, "a to take over the partitions", func() bool { return partitionsOf(a) == replog.Partitions-before })
 	if partitionsOf(b) != before {
 		t.Errorf("b had %d partitions, and has %d", before, partitionsOf(b))
 	}
@@ -85,11 +85,11 @@ func TestCordonedNodeKeepsPartitionsButGainsNone(t *testing.T) {
 	// b's next incarnation takes no partitions either.
 	id := b.life.Load().ID
 	b.life.Load().End(lease.ErrDeclaredDead)
-	clustertest.Eventually(t, "b begins anew, and a has everything", func() bool {
+	clustertest.Eventually(t, "b to rejoin and a to own all partitions", func() bool {
 		return b.life.Load().ID != id && partitionsOf(a) == replog.Partitions && b.State() == room.NodeCordoned && partitionsOf(b) == 0
 	})
 	setNodeState(t, b, b.life.Load().ID, room.NodeActive)
-	clustertest.Eventually(t, "b takes part again", func() bool { return partitionsOf(b) > 0 && b.Ready() })
+	clustertest.Eventually(t, "b to be active again", func() bool { return partitionsOf(b) > 0 && b.Ready() })
 }
 
 func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
@@ -106,7 +106,7 @@ func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
 	if c := <-socket.closed; c != room.CloseDrained {
 		t.Errorf("closed with %v", c)
 	}
-	clustertest.Eventually(t, "a is drained", func() bool {
+	clustertest.Eventually(t, "a to be drained", func() bool {
 		info, err := b.findNode(t.Context(), "a")
 		return err == nil && info.State == room.NodeDrained && partitionsOf(a) == 0 && partitionsOf(b) == replog.Partitions
 	})
@@ -117,7 +117,7 @@ func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
 		t.Error(err)
 	}
 	setNodeState(t, b, "a", room.NodeActive)
-	clustertest.Eventually(t, "a takes part again", func() bool { return partitionsOf(a) > 0 })
+	clustertest.Eventually(t, "a to be active again", func() bool { return partitionsOf(a) > 0 })
 	if _, err := enter(t, a, "r"); err != nil {
 		t.Error(err)
 	}
@@ -129,16 +129,16 @@ func TestLastNodeKeepsTheRooms(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
 	a := startNode(t, redis, func(c *Config) { c.NodeName = "a" })
-	clustertest.Eventually(t, "a has everything", func() bool { return partitionsOf(a) == replog.Partitions })
+	clustertest.Eventually(t, "a to own all partitions", func() bool { return partitionsOf(a) == replog.Partitions })
 	setNodeState(t, a, "a", room.NodeDrained)
-	clustertest.Eventually(t, "a is drained", func() bool { return a.State() == room.NodeDrained })
+	clustertest.Eventually(t, "a to be drained", func() bool { return a.State() == room.NodeDrained })
 	if _, err := a.Create(t.Context(), "r", nil); err != nil {
 		t.Error(err)
 	}
 	b := startNode(t, redis, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{a.life.Load().gossip.Address().String()}
 	})
-	clustertest.Eventually(t, "b takes everything", func() bool { return partitionsOf(b) == replog.Partitions && partitionsOf(a) == 0 })
+	clustertest.Eventually(t, "b to own all partitions", func() bool { return partitionsOf(b) == replog.Partitions && partitionsOf(a) == 0 })
 
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -148,7 +148,7 @@ func TestLastNodeKeepsTheRooms(t *testing.T) {
 	again := startNode(t, redis, func(c *Config) {
 		c.NodeName, c.Join = "a", []string{b.life.Load().gossip.Address().String()}
 	})
-	clustertest.Eventually(t, "a takes part", func() bool { return partitionsOf(again) > 0 && again.Ready() })
+	clustertest.Eventually(t, "a to be active", func() bool { return partitionsOf(again) > 0 && again.Ready() })
 	if _, err := b.SetNodeState(t.Context(), "c", room.NodeDrained); !errors.Is(err, room.ErrNoNode) {
 		t.Errorf("nobody: %v", err)
 	}

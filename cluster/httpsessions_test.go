@@ -60,7 +60,7 @@ func TestSessionsAPIWorksOnAnyNode(t *testing.T) {
 
 	do(1, "DELETE", "/sessions/"+session.ID()+"?ban=1h&reason=spam", "", 204)
 	if _, err := nodes[1].Connect(t.Context(), "r", ada); err == nil || !strings.Contains(err.Error(), "spam") {
-		t.Errorf("banned at one node, at the other: %v", err)
+		t.Errorf("connecting to one node after a ban on the other: %v", err)
 	}
 	do(0, "DELETE", "/bans/ada", "", 204)
 }

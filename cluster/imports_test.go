@@ -14,7 +14,7 @@ func TestLinksNoOpenTelemetry(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	if strings.Contains(string(out), "opentelemetry") {
-		t.Error("it links OpenTelemetry")
+		t.Error("unexpected dependency on OpenTelemetry")
 	}
 }
 
@@ -41,13 +41,13 @@ func TestImportLayering(t *testing.T) {
 			case inside && !slices.Contains(ladder[:at+1], under), name == "delivery" && under == "edge", dep == weft+"cluster":
 				t.Errorf("%s reaches %s", name, dep)
 			case strings.HasPrefix(dep, redis) && at < slices.Index(ladder, "redisx"):
-				t.Errorf("%s reaches Redis", name)
+				t.Errorf("%s depends on Redis", name)
 			}
 		}
 	}
 	for _, dep := range deps(weft + "store") { // users of the file store must not link Redis
 		if strings.HasPrefix(dep, redis) || strings.HasPrefix(dep, weft+"cluster") {
-			t.Errorf("store reaches %s", dep)
+			t.Errorf("store depends on %s", dep)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func TestNewIncarnationKeepsPortsAndKeys(t *testing.T) {
 	if err := admin.ZAdd(t.Context(), schema.Keys{Prefix: "weft:"}.Leases(), redis.Z{Score: 1, Member: lease.Tombstone(first)}).Err(); err != nil {
 		t.Fatal(err)
 	}
-	until("another life", func() bool { return a.Stats().Rebirths == 1 && a.Ready() && a.Stats().Node != first })
+	until("a new incarnation", func() bool { return a.Stats().Rebirths == 1 && a.Ready() && a.Stats().Node != first })
 
 	b := join(func(c *Config) {
 		c.NodeName, c.Join, c.GossipKeys = "b", []string{gossip}, []string{clustertest.GossipKey(2)}
@@ -91,7 +91,7 @@ func TestNewIncarnationRestoresLostData(t *testing.T) {
 	f.left.Store(1) // a's restore is unfinished when its incarnation ends
 	r.Forget(moment)
 	a.life.Load().End(edge.ErrLost)
-	clustertest.Eventually(t, "another life", func() bool { return a.Stats().Rebirths == 1 })
+	clustertest.Eventually(t, "a new incarnation", func() bool { return a.Stats().Rebirths == 1 })
 	if again := visit(t, b, name, "again"); !again.has(`"k2"`) {
 		t.Errorf("an acknowledged edit is lost: %q", again.frames)
 	}

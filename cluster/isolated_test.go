@@ -58,9 +58,9 @@ func TestNodeIsolatedFromRedisDisconnectsClients(t *testing.T) {
 	}
 	visit(t, a, name, "client").drawn("after")
 	if b.Ready() {
-		t.Error("the node that does not reach Redis wants clients")
+		t.Error("the node without Redis still reports ready")
 	}
 	redis.setUnplugged(false)
-	clustertest.Eventually(t, "the node to take part again", func() bool { return b.Ready() && shared(a, b) })
+	clustertest.Eventually(t, "the node to rejoin", func() bool { return b.Ready() && shared(a, b) })
 	visit(t, b, name, "client").drawn("again")
 }

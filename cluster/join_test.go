@@ -170,10 +170,10 @@ func TestJoinWithUntrustedRedisCertificate(t *testing.T) {
 		}
 	}
 	if err := TrustOnly(&redis.UniversalOptions{}, ca); err == nil {
-		t.Error("an authority without TLS")
+		t.Error("accepted a CA without TLS")
 	}
 	if err := TrustOnly(&redis.UniversalOptions{TLSConfig: &tls.Config{}}, []byte("-----BEGIN CERTIFICATE")); err == nil {
-		t.Error("half a certificate")
+		t.Error("accepted an incomplete certificate")
 	}
 }
 

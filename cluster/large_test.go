@@ -61,7 +61,7 @@ func TestSmallEditsOvertakeLargeMessage(t *testing.T) {
 	const size, bytesPerSecond = 12 << 20, 8_000_000
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, slowLink(t, r.Addr, bytesPerSecond), nil)
-	clustertest.Eventually(t, "the only node to own all", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	large := visit(t, n, "large", "l")
 	small := []*witness{visit(t, n, besides("large"), "s"), visit(t, n, elsewhere(n, "large"), "s")}
 	var sent sync.WaitGroup
@@ -80,10 +80,10 @@ func TestSmallEditsOvertakeLargeMessage(t *testing.T) {
 	slices.Sort(waits)
 	t.Logf("%d small edits passed a message of %d MB; the median of their acks was %s, p99 %s, the last %s", len(waits), size>>20, waits[len(waits)/2], waits[len(waits)*99/100], waits[len(waits)-1])
 	if len(waits) < 30 {
-		t.Errorf("only %d small edits passed the large one", len(waits))
+		t.Errorf("only %d small edits overtook the large one", len(waits))
 	}
 	visit(t, n, "large", "v").gets(`"much"`)
-	clustertest.Eventually(t, "the large message to go when its room is saved", func() bool { return len(larges(t, n)) == 0 })
+	clustertest.Eventually(t, "the large message to be deleted when its room is saved", func() bool { return len(larges(t, n)) == 0 })
 }
 
 // Five rooms of one partition get maximum-size messages at once, which wait first for Redis and
@@ -93,7 +93,7 @@ func TestFiveConcurrentMaxSizeMessages(t *testing.T) {
 	const size = 31 << 20
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, nil)
-	clustertest.Eventually(t, "the only node to own all", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	var rooms []string
 	for i := 0; len(rooms) < 6; i++ {
 		if name := fmt.Sprint("large", i); replog.PartitionOf(name) == replog.PartitionOf("large0") {
@@ -139,7 +139,7 @@ func TestFiveConcurrentMaxSizeMessages(t *testing.T) {
 			return len(large) < before
 		})
 	}
-	clustertest.Eventually(t, "nothing to stay beside the log", func() bool {
+	clustertest.Eventually(t, "all large payloads to be deleted", func() bool {
 		left, err := r.HGet(t.Context(), n.life.Load().Keys.Meta(replog.PartitionOf("large0")), "large").Int()
 		return err == nil && left == 0 && len(larges(t, n)) == 0
 	})
@@ -166,16 +166,16 @@ func TestSmallerMessagesOvertakeMaxSizeOnes(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, slowLink(t, r.Addr, 8_000_000), nil)
-	clustertest.Eventually(t, "the only node to own all", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	large := []*witness{visit(t, n, "large0", "l"), visit(t, n, "large1", "l")}
 	little := visit(t, n, "little", "l")
 	acked := scrawlAtOnce(large, 12<<20)
-	clustertest.Eventually(t, "both to have begun", func() bool { return len(larges(t, n)) == 2 })
+	clustertest.Eventually(t, "both uploads to start", func() bool { return len(larges(t, n)) == 2 })
 	little.scrawl("little", 150<<10)
 	little.gets(`"ack","messageId":"little"`)
 	for _, w := range large {
 		if w.has(`"ack","messageId":"much"`) {
-			t.Error("it has waited for a large one")
+			t.Error("the message waited for a larger one")
 		}
 	}
 	acked()
@@ -187,7 +187,7 @@ func TestStuckLargeMessagesDoNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, nil)
-	clustertest.Eventually(t, "the only node to own all", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	key := n.life.Load().Keys.Partition(replog.PartitionOf("stuck"), "large:")
 	away := holdCommands(func(cmd redis.Cmder) bool {
 		return cmd.Name() == "evalsha" && strings.HasPrefix(fmt.Sprint(cmd.Args()[3]), key)
@@ -215,7 +215,7 @@ func TestLargeMessageIsDroppedWhenSenderLeaves(t *testing.T) {
 	clustertest.Eventually(t, "the first part", func() bool { return len(larges(t, n)) == 1 })
 	w.session.Leave()
 	sent.Wait()
-	clustertest.Eventually(t, "the message to go", func() bool { return len(larges(t, n)) == 0 })
+	clustertest.Eventually(t, "the message to be deleted", func() bool { return len(larges(t, n)) == 0 })
 	if visit(t, n, "large", "v").has("much") {
 		t.Error("it was applied")
 	}
@@ -232,7 +232,7 @@ func TestLargeMessageSurvivesOwnerChange(t *testing.T) {
 	w.gets(`"ack","messageId":"one"`)
 	w.drawn("two")
 	if len(larges(t, first)) != 1 {
-		t.Error("it did not go beside the log")
+		t.Error("the payload was not stored outside the log")
 	}
 	crash(first)
 	second := startNode(t, r.Addr, func(c *Config) { c.NodeName = "b" })
@@ -283,7 +283,7 @@ func TestLogIsTrimmedWithoutLargeMessagePayload(t *testing.T) {
 	w.gets(`"ack","messageId":"one"`)
 	<-hold.reached
 	if removed, err := r.Del(t.Context(), k.Large(p, n.life.Load().ID, 1)).Result(); removed != 1 {
-		t.Fatal("there is no text", err)
+		t.Fatal("the payload is missing", err)
 	}
 	hold.release()
 	if err := <-hold.passed; err != nil {

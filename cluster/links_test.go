@@ -15,14 +15,14 @@ import (
 func pair(t *testing.T, addr string, first, second func(*Config)) (a, b *Node, name string) {
 	t.Helper()
 	a = startNode(t, addr, first)
-	clustertest.Eventually(t, "the only node to own all", func() bool { return a.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return a.Stats().OwnedPartitions == replog.Partitions })
 	b = startNode(t, addr, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{a.life.Load().gossip.Address().String()}
 		if second != nil {
 			second(c)
 		}
 	})
-	clustertest.Eventually(t, "partitions to be where they should", func() bool {
+	clustertest.Eventually(t, "partitions to be balanced", func() bool {
 		return shared(a, b)
 	})
 	return a, b, roomOf(a)
@@ -63,7 +63,7 @@ func TestOutputsAreDeliveredOverLinks(t *testing.T) {
 	if n := owner.stats.delivery.Emitted.Load() - emitted; n != 0 || owner.stats.delivery.Linked.Load() < 50 {
 		t.Errorf("%d entries went through Redis, %d by the link", n, owner.stats.delivery.Linked.Load())
 	}
-	clustertest.Eventually(t, "all to be confirmed", func() bool { return outboxFlushed(owner) })
+	clustertest.Eventually(t, "all outputs to be confirmed", func() bool { return outboxFlushed(owner) })
 }
 
 // Nodes that cannot reach each other's peer ports serve all clients through Redis.
@@ -125,7 +125,7 @@ func TestBrokenLinkLosesNothing(t *testing.T) {
 		writer.gets(fmt.Sprintf("%q", fmt.Sprint("v", n)))
 	}
 	clustertest.Eventually(t, "the link", func() bool { return linked(owner) })
-	clustertest.Eventually(t, "all to be confirmed", func() bool { return outboxFlushed(owner) })
+	clustertest.Eventually(t, "all outputs to be confirmed", func() bool { return outboxFlushed(owner) })
 	if viewer.end() != nil || writer.end() != nil || edge.stats.edge.Gaps.Load() != 0 {
 		t.Errorf("%v, %v, %d gaps", viewer.end(), writer.end(), edge.stats.edge.Gaps.Load())
 	}

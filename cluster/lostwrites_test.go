@@ -49,7 +49,7 @@ func besides(roomID string) string {
 // A room goes quiet after an acknowledged edit. It is checkpointed and the log is trimmed, and
 // Redis loses both writes. After that only its neighbours are used.
 func TestRedisLosesCheckpoint(t *testing.T) {
-	for name, wait := range map[string]bool{"and the next room to be used is another": false, "and nothing is used": true} {
+	for name, wait := range map[string]bool{"then another room is edited": false, "then all rooms stay idle": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := clustertest.StartForgetfulRedis(t)
@@ -64,7 +64,7 @@ func TestRedisLosesCheckpoint(t *testing.T) {
 				w := visit(t, n, idleRoom, "w")
 				w.drawn(fmt.Sprint("k", i))
 				w.session.Leave()
-				clustertest.Eventually(t, "all to be applied", func() bool {
+				clustertest.Eventually(t, "all edits to be applied", func() bool {
 					appended := n.stats.edge.Appended.Load()
 					return n.life.Load().edge.Idle(p) && n.stats.owner.Applied.Load() == appended
 				})
@@ -145,12 +145,12 @@ func TestRestoreRetriesFailedSaves(t *testing.T) {
 	n.clients.Storing.AddHook(&f)
 	f.left.Store(2)
 	r.Forget(moment)
-	clustertest.Eventually(t, "all to be saved", func() bool {
+	clustertest.Eventually(t, "all rooms to be saved", func() bool {
 		saved, _ := r.HGet(t.Context(), schema.Keys{Prefix: "weft:"}.Partition(replog.PartitionOf("room"), "r:room"), "timestamp").Int()
 		return saved == 2
 	})
 	if f.left.Load() >= 0 {
-		t.Error("no try has failed")
+		t.Error("no attempt failed")
 	}
 }
 
@@ -177,7 +177,7 @@ func TestRedisLosesEditAfterHandover(t *testing.T) {
 	if err := a.Leave(t.Context(), protocol.CloseRestart); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "the other node to own all", func() bool { return b.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the other node to own all partitions", func() bool { return b.Stats().OwnedPartitions == replog.Partitions })
 	restored := b.stats.owner.Restored.Load()
 	r.Forget(moment)
 	clustertest.Eventually(t, "the owner to notice", func() bool { return b.stats.owner.Restored.Load() > restored })

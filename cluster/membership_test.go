@@ -46,7 +46,7 @@ func TestForgedGossipMovesNothing(t *testing.T) {
 	}
 	for _, n := range []*Node{a, b} {
 		i := n.life.Load()
-		clustertest.Eventually(t, "the forged members to be heard of", func() bool {
+		clustertest.Eventually(t, "the forged members to appear in the gossip", func() bool {
 			forged := 0
 			for _, m := range i.gossip.Members() {
 				if strings.HasSuffix(m.Incarnation, ".zzzzzzzzzzzzzzzzz") && m.State == gossip.Ready {
@@ -66,7 +66,7 @@ func TestForgedGossipMovesNothing(t *testing.T) {
 	}
 	select {
 	case <-called:
-		t.Error("a node has connected where a stranger said")
+		t.Error("a node connected to a forged address")
 	default:
 	}
 }
@@ -79,7 +79,7 @@ func TestForgedGossipLeavesNoTombstones(t *testing.T) {
 	a := startNode(t, addr, func(c *Config) { c.LeaseTTL = 300 * time.Millisecond })
 	i := a.life.Load()
 	gossiper(t, gossip.Config{Incarnation: "stranger.1", Join: []string{i.gossip.Address().String()}})
-	clustertest.Eventually(t, "the stranger to be heard of", func() bool { return len(i.gossip.Members()) == 2 })
+	clustertest.Eventually(t, "the unknown node to appear in the gossip", func() bool { return len(i.gossip.Members()) == 2 })
 	i.ownership.Alone() // ensures that the node has read the gossip
 
 	r := redis.NewClient(&redis.Options{Addr: addr})
@@ -88,11 +88,11 @@ func TestForgedGossipLeavesNoTombstones(t *testing.T) {
 	if err := r.ZAdd(t.Context(), leases, redis.Z{Score: 1, Member: "dead.1"}).Err(); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "a node whose lease is over to be declared dead", func() bool {
+	clustertest.Eventually(t, "a node with an expired lease to be declared dead", func() bool {
 		return r.ZScore(t.Context(), leases, lease.Tombstone("dead.1")).Err() == nil
 	})
 	if err := r.ZScore(t.Context(), leases, lease.Tombstone("stranger.1")).Err(); !errors.Is(err, redis.Nil) {
-		t.Errorf("the stranger has a tombstone: %v", err)
+		t.Errorf("the unknown node has a tombstone: %v", err)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestSecondClusterCannotJoin(t *testing.T) {
 		c := joinConfig(addr)
 		c.NodeName, c.OnWait = name, func(err error) {
 			if !strings.Contains(err.Error(), "set another --redis-prefix") || !strings.Contains(err.Error(), a.life.Load().ID) {
-				t.Errorf("it waits since %v", err)
+				t.Errorf("waiting because: %v", err)
 			}
 			cancel()
 		}
@@ -146,7 +146,7 @@ func TestFirstNodeIsFoundAgain(t *testing.T) {
 	crash(a)
 	clustertest.Eventually(t, "the crash to be noticed", func() bool { return len(b.life.Load().gossip.Members()) == 1 })
 	a = startNode(t, addr, first)
-	clustertest.Eventually(t, "both to own", func() bool { return shared(a, b) })
+	clustertest.Eventually(t, "both nodes to own partitions", func() bool { return shared(a, b) })
 }
 
 // Two clusters that start simultaneously, or share an id, detect each other through their leases.
@@ -156,7 +156,7 @@ func TestNodesMissingFromGossipAreReported(t *testing.T) {
 	var log clustertest.Log
 	a := startNode(t, addr, func(c *Config) { c.Logger = log.Logger() })
 	startNode(t, addr, func(c *Config) { c.NodeName = "b" })
-	clustertest.Eventually(t, "the stranger to be told of", func() bool {
+	clustertest.Eventually(t, "the unknown node to be reported", func() bool {
 		return log.Count("is live in this Redis") == 1 && len(a.Troubles()) == 1
 	})
 }
@@ -183,20 +183,20 @@ func TestUnencryptedGossipLogsWarning(t *testing.T) {
 		change func(*Config)
 		warns  int
 	}{
-		"everywhere":   {func(c *Config) { c.GossipListen = ":0" }, 1},
-		"by default":   {func(c *Config) { c.GossipListen = "" }, 1},
-		"on loopback":  {func(*Config) {}, 0},
-		"with a key":   {func(c *Config) { c.GossipListen, c.GossipKeys = ":0", []string{clustertest.GossipKey(1)} }, 0},
-		"meant so":     {func(c *Config) { c.GossipListen, c.GossipInsecure = ":0", true }, 0},
-		"one address":  {func(c *Config) { c.GossipListen = "10.0.0.1:7946" }, 1},
-		"IPv6 on loop": {func(c *Config) { c.GossipListen = "[::1]:7946" }, 0},
+		"everywhere":          {func(c *Config) { c.GossipListen = ":0" }, 1},
+		"by default":          {func(c *Config) { c.GossipListen = "" }, 1},
+		"on loopback":         {func(*Config) {}, 0},
+		"with a key":          {func(c *Config) { c.GossipListen, c.GossipKeys = ":0", []string{clustertest.GossipKey(1)} }, 0},
+		"explicitly insecure": {func(c *Config) { c.GossipListen, c.GossipInsecure = ":0", true }, 0},
+		"one address":         {func(c *Config) { c.GossipListen = "10.0.0.1:7946" }, 1},
+		"IPv6 loopback":       {func(c *Config) { c.GossipListen = "[::1]:7946" }, 0},
 	} {
 		var log clustertest.Log
 		config := joinConfig("127.0.0.1:1")
 		config.Logger = log.Logger()
 		c.change(&config)
 		if _, err := Join(ctx, config); err == nil {
-			t.Fatal("it has joined")
+			t.Fatal("the node joined")
 		}
 		if got := log.Count("HAS NO KEY"); got != c.warns {
 			t.Errorf("%s: %d warnings, want %d", name, got, c.warns)
@@ -208,7 +208,7 @@ func TestUnencryptedGossipLogsWarning(t *testing.T) {
 func TestLeavingWaitsForTheLease(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
 	n := startNode(t, addr, func(c *Config) { c.LeaseTTL = 300 * time.Millisecond })
-	clustertest.Eventually(t, "the node to own all", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	r := redis.NewClient(&redis.Options{Addr: addr})
 	defer r.Close()
 	if err := r.Do(t.Context(), "CLIENT", "PAUSE", 1000, "ALL").Err(); err != nil {

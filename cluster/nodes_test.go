@@ -29,7 +29,7 @@ func TestNodesKnowOfEachOther(t *testing.T) {
 	}
 	defer session.Leave()
 	for asked, n := range nodes {
-		clustertest.Eventually(t, "the sums are right", func() bool {
+		clustertest.Eventually(t, "the totals to match", func() bool {
 			list, err := n.Nodes(t.Context())
 			if err != nil || len(list) != 2 {
 				return false

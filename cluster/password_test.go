@@ -47,6 +47,6 @@ func TestRedisRejectsPassword(t *testing.T) {
 	client.gets(`"ack","messageId":"meanwhile"`)
 	client.drawn("after")
 	if lives != [2]*incarnation{a.life.Load(), b.life.Load()} {
-		t.Error("a node has begun anew")
+		t.Error("a node started a new incarnation")
 	}
 }

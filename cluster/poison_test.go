@@ -56,13 +56,13 @@ func TestMessageThatCrashesOwners(t *testing.T) {
 			v := visit(t, n, "room", "v")
 			v.gets(`"kept"`)
 			if v.has(`"bomb"`) {
-				t.Error("what was passed over is there")
+				t.Error("the skipped message was applied")
 			}
 			return
 		}
 		<-alive.Done()
 		if deaths == 5 {
-			t.Fatal("it kills everybody")
+			t.Fatal("the message crashed every owner")
 		}
 	}
 }

@@ -24,7 +24,7 @@ func TestReach(t *testing.T) {
 		t.Errorf("with another key, and the gossip's port for the peer's: %+v, %v", r, err)
 	}
 	if r, err = Reach(t.Context(), clustertest.FreeAddr(t), clustertest.FreeAddr(t), nil); err != nil || r.GossipUDP == nil || r.GossipTCP == nil || r.Peer == nil {
-		t.Errorf("where nobody is: %+v, %v", r, err)
+		t.Errorf("unreachable address: %+v, %v", r, err)
 	}
 }
 
@@ -39,6 +39,6 @@ func TestExamine(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 	if _, err := Examine(t.Context(), &redis.UniversalOptions{Addrs: []string{clustertest.FreeAddr(t)}}); err == nil {
-		t.Error("where no Redis is")
+		t.Error("no error for an unreachable Redis")
 	}
 }

@@ -49,14 +49,14 @@ func TestToMove(t *testing.T) {
 		{"one cannot be shared", 1, ready(1, 0), long, 0},
 		{"not below the mean", 4, ready(4, 3, 1, 1), long, 1},
 		{"nobody has any", 0, ready(0, 0), long, 0},
-		{"a node has just come", 3000, ready(3000, 0), 9 * time.Second, 0},
+		{"a node just joined", 3000, ready(3000, 0), 9 * time.Second, 0},
 		{"a node drains", 3000, with(ready(3000, 0, 0), func(m *gossip.Member) { m.State = gossip.Draining }), long, 0},
-		{"a node drains, as it was told", 3000, with(ready(3000, 0, 0), holding(room.NodeDraining)), long, 0},
+		{"a node drains on request", 3000, with(ready(3000, 0, 0), holding(room.NodeDraining)), long, 0},
 		{"a node is drained", 3000, with(ready(3000, 0, 0), holding(room.NodeDrained)), long, 30},
 		{"a node is cordoned", 3000, with(ready(3000, 3000, 0), holding(room.NodeCordoned)), long, 0},
 		{"a node joins", 3000, with(ready(3000, 0, 0), func(m *gossip.Member) { m.State = gossip.Joining }), long, 0},
-		{"a node does not tell", 3000, with(ready(3000, 0, 0), func(m *gossip.Member) { m.Sockets = -1 }), long, 0},
-		{"an old life does not count", 1500, with(ready(1500, 1500, 9999), func(m *gossip.Member) { m.Name, m.Incarnation = "1", "1.0" }), long, 0},
+		{"a node reports no count", 3000, with(ready(3000, 0, 0), func(m *gossip.Member) { m.Sockets = -1 }), long, 0},
+		{"an old incarnation is ignored", 1500, with(ready(1500, 1500, 9999), func(m *gossip.Member) { m.Name, m.Incarnation = "1", "1.0" }), long, 0},
 	} {
 		if got := toMove("0.1", c.sockets, c.members, c.settled); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
@@ -131,7 +131,7 @@ func TestRebalancing(t *testing.T) {
 			turn()
 		}
 		if closed != before || most > 1 {
-			t.Errorf("it goes on closing, %d more; %d in a second", closed-before, most)
+			t.Errorf("closing did not stop: %d more, %d in one second", closed-before, most)
 		}
 
 		// The loop does the same, and ends.
@@ -142,7 +142,7 @@ func TestRebalancing(t *testing.T) {
 		cancel()
 		<-ended
 		if closed == before || gossiped[0] != 50_000 {
-			t.Errorf("the loop told %d and closed %d", gossiped[0], closed-before)
+			t.Errorf("the loop announced %d sockets and closed %d", gossiped[0], closed-before)
 		}
 	})
 }
@@ -174,7 +174,7 @@ func TestSocketCountsAreGossiped(t *testing.T) {
 		b.announce(500)
 		b.announce(900) // too soon
 		if want := fmt.Sprint([]int64{1, 2, 1000, 1030, 0, 500}); fmt.Sprint(got) != want {
-			t.Errorf("told %v, want %v", got, want)
+			t.Errorf("announced %v, want %v", got, want)
 		}
 	})
 }

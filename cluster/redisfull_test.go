@@ -85,7 +85,7 @@ func TestRoomsDoNotFillRedis(t *testing.T) {
 	w := visit(t, n, "small", "w")
 	w.drawn("before")
 	setMaxMemory(t, db, 64<<20)
-	clustertest.Eventually(t, "the node to know how much Redis takes", func() bool { return n.life.Load().Headroom.Of(t.Context(), 0).Most() > 0 })
+	clustertest.Eventually(t, "the node to learn Redis's memory use", func() bool { return n.life.Load().Headroom.Of(t.Context(), 0).Most() > 0 })
 	document, err := room.ParseSnapshot([]byte(`{"timestamp":1,"state":{"k":{"_exists":true,"v":"` + strings.Repeat("x", 2<<20) + `"}}}`))
 	if err != nil {
 		t.Fatal(err)
@@ -108,7 +108,7 @@ func TestRoomsDoNotFillRedis(t *testing.T) {
 		t.Errorf("after %d large changes: %v", made, err)
 	}
 	if list := n.Troubles(); len(list) > 0 {
-		t.Errorf("there is trouble: %v", list)
+		t.Errorf("unexpected problem: %v", list)
 	}
 	if _, err := n.Create(ctx, "empty", nil); err != nil {
 		t.Errorf("an empty room finds no space: %v", err)

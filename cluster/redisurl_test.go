@@ -116,7 +116,7 @@ func TestParseRedisURLRefuses(t *testing.T) {
 	} {
 		o, err := ParseRedisURL(text)
 		if err == nil {
-			t.Errorf("%q is taken: %+v", text, o)
+			t.Errorf("%q was accepted: %+v", text, o)
 			continue
 		}
 		if got := err.Error(); !strings.Contains(got, want) || strings.Contains(got, secretPassword) || strings.Contains(got, "\n") {

@@ -90,7 +90,7 @@ func TestLostOutputsAreRetransmitted(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	owner := startNode(t, r.Addr, func(c *Config) { c.noLinks = true })
-	clustertest.Eventually(t, "the only node to own all", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })
 	g, addr := startGate(t, r.Addr)
 	edge := startNode(t, addr, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{owner.life.Load().gossip.Address().String()}
@@ -104,13 +104,13 @@ func TestLostOutputsAreRetransmitted(t *testing.T) {
 	writer, viewer := visit(t, owner, name, "writer"), visit(t, edge, name, "viewer")
 	writer.drawn("before")
 	viewer.gets(`"before"`)
-	clustertest.Eventually(t, "all that was told to be old", func() bool { return r.Moment() > 0 && outboxFlushed(owner) })
+	clustertest.Eventually(t, "all earlier outputs to be flushed", func() bool { return r.Moment() > 0 && outboxFlushed(owner) })
 
 	emitted := owner.stats.delivery.Emitted.Load()
 	g.hold(true)
 	moment := r.Moment()
 	writer.drawn("forgotten")
-	clustertest.Eventually(t, "the edge to be told", func() bool { return owner.stats.delivery.Emitted.Load() > emitted })
+	clustertest.Eventually(t, "the output to be sent to the edge", func() bool { return owner.stats.delivery.Emitted.Load() > emitted })
 	r.Forget(moment)
 	g.hold(false)
 	viewer.gets(`"forgotten"`)

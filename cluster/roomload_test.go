@@ -104,7 +104,7 @@ func TestLoadingLargeRoomDoesNotBlockOthers(t *testing.T) {
 	visit(t, n, fresh, "w").drawn("four")
 	w.drawn("five")
 	if slow.session != nil {
-		t.Error("the large room was there all the time")
+		t.Error("the large room was loaded too early")
 	}
 	close(h.free)
 	entered.Wait()
@@ -139,7 +139,7 @@ func TestBusyLargeRoomDoesNotBlockOthers(t *testing.T) {
 	w.draw("after")
 	other.drawn("one")
 	if w.has(`"ack"`) {
-		t.Error("the message has been applied all the time")
+		t.Error("the message was applied too early")
 	}
 	end <- struct{}{}
 	w.gets(`"ack","messageId":"bomb"`)
@@ -161,13 +161,13 @@ func TestTakeoverOfLargeRoomsDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	first := startNode(t, r.Addr, nil)
-	clustertest.Eventually(t, "the only node to own all", func() bool { return first.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return first.Stats().OwnedPartitions == replog.Partitions })
 	second := startNode(t, r.Addr, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{first.life.Load().gossip.Address().String()}
 	})
 	large := ""
 	o := first.life.Load().ownership
-	clustertest.Eventually(t, "partitions to be where they should", func() bool {
+	clustertest.Eventually(t, "partitions to be balanced", func() bool {
 		return shared(first, second)
 	})
 	for i := 0; large == ""; i++ {
@@ -192,7 +192,7 @@ func TestTakeoverOfLargeRoomsDoesNotBlockOthers(t *testing.T) {
 	v.draw("four")
 	w.drawn("five")
 	if v.has(`"ack","messageId":"four"`) {
-		t.Error("the large room was there all the time")
+		t.Error("the large room was loaded too early")
 	}
 	close(h.free)
 	v.gets(`"ack","messageId":"four"`)

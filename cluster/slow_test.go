@@ -93,7 +93,7 @@ func TestLargeBacklogOverSlowLink(t *testing.T) {
 	const rooms, messages, size, bytesPerSecond = 40, 9, 110 << 10, 10_000_000
 	r := clustertest.StartForgetfulRedis(t)
 	owner := startNode(t, slowLink(t, r.Addr, bytesPerSecond), nil)
-	clustertest.Eventually(t, "the only node to own all", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })
+	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })
 	edge := startNode(t, r.Addr, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{owner.life.Load().gossip.Address().String()}
 		c.MaxSessionBytes = rooms * messages * size * 2 // so that the backlog is here, not in the clients

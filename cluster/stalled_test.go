@@ -34,12 +34,12 @@ func TestStalledAppendsAreReported(t *testing.T) {
 			}
 			w.draw("waits")
 			if got := n.Stalled(); got != nil {
-				t.Errorf("at once it says %q", got)
+				t.Errorf("reported too early: %q", got)
 			}
-			clustertest.Eventually(t, "appends to fail for long", func() bool { return n.Stalled() != nil })
+			clustertest.Eventually(t, "appends to be reported as stalled", func() bool { return n.Stalled() != nil })
 			clustertest.Eventually(t, "the node to be ready", n.Ready)
 			if got := n.Stalled(); len(got) != 1 || !strings.HasPrefix(got[0], "nothing has been appended to Redis for 2s: redis at its address ") {
-				t.Errorf("it says %q", got)
+				t.Errorf("got %q", got)
 			}
 			if config[0] != "" {
 				err = db.ConfigSet(t.Context(), config[0], "0").Err()
@@ -51,7 +51,7 @@ func TestStalledAppendsAreReported(t *testing.T) {
 			}
 			w.gets(`"ack","messageId":"waits"`)
 			if got := n.Stalled(); got != nil {
-				t.Errorf("when all is well it says %q", got)
+				t.Errorf("healthy cluster: reported %q", got)
 			}
 		})
 	}

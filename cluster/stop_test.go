@@ -19,7 +19,7 @@ func stops(t *testing.T, n *Node, partition int, why string) {
 	t.Helper()
 	clustertest.Eventually(t, "the partition to stop", func() bool { return len(n.Troubles()) > 0 })
 	if got := n.life.Load().ownership.Stopped(); len(got) != 1 || got[0] != partition {
-		t.Errorf("stopped are %v, want %d", got, partition)
+		t.Errorf("stopped partitions = %v, want %d", got, partition)
 	}
 	if got := n.Troubles(); !strings.Contains(got[0], why) || !strings.Contains(got[0], "version 3") {
 		t.Errorf("the node says %q", got)
@@ -56,12 +56,12 @@ func TestUnknownEntryVersionStopsOnlyItsPartition(t *testing.T) {
 	stops(t, a, partition, "entry "+id+" of its log")
 	w.draw("during")
 	other.drawn("during")
-	clustertest.Eventually(t, "what waits to be in the log", func() bool {
+	clustertest.Eventually(t, "the pending edit to reach the log", func() bool {
 		list, err := db.XRange(t.Context(), log, "("+id, "+").Result()
 		return err == nil && len(list) > 0
 	})
 	first := a.life.Load().ownership
-	clustertest.Eventually(t, "the partition to be tried again", func() bool {
+	clustertest.Eventually(t, "the partition to be retried", func() bool {
 		return first.Owns(partition) && slices.Contains(first.Stopped(), partition) && a.stats.owner.Claims.Load() > replog.Partitions
 	})
 	other.drawn("later")

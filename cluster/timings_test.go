@@ -82,7 +82,7 @@ func TestTimings(t *testing.T) {
 	atLeastOnce(atB, "weft_log_lag_seconds", "weft_checkpoint_seconds", "weft_redis_command_seconds append.lua", "weft_redis_command_seconds save.lua")
 	atLeastOnce(atA, "weft_handoff_seconds")
 	if n := sampleCounts(t, atA)["weft_takeover_seconds"]; n != 0 {
-		t.Errorf("%d partitions were taken over, and nobody had died", n)
+		t.Errorf("%d partitions were taken over although no node died", n)
 	}
 	crash(b)
 	atLeastOnce(atA, "weft_takeover_seconds")
@@ -102,7 +102,7 @@ func TestOldestChange(t *testing.T) {
 	since := func(n *Node) uint64 { return n.life.Load().ownership.Oldest() }
 	w := visit(t, a, "r", "c")
 	if at := a.Stats().OldestChange; !at.IsZero() {
-		t.Fatalf("nobody has changed anything, but somebody at %v", at)
+		t.Fatalf("no edits were made, but the oldest change is at %v", at)
 	}
 	w.drawn("x")
 	first := since(a)
@@ -119,5 +119,5 @@ func TestOldestChange(t *testing.T) {
 	lost(b)
 
 	c := startNode(t, redisAddr, func(c *Config) { c.NodeName = "c" })
-	clustertest.Eventually(t, "all to be saved", func() bool { return c.Stats().Saves > 0 && c.Stats().OldestChange.IsZero() })
+	clustertest.Eventually(t, "all rooms to be saved", func() bool { return c.Stats().Saves > 0 && c.Stats().OldestChange.IsZero() })
 }

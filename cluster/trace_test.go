@@ -23,7 +23,7 @@ func TestTraceShowsFramesFromAllNodes(t *testing.T) {
 	edit := []byte(`{"type":"patch","messageId":"1","documentPatches":[{"a":{"_exists":true}}]}`)
 	s.Receive(edit) // traced, since the first Trace call has returned
 	ways := map[trace.Way]int{}
-	clustertest.Eventually(t, "a shows what goes through b", func() bool {
+	clustertest.Eventually(t, "a to show b's frames", func() bool {
 		frames, next, err := a.Trace(t.Context(), "r", after)
 		if err != nil {
 			t.Fatal(err)

@@ -37,7 +37,7 @@ func TestNodeWaitsForClusterDowngrade(t *testing.T) {
 	a := startNode(t, addr, func(c *Config) {
 		c.OnWait = func(err error) {
 			if waits++; waits == 1 && !strings.Contains(err.Error(), "partitions left: 1 of 271") {
-				t.Errorf("it waits since %v", err)
+				t.Errorf("waiting because: %v", err)
 			}
 			asked, _ := db.HGet(t.Context(), k.Lower(), "since").Int64()
 			if now, _ := db.Time(t.Context()).Result(); now.UnixMilli()-asked > propagationDelay.Milliseconds() {
@@ -49,7 +49,7 @@ func TestNodeWaitsForClusterDowngrade(t *testing.T) {
 		t.Errorf("it waited %d times", waits)
 	}
 	if n := db.Exists(t.Context(), left).Val(); n != 0 {
-		t.Error("it joined although there was something that it does not read")
+		t.Error("the node joined despite data that it cannot read")
 	}
 	if got := db.HGet(t.Context(), k.Cfg(), ring.VersionParameter).Val(); got != strconv.Itoa(format.Newest) {
 		t.Errorf("the cluster writes version %s", got)
@@ -73,21 +73,21 @@ func TestVersionsFollowTheMembers(t *testing.T) {
 		}
 	}
 	gossiper(t, gossip.Config{Incarnation: "old.1", Newest: format.Newest - 1, Join: []string{a.gossip.Address().String()}})
-	clustertest.Eventually(t, "the older one to be heard of", func() bool { return len(a.gossip.Members()) == 2 })
+	clustertest.Eventually(t, "the older node to appear in the gossip", func() bool { return len(a.gossip.Members()) == 2 })
 	if least, _ := a.versions.read(); least != format.Newest {
-		t.Errorf("beside a stranger, who has no lease: %d", least)
+		t.Errorf("version with a member that has no lease = %d", least)
 	}
 	lease("old.1")
-	clustertest.Eventually(t, "the older one to be a member", func() bool { return len(a.members()) == 2 })
+	clustertest.Eventually(t, "the older node to be a member", func() bool { return len(a.members()) == 2 })
 	if least, _ := a.versions.read(); least != format.Newest-1 {
-		t.Errorf("beside an older one: %d", least)
+		t.Errorf("version with an older node = %d", least)
 	}
 	v := newVersions(a)
 	if err := v.update(t.Context()); err != nil || v.written() != max(format.Oldest, format.Newest-1) {
 		t.Errorf("it would write version %d, %v", v.written(), err)
 	}
 	lease("b.1")
-	clustertest.Eventually(t, "a node that has a lease and is no member to count", func() bool {
+	clustertest.Eventually(t, "a node with a lease but no gossip membership to be counted", func() bool {
 		_, all := a.versions.read()
 		return !all
 	})

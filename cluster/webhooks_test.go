@@ -95,7 +95,7 @@ func (a *application) expectEvents(t *testing.T, id string, timestamp int64, wan
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("the application was told of %s, up to timestamp %d, not %d\n%s\nand not\n%s", id, upto, timestamp, got, strings.Join(want, "\n"))
+			t.Fatalf("events for %s, up to timestamp %d (want %d):\n%s\nwant:\n%s", id, upto, timestamp, got, strings.Join(want, "\n"))
 		}
 		time.Sleep(time.Millisecond)
 	}
@@ -191,7 +191,7 @@ func TestWebhooksOfOtherNodes(t *testing.T) {
 				return
 			}
 			if !pace.Sleep(ctx, time.Millisecond, nil) {
-				t.Fatalf("the application was told %q of %s, and not %q", got, id, want)
+				t.Fatalf("the application received %q for %s, want %q", got, id, want)
 			}
 		}
 	}
@@ -211,7 +211,7 @@ func TestWebhooksOfOtherNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		if tried, err := desk.Replay(t.Context(), webhook.Which{}); tried != 1 || err != nil {
-			t.Fatalf("%d were tried again: %v", tried, err)
+			t.Fatalf("%d were retried: %v", tried, err)
 		}
 		await(id, "session.refused dan, session.left ada")
 	}

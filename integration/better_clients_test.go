@@ -24,7 +24,7 @@ func TestBetterReadOnlyClientGetsCorrection(t *testing.T) {
 	check := func(what string, f frame) {
 		t.Helper()
 		if got := compact(f.value["documentPatches"]); got != truth || f.value["clientId"] != "" || f.value["timestamp"] != float64(1) {
-			t.Errorf("%s it is told %s", what, f.text)
+			t.Errorf("%s: the client received %s", what, f.text)
 		}
 	}
 	if ts := reader.mustPatch(t, "mine", edits); ts != 1 {
@@ -65,17 +65,17 @@ func TestBetterPresenceBelongsToItsCreator(t *testing.T) {
 		{ann, `{"SINGLETON/slide":{"_exists":true,"n":2}}`, `[{"SINGLETON/slide":{"_exists":true,"n":2}}]`},
 	} {
 		if got := say(c.who, c.says); got != c.correction {
-			t.Errorf("for %s the others are told %s", c.says, got)
+			t.Errorf("for %s the others received %s", c.says, got)
 		}
 	}
 	late := join(t, s, room, "late")
 	late.send(canvas.Hello)
 	if got := compact(late.mustSee(t, "patch").value["ephemeralPatches"]); got != `[{"SINGLETON/slide":{"_exists":true,"n":1},"a/Cursor":{"_exists":true,"x":1},"e/Cursor":{"_exists":true}}]` {
-		t.Errorf("who comes later sees %s", got)
+		t.Errorf("a later client sees %s", got)
 	}
 	say(ann, `{"a/Cursor":{"_exists":false}}`)
 	if got := say(eve, `{"a/Cursor":{"_exists":true,"x":3}}`); got != `[{"a/Cursor":{"_exists":true,"x":3}}]` {
-		t.Errorf("of a key that is free again the others are told %s", got)
+		t.Errorf("for a released key the others received %s", got)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestBetterPresenceGoesWithItsTab(t *testing.T) {
 	} {
 		c.leaves.leave()
 		if got := compact(watcher.mustSee(t, "patch").value["ephemeralPatches"]); got != c.correction {
-			t.Errorf("the others are told %s, not %s", got, c.correction)
+			t.Errorf("the others received %s, want %s", got, c.correction)
 		}
 	}
 }

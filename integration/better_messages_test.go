@@ -58,7 +58,7 @@ func TestBetterMalformedMessageClosesOnlyItsSocket(t *testing.T) {
 		{"delta of broken length", delta(`{"__buf":1,"len":1.5,"runs":[]}`), `documentPatches[0]["k/Pen"]`},
 		{"delta without length", delta(`{"__buf":1,"runs":[]}`), `documentPatches[0]["k/Pen"]`},
 		{"delta without runs", delta(`{"__buf":1,"len":3}`), `documentPatches[0]["k/Pen"]`},
-		{"delta whose runs are none", delta(`{"__buf":1,"len":3,"runs":[7]}`), `documentPatches[0]["k/Pen"]`},
+		{"delta with invalid runs", delta(`{"__buf":1,"len":3,"runs":[7]}`), `documentPatches[0]["k/Pen"]`},
 	}
 	for i, c := range cases {
 		t.Run(c.name, func(t *testing.T) {

@@ -195,13 +195,13 @@ func TestBetterFailedSaveIsShownAndRepaired(t *testing.T) {
 	if err := os.Rename(dir+".aside", dir); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the save to be made up for", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":3`)) })
+	waitFor(t, "the save to be retried", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":3`)) })
 	awaitReady(t, s)
 	if n := s.metric(t, "weft_rooms_unsaved"); n != 0 {
 		t.Errorf("weft_rooms_unsaved is %v although all is saved", n)
 	}
 	c.mustPatch(t, "after", `[{"a/A":{"n":4}}]`)
-	waitFor(t, "saves to go on", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":4`)) })
+	waitFor(t, "saves to resume", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":4`)) })
 }
 
 // Weft opens the published server's data folder unchanged, and vice versa.
@@ -248,7 +248,7 @@ func TestBetterLostTimestampsAreNotReused(t *testing.T) {
 			case f.kind() == "resync":
 				resync = true
 				if f.value["since"] != 3.0 {
-					t.Errorf("after %d everything is asked for since %v", last, f.value["since"])
+					t.Errorf("after %d: resync since %v", last, f.value["since"])
 				}
 			case f.kind() == "patch" && f.value["documentPatches"] != nil:
 				diff = f.value["documentPatches"].([]any)[0].(map[string]any)
@@ -257,21 +257,21 @@ func TestBetterLostTimestampsAreNotReused(t *testing.T) {
 		return diff, resync
 	}
 	if diff, resync := asked(ann, 5); !resync || len(diff) != 0 {
-		t.Errorf("ann, who has seen 5, is asked: %v; and gets %s", resync, compact(diff))
+		t.Errorf("ann (last saw 5): resync %v, got %s", resync, compact(diff))
 	}
 	for i := range 3 {
 		if ts := ann.mustPatch(t, "m", fmt.Sprintf(`[{"new%d/A":{"_exists":true}}]`, i)); ts <= 5 {
-			t.Errorf("timestamp %v is given out again", ts)
+			t.Errorf("timestamp %v was reused", ts)
 		}
 	}
 	for range 2 {
 		for _, last := range []int{4, 5} {
 			if diff, resync := asked(join(t, s, "r", "bob"), last); !resync || len(diff) != 3 {
-				t.Errorf("bob, who has seen %d, is asked: %v; and gets %s", last, resync, compact(diff))
+				t.Errorf("bob (last saw %d): resync %v, got %s", last, resync, compact(diff))
 			}
 		}
 		if diff, resync := asked(join(t, s, "r", "cem"), 3); resync || len(diff) != 3 {
-			t.Errorf("cem, who has seen 3, is asked: %v; and gets %s", resync, compact(diff))
+			t.Errorf("cem (last saw 3): resync %v, got %s", resync, compact(diff))
 		}
 		s.stop(t) // this must survive a restart
 		s = startNodes(t, s.data)
@@ -302,7 +302,7 @@ func TestBetterTimestampsAreNotReusedAfterCrash(t *testing.T) {
 	ann := join(t, s, "r", "ann")
 	ann.send(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":5}`)
 	if since := ann.mustSee(t, "resync").value["since"]; since != 3.0 {
-		t.Errorf("ann is asked for what came after %v", since)
+		t.Errorf("ann got a resync since %v", since)
 	}
 	diff := ann.mustSeeWhere(t, "the diff", func(f frame) bool { return f.value["documentPatches"] != nil })
 	if patch := diff.value["documentPatches"].([]any)[0].(map[string]any); len(patch) != 3 {
@@ -315,7 +315,7 @@ func TestBetterTimestampsAreNotReusedAfterCrash(t *testing.T) {
 	cem := join(t, s, "r", "cem")
 	_, before := cem.mustSync(t, 0)
 	if after := cem.mustPatch(t, "m", `[{"k9/A":{"_exists":true}}]`); after != before+1 {
-		t.Errorf("after %v comes %v", before, after)
+		t.Errorf("timestamp %v is followed by %v", before, after)
 	}
 }
 
@@ -337,7 +337,7 @@ func TestBetterTimestampsAreNotReusedInUnsavedRoom(t *testing.T) {
 	ann := join(t, s, "r", "ann")
 	ann.send(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":5}`)
 	if since := ann.mustSee(t, "resync").value["since"]; since != 0.0 {
-		t.Errorf("ann is asked for what came after %v", since)
+		t.Errorf("ann got a resync since %v", since)
 	}
 	diff := ann.mustSeeWhere(t, "the diff", func(f frame) bool { return f.value["documentPatches"] != nil })
 	if patch := diff.value["documentPatches"].([]any)[0].(map[string]any); len(patch) != 6 {

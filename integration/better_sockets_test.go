@@ -38,7 +38,7 @@ func TestBetterLateCloseKeepsPresence(t *testing.T) {
 		late.send(canvas.Hello)
 		seen := late.mustSee(t, "patch")
 		if got := compact(seen.value["ephemeralPatches"]); got != `[{"me/Cursor":{"_exists":true,"x":2}}]` {
-			t.Errorf("%s: who comes later sees the presence %s", how, got)
+			t.Errorf("%s: a later client sees the presence %s", how, got)
 		}
 
 		watcher.awaitCount(t, 3)
@@ -68,7 +68,7 @@ func TestBetterHalfOpenSocketIsDropped(t *testing.T) {
 	watcher.awaitCount(t, 1)
 	deaf.upgraded(t)
 	if _, why := deaf.closing(t); why.Code != 1001 {
-		t.Errorf("the deaf one was told %v", why)
+		t.Errorf("the unresponsive client got %v", why)
 	}
 	// The watcher, which answers pings, has outlived several of them.
 	if _, closed := watcher.take(); closed != nil {
@@ -93,7 +93,7 @@ func TestBetterSlowConsumerIsClosedAlone(t *testing.T) {
 	sent := 0
 	for dropped := false; !dropped; {
 		if sent++; sent > 2000 {
-			t.Fatalf("after %d MiB the slow one is still there", sent*len(text)>>20)
+			t.Fatalf("the slow client is still connected after %d MiB", sent*len(text)>>20)
 		}
 		ts := writer.mustPatch(t, fmt.Sprint(sent), fmt.Sprintf(`[{"k/A":{"_exists":true,"n":%d,"text":%q}}]`, sent, text))
 		fast.mustSeeWhere(t, "the patch", func(f frame) bool {
@@ -109,14 +109,14 @@ func TestBetterSlowConsumerIsClosedAlone(t *testing.T) {
 	slow.upgraded(t)
 	got, why := slow.closing(t)
 	if why.Code != 1013 || why.Reason != "slow consumer" {
-		t.Errorf("the slow one was told %v", why)
+		t.Errorf("the slow client got %v", why)
 	}
 	if got > sent {
-		t.Errorf("the slow one got %d frames of %d", got, sent)
+		t.Errorf("the slow client got %d frames of %d", got, sent)
 	}
 	// The client reconnects and gets what it missed.
 	back := join(t, s, room, "slow")
 	if diff, ts := back.mustSync(t, 0); ts != float64(sent) || diff["k/A"].(map[string]any)["n"] != float64(sent) {
-		t.Errorf("back again it got timestamp %v of %d", ts, sent)
+		t.Errorf("after reconnecting: timestamp %v, want %d", ts, sent)
 	}
 }

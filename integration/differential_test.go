@@ -123,7 +123,7 @@ func (d *duel) stop(seeds []uint64) {
 	if sharedRedis != "" && *subjectFlag == "weft" {
 		for i, s := range d.servers[1].all {
 			if s.metric(d.t, "weft_cluster_emitted_total")+s.metric(d.t, "weft_cluster_linked_total") == 0 {
-				d.t.Errorf("node %d has told the others nothing: the rooms were not shared", i+1)
+				d.t.Errorf("node %d sent nothing to the others: the rooms were not shared", i+1)
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func (d *duel) saved(i int, room string) any {
 	}
 	v, err := parseJS(text)
 	if err != nil {
-		d.t.Fatalf("%s has saved the unreadable: %v\n%s", room, err, text)
+		d.t.Fatalf("the file of room %s is unreadable: %v\n%s", room, err, text)
 	}
 	return v
 }

@@ -182,7 +182,7 @@ func TestParseJSReadsAsJavaScriptDoes(t *testing.T) {
 	}
 	for _, c := range differ {
 		if a, b := mustParseJS(t, c[0]), mustParseJS(t, c[1]); sameJS(a, b) {
-			t.Errorf("%s and %s are called equal", c[0], c[1])
+			t.Errorf("%s and %s compare equal", c[0], c[1])
 		}
 	}
 	for _, text := range []string{``, `{`, `01`, `"`, "\"\xff\"", "\"\xed\xa0\x80\"", `{"a":1,}`} {

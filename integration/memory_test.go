@@ -49,7 +49,7 @@ func peak(t testing.TB, s *server) int {
 			return kib << 10
 		}
 	}
-	t.Fatal("the system does not say how much memory a process had")
+	t.Fatal("this system does not report peak memory use")
 	return 0
 }
 
@@ -89,7 +89,7 @@ func bystander(t *testing.T, s *server) (stop func()) {
 		p99 := took[len(took)*99/100]
 		t.Logf("acknowledgements of a bystander: %d, p50 %v, p99 %v, worst %v", len(took), took[len(took)/2], p99, took[len(took)-1])
 		if p99 > mostWait {
-			t.Errorf("one edit in a hundred of a bystander waits for %v", p99)
+			t.Errorf("the bystander's p99 ack latency is %v", p99)
 		}
 	}
 }
@@ -327,6 +327,6 @@ func TestUnauthenticatedClientsCannotExhaustDescriptors(t *testing.T) {
 	c.mustPatch(t, "m", `[{"k/A":{"_exists":true,"n":1}}]`)
 	waitFor(t, "the room to be saved", func() bool { return roomFile(t, dir, "r") != nil })
 	if !strings.Contains(s.Log.String(), "max-connections") {
-		t.Errorf("nothing says that there cannot be as many sockets as are set: %s", s.Log)
+		t.Errorf("no warning that the socket limit cannot be reached: %s", s.Log)
 	}
 }

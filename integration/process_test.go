@@ -32,7 +32,7 @@ func TestRefusalsSayWhy(t *testing.T) {
 		{"forged", s.url("r", "c", forge(good)), 401, "bad_token", ""},
 		{"no JWT", s.url("r", "c", "hello"), 401, "bad_token", ""},
 		{"expired", s.url("r", "c", token("r", true, -time.Hour)), 401, "expired_token", "expired"},
-		{"another room's", s.url("r", "c", token("r2", true, time.Hour)), 403, "wrong_room", "room"},
+		{"another room's token", s.url("r", "c", token("r2", true, time.Hour)), 403, "wrong_room", "room"},
 		{"unsigned", s.url("r", "c", "eyJhbGciOiJub25lIn0."+strings.Split(good, ".")[1]+"."), 401, "bad_token", ""},
 	}
 	for _, c := range cases {
@@ -100,7 +100,7 @@ func TestShutdownSavesAndAsksClientsToReconnect(t *testing.T) {
 		clients[i] = join(t, s, room, "c")
 		clients[i].mustPatch(t, "m", fmt.Sprintf(`[{"k/A":{"_exists":true,"is":%d}}]`, i))
 		if got := roomFile(t, dir, room); got != nil {
-			t.Fatalf("%s was saved before its time: %s", room, got)
+			t.Fatalf("%s was saved too early: %s", room, got)
 		}
 	}
 	if err := s.Signal(syscall.SIGTERM); err != nil {

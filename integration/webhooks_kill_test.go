@@ -103,7 +103,7 @@ func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 		for range times {
 			written++
 			for room := range rooms {
-				waitFor(t, "a change to be taken", func() bool {
+				waitFor(t, "a change to be accepted", func() bool {
 					code, text := ask(s, "PATCH", fmt.Sprintf("room%d/document", room), fmt.Sprint(written), `{"documentPatches":[{"a":{"_exists":true}}]}`)
 					var answer struct{ Timestamp int }
 					if code != http.StatusOK || json.Unmarshal([]byte(text), &answer) != nil || answer.Timestamp <= last[room] {
@@ -132,7 +132,7 @@ func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 		}
 		all[(n+1)%2] = startNode((n + 1) % 2)
 	}
-	waitFor(t, "the application to hear of all changes", func() bool {
+	waitFor(t, "the application to receive all changes", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		for room := range rooms {
@@ -145,6 +145,6 @@ func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.wrong) != 0 {
-		t.Errorf("these do not follow the ones before: %v", l.wrong)
+		t.Errorf("events out of sequence: %v", l.wrong)
 	}
 }

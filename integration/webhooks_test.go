@@ -37,9 +37,9 @@ func TestWebhookExample(t *testing.T) {
 	c := join(t, s, "sketch", "ada")
 	c.mustPatch(t, "m", `[{}]`)
 	const want = "room.created sketch\nroom.occupied sketch\nsession.joined sketch\ndocument.changed sketch\n"
-	waitFor(t, "the application to be told", func() bool { return strings.Count(app.Log.String(), "\n") >= 4 })
+	waitFor(t, "the application to receive the events", func() bool { return strings.Count(app.Log.String(), "\n") >= 4 })
 	if app.Log.String() != want {
-		t.Errorf("the application was told\n%s", app.Log.String())
+		t.Errorf("the application received\n%s", app.Log.String())
 	}
 	if code, document, err := get(api + "/v1/rooms/sketch/document?keys=welcome/Note"); err != nil || code != 200 || !strings.Contains(document, "Welcome to sketch") {
 		t.Errorf("%d %s, error %v", code, document, err)

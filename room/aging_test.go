@@ -32,12 +32,12 @@ func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 		snapshot := parseSnapshot(t, snapshotText(t, s.doc.Snapshot()))
 		for name, s := range map[string]*State{"": s, ", from a file": RestoreState(snapshot, s.Checkpoint(), Limits{})} {
 			if name != "" && !reflect.DeepEqual(snapshot.Written(), s.doc.Snapshot().Written()) {
-				t.Errorf("%s%s it was written %v, not %v", when, name, s.doc.Snapshot().Written(), snapshot.Written())
+				t.Errorf("%s%s it was written %v, want %v", when, name, s.doc.Snapshot().Written(), snapshot.Written())
 			}
 			for _, session := range []string{"a", "reader"} {
 				for since, want := range map[int]int{0: newcomer, 1: returning} {
 					if got := strings.Count(saysAt(t, s, session, reconnectAt(since), at), `"_exists":false`); got != want {
-						t.Errorf("%s%s %s, who was there until %d, is told of %d deletions, not %d", when, name, session, since, got, want)
+						t.Errorf("%s%s %s, last connected at %d, received %d deletions, want %d", when, name, session, since, got, want)
 					}
 				}
 			}
@@ -59,7 +59,7 @@ func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 	}
 	edit(`{"old1":{"_exists":true}}`)
 	if got := saysAt(t, s, "a", reconnectAt(0), at); !strings.Contains(got, `"old1":{"_exists":true}`) {
-		t.Errorf("what is there again is not told: %s", got)
+		t.Errorf("the recreated component was not sent: %s", got)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestAgeIsNotGuessed(t *testing.T) {
 	d := parseSnapshot(t, `{"timestamp":7,"state":{},"timestamps":{}}`).Document()
 	now := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
 	if d.old(0, ttl) != 0 || d.old(now, ttl) != 0 || d.old(now+inClock(ttl)-1, ttl) != 0 {
-		t.Error("what has just come is old")
+		t.Error("a new timestamp counts as old")
 	}
 	if got := d.old(now+inClock(ttl), ttl); got != 7 {
 		t.Errorf("after the time, %d is old", got)

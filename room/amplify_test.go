@@ -63,7 +63,7 @@ func (x *sent) message(session, text string) bool {
 	for _, e := range x.s.Apply(Event{Kind: Received, Session: session, Message: m}) {
 		stays = stays && e.Close == nil
 		if e.To == "" && e.Frame.Len() > mostFor*len(text) {
-			x.t.Fatalf("%d bytes are sent on as %d: %.300s", len(text), e.Frame.Len(), text)
+			x.t.Fatalf("%d bytes were broadcast as %d: %.300s", len(text), e.Frame.Len(), text)
 		}
 	}
 	// The room is locked during this time. The guarantee is two seconds per megabyte, the actual
@@ -99,7 +99,7 @@ func (x *sent) check() {
 	x.s.Apply(Event{Kind: Leave, Session: id})
 	const joining = 200 // the request, plus the response for an empty room
 	if delivered > mostFor*(x.bytes+joining) {
-		x.t.Fatalf("%d bytes sent are told as %d", x.bytes, delivered)
+		x.t.Fatalf("%d bytes sent were delivered as %d", x.bytes, delivered)
 	}
 	if counted := x.counted(); counted > mostFor*x.bytes {
 		x.t.Fatalf("%d bytes sent are counted as %d", x.bytes, counted)
@@ -145,7 +145,7 @@ func TestSmallMessagesAreNotAmplified(t *testing.T) {
 	for _, list := range lists {
 		for name, next := range map[string]func(i int) string{
 			"long deltas": each(`{"k#":{"_exists":true,"f":{"__buf":1,"len":1000000,"runs":[]}}}`),
-			"deltas as long as they may be": func(i int) string {
+			"maximum-length deltas": func(i int) string {
 				return fmt.Sprintf(`{"k%d":{"_exists":true,%s}}`, i, times(200, each(`"#":{"__buf":1,"len":1024,"runs":[]}`)))
 			},
 			"growing": func(i int) string {
@@ -167,11 +167,11 @@ func TestSmallMessagesAreNotAmplified(t *testing.T) {
 			"of text": func(i int) string {
 				return fmt.Sprintf(`{"k%d":{"_exists":true,"f":"%s"}},{"k%d":{"f":{"__buf":1,"len":10000,"runs":[]}}}`, i, strings.Repeat("😀", 4500), i)
 			},
-			"cut and grown again": func(i int) string {
+			"truncated and grown again": func(i int) string {
 				return fmt.Sprintf(`{"k%d":{"_exists":true,"f":[%s]}},{"k%d":{"f":{"__buf":1,"len":0,"runs":[]}}},{"k%d":{"f":{"__buf":1,"len":5000,"runs":[]}}}`,
 					i, times(5000, each("1")), i, i)
 			},
-			"names that are written longer": func(i int) string {
+			"names that grow when encoded": func(i int) string {
 				return fmt.Sprintf(`{"k%d\n\n\n\n\n\n":{"_exists":true,%s}}`, i, times(100, func(i int) string { return `"` + strings.Repeat(`\n`, i) + `":0` }))
 			},
 		} {
@@ -216,13 +216,13 @@ func TestAccountingMatchesMemoryUse(t *testing.T) {
 			"an element in every chunk": func(i int) string {
 				return component(times(300, each(fmt.Sprintf(`"%d/#":{"__buf":1,"len":500,"runs":[[0,[1]],[128,[1]],[256,[1]],[384,[1]]]}`, i))))
 			},
-			"what is left of a long message": func(i int) string {
+			"remainder of a long message": func(i int) string {
 				return component(times(200, each(fmt.Sprintf(`"%d/#":1234567,"long#":"%s"`, i, long[:1000])))) + `,{"k":{` + times(200, each(`"long#":0`)) + `}}`
 			},
-			"what is left of a long list": func(i int) string {
+			"remainder of a long list": func(i int) string {
 				return component(fmt.Sprintf(`"%d":%s`, i, list)) + fmt.Sprintf(`,{"k":{"%d":{"__buf":1,"len":200,"runs":[]}}}`, i)
 			},
-			"what is refused": func(i int) string {
+			"refused messages": func(i int) string {
 				return component(times(100, each(`"#":0`))) + "," + component(times(5000, each(fmt.Sprintf(`"%d/#":0`, i)))) +
 					",{" + times(5000, each(fmt.Sprintf(`"%d/#":{"_exists":true}`, i))) + `},{"k":{"0":{"__buf":1,"len":9999,"runs":[]}}}`
 			},
@@ -247,12 +247,12 @@ func TestAccountingMatchesMemoryUse(t *testing.T) {
 func TestMessageTimeIsProportionalToLength(t *testing.T) {
 	text := `"` + strings.Repeat("x", 1<<20) + `"`
 	for name, c := range map[string]struct{ before, head, part, tail string }{
-		"runs in one chunk":         {`"f":[` + text + `,0]`, `{"k":{"f":{"__buf":1,"len":2,"runs":[`, `[1,[1]]`, `]}}}`},
-		"runs in one chunk of text": {`"f":` + text, `{"k":{"f":{"__buf":1,"len":2,"runs":[`, `[0,[1]]`, `]}}}`},
-		"a field in many patches":   {`"f":[` + text + `,0]`, ``, `{"k":{"f":{"__buf":1,"len":2,"runs":[[0,[1]]]}}}`, ``},
-		"long and short in turns":   {`"f":[` + text + `,0]`, ``, `{"k":{"f":{"__buf":1,"len":2,"runs":[[0,[1]],[1,["` + strings.Repeat("y", 70) + `"]]]}}}`, ``},
-		"cut and grown":             {`"f":[` + text + strings.Repeat(",0", 1000) + `]`, ``, `{"k":{"f":{"__buf":1,"len":1,"runs":[]}}},{"k":{"f":{"__buf":1,"len":900,"runs":[]}}}`, ``},
-		"deleted and made anew":     {`"f":` + text, ``, `{"k":{"_exists":false}},{"k":{"_exists":true}}`, ``},
+		"runs in one chunk":          {`"f":[` + text + `,0]`, `{"k":{"f":{"__buf":1,"len":2,"runs":[`, `[1,[1]]`, `]}}}`},
+		"runs in one chunk of text":  {`"f":` + text, `{"k":{"f":{"__buf":1,"len":2,"runs":[`, `[0,[1]]`, `]}}}`},
+		"a field in many patches":    {`"f":[` + text + `,0]`, ``, `{"k":{"f":{"__buf":1,"len":2,"runs":[[0,[1]]]}}}`, ``},
+		"alternating long and short": {`"f":[` + text + `,0]`, ``, `{"k":{"f":{"__buf":1,"len":2,"runs":[[0,[1]],[1,["` + strings.Repeat("y", 70) + `"]]]}}}`, ``},
+		"truncated and grown":        {`"f":[` + text + strings.Repeat(",0", 1000) + `]`, ``, `{"k":{"f":{"__buf":1,"len":1,"runs":[]}}},{"k":{"f":{"__buf":1,"len":900,"runs":[]}}}`, ``},
+		"deleted and recreated":      {`"f":` + text, ``, `{"k":{"_exists":false}},{"k":{"_exists":true}}`, ``},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := newSent(t)

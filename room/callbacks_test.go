@@ -32,7 +32,7 @@ func TestCallbacksHoldUpMessages(t *testing.T) {
 		close(release)
 		synctest.Wait()
 		if len(waited) != 2 || len(c.due) != 0 {
-			t.Fatalf("%d went on, %d callbacks are due", len(waited), len(c.due))
+			t.Fatalf("%d messages proceeded, %d callbacks are pending", len(waited), len(c.due))
 		}
 	})
 }

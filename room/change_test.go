@@ -52,10 +52,10 @@ func TestFullDocumentCanBeEmptied(t *testing.T) {
 func TestRefusedMessagesLeaveNoTrace(t *testing.T) {
 	long := strings.Repeat("x", 11_000)
 	for name, message := range map[string]string{
-		"document":                    `"documentPatches":[{"k":{"x":2,"p":{"__buf":1,"len":1,"runs":[]}},"new":{"_exists":true}},{"gone":{"_exists":false},"large":{"_exists":true,"x":"` + long + `"}}],"ephemeralPatches":[{"c":{"x":2}}]`,
-		"presence":                    `"documentPatches":[{"k":{"x":2}}],"ephemeralPatches":[{"c":{"x":2},"new":{"_exists":true}},{"d":{"_exists":true,"x":"` + long + `"}}]`,
-		"delta":                       `"documentPatches":[{"k":{"x":2,"p":{"__buf":1,"len":9000,"runs":[]}},"new":{"_exists":true}}],"ephemeralPatches":[{"c":{"_exists":false}}]`,
-		"delta of what is cut before": `"documentPatches":[{"k":{"p":{"__buf":1,"len":0,"runs":[]}}},{"k":{"p":{"__buf":1,"len":1900,"runs":[]}}}]`,
+		"document":               `"documentPatches":[{"k":{"x":2,"p":{"__buf":1,"len":1,"runs":[]}},"new":{"_exists":true}},{"gone":{"_exists":false},"large":{"_exists":true,"x":"` + long + `"}}],"ephemeralPatches":[{"c":{"x":2}}]`,
+		"presence":               `"documentPatches":[{"k":{"x":2}}],"ephemeralPatches":[{"c":{"x":2},"new":{"_exists":true}},{"d":{"_exists":true,"x":"` + long + `"}}]`,
+		"delta":                  `"documentPatches":[{"k":{"x":2,"p":{"__buf":1,"len":9000,"runs":[]}},"new":{"_exists":true}}],"ephemeralPatches":[{"c":{"_exists":false}}]`,
+		"delta after truncation": `"documentPatches":[{"k":{"p":{"__buf":1,"len":0,"runs":[]}}},{"k":{"p":{"__buf":1,"len":1900,"runs":[]}}}]`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := NewState(nil, Limits{MaxDocumentBytes: 10_000, MaxPresenceBytes: 8000})
@@ -68,7 +68,7 @@ func TestRefusedMessagesLeaveNoTrace(t *testing.T) {
 			before, presence := snapshotText(t, s.doc.Snapshot()), string(s.Checkpoint()[0].Presence)
 			size, presenceSize := s.doc.memory, s.presenceSize
 			if got := says(t, s, "a", `{"type":"patch",`+message+`}`); !strings.HasPrefix(got, "close 1008") {
-				t.Errorf("it is answered %s", got)
+				t.Errorf("received %s", got)
 			}
 			if got := snapshotText(t, s.doc.Snapshot()); got != before || s.doc.memory != size {
 				t.Errorf("the document was\n%s\nand is\n%s", before, got)

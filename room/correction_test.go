@@ -36,13 +36,13 @@ func TestCorrectionsAreNotAmplified(t *testing.T) {
 				case strings.HasPrefix(answer, "close 1013"):
 					s.Apply(Event{Kind: Leave, Session: "r"})
 				case !strings.Contains(answer, `"ack"`):
-					t.Fatalf("it is answered %.300s", answer)
+					t.Fatalf("received %.300s", answer)
 				case !strings.Contains(answer, c.truth) && !strings.Contains(answer, whole):
-					t.Fatalf("it is told %.300s", answer)
+					t.Fatalf("received %.300s", answer)
 				}
 			}
 			if most := plainAnswer*sent + comes*(mostAnswers+2*len(long)); received > most {
-				t.Errorf("it was told %d bytes for %d in %d sessions", received, sent, comes)
+				t.Errorf("received %d bytes for %d in %d sessions", received, sent, comes)
 			}
 		})
 	}
@@ -63,9 +63,9 @@ func TestCorrectionForManyFieldsOfLongKey(t *testing.T) {
 	named := d.named(&asked.Document, false)
 	runtime.ReadMemStats(&after)
 	if len(named) != 1 || len(named[0].fields) != 3000 {
-		t.Fatalf("%d components are told", len(named))
+		t.Fatalf("%d components were sent", len(named))
 	}
 	if took := after.TotalAlloc - before.TotalAlloc; took > 16*uint64(len(patch)) {
-		t.Errorf("a question of %d bytes takes %d", len(patch), took)
+		t.Errorf("a request of %d bytes uses %d", len(patch), took)
 	}
 }

@@ -23,11 +23,11 @@ func TestClientCountsAreThrottled(t *testing.T) {
 				counts := s.take()
 				sum += len(counts)
 				if last := fmt.Sprintf(`{"type":"clientCount","count":%d}`, want); len(counts) == 0 || counts[len(counts)-1] != last {
-					t.Fatalf("client %d was told %.200q, last %s is wanted", n, counts, last)
+					t.Fatalf("client %d received %.200q, want %s last", n, counts, last)
 				}
 			}
 			if coalesced && sum > 10*people {
-				t.Errorf("%d numbers were told", sum)
+				t.Errorf("%d counts were sent", sum)
 			}
 		}
 		for n := range people {
@@ -47,7 +47,7 @@ func TestClientCountsAreThrottled(t *testing.T) {
 		expectCount(2, false)
 		sessions[0].Leave()
 		if got := strings.Join(sockets[1].take(), "\n"); got != one {
-			t.Errorf("a small room is told %q", got)
+			t.Errorf("a small room received %q", got)
 		}
 	})
 }

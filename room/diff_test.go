@@ -133,7 +133,7 @@ func TestWaitingForADiffIsBounded(t *testing.T) {
 		receive(again, reconnect)
 		synctest.Wait()
 		if sent := socket.take(); len(sent) != 3 || !strings.Contains(sent[1], `"big"`) {
-			t.Errorf("on coming back: %d messages", len(sent))
+			t.Errorf("after reconnecting: %d messages", len(sent))
 		}
 	})
 }
@@ -250,7 +250,7 @@ func TestSmallDiffOfALargeComponentIsSmall(t *testing.T) {
 	all, last := &Diff{snapshot: doc.Snapshot(), since: 0}, &Diff{snapshot: doc.Snapshot(), since: float64(doc.Timestamp() - 1)}
 	for _, d := range []*Diff{all, last} {
 		if got, n := d.Size(), d.Frame().Len(); got < n/2 || got > 3*n+1000 {
-			t.Errorf("a diff of %d bytes is taken for one of %d", n, got)
+			t.Errorf("a diff of %d bytes is estimated at %d", n, got)
 		}
 	}
 }

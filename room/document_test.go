@@ -196,10 +196,10 @@ func TestSizeAfter(t *testing.T) {
 	}
 	all := doc.Size()
 	if got := doc.SizeAfter(-1, all); got != all {
-		t.Errorf("all is %d bytes, and the document %d", got, all)
+		t.Errorf("the total is %d bytes, but the document has %d", got, all)
 	}
 	if got := doc.SizeAfter(doc.Timestamp(), all); got != 0 {
-		t.Errorf("%d bytes have changed since now", got)
+		t.Errorf("%d bytes changed after the latest timestamp", got)
 	}
 	edit(t, doc, `[{"k1/C":{"v":"other text"}}]`)
 	edit(t, doc, `[{"k2/C":{"_exists":false}}]`)
@@ -207,7 +207,7 @@ func TestSizeAfter(t *testing.T) {
 		t.Errorf("a page of three has %d bytes of %d", got, all)
 	}
 	if got := doc.SizeAfter(-1, doc.Size()); got != doc.Size() {
-		t.Errorf("all is %d bytes, and the document %d", got, doc.Size())
+		t.Errorf("the total is %d bytes, but the document has %d", got, doc.Size())
 	}
 	if got := doc.SizeAfter(-1, 10); got <= 10 || got > all/3 {
 		t.Errorf("%d bytes are counted though 10 are enough", got)

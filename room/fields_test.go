@@ -92,7 +92,7 @@ func TestEditOfALargeComponentCopiesLittle(t *testing.T) {
 		s := d.Snapshot()
 		d.apply(patch, 2+i)
 		if f := (&Diff{snapshot: s, since: float64(1 + i)}).Frame(); i > 0 && !f.IsZero() {
-			t.Fatalf("%s is told again", f.Text())
+			t.Fatalf("%s was sent again", f.Text())
 		}
 	}
 	runtime.ReadMemStats(&after)

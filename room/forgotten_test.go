@@ -58,7 +58,7 @@ func TestForgottenTimestampsAreNotReused(t *testing.T) {
 	check := func(s *State, session, text, want string) {
 		t.Helper()
 		if got := says(t, s, session, text); got != want {
-			t.Errorf("%s says %s and gets\n%s\nwant\n%s", session, text, got, want)
+			t.Errorf("%s sent %s and got\n%s\nwant\n%s", session, text, got, want)
 		}
 	}
 	check(s, "c", reconnectAt(3), `{"type":"synced","timestamp":3}`)
@@ -192,11 +192,11 @@ func TestForgottenRangesInSnapshot(t *testing.T) {
 		t.Errorf("it is read as %s", again)
 	}
 	if !json.Valid([]byte(text)) {
-		t.Error("it is no JSON")
+		t.Error("invalid JSON")
 	}
 	for _, bad := range []string{`7`, `[7]`, `[[1]]`, `[[1,2,3]]`, `[[2,2]]`, `[["a",2]]`, `[[1,2]`} {
 		if _, err := ParseSnapshot([]byte(`{"timestamp":3,"forgotten":` + bad + `}`)); err == nil {
-			t.Errorf("%s is taken", bad)
+			t.Errorf("%s was accepted", bad)
 		}
 	}
 }

@@ -65,7 +65,7 @@ func TestOneNodeIsDrained(t *testing.T) {
 		}
 		left.mu.Lock()
 		if !maps.Equal(left.count, map[Cause]int{CauseDrained: 21}) {
-			t.Errorf("they have left for %v", left.count)
+			t.Errorf("leave causes = %v", left.count)
 		}
 		left.mu.Unlock()
 		if err := m.SetState(NodeActive); err != nil || m.State() != NodeActive {

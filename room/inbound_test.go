@@ -46,11 +46,11 @@ func TestClientErrorLogIsRateLimited(t *testing.T) {
 			s, socket := connect(t, m, "r", "c", ReadOnly)
 			receive(s, "null")
 			if len(socket.closed()) == 0 {
-				t.Fatal("who sends null stays")
+				t.Fatal("the client that sent null was not closed")
 			}
 		}
 		if n := strings.Count(log.String(), "wrong shape"); n == 0 || n > 10 {
-			t.Errorf("a thousand mistakes are %d lines in the log", n)
+			t.Errorf("a thousand client errors logged %d lines", n)
 		}
 		time.Sleep(time.Minute)
 		log.Reset()

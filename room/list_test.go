@@ -37,7 +37,7 @@ func TestListReadsOnlyChangedRooms(t *testing.T) {
 				got = append(got, r.Timestamp)
 			}
 			if !slices.Equal(got, timestamps) || more || err != nil || storage.loads != loads {
-				t.Errorf("%v, with %d documents read, not %v with %d: %v", got, storage.loads, timestamps, loads, err)
+				t.Errorf("%v, with %d documents read, want %v with %d: %v", got, storage.loads, timestamps, loads, err)
 			}
 		}
 		put("a", 1)

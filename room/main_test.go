@@ -28,7 +28,7 @@ func TestImportsNoNetworkPackages(t *testing.T) {
 		case dep == "net", strings.HasPrefix(dep, "net/"),
 			strings.Contains(dep, "redis"), strings.Contains(dep, "gobwas"), strings.Contains(dep, "prometheus"),
 			strings.HasPrefix(dep, "github.com/weftsync/weft/") && !strings.HasPrefix(dep, "github.com/weftsync/weft/room"):
-			t.Errorf("room reaches %s", dep)
+			t.Errorf("room depends on %s", dep)
 		}
 	}
 }

@@ -43,7 +43,7 @@ func TestConcurrentCallersShareOneLoad(t *testing.T) {
 	callers.Wait()
 	for _, r := range rooms {
 		if r == nil || r != rooms[0] {
-			t.Fatal("not all have the same room")
+			t.Fatal("callers got different rooms")
 		}
 	}
 	if storage.loads != 1 || m.Stats().Loads != 1 {
@@ -63,7 +63,7 @@ func TestLoadFailure(t *testing.T) {
 				t.Errorf("error %v, want %s", err, want)
 			}
 			if _, ok := m.Existing("r"); ok {
-				t.Error("the room is there")
+				t.Error("the room exists")
 			}
 		}
 		load = func(context.Context) error { return errDisk }
@@ -343,7 +343,7 @@ func TestCloseAllEndsALoad(t *testing.T) {
 		}
 		synctest.Wait()
 		if err == nil {
-			t.Error("there is a room")
+			t.Error("unexpected room")
 		}
 	})
 }

@@ -71,7 +71,7 @@ func TestJoinsTakeTurnsByRoom(t *testing.T) {
 		first.Free()
 		synctest.Wait()
 		if got := socket.take(); len(got) < 2 {
-			t.Error("it waits for those of another room")
+			t.Error("the join waited for another room's joins")
 		}
 		second.Free()
 	})
@@ -113,7 +113,7 @@ func TestRoomsAreEvictedEarlyUnderMemoryPressure(t *testing.T) {
 	runtime.KeepAlive(held)
 	r := &Room{config: Config{IdleTimeout: time.Minute, Budget: b}}
 	if got := r.stays(); got != time.Minute {
-		t.Errorf("a room that is kept nowhere else stays for %v", got)
+		t.Errorf("a room without storage stayed for %v", got)
 	}
 	r.config.Storage = new(fakeStorage)
 	if got := r.stays(); got != time.Second {
@@ -184,7 +184,7 @@ func TestLargeRoomsAreLoadedWhenThereIsMemory(t *testing.T) {
 		close(s.loads)
 		synctest.Wait()
 		if n, loaded := int(refused.Load()), len(m.live()); n < 5 || n > 8 || loaded != 10-n {
-			t.Errorf("%d of ten rooms of a sixth of the memory were refused, and %d were loaded", n, loaded)
+			t.Errorf("of ten rooms that each need a sixth of the memory, %d were refused and %d loaded", n, loaded)
 		}
 		if len(listed) != 10 {
 			t.Errorf("%d of ten rooms are listed", len(listed))

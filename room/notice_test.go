@@ -56,7 +56,7 @@ func TestRoomEmitsNotices(t *testing.T) {
 			}
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("event %d %s %s told\n%q, not\n%q", e.Kind, e.Session, e.Client, got, want)
+			t.Errorf("event %d %s %s reported\n%q, want\n%q", e.Kind, e.Session, e.Client, got, want)
 		}
 	}
 	join := func(id string) Event {
@@ -99,7 +99,7 @@ func TestRoomEmitsNotices(t *testing.T) {
 	expect(askNotice)
 	expect(ask(&Request{Kind: AskWrite, Client: "server", Text: []byte(`[{"a":{"x":1}}]`)}))
 	if !s.Untold() {
-		t.Error("a change is not untold")
+		t.Error("a change is not marked as unreported")
 	}
 }
 
@@ -112,7 +112,7 @@ func TestNoticesStartFromCurrentState(t *testing.T) {
 	}
 	s := NewState(old, Limits{})
 	if s.Apply(Event{Kind: Join, Session: "a"}); len(s.Notices()) > 0 {
-		t.Errorf("%v was told, and nobody had asked", s.Notices())
+		t.Errorf("%v was reported although notices are off", s.Notices())
 	}
 	s.Notify(NoticeMark{})
 	if got := noticed(s, Event{Kind: Join, Session: "b"}); len(got) != 1 || got[0].Kind != SessionJoined || s.Untold() {
@@ -171,11 +171,11 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 				}
 			}
 			if len(present) != s.visible() || occupied != (len(present) > 0) {
-				t.Fatalf("seed %d, event %d: %d are present, and %d were told", seed, i, s.visible(), len(present))
+				t.Fatalf("seed %d, event %d: %d are present, but %d were reported", seed, i, s.visible(), len(present))
 			}
 			if again != nil {
 				if e, _ = h.event(parser); !reflect.DeepEqual(noticed(again, e), got) {
-					t.Fatalf("seed %d, event %d: told anew is not what was told: %+v", seed, i, got)
+					t.Fatalf("seed %d, event %d: replayed notices differ: %+v", seed, i, got)
 				}
 			}
 			if i%50 == 49 {
@@ -194,7 +194,7 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 	}
 	for _, kind := range []NoticeKind{RoomCreated, RoomOccupied, RoomVacated, RoomDeleted, SessionJoined, SessionLeft, DocumentChanged} {
 		if total[kind] < 20 {
-			t.Errorf("%s was told only %d times", kind, total[kind])
+			t.Errorf("%s was reported only %d times", kind, total[kind])
 		}
 	}
 }
@@ -222,7 +222,7 @@ func TestNoticesUnderSessionChurn(t *testing.T) {
 					in[n.Session.ID] = true
 				case SessionLeft:
 					if !in[n.Session.ID] {
-						t.Errorf("%s leaves, of whom nothing was known", n.Session.ID)
+						t.Errorf("%s left without a reported join", n.Session.ID)
 					}
 					delete(in, n.Session.ID)
 				case RoomOccupied, RoomVacated:
@@ -242,20 +242,20 @@ func TestNoticesUnderSessionChurn(t *testing.T) {
 		return reported
 	}
 	if n := visits(1500); n != 1002 || len(in) != 0 || occupied {
-		t.Errorf("told of %d of 1500, %d are left, occupied %v", n, len(in), occupied)
+		t.Errorf("reported %d of 1500, %d are left, occupied %v", n, len(in), occupied)
 	}
 	now += 10 * second
 	if n := visits(100); n != 20 || unreported != 498 {
-		t.Errorf("told of %d of 100 after ten seconds, and of %d that they were not told of", n, unreported)
+		t.Errorf("reported %d of 100 after ten seconds, and %d as suppressed", n, unreported)
 	}
 	visit("quiet", true) // this one stays longer
 	now += second
 	if visit("heard", true); !occupied || !in["heard"] || in["quiet"] {
-		t.Errorf("in the room are %v, occupied %v", in, occupied)
+		t.Errorf("present = %v, occupied %v", in, occupied)
 	}
 
 	if now -= 48 * 3600 * second; visits(10) != 10 {
-		t.Error("nobody is told of after the clock has gone back")
+		t.Error("no join was reported after the clock went back")
 	}
 
 	// Many clients join at once and stay, as after a restart.
@@ -264,7 +264,7 @@ func TestNoticesUnderSessionChurn(t *testing.T) {
 	for i := range 5000 {
 		e := Event{Kind: Join, Session: fmt.Sprint(i), Client: fmt.Sprint(i), Grant: Grant{Permission: ReadWrite}, Now: now + int64(i)}
 		if len(noticed(crowd, e)) == 0 {
-			t.Fatalf("the crowd's number %d was not told of", i)
+			t.Fatalf("the join of client %d was not reported", i)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func TestPageParser(t *testing.T) {
 		}
 		got, same := parsePages(t, s.Timestamp(), pageTexts(s))
 		if !same {
-			t.Errorf("%d keys: the pages are said to have moved", keys)
+			t.Errorf("%d keys: the pages are reported as moved", keys)
 		}
 		if want := snapshotText(t, s); snapshotText(t, got) != want {
 			t.Errorf("%d keys:\n got %.300s\nwant %.300s", keys, snapshotText(t, got), want)
@@ -73,16 +73,16 @@ func TestPageParserReportsMovedPages(t *testing.T) {
 	}
 	got, same := parsePages(t, 1, pageTexts(s))
 	if same {
-		t.Error("the pages are said to be the same")
+		t.Error("the pages are reported as unchanged")
 	}
 	if snapshotText(t, got) != snapshotText(t, s) {
-		t.Error("the document is another")
+		t.Error("the document differs")
 	}
 	if _, same := parsePages(t, 1, []string{`{}`}); same {
-		t.Error("a page without keys is said to be there")
+		t.Error("a page without keys is reported as present")
 	}
 	if _, same := parsePages(t, 1, pageTexts(got)); !same {
-		t.Error("written anew, the pages are said to have moved")
+		t.Error("rewritten pages are reported as moved")
 	}
 }
 

@@ -28,10 +28,10 @@ func TestManyWritesWithKeys(t *testing.T) {
 		}
 	}
 	if at, err := write(maxKeyed); at != maxKeyed || !errors.Is(err, ErrManyKeys) {
-		t.Errorf("one too many is written at %d: %v", at, err)
+		t.Errorf("the write over the limit was applied at %d: %v", at, err)
 	}
 	if at, err := write(0); at != 1 || err != nil {
-		t.Errorf("the first comes again and is written at %d: %v", at, err)
+		t.Errorf("the repeated first write was applied at %d: %v", at, err)
 	}
 	if at, err := ask(&Request{Kind: AskWrite, Text: []byte(`[{"a":{}}]`)}); at != maxKeyed+1 || err != nil {
 		t.Errorf("one without a key is written at %d: %v", at, err)
@@ -41,7 +41,7 @@ func TestManyWritesWithKeys(t *testing.T) {
 		t.Errorf("after some minutes it is written at %d: %v", at, err)
 	}
 	if at, err := write(1); at != 2 || err != nil {
-		t.Errorf("more is forgotten than need be: %d, %v", at, err)
+		t.Errorf("too many keys were dropped: %d, %v", at, err)
 	}
 }
 
@@ -60,7 +60,7 @@ func TestBanDuration(t *testing.T) {
 	}
 	s.Apply(Event{Kind: Asked, Request: NewBan("a", time.Minute, ""), Now: now})
 	if now += 59 * second; enters("a") || !enters("b") {
-		t.Error("within a minute the ban does not hold, or for others")
+		t.Error("within the minute, the ban is not in effect or affects other clients")
 	}
 	if now += 2 * second; !enters("a") {
 		t.Error("the ban lasts for more than a minute")
@@ -69,7 +69,7 @@ func TestBanDuration(t *testing.T) {
 		s.Apply(Event{Kind: Asked, Request: r, Now: now})
 	}
 	if now += 59 * second; enters("b") {
-		t.Error("somebody is in the deleted room within a minute")
+		t.Error("a client joined the deleted room within a minute")
 	}
 	if now += 2 * second; !enters("b") {
 		t.Error("the deleted room is closed for more than a minute")

@@ -278,7 +278,7 @@ func TestCallbacks(t *testing.T) {
 		wantClosed(t, as, protocol.CloseNormal)
 		want := []string{"joined alice 1", "joined bob 2", `patch alice 1 [{"a":{"_exists":true}}]`, "end of the first", "removed alice 1", `patch bob 2 [ {} ]`, `patch bob 3 [{"a":{"_exists":true}}]`, "removed bob 0"}
 		if !slices.Equal(received, want) {
-			t.Errorf("told\n%s\nwant\n%s", strings.Join(received, "\n"), strings.Join(want, "\n"))
+			t.Errorf("got\n%s\nwant\n%s", strings.Join(received, "\n"), strings.Join(want, "\n"))
 		}
 		if ids := m.RoomIDs(); len(ids) != 0 {
 			t.Errorf("the callback closed the room, and there is %v", ids)

@@ -321,7 +321,7 @@ func TestFlush(t *testing.T) {
 		s, _ := connect(t, m, "r", "c", ReadWrite)
 		r := existing(t, m, "r")
 		if err := r.Flush(t.Context()); err != nil || storage.attempts() != 0 {
-			t.Errorf("%d saves of nothing, %v", storage.attempts(), err)
+			t.Errorf("%d saves without changes, %v", storage.attempts(), err)
 		}
 		receive(s, put)
 		pass(2*time.Second + 500*time.Millisecond) // during a save

@@ -360,6 +360,6 @@ func TestIdenticalSnapshotsSharePages(t *testing.T) {
 	}
 	d.restore(first)
 	if d.Snapshot().Len() != first.Len() {
-		t.Error("a document that went back is not as it was")
+		t.Error("the rollback did not restore the document")
 	}
 }

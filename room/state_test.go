@@ -232,7 +232,7 @@ func TestStateOnALargeDocument(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { play(t, seeded(seed, 500), begin, true) })
 	}
 	if got := snapshotText(t, begin); got != text {
-		t.Errorf("the document it began with changed")
+		t.Errorf("the initial document changed")
 	}
 }
 

@@ -137,7 +137,7 @@ func TestCloseWithUnsavedChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	if f = newFile(t, dir); f.crashed.IsZero() {
-		t.Error("it is taken for clean")
+		t.Error("the folder is considered cleanly closed")
 	}
 }
 
@@ -148,7 +148,7 @@ func TestCorruptLockFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if f := newFile(t, dir); f.crashed.IsZero() {
-		t.Error("it is taken for clean")
+		t.Error("the folder is considered cleanly closed")
 	}
 }
 

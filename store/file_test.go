@@ -58,7 +58,7 @@ func wantLoaded(t *testing.T, f *File, id string, n int) {
 	case err != nil:
 		t.Fatal(err)
 	case s == nil:
-		t.Fatalf("room %q is not there", id)
+		t.Fatalf("room %q is missing", id)
 	}
 	if got, err := s.MarshalJSON(); err != nil || string(got) != text(n) {
 		t.Fatalf("room %q is %s, %v; want %s", id, got, err, text(n))
@@ -122,14 +122,14 @@ func TestFileOpensPublishedFolder(t *testing.T) {
 		}
 	}
 	if s, err := f.Load(t.Context(), "room-2"); s != nil || err != nil {
-		t.Errorf("a room that is not there: %v, %v", s, err)
+		t.Errorf("a room that is missing: %v, %v", s, err)
 	}
 	wantListing(t, dir, before) // including its temporary file, which is not ours
 }
 
 func TestFileReadsPublishedNames(t *testing.T) {
 	if filepath.Separator == '\\' {
-		t.Skip("such names cannot be on Windows")
+		t.Skip("these names are invalid on Windows")
 	}
 	dir := t.TempDir()
 	ids := []string{"project:42", `a\b`, "100%", ".hidden", "nul", "a\nb"}

@@ -72,7 +72,7 @@ func TestFileListsExistingFiles(t *testing.T) {
 	}
 	written, err := os.ReadFile(filepath.Join(dir, fileName(long)))
 	if err != nil || !json.Valid(written) {
-		t.Errorf("%.300s is no JSON: %v", written, err)
+		t.Errorf("%.300s is not JSON: %v", written, err)
 	}
 	if err := f.Close(); err != nil {
 		t.Fatal(err)

@@ -139,7 +139,7 @@ func TestSaveFailsToWriteAll(t *testing.T) {
 		return b
 	})
 	if err := f.Save(t.Context(), "room", snapshot(t, 2)); err == nil {
-		t.Error("a save of which a byte is missing succeeds")
+		t.Error("a save succeeded despite a short write")
 	}
 	wantListing(t, f.dir, map[string]string{"room.json": text(1)})
 }
@@ -193,7 +193,7 @@ func TestSaveIsCancelled(t *testing.T) {
 						cancel()
 					}
 					if writes > 2 {
-						t.Error("it goes on writing")
+						t.Error("writing continued")
 					}
 					return b.tempFile.Write(text)
 				}
@@ -264,7 +264,7 @@ func TestSavesOfARoomAreInOrder(t *testing.T) {
 		giveUp()
 		synctest.Wait()
 		if !errors.Is(errs[given], context.Canceled) {
-			t.Errorf("the save that was given up: %v", errs[given])
+			t.Errorf("canceled save: %v", errs[given])
 		}
 		for i := range saves {
 			if i == given {
@@ -281,7 +281,7 @@ func TestSavesOfARoomAreInOrder(t *testing.T) {
 			}
 		}
 		if len(f.turns.waiting) != 0 {
-			t.Errorf("lines are left: %v", f.turns.waiting)
+			t.Errorf("wait queues are left: %v", f.turns.waiting)
 		}
 		if err := f.Close(); err != nil {
 			t.Error(err)
@@ -363,7 +363,7 @@ func TestTurnsRace(t *testing.T) {
 			}
 			holders++
 			if holders != 1 {
-				t.Errorf("%d have the turn", holders)
+				t.Errorf("%d callers hold the turn", holders)
 			}
 			holders--
 			line.pass("room")

@@ -40,7 +40,7 @@ func TestSavesWithoutAFreeDescriptor(t *testing.T) {
 			t.Fatal(err)
 		}
 		if f.spare.file == nil {
-			t.Fatal("the spare descriptor is not back")
+			t.Fatal("the spare descriptor was not restored")
 		}
 	}
 }

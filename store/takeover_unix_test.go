@@ -35,7 +35,7 @@ func TestPublishedFolderIsTakenOver(t *testing.T) {
 		}
 		err := broken.open()
 		if (err == nil) != (stops >= 5) {
-			t.Fatalf("after %d renamings: %v", stops, err)
+			t.Fatalf("after %d renames: %v", stops, err)
 		}
 		end := broken.Close
 		if err != nil {
@@ -46,14 +46,14 @@ func TestPublishedFolderIsTakenOver(t *testing.T) {
 		}
 		f := newFile(t, dir)
 		if stops < 5 && len(f.Notes()) != 5 {
-			t.Errorf("it tells %q", f.Notes())
+			t.Errorf("notes = %q", f.Notes())
 		}
 		for i, id := range published {
 			wantLoaded(t, f, id, i)
 		}
 		for _, id := range []string{"team/sketch", "a:b"} {
 			if s, err := f.Load(t.Context(), id); s != nil || err != nil {
-				t.Errorf("%q is another's room: %v", id, err)
+				t.Errorf("%q loaded another room: %v", id, err)
 			}
 		}
 		if err := f.Close(); err != nil {

@@ -30,7 +30,7 @@ func newPlain(t testing.TB) *plain {
 
 func (p *plain) Send(text []byte) error {
 	if !p.sending.TryLock() {
-		p.t.Error("Send is called twice at the same time")
+		p.t.Error("Send was called concurrently")
 		return nil
 	}
 	defer p.sending.Unlock()

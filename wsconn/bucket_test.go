@@ -42,7 +42,7 @@ func TestBucketMatchesReference(t *testing.T) {
 		}
 	}
 	if b := (bucket{}); !b.take(1<<40, quota{}, 0) {
-		t.Error("there is a limit without one")
+		t.Error("an unlimited bucket enforces a limit")
 	}
 	for _, perSecond := range []int{1, 1 << 30, 1 << 40, math.MaxInt} {
 		for _, burst := range []int{0, 32 << 20, math.MaxInt} {
@@ -50,7 +50,7 @@ func TestBucketMatchesReference(t *testing.T) {
 			q := newQuota(perSecond, burst)
 			now := int64(24 * time.Hour)
 			if !b.take(1, q, now) || !b.take(min(q.burst-1, 32<<20), q, now) {
-				t.Errorf("of %d a second, and %d at once, one cannot take a message", perSecond, burst)
+				t.Errorf("rate %d and burst %d do not admit one message", perSecond, burst)
 			}
 		}
 	}

@@ -51,7 +51,7 @@ func TestPeerCloses(t *testing.T) {
 				g.expect(t, "last words")
 				next(t, g.left)
 				if took := time.Since(began); took > 0 {
-					t.Errorf("the end took %v", took)
+					t.Errorf("closing took %v", took)
 				}
 			})
 		})
@@ -99,7 +99,7 @@ func TestServerClosesUnanswered(t *testing.T) {
 					t.Errorf("read %d, %v", n, err)
 				}
 				if took := time.Since(began); took != 5*time.Second {
-					t.Errorf("the end took %v", took)
+					t.Errorf("closing took %v", took)
 				}
 				<-done
 			})
@@ -117,7 +117,7 @@ func TestReasonIsTruncated(t *testing.T) {
 			t.Fatalf("close %d, %v", code, err)
 		}
 		if len(gotReason) < 9 || len(gotReason) > 123 || !utf8.ValidString(gotReason) || gotReason[:4] != strings.ToValidUTF8(reason, "")[:4] {
-			t.Errorf("told %q", gotReason)
+			t.Errorf("reason = %q", gotReason)
 		}
 	}
 }

@@ -128,7 +128,7 @@ func TestEditSentDuringCloseIsApplied(t *testing.T) {
 		}
 		saved, err := storage.Load(t.Context(), "r")
 		if err != nil || saved == nil || saved.Timestamp() != 1 {
-			t.Errorf("saved was %+v, %v", saved, err)
+			t.Errorf("saved %+v, %v", saved, err)
 		}
 	})
 }
@@ -320,14 +320,14 @@ func TestRefusalsAreLoggedOnceASecond(t *testing.T) {
 				t.Errorf("a line of %d bytes", len(line))
 			}
 			if reason == "authorizer_down" && !strings.Contains(line, "no route") {
-				t.Errorf("it does not say why: %s", line)
+				t.Errorf("the log gives no reason: %s", line)
 			}
 		}
 		if counts["expired_token"] != 1002 || counts["authorizer_down"] != 10 || counts["bad_request"] != 1 {
 			t.Errorf("the lines count %v", counts)
 		}
 		if lines["expired_token"] > 6 || lines["authorizer_down"] > 4 {
-			t.Errorf("there are lines: %v", lines)
+			t.Errorf("unexpected log lines: %v", lines)
 		}
 		for _, secret := range []string{token, "s3cr3t+t0k3n"} {
 			if strings.Contains(log.String(), secret) {

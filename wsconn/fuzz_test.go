@@ -48,7 +48,7 @@ func FuzzRead(f *testing.F) {
 		for piece := range slices.Chunk(script, max(1, int(size))) {
 			if _, err := client.Write(piece); err != nil {
 				if ne := net.Error(nil); errors.As(err, &ne) && ne.Timeout() {
-					t.Fatal("the server reads no more and does not close")
+					t.Fatal("the server stopped reading without closing")
 				}
 				break
 			}

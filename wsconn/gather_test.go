@@ -18,16 +18,16 @@ func TestUnderLoadTheSenderDoesNotWrite(t *testing.T) {
 			return c.gatherLocked(normal)
 		}
 		if !sends(&conn{server: s}) {
-			t.Error("a goroutine writes although there is little to do")
+			t.Error("a goroutine wrote under light load")
 		}
 		s.gatherer.delay.Store(int64(time.Millisecond))
 		c := &conn{server: s}
 		if sends(c) {
-			t.Error("the sender writes although there is much to do")
+			t.Error("the sender wrote under heavy load")
 		}
 		s.tasks.Wait()
 		if c.slot != 0 || c.writing {
-			t.Errorf("nobody has written: slot %d, writing %v", c.slot, c.writing)
+			t.Errorf("nothing was written: slot %d, writing %v", c.slot, c.writing)
 		}
 	})
 }

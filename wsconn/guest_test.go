@@ -39,7 +39,7 @@ func TestAcceptedSocketsHaveTheServersLimits(t *testing.T) {
 			}
 			second, conn := come()
 			if _, err := conn.Ready(t.Context()); err == nil {
-				t.Error("one too many is let in")
+				t.Error("accepted a connection over the limit")
 			}
 			if got := next(t, second.closed); got != c.closed {
 				t.Errorf("closed with %s", got)
@@ -100,7 +100,7 @@ func TestAcceptedSocketsUseTheBudget(t *testing.T) {
 		defer close(done)
 		writer.OnMessage(text)
 	}()
-	until(t, "the message to wait for longer than is good", func() bool { return b.Wanted(budget.Handling) > 0 })
+	until(t, "the message's wait to be overdue", func() bool { return b.Wanted(budget.Handling) > 0 })
 	all.Free()
 	<-done
 	if n := b.Used(budget.Sending); n < 1<<20 {
@@ -109,7 +109,7 @@ func TestAcceptedSocketsUseTheBudget(t *testing.T) {
 	close(p.block)
 	until(t, "all to be sent", func() bool { return b.Used(budget.Sending) == 0 })
 	if n := b.Used(budget.Handling); n != 0 {
-		t.Errorf("%d bytes are held for nothing", n)
+		t.Errorf("%d bytes leaked", n)
 	}
 }
 
@@ -161,7 +161,7 @@ func TestAcceptedSocketsWaitForGrant(t *testing.T) {
 	}()
 	select {
 	case <-taken:
-		t.Error("a message was taken of somebody who has no grant")
+		t.Error("accepted a message from a client without a grant")
 	default:
 	}
 	close(say)

@@ -59,19 +59,19 @@ func TestLimitsAskClientsToRetry(t *testing.T) {
 				}
 				for i := range c.come {
 					if code, _ := visit(t, server, who, c.change); code != 101 {
-						t.Fatalf("connection %d is answered with %d", i, code)
+						t.Fatalf("connection %d got status %d", i, code)
 					}
 				}
 				code, answer := visit(t, server, who, c.change)
 				if code != 429 || answer.Get("Retry-After") == "" || answer.Get("Weft-Reason") != "limited" {
-					t.Errorf("one too many is answered with %d %v", code, answer)
+					t.Errorf("the connection over the limit got status %d %v", code, answer)
 				}
 				if name == "sessions" || name == "joins" {
 					if code, _ := visit(t, server, "roomId=r&clientId=b&token=t", c.change); code != 101 {
-						t.Errorf("another client is answered with %d", code)
+						t.Errorf("another client got status %d", code)
 					}
 				} else if code, _ := visit(t, server, who, func(r *http.Request) { r.RemoteAddr = "198.51.100.7:1" }); code != 101 {
-					t.Errorf("another address is answered with %d", code)
+					t.Errorf("another address got status %d", code)
 				}
 			})
 		})
@@ -162,14 +162,14 @@ func TestLimitsAreSharedPerOwner(t *testing.T) {
 		}
 		for i := range 3 {
 			if code := come(i, "ada"); code != 101 {
-				t.Fatalf("connection %d is answered with %d", i, code)
+				t.Fatalf("connection %d got status %d", i, code)
 			}
 		}
 		if code := come(4, "ada"); code != 429 {
-			t.Errorf("one too many is answered with %d", code)
+			t.Errorf("the request over the limit got status %d", code)
 		}
 		if code := come(5, "bob"); code != 101 {
-			t.Errorf("somebody else is answered with %d", code)
+			t.Errorf("somebody else got status %d", code)
 		}
 	})
 }
@@ -209,7 +209,7 @@ func TestIDLengthIsBounded(t *testing.T) {
 		"roomId=r&clientId=" + strings.Repeat("%01", 200) + "&token=t": 400, // six times as long when sent to other clients
 	} {
 		if got := knock(server, upgradeRequest(query)).status; got != want {
-			t.Errorf("%.30s is answered with %d, want %d", query, got, want)
+			t.Errorf("%.30s got status %d, want %d", query, got, want)
 		}
 	}
 }
@@ -240,7 +240,7 @@ func TestOrigins(t *testing.T) {
 		r := upgradeRequest(who)
 		r.Header.Set("Origin", origin)
 		if got := knock(server, r).status; got != want {
-			t.Errorf("%s is answered with %d, want %d", origin, got, want)
+			t.Errorf("%s got status %d, want %d", origin, got, want)
 		}
 	}
 }

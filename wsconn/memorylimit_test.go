@@ -89,7 +89,7 @@ func TestIdleMemoryHolderIsEvicted(t *testing.T) {
 		}
 		synctest.Wait()
 		if got := b.Used(budget.Reading) + b.Used(budget.Handling); got != 0 {
-			t.Errorf("%d bytes are counted for messages that are done with", got)
+			t.Errorf("%d bytes are still counted for handled messages", got)
 		}
 	})
 }

@@ -51,7 +51,7 @@ func expectCloses(t testing.TB, reg *prometheus.Registry, want map[string]float6
 	t.Helper()
 	for reason, n := range values(t, reg, "weft_closes_total") {
 		if n != want[reason] {
-			t.Errorf("%v sockets ended by %s, want %v", n, reason, want[reason])
+			t.Errorf("%v sockets ended with %s, want %v", n, reason, want[reason])
 		}
 	}
 }
@@ -100,10 +100,10 @@ func TestNewServerRefusesConfigs(t *testing.T) {
 		t.Errorf("registered twice: %v", err)
 	}
 	if _, err := wsconn.NewServer(wsconn.Config{Rooms: newLobby()}); err == nil {
-		t.Error("a server without an authorizer")
+		t.Error("accepted a server without an authorizer")
 	}
 	if _, err := wsconn.NewServer(wsconn.Config{Authorizer: authz.Insecure{}}); err == nil {
-		t.Error("a server without rooms")
+		t.Error("accepted a server without rooms")
 	}
 	if err := wsconn.RegisterRooms(reg, func() room.Stats { return room.Stats{} }); err != nil {
 		t.Error(err)

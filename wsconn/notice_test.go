@@ -68,7 +68,7 @@ func TestSessionsSayWhyTheyLeave(t *testing.T) {
 				log.mu.Lock()
 				defer log.mu.Unlock()
 				if !slices.Equal(log.causes, []room.Cause{test.want}) {
-					t.Errorf("left for %q, not for %s", log.causes, test.want)
+					t.Errorf("leave cause = %q, want %s", log.causes, test.want)
 				}
 			})
 		})
@@ -107,11 +107,11 @@ func TestRefusalsAreReportedOnceASecond(t *testing.T) {
 			knock(server, upgradeRequest("clientId=a&token=t&roomId=made-up-"+strconv.Itoa(n)))
 		}
 		if got := take(); len(got) > 100 || len(got) < 90 {
-			t.Errorf("%d rooms that somebody makes up are told of", len(got))
+			t.Errorf("%d made-up rooms were reported", len(got))
 		}
 		time.Sleep(5 * time.Second)
 		if knock(server, upgradeRequest(who)); len(take()) != 1 {
-			t.Error("nobody is told any more")
+			t.Error("refusals are no longer reported")
 		}
 	})
 }

@@ -38,7 +38,7 @@ func TestLongQueryTakesNoMemory(t *testing.T) {
 	for _, part := range []string{"&", "%&", "+&", "%zz=&", "%72oomI%&", "x=%&"} {
 		query := strings.Repeat(part, 60_000/len(part))
 		if n := testing.AllocsPerRun(10, func() { values(query, parameters...) }); n > 5 {
-			t.Errorf("%q again and again allocates %v times", part, n)
+			t.Errorf("repeating %q allocates %v times", part, n)
 		}
 	}
 }

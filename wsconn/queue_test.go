@@ -42,7 +42,7 @@ func TestSlowConsumer(t *testing.T) {
 		open = len(slowGuest.left) == 0
 	}
 	if open {
-		t.Fatalf("%d messages were taken", sent)
+		t.Fatalf("%d messages were accepted", sent)
 	}
 	got := 0
 	for ; ; got++ {
@@ -76,7 +76,7 @@ func TestQueueBound(t *testing.T) {
 			synctest.Wait()
 		}
 		if taken != 1+bound/size {
-			t.Errorf("%d messages were taken, want one that is being written and %d that wait", taken, bound/size)
+			t.Errorf("%d messages were accepted, want one being written and %d queued", taken, bound/size)
 		}
 		client.expect(text) // already being written; the queued frames are dropped
 		client.expectFrame(ws.OpClose, closeBody(1013, "slow consumer"))

@@ -98,7 +98,7 @@ func expectRefusals(t testing.TB, reg *prometheus.Registry, want map[string]floa
 		delete(got, reason)
 	}
 	if len(got) > 0 {
-		t.Errorf("there are more reasons: %v", got)
+		t.Errorf("unexpected reasons: %v", got)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestRefusalsSayWhy(t *testing.T) {
 		"denied":          {authorizer: denial(authz.Deny("ask ada for access")), status: 403, reason: "refused", text: "ask ada for access"},
 		"denied, wrapped": {authorizer: denial(fmt.Errorf("rule 7: %w", authz.Deny("ask ada"))), status: 403, reason: "refused", text: "ask ada"},
 		"no kind":         {authorizer: denial(&authz.Denied{Reason: strings.Repeat(long, 5)}), status: 403, reason: "refused", text: strings.TrimSpace(strings.Repeat(long, 5))},
-		"own words":       {authorizer: denial(reasonError{errors.New("it is Sunday")}), status: 403, reason: "refused", text: "not on Sundays"},
+		"custom reason":   {authorizer: denial(reasonError{errors.New("it is Sunday")}), status: 403, reason: "refused", text: "not on Sundays"},
 
 		"other error":   {authorizer: denial(errors.New("the database at 10.0.0.7 is down")), status: 503, reason: "authorizer_down", text: "authorization failed"},
 		"no permission": {authorizer: denial(nil), status: 503, reason: "authorizer_down", text: "authorization failed"},
@@ -248,7 +248,7 @@ func TestBadHandshakes(t *testing.T) {
 		"another version":     {func(r *http.Request) { r.Header.Set("Sec-WebSocket-Version", "8") }, 426, "bad_request", "the Sec-WebSocket-Version header must be 13"},
 		"a short key":         {func(r *http.Request) { r.Header.Set("Sec-WebSocket-Key", "short") }, 400, "bad_request", "the Sec-WebSocket-Key header must be 16 bytes in base64"},
 		"no key":              {func(r *http.Request) { r.Header.Del("Sec-WebSocket-Key") }, 400, "bad_request", "the Sec-WebSocket-Key header must be 16 bytes in base64"},
-		"a key that is none":  {func(r *http.Request) { r.Header.Set("Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ!!") }, 400, "bad_request", "the Sec-WebSocket-Key header must be 16 bytes in base64"},
+		"an invalid key":      {func(r *http.Request) { r.Header.Set("Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ!!") }, 400, "bad_request", "the Sec-WebSocket-Key header must be 16 bytes in base64"},
 		"no connection":       {func(r *http.Request) { r.Header.Set("Connection", "keep-alive, not-upgrade") }, 400, "bad_request", "the Connection header must be Upgrade"},
 		"a post":              {func(r *http.Request) { r.Method = http.MethodPost }, 400, "bad_request", "the method of a WebSocket handshake must be GET"},
 		"no host":             {func(r *http.Request) { r.Host = "" }, 400, "bad_request", "the Host header is missing"},
@@ -310,7 +310,7 @@ func TestAcceptRate(t *testing.T) {
 		}
 		come(100)
 		if asked != 10 {
-			t.Errorf("%d were authorized of those who came at once, want 10", asked)
+			t.Errorf("%d of the burst were authorized, want 10", asked)
 		}
 		knock(server, upgradeRequest("")) // does not count against the rate
 		for range 100 {
@@ -331,7 +331,7 @@ func TestHandshakeDeadline(t *testing.T) {
 		slow   func(*wsconn.Config, *lobby)
 	}{
 		"authorizer": {"authorizer_down", func(c *wsconn.Config, _ *lobby) { c.Authorizer = newGate() }},
-		"authorizer that does not listen": {"authorizer_down", func(c *wsconn.Config, _ *lobby) {
+		"authorizer ignores its context": {"authorizer_down", func(c *wsconn.Config, _ *lobby) {
 			c.Authorizer = authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) {
 				time.Sleep(time.Minute)
 				return room.Grant{Permission: room.ReadWrite}, nil
@@ -340,7 +340,7 @@ func TestHandshakeDeadline(t *testing.T) {
 		"room": {"overloaded", func(_ *wsconn.Config, l *lobby) {
 			l.connect = func(ctx context.Context) error { <-ctx.Done(); return fmt.Errorf("load room: %w", ctx.Err()) }
 		}},
-		"room that does not listen": {"overloaded", func(_ *wsconn.Config, l *lobby) {
+		"room ignores its context": {"overloaded", func(_ *wsconn.Config, l *lobby) {
 			l.connect = func(context.Context) error { time.Sleep(time.Minute); return nil }
 		}},
 	} {
@@ -354,7 +354,7 @@ func TestHandshakeDeadline(t *testing.T) {
 				knock(server, upgradeRequest(who)).expect(t, 503, c.reason, "the session was not ready in time")
 				between(t, began, 10*time.Second, 10*time.Second)
 				synctest.Wait()
-				late := strings.Contains(name, "listen")
+				late := strings.Contains(name, "ignores")
 				if n := server.Connections(); (n == 1) != late {
 					t.Errorf("%d connections", n)
 				}
@@ -365,8 +365,8 @@ func TestHandshakeDeadline(t *testing.T) {
 				}
 				if len(rooms.guests) > 0 {
 					next(t, next(t, rooms.guests).left)
-				} else if name == "room that does not listen" {
-					t.Error("the room had no guest")
+				} else if name == "room ignores its context" {
+					t.Error("no session joined the room")
 				}
 			})
 		})
@@ -393,7 +393,7 @@ func TestHungAuthorizersAreBounded(t *testing.T) {
 			}
 		}
 		if n := asked.Load(); n != 3 {
-			t.Errorf("%d were asked", n)
+			t.Errorf("%d authorizer calls", n)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -416,6 +416,6 @@ func TestRefusalIsFlushedBeforeServeHTTPReturns(t *testing.T) {
 		t.Errorf("status %d, flushed %v", w.Code, w.Flushed)
 	}
 	if want := strconv.Itoa(w.Body.Len()); w.Header().Get("Content-Length") != want {
-		t.Errorf("Content-Length %q, want %s: the answer would end with a chunk that is not out", w.Header().Get("Content-Length"), want)
+		t.Errorf("Content-Length %q, want %s: the response would end with an unflushed chunk", w.Header().Get("Content-Length"), want)
 	}
 }

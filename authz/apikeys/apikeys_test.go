@@ -53,7 +53,7 @@ func TestKeyLookup(t *testing.T) {
 	for secret, want := range map[string]string{"a": `[""]`, "b": `["team-" "demo/"]`} {
 		caller, err := k.Authenticate(request("Bearer " + secret))
 		if narrow, ok := caller.(roomhttp.Narrow); err != nil || !ok || fmt.Sprintf("%q", narrow.RoomPrefixes()) != want {
-			t.Errorf("%s may have rooms that begin otherwise than with %s: %v", secret, want, err)
+			t.Errorf("%s may access rooms outside the prefix %s: %v", secret, want, err)
 		}
 	}
 	if _, err := k.Authenticate(request()); !errors.Is(err, ErrMissing) {

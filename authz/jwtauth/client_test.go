@@ -30,14 +30,14 @@ func TestJWTClientClaim(t *testing.T) {
 		}
 		nameless := authztest.Must(Mint(secret, MintConfig{Room: "r", TTL: time.Hour, Now: clock}))
 		if _, err := a.Authorize(t.Context(), authz.Info{RoomID: "r", ClientID: "alice", Token: nameless}); err == nil {
-			t.Errorf("%s: a token for nobody is accepted", name)
+			t.Errorf("%s: accepted a token without a client", name)
 		}
 		if _, err := Mint(secret, MintConfig{Room: "r", TTL: time.Hour, Claims: names}); err == nil {
-			t.Errorf("%s: a token for nobody is made", name)
+			t.Errorf("%s: minted a token without a client", name)
 		}
 	}
 	if err := (Config{Secret: secret, Claims: ClaimNames{Client: "exp"}}).Validate(); err == nil {
-		t.Error("exp names the client")
+		t.Error("exp was accepted as the client claim")
 	}
 }
 

@@ -33,7 +33,7 @@ func FuzzJWT(f *testing.F) {
 		mac := hmac.New(sha256.New, secret)
 		mac.Write([]byte(text))
 		if sig != base64.RawURLEncoding.EncodeToString(mac.Sum(nil)) {
-			t.Errorf("granted with a signature that is not the secret's: %q", token)
+			t.Errorf("granted with an invalid signature: %q", token)
 		}
 	})
 }

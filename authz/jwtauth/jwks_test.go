@@ -126,19 +126,19 @@ func TestJWKSKeys(t *testing.T) {
 		}
 	}
 	for name, token := range map[string]string{
-		"symmetric key":        sign(jwt.SigningMethodHS256, secret, c, "kid", "oct"),
-		"HS256 of another key": sign(jwt.SigningMethodHS256, []byte(jwk("ec", ecKey(), nil)), c, "kid", "ec"),
-		"none":                 sign(jwt.SigningMethodNone, jwt.UnsafeAllowNoneSignatureType, c, "kid", "ec"),
-		"other curve":          sign(jwt.SigningMethodES384, p384, c, "kid", "p384"),
-		"encryption key":       sign(jwt.SigningMethodES256, enc, c, "kid", "enc"),
-		"encryption, no id":    sign(jwt.SigningMethodES256, enc, c),
-		"key of another alg":   sign(jwt.SigningMethodRS256, wrongAlg, c, "kid", "ps"),
-		"that, without id":     sign(jwt.SigningMethodRS256, wrongAlg, c),
-		"RS512 of an RS256":    sign(jwt.SigningMethodRS512, rsaKey(), c, "kid", "rsa"),
-		"id of another key":    sign(jwt.SigningMethodES256, ecKey(), c, "kid", "ed"),
-		"unknown id":           sign(jwt.SigningMethodES256, ecKey(), c, "kid", "secret-kid"),
-		"stranger's key":       sign(jwt.SigningMethodES256, newEC(), c, "kid", "ec"),
-		"stranger, no id":      sign(jwt.SigningMethodES256, newEC(), c),
+		"symmetric key":             sign(jwt.SigningMethodHS256, secret, c, "kid", "oct"),
+		"HS256 of another key":      sign(jwt.SigningMethodHS256, []byte(jwk("ec", ecKey(), nil)), c, "kid", "ec"),
+		"none":                      sign(jwt.SigningMethodNone, jwt.UnsafeAllowNoneSignatureType, c, "kid", "ec"),
+		"other curve":               sign(jwt.SigningMethodES384, p384, c, "kid", "p384"),
+		"encryption key":            sign(jwt.SigningMethodES256, enc, c, "kid", "enc"),
+		"encryption, no id":         sign(jwt.SigningMethodES256, enc, c),
+		"key of another alg":        sign(jwt.SigningMethodRS256, wrongAlg, c, "kid", "ps"),
+		"key of another alg, no id": sign(jwt.SigningMethodRS256, wrongAlg, c),
+		"RS512 of an RS256":         sign(jwt.SigningMethodRS512, rsaKey(), c, "kid", "rsa"),
+		"id of another key":         sign(jwt.SigningMethodES256, ecKey(), c, "kid", "ed"),
+		"unknown id":                sign(jwt.SigningMethodES256, ecKey(), c, "kid", "secret-kid"),
+		"unknown key":               sign(jwt.SigningMethodES256, newEC(), c, "kid", "ec"),
+		"unknown key, no id":        sign(jwt.SigningMethodES256, newEC(), c),
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := authztest.Authorize(j, "r1", token)
@@ -203,7 +203,7 @@ func TestJWKSIsReadAtIntervals(t *testing.T) {
 	i := &issuer{body: jwksBody(jwk("k", key, nil))}
 	inBubble(t, i, func(t *testing.T, j *Authorizer, _ *bytes.Buffer) {
 		if n := i.reads.Load(); n != 1 {
-			t.Errorf("%d readings at the start", n)
+			t.Errorf("%d fetches at startup", n)
 		}
 		i.set(jwksBody(), nil) // revoke every key
 		time.Sleep(defaultJWKSInterval - time.Second)
@@ -212,7 +212,7 @@ func TestJWKSIsReadAtIntervals(t *testing.T) {
 		}
 		time.Sleep(2 * time.Second)
 		if n := i.reads.Load(); n != 2 {
-			t.Errorf("%d readings after the interval", n)
+			t.Errorf("%d fetches after the interval", n)
 		}
 		_, err := authztest.Authorize(j, "r1", es256(key, "k"))
 		authztest.Refused(t, err)
@@ -230,19 +230,19 @@ func TestJWKSUnknownKeysCannotForceFetches(t *testing.T) {
 			}
 		}
 		if n := i.reads.Load(); n != 2 {
-			t.Errorf("%d readings for 300 made-up tokens in no time, want the first and one more", n)
+			t.Errorf("%d fetches for a burst of 300 forged tokens, want 2", n)
 		}
 		// A token with an unaccepted algorithm does not trigger a fetch.
 		time.Sleep(jwksCooldown)
 		_, err := authztest.Authorize(j, "r1", signRaw(`{"alg":"HS256"}`, `{"roomId":"r1"}`))
 		authztest.Refused(t, err)
 		if n := i.reads.Load(); n != 2 {
-			t.Errorf("%d readings after a token by another algorithm", n)
+			t.Errorf("%d fetches after a token with another algorithm", n)
 		}
 		_, err = authztest.Authorize(j, "r1", es256(ecKey(), "other"))
 		authztest.Refused(t, err)
 		if n := i.reads.Load(); n != 3 {
-			t.Errorf("%d readings after the cooldown", n)
+			t.Errorf("%d fetches after the cooldown", n)
 		}
 	})
 }
@@ -264,7 +264,7 @@ func TestJWKSOutage(t *testing.T) {
 			t.Errorf("after the outage: %v", err)
 		}
 		if n := i.reads.Load(); n != reads {
-			t.Error("the token caused the reading")
+			t.Error("the token triggered a fetch")
 		}
 
 		// During a later outage the keys stay in use. An unknown key may be new, so it causes an
@@ -300,7 +300,7 @@ func TestJWKSBadResponses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			j := newJWT(t, Config{JWKSURL: "https://issuer.invalid/", Transport: authztest.RoundTrip(func(r *http.Request) (*http.Response, error) {
 				if r.URL.Host != "issuer.invalid" {
-					t.Errorf("followed to %s", r.URL)
+					t.Errorf("followed a redirect to %s", r.URL)
 				}
 				return res, nil
 			})})
@@ -378,7 +378,7 @@ func TestJWKSChangeClearsRefusalCache(t *testing.T) {
 		a := authz.RememberRefusals(j, 24*time.Hour)
 		refused := es256(second, "2")
 		if _, err := authztest.Authorize(a, "r1", refused); err == nil {
-			t.Fatal("a token of an unknown key is accepted")
+			t.Fatal("accepted a token signed with an unknown key")
 		}
 		time.Sleep(defaultJWKSInterval + time.Second)
 		if asked := j.DecidedBy(authz.Info{}); asked[0] != "1" {

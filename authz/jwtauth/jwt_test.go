@@ -152,7 +152,7 @@ func TestJWTAlgorithmConfusion(t *testing.T) {
 			"unknown":             encode(`{"alg":"XX256"}`) + "." + encode(`{"roomId":"r1"}`) + ".AAAA",
 			"NONE":                encode(`{"alg":"NONE"}`) + "." + encode(`{"roomId":"r1"}`) + ".",
 			"no alg":              encode(`{}`) + "." + encode(`{"roomId":"r1"}`) + ".AAAA",
-			"alg is no string":    encode(`{"alg":1}`) + "." + encode(`{"roomId":"r1"}`) + ".AAAA",
+			"alg not a string":    encode(`{"alg":1}`) + "." + encode(`{"roomId":"r1"}`) + ".AAAA",
 			"header is null":      encode(`null`) + "." + encode(`{"roomId":"r1"}`) + ".AAAA",
 		}
 		if der != nil {
@@ -208,7 +208,7 @@ func TestJWTRefusals(t *testing.T) {
 	last := &respelled[len(respelled)-1]
 	*last = digits[strings.IndexByte(digits, *last)+1]
 	for _, tc := range []struct{ name, token, want string }{
-		{"respelled signature", string(respelled), "token is malformed"},
+		{"re-encoded signature", string(respelled), "token is malformed"},
 		{"empty", "", "token is missing"},
 		{"too long", strings.Repeat("a", 16<<10+1), "token is too long"},
 		{"not a token", "hello", "token is malformed"},
@@ -235,9 +235,9 @@ func TestJWTRefusals(t *testing.T) {
 		{"exp a string", signRaw(hs, "{"+ok+`,"exp":"1900000000"}`), `token claim "exp" must be a time`},
 		{"exp null", signRaw(hs, "{"+ok+`,"exp":null}`), `token claim "exp" must be a time`},
 		{"exp negative", signRaw(hs, "{"+ok+`,"exp":-1}`), `token claim "exp" must be a time`},
-		{"exp beyond time", signRaw(hs, "{"+ok+`,"exp":1e300}`), `token claim "exp" must be a time`},
+		{"exp out of range", signRaw(hs, "{"+ok+`,"exp":1e300}`), `token claim "exp" must be a time`},
 		{"exp in milliseconds", signRaw(hs, "{"+ok+`,"exp":1900000000000}`), `token claim "exp" must be a time`},
-		{"not yet", signRaw(hs, "{"+ok+`,"nbf":1800001000}`), "token is not valid yet"},
+		{"not yet valid", signRaw(hs, "{"+ok+`,"nbf":1800001000}`), "token is not valid yet"},
 		{"nbf a list", signRaw(hs, "{"+ok+`,"nbf":[]}`), `token claim "nbf" must be a time`},
 		{"no issuer", signRaw(hs, `{"aud":"aud-wanted","roomId":"r1"}`), "token has no iss or aud"},
 		{"other issuer", signRaw(hs, `{"iss":"iss-other","aud":"aud-wanted","roomId":"r1"}`), "token is from another issuer"},

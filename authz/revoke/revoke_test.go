@@ -78,7 +78,7 @@ func TestRevocationAppliesOnEveryNode(t *testing.T) {
 			time.Sleep(2 * readEvery)
 			is(kind)
 			if swept.Load() == before {
-				t.Error("who is there was not looked at")
+				t.Error("connected sessions were not checked")
 			}
 			if err := here.Set(t.Context(), name, time.Time{}); err != nil {
 				t.Fatal(err)
@@ -97,7 +97,7 @@ func TestRevocationAppliesOnEveryNode(t *testing.T) {
 		time.Sleep(2 * readEvery)
 		is(authz.Refused)
 		if err := here.Set(t.Context(), Client+"c", time.Time{}); err == nil {
-			t.Error("nobody heard of it, and there is no error")
+			t.Error("no error although the revocation was not shared")
 		}
 		time.Sleep(time.Minute)
 		is("") // it has expired
@@ -135,7 +135,7 @@ func TestRevocationsAvoidFullRereads(t *testing.T) {
 			time.Sleep(readEvery / 20)
 		}
 		if memos.fullReads > 12 {
-			t.Errorf("in five seconds all were read %d times by two nodes", memos.fullReads)
+			t.Errorf("two nodes did %d full reads in five seconds", memos.fullReads)
 		}
 	})
 }
@@ -186,7 +186,7 @@ func TestLostMemosAreRewritten(t *testing.T) {
 		memos.mu.Lock()
 		defer memos.mu.Unlock()
 		if len(memos.all) != 1 {
-			t.Errorf("kept for ever: %v", memos.all)
+			t.Errorf("never expired: %v", memos.all)
 		}
 	})
 }
@@ -207,10 +207,10 @@ func TestRevocationsSurviveClockSkew(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := other.All(t.Context()); err != nil || !slow.Holds("a", room.Grant{}) || !other.Holds("a", room.Grant{}) {
-		t.Errorf("it does not hold: %v", err)
+		t.Errorf("the revocation is not in effect: %v", err)
 	}
 	memos.ahead += 61 * time.Second
 	if slow.Holds("a", room.Grant{}) || other.Holds("a", room.Grant{}) {
-		t.Error("it holds for more than a minute")
+		t.Error("the revocation lasted more than a minute")
 	}
 }

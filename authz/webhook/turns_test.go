@@ -55,7 +55,7 @@ func TestTurns(t *testing.T) {
 		}
 		synctest.Wait()
 		if want := []string{"refresh", "crowd 1", "another", "by proxy", "crowd 2", "crowd 3"}; !slices.Equal(came, want) {
-			t.Errorf("they came as %q, want %q", came, want)
+			t.Errorf("order = %q, want %q", came, want)
 		}
 		for _, c := range []crowd{turns.arrivals, turns.renewals} {
 			if c.taken != 0 || len(c.waiting) != 0 || len(c.order) != 0 {

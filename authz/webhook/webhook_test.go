@@ -113,7 +113,7 @@ func TestWebhookBodyDoesNotAmplifyRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := <-asked; n > 2*long+1000 {
-		t.Errorf("a request with %d bytes becomes a question of %d", 2*long, n)
+		t.Errorf("a request of %d bytes produced a webhook body of %d", 2*long, n)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestWebhookResponses(t *testing.T) {
 		{"no permissions", 200, `{}`, nil, ""},
 		{"unknown permissions", 200, `{"permissions":"admin"}`, nil, ""},
 		{"permissions in other case", 200, `{"permissions":"ReadWrite"}`, nil, ""},
-		{"permissions no string", 200, `{"permissions":true}`, nil, ""},
+		{"permissions not a string", 200, `{"permissions":true}`, nil, ""},
 		{"null", 200, `null`, nil, ""},
 		{"empty", 204, ``, nil, ""},
 		{"not JSON", 200, `readwrite ` + webhookToken, nil, ""},
@@ -146,7 +146,7 @@ func TestWebhookResponses(t *testing.T) {
 		{"reason not UTF-8", 403, "{\"reason\":\"a\xffb\"}", nil, "a\uFFFDb"},
 		{"reason half a surrogate", 403, `{"reason":"\ud800"}`, nil, "\uFFFD"},
 		{"reason blank", 403, `{"reason":" \n"}`, nil, fallback},
-		{"reason no string", 403, `{"reason":5}`, nil, fallback},
+		{"reason not a string", 403, `{"reason":5}`, nil, fallback},
 		{"reason quotes the token", 403, `{"reason":"no session ` + webhookToken + `"}`, nil, fallback},
 		{"refusal not JSON", 401, `<html>` + webhookToken, nil, fallback},
 		{"refusal too large", 403, `{"reason":"` + strings.Repeat("x", webhookMaxBytes) + `"}`, nil, fallback},
@@ -324,7 +324,7 @@ func TestWebhookErrorsQuoteNothing(t *testing.T) {
 		"length": func(c net.Conn, _ *http.Request) {
 			fmt.Fprint(c, "HTTP/1.1 200 OK\r\nContent-Length: hunter2\r\n\r\n")
 		},
-		"cut short": func(c net.Conn, _ *http.Request) {
+		"truncated": func(c net.Conn, _ *http.Request) {
 			fmt.Fprint(c, "HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{")
 		},
 	} {
@@ -353,7 +353,7 @@ func TestWebhookErrorsQuoteNothing(t *testing.T) {
 			_, err = authztest.Authorize(a, "r1", webhookToken) // nobody listens
 			authztest.Failed(t, err, webhookToken, "hunter2")
 			if !strings.Contains(err.Error(), "connection refused") {
-				t.Errorf("the error does not help: %v", err)
+				t.Errorf("unhelpful error: %v", err)
 			}
 		})
 	}

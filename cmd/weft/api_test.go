@@ -78,7 +78,7 @@ func TestAPIWithoutKeys(t *testing.T) {
 				want = 404
 			}
 			if status, body := call(a, c.from, method, c.url+path, c.headers...); status != want {
-				t.Errorf("%s: %s is answered with %d, want %d: %s", name, method, status, want, body)
+				t.Errorf("%s: %s got status %d, want %d: %s", name, method, status, want, body)
 			}
 		}
 	}
@@ -106,7 +106,7 @@ func TestAPIKeys(t *testing.T) {
 			headers = []string{"Authorization", "Bearer " + key}
 		}
 		if status, body := call(a, "127.0.0.1:1", method, "http://api.example"+path, headers...); status != want || !strings.Contains(body, text) {
-			t.Errorf("%s %s is answered with %d %s, want %d %s", method, path, status, body, want, text)
+			t.Errorf("%s %s got status %d %s, want %d %s", method, path, status, body, want, text)
 		}
 	}
 	is("", "GET", "/v1/rooms/team-1", 401, "Authorization: Bearer")
@@ -115,7 +115,7 @@ func TestAPIKeys(t *testing.T) {
 	is(one, "GET", "/v1/rooms/other", 403, "other rooms")
 	is(one, "DELETE", "/v1/rooms/team-1", 403, "rooms:write")
 	if _, body := call(a, "127.0.0.1:1", "GET", "/v1/rooms", "Authorization", "Bearer "+one); !strings.Contains(body, `"team-1"`) || strings.Contains(body, `"other"`) {
-		t.Errorf("listed are %s", body)
+		t.Errorf("listed %s", body)
 	}
 
 	for _, content := range []string{second, "- broken", ""} {
@@ -135,7 +135,7 @@ func TestAPIKeys(t *testing.T) {
 func TestAPIListenAddress(t *testing.T) {
 	s := start(t, nil, "--auth-jwt-secret", testSecret, "--node-name", "solo")
 	if _, body, _ := get(t, s.admin, "/v1/nodes"); !strings.Contains(body, `"name":"solo"`) {
-		t.Errorf("a node that is alone has another name: %s", body)
+		t.Errorf("wrong name for a standalone node: %s", body)
 	}
 	if status, body, _ := get(t, s.admin, "/v1/config"); status != 200 || !strings.Contains(body, `"auth-jwt-secret":{"value":"***","source":"--auth-jwt-secret"}`) ||
 		!strings.Contains(body, `"save-interval":{"value":"2s","source":"default"}`) || strings.Contains(body, testSecret) || strings.Contains(body, "lease-ttl") {

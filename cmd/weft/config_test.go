@@ -55,6 +55,6 @@ func TestSettingsReferenceIsCurrent(t *testing.T) {
 	}
 	got, err := os.ReadFile("../../docs/settings.md")
 	if err != nil || string(got) != want {
-		t.Errorf("docs/settings.md is not what the settings say, run `make docs` (%v)", err)
+		t.Errorf("docs/settings.md is out of date, run `make docs` (%v)", err)
 	}
 }

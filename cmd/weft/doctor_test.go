@@ -33,7 +33,7 @@ func TestDoctor(t *testing.T) {
 			if f.Status != "ok" {
 				bad = append(bad, f.Check+" "+f.Status)
 				if f.Finding == "" || f.Todo == "" {
-					t.Errorf("%+v says too little", f)
+					t.Errorf("%+v lacks detail", f)
 				}
 			}
 		}

@@ -59,7 +59,7 @@ func TestUnauthenticatedConnectionsAreEvicted(t *testing.T) {
 	for name, says := range map[string]string{
 		"nothing":              "",
 		"half a header":        request + "X-Slow: ",
-		"a body to come":       request + "Content-Length: 1000\r\n\r\n",
+		"pending body":         request + "Content-Length: 1000\r\n\r\n",
 		"a body in chunks":     request + "Transfer-Encoding: chunked\r\n\r\n",
 		"a body to wait for":   request + "Expect: 100-continue\r\nContent-Length: 1000\r\n\r\n",
 		"half a second":        request + "\r\n" + request,
@@ -91,11 +91,11 @@ func TestUnauthenticatedConnectionsAreEvicted(t *testing.T) {
 					v.open(says)
 				}
 				if got := v.ask("/"); got != http.StatusUpgradeRequired {
-					t.Fatalf("another is answered with %d", got)
+					t.Fatalf("another request got status %d", got)
 				}
 			}
 			if g.evicted.Load() == 0 {
-				t.Error("nobody had to go")
+				t.Error("no connection was evicted")
 			}
 		})
 	}
@@ -124,10 +124,10 @@ func TestActiveRequestIsNotEvicted(t *testing.T) {
 	for range 20 {
 		v.open("")
 		if got := v.ask("/stream"); got != http.StatusServiceUnavailable {
-			t.Fatalf("one too many is answered with %d", got)
+			t.Fatalf("the request over the limit got status %d", got)
 		}
 		if got := v.ask("/livez"); got != http.StatusOK {
-			t.Fatalf("/livez is answered with %d", got)
+			t.Fatalf("/livez got status %d", got)
 		}
 	}
 	if g.refused.Load() != 20 {
@@ -156,11 +156,11 @@ func TestAddressWithMostConnectionsIsEvictedFirst(t *testing.T) {
 	}
 	for name, c := range conns {
 		if c.from != "203.0.113.9" && c.closed {
-			t.Errorf("%s had to go", name)
+			t.Errorf("%s was evicted", name)
 		}
 	}
 	if len(g.callers) != 16 || g.evicted.Load() != 84 {
-		t.Errorf("%d are there, and %d had to go", len(g.callers), g.evicted.Load())
+		t.Errorf("%d connections open, %d evicted", len(g.callers), g.evicted.Load())
 	}
 }
 
@@ -189,7 +189,7 @@ func TestAddressWithMostRequestsIsEvictedFirst(t *testing.T) {
 	}
 	for i := range 4 {
 		if conn, answered := ask(fmt.Sprint("198.51.100.", i)); !answered || conn.closed {
-			t.Errorf("number %d from elsewhere is kept out", i)
+			t.Errorf("request %d from another address was refused", i)
 		}
 	}
 	gone := 0
@@ -199,7 +199,7 @@ func TestAddressWithMostRequestsIsEvictedFirst(t *testing.T) {
 		}
 	}
 	if gone < 4 {
-		t.Errorf("%d made room", gone)
+		t.Errorf("%d were evicted", gone)
 	}
 }
 
@@ -230,7 +230,7 @@ func TestStreamsAreEvicted(t *testing.T) {
 	}
 	for range 16 {
 		if w := ask("/", "203.0.113.9"); w.Code != http.StatusOK {
-			t.Errorf("a request is answered with %d", w.Code)
+			t.Errorf("a request got status %d", w.Code)
 		}
 	}
 	close(release)
@@ -250,7 +250,7 @@ func (f *farConn) Close() error         { f.closed = true; return nil }
 func TestSocketsAreCappedByFileLimit(t *testing.T) {
 	files := maxFiles()
 	if files == 0 {
-		t.Skip("any number of files may be open here")
+		t.Skip("this machine has no open file limit")
 	}
 	var said logged
 	o := &settings.Server{}
@@ -261,7 +261,7 @@ func TestSocketsAreCappedByFileLimit(t *testing.T) {
 		t.Errorf("%d sockets and %d connections of %d files; said %q", o.Sockets.MaxConnections, g.all, files, said)
 	}
 	if g.most*requestBytes > 128<<20 {
-		t.Errorf("%d strangers may take %d bytes", g.most, g.most*requestBytes)
+		t.Errorf("%d unauthenticated connections may use %d bytes", g.most, g.most*requestBytes)
 	}
 }
 
@@ -305,7 +305,7 @@ func TestHeaderLineLimit(t *testing.T) {
 		if r.URL.Path == "/upgrade" {
 			conn, _, err := http.NewResponseController(w).Hijack()
 			if _, plain := conn.(*net.TCPConn); !plain || err != nil {
-				t.Errorf("who upgrades gets a %T, which is slow: %v", conn, err)
+				t.Errorf("the upgrade got a %T, which is slow: %v", conn, err)
 			}
 			_ = conn.Close()
 			return
@@ -321,7 +321,7 @@ func TestHeaderLineLimit(t *testing.T) {
 	defer l.close()
 	v := visitors{t, l}
 	if _, err := io.Copy(io.Discard, v.open("GET / HTTP/1.1\r\nHost: h\r\n"+strings.Repeat("a:\n", 10_000))); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("a request of ten thousand lines may go on")
+		t.Error("a request with ten thousand header lines was not stopped")
 	}
 	reused := v.open("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")
 	if _, err := http.ReadResponse(bufio.NewReader(reused), nil); err != nil {
@@ -352,7 +352,7 @@ func TestHeaderLineLimit(t *testing.T) {
 		}()
 		for range 2 {
 			if r, err := http.ReadResponse(in, nil); err != nil || r.StatusCode != http.StatusNoContent {
-				t.Fatalf("a body of many lines is not taken: %v", err)
+				t.Fatalf("a body with many lines was rejected: %v", err)
 			}
 		}
 	}

@@ -104,7 +104,7 @@ func TestHandlerPanicLogOmitsQuery(t *testing.T) {
 	resp, err := server.Client().Get(server.URL + "/?token=" + testSecret)
 	if err == nil {
 		resp.Body.Close()
-		t.Error("there is an answer")
+		t.Error("got a response, want none")
 	}
 	if got := log.String(); !strings.Contains(got, "a request handler panicked") || strings.Contains(got, testSecret) {
 		t.Errorf("logged %s", got)

@@ -30,7 +30,7 @@ func cordonAndBack(t *testing.T, admin string) {
 		}
 		answer.Body.Close()
 		if status, body, _ := get(t, admin, "/readyz"); answer.StatusCode != http.StatusOK || status != step.status || !strings.HasPrefix(body, step.ready) {
-			t.Errorf("%s is answered with %d; /readyz: %d %q", step.verb, answer.StatusCode, status, body)
+			t.Errorf("%s got status %d; /readyz: %d %q", step.verb, answer.StatusCode, status, body)
 		}
 	}
 }

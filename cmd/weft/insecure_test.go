@@ -71,7 +71,7 @@ func TestAdminAnswersKnownHostsOnly(t *testing.T) {
 	r.Host = "whatever.a.balancer.says"
 	answer := httptest.NewRecorder()
 	if h.ServeHTTP(answer, r); answer.Code != http.StatusOK {
-		t.Errorf("a load balancer is answered %d", answer.Code)
+		t.Errorf("a load balancer got status %d", answer.Code)
 	}
 }
 

@@ -20,7 +20,7 @@ func TestLogTruncatesLongValues(t *testing.T) {
 		}
 		log.Error("x", stackKey, long)
 		if len(lines.String()) < len(long) {
-			t.Error("the stack is cut")
+			t.Error("the stack was truncated")
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestLogNeverBlocks(t *testing.T) {
 		began := time.Now()
 		queue.close()
 		if took := time.Since(began); took != lastWords {
-			t.Errorf("the end waits %v", took)
+			t.Errorf("closing took %v", took)
 		}
 		close(out.goesOn)
 		<-queue.ended

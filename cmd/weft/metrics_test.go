@@ -42,7 +42,7 @@ func checkMetrics(t *testing.T, s *instance) (names []string) {
 	}
 	ofRedis := func(name string) bool { return strings.HasPrefix(name, "weft_redis_command") } // created on first use
 	if before, after := slices.DeleteFunc(slices.Clone(names), ofRedis), slices.DeleteFunc(series(t, s), ofRedis); !slices.Equal(before, after) {
-		t.Errorf("clients have made other series:\n%q\nof\n%q", after, before)
+		t.Errorf("clients changed the set of series:\n%q\nwas\n%q", after, before)
 	}
 	_, page, _ := get(t, s.admin, "/metrics")
 	problems, err := promlint.New(strings.NewReader(page)).Lint()
@@ -57,7 +57,7 @@ func checkMetrics(t *testing.T, s *instance) (names []string) {
 		"weft_checkpoint_seconds_count", "weft_checkpoint_age_seconds", "weft_frames_per_write_count",
 	} {
 		if !slices.Contains(names, want) {
-			t.Errorf("there is no %s", want)
+			t.Errorf("missing %s", want)
 		}
 	}
 	return names
@@ -69,7 +69,7 @@ func TestSingleNodeMetrics(t *testing.T) {
 	names := checkMetrics(t, start(t, withSecret))
 	for _, name := range names {
 		if strings.HasPrefix(name, "weft_cluster") || slices.ContainsFunc(ofClusters, func(x string) bool { return strings.HasPrefix(name, x) }) {
-			t.Errorf("%s means nothing on one node", name)
+			t.Errorf("%s should not exist on a standalone node", name)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func TestClusterMetrics(t *testing.T) {
 	names := checkMetrics(t, s)
 	for _, want := range ofClusters {
 		if !slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, want) }) {
-			t.Errorf("there is no %s", want)
+			t.Errorf("missing %s", want)
 		}
 	}
 	s.end(t) // while Redis is still running

@@ -64,7 +64,7 @@ func TestSharedRoomsAreHandedOverBeforeExit(t *testing.T) {
 		o := &settings.Server{DrainTimeout: 7 * time.Second, ShutdownTimeout: time.Minute}
 		err = end(o, &h, &listener{}, sockets, &sharedRooms{clusterNode: node, within: o.DrainTimeout, ended: func() {}})
 		if took := time.Since(began); took != 7*time.Second {
-			t.Errorf("it took %v", took)
+			t.Errorf("took %v", took)
 		}
 		if !slices.Equal(node.left, []protocol.Close{protocol.CloseRestart}) || ready != "shutting down" || taken != http.StatusServiceUnavailable {
 			t.Errorf("left with %v, while /readyz said %q and a new socket got %d", node.left, ready, taken)

@@ -100,7 +100,7 @@ func (c *collector) edits(t *testing.T) map[string][]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if strings.Contains(string(c.all), "k/A") || strings.Contains(string(c.all), "eyJ") {
-		t.Error("there is something of a document, or of a token")
+		t.Error("telemetry leaks document content or a token")
 	}
 	rooms := map[string][]string{}
 	for id, spans := range c.traces {
@@ -156,7 +156,7 @@ func TestSingleNodeTelemetry(t *testing.T) {
 	}
 	for _, name := range []string{"canvas weft_ack_seconds", "canvas go_goroutines"} {
 		if !c.metrics[name] {
-			t.Errorf("there is no %s in %v", name, c.metrics)
+			t.Errorf("missing %s in %v", name, c.metrics)
 		}
 	}
 }
@@ -196,7 +196,7 @@ func TestClusterTelemetry(t *testing.T) {
 		}
 	}
 	if chosen == 0 || chosen == rooms*each {
-		t.Errorf("%d of %d edits were chosen", chosen, rooms*each)
+		t.Errorf("%d of %d edits were sampled", chosen, rooms*each)
 	}
 }
 

@@ -28,7 +28,7 @@ func contains(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
-			t.Errorf("there is no %q in\n%s", part, text)
+			t.Errorf("missing %q in\n%s", part, text)
 		}
 	}
 }
@@ -164,7 +164,7 @@ func TestKick(t *testing.T) {
 	}
 	awaitClose(t, two)
 	if _, bans, _ := get(t, s.admin, "/v1/rooms/r/bans"); !strings.Contains(bans, `"clientId":"c"`) {
-		t.Errorf("banned are %s", bans)
+		t.Errorf("bans = %s", bans)
 	}
 }
 

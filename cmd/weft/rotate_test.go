@@ -70,7 +70,7 @@ func TestSecretsAreReloaded(t *testing.T) {
 			t.Errorf("%q: logged %q, want %q", step.content, got, step.logged)
 		}
 		if old, young := good(testSecret), good(other); old != step.old || young != step.young {
-			t.Errorf("%q: the old secret is good: %v, the new one: %v", step.content, old, young)
+			t.Errorf("%q: old secret valid: %v, new secret valid: %v", step.content, old, young)
 		}
 	}
 	if err := os.Remove(path); err != nil {

@@ -84,7 +84,7 @@ func (s *instance) wait(t *testing.T) int {
 	case code := <-s.status:
 		return code
 	case <-time.After(patience):
-		t.Fatalf("weft does not end:\n%s", s.log)
+		t.Fatalf("weft did not exit:\n%s", s.log)
 		return 0
 	}
 }
@@ -262,7 +262,7 @@ func TestServeLifecycle(t *testing.T) {
 func TestDevelopmentMode(t *testing.T) {
 	s := start(t, nil, "--dev", "--store", "memory", "--pprof")
 	if !strings.Contains(s.log.String(), "development mode") || strings.Contains(s.log.String(), "everyone who can reach") {
-		t.Errorf("the warning is not that of a loopback address:\n%s", s.log)
+		t.Errorf("want the warning for a loopback address:\n%s", s.log)
 	}
 	status, page, header := get(t, s.listen, "/")
 	if !strings.HasPrefix(header.Get("Content-Type"), "text/html") || !strings.Contains(page, "<title>") {
@@ -392,7 +392,7 @@ func TestReadyzWhileStarting(t *testing.T) {
 	select {
 	case <-asked:
 	case <-time.After(patience):
-		t.Fatal("the key set is not asked for")
+		t.Fatal("the key set was not fetched")
 	}
 	if status, body, _ := get(t, admin, "/livez"); status != http.StatusOK || body != "ok\n" {
 		t.Errorf("/livez: %d %q", status, body)

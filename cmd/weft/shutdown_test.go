@@ -152,7 +152,7 @@ func TestGracefulShutdown(t *testing.T) {
 		return value
 	}
 	if got := remaining(); got != "0" {
-		t.Errorf("%s sockets remain of a drain that has not begun", got)
+		t.Errorf("%s sockets reported as remaining before the drain", got)
 	}
 	s.stop()
 	for _, conn := range conns {

@@ -68,7 +68,7 @@ func TestReleaseWithoutSignal(t *testing.T) {
 	ctx, release := untilSignal(func(code int) { t.Errorf("exits with %d", code) })
 	release()
 	if ctx.Err() == nil {
-		t.Error("the context goes on")
+		t.Error("the context was not canceled")
 	}
 }
 

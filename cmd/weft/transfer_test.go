@@ -173,7 +173,7 @@ func TestImportExistingRooms(t *testing.T) {
 
 	succeeds(t, "created   a%2Fb\nrestored  plain\ncreated   team/sketch\ncreated   ünï\nnothing was changed; rooms would be: 3 created, 1 restored\n", append(at, "--dry-run", "--if-exists", "restore")...)
 	if now := documents(t, to); !reflect.DeepEqual(now, was) {
-		t.Errorf("a dry run has made %v of %v", now, was)
+		t.Errorf("a dry run produced %v from %v", now, was)
 	}
 	code, out, stderr := weft(t, nil, at...)
 	if code != exitFailed || out != "rooms: 3 created, 1 failed\n" || !strings.Contains(stderr, `"plain": the room already exists`) {
@@ -186,7 +186,7 @@ func TestImportExistingRooms(t *testing.T) {
 	}
 	succeeds(t, "rooms: 4 skipped\n", append(at, "--if-exists", "skip")...)
 	if now := documents(t, to)["plain"]; !reflect.DeepEqual(now, was["plain"]) {
-		t.Errorf("what was skipped is now %v", now)
+		t.Errorf("the skipped room changed to %v", now)
 	}
 	succeeds(t, "rooms: 1 restored, 3 unchanged\n", append(at, "--if-exists", "restore", "--verify")...)
 	now, _ := documents(t, to)["plain"].(map[string]any)

@@ -104,7 +104,7 @@ func (a *application) await(t *testing.T, what string, enough func([]webhookEven
 			for _, e := range list {
 				kinds[e.Type]++
 			}
-			t.Fatalf("the application was not told %s, but only %v, the last being %+v", what, kinds, list[max(0, len(list)-10):])
+			t.Fatalf("the application received no event %s; got %v, last %+v", what, kinds, list[max(0, len(list)-10):])
 		}
 	}
 }
@@ -131,7 +131,7 @@ func TestApplicationReceivesRoomEvents(t *testing.T) {
 	s := start(t, withSecret, a.flags(t)...)
 	for range 3 {
 		if _, err := canvas.Dial(t.Context(), canvas.URL("ws://"+s.listen, "r", "x", "wrong")); err == nil {
-			t.Fatal("a wrong token was taken")
+			t.Fatal("accepted a wrong token")
 		}
 	}
 	conn := s.dial(t, "r", mint(t, "r"))
@@ -157,7 +157,7 @@ func TestApplicationReceivesRoomEvents(t *testing.T) {
 		kinds = append(kinds, strings.TrimSpace(e.Type+" "+e.Data.Cause))
 	}
 	if want := []string{"room.created", "room.occupied", "session.joined", "document.changed", "session.left refused", "room.vacated"}; !slices.Equal(kinds, want) {
-		t.Errorf("it was told %q", kinds)
+		t.Errorf("received %q", kinds)
 	}
 	if code := s.end(t); code != 0 {
 		t.Errorf("exit status %d", code)
@@ -169,7 +169,7 @@ func TestApplicationReceivesRoomEvents(t *testing.T) {
 		}
 	}
 	if refused != 3 {
-		t.Errorf("%d were refused, and not 3", refused)
+		t.Errorf("%d were refused, want 3", refused)
 	}
 }
 
@@ -310,10 +310,10 @@ func checkHistory(t *testing.T, list []webhookEvent) {
 			r.upto = e.Data.To
 		}
 		if !good {
-			t.Fatalf("%+v does not follow from what was told before: %+v", e, r)
+			t.Fatalf("%+v is inconsistent with the earlier events: %+v", e, r)
 		}
 	}
 	if len(rooms) != 4 {
-		t.Errorf("%d rooms were told of", len(rooms))
+		t.Errorf("got events for %d rooms", len(rooms))
 	}
 }

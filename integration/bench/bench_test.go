@@ -50,10 +50,10 @@ func TestTable(t *testing.T) {
 		}
 	}
 	if strings.Contains(b.String(), "idle") {
-		t.Errorf("table tells of a work that was not done:\n%s", b.String())
+		t.Errorf("table lists a workload that did not run:\n%s", b.String())
 	}
 	if r.failure() == nil {
-		t.Error("a failed run is no failure")
+		t.Error("a failed run was not reported")
 	}
 }
 

@@ -78,7 +78,7 @@ func TestStartupProbeOutlastsStartTimeout(t *testing.T) {
 		checkRules(t, r)
 		progress := *one[apps.Deployment](t, r, "Deployment").Spec.ProgressDeadlineSeconds
 		if probe := podsOf(t, r)["server"].Spec.Containers[0].StartupProbe; int32(outlasts(probe).Seconds()) >= progress {
-			t.Errorf("%s: a rollout is given up after %d s, a start after %s", timeout, progress, outlasts(probe))
+			t.Errorf("%s: rollout deadline %d s, start timeout %s", timeout, progress, outlasts(probe))
 		}
 	}
 }
@@ -97,10 +97,10 @@ func TestReplicas(t *testing.T) {
 	r = mustInstall(t, merge(parse(t, plain), parse(t, "{mode: file, replicaCount: 3}")))
 	set := one[apps.StatefulSet](t, r, "StatefulSet").Spec
 	if *set.Replicas != 1 || len(set.VolumeClaimTemplates) != 1 || r.has("Deployment") {
-		t.Error("mode file has other than one node with a volume")
+		t.Error("file mode must have exactly one node with a volume")
 	}
 	if pod := set.Template.Spec.Containers[0]; env(pod, "WEFT_STORE") != "file" || env(pod, "WEFT_DATA_DIR") != "/data" {
-		t.Errorf("mode file keeps its files elsewhere: %v", pod.Env)
+		t.Errorf("wrong data folder in file mode: %v", pod.Env)
 	}
 }
 
@@ -162,7 +162,7 @@ func TestSettings(t *testing.T) {
 	}
 	sum := func(r rendering) string { return podsOf(t, r)["server"].Annotations["checksum/settings"] }
 	if sum(r) == sum(mustInstall(t, parse(t, plain))) {
-		t.Error("other settings do not restart the pods")
+		t.Error("changed settings do not restart the pods")
 	}
 }
 
@@ -229,7 +229,7 @@ func TestNetworkPolicy(t *testing.T) {
 		r = mustInstall(t, merge(parse(t, plain), parse(t, "{networkPolicy: {enabled: true}}"), parse(t, webhooks)))
 		out := one[networking.NetworkPolicy](t, r, "NetworkPolicy").Spec.Egress
 		if last := out[len(out)-1]; describe(last.Ports, last.To) != "TCP443:" {
-			t.Errorf("%s cannot get out: %v", webhooks, out)
+			t.Errorf("%s has no egress: %v", webhooks, out)
 		}
 	}
 	r = mustInstall(t, parse(t, "{auth: {existingSecret: a}, redis: {embedded: {enabled: true}}, networkPolicy: {enabled: true}}"))
@@ -269,7 +269,7 @@ func TestEmbeddedRedis(t *testing.T) {
 			t.Errorf("kept: %v, %d claims", kept, len(set.VolumeClaimTemplates))
 		}
 		if !slices.Contains(set.Template.Spec.Containers[0].Args, "--appendonly") {
-			t.Error("it keeps no log")
+			t.Error("the append-only file is off")
 		}
 		secret := one[core.Secret](t, r, "Secret", fullname+"-redis")
 		if got, want := secret.StringData["redis-url"], "redis://canvas-weft-redis.rooms.svc:6379/0"; got != want {
@@ -350,7 +350,7 @@ func TestSpread(t *testing.T) {
 	for _, c := range pod.Spec.TopologySpreadConstraints {
 		keys = append(keys, c.TopologyKey)
 		if !selects(c.LabelSelector, pod.Labels) || !slices.Equal(c.MatchLabelKeys, []string{"pod-template-hash"}) {
-			t.Errorf("the constraint %+v is not about the new nodes", c)
+			t.Errorf("the constraint %+v does not select the new pods", c)
 		}
 	}
 	if !slices.Equal(keys, []string{"topology.kubernetes.io/zone", "kubernetes.io/hostname"}) {
@@ -452,7 +452,7 @@ func TestMetricsExist(t *testing.T) {
 		}
 		names := regexp.MustCompile(`weft_[a-z_]+`).FindAllString(string(text), -1) // including histogram suffixes
 		if len(names) == 0 {
-			t.Errorf("%s asks for nothing", file)
+			t.Errorf("%s has no query", file)
 		}
 		for _, name := range names {
 			// The source adds the prefix of cluster metrics in one place.
@@ -461,7 +461,7 @@ func TestMetricsExist(t *testing.T) {
 				name = strings.TrimSuffix(name, ending)
 			}
 			if !strings.Contains(source.String(), `"`+name+`"`) {
-				t.Errorf("%s asks for %s, which weft does not have", file, name)
+				t.Errorf("%s queries %s, which weft does not export", file, name)
 			}
 		}
 	}

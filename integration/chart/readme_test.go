@@ -44,10 +44,10 @@ func TestReadmeIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != string(want) {
-		t.Error("the chart's README is not what its template and values.yaml make: run `make chart-docs`")
+		t.Error("the chart's README is out of date: run `make chart-docs`")
 	}
 	if !strings.Contains(string(got), table()) {
-		t.Errorf("the README does not have what the model says:\n%s", table())
+		t.Errorf("the README lacks the model's figures:\n%s", table())
 	}
 	for line := range strings.SplitSeq(string(got), "\n") {
 		if strings.HasPrefix(line, "| `") && strings.HasSuffix(line, "|  |") {

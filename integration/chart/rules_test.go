@@ -51,7 +51,7 @@ func podsOf(t *testing.T, r rendering) map[string]core.PodTemplateSpec {
 			t.Errorf("the StatefulSet %s does not select its pods", s.Name)
 		}
 		if s.Spec.Replicas == nil || *s.Spec.Replicas != 1 {
-			t.Errorf("the StatefulSet %s has not one replica", s.Name)
+			t.Errorf("the StatefulSet %s must have one replica", s.Name)
 		}
 		checkMounts(t, s.Spec.Template.Spec, s.Spec.VolumeClaimTemplates)
 	}
@@ -77,13 +77,13 @@ func checkMounts(t *testing.T, spec core.PodSpec, claims []core.PersistentVolume
 	for _, c := range spec.Containers {
 		for _, m := range c.VolumeMounts {
 			if !slices.Contains(names, m.Name) {
-				t.Errorf("%s mounts %s, which is no volume", c.Name, m.Name)
+				t.Errorf("%s mounts %s, which is not a volume", c.Name, m.Name)
 			}
 		}
 		// Weft's image runs its binary directly. The official Redis image starts through a shell
 		// script.
 		if want := map[string][]string{"redis": {"redis-server"}}[c.Name]; !slices.Equal(c.Command, want) {
-			t.Errorf("%s has the command %q, want %q: its image need have no shell", c.Name, c.Command, want)
+			t.Errorf("%s has the command %q, want %q: its image may have no shell", c.Name, c.Command, want)
 		}
 	}
 }
@@ -98,7 +98,7 @@ func checkServer(t *testing.T, r rendering, pod core.PodTemplateSpec) {
 	}
 	sum := preStop + seconds(t, env(weft, "WEFT_DRAIN_TIMEOUT")) + seconds(t, env(weft, "WEFT_SHUTDOWN_TIMEOUT")) + 10
 	if grace := *pod.Spec.TerminationGracePeriodSeconds; grace < sum || grace > 600 {
-		t.Errorf("a pod has %d seconds to end, and may need %d", grace, sum)
+		t.Errorf("the grace period is %d seconds, but shutdown may take %d", grace, sum)
 	}
 
 	startTimeout := time.Minute
@@ -213,10 +213,10 @@ func checkSelectors(t *testing.T, r rendering, pods map[string]core.PodTemplateS
 		}
 		for _, port := range s.Spec.Ports {
 			if port.AppProtocol == nil {
-				t.Errorf("port %s of the Service %s does not say its appProtocol", port.Name, s.Name)
+				t.Errorf("port %s of the Service %s has no appProtocol", port.Name, s.Name)
 			}
 			if !hasPort(pods[selected[0]].Spec.Containers[0], port) {
-				t.Errorf("port %s of the Service %s is no port of %s", port.Name, s.Name, selected[0])
+				t.Errorf("port %s of the Service %s is not a port of %s", port.Name, s.Name, selected[0])
 			}
 		}
 	}
@@ -228,11 +228,11 @@ func checkSelectors(t *testing.T, r rendering, pods map[string]core.PodTemplateS
 	}
 	gossip, ok := services[name+"-gossip"]
 	if ok != r.has("Deployment") || ok && (gossip.Spec.ClusterIP != "None" || !gossip.Spec.PublishNotReadyAddresses) {
-		t.Error("a cluster wants a headless Service for gossip, with nodes that are not ready, too")
+		t.Error("a cluster needs a headless gossip Service that includes unready pods")
 	}
 	for _, h := range all[autoscaling.HorizontalPodAutoscaler](t, r, "HorizontalPodAutoscaler") {
 		if d := one[apps.Deployment](t, r, "Deployment", h.Spec.ScaleTargetRef.Name); d.Spec.Replicas != nil {
-			t.Error("the Deployment has replicas, and so has its autoscaler")
+			t.Error("the Deployment sets replicas although it has an autoscaler")
 		}
 		if down := h.Spec.Behavior.ScaleDown; *down.StabilizationWindowSeconds < 900 {
 			t.Error("scales down at once")
@@ -272,7 +272,7 @@ func checkPolicies(t *testing.T, r rendering) {
 	t.Helper()
 	for _, p := range all[networking.NetworkPolicy](t, r, "NetworkPolicy") {
 		if len(p.Spec.PolicyTypes) != 2 {
-			t.Errorf("the NetworkPolicy %s is about %v", p.Name, p.Spec.PolicyTypes)
+			t.Errorf("the NetworkPolicy %s has the policy types %v", p.Name, p.Spec.PolicyTypes)
 		}
 		for _, rule := range p.Spec.Ingress {
 			for _, port := range rule.Ports {
@@ -300,7 +300,7 @@ func checkDisruption(t *testing.T, r rendering) {
 	}
 	for _, b := range budgets {
 		if b.Spec.MaxUnavailable == nil || b.Spec.MinAvailable != nil {
-			t.Error("a budget has one of its two fields, and it is maxUnavailable")
+			t.Error("the disruption budget must set only maxUnavailable")
 		}
 		if *b.Spec.UnhealthyPodEvictionPolicy != policy.AlwaysAllow {
 			t.Error("a broken pod keeps its machine from being drained")
@@ -344,7 +344,7 @@ func checkMeta(t *testing.T, r rendering) {
 	seen := map[string]bool{}
 	for _, o := range r.objects {
 		if seen[o.String()] {
-			t.Errorf("%s is there twice", o)
+			t.Errorf("duplicate %s", o)
 		}
 		seen[o.String()] = true
 		if len(o.Metadata.Name) > 63 {
@@ -363,7 +363,7 @@ func checkMeta(t *testing.T, r rendering) {
 		}
 	}
 	if strings.Contains(r.notes, "<no value>") || strings.Contains(r.notes, "%!") {
-		t.Errorf("the notes have a hole:\n%s", r.notes)
+		t.Errorf("the notes have a missing value:\n%s", r.notes)
 	}
 	for _, heading := range []string{"HOW TO CONNECT", "SECURITY WARNINGS", "HOW TO CHECK STATUS"} {
 		if !strings.Contains(r.notes, heading) {

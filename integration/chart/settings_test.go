@@ -65,7 +65,7 @@ func TestCanaryIsACommand(t *testing.T) {
 		run.Env = environ(pod.Containers[0], root)
 		out, _ := run.CombinedOutput()
 		if code := run.ProcessState.ExitCode(); code != 1 {
-			t.Errorf("%s: weft %v: exit status %d, want 1 (nobody is there): %s", name, args, code, out)
+			t.Errorf("%s: weft %v: exit status %d, want 1 (no server): %s", name, args, code, out)
 		}
 	}
 }

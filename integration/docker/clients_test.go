@@ -59,7 +59,7 @@ func (c *clients) say(t testing.TB, word string) (answer string) {
 func (c *clients) stats(t testing.TB, into any) {
 	t.Helper()
 	if answer := c.say(t, "stats"); json.Unmarshal([]byte(answer), into) != nil {
-		t.Fatalf("%q is not what the clients have noticed", answer)
+		t.Fatalf("cannot parse the clients' summary %q", answer)
 	}
 }
 
@@ -70,6 +70,6 @@ func (c *clients) end(t testing.TB) {
 	err := c.End(c.ctx)
 	t.Log(c.Log.Last())
 	if err != nil {
-		t.Fatalf("the clients ended by %v", err)
+		t.Fatalf("the clients ended with %v", err)
 	}
 }

@@ -57,7 +57,7 @@ func TestClusterReadingStopsWhileRedisIsDown(t *testing.T) {
 		return received == before && received > 0
 	})
 	if got := a.Stats().BufferedBytes; got > 110<<10 || received == edits {
-		t.Errorf("%d bytes wait, of %d messages", got, received)
+		t.Errorf("%d bytes are queued, of %d messages", got, received)
 	}
 	if n := p.count(`"ack"`); n > 0 {
 		t.Errorf("%d acks without Redis", n)
@@ -141,7 +141,7 @@ func testUnreadStream(c *nodes) {
 		writer.say(fmt.Sprintf(`{"type":"patch","messageId":"m%d","documentPatches":[{"k%d":{"_exists":true,"x":%q}}]}`, i, i, long))
 	}
 	writer.gets(`"messageId":"m2999"`) // unaffected by the stalled node
-	waitFor(c, "all that is told to be in the stream, or cut off", func() bool {
+	waitFor(c, "all outputs to be in the stream or trimmed", func() bool {
 		meta, err := c.db.HMGet(c.Context(), c.key("n:{%s}:meta", b.Stats().Node), "put").Result()
 		put, _ := strconv.Atoi(fmt.Sprint(meta[0]))
 		return err == nil && put > 3_000_000

@@ -75,7 +75,7 @@ func TestClusterLostTailOfIdleRoom(t *testing.T) {
 	if _, err := pipe.Exec(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the owner to write what it knows", func() bool {
+	waitFor(t, "the owner to restore the lost data", func() bool {
 		n, err := c.db.HGet(t.Context(), c.key("{p%d}:r:%s", number, roomID), "timestamp").Result()
 		return err == nil && n == "5"
 	})
@@ -120,11 +120,11 @@ func TestClusterNodeIsIsolated(t *testing.T) {
 	pa.gets(`{"type":"clientCount","count":1}`)
 	pa.isOpen()
 	if pb.count(`"later"`) != 0 { // it may still forward what arrives over links
-		t.Errorf("the node that is cut off tells %q", pb.all())
+		t.Errorf("the isolated node sent %q", pb.all())
 	}
 	wire.Heal()
 	pb.isClosed(1012)
-	waitFor(t, "it to begin anew", func() bool { return b.Stats().Node != before && b.Ready() })
+	waitFor(t, "the node to start a new incarnation", func() bool { return b.Stats().Node != before && b.Ready() })
 	c.settle(a, b)
 	pb = c.visit(b, roomID, "pb")
 	pb.enter(1)
@@ -154,10 +154,10 @@ func TestClusterLeaveWhileRejoining(t *testing.T) {
 	defer cancel()
 	_ = a.Leave(ctx, protocol.CloseRestart)         // cannot reach Redis
 	if d := time.Since(began); d > 25*time.Second { // the timeout plus some slack
-		t.Errorf("it took %v", d)
+		t.Errorf("took %v", d)
 	}
 	if _, err := a.Connect(t.Context(), "room", room.ConnectOptions{Client: "x", Socket: p}); err == nil {
-		t.Error("it takes sessions after it has left")
+		t.Error("the node accepts sessions after leaving")
 	}
 }
 

@@ -197,7 +197,7 @@ func testClusterSessions(c *nodes) {
 		"disconnect": d.Disconnect(c.Context(), roomID, "nobody", protocol.CloseRestart),
 	} {
 		if !errors.Is(err, room.ErrNoSession) {
-			c.Errorf("%s of nobody: %v", what, err)
+			c.Errorf("%s of an unknown session: %v", what, err)
 		}
 	}
 	if err := d.Disconnect(c.Context(), roomID, bob.session.ID(), protocol.PolicyViolation("out")); err != nil {
@@ -246,7 +246,7 @@ func testClusterTokenRefresh(c *nodes) {
 	slow.say(`{"type":"auth-refresh","token":"secret-slow"}`)
 	slow.say(`{"type":"patch","messageId":"meanwhile","documentPatches":[{}]}`)
 	slow.gets(`"ack","messageId":"meanwhile"`)
-	waitFor(c, "the authorizer that does not decide to be asked again", func() bool { return asked.Load() > 1 })
+	waitFor(c, "the undecided authorization to be retried", func() bool { return asked.Load() > 1 })
 	slow.isOpen() // until its grant expires
 	good.isOpen()
 	// Only the authorizer sees tokens.
@@ -271,7 +271,7 @@ func testClusterRoomFull(c *nodes) {
 	second.enter(0)
 	third, err := c.tryToVisit(b, roomID, "third")
 	if !errors.Is(err, room.ErrFull) || len(third.all()) > 0 || third.why() != nil {
-		c.Errorf("one too many: %v; it got %q, was closed: %v", err, third.all(), third.why())
+		c.Errorf("over the limit: %v; it got %q, was closed: %v", err, third.all(), third.why())
 	}
 	second.session.Leave()
 	first.gets(`{"type":"clientCount","count":1}`)
@@ -410,7 +410,7 @@ func testClusterAllAtOnce(c *nodes) {
 	p.enter(0)
 	p.gets(`"k0":`)
 	p.gets(`"k1":`)
-	waitFor(c, "who is gone to have left", func() bool {
+	waitFor(c, "the departed sessions to be removed", func() bool {
 		list, err := d.Sessions(c.Context(), roomID)
 		return err == nil && len(list) == 1
 	})

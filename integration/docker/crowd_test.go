@@ -56,7 +56,7 @@ func (c *crowd) goesOn(t *testing.T) (s crowdStats) {
 	c.stats(t, &s)
 	t.Logf("%.2f reconnects a client, offline for %.0f ms at most, p99 %.0f ms; %d edits acknowledged", s.PerClient, s.Longest, s.P99, s.Acks)
 	if s.Resyncs > 0 {
-		t.Errorf("%d times a room knew less than one of its clients", s.Resyncs)
+		t.Errorf("a room was behind one of its clients %d times", s.Resyncs)
 	}
 	if s.Longest > float64(longestOffline.Milliseconds()) {
 		t.Errorf("somebody was offline for %.0f ms, want at most %v", s.Longest, longestOffline)
@@ -117,7 +117,7 @@ func TestCrowdSurvivesRollingRestart(t *testing.T) {
 	}
 	s := people.goesOn(t)
 	if want := oneAtATime(len(nodes)); s.PerClient < 0.8*want || s.PerClient > 1.2*want {
-		t.Errorf("%.2f reconnects a client; one after the other makes %.2f", s.PerClient, want)
+		t.Errorf("%.2f reconnects per client; a one-by-one restart causes %.2f", s.PerClient, want)
 	}
 	people.leaves(t)
 }
@@ -145,7 +145,7 @@ func TestCrowdSurvivesRestartWithSurge(t *testing.T) {
 	ends.Wait()
 	s := people.goesOn(t)
 	if s.PerClient < 1 || s.PerClient > 1.3 {
-		t.Errorf("%.2f reconnects a client, want one", s.PerClient)
+		t.Errorf("%.2f reconnects per client, want one", s.PerClient)
 	}
 	b.awaitNodes(t, len(fresh))
 	people.leaves(t)

@@ -30,7 +30,7 @@ func TestDrainKeepsItsPace(t *testing.T) {
 	t.Run("alone", func(t *testing.T) {
 		drain(t, newNetwork(t), min(20_000, descriptors(t)-reserve), 2000, "WEFT_STORE=memory")
 	})
-	t.Run("beside another", func(t *testing.T) {
+	t.Run("with another node", func(t *testing.T) {
 		network := newNetwork(t)
 		redis := startRedisOn(t, network, "redis")
 		startNode(t, "weft-2", redis)
@@ -184,7 +184,7 @@ func (r *rawSockets) wait(t *testing.T) []time.Time {
 	t.Helper()
 	r.read.Wait()
 	if len(r.wrong) > 0 {
-		t.Fatalf("%d sockets ended otherwise than by 1012: %v", len(r.wrong), errors.Join(r.wrong[:min(5, len(r.wrong))]...))
+		t.Fatalf("%d sockets closed with a code other than 1012: %v", len(r.wrong), errors.Join(r.wrong[:min(5, len(r.wrong))]...))
 	}
 	slices.SortFunc(r.closed, time.Time.Compare)
 	return r.closed

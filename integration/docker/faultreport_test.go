@@ -56,7 +56,7 @@ func (r *report) atMost(t testing.TB, what string, n, limit int) {
 	x := row{t.Name(), what, fmt.Sprint(n), fmt.Sprint("≤ ", limit), "ok"}
 	if n > limit {
 		x.verdict = "FAILED"
-		t.Errorf("%s: %d, at most %d may be", what, n, limit)
+		t.Errorf("%s: %d, want at most %d", what, n, limit)
 	}
 	r.add(x)
 }
@@ -69,7 +69,7 @@ func (r *report) within(t testing.TB, what string, d, limit time.Duration) {
 		x.verdict = "missed"
 		if chaos(t) {
 			x.verdict = "FAILED"
-			t.Errorf("%s: %v, at most %v may be", what, d, limit)
+			t.Errorf("%s: %v, want at most %v", what, d, limit)
 		}
 	}
 	r.add(x)

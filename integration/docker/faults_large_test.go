@@ -40,7 +40,7 @@ func faultAOFTruncated(t *testing.T, r *report) {
 	c.finish(t, r)
 	r.note(t, "partitions whose owners wrote again what they knew", restored)
 	if restored == 0 {
-		t.Error("no owner has noticed anything: this shows nothing")
+		t.Error("no owner has noticed anything, so the test proves nothing")
 	}
 }
 
@@ -78,7 +78,7 @@ func faultLostTogether(t *testing.T, r *report) {
 	r.note(t, "edits acknowledged", s.Acks)
 	r.note(t, "times that clients were asked for what they had", s.Resyncs)
 	if s.Resyncs == 0 {
-		t.Error("no client was asked for anything: this shows nothing")
+		t.Error("no client got a resync, so the test proves nothing")
 	}
 	people.say(t, "end") // check that all converged and no edit is missing
 	people.end(t)

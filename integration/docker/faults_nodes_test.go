@@ -142,7 +142,7 @@ func faultStop(t *testing.T, r *report) {
 	run := c.finish(t, r)
 	back, looks := saves()
 	if looks < 10 {
-		t.Errorf("the checkpoints were looked at %d times only: that they never went back shows nothing", looks)
+		t.Errorf("the checkpoints were sampled only %d times, too few to show that they never went back", looks)
 	}
 	r.none(t, "checkpoints that went back", back)
 	r.note(t, "stale checkpoints refused", c.metric(t, "weft_cluster_stale_saves_total"))
@@ -185,7 +185,7 @@ func faultJoinAndLeave(t *testing.T, r *report) {
 	run := c.finish(t, r)
 	claims := c.ownership.Claims()
 	if len(claims) == 0 {
-		t.Error("no partition changed hands: this shows nothing")
+		t.Error("no partition changed hands, so the test proves nothing")
 	}
 	most := 0
 	for i, from := range at {

@@ -58,7 +58,7 @@ func faultReplica(t *testing.T, r *report) {
 	c.pass(t, 2*time.Second)
 	lost = c.appended(t) - lost
 	if lost == 0 {
-		t.Error("nothing was written that the replica lacks: this shows nothing")
+		t.Error("nothing was written that the replica lacks, so the test proves nothing")
 	}
 	r.note(t, "log entries that the replica lacks", lost)
 	from := c.load.Since()
@@ -165,7 +165,7 @@ func faultLostReplies(t *testing.T, r *report) {
 	run := c.finish(t, r)
 	r.note(t, "replies lost", lost)
 	if passed := c.metric(t, "weft_cluster_duplicates_total"); lost == 0 || passed == 0 {
-		t.Errorf("%d replies were lost, %d entries passed over as duplicates: this shows nothing", lost, passed)
+		t.Errorf("%d replies were lost, %d entries skipped as duplicates, so the test proves nothing", lost, passed)
 	} else {
 		r.note(t, "log entries passed over as duplicates", passed)
 	}
@@ -206,7 +206,7 @@ func faultStalled(t *testing.T, r *report) {
 	c.mayClose = append(c.mayClose, faults.Window{From: from, To: time.Hour})
 	run := c.finish(t, r)
 	if full == 0 {
-		t.Error("no log was ever full: this shows nothing")
+		t.Error("no log was ever full, so the test proves nothing")
 	}
 	// The stream's memory in addition to its batches.
 	const overhead = 64 << 10
@@ -252,7 +252,7 @@ func faultRedisFull(t *testing.T, r *report) {
 		limit(3 * c.usedMemory(t))
 		space := c.load.Since()
 		had := c.metric(t, "weft_cluster_applied_total")
-		waitFor(t, "anything to go on", func() bool { return c.metric(t, "weft_cluster_applied_total") > had })
+		waitFor(t, "any progress", func() bool { return c.metric(t, "weft_cluster_applied_total") > had })
 		r.within(t, "until edits went on after Redis had space", c.load.Since()-space, 5*time.Second)
 	}
 	limit(0)

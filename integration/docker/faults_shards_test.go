@@ -86,7 +86,7 @@ func faultMasterStands(t *testing.T, r *report) {
 		for _, n := range c.nodes {
 			waiting.Go(func() {
 				if _, err := faults.ReadFinal(t.Context(), n.Target, there); err != nil {
-					t.Errorf("who has waited for the master: %v", err)
+					t.Errorf("a room that waited for the master: %v", err)
 				}
 			})
 		}
@@ -96,7 +96,7 @@ func faultMasterStands(t *testing.T, r *report) {
 		cancel()
 		signal(t, stands.process, syscall.SIGCONT)
 		if err != nil {
-			t.Errorf("while one master stood still: %v", err)
+			t.Errorf("while one master was stalled: %v", err)
 		}
 		waiting.Wait()
 		c.pass(t, time.Second)

@@ -43,7 +43,7 @@ func measureHerd(t *testing.T, url string, count func() float64) (perSecond floa
 		t.Errorf("%d sockets opened for a token that has expired", ended.Opened)
 	}
 	if ended.Tried < 2*herdClients {
-		t.Errorf("%d clients tried %d times: this is no herd", herdClients, ended.Tried)
+		t.Errorf("%d clients tried only %d times, too few for a herd", herdClients, ended.Tried)
 	}
 	seconds := ended.Seconds - began.Seconds
 	t.Logf("%d clients tried %.0f times a second, %.0f were counted", herdClients, float64(ended.Tried-began.Tried)/seconds, (after-before)/seconds)
@@ -55,7 +55,7 @@ func TestHerdOfRefusedClients(t *testing.T) {
 		t.Parallel() // both subtests are slow
 		herdIsKeptOut(t)
 	})
-	t.Run("asks the application seldom", func(t *testing.T) {
+	t.Run("rarely calls the application", func(t *testing.T) {
 		t.Parallel()
 		herdAsksSeldom(t)
 	})

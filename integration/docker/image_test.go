@@ -192,7 +192,7 @@ func (c *buildContext) build(image string) error {
 	}
 	after, err := docker.ImageInspect(ctx, image)
 	if err != nil || after.Config.Labels[contentLabel] != content {
-		return fmt.Errorf("building %s: it did not come about:\n%s", image, log.String())
+		return fmt.Errorf("building %s produced no image:\n%s", image, log.String())
 	}
 	if there {
 		// This fails harmlessly if another run's container still uses the image.

@@ -144,17 +144,17 @@ func sweep() error {
 
 func TestGoneDetectsDeadOwners(t *testing.T) {
 	if gone(owner()) {
-		t.Errorf("this process, %s, is taken for gone", owner())
+		t.Errorf("this process, %s, is considered gone", owner())
 	}
 	parent := processStart(fmt.Sprint(os.Getppid()))
 	if parent == "" || gone(machine()+"/"+parent) {
-		t.Errorf("the parent, %s, is taken for gone", parent)
+		t.Errorf("the parent, %s, is considered gone", parent)
 	}
 	if !gone(machine() + "/" + parent + "1") {
-		t.Error("a process that had the parent's id before is taken for alive")
+		t.Error("an earlier process with the parent's id is considered alive")
 	}
 	if gone("elsewhere/pid:[1]/1.1") {
-		t.Error("another machine's process is taken for gone")
+		t.Error("another machine's process is considered gone")
 	}
 }
 

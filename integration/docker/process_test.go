@@ -233,7 +233,7 @@ func TestNodesShutDownGracefully(t *testing.T) {
 	for i := range 12 {
 		e := listenTo(t, again, fmt.Sprintf("room-%d", i), "late")
 		if !e.has(`{"type":"clientCount","count":1}`) {
-			t.Errorf("room %d: the first client after the end hears %s", i, e.received.String())
+			t.Errorf("room %d: the first client after shutdown received %s", i, e.received.String())
 		}
 		if err := e.conn.Send(t.Context(), canvas.Hello); err != nil {
 			t.Fatal(err)
@@ -263,7 +263,7 @@ func TestSimultaneousShutdownsAreGraceful(t *testing.T) {
 	again := startMembers(t, r, 1)[0]
 	for i := range 12 {
 		e := listenTo(t, again, fmt.Sprintf("room-%d", i), "late")
-		waitFor(t, "the sessions of the nodes that have ended to be gone", func() bool {
+		waitFor(t, "the stopped nodes' sessions to be removed", func() bool {
 			return e.has(`{"type":"clientCount","count":1}`)
 		})
 	}
@@ -293,7 +293,7 @@ func TestNodeWithoutRedis(t *testing.T) {
 				return code == http.StatusServiceUnavailable && strings.Contains(text, "Redis")
 			})
 			if e.has(ackOf("during")) {
-				t.Error("what Redis does not have was acknowledged")
+				t.Error("an edit was acknowledged before it reached Redis")
 			}
 			away.back(r)
 			e.receives(t, ackOf("during"))
@@ -313,7 +313,7 @@ func TestNodeWithoutRedis(t *testing.T) {
 				t.Errorf("status %d after %v", code, took)
 			}
 			if !strings.Contains(output, "the other nodes will") {
-				t.Errorf("it does not say what was not done:\n%s", output)
+				t.Errorf("the log does not report the unfinished work:\n%s", output)
 			}
 			away.back(r)
 			next := startMembers(t, r, 1)[0]
@@ -347,7 +347,7 @@ func TestThirdSignalExitsImmediately(t *testing.T) {
 	})
 	code, _ := m.end(t)
 	if took := time.Since(signaled); code != 128+int(syscall.SIGTERM) || took < time.Second/2 {
-		t.Errorf("status %d after %v, want 143, and not by those signals that came with the first", code, took)
+		t.Errorf("status %d after %v, want 143, with duplicates of the first signal ignored", code, took)
 	}
 	r.Unpause(t)
 }

@@ -157,7 +157,7 @@ func (c *redisNodes) masterOf(t testing.TB, key string) *redisProcess {
 			return p
 		}
 	}
-	t.Fatalf("nobody has %s", key)
+	t.Fatalf("no server has %s", key)
 	return nil
 }
 

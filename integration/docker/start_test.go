@@ -111,7 +111,7 @@ func TestStartSaysWhatIsWrong(t *testing.T) {
 			want: []string{`the prefix "other:"`, `"128"`, `"partitions"`, "run the same version of Weft"}},
 		{name: "replica", url: replica.URL(), code: 1,
 			want: []string{"is a replica", "name the master"}},
-		{name: "one of a Redis Cluster", url: nodes.URL(), code: 2,
+		{name: "node of a Redis Cluster", url: nodes.URL(), code: 2,
 			want: []string{"belongs to a Redis Cluster", "?cluster=true"}},
 		{name: "Redis Cluster without slots", url: with(nil, nodes, "cluster=true"), code: 1,
 			want: []string{nodes.addr(redisPort)}},

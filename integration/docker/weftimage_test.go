@@ -86,7 +86,7 @@ func TestImageHasNoExtraFiles(t *testing.T) {
 		switch {
 		case name == "data":
 			if file.Uid != 65532 || file.Gid != 65532 {
-				t.Errorf("/data is %d:%d's", file.Uid, file.Gid)
+				t.Errorf("/data is owned by %d:%d", file.Uid, file.Gid)
 			}
 		case name == "etc/ssl/certs/ca-certificates.crt":
 			if authorities, err = io.ReadAll(files); err != nil {
@@ -94,7 +94,7 @@ func TestImageHasNoExtraFiles(t *testing.T) {
 			}
 		case name == "weft":
 			if file.Uid != 0 || file.Mode&0o022 != 0 || file.Mode&0o111 != 0o111 {
-				t.Errorf("/weft is %d's with mode %o: the user that runs it should not be able to change it", file.Uid, file.Mode)
+				t.Errorf("/weft is owned by %d with mode %o: the user that runs it should not be able to change it", file.Uid, file.Mode)
 			}
 		case file.Typeflag == tar.TypeReg && file.Size > 0:
 			t.Errorf("/%s, %d bytes", name, file.Size)
@@ -108,6 +108,6 @@ func TestImageHasNoExtraFiles(t *testing.T) {
 		n++
 	}
 	if n < 50 {
-		t.Errorf("%d certificates of authorities", n)
+		t.Errorf("%d CA certificates", n)
 	}
 }

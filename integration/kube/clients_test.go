@@ -100,10 +100,10 @@ func (c *crowd) stats(t testing.TB) (n noticed) {
 func (c *crowd) leaves(t testing.TB) (n noticed) {
 	t.Helper()
 	if line := c.say(t, "end"); json.Unmarshal([]byte(line), &n) != nil {
-		t.Fatalf("%q is no summary", line)
+		t.Fatalf("%q is not a summary", line)
 	}
 	if err := c.End(t.Context()); err != nil {
-		t.Fatalf("the published clients ended by %v", err)
+		t.Fatalf("the published clients ended with %v", err)
 	}
 	return n
 }

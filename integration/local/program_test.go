@@ -36,7 +36,7 @@ func TestProgramIsRestarted(t *testing.T) {
 			t.Fatal("it still runs")
 		}
 		if time.Since(began) > stopLimit/2 {
-			t.Error("it took a SIGKILL")
+			t.Error("stopping required SIGKILL")
 		}
 	}
 }

@@ -114,7 +114,7 @@ var (
 func TestAlertsFire(t *testing.T) {
 	rules := alerts(t)
 	if len(rules) != len(troubles) {
-		t.Errorf("%d alerts, and %d are tried", len(rules), len(troubles))
+		t.Errorf("%d alerts, but %d are tested", len(rules), len(troubles))
 	}
 	dir := t.TempDir()
 	ruleFile(t, dir, rules)

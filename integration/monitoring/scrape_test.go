@@ -27,7 +27,7 @@ func waitFor(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(patience); !is(); time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
@@ -183,7 +183,7 @@ func TestDashboardAndFaults(t *testing.T) {
 
 	for n, panel := range panels(t) {
 		if len(panel.Targets) == 0 {
-			t.Errorf("%s asks for nothing", panel.Title)
+			t.Errorf("%s has no query", panel.Title)
 		}
 		for _, q := range panel.Targets {
 			waitFor(t, fmt.Sprintf("%s: %s", panel.Title, q.Expr), func() bool {

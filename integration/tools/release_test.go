@@ -43,7 +43,7 @@ func TestRelease(t *testing.T) {
 	bom := "weft-" + id.version + ".spdx.json"
 	for _, name := range []string{amd64, arm64, bom, "SHA256SUMS"} {
 		if !bytes.Equal(read(t, filepath.Join(here, name)), read(t, filepath.Join(there, name))) {
-			t.Errorf("%s differs when it is made elsewhere", name)
+			t.Errorf("%s differs when built elsewhere", name)
 		}
 	}
 	if files, err := filepath.Glob(filepath.Join(here, "*")); err != nil || len(files) != 4 {
@@ -165,7 +165,7 @@ func checkSBOM(t *testing.T, dist, name string, binaries ...string) {
 	}
 	for _, name := range []string{"stdlib", "@woven-ecs/canvas-store"} {
 		if packages[name] == nil {
-			t.Errorf("%s is not there", name)
+			t.Errorf("%s is missing", name)
 		}
 	}
 }

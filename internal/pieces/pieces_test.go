@@ -13,7 +13,7 @@ func TestBuffersOfAllSizes(t *testing.T) {
 			t.Errorf("a buffer for %d bytes has %d of %d", n, len(b), cap(b))
 		}
 		if String([]byte(text[:n])) != text[:n] {
-			t.Errorf("a copy of %d bytes is another", n)
+			t.Errorf("a copy of %d bytes differs", n)
 		}
 		for _, m := range []int{0, 1, piece, 2*piece + 1} {
 			b := Append(Append([]byte(nil), text[:n]), []byte(text[:m]))
@@ -45,7 +45,7 @@ func TestStringIsACopy(t *testing.T) {
 	s := String(b)
 	b[0], b[2*piece-1] = 'b', 'b'
 	if s != strings.Repeat("a", 2*piece) {
-		t.Error("it changes")
+		t.Error("the string changed with its source")
 	}
 }
 

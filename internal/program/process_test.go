@@ -23,10 +23,10 @@ func TestEarlyExitIsExplained(t *testing.T) {
 	}
 	var exit *exec.ExitError
 	if err := p.Wait(t.Context()); !errors.As(err, &exit) || exit.ExitCode() != 3 {
-		t.Errorf("it ended by %v", err)
+		t.Errorf("it ended with %v", err)
 	}
 	if !p.Stop(time.Minute) { // a no-op after exit
-		t.Error("it took a SIGKILL")
+		t.Error("stopping required SIGKILL")
 	}
 }
 
@@ -42,7 +42,7 @@ func TestProcessIgnoringSIGTERMIsKilled(t *testing.T) {
 		t.Error("it stopped by itself")
 	}
 	if err := p.Wait(t.Context()); err == nil {
-		t.Error("it ended as if all were well")
+		t.Error("the process exited successfully, want an error")
 	}
 }
 

@@ -31,7 +31,7 @@ func TestSilentConnection(t *testing.T) {
 	c, far := connected(t)
 	for range 2 {
 		if !c.Silent() {
-			t.Error("something was said")
+			t.Error("unexpected data")
 		}
 	}
 	if _, err := far.Write([]byte("a")); err != nil {
@@ -63,7 +63,7 @@ func TestConnectionClosedByPeer(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 	if c.Gone() {
-		t.Error("it is there")
+		t.Error("an open connection is reported as gone")
 	}
 	far.Close()
 	for !c.Gone() {
@@ -115,10 +115,10 @@ func TestHoldBack(t *testing.T) {
 	HoldBack(held.Conn, 128<<10)
 	most, n := fill(free), fill(held)
 	if most == 0 {
-		t.Skip("nothing is written like that here")
+		t.Skip("non-blocking writes are not supported here")
 	}
 	if n > most/2 {
-		t.Errorf("the kernel takes %d bytes, and else %d", n, most)
+		t.Errorf("the kernel buffers %d bytes, versus %d by default", n, most)
 	}
 	read := make(chan error, 1)
 	go func() {

@@ -24,7 +24,7 @@ func waits(t *testing.T, answer <-chan bool) {
 	synctest.Wait()
 	select {
 	case <-answer:
-		t.Fatal("it did not wait")
+		t.Fatal("the claim did not block")
 	default:
 	}
 }
@@ -34,25 +34,25 @@ func TestLargeClaimsQueueAndSmallOnesDoNot(t *testing.T) {
 		b := budget.New(400 * mib) // 100 MiB of it for frames
 		first, second, third, small := b.Claim(budget.Sending), b.Claim(budget.Sending), b.Claim(budget.Sending), b.Claim(budget.Sending)
 		if !first.Grow(nil, 150*mib) {
-			t.Fatal("what is larger than the share never gets anything, though nobody has any")
+			t.Fatal("a claim larger than the share was not granted although nothing is held")
 		}
 		big := grow(second, nil, 90*mib)
 		waits(t, big)
 		next := grow(third, nil, 8*mib)
 		waits(t, next)
 		if b.Wanted(budget.Sending) != 0 {
-			t.Fatal("somebody should give up something at once")
+			t.Fatal("memory was reclaimed too early")
 		}
 		time.Sleep(budget.Patience)
 		if got := b.Wanted(budget.Sending); got != 140*mib {
-			t.Fatalf("%d bytes should be given up", got)
+			t.Fatalf("%d bytes are to be reclaimed", got)
 		}
 		first.Free()
 		if !<-big || !<-next {
-			t.Fatal("those that waited got nothing")
+			t.Fatal("the waiting claims were not granted")
 		}
 		if !small.Grow(nil, 5*mib) {
-			t.Fatal("what is small waited")
+			t.Fatal("a small claim had to wait")
 		}
 		if got := b.Used(budget.Sending); got != 103*mib {
 			t.Fatalf("%d bytes are counted", got)
@@ -103,7 +103,7 @@ func TestRoomsTakeTurns(t *testing.T) {
 			t.Errorf("the first turns are %q", got)
 		}
 		if last := order[len(order)-1]; last != "small" {
-			t.Errorf("what is large waits for all that is small: %v", order)
+			t.Errorf("a large claim was starved by small ones: %v", order)
 		}
 	})
 }
@@ -116,7 +116,7 @@ func TestGrowingClaimsDoNotDeadlock(t *testing.T) {
 		for range 5 {
 			c := b.Claim(budget.Reading)
 			if !c.Grow(nil, 2*mib) {
-				t.Fatal("there was room")
+				t.Fatal("a claim that fits was refused")
 			}
 			claims = append(claims, c)
 		}
@@ -145,7 +145,7 @@ func TestCanceledWaiterHoldsNothingExtra(t *testing.T) {
 		waits(t, answer)
 		close(done)
 		if <-answer {
-			t.Fatal("it was let although nothing was free")
+			t.Fatal("the claim was granted although nothing was free")
 		}
 		first.Free()
 		if got := b.Used(budget.Handling); got != 0 {
@@ -178,7 +178,7 @@ func TestNilBudgetIsUnlimited(t *testing.T) {
 	b := budget.New(0)
 	c := b.Claim(budget.Reading)
 	if !c.Grow(nil, 1<<40) || b.Full() || b.Look() || b.Excess() != 0 || b.Wanted(budget.Reading) != 0 {
-		t.Fatal("there is a limit")
+		t.Fatal("unexpected limit")
 	}
 	b.Hold([]byte{1})
 	b.Drop([]byte{1})
@@ -196,7 +196,7 @@ func TestRetainedMemoryCountsImmediately(t *testing.T) {
 	runtime.GC() // measures what is really live
 	b.Look()
 	if b.Full() {
-		t.Error("they are counted twice")
+		t.Error("the documents are counted twice")
 	}
 }
 
@@ -207,6 +207,6 @@ func TestLiveMemoryIsMeasured(t *testing.T) {
 	b.Look()
 	runtime.KeepAlive(held)
 	if !b.Full() || b.Excess() == 0 || b.Live() == 0 {
-		t.Fatalf("%d bytes in use are not too many for a limit of %d", b.Live(), b.Limit())
+		t.Fatalf("%d bytes in use were not seen as exceeding a limit of %d", b.Live(), b.Limit())
 	}
 }

@@ -44,7 +44,7 @@ func TestFrameHeader(t *testing.T) {
 			text[i] = '#'
 		}
 		if !bytes.Equal(f.Text(), text2) {
-			t.Error("the frame is no copy")
+			t.Error("the frame is not a copy")
 		}
 	}
 	var zero Frame
@@ -75,7 +75,7 @@ func TestCutReason(t *testing.T) {
 	for _, s := range []string{"", "short", strings.Repeat("x", 123), strings.Repeat("x", 124), strings.Repeat("é", 200), strings.Repeat("x", 122) + "😀", "x" + strings.Repeat("😀", 100)} {
 		got := CutReason(s)
 		if len(got) > MaxCloseReason || !utf8.ValidString(got) || !strings.HasPrefix(s, got) || len(s) <= MaxCloseReason && got != s || len(s)-len(got) > 0 && len(got) < MaxCloseReason-3 {
-			t.Errorf("%q is cut to %q (%d bytes)", s, got, len(got))
+			t.Errorf("%q was truncated to %q (%d bytes)", s, got, len(got))
 		}
 	}
 }

@@ -41,7 +41,7 @@ func FuzzParse(f *testing.F) {
 				t.Fatalf("close %d %q", c.Code, c.Reason)
 			}
 			if !json.Valid(text) && v.Problem != "is nested too deeply" {
-				t.Fatalf("%v in what is not JSON", err)
+				t.Fatalf("%v for invalid JSON", err)
 			}
 			return
 		}
@@ -52,7 +52,7 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		if !json.Valid(text) {
-			t.Fatalf("kind %d of what is not JSON", m.Kind)
+			t.Fatalf("kind %d for invalid JSON", m.Kind)
 		}
 		if !same(m, again) {
 			t.Fatalf("a used parser reads\n%+v\nand a new one\n%+v", again, m)

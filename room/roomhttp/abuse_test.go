@@ -65,7 +65,7 @@ func TestSlowClientFallsBehind(t *testing.T) {
 		p.moved(slowest, time.Second)
 	}
 	if p.behind != 0 {
-		t.Errorf("behind by %v at the least rate", p.behind)
+		t.Errorf("behind by %v at the minimum rate", p.behind)
 	}
 	p.moved(100*slowest, time.Second) // being fast earns no credit
 	p.moved(0, patience/2)
@@ -115,7 +115,7 @@ func TestUnreadResponsesTimeOut(t *testing.T) {
 				began := time.Now()
 				<-answered
 				if took := time.Since(began); took > 2*patience {
-					t.Errorf("it was left after %v", took)
+					t.Errorf("gave up after %v", took)
 				}
 			})
 		})

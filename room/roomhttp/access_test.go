@@ -95,7 +95,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 		for method, o := range methods {
 			may, known := rights[o.OperationID]
 			if seen[o.OperationID] = true; !known {
-				t.Errorf("nobody has said who may %s", o.OperationID)
+				t.Errorf("no access rule for %s", o.OperationID)
 				continue
 			}
 			at := func(room string) string {
@@ -260,10 +260,10 @@ func TestStreamsEndWithTheirKeys(t *testing.T) {
 				}
 			}
 			if ended() {
-				t.Errorf("%s ends, and the key is good", path)
+				t.Errorf("%s ended although the key is valid", path)
 			}
 			if over.Store(true); !ended() {
-				t.Errorf("%s goes on without a key", path)
+				t.Errorf("%s continues without a key", path)
 			}
 			cancel()
 			<-done

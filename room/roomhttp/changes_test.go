@@ -226,7 +226,7 @@ func TestDescription(t *testing.T) {
 	for path, methods := range spec.Paths {
 		for method, o := range methods {
 			if want := strings.ToUpper(method) + " " + path; !strings.Contains(page.body, want) || !strings.Contains(page.body, `id="`+o.OperationID+`"`) {
-				t.Errorf("/v1/docs is without %s", want)
+				t.Errorf("/v1/docs lacks %s", want)
 			}
 		}
 	}

@@ -255,7 +255,7 @@ func TestJSONPatchWithConcurrentWriters(t *testing.T) {
 	var s Snapshot
 	x.get(doc + "?keys=n").decode(&s)
 	if list := s.State["n"]["x"].([]any); len(list) != 40 {
-		t.Errorf("%d of 40 are there", len(list))
+		t.Errorf("found %d of 40", len(list))
 	}
 }
 

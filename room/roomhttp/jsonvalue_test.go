@@ -20,7 +20,7 @@ func TestJSONValues(t *testing.T) {
 		}
 		for j, b := range all {
 			if sameJSON(t, a, b) != (i == j) {
-				t.Errorf("%.50s and %.50s are the same, or one is not itself", a, b)
+				t.Errorf("%.50s and %.50s compare equal, or one differs from itself", a, b)
 			}
 		}
 	}

@@ -18,7 +18,7 @@ func TestRevocations(t *testing.T) {
 	x.do("POST", path, `{"clientId":"c","ttl":"30s"}`).is(201, `{"id":"clientId:c","clientId":"c","until":"*"}`)
 	x.get(path+"?limit=2").is(200, `{"items":[{"id":"clientId:c","clientId":"c","until":"*"},{"id":"jti:t/1","jti":"t/1","until":"*"}],"next":"jti:t/1"}`)
 	if !list.Holds("c", room.Grant{}) || !list.Holds("x", room.Grant{Subject: "ada"}) || !list.Holds("x", room.Grant{TokenID: "t/1"}) || list.Holds("x", room.Grant{}) {
-		t.Error("something else is revoked")
+		t.Error("the wrong target was revoked")
 	}
 	x.do("DELETE", path+"/jti:t%2F1", "").is(204, "")
 	x.do("DELETE", path+"?clientId=c", "").is(204, "")

@@ -90,7 +90,7 @@ func TestDeletedRoomsAreClosed(t *testing.T) {
 	}
 	_, err := x.host.Connect(t.Context(), "r", room.ConnectOptions{Socket: c, Client: "somebody", Grant: room.Grant{Permission: room.ReadWrite}})
 	if err == nil {
-		t.Error("somebody brings the room back")
+		t.Error("a client recreated the deleted room")
 	}
 }
 
@@ -183,7 +183,7 @@ func TestAccess(t *testing.T) {
 		}
 	}
 	if strings.Contains(log.String(), "getRoom") {
-		t.Error("reading leaves a line")
+		t.Error("a read was logged")
 	}
 }
 

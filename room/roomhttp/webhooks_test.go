@@ -73,7 +73,7 @@ func TestWebhooks(t *testing.T) {
 	defer cancel()
 	x.do("POST", "/v1/webhooks/replay", `{"id":"`+ids[1]+`"}`).is(200, `{"replayed":1}`)
 	if id := <-got; id != ids[1] {
-		t.Errorf("%s was tried again", id)
+		t.Errorf("%s was retried", id)
 	}
 	x.do("POST", "/v1/webhooks/replay", `{"id":"x"}`).refused(404, "no failed event")
 	x.do("POST", "/v1/webhooks/replay", `{}`).is(200, `{"replayed":2}`)

@@ -29,16 +29,16 @@ func TestOperatorRetriesFailedEvents(t *testing.T) {
 			t.Fatalf("%+v: %v", failed, err)
 		}
 		if err := desk.Test(t.Context(), all[0].ID); err == nil {
-			t.Error("a test passes that fails")
+			t.Error("a failed test delivery was reported as successful")
 		}
 		synctest.Wait()
 		status = 200
 		if n, err := desk.Replay(t.Context(), Which{Endpoint: all[0].ID, ID: failed[0].ID}); n != 1 || err != nil {
-			t.Errorf("%d are tried again: %v", n, err)
+			t.Errorf("%d are retried: %v", n, err)
 		}
 		time.Sleep(time.Second)
 		if got := r.of(failed[0].Room); !got[len(got)-1].took {
-			t.Error("it was not tried again at once")
+			t.Error("it was not retried at once")
 		}
 		if left, err := desk.Failed(t.Context(), Which{Endpoint: all[0].ID}); err != nil || len(left) != 1 || left[0].ID != failed[1].ID {
 			t.Errorf("%+v are left: %v", left, err)
@@ -47,7 +47,7 @@ func TestOperatorRetriesFailedEvents(t *testing.T) {
 			t.Error(err)
 		}
 		if _, err := desk.Failed(t.Context(), Which{Endpoint: "other"}); !errors.Is(err, ErrNoEndpoint) {
-			t.Errorf("an endpoint that is not there: %v", err)
+			t.Errorf("unknown endpoint: %v", err)
 		}
 	})
 }

@@ -133,7 +133,7 @@ func TestFailingEndpointIsLogged(t *testing.T) {
 		time.Sleep(time.Minute)
 		stop()
 		if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "endpoint=app.example-") || !strings.Contains(got, "500") {
-			t.Errorf("logged is %q", got)
+			t.Errorf("logged %q", got)
 		}
 	})
 }
@@ -162,7 +162,7 @@ func TestBusyRoomDoesNotBlockOthers(t *testing.T) {
 		happen(q, "quiet", 1)
 		time.Sleep(10 * time.Second)
 		if fromIdle := r.of("quiet"); len(fromIdle) != 1 || fromIdle[0].at.Sub(began) > 2*time.Second {
-			t.Errorf("the event of a quiet room had to wait: %v, since %v", fromIdle, began)
+			t.Errorf("an idle room's event was delayed: %v, since %v", fromIdle, began)
 		}
 	})
 }
@@ -190,7 +190,7 @@ func TestFailingRoomDoesNotBlockOthers(t *testing.T) {
 		happen(q, "quiet", 1)
 		time.Sleep(time.Second)
 		if n := len(r.of("quiet")); n != 1 {
-			t.Error("the event of a quiet room waits for one that is not taken")
+			t.Error("an idle room's event waited behind a rejected one")
 		}
 		time.Sleep(time.Minute)
 		if n, _ := q.ledger.least(); n < 25_200 {
@@ -238,7 +238,7 @@ func TestRetrySchedule(t *testing.T) {
 			}
 		}
 		if !slices.Equal(waits, schedule) {
-			t.Errorf("it was tried again after %v, not %v", waits, schedule)
+			t.Errorf("it was retried after %v, want %v", waits, schedule)
 		}
 		failed, all, err := q.Parked(t.Context(), s.targets[0].name, Failed, 10)
 		if err != nil || all != 1 || failed[0].Tries != len(schedule)+1 || failed[0].Error != "answered 500 Internal Server Error" {
@@ -305,7 +305,7 @@ func TestGoneEndpointGetsNothing(t *testing.T) {
 			synctest.Wait()
 			list, err := (&Desk{Sender: s, Queues: func() []Queue { return []Queue{q} }}).List(t.Context())
 			if got := len(r.of("a")); got != want || !q.Empty() || err != nil || list[0].Off != (status == 410) {
-				t.Errorf("it was told %d times, not %d; %+v: %v", got, want, list, err)
+				t.Errorf("delivered %d times, want %d; %+v: %v", got, want, list, err)
 			}
 		}
 		restart := func(endpoints ...Endpoint) {
@@ -412,14 +412,14 @@ func TestEveryEventArrives(t *testing.T) {
 				first, bodies, got := map[string]int{}, map[string]string{}, 0
 				for at, x := range r.of(id) {
 					if bodies[x.id] != "" && bodies[x.id] != x.body {
-						t.Fatalf("seed %d: %s has other words: %s, then %s", seed, x.id, bodies[x.id], x.body)
+						t.Fatalf("seed %d: the body of %s changed: %s, then %s", seed, x.id, bodies[x.id], x.body)
 					}
 					bodies[x.id] = x.body
 					if _, known := first[x.id]; !known {
 						first[x.id] = at
 						got++
 						if !strings.Contains(x.body, fmt.Sprintf(`"to":%d}`, got)) {
-							t.Fatalf("seed %d: %s is first told as number %d", seed, x.body, got)
+							t.Fatalf("seed %d: %s was first delivered as number %d", seed, x.body, got)
 						}
 					}
 				}

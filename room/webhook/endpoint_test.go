@@ -18,7 +18,7 @@ func TestEndpointsAreChecked(t *testing.T) {
 		t.Fatal(err)
 	}
 	if name := list[0].Name(); !strings.HasPrefix(name, "a.example-") || strings.Contains(name, "t0ken") {
-		t.Errorf("it is called %s", name)
+		t.Errorf("name = %s", name)
 	}
 	for text, want := range map[string]string{
 		"url: https://a.example":   "is not a YAML list",
@@ -35,7 +35,7 @@ func TestEndpointsAreChecked(t *testing.T) {
 	} {
 		_, err := ParseEndpoints([]byte(text))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "KYqr") || strings.Contains(err.Error(), "p4ss") {
-			t.Errorf("%s\n%v, and not that it %s", text, err, want)
+			t.Errorf("%s\n%v, want an error that it %s", text, err, want)
 		}
 	}
 }
@@ -90,6 +90,6 @@ func TestSigningWithTwoSecrets(t *testing.T) {
 		}
 	}
 	if err := post(t.Context(), client, &Endpoint{URL: "https://a.example", Secret: other}, &Event{}); err == nil {
-		t.Error("a signature by another secret is good")
+		t.Error("accepted a signature made with another secret")
 	}
 }

@@ -42,7 +42,7 @@ func events(t *testing.T, q *File) (list []string) {
 			list, last, after = append(list, line), e.Sequence, e.Cursor
 		}
 		if all := int(q.next-1) - len(list); more != all {
-			t.Errorf("%d more events, not %d", more, all)
+			t.Errorf("%d more events, want %d", more, all)
 		}
 	}
 }
@@ -50,7 +50,7 @@ func events(t *testing.T, q *File) (list []string) {
 func wantEvents(t *testing.T, q *File, want ...string) {
 	t.Helper()
 	if got := events(t, q); !slices.Equal(got, want) {
-		t.Errorf("there are\n%s\nand not\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
@@ -121,11 +121,11 @@ func TestUnreportedEventsAfterKill(t *testing.T) {
 	}
 	got := events(t, after)
 	if slices.Sort(got[7:9]); !slices.Equal(got[7:], []string{"session.left ada node_died", "session.left cleo node_died", "room.vacated", "document.changed 1-3"}) {
-		t.Errorf("the next process tells %q", got)
+		t.Errorf("the next process reported %q", got)
 	}
 	again := openQueue(t, killed(t, after))
 	if len(again.Left()) > 0 {
-		t.Errorf("%v were left in good order", again.Left())
+		t.Errorf("%v remain after a clean shutdown", again.Left())
 	}
 	closeQueue(t, after)
 	closeQueue(t, again)
@@ -162,7 +162,7 @@ func TestQueueSurvivesPowerLoss(t *testing.T) {
 	wantEvents(t, q, "document.changed 0-1", "document.changed 1-2", "document.changed 2-3", "document.changed 3-4")
 	places, err := q.Serve(t.Context(), []string{"a", "b"})
 	if err != nil || places["a"] != "3" || places["b"] != "3" {
-		t.Errorf("the endpoints go on after %v: %v", places, err)
+		t.Errorf("the endpoints resume after %v: %v", places, err)
 	}
 }
 

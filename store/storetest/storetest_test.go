@@ -110,28 +110,28 @@ func (b *broken) awaitLoads() {
 }
 
 var faults = map[string]string{
-	"missing is an error":    "Nothing",
-	"rounds numbers":         "RoundTrip",
-	"drops timestamps":       "RoundTrip",
-	"cuts large documents":   "BigDocument",
-	"merges":                 "Overwrite",
-	"keeps the first":        "Overwrite",
-	"trims ids":              "RoomIDs",
-	"cuts ids at NUL":        "RoomIDs",
-	"mends ids":              "RoomIDs",
-	"ignores the context":    "Cancelled",
-	"saves when cancelled":   "Cancelled",
-	"saves part by part":     "LoadDuringSaves",
-	"one room for everybody": "ManyRoomsAtOnce",
+	"missing is an error":       "Nothing",
+	"rounds numbers":            "RoundTrip",
+	"drops timestamps":          "RoundTrip",
+	"truncates large documents": "BigDocument",
+	"merges":                    "Overwrite",
+	"keeps the first":           "Overwrite",
+	"trims ids":                 "RoomIDs",
+	"truncates ids at NUL":      "RoomIDs",
+	"normalizes ids":            "RoomIDs",
+	"ignores the context":       "Cancelled",
+	"saves when cancelled":      "Cancelled",
+	"saves part by part":        "LoadDuringSaves",
+	"one room for everybody":    "ManyRoomsAtOnce",
 }
 
 func (b *broken) id(id string) string {
 	switch b.fault {
 	case "trims ids":
 		return strings.TrimSpace(id)
-	case "cuts ids at NUL":
+	case "truncates ids at NUL":
 		id, _, _ = strings.Cut(id, "\x00")
-	case "mends ids":
+	case "normalizes ids":
 		return strings.ToValidUTF8(id, "\ufffd")
 	case "one room for everybody":
 		return ""
@@ -184,7 +184,7 @@ func (b *broken) Save(ctx context.Context, id string, s *room.Snapshot) error {
 		if old, err := b.pages.Load(ctx, id); old != nil || err != nil {
 			return err
 		}
-	case "cuts large documents":
+	case "truncates large documents":
 		err := b.pages.Save(ctx, id, s)
 		if r := b.rooms[id]; err == nil && len(r.pages) > 2 {
 			r.pages = r.pages[:2]
@@ -233,7 +233,7 @@ func TestSuiteFindsFaults(t *testing.T) {
 			out, err := c.CombinedOutput()
 			var exit *exec.ExitError
 			if !errors.As(err, &exit) || !bytes.Contains(out, []byte("--- FAIL: TestSuiteFindsFaults/"+subtest+" ")) {
-				t.Errorf("%s does not find it: %v\n%s", subtest, err, out)
+				t.Errorf("%s did not detect the fault: %v\n%s", subtest, err, out)
 			}
 		})
 	}

@@ -50,16 +50,16 @@ func TestSessionCodec(t *testing.T) {
 		}
 		for n := range text {
 			if _, _, ok := decodeSession(x.ID, text[:n]); ok {
-				t.Errorf("%q is taken for a session", text[:n])
+				t.Errorf("%q was decoded as a session", text[:n])
 			}
 		}
 		if _, _, ok := decodeSession(x.ID, append(text, 0)); ok {
-			t.Error("text after a session is passed over")
+			t.Error("trailing text after a session was ignored")
 		}
 	}
 	bad := room.SessionState{Presence: json.RawMessage(`{"a":`)}
 	if _, _, ok := decodeSession("", encodeSession(&bad, "")); ok {
-		t.Error("presence that is no JSON is taken")
+		t.Error("accepted presence that is not JSON")
 	}
 }
 
@@ -93,7 +93,7 @@ func TestOrderCodec(t *testing.T) {
 		}
 	}
 	if _, ok := decodeOrder([]byte("\x05abc")); ok {
-		t.Error("a part of an order is taken for one")
+		t.Error("accepted a truncated order")
 	}
 }
 
@@ -110,11 +110,11 @@ func TestDirectoryCodec(t *testing.T) {
 			t.Errorf("got %v, %v, want %v", got, ok, pages)
 		}
 		if _, ok := decodeDirectory(text, len(pages)+1); ok {
-			t.Errorf("%q is taken for one page more", text)
+			t.Errorf("%q was accepted with one extra page", text)
 		}
 		for n := range len(text) {
 			if _, ok := decodeDirectory(text[:n], len(pages)); ok {
-				t.Errorf("%q is taken for %d pages", text[:n], len(pages))
+				t.Errorf("%q was accepted as %d pages", text[:n], len(pages))
 			}
 		}
 	}
@@ -123,7 +123,7 @@ func TestDirectoryCodec(t *testing.T) {
 	}
 	for _, text := range []string{"\x00\x01\x01v", "\x01\x00\x01v", "\x01\xff\xff\xff\xff\x0f\x01v", "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x01\x01v"} {
 		if pages, ok := decodeDirectory(text, directoryLen); ok {
-			t.Errorf("%q is taken for %v", text, pages)
+			t.Errorf("%q was decoded as %v", text, pages)
 		}
 	}
 }
@@ -136,10 +136,10 @@ func TestForgottenCodec(t *testing.T) {
 			t.Errorf("got %v, %v, want %v", got, ok, list)
 		}
 		if _, ok := decodeForgotten(append(text, 0xff)); ok {
-			t.Error("half a range is taken for one")
+			t.Error("accepted half a range")
 		}
 	}
 	if _, ok := decodeForgotten([]byte{2, 1}); ok {
-		t.Error("a range that ends before it begins is taken")
+		t.Error("accepted a range that ends before it begins")
 	}
 }

@@ -39,7 +39,7 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 		x.spy.set(nil)
 		x.wantCheckpoint(name, old)
 		if kept := x.fieldsKept(name); n < 2 || kept <= 1250 {
-			x.Fatalf("%d calls went ahead and Redis has %d pages: that is no crash in the middle", n, kept)
+			x.Fatalf("%d calls succeeded and Redis has %d pages, want a crash in mid-save", n, kept)
 		}
 		if nextOwner {
 			x.claim(x.fence.Epoch+1, "n.2")
@@ -178,7 +178,7 @@ func testStoreLateCalls(x *storeTest) {
 	x.want("r", s.checkpoint())
 	for _, args := range late {
 		if err := x.db.Do(x.ctx, args...).Err(); !redis.HasErrorPrefix(err, "LATE") {
-			x.Errorf("a call that is late: %v", err)
+			x.Errorf("late call: %v", err)
 		}
 		x.want("r", s.checkpoint())
 	}
@@ -200,7 +200,7 @@ func testStoreLateCalls(x *storeTest) {
 	x.spy.set(func(what string, cmd redis.Cmder, call func() error) error {
 		if what != "ahead" && whole != nil {
 			if err := x.db.Do(x.ctx, whole...).Err(); !redis.HasErrorPrefix(err, "LATE") {
-				x.Errorf("a call that is late: %v", err)
+				x.Errorf("late call: %v", err)
 			}
 			whole = nil
 		}
@@ -238,7 +238,7 @@ func testStoreLostTail(x *storeTest) {
 		}
 		s.patch(`{"key2400/Shape":{"x":-1}}`)
 		if _, err := x.store.Save(x.ctx, x.fence, "r", s.checkpoint(), last); !IsForgotten(err) {
-			x.Errorf("Redis has forgotten, and the save: %v", err)
+			x.Errorf("save after Redis lost data: %v", err)
 		}
 		if err := x.fence.Retake(x.ctx, x.db, x.prefix, FencedScript("return 1"), nil).Err(); err != nil {
 			x.Error(err)
@@ -259,7 +259,7 @@ func testStoreFullRedis(x *storeTest) {
 	defer x.db.ConfigSet(x.ctx, "maxmemory", "0")
 	// An owner's writes allow the log to be trimmed, so they are never refused, even midway.
 	if err := x.db.Set(x.ctx, x.key("other"), "x", 0).Err(); err == nil {
-		x.Error("it is not full")
+		x.Error("Redis is not full")
 	}
 	s.leave("writer")
 	last = x.save("r", s.checkpoint(), last)
@@ -310,9 +310,9 @@ func testStoreUnreachable(x *storeTest) {
 	ctx, cancel := context.WithCancel(x.ctx)
 	cancel()
 	if _, err := x.store.Save(ctx, x.fence, "r", s.checkpoint(), last); !errors.Is(err, context.Canceled) {
-		x.Errorf("save with a context that has ended: %v", err)
+		x.Errorf("save with a canceled context: %v", err)
 	}
 	if _, _, err := x.store.Load(ctx, 7, "r"); !errors.Is(err, context.Canceled) {
-		x.Errorf("load with a context that has ended: %v", err)
+		x.Errorf("load with a canceled context: %v", err)
 	}
 }

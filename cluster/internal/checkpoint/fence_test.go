@@ -17,20 +17,20 @@ func testStoreFence(x *storeTest) {
 		own  map[string]any // in Redis; epoch and owner of the writer are 1<<52+1 and n.1
 		want error
 	}{
-		"mine":                     {map[string]any{"epoch": uint64(epoch), "owner": "n.1", "released": 0}, nil},
-		"mine, not said released":  {map[string]any{"epoch": uint64(epoch), "owner": "n.1"}, nil},
-		"mine, later link":         {map[string]any{"epoch": uint64(epoch), "owner": "n.1", "link": 7}, nil},
-		"mine, earlier link":       {map[string]any{"epoch": uint64(epoch), "owner": "n.1", "link": 4}, ErrForgotten},
-		"mine, released":           {map[string]any{"epoch": uint64(epoch), "owner": "n.1", "released": 1}, ErrFenced},
-		"same epoch, other owner":  {map[string]any{"epoch": uint64(epoch), "owner": "n.2", "released": 0}, ErrFenced},
-		"higher epoch":             {map[string]any{"epoch": uint64(epoch + 1), "owner": "n.2", "released": 0}, ErrFenced},
-		"higher epoch, my name":    {map[string]any{"epoch": uint64(epoch + 1), "owner": "n.1", "released": 0}, ErrFenced},
-		"higher epoch, released":   {map[string]any{"epoch": uint64(epoch + 1), "owner": "n.2", "released": 1}, ErrFenced},
-		"no claim":                 {nil, ErrForgotten},
-		"lower epoch":              {map[string]any{"epoch": uint64(epoch - 1), "owner": "n.2", "released": 0}, ErrForgotten},
-		"lower epoch, later link":  {map[string]any{"epoch": uint64(epoch - 1), "owner": "n.1", "link": 9}, ErrForgotten},
-		"fewer digits":             {map[string]any{"epoch": 9, "owner": "n.2", "released": 0}, ErrForgotten},
-		"an epoch that is not one": {map[string]any{"epoch": "?", "owner": "n.2", "released": 0}, ErrForgotten},
+		"mine":                    {map[string]any{"epoch": uint64(epoch), "owner": "n.1", "released": 0}, nil},
+		"mine, released unset":    {map[string]any{"epoch": uint64(epoch), "owner": "n.1"}, nil},
+		"mine, later link":        {map[string]any{"epoch": uint64(epoch), "owner": "n.1", "link": 7}, nil},
+		"mine, earlier link":      {map[string]any{"epoch": uint64(epoch), "owner": "n.1", "link": 4}, ErrForgotten},
+		"mine, released":          {map[string]any{"epoch": uint64(epoch), "owner": "n.1", "released": 1}, ErrFenced},
+		"same epoch, other owner": {map[string]any{"epoch": uint64(epoch), "owner": "n.2", "released": 0}, ErrFenced},
+		"higher epoch":            {map[string]any{"epoch": uint64(epoch + 1), "owner": "n.2", "released": 0}, ErrFenced},
+		"higher epoch, my name":   {map[string]any{"epoch": uint64(epoch + 1), "owner": "n.1", "released": 0}, ErrFenced},
+		"higher epoch, released":  {map[string]any{"epoch": uint64(epoch + 1), "owner": "n.2", "released": 1}, ErrFenced},
+		"no claim":                {nil, ErrForgotten},
+		"lower epoch":             {map[string]any{"epoch": uint64(epoch - 1), "owner": "n.2", "released": 0}, ErrForgotten},
+		"lower epoch, later link": {map[string]any{"epoch": uint64(epoch - 1), "owner": "n.1", "link": 9}, ErrForgotten},
+		"fewer digits":            {map[string]any{"epoch": 9, "owner": "n.2", "released": 0}, ErrForgotten},
+		"invalid epoch":           {map[string]any{"epoch": "?", "owner": "n.2", "released": 0}, ErrForgotten},
 	} {
 		for kind, c := range map[string]*Checkpoint{"small": {Applied: "5-5"}, "large": large} {
 			x.fence.Partition++
@@ -80,7 +80,7 @@ func testStoreFencedScript(x *storeTest) {
 	x.db.Del(x.ctx, x.key("own"))
 	a := fence(5, "a")
 	if err := run(a); !IsForgotten(err) {
-		x.Errorf("a claim that Redis has forgotten: %v", err)
+		x.Errorf("claim lost by Redis: %v", err)
 	}
 	if err := a.Retake(x.ctx, x.db, x.prefix, script, []string{x.key("text")}, "x").Err(); err != nil {
 		x.Error(err)
@@ -94,14 +94,14 @@ func testStoreFencedScript(x *storeTest) {
 	}
 	x.db.HSet(x.ctx, x.key("own"), forgotten)
 	if err := run(a); !IsForgotten(err) {
-		x.Errorf("a link that Redis has forgotten: %v", err)
+		x.Errorf("chain link lost by Redis: %v", err)
 	}
 	if err := a.Retake(x.ctx, x.db, x.prefix, script, []string{x.key("text")}, "x").Err(); err != nil {
 		x.Error(err)
 	}
 	a.Chain.Read("5-1")
 	if err := run(a); !IsForgotten(err) {
-		x.Errorf("an entry of the log that Redis has forgotten: %v", err)
+		x.Errorf("log entry lost by Redis: %v", err)
 	}
 	x.db.XAdd(x.ctx, &redis.XAddArgs{Stream: x.key("log"), ID: "5-1", Values: []string{"p", "", "b", ""}})
 	if err := run(a); err != nil {

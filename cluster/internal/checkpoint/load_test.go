@@ -136,36 +136,36 @@ func testStoreBadData(x *storeTest) {
 	meta, pages, sessions := x.key("r:"+id), x.key("d:"+id), x.key("s:"+id)
 	page := func() string { return "3@" + x.db.HGet(x.ctx, meta, "id").Val() }
 	for name, spoil := range map[string]func() error{
-		"later format":         func() error { return x.db.HSet(x.ctx, meta, "format", "2").Err() },
-		"no format":            func() error { return x.db.HDel(x.ctx, meta, "format").Err() },
-		"no id":                func() error { return x.db.HDel(x.ctx, meta, "id").Err() },
-		"no place in the log":  func() error { return x.db.HDel(x.ctx, meta, "applied").Err() },
-		"no timestamp":         func() error { return x.db.HDel(x.ctx, meta, "timestamp").Err() },
-		"a negative timestamp": func() error { return x.db.HSet(x.ctx, meta, "timestamp", -1).Err() },
-		"a large timestamp":    func() error { return x.db.HSet(x.ctx, meta, "timestamp", uint64(1<<60)).Err() },
-		"a timestamp of text":  func() error { return x.db.HSet(x.ctx, meta, "timestamp", "now").Err() },
-		"no number of pages":   func() error { return x.db.HDel(x.ctx, meta, "pages").Err() },
-		"too many pages":       func() error { return x.db.HSet(x.ctx, meta, "pages", 1<<40).Err() },
-		"negative pages":       func() error { return x.db.HSet(x.ctx, meta, "pages", -1).Err() },
-		"versions are missing": func() error { return x.db.HDel(x.ctx, meta, "d3").Err() },
-		"too many versions":    func() error { return x.db.HSet(x.ctx, meta, "d3", "\x41\x01\x01v").Err() },
-		"too few versions":     func() error { return x.db.HSet(x.ctx, meta, "d3", "\x3f\x01\x01v").Err() },
-		"a page of no parts":   func() error { return x.db.HSet(x.ctx, meta, "d3", "\x40\x00\x01v").Err() },
-		"a part is missing":    func() error { return x.db.HSet(x.ctx, meta, "d3", "\x40\x02\x01v").Err() },
-		"a page is missing":    func() error { return x.db.HDel(x.ctx, pages, page()).Err() },
-		"no page":              func() error { return x.db.Del(x.ctx, pages).Err() },
-		"a page is no JSON":    func() error { return x.db.HSet(x.ctx, pages, page(), `{"state":{"secret`).Err() },
-		"a page is empty":      func() error { return x.db.HSet(x.ctx, pages, page(), ``).Err() },
-		"a page is a list":     func() error { return x.db.HSet(x.ctx, pages, page(), `["secret"]`).Err() },
-		"no order":             func() error { return x.db.HDel(x.ctx, meta, "order").Err() },
-		"an order that is cut": func() error { return x.db.HSet(x.ctx, meta, "order", "\x09x").Err() },
-		"an order of others":   func() error { return x.db.HSet(x.ctx, meta, "order", "\x01x").Err() },
-		"no sessions":          func() error { return x.db.Del(x.ctx, sessions).Err() },
-		"a session too many":   func() error { return x.db.HSet(x.ctx, sessions, "x", "").Err() },
-		"a session that is no": func() error { return x.db.HSet(x.ctx, sessions, "writer", "\xff\xffsecret").Err() },
-		"a text for a hash":    func() error { return x.db.Set(x.ctx, meta, "secret", 0).Err() },
-		"a text for the pages": func() error { return x.db.Set(x.ctx, pages, "secret", 0).Err() },
-		"a text for sessions":  func() error { return x.db.Set(x.ctx, sessions, "secret", 0).Err() },
+		"later format":               func() error { return x.db.HSet(x.ctx, meta, "format", "2").Err() },
+		"no format":                  func() error { return x.db.HDel(x.ctx, meta, "format").Err() },
+		"no id":                      func() error { return x.db.HDel(x.ctx, meta, "id").Err() },
+		"no log position":            func() error { return x.db.HDel(x.ctx, meta, "applied").Err() },
+		"no timestamp":               func() error { return x.db.HDel(x.ctx, meta, "timestamp").Err() },
+		"a negative timestamp":       func() error { return x.db.HSet(x.ctx, meta, "timestamp", -1).Err() },
+		"a large timestamp":          func() error { return x.db.HSet(x.ctx, meta, "timestamp", uint64(1<<60)).Err() },
+		"non-numeric timestamp":      func() error { return x.db.HSet(x.ctx, meta, "timestamp", "now").Err() },
+		"no number of pages":         func() error { return x.db.HDel(x.ctx, meta, "pages").Err() },
+		"too many pages":             func() error { return x.db.HSet(x.ctx, meta, "pages", 1<<40).Err() },
+		"negative pages":             func() error { return x.db.HSet(x.ctx, meta, "pages", -1).Err() },
+		"versions are missing":       func() error { return x.db.HDel(x.ctx, meta, "d3").Err() },
+		"too many versions":          func() error { return x.db.HSet(x.ctx, meta, "d3", "\x41\x01\x01v").Err() },
+		"too few versions":           func() error { return x.db.HSet(x.ctx, meta, "d3", "\x3f\x01\x01v").Err() },
+		"page without parts":         func() error { return x.db.HSet(x.ctx, meta, "d3", "\x40\x00\x01v").Err() },
+		"a part is missing":          func() error { return x.db.HSet(x.ctx, meta, "d3", "\x40\x02\x01v").Err() },
+		"a page is missing":          func() error { return x.db.HDel(x.ctx, pages, page()).Err() },
+		"no page":                    func() error { return x.db.Del(x.ctx, pages).Err() },
+		"page not JSON":              func() error { return x.db.HSet(x.ctx, pages, page(), `{"state":{"secret`).Err() },
+		"a page is empty":            func() error { return x.db.HSet(x.ctx, pages, page(), ``).Err() },
+		"a page is a list":           func() error { return x.db.HSet(x.ctx, pages, page(), `["secret"]`).Err() },
+		"no order":                   func() error { return x.db.HDel(x.ctx, meta, "order").Err() },
+		"truncated order":            func() error { return x.db.HSet(x.ctx, meta, "order", "\x09x").Err() },
+		"order of other sessions":    func() error { return x.db.HSet(x.ctx, meta, "order", "\x01x").Err() },
+		"no sessions":                func() error { return x.db.Del(x.ctx, sessions).Err() },
+		"extra session":              func() error { return x.db.HSet(x.ctx, sessions, "x", "").Err() },
+		"invalid session":            func() error { return x.db.HSet(x.ctx, sessions, "writer", "\xff\xffsecret").Err() },
+		"string instead of hash":     func() error { return x.db.Set(x.ctx, meta, "secret", 0).Err() },
+		"string instead of pages":    func() error { return x.db.Set(x.ctx, pages, "secret", 0).Err() },
+		"string instead of sessions": func() error { return x.db.Set(x.ctx, sessions, "secret", 0).Err() },
 	} {
 		x.db.Del(x.ctx, meta, pages, sessions)
 		last := x.save(id, good, nil)
@@ -179,12 +179,12 @@ func testStoreBadData(x *storeTest) {
 			continue
 		}
 		if !strings.Contains(err.Error(), `"bad\nroom"`) || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "\n") {
-			x.Errorf("%s: the error does not name the room, or tells too much: %v", name, err)
+			x.Errorf("%s: the error omits the room or leaks content: %v", name, err)
 		}
 		if after := x.db.HGetAll(x.ctx, pages).Val(); !maps.Equal(before, after) {
 			x.Errorf("%s: loading has changed something", name)
 		}
-		if strings.HasPrefix(name, "a text for") {
+		if strings.HasPrefix(name, "string instead of") {
 			continue
 		}
 		// An owner that has the room in memory can still save it.

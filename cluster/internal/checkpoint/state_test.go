@@ -182,6 +182,6 @@ func (x *storeTest) oneOf(id string, possible []*Checkpoint) *Checkpoint {
 			return c
 		}
 	}
-	x.Fatalf("Redis has none of the %d checkpoints that it may have", len(possible))
+	x.Fatalf("Redis has none of the %d acceptable checkpoints", len(possible))
 	return nil
 }

@@ -203,7 +203,7 @@ func (x *storeTest) wantCheckpoint(id string, want *Checkpoint) {
 		x.Errorf("sessions\n got %+v\nwant %+v", got.Sessions, want.Sessions)
 	}
 	if !maps.Equal(got.EdgeOf, want.EdgeOf) {
-		x.Errorf("homes %v, want %v", got.EdgeOf, want.EdgeOf)
+		x.Errorf("edges = %v, want %v", got.EdgeOf, want.EdgeOf)
 	}
 	if a, b, same := documents(x, got.Snapshot, want.Snapshot); !same {
 		x.Errorf("document\n got %.500s\nwant %.500s", a, b)
@@ -213,7 +213,7 @@ func (x *storeTest) wantCheckpoint(id string, want *Checkpoint) {
 		x.Fatal(err)
 	}
 	if slices.Contains(rooms, id) != (len(want.Sessions) > 0) {
-		x.Errorf("it has %d sessions, and live are %q", len(want.Sessions), rooms)
+		x.Errorf("%d sessions, live rooms = %q", len(want.Sessions), rooms)
 	}
 }
 
@@ -260,16 +260,16 @@ func (x *storeTest) fieldsKept(id string) int64 {
 
 func testStoreRoundTrip(x *storeTest) {
 	if c, s, err := x.store.Load(x.ctx, 7, "none"); c != nil || s != nil || err != nil {
-		x.Errorf("a room that is not there: %v, %v, %v", c, s, err)
+		x.Errorf("missing room: %v, %v, %v", c, s, err)
 	}
 	if rooms, err := x.store.Live(x.ctx, 7); err != nil || len(rooms) > 0 {
-		x.Errorf("live are %q, %v", rooms, err)
+		x.Errorf("live rooms = %q, %v", rooms, err)
 	}
 	c := &Checkpoint{Applied: "0-0", Sessions: []room.SessionState{{ID: "s", Grant: room.Grant{Permission: room.ReadOnly}}}}
 	seen := x.save("r", c, nil)
 	x.want("r", c)
 	if c, _ := x.load("r"); c.Snapshot == nil || c.EdgeOf == nil {
-		x.Error("nil is not replaced by what is empty")
+		x.Error("nil was not replaced by an empty value")
 	}
 	nothing := &Checkpoint{Applied: "0-1"}
 	for range 2 {
@@ -313,7 +313,7 @@ func testStoreRoundTrip(x *storeTest) {
 
 	c.Sessions = []room.SessionState{{ID: "twice"}, {ID: "twice"}}
 	if _, err := x.store.Save(x.ctx, x.fence, "r", c, nil); err == nil {
-		x.Error("a session may be there twice")
+		x.Error("accepted a duplicate session")
 	}
 }
 
@@ -338,7 +338,7 @@ func testStoreRoomIDs(x *storeTest) {
 	slices.Sort(rooms)
 	slices.Sort(ids)
 	if !slices.Equal(rooms, ids) {
-		x.Errorf("live are %q, want %q", rooms, ids)
+		x.Errorf("live rooms = %q, want %q", rooms, ids)
 	}
 	if c, _, err := x.store.Load(x.ctx, 8, "r"); c != nil || err != nil {
 		x.Errorf("another partition has the room, too: %v, %v", c, err)

@@ -30,7 +30,7 @@ func TestCompany(t *testing.T) {
 	} {
 		reported := c.look(start.Add(step.after), step.living, step.members)
 		if !slices.EqualFunc(reported, step.want, strings.Contains) {
-			t.Errorf("step %d tells %q, want %q", n, reported, step.want)
+			t.Errorf("step %d reported %q, want %q", n, reported, step.want)
 		}
 		if n == 3 && len(c.Troubles()) != 1 || n == 4 && len(c.Troubles()) != 0 {
 			t.Errorf("step %d leaves %q", n, c.Troubles())
@@ -56,19 +56,19 @@ func TestSecondClusterVersusNetworkSplit(t *testing.T) {
 		return reported
 	}
 	if reported := look([]string{"b.1", "c.1"}, in("b.1", "c.1")); len(reported) != 0 {
-		t.Errorf("when all is well it says %q", reported)
+		t.Errorf("healthy cluster: reported %q", reported)
 	}
 	reported := look([]string{"b.2", "c.1", "d.1"}, in("b.1")) // b restarts, and d is new
 	if len(reported) != 3 || strings.Contains(strings.Join(reported, ""), "TWO CLUSTERS") || c.Strangers() != 0 {
-		t.Errorf("when the network is cut it says %q", reported)
+		t.Errorf("network split: reported %q", reported)
 	}
 	look([]string{"b.2", "c.1", "d.1"}, in("b.2", "c.1", "d.1"))
 	strangers := []string{"b.2", "c.1", "x.1", "y.1"}
 	if reported := look(strangers, in("b.2", "c.1")); len(reported) != 2 || !strings.Contains(reported[0], "TWO CLUSTERS") || c.Strangers() != 2 {
-		t.Errorf("of another cluster it says %q", reported)
+		t.Errorf("second cluster: reported %q", reported)
 	}
 	now = now.Add(reportInterval)
 	if reported := look(strangers, in("b.2", "c.1")); len(reported) != 2 {
-		t.Errorf("later it says %q", reported)
+		t.Errorf("later: reported %q", reported)
 	}
 }

@@ -44,7 +44,7 @@ func TestDiffsInParts(t *testing.T) {
 		}
 	}
 	if o.waiting[laneDiffs] != 0 || len(diffs) != 3 {
-		t.Fatalf("%d diffs, and %d bytes wait", len(diffs), o.waiting[laneDiffs])
+		t.Fatalf("%d diffs, and %d bytes are queued", len(diffs), o.waiting[laneDiffs])
 	}
 	got := 0
 	for n, b := range diffs {
@@ -62,6 +62,6 @@ func TestDiffsInParts(t *testing.T) {
 		t.Errorf("for %d sessions", got)
 	}
 	if _, err := parseDiff(append(format.Append(nil, format.Newest), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1, 1, 1, 1, 'r')); err == nil {
-		t.Error("one of many gigabytes is taken")
+		t.Error("accepted a multi-gigabyte diff")
 	}
 }

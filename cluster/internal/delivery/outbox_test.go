@@ -39,15 +39,15 @@ func TestSlowEdgeDoesNotBlockOthers(t *testing.T) {
 		read("quick")
 		read("also quick")
 		if o.waiting[laneSmall] > maxOutbox+len(update) {
-			t.Fatalf("%d bytes wait", o.waiting[laneSmall])
+			t.Fatalf("%d bytes are queued", o.waiting[laneSmall])
 		}
 	}
 	if emitted["quick"] != rounds || emitted["also quick"] != rounds || e.gaps != 0 {
-		t.Errorf("of %d updates the quick ones got %v, with %d gaps", rounds, emitted, e.gaps)
+		t.Errorf("of %d updates the fast edges got %v, with %d gaps", rounds, emitted, e.gaps)
 	}
 	read("slow")
 	if e.gaps != 1 {
-		t.Errorf("the slow one found %d gaps", e.gaps)
+		t.Errorf("the slow edge found %d gaps", e.gaps)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestPartitionHandover(t *testing.T) {
 	for _, to := range []string{"next", "previous"} {
 		q := o.queues[to]
 		if !o.readyLocked(q, true) {
-			t.Fatalf("%s is told nothing", to)
+			t.Fatalf("%s received nothing", to)
 		}
 		x.take("from "+to, 1, false, q.entries[q.next].data)
 	}
@@ -171,7 +171,7 @@ func TestLargeLaneIsBounded(t *testing.T) {
 			}
 		}
 		if n := o.waiting[laneLarge]; n > maxOutbox+2*size {
-			t.Errorf("bundles of %d bytes: %d bytes wait", size, n)
+			t.Errorf("bundles of %d bytes: %d bytes are queued", size, n)
 		}
 		// Shedding a large bundle must not close the sockets of other rooms.
 		if gap := o.queues["e"].number > 0; gap != (size <= maxEntry) {

@@ -48,7 +48,7 @@ func TestSessionsShareBufferLimit(t *testing.T) {
 		case <-time.After(50 * time.Millisecond): // no progress
 		}
 		if got := e.Buffered(); got > 100_000 || got == 0 && through < sessions && !moved {
-			t.Fatalf("%d bytes are on their way after %d messages", got, through)
+			t.Fatalf("%d bytes in flight after %d messages", got, through)
 		}
 		if moved {
 			continue
@@ -93,7 +93,7 @@ func TestStalledPartitionLeavesSpaceForOthers(t *testing.T) {
 	}
 	select {
 	case <-sent:
-		t.Error("all of 3 MB was taken")
+		t.Error("all 3 MB were accepted")
 	default:
 	}
 }
@@ -118,8 +118,8 @@ func TestManyHeavySendersGetSmallerWindows(t *testing.T) {
 			}
 		})
 	}
-	clustertest.Eventually(t, "all to wait", func() bool { return e.config.Counts.Held.Load() == sessions })
+	clustertest.Eventually(t, "all senders to block", func() bool { return e.config.Counts.Held.Load() == sessions })
 	if got, most := e.Buffered(), int64(e.config.MaxSessionBytes*2); got > most {
-		t.Errorf("%d bytes are on their way, more than %d", got, most)
+		t.Errorf("%d bytes in flight, want at most %d", got, most)
 	}
 }

@@ -58,7 +58,7 @@ func TestClosesAfterLostUpdatesArePaced(t *testing.T) {
 	}
 	e.Missed()
 	if n := e.Sessions(); n != 0 {
-		t.Errorf("%d sessions still hear what there is", n)
+		t.Errorf("%d sessions still receive updates", n)
 	}
 	clustertest.Eventually(t, "a socket to close", func() bool { return closed.Load() > 0 })
 	if n := closed.Load(); n == sessions {
@@ -90,7 +90,7 @@ func TestSomeSocketsClose(t *testing.T) {
 			if len(socket.Recorded()) == 0 {
 				got++
 			} else if socket.Recorded()[0] != "closed: "+closeRebalance.Reason {
-				t.Fatalf("a socket heard %q", socket.Recorded())
+				t.Fatalf("a socket received %q", socket.Recorded())
 			}
 		}
 		if closed := want - got; closed > 20 || closed < 1 || int(e.Sessions()) != got || int(e.config.Counts.Rebalanced.Load()) != 200-got {

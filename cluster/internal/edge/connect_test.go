@@ -42,7 +42,7 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 		{name: "joined", happen: func(e *Edge, _ func()) { say(e, 2, replog.Output{Joined: true}, count) }, gets: []string{`{"type":"clientCount","count":1}`}},
 		{name: "joined, and closed at once", happen: func(e *Edge, _ func()) { say(e, 2, replog.Output{Joined: true}, count, closed(4000, "out")) },
 			gets: []string{`{"type":"clientCount","count":1}`, "closed: out"}},
-		{name: "others talk before", happen: func(e *Edge, _ func()) {
+		{name: "others send first", happen: func(e *Edge, _ func()) {
 			say(e, 1, count)
 			say(e, 2, replog.Output{Joined: true})
 		}},
@@ -69,7 +69,7 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 				synctest.Wait()
 				select {
 				case <-returned:
-					t.Fatal("it did not wait")
+					t.Fatal("Connect did not block")
 				default:
 				}
 				c.happen(e, cancel)
@@ -133,7 +133,7 @@ func TestSocketClosesArePaced(t *testing.T) {
 			}
 			for _, socket := range ears {
 				if got := socket.Recorded(); len(got) != 1 || !strings.HasPrefix(got[0], "closed") {
-					t.Fatalf("a socket heard %q", got)
+					t.Fatalf("a socket received %q", got)
 				}
 			}
 		})

@@ -40,9 +40,9 @@ func TestSlowEdgeMissesLargeUpdate(t *testing.T) {
 		e.Receive(&got)
 	}
 	if got := socket["large"].Recorded(); len(got) != 1 || got[0] != "closed: "+closeMissed.Reason {
-		t.Errorf("the room was told %q", got)
+		t.Errorf("the room received %q", got)
 	}
 	if got := socket["small"].Recorded(); len(got) != 0 {
-		t.Errorf("the other room was told %q", got)
+		t.Errorf("the other room received %q", got)
 	}
 }

@@ -47,22 +47,22 @@ func TestJudge(t *testing.T) {
 		{name: "would evict", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction", new: "maxmemory:0\r\nmaxmemory_policy:allkeys-lru", wrong: "has the maxmemory-policy allkeys-lru"},
 		{name: "evicts, says CONFIG", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", settings: settings{"maxmemory": "1", "maxmemory-policy": "allkeys-lfu"}, wrong: "allkeys-lfu"},
 		{name: "does not evict, says CONFIG", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", settings: settings{"maxmemory": "1", "maxmemory-policy": "noeviction"}},
-		{name: "evicts perhaps", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", warnings: []string{"does not report its maxmemory-policy"}},
+		{name: "may evict", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction\r\n", warnings: []string{"does not report its maxmemory-policy"}},
 		{name: "evicts, limit unknown", old: "maxmemory:1073741824\r\nmaxmemory_policy:noeviction", new: "maxmemory_policy:allkeys-lru", wrong: "allkeys-lru"},
-		{name: "keeps nothing", old: "aof_enabled:1", new: "aof_enabled:0", settings: settings{"save": ""}, warnings: []string{"keeps nothing on disk"}},
+		{name: "no persistence", old: "aof_enabled:1", new: "aof_enabled:0", settings: settings{"save": ""}, warnings: []string{"keeps nothing on disk"}},
 		{name: "keeps snapshots", old: "aof_enabled:1", new: "aof_enabled:0", settings: open, warnings: []string{"keeps snapshots only"}},
 		{name: "keeps no AOF", old: "aof_enabled:1", new: "aof_enabled:0", warnings: []string{"keeps no append-only file"}},
 		{name: "keeps what?", old: "aof_enabled:1\r\n", warnings: []string{"does not report whether it keeps"}},
-		{name: "keeps, says CONFIG", old: "aof_enabled:1\r\n", settings: settings{"appendonly": "yes"}},
-		{name: "syncs some time", settings: settings{"appendfsync": "no"}, warnings: []string{"lets the operating system decide"}},
-		{name: "tells nothing", old: clustertest.GoodInfo, warnings: []string{"does not report its version", "does not report its maxmemory-policy", "does not report whether it keeps"}},
+		{name: "persistent, says CONFIG", old: "aof_enabled:1\r\n", settings: settings{"appendonly": "yes"}},
+		{name: "syncs irregularly", settings: settings{"appendfsync": "no"}, warnings: []string{"lets the operating system decide"}},
+		{name: "reports nothing", old: clustertest.GoodInfo, warnings: []string{"does not report its version", "does not report its maxmemory-policy", "does not report whether it keeps"}},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			text := clustertest.GoodInfo
 			if c.old != "" {
 				if text = strings.Replace(clustertest.GoodInfo, c.old, c.new, 1); text == clustertest.GoodInfo {
-					t.Fatalf("there is no %q", c.old)
+					t.Fatalf("missing %q", c.old)
 				}
 			}
 			wrong, warnings := judge(redisx.ParseInfo(text), c.settings.get, c.clustered)
@@ -70,11 +70,11 @@ func TestJudge(t *testing.T) {
 				t.Errorf("wrong: %q, want %q", wrong, c.wrong)
 			}
 			if len(warnings) != len(c.warnings) {
-				t.Fatalf("doubts: %q, want %q", warnings, c.warnings)
+				t.Fatalf("warnings = %q, want %q", warnings, c.warnings)
 			}
 			for i, want := range c.warnings {
 				if !strings.HasPrefix(warnings[i], want) {
-					t.Errorf("doubt: %q, want %q", warnings[i], want)
+					t.Errorf("warning = %q, want %q", warnings[i], want)
 				}
 			}
 		})
@@ -89,7 +89,7 @@ func check(t *testing.T, o redis.UniversalOptions, answer func(command []string)
 	var text bytes.Buffer
 	err = Check(t.Context(), connectTo(t, &o, redisx.ClientControl), "weft:", map[string]string{"partitions": "271"}, slog.New(slog.NewTextHandler(&text, nil)))
 	if err != nil && !strings.Contains(err.Error(), f.Addr) && !strings.Contains(err.Error(), "nodes that share") {
-		t.Errorf("the address is not in: %v", err)
+		t.Errorf("the error lacks the address: %v", err)
 	}
 	if strings.Contains(text.String(), secretPassword) || err != nil && strings.Contains(err.Error(), secretPassword) {
 		t.Errorf("the password is shown: %v, %s", err, &text)
@@ -126,13 +126,13 @@ func TestCheckRedis(t *testing.T) {
 		{name: "good", answer: answers(good, same)},
 		{name: "old", answer: answers(clustertest.Bulk("redis_version:4.0.1\r\n"), same), want: "upgrade it"},
 		{name: "evicts", answer: answers(clustertest.Bulk(strings.Replace(clustertest.GoodInfo, "noeviction", "allkeys-lru", 1)), same), want: "set it to noeviction"},
-		{name: "keeps nothing", answer: answers(clustertest.Bulk(strings.Replace(clustertest.GoodInfo, "aof_enabled:1", "aof_enabled:0", 1)), same), log: "keeps no append-only file"},
-		{name: "tells nothing", answer: answers("-NOPERM this user has no permissions to run the 'info' command\r\n", same), log: "does not answer INFO"},
+		{name: "no persistence", answer: answers(clustertest.Bulk(strings.Replace(clustertest.GoodInfo, "aof_enabled:1", "aof_enabled:0", 1)), same), log: "keeps no append-only file"},
+		{name: "reports nothing", answer: answers("-NOPERM this user has no permissions to run the 'info' command\r\n", same), log: "does not answer INFO"},
 		{name: "no INFO", answer: answers("-ERR unknown command 'INFO'\r\n", same), log: "does not answer INFO"},
 		{name: "other ring", answer: answers(good, "*2\r\n"+clustertest.Bulk("partitions")+clustertest.Bulk("128")), want: `the nodes that share the prefix "weft:" in Redis have "128" for their parameter "partitions", and this node has "271": run the same version`},
 		{name: "newer ring", answer: answers(good, "*2\r\n"+clustertest.Bulk("colour")+clustertest.Bulk("blue")), want: `have "blue" for their parameter "colour", and this node does not know that parameter`},
 		{name: "no scripts", answer: answers(good, "-NOPERM this user has no permissions to run the 'eval' command\r\n"), want: "~weft:*"},
-		{name: "not every command", answer: func(command []string) string {
+		{name: "missing commands", answer: func(command []string) string {
 			if strings.HasPrefix(strings.ToUpper(command[0]), "EVAL") && strings.Contains(command[3], "permit") {
 				return "-ERR ACL failure in script: User weft has no permissions to run the 'xadd' command\r\n"
 			}

@@ -47,7 +47,7 @@ func TestTroubleIsOverWhenNothingFails(t *testing.T) {
 				trouble.Note("the log cannot be read", io.EOF)
 				trouble.Over()
 				if trouble.Last() != nil {
-					t.Fatal("Redis has answered, and there is an error")
+					t.Fatal("got an error although Redis answered")
 				}
 				time.Sleep(time.Second)
 			}

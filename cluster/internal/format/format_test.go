@@ -33,6 +33,6 @@ func TestUnknownVersionsAreNamed(t *testing.T) {
 		}
 	}
 	if _, _, err := Cut(nil); err == nil {
-		t.Error("nothing has a version")
+		t.Error("empty input has a version")
 	}
 }

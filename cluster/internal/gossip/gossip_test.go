@@ -74,7 +74,7 @@ func receive[T any](t *testing.T, from <-chan T) {
 	select {
 	case <-from:
 	case <-time.After(15 * time.Second):
-		t.Fatal("what should have happened did not, within 15 s")
+		t.Fatal("condition not met within 15 s")
 	}
 }
 
@@ -194,7 +194,7 @@ func TestMembersNeedTheKey(t *testing.T) {
 	awaitMembers(t, wrong, "wrong.1 joining")
 	awaitMembers(t, none, "none.1 joining")
 	if n := log.Count("cannot reach a node to join"); n < 2 {
-		t.Errorf("two nodes were refused, %d say so", n)
+		t.Errorf("two nodes were refused, but %d logged it", n)
 	}
 	for _, b := range []byte{1, 2} {
 		if log.Count(clustertest.GossipKey(b)) > 0 || log.Count(clustertest.GossipKey(b)[:12]) > 0 {
@@ -246,7 +246,7 @@ func TestMemberDiscoveryRepeats(t *testing.T) {
 		receive(t, resolver.asked)
 	}
 	if n := log.Count("cannot reach a node to join"); n != 1 {
-		t.Errorf("of a name that does not resolve it said so %d times", n)
+		t.Errorf("an unresolvable name was logged %d times", n)
 	}
 	awaitMembers(t, b, "b.1 joining")
 
@@ -269,13 +269,13 @@ func TestMemberDiscoveryRepeats(t *testing.T) {
 	awaitMembers(t, a, "a.1 joining", "b.1 joining")
 	receive(t, more)
 	if n := log.Count("a previously unreachable join address is now reachable"); n != 1 {
-		t.Errorf("that the name resolves was said %d times", n)
+		t.Errorf("the name's recovery was logged %d times", n)
 	}
 	if at := b.Address().String(); log.Count("addr="+at) > 0 || log.Count("with:  "+at) > 0 {
 		t.Errorf("it tried to join itself at %s", at)
 	}
 	if n := log.Count("addr=127.0.0.4"); n != 1 {
-		t.Errorf("of the address where nobody is it spoke %d times", n)
+		t.Errorf("the unreachable address was logged %d times", n)
 	}
 }
 

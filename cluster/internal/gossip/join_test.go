@@ -71,15 +71,15 @@ func TestResolveAdvertiseAddress(t *testing.T) {
 		want  string
 		err   string
 	}{
-		"the default route":                {own: "127.0.0.1 10.0.0.5", route: map[string]string{"192.0.2.1": "10.0.0.5"}, want: "10.0.0.5"},
-		"towards the others":               {own: "203.0.113.9 10.0.0.5", route: map[string]string{"192.0.2.1": "203.0.113.9", "10.0.0.6": "10.0.0.5"}, join: "10.0.0.6", want: "10.0.0.5"},
-		"its own name says nothing":        {own: "203.0.113.9 10.0.0.5", route: map[string]string{"192.0.2.1": "203.0.113.9", "10.0.0.5": "10.0.0.5", "127.0.1.1": "127.0.0.1", "10.0.0.6": "10.0.0.5"}, join: "127.0.1.1 10.0.0.5 10.0.0.6", want: "10.0.0.5"},
-		"only IPv6":                        {own: "::1 fe80::1 fd00::5", route: map[string]string{"2001:db8::1": "fd00::5"}, want: "fd00::5"},
-		"a network without a way out":      {own: "127.0.0.1 10.0.0.5 fe80::1 fd00::1", want: "10.0.0.5"},
-		"several and no way out":           {own: "10.0.0.5 10.1.0.5", err: "several addresses"},
-		"nothing, the others are here":     {own: "127.0.0.1", join: "127.0.0.1", want: "127.0.0.1"},
-		"nothing, the others are not here": {own: "127.0.0.1", join: "127.0.0.1 10.0.0.6", err: "set it to one"},
-		"nothing":                          {own: "127.0.0.1 ::1", err: "set it to one"},
+		"the default route":          {own: "127.0.0.1 10.0.0.5", route: map[string]string{"192.0.2.1": "10.0.0.5"}, want: "10.0.0.5"},
+		"towards the others":         {own: "203.0.113.9 10.0.0.5", route: map[string]string{"192.0.2.1": "203.0.113.9", "10.0.0.6": "10.0.0.5"}, join: "10.0.0.6", want: "10.0.0.5"},
+		"own name is no help":        {own: "203.0.113.9 10.0.0.5", route: map[string]string{"192.0.2.1": "203.0.113.9", "10.0.0.5": "10.0.0.5", "127.0.1.1": "127.0.0.1", "10.0.0.6": "10.0.0.5"}, join: "127.0.1.1 10.0.0.5 10.0.0.6", want: "10.0.0.5"},
+		"only IPv6":                  {own: "::1 fe80::1 fd00::5", route: map[string]string{"2001:db8::1": "fd00::5"}, want: "fd00::5"},
+		"one network, no route":      {own: "127.0.0.1 10.0.0.5 fe80::1 fd00::1", want: "10.0.0.5"},
+		"several networks, no route": {own: "10.0.0.5 10.1.0.5", err: "several addresses"},
+		"no network, local peers":    {own: "127.0.0.1", join: "127.0.0.1", want: "127.0.0.1"},
+		"no network, remote peers":   {own: "127.0.0.1", join: "127.0.0.1 10.0.0.6", err: "set it to one"},
+		"nothing":                    {own: "127.0.0.1 ::1", err: "set it to one"},
 	} {
 		m := machine{
 			source: func(to netip.Addr) netip.Addr {

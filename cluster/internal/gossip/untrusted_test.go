@@ -89,7 +89,7 @@ func TestPlain(t *testing.T) {
 	}
 	for _, b := range [][]byte{packed, checked(packed), compound(ping, packed), compound(compound(packed)), {labelMessage, 1}, {compoundMessage, 9, 1}} {
 		if plain(b) {
-			t.Errorf("%v is let in", b)
+			t.Errorf("%v was accepted", b)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func testTakeover(t *testing.T, o *owned) {
 	o.claim(t, 2)
 	first.Put(of("a", now+3))
 	if _, err := first.Flush(t.Context(), before, time.Minute, 1<<20); !checkpoint.IsFenced(err) {
-		t.Errorf("who owns no more writes: %v", err)
+		t.Errorf("write by a previous owner: %v", err)
 	}
 	// The rooms may come in a different order, because one of them may have been delayed.
 	second.Put(of("b", now+1), of("b", now+2), of("a", now+2), of("a", now+3))
@@ -109,7 +109,7 @@ func testTakeover(t *testing.T, o *owned) {
 		want = append(want, fmt.Sprint(id, " document.changed ", (now+k)%100))
 	}
 	if got := o.all(t); !slices.Equal(got, want) {
-		t.Errorf("told were %q, not %q", got, want)
+		t.Errorf("events = %q, want %q", got, want)
 	}
 }
 
@@ -166,7 +166,7 @@ func testRefused(t *testing.T, o *owned) {
 		if e.Refused != nil {
 			got = append(got, fmt.Sprintf("%s %q %d %q", e.Kind, e.Room, e.Refused.Count, e.Refused.Client))
 			if e.At < now-100_000 || e.At > now+6_000_000 {
-				t.Errorf("%s is told of %d, and now is %d", e.Room, e.At, now)
+				t.Errorf("%s has time %d, now = %d", e.Room, e.At, now)
 			}
 		}
 	}
@@ -179,7 +179,7 @@ func testRefused(t *testing.T, o *owned) {
 	second("new %1 \u2028")
 	report(false)
 	if n, err := o.db.Exists(t.Context(), o.key("refusals")).Result(); n != 0 || err != nil {
-		t.Errorf("rooms are remembered though nobody is refused any more: %v", err)
+		t.Errorf("rooms are still tracked after the refusals stopped: %v", err)
 	}
 }
 
@@ -223,12 +223,12 @@ func TestQueueDetectsRedisDataLoss(t *testing.T) {
 	server.Forget(moment)
 	w.Put(of("a", now+2))
 	if _, err := w.Flush(context.Background(), o.fence, time.Minute, 1<<20); !checkpoint.IsForgotten(err) {
-		t.Fatalf("that Redis has forgotten something is not seen: %v", err)
+		t.Fatalf("data loss in Redis was not detected: %v", err)
 	}
 	o.claim(t, 2) // equivalent to resuming the chain
 	w.Again()
 	o.flush(t, w)
 	if got := o.all(t); len(got) != 4 {
-		t.Errorf("told were %q", got)
+		t.Errorf("events = %q", got)
 	}
 }

@@ -13,13 +13,13 @@ func TestBackoff(t *testing.T) {
 		for _, want := range []time.Duration{5, 10, 20, 40, 80, 160, 250, 250} {
 			began := time.Now()
 			if !b.Wait(t.Context()) || time.Since(began) != want*time.Millisecond {
-				t.Errorf("it waited for %v, not %v ms", time.Since(began), int(want))
+				t.Errorf("it waited for %v, want %v ms", time.Since(began), int(want))
 			}
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if b.Wait(ctx) {
-			t.Error("it waits though the context has ended")
+			t.Error("still waiting after the context ended")
 		}
 	})
 }

@@ -20,7 +20,7 @@ func TestShortJobsOvertakeLongOnes(t *testing.T) {
 				for left := pieces; left > 0; left-- {
 					done, ok := turns.Take(t.Context(), began, left)
 					if !ok {
-						t.Error("no turn came")
+						t.Error("never got a turn")
 						return
 					}
 					time.Sleep(piece)
@@ -47,7 +47,7 @@ func TestShortJobsOvertakeLongOnes(t *testing.T) {
 			}
 		}
 		if *first > 2100*piece {
-			t.Errorf("what began first, and would take 1 s alone, took %v", *first)
+			t.Errorf("the first job, which takes 1 s alone, took %v", *first)
 		}
 	})
 }
@@ -63,7 +63,7 @@ func TestCanceledWaiterGivesUpTurn(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, ok := turns.Take(ctx, time.Now(), 1); ok {
-			t.Error("there was one too many")
+			t.Error("got a turn beyond the limit")
 		}
 		for _, done := range held {
 			done()

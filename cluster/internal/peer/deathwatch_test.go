@@ -179,12 +179,12 @@ func TestDeathWatchOfAStoppedProcess(t *testing.T) {
 	}
 	for range 2 {
 		if o := w.attempt(t.Context(), &watched{incarnation: "a.1", addr: a.addr}, func() {}); o != provesNothing {
-			t.Errorf("a connection to a stopped process says %d", o)
+			t.Errorf("evidence for a stopped process = %d", o)
 		}
 	}
 	select {
 	case who := <-w.Dead():
-		t.Errorf("%s is stopped, and proved dead", who)
+		t.Errorf("%s is only stopped but was declared dead", who)
 	default:
 	}
 	if err := a.cmd.Process.Signal(syscall.SIGCONT); err != nil {
@@ -209,7 +209,7 @@ func TestDeathWatchOfAnotherIncarnation(t *testing.T) {
 	again := startPeerProcess(t, "a.2", a.addr)
 	await(t, "dead", w.Dead(), "a.1")
 	if o := w.attempt(t.Context(), &watched{incarnation: "a.1", addr: again.addr}, func() {}); o != anotherAnswers {
-		t.Errorf("another incarnation at the address says %d", o)
+		t.Errorf("evidence for another incarnation at the address = %d", o)
 	}
 	w.Watch(map[string]string{"a.2": again.addr})
 	await(t, "watching", w.watching, "a.2")
@@ -227,12 +227,12 @@ func TestDeathWatchRequiresPriorContact(t *testing.T) {
 	w := newWatcher(t)
 	w.Watch(map[string]string{"a.1": addr})
 	if o := w.attempt(t.Context(), &watched{incarnation: "a.1", addr: addr}, func() {}); o != anotherAnswers {
-		t.Fatalf("another incarnation at the address says %d", o)
+		t.Fatalf("evidence for another incarnation at the address = %d", o)
 	}
 	other.Close()
 	for range 2 {
 		if o := w.attempt(t.Context(), &watched{incarnation: "a.1", addr: addr}, func() {}); o != refused {
-			t.Fatalf("where nobody listens: %d", o)
+			t.Fatalf("evidence for a closed port = %d", o)
 		}
 	}
 	a, err := Listen(addr, "a.1", nil, nil)
@@ -308,8 +308,8 @@ func TestDeathWatchInconclusiveFailures(t *testing.T) {
 		"no address":                    "weft",
 		"says nothing":                  strange(t, untilGone),
 		"hangs up":                      strange(t, func(net.Conn) {}),
-		"speaks otherwise":              strange(t, func(c net.Conn) { io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n"); untilGone(c) }),
-		"never comes to an end":         strange(t, func(c net.Conn) { io.WriteString(c, hello+strings.Repeat("x", 10*maxLine)); untilGone(c) }),
+		"wrong protocol":                strange(t, func(c net.Conn) { io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n"); untilGone(c) }),
+		"never finishes":                strange(t, func(c net.Conn) { io.WriteString(c, hello+strings.Repeat("x", 10*maxLine)); untilGone(c) }),
 	} {
 		if o := w.attempt(t.Context(), &watched{incarnation: "a.1", addr: addr}, func() {}); o != provesNothing {
 			t.Errorf("%s: %d", name, o)
@@ -342,7 +342,7 @@ func TestDeathWatchWatchEnds(t *testing.T) {
 	w.Close()
 	w.Watch(map[string]string{"c.1": a.addr()})
 	if len(w.watched) > 1 {
-		t.Error("a closed watcher watches")
+		t.Error("a closed watcher is still watching")
 	}
 }
 
@@ -368,10 +368,10 @@ func TestDeathWatchConnectionsAreBounded(t *testing.T) {
 		}
 	}
 	if all, others := a.guests.Count("127.0.0.1"); all != maxGuests || others != 1 {
-		t.Errorf("there are %d guests, %d of them from where the other node is", all, others)
+		t.Errorf("%d inbound connections, %d of them from the other node's address", all, others)
 	}
 	if len(w.watching) > 0 {
-		t.Error("the other node had to come again")
+		t.Error("the other node had to reconnect")
 	}
 	peers := map[string]string{}
 	for i := range 2 * maxWatched {
@@ -391,7 +391,7 @@ func TestDeathWatchSettings(t *testing.T) {
 		}
 	}
 	if _, err := Listen("203.0.113.77:0", "a.1", nil, nil); err == nil {
-		t.Error("listens at an address that is not this machine's")
+		t.Error("listening on a non-local address succeeded")
 	}
 }
 

@@ -66,10 +66,10 @@ func TestLinkRequiresSecret(t *testing.T) {
 	served := make(chan string, 10)
 	addr := startLinks(t, "s", func(_ *Link, owner string) { served <- owner })
 	if _, _, err := Dial(t.Context(), addr, "owner.1", "edge.1", knows("other")); err == nil {
-		t.Error("another secret will do")
+		t.Error("accepted the wrong secret")
 	}
 	if _, _, err := Dial(t.Context(), addr, "owner.1", "edge.2", knows("s")); err == nil {
-		t.Error("another node will do")
+		t.Error("accepted the wrong node")
 	}
 	for _, text := range []string{"\n", "weft-link\n", "weft-link x\n", "weft-link x zz\n", "weft-link owner.1 00112233445566778899aabbccddeeff\n\xff\xff\xff\xff", "GET / HTTP/1.1\r\n\r\n", string(bytes.Repeat([]byte("y"), 5000))} {
 		conn, err := net.Dial("tcp", addr)
@@ -132,7 +132,7 @@ func TestLinkResumesPartialWrite(t *testing.T) {
 		}
 	}
 	if !full {
-		t.Fatal("there was always space")
+		t.Fatal("the socket buffer never filled")
 	}
 	if err := l.Send(10 * time.Second); err != nil {
 		t.Fatal(err)
@@ -165,7 +165,7 @@ func TestLinkDetectsTampering(t *testing.T) {
 			_, err = b.Receive()
 		}
 		if errors.Is(err, io.EOF) {
-			t.Errorf("%s: nobody notices", name)
+			t.Errorf("%s: not detected", name)
 		}
 		far.Close()
 		sending.Wait()

@@ -87,18 +87,18 @@ func TestRedisClusterFailoverIsFollowed(t *testing.T) {
 	second = clustertest.StartFakeRedis(t, answer)
 	client := connect(t, &redis.UniversalOptions{Addrs: []string{first.Addr, second.Addr}}, ClientWrite)
 	if err := client.Set(t.Context(), "k", "v", 0).Err(); err != nil || first.Count("SET") != 1 {
-		t.Fatalf("%v, %d at the first", err, first.Count("SET"))
+		t.Fatalf("%v, %d commands at the first server", err, first.Count("SET"))
 	}
 	failed.Store(true)
 	began := time.Now()
 	for client.Set(t.Context(), "k", "v", 0).Err() != nil {
 		if time.Since(began) > 20*time.Second {
-			t.Fatal("it is not found")
+			t.Fatal("the new master was not found")
 		}
 		time.Sleep(time.Millisecond)
 	}
 	if second.Count("SET") != 1 {
-		t.Errorf("%d at the second", second.Count("SET"))
+		t.Errorf("%d commands at the second server", second.Count("SET"))
 	}
 }
 
@@ -170,7 +170,7 @@ func TestXReadWhenRedisIsDown(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err = Xread(ctx, client, 10, time.Second, []string{"a"}, "0"); err == nil {
-		t.Error("the context's deadline does not count")
+		t.Error("the context's deadline was ignored")
 	}
 }
 
@@ -264,7 +264,7 @@ func TestCommandsFollowMigratingSlot(t *testing.T) {
 		}
 	}
 	if asked.Load() == 0 {
-		t.Error("nobody says ASKING")
+		t.Error("ASKING was never sent")
 	}
 }
 
@@ -292,7 +292,7 @@ func TestFormerMasterDoesNotBlockCommands(t *testing.T) {
 	<-asked
 	open.HangUp(f.Addr)
 	if err := <-failed; err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("it ends by %v", err)
+		t.Errorf("ended with %v", err)
 	}
 }
 

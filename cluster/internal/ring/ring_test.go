@@ -64,7 +64,7 @@ func TestRingSpreads(t *testing.T) {
 		}
 		for name, has := range counts {
 			if !slices.Contains(names, name) || has > most {
-				t.Errorf("%d nodes: %q owns %d; the most is %d", n, name, has, most)
+				t.Errorf("%d nodes: %q owns %d, want at most %d", n, name, has, most)
 			}
 		}
 	}
@@ -90,7 +90,7 @@ func TestRingMovesFewPartitions(t *testing.T) {
 		t.Errorf("%d partitions move between nodes that stay", between)
 	}
 	if New(nodeNames(3), 1).owners != three.owners {
-		t.Error("back to three nodes the ring is not what it was")
+		t.Error("the ring differs after returning to three nodes")
 	}
 }
 
@@ -109,7 +109,7 @@ func TestRingWithoutMembers(t *testing.T) {
 		}
 	}
 	if r.Owner(-1) != "" || r.Owner(replog.Partitions) != "" {
-		t.Error("somebody owns a partition that there is not")
+		t.Error("a nonexistent partition has an owner")
 	}
 }
 
@@ -135,7 +135,7 @@ func TestRingParameters(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(mod), "github.com/"+library) {
-		t.Errorf("go.mod has another version than %s: a cluster must not mix them", library)
+		t.Errorf("go.mod does not have version %s: a cluster must not mix versions", library)
 	}
 }
 

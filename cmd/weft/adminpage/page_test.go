@@ -21,7 +21,7 @@ func TestPolicyAllowsOnlyOwnScripts(t *testing.T) {
 	}
 	for _, element := range []string{"script", "style"} {
 		if n := strings.Count(string(page), "<"+element); n != 1 {
-			t.Errorf("there are %d of <%s, and the policy lets one in", n, element)
+			t.Errorf("found %d <%s tags, but the policy allows one", n, element)
 		}
 	}
 	// Patterns that could make the page run or load untrusted content. Do not rely on the browser

@@ -131,7 +131,7 @@ func TestCheckFindsEveryViolation(t *testing.T) {
 				delete(run.Finals[i].Document, "u/m4")
 			}
 		}},
-		{"an acked key is deleted though nobody did", RuleAcked, func(t *testing.T, run *Run, a, b *Recording) {
+		{"an acked key vanishes without a delete", RuleAcked, func(t *testing.T, run *Run, a, b *Recording) {
 			for i := range run.Finals {
 				run.Finals[i].Document["u/m2"] = map[string]rawJSON{"_exists": rawJSON("false")}
 			}
@@ -148,13 +148,13 @@ func TestCheckFindsEveryViolation(t *testing.T) {
 		{"two frames with one timestamp", RuleShared, func(t *testing.T, run *Run, a, b *Recording) {
 			edit(t, a, "heard m4 3", func(e *Event) { e.Mark, e.Text = "m3", textOf("m3") })
 		}},
-		{"another content", RuleContent, func(t *testing.T, run *Run, a, b *Recording) {
+		{"different content", RuleContent, func(t *testing.T, run *Run, a, b *Recording) {
 			edit(t, a, "heard m4 3", func(e *Event) { e.Text = textOf("m3") })
 		}},
 		{"a frame that nobody sent", RuleContent, func(t *testing.T, run *Run, a, b *Recording) {
 			edit(t, a, "heard m4 3", func(e *Event) { e.Mark = "m99" })
 		}},
-		{"a broadcast again", RuleOrder, func(t *testing.T, run *Run, a, b *Recording) {
+		{"a duplicate broadcast", RuleOrder, func(t *testing.T, run *Run, a, b *Recording) {
 			edit(t, a, "heard m4 3", func(e *Event) { e.Timestamp = 2 })
 		}},
 		{"a broadcast is missing", RuleGap, func(t *testing.T, run *Run, a, b *Recording) { remove(t, a, "heard m2 2") }},
@@ -169,7 +169,7 @@ func TestCheckFindsEveryViolation(t *testing.T) {
 		{"a resync", RuleBack, func(t *testing.T, run *Run, a, b *Recording) {
 			edit(t, b, "diff 3", func(e *Event) { e.Kind, e.Timestamp = Resync, 1 })
 		}},
-		{"a timestamp of nobody's", RuleUnknown, func(t *testing.T, run *Run, a, b *Recording) {
+		{"an unexplained timestamp", RuleUnknown, func(t *testing.T, run *Run, a, b *Recording) {
 			for i := range run.Finals {
 				run.Finals[i].Timestamp = 7 // m3 can explain only one of the two
 			}
@@ -185,7 +185,7 @@ func TestCheckFindsEveryViolation(t *testing.T) {
 			a.Document, b.Document = wrong, wrong
 			run.Finals[0].Document, run.Finals[1].Document = wrong, wrong
 		}},
-		{"a key of nobody's", RuleReplay, func(t *testing.T, run *Run, a, b *Recording) {
+		{"an unexplained key", RuleReplay, func(t *testing.T, run *Run, a, b *Recording) {
 			for _, d := range []Patch{a.Document, b.Document, run.Finals[0].Document, run.Finals[1].Document} {
 				d["u/m98"] = map[string]rawJSON{"_exists": rawJSON("true")}
 			}
@@ -207,7 +207,7 @@ func TestCheckFindsEveryViolation(t *testing.T) {
 			tried[c.rule] = true
 			result := Check(run)
 			if result.Of(c.rule) == 0 {
-				t.Errorf("%q was not found, but %v", c.rule, result.Violations)
+				t.Errorf("%q was not found; got %v", c.rule, result.Violations)
 			}
 		})
 	}
@@ -261,7 +261,7 @@ func TestCheckAcceptsTimestampJump(t *testing.T) {
 	}
 	result = Check(goingOnAt(leastClock - 1))
 	if result.Of(RuleUnknown) == 0 || result.Leaps != 0 {
-		t.Errorf("%+v, want a room that nobody can have brought so far", result)
+		t.Errorf("%+v, want a violation for an impossible timestamp", result)
 	}
 }
 
@@ -290,6 +290,6 @@ func TestWaits(t *testing.T) {
 		t.Errorf("%d sockets closed, want one", n)
 	}
 	if n := Closes(recordings, good().MayClose); n != 0 {
-		t.Errorf("%d sockets closed that may not", n)
+		t.Errorf("%d sockets closed unexpectedly", n)
 	}
 }

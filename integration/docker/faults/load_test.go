@@ -141,6 +141,6 @@ func TestLoadOnOneNodeThatLosesData(t *testing.T) {
 		}
 	}
 	if result.Of(RuleClosed) > 0 {
-		t.Errorf("sockets closed that may: %v", result.Violations)
+		t.Errorf("permitted closes were reported: %v", result.Violations)
 	}
 }

@@ -72,10 +72,10 @@ func (r *fakeRedis) received(t *testing.T, want string) {
 	select {
 	case got := <-r.commands:
 		if got != want {
-			t.Errorf("Redis heard %q, want %q", got, want)
+			t.Errorf("Redis received %q, want %q", got, want)
 		}
 	case <-time.After(patience):
-		t.Fatalf("Redis never heard %q", want)
+		t.Fatalf("Redis never received %q", want)
 	}
 }
 
@@ -130,14 +130,14 @@ func (p *peer) receives(within time.Duration) string {
 func (p *peer) mustReceive(want string) {
 	p.t.Helper()
 	if got := p.receives(patience); got != want {
-		p.t.Fatalf("heard %q, want %q", got, want)
+		p.t.Fatalf("received %q, want %q", got, want)
 	}
 }
 
 func (p *peer) mustReceiveNothing() {
 	p.t.Helper()
 	if got := p.receives(50 * time.Millisecond); got != "" {
-		p.t.Fatalf("heard %q, want nothing", got)
+		p.t.Fatalf("received %q, want nothing", got)
 	}
 }
 
@@ -184,7 +184,7 @@ func TestCommandsAreClassified(t *testing.T) {
 		}
 	}
 	if IsAppend(nil) || IsLogRead(nil) {
-		t.Error("no command at all is taken for one")
+		t.Error("an empty command was recognized")
 	}
 }
 
@@ -221,7 +221,7 @@ func TestSeveredProxyIsSilentAndDeliversLater(t *testing.T) {
 	young.mustReceiveNothing()
 	select {
 	case c := <-r.commands:
-		t.Fatalf("Redis heard %q through a cut", c)
+		t.Fatalf("Redis received %q through a severed proxy", c)
 	default:
 	}
 	p.Heal()
@@ -275,7 +275,7 @@ func TestProxyRedirects(t *testing.T) {
 	c.mustReceive("+OK")
 	p.Redirect(second.addr())
 	if got := c.receives(patience); got != "EOF" && !strings.Contains(got, "reset") {
-		t.Errorf("heard %q, want the end", got)
+		t.Errorf("received %q, want EOF", got)
 	}
 	c = connect(t, p.Addr())
 	c.say("PING")

@@ -41,6 +41,6 @@ COMMIT
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if got := removals("*filter\n:INPUT ACCEPT [1:2]\nCOMMIT\n"); got != nil {
-		t.Errorf("nothing is to be removed, but got %q", got)
+		t.Errorf("want no removals, got %q", got)
 	}
 }

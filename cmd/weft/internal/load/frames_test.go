@@ -70,13 +70,13 @@ func TestFramesKeepsOnlyTheBeginningOfALongMessage(t *testing.T) {
 
 func TestFramesRejectsInvalidFrames(t *testing.T) {
 	for name, in := range map[string][]byte{
-		"masked":                 {0x81, 0x80, 1, 2, 3, 4},
-		"reserved bit":           {0xc1, 0x00},
-		"reserved op":            {0x83, 0x00},
-		"continuation of none":   {0x80, 0x00},
-		"long control":           {0x89, 126, 0, 126},
-		"fragmented control":     {0x09, 0x00},
-		"text inside of message": {0x01, 0x00, 0x81, 0x00},
+		"masked":                  {0x81, 0x80, 1, 2, 3, 4},
+		"reserved bit":            {0xc1, 0x00},
+		"reserved op":             {0x83, 0x00},
+		"unexpected continuation": {0x80, 0x00},
+		"long control":            {0x89, 126, 0, 126},
+		"fragmented control":      {0x09, 0x00},
+		"text inside of message":  {0x01, 0x00, 0x81, 0x00},
 	} {
 		var f frames
 		if err := f.feed(in, func(ws.OpCode, []byte, bool) {}); err == nil {

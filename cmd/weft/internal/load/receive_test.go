@@ -55,7 +55,7 @@ func within(t *testing.T, what string, ch <-chan struct{}) {
 	select {
 	case <-ch:
 	case <-time.After(20 * time.Second):
-		t.Fatalf("not %s in 20 s", what)
+		t.Fatalf("timed out after 20 s: %s", what)
 	}
 }
 
@@ -114,13 +114,13 @@ func TestCloseEndsReceivingWithoutAnError(t *testing.T) {
 			c.close()
 			within(t, "ended", c.ended)
 			if b := <-said; len(b) == 0 || ws.OpCode(b[0]&0x0f) != ws.OpClose {
-				t.Errorf("said %x, want a close frame", b)
+				t.Errorf("sent %x, want a close frame", b)
 			}
 			if len(rec.failures()) != 0 {
 				t.Errorf("errors = %v", rec.failures())
 			}
 			if _, err := c.conn.Write([]byte("x")); err == nil {
-				t.Error("can be written to after close")
+				t.Error("write succeeded after close")
 			}
 		})
 	}

@@ -128,7 +128,7 @@ func TestSnapshot(t *testing.T) {
 		t.Errorf("%d fields, %d timestamps", len(state), len(timestamps))
 	}
 	if err := WriteSnapshot(&b, 0); err == nil {
-		t.Error("a snapshot of nothing")
+		t.Error("accepted an empty snapshot")
 	}
 }
 

@@ -18,12 +18,12 @@ func TestChartRefusesSecrets(t *testing.T) {
 	for _, s := range new(Server).Table().All() {
 		known = append(known, s.Name)
 		if s.Secret && !strings.Contains(refused[s.Name], "Secret") {
-			t.Errorf("of %s, which is secret, the chart says %q, and not in which Secret it belongs", s.Name, refused[s.Name])
+			t.Errorf("for the secret setting %s the chart says %q, which names no Secret", s.Name, refused[s.Name])
 		}
 	}
 	for name := range refused {
 		if !slices.Contains(known, name) {
-			t.Errorf("the chart refuses %s, which is no setting", name)
+			t.Errorf("the chart refuses %s, which is not a setting", name)
 		}
 	}
 }

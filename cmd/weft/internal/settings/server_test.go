@@ -63,7 +63,7 @@ func TestSecretFiles(t *testing.T) {
 			}
 		}
 		if len(problems) == 0 {
-			t.Errorf("%s takes anything", name)
+			t.Errorf("%s accepts any value", name)
 		}
 	}
 }
