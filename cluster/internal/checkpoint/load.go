@@ -164,7 +164,7 @@ func (l *loading) checkpoint(ctx context.Context) (*Checkpoint, *Stored, error) 
 		return nil, nil, fmt.Errorf("%w: %w", room.ErrBadSnapshot, err)
 	}
 	applied, ok := l.meta["applied"]
-	c := &Checkpoint{Applied: applied}
+	c := &Checkpoint{Applied: applied, Sent: l.meta["sent"]}
 	s := &Stored{id: l.meta["id"], format: version}
 	if s.id == "" || !ok {
 		return nil, nil, bad("its id or log position is missing")

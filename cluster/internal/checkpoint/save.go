@@ -105,7 +105,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 		last = &Stored{}
 	}
 	meta := []any{
-		"format", format.Text(next.format), "id", next.id, "timestamp", next.timestamp, "applied", c.Applied,
+		"format", format.Text(next.format), "id", next.id, "timestamp", next.timestamp, "applied", c.Applied, "sent", c.Sent,
 	}
 	var gone []any // fields
 	next.pages = []storedPage{}

@@ -92,6 +92,8 @@ type Checkpoint struct {
 	// EdgeOf maps a session id to the incarnation of the edge that holds the session. Entries for
 	// unknown sessions and empty incarnations are not stored.
 	EdgeOf map[string]string
+	// Sent says how far each edge has been sent the room's outputs. It is stored as it is.
+	Sent string
 	// Format is the format version that Save writes. It defaults to the newest that this build
 	// knows. Load does not set it.
 	Format int

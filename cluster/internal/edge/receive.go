@@ -117,7 +117,9 @@ func (e *Edge) confirmedLocked(p *partition, b *replog.Bundle) bool {
 func (e *Edge) confirmed(p *partition, b *replog.Bundle) (done []*replog.Batch, kept bool) {
 	p.sending.Lock()
 	defer p.sending.Unlock()
-	if b.Owner != "" && b.Owner != p.owner {
+	if b.Owner == replog.NoOwner {
+		p.owner, p.asks = "", true
+	} else if b.Owner != "" && b.Owner != p.owner {
 		p.asks = p.asks || p.owner != ""
 		p.owner = b.Owner
 	}

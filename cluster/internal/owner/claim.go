@@ -126,6 +126,8 @@ func parseClaimed(cmd *redis.Cmd) (c claimed, err error) {
 			if unknown := (*format.UnknownError)(nil); errors.As(err, &unknown) {
 				c.unknown, err = unknown, nil // the claim still holds
 			}
+		case "voids":
+			c.base.Voids, err = replog.ParseVoids(value)
 		case "deaths":
 			c.deaths, err = strconv.Atoi(value)
 		case "suspect":

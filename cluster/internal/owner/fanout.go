@@ -48,3 +48,18 @@ func (p *partition) send(b *replog.Bundle) {
 	}
 	p.config.Outbox.Send(b.Edge, p, data)
 }
+
+// farewell notifies the edges if another node has taken the partition; see [replog.Fanout.Farewell].
+func (p *partition) farewell() {
+	if !p.fenced.Load() {
+		return
+	}
+	t := p.newFanout()
+	for _, b := range t.Farewell(p.replica) {
+		if b.Edge == p.life.ID {
+			p.config.Edge.Receive(b)
+		} else { // not on behalf of p, since the outbox drops a fenced owner's bundles
+			p.config.Outbox.Send(b.Edge, nil, replog.EncodeBundle(b, p.config.Written()))
+		}
+	}
+}

@@ -192,6 +192,7 @@ func (p *partition) requestVerify() {
 func (p *partition) run() {
 	defer close(p.finished)
 	defer p.all.ended(p)
+	defer p.farewell()
 	defer p.tasks.Wait()
 	defer p.cancel()
 	defer p.look.Stop()

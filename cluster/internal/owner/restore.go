@@ -198,9 +198,9 @@ func (p *partition) retake() (base replog.PartitionCheckpoint, err error) {
 	return parseBase(values)
 }
 
-// parseBase decodes a log's base from its Redis fields, position and edges.
+// parseBase decodes a log's base from its Redis fields: position, edges and voids.
 func parseBase(values []any) (base replog.PartitionCheckpoint, err error) {
-	if len(values) != 2 {
+	if len(values) != 3 {
 		return base, replog.ErrEncoding
 	}
 	position, _ := values[0].(string)
@@ -209,6 +209,10 @@ func parseBase(values []any) (base replog.PartitionCheckpoint, err error) {
 		if base.Position, err = replog.ParseID(position); err != nil {
 			return base, fmt.Errorf("find the start of the log: %w", err)
 		}
+	}
+	voids, _ := values[2].(string)
+	if base.Voids, err = replog.ParseVoids(voids); err != nil {
+		return base, err
 	}
 	_, err = base.Parse([]byte(edges))
 	return base, err

@@ -128,7 +128,7 @@ func (p *partition) storeRoom(s *saved, name string) bool {
 	last, _ := c.Stored.(*checkpoint.Stored)
 	stored, err := p.config.Store.Save(p.ctx, p.fenceOf(), name, &checkpoint.Checkpoint{
 		Applied: c.Applied.String(), Snapshot: c.Snapshot, Sessions: c.Sessions, EdgeOf: c.EdgeOf,
-		Format: p.config.Written(),
+		Sent: c.Sent.Encode(), Format: p.config.Written(),
 	}, last)
 	switch {
 	case err == nil:
@@ -156,7 +156,7 @@ func (p *partition) storeRoom(s *saved, name string) bool {
 func (p *partition) trim(s *saved, trimBytes int, large []largeText) error {
 	base := s.Base
 	keys, skipped := trimTexts(large, base)
-	args := []any{base.Position.Next().String(), base.Position.String(), base.Encode(s.version), trimBytes, len(skipped)}
+	args := []any{base.Position.Next().String(), base.Position.String(), base.Encode(s.version), trimBytes, replog.FormatVoids(base.Voids), len(skipped)}
 	args = append(args, skipped...)
 	for _, at := range s.Tries {
 		args = append(args, at.String())

@@ -65,7 +65,7 @@ func (s partitionSource) read(allowed *redisx.Allowance, after replog.ID, upto s
 // Base reads where the log begins.
 func (s partitionSource) Base() (base replog.PartitionCheckpoint) {
 	_ = s.retry("cannot find the start of the log", func(ctx context.Context) error {
-		values, err := s.p.life.Storing.HMGet(ctx, s.p.life.Keys.Base(s.p.number), "position", "edges").Result()
+		values, err := s.p.life.Storing.HMGet(ctx, s.p.life.Keys.Base(s.p.number), "position", "edges", "voids").Result()
 		if err == nil {
 			base, err = parseBase(values)
 		}
@@ -150,5 +150,9 @@ func (s partitionSource) Load(name string) (*replog.RoomCheckpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &replog.RoomCheckpoint{Applied: applied, Snapshot: c.Snapshot, Sessions: c.Sessions, EdgeOf: c.EdgeOf, Stored: stored}, nil
+	sent, err := replog.ParseSent(c.Sent)
+	if err != nil {
+		return nil, err
+	}
+	return &replog.RoomCheckpoint{Applied: applied, Sent: sent, Snapshot: c.Snapshot, Sessions: c.Sessions, EdgeOf: c.EdgeOf, Stored: stored}, nil
 }

@@ -70,13 +70,13 @@ func (f *Replica) wait(name string, at Place, b *Batch, it *Item) bool {
 	return true
 }
 
-// Arrived installs an awaited room (see [Replica.NewRoom]); the caller must then call
-// [Replica.Proceed]. If err is not nil the room could not be loaded, and Arrived instead returns
-// the refusals for all its waiting items.
+// Arrived installs an awaited room (see [Replica.NewRoom]) and returns its receipts; the caller
+// must then call [Replica.Proceed]. If err is not nil the room could not be loaded, and Arrived
+// instead returns the refusals for all its waiting items.
 func (f *Replica) Arrived(name string, r *RoomReplica, err error) (out []Output) {
 	if err == nil {
 		f.Rooms[name] = r
-		return nil
+		return f.receipts(r)
 	}
 	for _, x := range f.Awaited[name].items {
 		f.Waiting -= x.size
@@ -175,10 +175,11 @@ func (f *Replica) Adopt(base PartitionCheckpoint) []string {
 	for _, r := range f.Rooms {
 		r.Stored, r.Saved = nil, ID{} // the checkpoint in Redis may be older now
 	}
-	f.Forgotten = f.Position
-	if f.Position.After(f.Lost) {
-		f.Lost = f.Position // affects rooms that are not in memory
+	if f.Position == (ID{}) && len(f.voids) > 0 {
+		f.Position = ID{}.Next() // before any entry, but something to trim to, which stores the voids
 	}
+	f.Forgotten = f.Position
+	f.lose(f.Position) // affects rooms that are not in memory
 	then := NewReplica(base, f.source)
 	then.except = f.Rooms
 	f.source.History(base.Position, f.Position, func(id ID, b *Batch) {

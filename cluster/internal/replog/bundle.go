@@ -227,7 +227,7 @@ func (r *Reader) reply() *Reply {
 
 func (r *Reader) id() ID { return ID{r.Uint(), r.Uint()} }
 
-// Encode encodes the checkpoint, except for its position, in the given format version.
+// Encode encodes the checkpoint, except for its position and voids, in the given format version.
 func (c *PartitionCheckpoint) Encode(version int) []byte {
 	b := format.Append(nil, version)
 	b = binary.AppendUvarint(b, c.Lost.MS)

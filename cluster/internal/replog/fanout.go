@@ -1,5 +1,10 @@
 package replog
 
+import (
+	"maps"
+	"slices"
+)
+
 // Fanout decides what an owner sends to which edge. It collects the results of any number of
 // entries into one bundle per edge.
 type Fanout struct {
@@ -8,14 +13,16 @@ type Fanout struct {
 	Epoch     uint64
 	Delivered ID // the previous owner has sent all outputs up to here
 
-	bundles []*Bundle
-	byEdge  map[string]*Bundle
+	bundles  []*Bundle
+	byEdge   map[string]*Bundle
+	receipts map[[2]string]int // by edge and room: the index in the bundle's outputs
 }
 
 // AddEntry adds the result of applying entry id to r. The edge that appended the entry gets a
 // bundle even if there are no outputs for it, because it is waiting for the confirmation.
 func (f *Fanout) AddEntry(r *Replica, id ID, from string, outputs []Output, v Verdict) {
 	if !id.After(f.Delivered) {
+		f.Add(outputs)
 		return
 	}
 	b := f.bundle(from, id)
@@ -29,14 +36,29 @@ func (f *Fanout) AddEntry(r *Replica, id ID, from string, outputs []Output, v Ve
 	f.Add(outputs)
 }
 
-// Add adds outputs, except those that the previous owner has sent.
+// Add adds outputs. Those that the previous owner has sent are reduced to receipts.
 func (f *Fanout) Add(outputs []Output) {
 	for n := range outputs {
 		if o := &outputs[n]; o.Late || o.ID.After(f.Delivered) {
 			b := f.bundle(o.Edge, o.ID)
 			b.Outputs = append(b.Outputs, *o)
+		} else if o.Reply == nil {
+			f.addReceipt(o)
 		}
 	}
+}
+
+func (f *Fanout) addReceipt(o *Output) {
+	b, key := f.bundle(o.Edge, o.ID), [2]string{o.Edge, o.Room}
+	if n, ok := f.receipts[key]; ok {
+		b.Outputs[n].ID = o.ID
+		return
+	}
+	if f.receipts == nil {
+		f.receipts = map[[2]string]int{}
+	}
+	f.receipts[key] = len(b.Outputs)
+	b.Outputs = append(b.Outputs, receipt(o.Edge, o.Room, o.ID))
 }
 
 func (f *Fanout) bundle(edge string, upto ID) *Bundle {
@@ -58,6 +80,21 @@ func (f *Fanout) bundle(edge string, upto ID) *Bundle {
 // Take removes and returns the bundles collected so far.
 func (f *Fanout) Take() []*Bundle {
 	bundles := f.bundles
-	f.bundles, f.byEdge = nil, nil
+	f.bundles, f.byEdge, f.receipts = nil, nil, nil
+	return bundles
+}
+
+// NoOwner is the owner named in a [Fanout.Farewell].
+const NoOwner = "-"
+
+// Farewell returns the bundles that an owner sends when it finds itself replaced. It may have
+// confirmed batches that Redis has lost, and then its successor does not know of their sessions. So
+// the edges probe the successor, as they do when an owner dies.
+func (f *Fanout) Farewell(r *Replica) (bundles []*Bundle) {
+	for _, edge := range slices.Sorted(maps.Keys(r.Edges)) {
+		if r.Edges[edge].Gone == 0 {
+			bundles = append(bundles, &Bundle{Edge: edge, Owner: NoOwner, Partition: f.Partition, Epoch: f.Epoch})
+		}
+	}
 	return bundles
 }

@@ -26,6 +26,8 @@ var mutations = []mutation{
 	{"missing timestamps", "replog/receiver.go", "o.timestamp > next", "false"},
 	{"join at a gap", "replog/receiver.go", "o.Joined || o.Close != nil", "false"},
 	{"timestamps after a loss", "replog/replica.go", "b.Lossy", "false"},
+	{"timestamps after an unfinished restore", "replog/void.go", "id.After(v.After)", "false"},
+	{"receipts", "replog/receiver.go", "o.ID.After(x.newest)", "false"},
 
 	{"trim bound", "replog/saving.go", "len(names) == len(f.Changed())", "true"},
 	{"save budget", "replog/schedule.go", "cost > budget", "false"},

@@ -68,28 +68,33 @@ func (r *Receiver) Open(b *Bundle) (stale, other bool) {
 // Take decides what to do with an output. here means that it is addressed to a session at this
 // edge.
 func (r *Receiver) Take(o *Output, here bool) judgement {
+	x, known := r.rooms[o.Room]
+	if o.isReceipt() {
+		return judgement{Lost: known && o.ID.After(x.newest)}
+	}
 	if o.Late && o.passed {
-		return judgement{Lost: r.rooms[o.Room].timestamp > o.timestamp} // see [Replica.Compare]
+		return judgement{Lost: x.timestamp > o.timestamp} // see [Replica.Compare]
 	}
 	if o.Late || o.Reply != nil {
 		return judgement{Deliver: true}
 	}
-	x, known := r.rooms[o.Room]
 	switch {
 	case !known && o.Joined && here:
 		// From here on the edge gets all of the room's outputs.
 	case !known:
 		return judgement{Deliver: here} // can only be the close of a session that never joined
 	case !o.ID.After(x.seen):
-		return judgement{} // duplicate
+		// A duplicate, unless this owner skips further than the last one did; see [Void].
+		return judgement{Lost: o.passed && o.timestamp > x.timestamp}
 	}
+	// Only sessions that have joined are closed, so a join must still get its answer.
+	lost := judgement{Deliver: here && (o.Joined || o.Close != nil), Lost: true}
 	next := x.timestamp + 1
 	if o.passed && o.passedFrom <= x.timestamp {
 		next = o.timestamp
 	}
 	if known && o.timestamp > next {
-		// Only sessions that have joined are closed, so a join must still get its answer.
-		return judgement{Deliver: here && (o.Joined || o.Close != nil), Lost: true}
+		return lost
 	}
 	// The room may have lost changes that local sessions have seen. Their clients reconnect and
 	// report that.
@@ -103,5 +108,8 @@ func (r *Receiver) Take(o *Output, here bool) judgement {
 	}
 	r.rooms[o.Room] = x
 	r.fresh = append(r.fresh, o.Room)
-	return judgement{Deliver: !o.passed, Lost: back}
+	if back {
+		return lost
+	}
+	return judgement{Deliver: !o.passed}
 }

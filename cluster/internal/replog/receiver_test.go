@@ -58,7 +58,7 @@ func TestReceiver(t *testing.T) {
 		"before the join":         {[]*Bundle{bundleOf(1, "1 r 3", "2 r 4", "5 r 9+", "6 r 10")}, "2"},
 		"rooms in any order":      {[]*Bundle{bundleOf(1, "1 r 3+", "1 q 3+"), bundleOf(1, "9 q 4"), bundleOf(1, "2 r 4", "3 r 5")}, "2 1 2"},
 		"something is missing":    {[]*Bundle{bundleOf(1, "1 r 3+", "1 q 3+"), bundleOf(1, "3 r 5", "4 r 6", "4 q 4")}, "2 1!"},
-		"the room goes back":      {[]*Bundle{bundleOf(1, "1 r 3+", "2 r 4", "3 r 5", "1 q 1+"), bundleOf(2, "4 r 4", "5 r 5", "5 q 2")}, "4 2!"},
+		"the room goes back":      {[]*Bundle{bundleOf(1, "1 r 3+", "2 r 4", "3 r 5", "1 q 1+"), bundleOf(2, "4 r 4", "5 r 5", "5 q 2")}, "4 1!"},
 		"another entry of a room": {[]*Bundle{bundleOf(1, "1 r 3+"), bundleOf(1, "2 r 4", "2 r 5"), bundleOf(2, "2 r 4", "2 r 5", "3 r 6")}, "1 2 1"},
 	} {
 		var r Receiver

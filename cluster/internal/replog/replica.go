@@ -30,6 +30,7 @@ type Replica struct {
 	// Forgotten is the position up to which Redis has lost data that is not yet restored; zero:
 	// none.
 	Forgotten ID
+	voids     []Void // not reached yet
 	source    source
 	parser    *protocol.Parser
 	longText  int // see [Replica.isWork]
@@ -93,7 +94,8 @@ type RoomCheckpoint struct {
 	Snapshot *room.Snapshot
 	Sessions []room.SessionState
 	EdgeOf   map[string]string // session → edge
-	Stored   any               // storage state for the next save
+	Sent     Sent
+	Stored   any // storage state for the next save
 }
 
 // Output is a result of one log entry that the owner sends to one edge.
@@ -175,7 +177,8 @@ var diffMarks = [...]string{room.DiffPresence: askMark + "p", room.DiffCorrectio
 type PartitionCheckpoint struct {
 	Position ID
 	Edges    map[string]edgeMark
-	Lost     ID // see [Replica.Lost]
+	Lost     ID     // see [Replica.Lost]
+	Voids    []Void // that begin at or after Position
 }
 
 // noLimits configures the parser for messages that edges have already accepted, since buffer length
@@ -191,13 +194,13 @@ func NewReplica(base PartitionCheckpoint, s source) *Replica {
 	return &Replica{
 		source: s, parser: protocol.NewParser(noLimits), longText: longText,
 		Rooms: map[string]*RoomReplica{}, Awaited: map[string]*awaitedRoom{}, Edges: edges, Position: base.Position, origin: base.Position, Lost: base.Lost,
-		Tries: map[Place]int{},
+		Tries: map[Place]int{}, voids: base.Voids,
 	}
 }
 
 // checkpoint returns the partition's current state, excluding its rooms.
 func (f *Replica) checkpoint() PartitionCheckpoint {
-	return PartitionCheckpoint{Position: f.Position, Edges: maps.Clone(f.Edges), Lost: f.Lost}
+	return PartitionCheckpoint{Position: f.Position, Edges: maps.Clone(f.Edges), Lost: f.Lost, Voids: f.voids}
 }
 
 // Verdict is an owner's decision about a batch.
@@ -213,8 +216,9 @@ const (
 func (f *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 	f.Position = id
 	if b.Lossy {
-		f.Lost = id
+		f.lose(id)
 	}
+	f.enterVoids(id)
 	b.lost = f.Lost
 	mark := f.Edges[b.Edge]
 	switch {
@@ -223,7 +227,7 @@ func (f *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 	case b.Number > mark.Number+1:
 		// The missing batch was lost. A previous owner may have seen it, and applied this one
 		// too.
-		f.Lost = ID{MS: id.MS + 1}
+		f.lose(ID{MS: id.MS + 1})
 		return nil, Gap
 	}
 	f.Edges[b.Edge] = edgeMark{Number: b.Number}
@@ -267,7 +271,7 @@ func (f *Replica) item(id ID, b *Batch, it *Item, name string) []Output {
 	if !id.After(r.Saved) {
 		return nil // already in the checkpoint
 	}
-	return r.item(f, id, b, it)
+	return r.noteSent(r.item(f, id, b, it))
 }
 
 // refuse answers an item whose room cannot be loaded.

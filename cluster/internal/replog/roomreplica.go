@@ -20,7 +20,8 @@ type RoomReplica struct {
 	Stored  any               // storage state for the next save
 	EdgeOf  map[string]string // session → edge
 	perEdge map[string]int    // edge → number of sessions
-	answer  *room.Answer      // to the last request
+	sent    Sent
+	answer  *room.Answer // to the last request
 	// Outdated means that the room is stored in a format version that should no longer be in Redis.
 	Outdated bool
 	// Oldest is the time of the oldest document change that is not in the checkpoint, in log
@@ -36,8 +37,9 @@ func newRoomReplica(name string, c *RoomCheckpoint) *RoomReplica {
 	r := &RoomReplica{
 		name: name, State: room.RestoreState(c.Snapshot, c.Sessions, room.Limits{}),
 		applied: c.Applied, Saved: c.Applied, Stored: c.Stored,
-		EdgeOf: map[string]string{}, perEdge: map[string]int{},
+		EdgeOf: map[string]string{}, perEdge: map[string]int{}, sent: Sent{},
 	}
+	maps.Copy(r.sent, c.Sent)
 	for session, edge := range c.EdgeOf {
 		r.EdgeOf[session] = edge
 		r.perEdge[edge]++
@@ -53,6 +55,7 @@ func (r *RoomReplica) Checkpoint() *RoomCheckpoint {
 		Snapshot: r.State.Document().Snapshot(),
 		Sessions: r.State.Checkpoint(),
 		EdgeOf:   maps.Clone(r.EdgeOf),
+		Sent:     maps.Clone(r.sent),
 		Stored:   r.Stored,
 	}
 }

@@ -29,6 +29,7 @@ func (f *Replica) MaySave() bool { return !f.Forgotten.After(f.Settled().Positio
 func (f *Replica) Save(names []string) *Saving {
 	s := &Saving{Base: f.Settled(), Rooms: map[string]*RoomCheckpoint{}}
 	for _, name := range names {
+		f.pruneSent(f.Rooms[name])
 		s.Rooms[name] = f.Rooms[name].Checkpoint()
 	}
 	s.whole = len(names) == len(f.Changed())

@@ -41,10 +41,11 @@ type world struct {
 	applied    ID // the last entry that any owner has applied
 	rolledBack ID // entries up to here may have been lost
 	// soleCopy is the owner while it has the only copy of data that Redis has lost.
-	soleCopy  *node
-	declared  map[string]bool // incarnations that were ever declared dead
-	passed    map[int64]bool  // timestamps that rooms may skip to
-	mayResync bool            // clients may be asked for data that Redis still has
+	soleCopy    *node
+	declared    map[string]bool // incarnations that were ever declared dead
+	passed      map[int64]bool  // timestamps that rooms may skip to
+	lostForGood bool            // Redis and an owner have lost the same data
+	mayResync   bool            // clients may be asked for data that Redis still has
 }
 
 // node is a process in its current incarnation.

@@ -23,13 +23,14 @@ type simClient struct {
 	tries   int
 	sent    int
 
-	last    int64 // the last timestamp
-	joined  bool
-	synced  bool
-	unacked map[string]string // key → the message that carries it
-	acked   map[string]bool
-	view    map[string]bool
-	marks   map[string]bool
+	last       int64 // the last timestamp
+	joined     bool
+	synced     bool
+	mayTimeOut bool              // the answer to its join may be lost
+	unacked    map[string]string // key → the message that carries it
+	acked      map[string]bool
+	view       map[string]bool
+	marks      map[string]bool
 }
 
 func newSimClient(w *world, number int) *simClient {
@@ -67,6 +68,9 @@ func (c *simClient) connect() {
 	n := c.w.nodes[c.w.rng.IntN(len(c.w.nodes))]
 	if n.paused {
 		return
+	}
+	if c.w.lostForGood {
+		clear(c.marks) // a room that has gone back may apply a retransmitted batch again
 	}
 	c.tries++
 	c.session = fmt.Sprintf("c%d.%d", c.number, c.tries)
@@ -126,10 +130,13 @@ func (c *simClient) leave() {
 	c.closed()
 }
 
-func (c *simClient) closed() { c.node, c.synced = nil, false }
+func (c *simClient) closed() { c.node, c.synced, c.mayTimeOut = nil, false, false }
 
 // settle reconnects a client whose socket is closed.
 func (c *simClient) settle() {
+	if c.mayTimeOut && !c.joined {
+		c.leave()
+	}
 	if c.node == nil {
 		c.connect()
 	}

@@ -21,6 +21,7 @@ type simEdge struct {
 // emitted is a bundle in an edge's stream.
 type emitted struct {
 	*Bundle
+	from   string
 	number uint64 // from 1, for each sender and edge
 }
 
@@ -76,7 +77,11 @@ func (w *world) emit(n *node) {
 		w.note("a bundle for %s is too large to queue", b.Edge)
 		b = b.Missing()
 	}
-	n.sent[b.Edge] = append(n.sent[b.Edge], emitted{b, uint64(len(n.sent[b.Edge])) + 1})
+	w.send(n, b)
+}
+
+func (w *world) send(n *node, b *Bundle) {
+	n.sent[b.Edge] = append(n.sent[b.Edge], emitted{b, n.id, uint64(len(n.sent[b.Edge])) + 1})
 	w.retransmit(n, b.Edge)
 }
 
@@ -84,7 +89,7 @@ func (w *world) emit(n *node) {
 func (w *world) retransmit(n *node, edge string) {
 	missing := n.sent[edge]
 	for i := len(w.streams) - 1; i >= 0 && len(missing) > 0; i-- {
-		if b := w.streams[i]; b.Owner == n.id && b.Edge == edge {
+		if b := w.streams[i]; b.from == n.id && b.Edge == edge {
 			missing = missing[b.number:]
 			break
 		}
@@ -105,8 +110,8 @@ func (w *world) receive(n *node) {
 		return
 	}
 	b := w.streams[e.read]
-	duplicate, missed := Sequence(e.last[b.Owner], b.number, e.trimmed)
-	w.note("%s receives bundle %d from %s, up to %s", n.id, b.number, b.Owner, b.Upto)
+	duplicate, missed := Sequence(e.last[b.from], b.number, e.trimmed)
+	w.note("%s receives bundle %d from %s, up to %s", n.id, b.number, b.from, b.Upto)
 	e.read, e.trimmed = e.read+1, false
 	if missed {
 		for _, session := range slices.Sorted(maps.Keys(e.sessions)) {
@@ -114,7 +119,7 @@ func (w *world) receive(n *node) {
 		}
 	}
 	if !duplicate {
-		e.last[b.Owner] = b.number
+		e.last[b.from] = b.number
 		w.takeBundle(n, b.Bundle)
 	}
 }
@@ -124,10 +129,17 @@ func (w *world) takeBundle(n *node, b *Bundle) {
 	if stale, _ := e.receiver.Open(b); stale {
 		return
 	}
+	if e.owner != "" && e.owner != b.Owner && len(e.sessions) > 0 {
+		e.sender.Probe()
+	}
 	e.owner = b.Owner
 	e.sender.Confirmed(b.Confirmed, b.Upto)
 	if b.Expected > 0 && !e.sender.Expected(b.Expected, b.Upto) {
-		violated("%s is asked for batch %d, which was confirmed", n.id, b.Expected)
+		if !w.lostForGood {
+			violated("%s is asked for batch %d, which was confirmed", n.id, b.Expected)
+		}
+		w.crash(n) // it starts a new incarnation
+		return
 	}
 	for _, x := range b.Outputs {
 		c := e.sessions[x.To]

@@ -47,7 +47,7 @@ func (w *world) idle(d time.Duration) {
 // crash kills a node, discarding its memory, and restarts it. Other nodes may get proof of that.
 func (w *world) crash(n *node) {
 	if n == w.soleCopy {
-		return
+		w.loseSoleCopy()
 	}
 	w.note("%s ends", n.id)
 	for _, c := range n.edge.sessions {
@@ -114,7 +114,7 @@ func (w *world) loseBundles(n *node) {
 		return
 	}
 	w.note("%s's stream loses bundles", n.id)
-	if w.streams[unread[0]].Owner == w.streams[unread[1]].Owner && w.chance(50) {
+	if w.streams[unread[0]].from == w.streams[unread[1]].from && w.chance(50) {
 		n.edge.read = unread[1]
 	} else {
 		n.edge.read, n.edge.trimmed = unread[len(unread)-1], true
@@ -131,8 +131,10 @@ func (w *world) rollBack() {
 	k := w.earlierCommand()
 	then := w.history[k]
 	for _, b := range w.streams[len(then.streams):] {
-		if to := w.nodeOf(b.Edge); to != nil && b.Epoch != n.own.fence.Epoch && b.number > to.edge.last[b.Owner] {
-			return // an unread bundle from a previous owner; see "Known gaps" in DESIGN.md
+		if to := w.nodeOf(b.Edge); to != nil && b.Epoch != n.own.fence.Epoch && b.number > to.edge.last[b.from] {
+			for _, c := range to.edge.sessions {
+				c.mayTimeOut = !c.joined
+			}
 		}
 	}
 	for i := range simRooms {
@@ -146,13 +148,15 @@ func (w *world) rollBack() {
 		}
 	}
 	w.loseCommands(k)
-	w.soleCopy, w.unrestored = n, true
+	w.soleCopy, w.unnoticed = n, true
 	w.forwards = slices.DeleteFunc(w.forwards, func(f forward) bool { return f.to != n.id })
 	for _, other := range w.nodes {
 		other.edge.read = min(other.edge.read, len(w.streams))
 		other.claiming = liveness.Claim{}
-		if other != n {
-			other.own = nil // its lease ended before there was another owner
+	}
+	for _, other := range w.nodes {
+		if other != n && other.own != nil {
+			w.fence(other) // its lease ended before there was another owner
 		}
 	}
 	if w.chance(20) {
@@ -167,14 +171,20 @@ func (w *world) powerCut() {
 		return
 	}
 	k := w.earlierCommand()
-	if w.history[k].unrestored {
-		return // see "Known gaps" in DESIGN.md
+	if w.history[k].unnoticed {
+		return // see "A known gap" in DESIGN.md
 	}
 	w.loseCommands(k)
-	w.soleCopy, w.applied, w.late, w.mayResync = nil, ID{}, nil, true
+	w.loseSoleCopy()
+	w.late = nil
 	for _, n := range w.nodes {
 		w.crash(n)
 	}
+}
+
+// loseSoleCopy records that only the clients have what Redis has lost.
+func (w *world) loseSoleCopy() {
+	w.soleCopy, w.applied, w.mayResync, w.lostForGood = nil, ID{}, true, true
 }
 
 // earlierCommand picks the first command to lose. Recent ones are more likely.

@@ -94,6 +94,10 @@ func (w *world) judge(n *node, reading liveness.Reading) {
 	if j.Read(reading, w.now).Changed {
 		n.nextClaim = w.now
 	}
+	if e := n.edge; j.Dead(e.owner) {
+		e.owner = ""
+		e.sender.Probe()
+	}
 	for _, other := range w.nodes {
 		if other.stalled.IsZero() && j.Dead(other.id) {
 			violated("%s takes %s for dead, which has never stalled", n.id, other.id)
@@ -136,11 +140,9 @@ func (w *world) assigned(n *node) bool {
 func (w *world) contend(n *node) {
 	if n.own == nil && !n.claiming.Allowed && w.leased(n) && w.due(&n.nextClaim, simTTL/4) {
 		r := w.record()
-		// Losing both Redis's copy and the owner's is not recoverable. Only a partition that looks
-		// free just after an outage is protected from that.
-		protected := (r.Owner == "" || r.Released) && w.now.Sub(w.outageEnds) < simTTL
-		if w.soleCopy == nil || protected {
-			n.claiming = n.lease.judge.Claim(r, w.assigned(n), w.now)
+		n.claiming = n.lease.judge.Claim(r, w.assigned(n), w.now)
+		if n.claiming.Allowed && !n.claiming.Takeover && w.soleCopy != nil && w.now.Sub(w.outageEnds) < simTTL/2 {
+			violated("%s claims before the owner could reconnect", n.id)
 		}
 	}
 	if n.claiming.Allowed && !w.fault(30) {
@@ -156,6 +158,9 @@ func (w *world) claim(n *node) {
 	w.scripts.loseReply = w.fault(5)
 	reply, err := schema.ClaimScript.Run(context.Background(), w.scripts, []string{"own", "meta", "log", "base"},
 		c.Epoch, n.id, w.now.UnixMicro(), flagOf(c.Takeover)).Slice()
+	if w.soleCopy != nil && !errors.Is(err, redis.Nil) {
+		w.loseSoleCopy() // Redis has lost the owner's claim, and this node has not noticed
+	}
 	switch {
 	case errors.Is(err, redis.Nil), errors.Is(err, errReplyLost):
 		return

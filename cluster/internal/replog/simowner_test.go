@@ -23,6 +23,8 @@ type simOwner struct {
 	loading  map[string]*RoomCheckpoint // room loads in flight
 	lastUse  map[string]time.Time
 	expelled map[string]bool
+	replayTo ID // the end of the log at the claim
+	compared ID // the latest loss checked with the edges
 
 	cursor    *Cursor
 	allowance redisx.Allowance
@@ -60,6 +62,7 @@ func (w *world) startOwner(n *node, epoch uint64, delivered ID) {
 		}
 	}
 	o := &simOwner{
+		replayTo: w.last, compared: f.Lost,
 		replica: f, last: idText(f.Position), backlog: Backlog{Begins: f.Position, Limit: w.logLimit},
 		loading: map[string]*RoomCheckpoint{}, lastUse: map[string]time.Time{}, expelled: map[string]bool{},
 		fanout: Fanout{Owner: n.id, Epoch: epoch, Delivered: delivered},
@@ -173,6 +176,7 @@ func (w *world) applyNext(n *node) {
 	}
 	o.fanout.AddEntry(o.replica, e.ID, b.Edge, outputs, v)
 	o.send(nil)
+	o.compare()
 }
 
 // apply applies an entry. After a gap, rooms skip the timestamps that a previous owner may have
@@ -219,7 +223,25 @@ func (w *world) proceed(n *node, name string) {
 	more, _ := f.Proceed(name)
 	if n.own != nil {
 		n.own.send(append(outputs, more...))
+		if n.own.replayed() {
+			n.own.send(f.Compare(name))
+		}
 	}
+}
+
+func (o *simOwner) replayed() bool { return !o.replayTo.After(o.replica.Position) }
+
+// compare makes the edges check all rooms after each possible loss.
+func (o *simOwner) compare() {
+	f := o.replica
+	if !o.replayed() || !f.Lost.After(o.compared) {
+		return
+	}
+	o.compared = f.Lost
+	for _, name := range slices.Sorted(maps.Keys(f.Rooms)) {
+		o.send(f.Compare(name))
+	}
+	f.Fetch(slices.DeleteFunc(f.source.Live(), func(name string) bool { return f.Rooms[name] != nil || f.Awaited[name] != nil }))
 }
 
 func (w *world) finishLoads(n *node) {

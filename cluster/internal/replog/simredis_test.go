@@ -16,17 +16,18 @@ import (
 // simRedis is the contents of Redis. Its maps are copied on write and its slices only grow, so a
 // copy of the struct is a state to roll back to.
 type simRedis struct {
-	log        []Entry
-	last       ID   // the log's last entry, according to its metadata
-	generated  ID   // new ids come after this one
-	restarted  bool // the replication id has changed since the last entry
-	base       PartitionCheckpoint
-	tries      map[Place]int
-	rooms      map[string]*RoomCheckpoint
-	ownership  map[string]string // the hash "own", which only the shipped scripts write
-	leases     map[string]float64
-	streams    []emitted // of all edges
-	unrestored bool      // it may lack data that only the owner has
+	log       []Entry
+	last      ID   // the log's last entry, according to its metadata
+	generated ID   // new ids come after this one
+	restarted bool // the replication id has changed since the last entry
+	base      PartitionCheckpoint
+	tries     map[Place]int
+	rooms     map[string]*RoomCheckpoint
+	ownership map[string]string // the hash "own", which only the shipped scripts write
+	leases    map[string]float64
+	streams   []emitted // of all edges
+	restoring string    // the field of that name
+	unnoticed bool      // it may lack data that only the owner has, and does not say so yet
 }
 
 // with returns a copy of m in which key has the value, or is absent if the value is zero.
@@ -96,6 +97,7 @@ func (w *world) store(data []byte) Entry {
 // trim models the body of trim.lua.
 func (r *simRedis) trim(base PartitionCheckpoint) {
 	r.base, r.log, r.tries = base, entriesAfter(r.log, base.Position), maps.Clone(r.tries)
+	r.restoring = ""
 	maps.DeleteFunc(r.tries, func(at Place, _ int) bool { return !at.ID.After(base.Position) })
 }
 
@@ -120,13 +122,21 @@ func (w *world) write(n *node, body func(), script *redis.Script, args ...any) b
 func (w *world) refused(n *node, err error) {
 	switch {
 	case checkpoint.IsFenced(err):
-		w.note("%s is fenced", n.id)
-		n.own = nil
+		w.fence(n)
 	case checkpoint.IsForgotten(err):
 		w.restore(n)
 	default:
 		violated("%s cannot write: %v", n.id, err)
 	}
+}
+
+// fence ends the ownership of a node that has been replaced.
+func (w *world) fence(n *node) {
+	w.note("%s is fenced", n.id)
+	for _, b := range n.own.fanout.Farewell(n.own.replica) {
+		w.send(n, b)
+	}
+	n.own = nil
 }
 
 func (w *world) newReplica() *Replica {

@@ -101,7 +101,7 @@ func (w *world) verify(n *node) bool {
 		return false
 	}
 	if w.soleCopy == n && o.replica.Forgotten == (ID{}) && !w.mayReceiveLostEntry(o) {
-		w.soleCopy, w.unrestored = nil, false
+		w.soleCopy, w.unnoticed = nil, false
 	}
 	return true
 }
@@ -135,4 +135,5 @@ func (w *world) restore(n *node) {
 	o.last, o.failedAt, o.nextSave = "", time.Time{}, w.now
 	o.schedule.Resume()
 	clear(o.loading)
+	o.compare()
 }

@@ -1,6 +1,7 @@
 package replog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,6 +113,10 @@ func (s *simScripts) field(key, name string) lua.LValue {
 		text = idText(s.w.last)
 	case key == "base" && name == "position":
 		text = idText(s.w.base.Position)
+	case key == "base" && name == "voids":
+		text = FormatVoids(s.w.base.Voids)
+	case key == "base" && name == "restoring":
+		text = s.w.restoring
 	}
 	if text == "" {
 		return lua.LFalse
@@ -150,6 +155,13 @@ func (s *simScripts) call(command, key string, args []string) lua.LValue {
 		for _, name := range args {
 			w.ownership = with(w.ownership, name, "")
 		}
+	case "HSETNX base":
+		w.restoring, w.unnoticed = cmp.Or(w.restoring, args[1]), false
+	case "HDEL base":
+		w.restoring = ""
+	case "HSET base":
+		w.base.Voids = must(ParseVoids(args[1]))
+		w.passed[w.base.Voids[len(w.base.Voids)-1].Until.clock()], w.mayResync = true, true
 	case "HSET meta":
 		w.last = must(ParseID(args[slices.Index(args, "last")+1]))
 	case "XLEN log":

@@ -28,9 +28,9 @@ func (k Keys) Log(n int) string { return k.Partition(n, "log") }
 // (parts stored beside the log).
 func (k Keys) Meta(n int) string { return k.Partition(n, "meta") }
 
-// Base is a hash describing the start of the log: position, edges. It also holds place → an item's
-// failed tries; deaths: how many owners have died since one survived the log; suspect: the entry
-// that the last of them was about to apply.
+// Base is a hash describing the start of the log: position, edges, voids. It also holds place → an
+// item's failed tries; deaths: how many owners have died since one survived the log; suspect: the
+// entry that the last of them was about to apply; restoring: where an unfinished restore began.
 func (k Keys) Base(n int) string { return k.Partition(n, "base") }
 
 // Rooms is a sorted set of the ids of all rooms that were joined or created, all with the same

@@ -29,6 +29,13 @@ end
 if ARGV[4] == '1' and redis.call('XLEN', KEYS[3]) > 0 then
   redis.call('HINCRBY', KEYS[4], 'deaths', 1) -- reset once an owner survives the log
 end
+local base = redis.call('HMGET', KEYS[4], 'restoring', 'voids')
+if base[1] then -- the previous owner did not finish a restore; see replog.Void
+  local time = redis.call('TIME')
+  local after = time[1] * 1000 + math.floor(time[2] / 1000) + 2 -- any timestamp that it issued
+  redis.call('HSET', KEYS[4], 'voids', (base[2] or '') .. string.format('%s %.0f-0 ', base[1], after))
+  redis.call('HDEL', KEYS[4], 'restoring')
+end
 local cut, recent = '', ''
 if seen[2] == '1' then
   cut, recent = seen[3] or '', seen[4] or ''

@@ -1,10 +1,11 @@
 -- Trims the entries that the checkpoints cover from a partition's log. Fenced.
 -- KEYS: own, meta, log, base, large messages of the trimmed entries...
--- ARGV: fence arguments, first id to keep, position, edges, bytes trimmed or -1 if unknown, n,
--- n values in pairs (a large message's key, and the prefix of a batch that still needs it), places
--- whose try counts are obsolete...
+-- ARGV: fence arguments, first id to keep, position, edges, bytes trimmed or -1 if unknown, voids,
+-- n, n values in pairs (a large message's key, and the prefix of a batch that still needs it),
+-- places whose try counts are obsolete...
 redis.call('XTRIM', KEYS[3], 'MINID', '=', ARGV[6])
-redis.call('HSET', KEYS[4], 'position', ARGV[7], 'edges', ARGV[8])
+redis.call('HSET', KEYS[4], 'position', ARGV[7], 'edges', ARGV[8], 'voids', ARGV[10])
+redis.call('HDEL', KEYS[4], 'restoring')
 if ARGV[9] == '-1' or redis.call('XLEN', KEYS[3]) == 0 then
   local left = 0
   for _, entry in ipairs(redis.call('XRANGE', KEYS[3], '-', '+')) do
@@ -15,10 +16,10 @@ else
   redis.call('HINCRBY', KEYS[2], 'cut', ARGV[9])
 end
 -- A batch that was skipped after a gap may be in the log again, with the same large message.
-local places, needed = 11 + tonumber(ARGV[10]), {}
-if places > 11 then
+local places, needed = 12 + tonumber(ARGV[11]), {}
+if places > 12 then
   for _, entry in ipairs(redis.call('XRANGE', KEYS[3], '-', '+')) do
-    for i = 11, places - 1, 2 do
+    for i = 12, places - 1, 2 do
       if string.sub(entry[2][4], 1, #ARGV[i + 1]) == ARGV[i + 1] then
         needed[ARGV[i]] = true
       end

@@ -1,0 +1,68 @@
+package replog
+
+import (
+	"maps"
+	"math"
+	"slices"
+)
+
+// A new owner does not resend outputs that a checkpoint or a release covers. They were in their
+// edges' streams by then, but Redis may lose them before they are read, and their sender may be
+// gone. So in their place the new owner sends a receipt: the last entry whose outputs the edge must
+// have for a room. An edge that lacks them closes the room's sockets.
+
+// receipt returns a receipt. It is a [Replica.Compare] output that no timestamp is ahead of.
+func receipt(edge, room string, id ID) Output {
+	return Output{ID: id, Edge: edge, Room: room, Late: true, passed: true, timestamp: math.MaxInt64}
+}
+
+func (o *Output) isReceipt() bool { return o.Late && o.passed && o.timestamp == math.MaxInt64 }
+
+// receipts returns the receipts for a room that was just loaded.
+func (f *Replica) receipts(r *RoomReplica) (out []Output) {
+	f.pruneSent(r)
+	for _, edge := range slices.Sorted(maps.Keys(r.sent)) {
+		out = append(out, receipt(edge, r.name, r.sent[edge]))
+	}
+	return out
+}
+
+// pruneSent forgets what a room has sent to edges that no longer exist.
+func (f *Replica) pruneSent(r *RoomReplica) {
+	maps.DeleteFunc(r.sent, func(edge string, last ID) bool {
+		mark, known := f.Edges[edge]
+		return mark.Gone != 0 || !known && !last.After(f.Position) // the replay may yet reach it
+	})
+}
+
+// noteSent records a room's outputs, and returns them.
+func (r *RoomReplica) noteSent(out []Output) []Output {
+	for i := range out {
+		if o := &out[i]; o.Reply == nil {
+			r.sent[o.Edge] = o.ID
+		}
+	}
+	return out
+}
+
+// Sent maps each edge to the last entry that had outputs of a room for it.
+type Sent map[string]ID
+
+// Encode returns the map as a checkpoint stores it.
+func (s Sent) Encode() string {
+	var b []byte
+	for _, edge := range slices.Sorted(maps.Keys(s)) {
+		b = appendID(AppendText(b, edge), s[edge])
+	}
+	return string(b)
+}
+
+// ParseSent reads what [Sent.Encode] writes.
+func ParseSent(text string) (Sent, error) {
+	s, r := Sent{}, Reader{Data: []byte(text)}
+	for len(r.Data) > 0 && r.Err == nil {
+		edge := string(r.Text())
+		s[edge] = r.id()
+	}
+	return s, r.Err
+}
