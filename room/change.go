@@ -85,6 +85,8 @@ func (s *State) judge(c *client, was *before, taken bool, l *Limits) *protocol.C
 	}
 	var why protocol.Close
 	switch {
+	case s.doc.steps > maxSteps, was.presence != nil && c.presence.steps > maxSteps:
+		why = closeTooMuchWork
 	case !taken:
 		why = protocol.PolicyViolation(fmt.Sprintf("a buffer delta leaves more than %d elements that no run names (%d in presence)", maxUnnamed, maxUnnamed/2))
 	case document > l.MaxDocumentBytes && document > was.doc.memory:
@@ -114,8 +116,7 @@ func (s *State) presenceLeft(c *client, l *Limits) int {
 }
 
 // mayExceed reports whether l might grow the document beyond most bytes, or contain a delta that
-// leaves too many unwritten elements. It errs on the side of true and is cheap for a well-behaved
-// client's messages.
+// is rejected. It errs on the side of true and is cheap for a well-behaved client's messages.
 func (d *Document) mayExceed(l *protocol.List, most int) bool {
 	if len(l.Patches) == 0 {
 		return false
@@ -125,6 +126,9 @@ func (d *Document) mayExceed(l *protocol.List, most int) bool {
 	size := d.memory + perByte*len(l.Raw) + perElement*maxUnnamed*l.Deltas
 	if size > most || l.Deltas == 0 {
 		return size > most
+	}
+	if mostSteps(l) > maxSteps {
+		return true
 	}
 	for _, patch := range l.Patches {
 		for i := range patch {
@@ -174,7 +178,7 @@ func (d *Document) mark() *Snapshot {
 	return d.Snapshot()
 }
 
-func (d *Document) unmark() { d.marked, d.added = false, nil }
+func (d *Document) unmark() { d.marked, d.added, d.steps = false, nil, 0 }
 
 // restore rolls the document back to the snapshot taken by mark.
 func (d *Document) restore(s *Snapshot) {

@@ -78,7 +78,7 @@ func (c *component) count(d *Document, f *field, times int) {
 }
 
 // set applies one field of a patch. It returns false for a delta that leaves too many unwritten
-// elements, in which case the document must be rolled back.
+// elements or exceeds maxSteps, in which case the document must be rolled back.
 func (c *component) set(d *Document, f *protocol.Field, timestamp int64) bool {
 	i := c.find(d, f.Name)
 	if i < 0 {
@@ -87,6 +87,9 @@ func (c *component) set(d *Document, f *protocol.Field, timestamp int64) bool {
 	at := c.change(d, i, timestamp)
 	c.count(d, at, -1)
 	if f.IsDelta {
+		if !d.charge(at.value, &f.Delta) {
+			return false
+		}
 		var ok bool
 		if at.value, ok = at.value.applyDelta(&f.Delta, d.maxUnnamed(), d.epoch); !ok {
 			return false

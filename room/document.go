@@ -37,6 +37,7 @@ type Document struct {
 	owner         *owner
 
 	marked bool    // may be rolled back
+	steps  int     // work since mark; see charge
 	added  []added // fields added since mark to components with many fields
 }
 
@@ -97,7 +98,7 @@ func (d *Document) intern(name []byte) string {
 }
 
 // apply applies one patch and stamps its fields with timestamp. It stops and returns false at a
-// delta that leaves too many unwritten elements, in which case the document must be rolled back.
+// delta that [component.set] rejects, in which case the document must be rolled back.
 func (d *Document) apply(patch protocol.ComponentPatches, timestamp int64) bool {
 	for i := range patch {
 		p := &patch[i]
