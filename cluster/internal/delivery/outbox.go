@@ -125,8 +125,7 @@ func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueu
 		return nil
 	}
 	q := o.queueLocked(edge)
-	// Callers shed only large bundles, so small ones need a limit in either lane.
-	if o.behindLocked(edge, laneSmall) || o.waiting[laneLarge] > maxOutbox && q.trailing > maxOutbox/len(o.queues) {
+	if o.overflowsLocked(edge, len(data)) {
 		dropped = true
 		o.clearLocked(q)
 		q.number++ // leave a gap for the edge to detect
@@ -152,6 +151,16 @@ func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueu
 	}
 	o.kick()
 	return nil
+}
+
+// overflowsLocked reports whether an edge must lose its backlog before an item of the given size is
+// queued. Callers shed only the updates in large bundles. That leaves small bundles in either lane,
+// and large ones that are full of replies or closes. Each of the three may take about maxOutbox.
+func (o *Outbox) overflowsLocked(edge string, size int) bool {
+	q, share := o.queues[edge], maxOutbox/len(o.queues)
+	return o.behindLocked(edge, laneSmall) ||
+		o.waiting[laneLarge] > maxOutbox && q.trailing > share ||
+		size > maxEntry && o.waiting[laneLarge] > 3*maxOutbox && q.waiting[laneLarge] > 3*share
 }
 
 // PutDiff queues a diff for sessions of an edge. It follows everything that the partition has
