@@ -41,7 +41,7 @@ func newDelivery(i *incarnation) (*delivery.Outbox, *delivery.Inbox) {
 func newOwnership(i *incarnation) *owner.Ownership {
 	c := i.config
 	return owner.New(&i.Life, owner.Config{
-		SaveInterval: c.SaveInterval, RoomIdleTimeout: c.RoomIdleTimeout, MaxLogBytes: c.MaxLogBytes,
+		SaveInterval: c.SaveInterval, RoomIdleTimeout: c.RoomIdleTimeout, MaxLogBytes: c.MaxLogBytes, MaxDocumentBytes: c.Limits.MaxDocumentBytes,
 		OnSessionJoined: c.OnSessionJoined, OnSessionRemoved: c.OnSessionRemoved, OnDocumentPatch: c.OnDocumentPatch,
 		Webhooks: c.Webhooks, NoticeInterval: c.NoticeInterval, Budget: c.Budget, Journal: c.Journal, Counts: &i.stats.owner, Store: i.store,
 		Written: func() int { return i.versions.written() }, Edge: i.edge, Outbox: i.outbox, Inbox: i.inbox, Nodes: nodes{i},

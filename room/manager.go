@@ -212,7 +212,7 @@ func (m *Manager) load(id string, l *loading) {
 	if err == nil {
 		state = config.restore(id, snapshot) // outside the lock: slow for a large document
 	}
-	if err != nil && !errors.Is(err, errNoMemory) { // outside the lock: logging may be slow
+	if err != nil && !errors.Is(err, ErrNoMemory) { // outside the lock: logging may be slow
 		failures := m.stats.loadFailures.Add(1)
 		m.unloaded.Do(func() {
 			config.Logger.Error("the room cannot be loaded; it stays closed and its stored data is left untouched", "room", id, "error", err, "failures", failures)

@@ -70,14 +70,6 @@ type Spacious interface {
 	HasSpace(bytes int64) bool
 }
 
-const (
-	// smallLoad is the largest stored size, in bytes, that is loaded without waiting.
-	smallLoad = 1 << 20
-	// perStored is the most memory used per stored byte, reached by documents with many small
-	// components.
-	perStored = 4
-)
-
 // affordLoad waits until there is memory to read a large room. A room that will stay in memory must
 // also fit alongside the others. Otherwise a client could reconnect to many rooms at once, each
 // needing memory for both its text and its parsed document.
@@ -87,28 +79,27 @@ func (c *Config) affordLoad(ctx context.Context, id string, stays bool) (*budget
 		return nil, nil
 	}
 	size := int(storage.StoredSize(id))
-	if size <= smallLoad {
+	if size <= budget.SmallRoom {
 		return nil, nil
 	}
-	becomes := min(perStored*size, c.Limits.MaxDocumentBytes)
+	becomes := budget.LoadedSize(size, c.Limits.MaxDocumentBytes)
 	claim := c.Budget.Claim(budget.Loading).For(id)
 	switch {
 	case !claim.Grow(ctx.Done(), size+becomes):
 		return claim, ctx.Err()
 	case stays && !c.Budget.Fits(becomes): // earlier loads used up the memory
-		return claim, errNoMemory
+		return claim, ErrNoMemory
 	}
 	return claim, nil
 }
 
-// errNoMemory is returned on joining a room that does not fit in memory alongside the others.
-var errNoMemory error = noMemory{}
+// ErrNoMemory means that a room does not fit in memory alongside the others. Nothing has changed,
+// and the join or request may be retried later.
+var ErrNoMemory error = noMemory{}
 
 type noMemory struct{}
 
 func (noMemory) Error() string { return "there is no memory left for a room as large as this" }
 
 // CloseSocket returns the close that a socket handler sends to the client.
-func (noMemory) CloseSocket() protocol.Close {
-	return protocol.Close{Code: protocol.CodeTryLater, Reason: "server has no memory left for this room; come back later"}
-}
+func (noMemory) CloseSocket() protocol.Close { return protocol.CloseNoMemory }

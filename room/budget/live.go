@@ -36,8 +36,8 @@ func (b *Budget) keeps() (n int64) {
 	return n
 }
 
-// inUse returns the live bytes as of the last GC plus those added by Keep since.
-func (b *Budget) inUse() int64 { return b.live.Load() + max(0, b.keeps()-b.counted.Load()) }
+// inUse returns the live bytes as of the last GC adjusted by the calls to Keep since.
+func (b *Budget) inUse() int64 { return max(0, b.live.Load()+b.keeps()-b.counted.Load()) }
 
 // Live is how many bytes were in use when [Budget.Look] was last called.
 func (b *Budget) Live() int64 {
@@ -58,13 +58,19 @@ func (b *Budget) Excess() int64 {
 
 // Fits reports whether there is enough memory to keep n more bytes. n is capped at a quarter of the
 // limit; otherwise a small process could never open a large document.
-func (b *Budget) Fits(n int) bool { return b.fits(n, fullAt) }
+func (b *Budget) Fits(n int) bool { return b.Lacks(n) == 0 }
+
+// Lacks returns how many bytes must be freed before n more bytes fit.
+func (b *Budget) Lacks(n int) int64 { return b.lacks(n, fullAt) }
 
 // Spares is like Fits for work that no client is waiting on. It leaves headroom for new clients.
-func (b *Budget) Spares(n int) bool { return b.fits(n, scarceAt) }
+func (b *Budget) Spares(n int) bool { return b.lacks(n, scarceAt) == 0 }
 
-func (b *Budget) fits(n int, percent int64) bool {
-	return b == nil || b.inUse()+min(int64(n), b.limit/4) <= b.limit/100*percent
+func (b *Budget) lacks(n int, percent int64) int64 {
+	if b == nil {
+		return 0
+	}
+	return max(0, b.inUse()+min(int64(n), b.limit/4)-b.limit/100*percent)
 }
 
 // Full reports whether there is too little memory left for new clients.

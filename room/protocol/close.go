@@ -33,6 +33,7 @@ var (
 	CloseRestart      = Close{CodeRestart, "server is restarting"}
 	CloseSlowConsumer = Close{CodeTryLater, "slow consumer"}
 	CloseRoomFull     = Close{CodeTryLater, "room is full"}
+	CloseNoMemory     = Close{CodeTryLater, "server has no memory left for this room; come back later"}
 	CloseRoomDeleted  = Close{CodePolicy, "the room was deleted"}
 	CloseInternal     = Close{CodeInternal, "internal error"}
 	CloseDeadPeer     = Close{CodeGoingAway, "no answer to pings"}

@@ -65,6 +65,7 @@ var problems = []struct {
 	{room.ErrTooLarge, http.StatusRequestEntityTooLarge, "send less, or delete something first"},
 	{room.ErrNoSpace, http.StatusInsufficientStorage, "delete rooms, or add storage"},
 	{room.ErrFull, http.StatusServiceUnavailable, "try again later"},
+	{room.ErrNoMemory, http.StatusServiceUnavailable, "nothing has changed; try again later"},
 	{room.ErrNoNode, http.StatusNotFound, "GET /v1/nodes lists the nodes"},
 	{room.ErrTraced, http.StatusServiceUnavailable, "try again when another trace has ended"},
 	{room.ErrNotObeyed, http.StatusServiceUnavailable, "GET /v1/nodes shows its state"},

@@ -42,6 +42,12 @@ var errReplaced = errors.New("its checkpoint in Redis keeps changing while it is
 // Any node may call Load, and it has no side effects. The result may be stale if another node owns
 // the partition, so claim the partition first.
 func (r *Store) Load(ctx context.Context, partition int, roomID string) (*Checkpoint, *Stored, error) {
+	return r.LoadAfter(ctx, partition, roomID, nil)
+}
+
+// LoadAfter is like Load, but calls afford with the document's stored size before each attempt to
+// read many pages. afford may be nil. It may block without delaying other loads.
+func (r *Store) LoadAfter(ctx context.Context, partition int, roomID string, afford func(stored int) error) (*Checkpoint, *Stored, error) {
 	err := errReplaced
 	missing := ""
 	for range loadAttempts {
@@ -55,6 +61,7 @@ func (r *Store) Load(ctx context.Context, partition int, roomID string) (*Checkp
 		}
 		var c *Checkpoint
 		var s *Stored
+		l.afford = afford
 		c, s, err = l.checkpoint(ctx)
 		if err == nil {
 			return c, s, nil
@@ -95,6 +102,7 @@ func bad(reason string) error { return fmt.Errorf("%w: %s", room.ErrBadSnapshot,
 type loading struct {
 	client         redis.UniversalClient
 	large          chan struct{}
+	afford         func(stored int) error
 	key            string // of the pages
 	meta, sessions map[string]string
 	few            map[string]string // all pages, if there are few
@@ -218,7 +226,7 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 	}
 	s.fields = len(fields)
 	if len(fields) > fewFields {
-		release, err := turn(ctx, l.large)
+		release, err := l.largeTurn(ctx, len(fields))
 		if err != nil {
 			return err
 		}
@@ -266,6 +274,20 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 		s.pages = nil
 	}
 	return nil
+}
+
+// largeTurn waits for memory and then for a slot to read a document with the given number of parts.
+func (l *loading) largeTurn(ctx context.Context, parts int) (release func(), err error) {
+	if l.afford != nil {
+		info, ok := decodeInfo(l.meta["info"])
+		if !ok { // a deleted room has no summary, but keeps its tombstones
+			info.Bytes = parts * partBytes
+		}
+		if err := l.afford(info.Bytes); err != nil {
+			return nil, err
+		}
+	}
+	return turn(ctx, l.large)
 }
 
 // withRecord adds the state that the room keeps besides its document.

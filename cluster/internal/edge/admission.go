@@ -9,6 +9,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -16,10 +18,6 @@ import (
 // memory budget; see [replog.MemoryQuestion].
 
 const (
-	// smallRoom is the largest stored size, in bytes, of a room that is joined without asking.
-	smallRoom = 1 << 20
-	// perStored is the most memory that a room takes per stored byte.
-	perStored = 4
 	// shortMessage is the size up to which a message is forwarded even to an owner without memory.
 	shortMessage = 1 << 10
 	// askEvery is how many bytes of longer messages a partition gets between two questions.
@@ -29,35 +27,47 @@ const (
 	askPatience = time.Second
 )
 
-var closeNoMemory = protocol.Close{Code: protocol.CodeTryLater, Reason: "server has no memory left for this room; come back later"}
-
 // affordJoin waits until the owner has memory to load a room, or returns why the join is refused.
 func (e *Edge) affordJoin(ctx context.Context, roomID string) error {
+	switch err := e.affordLoad(ctx, roomID, false); {
+	case err == nil:
+		return nil
+	case e.life.Ctx.Err() != nil:
+		return &notEntered{protocol.CloseRestart}
+	default:
+		return fmt.Errorf("join room %q: %w", roomID, err)
+	}
+}
+
+// affordLoad waits until the owner has a room in memory or has reserved memory for it. It returns
+// [room.ErrNoMemory] if the owner refuses. urgent is as in [replog.Item].
+func (e *Edge) affordLoad(ctx context.Context, roomID string, urgent bool) error {
 	if e.config.Budget == nil || e.partitions[replog.PartitionOf(roomID)].hasJoined(roomID) {
 		return nil
 	}
 	reading, cancel := context.WithTimeout(ctx, askPatience)
 	defer cancel()
 	stored := e.config.StoredSize(reading, roomID)
-	if stored <= smallRoom {
+	if stored <= budget.SmallRoom {
 		return nil
 	}
-	question := replog.MemoryQuestion(roomID, min(perStored*stored, e.config.Limits.MaxDocumentBytes))
+	question := replog.MemoryQuestion(roomID, budget.LoadedSize(stored, e.config.Limits.MaxDocumentBytes))
+	question.Urgent = urgent
 	for wait := (pace.Backoff{}); ctx.Err() == nil; wait.Wait(ctx) {
-		r, err := e.Question(ctx, question, false)
+		r, err := e.roundTrip(ctx, question, false)
 		switch {
 		case e.life.Ctx.Err() != nil:
-			return &notEntered{protocol.CloseRestart}
+			return ErrLeft
 		case errors.Is(err, ErrNoAnswer): // ask again
 		case err != nil:
-			return fmt.Errorf("join room %q: %w", roomID, err)
+			return err
 		case replog.Admission(r.Answer) == replog.MemoryFull:
-			return &notEntered{closeNoMemory}
+			return room.ErrNoMemory
 		case replog.Admission(r.Answer) != replog.MemoryBusy:
 			return nil
 		}
 	}
-	return fmt.Errorf("join room %q: %w", roomID, ctx.Err())
+	return ctx.Err()
 }
 
 // hasJoined reports whether a room has a session at this edge, and so is in its owner's memory.
@@ -95,5 +105,5 @@ func (s *subscriber) askBriefly(ctx context.Context, it replog.Item) (*replog.Re
 	}
 	ctx, cancel := context.WithTimeout(ctx, askPatience)
 	defer cancel()
-	return s.edge.Question(ctx, it, false)
+	return s.edge.roundTrip(ctx, it, false)
 }

@@ -21,6 +21,16 @@ const urgentBytes = 4 << 20
 // Question is like Ask but does not mark the item urgent. A question that reads a document fails
 // when the owner changes, because a later owner will not resend the document.
 func (e *Edge) Question(ctx context.Context, it replog.Item, reads bool) (*replog.Reply, error) {
+	if it.Kind != replog.ItemLook { // any other item loads its room
+		if err := e.affordLoad(ctx, it.Room, it.Urgent); err != nil {
+			return nil, &room.NotAsked{Why: err}
+		}
+	}
+	return e.roundTrip(ctx, it, reads)
+}
+
+// roundTrip appends a question, regardless of the owner's memory, and waits for the reply.
+func (e *Edge) roundTrip(ctx context.Context, it replog.Item, reads bool) (*replog.Reply, error) {
 	n := replog.PartitionOf(it.Room)
 	if it.Session != "" {
 		it.Client = e.partitions[n].clientOf(it.Room, it.Session) // queue behind the session's items

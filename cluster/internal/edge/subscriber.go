@@ -147,7 +147,7 @@ func (s *subscriber) Receive(text []byte) {
 	s.edge.config.Tracer.Note(s.room, s.id, trace.In, text)
 	if text = s.edge.inbound.Receive(s, &s.refresher, text); text != nil {
 		if !s.affordMessage(len(text)) {
-			s.Refuse(closeNoMemory)
+			s.Refuse(protocol.CloseNoMemory)
 			return
 		}
 		s.edge.config.Counts.Received.Add(1)

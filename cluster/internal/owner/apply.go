@@ -92,7 +92,7 @@ func (p *partition) process(entries []logEntry) {
 		for k := range b.Items {
 			kind := b.Items[k].Kind
 			left = left || kind == replog.ItemLeave || kind == replog.ItemDisconnect || kind == replog.ItemEdgeGone
-			if name := b.Items[k].Room; name != "" {
+			if name := b.Items[k].Room; name != "" && kind != replog.ItemLook { // refused joins must not delay eviction
 				p.lastUse[name] = time.Now()
 				p.noteChange(name)
 			}
@@ -103,11 +103,11 @@ func (p *partition) process(entries []logEntry) {
 		}
 		t.AddEntry(p.replica, e.ID, b.Edge, outputs, verdict)
 		p.bring(&t, awaited)
+		p.loadAdmitted()
 	}
 	t.emit()
 	if left {
 		p.dropAbandonedDiffs()
 	}
-	p.loadAdmitted()
 	p.noteLag(entries)
 }

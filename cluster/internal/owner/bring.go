@@ -19,7 +19,7 @@ type arrival struct {
 	replica   *replog.RoomReplica
 	item      *replog.Item
 	text      []byte
-	memory    *textMemory // reserved for text
+	memory    *reservation // reserved for text or replica
 	err       error
 	forgotten bool // Redis has lost writes to the partition, perhaps to this room
 	restores  int  // the partition's restore count at the time of the request
@@ -36,9 +36,15 @@ func (p *partition) bring(t *fanout, names []string) {
 			p.proceed(t, name, nil)
 			continue
 		}
-		p.get(arrival{room: name}, func(a *arrival) {
+		p.get(arrival{room: name, memory: p.admitted[name]}, func(a *arrival) {
+			afford := func(stored int) (err error) {
+				if a.memory == nil {
+					a.memory, err = p.all.affordLoad(p.ctx, stored)
+				}
+				return err
+			}
 			var c *replog.RoomCheckpoint
-			if c, a.err = (partitionSource{p}).Load(name); a.err == nil {
+			if c, a.err = (partitionSource{p}).load(name, afford); a.err == nil {
 				a.replica = p.replica.NewRoom(name, c)
 			}
 		})
@@ -76,7 +82,7 @@ func (p *partition) bringIn(a arrival) {
 }
 
 // work runs w once a worker slot is free. The limit leaves CPU for the small messages of all rooms.
-func (p *partition) work(room string, w *replog.Work, memory *textMemory) {
+func (p *partition) work(room string, w *replog.Work, memory *reservation) {
 	memory.keep()
 	a := arrival{room: room, worked: true, restores: p.restores}
 	p.tasks.Go(func() {
@@ -102,7 +108,7 @@ func (p *partition) work(room string, w *replog.Work, memory *textMemory) {
 
 // proceed resumes a room that is in memory. It takes over the memory of a text that was just
 // fetched, if any, and frees it once the text is applied.
-func (p *partition) proceed(t *fanout, name string, memory *textMemory) {
+func (p *partition) proceed(t *fanout, name string, memory *reservation) {
 	outputs, need := p.replica.Proceed(name)
 	p.noteChange(name)
 	t.Add(outputs)
@@ -139,6 +145,7 @@ func (p *partition) arrive(a arrival) {
 		return
 	case a.worked:
 		t.Add(p.replica.Worked(a.room))
+		p.weigh()
 		p.dropAbandonedDiffs() // before more work takes the room away again
 		p.proceed(&t, a.room, nil)
 	case a.item != nil:
@@ -147,7 +154,9 @@ func (p *partition) arrive(a arrival) {
 		a.memory = nil
 	default:
 		t.Add(p.replica.Arrived(a.room, a.replica, a.err))
-		p.endAdmission(a.room)
+		if a.memory != nil {
+			p.weigh() // its actual size replaces the reservation
+		}
 		if a.err == nil {
 			p.proceed(&t, a.room, nil)
 		}

@@ -50,39 +50,14 @@ func trimTexts(texts []largeText, base replog.PartitionCheckpoint) (keys []strin
 	return keys, skipped
 }
 
-// textMemory is the memory reserved for a large text, from before it is fetched until it is
-// applied. Its methods accept nil.
-type textMemory struct {
-	claim *budget.Claim
-	lapse *time.Timer
-}
-
-// memoryLapse is how long memory stays reserved for a text or a room that has not arrived. A
-// partition that is stuck, on its Redis master or in a callback, must not block the others forever.
-const memoryLapse = 30 * time.Second
-
 // affordText waits for memory to fetch an item's text. It fails only if the partition ends. It does
 // not use the share for handling, which a socket may hold while it waits for this very message.
-func (p *partition) affordText(it *replog.Item) (*textMemory, error) {
+func (p *partition) affordText(it *replog.Item) (*reservation, error) {
 	claim := p.config.Budget.Claim(budget.Loading).For(it.Room)
 	if !claim.Grow(p.ctx.Done(), it.Length) {
 		return nil, p.ctx.Err()
 	}
-	return &textMemory{claim, time.AfterFunc(memoryLapse, claim.Free)}, nil
-}
-
-// keep stops the reservation from lapsing.
-func (m *textMemory) keep() {
-	if m != nil {
-		m.lapse.Stop()
-	}
-}
-
-func (m *textMemory) free() {
-	if m != nil {
-		m.lapse.Stop()
-		m.claim.Free()
-	}
+	return newReservation(claim.Free), nil
 }
 
 // Text fetches the text of a large item, retrying on Redis errors. An error means that the text is

@@ -38,8 +38,8 @@ type Ownership struct {
 	// handing limits concurrent handovers. A partition is paused during its handover, and the pause
 	// grows with the number in progress.
 	handing handOverTurns
-	// reserved is the memory in bytes for large rooms that are being loaded; see admission.go.
-	reserved atomic.Int64
+	loads   loads                                   // see admission.go
+	victims atomic.Pointer[map[*partition][]string] // see shed.go
 
 	looking    sync.Mutex
 	lookScript redisx.Pipelined
@@ -65,6 +65,7 @@ func New(l *life.Life, c Config) *Ownership {
 		builders:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		workers:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		handing:    newHandOverTurns(),
+		loads:      loads{first: make(chan struct{}, 1), released: make(chan struct{}, 1)},
 		lookScript: redisx.Pipelined{Script: schema.LookScript},
 		requested:  room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stopped{}, offered: map[int]offer{},
 	}

@@ -58,7 +58,10 @@ type partition struct {
 	restores int       // number of restores
 	compared replog.ID // the latest loss checked with the edges; see compare
 	weighed  weighed
-	admitted map[string]func() // releases a room's reserved memory
+	admitted map[string]*reservation // rooms admitted by the current entry
+
+	largeRooms atomic.Pointer[[]largeRoom] // see shed.go
+	shedAt     time.Time                   // when a victim's sessions were last closed
 
 	deaths   int          // see claimed; 0: this owner has survived the log
 	replayed replog.ID    // the last entry in the log at the claim
@@ -149,7 +152,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p.compared = c.base.Lost
 	p.replica.Tries = c.tries
 	p.deaths, p.replica.Careful, p.replica.Suspect = c.deaths, c.deaths >= carefulAfter, c.suspect
-	p.replica.Admit, p.admitted = p.admit, map[string]func(){}
+	p.replica.Admit, p.admitted = p.admit, map[string]*reservation{}
 	p.replica.BeforeApply = o.config.BeforeApply
 	if c := &o.config; c.OnSessionJoined != nil || c.OnSessionRemoved != nil || c.OnDocumentPatch != nil || c.Webhooks != nil {
 		p.replica.OnEvent, p.replica.Notify = p.callBack, c.Webhooks != nil
@@ -196,7 +199,7 @@ func (p *partition) run() {
 	defer p.tasks.Wait()
 	defer p.cancel()
 	defer p.look.Stop()
-	defer p.releaseMemory()
+	defer p.keep(weighed{})
 	began := time.Now()
 	p.hooks.start()
 	if err := p.load(); err != nil {
@@ -249,6 +252,7 @@ func (p *partition) run() {
 			}
 		case <-p.woken:
 			p.expelDeadEdges()
+			p.shed()
 			if p.rewriting {
 				p.rewrite()
 			}

@@ -39,7 +39,9 @@ func (p *partition) save(atOnce bool) bool {
 	case p.saving != nil, p.stopped && !restore:
 		return false
 	}
-	changed, due := p.schedule.Plan(p.replica, replog.SaveRequest{Log: p.backlog(), AtOnce: atOnce, Rewrite: p.rewriting}, time.Now())
+	// A load holds the base back while it waits for the victims to be saved.
+	rewrite := p.rewriting || len(p.victims()) > 0
+	changed, due := p.schedule.Plan(p.replica, replog.SaveRequest{Log: p.backlog(), AtOnce: atOnce, Rewrite: rewrite}, time.Now())
 	if !due {
 		return false
 	}

@@ -9,6 +9,7 @@ type weighed struct{ documents, presence int }
 func (p *partition) weigh() {
 	documents, presence := p.replica.Memory()
 	p.keep(weighed{documents, presence})
+	p.listLarge()
 }
 
 func (p *partition) keep(now weighed) {
