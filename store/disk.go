@@ -30,6 +30,7 @@ type disk struct {
 	createTemp func(dir string) (tempFile, error) // mode fileMode
 	rename     func(from, to string) error
 	syncFolder func(dir string) error
+	lock       func(file *os.File) error
 }
 
 // tempFile is an [*os.File] to write to.
@@ -47,6 +48,7 @@ var osDisk = disk{
 	},
 	rename:     os.Rename,
 	syncFolder: syncFolder,
+	lock:       lock,
 }
 
 // replace writes w to a temporary file next to path, syncs it, and renames it to path. On error,

@@ -132,7 +132,7 @@ func (f *File) open() (err error) {
 	if err != nil {
 		return fmt.Errorf("the data folder %q cannot be written: %w", f.dir, err)
 	}
-	switch err := lock(f.lock); {
+	switch err := f.disk.lock(f.lock); {
 	case errors.Is(err, errLocked):
 		return fmt.Errorf("the data folder %q cannot be opened: %w", f.dir, ErrInUse)
 	case notOffered(err) || errors.Is(err, syscall.ENOLCK):
