@@ -16,8 +16,8 @@ mkdirSync(screenshots, { recursive: true })
 const patience = 20_000
 
 /** One user, in a separate browser context so that users share only the server. */
-async function open(browser, url, name) {
-  const context = await browser.newContext({ viewport: { width: 1000, height: 700 }, colorScheme: 'light' })
+async function open(browser, url, name, device = {}) {
+  const context = await browser.newContext({ viewport: { width: 1000, height: 700 }, colorScheme: 'light', ...device })
   const page = await context.newPage()
   page.setDefaultTimeout(patience)
   page.errors = []
@@ -330,4 +330,76 @@ test('the first minute of newcomers', { timeout: 120_000 }, async (t) => {
     assert.equal(await ann.evaluate(() => window.weft.strokes()), 3)
   })
   for (const page of [ann, bob]) assert.deepEqual(page.errors, [])
+})
+
+/** Lists the visible panels that leave the screen, clip their content or cover each other. */
+function layoutProblems(page) {
+  return page.evaluate(() => {
+    const panels = [...document.querySelectorAll('.panel')].filter((panel) => panel.checkVisibility())
+    return panels.flatMap((panel, i) => {
+      const a = panel.getBoundingClientRect()
+      const problems = []
+      if (a.left < 0 || a.top < 0 || a.right > visualViewport.width || a.bottom > visualViewport.height) problems.push(`${panel.id} is off screen`)
+      if (panel.scrollWidth > panel.clientWidth + 1) problems.push(`${panel.id} overflows`)
+      for (const other of panels.slice(i + 1)) {
+        const b = other.getBoundingClientRect()
+        if (a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom) problems.push(`${panel.id} overlaps ${other.id}`)
+      }
+      return problems
+    })
+  })
+}
+
+test('the page fits a desktop and a phone, light and dark', { timeout: 120_000 }, async (t) => {
+  const server = await Server.start(t, ['--dev'])
+  const browser = await launch(t)
+  const url = `${server.page}?room=quarterly-planning-workshop`
+  const ann = await open(browser, url, 'Ann')
+  await draw(ann, [[560, 220], [640, 300], [720, 220], [820, 320]])
+  await ann.keyboard.press('n')
+  await ann.mouse.click(700, 450)
+  await ann.keyboard.type('Ship it')
+  await ann.keyboard.press('Escape')
+
+  for (const [width, height, phone] of [[1280, 800, false], [390, 844, true]]) {
+    await t.test(`${width} wide`, async () => {
+      const page = await open(browser, url, 'Bob', { viewport: { width, height }, isMobile: phone, hasTouch: phone })
+      const press = (id) => page.getByTestId(id)[phone ? 'tap' : 'click']()
+      await page.waitForFunction(() => window.weft.strokes() === 1 && window.weft.blocks() === 1)
+
+      // Drag the paper until the drawing is out of sight.
+      const back = page.getByTestId('back-to-content')
+      await press('tool-move')
+      const input = await page.context().newCDPSession(page)
+      await until('the offer to go back', async () => {
+        if (phone) {
+          for (const [type, y] of [['touchStart', 650], ['touchMove', 400], ['touchMove', 100], ['touchCancel']]) {
+            await input.send('Input.dispatchTouchEvent', { type, touchPoints: y ? [{ x: 10, y }] : [] })
+          }
+        } else {
+          await page.mouse.move(10, 400)
+          await page.mouse.wheel(0, 2000)
+        }
+        return back.isVisible()
+      })
+      await page.screenshot({ path: `${screenshots}playground-${width}-away.png`, animations: 'disabled' })
+      assert.deepEqual(await layoutProblems(page), [])
+      await press('back-to-content')
+      await back.waitFor({ state: 'hidden' })
+
+      await press('tool-pen')
+      await press('people')
+      for (const colorScheme of ['light', 'dark']) {
+        await page.emulateMedia({ colorScheme })
+        await page.waitForFunction((dark) => {
+          const [red] = getComputedStyle(document.body).backgroundColor.match(/\d+/)
+          return red < 128 === dark
+        }, colorScheme === 'dark')
+        await page.screenshot({ path: `${screenshots}playground-${width}-${colorScheme}.png`, animations: 'disabled' })
+        assert.deepEqual(await layoutProblems(page), [])
+      }
+      assert.deepEqual(page.errors, [])
+      await page.context().close()
+    })
+  }
 })
