@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"runtime"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -54,11 +52,8 @@ func join(ctx context.Context, n *local.Node, room, id string) (*client, error) 
 		return nil, fmt.Errorf("connect to %s: %w", n.Name, err)
 	}
 	c := &client{id: id, node: n, conn: conn, done: make(chan struct{}), asked: map[int]time.Time{}}
-	err = conn.Send(ctx, canvas.Hello)
-	for synced := false; err == nil && !synced; {
-		var kind string
-		kind, err = c.skip(ctx)
-		synced = kind == "synced"
+	if err = conn.Send(ctx, canvas.Hello); err == nil {
+		_, err = conn.DiscardUntil(ctx, "synced")
 	}
 	if err != nil {
 		_ = conn.CloseNow()
@@ -66,33 +61,6 @@ func join(ctx context.Context, n *local.Node, room, id string) (*client, error) 
 	}
 	go c.read()
 	return c, nil
-}
-
-// skip discards a message and returns its type. Buffering a large document would cost the measuring
-// process more than it costs the nodes.
-func (c *client) skip(ctx context.Context) (kind string, err error) {
-	_, r, err := c.conn.Reader(ctx)
-	if err != nil {
-		return "", err
-	}
-	var head [64]byte
-	n, err := io.ReadFull(r, head[:])
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return typeOf(head[:n]), nil
-	}
-	if err == nil {
-		_, err = io.Copy(yielding{}, r)
-	}
-	return typeOf(head[:n]), err
-}
-
-// yielding discards its input and yields to other clients. Otherwise every client that reads a lot
-// would delay the measuring clients by ten milliseconds.
-type yielding struct{}
-
-func (yielding) Write(b []byte) (int, error) {
-	runtime.Gosched()
-	return len(b), nil
 }
 
 // leave closes the socket and waits for the reader to exit.

@@ -26,7 +26,7 @@ func (b *bench) joins(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := b.fill(ctx, placement{rooms[0], b.node(0)}); err != nil {
+	if err := b.fill(ctx, placement{rooms[0], b.node(0)}, largeRoom); err != nil {
 		return err
 	}
 	var at []placement
@@ -98,15 +98,15 @@ func (b *bench) joins(ctx context.Context) error {
 	return nil
 }
 
-// fill makes a room large.
-func (b *bench) fill(ctx context.Context, at placement) error {
+// fill adds the given number of megabytes to a room.
+func (b *bench) fill(ctx context.Context, at placement, megabytes int) error {
 	clients, err := b.place(ctx, []placement{at})
 	if err != nil {
 		return err
 	}
 	defer leaveAll(clients)
 	c := clients[0]
-	for n := range largeRoom {
+	for n := range megabytes {
 		text := canvas.Patch(strconv.Itoa(n), fmt.Sprintf(`[{"text/%d":{"_exists":true,"text":%q}}]`, n, strings.Repeat("x", 1<<20)))
 		c.mu.Lock()
 		c.asked[n] = time.Now()

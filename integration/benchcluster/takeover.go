@@ -14,8 +14,9 @@ const (
 	takenEvery = 10 * time.Millisecond // one writer per room
 	before     = time.Second           // time under load before the event
 	afterwards = 500 * time.Millisecond
-	longest    = 20 * time.Second // limit for acks to catch up
-	leaseTTL   = 2 * time.Second  // the nodes' default
+	longest    = 20 * time.Second       // limit for acks to catch up
+	leaseTTL   = 2 * time.Second        // the nodes' default
+	afterKill  = 150 * time.Millisecond // target for the next ack
 )
 
 // takeovers measures how long clients on other nodes wait when the owner of their rooms leaves, comes
@@ -58,9 +59,9 @@ func (b *bench) takeovers(ctx context.Context) error {
 	b.table.value("planned handoff, from the last entry read until the next owner serves", inside.text(), "", noTarget,
 		fmt.Sprintf("mean over %.0f partitions, by weft_cluster_handover_seconds_total", inside.count))
 	b.table.times("join of a node: longest wait for an ack", joined, 0, 0, "the node is started again and gets its partitions back")
-	b.table.times("kill -9 to the next ack", killed, 0, 150*time.Millisecond, "from the signal to the end of each client's longest wait")
+	b.table.times("kill -9 to the next ack", killed, 0, afterKill, "from the signal to the end of each client's longest wait")
 	b.table.times("SIGSTOP to the next ack", stopped, 0, leaseTTL+500*time.Millisecond, "a stopped process holds its sockets, so only its lease tells")
-	return nil
+	return b.takeoverBesideLargeRooms(ctx)
 }
 
 // others connects clients to owner's rooms through the other nodes.

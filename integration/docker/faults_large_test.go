@@ -2,6 +2,7 @@ package docker
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/docker/faults"
+	"github.com/weftsync/weft/internal/canvas"
 )
 
 // A power failure costs Redis the last seconds of its file, which hold more checkpoints and trims
@@ -117,20 +119,78 @@ func faultLargeMessages(t *testing.T, r *report) {
 	c.begin(t, c.usualLoad(t))
 	large, conf := c.beginLarge(t, 2<<20)
 	c.pass(t, lasts(t, 10*time.Second, time.Minute))
+	if chaos(t) {
+		c.sendLargest(t, r)
+	}
 	for _, n := range c.nodes {
 		n.proxy.Heal()
 	}
 	c.finishLoad(t, r, large, conf)
 	run := c.finish(t, r)
 	w := faults.WaitsOf(run.Recordings, nil)
-	r.note(t, "wait for an ack of little, p99", w.Percentile(99))
+	r.within(t, "wait for an ack of little, p99", w.Percentile(99), 50*time.Millisecond)
 	r.note(t, "wait for an ack of little, max", w.Max())
+}
+
+// sendLargest sends a message of nearly the maximum size through a node that does not own its room.
+func (c *faultCluster) sendLargest(t *testing.T, r *report) {
+	t.Helper()
+	const room = "largest"
+	edge := c.edgeOf(t, room)
+	began := time.Now()
+	fillRoom(t, edge, room, 1, 31<<20)
+	r.note(t, "wait for the ack of 31 MiB", time.Since(began))
+}
+
+// edgeOf returns a node that does not own the room.
+func (c *faultCluster) edgeOf(t *testing.T, room string) *faultNode {
+	t.Helper()
+	if c.ownerOf(t, room) == c.nodes[0] {
+		return c.nodes[1]
+	}
+	return c.nodes[0]
+}
+
+// fillRoom adds components of the given size to a room, one per message, and waits for the acks.
+func fillRoom(t *testing.T, n *faultNode, room string, count, size int) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), settling)
+	defer cancel()
+	conn, err := joinDiscarding(ctx, n, room, "filler")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.CloseNow()
+	text := strings.Repeat("x", size)
+	for i := range count {
+		if err := conn.Edit(ctx, fmt.Sprint(i), fmt.Sprintf(`[{"k%d/A":{"_exists":true,"t":"%s"}}]`, i, text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// joinDiscarding joins a room without parsing its document, which would delay the clients that this
+// process is timing.
+func joinDiscarding(ctx context.Context, n *faultNode, room, client string) (*canvas.Conn, error) {
+	conn, err := canvas.Dial(ctx, canvas.URL("ws://"+n.Addr, room, client, "any"))
+	if err != nil {
+		return nil, err
+	}
+	if err = conn.Send(ctx, canvas.Hello); err == nil {
+		_, err = conn.DiscardUntil(ctx, "synced")
+	}
+	if err != nil {
+		_ = conn.CloseNow()
+		return nil, err
+	}
+	return conn, nil
 }
 
 // Many clients join large rooms at once, through every node.
 func faultLargeJoins(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
+	quiet, joining := c.joinTenAtOnce(t)
 	large, conf := c.beginLarge(t, 6<<20)
 	c.pass(t, 7*time.Second) // until every client has sent a message
 	for range times(t, 2, 20) {
@@ -150,7 +210,42 @@ func faultLargeJoins(t *testing.T, r *report) {
 	}
 	c.finishLoad(t, r, large, conf)
 	run := c.finish(t, r)
-	w := faults.WaitsOf(run.Recordings, nil)
-	r.note(t, "wait for an ack of little, p99", w.Percentile(99))
-	r.note(t, "wait for an ack of little, max", w.Max())
+	p99 := func(w faults.Window) time.Duration {
+		return faults.WaitsDuring(run.Recordings, []faults.Window{w}).Percentile(99)
+	}
+	r.note(t, "wait for an ack without joins, p99", p99(quiet))
+	r.within(t, "added to that p99 by ten joins of 45 MB", max(0, p99(joining)-p99(quiet)), 30*time.Millisecond)
+	r.note(t, "wait for an ack of little, max", faults.WaitsOf(run.Recordings, nil).Max())
+}
+
+// joinTenAtOnce has ten clients at a time join a 45 MB room through a node that does not own it. It
+// returns a period without joins and the period with them.
+func (c *faultCluster) joinTenAtOnce(t *testing.T) (quiet, joining faults.Window) {
+	t.Helper()
+	const room = "joined"
+	quiet.From = c.load.Since()
+	c.pass(t, lasts(t, time.Second, 10*time.Second))
+	quiet.To = c.load.Since()
+	fillRoom(t, c.ownerOf(t, room), room, 45, 1<<20)
+	c.pass(t, lasts(t, 0, 10*time.Second)) // keep the room's save out of the measurement
+	edge := c.edgeOf(t, room)
+	joining.From = c.load.Since()
+	for range times(t, 1, 10) {
+		ctx, cancel := context.WithTimeout(t.Context(), settling)
+		var joins sync.WaitGroup
+		for i := range 10 {
+			joins.Go(func() {
+				conn, err := joinDiscarding(ctx, edge, room, fmt.Sprint("joiner", i))
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				_ = conn.CloseNow()
+			})
+		}
+		joins.Wait()
+		cancel()
+	}
+	joining.To = c.load.Since()
+	return quiet, joining
 }
