@@ -105,6 +105,10 @@ test-deps: ## install what the integration tests need: npm packages, Chromium, R
 test-integration: test-deps build ## test against the published client and server, and in a browser
 	cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m ./...
 
+.PHONY: attacks
+attacks: build ## run the resource attacks at full size with exact time bounds (needs redis-server, a quiet machine); see bin/attack-report.md
+	cd integration && WEFT_ATTACKS=strict WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m -v -run '^Test(Memory|Attacks)' .
+
 .PHONY: pictures
 pictures: test-deps build ## retake the README's screenshots of the admin page (needs redis-server)
 	cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -run '^TestAdminPage$$' .

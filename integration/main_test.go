@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"sync"
@@ -19,6 +20,10 @@ const patience = 20 * time.Second
 func TestMain(m *testing.M) {
 	flag.Parse()
 	code := m.Run()
+	if err := writeReport(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		code = 1
+	}
 	if builtDir != "" {
 		_ = os.RemoveAll(builtDir)
 	}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -53,51 +52,10 @@ func peak(t testing.TB, s *server) int {
 	return 0
 }
 
-// bystander edits another room until stopped. Every edit must be acked, and nearly all promptly.
-func bystander(t *testing.T, s *server) (stop func()) {
-	c := join(t, s, "elsewhere", "bystander")
-	done := make(chan struct{})
-	var task sync.WaitGroup
-	var took []time.Duration
-	task.Go(func() {
-		for i := 0; ; i++ {
-			select {
-			case <-done:
-				return
-			case <-time.After(20 * time.Millisecond):
-			}
-			began := time.Now()
-			id := fmt.Sprint("m", i)
-			c.send(fmt.Sprintf(`{"type":"patch","messageId":%q,"documentPatches":[{"k/A":{"_exists":true,"n":%d}}]}`, id, i))
-			if ok, err := c.await(func(frames []frame) bool {
-				return slices.ContainsFunc(frames, func(f frame) bool { return f.kind() == "ack" && f.value["messageId"] == id })
-			}); !ok {
-				t.Errorf("the bystander's edit %d was not acknowledged: %v", i, err)
-				return
-			}
-			took = append(took, time.Since(began))
-			c.take()
-		}
-	})
-	return func() {
-		close(done)
-		task.Wait()
-		slices.Sort(took)
-		if len(took) == 0 {
-			t.Fatal("the bystander has done nothing")
-		}
-		p99 := took[len(took)*99/100]
-		t.Logf("acknowledgements of a bystander: %d, p50 %v, p99 %v, worst %v", len(took), took[len(took)/2], p99, took[len(took)-1])
-		if p99 > mostWait {
-			t.Errorf("the bystander's p99 ack latency is %v", p99)
-		}
-	}
-}
-
 func expectPeak(t *testing.T, s *server, most int) {
 	t.Helper()
 	got := peak(t, s)
-	t.Logf("peak memory %d MiB", got>>20)
+	record(t, peakRSS, fmt.Sprintf("%d MiB", got>>20))
 	if got > most {
 		t.Errorf("the server took %d MiB, more than %d", got>>20, most>>20)
 	}
@@ -158,7 +116,7 @@ func TestMemorySlowReadersOfLargeRoom(t *testing.T) {
 	dir := t.TempDir()
 	largeRoom(t, dir, "large", 240)
 	s := startWeft(t, dir, "--memory-limit", memoryLimit)
-	stop := bystander(t, s)
+	stop := bystanderWithin(t, s, bound(50*time.Millisecond, mostWait), patience)
 	crowd(20, func(i int, until time.Time) {
 		c := connect(t, s.url("large", fmt.Sprint("reader", i), token("large", false, time.Hour)), until,
 			canvas.Hello)
@@ -218,7 +176,11 @@ func TestMemoryUnfinishedMessages(t *testing.T) {
 
 func TestMemoryClientsWaitingForSlowWebhook(t *testing.T) {
 	gone := make(chan struct{})
-	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	webhook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), `"bystander"`) {
+			fmt.Fprint(w, `{"permissions":"readwrite"}`)
+			return
+		}
 		select {
 		case <-gone:
 		case <-r.Context().Done():
@@ -233,6 +195,7 @@ func TestMemoryClientsWaitingForSlowWebhook(t *testing.T) {
 	s := launch(t, "weft", cmd, "")
 	s.addr, s.admin = addr, "http://"+admin
 	awaitReady(t, s)
+	stop := bystander(t, s)
 	crowd(40, func(i int, until time.Time) {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
@@ -245,6 +208,7 @@ func TestMemoryClientsWaitingForSlowWebhook(t *testing.T) {
 			"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n", i)
 		unfinished(&rawConn{c.(*net.TCPConn), bufio.NewReader(c)}, until)
 	})
+	stop()
 	expectPeak(t, s, strangersMemory)
 }
 
