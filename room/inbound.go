@@ -93,8 +93,8 @@ func (in *Inbound) Receive(s InboundSession, r *Refresher, text []byte) (taken [
 	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {
 		text, m, err = in.vet(s, parser, text, m)
 	}
-	switch violation := (*protocol.Violation)(nil); {
-	case errors.As(err, &violation):
+	switch violation, invalid := errors.AsType[*protocol.Violation](err); {
+	case invalid:
 		violations := in.config.Violations.Add(1)
 		in.misfits.Do(func() {
 			roomID, session, _ := s.Describe()

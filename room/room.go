@@ -161,8 +161,9 @@ func (r *Room) applyLocked(e Event) {
 	}
 	if err != nil {
 		r.manager.stats.panics.Add(1)
+		session := e.Session     // capturing e would move every event to the heap
 		r.callbacks.Add(func() { // logging may be slow, and the room is locked
-			r.config.Logger.Error("a message broke the room's engine; its sender is disconnected", "room", r.id, "session", e.Session, "panic", err)
+			r.config.Logger.Error("a message broke the room's engine; its sender is disconnected", "room", r.id, "session", session, "panic", err)
 		})
 		if r.state.doc.timestamp != before {
 			r.saver.changed() // changes applied before the panic are visible to others

@@ -86,8 +86,8 @@ func (g *gatherer) rest(began, now int64, u urgency) time.Duration {
 
 // wait schedules a flush of c after d, or up to one slot later, and returns the slot number. The
 // caller holds c.mu.
-func (g *gatherer) wait(c *conn, now int64, d time.Duration) (number int64) {
-	number = (now + int64(d) + int64(g.slot) - 1) / int64(g.slot)
+func (g *gatherer) wait(c *conn, now int64, d time.Duration) int64 {
+	number := (now + int64(d) + int64(g.slot) - 1) / int64(g.slot)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if due := g.slots[number]; due != nil { // the slot's first socket set the timer

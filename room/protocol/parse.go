@@ -67,10 +67,10 @@ func (p *Parser) Parse(data []byte) (*Message, error) {
 			err = errTrailing
 		}
 	}
-	switch violation := (*Violation)(nil); {
+	switch violation, invalid := errors.AsType[*Violation](err); {
 	case err == nil:
 		return m, nil
-	case errors.As(err, &violation):
+	case invalid:
 		return nil, violation
 	case isTooDeep(err):
 		return nil, &Violation{"message", "message", "is nested too deeply"}

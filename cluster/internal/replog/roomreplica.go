@@ -160,7 +160,7 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 		}
 		defer f.parser.Done()
 		m, err := f.parser.Parse(text)
-		if violation := (*protocol.Violation)(nil); errors.As(err, &violation) {
+		if violation, ok := errors.AsType[*protocol.Violation](err); ok {
 			return r.expel(f, id, it.Session, violation.Close(), room.CauseRefused)
 		}
 		e.Kind, e.Message = room.Received, m
