@@ -44,7 +44,7 @@ func newOwnership(i *incarnation) *owner.Ownership {
 		SaveInterval: c.SaveInterval, RoomIdleTimeout: c.RoomIdleTimeout, MaxLogBytes: c.MaxLogBytes, MaxDocumentBytes: c.Limits.MaxDocumentBytes,
 		OnSessionJoined: c.OnSessionJoined, OnSessionRemoved: c.OnSessionRemoved, OnDocumentPatch: c.OnDocumentPatch,
 		Webhooks: c.Webhooks, NoticeInterval: c.NoticeInterval, Budget: c.Budget, Journal: c.Journal, Counts: &i.stats.owner, Store: i.store,
-		Written: func() int { return i.versions.written() }, Edge: i.edge, Outbox: i.outbox, Inbox: i.inbox, Nodes: nodes{i},
+		Written: func() int { return i.versions.written() }, Edge: i.edge, Outbox: i.outbox, Diffs: i.outbox, Peers: i.outbox, Inbox: i.inbox, Nodes: nodes{i},
 		BeforeApply: c.beforeApply, Endless: c.endless,
 	})
 }

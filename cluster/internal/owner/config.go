@@ -17,6 +17,7 @@
 package owner
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -47,9 +48,11 @@ type Config struct {
 	// Written returns the format version that this node writes.
 	Written func() int
 	Edge    Edge
-	Store   *checkpoint.Store
-	Outbox  *delivery.Outbox
-	Inbox   *delivery.Inbox
+	Store   Store
+	Outbox  Outbox
+	Diffs   Diffs
+	Peers   Peers
+	Inbox   Inbox
 	Nodes   Nodes
 
 	BeforeApply func(room.Event) // breaks the engine, for tests
@@ -61,6 +64,41 @@ type Edge interface {
 	// Send appends an item without a session to a partition's log.
 	Send(partition int, it replog.Item)
 	Receive(b *replog.Bundle)
+}
+
+// Store holds the rooms' checkpoints; see [checkpoint.Store].
+type Store interface {
+	Live(ctx context.Context, partition int) ([]string, error)
+	LoadAfter(ctx context.Context, partition int, room string, afford func(stored int) error) (*checkpoint.Checkpoint, *checkpoint.Stored, error)
+	Save(ctx context.Context, f checkpoint.Fence, room string, c *checkpoint.Checkpoint, last *checkpoint.Stored) (*checkpoint.Stored, error)
+}
+
+// Outbox carries bundles to other nodes' edges; see [delivery.Outbox].
+type Outbox interface {
+	Send(edge string, from delivery.Owner, bundle []byte)
+	TooLarge(edge string, size int) bool
+	AwaitSpace(ctx context.Context)
+	// Flushed covers the [Diffs] too.
+	Flushed() <-chan struct{}
+}
+
+// Diffs carries large diffs to other nodes' edges; see [delivery.Outbox].
+type Diffs interface {
+	PutDiff(edge string, from delivery.Owner, room string, sessions []string, text []byte)
+	DiffsBehind(edge string) bool
+	AwaitDiffs(ctx context.Context, edge string)
+}
+
+// Peers carries the two messages of a handover; see [delivery.Outbox].
+type Peers interface {
+	Release(to string, partition int, epoch uint64)
+	Taken(from string, partition int)
+}
+
+// Inbox receives what other nodes send to this one; see [delivery.Inbox].
+type Inbox interface {
+	CaughtUp(ctx context.Context) error
+	LinkedFrom(node string) bool
 }
 
 // Nodes is the set of nodes that may own partitions.

@@ -50,7 +50,7 @@ func (p *partition) want(o *replog.Output) {
 	})
 	for _, w := range d.wanted {
 		if w.Room == o.Room && w.Diff.Same(o.Diff) && // a build waits for its edge if that is slow
-			(w.Edge == o.Edge || !p.config.Outbox.DiffsBehind(w.Edge)) {
+			(w.Edge == o.Edge || !p.config.Diffs.DiffsBehind(w.Edge)) {
 			w.waiters[who] = true
 			return
 		}
@@ -109,7 +109,7 @@ func isOver(build <-chan struct{}) bool {
 // build builds and sends a diff as soon as there is space for it. It reports false if other diffs
 // took the space first.
 func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
-	p.config.Outbox.AwaitDiffs(ctx, w.Edge)
+	p.config.Diffs.AwaitDiffs(ctx, w.Edge)
 	claim := p.config.Budget.Claim(budget.Sending).For(w.Room)
 	defer claim.Free() // by then the sockets have accounted for the frame
 	if ctx.Err() != nil || !claim.Grow(ctx.Done(), w.Diff.Size()) {
@@ -120,7 +120,7 @@ func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
 	case <-ctx.Done():
 		return true
 	}
-	if p.config.Outbox.DiffsBehind(w.Edge) {
+	if p.config.Diffs.DiffsBehind(w.Edge) {
 		<-p.all.builders
 		return ctx.Err() != nil
 	}
@@ -149,7 +149,7 @@ func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
 		if edge == p.life.ID {
 			p.config.Edge.Receive(delivery.DiffBundle(p.number, p.epoch, w.Room, sessions, frame))
 		} else {
-			p.config.Outbox.PutDiff(edge, p, w.Room, sessions, text)
+			p.config.Diffs.PutDiff(edge, p, w.Room, sessions, text)
 		}
 	}
 	return true

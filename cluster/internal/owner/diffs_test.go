@@ -14,7 +14,7 @@ import (
 
 func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	o := offline(t)
-	o.config.Outbox, _ = delivery.New(o.life, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
+	o.config.Diffs, _ = delivery.New(o.life, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
 	o.builders = nil // no build can start
 	p := newPartition(o, 0, claimed{})
 	defer p.tasks.Wait()

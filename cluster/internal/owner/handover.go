@@ -125,7 +125,7 @@ func (p *partition) handOver(to string) bool {
 	}
 	p.all.gaveUp(p.number)
 	if to != "" {
-		p.config.Outbox.Release(to, p.number, p.epoch)
+		p.config.Peers.Release(to, p.number, p.epoch)
 		pace.Sleep(p.ctx, takeTimeout, p.taken)
 	}
 	took := time.Since(began)
@@ -158,7 +158,7 @@ const takeTimeout, maxRest = 50 * time.Millisecond, 10 * time.Millisecond
 // notifyTaken notifies the previous owner once no room is waiting to be loaded.
 func (p *partition) notifyTaken() {
 	if p.from != "" && len(p.replica.Awaited) == 0 {
-		p.config.Outbox.Taken(p.from, p.number)
+		p.config.Peers.Taken(p.from, p.number)
 		p.from = ""
 	}
 }
