@@ -44,10 +44,10 @@ func TestLongReadOnlyPatchesStayOutOfRedis(t *testing.T) {
 		t.Error("the correction came before the ack")
 	}
 	long := strings.Repeat("x", 50_000)
-	reader.Receive(fmt.Appendf(nil, `{"type":"patch","messageId":"presence","ephemeralPatches":[{"c":{"_exists":true,"x":%q}}]}`, long))
-	reader.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%v,"lastTimestamp":0,"padding":%q}`, protocol.Version, long))
-	reader.await(t, `"presence"`)
-	reader.await(t, `"synced"`)
+	reader.session.Receive(fmt.Appendf(nil, `{"type":"patch","messageId":"presence","ephemeralPatches":[{"c":{"_exists":true,"x":%q}}]}`, long))
+	reader.session.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%v,"lastTimestamp":0,"padding":%q}`, protocol.Version, long))
+	reader.gets(`"presence"`)
+	reader.gets(`"synced"`)
 	i := n.life.Load()
 	if put, err := i.Control.HGet(t.Context(), i.Keys.Meta(replog.PartitionOf("r")), "put").Int(); err != nil || put > 5000 {
 		t.Errorf("%d bytes were appended: %v", put, err)

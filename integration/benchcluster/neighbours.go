@@ -61,7 +61,7 @@ func (b *bench) killBesideLargeRooms(ctx context.Context, round int, to *spread)
 		return err
 	}
 	defer leaveAll(clients)
-	if err := pause(ctx, quietAfter); err != nil { // until the large rooms are saved
+	if err := pause(ctx, idleAfter); err != nil { // until the large rooms are saved
 		return err
 	}
 	return b.lose(ctx, victim, clients[:len(writers)], syscall.SIGKILL, to)

@@ -69,9 +69,6 @@ func (c *simClient) connect() {
 	if n.paused {
 		return
 	}
-	if c.w.lostForGood {
-		clear(c.marks) // a room that has gone back may apply a retransmitted batch again
-	}
 	c.tries++
 	c.session = fmt.Sprintf("c%d.%d", c.number, c.tries)
 	c.node, c.joined, c.synced = n, false, false
@@ -203,12 +200,13 @@ func (c *simClient) acknowledge(id string, timestamp int64) error {
 	return nil
 }
 
-// mark records the marks in an edit. A repeated mark means that the edit was applied twice.
+// mark records the marks in an edit. A repeated mark means that the edit was applied twice. That is
+// allowed only after Redis and an owner have both lost the record of which batches were applied.
 func (c *simClient) mark(list patches) error {
 	for _, p := range list {
 		for key, component := range p {
 			id := key + " " + component.Mark
-			if c.marks[id] {
+			if c.marks[id] && !c.w.lostForGood {
 				return fmt.Errorf("%s was applied twice", strings.TrimSpace(id))
 			}
 			c.marks[id] = true

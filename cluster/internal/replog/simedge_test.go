@@ -177,6 +177,9 @@ func (w *world) deliver(n *node, x *Output) {
 		if x.Frame.IsZero() {
 			continue
 		}
+		if w.logf != nil {
+			w.note("%s gets %s", session, x.Frame.Text())
+		}
 		if err := c.receive(x.Frame.Text()); err != nil {
 			violated("client %d, session %s, after %s: %v", c.number, session, x.ID, err)
 		}
