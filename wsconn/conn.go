@@ -179,7 +179,7 @@ func (c *conn) drainedLocked() {
 func (c *conn) open() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.writing = false
+	c.writing, c.phase = false, phaseOf(c.client.target.room)
 	if !c.empty() || c.closing {
 		c.startLocked()
 	}

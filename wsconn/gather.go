@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // gatherer flushes sockets whose gathering time has elapsed. Deadlines are rounded up to slots of a
@@ -75,14 +77,22 @@ func (g *gatherer) count(frames int, now int64) {
 	g.delay.Store(int64(gatherTime(g.longest, float64(n)/took.Seconds())))
 }
 
-// rest returns how much longer a socket must wait, given when its last write began.
-func (g *gatherer) rest(began, now int64, u urgency) time.Duration {
+// rest returns how much longer a socket must wait: until its room's first turn after the socket's
+// last write. Counting from that write alone would leave a busy room's sockets spread over all
+// slots. The caller holds c.mu.
+func (g *gatherer) rest(c *conn, now int64, u urgency) time.Duration {
 	delay := time.Duration(g.delay.Load())
 	if delay == 0 {
 		return 0
 	}
-	return time.Duration(u)*delay - time.Duration(now-began)
+	slot := int64(g.slot)
+	every, last := int64(u)*int64(delay)/slot+1, c.began/slot
+	turn := last + every - (last+int64(c.phase))%every
+	return time.Duration(turn*slot - now)
 }
+
+// phaseOf spreads the turns of different rooms over the slots.
+func phaseOf(room string) uint8 { return uint8(xxhash.Sum64String(room)) }
 
 // wait schedules a flush of c after d, or up to one slot later, and returns the slot number. The
 // caller holds c.mu.

@@ -31,3 +31,17 @@ func TestUnderLoadTheSenderDoesNotWrite(t *testing.T) {
 		}
 	})
 }
+
+func TestSocketsOfARoomShareTheirTurn(t *testing.T) {
+	const ms = int64(time.Millisecond)
+	g := newGatherer(&Server{}, 4*time.Millisecond)
+	g.delay.Store(4 * ms)
+	for phase := range uint8(10) {
+		for began := 100 * ms; began < 110*ms; began += ms / 3 {
+			rest := int64(g.rest(&conn{outbox: outbox{began: began, phase: phase}}, began, normal))
+			if rest <= 0 || rest > 5*ms || (began+rest+int64(phase)*ms)%(5*ms) != 0 {
+				t.Errorf("phase %d: a socket written at %v waits %v", phase, time.Duration(began), time.Duration(rest))
+			}
+		}
+	}
+}

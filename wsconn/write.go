@@ -18,6 +18,7 @@ type outbox struct {
 	answer   []byte  // a pong to send before anything else
 	slot     int64   // gatherer slot of the next flush; 0: none scheduled
 	patience urgency // of the scheduled flush
+	phase    uint8   // fixed; see phaseOf
 	writing  bool
 	began    int64 // start of the last write, in nanoseconds since server start
 }
@@ -145,7 +146,7 @@ func (c *conn) gatherLocked(u urgency) (now bool) {
 		return true
 	}
 	at := c.server.now()
-	c.slot = g.wait(c, at, max(0, g.rest(c.began, at, u)))
+	c.slot = g.wait(c, at, max(0, g.rest(c, at, u)))
 	return false
 }
 
@@ -192,7 +193,7 @@ func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 	}
 	now := c.server.now()
 	if begun && !c.closing && c.queued+c.large < batchBytes {
-		if rest := c.server.gatherer.rest(c.began, now, normal); rest > 0 {
+		if rest := c.server.gatherer.rest(c, now, normal); rest > 0 {
 			c.patience = normal
 			c.writing, c.slot = false, c.server.gatherer.wait(c, now, rest)
 			return nil, false
