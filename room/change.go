@@ -18,33 +18,45 @@ func (s *State) change(id string, x *session, m *protocol.Message, limits *Limit
 		c.presence = newPresence()
 		s.present = append(s.present, c)
 	}
-	var undo *before
-	if s.doc.mayExceed(&m.Document, limits.MaxDocumentBytes) || c.presence.mayExceed(&m.Presence, s.presenceLeft(c, limits)) {
-		undo = &before{doc: s.doc.mark()}
-		defer s.doc.unmark()
-		if c.presence != nil {
-			undo.presence = c.presence.mark()
-			defer c.presence.unmark()
-		}
-	}
-	taken := len(m.Document.Patches) == 0 || s.applyDocument(&m.Document, limits, now)
-	if taken && len(m.Presence.Patches) > 0 {
-		s.presenceSize -= c.presence.memory
-		taken = c.presence.applyAll(&m.Presence, 0)
-		s.presenceSize += c.presence.memory
-	}
-	if undo != nil {
-		if why := s.judge(c, undo, taken, limits); why != nil {
-			s.goBack(c, undo)
-			s.close(id, *why)
-			return false
-		}
+	if !s.doc.mayExceed(&m.Document, limits.MaxDocumentBytes) && !c.presence.mayExceed(&m.Presence, s.presenceLeft(c, limits)) {
+		s.applyPatches(c, m, limits, now)
+	} else if !s.tryPatches(id, c, m, limits, now) {
+		return false
 	}
 	if len(m.Presence.Patches) > 0 {
 		s.announced(x, &m.Presence)
 	}
 	s.broadcast(id, protocol.Broadcast(c.quoted, m.Document.RawOrNil(), presence, s.doc.timestamp))
 	return true
+}
+
+// applyPatches applies a message to the document and to its client's presence. It returns false if
+// a delta is rejected.
+func (s *State) applyPatches(c *client, m *protocol.Message, limits *Limits, now int64) bool {
+	taken := len(m.Document.Patches) == 0 || s.applyDocument(&m.Document, limits, now)
+	if taken && len(m.Presence.Patches) > 0 {
+		s.presenceSize -= c.presence.memory
+		taken = c.presence.applyAll(&m.Presence, 0)
+		s.presenceSize += c.presence.memory
+	}
+	return taken
+}
+
+// tryPatches applies a message that may exceed a limit. If it does, tryPatches rolls it back,
+// closes the session and returns false.
+func (s *State) tryPatches(id string, c *client, m *protocol.Message, limits *Limits, now int64) bool {
+	undo := &before{doc: s.doc.mark()}
+	defer s.doc.unmark()
+	if c.presence != nil {
+		undo.presence = c.presence.mark()
+		defer c.presence.unmark()
+	}
+	why := s.judge(c, undo, s.applyPatches(c, m, limits, now), limits)
+	if why != nil {
+		s.goBack(c, undo)
+		s.close(id, *why)
+	}
+	return why == nil
 }
 
 // applyDocument applies a list of patches as one change. It returns false if a delta is rejected;
@@ -56,11 +68,15 @@ func (s *State) applyDocument(l *protocol.List, limits *Limits, now int64) bool 
 		return false
 	}
 	s.doc.changed = now
-	if r := s.doc.noted(); r.Deleted != 0 { // the lockout has ended, or nobody could write
-		r.Deleted = 0
-		s.doc.note(r)
-	}
+	s.doc.undelete() // the lockout has ended, or nobody could write
 	return true
+}
+
+func (d *Document) undelete() {
+	if r := d.noted(); r.Deleted != 0 {
+		r.Deleted = 0
+		d.note(r)
+	}
 }
 
 // before holds the document and the client's presence, if any, from before a message that may need

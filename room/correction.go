@@ -42,6 +42,9 @@ func (s *State) mayAsk(id string, x *session, m *protocol.Message) bool {
 // sendCorrection sends a session the actual state of the components that l names, marking missing ones
 // as deleted.
 func (s *State) sendCorrection(id string, x *session, l *protocol.List) {
+	if len(l.Patches) == 0 {
+		return
+	}
 	named := s.doc.named(l, x.excessBytes <= longAnswers)
 	if named == nil {
 		return

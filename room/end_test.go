@@ -63,7 +63,7 @@ func TestCloseAllDoesNotWaitForever(t *testing.T) {
 	s, _ := connect(t, m, "r", "c", ReadWrite)
 	receive(s, put)
 	stuck, _ := connect(t, m, "stuck", "c", ReadWrite)
-	m.beforeApply = func(Event) {
+	m.beforeApply = func(*protocol.Message) {
 		m.beforeApply = nil
 		close(busy)
 		<-release

@@ -40,7 +40,7 @@ func (r *Room) ask(q *Request) (a *Answer) {
 		return nil
 	}
 	r.answer = nil
-	r.applyLocked(Event{Kind: Asked, Request: q, Now: Clock(time.Now())})
+	r.applyLocked(&Event{Kind: Asked, Request: q, Now: Clock(time.Now())})
 	if r.answer == nil { // the engine panicked
 		return &Answer{Refused: "the room failed; its log says how"}
 	}

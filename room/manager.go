@@ -124,7 +124,7 @@ type Manager struct {
 	tasks  sync.WaitGroup // goroutines and timers of the manager and its rooms
 
 	early       func(atMost time.Duration) time.Duration // jitter: how early a save starts
-	beforeApply func(Event)                              // tests break the engine here
+	beforeApply func(*protocol.Message)                  // tests break the engine here
 
 	mu     sync.Mutex
 	rooms  map[string]*loading

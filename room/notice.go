@@ -149,7 +149,7 @@ func (s *Snapshot) Untold() bool { return s.noticed.Last != 0 && s.noticed.Chang
 func (s *State) visible() int { return len(s.sessions) - s.hidden }
 
 // noticing applies an event and collects the resulting notices.
-func (s *State) noticing(e Event) []Effect {
+func (s *State) noticing(e *Event) []Effect {
 	clear(s.notices)
 	s.notices = s.notices[:0]
 	existed, before, unannounced := s.exists(), s.visible(), s.unannounced
@@ -203,7 +203,7 @@ func (s *State) noticing(e Event) []Effect {
 	return effects
 }
 
-func (s *State) notice(e Event, n Notice) {
+func (s *State) notice(e *Event, n Notice) {
 	s.doc.noticed.Last = max(s.doc.noticed.Last+1, e.Now)
 	n.Sequence, n.At, n.Sessions, n.Untold = s.doc.noticed.Last, e.Now, s.visible(), s.doc.noticed.Untold
 	s.doc.noticed.Untold = 0

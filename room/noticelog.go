@@ -74,7 +74,7 @@ func (r *Room) notifyChangesLocked() {
 		return
 	}
 	r.notifiedAt = time.Now()
-	_, _ = r.tryApply(Event{Kind: Asked, Request: &Request{Kind: AskTell}, Now: Clock(r.notifiedAt)}) // cannot fail
+	_, _ = r.tryApply(&Event{Kind: Asked, Request: &Request{Kind: AskTell}, Now: Clock(r.notifiedAt)}) // cannot fail
 }
 
 // flushChangesLocked reports pending changes immediately because the room is closing.

@@ -136,7 +136,7 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	}
 	r.subscribers[s.id] = s
 	r.order = append(r.order, s)
-	r.applyLocked(Event{Kind: Join, Session: s.id, Client: o.Client, Grant: o.Grant, Now: now})
+	r.applyLocked(&Event{Kind: Join, Session: s.id, Client: o.Client, Grant: o.Grant, Now: now})
 	r.manager.stats.sessions.Add(1)
 	if r.config.OnSessionJoined != nil {
 		joined := SessionAdded{Room: r.id, Session: s.id, Client: o.Client, Present: len(r.order)}
@@ -153,25 +153,17 @@ func (r *Room) unlock() {
 
 // applyLocked applies an event and carries out its effects. A panic in the engine ends only the
 // session that caused it.
-func (r *Room) applyLocked(e Event) {
+func (r *Room) applyLocked(e *Event) {
 	before, record := r.state.doc.timestamp, r.state.doc.record
 	effects, err := r.tryApply(e)
 	if r.config.Spans != nil {
 		r.applied = time.Now()
 	}
 	if err != nil {
-		r.manager.stats.panics.Add(1)
-		session := e.Session     // capturing e would move every event to the heap
-		r.callbacks.Add(func() { // logging may be slow, and the room is locked
-			r.config.Logger.Error("a message broke the room's engine; its sender is disconnected", "room", r.id, "session", session, "panic", err)
-		})
 		if r.state.doc.timestamp != before {
 			r.saver.changed() // changes applied before the panic are visible to others
 		}
-		if s := r.subscribers[e.Session]; s != nil {
-			s.socket.Close(protocol.CloseInternal)
-			r.leaveLocked(s, CauseClosed)
-		}
+		r.panickedLocked(e.Session, err)
 		return
 	}
 	var closed []*subscriber
@@ -187,8 +179,7 @@ func (r *Room) applyLocked(e Event) {
 	if after := r.state.doc.timestamp; after != before {
 		r.saver.changed()
 		if r.config.OnDocumentPatch != nil {
-			patch := r.state.Changed(r.id, e, r.answer)
-			r.callbacks.Add(func() { r.config.OnDocumentPatch(patch) })
+			r.reportPatchLocked(e)
 		}
 	}
 	for _, s := range closed {
@@ -197,7 +188,24 @@ func (r *Room) applyLocked(e Event) {
 	r.notifyChangesLocked()
 }
 
-func (r *Room) tryApply(e Event) (effects []Effect, err error) {
+func (r *Room) reportPatchLocked(e *Event) {
+	patch := r.state.Changed(r.id, *e, r.answer)
+	r.callbacks.Add(func() { r.config.OnDocumentPatch(patch) })
+}
+
+// panickedLocked ends the session whose event broke the engine.
+func (r *Room) panickedLocked(session string, err error) {
+	r.manager.stats.panics.Add(1)
+	r.callbacks.Add(func() { // logging may be slow, and the room is locked
+		r.config.Logger.Error("a message broke the room's engine; its sender is disconnected", "room", r.id, "session", session, "panic", err)
+	})
+	if s := r.subscribers[session]; s != nil {
+		s.socket.Close(protocol.CloseInternal)
+		r.leaveLocked(s, CauseClosed)
+	}
+}
+
+func (r *Room) tryApply(e *Event) (effects []Effect, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			// Omit the panic value: it may quote the document.
@@ -205,14 +213,18 @@ func (r *Room) tryApply(e Event) (effects []Effect, err error) {
 		}
 	}()
 	if hook := r.manager.beforeApply; hook != nil {
-		hook(e)
+		hook(e.Message)
 	}
-	effects = r.state.Apply(e)
+	effects = r.state.handle(e)
 	r.weigh(r.state.doc.memory, r.state.presenceSize)
-	if n := r.state.Notices(); len(n) > 0 { // before any client sees the event
+	r.logNotices() // before any client sees the event
+	return effects, nil
+}
+
+func (r *Room) logNotices() {
+	if n := r.state.Notices(); len(n) > 0 {
 		r.config.Notices.Append(r.id, r.state.Noticed(), n)
 	}
-	return effects, nil
 }
 
 // leave removes a session, if the room still has it.
@@ -232,7 +244,7 @@ func (r *Room) leaveLocked(s *subscriber, why Cause) {
 	s.backlog.End()
 	s.waits.end()
 	r.manager.stats.sessions.Add(-1)
-	if effects, err := r.tryApply(Event{Kind: Leave, Session: s.id, Cause: why, Now: Clock(time.Now())}); err == nil {
+	if effects, err := r.tryApply(&Event{Kind: Leave, Session: s.id, Cause: why, Now: Clock(time.Now())}); err == nil {
 		for i := range effects {
 			r.carryOut(&effects[i])
 		}
@@ -309,7 +321,7 @@ func (r *Room) regrant(id string, change func(*Grant)) error {
 		return fmt.Errorf("%w: %s", ErrNoSession, id)
 	}
 	change(&grant)
-	r.applyLocked(Event{Kind: Regrant, Session: id, Grant: grant})
+	r.applyLocked(&Event{Kind: Regrant, Session: id, Grant: grant})
 	return nil
 }
 

@@ -113,8 +113,8 @@ func TestBrokenEngineClosesOnlyTheSender(t *testing.T) {
 	out := &logs{}
 	managed(t, Config{Logger: out.logger()}, func(t *testing.T, m *Manager) {
 		broken := false
-		m.beforeApply = func(e Event) {
-			if broken && e.Kind == Received {
+		m.beforeApply = func(received *protocol.Message) {
+			if broken && received != nil {
 				panic("the document's secret")
 			}
 		}

@@ -88,7 +88,7 @@ func (s *localSession) Handle(m *protocol.Message, came time.Time) bool {
 		return true
 	}
 	before := r.state.doc.timestamp
-	r.applyLocked(Event{Kind: Received, Session: s.subscriber.id, Message: m, Now: Clock(time.Now())})
+	r.applyLocked(&Event{Kind: Received, Session: s.subscriber.id, Message: m, Now: Clock(time.Now())})
 	if m.IsEdit() {
 		changed := r.state.doc.timestamp != before
 		r.config.Timings.patched(time.Since(came), changed && len(r.order) > 1)
@@ -106,7 +106,7 @@ func (s *localSession) Regrant(g Grant) bool {
 	if !s.hereLocked() {
 		return false
 	}
-	s.room.applyLocked(Event{Kind: Regrant, Session: s.subscriber.id, Grant: g})
+	s.room.applyLocked(&Event{Kind: Regrant, Session: s.subscriber.id, Grant: g})
 	return s.hereLocked()
 }
 

@@ -125,14 +125,18 @@ func (s *State) Session(id string) (client string, grant Grant, ok bool) {
 
 // Apply applies an event and returns the effects to carry out, in order. They are valid until the
 // next call. Events from unknown sessions are ignored.
-func (s *State) Apply(e Event) []Effect {
+func (s *State) Apply(e Event) []Effect { return s.handle(&e) }
+
+// handle is Apply without the copy. A socket's reader calls it, and must get by with 4 KiB of stack:
+// a larger one is shrunk by every garbage collection, and grown again by the next message.
+func (s *State) handle(e *Event) []Effect {
 	if s.notifies {
 		return s.noticing(e)
 	}
 	return s.apply(e)
 }
 
-func (s *State) apply(e Event) []Effect {
+func (s *State) apply(e *Event) []Effect {
 	clear(s.effects)
 	s.effects = s.effects[:0]
 	limits := &s.limits
@@ -200,7 +204,7 @@ func (s *State) close(session string, c protocol.Close) {
 	s.effects = append(s.effects, Effect{To: session, Close: &c})
 }
 
-func (s *State) join(e Event, limits *Limits) {
+func (s *State) join(e *Event, limits *Limits) {
 	if _, ok := s.sessions[e.Session]; ok {
 		return
 	}
@@ -238,6 +242,11 @@ func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits
 	if !s.mayAsk(id, x, m) {
 		return
 	}
+	s.acknowledge(id, x, m)
+}
+
+// acknowledge sends the ack for a patch, and the corrections that it calls for.
+func (s *State) acknowledge(id string, x *session, m *protocol.Message) {
 	s.send(id, protocol.Ack(m.ID, s.doc.timestamp))
 	if x.grant.Permission != ReadWrite {
 		s.sendCorrection(id, x, &m.Document)
