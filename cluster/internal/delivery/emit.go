@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
 const (
@@ -97,7 +98,7 @@ func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
 		}
 		e := &q.entries[q.next]
 		round = append(round, emitting{edge: edge, number: e.number, cmd: o.script.Eval(ctx, pipe, []string{o.life.Keys.Out(edge), o.life.Keys.OutMeta(edge)},
-			o.life.ID, e.number, force, o.config.MaxOutBytes, e.data, enough, maxOutWhenFull)})
+			o.life.ID, e.number, force, o.config.MaxOutBytes, e.data, enough, maxOutWhenFull, replog.RememberGone)})
 	}
 	o.mu.Unlock()
 	if pipe.Len() > 0 {

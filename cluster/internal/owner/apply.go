@@ -18,6 +18,7 @@ func (p *partition) load() error {
 		if err != nil {
 			return err
 		}
+		p.caughtUp = true
 	}
 	return p.replay()
 }
@@ -70,8 +71,9 @@ func (p *partition) process(entries []logEntry) {
 			p.restore()
 		}
 		p.log.last = e.ID.String()
-		if len(p.log.entries) == 0 {
-			p.log.since = time.Now()
+		p.used.Store(true)
+		if p.log.latest = time.Now(); len(p.log.entries) == 0 {
+			p.log.since = p.log.latest
 		}
 		large := 0
 		for k := range b.Items {
@@ -93,7 +95,7 @@ func (p *partition) process(entries []logEntry) {
 			kind := b.Items[k].Kind
 			left = left || kind == replog.ItemLeave || kind == replog.ItemDisconnect || kind == replog.ItemEdgeGone
 			if name := b.Items[k].Room; name != "" && kind != replog.ItemLook { // refused joins must not delay eviction
-				p.lastUse[name] = time.Now()
+				p.lastUse[name] = p.log.latest
 				p.noteChange(name)
 			}
 		}

@@ -21,6 +21,9 @@ func (t *fanout) emit() {
 	}
 	var diffs []replog.Output
 	for _, b := range bundles {
+		if b.OnlyReceipts() && p.replica.Edges[b.Edge].Gone != 0 {
+			continue
+		}
 		for n := range b.Outputs {
 			o := &b.Outputs[n]
 			if o.Diff != nil {
@@ -51,7 +54,7 @@ func (p *partition) send(b *replog.Bundle) {
 
 // farewell notifies the edges if another node has taken the partition; see [replog.Fanout.Farewell].
 func (p *partition) farewell() {
-	if !p.fenced.Load() {
+	if !p.fenced.Load() || p.handedOver.Load() || !p.caughtUp {
 		return
 	}
 	t := p.newFanout()

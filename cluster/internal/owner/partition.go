@@ -36,6 +36,7 @@ type partition struct {
 	loaded   bool          // the log as of the claim has been applied
 	oldest   atomic.Uint64 // time of the oldest change not in a checkpoint, in log ms; 0: none
 	chain    checkpoint.Chain
+	used     atomic.Bool // its log has had an entry, under this owner or an earlier one
 
 	ctx        context.Context
 	cancel     context.CancelFunc
@@ -95,6 +96,7 @@ type logState struct {
 	deliveredUpto replog.ID // the previous owner has sent all outputs up to here
 	entries       []entrySize
 	since         time.Time   // approximate time of entries[0]
+	latest        time.Time   // when the last entry was applied
 	large         []largeText // the entries' large messages
 }
 
@@ -137,6 +139,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	}
 	if c.base.Position != (replog.ID{}) {
 		p.log.last = c.base.Position.String() // the next entry follows this one
+		p.used.Store(true)
 	}
 	switch {
 	case !c.orphaned.IsZero():

@@ -79,14 +79,14 @@ func (o *Ownership) lookOnce(ctx context.Context, list []*partition) []error {
 // and restores those for which Redis has lost writes. Partitions on an unreachable Redis Cluster
 // master are paused until it answers. Verify returns an error if no partition could be checked.
 func (o *Ownership) Verify(ctx context.Context) error {
-	_, err := o.verify(ctx, true)
+	_, err := o.verify(ctx, o.list(), true)
 	return err
 }
 
 // verify implements Verify. trouble is set if some partitions could not be checked. They are paused
 // only if wait is set.
-func (o *Ownership) verify(ctx context.Context, wait bool) (trouble, err error) {
-	list := slices.DeleteFunc(o.list(), func(p *partition) bool { return p.handedOver.Load() })
+func (o *Ownership) verify(ctx context.Context, list []*partition, wait bool) (trouble, err error) {
+	list = slices.DeleteFunc(list, func(p *partition) bool { return p.handedOver.Load() })
 	if len(list) == 0 {
 		return nil, nil
 	}
@@ -124,10 +124,21 @@ func (o *Ownership) Restore() {
 // verifyInterval is how often a node checks whether Redis has lost writes to an idle partition.
 const verifyInterval = time.Second
 
+// unusedRounds is the number of intervals between checks of an unused partition.
+const unusedRounds = 8
+
+// unused reports whether the owner has nothing that it could restore, other than its claim. It
+// checks before it uses the first room.
+func (p *partition) unused() bool { return !p.used.Load() && !p.unverified.Load() }
+
 // watch verifies periodically, and immediately after an error, until the context ends.
 func (o *Ownership) watch(ctx context.Context) {
-	for pace.Every(ctx, verifyInterval, o.verifyRequests) {
-		if err, _ := o.verify(ctx, false); err != nil && ctx.Err() == nil {
+	for round := 0; pace.Every(ctx, verifyInterval, o.verifyRequests); round++ {
+		list := o.list()
+		if round%unusedRounds != 0 {
+			list = slices.DeleteFunc(list, (*partition).unused)
+		}
+		if err, _ := o.verify(ctx, list, false); err != nil && ctx.Err() == nil {
 			o.life.Trouble.Note("cannot determine what Redis has lost", err)
 		}
 	}

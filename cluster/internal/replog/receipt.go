@@ -18,6 +18,12 @@ func receipt(edge, room string, id ID) Output {
 
 func (o *Output) isReceipt() bool { return o.Late && o.passed && o.timestamp == math.MaxInt64 }
 
+// OnlyReceipts reports whether a bundle has nothing else, and so is of no use to an edge that has
+// left.
+func (x *Bundle) OnlyReceipts() bool {
+	return x.Confirmed == 0 && !slices.ContainsFunc(x.Outputs, func(o Output) bool { return !o.isReceipt() })
+}
+
 // receipts returns the receipts for a room that was just loaded.
 func (f *Replica) receipts(r *RoomReplica) (out []Output) {
 	f.pruneSent(r)

@@ -2,7 +2,7 @@
 -- KEYS: out, meta.
 -- ARGV: the owner's node, the entry's number, 1 to add it even if earlier entries are missing, the
 -- stream's limit in bytes, data, 1 if the sender has waited long enough, the limit while Redis is
--- full.
+-- full, how long a stream outlives its node in ms.
 -- Returns 1 if the entry was added, now or earlier; 0 if the edge was declared dead; -1 if the
 -- stream is full and the edge may soon catch up; or, if earlier entries are missing, -2 minus the
 -- last number added.
@@ -51,4 +51,8 @@ if type(id) == 'table' then
   return id
 end
 redis.call('HSET', KEYS[2], 'put', string.format('%.0f', put), 'o:' .. ARGV[1], ARGV[2], 'id', id)
+if not m[1] and not m[2] then -- the edge may be long gone; a live one renews this
+  redis.call('PEXPIRE', KEYS[1], ARGV[8])
+  redis.call('PEXPIRE', KEYS[2], ARGV[8])
+end
 return 1
