@@ -19,6 +19,10 @@ type SessionState struct {
 	// Keys lists the presence keys this session has announced, as canonical JSON strings. It is nil
 	// if the client has only one session.
 	Keys []string
+	// ExcessBytes is by how much the session's corrections have exceeded its allowance.
+	ExcessBytes int
+	// Suppressed means that the session produced no join notice, and so produces no leave notice.
+	Suppressed bool
 }
 
 // Checkpoint returns the sessions and their presence. Together with a document snapshot, they make
@@ -34,6 +38,7 @@ func (s *State) Checkpoint() []SessionState {
 	add := func(c *client, presence []byte) {
 		for _, id := range byClient[c] {
 			x := SessionState{ID: id, Client: c.id, Grant: s.sessions[id].grant.whole(), Presence: presence}
+			x.ExcessBytes, x.Suppressed = s.sessions[id].excessBytes, s.sessions[id].suppressed
 			if keys := s.sessions[id].keys; keys != nil {
 				x.Keys = append([]string{}, slices.Sorted(maps.Keys(keys))...)
 			}
@@ -62,6 +67,7 @@ func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *S
 	parser := protocol.NewParser(s.limits.Limits)
 	for _, x := range sessions {
 		session := s.enter(x.ID, x.Client, x.Grant)
+		session.excessBytes, session.suppressed = x.ExcessBytes, x.Suppressed
 		if c := session.client; x.Presence != nil {
 			c.presence = restorePresence(parser, x.Presence)
 			s.present = append(s.present, c)

@@ -2,6 +2,7 @@ package room
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/weftsync/weft/room/protocol"
@@ -86,5 +87,35 @@ func TestRestoredSizes(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestRestoredSessionKeepsItsCorrectionAllowance(t *testing.T) {
+	s := NewState(nil, Limits{})
+	s.Apply(Event{Kind: Join, Session: "w", Client: "w", Grant: Grant{Permission: ReadWrite}})
+	s.Apply(Event{Kind: Join, Session: "r", Client: "r", Grant: Grant{Permission: ReadOnly}})
+	says(t, s, "w", `{"type":"patch","documentPatches":[{"k":{"_exists":true,"x":"`+strings.Repeat("x", 200_000)+`"}}]}`)
+	const edit = `{"type":"patch","documentPatches":[{"k":{"x":1}}]}`
+	for range 30 {
+		restored := RestoreState(s.Document().Snapshot(), s.Checkpoint(), Limits{})
+		if got, want := says(t, restored, "r", edit), says(t, s, "r", edit); got != want {
+			t.Fatalf("got %.80s, want %.80s", got, want)
+		}
+	}
+}
+
+// An extra notice in a replay would shift the sequence numbers of all later ones.
+func TestRestoredSessionStaysSuppressed(t *testing.T) {
+	s := NewState(nil, Limits{})
+	s.Notify(NoticeMark{Last: 1, Visits: 2 * visitsEver * visitTakes})
+	s.Apply(Event{Kind: Join, Session: "s", Client: "c", Now: 1})
+	snapshot, err := NewState(nil, Limits{}).Document().Snapshot().WithRecord(s.Document().Snapshot().Record())
+	if err != nil {
+		t.Fatal(err)
+	}
+	restored := RestoreState(snapshot, s.Checkpoint(), Limits{})
+	restored.Notify(snapshot.Noticed())
+	if got := noticed(restored, Event{Kind: Leave, Session: "s", Now: 2}); len(got) > 0 {
+		t.Errorf("got %+v", got)
 	}
 }

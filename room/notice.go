@@ -89,6 +89,8 @@ type NoticeMark struct {
 	// Untold counts the joins suppressed since the last notice. Suppressed room creations and
 	// deletions count too.
 	Untold int `json:"untold,omitempty"`
+	// Unannounced means that the room has sessions, but RoomOccupied was suppressed.
+	Unannounced bool `json:"unannounced,omitempty"`
 }
 
 // A client that keeps joining and leaving, or creating and deleting a room, must not crowd out
@@ -152,7 +154,7 @@ func (s *State) visible() int { return len(s.sessions) - s.hidden }
 func (s *State) noticing(e *Event) []Effect {
 	clear(s.notices)
 	s.notices = s.notices[:0]
-	existed, before, unannounced := s.exists(), s.visible(), s.unannounced
+	existed, before, unannounced := s.exists(), s.visible(), s.doc.noticed.Unannounced
 	x, known := s.sessions[e.Session] // the event may remove it
 	effects := s.apply(e)
 	after := s.visible()
@@ -171,10 +173,10 @@ func (s *State) noticing(e *Event) []Effect {
 			s.notice(e, Notice{Kind: RoomCreated})
 		}
 	}
-	if announce && (before == 0 || s.unannounced) {
+	if announce && (before == 0 || unannounced) {
 		s.notice(e, Notice{Kind: RoomOccupied})
 	}
-	s.unannounced = after > 0 && !announce && (before == 0 || s.unannounced)
+	s.doc.noticed.Unannounced = after > 0 && !announce && (before == 0 || unannounced)
 	if announce {
 		s.notice(e, Notice{Kind: SessionJoined, Session: s.sessions[e.Session].info(e.Session)})
 	}

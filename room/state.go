@@ -59,10 +59,9 @@ type State struct {
 	makers       map[string]*client // creator of each presence key
 	greets       *Diff              // greeting cached at the last join; nil if stale
 
-	notifies    bool // notices are enabled
-	notices     []Notice
-	ending      bool // the room was deleted, but some sessions have yet to leave
-	unannounced bool // none of the current sessions produced a notice
+	notifies bool // notices are enabled
+	notices  []Notice
+	ending   bool // the room was deleted, but some sessions have yet to leave
 }
 
 type session struct {
@@ -77,8 +76,7 @@ type session struct {
 	excessBytes int
 	// cause is why the room itself has closed the session.
 	cause Cause
-	// suppressed means that the join notice was suppressed. Checkpoints do not store it, so a restored
-	// session does produce a leave notice.
+	// suppressed means that the join notice was suppressed.
 	suppressed bool
 }
 

@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 
@@ -32,12 +33,23 @@ func encodeSession(x *room.SessionState, edge string) []byte {
 			b = appendText(b, key)
 		}
 	}
+	if x.ExcessBytes != 0 {
+		b = binary.AppendUvarint(append(b, excessFollows), uint64(x.ExcessBytes))
+	}
+	if x.Suppressed {
+		b = append(b, isSuppressed)
+	}
 	b = appendJSON(b, x.Presence)
 	return appendText(b, edge)
 }
 
-// keysFollow marks a list of keys, in the position of the presence flag. Few sessions have keys.
-const keysFollow = 2
+// Tags for fields that few sessions have. They come in this order before the presence flag, which
+// is 0 or 1.
+const (
+	keysFollow    = 2
+	excessFollows = 3
+	isSuppressed  = 4
+)
 
 // decodeSession reverses encodeSession; ok is false if text is malformed.
 func decodeSession(id string, text []byte) (x room.SessionState, edge string, ok bool) {
@@ -46,13 +58,16 @@ func decodeSession(id string, text []byte) (x room.SessionState, edge string, ok
 	x.Client = r.text()
 	x.Grant.Permission = room.Permission(r.text())
 	x.Grant.Metadata = r.json()
-	if len(r.rest) > 0 && r.rest[0] == keysFollow {
-		r.rest = r.rest[1:]
+	if r.tag(keysFollow) {
 		x.Keys = []string{}
 		for n := r.number(); n > 0 && !r.bad; n-- {
 			x.Keys = append(x.Keys, r.text())
 		}
 	}
+	if r.tag(excessFollows) {
+		x.ExcessBytes = int(r.number())
+	}
+	x.Suppressed = r.tag(isSuppressed)
 	x.Presence = r.json()
 	edge = r.text()
 	return x, edge, !r.bad && len(r.rest) == 0 && (x.Presence == nil || json.Valid(x.Presence))
@@ -189,6 +204,12 @@ func (r *textReader) number() uint64 {
 	}
 	r.rest = r.rest[size:]
 	return n
+}
+
+// tag consumes the next byte if it is t.
+func (r *textReader) tag(t byte) (found bool) {
+	r.rest, found = bytes.CutPrefix(r.rest, []byte{t})
+	return found
 }
 
 func (r *textReader) text() string { return string(r.bytes()) }

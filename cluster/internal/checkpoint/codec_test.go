@@ -38,6 +38,8 @@ var codedSessions = []room.SessionState{
 	{Client: "a", Grant: room.Grant{Permission: room.ReadWrite, Metadata: json.RawMessage(`{"n":1}`)}, Presence: json.RawMessage(`{"k":{"x":1}}`)},
 	{Client: "twin", Keys: []string{`"k"`, "\"\xff\""}, Presence: json.RawMessage(`{"k":{"x":1}}`)},
 	{Client: "twin", Keys: []string{}},
+	{ExcessBytes: 5 << 20},
+	{Keys: []string{`"k"`}, ExcessBytes: 1, Suppressed: true},
 	{Client: "\xff\x00é\n", Grant: room.Grant{Permission: room.ReadOnly, Metadata: json.RawMessage{}}, Presence: json.RawMessage("{\"\xff<\u2028\":{}}")},
 }
 
