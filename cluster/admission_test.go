@@ -1,9 +1,12 @@
 package cluster
 
 import (
+	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -35,23 +38,81 @@ func TestLongMessagesNeedMemoryAtTheOwner(t *testing.T) {
 	w.gets(`"ack","messageId":"long"`)
 }
 
-// There is memory for only some of the large rooms that are joined at the same moment.
-func TestJoinsLoadOnlyTheRoomsThatFit(t *testing.T) {
-	t.Parallel()
-	const size, limit = 2 << 20, 12 << 20
-	addr, names := clustertest.StartRealRedis(t), strings.Fields("a b c d e f g h")
+// storeLargeRooms leaves rooms in Redis that the next node does not load by itself.
+func storeLargeRooms(t *testing.T, addr string, size int, names ...string) {
+	t.Helper()
 	first := startNode(t, addr, func(*Config) {})
 	for _, name := range names {
 		w := visit(t, first, name, "w")
 		w.scrawl("large", size)
 		w.gets(`"ack","messageId":"large"`)
 	}
-	leave(t, first)
+	leaveUnused(t, addr, first, names...)
+}
+
+func leaveUnused(t *testing.T, addr string, n *Node, names ...string) {
+	t.Helper()
+	leave(t, n)
 	db := redis.NewClient(&redis.Options{Addr: addr})
 	defer db.Close()
 	for _, name := range names { // or the next owner would load them as recently used
-		db.HDel(t.Context(), first.life.Load().Keys.Own(replog.PartitionOf(name)), "recent")
+		db.HDel(t.Context(), n.life.Load().Keys.Own(replog.PartitionOf(name)), "recent")
 	}
+}
+
+func startFullNode(t *testing.T, addr string) *Node {
+	t.Helper()
+	memory := budget.New(64 << 20)
+	memory.Keep(budget.Documents, 64<<20)
+	return startNode(t, addr, withBudget(memory))
+}
+
+func TestModerationNeedsNoFreeMemory(t *testing.T) {
+	t.Parallel()
+	addr, ctx := clustertest.StartRealRedis(t), t.Context()
+	storeLargeRooms(t, addr, 2<<20, "a", "b", "c", "d")
+	n := startFullNode(t, addr)
+	var all sync.WaitGroup
+	for what, do := range map[string]func() error{
+		"delete":  func() error { return n.Delete(ctx, "a", 0) },
+		"ban":     func() error { return n.Ban(ctx, "b", "w", time.Hour, "") },
+		"kick":    func() error { return n.Disconnect(ctx, "c", "s", protocol.CloseRestart) },
+		"regrant": func() error { return n.SetPermission(ctx, "d", "s", room.ReadOnly) },
+	} {
+		all.Go(func() {
+			if err := do(); err != nil && !errors.Is(err, room.ErrNoSession) {
+				t.Errorf("%s: %v", what, err)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// Its tombstones make it a large load, which would evict other rooms.
+func TestDeletedLargeRoomNeedsAdmission(t *testing.T) {
+	t.Parallel()
+	addr := clustertest.StartRealRedis(t)
+	first := startNode(t, addr, func(*Config) {})
+	w := visit(t, first, "r", "w")
+	for i := range 30 {
+		w.scrawl(fmt.Sprint(i, strings.Repeat("k", 100_000)), 1)
+	}
+	w.drawn("last")
+	if err := first.Delete(t.Context(), "r", 0); err != nil {
+		t.Fatal(err)
+	}
+	leaveUnused(t, addr, first, "r")
+	if _, err := startFullNode(t, addr).Document(t.Context(), "r"); !errors.Is(err, room.ErrNoMemory) {
+		t.Errorf("reading it: %v", err)
+	}
+}
+
+// There is memory for only some of the large rooms that are joined at the same moment.
+func TestJoinsLoadOnlyTheRoomsThatFit(t *testing.T) {
+	t.Parallel()
+	const size, limit = 2 << 20, 12 << 20
+	addr, names := clustertest.StartRealRedis(t), strings.Fields("a b c d e f g h")
+	storeLargeRooms(t, addr, size, names...)
 
 	n := startNode(t, addr, withBudget(budget.New(limit)))
 	joined := make(chan string, len(names))

@@ -54,7 +54,7 @@ func TestInheritedRoomEvictsAnotherInItsPartition(t *testing.T) {
 	if used := memory.Used(budget.Documents); used > limit {
 		t.Errorf("documents take %d bytes", used)
 	}
-	err := heir.Delete(t.Context(), victim, 0)
+	_, err := heir.Document(t.Context(), victim)
 	if !errors.Is(err, room.ErrNoMemory) || !errors.As(err, new(*room.NotAsked)) {
 		t.Errorf("a request for the evicted room: %v", err)
 	}

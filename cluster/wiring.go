@@ -24,8 +24,8 @@ func newEdge(i *incarnation) *edge.Edge {
 		MaxSessionBytes: c.MaxSessionBytes, MaxBufferBytes: c.MaxBufferBytes, MaxLogBytes: c.MaxLogBytes, Budget: c.Budget,
 		Written: func() int { return i.versions.written() }, Owners: owners{i}, Tracer: c.tracer, Counts: &i.stats.edge,
 		StoredSize: func(ctx context.Context, id string) int {
-			infos, _ := i.store.Infos(ctx, map[string]int{id: replog.PartitionOf(id)}) // the join reports an outage
-			return infos[id].Bytes
+			size, _ := i.store.Size(ctx, replog.PartitionOf(id), id) // the join reports an outage
+			return size
 		},
 	})
 }

@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/redis/go-redis/v9"
@@ -62,4 +63,31 @@ func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]roo
 		}
 	}
 	return infos, nil
+}
+
+// Size returns a room's stored size as [Store.LoadAfter] sees it, or 0 if it has no checkpoint.
+func (r *Store) Size(ctx context.Context, partition int, roomID string) (int, error) {
+	key := r.key(partition, "r:"+roomID)
+	info, err := r.client.HGet(ctx, key, "info").Result()
+	meta := map[string]string{"info": info}
+	if err == nil && info == "" {
+		meta, err = r.client.HGetAll(ctx, key).Result()
+	}
+	if err != nil && !errors.Is(err, redis.Nil) {
+		return 0, fmt.Errorf("room metadata cannot be read: %w", err)
+	}
+	return storedSize(meta), nil
+}
+
+// storedSize returns the bytes in a checkpoint's document. A deleted room has no summary but keeps
+// its tombstones, so its size is an upper bound.
+func storedSize(meta map[string]string) (size int) {
+	if info, ok := decodeInfo(meta["info"]); ok {
+		return info.Bytes
+	}
+	pages, _ := pagesOf(meta) // the load reports a bad checkpoint
+	for _, p := range pages {
+		size += p.parts * partBytes
+	}
+	return size
 }

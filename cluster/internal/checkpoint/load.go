@@ -226,7 +226,7 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 	}
 	s.fields = len(fields)
 	if len(fields) > fewFields {
-		release, err := l.largeTurn(ctx, len(fields))
+		release, err := l.largeTurn(ctx)
 		if err != nil {
 			return err
 		}
@@ -276,14 +276,10 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 	return nil
 }
 
-// largeTurn waits for memory and then for a slot to read a document with the given number of parts.
-func (l *loading) largeTurn(ctx context.Context, parts int) (release func(), err error) {
+// largeTurn waits for memory and then for a slot to read a document with many parts.
+func (l *loading) largeTurn(ctx context.Context) (release func(), err error) {
 	if l.afford != nil {
-		info, ok := decodeInfo(l.meta["info"])
-		if !ok { // a deleted room has no summary, but keeps its tombstones
-			info.Bytes = parts * partBytes
-		}
-		if err := l.afford(info.Bytes); err != nil {
+		if err := l.afford(storedSize(l.meta)); err != nil {
 			return nil, err
 		}
 	}

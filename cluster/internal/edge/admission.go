@@ -27,6 +27,19 @@ const (
 	askPatience = time.Second
 )
 
+// needsAdmission reports whether a question may be refused for lack of memory. Moderation may not:
+// it is how an operator gets rid of whatever has filled the memory.
+func needsAdmission(it *replog.Item) bool {
+	switch {
+	case it.Kind == replog.ItemLook: // loads no room
+		return false
+	case it.Kind == replog.ItemRequest && it.Urgent: // short, so cheap to parse
+		q, err := room.ParseRequest(it.Text)
+		return err != nil || q.Kind != room.AskDelete && q.Kind != room.AskBan
+	}
+	return it.Kind != replog.ItemDisconnect && it.Kind != replog.ItemRegrant
+}
+
 // affordJoin waits until the owner has memory to load a room, or returns why the join is refused.
 func (e *Edge) affordJoin(ctx context.Context, roomID string) error {
 	switch err := e.affordLoad(ctx, roomID, false); {

@@ -21,7 +21,7 @@ const urgentBytes = 4 << 20
 // Question is like Ask but does not mark the item urgent. A question that reads a document fails
 // when the owner changes, because a later owner will not resend the document.
 func (e *Edge) Question(ctx context.Context, it replog.Item, reads bool) (*replog.Reply, error) {
-	if it.Kind != replog.ItemLook { // any other item loads its room
+	if needsAdmission(&it) {
 		if err := e.affordLoad(ctx, it.Room, it.Urgent); err != nil {
 			return nil, &room.NotAsked{Why: err}
 		}
