@@ -61,6 +61,7 @@ type Budget struct {
 	live      atomic.Int64 // live bytes as of the last GC
 	counted   atomic.Int64 // sum of kept at that time
 	collected atomic.Uint64
+	sampling  sync.Mutex // held to update the three above
 }
 
 // New returns a budget of limit bytes. If limit is not positive it returns nil, which has no limit.

@@ -1,6 +1,9 @@
 package budget
 
-import "runtime/metrics"
+import (
+	"runtime"
+	"runtime/metrics"
+)
 
 // Thresholds for live memory, in percent of the limit. Above scarceAt, slow consumers should be
 // closed. Above fullAt, new clients should be refused. The garbage collector needs the rest.
@@ -20,6 +23,8 @@ func (b *Budget) Look() (fresh bool) {
 		{Name: "/gc/heap/live:bytes"},
 		{Name: "/memory/classes/heap/stacks:bytes"},
 	}
+	b.sampling.Lock()
+	defer b.sampling.Unlock()
 	metrics.Read(s)
 	b.live.Store(int64(s[1].Value.Uint64() + s[2].Value.Uint64()))
 	fresh = b.collected.Swap(s[0].Value.Uint64()) != s[0].Value.Uint64()
@@ -27,6 +32,21 @@ func (b *Budget) Look() (fresh bool) {
 		b.counted.Store(b.keeps())
 	}
 	return fresh
+}
+
+// Collect runs a GC cycle and samples its result. [Budget.Look] alone overestimates if memory was
+// released after the last cycle began. Collect does nothing until Look has seen a cycle, since no
+// later sample might replace its own.
+func (b *Budget) Collect() {
+	if b == nil || b.collected.Load() == 0 {
+		return
+	}
+	before := b.keeps()
+	runtime.GC()
+	b.Look()
+	b.sampling.Lock()
+	defer b.sampling.Unlock()
+	b.counted.Store(max(before, b.counted.Load())) // a cycle keeps what was live when it began
 }
 
 func (b *Budget) keeps() (n int64) {

@@ -1,7 +1,6 @@
 package owner
 
 import (
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,7 +54,7 @@ func TestLoadsProceedWhenNoMemoryCanBeFreed(t *testing.T) {
 		p.config.Budget.Keep(budget.Documents, testLimit)
 		load := func(what string, stored int, want time.Duration) {
 			began := time.Now()
-			r, err := p.all.affordLoad(t.Context(), stored)
+			r, err := p.affordLoad(t.Context(), "r", stored)
 			r.free()
 			if took := time.Since(began); err != nil || took < want || took > want+loadPoll {
 				t.Errorf("%s: waited %v, want %v: %v", what, took, want, err)
@@ -67,20 +66,6 @@ func TestLoadsProceedWhenNoMemoryCanBeFreed(t *testing.T) {
 		load("a victim that stays", 2<<20, loadPatience)
 		if v := p.victims(); v != nil {
 			t.Errorf("%q still refuse joins", v)
-		}
-	})
-}
-
-func TestVictimsAreEmptyRoomsAndThenTheLargest(t *testing.T) {
-	budgeted(t, func(t *testing.T, p *partition) {
-		p.largeRooms.Store(&[]largeRoom{{p, "medium", 20, 1}, {p, "largest", 30, 5}, {p, "empty", 10, 0}})
-		for bytes, want := range map[int64][]string{10: {"empty"}, 40: {"empty", "largest"}} {
-			if p.all.chooseVictims(bytes); !slices.Equal(p.victims(), want) {
-				t.Errorf("for %d bytes: %q, want %q", bytes, p.victims(), want)
-			}
-		}
-		if got := p.admit("empty", 1); got != replog.MemoryFull {
-			t.Errorf("a join to a victim got %q", got)
 		}
 	})
 }

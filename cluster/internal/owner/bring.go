@@ -31,6 +31,7 @@ const maxWaiting = 8 << 20
 
 // bring starts fetching what the awaited rooms need.
 func (p *partition) bring(t *fanout, names []string) {
+	ctx := p.loadCtx
 	for _, name := range names {
 		if p.replica.Rooms[name] != nil {
 			p.proceed(t, name, nil)
@@ -39,7 +40,7 @@ func (p *partition) bring(t *fanout, names []string) {
 		p.get(arrival{room: name, memory: p.admitted[name]}, func(a *arrival) {
 			afford := func(stored int) (err error) {
 				if a.memory == nil {
-					a.memory, err = p.all.affordLoad(p.ctx, stored)
+					a.memory, err = p.affordLoad(ctx, name, stored)
 				}
 				return err
 			}
@@ -147,6 +148,7 @@ func (p *partition) arrive(a arrival) {
 		t.Add(p.replica.Worked(a.room))
 		p.weigh()
 		p.dropAbandonedDiffs() // before more work takes the room away again
+		p.closeVictims()       // likewise
 		p.proceed(&t, a.room, nil)
 	case a.item != nil:
 		a.item.Text, a.item.Lost = a.text, a.err != nil

@@ -10,7 +10,7 @@
 // Persistence: save.go checkpoints rooms and trims the log, source.go reads both back, bring.go
 // loads a room while the others continue, and restore.go rewrites data that Redis has lost.
 // rewrite.go lets a cluster downgrade to an earlier version, and stop.go handles data that this
-// node cannot read. admission.go and shed.go keep loads within the memory budget.
+// node cannot read. admission.go, loads.go and shed.go keep loads within the memory budget.
 //
 // Lock order: readers.mu before Ownership.mu, and Ownership.looking before the locks of the
 // partitions' chains. A partition's own state needs no lock, because only its goroutine uses it.

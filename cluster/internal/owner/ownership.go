@@ -38,7 +38,7 @@ type Ownership struct {
 	// handing limits concurrent handovers. A partition is paused during its handover, and the pause
 	// grows with the number in progress.
 	handing handOverTurns
-	loads   loads                                   // see admission.go
+	loads   loads                                   // see loads.go
 	victims atomic.Pointer[map[*partition][]string] // see shed.go
 
 	looking    sync.Mutex
@@ -65,7 +65,6 @@ func New(l *life.Life, c Config) *Ownership {
 		builders:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		workers:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		handing:    newHandOverTurns(),
-		loads:      loads{first: make(chan struct{}, 1), released: make(chan struct{}, 1)},
 		lookScript: redisx.Pipelined{Script: schema.LookScript},
 		requested:  room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stopped{}, offered: map[int]offer{},
 	}

@@ -38,11 +38,13 @@ type partition struct {
 	chain    checkpoint.Chain
 	used     atomic.Bool // its log has had an entry, under this owner or an earlier one
 
-	ctx        context.Context
-	cancel     context.CancelFunc
-	fenced     atomic.Bool // another node owns it; send nothing more
-	handedOver atomic.Bool // handover in progress, so refused writes are expected
-	tasks      sync.WaitGroup
+	ctx         context.Context
+	cancel      context.CancelFunc
+	loadCtx     context.Context // ends at the next restore, which starts the loads again
+	cancelLoads context.CancelFunc
+	fenced      atomic.Bool // another node owns it; send nothing more
+	handedOver  atomic.Bool // handover in progress, so refused writes are expected
+	tasks       sync.WaitGroup
 
 	arrivals chan arrival // results for awaited rooms
 	stopped  bool         // found unreadable data; see type stopped
@@ -62,6 +64,8 @@ type partition struct {
 	admitted map[string]*reservation // rooms admitted by the current entry
 
 	largeRooms atomic.Pointer[[]largeRoom] // see shed.go
+	demanded   atomic.Pointer[[]string]    // awaited rooms that clients are waiting for
+	blocked    atomic.Bool                 // over maxWaiting, so no entries are applied
 	shedAt     time.Time                   // when a victim's sessions were last closed
 
 	deaths   int          // see claimed; 0: this owner has survived the log
@@ -150,6 +154,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 		p.cause = "taken from nobody"
 	}
 	p.ctx, p.cancel = context.WithCancel(o.life.Ctx)
+	p.loadCtx, p.cancelLoads = context.WithCancel(p.ctx)
 	p.replica = replog.NewReplica(c.base, partitionSource{p})
 	p.schedule = replog.SaveSchedule{Interval: o.config.SaveInterval, Unsaved: unsaved, Idle: p.idle}
 	p.compared = c.base.Lost

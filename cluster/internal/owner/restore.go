@@ -152,6 +152,8 @@ func (o *Ownership) requestVerify() {
 // restore reads the data that only Redis has, and starts rewriting everything the owner knows.
 func (p *partition) restore() {
 	p.restores++
+	p.cancelLoads()
+	p.loadCtx, p.cancelLoads = context.WithCancel(p.ctx)
 	p.config.Counts.Restored.Add(1)
 	p.life.Log.Warn("Redis has lost some of a partition's data; its owner is restoring it from memory", "partition", p.number)
 	_ = partitionSource{p}.retry("a partition cannot be restored", func(context.Context) error { return p.tryRestore() })

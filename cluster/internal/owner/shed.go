@@ -21,22 +21,31 @@ type largeRoom struct {
 	bytes, sessions int
 }
 
-// listLarge publishes the partition's large rooms for chooseVictims.
+// listLarge publishes the partition's large and demanded rooms for makeSpace.
 func (p *partition) listLarge() {
 	var list []largeRoom
 	for name, r := range p.replica.Rooms {
-		if r.State.Document().Size() > budget.SmallRoom && !p.stopped && !p.restoring() {
+		if r.State.Document().Size() > budget.SmallRoom {
 			document, presence := r.State.Memory()
 			list = append(list, largeRoom{p, name, document + presence, len(r.EdgeOf)})
 		}
 	}
+	if last := p.largeRooms.Load(); last != nil {
+		for _, r := range *last {
+			if p.replica.Rooms[r.name] == nil && p.replica.Awaited[r.name] != nil { // away for work
+				list = append(list, r)
+			}
+		}
+	}
+	if p.stopped || p.restoring() {
+		list = nil
+	}
 	p.largeRooms.Store(&list)
+	p.demanded.Store(new(p.replica.Demanded()))
 }
 
-// chooseVictims picks enough rooms to free the given bytes: first those without sessions, then the
-// largest. It reports false if there is no room to pick from.
-func (o *Ownership) chooseVictims(bytes int64) bool {
-	var rooms []largeRoom
+// candidates lists the possible victims: first those without sessions, then the largest.
+func (o *Ownership) candidates() (rooms []largeRoom) {
 	for _, p := range o.list() {
 		if list := p.largeRooms.Load(); list != nil {
 			rooms = append(rooms, *list...)
@@ -45,12 +54,39 @@ func (o *Ownership) chooseVictims(bytes int64) bool {
 	slices.SortFunc(rooms, func(a, b largeRoom) int {
 		return cmp.Or(min(a.sessions, 1)-min(b.sessions, 1), b.bytes-a.bytes, cmp.Compare(a.name, b.name))
 	})
-	victims := map[*partition][]string{}
-	for _, r := range rooms {
-		if bytes > 0 {
-			victims[r.partition] = append(victims[r.partition], r.name)
-			bytes -= int64(r.bytes)
+	return rooms
+}
+
+// chooseVictims picks from rooms for the first load in line, which takes the given bytes. An
+// eviction takes seconds, so it provides for the rest of the line too. But it closes no sessions
+// for background loads, which can take turns in the same memory.
+func (o *Ownership) chooseVictims(rooms []largeRoom, bytes int) []largeRoom {
+	lacks := o.config.Budget.Lacks(bytes)
+	if lacks == 0 {
+		return nil
+	}
+	all, demanded := o.loads.behindFirst()
+	for n, r := range rooms {
+		if lacks+all <= 0 || r.sessions > 0 && lacks+demanded <= 0 {
+			return rooms[:n]
 		}
+		lacks -= int64(r.bytes)
+	}
+	return rooms
+}
+
+// makeSpace updates the victims. It reports false if there is no room to pick from.
+func (o *Ownership) makeSpace(bytes int) bool {
+	rooms := o.candidates() // before the budget is read, or an eviction could be missing from both
+	chosen := o.chooseVictims(rooms, bytes)
+	closes := func(r largeRoom) bool { return r.sessions > 0 && !slices.Contains(r.partition.victims(), r.name) }
+	if slices.ContainsFunc(chosen, closes) {
+		o.config.Budget.Collect() // the last measurement may include rooms that are gone
+		chosen = o.chooseVictims(rooms, bytes)
+	}
+	victims := map[*partition][]string{}
+	for _, r := range chosen {
+		victims[r.partition] = append(victims[r.partition], r.name)
 	}
 	o.victims.Store(&victims)
 	for p := range victims {
@@ -72,14 +108,22 @@ func (p *partition) shed() {
 	if len(victims) == 0 {
 		return
 	}
+	p.closeVictims()
+	for _, name := range victims {
+		if r := p.replica.Rooms[name]; r != nil && len(r.EdgeOf) == 0 && r.Dirty() {
+			p.save(true)
+		}
+	}
+	p.evict()
+	p.weigh()
+}
+
+// closeVictims closes the sessions of the partition's victims.
+func (p *partition) closeVictims() {
 	const again = 5 * time.Second // a join may have been admitted just before
 	mayClose := time.Since(p.shedAt) >= again
-	for _, name := range victims {
-		switch r := p.replica.Rooms[name]; {
-		case r == nil:
-		case len(r.EdgeOf) == 0 && r.Dirty():
-			p.save(true)
-		case len(r.EdgeOf) > 0 && mayClose:
+	for _, name := range p.victims() {
+		if r := p.replica.Rooms[name]; r != nil && len(r.EdgeOf) > 0 && mayClose {
 			p.shedAt = time.Now()
 			p.life.Log.Warn("closing a large room's sessions to load other rooms; add nodes or raise the memory limit", "room", name, "count", len(r.EdgeOf))
 			for session := range r.EdgeOf {
@@ -87,6 +131,4 @@ func (p *partition) shed() {
 			}
 		}
 	}
-	p.evict()
-	p.weigh()
 }

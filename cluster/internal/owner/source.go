@@ -25,7 +25,7 @@ func (s partitionSource) retry(what string, do func(context.Context) error) erro
 	for {
 		s.p.reads.Add(1)
 		err := do(s.p.ctx)
-		if err == nil || errors.Is(err, errUnreadable) || s.p.ctx.Err() != nil {
+		if err == nil || errors.Is(err, errUnreadable) || errors.Is(err, errLoadCanceled) || s.p.ctx.Err() != nil {
 			return err
 		}
 		s.p.life.Trouble.Note(what, err)
@@ -137,7 +137,7 @@ func (s partitionSource) load(name string, afford func(stored int) error) (*repl
 		return err
 	})
 	if err != nil {
-		if p.ctx.Err() == nil && !errors.As(err, new(*format.UnknownError)) {
+		if p.ctx.Err() == nil && !errors.Is(err, errLoadCanceled) && !errors.As(err, new(*format.UnknownError)) {
 			failures := p.config.Counts.LoadFailures.Add(1)
 			p.all.unloaded.Do(func() {
 				p.life.Log.Error("the room cannot be loaded; it stays closed and its stored data is left untouched", "room", name, "error", err, "failures", failures)

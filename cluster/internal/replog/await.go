@@ -223,3 +223,14 @@ func (f *Replica) Fetch(names []string) []string {
 	}
 	return names
 }
+
+// Demanded returns the awaited rooms for which a join or a message is waiting.
+func (f *Replica) Demanded() (names []string) {
+	fromClient := func(x awaitingItem) bool { return x.item.Kind == ItemJoin || x.item.Kind == ItemMessage }
+	for name, r := range f.Awaited {
+		if slices.ContainsFunc(r.items, fromClient) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
