@@ -74,8 +74,8 @@ func (p *partition) process(entries []logEntry) {
 		}
 		p.log.last = e.ID.String()
 		p.used.Store(true)
-		if p.log.latest = time.Now(); len(p.log.entries) == 0 {
-			p.log.since = p.log.latest
+		if len(p.log.entries) == 0 {
+			p.log.since = time.Now()
 		}
 		large := 0
 		for k := range b.Items {
@@ -97,7 +97,7 @@ func (p *partition) process(entries []logEntry) {
 			kind := b.Items[k].Kind
 			left = left || kind == replog.ItemLeave || kind == replog.ItemDisconnect || kind == replog.ItemEdgeGone
 			if name := b.Items[k].Room; name != "" && kind != replog.ItemLook { // refused joins must not delay eviction
-				p.lastUse[name] = p.log.latest
+				p.lastUse[name] = time.Now()
 				p.noteChange(name)
 			}
 		}

@@ -100,7 +100,6 @@ type logState struct {
 	deliveredUpto replog.ID // the previous owner has sent all outputs up to here
 	entries       []entrySize
 	since         time.Time   // approximate time of entries[0]
-	latest        time.Time   // when the last entry was applied
 	large         []largeText // the entries' large messages
 }
 

@@ -20,9 +20,6 @@ const (
 	// longLog divides the log's limit to give the size at which it is trimmed regardless of cost. A
 	// long log is slow to replay, and a full one blocks the sessions.
 	longLog = 4
-	// A log that is still being written to would need another save right away. Up to shortLog bytes,
-	// which take a millisecond or two to replay, it waits for up to busyIntervals.
-	shortLog, busyIntervals = 32 << 10, 4
 	// The approximate bytes that a save writes in addition to pages, per room and per session.
 	perSave, perSavedSession = 512, 32
 	// A failed save is retried after firstSaveBackoff, or the save interval if that is shorter.
@@ -48,16 +45,10 @@ type Backlog struct {
 	Begins ID // the last entry that was trimmed
 	Bytes  int
 	Since  time.Time // approximate time of its first entry
-	Latest time.Time // when its last entry was applied
 	Limit  int       // the size at which appends are refused
 }
 
 func (b Backlog) budget(now time.Time) int { return saveBudget(b.Bytes, now.Sub(b.Since), b.Limit) }
-
-// mayWait reports whether a log is short, young and still growing.
-func (b Backlog) mayWait(interval time.Duration, now time.Time) bool {
-	return b.Bytes < shortLog && now.Sub(b.Since) < busyIntervals*interval && now.Sub(b.Latest) < interval/8 && !b.MustTrim(now)
-}
 
 // MustTrim reports whether the log is so long or old that it is trimmed regardless of cost.
 func (b Backlog) MustTrim(now time.Time) bool { return b.Bytes > 0 && b.budget(now) == math.MaxInt }
@@ -93,9 +84,6 @@ func (s *SaveSchedule) Plan(f *Replica, r SaveRequest, now time.Time) (rooms []s
 		return changed, true
 	}
 	budget, cost := r.Log.budget(now), perSave
-	if r.Log.mayWait(s.Interval, now) {
-		budget = 0
-	}
 	for _, name := range changed {
 		if cost <= budget {
 			cost += s.Cost(f.Rooms[name], budget-cost)

@@ -42,23 +42,3 @@ func TestSaveBackoff(t *testing.T) {
 		}
 	}
 }
-
-func TestBusyLogsAreSavedLessOften(t *testing.T) {
-	now := time.Now()
-	for name, c := range map[string]struct {
-		bytes     int
-		age, idle time.Duration
-		due       bool
-	}{
-		"still growing": {8 << 10, time.Second, 0, false},
-		"gone idle":     {8 << 10, time.Second, time.Second / 2, true},
-		"long":          {shortLog, time.Second, 0, true},
-		"old":           {8 << 10, busyIntervals * time.Second, 0, true},
-	} {
-		s := SaveSchedule{Interval: time.Second}
-		log := Backlog{Bytes: c.bytes, Since: now.Add(-c.age), Latest: now.Add(-c.idle), Limit: 1 << 20}
-		if _, due := s.Plan(NewReplica(PartitionCheckpoint{Position: ID{MS: 1}}, nil), SaveRequest{Log: log}, now); due != c.due {
-			t.Errorf("%s: due is %v", name, due)
-		}
-	}
-}

@@ -164,7 +164,7 @@ func (w *world) applyNext(n *node) {
 	w.note("%s applies %s: %s/%d, verdict %v", n.id, e.ID, b.Edge, b.Number, v)
 	o.last = e.ID.String()
 	o.fence.Chain.Read(o.last)
-	if o.backlog.Latest = w.now; len(o.untrimmed) == 0 {
+	if len(o.untrimmed) == 0 {
 		o.backlog.Since = w.now
 	}
 	o.untrimmed = append(o.untrimmed, e)
