@@ -10,34 +10,46 @@
 -- Every entry carries the previous entry's id, so that an owner notices when Redis has lost the
 -- tail of the log. A ! after that id means that Redis may have lost entries in between, because its
 -- history (the replication id) has changed. That happens on restart and when a replica is promoted.
-local m = redis.call('HMGET', KEYS[2], 'put', 'cut', 'last', 'history')
-local put = tonumber(m[1] or '0')
-if put - tonumber(m[2] or '0') >= tonumber(ARGV[2]) then
+--
+-- This script is half of Redis's work for an edit. So it looks up each global once, and lets
+-- arithmetic convert strings, which tonumber would parse twice.
+local call, keys, args = redis.call, KEYS, ARGV
+local m = call('HMGET', keys[2], 'put', 'cut', 'last', 'history')
+local put = (m[1] or 0) + 0
+if put - (m[2] or 0) - args[2] >= 0 then
   return false
 end
-if KEYS[3] and redis.call('LLEN', KEYS[3]) ~= tonumber(ARGV[4]) then
+if keys[3] and call('LLEN', keys[3]) ~= tonumber(args[4]) then
   return redis.error_reply('PARTS of a large message are missing')
 end
-if ARGV[3] == '1' then
-  redis.call('HDEL', KEYS[2], '') -- after this write a full Redis accepts the rest
+if args[3] == '1' then
+  call('HDEL', keys[2], '') -- after this write a full Redis accepts the rest
 end
+local before, history = m[3] or '', m[4] or ''
+local id = call('XADD', keys[1], '*', 'p', before, 'b', args[1])
 -- Asking for the replication id costs as much as the append itself. A restart or failover is
 -- unlikely to finish within 100 ms of the last entry that Redis has.
-local before, history = m[3] or '', m[4] or ''
-local time = redis.call('TIME')
-if math.abs(time[1] * 1000 + time[2] / 1000 - tonumber(string.match(before, '%d+') or '0')) > 100 then
+local match = string.match
+local last = match(before, '[^-]+') or 0
+local pause = match(id, '[^-]+') - last
+if pause <= 0 then -- ids never go back, but the clock may have
+  local time = call('TIME')
+  pause = last - time[1] * 1000 - time[2] / 1000
+end
+if pause > 100 then
   local info = redis.pcall('INFO', 'replication') -- the Redis user may lack permission
-  history = type(info) == 'string' and string.match(info, 'master_replid:(%w+)') or ''
+  history = type(info) == 'string' and match(info, 'master_replid:(%w+)') or ''
   if m[4] and history ~= m[4] then
     before = before .. '!'
+    call('XDEL', keys[1], id)
+    id = call('XADD', keys[1], '*', 'p', before, 'b', args[1])
   end
 end
-local id = redis.call('XADD', KEYS[1], '*', 'p', before, 'b', ARGV[1])
-redis.call('HSET', KEYS[2], 'put', string.format('%.0f', put + #ARGV[1]), 'last', id)
+call('HSET', keys[2], 'put', string.format('%d', put + #args[1]), 'last', id)
 if history ~= m[4] then
-  redis.call('HSET', KEYS[2], 'history', history)
+  call('HSET', keys[2], 'history', history)
 end
-if KEYS[3] and redis.call('PERSIST', KEYS[3]) == 1 then -- only on the first append
-  redis.call('HINCRBY', KEYS[2], 'large', ARGV[4]) -- until the owner removes it with the entry
+if keys[3] and call('PERSIST', keys[3]) == 1 then -- only on the first append
+  call('HINCRBY', keys[2], 'large', args[4]) -- until the owner removes it with the entry
 end
 return id .. ' ' .. before
