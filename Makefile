@@ -64,7 +64,7 @@ $(PLAYGROUND)/dist/index.html: $(WEB_FILES)
 .PHONY: test
 test: lint docker-deps test-go test-integration ## run every test (installs what they need)
 	@# The container tests mostly wait out faults, so run other tests alongside them.
-	$(MAKE) --no-print-directory --jobs=2 --output-sync=target test-docker chart-test test-release
+	$(MAKE) --no-print-directory --jobs=2 --output-sync=target --assume-old=test-deps --assume-old=docker-deps --assume-old=build test-docker chart-test test-release
 
 .PHONY: lint
 lint: bin/golangci-lint ## run gofmt and golangci-lint (with go vet) on every Go module; see .golangci.yml

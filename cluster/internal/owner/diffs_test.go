@@ -14,13 +14,14 @@ import (
 
 func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	o := offline(t)
-	o.config.Diffs, _ = delivery.New(o.life, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
+	outbox, _ := delivery.New(o.life, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
+	o.config.Outbox, o.config.Diffs = outbox, outbox
+	giveLease(t, o)
 	o.builders = nil // no build can start
 	p := newPartition(o, 0, claimed{})
 	defer p.tasks.Wait()
 	defer p.cancel()
 	p.replica.Rooms["r"] = p.replica.NewRoom("r", nil)
-	p.log.deliveredUpto = replog.ID{MS: 1 << 40} // there is no lease to send anything with
 
 	sender := replog.NewSender("e", room.Limits{}.WithDefaults())
 	entry := func(kind replog.ItemKind, session, text string) (replog.ID, *replog.Batch) {
