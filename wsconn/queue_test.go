@@ -323,10 +323,10 @@ func TestGatheringEndsWithTheLoad(t *testing.T) {
 }
 
 // Under heavy load the first message after a quiet spell goes out immediately, and any that follow
-// within 4 ms share one write.
+// share one write at the room's next turn. Turns are 4 ms and one slot apart; here at 3 ms, 8 ms, …
 func TestGathering(t *testing.T) {
 	got := gather(t, 0, heavy, func(g *guest, _ *client) {
-		for i, pause := range []time.Duration{1 * ms, 1 * ms, 1 * ms, 2 * ms, 20 * ms, 4 * ms, 0} {
+		for i, pause := range []time.Duration{1 * ms, 1 * ms, 2 * ms, 1 * ms, 20 * ms, 4 * ms, 0} {
 			g.send(fmt.Sprint(i))
 			synctest.Wait()
 			time.Sleep(pause)
@@ -334,8 +334,8 @@ func TestGathering(t *testing.T) {
 	})
 	expectWrites(t, got,
 		written{0, []string{"0"}},
-		written{4 * ms, []string{"1", "2", "3"}},
-		written{8 * ms, []string{"4"}},
+		written{3 * ms, []string{"1", "2"}},
+		written{8 * ms, []string{"3", "4"}},
 		written{25 * ms, []string{"5"}},
 		written{29 * ms, []string{"6"}},
 	)
@@ -351,9 +351,9 @@ func TestGatheringLonger(t *testing.T) {
 	})
 	expectWrites(t, got,
 		written{0, []string{"0"}},
-		written{10 * ms, []string{"1", "2", "3"}},
-		written{20 * ms, []string{"4", "5", "6"}},
-		written{30 * ms, []string{"7", "8"}},
+		written{15 * ms / 2, []string{"1", "2"}},
+		written{20 * ms, []string{"3", "4", "5", "6"}},
+		written{65 * ms / 2, []string{"7", "8"}},
 	)
 }
 
@@ -379,16 +379,15 @@ func TestControlFramesDoNotWait(t *testing.T) {
 		time.Sleep(1 * ms)
 		c.raw(frame(ws.OpPing, true, "ping"))
 		synctest.Wait()
-		time.Sleep(1 * ms)
 		g.send("2")
 		synctest.Wait()
-		time.Sleep(1 * ms)
+		time.Sleep(ms / 2) // still before the room's turn
 		g.Socket.Close(protocol.CloseNormal)
 	})
 	expectWrites(t, got,
 		written{0, []string{"0"}},
 		written{2 * ms, []string{"ping", "1"}},
-		written{4 * ms, []string{"2", closeBody(1000, "closed by the server")}},
+		written{5 * ms / 2, []string{"2", closeBody(1000, "closed by the server")}},
 	)
 }
 
