@@ -229,18 +229,17 @@ func (x *Inbox) entry(m redis.XMessage) {
 // take handles an entry from an owner's node. trimmed means that earlier entries, from any node, were
 // lost.
 func (x *Inbox) take(owner string, number uint64, trimmed bool, data []byte) {
-	lost := false
+	var duplicate, missed bool
 	defer func() { // after unlocking
-		if lost {
+		if missed {
 			x.life.Log.Warn("updates from other nodes were lost; closing sockets so that clients reconnect for a diff", "peer", owner)
 		}
 	}()
 	h := x.senderState(owner)
 	h.taking.Lock()
 	defer h.taking.Unlock()
-	duplicate, missed := replog.Sequence(h.number(), number, trimmed)
+	duplicate, missed = replog.Sequence(h.number(), number, trimmed)
 	if missed {
-		lost = true
 		x.config.Edge.Missed()
 	}
 	if duplicate {
