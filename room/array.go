@@ -283,9 +283,9 @@ func (e *rewriting) rewrite() {
 
 // maxUnnamed limits how many zeros a delta may add without a run writing to them. Otherwise a few
 // bytes could create megabytes that the room must store and send to every joining client. The
-// published client writes every element it adds, but a few stay unwritten if another client has
-// truncated the array in the meantime. A joining client receives presence twice, so the limit for
-// presence is half this.
+// published client writes every element it adds, but some stay unwritten if the array was cut in
+// the meantime; see dropStale. A joining client receives presence twice, so the limit for presence
+// is half this.
 const maxUnnamed = 1024
 
 // mayApply reports whether applying d to n elements adds no more than most unwritten elements. The

@@ -23,6 +23,9 @@ type SessionState struct {
 	ExcessBytes int
 	// Suppressed means that the session produced no join notice, and so produces no leave notice.
 	Suppressed bool
+	// Stale means that the session reconnected with deltas for a list that has since been cut. Such
+	// deltas are dropped instead of closing it.
+	Stale bool
 }
 
 // Checkpoint returns the sessions and their presence. Together with a document snapshot, they make
@@ -38,7 +41,7 @@ func (s *State) Checkpoint() []SessionState {
 	add := func(c *client, presence []byte) {
 		for _, id := range byClient[c] {
 			x := SessionState{ID: id, Client: c.id, Grant: s.sessions[id].grant.whole(), Presence: presence}
-			x.ExcessBytes, x.Suppressed = s.sessions[id].excessBytes, s.sessions[id].suppressed
+			x.ExcessBytes, x.Suppressed, x.Stale = s.sessions[id].excessBytes, s.sessions[id].suppressed, s.sessions[id].stale
 			if keys := s.sessions[id].keys; keys != nil {
 				x.Keys = append([]string{}, slices.Sorted(maps.Keys(keys))...)
 			}
@@ -67,7 +70,7 @@ func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *S
 	parser := protocol.NewParser(s.limits.Limits)
 	for _, x := range sessions {
 		session := s.enter(x.ID, x.Client, x.Grant)
-		session.excessBytes, session.suppressed = x.ExcessBytes, x.Suppressed
+		session.excessBytes, session.suppressed, session.stale = x.ExcessBytes, x.Suppressed, x.Stale
 		if c := session.client; x.Presence != nil {
 			c.presence = restorePresence(parser, x.Presence)
 			s.present = append(s.present, c)

@@ -143,11 +143,18 @@ func (s *State) withoutForeign(c *client, l *protocol.List) []byte {
 	if !slices.ContainsFunc(l.Patches, func(p protocol.ComponentPatches) bool { return slices.ContainsFunc(p, foreign) }) {
 		return l.RawOrNil()
 	}
-	b := []byte{'['}
 	for i := range l.Patches {
 		l.Patches[i] = slices.DeleteFunc(l.Patches[i], foreign)
+	}
+	return encodePatches(l.Patches)
+}
+
+// encodePatches returns the JSON of a list whose patches were changed after parsing.
+func encodePatches(patches []protocol.ComponentPatches) []byte {
+	b := []byte{'['}
+	for i, patch := range patches {
 		b = append(comma(b, i == 0), '{')
-		for k, p := range l.Patches[i] {
+		for k, p := range patch {
 			b = append(append(comma(b, k == 0), p.Key...), ":{"...)
 			for n, f := range p.Fields {
 				b = append(append(comma(b, n == 0), f.Name...), ':')

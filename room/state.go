@@ -78,6 +78,8 @@ type session struct {
 	cause Cause
 	// suppressed means that the join notice was suppressed.
 	suppressed bool
+	// stale means that the session reconnected with stale deltas; see dropStale.
+	stale bool
 }
 
 // granted is the part of a [Grant] that a room keeps. The rest is for the socket handler.

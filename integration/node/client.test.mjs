@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { seedRoom } from '@woven-ecs/canvas-store'
-import { Block, Board, Cursor, Stroke, traffic } from './lib/board.mjs'
+import { Block, Board, Cursor, Outline, Stroke, traffic } from './lib/board.mjs'
 import { published, Server, shared, token, until } from './lib/server.mjs'
 
 let marks = 0
@@ -172,6 +172,32 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     const late = await Board.open(t, { server, room, token: token(room), name: 'late' })
     await converge(ann, bob, late)
     assert.deepEqual(Array.from((await late.see(stroke, Stroke)).points), points)
+  })
+
+  test('an offline edit to a buffer that was emptied does not lock its client out', async (t) => {
+    const room = 'emptied'
+    const server = await Server.start(t)
+    const ann = await Board.open(t, { server, room, token: token(room), name: 'ann' })
+    const points = new Array(2048).fill(1)
+    const outline = await ann.create(Outline, { points })
+    await quiet(ann)
+    ann.store.disconnect()
+    await ann.change(outline, Outline, { points: points.with(2000, 2) })
+    const block = await ann.create(Block, { x: 1, y: 1, label: 'made offline' })
+
+    // The client's buffers have a fixed size, so only another program can shorten one.
+    const program = new WebSocket(`${server.url}?${new URLSearchParams({ roomId: room, clientId: 'eraser', token: token(room) })}`)
+    program.on('open', () => program.send(JSON.stringify({ type: 'patch', messageId: 'm', documentPatches: [{ [`${outline}/Outline`]: { points: [] } }] })))
+    await until('the buffer to be emptied', () => program.seen.received.some((m) => m.type === 'ack'))
+    program.close()
+
+    await ann.store.connect()
+    await ann.change(outline, Outline, { points: points.with(2001, 3) })
+    const bob = await Board.open(t, { server, room, token: token(room), name: 'bob' })
+    await quiet(ann, bob)
+    assert.equal((await bob.see(block, Block)).label, 'made offline')
+    assert.deepEqual(ann.traffic.closes.filter((c) => c.code === 1008), [])
+    if (!published) await converge(ann, bob)
   })
 
   test('a readonly client sees everything and changes nothing', async (t) => {

@@ -39,6 +39,9 @@ func encodeSession(x *room.SessionState, edge string) []byte {
 	if x.Suppressed {
 		b = append(b, isSuppressed)
 	}
+	if x.Stale {
+		b = append(b, isStale)
+	}
 	b = appendJSON(b, x.Presence)
 	return appendText(b, edge)
 }
@@ -49,6 +52,7 @@ const (
 	keysFollow    = 2
 	excessFollows = 3
 	isSuppressed  = 4
+	isStale       = 5
 )
 
 // decodeSession reverses encodeSession; ok is false if text is malformed.
@@ -68,6 +72,7 @@ func decodeSession(id string, text []byte) (x room.SessionState, edge string, ok
 		x.ExcessBytes = int(r.number())
 	}
 	x.Suppressed = r.tag(isSuppressed)
+	x.Stale = r.tag(isStale)
 	x.Presence = r.json()
 	edge = r.text()
 	return x, edge, !r.bad && len(r.rest) == 0 && (x.Presence == nil || json.Valid(x.Presence))

@@ -39,7 +39,7 @@ var codedSessions = []room.SessionState{
 	{Client: "twin", Keys: []string{`"k"`, "\"\xff\""}, Presence: json.RawMessage(`{"k":{"x":1}}`)},
 	{Client: "twin", Keys: []string{}},
 	{ExcessBytes: 5 << 20},
-	{Keys: []string{`"k"`}, ExcessBytes: 1, Suppressed: true},
+	{Keys: []string{`"k"`}, ExcessBytes: 1, Suppressed: true, Stale: true},
 	{Client: "\xff\x00é\n", Grant: room.Grant{Permission: room.ReadOnly, Metadata: json.RawMessage{}}, Presence: json.RawMessage("{\"\xff<\u2028\":{}}")},
 }
 

@@ -38,13 +38,14 @@ export const Stroke = defineCanvasComponent(
   { name: 'Stroke', sync: 'document' },
   { points: field.buffer(field.uint16()).size(512), used: field.uint16() },
 )
+export const Outline = defineCanvasComponent({ name: 'Outline', sync: 'document' }, { points: field.buffer(field.uint8()).size(2048) })
 export const Cursor = defineCanvasComponent(
   { name: 'Cursor', sync: 'ephemeral' },
   { x: field.int32(), y: field.int32(), name: field.string().max(64) },
 )
 export const Camera = defineCanvasSingleton({ name: 'Camera', sync: 'document' }, { zoom: field.int32() })
 
-const components = [Block, Stroke, Cursor]
+const components = [Block, Stroke, Outline, Cursor]
 const singletons = [Camera]
 
 let boards = 0
