@@ -3,6 +3,7 @@ package room
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -141,6 +142,19 @@ func TestDeltaOnALongValueCostsItsOwnLength(t *testing.T) {
 	} {
 		if n := testing.AllocsPerRun(3, func() { value{raw: raw}.applyDelta(delta, maxUnnamed, 1) }); n > 100 {
 			t.Errorf("%s: %v allocations", name, n)
+		}
+	}
+}
+
+// A message that is rolled back leaves the value in place, so the cost could be repeated at will.
+func TestDeltaDoesNotCopyALongValue(t *testing.T) {
+	for _, raw := range []string{`"` + strings.Repeat(`\n`, 1<<20) + `"`, strings.Repeat("9", 2<<20)} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		value{raw: raw}.applyDelta(&protocol.Delta{Len: 2}, maxUnnamed, 1)
+		runtime.ReadMemStats(&after)
+		if n := after.TotalAlloc - before.TotalAlloc; n > 1<<20 {
+			t.Errorf("%.5s…: %d bytes allocated", raw, n)
 		}
 	}
 }

@@ -102,7 +102,7 @@ func (v value) applyDelta(d *protocol.Delta, unnamed int, epoch uint64) (_ value
 		return v, false
 	}
 	if old == nil && v.raw != "" && v.raw[0] == '"' {
-		old = newArray(units([]byte(v.raw)), d.Len, epoch)
+		old = newArray(units(firstCharacters(v.raw, d.Len)), d.Len, epoch)
 	} else if old == nil {
 		old = &array{epoch: epoch}
 	}
@@ -115,6 +115,10 @@ func isFalsy(raw string) bool {
 	case 'n', 'f':
 		return true
 	case 't', '{':
+		return false
+	}
+	const longestZero = 1 << 10 // a short delta must not cost the parsing of megabytes
+	if len(raw) > longestZero {
 		return false
 	}
 	f, _ := strconv.ParseFloat(raw, 64)
@@ -173,22 +177,37 @@ func valueLen(text []byte) int {
 	}
 }
 
+// firstCharacters cuts a JSON string after n characters or escapes, so that the rest costs nothing.
+func firstCharacters(text string, n int) []byte {
+	end := 1
+	for ; n > 0 && end < len(text)-1; n-- {
+		end += characterLen(text[end:])
+	}
+	return append([]byte(text[:end]), '"')
+}
+
+// characterLen returns the length of the character or escape that starts s, which is part of a JSON
+// string.
+func characterLen[T string | []byte](s T) int {
+	switch {
+	case s[0] == '\\' && s[1] == 'u':
+		return 6
+	case s[0] == '\\':
+		return 2
+	}
+	n := 1
+	for n < len(s) && s[n]&0xC0 == 0x80 {
+		n++
+	}
+	return n
+}
+
 // units yields the UTF-16 units of a JSON string, each as a JSON string.
 func units(text []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		canonical := protocol.Canonical(text)
 		for s := canonical[1 : len(canonical)-1]; len(s) > 0; {
-			n := 1
-			switch {
-			case s[0] == '\\' && s[1] == 'u':
-				n = 6
-			case s[0] == '\\':
-				n = 2
-			default:
-				for n < len(s) && s[n]&0xC0 == 0x80 {
-					n++
-				}
-			}
+			n := characterLen(s)
 			if char, size := utf8.DecodeRune(s[:n]); char > 0xFFFF && size == n {
 				high, low := utf16.EncodeRune(char)
 				if !yield(quotedUnit(high)) || !yield(quotedUnit(low)) {
