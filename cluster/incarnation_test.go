@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -12,40 +11,14 @@ import (
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // A node declared dead starts a new incarnation on the same ports, with its current gossip keys.
 func TestNewIncarnationKeepsPortsAndKeys(t *testing.T) {
 	clustertest.NoLeaks(t)
 	redisAddr := clustertest.StartRealRedis(t)
-	until := func(what string, is func() bool) {
-		t.Helper()
-		for deadline := time.Now().Add(20 * time.Second); !is(); time.Sleep(5 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatal("waiting for " + what)
-			}
-		}
-	}
-	join := func(change func(*Config)) *Node {
-		t.Helper()
-		config := joinConfig(redisAddr)
-		change(&config)
-		n, err := Join(t.Context(), config)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-			defer cancel()
-			if err := n.Leave(ctx, protocol.CloseRestart); err != nil {
-				t.Error(err)
-			}
-		})
-		return n
-	}
 	gossip, peer := clustertest.FreeAddr(t), clustertest.FreeAddr(t)
-	a := join(func(c *Config) {
+	a := joinFor(t, redisAddr, func(c *Config) {
 		c.GossipListen, c.PeerListen, c.GossipKeys = gossip, peer, []string{clustertest.GossipKey(1)}
 	})
 	if err := a.SetGossipKeys([]string{clustertest.GossipKey(2)}); err != nil {
@@ -57,12 +30,12 @@ func TestNewIncarnationKeepsPortsAndKeys(t *testing.T) {
 	if err := admin.ZAdd(t.Context(), schema.Keys{Prefix: "weft:"}.Leases(), redis.Z{Score: 1, Member: lease.Tombstone(first)}).Err(); err != nil {
 		t.Fatal(err)
 	}
-	until("a new incarnation", func() bool { return a.Stats().Rebirths == 1 && a.Ready() && a.Stats().Node != first })
+	clustertest.Eventually(t, "a new incarnation", func() bool { return a.Stats().Rebirths == 1 && a.Ready() && a.Stats().Node != first })
 
-	b := join(func(c *Config) {
+	b := joinFor(t, redisAddr, func(c *Config) {
 		c.NodeName, c.Join, c.GossipKeys = "b", []string{gossip}, []string{clustertest.GossipKey(2)}
 	})
-	until("the nodes to share the partitions", func() bool {
+	clustertest.Eventually(t, "the nodes to share the partitions", func() bool {
 		owned := b.Stats().OwnedPartitions
 		return owned > 0 && owned+a.Stats().OwnedPartitions == replog.Partitions
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/redis/go-redis/v9"
 
@@ -67,27 +68,16 @@ func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]roo
 
 // Size returns a room's stored size as [Store.LoadAfter] sees it, or 0 if it has no checkpoint.
 func (r *Store) Size(ctx context.Context, partition int, roomID string) (int, error) {
-	key := r.key(partition, "r:"+roomID)
-	info, err := r.client.HGet(ctx, key, "info").Result()
-	meta := map[string]string{"info": info}
-	if err == nil && info == "" {
-		meta, err = r.client.HGetAll(ctx, key).Result()
-	}
+	size, err := r.client.HGet(ctx, r.key(partition, "r:"+roomID), "size").Result()
 	if err != nil && !errors.Is(err, redis.Nil) {
 		return 0, fmt.Errorf("room metadata cannot be read: %w", err)
 	}
-	return storedSize(meta), nil
+	return storedSize(size), nil
 }
 
-// storedSize returns the bytes in a checkpoint's document. A deleted room has no summary but keeps
-// its tombstones, so its size is an upper bound.
-func storedSize(meta map[string]string) (size int) {
-	if info, ok := decodeInfo(meta["info"]); ok {
-		return info.Bytes
-	}
-	pages, _ := pagesOf(meta) // the load reports a bad checkpoint
-	for _, p := range pages {
-		size += p.parts * partBytes
-	}
+// storedSize decodes the bytes in a checkpoint's document. They have their own field because a
+// deleted room has no summary, but keeps its tombstones.
+func storedSize(field string) int {
+	size, _ := strconv.Atoi(field) // 0 if there is no checkpoint
 	return size
 }

@@ -279,7 +279,7 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 // largeTurn waits for memory and then for a slot to read a document with many parts.
 func (l *loading) largeTurn(ctx context.Context) (release func(), err error) {
 	if l.afford != nil {
-		if err := l.afford(storedSize(l.meta)); err != nil {
+		if err := l.afford(storedSize(l.meta["size"])); err != nil {
 			return nil, err
 		}
 	}

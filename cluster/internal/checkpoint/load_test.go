@@ -193,3 +193,15 @@ func testStoreBadData(x *storeTest) {
 		}
 	}
 }
+
+// The size decides whether a load waits for memory.
+func testStoreSizeOfDeletedRoom(x *storeTest) {
+	s := newRoomState(x)
+	s.fill(0, 2000, "1")
+	s.leave("writer")
+	s.Apply(room.Event{Kind: room.Asked, Request: &room.Request{Kind: room.AskDelete}})
+	x.save("r", s.checkpoint(), nil)
+	if size, err := x.store.Size(x.ctx, 7, "r"); err != nil || size != s.Document().Size() {
+		x.Errorf("size %d, %v; want %d", size, err, s.Document().Size())
+	}
+}

@@ -145,7 +145,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 	if record := snapshot.Record(); record != nil { // never becomes nil again
 		meta = append(meta, "record", []byte(record))
 	}
-	meta = append(meta, "info", encodeInfo(snapshot, c.Sessions))
+	meta = append(meta, "info", encodeInfo(snapshot, c.Sessions), "size", snapshot.Size())
 
 	sessions, err := next.encodeSessions(c, last)
 	if err != nil {

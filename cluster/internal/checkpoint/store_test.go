@@ -38,6 +38,7 @@ func TestStore(t *testing.T) {
 		"FullRedis":             testStoreFullRedis,
 		"ForgottenScripts":      testStoreForgottenScripts,
 		"LoadDuringSave":        testStoreLoadDuringSave,
+		"SizeOfDeletedRoom":     testStoreSizeOfDeletedRoom,
 		"LoadsAndSavesAtOnce":   testStoreLoadsAndSavesAtOnce,
 		"MovedPages":            testStoreMovedPages,
 		"BadData":               testStoreBadData,

@@ -37,7 +37,7 @@ func (o *Ownership) reserve(bytes int, force bool) (*reservation, replog.Admissi
 func (p *partition) admit(room string, bytes int) replog.Admission {
 	b := p.config.Budget
 	switch {
-	case bytes <= 0 && b.Full(), slices.Contains(p.victims(), room):
+	case bytes <= 0 && b.Full(), p.victim(room) != nil:
 		return replog.MemoryFull
 	case bytes <= 0 || b == nil || p.replica.Rooms[room] != nil || p.replica.Awaited[room] != nil || p.admitted[room] != nil:
 		p.lastUse[room] = time.Now() // keep it for the item that follows

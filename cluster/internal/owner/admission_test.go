@@ -65,7 +65,7 @@ func TestLoadsProceedWhenNoMemoryCanBeFreed(t *testing.T) {
 		p.largeRooms.Store(&[]largeRoom{{p, "stuck", testLimit, 0}})
 		load("a victim that stays", 2<<20, loadPatience)
 		if v := p.victims(); v != nil {
-			t.Errorf("%q still refuse joins", v)
+			t.Errorf("%v still refuse joins", v)
 		}
 	})
 }

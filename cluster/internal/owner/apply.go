@@ -54,9 +54,7 @@ func (p *partition) process(entries []logEntry) {
 	for n := range entries {
 		for p.replica.Waiting > maxWaiting && p.ctx.Err() == nil {
 			t.emit()
-			p.blocked.Store(true)
 			p.arriveNext(p.ctx)
-			p.blocked.Store(false)
 		}
 		if p.stopped {
 			break

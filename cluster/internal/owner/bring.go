@@ -44,8 +44,12 @@ func (p *partition) bring(t *fanout, names []string) {
 				}
 				return err
 			}
+			failed := func() { // other loads can use the memory until Redis is back
+				a.memory.free()
+				a.memory = nil
+			}
 			var c *replog.RoomCheckpoint
-			if c, a.err = (partitionSource{p}).load(name, afford); a.err == nil {
+			if c, a.err = (partitionSource{p}).load(name, afford, failed); a.err == nil {
 				a.replica = p.replica.NewRoom(name, c)
 			}
 		})
@@ -176,8 +180,10 @@ func (p *partition) arrive(a arrival) {
 	}
 }
 
-// arriveNext waits for the next arrival and handles it.
+// arriveNext blocks the partition until the next arrival, and handles it.
 func (p *partition) arriveNext(ctx context.Context) {
+	p.noteUrgency(true)
+	defer p.noteUrgency(false)
 	select {
 	case a := <-p.arrivals:
 		p.arrive(a)

@@ -1,6 +1,9 @@
 package owner
 
-import "github.com/weftsync/weft/cluster/internal/replog"
+import (
+	"github.com/weftsync/weft/cluster/internal/delivery"
+	"github.com/weftsync/weft/cluster/internal/replog"
+)
 
 // fanout collects a partition's outputs and sends them to the edges.
 type fanout struct {
@@ -33,14 +36,15 @@ func (t *fanout) emit() {
 			}
 			p.life.RecordApplied(o)
 		}
-		p.send(b)
+		p.send(b, p)
 	}
 	for n := range diffs {
 		p.want(&diffs[n])
 	}
 }
 
-func (p *partition) send(b *replog.Bundle) {
+// send passes a bundle to its edge. The outbox drops it once from is fenced, unless from is nil.
+func (p *partition) send(b *replog.Bundle, from delivery.Owner) {
 	if b.Edge == p.life.ID {
 		p.config.Edge.Receive(b)
 		return
@@ -49,7 +53,7 @@ func (p *partition) send(b *replog.Bundle) {
 	if p.config.Outbox.TooLarge(b.Edge, len(data)) {
 		data = replog.EncodeBundle(b.Missing(), p.config.Written())
 	}
-	p.config.Outbox.Send(b.Edge, p, data)
+	p.config.Outbox.Send(b.Edge, from, data)
 }
 
 // farewell notifies the edges if another node has taken the partition; see [replog.Fanout.Farewell].
@@ -59,10 +63,6 @@ func (p *partition) farewell() {
 	}
 	t := p.newFanout()
 	for _, b := range t.Farewell(p.replica) {
-		if b.Edge == p.life.ID {
-			p.config.Edge.Receive(b)
-		} else { // not on behalf of p, since the outbox drops a fenced owner's bundles
-			p.config.Outbox.Send(b.Edge, nil, replog.EncodeBundle(b, p.config.Written()))
-		}
+		p.send(b, nil)
 	}
 }

@@ -45,11 +45,41 @@ func (l *loads) waiting() []*waitingLoad {
 	return l.line
 }
 
-// wake wakes the first in line.
-func (l *loads) wake() {
-	if line := l.waiting(); len(line) > 0 {
-		pace.Wake(line[0].woken)
+// next returns the load whose turn it is: the first urgent one, or else the first. It returns nil
+// if none is waiting.
+func (l *loads) next() (w *waitingLoad, urgent bool) {
+	line := l.waiting()
+	if len(line) == 0 {
+		return nil, false
 	}
+	n := slices.IndexFunc(line, func(w *waitingLoad) bool { return w.partition.urgent.Load() })
+	return line[max(n, 0)], n >= 0
+}
+
+// wake wakes the load whose turn it is.
+func (l *loads) wake() {
+	if w, _ := l.next(); w != nil {
+		pace.Wake(w.woken)
+	}
+}
+
+// noteUrgency publishes whether the partition's loads must not wait for memory, because its other
+// rooms would suffer: it is blocked until they finish, it cannot restore without them, or they keep
+// a log that is filling up from being trimmed.
+func (p *partition) noteUrgency(blocked bool) {
+	urgent := blocked || len(p.replica.Awaited) > 0 && (p.restoring() || p.logHalfFull())
+	if was := p.urgent.Swap(urgent); urgent && !was {
+		p.all.loads.wake()
+	}
+}
+
+// logHalfFull leaves out large messages, as the log's limit does.
+func (p *partition) logHalfFull() bool {
+	bytes := 0
+	for _, e := range p.log.entries {
+		bytes += e.size
+	}
+	return bytes > p.config.MaxLogBytes/2
 }
 
 // enqueueLoad puts a load in line and returns a function that removes it.
@@ -81,9 +111,11 @@ func (p *partition) affordLoad(ctx context.Context, room string, stored int) (*r
 	bytes := budget.LoadedSize(stored, p.config.MaxDocumentBytes)
 	for ; ctx.Err() == nil; pace.Sleep(ctx, loadPoll, w.woken) {
 		var r *reservation
-		if p.blocked.Load() { // its small rooms wait too, and its victims cannot be evicted
+		switch next, urgent := o.loads.next(); {
+		case next != w:
+		case urgent:
 			r, _ = o.reserve(bytes, true)
-		} else if o.loads.waiting()[0] == w {
+		default:
 			r = o.tryFirstLoad(bytes)
 		}
 		if r != nil {

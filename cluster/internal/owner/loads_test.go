@@ -2,6 +2,7 @@ package owner
 
 import (
 	"context"
+	"io"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -47,7 +48,7 @@ func TestTheLineSharesItsPatience(t *testing.T) {
 func TestLoadOfABlockedPartitionSkipsTheLine(t *testing.T) {
 	budgeted(t, func(t *testing.T, p *partition) {
 		fill(p)
-		p.all.enqueueLoad(&waitingLoad{})
+		p.all.enqueueLoad(&waitingLoad{partition: new(partition)})
 		await(p, replog.Item{Kind: replog.ItemMessage, Room: "r", Text: make([]byte, maxWaiting+1)})
 		p.stopped = true // the entry is only there to be held up
 		p.tasks.Go(func() { p.process(make([]logEntry, 1)) })
@@ -61,6 +62,61 @@ func TestLoadOfABlockedPartitionSkipsTheLine(t *testing.T) {
 	})
 }
 
+func TestUrgentLoadGoesNext(t *testing.T) {
+	for name, urge := range map[string]func(*partition){
+		"restore": func(p *partition) {
+			p.replica.Forgotten = replog.ID{MS: 1}
+			p.noteUrgency(false)
+		},
+		"long log": func(p *partition) {
+			p.log.entries = []entrySize{{size: p.config.MaxLogBytes/2 + 1}}
+			p.noteUrgency(false)
+		},
+		"handover": func(p *partition) { p.tasks.Go(p.finishAwaited) },
+	} {
+		budgeted(t, func(t *testing.T, p *partition) {
+			running, _ := p.all.reserve(testLimit/2, false)
+			started := make(chan *partition, 2)
+			var all sync.WaitGroup
+			for _, x := range []*partition{{all: p.all, config: p.config}, p} {
+				all.Go(func() {
+					r, _ := x.affordLoad(t.Context(), "r", testLimit/8)
+					started <- x
+					r.free()
+				})
+				synctest.Wait()
+			}
+			p.replica.Fetch([]string{"r"})
+			urge(p)
+			synctest.Wait()
+			running.free()
+			if all.Wait(); <-started != p {
+				t.Errorf("%s: the load waited behind another", name)
+			}
+		})
+	}
+}
+
+// breakingStore loses its connection after a large room's memory has been reserved.
+type breakingStore struct{ largeStore }
+
+func (s breakingStore) LoadAfter(ctx context.Context, n int, room string, afford func(int) error) (*checkpoint.Checkpoint, *checkpoint.Stored, error) {
+	_, _, _ = s.largeStore.LoadAfter(ctx, n, room, afford)
+	return nil, nil, io.EOF
+}
+
+func TestFailingLoadHoldsNoMemory(t *testing.T) {
+	o := offline(t)
+	o.config.Budget, o.config.Store = budget.New(1<<40), breakingStore{}
+	p := newPartition(o, 1, claimed{})
+	defer p.tasks.Wait()
+	defer p.cancel()
+	p.fetch([]string{"r"})
+	clustertest.Eventually(t, "the memory to be free between attempts", func() bool {
+		return p.reads.Load() > 1 && o.loads.reserved.Load() == 0
+	})
+}
+
 // largeStore has only large rooms.
 type largeStore struct{ Store }
 
@@ -71,7 +127,7 @@ func (largeStore) LoadAfter(_ context.Context, _ int, _ string, afford func(int)
 func TestRestoreCancelsWaitingLoads(t *testing.T) {
 	o := offline(t)
 	o.config.Budget, o.config.Store = budget.New(testLimit), largeStore{}
-	o.enqueueLoad(&waitingLoad{}) // never moves
+	o.enqueueLoad(&waitingLoad{partition: new(partition)}) // never moves
 	p := newPartition(o, 1, claimed{})
 	defer p.tasks.Wait()
 	defer p.cancel()

@@ -38,8 +38,8 @@ type Ownership struct {
 	// handing limits concurrent handovers. A partition is paused during its handover, and the pause
 	// grows with the number in progress.
 	handing handOverTurns
-	loads   loads                                   // see loads.go
-	victims atomic.Pointer[map[*partition][]string] // see shed.go
+	loads   loads                                      // see loads.go
+	victims atomic.Pointer[map[*partition][]largeRoom] // see shed.go
 
 	looking    sync.Mutex
 	lookScript redisx.Pipelined

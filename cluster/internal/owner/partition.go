@@ -65,7 +65,7 @@ type partition struct {
 
 	largeRooms atomic.Pointer[[]largeRoom] // see shed.go
 	demanded   atomic.Pointer[[]string]    // awaited rooms that clients are waiting for
-	blocked    atomic.Bool                 // over maxWaiting, so no entries are applied
+	urgent     atomic.Bool                 // see noteUrgency
 	shedAt     time.Time                   // when a victim's sessions were last closed
 
 	deaths   int          // see claimed; 0: this owner has survived the log
@@ -275,6 +275,7 @@ func (p *partition) run() {
 			p.requestNotices()
 			p.evict()
 			p.weigh()
+			p.noteUrgency(false)
 			p.noteOldest()
 			p.rewrite()
 			p.save(p.redisFull())

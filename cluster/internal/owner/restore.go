@@ -177,6 +177,7 @@ func (p *partition) tryRestore() error {
 	names := p.replica.Adopt(base)
 	p.log.last = "" // accept any predecessor for the next entry
 	p.schedule.Resume()
+	p.noteUrgency(false)
 	p.bring(&t, names)
 	t.emit()
 	p.save(true)

@@ -79,14 +79,17 @@ func (o *Ownership) chooseVictims(rooms []largeRoom, bytes int) []largeRoom {
 func (o *Ownership) makeSpace(bytes int) bool {
 	rooms := o.candidates() // before the budget is read, or an eviction could be missing from both
 	chosen := o.chooseVictims(rooms, bytes)
-	closes := func(r largeRoom) bool { return r.sessions > 0 && !slices.Contains(r.partition.victims(), r.name) }
+	closes := func(r largeRoom) bool {
+		was := r.partition.victim(r.name)
+		return r.sessions > 0 && (was == nil || was.sessions == 0)
+	}
 	if slices.ContainsFunc(chosen, closes) {
 		o.config.Budget.Collect() // the last measurement may include rooms that are gone
 		chosen = o.chooseVictims(rooms, bytes)
 	}
-	victims := map[*partition][]string{}
+	victims := map[*partition][]largeRoom{}
 	for _, r := range chosen {
-		victims[r.partition] = append(victims[r.partition], r.name)
+		victims[r.partition] = append(victims[r.partition], r)
 	}
 	o.victims.Store(&victims)
 	for p := range victims {
@@ -95,9 +98,19 @@ func (o *Ownership) makeSpace(bytes int) bool {
 	return len(rooms) > 0
 }
 
-func (p *partition) victims() []string {
+func (p *partition) victims() []largeRoom {
 	if all := p.all.victims.Load(); all != nil {
 		return (*all)[p]
+	}
+	return nil
+}
+
+// victim returns a room as it was when it was chosen, or nil if it is not a victim.
+func (p *partition) victim(name string) *largeRoom {
+	for _, v := range p.victims() {
+		if v.name == name {
+			return &v
+		}
 	}
 	return nil
 }
@@ -109,8 +122,8 @@ func (p *partition) shed() {
 		return
 	}
 	p.closeVictims()
-	for _, name := range victims {
-		if r := p.replica.Rooms[name]; r != nil && len(r.EdgeOf) == 0 && r.Dirty() {
+	for _, v := range victims {
+		if r := p.replica.Rooms[v.name]; r != nil && len(r.EdgeOf) == 0 && r.Dirty() {
 			p.save(true)
 		}
 	}
@@ -118,16 +131,17 @@ func (p *partition) shed() {
 	p.weigh()
 }
 
-// closeVictims closes the sessions of the partition's victims.
+// closeVictims closes the sessions of the partition's victims. It spares a room that was chosen for
+// having none, since the next choice may be another.
 func (p *partition) closeVictims() {
 	const again = 5 * time.Second // a join may have been admitted just before
 	mayClose := time.Since(p.shedAt) >= again
-	for _, name := range p.victims() {
-		if r := p.replica.Rooms[name]; r != nil && len(r.EdgeOf) > 0 && mayClose {
+	for _, v := range p.victims() {
+		if r := p.replica.Rooms[v.name]; r != nil && v.sessions > 0 && len(r.EdgeOf) > 0 && mayClose {
 			p.shedAt = time.Now()
-			p.life.Log.Warn("closing a large room's sessions to load other rooms; add nodes or raise the memory limit", "room", name, "count", len(r.EdgeOf))
+			p.life.Log.Warn("closing a large room's sessions to load other rooms; add nodes or raise the memory limit", "room", v.name, "count", len(r.EdgeOf))
 			for session := range r.EdgeOf {
-				p.config.Edge.Send(p.number, replog.Item{Kind: replog.ItemDisconnect, Room: name, Session: session, Close: protocol.CloseNoMemory})
+				p.config.Edge.Send(p.number, replog.Item{Kind: replog.ItemDisconnect, Room: v.name, Session: session, Close: protocol.CloseNoMemory})
 			}
 		}
 	}

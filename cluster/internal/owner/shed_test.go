@@ -22,8 +22,9 @@ func TestVictimsAreEmptyRoomsAndThenTheLargest(t *testing.T) {
 		expect := func(what string, bytes int, want ...string) {
 			p.listLarge()
 			p.largeRooms.Store(&[]largeRoom{{p, "medium", 20, 1}, {p, "largest", 30, 5}, {p, "empty", 10, 0}, {p, "tiny", 1, 0}})
-			if p.all.makeSpace(bytes); !slices.Equal(p.victims(), want) {
-				t.Errorf("%s: %q, want %q", what, p.victims(), want)
+			p.all.makeSpace(bytes)
+			if !slices.EqualFunc(p.victims(), want, func(v largeRoom, name string) bool { return v.name == name }) {
+				t.Errorf("%s: %v, want %q", what, p.victims(), want)
 			}
 		}
 		p.all.enqueueLoad(&waitingLoad{partition: p})
@@ -66,7 +67,21 @@ func TestEvictionJustAfterACollectionClosesNoOtherRoom(t *testing.T) {
 		p.largeRooms.Store(&[]largeRoom{{p, "live", 20, 1}})
 		p.all.enqueueLoad(&waitingLoad{partition: p})
 		if p.all.makeSpace(1); p.victims() != nil {
-			t.Errorf("%q would be closed", p.victims())
+			t.Errorf("%v would be closed", p.victims())
+		}
+	})
+}
+
+func TestRoomChosenAsEmptyKeepsItsNewSessions(t *testing.T) {
+	budgeted(t, func(t *testing.T, p *partition) {
+		fill(p)
+		p.all.enqueueLoad(&waitingLoad{partition: p})
+		if p.all.makeSpace(1); p.victim("stuck") == nil {
+			t.Fatal("the room is not a victim")
+		}
+		p.replica.Rooms["stuck"] = &replog.RoomReplica{EdgeOf: map[string]string{"session": "e"}}
+		if p.closeVictims(); !p.shedAt.IsZero() {
+			t.Error("its sessions were closed")
 		}
 	})
 }

@@ -122,15 +122,21 @@ func (s partitionSource) note(what string, n any) {
 
 // Load reads a room's checkpoint. It retries on Redis errors, so an error means that the checkpoint
 // is unreadable. It does not wait for memory: the replica calls it to replace a broken room.
-func (s partitionSource) Load(name string) (*replog.RoomCheckpoint, error) { return s.load(name, nil) }
+func (s partitionSource) Load(name string) (*replog.RoomCheckpoint, error) {
+	return s.load(name, nil, func() {})
+}
 
-// load is like Load; for afford, see [checkpoint.Store.LoadAfter].
-func (s partitionSource) load(name string, afford func(stored int) error) (*replog.RoomCheckpoint, error) {
+// load is like Load; for afford, see [checkpoint.Store.LoadAfter]. It calls failed after each
+// attempt that fails.
+func (s partitionSource) load(name string, afford func(stored int) error, failed func()) (*replog.RoomCheckpoint, error) {
 	p := s.p
 	var c *checkpoint.Checkpoint
 	var stored *checkpoint.Stored
 	err := s.retry("a room cannot be loaded", func(ctx context.Context) (err error) {
 		c, stored, err = p.config.Store.LoadAfter(ctx, p.number, name, afford)
+		if err != nil {
+			failed()
+		}
 		if errors.Is(err, room.ErrBadSnapshot) {
 			return fmt.Errorf("%w: %w", errUnreadable, err)
 		}
