@@ -113,6 +113,7 @@ func (r *reader) frame(c *conn) closeReason {
 		if c.tooMuch(h.Length) {
 			return r.refuse(c, closeLimited, closedLimited)
 		}
+		r.yield(c)
 		return r.control(c, h)
 	}
 	if h.OpCode == ws.OpBinary {
@@ -133,6 +134,7 @@ func (r *reader) frame(c *conn) closeReason {
 	}
 	r.fragmented = !h.Fin
 	if r.fragmented {
+		r.yield(c)
 		return stillOpen
 	}
 	if !utf8.Valid(text) {

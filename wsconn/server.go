@@ -67,9 +67,10 @@ type Config struct {
 	// times this age, so that sockets that opened together do not close together. Its client
 	// reconnects to whichever server the load balancer picks. Default 0: no limit.
 	MaxConnectionAge time.Duration
-	// GatherDelay is the maximum time after a write during which frames for the same socket are
-	// gathered into the next write. Nothing is gathered up to 20 000 frames per second server-wide;
-	// the full delay applies from 40 000. Default 4ms; a negative value turns gathering off.
+	// GatherDelay is the time after a write during which frames for the same socket are gathered
+	// into the next write. That write may come a quarter later, and presence may wait twice as long.
+	// Nothing is gathered up to 20 000 frames per second server-wide; the full delay applies from
+	// 40 000. Default 4ms; a negative value turns gathering off.
 	GatherDelay time.Duration
 	// PingInterval is how often a socket is pinged (default 25s). A socket that sends nothing
 	// within PongTimeout of a ping (default 10s) is closed.

@@ -168,7 +168,7 @@ func (o *Server) Table() Table {
 		}},
 		{"Timing", []*Setting{
 			{Name: "gather", Kind: Duration(&sockets.GatherDelay, 0), Default: "4ms",
-				Usage: "maximum time to gather a client's messages into one write, after one that was sent immediately: no delay up to a total of 20,000 messages per second, the full delay from 40,000; 0 disables gathering"},
+				Usage: "approximate time to gather a client's messages into one write, after one that was sent immediately: no delay up to a total of 20,000 messages per second, the full delay from 40,000; 0 disables gathering"},
 			{Name: "ping-interval", Kind: Duration(&sockets.PingInterval, shortest), Default: "25s",
 				Usage: "time between two pings"},
 			{Name: "pong-timeout", Kind: Duration(&sockets.PongTimeout, shortest), Default: "10s",
