@@ -29,7 +29,9 @@ func TestAttacks(t *testing.T) {
 		{name: "zero-filled deltas as presence", run: zeroFilledPresence},
 		{name: "overlapping runs", run: overlappingRuns},
 		{name: "zero-filled deltas in a cluster", run: zeroFilledDeltas(60), cluster: true},
-		{name: "large read-only patches in a cluster", run: largeReadOnlyPatches, cluster: true},
+		{name: "large read-only patches in a cluster", run: readOnlyValues(16 << 20), cluster: true},
+		{name: "read-only patches just below their limit in a cluster", run: readOnlyValues(900 << 10), cluster: true},
+		{name: "read-only patches with long keys in a cluster", run: readOnlyKeys, cluster: true},
 		{name: "edits and reconnects on a wide component", run: wideComponent},
 		{name: "tiny edits to large rooms", run: tinyEditsToLargeRooms, prepare: fourLargeRooms},
 		{name: "many tombstones", run: manyTombstones, args: []string{"--tombstone-ttl", "1s"}},
@@ -125,8 +127,21 @@ func overlappingRuns(_ *testing.T, a *attacker) {
 	})
 }
 
-func largeReadOnlyPatches(t *testing.T, a *attacker) {
-	message := patchOf(`"k/A":{"_exists":true,"t":"` + strings.Repeat("x", 16<<20) + `"}`)
+func readOnlyValues(size int) func(*testing.T, *attacker) {
+	return func(t *testing.T, a *attacker) {
+		if sendAsReaders(t, a, patchOf(`"k/A":{"_exists":true,"t":"`+strings.Repeat("x", size)+`"}`)) >= 16<<20 {
+			t.Error("read-only patches reached Redis")
+		}
+	}
+}
+
+// Keys are not stripped, since the correction needs them. Only fair shares protect the bystander.
+func readOnlyKeys(t *testing.T, a *attacker) {
+	sendAsReaders(t, a, patchOf(`"`+strings.Repeat("k", 900<<10)+`/A":{"_exists":true}`))
+}
+
+// sendAsReaders has six read-only clients repeat a message. It returns the bytes that Redis received.
+func sendAsReaders(t *testing.T, a *attacker, message string) int {
 	before := a.redisInput()
 	var readers sync.WaitGroup
 	for i := range 6 {
@@ -147,9 +162,7 @@ func largeReadOnlyPatches(t *testing.T, a *attacker) {
 	readers.Wait()
 	got := a.redisInput() - before
 	record(t, remarks, fmt.Sprintf("Redis received %d KiB", got>>10))
-	if got >= len(message) {
-		t.Error("read-only patches reached Redis")
-	}
+	return got
 }
 
 // Each unread join pins a version of the component. The versions must share their unchanged fields.
