@@ -5,6 +5,10 @@ SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
 
+# Tests and linters compile as the release does, so that each package is compiled once for all of them.
+export CGO_ENABLED := 0
+export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+
 BIN        := bin/weft
 DIST       := dist
 OUT        := bin
@@ -62,23 +66,23 @@ $(PLAYGROUND)/dist/index.html: $(WEB_FILES)
 	@touch $@
 
 .PHONY: test
-test: lint docker-deps test-go test-integration ## run every test (installs what they need)
+test: docker-deps test-go test-integration ## run every test (installs what they need)
 	@# The container tests mostly wait out faults, so run other tests alongside them.
-	$(MAKE) --no-print-directory --jobs=2 --output-sync=target --assume-old=test-deps --assume-old=docker-deps --assume-old=build test-docker chart-test test-release
+	$(MAKE) --no-print-directory --jobs=2 --output-sync=target --assume-old=test-deps --assume-old=docker-deps --assume-old=build test-docker chart-test test-release lint
 
 .PHONY: lint
 lint: bin/golangci-lint ## run gofmt and golangci-lint (with go vet) on every Go module; see .golangci.yml
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	status=0; for module in $(GO_MODULES); do \
-	  (cd $$module && $(abspath bin/golangci-lint) run --config $(abspath .golangci.yml) --timeout 15m ./...) || status=1; \
+	  (cd $$module && nice $(abspath bin/golangci-lint) run --config $(abspath .golangci.yml) --timeout 15m ./...) || status=1; \
 	done; exit $$status
 
 bin/golangci-lint: $(TOOLS)/go.mod
-	cd $(TOOLS) && go build -trimpath -o $(abspath $@) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+	cd $(TOOLS) && nice go build -o $(abspath $@) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
 .PHONY: vulncheck
 vulncheck: ## run govulncheck on every Go module (needs network access)
-	cd $(TOOLS) && go build -trimpath -o $(abspath bin/govulncheck) golang.org/x/vuln/cmd/govulncheck
+	cd $(TOOLS) && go build -o $(abspath bin/govulncheck) golang.org/x/vuln/cmd/govulncheck
 	for module in $(GO_MODULES); do (cd $$module && $(abspath bin/govulncheck) ./...); done
 
 .PHONY: docker-deps
@@ -87,7 +91,7 @@ docker-deps: ## install Docker, redis-server and haproxy if missing
 
 .PHONY: test-go
 test-go: ## run the Go tests (cluster tests use redis-server) and every benchmark once
-	go test -race -shuffle=on -timeout 20m ./...
+	CGO_ENABLED=1 go test -race -shuffle=on -timeout 20m ./...
 	go test -run TestSimulation -timeout 10m ./cluster/internal/replog
 	cd $(KUBE_TESTS) && go test ./images ./withkube
 	go test -run '^$$' -bench . -benchtime 1x -timeout 10m ./... > /dev/null
@@ -121,7 +125,7 @@ test-docker: test-deps docker-deps build ## test with Redis, several nodes and a
 
 .PHONY: chart-test
 chart-test: ## test the Helm chart, rendered over a matrix of values (no cluster)
-	cd $(CHART_TESTS) && go vet ./... && nice go test -count=1 -timeout 15m ./...
+	cd $(CHART_TESTS) && nice go test -count=1 -timeout 15m ./...
 
 .PHONY: chart-docs
 chart-docs: ## generate the chart's README from its template and values.yaml
