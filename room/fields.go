@@ -79,15 +79,14 @@ func (m *manyFields) writable(d *Document, i int, timestamp int64) *fieldBlock {
 	return b
 }
 
-// after yields the fields in order, in batches, skipping blocks with no writes after since.
+// after yields the fields in order, in batches. A block with no writes after since is empty.
 func (c *component) after(since float64) iter.Seq[[]field] {
 	return func(yield func([]field) bool) {
-		if !yield(c.fields) || c.many == nil {
-			return
-		}
-		for _, b := range c.many.blocks {
-			if float64(b.latest) > since && !yield(b.fields) {
-				return
+		// With one call of yield, the compiler inlines the caller's loop body.
+		for i, fields := 0, c.fields; yield(fields) && c.many != nil && i < len(c.many.blocks); i++ {
+			fields = nil
+			if b := c.many.blocks[i]; float64(b.latest) > since {
+				fields = b.fields
 			}
 		}
 	}

@@ -73,6 +73,9 @@ func (v value) appendJSON(b []byte) []byte {
 	if v.arr != nil {
 		return v.arr.appendJSON(b)
 	}
+	if len(v.raw) <= min(longList, cap(b)-len(b)) { // nearly all values; saves two calls each
+		return append(b, v.raw...)
+	}
 	return pieces.Append(b, v.raw)
 }
 
