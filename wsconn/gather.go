@@ -91,13 +91,26 @@ func (g *gatherer) rest(c *conn, now int64, u urgency) time.Duration {
 	return time.Duration(turn*slot - now)
 }
 
+// pause returns how long a socket's first queued frame waits. A quiet socket does not wait, since
+// another frame is unlikely to follow. A busy one that has just missed its turn waits for the next
+// slot. The caller holds c.mu.
+func (g *gatherer) pause(c *conn, now int64, u urgency) time.Duration {
+	if now-c.began > 2*int64(u)*g.delay.Load() {
+		return 0
+	}
+	return max(1, g.rest(c, now, u))
+}
+
 // phaseOf spreads the turns of different rooms over the slots.
 func phaseOf(room string) uint8 { return uint8(xxhash.Sum64String(room)) }
 
-// wait schedules a flush of c after d, or up to one slot later, and returns the slot number. The
-// caller holds c.mu.
+// wait schedules a flush of c after d, or up to one slot later, and returns the slot number. If d
+// is 0, the flush starts at once. The caller holds c.mu.
 func (g *gatherer) wait(c *conn, now int64, d time.Duration) int64 {
 	number := (now + int64(d) + int64(g.slot) - 1) / int64(g.slot)
+	if d == 0 {
+		number = max(1, now/int64(g.slot)) // a slot that is already due
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if due := g.slots[number]; due != nil { // the slot's first socket set the timer

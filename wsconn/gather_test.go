@@ -45,3 +45,18 @@ func TestSocketsOfARoomShareTheirTurn(t *testing.T) {
 		}
 	}
 }
+
+func TestQuietSocketDoesNotWaitForASlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &Server{began: time.Now().Add(-time.Hour - time.Microsecond)}
+		s.gatherer = newGatherer(s, 4*time.Millisecond)
+		s.gatherer.delay.Store(int64(4 * time.Millisecond))
+		c, began := &conn{server: s}, time.Now()
+		c.mu.Lock()
+		c.gatherLocked(normal)
+		c.mu.Unlock()
+		if s.tasks.Wait(); c.slot != 0 || time.Since(began) != 0 {
+			t.Errorf("slot %d after %v", c.slot, time.Since(began))
+		}
+	})
+}

@@ -337,7 +337,7 @@ func TestGathering(t *testing.T) {
 		written{3 * ms, []string{"1", "2"}},
 		written{8 * ms, []string{"3", "4"}},
 		written{25 * ms, []string{"5"}},
-		written{29 * ms, []string{"6"}},
+		written{30 * ms, []string{"6"}}, // it has just missed its turn: the next slot
 	)
 }
 

@@ -146,7 +146,7 @@ func (c *conn) gatherLocked(u urgency) (now bool) {
 		return true
 	}
 	at := c.server.now()
-	c.slot = g.wait(c, at, max(0, g.rest(c, at, u)))
+	c.slot = g.wait(c, at, g.pause(c, at, u))
 	return false
 }
 
