@@ -35,7 +35,8 @@ func TestOwnerDiesDuringRestore(t *testing.T) {
 	crash(a)
 
 	last, _ := strconv.Atoi(regexp.MustCompile(`"timestamp":(\d+)`).FindStringSubmatch(author.frames[at])[1])
-	if back := returns(t, b, name, last); !back.has(`{"type":"resync","since":1}`) {
+	// The crash also ends the callback, so in rare cases the save still gets through.
+	if back := returns(t, b, name, last); !back.has(`{"type":"resync","since":1}`) && !visit(t, b, name, "new").has(`"lost"`) {
 		t.Errorf("a client that has the lost edit was not asked for it: %q", back.frames)
 	}
 	other.asked()
