@@ -13,7 +13,6 @@ import (
 // open.
 func (s *State) change(id string, x *session, m *protocol.Message, limits *Limits, now int64) bool {
 	c := x.client
-	s.dropStale(x, m)
 	presence := s.withoutForeign(c, &m.Presence)
 	if c.presence == nil && len(m.Presence.Patches) > 0 {
 		c.presence = newPresence()

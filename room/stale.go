@@ -10,54 +10,48 @@ import (
 // backend empties a buffer that a client is editing. Like any such delta, it closes its session.
 // But the published client sends a refused patch again on every reconnect, merged with all its
 // later edits, so it would never get back in. A session that reconnects with stale deltas therefore
-// has them dropped instead, and gets a correction with its ack.
+// has them dropped instead. The client ignores updates to a field that it has yet to send, so it
+// keeps its own list until it has sent a patch for it and got a correction.
 
-// dropStale removes the stale deltas from a message of such a session.
-func (s *State) dropStale(x *session, m *protocol.Message) {
-	l := &m.Document
-	// The client merges its patches into one. Among several, one could change the list for the next.
-	if l.Deltas == 0 || len(l.Patches) != 1 || m.Kind != protocol.Reconnect && !x.stale {
+// patchStale handles a patch from such a session.
+func (s *State) patchStale(id string, x *session, m *protocol.Message, limits *Limits, now int64) {
+	if x.excessBytes > mostAnswers {
+		s.close(id, closeAsksMuch)
 		return
 	}
-	var dropped protocol.ComponentPatches
-	for i := range l.Patches[0] {
-		p := &l.Patches[0][i]
-		if p.Exists != protocol.Updates {
-			continue
-		}
-		var names []protocol.Field // without the runs, which the parser reuses
-		p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool {
-			stale := f.IsDelta && s.doc.value(p.Key, f.Name).tooShortFor(&f.Delta)
-			if stale {
-				names = append(names, protocol.Field{Name: f.Name})
-			}
-			return stale
-		})
-		if names != nil {
-			dropped = append(dropped, protocol.ComponentPatch{Key: p.Key, Fields: names})
-		}
-	}
-	if dropped == nil {
-		return
-	}
-	x.stale, l.Raw = true, encodePatches(l.Patches)
-	if m.Kind == protocol.Patch { // a reconnect gets the list with the other changes that it missed
-		m.Tell.Patches = append(m.Tell.Patches, dropped)
+	dropped := protocol.List{Raw: m.Document.Raw}
+	dropped.Patches = append(dropped.Patches, s.doc.dropStale(&m.Document))
+	if !m.HasPatches() || s.change(id, x, m, limits, now) {
+		s.acknowledge(id, x, m)
+		s.sendCorrection(id, x, &dropped)
 	}
 }
 
-// tooShortFor reports whether v is a list to which d would add too many unwritten elements.
-func (v value) tooShortFor(d *protocol.Delta) bool {
-	n := 0
-	switch {
-	case v.arr != nil:
-		n = v.arr.n
-	case v.raw == "" || v.raw[0] != '[':
-		return false
-	default:
-		for range elements([]byte(v.raw)) {
-			n++
+// dropStale removes the stale deltas from l and returns them.
+func (d *Document) dropStale(l *protocol.List) (dropped protocol.ComponentPatches) {
+	// The client merges its patches into one. Among several, one could change the list for the next.
+	if l.Deltas == 0 || len(l.Patches) != 1 {
+		return nil
+	}
+	for i := range l.Patches[0] {
+		p := &l.Patches[0][i]
+		if at, known := d.index[string(p.Key)]; !known || d.at(at).kind != live || p.Exists != protocol.Updates {
+			continue
+		}
+		var fields []protocol.Field
+		p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool {
+			stale := f.IsDelta && !d.value(p.Key, f.Name).takes(&f.Delta, maxUnnamed)
+			if stale {
+				fields = append(fields, f)
+			}
+			return stale
+		})
+		if fields != nil {
+			dropped = append(dropped, protocol.ComponentPatch{Key: p.Key, Fields: fields})
 		}
 	}
-	return !mayApply(d, n, zeros, maxUnnamed)
+	if dropped != nil {
+		l.Raw = encodePatches(l.Patches)
+	}
+	return dropped
 }

@@ -38,5 +38,7 @@ func TestStaleDeltaIsDroppedAfterAReconnect(t *testing.T) {
 	expect("b", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0,"documentPatches":[`+edits+`]}`, rest, actual, "synced")
 	expect("b", patch("documentPatches", edits), rest, "ack", actual)
 	expect("b", patch("documentPatches", `{"k":{"f":{"__buf":1,"len":2,"runs":[[1,[7]]]}}}`), "__buf", "ack")
-	expect("b", patch("documentPatches", `{"k":{"new":{"__buf":1,"len":3000,"runs":[]}}}`), "closed")
+	expect("b", patch("documentPatches", `{"k":{"f":null}}`), "null", "ack")
+	expect("b", patch("documentPatches", edits), rest, "ack", `"f":null`)
+	expect("b", patch("documentPatches", `{"new":{"_exists":true,"f":{"__buf":1,"len":3000,"runs":[]}}}`), "closed")
 }

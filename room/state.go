@@ -78,7 +78,7 @@ type session struct {
 	cause Cause
 	// suppressed means that the join notice was suppressed.
 	suppressed bool
-	// stale means that the session reconnected with stale deltas; see dropStale.
+	// stale means that the session reconnected with stale deltas; see stale.go.
 	stale bool
 }
 
@@ -236,6 +236,10 @@ func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits
 	if !m.HasPatches() && len(m.Tell.Patches) == 0 {
 		return
 	}
+	if x.stale && x.grant.Permission == ReadWrite {
+		s.patchStale(id, x, m, limits, now)
+		return
+	}
 	if x.grant.Permission == ReadWrite && m.HasPatches() && !s.change(id, x, m, limits, now) {
 		return
 	}
@@ -262,6 +266,7 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 	before, writes := s.doc.timestamp, x.grant.Permission == ReadWrite
 	since, lost := s.agree(m.LastTimestamp, writes, now)
 	if writes {
+		x.stale = s.doc.dropStale(&m.Document) != nil
 		if m.HasPatches() && !s.change(id, x, m, limits, now) {
 			return
 		}

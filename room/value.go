@@ -4,6 +4,7 @@ import (
 	"iter"
 	"math"
 	"strconv"
+	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -90,26 +91,41 @@ func (v value) appendJSON(b []byte) []byte {
 // It returns false if the result would have too many elements that come from neither the delta nor
 // the old array; see maxUnnamed.
 func (v value) applyDelta(d *protocol.Delta, unnamed int, epoch uint64) (_ value, ok bool) {
-	old, filler, n := v.arr, zeros, 0
-	switch {
-	case old != nil:
-		n = old.n
-	case v.raw == "":
-	case v.raw[0] == '[':
-		old = newArray(elements([]byte(v.raw)), d.Len, epoch)
-		n = old.n
-	case v.raw[0] != '"' && !isFalsy(v.raw):
-		filler = nulls
-	}
-	if !mayApply(d, n, filler, unnamed) {
+	if !v.takes(d, unnamed) {
 		return v, false
 	}
-	if old == nil && v.raw != "" && v.raw[0] == '"' {
+	old := v.arr
+	switch {
+	case old != nil:
+	case strings.HasPrefix(v.raw, "["):
+		old = newArray(elements([]byte(v.raw)), d.Len, epoch)
+	case strings.HasPrefix(v.raw, `"`):
 		old = newArray(units(firstCharacters(v.raw, d.Len)), d.Len, epoch)
-	} else if old == nil {
+	default:
 		old = &array{epoch: epoch}
 	}
-	return listed(old.apply(d, filler, epoch)), true
+	return listed(old.apply(d, v.filler(), epoch)), true
+}
+
+// takes reports whether d adds no more than the given number of unwritten elements to v.
+func (v value) takes(d *protocol.Delta, unnamed int) bool {
+	n := 0
+	if v.arr != nil {
+		n = v.arr.n
+	} else if d.Len > unnamed && strings.HasPrefix(v.raw, "[") {
+		for range elements([]byte(v.raw)) {
+			n++
+		}
+	}
+	return mayApply(d, n, v.filler(), unnamed)
+}
+
+// filler returns the elements that a delta adds to v where no run writes.
+func (v value) filler() *chunk {
+	if v.raw == "" || v.raw[0] == '[' || v.raw[0] == '"' || isFalsy(v.raw) {
+		return zeros
+	}
+	return nulls
 }
 
 // isFalsy reports whether a JSON value other than a string, list or object is falsy in JavaScript.
