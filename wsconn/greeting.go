@@ -25,12 +25,13 @@ type greeting struct {
 
 // waiting holds the frames withheld from a new client.
 type waiting struct {
-	mu    sync.Mutex
-	over  bool
-	asked bool             // the client waits for an answer
-	held  []protocol.Frame // in order, from the first change on
-	size  int
-	timer *time.Timer // runs while frames are held
+	mu      sync.Mutex
+	over    bool
+	asked   bool             // the client waits for an answer
+	held    []protocol.Frame // in order, from the first change on
+	size    int
+	skipped bool        // a change was too long to hold; the answer will include it
+	timer   *time.Timer // runs while frames are held
 }
 
 func newGreeting(socket room.Socket) *greeting {
@@ -81,10 +82,19 @@ func (g *greeting) Send(f protocol.Frame) {
 		}
 		g.endLocked(w)
 	case protocol.FrameAck:
+		if w.skipped && !w.over { // there was no answer after all
+			g.giveUpLocked(w)
+			return
+		}
 		g.endLocked(w)
 	}
 	if w.over || kind != protocol.FrameChange && len(w.held) == 0 {
 		g.socket.Send(f)
+		return
+	}
+	// Presence is not cut out of a long change, since every joining socket would have to parse it.
+	if w.asked && w.size+f.Len() > mostHeld && kind == protocol.FrameChange && !f.HasPresence() {
+		w.skipped = true
 		return
 	}
 	w.held = append(w.held, f)
@@ -95,9 +105,16 @@ func (g *greeting) Send(f protocol.Frame) {
 		return
 	}
 	if w.asked {
-		w.held = nil
-		g.socket.Close(protocol.CloseSlowConsumer) // the client reconnects and asks again
+		g.giveUpLocked(w)
+	} else {
+		g.endLocked(w)
 	}
+}
+
+// giveUpLocked closes the socket. The client reconnects and asks again.
+func (g *greeting) giveUpLocked(w *waiting) {
+	w.held = nil
+	g.socket.Close(protocol.CloseSlowConsumer)
 	g.endLocked(w)
 }
 

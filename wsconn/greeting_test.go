@@ -39,6 +39,7 @@ func TestChangesWaitForTheAnswer(t *testing.T) {
 	change := protocol.Broadcast([]byte(`"a\"b"`), []byte(`[{}]`), nil, 7)
 	cursor := protocol.Broadcast([]byte(`"a"`), nil, []byte(`[{}]`), 0)
 	both := protocol.Broadcast([]byte(`"a"`), []byte(`[{}]`), []byte(`[{}]`), 7)
+	long := protocol.Broadcast([]byte(`"a"`), bytes.Repeat([]byte(" "), mostHeld), nil, 8)
 	count, synced, ack := protocol.ClientCount(2), protocol.Synced(7), protocol.Ack([]byte(`"m"`), 8)
 	diff := protocol.NewFrame([]byte(`{"type":"patch","clientId":"","documentPatches":[{}],"timestamp":7}`))
 	said := func(frames ...protocol.Frame) (list []string) {
@@ -65,7 +66,17 @@ func TestChangesWaitForTheAnswer(t *testing.T) {
 		}, nil, said(count, diff)},
 		"too much": {[]protocol.Frame{change}, func(g *greeting) {
 			g.said([]byte(`{"type":"reconnect","lastTimestamp":5}`))
-			g.Send(protocol.Broadcast([]byte(`"a"`), bytes.Repeat([]byte(" "), mostHeld), nil, 8))
+			g.Send(protocol.Broadcast([]byte(`"a"`), bytes.Repeat([]byte(" "), mostHeld), []byte(`[{}]`), 8))
+		}, nil, []string{"closed"}},
+		"a long change": {nil, func(g *greeting) {
+			g.said(asking)
+			g.Send(long)
+			g.Send(diff)
+		}, nil, said(diff)},
+		"a long change and no answer": {nil, func(g *greeting) {
+			g.said(asking)
+			g.Send(long)
+			g.Send(ack)
 		}, nil, []string{"closed"}},
 		"the end": {[]protocol.Frame{count, change}, func(g *greeting) { g.Close(protocol.CloseRestart) }, said(count), []string{"closed"}},
 	} {

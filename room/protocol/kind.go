@@ -66,3 +66,8 @@ func (f Frame) Presence() Frame {
 	}
 	return Broadcast(m.Client, nil, m.Presence, 0)
 }
+
+// HasPresence reports in constant time whether a frame from [Broadcast] carries presence.
+func (f Frame) HasPresence() bool {
+	return bytes.HasSuffix(f.Text(), []byte("]}")) // otherwise it ends with the timestamp
+}
