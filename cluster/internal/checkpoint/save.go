@@ -39,8 +39,10 @@ func Scripts() map[string]*redis.Script {
 }
 
 const (
-	// callBytes is roughly how much of a document one Redis call reads or writes.
+	// callBytes is roughly how much of a document one Redis call reads.
 	callBytes = 256 << 10
+	// writeBytes is the same for writes. Appends queue behind them: for 8 ms each at 8 MB/s.
+	writeBytes = 64 << 10
 	// partBytes limits how much of a page one field holds.
 	partBytes = 16 << 10
 	// goneAtOnce is how many fields one call removes.
@@ -91,7 +93,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 	if last == nil {
 		last = &Stored{}
 	}
-	w := &writing{redis: r, fence: f, room: roomID, before: last.id, had: last.fields}
+	w := &writing{redis: r, fence: f, room: roomID, before: last.id, had: last.fields, turn: c.Turn}
 	if c.isNothing() {
 		return w.nothing(ctx)
 	}
@@ -246,6 +248,7 @@ type writing struct {
 	room       string
 	before, id string
 	format     int
+	turn       func() (done func())
 
 	had     int   // fields believed to be in Redis already
 	written int   // fields
@@ -257,7 +260,7 @@ type writing struct {
 // page queues a page and returns its number of parts. It may write queued parts ahead.
 func (w *writing) page(ctx context.Context, page int, p room.Page) (parts int, err error) {
 	for text := range slices.Chunk(p.AppendJSON(nil), partBytes) {
-		if len(w.parts) > 0 && w.size+len(text) > callBytes {
+		if len(w.parts) > 0 && w.size+len(text) > writeBytes {
 			if err := w.ahead(ctx); err != nil {
 				return 0, err
 			}
@@ -272,6 +275,9 @@ func (w *writing) page(ctx context.Context, page int, p room.Page) (parts int, e
 // ahead writes the queued parts. If Redis then has more fields than expected, earlier saves have
 // failed. Their leftovers are removed first, or repeated failures would fill Redis.
 func (w *writing) ahead(ctx context.Context) error {
+	if w.turn != nil {
+		defer w.turn()()
+	}
 	kept, err := w.call(ctx, "ahead", 0, w.parts)
 	if err != nil {
 		return err

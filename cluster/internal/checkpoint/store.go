@@ -49,7 +49,7 @@ const DefaultPrefix = "weft:"
 //
 // # Guarantees
 //
-// A checkpoint is replaced atomically. One script writes the changes. If more than about 256 KiB of
+// A checkpoint is replaced atomically. One script writes the changes. If more than about 64 KiB of
 // the document changed, the parts are written ahead in calls of that size, so that even a large
 // page does not block other Redis clients for long. No checkpoint refers to their versions until
 // the final call commits the save. If that call never comes, the old checkpoint stays, and the next
@@ -97,6 +97,9 @@ type Checkpoint struct {
 	// Format is the format version that Save writes. It defaults to the newest that this build
 	// knows. Load does not set it.
 	Format int
+	// Turn, if not nil, is called before each call that writes ahead, and its result after it. It
+	// lets a large save take turns with other bulk traffic.
+	Turn func() (done func())
 }
 
 // Stored describes a room's checkpoint in Redis, so that the next save writes only the changes. It

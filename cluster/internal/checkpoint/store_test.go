@@ -366,7 +366,7 @@ func testStoreWritesWhatChanged(x *storeTest) {
 			x.Errorf("%s: Redis has %d pages", what, n)
 		}
 	}
-	step("everything", 70, 7000*onePage) // one call is repeated if Redis does not know the script yet
+	step("everything", 210, 7000*onePage) // one call is repeated if Redis does not know the script yet
 	step("nothing", 1, 500)
 	sweeps := x.timesCalled("hscan")
 	s.patch(`{"key77777/Shape":{"x":-1}}`)

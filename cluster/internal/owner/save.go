@@ -128,9 +128,15 @@ func (p *partition) storeRoom(s *saved, name string) bool {
 	began := time.Now()
 	c := s.Rooms[name]
 	last, _ := c.Stored.(*checkpoint.Stored)
+	turn := func() func() { // with large messages, so that appends never queue behind much
+		if done, ok := p.life.Headroom.Of(p.ctx, p.number).Putting.Take(p.ctx, began, schema.LargeParts(c.Snapshot.Size())); ok {
+			return done
+		}
+		return func() {} // the write fails too
+	}
 	stored, err := p.config.Store.Save(p.ctx, p.fenceOf(), name, &checkpoint.Checkpoint{
 		Applied: c.Applied.String(), Snapshot: c.Snapshot, Sessions: c.Sessions, EdgeOf: c.EdgeOf,
-		Sent: c.Sent.Encode(), Format: p.config.Written(),
+		Sent: c.Sent.Encode(), Format: p.config.Written(), Turn: turn,
 	}, last)
 	switch {
 	case err == nil:
