@@ -3,6 +3,7 @@ package docker
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"slices"
 	"sync"
 	"syscall"
@@ -24,6 +25,9 @@ func faultReshard(t *testing.T, r *report) {
 	masters := nodes.masters(t)
 	from := c.load.Since()
 	for i := range times(t, 1, 6) { // redis-cli moves a master's lowest slots first
+		waitFor(t, "the Redis nodes to agree on their slots", func() bool {
+			return exec.CommandContext(t.Context(), "redis-cli", "--cluster", "check", masters[0].addr).Run() == nil
+		})
 		redisCLI(t, "--cluster", "reshard", masters[0].addr, "--cluster-yes", "--cluster-slots", fmt.Sprint(slots),
 			"--cluster-from", masters[i%3].id, "--cluster-to", masters[(i+1)%3].id)
 	}
