@@ -148,12 +148,13 @@ func (d *Document) mayExceed(l *protocol.List, most int) bool {
 	}
 	for _, patch := range l.Patches {
 		for i := range patch {
+			c := d.liveComponent(patch[i].Key)
 			for k := range patch[i].Fields {
 				f := &patch[i].Fields[k]
 				if !f.IsDelta {
 					continue
 				}
-				if !d.value(patch[i].Key, f.Name).surelyTakes(&f.Delta, len(l.Patches) == 1) {
+				if !d.valueIn(c, f.Name).surelyTakes(&f.Delta, len(l.Patches) == 1) {
 					return true
 				}
 			}
@@ -176,16 +177,22 @@ func (v value) surelyTakes(d *protocol.Delta, stays bool) bool {
 	return unnamed(d, int64(n)) <= int64(fewest)
 }
 
-// value returns a field's value, or the zero value if the component does not exist.
-func (d *Document) value(key, name []byte) value {
-	if at, known := d.index[string(key)]; known {
-		if c := d.at(at); c.kind == live {
-			if i := c.find(d, name); i >= 0 {
-				return c.field(i).value
-			}
+// valueIn returns a field's value, or the zero value if c is nil or lacks the field.
+func (d *Document) valueIn(c *component, name []byte) value {
+	if c != nil {
+		if i := c.find(d, name); i >= 0 {
+			return c.field(i).value
 		}
 	}
 	return value{}
+}
+
+// liveComponent returns the component with the given key, or nil if it does not exist.
+func (d *Document) liveComponent(key []byte) *component {
+	if at, known := d.index[string(key)]; known && d.at(at).kind == live {
+		return d.at(at)
+	}
+	return nil
 }
 
 // mark takes a snapshot that restore can roll back to until unmark is called.

@@ -35,12 +35,13 @@ func (d *Document) dropStale(l *protocol.List) (dropped protocol.ComponentPatche
 	}
 	for i := range l.Patches[0] {
 		p := &l.Patches[0][i]
-		if at, known := d.index[string(p.Key)]; !known || d.at(at).kind != live || p.Exists != protocol.Updates {
+		c := d.liveComponent(p.Key)
+		if c == nil || p.Exists != protocol.Updates {
 			continue
 		}
 		var fields []protocol.Field
 		p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool {
-			stale := f.IsDelta && !d.value(p.Key, f.Name).takes(&f.Delta, maxUnnamed)
+			stale := f.IsDelta && !d.valueIn(c, f.Name).takes(&f.Delta, maxUnnamed)
 			if stale {
 				fields = append(fields, f)
 			}
