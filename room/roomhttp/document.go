@@ -282,6 +282,23 @@ func (a *api) attempt(x *exchange, steps []Step, keys []string, must *int64) (no
 	return s.Timestamp(), patches, err
 }
 
+var errNotWritten = errors.New("no write has used the key")
+
+// recall returns the timestamp of an earlier write with w's idempotency key, or errNotWritten. It
+// changes nothing.
+func (a *api) recall(x *exchange, w room.Write) (int64, error) {
+	if w.Key == "" {
+		return 0, errNotWritten
+	}
+	never := int64(-1) // a room looks up the key before it checks the condition
+	w.If, w.Keys, w.Patches = &never, nil, []byte("[]")
+	timestamp, err := a.config.Host.Write(x.r.Context(), x.room, w)
+	if errors.Is(err, room.ErrChanged) {
+		return 0, errNotWritten
+	}
+	return timestamp, err
+}
+
 // writeSteps writes a JSON Patch. Its effect depends on the document, so it is evaluated here, and
 // the result is written only if the same components have not changed in the meantime.
 func (a *api) writeSteps(x *exchange, w room.Write, text []byte) (int64, error) {
@@ -290,13 +307,8 @@ func (a *api) writeSteps(x *exchange, w room.Write, text []byte) (int64, error) 
 		return 0, err
 	}
 	ctx, host := x.r.Context(), a.config.Host
-	if w.Key != "" { // if already written, the patch might no longer apply
-		asked := w
-		never := int64(-1)
-		asked.If, asked.Keys, asked.Patches = &never, nil, []byte("[]")
-		if timestamp, err := host.Write(ctx, x.room, asked); !errors.Is(err, room.ErrChanged) {
-			return timestamp, err
-		}
+	if timestamp, err := a.recall(x, w); !errors.Is(err, errNotWritten) {
+		return timestamp, err
 	}
 	if len(steps) == 0 {
 		w.Patches = []byte("[]")
@@ -306,6 +318,10 @@ func (a *api) writeSteps(x *exchange, w room.Write, text []byte) (int64, error) 
 	for range maxTries {
 		now, patches, err := a.attempt(x, steps, keys, w.If)
 		if err != nil {
+			// The patch may no longer apply because a concurrent retry has just written it.
+			if timestamp, err := a.recall(x, w); !errors.Is(err, errNotWritten) {
+				return timestamp, err
+			}
 			return 0, err
 		}
 		attempt := w

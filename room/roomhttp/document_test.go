@@ -1,12 +1,14 @@
 package roomhttp
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weftsync/weft/room"
@@ -139,6 +141,32 @@ func TestConcurrentWritesWithSameKey(t *testing.T) {
 			})
 		}
 		all.Wait()
+	}
+}
+
+// overtaken is a host that runs a function before the first read of a document.
+type overtaken struct {
+	room.Host
+	before func()
+	ran    atomic.Bool
+}
+
+func (o *overtaken) Document(ctx context.Context, id string, keys ...string) (*room.Snapshot, error) {
+	if !o.ran.Swap(true) {
+		o.before()
+	}
+	return o.Host.Document(ctx, id, keys...)
+}
+
+func TestJSONPatchOvertakenByItsRetry(t *testing.T) {
+	for _, tag := range []string{"*", `"1"`} {
+		patch := func(x *x) {
+			x.do("PATCH", doc, `[{"op":"test","path":"/n/x","value":0},{"op":"replace","path":"/n/x","value":1}]`,
+				"Idempotency-Key", "k", "Content-Type", jsonPatch, "If-Match", tag).is(http.StatusOK, `{"timestamp":2}`)
+		}
+		x := start(t)
+		x.do("PUT", "/v1/rooms/r", `{"timestamp":1,"state":{"n":{"_exists":true,"x":0}},"timestamps":{}}`)
+		patch(serve(t, &overtaken{Host: x.host, before: func() { patch(x) }}))
 	}
 }
 
