@@ -18,8 +18,9 @@ func (r *Room) carryOut(e *Effect) {
 			sent += r.deliver(s, e)
 		}
 	} else if !r.holdCount(e.Frame) {
+		except := r.subscribers[e.Except] // comparing ids would cost a cache miss for each session
 		for _, s := range r.order {
-			if s.id != e.Except {
+			if s != except {
 				sent += r.deliver(s, e)
 			}
 		}

@@ -59,7 +59,7 @@ const retireTick = 100 * time.Millisecond
 // instead; the client reconnects and catches up with a diff.
 func (c *conn) Send(f protocol.Frame) {
 	if c.enqueue(f) {
-		serve([]*conn{c}, atOnce)
+		serve(flush{c, atOnce})
 	}
 }
 

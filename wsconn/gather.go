@@ -21,28 +21,35 @@ type gatherer struct {
 	server  *Server
 	longest time.Duration // 0: nothing is gathered
 	slot    time.Duration
-	// writers limits how many slots are written at once. On a saturated machine, writes would
-	// otherwise starve the readers. A slot that has to wait gathers more per write, which is what
-	// lets the server catch up.
-	writers chan struct{}
 
 	delay  atomic.Int64 // current gathering time
 	frames atomic.Int64 // dequeued for writing in this window
 	window atomic.Int64 // window start, in nanoseconds since server start
 
 	mu    sync.Mutex
-	slots map[int64]*[]*conn // waiting sockets, by slot
+	slots map[int64]*[]flush // not yet due, by slot
+	ready *[]flush           // due, and waiting for a writer; nil if there are none
+	// spareWriters is how many more writers may start. Without a limit, writes would starve the
+	// readers on a saturated machine. A socket that has to wait gathers more per write, which is what
+	// lets the server catch up.
+	spareWriters int
 }
 
-// atOnce is the slot of a socket that does not wait: the sender writes inline.
+// flush is a scheduled write. It is void if the socket no longer waits for that slot.
+type flush struct {
+	conn *conn
+	slot int64
+}
+
+// atOnce is the slot of a socket that does not wait for a timer.
 const atOnce = -1
 
 const slotsPerDelay = 4
 
 func newGatherer(s *Server, longest time.Duration) *gatherer {
 	return &gatherer{
-		server: s, longest: longest, slot: max(1, longest/slotsPerDelay), slots: map[int64]*[]*conn{},
-		writers: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		server: s, longest: longest, slot: max(1, longest/slotsPerDelay), slots: map[int64]*[]flush{},
+		spareWriters: max(1, runtime.GOMAXPROCS(0)/2),
 	}
 }
 
@@ -105,43 +112,86 @@ func (g *gatherer) pause(c *conn, now int64, u urgency) time.Duration {
 func phaseOf(room string) uint8 { return uint8(xxhash.Sum64String(room)) }
 
 // wait schedules a flush of c after d, or up to one slot later, and returns the slot number. If d
-// is 0, the flush starts at once. The caller holds c.mu.
+// is 0, the next free writer flushes c. The caller holds c.mu.
 func (g *gatherer) wait(c *conn, now int64, d time.Duration) int64 {
-	number := (now + int64(d) + int64(g.slot) - 1) / int64(g.slot)
-	if d == 0 {
-		number = max(1, now/int64(g.slot)) // a slot that is already due
-	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if due := g.slots[number]; due != nil { // the slot's first socket set the timer
-		*due = append(*due, c)
-		return number
+	if d == 0 {
+		if g.readyLocked(flush{c, atOnce}) {
+			g.server.tasks.Go(g.write)
+		}
+		return atOnce
 	}
-	due := connLists.Get().(*[]*conn)
-	*due = append((*due)[:0], c)
-	g.slots[number] = due
-	g.server.tasks.Add(1)
-	time.AfterFunc(time.Duration(number*int64(g.slot)-now), func() {
-		defer g.server.tasks.Done()
-		g.mu.Lock()
-		delete(g.slots, number)
-		g.mu.Unlock()
-		g.writers <- struct{}{}
-		defer func() { <-g.writers }()
-		serve(*due, number)
-		clear(*due)
-		connLists.Put(due)
-	})
+	number := (now + int64(d) + int64(g.slot) - 1) / int64(g.slot)
+	list := g.slots[number]
+	if list == nil {
+		list = flushLists.Get().(*[]flush)
+		g.slots[number] = list
+		g.server.tasks.Add(1)
+		time.AfterFunc(time.Duration(number*int64(g.slot)-now), func() { g.elapsed(number) })
+	}
+	*list = append(*list, flush{c, number})
 	return number
 }
 
-var connLists = sync.Pool{New: func() any { return new([]*conn) }}
+// elapsed passes a slot's sockets to the writers.
+func (g *gatherer) elapsed(number int64) {
+	defer g.server.tasks.Done()
+	g.mu.Lock()
+	list := g.slots[number]
+	delete(g.slots, number)
+	start := g.readyLocked(*list...)
+	g.mu.Unlock()
+	recycle(list)
+	if start {
+		g.write()
+	}
+}
 
-func serve(due []*conn, slot int64) {
+// readyLocked queues flushes that are due. It reports whether the caller must start a writer.
+func (g *gatherer) readyLocked(due ...flush) (start bool) {
+	if g.ready == nil {
+		g.ready = flushLists.Get().(*[]flush)
+		if start = g.spareWriters > 0; start {
+			g.spareWriters--
+		}
+	}
+	*g.ready = append(*g.ready, due...)
+	return start
+}
+
+// write is a writer. It runs until no flush is due.
+func (g *gatherer) write() {
+	for list := g.takeReady(); list != nil; list = g.takeReady() {
+		serve(*list...)
+		recycle(list)
+	}
+}
+
+// takeReady returns the flushes that are due. If there are none, it returns nil and the writer must
+// stop.
+func (g *gatherer) takeReady() (list *[]flush) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if list, g.ready = g.ready, nil; list == nil {
+		g.spareWriters++
+	}
+	return list
+}
+
+var flushLists = sync.Pool{New: func() any { return new([]flush) }}
+
+func recycle(list *[]flush) {
+	clear(*list)
+	*list = (*list)[:0]
+	flushLists.Put(list)
+}
+
+func serve(due ...flush) {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
-	for _, c := range due {
-		c.gathered(slot, buffer)
+	for _, f := range due {
+		f.conn.gathered(f.slot, buffer)
 	}
 }
 

@@ -37,6 +37,9 @@ func rawRead(raw syscall.RawConn, b []byte) (int, error) {
 
 func rawWrite(raw syscall.RawConn, b []byte, wait bool) (int, error) {
 	op := newRawOp(syscall.SYS_SENDTO, b, syscall.MSG_NOSIGNAL, wait)
+	if !wait { // the poller is not needed, and preparing it costs a cache miss
+		return op.end(raw.Control(op.once))
+	}
 	return op.end(raw.Write(op.try))
 }
 
@@ -62,6 +65,7 @@ func rawGone(raw syscall.RawConn) (gone bool) {
 // every call.
 type rawOp struct {
 	try   func(fd uintptr) (done bool)
+	once  func(fd uintptr)
 	trap  uintptr
 	b     []byte
 	flags uintptr
@@ -75,7 +79,7 @@ type rawOp struct {
 
 var rawOps = sync.Pool{New: func() any {
 	op := new(rawOp)
-	op.try = op.call
+	op.try, op.once = op.call, func(fd uintptr) { op.call(fd) }
 	return op
 }}
 

@@ -44,7 +44,7 @@ func (c *Conn) WriteSome(b []byte) (int, error) {
 }
 
 // WriteNow writes as much of b as it can without blocking, which may be nothing. On error it
-// returns 0; the next write will report the error.
+// returns 0; the next write will report the error. It ignores the write deadline.
 func (c *Conn) WriteNow(b []byte) int {
 	if c.raw == nil {
 		return 0
