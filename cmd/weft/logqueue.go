@@ -66,14 +66,10 @@ func (q *logQueue) write() {
 		select {
 		case line := <-q.lines:
 			put(line)
-			continue
-		default:
-		}
-		select {
-		case line := <-q.lines:
-			put(line)
-		case <-q.quit: // the queue is empty
-			return
+		case <-q.quit:
+			if len(q.lines) == 0 {
+				return
+			}
 		}
 	}
 }
