@@ -49,16 +49,10 @@ type agent struct {
 // get returns the agent for key, creating it if necessary.
 func (l *agents) get(ctx context.Context, host room.Host, by string, key agentKey) (x *agent, isNew bool, err error) {
 	l.mu.Lock()
-	x, n, of := l.all[key], len(l.all), l.by[by]
+	x, err = l.findLocked(by, key)
 	l.mu.Unlock()
-	if x != nil {
-		return x, false, nil
-	}
-	if n >= maxAgents {
-		return nil, false, problem(http.StatusServiceUnavailable, "this node has reached its limit of clients with presence; try again later")
-	}
-	if of >= maxAgentsOf {
-		return nil, false, problem(http.StatusTooManyRequests, "you have reached your limit of clients with presence on this node; delete some, or let them expire sooner")
+	if x != nil || err != nil {
+		return x, false, err
 	}
 	if _, err := host.Info(ctx, key.room); err != nil {
 		return nil, false, err
@@ -74,24 +68,48 @@ func (l *agents) get(ctx context.Context, host room.Host, by string, key agentKe
 	if err != nil {
 		return nil, false, err
 	}
+	if other, err := l.add(x); other != nil || err != nil {
+		x.leave()
+		return other, false, err
+	}
+	return x, true, nil
+}
+
+// findLocked returns the agent for key. If there is none, it returns an error unless the caller
+// may add one.
+func (l *agents) findLocked(by string, key agentKey) (*agent, error) {
+	x := l.all[key]
+	switch {
+	case x != nil:
+	case len(l.all) >= maxAgents:
+		return nil, problem(http.StatusServiceUnavailable, "this node has reached its limit of clients with presence; try again later")
+	case l.by[by] >= maxAgentsOf:
+		return nil, problem(http.StatusTooManyRequests, "you have reached your limit of clients with presence on this node; delete some, or let them expire sooner")
+	}
+	return x, nil
+}
+
+// add registers x and starts its timer, unless concurrent requests have added another agent for its
+// key or reached a limit.
+func (l *agents) add(x *agent) (other *agent, err error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if other, err = l.findLocked(x.by, x.key); other != nil || err != nil {
+		return other, err
+	}
 	x.timer = time.AfterFunc(defaultPresence, x.leave)
 	if x.closed != nil { // closed in the meantime
 		x.timer.Reset(0)
-		return x, true, nil
+		return nil, nil
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if l.all == nil {
 		l.all, l.by = map[agentKey]*agent{}, map[string]int{}
 	}
-	if other := l.all[key]; other != nil { // created concurrently; x replaces it
-		l.forgetLocked(other)
-	}
-	l.all[key] = x
-	l.by[by]++
-	return x, true, nil
+	l.all[x.key] = x
+	l.by[x.by]++
+	return nil, nil
 }
 
 func (x *agent) leave() {
