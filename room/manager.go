@@ -126,7 +126,7 @@ type Manager struct {
 	early       func(atMost time.Duration) time.Duration // jitter: how early a save starts
 	beforeApply func(*protocol.Message)                  // tests break the engine here
 
-	mu     sync.Mutex
+	mu     sync.Mutex // taken after a room's lock, so that a busy room cannot block the others
 	rooms  map[string]*loading
 	seen   map[string]seen // see list.go
 	closed bool
@@ -325,12 +325,10 @@ func (m *Manager) CloseRoom(ctx context.Context, id string) error {
 
 // evict removes a room from memory, unless it is in use or has unsaved changes.
 func (m *Manager) evict(r *Room) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !r.mu.TryLock() { // in use; waiting here could block all other rooms
-		return false
-	}
-	defer r.mu.Unlock()
 	if r.closed || len(r.order) > 0 || !r.savedLocked() {
 		return false
 	}
