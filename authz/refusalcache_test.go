@@ -235,8 +235,8 @@ func TestRememberRefusalsHerd(t *testing.T) {
 		a := authz.RememberRefusals(inner, 10*time.Second)
 		var all sync.WaitGroup
 		end := time.Now().Add(40 * time.Second)
-		var settled int64
-		time.AfterFunc(10*time.Second, func() { settled = inner.asked.Load() })
+		var settled atomic.Int64
+		time.AfterFunc(10*time.Second, func() { settled.Store(inner.asked.Load()) })
 		for i := range 1000 {
 			all.Go(func() {
 				for wait := 500 * time.Millisecond; time.Now().Before(end); wait = min(2*wait, 10*time.Second) {
@@ -246,7 +246,7 @@ func TestRememberRefusalsHerd(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if perSecond := (inner.asked.Load() - settled) / 30; perSecond > 120 {
+		if perSecond := (inner.asked.Load() - settled.Load()) / 30; perSecond > 120 {
 			t.Errorf("%d calls per second", perSecond)
 		}
 	})

@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"strings"
+	"regexp"
 	"testing"
 	"time"
 
@@ -13,6 +13,7 @@ import (
 // Redis accepts lease renewals but no client messages.
 func TestStalledAppendsAreReported(t *testing.T) {
 	t.Parallel()
+	report := regexp.MustCompile(`^nothing has been appended to Redis for ([2-9]|\d\d)s: redis at its address `)
 	for name, config := range map[string][2]string{
 		"full":    {"maxmemory", "1"},
 		"refused": {"", ""},
@@ -38,7 +39,7 @@ func TestStalledAppendsAreReported(t *testing.T) {
 			}
 			clustertest.Eventually(t, "appends to be reported as stalled", func() bool { return n.Stalled() != nil })
 			clustertest.Eventually(t, "the node to be ready", n.Ready)
-			if got := n.Stalled(); len(got) != 1 || !strings.HasPrefix(got[0], "nothing has been appended to Redis for 2s: redis at its address ") {
+			if got := n.Stalled(); len(got) != 1 || !report.MatchString(got[0]) {
 				t.Errorf("got %q", got)
 			}
 			if config[0] != "" {
@@ -50,9 +51,7 @@ func TestStalledAppendsAreReported(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.gets(`"ack","messageId":"waits"`)
-			if got := n.Stalled(); got != nil {
-				t.Errorf("healthy cluster: reported %q", got)
-			}
+			clustertest.Eventually(t, "the report to end", func() bool { return n.Stalled() == nil })
 		})
 	}
 }

@@ -76,9 +76,7 @@ func TestUnknownEntryVersionStopsOnlyItsPartition(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.gets(`"ack","messageId":"during"`)
-	if got := a.Troubles(); len(got) != 0 {
-		t.Errorf("the node says %q", got)
-	}
+	clustertest.Eventually(t, "the trouble to end", func() bool { return len(a.Troubles()) == 0 })
 }
 
 // The same for a checkpoint: the entries that follow it in the log must not be lost.

@@ -69,6 +69,8 @@ func TestTimings(t *testing.T) {
 		{atA, "weft_ack_seconds local", 0}, {atA, "weft_ack_seconds forwarded", 2},
 		{atA, "weft_broadcast_seconds", 1}, {atB, "weft_broadcast_seconds", 2},
 	} {
+		// A frame is delivered before it is measured.
+		clustertest.Eventually(t, want.name, func() bool { return sampleCounts(t, want.reg)[want.name] >= want.n })
 		if n := sampleCounts(t, want.reg)[want.name]; n != want.n {
 			t.Errorf("%s: %d, want %d", want.name, n, want.n)
 		}

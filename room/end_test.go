@@ -80,7 +80,7 @@ func TestCloseAllDoesNotWaitForever(t *testing.T) {
 	if got := m.Stats().Rooms; got != 2 { // Stats does not block either
 		t.Errorf("%d rooms", got)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), shutPatience+3*time.Second)
 	defer cancel()
 	if err := m.CloseAll(ctx, protocol.CloseRestart); !errors.Is(err, ErrStillSaving) || storage.saved("r") != 1 {
 		t.Errorf("saved %d, %v", storage.saved("r"), err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -190,10 +191,16 @@ func TestIdleRoomStaysUntilSaved(t *testing.T) {
 func TestConnectRacesWithEviction(t *testing.T) {
 	storage := &fakeStorage{}
 	m := NewManager(Config{Storage: storage, IdleTimeout: time.Microsecond, SaveInterval: time.Microsecond})
-	const workers, rounds, rooms = 8, 120, 3
+	const workers, rounds, rooms = 16, 60, 3
 	var acked [rooms]atomic.Int64
 	var all sync.WaitGroup
 	for w := range workers {
+		if w == workers/2 { // busy workers may never leave a room empty
+			all.Wait()
+			for deadline := time.Now().Add(time.Minute); len(m.RoomIDs()) > 0 && time.Now().Before(deadline); {
+				runtime.Gosched()
+			}
+		}
 		all.Go(func() {
 			for i := range rounds {
 				n := (w + i) % rooms

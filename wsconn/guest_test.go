@@ -79,7 +79,7 @@ func TestAcceptedSocketsHaveTheServersRates(t *testing.T) {
 
 // Large messages wait for memory, and queued frames count against the budget.
 func TestAcceptedSocketsUseTheBudget(t *testing.T) {
-	b := budget.New(64 << 20)
+	b := newBudget(64 << 20)
 	manager := newManager(t, room.Config{Budget: b})
 	server := newServer(t, wsconn.Config{Rooms: manager, Budget: b})
 	p := newPlain(t)
@@ -116,7 +116,7 @@ func TestAcceptedSocketsUseTheBudget(t *testing.T) {
 // acceptWithBudget connects a socket to a room on a server with a 64 MiB budget.
 func acceptWithBudget(t *testing.T) (*budget.Budget, *plain, *wsconn.Connection) {
 	t.Helper()
-	b := budget.New(64 << 20)
+	b := newBudget(64 << 20)
 	manager := newManager(t, room.Config{Budget: b})
 	p := newPlain(t)
 	c := accept(t, p, wsconn.AcceptOptions{Server: newServer(t, wsconn.Config{Rooms: manager, Budget: b}), Rooms: manager})

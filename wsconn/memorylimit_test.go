@@ -2,6 +2,7 @@ package wsconn_test
 
 import (
 	"context"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -58,10 +59,16 @@ func TestReadOnlySessionsMaySendOnlyShortMessages(t *testing.T) {
 	reader.expectClose(1009, "message is too big for a session that may only read")
 }
 
+// newBudget returns a budget that earlier tests' garbage does not count against.
+func newBudget(limit int64) *budget.Budget {
+	runtime.GC()
+	return budget.New(limit)
+}
+
 // A claim for memory waits until a stalled socket holding that memory is closed.
 func TestIdleMemoryHolderIsEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := budget.New(80 * mib) // 20 for outgoing frames, 10 for incoming messages
+		b := newBudget(80 * mib) // 20 for outgoing frames, 10 for incoming messages
 		c, g := meet(t, wsconn.Config{Budget: b, WriteTimeout: time.Hour, MessageTimeout: time.Hour, PongTimeout: time.Hour})
 		g.send(strings.Repeat("x", 19*mib)) // the client does not read it
 		diff := b.Claim(budget.Sending)

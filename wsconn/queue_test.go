@@ -116,7 +116,7 @@ func TestOneLargeMessageMayWait(t *testing.T) {
 
 func TestOrderIsKept(t *testing.T) {
 	rooms := newLobby()
-	url := listen(t, newServer(t, wsconn.Config{Rooms: rooms}))
+	url := listen(t, newServer(t, wsconn.Config{Rooms: rooms, MaxQueueBytes: 32 << 20})) // holds every message
 	client := dial(t, url+"/?"+who)
 	g := next(t, rooms.guests)
 	const n = 3000

@@ -71,8 +71,8 @@ func TestCanaryFails(t *testing.T) {
 		"another room":  {[]string{"ws://" + s.listen, "--token", mint(t, "elsewhere")}, "): answered with 403 Forbidden (wrong_room): token is for another room"},
 		"no server":     {[]string{secret, "ws://" + freeAddress(t)}, "no connection: connection refused"},
 		"silence":       {[]string{secret, "ws://" + silent.Addr().String(), "--timeout", "100ms"}, "no connection: timeout after 100ms"},
-		"not shared":    {[]string{secret, "ws://" + s.listen, "ws://" + other.listen, "--timeout", "300ms"}, "broadcast ws://" + other.listen + ": waiting for the edit"},
-		"may not write": {[]string{"ws://" + s.listen, "--token", readonly, "--timeout", "300ms"}, "broadcast ws://" + s.listen + " (2): waiting for the edit (which needs write access): timeout after 300ms"},
+		"not shared":    {[]string{secret, "ws://" + s.listen, "ws://" + other.listen, "--timeout", "2s"}, "broadcast ws://" + other.listen + ": waiting for the edit"},
+		"may not write": {[]string{"ws://" + s.listen, "--token", readonly, "--timeout", "2s"}, "broadcast ws://" + s.listen + " (2): waiting for the edit (which needs write access): timeout after 2s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, stderr := weft(t, nil, append([]string{"canary"}, c.args...)...)

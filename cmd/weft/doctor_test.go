@@ -120,7 +120,7 @@ func TestDoctorHoldsASocket(t *testing.T) {
 	hold(0, "ws://"+s.listen, "from one ping to the next")
 	hold(1, "ws://"+s.listen, "fewer than two pings arrived in 50ms", "--hold", "50ms")
 	rarePings := start(t, withSecret) // pings every 25 s
-	hold(2, "ws://"+impatient(t, rarePings.listen, 500*time.Millisecond), "the socket was closed after")
+	hold(2, "ws://"+impatient(t, rarePings.listen, 2*time.Second), "the socket was closed after")
 }
 
 // impatient is a load balancer that closes a connection when the server has been silent for a

@@ -30,13 +30,13 @@ func TestSignals(t *testing.T) {
 		exits, asked := make(chan int, 1), make(chan struct{}, 1)
 		ctx, release := untilSignal(func(code int) { exits <- code })
 		onImpatience(ctx, func() { asked <- struct{}{} })
+		began := time.Now()
 		send(last)
 		select {
 		case <-ctx.Done():
 		case <-time.After(patience):
 			t.Fatal("the first signal does not end the context")
 		}
-		began := time.Now()
 		for answered := false; !answered; { // immediate repeats do not count
 			send(syscall.SIGTERM)
 			select {
@@ -47,7 +47,7 @@ func TestSignals(t *testing.T) {
 			case <-time.After(20 * time.Millisecond):
 			}
 		}
-		if took := time.Since(began); took < sameSignal-100*time.Millisecond {
+		if took := time.Since(began); took < sameSignal {
 			t.Errorf("a second signal counts after %v", took)
 		}
 		for ended := false; !ended; {

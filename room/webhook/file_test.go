@@ -78,6 +78,9 @@ func (s shelf) Save(_ context.Context, id string, x *room.Snapshot) error { s[id
 
 func TestUnreportedEventsAfterKill(t *testing.T) {
 	q := openQueue(t, t.TempDir())
+	if _, err := q.Serve(t.Context(), []string{"a"}); err != nil { // without an endpoint, old events are trimmed
+		t.Fatal(err)
+	}
 	saved := shelf{}
 	m := room.NewManager(room.Config{Storage: saved, Notices: q, SaveInterval: 1 << 50, NoticeInterval: 1 << 50})
 	connect := func(client string) room.Session {

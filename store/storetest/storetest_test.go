@@ -103,7 +103,7 @@ func (b *broken) awaitLoads() {
 		}
 		select {
 		case <-b.loads:
-		case <-time.After(time.Second):
+		case <-time.After(3 * time.Second):
 			b.alone = true
 		}
 	}

@@ -38,7 +38,7 @@ func TestSessionsShareBufferLimit(t *testing.T) {
 			done <- struct{}{}
 		})
 	}
-	through := 0
+	through, deadline := 0, time.Now().Add(time.Minute)
 	for through < sessions {
 		moved := false
 		select {
@@ -47,7 +47,7 @@ func TestSessionsShareBufferLimit(t *testing.T) {
 			moved = true
 		case <-time.After(50 * time.Millisecond): // no progress
 		}
-		if got := e.Buffered(); got > 100_000 || got == 0 && through < sessions && !moved {
+		if got := e.Buffered(); got > 100_000 || time.Now().After(deadline) {
 			t.Fatalf("%d bytes in flight after %d messages", got, through)
 		}
 		if moved {

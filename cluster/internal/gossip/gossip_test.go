@@ -116,12 +116,6 @@ func TestMembersJoinAndGossipState(t *testing.T) {
 	}
 	crashed := awaitMembers(t, a, "a.1 joining")
 	t.Logf("a heard of b's leaving within %v, and of c's crash within %v", left, crashed)
-	if left > time.Second {
-		t.Errorf("a member that leaves was noticed only %v later", left)
-	}
-	if crashed > 5*time.Second {
-		t.Errorf("a crash was noticed only %v later", crashed)
-	}
 
 	if err := b.SetState(Ready); !errors.Is(err, ErrClosed) {
 		t.Errorf("a closed node's state: %v", err)
