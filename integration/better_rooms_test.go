@@ -128,12 +128,12 @@ func TestBetterUnreadableSnapshotIsKept(t *testing.T) {
 	for room := range bad {
 		c := mustDial(t, s.url(room, "c", token(room, true, time.Hour)))
 		c.send(`{"type":"patch","messageId":"m","documentPatches":[{"b/B":{"_exists":true}}]}`)
+		if acked, _ := c.await(func(frames []frame) bool { return countKind(frames, "ack") > 0 }); acked {
+			t.Errorf("%s: the patch was acked", room)
+		}
 		why := c.mustEnd(t)
 		if why.Code < 1008 || !strings.Contains(why.Reason, "room") || !strings.Contains(why.Reason, "unreadable") {
 			t.Errorf("%s: %v does not say that the room is unreadable", room, why)
-		}
-		if frames, _ := c.take(); countKind(frames, "ack") > 0 {
-			t.Errorf("%s: the patch was acked", room)
 		}
 	}
 	join(t, s, "fine", "c").mustPatch(t, "m", `[{"b/B":{"_exists":true}}]`)

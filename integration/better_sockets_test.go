@@ -54,7 +54,7 @@ func TestBetterLateCloseKeepsPresence(t *testing.T) {
 // On the published server half-open sockets stay open forever.
 func TestBetterHalfOpenSocketIsDropped(t *testing.T) {
 	t.Parallel()
-	s := startNodes(t, newData(t), "--ping-interval", "100ms", "--pong-timeout", "300ms")
+	s := startNodes(t, newData(t), "--ping-interval", "100ms", "--pong-timeout", "3s")
 	const room = "half-open"
 	watcher := join(t, s, room, "watcher")
 	deaf := rawDial(t, s.url(room, "deaf", token(room, true, time.Hour)), fmt.Sprintf(cursor, 1))

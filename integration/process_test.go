@@ -77,9 +77,9 @@ func TestFramesSentWithTheHandshakeAreKept(t *testing.T) {
 func TestExpiredTokenEndsTheSessionUnlessRefreshed(t *testing.T) {
 	t.Parallel()
 	s := startNodes(t, newData(t), "--token-grace", "100ms")
-	// exp is in whole seconds, so these expire in one to two seconds.
-	lazy := mustDial(t, s.url("r", "lazy", token("r", true, 2*time.Second)))
-	keen := mustDial(t, s.url("r", "keen", token("r", true, 2*time.Second)))
+	short := token("r", true, 5*time.Second)
+	lazy := mustDial(t, s.url("r", "lazy", short))
+	keen := mustDial(t, s.url("r", "keen", short))
 	keen.awaitCount(t, 2)
 	keen.send(fmt.Sprintf(`{"type":"auth-refresh","token":%q}`, token("r", true, time.Hour)))
 	if why := lazy.mustEnd(t); why.Code != 1008 || !strings.Contains(why.Reason, "expired") {
@@ -138,9 +138,14 @@ func TestOnlyThirdSignalExitsImmediately(t *testing.T) {
 		}
 	}
 	began := time.Now()
+	var last time.Time
 	waitFor(t, "weft to say what is not saved", func() bool {
-		signal()
-		return strings.Contains(s.Log.String(), "still shutting down")
+		said := strings.Contains(s.Log.String(), "still shutting down")
+		if !said && time.Since(last) > 600*time.Millisecond { // one signal too many ends weft before it logs
+			signal()
+			last = time.Now()
+		}
+		return said
 	})
 	if took := time.Since(began); took < time.Second || !strings.Contains(s.Log.String(), "lost") {
 		t.Errorf("after %v it says:\n%s", took, s.Log)

@@ -83,6 +83,18 @@ func (c *faultCluster) startAll(t *testing.T) *faultCluster {
 	return c
 }
 
+// awaitRest waits for the handovers that follow a start, so that they are not blamed on a fault.
+func (c *faultCluster) awaitRest(t *testing.T) {
+	t.Helper()
+	claims, since := 0, time.Now()
+	waitFor(t, "the partitions to stop moving", func() bool {
+		if n := len(c.ownership.Claims()); n != claims {
+			claims, since = n, time.Now()
+		}
+		return time.Since(since) > 1500*time.Millisecond
+	})
+}
+
 // isSpread reports whether every node owns at least half of an even share.
 func (c *faultCluster) isSpread(nodes []*faultNode) bool {
 	owned := map[string]int{}

@@ -155,6 +155,7 @@ func faultStop(t *testing.T, r *report) {
 // Nodes join and leave too quickly for the cluster to settle. Clients use the nodes that stay.
 func faultJoinAndLeave(t *testing.T, r *report) {
 	c := startFaultCluster(t)
+	c.awaitRest(t)
 	guests := []*faultNode{c.add(t, "guest1"), c.add(t, "guest2")}
 	c.begin(t, c.usualLoad(t))
 	changes := times(t, 4, 20)

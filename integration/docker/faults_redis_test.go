@@ -109,6 +109,7 @@ func faultIsolatedFromRedis(t *testing.T, r *report) {
 // A node is cut off from gossip, but all nodes still reach Redis. Every owner keeps working.
 func faultIsolatedFromGossip(t *testing.T, r *report) {
 	c := startFaultCluster(t)
+	c.awaitRest(t)
 	c.begin(t, c.usualLoad(t))
 	n := c.ownerOf(t, faults.RoomName("", 0))
 	from := c.load.Since()

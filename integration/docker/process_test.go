@@ -328,6 +328,7 @@ func TestThirdSignalExitsImmediately(t *testing.T) {
 	m := startMembers(t, r, 1)[0]
 	e := listenTo(t, m, "r", "c")
 	r.Pause(t) // so that there is something to wait for
+	signaled := time.Now()
 	m.signalled(t)
 	e.expectRestartClose(t)
 	select {
@@ -335,7 +336,6 @@ func TestThirdSignalExitsImmediately(t *testing.T) {
 		t.Fatalf("the node has ended although Redis is silent: this test proves nothing\n%s", m.Log)
 	default:
 	}
-	signaled := time.Now()
 	waitFor(t, "the node to end", func() bool {
 		_ = m.Signal(syscall.SIGTERM) // it may have exited
 		select {
@@ -346,7 +346,7 @@ func TestThirdSignalExitsImmediately(t *testing.T) {
 		}
 	})
 	code, _ := m.end(t)
-	if took := time.Since(signaled); code != 128+int(syscall.SIGTERM) || took < time.Second/2 {
+	if took := time.Since(signaled); code != 128+int(syscall.SIGTERM) || took < time.Second {
 		t.Errorf("status %d after %v, want 143, with duplicates of the first signal ignored", code, took)
 	}
 	r.Unpause(t)

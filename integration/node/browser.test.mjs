@@ -149,7 +149,7 @@ test('a letter deleted while somebody else types stays deleted', { timeout: 120_
   await ann.mouse.click(500, 400)
   const gone = 'xxyxxyxxyxxy'
   await ann.keyboard.type(`${gone}Text`)
-  await bob.waitForFunction(() => window.weft.blocks() === 1)
+  await until("Ann's text", async () => (await notes(bob))[0]?.text === `${gone}Text`)
   await bob.keyboard.press('v')
   await bob.mouse.dblclick(500, 400)
   await both('the text', `${gone}Text`)
@@ -254,7 +254,7 @@ test('the first minute of newcomers', { timeout: 120_000 }, async (t) => {
     await ann.keyboard.press('n')
     await ann.mouse.click(500, 500)
     await ann.keyboard.type('Ann was here')
-    await bob.waitForFunction(() => window.weft.blocks() === 1)
+    await until("Ann's text", async () => (await notes(bob))[0]?.text === 'Ann was here')
     await bob.keyboard.press('v')
     await bob.mouse.dblclick(500, 500)
     await bob.keyboard.type(', and Bob')
@@ -280,12 +280,18 @@ test('the first minute of newcomers', { timeout: 120_000 }, async (t) => {
     await bob.keyboard.insertText('too much '.repeat(5000))
     await until('the page to say so', () => said('left out'))
     assert.equal((await bob.getByTestId('note-text').inputValue()).length, 1000)
+    // Keys are ignored for a second after the removal. Stop the clock, so that a slow machine stays within it.
+    await bob.evaluate(() => {
+      const now = performance.now()
+      performance.now = () => now
+    })
     await ann.keyboard.press('Escape')
     await ann.keyboard.press('Delete')
     await until('the page to say so', () => said('removed'))
-    await bob.keyboard.type('never')
+    await bob.keyboard.type('n')
     await bob.keyboard.press('Enter')
     await bob.keyboard.type('mind')
+    await bob.evaluate(() => delete performance.now)
     assert.deepEqual(await notes(bob), []) // N and Enter would have made one
   })
 

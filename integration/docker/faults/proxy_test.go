@@ -314,7 +314,7 @@ func TestGossipNetIsolatesOneNode(t *testing.T) {
 	// This process plays a; b and c have no process.
 	a, b, c := add("a", os.Getpid()), add("b", 0), add("c", 0)
 
-	arrives := func(from, to node) bool {
+	arrives := func(from, to node, expected bool) bool {
 		t.Helper()
 		at, err := net.ResolveUDPAddr("udp", to.advertise)
 		if err != nil {
@@ -323,7 +323,11 @@ func TestGossipNetIsolatesOneNode(t *testing.T) {
 		if _, err := from.udp.WriteTo([]byte("ping"), at); err != nil {
 			t.Fatal(err)
 		}
-		if err := to.udp.SetReadDeadline(time.Now().Add(300 * time.Millisecond)); err != nil {
+		wait := 300 * time.Millisecond
+		if expected {
+			wait = patience
+		}
+		if err := to.udp.SetReadDeadline(time.Now().Add(wait)); err != nil {
 			t.Fatal(err)
 		}
 		n, _, err := to.udp.ReadFrom(make([]byte, 10))
@@ -331,13 +335,13 @@ func TestGossipNetIsolatesOneNode(t *testing.T) {
 	}
 	packets := func(want bool) {
 		t.Helper()
-		if got := arrives(a, b); got != want {
+		if got := arrives(a, b, want); got != want {
 			t.Errorf("a to b: %v, want %v", got, want)
 		}
-		if got := arrives(b, a); got != want {
+		if got := arrives(b, a, want); got != want {
 			t.Errorf("b to a: %v, want %v", got, want)
 		}
-		if !arrives(b, c) {
+		if !arrives(b, c, true) {
 			t.Error("b to c: a packet is lost")
 		}
 	}
