@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
@@ -59,7 +58,7 @@ func TestConstantlyBusyRoom(t *testing.T) {
 			case "handover":
 				b := startNode(t, r.Addr, func(c *Config) { c.NodeName, c.Join = "b", []string{l.gossip.Address().String()} })
 				clustertest.Eventually(t, "a second owner", func() bool { return b.Stats().OwnedPartitions > 0 })
-				if err := l.gossip.SetState(gossip.Draining); err != nil {
+				if err := l.gossip.Retire(); err != nil {
 					t.Fatal(err)
 				}
 				tasks.Go(func() { _ = l.ownership.Drain(ctx) })

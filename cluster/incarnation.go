@@ -138,7 +138,7 @@ func (i *incarnation) abandon() {
 // Redis has lost data, and for these partitions this node may have the only copy.
 func (i *incarnation) handOver(ctx context.Context) {
 	i.edge.CloseAll(protocol.CloseRestart)
-	if err := i.gossip.SetState(gossip.Draining); err != nil {
+	if err := i.gossip.Retire(); err != nil {
 		i.Log.Warn("other nodes do not know yet that this node is rejoining", "error", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
@@ -173,7 +173,7 @@ func (i *incarnation) stop() {
 // nodes need them, then the sockets, then the lease. The last node closes its sockets first,
 // because no other node can remove their sessions from the rooms.
 func (i *incarnation) leave(ctx context.Context, c protocol.Close) error {
-	if err := i.gossip.SetState(gossip.Draining); err != nil {
+	if err := i.gossip.Retire(); err != nil {
 		i.Log.Warn("other nodes do not know yet that this node is leaving", "error", err)
 	}
 	alone := i.ownership.Alone()

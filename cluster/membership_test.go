@@ -17,6 +17,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -40,7 +41,7 @@ func TestForgedGossipMovesNothing(t *testing.T) {
 	port := uint16(trap.Addr().(*net.TCPAddr).Port)
 	for _, name := range []string{"a", "b", "stranger"} {
 		m := gossiper(t, gossip.Config{Incarnation: name + ".zzzzzzzzzzzzzzzzz", PeerPort: port, Join: []string{a.life.Load().gossip.Address().String()}})
-		if err := m.SetState(gossip.Ready); err != nil {
+		if err := m.Show(room.NodeActive); err != nil {
 			t.Fatal(err)
 		}
 	}

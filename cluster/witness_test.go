@@ -46,7 +46,10 @@ func (w *witness) has(text string) bool { return w.index(text) >= 0 }
 // gets waits for a frame that contains text, and returns its position.
 func (w *witness) gets(text string) int {
 	w.t.Helper()
-	clustertest.Eventually(w.t, text, func() bool { return w.has(text) })
+	clustertest.Eventually(w.t, text, func() bool { return w.end() != nil || w.has(text) })
+	if !w.has(text) {
+		w.t.Fatalf("the socket was closed with %v before %s", w.end(), text)
+	}
 	return w.index(text)
 }
 

@@ -71,8 +71,9 @@ type Membership struct {
 	cancel        context.CancelFunc
 	joins         sync.WaitGroup
 
-	updating sync.Mutex // one SetState, Leave or Close at a time
+	updating sync.Mutex // one announcement, Leave or Close at a time
 	closed   bool       // guarded by updating
+	retired  bool       // likewise
 
 	mu      sync.Mutex
 	state   State
@@ -216,17 +217,18 @@ func (m *Membership) Address() netip.AddrPort { return m.self }
 // ErrClosed is returned by updates after [Membership.Leave] or [Membership.Close].
 var ErrClosed = errors.New("the node has left the gossip")
 
-// SetState broadcasts this node's state. It returns once the first nodes have been notified,
-// normally within half a second.
-func (m *Membership) SetState(s State) error { return m.setHeld(s, "") }
-
-// Show broadcasts the state that this node was asked to enter.
+// Show broadcasts the state that this node was asked to enter. It returns once the first nodes have
+// been notified, normally within half a second. After [Membership.Retire] it does nothing.
 func (m *Membership) Show(s room.NodeState) error {
 	if s == room.NodeActive {
-		return m.SetState(Ready)
+		return m.announce(Ready, "")
 	}
-	return m.setHeld(Draining, s)
+	return m.announce(Draining, s)
 }
+
+// Retire broadcasts that this incarnation is about to end and will take no more partitions. That is
+// final. It returns when [Membership.Show] would.
+func (m *Membership) Retire() error { return m.announce(Draining, "") }
 
 // Shown returns the state that this node advertises.
 func (m *Membership) Shown() room.NodeState {
@@ -235,12 +237,16 @@ func (m *Membership) Shown() room.NodeState {
 	return m.alive[m.config.Incarnation].Shown()
 }
 
-func (m *Membership) setHeld(s State, held room.NodeState) error {
+func (m *Membership) announce(s State, held room.NodeState) error {
 	m.updating.Lock()
 	defer m.updating.Unlock()
 	if m.closed {
 		return ErrClosed
 	}
+	if m.retired {
+		return nil
+	}
+	m.retired = s == Draining && held == ""
 	m.mu.Lock()
 	m.state, m.held = s, held
 	m.mu.Unlock()

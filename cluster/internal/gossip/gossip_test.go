@@ -87,14 +87,17 @@ func TestMembersJoinAndGossipState(t *testing.T) {
 	for _, m := range []*Membership{a, b, c} {
 		awaitMembers(t, m, "a.1 joining", "b.1 joining", "c.1 joining")
 	}
-	if err := b.SetState(Ready); err != nil {
+	if err := b.Show(room.NodeActive); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range []*Membership{a, b, c} {
 		awaitMembers(t, m, "a.1 joining", "b.1 ready", "c.1 joining")
 	}
-	if err := b.SetState(Draining); err != nil {
+	if err := errors.Join(b.Retire(), b.Show(room.NodeActive)); err != nil {
 		t.Fatal(err)
+	}
+	if shown := b.Shown(); shown != room.NodeDraining {
+		t.Fatalf("a retired node is %s again", shown)
 	}
 	for _, m := range []*Membership{a, b, c} {
 		awaitMembers(t, m, "a.1 joining", "b.1 draining", "c.1 joining")
@@ -117,7 +120,7 @@ func TestMembersJoinAndGossipState(t *testing.T) {
 	crashed := awaitMembers(t, a, "a.1 joining")
 	t.Logf("a heard of b's leaving within %v, and of c's crash within %v", left, crashed)
 
-	if err := b.SetState(Ready); !errors.Is(err, ErrClosed) {
+	if err := b.Show(room.NodeActive); !errors.Is(err, ErrClosed) {
 		t.Errorf("a closed node's state: %v", err)
 	}
 	for range 2 { // any number of times, in any order
@@ -147,7 +150,7 @@ func TestMemberRejoinsAsNewIncarnation(t *testing.T) {
 			if same != (again.Address() == b.Address()) {
 				t.Fatalf("back at %v, was at %v", again.Address(), b.Address())
 			}
-			if err := again.SetState(Ready); err != nil {
+			if err := again.Show(room.NodeActive); err != nil {
 				t.Fatal(err)
 			}
 			awaitMembers(t, a, "a.1 joining", "b.2 ready")
@@ -384,7 +387,7 @@ func TestMembersRejoinAfterNetworkSplit(t *testing.T) {
 	wb.up.Store(false)
 	awaitMembers(t, a, "a.1 joining")
 	awaitMembers(t, b, "b.1 joining")
-	if err := a.SetState(Ready); err != nil { // nobody hears it
+	if err := a.Show(room.NodeActive); err != nil { // nobody hears it
 		t.Fatal(err)
 	}
 	for range 12 { // more than three times rejoin, after which the dead are forgotten
@@ -492,7 +495,7 @@ func TestForgedPeerAddress(t *testing.T) {
 	a := gossipNode(t, Config{Incarnation: "a.1"})
 	b := gossipNode(t, Config{Incarnation: "b.1", PeerPort: 5, Join: []string{a.Address().String()}})
 	b.peer = "10.9.9.9:6379"
-	if err := b.SetState(Ready); err != nil {
+	if err := b.Show(room.NodeActive); err != nil {
 		t.Fatal(err)
 	}
 	awaitMembers(t, a, "a.1 joining", "b.1 ready")
@@ -526,7 +529,7 @@ func TestMembersGossipSocketCounts(t *testing.T) {
 	if len(b.Changed()) > 0 {
 		t.Error("b was woken")
 	}
-	if err := a.SetState(Ready); err != nil {
+	if err := a.Show(room.NodeActive); err != nil {
 		t.Fatal(err)
 	}
 	awaitMembers(t, b, "a.1 ready", "b.1 joining")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/room"
 )
 
 // Nodes keep communicating through every step of a key rotation.
@@ -26,11 +27,11 @@ func TestGossipKeysAreReplaced(t *testing.T) {
 				t.Fatal(err)
 			}
 			// This node has the current step's keys; the other may still have the previous ones.
-			state := Ready
+			shown, state := room.NodeActive, Ready
 			if ring == b {
-				state = Draining
+				shown, state = room.NodeCordoned, Draining
 			}
-			if err := first.SetState(state); err != nil {
+			if err := first.Show(shown); err != nil {
 				t.Fatal(err)
 			}
 			awaitMembers(t, second, "a.1 "+string(state), "b.1 joining")

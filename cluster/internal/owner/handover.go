@@ -68,7 +68,6 @@ func (o *Ownership) Drain(ctx context.Context) error {
 	o.mu.Lock()
 	o.leaving = true
 	o.mu.Unlock()
-	s := o.assignment()
 	patient, cancel := pace.MostOf(ctx)
 	defer cancel()
 	for {
@@ -79,6 +78,7 @@ func (o *Ownership) Drain(ctx context.Context) error {
 		if !o.life.Lease.Wait(patient) {
 			return fmt.Errorf("partitions not handed over because the lease is no longer valid: %d", len(list))
 		}
+		s := o.assignment() // successors may have gone since the last round
 		for _, p := range list {
 			select {
 			case p.handOverTo <- s.owner(p.number, o.needs(p.number)):
