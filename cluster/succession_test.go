@@ -1,12 +1,19 @@
 package cluster
 
 import (
-	"regexp"
-	"strconv"
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
 )
 
@@ -31,15 +38,89 @@ func TestOwnerDiesDuringRestore(t *testing.T) {
 	author.drawn("lost")
 	r.Forget(moment)
 	other.drawn("later")
-	at := author.gets(`"later"`)
+	last := author.timestampOf(`"later"`)
 	crash(a)
 
-	last, _ := strconv.Atoi(regexp.MustCompile(`"timestamp":(\d+)`).FindStringSubmatch(author.frames[at])[1])
 	// The crash also ends the callback, so in rare cases the save still gets through.
 	if back := returns(t, b, name, last); !back.has(`{"type":"resync","since":1}`) && !visit(t, b, name, "new").has(`"lost"`) {
 		t.Errorf("a client that has the lost edit was not asked for it: %q", back.frames)
 	}
 	other.asked()
+}
+
+// beforeScript is a Redis hook that calls do before a script runs.
+type beforeScript struct {
+	failures // none; it supplies the other hooks
+	script   *redis.Script
+	do       func()
+}
+
+func (h *beforeScript) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if args := cmd.Args(); len(args) > 1 && args[1] == h.script.Hash() {
+			h.do()
+		}
+		return next(ctx, cmd)
+	}
+}
+
+// Redis loses an edit and takes a later one, which the owner acknowledges once it has begun to
+// restore the first. Then all nodes die, and Redis loses the whole restore but not the later edit.
+func TestRedisLosesRestore(t *testing.T) {
+	t.Parallel()
+	r := clustertest.StartForgetfulRedis(t)
+	a, b, name := pair(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour }, nil)
+	author, other := visit(t, a, name, "author"), visit(t, b, name, "other")
+	author.drawn("kept")
+	moment := r.Moment()
+	author.drawn("lost")
+	appended, resume := context.WithCancel(t.Context())
+	a.clients.Appending.AddHook(&beforeScript{script: schema.RetakeScript, do: func() { <-appended.Done() }})
+	r.Forget(moment)
+	other.draw("later")
+	clustertest.Eventually(t, "the later edit to be in the log", func() bool {
+		return strings.Contains(fmt.Sprint(r.XRange(t.Context(), a.life.Load().Keys.Log(replog.PartitionOf(name)), "-", "+").Val()), "later")
+	})
+	moment = r.Moment()
+	resume()
+	last := author.timestampOf(`"later"`)
+	crash(a)
+	crash(b)
+	r.Forget(moment)
+
+	if back := returns(t, startNode(t, r.Addr, nil), name, last); !back.has(`{"type":"resync","since":1}`) {
+		t.Errorf("a client that has the lost edit was not asked for it: %q", back.frames)
+	}
+}
+
+// Redis restarts and loses nothing. If the owner dies later, its successor issues the same
+// timestamps, so nobody has to reconnect.
+func TestTakeoverAfterHarmlessRestart(t *testing.T) {
+	t.Parallel()
+	r := clustertest.StartForgetfulRedis(t)
+	a, b, name := pair(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour }, nil)
+	w := visit(t, b, name, "w")
+	w.drawn("first")
+	r.Restart()
+	w.drawn("second")
+	crash(a)
+	w.drawn("third")
+	if second, third := w.timestampOf(`"second"`), w.timestampOf(`"third"`); third != second+1 {
+		t.Errorf("timestamp %d follows %d", third, second)
+	}
+}
+
+// timestampOf waits for a frame that contains text, and returns its timestamp.
+func (w *witness) timestampOf(text string) int {
+	w.t.Helper()
+	at := w.gets(text)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var frame struct{ Timestamp int }
+	if err := json.Unmarshal([]byte(w.frames[at]), &frame); err != nil {
+		w.t.Fatal(err)
+	}
+	return frame.Timestamp
 }
 
 // Redis loses an update from an edge's stream. A checkpoint covers it and its sender is dead, so it

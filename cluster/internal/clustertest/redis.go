@@ -125,6 +125,14 @@ func (r *ForgetfulRedis) Forget(moment int64) {
 	r.start()
 }
 
+// Restart restarts Redis without losing anything.
+func (r *ForgetfulRedis) Restart() {
+	r.t.Helper()
+	_ = r.Shutdown(context.Background()) // returns when Redis has written everything and hung up
+	r.kill()
+	r.start()
+}
+
 // FreeAddr returns an unused local address that stays available for listening later, or again; see
 // [program.FreeAddr].
 func FreeAddr(t testing.TB) string {

@@ -70,6 +70,10 @@ func (p *partition) process(entries []logEntry) {
 			t.emit()
 			p.restore()
 		}
+		if e.Lossy {
+			t.emit()
+			p.check(e.ID)
+		}
 		p.log.last = e.ID.String()
 		p.used.Store(true)
 		if len(p.log.entries) == 0 {

@@ -149,6 +149,19 @@ func (o *Ownership) requestVerify() {
 	pace.Wake(o.verifyRequests)
 }
 
+// check must precede an entry before which Redis may have lost others. It removes the entry's mark,
+// once Redis has everything else or is being restored; see [replog.Void].
+func (p *partition) check(id replog.ID) {
+	_ = partitionSource{p}.retry("cannot determine what Redis has lost", func(ctx context.Context) error {
+		err := p.fencedRun(ctx, schema.CheckedScript, nil, id.String())
+		if checkpoint.IsForgotten(err) {
+			p.restore()
+			return p.fencedRun(ctx, schema.CheckedScript, nil, id.String())
+		}
+		return err
+	})
+}
+
 // restore reads the data that only Redis has, and starts rewriting everything the owner knows.
 func (p *partition) restore() {
 	p.restores++
@@ -171,6 +184,9 @@ func (p *partition) tryRestore() error {
 	t.emit()
 	base, err := p.retake()
 	if err != nil {
+		return err
+	}
+	if err := p.fencedRun(p.ctx, schema.CheckedScript, nil, p.replica.Position.String()); err != nil {
 		return err
 	}
 	p.hooks.again()

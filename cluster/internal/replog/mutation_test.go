@@ -53,6 +53,7 @@ var mutations = []mutation{
 	{"claim of a stray partition", "liveness/claim.go", "!wanted && !stray", "!wanted"},
 
 	{"claim compares epochs", "schema/scripts/claim.lua", "epoch ~= tonumber(ARGV[1])", "false"},
+	{"restore that Redis has lost", "schema/scripts/claim.lua", "redis.call('HGET', KEYS[2], 'unchecked')", "false"},
 	{"renewal in a full Redis", "schema/scripts/renew.lua", "redis.call('ZREM', KEYS[1], '')", ""},
 	{"fence compares epochs", fenceLua, "held > mine", "false"},
 	{"chain of writes", fenceLua, "link < tonumber(ARGV[3])", "false"},

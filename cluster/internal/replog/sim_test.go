@@ -38,8 +38,9 @@ type world struct {
 	resting   bool // there are no more faults
 
 	// The facts that decisions are checked against. No node knows them.
-	applied    ID // the last entry that any owner has applied
-	rolledBack ID // entries up to here may have been lost
+	applied    ID  // the last entry that any owner has applied
+	rolledBack ID  // entries up to here may have been lost
+	retaken    int // the command in history with which the last restore began
 	// soleCopy is the owner while it has the only copy of data that Redis has lost.
 	soleCopy    *node
 	declared    map[string]bool // incarnations that were ever declared dead

@@ -26,7 +26,7 @@ type simClient struct {
 	last       int64 // the last timestamp
 	joined     bool
 	synced     bool
-	mayTimeOut bool              // the answer to its join may be lost
+	answerLost uint64            // the earliest epoch of a lost bundle, which may have had the answer to its join
 	unacked    map[string]string // key → the message that carries it
 	acked      map[string]bool
 	view       map[string]bool
@@ -43,6 +43,8 @@ func newSimClient(w *world, number int) *simClient {
 		unacked: map[string]string{}, acked: map[string]bool{}, view: map[string]bool{}, marks: map[string]bool{},
 	}
 }
+
+func (c *simClient) id() string { return fmt.Sprint("c", c.number) }
 
 // act does what a client might do next.
 func (c *simClient) act() {
@@ -74,7 +76,7 @@ func (c *simClient) connect() {
 	c.node, c.joined, c.synced = n, false, false
 	c.w.note("%s connects to %s", c.session, n.id)
 	n.edge.sessions[c.session] = c
-	n.edge.sender.Add(Item{Kind: ItemJoin, Room: c.room, Session: c.session, Client: fmt.Sprint("c", c.number), Grant: room.Grant{Permission: room.ReadWrite}})
+	n.edge.sender.Add(Item{Kind: ItemJoin, Room: c.room, Session: c.session, Client: c.id(), Grant: room.Grant{Permission: room.ReadWrite}})
 	c.reconnect()
 }
 
@@ -98,7 +100,7 @@ func (c *simClient) component() map[string]any {
 
 func (c *simClient) say(message any) {
 	text, _ := json.Marshal(message)
-	c.node.edge.sender.Add(Item{Kind: ItemMessage, Room: c.room, Session: c.session, Text: text})
+	c.node.edge.sender.Add(Item{Kind: ItemMessage, Room: c.room, Session: c.session, Client: c.id(), Text: text})
 }
 
 func (c *simClient) send() {
@@ -127,11 +129,12 @@ func (c *simClient) leave() {
 	c.closed()
 }
 
-func (c *simClient) closed() { c.node, c.synced, c.mayTimeOut = nil, false, false }
+func (c *simClient) closed() { c.node, c.synced, c.answerLost = nil, false, 0 }
 
-// settle reconnects a client whose socket is closed.
+// settle reconnects a client whose socket is closed. A join times out if its answer was lost and the
+// owner that could repeat it is gone.
 func (c *simClient) settle() {
-	if c.mayTimeOut && !c.joined {
+	if c.answerLost != 0 && !c.joined && c.w.record().Epoch != fmt.Sprint(c.answerLost) {
 		c.leave()
 	}
 	if c.node == nil {

@@ -41,6 +41,9 @@ func (w *world) appendFrom(n *node) {
 	}
 	e := w.store(EncodeBatch(b, format.Newest))
 	w.note("%s appends batch %d as %s", n.id, b.Number, e.ID)
+	for i := 0; w.logf != nil && i < len(b.Items); i++ {
+		w.note("  kind %d from %s: %s", b.Items[i].Kind, b.Items[i].Session, b.Items[i].Text)
+	}
 	if w.fault(10) {
 		s.Unknown()
 		return
@@ -198,7 +201,7 @@ func (w *world) closeSession(n *node, session string) {
 
 // remove removes a session.
 func (e *simEdge) remove(session string) {
-	room := e.sessions[session].room
+	room, client := e.sessions[session].room, e.sessions[session].id()
 	delete(e.sessions, session)
 	entered := false
 	for _, other := range e.sessions {
@@ -207,5 +210,5 @@ func (e *simEdge) remove(session string) {
 	if !entered {
 		e.receiver.Forget(room)
 	}
-	e.sender.Add(Item{Kind: ItemLeave, Room: room, Session: session})
+	e.sender.Add(Item{Kind: ItemLeave, Room: room, Session: session, Client: client})
 }

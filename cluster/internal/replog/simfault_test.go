@@ -1,6 +1,7 @@
 package replog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -30,8 +31,8 @@ func (w *world) injectFault(n *node) {
 		w.note("Redis full: %v", w.full)
 	case p < 45:
 		w.idle(w.upTo(3 * simTTL))
-	case p < 46:
-		w.powerCut()
+	case p < 46 && len(w.history) > 0:
+		w.powerCut(w.earlierCommand())
 	default:
 		n.edge.sender.Probe()
 	}
@@ -131,9 +132,9 @@ func (w *world) rollBack() {
 	k := w.earlierCommand()
 	then := w.history[k]
 	for _, b := range w.streams[len(then.streams):] {
-		if to := w.nodeOf(b.Edge); to != nil && b.Epoch != n.own.fence.Epoch && b.number > to.edge.last[b.from] {
+		if to := w.nodeOf(b.Edge); to != nil && b.number > to.edge.last[b.from] {
 			for _, c := range to.edge.sessions {
-				c.mayTimeOut = !c.joined
+				c.answerLost = min(cmp.Or(c.answerLost, b.Epoch), b.Epoch)
 			}
 		}
 	}
@@ -148,7 +149,7 @@ func (w *world) rollBack() {
 		}
 	}
 	w.loseCommands(k)
-	w.soleCopy, w.unnoticed = n, true
+	w.soleCopy = n
 	w.forwards = slices.DeleteFunc(w.forwards, func(f forward) bool { return f.to != n.id })
 	for _, other := range w.nodes {
 		other.edge.read = min(other.edge.read, len(w.streams))
@@ -161,19 +162,34 @@ func (w *world) rollBack() {
 	}
 	if w.chance(20) {
 		w.outage()
+	} else if w.chance(10) {
+		w.rollBackAgain()
 	}
 }
 
-// powerCut makes Redis lose any suffix of its commands and kills all nodes. Only the clients can
-// then supply what was lost.
-func (w *world) powerCut() {
-	if len(w.history) == 0 {
-		return
+// rollBackAgain lets the clients edit right after a rollback, and then cuts the power so that Redis
+// loses all traces of the restore. Chance alone would hardly ever get here.
+func (w *world) rollBackAgain() {
+	w.retaken = 0
+	for range 2 {
+		for _, n := range w.nodes {
+			pick(w, w.clients...).act()
+			w.appendFrom(n)
+		}
 	}
-	k := w.earlierCommand()
-	if w.history[k].unnoticed {
-		return // see "A known gap" in DESIGN.md
+	for range 2 {
+		for _, n := range w.nodes {
+			w.catchUp(n)
+		}
 	}
+	if w.retaken > 0 {
+		w.powerCut(w.retaken)
+	}
+}
+
+// powerCut makes Redis lose its commands from k on, and kills all nodes. Only the clients can then
+// supply what was lost.
+func (w *world) powerCut(k int) {
 	w.loseCommands(k)
 	w.loseSoleCopy()
 	w.late = nil

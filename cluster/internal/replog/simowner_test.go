@@ -155,6 +155,9 @@ func (w *world) applyNext(n *node) {
 			return
 		}
 	}
+	if e.Lossy && !w.checked(n, e.ID) {
+		return
+	}
 	b := must(e.Batch())
 	o.replica.Await(&b)
 	outputs, v := w.apply(o.replica, e.ID, &b)

@@ -27,7 +27,7 @@ type simRedis struct {
 	leases    map[string]float64
 	streams   []emitted // of all edges
 	restoring string    // the field of that name
-	unnoticed bool      // it may lack data that only the owner has, and does not say so yet
+	unchecked string    // likewise
 }
 
 // with returns a copy of m in which key has the value, or is absent if the value is zero.
@@ -89,6 +89,7 @@ func (w *world) store(data []byte) Entry {
 	e := Entry{ID: id, Before: idText(w.last), Lossy: w.restarted, Data: data}
 	if w.restarted {
 		w.passed[id.clock()], w.restarted = true, false
+		w.unchecked += FormatVoids([]Void{{w.last, id}})
 	}
 	w.log, w.last, w.generated = append(w.log, e), id, id
 	return e

@@ -101,7 +101,7 @@ func (w *world) verify(n *node) bool {
 		return false
 	}
 	if w.soleCopy == n && o.replica.Forgotten == (ID{}) && !w.mayReceiveLostEntry(o) {
-		w.soleCopy, w.unnoticed = nil, false
+		w.soleCopy = nil
 	}
 	return true
 }
@@ -113,13 +113,28 @@ func (w *world) mayReceiveLostEntry(o *simOwner) bool {
 		slices.ContainsFunc(w.forwards, func(f forward) bool { return old(f.Entry) })
 }
 
+// checked removes the marks of possible losses up to an entry. It reports whether n is still the
+// owner.
+func (w *world) checked(n *node, id ID) bool {
+	for o := n.own; n.own == o; {
+		if w.write(n, func() {}, schema.CheckedScript, id) {
+			return true
+		}
+	}
+	return false
+}
+
 // restore makes an owner resume the chain and start rewriting everything it knows.
 func (w *world) restore(n *node) {
 	o, f := n.own, n.own.replica
 	o.fence.Chain.Read("")
+	w.retaken = len(w.history)
 	w.command()
 	if err := o.fence.Retake(context.Background(), w.scripts, "", schema.RetakeScript, nil, f.Position).Err(); err != nil {
 		w.refused(n, err)
+		return
+	}
+	if !w.checked(n, f.Position) {
 		return
 	}
 	w.note("%s restores", n.id)

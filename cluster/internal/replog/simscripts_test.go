@@ -111,6 +111,8 @@ func (s *simScripts) field(key, name string) lua.LValue {
 		text = s.w.ownership[name]
 	case key == "meta" && name == "last":
 		text = idText(s.w.last)
+	case key == "meta" && name == "unchecked":
+		text = s.w.unchecked
 	case key == "base" && name == "position":
 		text = idText(s.w.base.Position)
 	case key == "base" && name == "voids":
@@ -156,14 +158,18 @@ func (s *simScripts) call(command, key string, args []string) lua.LValue {
 			w.ownership = with(w.ownership, name, "")
 		}
 	case "HSETNX base":
-		w.restoring, w.unnoticed = cmp.Or(w.restoring, args[1]), false
+		w.restoring = cmp.Or(w.restoring, args[1])
 	case "HDEL base":
 		w.restoring = ""
 	case "HSET base":
 		w.base.Voids = must(ParseVoids(args[1]))
 		w.passed[w.base.Voids[len(w.base.Voids)-1].Until.clock()], w.mayResync = true, true
 	case "HSET meta":
-		w.last = must(ParseID(args[slices.Index(args, "last")+1]))
+		if args[0] == "unchecked" {
+			w.unchecked = args[1]
+		} else {
+			w.last = must(ParseID(args[slices.Index(args, "last")+1]))
+		}
 	case "XLEN log":
 		return lua.LNumber(len(w.log))
 	case "XRANGE log":

@@ -9,6 +9,10 @@ import (
 // applied the entries after After to rooms that no other node can rebuild. Its successors must not
 // issue the same timestamps for them, or a client that has the lost edits would seem up to date and
 // never be asked. They continue from Until, the time of the next claim, instead.
+//
+// A claim learns of this from a mark in Redis. The append that first follows a possible loss leaves
+// one, and so does the start of a restore. However far Redis rolls back, it thus never has an entry
+// that was applied on top of lost data without having a mark too.
 type Void struct{ After, Until ID }
 
 // FormatVoids returns a list as Redis stores it: each id followed by a space.

@@ -33,6 +33,7 @@ var (
 	ReleaseScript = fencedScript("release")
 	TrimScript    = fencedScript("trim")
 	RetakeScript  = fencedScript("retake")
+	CheckedScript = fencedScript("checked")
 	BrokeScript   = fencedScript("broke")
 	LookScript    = fencedScript("look")
 )

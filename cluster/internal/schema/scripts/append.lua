@@ -10,6 +10,7 @@
 -- Every entry carries the previous entry's id, so that an owner notices when Redis has lost the
 -- tail of the log. A ! after that id means that Redis may have lost entries in between, because its
 -- history (the replication id) has changed. That happens on restart and when a replica is promoted.
+-- Both ids are then also listed as unchecked, until an owner has dealt with the loss; see claim.lua.
 --
 -- This script is half of Redis's work for an edit. So it looks up each global once, and lets
 -- arithmetic convert strings, which tonumber would parse twice.
@@ -40,9 +41,11 @@ if pause > 100 then
   local info = redis.pcall('INFO', 'replication') -- the Redis user may lack permission
   history = type(info) == 'string' and match(info, 'master_replid:(%w+)') or ''
   if m[4] and history ~= m[4] then
-    before = before .. '!'
     call('XDEL', keys[1], id)
-    id = call('XADD', keys[1], '*', 'p', before, 'b', args[1])
+    id = call('XADD', keys[1], '*', 'p', before .. '!', 'b', args[1])
+    local mark = (m[3] or '0-0') .. ' ' .. id .. ' '
+    call('HSET', keys[2], 'unchecked', (call('HGET', keys[2], 'unchecked') or '') .. mark)
+    before = before .. '!'
   end
 end
 call('HSET', keys[2], 'put', string.format('%d', put + #args[1]), 'last', id)

@@ -29,12 +29,16 @@ end
 if ARGV[4] == '1' and redis.call('XLEN', KEYS[3]) > 0 then
   redis.call('HINCRBY', KEYS[4], 'deaths', 1) -- reset once an owner survives the log
 end
+-- The previous owner may not have finished a restore, or Redis may have lost all of one, from its
+-- first write on; see replog.Void.
 local base = redis.call('HMGET', KEYS[4], 'restoring', 'voids')
-if base[1] then -- the previous owner did not finish a restore; see replog.Void
+local lost = base[1] or string.match(redis.call('HGET', KEYS[2], 'unchecked') or '', '%S+')
+if lost then
   local time = redis.call('TIME')
   local after = time[1] * 1000 + math.floor(time[2] / 1000) + 2 -- any timestamp that it issued
-  redis.call('HSET', KEYS[4], 'voids', (base[2] or '') .. string.format('%s %.0f-0 ', base[1], after))
+  redis.call('HSET', KEYS[4], 'voids', (base[2] or '') .. string.format('%s %.0f-0 ', lost, after))
   redis.call('HDEL', KEYS[4], 'restoring')
+  redis.call('HSET', KEYS[2], 'unchecked', '')
 end
 local cut, recent = '', ''
 if seen[2] == '1' then

@@ -6,7 +6,8 @@ if redis.call('HLEN', KEYS[4]) == 0 then
   redis.call('HSET', KEYS[4], 'edges', '') -- as a claim does
 end
 if ARGV[6] ~= '0-0' then
-  redis.call('HSETNX', KEYS[4], 'restoring', ARGV[6]) -- until the next trim; see claim.lua
+  local lost = string.match(redis.call('HGET', KEYS[2], 'unchecked') or '', '%S+')
+  redis.call('HSETNX', KEYS[4], 'restoring', lost or ARGV[6]) -- until the next trim; see claim.lua
 end
 local placed = redis.pcall('XADD', KEYS[3], ARGV[6], 'p', '', 'b', '')
 if type(placed) == 'string' then
