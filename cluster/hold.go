@@ -35,7 +35,7 @@ const (
 // process exits. The error is [room.ErrNoNode], [room.ErrNotObeyed], a context error or a Redis
 // error.
 func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) (room.NodeInfo, error) {
-	if !s.CanBeTold() {
+	if !s.CanBeRequested() {
 		return room.NodeInfo{}, fmt.Errorf("a node's state cannot be set to %q", s)
 	}
 	info, err := n.findNode(ctx, node)
@@ -130,7 +130,7 @@ func (n *Node) obey() {
 // listen reads the requested state from Redis. If the read fails, the state is unchanged.
 func (n *Node) listen() {
 	text, err := n.clients.Control.Get(n.ctx, n.life.Load().Keys.RequestedState(n.config.NodeName)).Result()
-	if s := room.NodeState(text); err == nil && s.CanBeTold() {
+	if s := room.NodeState(text); err == nil && s.CanBeRequested() {
 		n.requestedState.Store(&s)
 	}
 }

@@ -56,7 +56,7 @@ func newIncarnationID(name string) string {
 	return name + "." + strconv.FormatInt(time.Now().UnixMicro(), 36) + strings.ToLower(rand.Text()[:6])
 }
 
-// begin starts an incarnation. On return it holds a lease, has joined the gossip and, if told is
+// begin starts an incarnation. On return it holds a lease, has joined the gossip and, if requested is
 // active, contends for partitions. A node's first incarnation must also verify that it belongs to
 // this cluster, and calls waits while that is in doubt.
 func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, requested room.NodeState, waits func(error)) (_ *incarnation, err error) {

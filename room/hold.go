@@ -44,7 +44,7 @@ func (m *Manager) State() NodeState {
 // per second and refuses new ones. Its rooms stay, since no other node has them. It may return
 // [ErrClosed].
 func (m *Manager) SetState(s NodeState) error {
-	if !s.CanBeTold() {
+	if !s.CanBeRequested() {
 		return fmt.Errorf("a node's state cannot be set to %q", s)
 	}
 	requested := s

@@ -36,5 +36,5 @@ var (
 	ErrNotObeyed = errors.New("the node does not answer; it may still carry out the command")
 )
 
-// CanBeTold reports whether a node can be asked to enter state s.
-func (s NodeState) CanBeTold() bool { return s == NodeActive || s == NodeCordoned || s == NodeDrained }
+// CanBeRequested reports whether a node can be asked to enter state s.
+func (s NodeState) CanBeRequested() bool { return s == NodeActive || s == NodeCordoned || s == NodeDrained }

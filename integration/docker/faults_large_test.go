@@ -38,7 +38,7 @@ func faultAOFTruncated(t *testing.T, r *report) {
 		redis.start(t)
 		c.pass(t, 4*time.Second)
 	}
-	restored := c.metric(t, "weft_cluster_mended_total")
+	restored := c.metric(t, "weft_cluster_restores_total")
 	c.finish(t, r)
 	r.note(t, "partitions whose owners wrote again what they knew", restored)
 	if restored == 0 {

@@ -2,7 +2,7 @@
 // partition's owner fills the queue with a [Writer] and delivers its events.
 //
 //	{pN}:hooks            stream  events: e (JSON)
-//	{pN}:hooks:told       zset    room → sequence of its last event, kept for a day
+//	{pN}:hooks:queued     zset    room → sequence of its last event, kept for a day
 //	{pN}:hooks:refused    zset    the same for events that are not in any log
 //	{pN}:hooks:refusals   hash    room → refused clients not yet reported
 //	{pN}:hooks:done       hash    endpoint → the event up to which it is done
@@ -88,7 +88,7 @@ func (q *Queue) Refused(ctx context.Context, id string, r webhook.Refusals) (not
 // ReportRefused appends an event for each room that refused clients, at most one per room per second.
 // It reports whether it must be called again. dropped is as for [Writer.Flush].
 func (q *Queue) ReportRefused(ctx context.Context) (again bool, dropped int, err error) {
-	n, err := reportRefusedScript.Run(ctx, q.client, []string{q.key(), q.key("told"), q.key("refused"), q.key("refusals")}, MaxEvents).Int64Slice()
+	n, err := reportRefusedScript.Run(ctx, q.client, []string{q.key(), q.key("queued"), q.key("refused"), q.key("refusals")}, MaxEvents).Int64Slice()
 	if err != nil {
 		return true, 0, err
 	}

@@ -85,7 +85,7 @@ func (k Keys) Memos() string { return k.Prefix + "memos" }
 
 // RequestedState is a string, kept for an hour: the state that an operator has set for a node (active,
 // cordoned or drained).
-func (k Keys) RequestedState(node string) string { return k.Prefix + "told:" + node }
+func (k Keys) RequestedState(node string) string { return k.Prefix + "requested:" + node }
 
 // Events is a stream of notable events from all nodes: e, see [journal.Entry].
 //

@@ -1,6 +1,6 @@
 -- Appends room events to a partition's webhook queue, skipping duplicates. Returns the number of
 -- oldest events dropped. Fenced.
--- KEYS: the fence's keys, queue, told (room → sequence of its last event).
+-- KEYS: the fence's keys, queue, queued (room → sequence of its last event).
 -- ARGV: the fence's arguments, event limit, byte limit (assuming events of this size), lowest
 -- sequence to remember, then each event's room, sequence and text.
 local bytes, entry = 0, 100 -- Redis's overhead per entry

@@ -2,7 +2,7 @@
 -- log, because the sessions never joined. Each takes the sequence right after the room's last
 -- event, so that the next event from the log has a higher one.
 -- Returns the number of rooms to check again and the number of oldest events dropped.
--- KEYS: queue, told, refused (room → sequence of the last such event), refusals.
+-- KEYS: queue, queued, refused (room → sequence of the last such event), refusals.
 -- ARGV: event limit.
 local refusals = redis.call('HGETALL', KEYS[4])
 if #refusals == 0 then
@@ -23,10 +23,10 @@ for i = 1, #refusals, 2 do
   elseif count == '0' then
     redis.call('HDEL', KEYS[4], room)
   else
-    local told, refused = redis.call('ZSCORE', KEYS[2], room), redis.call('ZSCORE', KEYS[3], room)
+    local queued, refused = redis.call('ZSCORE', KEYS[2], room), redis.call('ZSCORE', KEYS[3], room)
     local sequence = now - 2 * second
-    if told or refused then
-      sequence = math.max(tonumber(told or '0'), tonumber(refused or '0')) + 1
+    if queued or refused then
+      sequence = math.max(tonumber(queued or '0'), tonumber(refused or '0')) + 1
     end
     for name, value in pairs({ sequence = sequence, at = now, count = count }) do
       -- This cannot match inside a JSON string, where quotes are escaped.
