@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -183,5 +184,22 @@ func TestRedisLosesEditAfterHandover(t *testing.T) {
 	clustertest.Eventually(t, "the owner to notice", func() bool { return b.stats.owner.Restored.Load() > restored })
 	if again := visit(t, b, name, "again"); !again.has(`"k1"`) {
 		t.Errorf("an acknowledged edit is lost: %q", again.frames)
+	}
+}
+
+// Redis loses all traces of a new room. Exports rely on the listing, so the room must be in it again
+// once it is restored.
+func TestRestoredRoomIsListed(t *testing.T) {
+	t.Parallel()
+	r := clustertest.StartForgetfulRedis(t)
+	n := startNode(t, r.Addr, nil)
+	moment := r.Moment()
+	visit(t, n, "room", "w").drawn("k1")
+	r.Forget(moment)
+	clustertest.Eventually(t, "the room to be restored", func() bool {
+		return r.Exists(t.Context(), n.life.Load().Keys.Partition(replog.PartitionOf("room"), "r:room")).Val() == 1
+	})
+	if rooms, _, err := n.List(t.Context(), room.ListOptions{}); err != nil || len(rooms) != 1 {
+		t.Errorf("the listing has %d rooms, want 1; error: %v", len(rooms), err)
 	}
 }

@@ -294,7 +294,7 @@ func (w *writing) ahead(ctx context.Context) error {
 func (w *writing) call(ctx context.Context, kind string, sessions int, lists ...[]any) (kept int, err error) {
 	r, n := w.redis, w.fence.Partition
 	keys := []string{
-		r.key(n, "r:"+w.room), r.key(n, "d:"+w.room), r.key(n, "s:"+w.room), r.key(n, "live"),
+		r.key(n, "r:"+w.room), r.key(n, "d:"+w.room), r.key(n, "s:"+w.room), r.key(n, "live"), r.key(n, "rooms"),
 	}
 	for version := format.Oldest + 1; version <= format.Newest; version++ {
 		keys = append(keys, VersionKey(r.prefix, n, version))

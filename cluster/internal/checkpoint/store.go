@@ -38,6 +38,7 @@ const DefaultPrefix = "weft:"
 //	weft:{p7}:own       hash  the partition's epoch and owner, whether it is released, and the
 //	                          last link of the chain; see [Chain]
 //	weft:{p7}:live      set   rooms whose checkpoints have sessions
+//	weft:{p7}:rooms     zset  the ids for listings, which include every room with a checkpoint
 //	weft:{p7}:v2        set   rooms whose checkpoints are in format version 2; likewise for every
 //	                          version but the oldest, see [VersionKey]
 //	weft:{p7}:r:<room>  hash  the checkpoint: id, format, log position, timestamp and session

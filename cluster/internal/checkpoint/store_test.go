@@ -117,8 +117,8 @@ func (s *spy) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 			return next(ctx, cmd)
 		}
 		what := cmd.Name()
-		if args := cmd.Args(); strings.HasPrefix(what, "eval") && len(args) > 19 {
-			what, _ = args[19].(string)
+		if args := cmd.Args(); strings.HasPrefix(what, "eval") && len(args) > 20 {
+			what, _ = args[20].(string)
 		}
 		return around(what, cmd, func() error { return next(ctx, cmd) })
 	}
