@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
@@ -201,5 +202,37 @@ func TestRestoredRoomIsListed(t *testing.T) {
 	})
 	if rooms, _, err := n.List(t.Context(), room.ListOptions{}); err != nil || len(rooms) != 1 {
 		t.Errorf("the listing has %d rooms, want 1; error: %v", len(rooms), err)
+	}
+}
+
+// Redis loses an edit and its checkpoint, and is down for longer than the room may be idle.
+func TestRoomOutlastsRedisOutage(t *testing.T) {
+	for name, again := range map[string]bool{"one loss": false, "the restore is lost too": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := clustertest.StartForgetfulRedis(t)
+			n := startNode(t, r.Addr, nil)
+			moment := r.Moment()
+			w := visit(t, n, "room", "w")
+			w.drawn("k1")
+			w.session.Leave()
+			k, p := n.life.Load().Keys, replog.PartitionOf("room")
+			saved := func() bool {
+				return r.Exists(t.Context(), k.Partition(p, "r:room")).Val() == 1 && r.SCard(t.Context(), k.Partition(p, "live")).Val() == 0
+			}
+			clustertest.Eventually(t, "the room to be saved", saved)
+			trimmed(t, r, "room")
+			r.Server.Kill()
+			time.Sleep(redisx.LastingAfter + time.Second)
+			r.Forget(moment)
+			if again {
+				clustertest.Eventually(t, "the room to be restored", saved)
+				time.Sleep(2 * time.Second) // as much as a Redis with everysec can lose
+				r.Forget(moment)
+			}
+			if back := visit(t, n, "room", "back"); !back.has(`"k1"`) {
+				t.Errorf("an acknowledged edit is lost: %q", back.frames)
+			}
+		})
 	}
 }

@@ -30,10 +30,12 @@ func (p *partition) expelDeadEdges() {
 	})
 }
 
-// evict unloads idle rooms that have no sessions and no unsaved changes.
+// evict unloads idle rooms that have no sessions and no unsaved changes. Time counts only up to the
+// last successful check: a Redis that is down may come back without its last writes.
 func (p *partition) evict() {
+	verified := *p.verified.Load()
 	for name, r := range p.replica.Rooms {
-		if !r.Dirty() && !r.State.Untold() && p.idle(name) && p.replica.Awaited[name] == nil {
+		if !r.Dirty() && !r.State.Untold() && p.idleAt(name, verified) && p.replica.Awaited[name] == nil {
 			delete(p.replica.Rooms, name)
 			delete(p.lastUse, name)
 		}

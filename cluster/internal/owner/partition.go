@@ -36,7 +36,8 @@ type partition struct {
 	loaded   bool          // the log as of the claim has been applied
 	oldest   atomic.Uint64 // time of the oldest change not in a checkpoint, in log ms; 0: none
 	chain    checkpoint.Chain
-	used     atomic.Bool // its log has had an entry, under this owner or an earlier one
+	used     atomic.Bool               // its log has had an entry, under this owner or an earlier one
+	verified atomic.Pointer[time.Time] // when Redis last had all that the owner wrote and read
 
 	ctx         context.Context
 	cancel      context.CancelFunc
@@ -152,6 +153,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	default:
 		p.cause = "taken from nobody"
 	}
+	p.verified.Store(new(time.Now()))
 	p.ctx, p.cancel = context.WithCancel(o.life.Ctx)
 	p.loadCtx, p.cancelLoads = context.WithCancel(p.ctx)
 	p.replica = replog.NewReplica(c.base, partitionSource{p})

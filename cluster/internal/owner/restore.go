@@ -53,7 +53,7 @@ func answered(err error) bool {
 }
 
 func (o *Ownership) lookOnce(ctx context.Context, list []*partition) []error {
-	pipe := o.life.Control.Pipeline()
+	began, pipe := time.Now(), o.life.Control.Pipeline()
 	cmds := make([]*redis.Cmd, len(list))
 	o.looking.Lock()
 	for n, p := range list {
@@ -67,7 +67,9 @@ func (o *Ownership) lookOnce(ctx context.Context, list []*partition) []error {
 	defer o.looking.Unlock()
 	var unknown error
 	for n, cmd := range cmds {
-		if results[n] = cmd.Err(); !answered(results[n]) {
+		if results[n] = cmd.Err(); results[n] == nil {
+			list[n].verified.Store(&began)
+		} else if !answered(results[n]) {
 			unknown = results[n]
 		}
 	}

@@ -182,6 +182,9 @@ func (p *partition) saved(s saved) {
 	}
 	for name, stored := range s.stored {
 		p.replica.Stored(s.Saving, name, stored)
+		if p.restoring() {
+			p.lastUse[name] = time.Now() // Redis may lose this save too, and has no log entries to make up for it
+		}
 	}
 	p.noteOldest()
 	if p.rewriting && !s.failed {

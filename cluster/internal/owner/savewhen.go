@@ -32,10 +32,13 @@ func (p *partition) logBytes() (n int) {
 }
 
 // idle reports whether a room could be evicted once it is saved.
-func (p *partition) idle(name string) bool {
+func (p *partition) idle(name string) bool { return p.idleAt(name, time.Now()) }
+
+// idleAt reports whether a room was already idle at the given time.
+func (p *partition) idleAt(name string, at time.Time) bool {
 	timeout := p.config.RoomIdleTimeout
 	if p.config.Budget.Excess() > 0 {
 		timeout = 0
 	}
-	return len(p.replica.Rooms[name].EdgeOf) == 0 && time.Since(p.lastUse[name]) > max(timeout, redisx.LastingAfter)
+	return len(p.replica.Rooms[name].EdgeOf) == 0 && at.Sub(p.lastUse[name]) > max(timeout, redisx.LastingAfter)
 }
