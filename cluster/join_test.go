@@ -245,13 +245,13 @@ func TestJoinWithUnfitRedis(t *testing.T) {
 	if _, err := Join(t.Context(), config); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "~weft:*") {
 		t.Error(err)
 	}
-	for _, rule := range []string{"~weft:*", "-hset", "+hset", "-zadd", "+zadd", "-xrevrange", "+xrevrange", "-multi"} {
+	for _, rule := range []string{"~weft:*", "-hset", "+hset", "-zadd", "+zadd", "-xrevrange", "+xrevrange", "-hexists", "+hexists", "-setnx", "+setnx", "-srandmember", "+srandmember", "-multi"} {
 		if err := admin.Do(t.Context(), "acl", "setuser", "weft", rule).Err(); err != nil {
 			t.Fatal(err)
 		}
 		if rule[0] == '-' { // the first denies a direct command, the second one used in a script
 			if _, err := Join(t.Context(), config); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "run "+rule[1:]+", which Weft needs: allow it with ACL SETUSER weft +"+rule[1:]) {
-				t.Errorf("%s: %v", rule, err)
+				t.Fatalf("%s: %v", rule, err) // a node that has joined would keep the next one waiting
 			}
 		}
 	}

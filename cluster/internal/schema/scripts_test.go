@@ -12,7 +12,7 @@ import (
 
 // Missing permissions are detected at startup, so permit.lua must try every command.
 func TestPermitTriesEveryCommand(t *testing.T) {
-	called := regexp.MustCompile(`redis\.p?call\('([A-Za-z]+)'`)
+	called := regexp.MustCompile(`\bp?call\('([A-Za-z]+)'`)
 	permit := scriptText("permit")
 	files, err := filepath.Glob("../*/scripts/*.lua")
 	if err != nil || len(files) == 0 {

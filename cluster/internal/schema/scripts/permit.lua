@@ -10,6 +10,7 @@ for _, command in ipairs({
   { 'ZREMRANGEBYRANK', key, '0', '1' }, { 'ZCARD', key }, { 'ZRANGE', key, '0', '1' }, { 'ZRANGEBYLEX', key, '-', '+' },
   { 'HGETALL', key }, { 'HVALS', key }, { 'HSCAN', key, '0' }, { 'HLEN', key }, { 'HGET', key, 'f' }, { 'HMGET', key, 'f' },
   { 'HSET', key, 'f', 'v' }, { 'HSETNX', key, 'f', 'v' }, { 'HINCRBY', key, 'f', '1' }, { 'HDEL', key, 'f' },
+  { 'HEXISTS', key, 'f' }, { 'SETNX', key, 'v' }, { 'SRANDMEMBER', key },
   { 'SMEMBERS', key }, { 'SADD', key, 'm' }, { 'SREM', key, 'm' },
   { 'XLEN', key }, { 'XRANGE', key, '-', '+' }, { 'XREVRANGE', key, '+', '-' }, { 'XREAD', 'STREAMS', key, '0' },
   { 'XADD', key, '*', 'f', 'v' }, { 'XTRIM', key, 'MAXLEN', '0' }, { 'XDEL', key, '1-1' },
