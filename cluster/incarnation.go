@@ -56,9 +56,9 @@ func newIncarnationID(name string) string {
 	return name + "." + strconv.FormatInt(time.Now().UnixMicro(), 36) + strings.ToLower(rand.Text()[:6])
 }
 
-// begin starts an incarnation. On return it holds a lease, has joined the gossip and, if requested is
-// active, contends for partitions. A node's first incarnation must also verify that it belongs to
-// this cluster, and calls waits while that is in doubt.
+// begin starts an incarnation. On return it holds a lease, has joined the gossip and, if the
+// requested state is active, contends for partitions. A node's first incarnation must also verify
+// that it belongs to this cluster, and calls waits until it has.
 func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, requested room.NodeState, waits func(error)) (_ *incarnation, err error) {
 	i := &incarnation{
 		Life:   life.Life{ID: newIncarnationID(c.NodeName), Start: time.Now(), Keys: schema.Keys{Prefix: c.Prefix}, Clients: clients, Spans: c.Spans, Ended: make(chan error, 1)},

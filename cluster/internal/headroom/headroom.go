@@ -5,7 +5,7 @@
 //   - Appends stop while a reserve is still left, and whenever Redis refuses one. Sockets then
 //     wait, as they do for a full log, and owners checkpoint and trim at once.
 //   - Every other write can use a script whose first write needs no memory. Redis then accepts the
-//     rest of the script; see mark.lua.
+//     rest of the script; see [redisx.Anyway].
 package headroom
 
 import (
