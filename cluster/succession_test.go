@@ -110,6 +110,25 @@ func TestTakeoverAfterHarmlessRestart(t *testing.T) {
 	}
 }
 
+// Redis is replaced so quickly that the log shows no pause. The new connection gives it away.
+func TestQuickRestartIsNoticed(t *testing.T) {
+	t.Parallel()
+	r := clustertest.StartForgetfulRedis(t)
+	n := startNode(t, r.Addr, nil)
+	w := visit(t, n, "room", "w")
+	w.drawn("first")
+	replace := r.TxPipeline()
+	replace.HSet(t.Context(), n.life.Load().Keys.Meta(replog.PartitionOf("room")), "history", "of another Redis")
+	replace.ClientKillByFilter(t.Context(), "TYPE", "normal")
+	if _, err := replace.Exec(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	w.drawn("second")
+	if first, second := w.timestampOf(`"first"`), w.timestampOf(`"second"`); second <= first+1 {
+		t.Errorf("timestamp %d follows %d, but a client may have seen it before", second, first)
+	}
+}
+
 // timestampOf waits for a frame that contains text, and returns its timestamp.
 func (w *witness) timestampOf(text string) int {
 	w.t.Helper()

@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/room"
 )
 
@@ -117,8 +118,9 @@ func (s *spy) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 			return next(ctx, cmd)
 		}
 		what := cmd.Name()
-		if args := cmd.Args(); strings.HasPrefix(what, "eval") && len(args) > 20 {
-			what, _ = args[20].(string)
+		const kindAt = 20 + format.Newest - format.Oldest // in a call of save.lua
+		if args := cmd.Args(); strings.HasPrefix(what, "eval") && len(args) > kindAt {
+			what, _ = args[kindAt].(string)
 		}
 		return around(what, cmd, func() error { return next(ctx, cmd) })
 	}

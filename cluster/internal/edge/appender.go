@@ -114,12 +114,13 @@ func (a *appender) run(ctx context.Context) {
 
 // appending is a batch in flight.
 type appending struct {
-	p     *partition
-	b     *replog.Batch
-	data  []byte
-	redis *headroom.Server
-	full  bool // Redis is full; append anyway
-	cmd   *redis.Cmd
+	p        *partition
+	b        *replog.Batch
+	data     []byte
+	redis    *headroom.Server
+	full     bool            // Redis is full; append anyway
+	redialed redisx.Redialed // since the partition's last append
+	cmd      *redis.Cmd
 }
 
 // take fills one round with at most one batch per partition. Partitions with little pending go
@@ -181,19 +182,19 @@ func (a *appender) takeOf(ctx context.Context, p *partition, most int, long bool
 	if p.dirty, p.full = b != nil, full && b == nil; b == nil {
 		return x, false
 	}
-	return appending{p: p, b: b, data: replog.EncodeBatch(b, a.edge.config.Written()), redis: server, full: full}, false
+	return appending{p: p, b: b, data: replog.EncodeBatch(b, a.edge.config.Written()), redis: server, full: full, redialed: a.edge.life.Redialed(p.dials)}, false
 }
 
 // append appends a round. It reports false if Redis is failing and everything should be retried
 // later.
 func (a *appender) append(ctx context.Context, round []appending) bool {
-	pipe := a.edge.life.Appending.Pipeline()
+	pipe, dials := a.edge.life.Appending.Pipeline(), a.edge.life.Dials()
 	for n := range round {
 		x := &round[n]
 		if begun := begins(x.b); len(begun) > 0 { // a separate command, in case the slot is migrating; see schema.Keys
 			a.enlist(ctx, pipe, x, begun)
 		}
-		keys, args := []string{a.edge.life.Keys.Log(x.p.number), a.edge.life.Keys.Meta(x.p.number)}, []any{x.data, a.edge.config.MaxLogBytes, x.full}
+		keys, args := []string{a.edge.life.Keys.Log(x.p.number), a.edge.life.Keys.Meta(x.p.number)}, []any{x.data, a.edge.config.MaxLogBytes, x.full, &x.redialed}
 		if len(x.b.Items) == 1 && x.b.Items[0].Large != 0 {
 			keys = append(keys, a.edge.life.Keys.Large(x.p.number, a.edge.life.ID, x.b.Items[0].Large))
 			args = append(args, schema.LargeParts(x.b.Items[0].Length))
@@ -214,7 +215,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		switch {
 		case err == nil:
 			x.p.sender.Appended(x.b)
-			x.p.progress, owner = time.Now(), x.p.owner
+			x.p.progress, x.p.dials, owner = time.Now(), dials, x.p.owner
 			a.edge.config.Counts.Appended.Add(1)
 			for k := range x.b.Items {
 				if it := &x.b.Items[k]; len(it.Text) > 0 {

@@ -81,6 +81,7 @@ type partition struct {
 	full    bool      // the log or Redis was full at the last attempt
 	later   bool      // kickLater has scheduled an append
 	softAt  time.Time // time of the last presence-only append
+	dials   uint64    // see [redisx.Clients.Dials]; as of the last append
 	// These determine when unconfirmed batches are retransmitted.
 	progress    time.Time
 	retransmits int

@@ -72,7 +72,8 @@ func (p *partition) process(entries []logEntry) {
 		}
 		if e.Lossy {
 			t.emit()
-			p.check(e.ID)
+			p.unchecked = e.ID
+			p.check()
 		}
 		p.log.last = e.ID.String()
 		p.used.Store(true)

@@ -189,6 +189,7 @@ func (p *partition) release(ctx context.Context, to string) error {
 	if !p.hooks.flush(ctx) {
 		return errors.New("webhooks are not queued yet")
 	}
+	p.check()
 	// A stopped partition may still have waiting items, whose outputs have not been sent.
 	err := p.fencedRun(ctx, schema.ReleaseScript, nil, p.replica.Settled().Position.String(), to, p.usedJustNow())
 	switch {

@@ -59,10 +59,11 @@ type partition struct {
 	lateTrim, lateHandOver postponed // see busy.go
 	paused                 bool      // no entries are taken, so that the awaited rooms can finish
 
-	restores int       // number of restores
-	compared replog.ID // the latest loss checked with the edges; see compare
-	weighed  weighed
-	admitted map[string]*reservation // rooms admitted by the current entry
+	restores  int       // number of restores
+	compared  replog.ID // the latest loss checked with the edges; see compare
+	unchecked replog.ID // the entry up to which marks have yet to be removed; see check
+	weighed   weighed
+	admitted  map[string]*reservation // rooms admitted by the current entry
 
 	largeRooms atomic.Pointer[[]largeRoom] // see shed.go
 	demanded   atomic.Pointer[[]string]    // awaited rooms that clients are waiting for
@@ -274,6 +275,7 @@ func (p *partition) run() {
 			}
 			p.look.Reset(untilLook(p.config.SaveInterval, p.number))
 			p.expelDeadEdges()
+			p.check()
 			p.requestNotices()
 			p.evict()
 			p.weigh()

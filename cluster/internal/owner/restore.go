@@ -151,17 +151,13 @@ func (o *Ownership) requestVerify() {
 	pace.Wake(o.verifyRequests)
 }
 
-// check must precede an entry before which Redis may have lost others. It removes the entry's mark,
-// once Redis has everything else or is being restored; see [replog.Void].
-func (p *partition) check(id replog.ID) {
-	_ = partitionSource{p}.retry("cannot determine what Redis has lost", func(ctx context.Context) error {
-		err := p.fencedRun(ctx, schema.CheckedScript, nil, id.String())
-		if checkpoint.IsForgotten(err) {
-			p.restore()
-			return p.fencedRun(ctx, schema.CheckedScript, nil, id.String())
-		}
-		return err
-	})
+// check removes the marks that append.lua left with entries after a possible loss; see
+// [replog.Void]. If it fails, as it may while a slot migrates, the partition goes on and tries again
+// later. A mark that stays only makes the next owner ask the clients for what they have.
+func (p *partition) check() {
+	if p.unchecked != (replog.ID{}) && p.fencedRun(p.ctx, schema.CheckedScript, nil, p.unchecked.String()) == nil {
+		p.unchecked = replog.ID{}
+	}
 }
 
 // restore reads the data that only Redis has, and starts rewriting everything the owner knows.
@@ -188,9 +184,8 @@ func (p *partition) tryRestore() error {
 	if err != nil {
 		return err
 	}
-	if err := p.fencedRun(p.ctx, schema.CheckedScript, nil, p.replica.Position.String()); err != nil {
-		return err
-	}
+	p.unchecked = p.replica.Position // Redis may have marks again that were removed
+	p.check()
 	p.hooks.again()
 	names := p.replica.Adopt(base)
 	p.log.last = "" // accept any predecessor for the next entry

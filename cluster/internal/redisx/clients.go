@@ -44,6 +44,30 @@ func (c *Clients) Succeeded(addr string) {
 	c.open.HangUp(addr)
 }
 
+// Dials returns how often the Appending client has connected so far.
+func (c *Clients) Dials() uint64 { return c.open.dials.Load() }
+
+// Redialed returns a command argument that says whether [Clients.Dials] has changed, in which case
+// the command may reach another Redis process than earlier ones did.
+func (c *Clients) Redialed(since uint64) Redialed { return Redialed{c.open, since} }
+
+// Redialed is sent as 1 or 0. It is evaluated only when its command is written, because the library
+// may connect for that very command.
+type Redialed struct {
+	open  *OpenConns
+	since uint64
+}
+
+var zero, one = []byte("0"), []byte("1")
+
+// MarshalBinary implements [encoding.BinaryMarshaler].
+func (r *Redialed) MarshalBinary() ([]byte, error) {
+	if r.open.dials.Load() != r.since {
+		return one, nil
+	}
+	return zero, nil
+}
+
 // Close closes all clients.
 func (c Clients) Close() error {
 	return errors.Join(c.Appending.Close(), c.Emitting.Close(), c.Storing.Close(), c.Reading.Close(), c.Control.Close())

@@ -95,6 +95,9 @@ func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redi
 	default:
 		dial = steadyDialer(&c)
 	}
+	if role == ClientAppend {
+		dial = open.count(dial)
+	}
 	c.Dialer = alwaysDials(dial)
 	if clustered {
 		c.Dialer = alwaysDials(open.keep(dial))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -40,6 +41,15 @@ func (c brokenConn) SetWriteDeadline(time.Time) error { return nil }
 type OpenConns struct {
 	mu   sync.Mutex
 	list map[string]map[*steadyConn]bool // by address
+
+	dials atomic.Uint64 // by the appending client, whatever the kind of Redis
+}
+
+func (o *OpenConns) count(dial dialFunc) dialFunc {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		defer o.dials.Add(1)
+		return dial(ctx, network, addr)
+	}
 }
 
 func (o *OpenConns) keep(dial dialFunc) dialFunc {

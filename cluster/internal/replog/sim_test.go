@@ -191,7 +191,7 @@ func (w *world) advance(d time.Duration) {
 				w.retransmit(n, to.id)
 			}
 		}
-		if o := n.own; o != nil && w.due(&o.nextSave, o.schedule.Interval) {
+		if o := n.own; o != nil && w.due(&o.nextSave, o.schedule.Interval) && w.removeMarks(n) {
 			w.expelDeadEdges(n)
 			w.evict(n)
 			w.planSave(n, w.full)

@@ -15,16 +15,17 @@ import (
 
 // simOwner stands for package owner: it connects an owner's machines to the world.
 type simOwner struct {
-	replica  *Replica
-	fence    checkpoint.Fence
-	fanout   Fanout
-	pending  []Bundle                   // to be emitted, in order
-	emitted  int                        // bundles emitted so far
-	loading  map[string]*RoomCheckpoint // room loads in flight
-	lastUse  map[string]time.Time
-	expelled map[string]bool
-	replayTo ID // the end of the log at the claim
-	compared ID // the latest loss checked with the edges
+	replica   *Replica
+	fence     checkpoint.Fence
+	fanout    Fanout
+	pending   []Bundle                   // to be emitted, in order
+	emitted   int                        // bundles emitted so far
+	loading   map[string]*RoomCheckpoint // room loads in flight
+	lastUse   map[string]time.Time
+	expelled  map[string]bool
+	replayTo  ID // the end of the log at the claim
+	unchecked ID // marks of possible losses have yet to be removed up to here
+	compared  ID // the latest loss checked with the edges
 
 	cursor    *Cursor
 	allowance redisx.Allowance
@@ -155,8 +156,10 @@ func (w *world) applyNext(n *node) {
 			return
 		}
 	}
-	if e.Lossy && !w.checked(n, e.ID) {
-		return
+	if e.Lossy {
+		if o.unchecked = e.ID; !w.removeMarks(n) {
+			return
+		}
 	}
 	b := must(e.Batch())
 	o.replica.Await(&b)

@@ -113,15 +113,13 @@ func (w *world) mayReceiveLostEntry(o *simOwner) bool {
 		slices.ContainsFunc(w.forwards, func(f forward) bool { return old(f.Entry) })
 }
 
-// checked removes the marks of possible losses up to an entry. It reports whether n is still the
-// owner.
-func (w *world) checked(n *node, id ID) bool {
-	for o := n.own; n.own == o; {
-		if w.write(n, func() {}, schema.CheckedScript, id) {
-			return true
-		}
+// removeMarks tries to remove the marks of possible losses. It reports whether n is still the owner.
+func (w *world) removeMarks(n *node) bool {
+	o := n.own
+	if o.unchecked != (ID{}) && !w.fault(20) && w.write(n, func() {}, schema.CheckedScript, o.unchecked) {
+		o.unchecked = ID{}
 	}
-	return false
+	return n.own == o
 }
 
 // restore makes an owner resume the chain and start rewriting everything it knows.
@@ -134,7 +132,7 @@ func (w *world) restore(n *node) {
 		w.refused(n, err)
 		return
 	}
-	if !w.checked(n, f.Position) {
+	if o.unchecked = f.Position; !w.removeMarks(n) {
 		return
 	}
 	w.note("%s restores", n.id)

@@ -2,8 +2,8 @@
 -- otherwise small batches could starve a large one. Large messages beside the log do not count: the
 -- edge checks their limit beforehand, so that other messages do not have to wait.
 -- KEYS: log, meta, and the text of the batch's large message, if any.
--- ARGV: batch, the log's limit in bytes, 1 to append even if Redis is full, the number of parts in
--- the large message.
+-- ARGV: batch, the log's limit in bytes, 1 to append even if Redis is full, 1 if the edge has
+-- reconnected since its last append to this log, the number of parts in the large message.
 -- Returns the ids of the new entry and the previous one, or nil if the log is full. The error PARTS
 -- means that the large message is incomplete: an entry never exists without its text.
 --
@@ -20,7 +20,7 @@ local put = (m[1] or 0) + 0
 if put - (m[2] or 0) - args[2] >= 0 then
   return false
 end
-if keys[3] and call('LLEN', keys[3]) ~= tonumber(args[4]) then
+if keys[3] and call('LLEN', keys[3]) ~= tonumber(args[5]) then
   return redis.error_reply('PARTS of a large message are missing')
 end
 if args[3] == '1' then
@@ -28,8 +28,8 @@ if args[3] == '1' then
 end
 local before, history = m[3] or '', m[4] or ''
 local id = call('XADD', keys[1], '*', 'p', before, 'b', args[1])
--- Asking for the replication id costs as much as the append itself. A restart or failover is
--- unlikely to finish within 100 ms of the last entry that Redis has.
+-- Asking for the replication id costs as much as the append itself. A restart or failover breaks
+-- the edge's connection or, behind a proxy, shows as a pause after the last entry that Redis has.
 local match = string.match
 local last = match(before, '[^-]+') or 0
 local pause = match(id, '[^-]+') - last
@@ -37,7 +37,7 @@ if pause <= 0 then -- ids never go back, but the clock may have
   local time = call('TIME')
   pause = last - time[1] * 1000 - time[2] / 1000
 end
-if pause > 100 then
+if pause > 100 or args[4] == '1' then
   local info = redis.pcall('INFO', 'replication') -- the Redis user may lack permission
   history = type(info) == 'string' and match(info, 'master_replid:(%w+)') or ''
   if m[4] and history ~= m[4] then
@@ -53,6 +53,6 @@ if history ~= m[4] then
   call('HSET', keys[2], 'history', history)
 end
 if keys[3] and call('PERSIST', keys[3]) == 1 then -- only on the first append
-  call('HINCRBY', keys[2], 'large', args[4]) -- until the owner removes it with the entry
+  call('HINCRBY', keys[2], 'large', args[5]) -- until the owner removes it with the entry
 end
 return id .. ' ' .. before
