@@ -38,6 +38,24 @@ func TestLongMessagesNeedMemoryAtTheOwner(t *testing.T) {
 	w.gets(`"ack","messageId":"long"`)
 }
 
+func TestShortMessagesDoNotOutgrowTheOwner(t *testing.T) {
+	t.Parallel()
+	const limit = 64 << 20
+	memory := budget.New(limit)
+	owner, edge, _ := pair(t, clustertest.StartRealRedis(t), withBudget(memory), withBudget(budget.New(limit)))
+	name := roomOf(owner)
+	grower, editor := visit(t, edge, name, "grower"), visit(t, edge, name, "editor")
+	memory.Keep(budget.Documents, limit)
+	for i := range 500 {
+		grower.draw(fmt.Sprint(strings.Repeat("x", 300), i))
+	}
+	clustertest.Eventually(t, "the session to be closed", func() bool { return grower.end() != nil })
+	if why := grower.end(); *why != protocol.CloseNoMemory {
+		t.Fatalf("closed with %v", why)
+	}
+	editor.drawn("small")
+}
+
 // storeLargeRooms leaves rooms in Redis that the next node does not load by itself.
 func storeLargeRooms(t *testing.T, addr string, size int, names ...string) {
 	t.Helper()

@@ -48,6 +48,14 @@ func (r *Room) weigh(document, presence int) {
 	r.document, r.presence = document, presence
 }
 
+// grewLocked closes a session whose messages keep adding to a process that has no memory left.
+func (r *Room) grewLocked(s *subscriber, bytes int) {
+	if bytes != 0 && r.config.Budget.Grew(&s.growth, bytes) && !s.closed {
+		s.close(protocol.CloseNoMemory)
+		r.leaveLocked(s, CauseLimit)
+	}
+}
+
 // stays returns how long the room stays in memory after its last session leaves. The time is short
 // if memory is scarce and the room has storage.
 func (r *Room) stays() time.Duration {

@@ -224,3 +224,29 @@ func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 		}
 	})
 }
+
+// Short messages need no free memory, but a session cannot use them to grow a room without end.
+func TestShortMessagesDoNotOutgrowTheBudget(t *testing.T) {
+	const limit = 64 << 20
+	for _, list := range []string{"documentPatches", "ephemeralPatches"} {
+		b := budget.New(limit)
+		managed(t, Config{Budget: b}, func(t *testing.T, m *Manager) {
+			grower, growing := connect(t, m, "r", "grower", ReadWrite)
+			editor, editing := connect(t, m, "r", "editor", ReadWrite)
+			const patch = `{"type":"patch","messageId":"m",%q:[{"%d":{"_exists":true,"t":%q}}]}`
+			text := strings.Repeat("x", 900)
+			add := func(from int) {
+				for i := from; i < from+500; i++ {
+					receive(grower, fmt.Sprintf(patch, list, i, text))
+					receive(editor, fmt.Sprintf(patch, list, -1, text[i%100:]))
+				}
+			}
+			add(0)
+			wantClosed(t, growing)
+			b.Keep(budget.Documents, limit)
+			add(500)
+			wantClosed(t, growing, protocol.CloseNoMemory)
+			wantClosed(t, editing)
+		})
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -76,6 +77,7 @@ type subscriber struct {
 	backlog   Backlog[Effect]
 	closed    bool // the socket is closed; messages are dropped until it leaves
 	waits     waits
+	growth    budget.Growth
 	refresher Refresher
 }
 

@@ -87,7 +87,7 @@ func (s *localSession) Handle(m *protocol.Message, came time.Time) bool {
 	if r.closed {
 		return true
 	}
-	before := r.state.doc.timestamp
+	before, held := r.state.doc.timestamp, r.document+r.presence
 	r.applyLocked(&Event{Kind: Received, Session: s.subscriber.id, Message: m, Now: Clock(time.Now())})
 	if m.IsEdit() {
 		changed := r.state.doc.timestamp != before
@@ -96,6 +96,7 @@ func (s *localSession) Handle(m *protocol.Message, came time.Time) bool {
 			r.recordLocked(s.subscriber.id, came)
 		}
 	}
+	r.grewLocked(s.subscriber, r.document+r.presence-held)
 	return true
 }
 

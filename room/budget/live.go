@@ -95,3 +95,28 @@ func (b *Budget) lacks(n int, percent int64) int64 {
 
 // Full reports whether there is too little memory left for new clients.
 func (b *Budget) Full() bool { return b != nil && b.inUse() > b.limit/100*fullAt }
+
+// Short messages are accepted however little memory is left, but they add up. While the budget is
+// full, a session may therefore add only 1/growthShare of what is left below ceilingAt percent of
+// the limit, or leastGrowth bytes. The share shrinks as memory fills, so the sessions that add most
+// are stopped first, and together they stay below the ceiling.
+const (
+	ceilingAt   = 110
+	growthShare = 256
+	leastGrowth = 16 << 10
+)
+
+// Growth is how many bytes of documents and presence a session has added since the budget became
+// full.
+type Growth int64
+
+// Grew adds n bytes, which may be negative, to a session's growth. It reports whether the session
+// has outgrown its share and must be closed.
+func (b *Budget) Grew(g *Growth, n int) (tooMuch bool) {
+	if !b.Full() {
+		*g = 0
+		return false
+	}
+	*g = max(0, *g+Growth(n))
+	return n > 0 && int64(*g) > max(leastGrowth, (b.limit/100*ceilingAt-b.inUse())/growthShare)
+}

@@ -64,6 +64,7 @@ type partition struct {
 	unchecked replog.ID // the entry up to which marks have yet to be removed; see check
 	weighed   weighed
 	admitted  map[string]*reservation // rooms admitted by the current entry
+	growth    map[string]*growth      // by session, while memory is full
 
 	largeRooms atomic.Pointer[[]largeRoom] // see shed.go
 	demanded   atomic.Pointer[[]string]    // awaited rooms that clients are waiting for
@@ -163,6 +164,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p.replica.Tries = c.tries
 	p.deaths, p.replica.Careful, p.replica.Suspect = c.deaths, c.deaths >= carefulAfter, c.suspect
 	p.replica.Admit, p.admitted = p.admit, map[string]*reservation{}
+	p.replica.Grew = p.grew
 	p.replica.BeforeApply = o.config.BeforeApply
 	if c := &o.config; c.OnSessionJoined != nil || c.OnSessionRemoved != nil || c.OnDocumentPatch != nil || c.Webhooks != nil {
 		p.replica.OnEvent, p.replica.Notify = p.callBack, c.Webhooks != nil

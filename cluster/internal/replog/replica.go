@@ -51,6 +51,8 @@ type Replica struct {
 	BeforeApply func(room.Event)        // tests break the engine here
 	// Admit answers a [MemoryQuestion]. If it is nil, everything is admitted.
 	Admit func(room string, bytes int) Admission
+	// Grew, if not nil, is told by how many bytes a session's message changed its room's memory.
+	Grew func(room, session string, bytes int)
 }
 
 // source provides everything a replica needs other than the next log entry.

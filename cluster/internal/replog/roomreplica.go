@@ -164,8 +164,18 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 			return r.expel(f, id, it.Session, violation.Close(), room.CauseRefused)
 		}
 		e.Kind, e.Message = room.Received, m
-		return r.event(f, id, e)
+		held := r.memory()
+		out := r.event(f, id, e)
+		if grown := r.memory() - held; grown != 0 && f.Grew != nil {
+			f.Grew(r.name, it.Session, grown)
+		}
+		return out
 	}
+}
+
+func (r *RoomReplica) memory() int {
+	document, presence := r.State.Memory()
+	return document + presence
 }
 
 func (r *RoomReplica) join(f *Replica, id ID, edge string, e room.Event) []Output {
