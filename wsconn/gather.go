@@ -3,6 +3,7 @@ package wsconn
 import (
 	"bytes"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -163,9 +164,52 @@ func (g *gatherer) readyLocked(due ...flush) (start bool) {
 // write is a writer. It runs until no flush is due.
 func (g *gatherer) write() {
 	for list := g.takeReady(); list != nil; list = g.takeReady() {
-		serve(*list...)
+		for due := *list; len(due) > 0; {
+			if due = g.serveAWhile(due); len(due) > 0 {
+				due = g.reorder(due)
+			}
+		}
 		recycle(list)
 	}
+}
+
+// fairAfter is how long a writer serves sockets in their order before it gives other rooms a turn.
+// A round over a crowded room with much to send can take seconds.
+const fairAfter = 25 * time.Millisecond
+
+// serveAWhile flushes sockets for about fairAfter, and returns those it did not get to.
+func (g *gatherer) serveAWhile(due []flush) (rest []flush) {
+	const step = 4 // sockets per look at the clock
+	for until := g.server.now() + int64(fairAfter); len(due) > 0 && g.server.now() < until; {
+		n := min(step, len(due))
+		serve(due[:n]...)
+		due = due[n:]
+	}
+	return due
+}
+
+// reorder adds the flushes that have become due in the meantime, and lets the rooms take turns:
+// first each room's oldest flush, then each room's second, and so on.
+func (g *gatherer) reorder(due []flush) []flush {
+	g.mu.Lock()
+	if g.ready != nil {
+		due = append(slices.Clip(due), *g.ready...)
+		clear(*g.ready)
+		*g.ready = (*g.ready)[:0]
+	}
+	g.mu.Unlock()
+	var rounds [][]flush
+	turns := map[string]int{}
+	for _, f := range due {
+		room := f.conn.client.target.room
+		turn := turns[room]
+		turns[room]++
+		if turn == len(rounds) {
+			rounds = append(rounds, nil)
+		}
+		rounds[turn] = append(rounds[turn], f)
+	}
+	return slices.Concat(rounds...)
 }
 
 // takeReady returns the flushes that are due. If there are none, it returns nil and the writer must

@@ -60,3 +60,49 @@ func TestQuietSocketDoesNotWaitForASlot(t *testing.T) {
 		}
 	})
 }
+
+// A socket does not wait for the whole of a slow round over another room's sockets.
+func TestCrowdedRoomDoesNotHoldUpOtherWrites(t *testing.T) {
+	s := &Server{began: time.Now().Add(-time.Hour)}
+	g := newGatherer(s, 4*time.Millisecond)
+	s.gatherer, g.spareWriters = g, 0
+	g.delay.Store(int64(time.Millisecond))
+	due := func(room string) *conn {
+		c := &conn{server: s}
+		c.client.target.room = room
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.gatherLocked(normal)
+		return c
+	}
+	var crowd []*conn
+	for range 200 {
+		c := due("crowded")
+		c.mu.Lock() // stands in for a write that takes long
+		crowd = append(crowd, c)
+	}
+	other := due("other")
+	waits := func() bool {
+		other.mu.Lock()
+		defer other.mu.Unlock()
+		return other.slot != 0
+	}
+	s.tasks.Go(g.write)
+	ahead := 0
+	for _, c := range crowd {
+		if waits() {
+			ahead++
+			time.Sleep(10 * time.Millisecond)
+		}
+		c.mu.Unlock()
+	}
+	s.tasks.Wait()
+	if ahead == len(crowd) {
+		t.Error("the other room waited for all sockets of the crowded one")
+	}
+	for _, c := range crowd {
+		if c.slot != 0 {
+			t.Fatal("a socket of the crowded room was not flushed")
+		}
+	}
+}
