@@ -11,7 +11,7 @@ func TestDiffIsNotBuiltForASessionThatHasLeft(t *testing.T) {
 		m.builders <- struct{}{}
 		left, built := make(chan struct{}), make(chan bool)
 		go func() {
-			frame, claim := m.frame("r", WholeDiff(newDocument().Snapshot()), left)
+			frame, claim := m.frame("r", make(slots, 1), WholeDiff(newDocument().Snapshot()), left)
 			claim.Free()
 			built <- !frame.IsZero()
 		}()

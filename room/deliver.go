@@ -64,7 +64,7 @@ func (s *subscriber) close(c protocol.Close) {
 
 // build builds a diff without holding the room's lock, then sends it and the backlog.
 func (r *Room) build(s *subscriber, d *Diff, over <-chan struct{}) {
-	frame, claim := r.manager.frame(r.id, d, over)
+	frame, claim := r.manager.frame(r.id, r.turns, d, over)
 	defer claim.Free() // the socket accounts for the frame by then
 
 	r.mu.Lock()

@@ -112,7 +112,7 @@ type Manager struct {
 	stats   stats
 	// builders, savers and flushers limit concurrent large diff builds, background saves, and saves
 	// that a caller waits for.
-	builders chan struct{}
+	builders slots
 	savers   saveSlots
 	flushers saveSlots
 	hold     holding

@@ -26,18 +26,31 @@ func (w *waits) end() {
 
 // frame builds a diff once memory and a builder slot are available. It returns the zero Frame if
 // done is closed first. The caller must free the claim once the frame is accounted for elsewhere.
-func (m *Manager) frame(room string, d *Diff, done <-chan struct{}) (protocol.Frame, *budget.Claim) {
-	claim := m.config.Budget.Claim(budget.Sending).For(room)
-	if !claim.Grow(done, d.Size()) {
-		return protocol.Frame{}, claim
+//
+// Sizing a diff and waiting for a builder each take one of the room's turns. However many of a
+// room's sessions ask, only a few are then ahead of another room.
+func (m *Manager) frame(room string, turns slots, d *Diff, done <-chan struct{}) (f protocol.Frame, claim *budget.Claim) {
+	claim = m.config.Budget.Claim(budget.Sending).For(room)
+	size := 0
+	if turns.with(done, func() { size = d.Size() }) && claim.Grow(done, size) {
+		turns.with(done, func() { m.builders.with(done, func() { f = d.Frame() }) })
 	}
+	return f, claim
+}
+
+// slots limits how many goroutines do something at once.
+type slots chan struct{}
+
+// with runs work in a slot. It returns false if done is closed before one is free.
+func (s slots) with(done <-chan struct{}, work func()) bool {
 	select {
-	case m.builders <- struct{}{}:
+	case s <- struct{}{}:
 	case <-done:
-		return protocol.Frame{}, claim
+		return false
 	}
-	defer func() { <-m.builders }()
-	return d.Frame(), claim
+	defer func() { <-s }()
+	work()
+	return true
 }
 
 // weigh reports changes in document and presence size to the budget. The caller holds the room's

@@ -250,3 +250,40 @@ func TestShortMessagesDoNotOutgrowTheBudget(t *testing.T) {
 		})
 	}
 }
+
+// However many sessions of one room wait for their diffs, a join in another room is served early.
+func TestDiffsAreBuiltInTurnsByRoom(t *testing.T) {
+	managed(t, Config{}, func(t *testing.T, m *Manager) {
+		for _, room := range []string{"crowded", "other"} {
+			writer, _ := connect(t, m, room, "writer", ReadWrite)
+			receive(writer, fmt.Sprintf(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"t":%q}}]}`, strings.Repeat("x", smallDocument)))
+		}
+		builders := cap(m.builders)
+		for range builders {
+			m.builders <- struct{}{}
+		}
+		var built, ahead atomic.Int64
+		join := func(room, client string) {
+			s, socket := connect(t, m, room, client, ReadOnly)
+			socket.onSend = func(text string) {
+				if len(text) > smallDocument {
+					if n := built.Add(1); room == "other" {
+						ahead.Store(n - 1)
+					}
+				}
+			}
+			receive(s, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`)
+			synctest.Wait()
+		}
+		crowd := 4*builders + 100
+		for i := range crowd {
+			join("crowded", fmt.Sprint(i))
+		}
+		join("other", "reader")
+		<-m.builders // one builder, so that the order is that of the queue
+		synctest.Wait()
+		if built.Load() != int64(crowd+1) || ahead.Load() > int64(crowd/2) {
+			t.Errorf("%d of %d diffs were sent before the other room's", ahead.Load(), built.Load())
+		}
+	})
+}

@@ -49,6 +49,7 @@ type Room struct {
 	config  Config
 	manager *Manager
 	inbound *Inbound
+	turns   slots // see [Manager.frame]
 
 	mu          sync.Mutex
 	state       *State
@@ -85,6 +86,7 @@ func newRoom(m *Manager, id string, config Config, state *State) *Room {
 	r := &Room{
 		id: id, config: config, manager: m,
 		inbound:     m.inbound,
+		turns:       make(slots, cap(m.builders)),
 		state:       state,
 		subscribers: map[string]*subscriber{},
 	}

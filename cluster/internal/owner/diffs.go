@@ -16,6 +16,9 @@ import (
 type wantedDiffs struct {
 	building sync.WaitGroup
 	over     []<-chan struct{} // diffs that may not be sent yet; owned by the partition's goroutine
+	// turns limits the diffs that are being sized or wait for a builder, so that only a few are
+	// ahead of another partition's.
+	turns chan struct{}
 
 	mu     sync.Mutex
 	wanted []*wantedDiff
@@ -106,25 +109,40 @@ func isOver(build <-chan struct{}) bool {
 	}
 }
 
+// enter takes one of the slots. It returns false if ctx is done first.
+func enter(ctx context.Context, slots chan<- struct{}) bool {
+	select {
+	case slots <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // build builds and sends a diff as soon as there is space for it. It reports false if other diffs
 // took the space first.
 func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
 	p.config.Diffs.AwaitDiffs(ctx, w.Edge)
 	claim := p.config.Budget.Claim(budget.Sending).For(w.Room)
 	defer claim.Free() // by then the sockets have accounted for the frame
-	if ctx.Err() != nil || !claim.Grow(ctx.Done(), w.Diff.Size()) {
+	d := &p.diffs
+	if ctx.Err() != nil || !enter(ctx, d.turns) {
 		return true
 	}
-	select {
-	case p.all.builders <- struct{}{}:
-	case <-ctx.Done():
+	size := w.Diff.Size()
+	<-d.turns
+	if !claim.Grow(ctx.Done(), size) || !enter(ctx, d.turns) {
+		return true
+	}
+	entered := enter(ctx, p.all.builders)
+	<-d.turns
+	if !entered {
 		return true
 	}
 	if p.config.Diffs.DiffsBehind(w.Edge) {
 		<-p.all.builders
 		return ctx.Err() != nil
 	}
-	d := &p.diffs
 	d.mu.Lock()
 	d.wanted = slices.DeleteFunc(d.wanted, func(x *wantedDiff) bool { return x == w })
 	d.mu.Unlock()

@@ -3,7 +3,9 @@ package owner
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/format"
@@ -74,4 +76,53 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	p.want(&replog.Output{Edge: "e", Room: "r", To: replog.DocumentFor(1), Diff: whole})
 	leave("b")
 	pending("after a request, which has no session", 1)
+}
+
+// watchedDiffs reports each build just before it starts, and sends nothing.
+type watchedDiffs struct {
+	*delivery.Outbox
+	builds func(edge string)
+}
+
+func (watchedDiffs) PutDiff(string, delivery.Owner, string, []string, []byte) {}
+
+func (w watchedDiffs) DiffsBehind(edge string) bool {
+	w.builds(edge)
+	return false
+}
+
+func TestPartitionsTakeTurnsToBuildDiffs(t *testing.T) {
+	const crowd = 200
+	o := offline(t)
+	outbox, _ := delivery.New(o.life, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
+	var ahead atomic.Int64
+	var served atomic.Bool
+	o.config.Outbox, o.config.Diffs = outbox, watchedDiffs{outbox, func(edge string) {
+		if edge == "other" {
+			served.Store(true)
+		} else if !served.Load() {
+			ahead.Add(1)
+			time.Sleep(10 * time.Millisecond)
+		}
+	}}
+	giveLease(t, o)
+	o.builders = make(chan struct{}, 1)
+	o.builders <- struct{}{}
+	ask := func(number int, edge string, diffs uint64) *partition {
+		p := newPartition(o, number, claimed{})
+		t.Cleanup(p.cancel)
+		for n := range diffs {
+			whole := room.WholeDiff(p.replica.NewRoom("r", nil).State.Document().Snapshot())
+			p.want(&replog.Output{Edge: edge, Room: fmt.Sprint(n), To: replog.DocumentFor(n + 1), Diff: whole})
+		}
+		time.Sleep(100 * time.Millisecond) // lets them queue
+		return p
+	}
+	crowded, other := ask(0, "crowded", crowd), ask(1, "other", 1)
+	<-o.builders
+	crowded.tasks.Wait()
+	other.tasks.Wait()
+	if n := ahead.Load(); n > crowd/2 {
+		t.Errorf("%d diffs of one partition were built before the other's", n)
+	}
 }

@@ -138,6 +138,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p := &partition{
 		all: o, life: o.life, config: &o.config, number: number, epoch: c.epoch, log: &logState{begins: c.base.Position, deliveredUpto: c.deliveredUpto}, caughtUp: c.from != "", from: c.from, orphaned: c.orphaned, recent: c.recent,
 		arrivals: make(chan arrival),
+		diffs:    wantedDiffs{turns: make(chan struct{}, 1)},
 		queue:    make(chan []logEntry, maxQueue), verifyRequested: make(chan struct{}, 1), woken: make(chan struct{}, 1),
 		handOverTo: make(chan string, 1), taken: make(chan struct{}, 1), lastUse: map[string]time.Time{}, noticeRequestedAt: map[string]time.Time{}, expelled: map[string]time.Time{},
 		look:     time.NewTimer(untilLook(o.config.SaveInterval, number)),
