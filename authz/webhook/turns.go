@@ -3,6 +3,7 @@ package webhook
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/weftsync/weft/authz"
@@ -10,7 +11,8 @@ import (
 
 // turns shares a fixed number of slots fairly. Existing sessions have priority over new ones, but
 // each class leaves an eighth of the slots free for the other. Within a class, addresses are served
-// round-robin, however many waiters each has. So a flood of either kind starves no one.
+// round-robin, however many waiters each has. An address that holds no slot may use half of that
+// eighth, so it need not wait for another's slow calls. So a flood of either kind starves no one.
 type turns struct {
 	slots int // fixed
 
@@ -21,6 +23,7 @@ type turns struct {
 // crowd holds one class's waiters and its count of slots in use.
 type crowd struct {
 	taken   int
+	held    map[string]int     // slots in use by address; no count is zero
 	waiting map[string][]*turn // by address; no list is empty
 	order   []string           // addresses in round-robin order
 }
@@ -32,8 +35,10 @@ type turn struct {
 }
 
 func newTurns(slots int) *turns {
-	return &turns{slots: slots, renewals: crowd{waiting: map[string][]*turn{}}, arrivals: crowd{waiting: map[string][]*turn{}}}
+	return &turns{slots: slots, renewals: newCrowd(), arrivals: newCrowd()}
 }
+
+func newCrowd() crowd { return crowd{held: map[string]int{}, waiting: map[string][]*turn{}} }
 
 func (t *turns) of(info authz.Info) *crowd {
 	if info.Refresh {
@@ -61,7 +66,7 @@ func (t *turns) take(ctx context.Context, info authz.Info) error {
 	defer t.mu.Unlock()
 	select {
 	case <-w.come: // got a slot just as ctx ended
-		t.of(info).taken--
+		t.of(info).release(addressOf(info))
 		t.shareLocked()
 	default:
 		w.over = true
@@ -72,14 +77,15 @@ func (t *turns) take(ctx context.Context, info authz.Info) error {
 func (t *turns) pass(info authz.Info) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.of(info).taken--
+	t.of(info).release(addressOf(info))
 	t.shareLocked()
 }
 
 // shareLocked hands free slots to waiters.
 func (t *turns) shareLocked() {
 	for t.renewals.taken+t.arrivals.taken < t.slots {
-		if most := t.slots - t.slots/8; !t.renewals.next(most) && !t.arrivals.next(most) {
+		most, spare := t.slots-t.slots/8, t.slots/16
+		if !t.renewals.next(most, spare) && !t.arrivals.next(most, spare) {
 			return
 		}
 	}
@@ -92,11 +98,23 @@ func (c *crowd) join(from string, w *turn) {
 	c.waiting[from] = append(c.waiting[from], w)
 }
 
-// next gives a slot to the next waiter. It returns false if there is none or c.taken has reached
-// most.
-func (c *crowd) next(most int) bool {
-	for len(c.order) > 0 && c.taken < most {
-		from := c.order[0]
+func (c *crowd) release(from string) {
+	c.taken--
+	if c.held[from]--; c.held[from] <= 0 {
+		delete(c.held, from)
+	}
+}
+
+// next gives a slot to the next waiter, and reports whether it did. Once c.taken has reached most,
+// there are spare more slots, only for addresses that hold none.
+func (c *crowd) next(most, spare int) bool {
+	for c.taken < most+spare {
+		i := slices.IndexFunc(c.order, func(from string) bool { return c.taken < most || c.held[from] == 0 })
+		if i < 0 {
+			break
+		}
+		from := c.order[i]
+		copy(c.order[1:], c.order[:i])
 		c.order = c.order[1:]
 		next := c.waiting[from][0]
 		if c.waiting[from] = c.waiting[from][1:]; len(c.waiting[from]) > 0 {
@@ -106,6 +124,7 @@ func (c *crowd) next(most int) bool {
 		}
 		if !next.over {
 			c.taken++
+			c.held[from]++
 			close(next.come)
 			return true
 		}

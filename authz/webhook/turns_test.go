@@ -89,3 +89,30 @@ func TestTurnsReserveSlotsForOthers(t *testing.T) {
 		}
 	}
 }
+
+// While one address holds all the slots it can get, another one need not wait for its calls to end.
+func TestTurnsReserveSlotsForOtherAddresses(t *testing.T) {
+	for _, refresh := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			turns := newTurns(32)
+			take := func(address byte, refresh bool) bool {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				return turns.take(ctx, authz.Info{Refresh: refresh, Address: netip.AddrFrom4([4]byte{192, 0, 2, address})}) == nil
+			}
+			for take(1, refresh) {
+			}
+			if !take(2, refresh) {
+				t.Error("another address got no slot")
+			}
+			if take(2, refresh) {
+				t.Error("an address got two of the reserved slots")
+			}
+			for address := byte(3); take(address, refresh); address++ {
+			}
+			if !take(1, !refresh) {
+				t.Error("the other class got no slot")
+			}
+		})
+	}
+}
