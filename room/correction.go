@@ -13,7 +13,7 @@ import (
 //
 // A client sends its offline changes twice: on reconnect, and then in an ordinary patch, unless it
 // has received a document update first. So on reconnect, a correction is only sent together with
-// other updates.
+// other updates, and is repeated later; see recorrect.go.
 
 const (
 	// plainAnswer is the allowance for a correction, as a multiple of the size of the patches that

@@ -69,3 +69,25 @@ func TestCorrectionForManyFieldsOfLongKey(t *testing.T) {
 		t.Errorf("a request of %d bytes uses %d", len(patch), took)
 	}
 }
+
+// The published client ignores the correction that comes with the answer to its reconnect.
+func TestCorrectionOfOfflineEditsIsRepeated(t *testing.T) {
+	const truth, cursor = `{"k":{"_exists":true,"x":1}}`, `"ephemeralPatches":[{"c":{"_exists":true}}]`
+	for name, next := range map[string]string{"a cursor move": cursor, "the same edit": `"documentPatches":[{"k":{"x":2}}]`} {
+		t.Run(name, func(t *testing.T) {
+			managed(t, Config{}, func(t *testing.T, m *Manager) {
+				writer, _ := connect(t, m, "r", "writer", ReadWrite)
+				receive(writer, `{"type":"patch","messageId":"m","documentPatches":[`+truth+`]}`)
+				reader, socket := connect(t, m, "r", "reader", ReadOnly)
+				receive(reader, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0,"documentPatches":[{"k":{"x":2}}]}`)
+				corrections := 0
+				socket.onSend = func(text string) { corrections += strings.Count(text, truth) }
+				receive(reader, `{"type":"patch","messageId":"a",`+next+`} `)
+				receive(reader, `{"type":"patch","messageId":"b",`+cursor+`}`)
+				if corrections != 1 {
+					t.Errorf("%d corrections, want 1", corrections)
+				}
+			})
+		})
+	}
+}

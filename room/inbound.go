@@ -83,13 +83,22 @@ func (in *Inbound) parse(p *protocol.Parser, text []byte) (*protocol.Message, er
 	return p.Parse(text)
 }
 
+// Intake is what an [Inbound] keeps for one session.
+type Intake struct {
+	Refresher
+	owed map[string]bool // keys as JSON strings; see recorrect.go. Owned by the session's reader.
+}
+
 // Receive parses and handles one message from a session. It does not retain text. If the message is
 // for the room and the session accepts it, Receive returns the text, as rewritten by the filter if
 // there is one. Otherwise it returns nil.
-func (in *Inbound) Receive(s InboundSession, r *Refresher, text []byte) (taken []byte) {
+func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []byte) {
 	came := time.Now()
 	parser := in.parsers.Get().(*protocol.Parser)
 	m, err := in.parse(parser, text)
+	if err == nil && (x.owed != nil || m.Kind == protocol.Reconnect) {
+		text, m, err = in.recorrect(s, x, parser, text, m)
+	}
 	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {
 		text, m, err = in.vet(s, parser, text, m)
 	}
@@ -102,7 +111,7 @@ func (in *Inbound) Receive(s InboundSession, r *Refresher, text []byte) (taken [
 		})
 		s.Refuse(violation.Close())
 	case m.Kind == protocol.AuthRefresh:
-		r.refresh(in, s, m.Token)
+		x.refresh(in, s, m.Token)
 	case m.Kind != protocol.Ignored:
 		if s.Handle(m, came) {
 			taken = text

@@ -37,4 +37,6 @@ var (
 )
 
 // CanBeRequested reports whether a node can be asked to enter state s.
-func (s NodeState) CanBeRequested() bool { return s == NodeActive || s == NodeCordoned || s == NodeDrained }
+func (s NodeState) CanBeRequested() bool {
+	return s == NodeActive || s == NodeCordoned || s == NodeDrained
+}

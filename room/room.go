@@ -73,13 +73,13 @@ type Room struct {
 
 // subscriber is a session's connection state in a room.
 type subscriber struct {
-	id        string
-	socket    Socket
-	backlog   Backlog[Effect]
-	closed    bool // the socket is closed; messages are dropped until it leaves
-	waits     waits
-	growth    budget.Growth
-	refresher Refresher
+	id      string
+	socket  Socket
+	backlog Backlog[Effect]
+	closed  bool // the socket is closed; messages are dropped until it leaves
+	waits   waits
+	growth  budget.Growth
+	intake  Intake
 }
 
 func newRoom(m *Manager, id string, config Config, state *State) *Room {
@@ -119,9 +119,9 @@ type ConnectOptions struct {
 // [ErrBanned].
 func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	s := &subscriber{id: cmp.Or(o.ID, NewSessionID()), socket: o.Socket}
-	s.refresher.Authorize = o.OnTokenRefresh
+	s.intake.Authorize = o.OnTokenRefresh
 	if o.OnTokenRefresh == nil {
-		s.refresher.Authorize = r.config.OnTokenRefresh
+		s.intake.Authorize = r.config.OnTokenRefresh
 	}
 	r.mu.Lock()
 	defer r.unlock()

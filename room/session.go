@@ -64,7 +64,7 @@ func (s *localSession) Info() (SessionInfo, error) { return s.room.Session(s.sub
 
 func (s *localSession) Receive(text []byte) {
 	s.room.manager.tracer.Note(s.room.id, s.subscriber.id, trace.In, text)
-	s.room.inbound.Receive(s, &s.subscriber.refresher, text)
+	s.room.inbound.Receive(s, &s.subscriber.intake, text)
 }
 
 // The following methods implement [InboundSession].

@@ -226,6 +226,17 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     await eve.create(Block, { x: 777, y: 777, label: 'offline' })
     await eve.store.connect()
     await until('eve to see it after coming back', () => eve.settled && isDeepStrictEqual(eve.document(), ann.document()))
+
+    // If the room has changed meanwhile, her client ignores the first correction.
+    eve.store.disconnect()
+    await until('eve to be offline again', () => !eve.online)
+    await eve.change(block, Block, { x: 888 })
+    await ann.change(block, Block, { y: 3 })
+    await until('ann to be acked', async () => (await asksAnew(t, server, room))[`${block}/Block`].y === 3)
+    await eve.store.connect()
+    await until('eve to catch up', async () => (await eve.see(block, Block)).y === 3)
+    await eve.create(Cursor, { x: 2, y: 2, name: 'eve' })
+    await until('eve to see what is true once more', () => isDeepStrictEqual(eve.document(), ann.document()))
   })
 
   test('a new token changes what an open session may do', async (t) => {

@@ -39,7 +39,7 @@ type subscriber struct {
 	// start of the incarnation. Presence-only messages are not measured and have 0.
 	unacked []time.Duration
 
-	refresher room.Refresher
+	intake room.Intake
 	// the message being processed
 	soft  bool // it contains only presence
 	acked bool // it will be acknowledged
@@ -58,7 +58,7 @@ func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) 
 	return &subscriber{
 		edge: e, partition: p, id: cmp.Or(o.ID, room.NewSessionID()), room: roomID, client: o.Client,
 		entered: make(chan error, 1), socket: o.Socket, grant: o.Grant,
-		refresher: room.Refresher{Authorize: o.OnTokenRefresh},
+		intake: room.Intake{Refresher: room.Refresher{Authorize: o.OnTokenRefresh}},
 	}
 }
 
@@ -145,7 +145,7 @@ func (s *subscriber) built(kind room.DiffKind, diff protocol.Frame) {
 // are in flight.
 func (s *subscriber) Receive(text []byte) {
 	s.edge.config.Tracer.Note(s.room, s.id, trace.In, text)
-	if text = s.edge.inbound.Receive(s, &s.refresher, text); text != nil {
+	if text = s.edge.inbound.Receive(s, &s.intake, text); text != nil {
 		if !s.affordMessage(len(text)) {
 			s.Refuse(protocol.CloseNoMemory)
 			return
