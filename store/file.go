@@ -129,6 +129,9 @@ func (f *File) open() (err error) {
 	}
 	var lockInfo fs.FileInfo
 	f.lock, lockInfo, err = openRegular(filepath.Join(f.dir, lockName), os.O_CREATE|os.O_RDWR)
+	if errors.Is(err, errNotRegular) {
+		err = fmt.Errorf("%s: %w", lockName, err)
+	}
 	if err != nil {
 		return fmt.Errorf("the data folder %q cannot be written: %w", f.dir, err)
 	}

@@ -33,6 +33,9 @@ type renaming struct {
 func (f *File) takeOver() error {
 	path := filepath.Join(f.dir, renamedName)
 	list, err := readRenamings(path)
+	if errors.Is(err, errNotRegular) {
+		return fmt.Errorf("%s: %w", renamedName, err)
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		if list, err = findRenamings(f.dir); err != nil || len(list) == 0 {
 			return err

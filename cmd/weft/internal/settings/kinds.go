@@ -102,12 +102,17 @@ func Switch(p *bool) Kind {
 	return k
 }
 
-// Duration is a duration no shorter than least.
+// Duration is a duration no shorter than least, in Go's notation or as whole days, such as 30d.
 func Duration(p *time.Duration, least time.Duration) Kind {
 	return Parsed(p, "DURATION", func(text string) (time.Duration, error) {
 		v, err := time.ParseDuration(text)
+		if number, ok := strings.CutSuffix(text, "d"); ok {
+			var days uint64
+			days, err = strconv.ParseUint(number, 10, 16)
+			v = time.Duration(days) * 24 * time.Hour
+		}
 		if err != nil {
-			return 0, errors.New("is not a duration, such as 500ms, 2s or 1m30s")
+			return 0, errors.New("is not a duration, such as 500ms, 1m30s or 30d")
 		}
 		if v < least || v > maxDuration {
 			return 0, fmt.Errorf("is not between %s and %s", ShortDuration(least), ShortDuration(maxDuration))

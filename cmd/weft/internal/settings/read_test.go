@@ -121,6 +121,12 @@ func TestListsAreYAMLListsToo(t *testing.T) {
 	}
 }
 
+func TestDurationInDays(t *testing.T) {
+	if o, _ := parse(t, nil, "--save-interval", "2d"); o.Rooms.SaveInterval != 48*time.Hour {
+		t.Errorf("got %v", o.Rooms.SaveInterval)
+	}
+}
+
 func TestEmptyVariables(t *testing.T) {
 	env := map[string]string{}
 	for _, s := range new(Server).Table().All() {
