@@ -31,7 +31,7 @@ var closeAsksMuch = protocol.Close{Code: protocol.CodeTryLater, Reason: "too muc
 // mayAsk reports whether a session may still be sent the corrections that m calls for, and closes
 // the session if not.
 func (s *State) mayAsk(id string, x *session, m *protocol.Message) bool {
-	asks := len(m.Tell.Patches) > 0 || x.grant.Permission != ReadWrite && len(m.Document.Patches) > 0
+	asks := len(m.Correct.Patches) > 0 || x.grant.Permission != ReadWrite && len(m.Document.Patches) > 0
 	if asks && x.excessBytes > mostAnswers {
 		s.close(id, closeAsksMuch)
 		return false

@@ -117,7 +117,7 @@ func rewrite(m *protocol.Message, patches *protocol.List) []byte {
 		b = pieces.Append(append(b, `,"ephemeralPatches":`...), m.Presence.Raw)
 	}
 	b = append(b, `,"weft:tell":[`...)
-	for i, patch := range slices.Concat(m.Document.Patches, patches.Patches, m.Tell.Patches) {
+	for i, patch := range slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches) {
 		b = append(comma(b, i == 0), '{')
 		for k := range patch {
 			b = append(append(comma(b, k == 0), patch[k].Key...), ":{"...)

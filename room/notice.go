@@ -26,9 +26,9 @@ type Notice struct {
 	To   int64 `json:"to,omitempty"`
 	// Sessions is the number of sessions in the room after the event.
 	Sessions int `json:"sessions"`
-	// Untold counts the joins since the previous notice whose notices were suppressed; see
+	// Unreported counts the joins since the previous notice whose notices were suppressed; see
 	// [NoticeMark].
-	Untold int `json:"untold,omitempty"`
+	Unreported int `json:"untold,omitempty"`
 }
 
 // NoticeKind is the type of a notice.
@@ -44,7 +44,7 @@ const (
 	RoomDeleted     NoticeKind = "room.deleted"
 	SessionJoined   NoticeKind = "session.joined"
 	SessionLeft     NoticeKind = "session.left"
-	DocumentChanged NoticeKind = "document.changed" // produced only on request; see [AskTell]
+	DocumentChanged NoticeKind = "document.changed" // produced only on request; see [AskNotice]
 )
 
 // Cause is why a session has left.
@@ -86,9 +86,9 @@ type NoticeMark struct {
 
 	// Visits is a [Clock] value that recent joins push into the future; see [NoticeMark.mayNotify].
 	Visits int64 `json:"visits,omitempty"`
-	// Untold counts the joins suppressed since the last notice. Suppressed room creations and
+	// Unreported counts the joins suppressed since the last notice. Suppressed room creations and
 	// deletions count too.
-	Untold int `json:"untold,omitempty"`
+	Unreported int `json:"untold,omitempty"`
 	// Unannounced means that the room has sessions, but RoomOccupied was suppressed.
 	Unannounced bool `json:"unannounced,omitempty"`
 }
@@ -112,7 +112,7 @@ func (m *NoticeMark) mayNotify(now int64, sessions int) bool {
 		m.Visits = now
 	}
 	if m.Visits-now >= int64(visitsEver+2*sessions)*visitTakes {
-		m.Untold++
+		m.Unreported++
 		return false
 	}
 	m.Visits = max(m.Visits, now) + visitTakes
@@ -140,12 +140,12 @@ func (s *State) Noticed() NoticeMark { return s.doc.noticed }
 // [Snapshot.Record], for checkpoints paired with a notice log, but not in the snapshot's JSON.
 func (s *Snapshot) Noticed() NoticeMark { return s.noticed }
 
-// Untold reports whether the document has changes that no notice covers yet. If so, the caller
-// applies an [AskTell] request as an event, no more often than it wants notices.
-func (s *State) Untold() bool { return s.notifies && s.doc.noticed.Changed != s.doc.timestamp }
+// Unreported reports whether the document has changes that no notice covers yet. If so, the caller
+// applies an [AskNotice] request as an event, no more often than it wants notices.
+func (s *State) Unreported() bool { return s.notifies && s.doc.noticed.Changed != s.doc.timestamp }
 
-// Untold reports whether the document had changes that no notice covered.
-func (s *Snapshot) Untold() bool { return s.noticed.Last != 0 && s.noticed.Changed != s.timestamp }
+// Unreported reports whether the document had changes that no notice covered.
+func (s *Snapshot) Unreported() bool { return s.noticed.Last != 0 && s.noticed.Changed != s.timestamp }
 
 // visible is the number of sessions that clients see.
 func (s *State) visible() int { return len(s.sessions) - s.hidden }
@@ -190,7 +190,7 @@ func (s *State) noticing(e *Event) []Effect {
 		switch {
 		case e.Request.Kind == AskDelete && existed:
 			s.ending = true
-		case e.Request.Kind == AskTell && s.Untold():
+		case e.Request.Kind == AskNotice && s.Unreported():
 			s.notice(e, Notice{Kind: DocumentChanged, From: s.doc.noticed.Changed, To: s.doc.timestamp})
 			s.doc.noticed.Changed = s.doc.timestamp
 		}
@@ -207,8 +207,8 @@ func (s *State) noticing(e *Event) []Effect {
 
 func (s *State) notice(e *Event, n Notice) {
 	s.doc.noticed.Last = max(s.doc.noticed.Last+1, e.Now)
-	n.Sequence, n.At, n.Sessions, n.Untold = s.doc.noticed.Last, e.Now, s.visible(), s.doc.noticed.Untold
-	s.doc.noticed.Untold = 0
+	n.Sequence, n.At, n.Sessions, n.Unreported = s.doc.noticed.Last, e.Now, s.visible(), s.doc.noticed.Unreported
+	s.doc.noticed.Unreported = 0
 	s.notices = append(s.notices, n)
 }
 

@@ -70,7 +70,7 @@ func TestRoomEmitsNotices(t *testing.T) {
 		return Event{Kind: Received, Session: id, Message: m, Now: now}
 	}
 	ask := func(r *Request) Event { return Event{Kind: Asked, Request: r, Now: now} }
-	askNotice := ask(&Request{Kind: AskTell})
+	askNotice := ask(&Request{Kind: AskNotice})
 	hidden := NewHiddenSessionID()
 
 	expect(join(hidden))
@@ -98,7 +98,7 @@ func TestRoomEmitsNotices(t *testing.T) {
 	expect(ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":3,"state":{"a":{"_exists":true}},"timestamps":{"a":{"_exists":3}}}`)}), "room.created")
 	expect(askNotice)
 	expect(ask(&Request{Kind: AskWrite, Client: "server", Text: []byte(`[{"a":{"x":1}}]`)}))
-	if !s.Untold() {
+	if !s.Unreported() {
 		t.Error("a change is not marked as unreported")
 	}
 }
@@ -115,7 +115,7 @@ func TestNoticesStartFromCurrentState(t *testing.T) {
 		t.Errorf("%v was reported although notices are off", s.Notices())
 	}
 	s.Notify(NoticeMark{})
-	if got := noticed(s, Event{Kind: Join, Session: "b"}); len(got) != 1 || got[0].Kind != SessionJoined || s.Untold() {
+	if got := noticed(s, Event{Kind: Join, Session: "b"}); len(got) != 1 || got[0].Kind != SessionJoined || s.Unreported() {
 		t.Errorf("%+v", got)
 	}
 }
@@ -138,7 +138,7 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 			case 0:
 				h.Event = Event{Kind: Asked, Request: &Request{Kind: pick(d, AskDelete, AskCreate, AskBan), Client: "bob", For: 3}}
 			case 1, 2:
-				h.Event = Event{Kind: Asked, Request: &Request{Kind: AskTell}}
+				h.Event = Event{Kind: Asked, Request: &Request{Kind: AskNotice}}
 			}
 			h.Now = now
 			e, ok := h.event(parser)
@@ -215,7 +215,7 @@ func TestNoticesUnderSessionChurn(t *testing.T) {
 		}
 		for _, e := range events {
 			for _, n := range noticed(s, e) {
-				unreported += n.Untold
+				unreported += n.Unreported
 				switch n.Kind {
 				case SessionJoined:
 					reported++

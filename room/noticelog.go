@@ -36,7 +36,7 @@ func (c *Config) restore(id string, s *Snapshot) *State {
 	for _, x := range sessions {
 		c.notice(id, state, Event{Kind: Leave, Session: x.ID, Cause: CauseNodeDied, Now: now})
 	}
-	c.notice(id, state, Event{Kind: Asked, Request: &Request{Kind: AskTell}, Now: now})
+	c.notice(id, state, Event{Kind: Asked, Request: &Request{Kind: AskNotice}, Now: now})
 	return state
 }
 
@@ -60,7 +60,7 @@ func (m *Manager) goOn() {
 // notifyChangesLocked reports document changes, either now or once the notice interval has passed. The
 // caller holds r.mu.
 func (r *Room) notifyChangesLocked() {
-	if r.noticeTimer != nil || !r.state.Untold() {
+	if r.noticeTimer != nil || !r.state.Unreported() {
 		return
 	}
 	if wait := time.Until(r.notifiedAt.Add(r.config.NoticeInterval)); wait > 0 && !r.closed {
@@ -74,7 +74,7 @@ func (r *Room) notifyChangesLocked() {
 		return
 	}
 	r.notifiedAt = time.Now()
-	_, _ = r.tryApply(&Event{Kind: Asked, Request: &Request{Kind: AskTell}, Now: Clock(r.notifiedAt)}) // cannot fail
+	_, _ = r.tryApply(&Event{Kind: Asked, Request: &Request{Kind: AskNotice}, Now: Clock(r.notifiedAt)}) // cannot fail
 }
 
 // flushChangesLocked reports pending changes immediately because the room is closing.

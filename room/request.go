@@ -50,7 +50,7 @@ const (
 	AskBan    RequestKind = "ban"    // Client, For, Reason; a zero For lifts the ban
 	AskBans   RequestKind = "bans"
 	AskSay    RequestKind = "say"  // Text
-	AskTell   RequestKind = "tell" // reports [State.Untold] changes in a [Notice], not in the answer
+	AskNotice RequestKind = "tell" // reports [State.Unreported] changes in a [Notice], not in the answer
 )
 
 // TakesSpace reports whether a request adds a significant amount of stored data. Such a request is

@@ -233,7 +233,7 @@ func (s *State) broadcastCount(session string) {
 }
 
 func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits, now int64) {
-	if !m.HasPatches() && len(m.Tell.Patches) == 0 {
+	if !m.HasPatches() && len(m.Correct.Patches) == 0 {
 		return
 	}
 	if x.stale && x.grant.Permission == ReadWrite {
@@ -255,7 +255,7 @@ func (s *State) acknowledge(id string, x *session, m *protocol.Message) {
 	if x.grant.Permission != ReadWrite {
 		s.sendCorrection(id, x, &m.Document)
 	}
-	s.sendCorrection(id, x, &m.Tell)
+	s.sendCorrection(id, x, &m.Correct)
 }
 
 func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Limits, now int64) {
@@ -292,7 +292,7 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 		s.sendCorrection(id, x, &m.Document)
 	}
 	if written || writes { // a reader's patches are treated alike whether or not they were stripped
-		s.sendCorrection(id, x, &m.Tell)
+		s.sendCorrection(id, x, &m.Correct)
 	}
 	s.send(id, protocol.Synced(s.doc.timestamp))
 }

@@ -26,10 +26,10 @@ type Message struct {
 	// Document and Presence are the lists of a patch or a reconnect.
 	Document List
 	Presence List
-	// Tell lists components whose current state must be sent back to the sender, as patches whose
+	// Correct lists components whose current state must be sent back to the sender, as patches whose
 	// values are ignored. Published clients do not send it; Weft adds it when it removes something
 	// from a message.
-	Tell List
+	Correct List
 }
 
 // HasPatches reports whether the message changes anything.

@@ -55,7 +55,7 @@ func (p *Parser) Parse(data []byte) (*Message, error) {
 	m.LastTimestamp, m.ProtocolVersion = math.NaN(), math.NaN()
 	m.Document.reset()
 	m.Presence.reset()
-	m.Tell.reset()
+	m.Correct.reset()
 	p.violation = nil
 	p.member, p.key = "", nil
 
@@ -101,7 +101,7 @@ var members = map[string]*memberOf{
 	`"messageId"`:        {"messageId", (*Parser).readID, [...]bool{Patch: true, AuthRefresh: false}},
 	`"documentPatches"`:  {"documentPatches", (*Parser).readDocument, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"ephemeralPatches"`: {"ephemeralPatches", (*Parser).readPresence, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
-	`"weft:tell"`:        {"weft:tell", (*Parser).readResend, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
+	`"weft:tell"`:        {"weft:tell", (*Parser).readCorrect, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"lastTimestamp"`:    {"lastTimestamp", (*Parser).readLastTimestamp, [...]bool{Reconnect: true, AuthRefresh: false}},
 	`"protocolVersion"`:  {versionMember, (*Parser).readProtocolVersion, [...]bool{Reconnect: true, AuthRefresh: false}},
 	`"token"`:            {"token", (*Parser).readToken, [...]bool{AuthRefresh: true}},

@@ -9,7 +9,7 @@ import (
 
 func (p *Parser) readDocument(m *Message) error { return p.list(&m.Document) }
 func (p *Parser) readPresence(m *Message) error { return p.list(&m.Presence) }
-func (p *Parser) readResend(m *Message) error   { return p.list(&m.Tell) }
+func (p *Parser) readCorrect(m *Message) error  { return p.list(&m.Correct) }
 
 func (l *List) reset() {
 	l.Raw, l.Patches, l.Deltas = nil, l.Patches[:0], 0

@@ -51,8 +51,8 @@ type payloadData struct {
 	Sequence int64  `json:"sequence"`
 	// Sessions is the number of sessions in the room after the event.
 	Sessions *int `json:"sessions,omitempty"`
-	// Untold is the number of earlier joins that got no event because there were too many.
-	Untold     int             `json:"untold,omitempty"`
+	// Unreported is the number of earlier joins that got no event because there were too many.
+	Unreported int             `json:"untold,omitempty"`
 	Session    string          `json:"sessionId,omitempty"`
 	Client     *string         `json:"clientId,omitempty"`
 	Permission room.Permission `json:"permissions,omitempty"`
@@ -66,7 +66,7 @@ type payloadData struct {
 
 // Payload returns the request body for the event. It is the same every time.
 func (e *Event) Payload() ([]byte, error) {
-	p := payload{Type: e.Kind, Timestamp: room.FromClock(e.At), Data: payloadData{Room: e.Room, Sequence: e.Sequence, Untold: e.Untold, Cause: e.Cause}}
+	p := payload{Type: e.Kind, Timestamp: room.FromClock(e.At), Data: payloadData{Room: e.Room, Sequence: e.Sequence, Unreported: e.Unreported, Cause: e.Cause}}
 	switch e.Kind {
 	case room.DocumentChanged:
 		p.Data.From, p.Data.To = &e.From, &e.To

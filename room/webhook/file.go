@@ -254,7 +254,7 @@ func (q *File) Append(id string, mark room.NoticeMark, notices []room.Notice) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for i := range notices {
-		q.drop(int64(notices[i].Untold))
+		q.drop(int64(notices[i].Unreported))
 		q.appendLocked(&Event{Room: id, Notice: notices[i]}, &mark)
 	}
 	q.writeLocked()

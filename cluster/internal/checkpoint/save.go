@@ -165,7 +165,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 		}
 	}
 	live := len(c.Sessions)
-	if snapshot.Untold() { // the room must be loaded again
+	if snapshot.Unreported() { // the room must be loaded again
 		live++
 	}
 	goneNow := gone[:min(goneAtOnce, len(gone))]
@@ -185,7 +185,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 // isNothing reports whether the room has nothing to store, for example because it was only viewed.
 func (c *Checkpoint) isNothing() bool {
 	s := c.Snapshot
-	return len(c.Sessions) == 0 && (s == nil || s.Timestamp() == 0 && s.Len() == 0 && !s.Untold() &&
+	return len(c.Sessions) == 0 && (s == nil || s.Timestamp() == 0 && s.Len() == 0 && !s.Unreported() &&
 		len(s.Record()) == 0 && len(s.Forgotten()) == 0)
 }
 

@@ -163,7 +163,7 @@ func (s *subscriber) Describe() (roomID, session, client string) { return s.room
 // Handle accepts every message, since only the owner knows whether it fits in the room.
 func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	s.soft = m.Kind == protocol.Patch && len(m.Document.Patches) == 0
-	s.acked = m.Kind == protocol.Patch && (m.HasPatches() || len(m.Tell.Patches) > 0)
+	s.acked = m.Kind == protocol.Patch && (m.HasPatches() || len(m.Correct.Patches) > 0)
 	if s.came = 0; !s.soft {
 		s.came = came.Sub(s.edge.life.Start)
 	}

@@ -33,11 +33,11 @@ func (p *partition) requestNotices() {
 		return
 	}
 	for name, r := range p.replica.Rooms {
-		if !r.State.Untold() || time.Since(p.noticeRequestedAt[name]) < p.config.NoticeInterval {
+		if !r.State.Unreported() || time.Since(p.noticeRequestedAt[name]) < p.config.NoticeInterval {
 			continue
 		}
 		p.noticeRequestedAt[name] = time.Now()
-		request := room.Request{Kind: room.AskTell}
+		request := room.Request{Kind: room.AskNotice}
 		p.config.Edge.Send(p.number, replog.Item{Kind: replog.ItemRequest, Room: name, Text: request.Encode()})
 	}
 }

@@ -35,7 +35,7 @@ func (p *partition) expelDeadEdges() {
 func (p *partition) evict() {
 	verified := *p.verified.Load()
 	for name, r := range p.replica.Rooms {
-		if !r.Dirty() && !r.State.Untold() && p.idleAt(name, verified) && p.replica.Awaited[name] == nil {
+		if !r.Dirty() && !r.State.Unreported() && p.idleAt(name, verified) && p.replica.Awaited[name] == nil {
 			delete(p.replica.Rooms, name)
 			delete(p.lastUse, name)
 		}

@@ -45,7 +45,7 @@ func (h *hooks) keep(n *replog.Noticed) {
 		return
 	}
 	for i := range n.Notices {
-		h.p.config.Webhooks.Dropped(int64(n.Notices[i].Untold))
+		h.p.config.Webhooks.Dropped(int64(n.Notices[i].Unreported))
 		h.writer.Put(webhook.Event{Room: n.Room, Notice: n.Notices[i]})
 	}
 	pace.Wake(h.put)
