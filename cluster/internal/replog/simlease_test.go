@@ -195,6 +195,10 @@ func (w *world) handOver(to *node) {
 		to.claiming = liveness.Claim{Allowed: true, Epoch: w.record().Epoch} // the offer
 		if w.claim(to); w.chance(50) {
 			w.rollBack()
+		} else if w.chance(30) && w.owner() == to && to != n {
+			w.catchUp(to) // from now on Redis may lose anything, even what the previous owner sent
+			w.crash(n)
+			w.rollBack()
 		}
 	}
 }
