@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -32,6 +33,7 @@ func TestAttacks(t *testing.T) {
 		{name: "large read-only patches in a cluster", run: readOnlyValues(16 << 20), cluster: true},
 		{name: "read-only patches just below their limit in a cluster", run: readOnlyValues(900 << 10), cluster: true},
 		{name: "read-only patches with long keys in a cluster", run: readOnlyKeys, cluster: true},
+		{name: "short patches to many rooms in a cluster", run: shortPatchesToManyRooms, cluster: true},
 		{name: "edits and reconnects on a wide component", run: wideComponent},
 		{name: "tiny edits to large rooms", run: tinyEditsToLargeRooms, prepare: fourLargeRooms},
 		{name: "many tombstones", run: manyTombstones, args: []string{"--tombstone-ttl", "1s"}},
@@ -163,6 +165,33 @@ func sendAsReaders(t *testing.T, a *attacker, message string) int {
 	got := a.redisInput() - before
 	record(t, remarks, fmt.Sprintf("Redis received %d KiB", got>>10))
 	return got
+}
+
+// Every flooded room keeps a partition busy, and the bystander must not wait for all of them.
+func shortPatchesToManyRooms(t *testing.T, a *attacker) {
+	fields := numbered(`"%d":1`, 0, 120)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	var writers sync.WaitGroup
+	for i := range 50 {
+		c, err := a.dial(fmt.Sprint("flooded", i), "writer", true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.CloseNow()
+		writers.Go(func() {
+			key := 0
+			sustain(func() {
+				for range 50 {
+					key++
+					_ = c.Send(t.Context(), patchOf(fmt.Sprintf(`"%d":{"_exists":true,%s}`, key, fields))) // a refusal is fine
+				}
+				_ = c.Send(t.Context(), barrier)
+				_, _ = c.DiscardUntil(ctx, "version-mismatch") // not timed: it waits for all the floods
+			})
+		})
+	}
+	writers.Wait()
 }
 
 // Each unread join pins a version of the component. The versions must share their unchanged fields.

@@ -94,7 +94,7 @@ func (p *partition) process(entries []logEntry) {
 		}
 		p.noteLarge(e.ID, &b)
 		awaited := p.replica.Await(&b)
-		outputs, verdict := p.replica.Apply(e.ID, &b)
+		outputs, verdict := p.apply(e, &b)
 		p.chain.Read(p.log.last)
 		for k := range b.Items {
 			kind := b.Items[k].Kind
@@ -117,4 +117,12 @@ func (p *partition) process(entries []logEntry) {
 		p.dropAbandonedDiffs()
 	}
 	p.noteLag(entries)
+}
+
+// apply applies one entry. A replay takes no turns, since all of the partition's rooms wait for it.
+func (p *partition) apply(e *logEntry, b *replog.Batch) ([]replog.Output, replog.Verdict) {
+	if len(e.Data) > heavyEntry && p.loaded {
+		defer p.all.heavy.take(p.ctx)()
+	}
+	return p.replica.Apply(e.ID, b)
 }

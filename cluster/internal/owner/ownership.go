@@ -35,6 +35,7 @@ type Ownership struct {
 	verifyRequests chan struct{} // Redis may have lost writes
 	// These semaphores limit concurrent room saves, large diff builds, and work on rooms.
 	savers, builders, workers chan struct{}
+	heavy                     heavyTurns
 	// handing limits concurrent handovers. A partition is paused during its handover, and the pause
 	// grows with the number in progress.
 	handing handOverTurns
@@ -64,6 +65,7 @@ func New(l *life.Life, c Config) *Ownership {
 		woken: make(chan struct{}, 1), offers: make(chan struct{}, 1), verifyRequests: make(chan struct{}, 1), savers: make(chan struct{}, savesAtOnce),
 		builders:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		workers:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		heavy:      make(heavyTurns, max(1, runtime.GOMAXPROCS(0)/2)),
 		handing:    newHandOverTurns(),
 		lookScript: redisx.Pipelined{Script: schema.LookScript},
 		requested:  room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stopped{}, offered: map[int]offer{},
