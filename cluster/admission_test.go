@@ -19,12 +19,19 @@ import (
 
 func withBudget(b *budget.Budget) func(*Config) { return func(c *Config) { c.Budget = b } }
 
+// remoteRoom starts two nodes with a memory limit each. It returns one of them, a room that the other
+// owns, and the owner's budget.
+func remoteRoom(t *testing.T, limit int64) (edge *Node, name string, memory *budget.Budget) {
+	t.Helper()
+	memory = budget.New(limit)
+	_, edge, name = pair(t, clustertest.StartRealRedis(t), withBudget(memory), withBudget(budget.New(limit)))
+	return edge, name, memory
+}
+
 func TestLongMessagesNeedMemoryAtTheOwner(t *testing.T) {
 	t.Parallel()
 	const limit = 64 << 20
-	memory := budget.New(limit)
-	owner, edge, _ := pair(t, clustertest.StartRealRedis(t), withBudget(memory), withBudget(budget.New(limit)))
-	name := roomOf(owner)
+	edge, name, memory := remoteRoom(t, limit)
 	w := visit(t, edge, name, "w")
 	memory.Keep(budget.Documents, limit)
 	w.drawn("small")
@@ -41,9 +48,7 @@ func TestLongMessagesNeedMemoryAtTheOwner(t *testing.T) {
 func TestShortMessagesDoNotOutgrowTheOwner(t *testing.T) {
 	t.Parallel()
 	const limit = 64 << 20
-	memory := budget.New(limit)
-	owner, edge, _ := pair(t, clustertest.StartRealRedis(t), withBudget(memory), withBudget(budget.New(limit)))
-	name := roomOf(owner)
+	edge, name, memory := remoteRoom(t, limit)
 	grower, editor := visit(t, edge, name, "grower"), visit(t, edge, name, "editor")
 	memory.Keep(budget.Documents, limit)
 	for i := range 500 {

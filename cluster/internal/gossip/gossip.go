@@ -73,7 +73,6 @@ type Membership struct {
 
 	updating sync.Mutex // one announcement, Leave or Close at a time
 	closed   bool       // guarded by updating
-	retired  bool       // likewise
 
 	mu      sync.Mutex
 	state   State
@@ -243,11 +242,11 @@ func (m *Membership) announce(s State, held room.NodeState) error {
 	if m.closed {
 		return ErrClosed
 	}
-	if m.retired {
+	m.mu.Lock()
+	if m.state == Draining && m.held == "" { // retired
+		m.mu.Unlock()
 		return nil
 	}
-	m.retired = s == Draining && held == ""
-	m.mu.Lock()
 	m.state, m.held = s, held
 	m.mu.Unlock()
 	var err error

@@ -91,9 +91,7 @@ func (p *partition) work(room string, w *replog.Work, memory *reservation) {
 	memory.keep()
 	a := arrival{room: room, worked: true, restores: p.restores}
 	p.tasks.Go(func() {
-		select {
-		case p.all.workers <- struct{}{}:
-		case <-p.ctx.Done():
+		if !enter(p.ctx, p.all.workers) {
 			memory.free()
 			return
 		}

@@ -109,16 +109,6 @@ func isOver(build <-chan struct{}) bool {
 	}
 }
 
-// enter takes one of the slots. It returns false if ctx is done first.
-func enter(ctx context.Context, slots chan<- struct{}) bool {
-	select {
-	case slots <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // build builds and sends a diff as soon as there is space for it. It reports false if other diffs
 // took the space first.
 func (p *partition) build(ctx context.Context, w *wantedDiff) bool {

@@ -21,9 +21,7 @@ type heavyTurns chan struct{}
 
 // take waits until it is the caller's turn, or ctx is done. The caller must call end.
 func (turns heavyTurns) take(ctx context.Context) (end func()) {
-	select {
-	case turns <- struct{}{}:
-	case <-ctx.Done():
+	if !enter(ctx, turns) {
 		return func() {}
 	}
 	release := sync.OnceFunc(func() { <-turns })

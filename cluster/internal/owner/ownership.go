@@ -58,6 +58,16 @@ type Ownership struct {
 	since     time.Time // when the ring last changed
 }
 
+// enter takes one of the slots. It returns false if ctx is done first.
+func enter(ctx context.Context, slots chan<- struct{}) bool {
+	select {
+	case slots <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // New returns an Ownership with no partitions, which is inactive until [Ownership.Start].
 func New(l *life.Life, c Config) *Ownership {
 	o := &Ownership{

@@ -119,12 +119,10 @@ func (p *partition) store(s *saved, builds []<-chan struct{}, order []string, tr
 }
 
 func (p *partition) storeRoom(s *saved, name string) bool {
-	select {
-	case p.all.savers <- struct{}{}:
-		defer func() { <-p.all.savers }()
-	case <-p.ctx.Done():
+	if !enter(p.ctx, p.all.savers) {
 		return false
 	}
+	defer func() { <-p.all.savers }()
 	began := time.Now()
 	c := s.Rooms[name]
 	last, _ := c.Stored.(*checkpoint.Stored)
