@@ -16,23 +16,23 @@ import (
 // time sets up the latency histograms, which [Node.register] exports.
 func (n *Node) time() {
 	var all []prometheus.Collector
-	seconds := func(name, help string, labels ...string) *prometheus.HistogramVec {
-		h := prometheus.NewHistogramVec(histogram.Seconds(name, help), labels)
+	seconds := func(name, help, label string) *histogram.Batched {
+		h := histogram.NewBatched(name, help, label)
 		all = append(all, h)
 		return h
 	}
 	acks := seconds("weft_ack_seconds", "How long edits took: from when a document patch was read from its socket until the ack was handed to that socket. "+
 		"The path says whether this node owns the room, or another does.", "path")
-	n.stats.edge.AcksLocal, n.stats.edge.AcksForwarded = acks.WithLabelValues("local"), acks.WithLabelValues("forwarded")
+	n.stats.edge.AcksLocal, n.stats.edge.AcksForwarded = acks.With("local"), acks.With("forwarded")
 	n.stats.edge.Broadcasts = seconds("weft_broadcast_seconds", "How long other clients waited for an edit: from when a document patch entered the log (in milliseconds, "+
-		"by Redis's clock) until it was handed to the sockets of this node whose sessions are in the room.").WithLabelValues()
+		"by Redis's clock) until it was handed to the sockets of this node whose sessions are in the room.", "").With("")
 	o := &n.stats.owner
 	o.Lag = seconds("weft_log_lag_seconds", "How far this node lags as an owner: from when an entry entered a log (in milliseconds, by Redis's clock) "+
-		"until it was applied and its output was dispatched. Entries replayed by a new owner do not count.").WithLabelValues()
-	o.Saving = seconds("weft_checkpoint_seconds", "How long saving a room took: from when writing it to Redis began until Redis had all of it. Failures do not count.").WithLabelValues()
+		"until it was applied and its output was dispatched. Entries replayed by a new owner do not count.", "").With("")
+	o.Saving = seconds("weft_checkpoint_seconds", "How long saving a room took: from when writing it to Redis began until Redis had all of it. Failures do not count.", "").With("")
 	o.TakingOver = seconds("weft_takeover_seconds", "How long a partition was without an owner after a node's death: from when that node lost its lease or was proved dead "+
-		"until this node had replayed the log and resumed.").WithLabelValues()
-	o.HandingOver = seconds("weft_handoff_seconds", "How long a partition was paused for a handover: from when this node stopped reading its log until the next owner served its rooms.").WithLabelValues()
+		"until this node had replayed the log and resumed.", "").With("")
+	o.HandingOver = seconds("weft_handoff_seconds", "How long a partition was paused for a handover: from when this node stopped reading its log until the next owner served its rooms.", "").With("")
 	commands := seconds("weft_redis_command_seconds", "How long Redis took to answer: from when a command was given to a connection until there was a reply, or an error. "+
 		"Scripts are labeled by name; a pipeline counts once, as its last command; blocking reads do not count.", "command")
 	n.stats.times = all
@@ -40,7 +40,7 @@ func (n *Node) time() {
 }
 
 // redisTimer is a hook that measures commands.
-type redisTimer struct{ seconds *prometheus.HistogramVec }
+type redisTimer struct{ seconds *histogram.Batched }
 
 func (t redisTimer) DialHook(next redis.DialHook) redis.DialHook { return next }
 
@@ -50,7 +50,7 @@ func (t redisTimer) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 			return next(ctx, cmd)
 		}
 		began := time.Now()
-		defer func() { t.seconds.WithLabelValues(schema.CommandName(cmd)).Observe(time.Since(began).Seconds()) }()
+		defer func() { t.seconds.With(schema.CommandName(cmd)).Observe(time.Since(began).Seconds()) }()
 		return next(ctx, cmd)
 	}
 }
@@ -62,7 +62,7 @@ func (t redisTimer) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pr
 		}
 		began := time.Now()
 		defer func() {
-			t.seconds.WithLabelValues(schema.CommandName(cmds[len(cmds)-1])).Observe(time.Since(began).Seconds())
+			t.seconds.With(schema.CommandName(cmds[len(cmds)-1])).Observe(time.Since(began).Seconds())
 		}()
 		return next(ctx, cmds)
 	}
