@@ -18,7 +18,7 @@ func (o *Outbox) Appended(owner string, partition int, id, before string, batch 
 	if o.life.Lease.Others.Dead(owner) {
 		return
 	}
-	head := binary.AppendUvarint(format.Append(nil, o.config.Written()), uint64(partition))
+	head := binary.AppendUvarint(format.Append(make([]byte, 0, 48), o.config.Written()), uint64(partition))
 	head = replog.AppendText(replog.AppendText(head, id), before)
 	o.mu.Lock()
 	if o.closed {

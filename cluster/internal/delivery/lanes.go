@@ -1,6 +1,9 @@
 package delivery
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // Items for an edge wait in lanes, which take turns. Large items are split into parts, and hold up
 // only later items from the same partition.
@@ -102,6 +105,7 @@ func (o *Outbox) makeLocked(q *outQueue, lane int) (e outEntry) {
 			break // its Hold may still be queued; nextLane has checked only the first item
 		}
 		if x.from == nil || !x.from.IsFenced() {
+			e.data = slices.Grow(e.data, 1+binary.MaxVarintLen32+x.size())
 			e.data = binary.AppendUvarint(append(e.data, x.kind), uint64(x.size()))
 			e.data = append(append(e.data, x.head...), x.data...)
 		}
@@ -118,7 +122,12 @@ func (o *Outbox) makeLocked(q *outQueue, lane int) (e outEntry) {
 		*x = outItem{}
 		n++
 	}
-	if q.lanes[lane] = items[n:]; len(q.lanes[lane]) == 0 {
+	switch {
+	case n < len(items):
+		q.lanes[lane] = items[n:]
+	case cap(items) == 1: // without a backlog, items come and go one at a time
+		q.lanes[lane] = items[:0]
+	default:
 		q.lanes[lane] = nil
 	}
 	return e

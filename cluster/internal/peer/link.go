@@ -64,15 +64,16 @@ var ErrBroken = errors.New("a link between nodes is broken")
 // which it has delivered them, whichever way they arrived. One goroutine may receive while others
 // send.
 type Link struct {
-	conn *rawtcp.Conn
-	r    *bufio.Reader
-	open cipher.AEAD
-	read uint64 // records
-	in   []byte
+	conn   *rawtcp.Conn
+	r      *bufio.Reader
+	open   cipher.AEAD
+	read   nonce // of the next record
+	in     []byte
+	length [4]byte // of the record being read
 
 	mu      sync.Mutex
 	seal    cipher.AEAD
-	written uint64 // records
+	written nonce  // of the next record
 	out     []byte // sealed records not yet written
 }
 
@@ -99,10 +100,11 @@ func newLink(conn *rawtcp.Conn, r *bufio.Reader, secret, nonces []byte, dialer b
 	return l, nil
 }
 
-// nonceOf returns a record's nonce, which is the number of records before it.
-func nonceOf(n uint64) []byte {
-	return binary.BigEndian.AppendUint64(make([]byte, 4, 12), n)
-}
+// nonce is a record's nonce: the number of records before it.
+type nonce [12]byte
+
+func (n *nonce) count() uint64 { return binary.BigEndian.Uint64(n[4:]) }
+func (n *nonce) advance()      { binary.BigEndian.PutUint64(n[4:], n.count()+1) }
 
 // appendRecord seals r and appends it to b. Records must be written in the order they were sealed.
 func (l *Link) appendRecord(b []byte, r Record) []byte {
@@ -110,8 +112,8 @@ func (l *Link) appendRecord(b []byte, r Record) []byte {
 	b = append(b, 0, 0, 0, 0, r.Kind)
 	b = binary.AppendUvarint(b, r.Number)
 	b = append(b, r.Data...)
-	b = l.seal.Seal(b[:at+4], nonceOf(l.written), b[at+4:], nil)
-	l.written++
+	b = l.seal.Seal(b[:at+4], l.written[:], b[at+4:], nil)
+	l.written.advance()
 	binary.BigEndian.PutUint32(b[at:], uint32(len(b)-at-4))
 	return b
 }
@@ -157,12 +159,11 @@ func (l *Link) wroteLocked(n int) {
 
 // Receive reads a record. Its data is valid until the next call.
 func (l *Link) Receive() (Record, error) {
-	var length [4]byte
-	if _, err := io.ReadFull(l.r, length[:]); err != nil {
+	if _, err := io.ReadFull(l.r, l.length[:]); err != nil {
 		return Record{}, err
 	}
-	n := int(binary.BigEndian.Uint32(length[:]))
-	if n > maxRecord || n > firstRecord && l.read == 0 {
+	n := int(binary.BigEndian.Uint32(l.length[:]))
+	if n > maxRecord || n > firstRecord && l.read.count() == 0 {
 		return Record{}, ErrBroken
 	}
 	if cap(l.in) < n || cap(l.in) > keepBuffer && n < keepBuffer {
@@ -172,11 +173,11 @@ func (l *Link) Receive() (Record, error) {
 	if _, err := io.ReadFull(l.r, sealed); err != nil {
 		return Record{}, err
 	}
-	text, err := l.open.Open(sealed[:0], nonceOf(l.read), sealed, nil)
+	text, err := l.open.Open(sealed[:0], l.read[:], sealed, nil)
 	if err != nil {
 		return Record{}, fmt.Errorf("%w: %w", ErrBroken, err)
 	}
-	l.read++
+	l.read.advance()
 	if len(text) == 0 {
 		return Record{}, ErrBroken
 	}

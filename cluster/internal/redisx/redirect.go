@@ -78,7 +78,7 @@ func (r redirects) observe(err error) {
 // IsMoving reports whether a command was refused, without running, because its Redis Cluster slot
 // is migrating or has another master.
 func IsMoving(err error) bool {
-	return redis.HasErrorPrefix(err, "TRYAGAIN") || redis.HasErrorPrefix(err, "MOVED") || redis.HasErrorPrefix(err, "ASK")
+	return err != nil && (redis.HasErrorPrefix(err, "TRYAGAIN") || redis.HasErrorPrefix(err, "MOVED") || redis.HasErrorPrefix(err, "ASK"))
 }
 
 // sentOnce is a command that the library does not retry.

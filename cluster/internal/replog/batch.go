@@ -92,12 +92,22 @@ type Batch struct {
 
 // BatchPrefix returns the start of a batch's encoding, which identifies it within a log.
 func BatchPrefix(edge string, number uint64, version int) []byte {
-	return binary.AppendUvarint(AppendText(format.Append(nil, version), edge), number)
+	return appendPrefix(nil, edge, number, version)
+}
+
+func appendPrefix(b []byte, edge string, number uint64, version int) []byte {
+	return binary.AppendUvarint(AppendText(format.Append(b, version), edge), number)
 }
 
 // EncodeBatch encodes a batch in the given format version.
 func EncodeBatch(x *Batch, version int) []byte {
-	b := BatchPrefix(x.Edge, x.Number, version)
+	size := numbersSize + len(x.Edge)
+	for i := range x.Items {
+		if it := &x.Items[i]; it.Large == 0 {
+			size += numbersSize + len(it.Room) + len(it.Session) + len(it.Text)
+		}
+	}
+	b := appendPrefix(make([]byte, 0, size), x.Edge, x.Number, version)
 	for _, limit := range []int{x.limits.MaxDocumentBytes, x.limits.MaxPresenceBytes, x.limits.MaxSessions} {
 		b = binary.AppendUvarint(b, uint64(limit))
 	}

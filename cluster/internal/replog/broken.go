@@ -117,7 +117,7 @@ func (f *Replica) skip(id ID, b *Batch, it *Item, name string) (out []Output) {
 		if loaded {
 			r.applied = id
 			maps.DeleteFunc(r.EdgeOf, func(_, edge string) bool { return edge == it.Session })
-			delete(r.perEdge, it.Session)
+			r.edges.remove(it.Session)
 		}
 		return nil
 	}

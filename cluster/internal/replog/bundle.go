@@ -28,10 +28,19 @@ const (
 	outEdit // has no payload, so builds that do not know it can read the rest
 )
 
+// numbersSize is about how many bytes the numbers and lengths take in the head of a batch or bundle,
+// or in one of its elements. It only sizes buffers.
+const numbersSize = 32
+
 // EncodeBundle encodes a bundle in the given format version. Diffs must already have been converted
 // to frames.
 func EncodeBundle(x *Bundle, version int) []byte {
-	b := format.Append(nil, version)
+	size := numbersSize + len(x.Owner)
+	for i := range x.Outputs {
+		o := &x.Outputs[i]
+		size += numbersSize + len(o.Room) + len(o.To) + len(o.Except) + o.Frame.Len()
+	}
+	b := format.Append(make([]byte, 0, size), version)
 	b = AppendText(b, x.Owner)
 	b = binary.AppendUvarint(b, uint64(x.Partition))
 	b = binary.AppendUvarint(b, x.Epoch)
@@ -134,6 +143,7 @@ func ParseBundle(data []byte) (x Bundle, err error) {
 	x.Confirmed = r.Uint()
 	x.Expected = r.Uint()
 	n := r.Uint()
+	x.Outputs = slices.Grow(x.Outputs, int(min(n, 16))) // n may be wrong
 	for i := uint64(0); i < n && r.Err == nil; i++ {
 		x.Outputs = append(x.Outputs, r.output())
 	}

@@ -14,7 +14,6 @@ type Fanout struct {
 	Delivered ID // the previous owner has sent all outputs up to here
 
 	bundles  []*Bundle
-	byEdge   map[string]*Bundle
 	receipts map[[2]string]int // by edge and room: the index in the bundle's outputs
 }
 
@@ -62,15 +61,14 @@ func (f *Fanout) addReceipt(o *Output) {
 }
 
 func (f *Fanout) bundle(edge string, upto ID) *Bundle {
-	b := f.byEdge[edge]
-	if b == nil {
-		if f.byEdge == nil {
-			f.byEdge = map[string]*Bundle{}
+	n := slices.IndexFunc(f.bundles, func(b *Bundle) bool { return b.Edge == edge })
+	if n < 0 {
+		if n = len(f.bundles); n == 0 {
+			f.bundles = make([]*Bundle, 0, 4)
 		}
-		b = &Bundle{Edge: edge, Owner: f.Owner, Partition: f.Partition, Epoch: f.Epoch}
-		f.byEdge[edge] = b
-		f.bundles = append(f.bundles, b)
+		f.bundles = append(f.bundles, &Bundle{Edge: edge, Owner: f.Owner, Partition: f.Partition, Epoch: f.Epoch})
 	}
+	b := f.bundles[n]
 	if upto.After(b.Upto) {
 		b.Upto = upto
 	}
@@ -80,7 +78,7 @@ func (f *Fanout) bundle(edge string, upto ID) *Bundle {
 // Take removes and returns the bundles collected so far.
 func (f *Fanout) Take() []*Bundle {
 	bundles := f.bundles
-	f.bundles, f.byEdge, f.receipts = nil, nil, nil
+	f.bundles, f.receipts = nil, nil
 	return bundles
 }
 

@@ -32,7 +32,8 @@ func (a ID) Next() ID {
 
 // String is the id as Redis writes it.
 func (a ID) String() string {
-	return strconv.FormatUint(a.MS, 10) + "-" + strconv.FormatUint(a.Seq, 10)
+	text := strconv.AppendUint(make([]byte, 0, 32), a.MS, 10)
+	return string(strconv.AppendUint(append(text, '-'), a.Seq, 10))
 }
 
 // ParseID reads what String writes.

@@ -19,7 +19,7 @@ type RoomReplica struct {
 	Saved   ID                // the last entry in its checkpoint
 	Stored  any               // storage state for the next save
 	EdgeOf  map[string]string // session → edge
-	perEdge map[string]int    // edge → number of sessions
+	edges   roomEdges
 	sent    Sent
 	answer  *room.Answer // to the last request
 	// Outdated means that the room is stored in a format version that should no longer be in Redis.
@@ -37,12 +37,12 @@ func newRoomReplica(name string, c *RoomCheckpoint) *RoomReplica {
 	r := &RoomReplica{
 		name: name, State: room.RestoreState(c.Snapshot, c.Sessions, room.Limits{}),
 		applied: c.Applied, Saved: c.Applied, Stored: c.Stored,
-		EdgeOf: map[string]string{}, perEdge: map[string]int{}, sent: Sent{},
+		EdgeOf: map[string]string{}, sent: Sent{},
 	}
 	maps.Copy(r.sent, c.Sent)
 	for session, edge := range c.EdgeOf {
 		r.EdgeOf[session] = edge
-		r.perEdge[edge]++
+		r.edges.join(edge)
 	}
 	return r
 }
@@ -91,8 +91,8 @@ func (f *Replica) Compare(name string) (out []Output) {
 	if r == nil || f.Awaited[name] != nil || !f.Lost.After(r.applied) {
 		return nil
 	}
-	for _, edge := range slices.Sorted(maps.Keys(r.perEdge)) {
-		out = append(out, Output{ID: f.Position, Edge: edge, Room: name, Late: true, passed: true, passedFrom: r.timestamp(), timestamp: r.timestamp()})
+	for _, at := range r.edges {
+		out = append(out, Output{ID: f.Position, Edge: at.edge, Room: name, Late: true, passed: true, passedFrom: r.timestamp(), timestamp: r.timestamp()})
 	}
 	return out
 }
@@ -181,7 +181,7 @@ func (r *RoomReplica) memory() int {
 func (r *RoomReplica) join(f *Replica, id ID, edge string, e room.Event) []Output {
 	e.Kind = room.Join
 	r.EdgeOf[e.Session] = edge
-	r.perEdge[edge]++
+	r.edges.join(edge)
 	out := r.event(f, id, e)
 	if r.EdgeOf[e.Session] == "" {
 		return out // the room is full
@@ -234,10 +234,10 @@ func (r *RoomReplica) event(f *Replica, id ID, e room.Event) []Output {
 		r.Oldest, r.next = cmp.Or(r.Oldest, id.MS), cmp.Or(r.next, id.MS)
 	}
 	edit := e.Kind == room.Received && e.Message.IsEdit() && timestamp != before
-	out := make([]Output, 0, len(effects)+len(r.perEdge))
+	out := make([]Output, 0, max(0, len(effects)+len(r.edges)-1)) // usually one effect is a broadcast
 	if timestamp > before+1 {
-		for _, edge := range slices.Sorted(maps.Keys(r.perEdge)) {
-			out = append(out, Output{ID: id, Edge: edge, Room: r.name, passed: true, passedFrom: before, timestamp: timestamp})
+		for _, at := range r.edges {
+			out = append(out, Output{ID: id, Edge: at.edge, Room: r.name, passed: true, passedFrom: before, timestamp: timestamp})
 		}
 	}
 	var closed []string
@@ -257,11 +257,11 @@ func (r *RoomReplica) event(f *Replica, id ID, e room.Event) []Output {
 			}
 			continue
 		}
-		for _, edge := range slices.Sorted(maps.Keys(r.perEdge)) {
-			if r.perEdge[edge] == 1 && r.EdgeOf[x.Except] == edge {
+		for _, at := range r.edges {
+			if at.sessions == 1 && r.EdgeOf[x.Except] == at.edge {
 				continue // the sender is the only session at that edge
 			}
-			o.Edge = edge
+			o.Edge = at.edge
 			out = append(out, o)
 		}
 	}
@@ -306,7 +306,5 @@ func (r *RoomReplica) forget(session string) {
 		return
 	}
 	delete(r.EdgeOf, session)
-	if r.perEdge[edge]--; r.perEdge[edge] == 0 {
-		delete(r.perEdge, edge)
-	}
+	r.edges.leave(edge)
 }
