@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -119,9 +118,8 @@ func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 	socket.await(t, acks)
 	clustertest.Eventually(t, "the room to be saved", func() bool {
 		i := n.life.Load()
-		used, err := r.HGet(t.Context(), i.Keys.Meta(replog.PartitionOf("large")), "cut").Int64()
-		put, err2 := r.HGet(t.Context(), i.Keys.Meta(replog.PartitionOf("large")), "put").Int64()
-		return err == nil && err2 == nil && used == put
+		size, err := r.HGet(t.Context(), i.Keys.Meta(replog.PartitionOf("large")), "size").Int64()
+		return err == nil && size == 0
 	})
 	dice := rand.New(rand.NewPCG(1, 2))
 	before, saves, edits := sizeOfFiles(t, dir), n.Stats().Saves, 0
@@ -169,13 +167,11 @@ func dear(t *testing.T, n *Node, r *redis.Client) (s room.Session, edit func(tim
 // untrimmed returns the size in bytes of the dear room's log.
 func untrimmed(t *testing.T, n *Node, r *redis.Client) int {
 	t.Helper()
-	meta, err := r.HGetAll(t.Context(), n.life.Load().Keys.Meta(replog.PartitionOf("dear"))).Result()
+	size, err := r.HGet(t.Context(), n.life.Load().Keys.Meta(replog.PartitionOf("dear")), "size").Int()
 	if err != nil {
 		t.Fatal(err)
 	}
-	put, _ := strconv.Atoi(meta["put"])
-	trimmed, _ := strconv.Atoi(meta["cut"])
-	return put - trimmed
+	return size
 }
 
 // An unused room is saved regardless of cost.

@@ -252,16 +252,14 @@ func TestRedisLosesPartOfLargeMessage(t *testing.T) {
 	key := i.Keys.Large(replog.PartitionOf("large"), i.ID, 1)
 	// Keep the log full for as long as needed.
 	meta := i.Keys.Meta(replog.PartitionOf("large"))
-	put, err := i.Control.HGet(t.Context(), meta, "put").Int64()
-	if err != nil {
+	if err := i.Control.HIncrBy(t.Context(), meta, "size", 1<<40).Err(); err != nil {
 		t.Fatal(err)
 	}
-	i.Control.HSet(t.Context(), meta, "put", put+1<<40)
 	w.scrawl("one", 300<<10)
 	if err := i.Control.RPop(t.Context(), key).Err(); err != nil {
 		t.Fatal(err)
 	}
-	i.Control.HSet(context.Background(), meta, "put", put)
+	i.Control.HIncrBy(context.Background(), meta, "size", -1<<40)
 	w.gets(`"ack","messageId":"one"`)
 	visit(t, n, "large", "v").gets(strings.Repeat("x", 300<<10))
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
@@ -34,7 +35,7 @@ func TestJoinMayNeedSeveralLargeDiffs(t *testing.T) {
 
 func TestLongReadOnlyPatchesStayOutOfRedis(t *testing.T) {
 	t.Parallel()
-	n := joinFor(t, clustertest.StartRealRedis(t), func(*Config) {})
+	n := joinFor(t, clustertest.StartRealRedis(t), func(c *Config) { c.SaveInterval = time.Hour }) // so that the log keeps everything
 	patch := func(id string) []byte {
 		return fmt.Appendf(nil, `{"type":"patch","messageId":%q,"documentPatches":[{"k":{"_exists":true,"x":%q}}]}`, id, strings.Repeat("x", 50_000))
 	}
@@ -49,8 +50,8 @@ func TestLongReadOnlyPatchesStayOutOfRedis(t *testing.T) {
 	reader.gets(`"presence"`)
 	reader.gets(`"synced"`)
 	i := n.life.Load()
-	if put, err := i.Control.HGet(t.Context(), i.Keys.Meta(replog.PartitionOf("r")), "put").Int(); err != nil || put > 5000 {
-		t.Errorf("%d bytes were appended: %v", put, err)
+	if size, err := i.Control.HGet(t.Context(), i.Keys.Meta(replog.PartitionOf("r")), "size").Int(); err != nil || size > 5000 {
+		t.Errorf("%d bytes were appended: %v", size, err)
 	}
 
 	// After a token refresh, the edge learns the new permission only from the owner.

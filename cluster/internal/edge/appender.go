@@ -194,7 +194,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		if begun := begins(x.b); len(begun) > 0 { // a separate command, in case the slot is migrating; see schema.Keys
 			a.enlist(ctx, pipe, x, begun)
 		}
-		keys, args := []string{a.edge.life.Keys.Log(x.p.number), a.edge.life.Keys.Meta(x.p.number)}, []any{x.data, a.edge.config.MaxLogBytes, x.full, &x.redialed}
+		keys, args := x.p.keys[:], []any{x.data, len(x.data), a.edge.config.MaxLogBytes, x.full, &x.redialed}
 		if len(x.b.Items) == 1 && x.b.Items[0].Large != 0 {
 			keys = append(keys, a.edge.life.Keys.Large(x.p.number, a.edge.life.ID, x.b.Items[0].Large))
 			args = append(args, schema.LargeParts(x.b.Items[0].Length))

@@ -59,7 +59,8 @@ type question struct {
 // partition is a partition as an edge sees it.
 type partition struct {
 	number   int
-	buffered buffered // this partition's share of Edge.buffered
+	keys     [2]string // of its log and the log's metadata
+	buffered buffered  // this partition's share of Edge.buffered
 	// populated is the number of rooms.
 	populated atomic.Int64
 	unasked   atomic.Int64 // bytes of long messages since the owner last had memory
@@ -103,7 +104,7 @@ func New(l *life.Life, c Config) *Edge {
 		FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout, Logger: l.Log, Violations: &c.Counts.Violations,
 	})
 	for n := range e.partitions {
-		e.partitions[n] = partition{number: n, sender: replog.NewSender(l.ID, c.Limits)}
+		e.partitions[n] = partition{number: n, keys: [2]string{l.Keys.Log(n), l.Keys.Meta(n)}, sender: replog.NewSender(l.ID, c.Limits)}
 	}
 	return e
 }

@@ -33,7 +33,8 @@ func TestALargeMessageAfterAGapKeepsItsText(t *testing.T) {
 	must(schema.PartScript.Run(ctx, r, []string{text}, 0, "{}", time.Hour.Milliseconds()).Err())
 	add := func(b *replog.Batch, texts ...string) replog.ID {
 		keys := append([]string{k.Log(1), k.Meta(1)}, texts...)
-		ids, err := schema.AppendScript.Run(ctx, r, keys, replog.EncodeBatch(b, format.Newest), 1<<20, 0, 0, 1).Text()
+		data := replog.EncodeBatch(b, format.Newest)
+		ids, err := schema.AppendScript.Run(ctx, r, keys, data, len(data), 1<<20, 0, 0, 1).Text()
 		must(err)
 		id, err := replog.ParseID(strings.Fields(ids)[0])
 		must(err)

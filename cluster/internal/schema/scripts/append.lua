@@ -2,8 +2,8 @@
 -- otherwise small batches could starve a large one. Large messages beside the log do not count: the
 -- edge checks their limit beforehand, so that other messages do not have to wait.
 -- KEYS: log, meta, and the text of the batch's large message, if any.
--- ARGV: batch, the log's limit in bytes, 1 to append even if Redis is full, 1 if the edge has
--- reconnected since its last append to this log, the number of parts in the large message.
+-- ARGV: batch, its length, the log's limit in bytes, 1 to append even if Redis is full, 1 if the
+-- edge has reconnected since its last append to this log, the number of parts in the large message.
 -- Returns the ids of the new entry and the previous one, or nil if the log is full. The error PARTS
 -- means that the large message is incomplete: an entry never exists without its text.
 --
@@ -12,21 +12,21 @@
 -- history (the replication id) has changed. That happens on restart and when a replica is promoted.
 -- Both ids are then also listed as unchecked, until an owner has dealt with the loss; see claim.lua.
 --
--- This script is half of Redis's work for an edit. So it looks up each global once, and lets
--- arithmetic convert strings, which tonumber would parse twice.
+-- This script is half of Redis's work for an edit. Formatting a number and decoding a list each
+-- cost about as much as a command. So it lets Redis do the counting, is given the length as text, and
+-- reads single fields.
 local call, keys, args = redis.call, KEYS, ARGV
-local m = call('HMGET', keys[2], 'put', 'cut', 'last', 'history')
-local put = (m[1] or 0) + 0
-if put - (m[2] or 0) - args[2] >= 0 then
-  return false
-end
-if keys[3] and call('LLEN', keys[3]) ~= tonumber(args[5]) then
+if keys[3] and call('LLEN', keys[3]) ~= tonumber(args[6]) then
   return redis.error_reply('PARTS of a large message are missing')
 end
-if args[3] == '1' then
+if args[4] == '1' then
   call('HDEL', keys[2], '') -- after this write a full Redis accepts the rest
 end
-local before, history = m[3] or '', m[4] or ''
+if call('HINCRBY', keys[2], 'size', args[2]) - #args[1] - args[3] >= 0 then
+  call('HINCRBY', keys[2], 'size', -#args[1])
+  return false
+end
+local before = call('HGET', keys[2], 'last') or ''
 local id = call('XADD', keys[1], '*', 'p', before, 'b', args[1])
 -- Asking for the replication id costs as much as the append itself. A restart or failover breaks
 -- the edge's connection or, behind a proxy, shows as a pause after the last entry that Redis has.
@@ -37,22 +37,23 @@ if pause <= 0 then -- ids never go back, but the clock may have
   local time = call('TIME')
   pause = last - time[1] * 1000 - time[2] / 1000
 end
-if pause > 100 or args[4] == '1' then
+if pause > 100 or args[5] == '1' then
   local info = redis.pcall('INFO', 'replication') -- the Redis user may lack permission
-  history = type(info) == 'string' and match(info, 'master_replid:(%w+)') or ''
-  if m[4] and history ~= m[4] then
+  local history = type(info) == 'string' and match(info, 'master_replid:(%w+)') or ''
+  local known = call('HGET', keys[2], 'history')
+  if history ~= known then
+    call('HSET', keys[2], 'history', history)
+  end
+  if known and history ~= known then
     call('XDEL', keys[1], id)
     id = call('XADD', keys[1], '*', 'p', before .. '!', 'b', args[1])
-    local mark = (m[3] or '0-0') .. ' ' .. id .. ' '
+    local mark = (before == '' and '0-0' or before) .. ' ' .. id .. ' '
     call('HSET', keys[2], 'unchecked', (call('HGET', keys[2], 'unchecked') or '') .. mark)
     before = before .. '!'
   end
 end
-call('HSET', keys[2], 'put', string.format('%d', put + #args[1]), 'last', id)
-if history ~= m[4] then
-  call('HSET', keys[2], 'history', history)
-end
+call('HSET', keys[2], 'last', id)
 if keys[3] and call('PERSIST', keys[3]) == 1 then -- only on the first append
-  call('HINCRBY', keys[2], 'large', args[5]) -- until the owner removes it with the entry
+  call('HINCRBY', keys[2], 'large', args[6]) -- until the owner removes it with the entry
 end
 return id .. ' ' .. before

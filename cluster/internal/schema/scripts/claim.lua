@@ -18,7 +18,7 @@ redis.call('HSET', KEYS[1], 'epoch', new, 'owner', ARGV[2], 'released', '0', 'li
 if redis.call('HLEN', KEYS[2]) == 0 then
   local info = redis.pcall('INFO', 'replication') -- as in append.lua
   local history = type(info) == 'string' and string.match(info, 'master_replid:(%w+)') or ''
-  redis.call('HSET', KEYS[2], 'put', '0', 'history', history)
+  redis.call('HSET', KEYS[2], 'size', '0', 'history', history)
 end
 if redis.call('XLEN', KEYS[3]) == 0 then
   redis.call('XDEL', KEYS[3], redis.call('XADD', KEYS[3], '*', 'p', '', 'b', ''))

@@ -11,9 +11,9 @@ if ARGV[9] == '-1' or redis.call('XLEN', KEYS[3]) == 0 then
   for _, entry in ipairs(redis.call('XRANGE', KEYS[3], '-', '+')) do
     left = left + #entry[2][4]
   end
-  redis.call('HSET', KEYS[2], 'cut', string.format('%.0f', tonumber(redis.call('HGET', KEYS[2], 'put') or '0') - left))
-else
-  redis.call('HINCRBY', KEYS[2], 'cut', ARGV[9])
+  redis.call('HSET', KEYS[2], 'size', string.format('%.0f', left))
+elseif ARGV[9] ~= '0' then -- Redis rejects -0
+  redis.call('HINCRBY', KEYS[2], 'size', '-' .. ARGV[9])
 end
 -- A batch that was skipped after a gap may be in the log again, with the same large message.
 local places, needed = 12 + tonumber(ARGV[11]), {}
