@@ -70,7 +70,8 @@ type Config struct {
 	// LeaseTTL is how long a silent node keeps ownership of its rooms. Default 2s.
 	LeaseTTL time.Duration
 	// SaveInterval is how often changed rooms are considered for a checkpoint. A checkpoint is
-	// postponed while it would be large compared to the log that holds the changes. Default 2s.
+	// postponed while it would be large compared to the log that holds the changes, and for up to
+	// two more intervals while a short log is still growing. Default 2s.
 	SaveInterval time.Duration
 	// RoomIdleTimeout is how long a room without sessions stays in the memory of
 	// its owner. Default 60s.

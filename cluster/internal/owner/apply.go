@@ -77,8 +77,9 @@ func (p *partition) process(entries []logEntry) {
 		}
 		p.log.last = e.ID.String()
 		p.used.Store(true)
-		if len(p.log.entries) == 0 {
-			p.log.since = time.Now()
+		now := time.Now()
+		if p.log.until = now; len(p.log.entries) == 0 {
+			p.log.since = now
 		}
 		large := 0
 		for k := range b.Items {
@@ -100,7 +101,7 @@ func (p *partition) process(entries []logEntry) {
 			kind := b.Items[k].Kind
 			left = left || kind == replog.ItemLeave || kind == replog.ItemDisconnect || kind == replog.ItemEdgeGone
 			if name := b.Items[k].Room; name != "" && kind != replog.ItemLook { // refused joins must not delay eviction
-				p.lastUse[name] = time.Now()
+				p.lastUse[name] = now
 				p.noteChange(name)
 			}
 		}

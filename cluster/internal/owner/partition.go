@@ -103,6 +103,7 @@ type logState struct {
 	deliveredUpto replog.ID // the previous owner has sent all outputs up to here
 	entries       []entrySize
 	since         time.Time   // approximate time of entries[0]
+	until         time.Time   // approximate time of the last of them
 	large         []largeText // the entries' large messages
 }
 

@@ -14,7 +14,9 @@ const handOverLog = 128 << 10
 
 // backlog describes the log to the [replog.SaveSchedule].
 func (p *partition) backlog() replog.Backlog {
-	return replog.Backlog{Begins: p.log.begins, Bytes: p.logBytes(), Since: p.log.since, Limit: p.config.MaxLogBytes}
+	return replog.Backlog{
+		Begins: p.log.begins, Bytes: p.logBytes(), Entries: len(p.log.entries), Since: p.log.since, Until: p.log.until, Limit: p.config.MaxLogBytes,
+	}
 }
 
 // unsaved estimates the bytes in a room's changed pages. It stops counting above enough.

@@ -20,6 +20,10 @@ const (
 	// longLog divides the log's limit to give the size at which it is trimmed regardless of cost. A
 	// long log is slow to replay, and a full one blocks the sessions.
 	longLog = 4
+	// However little a save writes, it costs Redis as much as several appends. So a log that is
+	// still growing, with at least busyEntries entries, is left alone for up to busyIntervals save
+	// intervals or until it has busyLog bytes. That adds little to a replay.
+	busyEntries, busyIntervals, busyLog = 16, 3, 32 << 10
 	// The approximate bytes that a save writes in addition to pages, per room and per session.
 	perSave, perSavedSession = 512, 32
 	// A failed save is retried after firstSaveBackoff, or the save interval if that is shorter.
@@ -42,13 +46,21 @@ func saveBackoff(interval time.Duration, failures int) time.Duration {
 
 // Backlog is the untrimmed part of a log.
 type Backlog struct {
-	Begins ID // the last entry that was trimmed
-	Bytes  int
-	Since  time.Time // approximate time of its first entry
-	Limit  int       // the size at which appends are refused
+	Begins  ID // the last entry that was trimmed
+	Bytes   int
+	Entries int
+	Since   time.Time // approximate time of its first entry
+	Until   time.Time // approximate time of its last entry
+	Limit   int       // the size at which appends are refused
 }
 
 func (b Backlog) budget(now time.Time) int { return saveBudget(b.Bytes, now.Sub(b.Since), b.Limit) }
+
+// busy reports whether the log is short and still growing, so that a later save is worth more.
+func (b Backlog) busy(now time.Time, interval time.Duration) bool {
+	return b.Entries >= busyEntries && b.Bytes < busyLog && !b.MustTrim(now) &&
+		now.Sub(b.Until) < interval/4 && now.Sub(b.Since).Round(interval) < busyIntervals*interval
+}
 
 // MustTrim reports whether the log is so long or old that it is trimmed regardless of cost.
 func (b Backlog) MustTrim(now time.Time) bool { return b.Bytes > 0 && b.budget(now) == math.MaxInt }
@@ -84,6 +96,9 @@ func (s *SaveSchedule) Plan(f *Replica, r SaveRequest, now time.Time) (rooms []s
 		return changed, true
 	}
 	budget, cost := r.Log.budget(now), perSave
+	if !r.Rewrite && r.Log.busy(now, s.Interval) {
+		budget = 0
+	}
 	for _, name := range changed {
 		if cost <= budget {
 			cost += s.Cost(f.Rooms[name], budget-cost)

@@ -27,6 +27,32 @@ func TestSaveBudget(t *testing.T) {
 	}
 }
 
+func TestBusyLogIsSavedLessOften(t *testing.T) {
+	const interval = 2 * time.Second
+	now := time.Now()
+	for name, c := range map[string]struct {
+		change func(*SaveRequest)
+		due    bool
+	}{
+		"edited all the time":     {func(*SaveRequest) {}, false},
+		"for two intervals":       {func(r *SaveRequest) { r.Log.Since = now.Add(-2 * interval) }, false},
+		"for almost three":        {func(r *SaveRequest) { r.Log.Since = now.Add(-3*interval + time.Millisecond) }, true},
+		"the edits have stopped":  {func(r *SaveRequest) { r.Log.Until = now.Add(-interval / 2) }, true},
+		"a few edits, just now":   {func(r *SaveRequest) { r.Log.Entries = 3 }, true},
+		"long edits":              {func(r *SaveRequest) { r.Log.Bytes = busyLog }, true},
+		"a log with a low limit":  {func(r *SaveRequest) { r.Log.Limit = 16 << 10 }, true},
+		"a save that cannot wait": {func(r *SaveRequest) { r.AtOnce = true }, true},
+		"a rewrite":               {func(r *SaveRequest) { r.Rewrite = true }, true},
+	} {
+		r := SaveRequest{Log: Backlog{Bytes: 12 << 10, Entries: 60, Since: now.Add(-interval), Until: now, Limit: 32 << 20}}
+		c.change(&r)
+		s := SaveSchedule{Interval: interval}
+		if _, due := s.Plan(NewReplica(PartitionCheckpoint{Position: ID{MS: 1}}, nil), r, now); due != c.due {
+			t.Errorf("%s: due is %v", name, due)
+		}
+	}
+}
+
 func TestSaveBackoff(t *testing.T) {
 	for _, interval := range []time.Duration{50 * time.Millisecond, 2 * time.Second, time.Hour} {
 		before := time.Duration(0)

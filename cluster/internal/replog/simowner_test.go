@@ -173,7 +173,7 @@ func (w *world) applyNext(n *node) {
 	if len(o.untrimmed) == 0 {
 		o.backlog.Since = w.now
 	}
-	o.untrimmed = append(o.untrimmed, e)
+	o.untrimmed, o.backlog.Until = append(o.untrimmed, e), w.now
 	for i := range b.Items {
 		o.lastUse[b.Items[i].Room] = w.now
 	}

@@ -16,7 +16,7 @@ func (w *world) planSave(n *node, atOnce bool) {
 	if o.saving != nil {
 		return
 	}
-	o.backlog.Bytes = bytesOf(o.untrimmed)
+	o.backlog.Bytes, o.backlog.Entries = bytesOf(o.untrimmed), len(o.untrimmed)
 	names, due := o.schedule.Plan(o.replica, SaveRequest{Log: o.backlog, AtOnce: atOnce}, w.now)
 	if !due {
 		return
