@@ -69,8 +69,9 @@ type watched struct {
 const (
 	hello          = "weft-peer "
 	timeout        = time.Second           // to connect, and for the hello
-	fastRetryDelay = 10 * time.Millisecond // between the first attempts after a loss
-	fastRetries    = 10
+	firstPause     = time.Millisecond      // after a loss; the dead node's rooms are waiting
+	fastRetryDelay = 10 * time.Millisecond // what that pause doubles up to, for fastRetries attempts
+	fastRetries    = 13
 	longestPause   = 5 * time.Second // between later attempts
 	patience       = 5 * time.Second // before a silent peer is reported as unreachable
 	maxWatched     = 512
@@ -256,7 +257,7 @@ func (h *DeathWatch) untilDead(ctx context.Context, w *watched) bool {
 	var known evidence
 	r := reach{deathWatch: h, peer: w, failing: time.Now()}
 	defer r.end()
-	quick, pause := fastRetries, fastRetryDelay
+	quick, pause := fastRetries, firstPause
 	for {
 		start := time.Now()
 		outcome := h.attempt(ctx, w, r.reached)
@@ -268,10 +269,12 @@ func (h *DeathWatch) untilDead(ctx context.Context, w *watched) bool {
 		case outcome != lost:
 			r.failed()
 		case time.Since(start) > timeout:
-			quick, pause = fastRetries, fastRetryDelay // only after a connection that lasted
+			quick, pause = fastRetries, firstPause // only after a connection that lasted
 		}
-		wait := fastRetryDelay
-		if quick--; quick < 0 {
+		wait := pause
+		if quick--; quick >= 0 {
+			pause = min(2*pause, fastRetryDelay)
+		} else {
 			pause = min(2*pause, longestPause)
 			wait = pause/2 + rand.N(pause/2)
 		}
