@@ -78,7 +78,8 @@ func (p *partition) process(entries []logEntry) {
 		p.log.last = e.ID.String()
 		p.used.Store(true)
 		now := time.Now()
-		if p.log.until = now; len(p.log.entries) == 0 {
+		p.log.until = now
+		if len(p.log.entries) == 0 {
 			p.log.since = now
 		}
 		large := 0

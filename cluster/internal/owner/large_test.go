@@ -5,9 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
-	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -17,18 +14,14 @@ import (
 // entry must keep the text for the second, which the owner may not have read yet. The text goes
 // with the last entry that refers to it, even if the gap is never filled.
 func TestALargeMessageAfterAGapKeepsItsText(t *testing.T) {
-	r := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
-	t.Cleanup(func() { _ = r.Close() })
-	o, ctx := offline(t), t.Context()
-	o.life.Appending = r
-	k := o.life.Keys
+	o, r := owning(t)
+	ctx, k := t.Context(), o.life.Keys
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	must(r.HSet(ctx, k.Partition(1, "own"), "epoch", 1, "owner", o.life.ID).Err())
 	text := k.Large(1, "e", 7)
 	must(schema.PartScript.Run(ctx, r, []string{text}, 0, "{}", time.Hour.Milliseconds()).Err())
 	add := func(b *replog.Batch, texts ...string) replog.ID {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -15,14 +14,8 @@ import (
 
 // The size of a log decides whether it is full, so neither a refusal nor a trim may let it drift.
 func TestLogSizeFollowsAppendsAndTrims(t *testing.T) {
-	r := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
-	t.Cleanup(func() { _ = r.Close() })
-	o, ctx := offline(t), t.Context()
-	o.life.Appending = r
-	k := o.life.Keys
-	if err := r.HSet(ctx, k.Own(1), "epoch", 1, "owner", o.life.ID).Err(); err != nil {
-		t.Fatal(err)
-	}
+	o, r := owning(t)
+	ctx, k := t.Context(), o.life.Keys
 	batch := &replog.Batch{Edge: "e", Number: 1}
 	data := replog.EncodeBatch(batch, format.Newest)
 	add := func() (string, error) { // the second entry crosses the limit

@@ -19,6 +19,20 @@ func offline(t *testing.T) *Ownership {
 	return New(l, Config{SaveInterval: time.Second, Counts: new(Counts), Written: func() int { return format.Newest }})
 }
 
+// owning is like offline, but its fenced writes go to a real Redis, where it owns partition 1 in
+// epoch 1.
+func owning(t *testing.T) (*Ownership, *redis.Client) {
+	t.Helper()
+	r := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
+	t.Cleanup(func() { _ = r.Close() })
+	o := offline(t)
+	o.life.Appending = r
+	if err := r.HSet(t.Context(), o.life.Keys.Own(1), "epoch", 1, "owner", o.life.ID).Err(); err != nil {
+		t.Fatal(err)
+	}
+	return o, r
+}
+
 // giveLease lets an offline Ownership send outputs.
 func giveLease(t *testing.T, o *Ownership) {
 	t.Helper()

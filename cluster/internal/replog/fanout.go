@@ -63,9 +63,10 @@ func (f *Fanout) addReceipt(o *Output) {
 func (f *Fanout) bundle(edge string, upto ID) *Bundle {
 	n := slices.IndexFunc(f.bundles, func(b *Bundle) bool { return b.Edge == edge })
 	if n < 0 {
-		if n = len(f.bundles); n == 0 {
-			f.bundles = make([]*Bundle, 0, 4)
+		if f.bundles == nil {
+			f.bundles = make([]*Bundle, 0, 4) // most rooms are on a few edges
 		}
+		n = len(f.bundles)
 		f.bundles = append(f.bundles, &Bundle{Edge: edge, Owner: f.Owner, Partition: f.Partition, Epoch: f.Epoch})
 	}
 	b := f.bundles[n]
