@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,6 +29,10 @@ var started atomic.Int64
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	// This process is also the nodes' network. If its proxies had to queue behind goroutines that
+	// parse large documents, every hop would take 100 ms, and leases would lapse. With a thread for
+	// each, the kernel runs the proxies first.
+	runtime.GOMAXPROCS(max(32, runtime.NumCPU()))
 	// The testcontainers reaper needs an image from a registry, so this package cleans up itself.
 	setDefault("TESTCONTAINERS_RYUK_DISABLED", "true")
 	// If this process appears to run in a container, testcontainers would look for the ports

@@ -16,7 +16,7 @@ import (
 // GossipNet proxies the gossip between nodes and can isolate any of them. Each node advertises a
 // proxy address that forwards to its listen address. The sender of a packet is identified by its
 // source port, which is that node's listen port. The sender on a connection is identified by the
-// process that holds the other end.
+// process that holds the other end, but only while a node is isolated.
 type GossipNet struct {
 	running sync.WaitGroup
 
@@ -37,9 +37,9 @@ type gossipPort struct {
 }
 
 type gossipLink struct {
-	from, to string // nodes
-	a, b     net.Conn
-	gate     gate
+	to   string // node
+	a, b net.Conn
+	gate gate
 }
 
 // NewGossipNet returns a net without nodes. The caller closes it.
@@ -102,8 +102,13 @@ func (g *GossipNet) set(node string, severed bool) {
 	defer g.mu.Unlock()
 	g.ports[node].severed = severed
 	for l := range g.links {
-		l.gate.set(g.isSeveredLocked(l.from, l.to))
+		g.adjustLocked(l)
 	}
+}
+
+// adjustLocked blocks a link if either end is isolated, and opens it otherwise.
+func (g *GossipNet) adjustLocked(l *gossipLink) {
+	l.gate.set(g.isSeveredLocked(g.isolatedSenderLocked(l.a), l.to))
 }
 
 func (g *GossipNet) isSeveredLocked(from, to string) bool {
@@ -162,9 +167,9 @@ func (p *gossipPort) accept() {
 			return
 		}
 		g := p.net
-		l := &gossipLink{from: g.owner(conn), to: p.node, a: conn, gate: newGate()}
+		l := &gossipLink{to: p.node, a: conn, gate: newGate()}
 		g.mu.Lock()
-		l.gate.set(g.isSeveredLocked(l.from, l.to))
+		g.adjustLocked(l)
 		g.links[l] = true
 		g.mu.Unlock()
 		g.running.Go(func() { l.run(g, p.listen) })
@@ -231,16 +236,19 @@ func (l *gossipLink) close() {
 	}
 }
 
-// owner returns the node whose process holds the other end of conn, or "".
-func (g *GossipNet) owner(conn net.Conn) string {
-	g.mu.Lock()
+// isolatedSenderLocked returns the isolated node whose process holds the other end of conn, or "".
+// The search takes 10 ms or more, and nodes fall back to TCP when a ping is late. Searching for
+// every connection would therefore make a busy machine busier.
+func (g *GossipNet) isolatedSenderLocked(conn net.Conn) string {
 	pids := map[string]int{}
 	for name, p := range g.ports {
-		if p.pid != 0 {
+		if p.pid != 0 && p.severed {
 			pids[name] = p.pid
 		}
 	}
-	g.mu.Unlock()
+	if len(pids) == 0 {
+		return ""
+	}
 	inode := inodeOf(conn.RemoteAddr().(*net.TCPAddr).Port, conn.LocalAddr().(*net.TCPAddr).Port)
 	if inode == "" {
 		return ""

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"io"
 	"sync"
 	"time"
 )
@@ -35,4 +36,16 @@ func (w *way) wait(n int) {
 	free := w.free
 	w.mu.Unlock()
 	time.Sleep(time.Until(free))
+}
+
+// paced delays each write as a whole, as a network does with a packet. If each command of a
+// pipeline queued anew, ten tiny ones would wait ten times for the same bulk transfer.
+type paced struct {
+	to  io.Writer
+	way *way
+}
+
+func (p paced) Write(b []byte) (int, error) {
+	p.way.wait(len(b))
+	return p.to.Write(b)
 }

@@ -177,7 +177,7 @@ func (l *redisLink) run() {
 // requests forwards commands until EOF, or until a reply is picked to be dropped. In that case it
 // forwards the rest of the pipeline and signals EOF to Redis, whose replies are discarded.
 func (l *redisLink) requests(lose func()) error {
-	in, out := bufio.NewReaderSize(l.node, 64<<10), bufio.NewWriterSize(l.up, 64<<10)
+	in, out := bufio.NewReaderSize(l.node, 64<<10), bufio.NewWriterSize(paced{l.up, &l.proxy.pace.up}, 64<<10)
 	appends := false
 	for {
 		words, raw, err := readCommand(in)
@@ -193,7 +193,6 @@ func (l *redisLink) requests(lose func()) error {
 		if losing {
 			lose() // before Redis can answer
 		}
-		l.proxy.pace.up.wait(len(raw))
 		if _, err := out.Write(raw); err != nil {
 			return err
 		}
