@@ -94,8 +94,6 @@ func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	addr := clustertest.StartRealRedis(t, "--dir", dir, "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
-	r := redis.NewClient(&redis.Options{Addr: addr})
-	defer r.Close()
 	n := joinFor(t, addr, func(c *Config) { c.SaveInterval = 50 * time.Millisecond })
 	socket := &ackSocket{}
 	s, err := n.Connect(t.Context(), "large", room.ConnectOptions{Client: "c", Socket: socket, Grant: room.Grant{Permission: room.ReadWrite}})
@@ -116,11 +114,7 @@ func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 	}
 	acks := components / at
 	socket.await(t, acks)
-	clustertest.Eventually(t, "the room to be saved", func() bool {
-		i := n.life.Load()
-		size, err := r.HGet(t.Context(), i.Keys.Meta(replog.PartitionOf("large")), "size").Int64()
-		return err == nil && size == 0
-	})
+	clustertest.Eventually(t, "the room to be saved", func() bool { return untrimmed(t, n, "large") == 0 })
 	dice := rand.New(rand.NewPCG(1, 2))
 	before, saves, edits := sizeOfFiles(t, dir), n.Stats().Saves, 0
 	const rounds, perRound = 15, 77
@@ -144,7 +138,7 @@ func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 
 // dear creates a room that is expensive to save, so its saves are postponed: the edited page also
 // holds a 2 MiB value.
-func dear(t *testing.T, n *Node, r *redis.Client) (s room.Session, edit func(times int)) {
+func dear(t *testing.T, n *Node) (s room.Session, edit func(times int)) {
 	t.Helper()
 	socket := &ackSocket{}
 	s, err := n.Connect(t.Context(), "dear", room.ConnectOptions{Client: "c", Socket: socket, Grant: room.Grant{Permission: room.ReadWrite}})
@@ -153,7 +147,7 @@ func dear(t *testing.T, n *Node, r *redis.Client) (s room.Session, edit func(tim
 	}
 	s.Receive(fmt.Appendf(nil, `{"type":"patch","messageId":"m","documentPatches":[{"large":{"_exists":true,"v":%q},"small":{"_exists":true}}]}`, strings.Repeat("v", 2<<20)))
 	socket.await(t, 1)
-	clustertest.Eventually(t, "the room to be saved", func() bool { return untrimmed(t, n, r) == 0 })
+	clustertest.Eventually(t, "the room to be saved", func() bool { return untrimmed(t, n, "dear") == 0 })
 	acks := 1
 	return s, func(times int) {
 		for range times {
@@ -164,12 +158,18 @@ func dear(t *testing.T, n *Node, r *redis.Client) (s room.Session, edit func(tim
 	}
 }
 
-// untrimmed returns the size in bytes of the dear room's log.
-func untrimmed(t *testing.T, n *Node, r *redis.Client) int {
+// untrimmed returns the size in bytes of a room's log.
+func untrimmed(t *testing.T, n *Node, name string) (size int) {
 	t.Helper()
-	size, err := r.HGet(t.Context(), n.life.Load().Keys.Meta(replog.PartitionOf("dear")), "size").Int()
+	i := n.life.Load()
+	r := redis.NewUniversalClient(i.config.Redis) // the node may have left
+	defer r.Close()
+	entries, err := r.XRange(t.Context(), i.Keys.Log(replog.PartitionOf(name)), "-", "+").Result()
 	if err != nil {
 		t.Fatal(err)
+	}
+	for _, e := range entries {
+		size += len(e.Values["b"].(string))
 	}
 	return size
 }
@@ -178,10 +178,8 @@ func untrimmed(t *testing.T, n *Node, r *redis.Client) int {
 func TestExpensiveRoomIsSavedAndEvictedWhenIdle(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
-	r := redis.NewClient(&redis.Options{Addr: addr})
-	defer r.Close()
 	n := joinFor(t, addr, func(c *Config) { c.SaveInterval, c.RoomIdleTimeout = 20*time.Millisecond, 500*time.Millisecond })
-	s, edit := dear(t, n, r)
+	s, edit := dear(t, n)
 	edit(3)
 	saves := n.Stats().Saves
 	time.Sleep(200 * time.Millisecond) // give saves time to start
@@ -198,18 +196,16 @@ func TestExpensiveRoomIsSavedAndEvictedWhenIdle(t *testing.T) {
 // A partition's new owner does not have to replay a long log.
 func TestLongLogIsSavedBeforeHandover(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
-	r := redis.NewClient(&redis.Options{Addr: addr})
-	defer r.Close()
 	n := joinFor(t, addr, func(c *Config) { c.SaveInterval = 20 * time.Millisecond })
-	_, edit := dear(t, n, r)
+	_, edit := dear(t, n)
 	edit(200)
-	if got := untrimmed(t, n, r); got < 200_000 {
+	if got := untrimmed(t, n, "dear"); got < 200_000 {
 		t.Fatalf("the log has %d bytes", got)
 	}
 	if err := n.Leave(t.Context(), protocol.CloseRestart); err != nil {
 		t.Error(err)
 	}
-	if got := untrimmed(t, n, r); got > 128<<10 {
+	if got := untrimmed(t, n, "dear"); got > 128<<10 {
 		t.Errorf("a log of %d bytes is handed over", got)
 	}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -28,10 +29,12 @@ func pair(t *testing.T, addr string, first, second func(*Config)) (a, b *Node, n
 	return a, b, roomOf(a)
 }
 
-// roomOf names a room that a node owns.
-func roomOf(n *Node) string {
+// roomOf names a room that a node owns, outside the partitions of the given rooms.
+func roomOf(n *Node, apart ...string) string {
 	for i := 0; ; i++ {
-		if name := fmt.Sprint("room", i); n.life.Load().ownership.Owns(replog.PartitionOf(name)) {
+		name := fmt.Sprint("room", i)
+		p := replog.PartitionOf(name)
+		if n.life.Load().ownership.Owns(p) && !slices.ContainsFunc(apart, func(r string) bool { return replog.PartitionOf(r) == p }) {
 			return name
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -49,9 +48,8 @@ func TestLongReadOnlyPatchesStayOutOfRedis(t *testing.T) {
 	reader.session.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%v,"lastTimestamp":0,"padding":%q}`, protocol.Version, long))
 	reader.gets(`"presence"`)
 	reader.gets(`"synced"`)
-	i := n.life.Load()
-	if size, err := i.Control.HGet(t.Context(), i.Keys.Meta(replog.PartitionOf("r")), "size").Int(); err != nil || size > 5000 {
-		t.Errorf("%d bytes were appended: %v", size, err)
+	if size := untrimmed(t, n, "r"); size > 5000 {
+		t.Errorf("%d bytes were appended", size)
 	}
 
 	// After a token refresh, the edge learns the new permission only from the owner.

@@ -73,14 +73,24 @@ func (o owners) Alone() bool             { return o.i.ownership.Alone() }
 func (o owners) Owns(partition int) bool { return o.i.ownership.Owns(partition) }
 
 func (o owners) Appended(partition int, owner, id string, batch []byte) {
+	if _, clustered := o.i.Reading.(*redis.ClusterClient); clustered { // there, each log has its own reader
+		return
+	}
 	id, before, _ := strings.Cut(id, " ")
-	_, clustered := o.i.Reading.(*redis.ClusterClient) // there, each log has its own reader
-	switch {
-	case owner == "" || clustered:
-	case owner == o.i.ID:
+	o.forward(owner, partition, id, before, batch)
+	// An edge knows an owner only from its outputs, so it may know none, or the previous one.
+	if assigned := o.i.ownership.Assigned(partition); assigned != owner {
+		o.forward(assigned, partition, id, before, batch)
+	}
+}
+
+func (o owners) forward(to string, partition int, id, before string, batch []byte) {
+	switch to {
+	case "":
+	case o.i.ID:
 		o.ReceiveBatch(partition, id, before, batch)
 	default:
-		o.i.outbox.Appended(owner, partition, id, before, batch)
+		o.i.outbox.Appended(to, partition, id, before, batch)
 	}
 }
 

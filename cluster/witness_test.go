@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/room"
@@ -79,8 +81,10 @@ func (w *witness) drawn(key string) {
 func connectAs(t *testing.T, n *Node, roomID, client string, may room.Permission) *witness {
 	t.Helper()
 	w := &witness{t: t}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
 	var err error
-	w.session, err = n.Connect(t.Context(), roomID, room.ConnectOptions{Client: client, Socket: w, Grant: room.Grant{Permission: may}})
+	w.session, err = n.Connect(ctx, roomID, room.ConnectOptions{Client: client, Socket: w, Grant: room.Grant{Permission: may}})
 	if err != nil {
 		t.Fatal(err)
 	}

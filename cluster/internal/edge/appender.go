@@ -120,7 +120,9 @@ type appending struct {
 	redis    *headroom.Server
 	full     bool            // Redis is full; append anyway
 	redialed redisx.Redialed // since the partition's last append
-	cmd      *redis.Cmd
+	// unreported is the partition's count if the append succeeds.
+	unreported int
+	cmd        *redis.Cmd
 }
 
 // take fills one round with at most one batch per partition. Partitions with little pending go
@@ -182,7 +184,8 @@ func (a *appender) takeOf(ctx context.Context, p *partition, most int, long bool
 	if p.dirty, p.full = b != nil, full && b == nil; b == nil {
 		return x, false
 	}
-	return appending{p: p, b: b, data: replog.EncodeBatch(b, a.edge.config.Written()), redis: server, full: full, redialed: a.edge.life.Redialed(p.dials)}, false
+	data := replog.EncodeBatch(b, a.edge.config.Written())
+	return appending{p: p, b: b, data: data, redis: server, full: full, redialed: a.edge.life.Redialed(p.dials), unreported: p.unreported + len(data)}, false
 }
 
 // append appends a round. It reports false if Redis is failing and everything should be retried
@@ -194,12 +197,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		if begun := begins(x.b); len(begun) > 0 { // a separate command, in case the slot is migrating; see schema.Keys
 			a.enlist(ctx, pipe, x, begun)
 		}
-		keys, args := x.p.keys[:], []any{x.data, len(x.data), a.edge.config.MaxLogBytes, x.full, &x.redialed}
-		if len(x.b.Items) == 1 && x.b.Items[0].Large != 0 {
-			keys = append(keys, a.edge.life.Keys.Large(x.p.number, a.edge.life.ID, x.b.Items[0].Large))
-			args = append(args, schema.LargeParts(x.b.Items[0].Length))
-		}
-		x.cmd = a.script.Eval(ctx, pipe, keys, args...)
+		x.cmd = a.eval(ctx, pipe, x)
 	}
 	_, _ = pipe.Exec(ctx) // each command has its own error
 	var failure error
@@ -215,7 +213,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		switch {
 		case err == nil:
 			x.p.sender.Appended(x.b)
-			x.p.progress, x.p.dials, owner = time.Now(), dials, x.p.owner
+			x.p.progress, x.p.dials, x.p.unreported, owner = time.Now(), dials, x.unreported, x.p.owner
 			a.edge.config.Counts.Appended.Add(1)
 			for k := range x.b.Items {
 				if it := &x.b.Items[k]; len(it.Text) > 0 {
@@ -255,12 +253,33 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 			}
 		}
 		x.p.sending.Unlock()
-		a.edge.config.Owners.Appended(x.p.number, owner, id, x.data)
+		if err == nil {
+			a.edge.config.Owners.Appended(x.p.number, owner, id, x.data)
+		}
 	}
 	if failure != nil {
 		a.edge.life.Trouble.Note("the log cannot be appended to", failure)
 	}
 	return failure == nil
+}
+
+// sizeSteps divides a log's limit into the steps in which an edge adds to the log's size: 4 KiB by
+// default. Counting every short batch would cost Redis 5 % more for each edit. The size is therefore
+// off by up to one step per edge. It is corrected whenever a trim empties the log.
+const sizeSteps = 8192
+
+// eval queues the script that appends x.
+func (a *appender) eval(ctx context.Context, pipe redis.Pipeliner, x *appending) *redis.Cmd {
+	limit, keys, args := a.edge.config.MaxLogBytes, x.p.keys[:], []any{x.data, &x.redialed}
+	large := len(x.b.Items) == 1 && x.b.Items[0].Large != 0
+	if large || x.full || x.unreported >= limit/sizeSteps {
+		args, x.unreported = append(args, x.unreported, limit, x.full), 0
+	}
+	if large {
+		keys = append(keys, a.edge.life.Keys.Large(x.p.number, a.edge.life.ID, x.b.Items[0].Large))
+		args = append(args, schema.LargeParts(x.b.Items[0].Length))
+	}
+	return a.script.Eval(ctx, pipe, keys, args...)
 }
 
 // enlist adds rooms to the set of all rooms.

@@ -38,7 +38,8 @@ type Owners interface {
 	// Owns reports whether this node owns a partition.
 	Owns(partition int) bool
 	// Appended notifies a partition's owner that a batch is in its log. id is the entry's id
-	// followed by its reference to the previous entry. Delivery is best effort.
+	// followed by its reference to the previous entry. owner is the last one heard from, if any.
+	// Delivery is best effort.
 	Appended(partition int, owner, id string, batch []byte)
 }
 

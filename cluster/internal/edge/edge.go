@@ -83,6 +83,8 @@ type partition struct {
 	later   bool      // kickLater has scheduled an append
 	softAt  time.Time // time of the last presence-only append
 	dials   uint64    // see [redisx.Clients.Dials]; as of the last append
+	// unreported is the bytes appended but not yet added to the log's size; see sizeSteps.
+	unreported int
 	// These determine when unconfirmed batches are retransmitted.
 	progress    time.Time
 	retransmits int

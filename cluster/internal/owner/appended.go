@@ -89,7 +89,7 @@ func (r *readers) polled(all bool) (list []*partition, streams, ids []string) {
 	cooled, now := false, time.Now()
 	r.mu.Lock()
 	for p, x := range r.reading {
-		if !x.PollDue(all) {
+		if !x.PollDue(all, now) {
 			continue
 		}
 		if x.Cool(replog.ReadPolled, now) {

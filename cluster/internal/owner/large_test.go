@@ -27,7 +27,7 @@ func TestALargeMessageAfterAGapKeepsItsText(t *testing.T) {
 	add := func(b *replog.Batch, texts ...string) replog.ID {
 		keys := append([]string{k.Log(1), k.Meta(1)}, texts...)
 		data := replog.EncodeBatch(b, format.Newest)
-		ids, err := schema.AppendScript.Run(ctx, r, keys, data, len(data), 1<<20, 0, 0, 1).Text()
+		ids, err := schema.AppendScript.Run(ctx, r, keys, data, 0, len(data), 1<<20, 0, 1).Text()
 		must(err)
 		id, err := replog.ParseID(strings.Fields(ids)[0])
 		must(err)

@@ -19,7 +19,7 @@ func TestLogSizeFollowsAppendsAndTrims(t *testing.T) {
 	batch := &replog.Batch{Edge: "e", Number: 1}
 	data := replog.EncodeBatch(batch, format.Newest)
 	add := func() (string, error) { // the second entry crosses the limit
-		ids, err := schema.AppendScript.Run(ctx, r, []string{k.Log(1), k.Meta(1)}, data, len(data), len(data)+1, 0, 0).Text()
+		ids, err := schema.AppendScript.Run(ctx, r, []string{k.Log(1), k.Meta(1)}, data, 0, len(data), len(data)+1, 0).Text()
 		id, _, _ := strings.Cut(ids, " ")
 		return id, err
 	}

@@ -38,9 +38,10 @@ type Ownership struct {
 	heavy                     heavyTurns
 	// handing limits concurrent handovers. A partition is paused during its handover, and the pause
 	// grows with the number in progress.
-	handing handOverTurns
-	loads   loads                                      // see loads.go
-	victims atomic.Pointer[map[*partition][]largeRoom] // see shed.go
+	handing  handOverTurns
+	loads    loads                                      // see loads.go
+	assigned atomic.Pointer[assignment]                 // as of the last round of contend
+	victims  atomic.Pointer[map[*partition][]largeRoom] // see shed.go
 
 	looking    sync.Mutex
 	lookScript redisx.Pipelined
@@ -247,9 +248,19 @@ func (s *assignment) owner(n, needs int) string {
 	return s.newest[able[n%len(able)]].Incarnation
 }
 
+// Assigned returns the incarnation that the ring last chose for a partition, or "" if there is none.
+// It is a hint: that node may not own the partition yet, or may have died.
+func (o *Ownership) Assigned(n int) string {
+	if s := o.assigned.Load(); s != nil {
+		return s.owner(n, 0)
+	}
+	return ""
+}
+
 // contend claims and hands over partitions to match the assignment.
 func (o *Ownership) contend(ctx context.Context) {
 	s := o.assignment()
+	o.assigned.Store(&s)
 	if !o.life.Lease.Valid() {
 		return
 	}

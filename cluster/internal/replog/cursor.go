@@ -37,6 +37,8 @@ const (
 	// After an entry from an edge without a link, a log is read with a blocking command for a time
 	// that doubles from firstAlone to longestAlone. Usually the link is just not up yet.
 	firstAlone, longestAlone = time.Second, 30 * time.Second
+	// pollAfter is how long after its last forwarded entry periodic polls include a log again.
+	pollAfter = 100 * time.Millisecond
 	// maxEarly limits the out-of-order entries buffered per partition.
 	maxEarly = 64
 )
@@ -56,11 +58,12 @@ type Cursor struct {
 	After ID // the last entry passed on; reads start after it
 	Mode  ReadMode
 
-	enqueue  func([]Entry) bool
-	used     time.Time        // when the last entry arrived
-	alone    time.Time        // until then, assume that some edge does not forward
-	aloneFor time.Duration    // the length of the last such period
-	early    map[string]Entry // entries that arrived before their predecessor, by its id
+	enqueue   func([]Entry) bool
+	used      time.Time        // when the last entry arrived
+	forwarded time.Time        // when the last forwarded entry was passed on
+	alone     time.Time        // until then, assume that some edge does not forward
+	aloneFor  time.Duration    // the length of the last such period
+	early     map[string]Entry // entries that arrived before their predecessor, by its id
 }
 
 // NewCursor returns a cursor that passes the entries after a position to enqueue. If enqueue
@@ -81,9 +84,10 @@ func (c *Cursor) Cool(from ReadMode, now time.Time) bool {
 	return true
 }
 
-// PollDue reports whether a poll includes the log. One that is not periodic only fills gaps.
-func (c *Cursor) PollDue(periodic bool) bool {
-	return c.Mode == ReadPolled && (periodic || len(c.early) > 0)
+// PollDue reports whether a poll includes the log. One that is not periodic only fills gaps. A log
+// whose entries keep being forwarded needs no periodic poll, because the next one reveals any gap.
+func (c *Cursor) PollDue(periodic bool, now time.Time) bool {
+	return c.Mode == ReadPolled && (len(c.early) > 0 || periodic && now.Sub(c.forwarded) >= pollAfter)
 }
 
 // Forwarded takes an entry from an edge. It reports whether an earlier entry is missing.
@@ -112,7 +116,11 @@ func (c *Cursor) Forwarded(e Entry, now time.Time) (gap bool) {
 		delete(c.early, next.Before)
 		entries = append(entries, next)
 	}
-	if c.pass(entries, now) && now.After(c.alone) {
+	if !c.pass(entries, now) {
+		return false
+	}
+	c.forwarded = now
+	if now.After(c.alone) {
 		c.Mode = ReadPolled
 	}
 	return false

@@ -54,6 +54,9 @@ func (w *world) appendFrom(n *node) {
 	}
 	if n.linked {
 		w.forwards = append(w.forwards, forward{e, n.edge.owner})
+		if assigned := w.nodes[w.rng.IntN(len(w.nodes))].id; assigned != n.edge.owner { // rings disagree
+			w.forwards = append(w.forwards, forward{e, assigned})
+		}
 	}
 }
 

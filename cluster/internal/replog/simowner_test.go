@@ -113,7 +113,7 @@ func (w *world) forwardArrives() {
 func (w *world) readLog(n *node) {
 	o, c := n.own, n.own.cursor
 	if len(o.arriving) == 0 {
-		if c.Cool(c.Mode, w.now); c.Mode == ReadPolled && !c.PollDue(!w.fault(50)) {
+		if c.Cool(c.Mode, w.now); c.Mode == ReadPolled && !c.PollDue(!w.fault(50), w.now) {
 			return
 		}
 		found := entriesAfter(w.log, c.After)

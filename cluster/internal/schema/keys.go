@@ -24,7 +24,7 @@ func (k Keys) Own(n int) string { return k.Partition(n, "own") }
 // Log is a stream of batches: p (the previous id), b.
 func (k Keys) Log(n int) string { return k.Partition(n, "log") }
 
-// Meta is a hash of log metadata: size (bytes), last (id), history and unchecked (see
+// Meta is a hash of log metadata: size (bytes, roughly), last (id), history and unchecked (see
 // append.lua), large (parts stored beside the log).
 func (k Keys) Meta(n int) string { return k.Partition(n, "meta") }
 
