@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,14 +125,15 @@ func (c Config) withDefaults() Config {
 // Server upgrades HTTP requests on any path to WebSocket and connects them to
 // rooms. It is an http.Handler, safe for concurrent use.
 type Server struct {
-	config     Config
-	metrics    *metrics
-	gatherer   *gatherer
-	entrance   *entrance
-	refused    refusalNotices
-	arrivals   *rate.Limiter // nil: no limit
-	proxies    []netip.Prefix
-	allowances [allWho]allowance
+	config      Config
+	metrics     *metrics
+	gatherer    *gatherer
+	largeWrites chan struct{} // a semaphore; see writeInTurn
+	entrance    *entrance
+	refused     refusalNotices
+	arrivals    *rate.Limiter // nil: no limit
+	proxies     []netip.Prefix
+	allowances  [allWho]allowance
 	// passedOver limits the bytes per second that are read and discarded.
 	passedOver *rate.Limiter
 	began      time.Time
@@ -186,6 +188,7 @@ func NewServer(c Config) (*Server, error) {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.gatherer = newGatherer(s, s.config.GatherDelay)
+	s.largeWrites = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 	s.pinger.Go(s.ping)
 	return s, nil
 }

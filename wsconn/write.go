@@ -214,6 +214,12 @@ func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 // progress.
 func (c *conn) writeAll(data []byte) error {
 	for len(data) > 0 {
+		if isLarge(data) {
+			if n := c.writeInTurn(data[:pieceBytes]); n > 0 {
+				data = data[n:]
+				continue
+			}
+		}
 		c.writeSince.Store(c.server.now() + 1)
 		n, err := c.net.WriteSome(data[:min(len(data), pieceBytes)])
 		c.writeSince.Store(0)
@@ -224,6 +230,20 @@ func (c *conn) writeAll(data []byte) error {
 		data = data[n:]
 	}
 	return nil
+}
+
+// writeInTurn writes what the kernel accepts at once, and returns how much that was. Sockets with
+// large frames take turns, on half of the processors. If they occupied all of them, Go would poll
+// the network only every 10 ms, and an edit would wait that long at every hop. A turn never blocks,
+// so a slow peer delays no one.
+func (c *conn) writeInTurn(piece []byte) int {
+	c.server.largeWrites <- struct{}{}
+	n := c.net.WriteNow(piece)
+	<-c.server.largeWrites
+	if n > 0 {
+		c.wrote(n)
+	}
+	return n
 }
 
 func (c *conn) wrote(n int) {
