@@ -114,6 +114,24 @@ func TestOneLargeMessageMayWait(t *testing.T) {
 	})
 }
 
+// Sockets take turns to write large frames. Clients that stop reading must not keep their turns.
+func TestStalledClientsDoNotDelayLargeFrames(t *testing.T) {
+	rooms := newLobby()
+	url := listen(t, newServer(t, wsconn.Config{Rooms: rooms, WriteTimeout: time.Hour}))
+	large := strings.Repeat("L", 16<<20) // more than the kernel buffers
+	frame := protocol.NewFrame([]byte(large))
+	for range runtime.GOMAXPROCS(0) {
+		stalled := dial(t, url+"/?"+who)
+		next(t, rooms.guests).Socket.Send(frame)
+		if _, err := stalled.Read(make([]byte, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	good := dial(t, url+"/?"+who)
+	next(t, rooms.guests).Socket.Send(frame)
+	good.expect(large)
+}
+
 func TestOrderIsKept(t *testing.T) {
 	rooms := newLobby()
 	url := listen(t, newServer(t, wsconn.Config{Rooms: rooms, MaxQueueBytes: 32 << 20})) // holds every message
