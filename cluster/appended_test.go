@@ -11,19 +11,31 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
+// forwarding returns two nodes, a room that the first one owns, and a client that has edited it
+// through the second. That node's link to the owner is up.
+func forwarding(t *testing.T) (owner, edge *Node, name string, w *witness) {
+	t.Helper()
+	owner, edge, name = pair(t, clustertest.StartForgetfulRedis(t).Addr, nil, nil)
+	w = visit(t, edge, name, "w")
+	w.drawn("first")
+	clustertest.Eventually(t, "the link", func() bool { return linked(edge) })
+	return owner, edge, name, w
+}
+
+// holdReads blocks a node's new stream reads until they are released. It returns once one is blocked.
+func holdReads(n *Node) *held {
+	reads := holdCommands(func(cmd redis.Cmder) bool { return cmd.Name() == "xread" })
+	n.life.Load().Reading.AddHook(reads)
+	<-reads.reached
+	return reads
+}
+
 // An owner that receives appended batches from the edges does not wait for Redis.
 func TestEdgesForwardAppendsToOwners(t *testing.T) {
 	t.Parallel()
-	r := clustertest.StartForgetfulRedis(t)
-	owner, edge, name := pair(t, r.Addr, nil, nil)
-	w := visit(t, edge, name, "w")
-	w.drawn("first")
-	clustertest.Eventually(t, "the link", func() bool { return linked(edge) })
+	owner, _, _, w := forwarding(t)
 	w.drawn("told") // from here on the owner need not read the log
-	reads := holdCommands(func(cmd redis.Cmder) bool { return cmd.Name() == "xread" })
-	owner.life.Load().Reading.AddHook(reads)
-	defer reads.release()
-	<-reads.reached
+	defer holdReads(owner).release()
 	for n := range 20 {
 		w.drawn(fmt.Sprint("k", n))
 	}
@@ -33,18 +45,11 @@ func TestEdgesForwardAppendsToOwners(t *testing.T) {
 // a handover, must not have to wait until the owner polls.
 func TestEdgesForwardAppendsToOwnersTheyHaveNotHeardFrom(t *testing.T) {
 	t.Parallel()
-	r := clustertest.StartForgetfulRedis(t)
-	owner, edge, first := pair(t, r.Addr, nil, nil)
-	w := visit(t, edge, first, "w")
-	w.drawn("first")
-	clustertest.Eventually(t, "the link", func() bool { return linked(edge) })
+	owner, edge, first, _ := forwarding(t)
 	name := roomOf(owner, first)
 	local := visit(t, owner, name, "local")
 	local.drawn("first")
-	reads := holdCommands(func(cmd redis.Cmder) bool { return cmd.Name() == "xread" })
-	owner.life.Load().Reading.AddHook(reads)
-	defer reads.release()
-	<-reads.reached
+	defer holdReads(owner).release()
 	local.drawn("second") // a read that was already blocking ends with this
 	visit(t, edge, name, "newcomer").drawn("third")
 }

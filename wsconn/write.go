@@ -214,14 +214,15 @@ func (c *conn) next(buffer *[]byte, begun bool) (data []byte, more bool) {
 // progress.
 func (c *conn) writeAll(data []byte) error {
 	for len(data) > 0 {
+		piece := data[:min(len(data), pieceBytes)]
 		if isLarge(data) {
-			if n := c.writeInTurn(data[:pieceBytes]); n > 0 {
+			if n := c.writeInTurn(piece); n > 0 {
 				data = data[n:]
 				continue
 			}
 		}
 		c.writeSince.Store(c.server.now() + 1)
-		n, err := c.net.WriteSome(data[:min(len(data), pieceBytes)])
+		n, err := c.net.WriteSome(piece)
 		c.writeSince.Store(0)
 		c.wrote(n)
 		if err != nil {
