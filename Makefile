@@ -70,8 +70,15 @@ test: docker-deps test-go test-integration ## run every test (installs what they
 	@# The container tests mostly wait out faults, so run other tests alongside them.
 	$(MAKE) --no-print-directory --jobs=2 --output-sync=target --assume-old=test-deps --assume-old=docker-deps --assume-old=build test-docker chart-test test-release lint
 
+.PHONY: check
+check: lint-go ## run the Go linters and the short Go tests (needs only Go)
+	go test -short ./...
+
 .PHONY: lint
-lint: bin/golangci-lint ## run gofmt and golangci-lint (with go vet) on every Go module; see .golangci.yml
+lint: lint-go ## run every linter
+
+.PHONY: lint-go
+lint-go: bin/golangci-lint ## run gofmt and golangci-lint (with go vet) on every Go module; see .golangci.yml
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	status=0; for module in $(GO_MODULES); do \
 	  (cd $$module && nice $(abspath bin/golangci-lint) run --config $(abspath .golangci.yml) --timeout 15m ./...) || status=1; \
