@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http/httptest"
-	"os/exec"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -201,10 +200,7 @@ func TestJoinWithPortInUse(t *testing.T) {
 // A node started before its Redis joins once Redis is up. New connections use the current password.
 func TestJoinWaitsForRedisToStart(t *testing.T) {
 	clustertest.NoLeaks(t)
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed, so this is not tested here but in integration/docker")
-	}
+	path := clustertest.RedisServer(t)
 	addr := clustertest.FreeAddr(t)
 	config := joinConfig(addr)
 	config.Redis.Password = "old"

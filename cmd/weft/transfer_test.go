@@ -99,6 +99,9 @@ func startRedis(t *testing.T, args ...string) (url string) {
 
 func startRedisAt(t *testing.T, address string, args ...string) (url string) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("needs redis-server")
+	}
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
 		t.Skip("redis-server is not installed: integration/docker tests this, too")

@@ -24,13 +24,23 @@ func Eventually(t testing.TB, what string, is func() bool) {
 	}
 }
 
-// StartRealRedis runs redis-server, or skips the test if there is none.
-func StartRealRedis(t *testing.T, args ...string) (addr string) {
+// RedisServer returns the path of redis-server. It skips the test if there is none, and under -short.
+func RedisServer(t testing.TB) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("needs redis-server")
+	}
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
 		t.Skip("redis-server is not installed, so this is not tested here but in integration/docker")
 	}
+	return path
+}
+
+// StartRealRedis runs redis-server, or skips the test if there is none.
+func StartRealRedis(t *testing.T, args ...string) (addr string) {
+	t.Helper()
+	path := RedisServer(t)
 	addr = FreeAddr(t)
 	RunRealRedis(t, path, addr, args...)
 	c := redis.NewClient(&redis.Options{Addr: addr})
@@ -71,9 +81,7 @@ type ForgetfulRedis struct {
 // StartForgetfulRedis starts a ForgetfulRedis, or skips the test if there is no redis-server.
 func StartForgetfulRedis(t testing.TB) *ForgetfulRedis {
 	t.Helper()
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		t.Skip("redis-server is not installed")
-	}
+	RedisServer(t)
 	r := &ForgetfulRedis{t: t, Addr: FreeAddr(t), dir: t.TempDir()}
 	r.Client = redis.NewClient(&redis.Options{Addr: r.Addr, MaxRetries: -1})
 	t.Cleanup(func() { _ = r.Close() })

@@ -70,6 +70,9 @@ func TestSimulationNeedsEveryGuard(t *testing.T) {
 	if raceDetector {
 		t.Skip("the mutants are built without the race detector; run this test without it")
 	}
+	if testing.Short() {
+		t.Skip("builds and runs the mutants")
+	}
 	mutant := buildMutant(t)
 	found := regexp.MustCompile(`seed \d+: violation: .{1,120}`)
 	for _, m := range mutations {

@@ -28,6 +28,9 @@ func TestSimulation(t *testing.T) {
 	n := *seeds
 	if n == 0 {
 		n = defaultSeeds
+		if testing.Short() {
+			n = 100
+		}
 	}
 	if seed, err := firstFailure(n); err != nil {
 		t.Fatalf("seed %d: %v\nto reproduce: go test -run TestSimulation ./cluster/internal/replog -seed %d -v", seed, err, seed)
