@@ -68,5 +68,5 @@ func (w *authWatch) troubles() []string {
 	if f == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("authorizer: cannot decide since %s, so no new client can connect: %s", f.since.UTC().Format(time.RFC3339), oneLine(f.err))}
+	return []string{fmt.Sprintf("authorizer: failing since %s, so no new client can connect: %s", f.since.UTC().Format(time.RFC3339), oneLine(f.err))}
 }

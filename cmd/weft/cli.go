@@ -73,7 +73,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 
 func (p *program) dispatch(ctx context.Context, args []string, commands []command) error {
 	if len(args) == 0 {
-		return settings.Misused("nothing to do: see weft --help")
+		return settings.Misused("no command given: see weft --help")
 	}
 	help := false
 	switch args[0] {

@@ -148,7 +148,7 @@ func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, 
 	}
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
-		return false, nil, errors.New("it does not answer")
+		return false, nil, errors.New("the server does not answer")
 	}
 	defer response.Body.Close()
 	if response.StatusCode == http.StatusNotFound || response.StatusCode == http.StatusMisdirectedRequest {

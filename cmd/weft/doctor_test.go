@@ -99,7 +99,7 @@ func TestDoctorAsksTheAPI(t *testing.T) {
 		}
 	}
 	open := at()
-	examine(0, open, "it is ready")
+	examine(0, open, "the server is ready")
 	if code, out, stderr := weft(t, nil, "cordon", nodeName(new(settings.Server)), "--api-url", open); code != 0 {
 		t.Fatalf("status %d, %s%s", code, out, stderr)
 	}
@@ -117,7 +117,7 @@ func TestDoctorHoldsASocket(t *testing.T) {
 			t.Errorf("status %d, %s%s; want %d, %q", got, out, stderr, code, want)
 		}
 	}
-	hold(0, "ws://"+s.listen, "from one ping to the next")
+	hold(0, "ws://"+s.listen, "between two pings")
 	hold(1, "ws://"+s.listen, "fewer than two pings arrived in 50ms", "--hold", "50ms")
 	rarePings := start(t, withSecret) // pings every 25 s
 	hold(2, "ws://"+impatient(t, rarePings.listen, 2*time.Second), "the socket was closed after")

@@ -29,7 +29,7 @@ func (o *loadOptions) table() settings.Table {
 		workloads = append(workloads, string(w))
 	}
 	own := []*settings.Setting{
-		{Name: "url", Kind: settings.Filled(&c.URL, "URL"), Default: "ws://127.0.0.1:8080", Secret: true, Usage: "server to put under load, ws://… or wss://…, any path and query"},
+		{Name: "url", Kind: settings.Filled(&c.URL, "URL"), Default: "ws://127.0.0.1:8080", Secret: true, Usage: "server to load-test, ws://… or wss://…, any path and query"},
 		{Name: "allow-remote", Kind: settings.Switch(&c.AllowRemote), Default: "false", Usage: "allow a server that is not on this machine"},
 		{Name: "workload", Kind: settings.Choice(&o.workload, workloads...), Default: string(load.Document), Usage: "what the writers do: move blocks, move cursors, draw strokes, nothing, or move blocks in a large room that others join"},
 		{Name: "rooms", Kind: settings.Count(&c.Rooms, 1), Default: "1", Usage: "rooms"},
@@ -40,7 +40,7 @@ func (o *loadOptions) table() settings.Table {
 		{Name: "duration", Kind: settings.Duration(&c.Duration, time.Millisecond), Default: "10s", Usage: "length of the measurement"},
 		{Name: "drain", Kind: settings.Duration(&c.Drain, 0), Default: "5s", Usage: "maximum wait for in-flight messages after the measurement"},
 		{Name: "components", Kind: settings.Count(&c.Components, 0), Default: "0", Usage: "components that a room holds before the writers start; 0 for 100, or 100000 in a large room"},
-		{Name: "no-seed", Kind: settings.Switch(&c.NoSeed), Default: "false", Usage: "the rooms hold their components already: see --write-snapshot"},
+		{Name: "no-seed", Kind: settings.Switch(&c.NoSeed), Default: "false", Usage: "the rooms already contain their components: see --write-snapshot"},
 		{Name: "stroke-points", Kind: settings.Count(&c.StrokePoints, 1), Default: "4000", Usage: "length of a stroke, after which its writer begins another"},
 		{Name: "points-per-patch", Kind: settings.Count(&c.PointsPerPatch, 1), Default: "4", Usage: "points that one patch appends to a stroke"},
 		{Name: "join-interval", Kind: settings.Duration(&c.JoinInterval, 10*time.Millisecond), Default: "2s", Usage: "time between two joins of a large room"},
@@ -63,7 +63,7 @@ func (o *loadOptions) table() settings.Table {
 func (p *program) load() command {
 	o := &loadOptions{}
 	table := o.table()
-	return command{name: "load", usage: "put a server under load and measure it", table: table, inFile: inServerFile(), run: func(ctx context.Context, from settings.Sources) error {
+	return command{name: "load", usage: "load-test a server", table: table, inFile: inServerFile(), run: func(ctx context.Context, from settings.Sources) error {
 		if err := flagsOnly(table, from); err != nil {
 			return err
 		}

@@ -73,7 +73,7 @@ func (p *place) check() error {
 		}
 	}
 	if len(named) > 1 {
-		return settings.Wrong(named[0], "cannot be set together with %s: rooms are in one place", named[1])
+		return settings.Wrong(named[0], "cannot be set together with %s: choose one location for the rooms", named[1])
 	}
 	var err error
 	p.redis, err = withFiles(p.redis, p.redisFile, p.caFile)
@@ -242,7 +242,7 @@ func (p *place) joinAlone(ctx context.Context) (transfer.Rooms, func() error, er
 		return nil, nil, err
 	}
 	if len(names) > 0 {
-		return nil, nil, fmt.Errorf("nodes use this Redis, such as %s: use their API (--api-url), or stop them first", names[0])
+		return nil, nil, fmt.Errorf("this Redis is in use by running nodes, such as %s: use their API (--api-url), or stop them first", names[0])
 	}
 	c := p.cluster
 	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, "weft-command", "127.0.0.1:0", "127.0.0.1:0"

@@ -45,7 +45,7 @@ func (p *program) running() command {
 		for _, name := range slices.Sorted(maps.Keys(all)) {
 			rows = append(rows, []cell{{text: name}, {text: printable(all[name].Value)}, {text: all[name].Source}})
 		}
-		return p.style(p.stdout).table(p.stdout, []string{"SETTING", "VALUE", "FROM"}, rows)
+		return p.style(p.stdout).table(p.stdout, []string{"SETTING", "VALUE", "SOURCE"}, rows)
 	})
 }
 
@@ -110,7 +110,7 @@ func (p *program) trace() command {
 			}
 			line := fmt.Sprintf("%s  %-10s  %-3s  %-12s  %6d B  %s", f.Time.Local().Format("15:04:05.000"), printable(f.Node), f.Way, printable(f.Kind), f.Size, printable(f.Session))
 			if f.LeftOut > 0 {
-				line += fmt.Sprintf(", %d before it left out", f.LeftOut)
+				line += fmt.Sprintf(", %d earlier frames omitted", f.LeftOut)
 			}
 			return line
 		})

@@ -134,7 +134,7 @@ func printList(p *program, r *remote, items page[json.RawMessage], head []string
 	if err := p.style(p.stdout).table(p.stdout, head, rows); err != nil || items.Next == nil {
 		return err
 	}
-	_, err := fmt.Fprintf(p.stdout, "There are more: --after %s\n", printable(*items.Next))
+	_, err := fmt.Fprintf(p.stdout, "More results: --after %s\n", printable(*items.Next))
 	return err
 }
 

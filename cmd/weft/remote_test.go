@@ -49,7 +49,7 @@ func TestRoomCommands(t *testing.T) {
 	if n := strings.Count(out, "\n"); n != 1+1002 {
 		t.Errorf("%d lines", n)
 	}
-	contains(t, asks(t, url, 0, "rooms", "--prefix", "many/", "--limit", "2", "--after", "many/0100"), "many/0101", "many/0102", "There are more: --after many/0102")
+	contains(t, asks(t, url, 0, "rooms", "--prefix", "many/", "--limit", "2", "--after", "many/0100"), "many/0101", "many/0102", "More results: --after many/0102")
 
 	// The JSON output matches the API response.
 	for path, args := range map[string][]string{
@@ -158,7 +158,7 @@ func TestKick(t *testing.T) {
 	one, two := s.dial(t, "r", mint(t, "r")), s.dial(t, "r", mint(t, "r"))
 	contains(t, asks(t, url, 0, "sessions", "r"), "CLIENT ", "c       readwrite  ")
 	contains(t, asks(t, url, 1, "kick", "r", "other"), "client other is not in room r")
-	contains(t, asks(t, url, 0, "kick", "r", "c", "--ban", "10m", "--reason", "no spam"), "client c is out of room r; it may not come back for 10m\n")
+	contains(t, asks(t, url, 0, "kick", "r", "c", "--ban", "10m", "--reason", "no spam"), "client c was removed from room r; it is banned for 10m\n")
 	if end := awaitClose(t, one); end != (canvas.End{Code: 1008, Reason: "no spam"}) {
 		t.Error(end)
 	}

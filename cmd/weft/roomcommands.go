@@ -85,7 +85,7 @@ func (p *program) sessions() command {
 		if err != nil {
 			return err
 		}
-		return printList(p, &r, sessions, []string{"CLIENT", "MAY", "CONNECTED", "NODE", "METADATA"}, rowOf(func(s session) []cell {
+		return printList(p, &r, sessions, []string{"CLIENT", "PERMISSIONS", "CONNECTED", "NODE", "METADATA"}, rowOf(func(s session) []cell {
 			metadata := string(s.Metadata)
 			if metadata == "null" {
 				metadata = ""
@@ -140,11 +140,11 @@ func (p *program) kick() command {
 			}
 			return p.writeBody(text)
 		}
-		until := "it may come back at once"
+		until := "it can reconnect immediately"
 		if ban > 0 {
-			until = "it may not come back for " + settings.ShortDuration(ban)
+			until = "it is banned for " + settings.ShortDuration(ban)
 		}
-		_, err = fmt.Fprintf(p.stdout, "client %s is out of room %s; %s\n", printable(args[1]), printable(args[0]), until)
+		_, err = fmt.Fprintf(p.stdout, "client %s was removed from room %s; %s\n", printable(args[1]), printable(args[0]), until)
 		return err
 	})
 }

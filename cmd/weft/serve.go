@@ -42,7 +42,7 @@ func (p *program) serve() command {
 		if err = table.Translate(err); errors.Is(err, settings.ErrWrong) {
 			return err
 		}
-		log.Error("weft ends", "error", err)
+		log.Error("weft is exiting because of an error", "error", err)
 		return errReported
 	}}
 }
@@ -106,7 +106,7 @@ func serve(ctx context.Context, o *settings.Server, table settings.Table, log *s
 	}
 	door := publicGate(o, memory, log).counted("client", metrics)
 	onImpatience(ctx, func() {
-		log.Warn("still shutting down; one more signal ends weft at once", "unsaved", rooms.unsaved())
+		log.Warn("still shutting down; one more signal stops weft immediately", "unsaved", rooms.unsaved())
 	})
 	sockets, err := newSockets(o, rooms, revoked.Authorizer(watched), metrics, log)
 	if err != nil {
@@ -132,7 +132,7 @@ func serve(ctx context.Context, o *settings.Server, table settings.Table, log *s
 	log.Info("ready", "url", clickable(public.address()), "listen", public.address(), "admin", admin.address(), "api", cmp.Or(apart.address(), admin.address()), "store", storeName(o))
 	select {
 	case <-ctx.Done():
-		log.Info("shutting down: closing sockets and saving rooms; a second signal reports what is not saved yet, a third ends weft at once")
+		log.Info("shutting down: closing sockets and saving rooms; a second signal reports what is not saved yet, a third stops weft immediately")
 	case <-public.ended:
 		err = public.err
 	case <-admin.ended:

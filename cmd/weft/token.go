@@ -31,7 +31,7 @@ func (p *program) token() command {
 			return err
 		}
 		if roomID == "" {
-			return settings.Wrong("room", "say which room the token is for: --room ID")
+			return settings.Wrong("room", "a room is required: --room ID")
 		}
 		secret, err := auth.MintSecret(table)
 		if err != nil {

@@ -30,7 +30,7 @@ func (p *program) export() command {
 			return err
 		}
 		if dir == "" {
-			return settings.Wrong("dir", "say where the files go: --dir FOLDER")
+			return settings.Wrong("dir", "an output folder is required: --dir FOLDER")
 		}
 		source, close, err := from.source(ctx, p.stderr)
 		if err != nil {
@@ -72,7 +72,7 @@ func (p *program) imports() command {
 			return err
 		}
 		if len(dirs) != 1 {
-			return settings.Misused("say which folder the rooms are in: weft import FOLDER")
+			return settings.Misused("a folder is required: weft import FOLDER")
 		}
 		o.IfExists = transfer.IfExists(ifExists)
 		from, closeSource, err := openSource(dirs[0], p.stderr)
@@ -162,7 +162,7 @@ func (t *tally) end(err error) error {
 		}
 		sum := t.sum()
 		if t.dryRun {
-			sum = "nothing was changed; " + strings.Replace(sum, "rooms:", "rooms would be:", 1)
+			sum = "nothing was changed; " + strings.Replace(sum, "rooms:", "expected result:", 1)
 		}
 		fmt.Fprintln(t.p.stdout, sum)
 	}

@@ -174,7 +174,7 @@ func TestImportExistingRooms(t *testing.T) {
 	at := []string{"import", from, "--data-dir", to}
 	was := documents(t, to)
 
-	succeeds(t, "created   a%2Fb\nrestored  plain\ncreated   team/sketch\ncreated   ünï\nnothing was changed; rooms would be: 3 created, 1 restored\n", append(at, "--dry-run", "--if-exists", "restore")...)
+	succeeds(t, "created   a%2Fb\nrestored  plain\ncreated   team/sketch\ncreated   ünï\nnothing was changed; expected result: 3 created, 1 restored\n", append(at, "--dry-run", "--if-exists", "restore")...)
 	if now := documents(t, to); !reflect.DeepEqual(now, was) {
 		t.Errorf("a dry run produced %v from %v", now, was)
 	}
@@ -234,7 +234,7 @@ func TestTransferCannotBypassRunningServer(t *testing.T) {
 		t.Fatalf("it is not ready:\n%s", shared.log)
 	}
 	code, _, stderr := weft(t, nil, "export", "--redis-url", address, "--dir", t.TempDir())
-	if code != exitFailed || !strings.Contains(stderr, "nodes use this Redis, such as one") {
+	if code != exitFailed || !strings.Contains(stderr, "in use by running nodes, such as one") {
 		t.Errorf("status %d, %s", code, stderr)
 	}
 	shared.end(t)
@@ -243,12 +243,12 @@ func TestTransferCannotBypassRunningServer(t *testing.T) {
 func TestInvalidLocations(t *testing.T) {
 	dir := t.TempDir()
 	for want, args := range map[string][]string{
-		"dir: say where": {"export"},
+		"dir: an output folder":                           {"export"},
 		"api-url: cannot be set together with data-dir":   {"export", "--dir", dir, "--api-url", "http://x", "--data-dir", dir},
 		"data-dir: cannot be set together with redis-url": {"export", "--dir", dir, "--redis-url", "redis://x", "--data-dir", dir},
-		"say which folder":              {"import", "--data-dir", dir},
-		`if-exists: "no" is not one of`: {"import", dir, "--if-exists", "no"},
-		"redis-url: ":                   {"import", dir, "--redis-url", "x"},
+		"a folder is required":                            {"import", "--data-dir", dir},
+		`if-exists: "no" is not one of`:                   {"import", dir, "--if-exists", "no"},
+		"redis-url: ":                                     {"import", dir, "--redis-url", "x"},
 	} {
 		if code, out, stderr := weft(t, nil, args...); code != exitSetting || out != "" || !strings.Contains(stderr, want) {
 			t.Errorf("%q: status %d, %q, %q; want %q", args, code, out, stderr, want)

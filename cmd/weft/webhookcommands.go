@@ -66,7 +66,7 @@ func (p *program) webhooksFailed() command {
 		if err != nil {
 			return err
 		}
-		return printList(p, &r, failed, []string{"EVENT", "ENDPOINT", "TYPE", "ROOM", "HAPPENED", "TRIES", "ERROR"}, rowOf(func(f struct {
+		return printList(p, &r, failed, []string{"EVENT", "ENDPOINT", "TYPE", "ROOM", "CREATED", "ATTEMPTS", "ERROR"}, rowOf(func(f struct {
 			ID, Endpoint, Type, Room, Error string
 			Time                            time.Time
 			Tries                           int

@@ -53,7 +53,7 @@ func TestNodeCommands(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	contains(t, asks(t, server.URL, 1, "trace", "a&b"), "  n1          in   patch             70 B  s of a&b, 2 before it left out\n")
+	contains(t, asks(t, server.URL, 1, "trace", "a&b"), "  n1          in   patch             70 B  s of a&b, 2 earlier frames omitted\n")
 	contains(t, asks(t, server.URL, 0, "drain", "n 1"), "node n 1 is draining\n")
 	contains(t, asks(t, server.URL, 0, "drain", "n 1", "--json"), `"state":"draining"`)
 	contains(t, asks(t, server.URL, 1, "events"), "  n1          ownership  node died n2, partitions: 2, 2 times, in 0.04 s\n", "the server has ended the stream")

@@ -77,7 +77,7 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 	}
 	a.metrics.requests.WithLabelValues(o.id, strconv.Itoa(noted.answered())).Inc()
 	if o.method != http.MethodGet && x.caller != nil {
-		a.config.Logger.Info("the API was asked to change something", "operation", o.id, "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
+		a.config.Logger.Info("API write request", "operation", o.id, "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
 	}
 }
 

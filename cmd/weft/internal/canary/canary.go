@@ -36,7 +36,7 @@ type Config struct {
 }
 
 // ErrConfig is wrapped by errors about the config.
-var ErrConfig = errors.New("wrong config")
+var ErrConfig = errors.New("invalid configuration")
 
 // key is the key the canary writes. It is the same on every run, because each deleted key leaves a
 // tombstone in the room.

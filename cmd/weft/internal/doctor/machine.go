@@ -38,9 +38,9 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 		f.Todo = cmp.Or(f.Todo, "check that weft is running and that --api-url is its admin address")
 		return []Finding{f}
 	case ready:
-		all = append(all, Finding{Check: "server", Text: "it is ready"})
+		all = append(all, Finding{Check: "server", Text: "the server is ready"})
 	default:
-		all = append(all, Finding{Check: "server", Level: Error, Text: "it is not ready", Todo: "see the findings below and the server's log"})
+		all = append(all, Finding{Check: "server", Level: Error, Text: "the server is not ready", Todo: "see the findings below and the server's log"})
 	}
 	for _, note := range notes {
 		level := Warning

@@ -36,7 +36,7 @@ func (c Config) ports(ctx context.Context) (all []Finding) {
 func (c Config) reach(ctx context.Context, gossip, peer string) []Finding {
 	r, err := cluster.Reach(ctx, gossip, peer, c.GossipKeys)
 	if err != nil {
-		return []Finding{{Check: "gossip port", Level: Error, At: gossip, Text: "it cannot be checked", Todo: err.Error()}}
+		return []Finding{{Check: "gossip port", Level: Error, At: gossip, Text: "could not be checked", Todo: err.Error()}}
 	}
 	tried := func(check, at, well string, err error, level Level, todo string) Finding {
 		if err == nil {
@@ -45,9 +45,9 @@ func (c Config) reach(ctx context.Context, gossip, peer string) []Finding {
 		return Finding{Check: check, Level: level, At: at, Text: cause(err), Todo: todo}
 	}
 	return []Finding{
-		tried("gossip port, TCP", gossip, "it can be reached", r.GossipTCP, Error, "check that a node is running there, and open the port for TCP between all nodes"),
-		tried("gossip port, UDP", gossip, "it answers, and the answer comes back", r.GossipUDP, Error, "open the port for UDP between all nodes, both ways, and check that all have the same gossip key"),
-		tried("peer port", peer, "it can be reached", r.Peer, Warning, "open the port for TCP between all nodes: otherwise updates take the slower path through Redis, and node failures are detected late"),
+		tried("gossip port, TCP", gossip, "reachable", r.GossipTCP, Error, "check that a node is running there, and open the port for TCP between all nodes"),
+		tried("gossip port, UDP", gossip, "reachable in both directions", r.GossipUDP, Error, "open the port for UDP between all nodes, both ways, and check that all have the same gossip key"),
+		tried("peer port", peer, "reachable", r.Peer, Warning, "open the port for TCP between all nodes: otherwise updates take the slower path through Redis, and node failures are detected late"),
 	}
 }
 
@@ -70,7 +70,7 @@ func (c Config) balancer(ctx context.Context) []Finding {
 	between, err := canary.Hold(ctx, *c.Balancer)
 	switch {
 	case err == nil:
-		f.Text, f.Value = fmt.Sprintf("a silent socket stays open from one ping to the next, %s later", between.Round(100*time.Millisecond)), between.Seconds()
+		f.Text, f.Value = fmt.Sprintf("an idle socket stayed open between two pings, %s apart", between.Round(100*time.Millisecond)), between.Seconds()
 	case errors.Is(err, errHeld):
 		f.Metric, f.Level, f.Text, f.Todo = "", Warning, fmt.Sprintf("fewer than two pings arrived in %s", c.Hold), "set --hold to more than twice --ping-interval; if it already is, a proxy is dropping pings"
 	case errors.Is(err, canary.ErrSilenced):

@@ -43,7 +43,7 @@ func (c Config) redis(ctx context.Context) (all []Finding) {
 // judged converts the cluster's remarks on a server to findings, and adds the checks that passed.
 func judged(s cluster.Examined) (all []Finding) {
 	for _, about := range []struct{ name, well string }{
-		{"kind", ""}, {"version", "it is " + s.Info["redis_version"]}, {"policy", "Redis evicts nothing when it is full"}, {"persistence", "it keeps an append-only file"},
+		{"kind", ""}, {"version", "it is " + s.Info["redis_version"]}, {"policy", "Redis evicts nothing when it is full"}, {"persistence", "Redis keeps an append-only file"},
 	} {
 		at := slices.IndexFunc(s.Remarks, func(r cluster.Remark) bool { return r.About == about.name })
 		if at < 0 {

@@ -77,7 +77,7 @@ func (o *Server) Table() Table {
 			{Name: "data-dir", Kind: Filled(&o.DataDir, "FOLDER"), Default: "./data", Only: OneNode,
 				Usage: "folder of the file store, created if missing"},
 			{Name: "save-interval", Kind: Duration(&o.Rooms.SaveInterval, shortest), Default: "2s",
-				Usage: "how long after a change a room is saved"},
+				Usage: "how long after a change a room is saved; in a cluster, where an edit is in Redis before it is acknowledged, how often changed rooms are considered for a checkpoint"},
 			{Name: "deleted-room-ttl", Kind: Duration(&o.DeletedRoomTTL, shortest), Default: "24h",
 				Usage: "how long a room deleted through the HTTP API cannot be joined, so that a returning client does not bring it back; creating the room again lifts the block"},
 			{Name: "room-idle-timeout", Kind: Duration(&o.Rooms.IdleTimeout, shortest), Default: "1m",

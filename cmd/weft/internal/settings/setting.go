@@ -104,7 +104,7 @@ func Truncate(s string, n int) string {
 }
 
 // ErrWrong is wrapped by every error about the user's settings.
-var ErrWrong = errors.New("wrong setting")
+var ErrWrong = errors.New("invalid setting")
 
 type wrong struct{ error }
 
