@@ -82,7 +82,7 @@ func Explain(err error, where, password string) error {
 		return Unfit("redis at %s is not a Redis Cluster: name one host, without cluster=true", where)
 	case is("DB index is out of range"):
 		return Unfit("redis at %s does not have that many databases: name another one in the URL, or raise its databases setting", where)
-	case is("READONLY"):
+	case redisx.IsReplica(err):
 		return ExplainReplica(where, err)
 	case is("OOM") || redisx.IsFull(err):
 		return &Error{cause: err, text: fmt.Sprintf("redis at %s is full: raise its maxmemory", where)}

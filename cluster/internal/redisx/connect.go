@@ -48,10 +48,11 @@ const (
 )
 
 // NewClient returns a client for one role. Addresses and credentials come from o; timeouts, retries
-// and pools depend on the role. Connections to a Redis Cluster are registered in open.
+// and pools depend on the role. Connections are registered in open.
 //
 // The client never resends a command that may have reached Redis, because a script whose reply was
-// lost would run twice. In a Redis Cluster it follows redirects; see [redirects].
+// lost would run twice. In a Redis Cluster it follows redirects; see [redirects]. It returns
+// nothing that a replica answered; see [masterOnly].
 func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redis.UniversalClient {
 	c := *o
 	if c.TLSConfig != nil {
@@ -110,6 +111,7 @@ func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redi
 	}
 	client := redis.NewUniversalClient(&c)
 	client.AddHook(unconnected{})
+	client.AddHook(masterOnly{all: &open.masters, urgent: role == ClientControl})
 	return client
 }
 

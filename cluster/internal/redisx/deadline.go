@@ -78,13 +78,15 @@ func (c *steadyConn) SyscallConn() (syscall.RawConn, error) { return idleConn{&c
 
 // idleConn is a connection that the library is about to use. It replaces the library's own check
 // before each command, which makes a needless system call and does not work through TLS.
-type idleConn struct{ tcp *rawtcp.Conn }
+type idleConn struct {
+	tcp *rawtcp.Conn // nil if it cannot be checked
+}
 
 var errNotIdle = errors.New("the connection was closed")
 
 // Read fails if the connection is readable, which an idle connection should not be.
 func (i idleConn) Read(func(uintptr) bool) error {
-	if i.tcp.Silent() {
+	if i.tcp == nil || i.tcp.Silent() {
 		return nil
 	}
 	return errNotIdle

@@ -35,12 +35,14 @@ func (c brokenConn) SetDeadline(time.Time) error      { return nil }
 func (c brokenConn) SetReadDeadline(time.Time) error  { return nil }
 func (c brokenConn) SetWriteDeadline(time.Time) error { return nil }
 
-// OpenConns tracks a node's connections to Redis Cluster masters, except those with short timeouts.
-// A master whose machine is gone stays silent, and would block callers for seconds even though its
-// successor is ready.
+// OpenConns tracks a node's connections, so that they can be closed after a failover. A master whose
+// machine is gone stays silent, and would block callers for seconds even though its successor is
+// ready.
 type OpenConns struct {
 	mu   sync.Mutex
-	list map[string]map[*steadyConn]bool // by address
+	list map[string]map[*steadyConn]bool // in a Redis Cluster, by address; not those with short timeouts
+
+	masters masterConns // with any other Redis
 
 	dials atomic.Uint64 // by the appending client, whatever the kind of Redis
 }

@@ -1,0 +1,94 @@
+package redisx
+
+import (
+	"bufio"
+	"errors"
+	"net"
+	"os"
+	"sync/atomic"
+	"syscall"
+)
+
+// masterConn is a connection that passes on no reply from a replica. It puts [askRole] in front of
+// every request, in the same write, and takes the answer off the front of the reply. A server that
+// was the master when a request began has every write that was confirmed before it.
+//
+// Doing this below the library covers every command, script, pipeline and transaction. It relies on
+// requests and replies taking turns, so it does not work for subscriptions.
+type masterConn struct {
+	net.Conn
+	hook    masterOnly
+	in      *bufio.Reader
+	out     []byte
+	retired atomic.Bool // its pool must not use it again
+
+	// greeted means that the library's handshake has had a reply. Before that, a server may send an
+	// error unasked, such as that it has too many clients, which must reach the library.
+	greeted   bool
+	asked     bool // the answer has yet to be read
+	wasMaster bool
+}
+
+// maxJoined is the longest write that is copied to share a system call with the question.
+const maxJoined = 16 << 10
+
+func newMasterConn(conn net.Conn, hook masterOnly) *masterConn {
+	return &masterConn{Conn: conn, hook: hook, in: bufio.NewReader(conn)}
+}
+
+func (c *masterConn) Write(b []byte) (int, error) {
+	if c.asked || !c.greeted {
+		return c.Conn.Write(b)
+	}
+	c.asked = true
+	joined := min(len(b), maxJoined)
+	c.out = append(append(c.out[:0], askRole...), b[:joined]...)
+	if n, err := c.Conn.Write(c.out); err != nil || joined == len(b) {
+		return max(0, n-len(askRole)), err
+	}
+	n, err := c.Conn.Write(b[joined:])
+	return joined + n, err
+}
+
+func (c *masterConn) Read(b []byte) (int, error) {
+	c.greeted = true
+	if c.asked {
+		c.asked = false
+		if err := CheckRole(c.in); err != nil {
+			c.failed(err)
+			return 0, err
+		}
+		c.wasMaster = true
+	}
+	return c.in.Read(b)
+}
+
+// failed draws the conclusions for the node's other connections. A new connection that finds a
+// replica says nothing about them: a name may lead to both servers for a while.
+func (c *masterConn) failed(err error) {
+	switch {
+	case !c.wasMaster || c.retired.Load():
+	case errors.Is(err, ErrReplica):
+		c.hook.all.drop()
+	case c.hook.urgent && errors.Is(err, os.ErrDeadlineExceeded):
+		// If the master's machine is gone, every idle connection would cost a timeout of its own.
+		// But Redis may only be slow, so nothing is aborted.
+		c.hook.all.retire()
+	}
+}
+
+func (c *masterConn) Close() error {
+	c.hook.all.remove(c)
+	return c.Conn.Close()
+}
+
+// SyscallConn is how the library checks an idle connection before using it.
+func (c *masterConn) SyscallConn() (syscall.RawConn, error) {
+	if c.retired.Load() {
+		return nil, net.ErrClosed
+	}
+	if conn, ok := c.Conn.(syscall.Conn); ok {
+		return conn.SyscallConn()
+	}
+	return idleConn{}, nil
+}
