@@ -16,6 +16,7 @@ TOOLS      := integration/tools
 PLAYGROUND := cmd/weft/playground
 ADMIN_PAGE := cmd/weft/adminpage
 NODE_TESTS := integration/node
+JUDGE      := integration/judge
 DOCKER_TESTS := integration/docker
 CHART_TESTS := integration/chart
 KUBE_TESTS := integration/kube
@@ -75,7 +76,14 @@ check: lint-go ## run the Go linters and the short Go tests (needs only Go)
 	go test -short ./...
 
 .PHONY: lint
-lint: lint-go ## run every linter
+lint: lint-go lint-judge ## run every linter
+
+.PHONY: lint-judge
+lint-judge: $(JUDGE)/node_modules/.package-lock.json
+	cd $(JUDGE) && npm run --silent lint
+
+$(JUDGE)/node_modules/.package-lock.json: $(JUDGE)/package-lock.json
+	cd $(JUDGE) && $(NPM_CI)
 
 .PHONY: lint-go
 lint-go: bin/golangci-lint ## run gofmt and golangci-lint (with go vet) on every Go module; see .golangci.yml
@@ -108,13 +116,17 @@ test-release: playground ## check that a release is correct and reproducible
 	cd $(TOOLS) && nice go test -count=1 -timeout 20m ./...
 
 .PHONY: test-deps
-test-deps: ## install what the integration tests need: npm packages, Chromium, Redis, Prometheus
+test-deps: $(JUDGE)/node_modules/.package-lock.json ## install what the integration tests need: npm packages, Chromium, Redis, Prometheus
 	./integration/deps.sh
 	cd $(NODE_TESTS) && $(NPM_CI)
 
 .PHONY: test-integration
 test-integration: test-deps build ## test against the published client and server, and in a browser
 	cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m ./...
+
+.PHONY: judge
+judge: build $(JUDGE)/node_modules/.package-lock.json ## play 200 random stories with whole clients, on one node and on a cluster (needs redis-server)
+	cd $(JUDGE) && npm run --silent build && JUDGE_SEEDS=$${JUDGE_SEEDS:-200} WEFT_BIN=$${WEFT_BIN:-$(abspath $(BIN))} node dist/main.js
 
 .PHONY: attacks
 attacks: build ## run the resource attacks at full size with exact time bounds (needs redis-server, a quiet machine); see bin/attack-report.md
@@ -205,4 +217,4 @@ docs: ## generate docs/settings.md from the setting definitions
 
 .PHONY: clean
 clean: ## remove build output
-	rm -rf bin $(DIST) $(PLAYGROUND)/node_modules $(NODE_TESTS)/node_modules
+	rm -rf bin $(DIST) $(PLAYGROUND)/node_modules $(NODE_TESTS)/node_modules $(JUDGE)/node_modules $(JUDGE)/dist

@@ -1,0 +1,59 @@
+// The application that every page runs: its components, its template, and what it shows of a stored document.
+import { isDeepStrictEqual } from 'node:util'
+import { defineCanvasComponent, defineCanvasSingleton, migrateComponentData } from '@woven-ecs/canvas-store'
+import type { AnyCanvasComponentDef } from '@woven-ecs/canvas-store'
+import { field } from '@woven-ecs/core'
+
+export type Fields = Record<string, unknown>
+/** Fields by key, with _exists and _version: a patch, or the state of a document. */
+export type Patch = Record<string, Fields>
+/** What a person sees: the components that exist, migrated, without _exists and _version. */
+export type View = Record<string, Fields>
+
+export const strokeLength = 8
+
+export const components: Record<string, AnyCanvasComponentDef> = {
+  Note: defineCanvasComponent({ name: 'Note', sync: 'document' }, { x: field.float64(), y: field.float64(), text: field.string().max(16) }),
+  // An older version of the application stored the width in centimetres.
+  Box: defineCanvasComponent(
+    { name: 'Box', sync: 'document', migrations: [{ name: 'mm', upgrade: (box) => ({ ...box, width: Number(box.width) * 10 }) }] },
+    { width: field.float64(), text: field.string().max(16) },
+  ),
+  Stroke: defineCanvasComponent({ name: 'Stroke', sync: 'document' }, { points: field.buffer(field.float64()).size(strokeLength), x: field.float64() }),
+}
+
+export const Board = defineCanvasSingleton({ name: 'Board', sync: 'document' }, { text: field.string().max(16), x: field.float64() })
+export const boardKey = 'SINGLETON/Board'
+/** What a page shows of a board that nobody has set. */
+export const blankBoard: Fields = { text: '', x: 0 }
+
+export const template: Patch = {
+  'title/Note': { _exists: true, _version: null, x: 1, y: 2, text: 'title' },
+  'frame/Box': { _exists: true, _version: null, width: 3, text: 'frame' },
+  'line/Stroke': { _exists: true, _version: null, points: [1, 2, 3, 4, 5, 6, 7, 8], x: 4 },
+}
+
+export const idOf = (key: string) => key.slice(0, key.indexOf('/'))
+export const kindOf = (key: string) => key.slice(key.indexOf('/') + 1)
+
+/** Returns the fields of a component or an update as a person sees them. Only whole components are migrated. */
+export function seen(key: string, { _exists, _version, ...fields }: Fields): Fields {
+  if (_exists !== true) return fields
+  return migrateComponentData(fields, (_version ?? null) as string | null, components[kindOf(key)]?.migrations ?? []).data
+}
+
+export function viewOf(state: Patch): View {
+  const live = Object.entries(state).filter(([, data]) => data._exists !== false)
+  return Object.fromEntries(live.map(([key, data]) => [key, seen(key, { ...data, _exists: true })]))
+}
+
+export const show = (fields: Fields | undefined) => (fields ? JSON.stringify(fields, Object.keys(fields).sort()) : 'nothing')
+
+/** Describes how the view of `who` differs from the document's, or returns '' if it does not. */
+export function difference(who: string, view: View, document: View): string {
+  const [a, b] = [view, document].map((v): View => ({ [boardKey]: blankBoard, ...v }))
+  return Object.keys({ ...a, ...b })
+    .filter((key) => !isDeepStrictEqual(a[key], b[key]))
+    .map((key) => `${key}: ${who} shows ${show(a[key])}, the document has ${show(b[key])}`)
+    .join('\n')
+}

@@ -1,0 +1,65 @@
+// A backend's calls for one room.
+import fs from 'node:fs'
+import path from 'node:path'
+import type { Patch } from './app'
+import type { Site } from './site'
+
+export interface Snapshot {
+  timestamp: number
+  state: Patch
+}
+
+export class Backend {
+  /** The node that gets the calls. */
+  node = 0
+
+  constructor(
+    readonly site: Site,
+    readonly room: string,
+  ) {}
+
+  #call(method: string, route: string, body?: unknown, type?: string) {
+    return this.site.call(this.node, method, `/v1/rooms/${this.room}${route}`, body === undefined ? undefined : JSON.stringify(body), type)
+  }
+
+  async #must(method: string, route: string, body?: unknown, type?: string): Promise<string> {
+    const { status, text } = await this.#call(method, route, body, type)
+    if (status >= 300) throw new Error(`${method} ${this.room}${route}: ${status} ${text}`)
+    return text
+  }
+
+  async document(): Promise<Snapshot> {
+    return JSON.parse(await this.#must('GET', '/document')) as Snapshot
+  }
+
+  async patch(patch: Patch) {
+    await this.#must('PATCH', '/document', { documentPatches: [patch] })
+  }
+
+  async jsonPatch(operations: object[]) {
+    await this.#must('PATCH', '/document', operations, 'application/json-patch+json')
+  }
+
+  async create(snapshot?: Snapshot) {
+    await this.#must('PUT', '', snapshot)
+  }
+
+  async delete() {
+    await this.#must('DELETE', '')
+  }
+
+  async copyTo(room: string): Promise<Backend> {
+    await this.#must('POST', '/copy', { to: room })
+    return new Backend(this.site, room)
+  }
+
+  /** Restores by the route, or by the command if the server is a release that lacks the route. */
+  async restore(document: Snapshot) {
+    const { status, text } = await this.#call('POST', '/restore', { document, dryRun: false })
+    if (status === 200) return
+    if (status !== 404) throw new Error(`POST ${this.room}/restore: ${status} ${text}`)
+    const file = path.join(this.site.newFolder(), 'room.json')
+    fs.writeFileSync(file, JSON.stringify(document))
+    await this.site.command('restore', this.room, '--file', file)
+  }
+}

@@ -1,0 +1,135 @@
+// The events that concern the whole site, and so every story that runs on it.
+import fs from 'node:fs'
+import path from 'node:path'
+import type { Copy } from './model'
+import type { Page } from './page'
+import type { Mode, Site } from './site'
+import type { Story } from './story'
+
+interface Outage {
+  down: (site: Site) => Promise<void>
+  /** What happens before any page returns. */
+  repair?: (site: Site) => void | Promise<void>
+  /** Tells a story's model what the store has lost. Without it, nothing may be lost. */
+  expect?: (story: Story) => void | Promise<void>
+}
+
+/** Stories that share a site. */
+export class Batch {
+  /** The latest export, and what it holds of each story. */
+  backup?: { folder: string; copies: Map<Story, Copy> }
+
+  constructor(
+    readonly site: Site,
+    readonly stories: Story[],
+  ) {}
+
+  async each(part: (story: Story) => unknown) {
+    await Promise.all(this.stories.map((story) => story.run(async () => await part(story))))
+  }
+
+  tell(event: string) {
+    return this.each((story) => story.tell(`== ${event}`))
+  }
+
+  /** Makes the present the earliest moment that a crash may go back to. One node has just loaded it from its disk. */
+  async store() {
+    if (this.site.mode === 'cluster') await this.site.saveRedis()
+    await this.each((story) => story.stored())
+  }
+
+  /** Takes the site down, starts it again, and then lets pages return one by one. */
+  async interrupt({ down, repair, expect }: Outage) {
+    const online = new Map<Story, Page[]>()
+    await down(this.site)
+    await this.each(async (story) => online.set(story, await story.disconnect()))
+    await repair?.(this.site)
+    await this.site.start()
+    await this.each(async (story) => {
+      await expect?.(story)
+      await story.check()
+    })
+    await this.store()
+    await this.each((story) => story.bringBackMost(online.get(story)!))
+  }
+}
+
+type Event = (batch: Batch) => Promise<void>
+
+function outage(name: string, how: Outage): Event {
+  return async (batch) => {
+    await batch.tell(name)
+    await batch.interrupt(how)
+  }
+}
+
+async function killAll(site: Site) {
+  await site.stop('SIGKILL')
+  await site.killRedis()
+}
+
+function dateFilesAhead(site: Site) {
+  const ahead = new Date(Date.now() + 3600_000)
+  for (const file of fs.readdirSync(site.store)) if (file.endsWith('.json')) fs.utimesSync(path.join(site.store, file), ahead, ahead)
+}
+
+const findMoment = (story: Story) => story.findMoment()
+
+const restart = outage('every node is stopped and started', { down: (site) => site.stop('SIGTERM') })
+const killNodes = outage('kill -9 of every node', { down: (site) => site.stop('SIGKILL') })
+const crash = outage('kill -9 of every process: the store loses its latest writes', { down: killAll, expect: findMoment })
+const crashAndClockStep = outage('kill -9, and the clock is set back', { down: killAll, repair: dateFilesAhead, expect: findMoment })
+
+/** Returns an event that must lose nothing, and after which the clients reconnect by themselves. */
+function survivable(name: string, fault: (site: Site) => Promise<void>): Event {
+  return async (batch) => {
+    await batch.tell(name)
+    await fault(batch.site)
+    await batch.site.start()
+    await batch.each((story) => story.check())
+    await batch.store()
+  }
+}
+
+const killNode = survivable('kill -9 of node 0', (site) => site.stop('SIGKILL', [site.nodes[0]]))
+const rollBackRedis = survivable('Redis is rolled back under running nodes', (site) => site.killRedis())
+
+const backUp: Event = async (batch) => {
+  await batch.tell('export')
+  const folder = batch.site.newFolder()
+  await batch.site.command('export', '--dir', folder)
+  batch.backup = { folder, copies: new Map(batch.stories.map((story) => [story, story.model.room])) }
+}
+
+/** Returns an event that replaces the store by an empty one, which `recover` fills from the latest export. */
+function loseStore(how: string, recover: (site: Site, folder: string) => void | Promise<void>): Event {
+  return async (batch) => {
+    const { backup } = batch
+    if (!backup) return
+    await batch.tell(`the store is lost, and the export is ${how}`)
+    await batch.interrupt({
+      down: killAll,
+      repair: (site) => {
+        site.store = site.newFolder()
+        return recover(site, backup.folder)
+      },
+      expect: (story) => story.model.goBack(backup.copies.get(story)!),
+    })
+  }
+}
+
+const importBackup = loseStore('imported', async (site, folder) => {
+  await site.start()
+  await site.command('import', folder, '--verify')
+})
+
+const serveBackup = loseStore('served as the data folder', (site, folder) => fs.cpSync(folder, site.store, { recursive: true }))
+
+/** The events by name. */
+export const events = { restart, crash, crashAndClockStep, killNodes, killNode, rollBackRedis, backUp, importBackup, serveBackup }
+
+/** What every story goes through, in a random order, after a first restart and export. */
+export const programme: Record<Mode, (keyof typeof events)[]> = {
+  single: ['restart', 'crash', 'crash', 'crashAndClockStep', 'backUp', 'importBackup', 'serveBackup'],
+  cluster: ['crash', 'crash', 'killNodes', 'killNode', 'rollBackRedis', 'backUp', 'importBackup'],
+}

@@ -1,0 +1,162 @@
+// The oracle: what a room must hold, given the edits that people and the backend really made.
+//
+// Edits are numbered in the order in which they reach the server. The room and every page have a Copy, which knows
+// the edit behind each value. When the store loses edits, the room's copy goes back to an earlier one. When a writer
+// returns, the later edit wins for every value. So an edit is gone only if no writer that holds it ever returns.
+import { isDeepStrictEqual } from 'node:util'
+import { applyBufferDelta, isBufferDelta } from '@woven-ecs/canvas-store'
+import { boardKey, seen, show } from './app'
+import type { Fields, Patch, View } from './app'
+
+/**
+ * A value and the number of the edit that wrote it. That is a range if the value was written at `from` and confirmed
+ * at `to`, by a restore that left it alone or by a room that was created anew. A lost edit from in between may
+ * come back or not: the guarantees allow both.
+ */
+interface Write<T = unknown> {
+  readonly value: T
+  readonly from: number
+  readonly to: number
+}
+
+interface Component {
+  readonly exists: Write<boolean>
+  readonly fields: Readonly<Record<string, Write>>
+}
+
+export interface Copy {
+  readonly components: Readonly<Record<string, Component>>
+  /** The last edit that confirmed the absence of all other components. */
+  readonly confirmed: number
+}
+
+export const emptyCopy: Copy = { components: {}, confirmed: 0 }
+
+export function componentOf(copy: Copy, key: string): Component {
+  return copy.components[key] ?? { exists: { value: false, from: 0, to: copy.confirmed }, fields: {} }
+}
+
+function mapValues<A, B>(record: Readonly<Record<string, A>>, f: (value: A, name: string) => B): Record<string, B> {
+  return Object.fromEntries(Object.entries(record).map(([name, value]) => [name, f(value, name)]))
+}
+
+const valuesOf = (c: Component): Fields | undefined => (c.exists.value ? mapValues(c.fields, (w) => w.value) : undefined)
+
+/** Returns c after an edit. An update of a component that does not exist has no effect, and a singleton cannot be deleted. */
+function edited(key: string, c: Component, data: Fields, edit: number): Component {
+  const write = <T>(value: T): Write<T> => ({ value, from: edit, to: edit })
+  if (data._exists === false) return key === boardKey ? c : { exists: write(false), fields: {} }
+  if (data._exists !== true && !c.exists.value) return c
+  const fields = mapValues(seen(key, data), (value, name) =>
+    write(isBufferDelta(value) ? applyBufferDelta(c.fields[name].value as number[], value) : value),
+  )
+  return { exists: data._exists ? write(true) : c.exists, fields: { ...c.fields, ...fields } }
+}
+
+/** Returns the one of a and b that was written later, or both if either may win. */
+function later<T>(a: T, b: T, range: (x: T) => { from: number; to: number }): T[] {
+  if (range(a).from > range(b).to) return [a]
+  return range(b).from > range(a).to ? [b] : [a, b]
+}
+
+function lastEdit(c: Component) {
+  const writes = [c.exists, ...Object.values(c.fields)]
+  return { from: Math.max(...writes.map((w) => w.from)), to: Math.max(...writes.map((w) => w.to)) }
+}
+
+/** Returns all that may come of two versions of a component. */
+function merged(a: Component, b: Component): Component[] {
+  if (a === b) return [a]
+  if (!a.exists.value || !b.exists.value) return later(a, b, lastEdit)
+  let results = later(a.exists, b.exists, (w) => w).map((exists): Component => ({ exists, fields: {} }))
+  for (const name of Object.keys(a.fields)) {
+    const writes = later(a.fields[name], b.fields[name], (w) => w)
+    results = results.flatMap((c) => writes.map((w) => ({ ...c, fields: { ...c.fields, [name]: w } })))
+  }
+  return results
+}
+
+/** Joins versions that look the same into one, which may stem from any of their edits. */
+function joined(versions: Component[]): Component {
+  const join = <T>(writes: Write<T>[]): Write<T> => ({
+    value: writes[0].value,
+    from: Math.min(...writes.map((w) => w.from)),
+    to: Math.max(...writes.map((w) => w.to)),
+  })
+  if (versions.length === 1) return versions[0]
+  return { exists: join(versions.map((c) => c.exists)), fields: mapValues(versions[0].fields, (_, name) => join(versions.map((c) => c.fields[name]))) }
+}
+
+export class Model {
+  #edits = 0
+  /** The room as it was last judged. */
+  #room = emptyCopy
+  /** What may have become of components since. */
+  #allowed = new Map<string, Component[]>()
+
+  get room(): Copy {
+    return this.#room
+  }
+
+  #change(key: string, f: (c: Component) => Component[]) {
+    this.#allowed.set(key, (this.#allowed.get(key) ?? [componentOf(this.#room, key)]).flatMap(f))
+  }
+
+  /** Somebody's edit has reached the server. */
+  edit(patch: Patch) {
+    const edit = ++this.#edits
+    for (const [key, data] of Object.entries(patch)) this.#change(key, (c) => [edited(key, c, data, edit)])
+  }
+
+  /** A writer has returned with its copy. */
+  fillIn(held: Copy) {
+    for (const [key, c] of Object.entries(held.components)) this.#change(key, (mine) => merged(mine, c))
+  }
+
+  /** The store has lost all that followed an earlier copy. */
+  goBack(copy: Copy) {
+    this.#room = copy
+    this.#allowed.clear()
+  }
+
+  /** The room was restored to a view. A singleton that the view lacks stays, since no page could remove it. */
+  restore(view: View) {
+    const edit = ++this.#edits
+    const keys = mapValues({ ...this.#room.components, ...view }, (_, key) => {
+      const c = componentOf(this.#room, key)
+      const now = valuesOf(c)
+      if (!view[key]) return now ? edited(key, c, { _exists: false }, edit) : c
+      const fields = mapValues(view[key], (value, name): Write => (now && isDeepStrictEqual(now[name], value) ? c.fields[name] : { value, from: edit, to: edit }))
+      return { exists: now ? c.exists : { value: true, from: edit, to: edit }, fields }
+    })
+    this.#confirm(keys, edit)
+  }
+
+  /** The room was deleted and created anew from a file, which holds an earlier copy or has nothing to do with the room. */
+  create(source: Copy | View) {
+    const unrelated = <T>(value: T): Write<T> => ({ value, from: 0, to: 0 })
+    const components = isCopy(source) ? source.components : mapValues(source, (fields) => ({ exists: unrelated(true), fields: mapValues(fields, unrelated) }))
+    this.#confirm(components, ++this.#edits)
+  }
+
+  #confirm(components: Copy['components'], edit: number) {
+    const confirm = <T>(w: Write<T>): Write<T> => ({ ...w, to: edit })
+    this.goBack({ components: mapValues(components, (c) => ({ exists: confirm(c.exists), fields: mapValues(c.fields, confirm) })), confirmed: edit })
+  }
+
+  /** Throws unless the document is one that the edits allow. */
+  judge(document: View) {
+    const components = { ...this.#room.components }
+    const wrong: string[] = []
+    for (const key of new Set([...Object.keys(components), ...this.#allowed.keys(), ...Object.keys(document)])) {
+      const allowed = this.#allowed.get(key) ?? [componentOf(this.#room, key)]
+      const matching = allowed.filter((c) => isDeepStrictEqual(valuesOf(c), document[key]))
+      if (matching.length > 0) components[key] = joined(matching)
+      else wrong.push(`${key}: the document has ${show(document[key])}, the edits made give ${[...new Set(allowed.map((c) => show(valuesOf(c))))].join(' or ')}`)
+    }
+    if (wrong.length > 0) throw new Error(wrong.join('\n'))
+    this.goBack({ ...this.#room, components })
+  }
+}
+
+const isCopy = (source: Copy | View): source is Copy => typeof source.confirmed === 'number'

@@ -1,0 +1,223 @@
+// A page: the whole published client, a CanvasStore on an ECS world, whose frames are run by hand.
+import 'fake-indexeddb/auto'
+import { once } from 'node:events'
+import { CanvasStore, Synced } from '@woven-ecs/canvas-store'
+import type { CanvasStoreOptions } from '@woven-ecs/canvas-store'
+import { World, addComponent, createEntity, hasComponent, removeEntity } from '@woven-ecs/core'
+import type { Context } from '@woven-ecs/core'
+import { IDBFactory } from 'fake-indexeddb'
+import { Board, boardKey, components, idOf, kindOf } from './app'
+import type { Fields, Patch, View } from './app'
+import { token } from './site'
+import { taps } from './socket'
+import type { Frame, Socket, Tap } from './socket'
+import { until } from './wait'
+
+/** The private parts of canvas-store 2.0.1 that a page has to look at. */
+interface Insides {
+  ecsAdapter: { stableIdToEntity: Map<string, number> }
+  historyAdapter: { undoStack: { inverse: Patch }[] }
+  persistenceAdapter: { writeChain: Promise<void> } | null
+  websocketAdapter: { url: string; ws: Socket | null; isOnline: boolean; lastSendTime: number; offlineBuffer: Patch; inFlight: Map<string, Patch> }
+}
+
+export interface Traits {
+  name: string
+  writes: boolean
+  persistent: boolean
+  initialState?: Patch
+}
+
+/** An edit that a page has sent and the server has acknowledged. */
+export interface Acknowledged {
+  patch: Patch
+  timestamp: number
+}
+
+export class Page implements Tap {
+  deaf = false
+  /** Whether the page is meant to be connected. If its socket closes meanwhile, the client reconnects by itself. */
+  online = false
+  /** Counts the frames that had to do with the document. */
+  traffic = 0
+
+  readonly #clientId: string
+  #database = new IDBFactory()
+  #store!: CanvasStore
+  #ctx!: Context
+  /** Whether a frame runs after every message. If not, the client merges the messages that have arrived in between. */
+  #eager = false
+  #synced = false
+  #probes = 0
+  #answered = ''
+  #sent = new Map<string, Patch>()
+  #acknowledged: Acknowledged[] = []
+
+  constructor(
+    readonly room: string,
+    readonly traits: Traits,
+    readonly trace: (line: string) => void,
+  ) {
+    this.#clientId = `${room}-${traits.name}`
+  }
+
+  get name() {
+    return this.traits.name
+  }
+
+  get #insides() {
+    return this.#store as unknown as Insides
+  }
+
+  /** The edits that the page will send when it returns. */
+  get unsent(): Patch {
+    return this.#insides.websocketAdapter.offlineBuffer
+  }
+
+  /** What an undo would write. */
+  get nextUndo(): Patch | undefined {
+    return this.#insides.historyAdapter.undoStack.at(-1)?.inverse
+  }
+
+  /** Loads the page, without connecting it. */
+  async open(initialState = this.traits.initialState) {
+    const { persistent, writes } = this.traits
+    taps.set(this.#clientId, this)
+    this.#store = new CanvasStore({
+      history: { commitCheckpointAfterFrames: 1 },
+      persistence: persistent ? { documentId: this.room } : undefined,
+      initialState: structuredClone(initialState) as CanvasStoreOptions['initialState'],
+      websocket: { url: '', documentId: this.room, clientId: this.#clientId, token: token(this.room, writes), startOffline: true },
+    })
+    globalThis.indexedDB = this.#database // every page is in a browser of its own; the client opens its databases at once
+    await this.#store.initialize({ components: Object.values(components), singletons: [Board] })
+    this.#ctx = new World([...Object.values(components), Board, Synced], { maxEntities: 256, maxEvents: 1024, threads: 1 })._getContext()
+    this.frame()
+  }
+
+  async close() {
+    await this.disconnect()
+    await this.#insides.persistenceAdapter?.writeChain
+    this.#store.close()
+    taps.delete(this.#clientId)
+  }
+
+  /** Clears the browser's storage of a closed page. */
+  forget() {
+    this.#database = new IDBFactory()
+  }
+
+  async connect(url: string, eager: boolean) {
+    this.#insides.websocketAdapter.url = url
+    this.#eager = eager
+    this.#synced = false
+    this.online = true
+    await this.#store.connect().catch(() => {}) // the client tries again
+    if (eager) this.frame()
+    await until(`${this.name} is synced`, () => this.#synced)
+    this.frame()
+  }
+
+  async disconnect() {
+    const socket = this.#insides.websocketAdapter.ws
+    this.online = false
+    this.#store.disconnect()
+    if (socket) await once(socket, 'close')
+    this.deaf = false
+  }
+
+  frame() {
+    this.#insides.websocketAdapter.lastSendTime = -Infinity // as if its send interval had passed
+    this.#store.sync(this.#ctx)
+  }
+
+  /** Waits until the page has received all that the room did before now. An empty change of presence is acknowledged in the room's order. */
+  async catchUp() {
+    const adapter = this.#insides.websocketAdapter
+    let probed: Socket | null = null
+    let messageId = ''
+    await until(`${this.name} gets an acknowledgement`, () => {
+      if (adapter.isOnline && adapter.ws !== probed) {
+        probed = adapter.ws
+        messageId = `probe-${++this.#probes}`
+        probed?.send(JSON.stringify({ type: 'patch', messageId, ephemeralPatches: [{}] }))
+      }
+      return probed !== null && this.#answered === messageId
+    })
+    this.frame()
+  }
+
+  sent(frame: Frame) {
+    if (frame.type === 'patch' && !frame.documentPatches) return
+    this.#note('sends', frame)
+    // The answer to a resync is not an edit that anybody made.
+    if (frame.messageId && frame.documentPatches && !frame.messageId.includes('-resync-')) this.#sent.set(frame.messageId, frame.documentPatches[0])
+  }
+
+  received(frame: Frame) {
+    const { type, messageId = '', timestamp = 0 } = frame
+    if (messageId.startsWith('probe-')) this.#answered = messageId
+    else if (type !== 'clientCount' && (type !== 'patch' || frame.documentPatches)) this.#note(this.deaf ? 'misses' : 'gets', frame)
+    if (type === 'synced') this.#synced = true
+    const patch = this.#sent.get(messageId)
+    if (patch) this.#acknowledged.push({ patch, timestamp })
+    this.#sent.delete(messageId)
+    if (this.#eager && frame.documentPatches) this.frame()
+  }
+
+  #note(verb: string, frame: Frame) {
+    this.traffic++
+    this.trace(`${this.name} ${verb} ${JSON.stringify(frame).replaceAll(`${this.room}-`, '')}`)
+  }
+
+  /** Returns the edits that were acknowledged since the last call. */
+  takeAcknowledged(): Acknowledged[] {
+    return this.#acknowledged.splice(0)
+  }
+
+  #entity(key: string) {
+    return this.#insides.ecsAdapter.stableIdToEntity.get(idOf(key))!
+  }
+
+  view(): View {
+    const all: Patch = { [boardKey]: Board.snapshot(this.#ctx) }
+    for (const [id, entity] of this.#insides.ecsAdapter.stableIdToEntity) {
+      for (const [kind, def] of Object.entries(components)) {
+        if (hasComponent(this.#ctx, entity, def, false)) all[`${id}/${kind}`] = def.snapshot(this.#ctx, entity)
+      }
+    }
+    for (const fields of Object.values(all)) {
+      delete fields._exists
+      delete fields._version
+    }
+    return all
+  }
+
+  add(key: string, fields: Fields) {
+    const entity = createEntity(this.#ctx)
+    addComponent(this.#ctx, entity, Synced, { id: idOf(key) })
+    addComponent(this.#ctx, entity, components[kindOf(key)], fields as never)
+    this.#commit()
+  }
+
+  set(key: string, fields: Fields) {
+    Object.assign(key === boardKey ? Board.write(this.#ctx) : components[kindOf(key)].write(this.#ctx, this.#entity(key)), fields)
+    this.#commit()
+  }
+
+  remove(key: string) {
+    removeEntity(this.#ctx, this.#entity(key))
+    this.#commit()
+  }
+
+  undo() {
+    this.#store.undo()
+    this.#commit()
+  }
+
+  /** One frame sends the edit, and a quiet one makes it a step of the undo history. */
+  #commit() {
+    this.frame()
+    this.frame()
+  }
+}

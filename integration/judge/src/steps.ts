@@ -1,0 +1,218 @@
+// The steps that concern one room. A step that is impossible at the moment does nothing. The story is checked after each.
+import { boardKey, components, kindOf, strokeLength, template, viewOf } from './app'
+import type { Fields, View } from './app'
+import { mayDelete, mayEdit, mayUndo } from './clientfaults'
+import type { Page } from './page'
+import type { Story } from './story'
+
+type Step = (story: Story) => void | Promise<void>
+
+const json = JSON.stringify
+const anyPage = (story: Story, suits: (page: Page) => boolean = () => true) => story.random.pick(story.pages.filter(suits))
+const anyKey = (story: Story, view: View) => story.random.pick(Object.keys(view).sort())
+const documentOf = (story: Story) => viewOf(story.now.snapshot.state)
+
+function newValue(story: Story, field: string): unknown {
+  const n = story.serial()
+  if (field === 'points') return Array.from({ length: strokeLength }, () => n)
+  return field === 'text' ? `t${n}` : n
+}
+
+function newComponent(story: Story): [string, Fields] {
+  const kind = story.random.pick(Object.keys(components))!
+  return [`e${story.serial()}/${kind}`, Object.fromEntries(Object.keys(components[kind].schema as Fields).map((field) => [field, newValue(story, field)]))]
+}
+
+/** Returns a change of one field, or of one point of a buffer. */
+function newUpdate(story: Story, key: string, fields: Fields, writes = true): Fields | undefined {
+  const field = story.random.pick(Object.keys(fields).sort().filter((name) => mayEdit(writes, story.model.room, key, name)))
+  if (!field) return undefined
+  return { [field]: field === 'points' ? (fields.points as number[]).with(story.random.below(strokeLength), story.serial()) : newValue(story, field) }
+}
+
+function editOn(story: Story, page: Page, key = anyKey(story, page.view())!) {
+  const update = newUpdate(story, key, page.view()[key], page.traits.writes)
+  if (!update) return
+  story.tell(`${page.name} sets ${key} ${json(update)}`)
+  page.set(key, update)
+}
+
+const edit: Step = (story) => editOn(story, anyPage(story)!)
+
+const editTogether: Step = (story) => {
+  const key = story.random.pick(Object.keys(documentOf(story)).filter((key) => kindOf(key) === 'Note').sort())
+  if (!key) return
+  story.tell('at the same time:')
+  for (const page of story.pages) if (page.online) editOn(story, page, key)
+}
+
+const editAndMissTheAck: Step = async (story) => {
+  const page = anyPage(story, (page) => page.online)
+  if (!page) return
+  page.deaf = true
+  editOn(story, page)
+  story.tell(`${page.name} goes offline before the acknowledgement arrives`)
+  await page.catchUp()
+  await page.disconnect()
+}
+
+const add: Step = (story) => {
+  const page = anyPage(story)!
+  const [key, fields] = newComponent(story)
+  story.tell(`${page.name} adds ${key} ${json(fields)}`)
+  page.add(key, fields)
+}
+
+const remove: Step = (story) => {
+  const page = anyPage(story)!
+  const key = anyKey(story, page.view())!
+  if (key === boardKey || !mayDelete(page, key)) return
+  story.tell(`${page.name} deletes ${key}`)
+  page.remove(key)
+}
+
+const undo: Step = (story) => {
+  const page = anyPage(story, (page) => page.nextUndo !== undefined && mayUndo(page))
+  if (!page) return
+  story.tell(`${page.name} undoes, which writes ${json(page.nextUndo)}`)
+  page.undo()
+}
+
+const goOffline: Step = async (story) => {
+  const page = anyPage(story, (page) => page.online)
+  if (!page) return
+  story.tell(`${page.name} goes offline`)
+  await page.disconnect()
+}
+
+const comeBack: Step = async (story) => {
+  const page = anyPage(story, (page) => !page.online)
+  if (page) await story.bringBack(page)
+}
+
+const reload: Step = async (story) => {
+  const page = anyPage(story)!
+  const { online } = page
+  const forget = story.random.oneIn(4)
+  story.tell(`${page.name} reloads, ${page.traits.persistent && !forget ? 'with' : 'without'} what IndexedDB holds`)
+  await story.reload(page, forget)
+  if (online) await story.bringBack(page)
+}
+
+/** Returns a change that a backend may make. Half of its new boxes are in the older version. */
+function backendChange(story: Story): [string, Fields] {
+  const document = documentOf(story)
+  const key = anyKey(story, document)
+  if (key && !story.random.oneIn(3)) return [key, key !== boardKey && story.random.oneIn(4) ? { _exists: false } : newUpdate(story, key, document[key])!]
+  const [newKey, fields] = newComponent(story)
+  return [newKey, { _exists: true, _version: kindOf(newKey) === 'Box' && story.random.oneIn(2) ? 'mm' : null, ...fields }]
+}
+
+const patch: Step = async (story) => {
+  const [key, data] = backendChange(story)
+  story.tell(`the backend patches ${key} ${json(data)}`)
+  await story.backend.patch({ [key]: data })
+  story.model.edit({ [key]: data })
+}
+
+const jsonPatch: Step = async (story) => {
+  const [key, data] = backendChange(story)
+  const path = `/${key.replace('/', '~1')}`
+  let operations: object[] = Object.entries(data).map(([field, value]) => ({ op: 'replace', path: `${path}/${field}`, value }))
+  if ('_exists' in data) operations = [data._exists ? { op: 'add', path, value: data } : { op: 'remove', path }]
+  story.tell(`the backend sends the JSON Patch ${json(operations)}`)
+  await story.backend.jsonPatch(operations)
+  story.model.edit({ [key]: data })
+}
+
+const restore: Step = async (story) => {
+  const { snapshot } = story.random.pick(story.moments)!
+  story.tell(`the backend restores the document of timestamp ${snapshot.timestamp}`)
+  await story.backend.restore(snapshot)
+  story.model.restore(viewOf(snapshot.state))
+}
+
+const copy: Step = async (story) => {
+  story.tell('the backend copies the room, and a new page opens the copy')
+  const other = await story.backend.copyTo(`${story.backend.room}-copy-${story.serial()}`)
+  await story.checkNewPage(other.room)
+  await other.delete()
+}
+
+/** Returns a step that deletes the room and creates it again, with what `prepare` returns. */
+function deleteAndCreate(prepare: (story: Story) => Promise<() => Promise<void>> | (() => Promise<void>)): Step {
+  return async (story) => {
+    const create = await prepare(story)
+    const online = await story.disconnect()
+    await story.backend.delete()
+    await create()
+    await story.check()
+    if (story.site.mode === 'single') story.stored() // no client would send it again
+    await story.bringBackMost(online)
+  }
+}
+
+const createFromTemplate = deleteAndCreate((story) => async () => {
+  const empty = story.random.oneIn(2)
+  story.tell(`the backend deletes the room and creates it ${empty ? 'empty' : 'from the template'}`)
+  await story.backend.create(empty ? undefined : { timestamp: 1, state: template })
+  story.model.create(empty ? {} : viewOf(template))
+})
+
+const createFromSnapshot = deleteAndCreate((story) => async () => {
+  const { snapshot, copy } = story.random.pick(story.moments)!
+  story.tell(`the backend deletes the room and creates it from the document of timestamp ${snapshot.timestamp}`)
+  await story.backend.create(snapshot)
+  story.model.create(copy)
+})
+
+const createFromCopy = deleteAndCreate(async (story) => {
+  story.tell('the backend copies the room, deletes it and copies it back')
+  const other = await story.backend.copyTo(`${story.backend.room}-copy-${story.serial()}`)
+  return async () => {
+    await other.copyTo(story.backend.room)
+    await other.delete()
+    story.model.create(story.model.room)
+  }
+})
+
+const follow: Step = (story) => {
+  story.tell('the follower opens the change stream, unless it is open')
+  return story.follow()
+}
+
+const newPage: Step = (story) => {
+  story.tell('a new page looks at the room')
+  return story.checkNewPage(story.backend.room)
+}
+
+/** The steps by name, each with its weight. */
+export const steps: Record<string, [number, Step]> = {
+  edit: [60, edit],
+  editTogether: [6, editTogether],
+  editAndMissTheAck: [4, editAndMissTheAck],
+  add: [12, add],
+  remove: [12, remove],
+  undo: [16, undo],
+  goOffline: [12, goOffline],
+  comeBack: [24, comeBack],
+  reload: [10, reload],
+  patch: [10, patch],
+  jsonPatch: [10, jsonPatch],
+  restore: [6, restore],
+  copy: [2, copy],
+  createFromTemplate: [1, createFromTemplate],
+  createFromSnapshot: [1, createFromSnapshot],
+  createFromCopy: [1, createFromCopy],
+  follow: [6, follow],
+  newPage: [4, newPage],
+}
+
+/** Takes a random step, other than those named, and checks the story. */
+export async function takeStep(story: Story, without: string[]) {
+  const [name, [, step]] = story.random.pick(Object.entries(steps).flatMap((entry) => Array.from({ length: entry[1][0] }, () => entry)))!
+  if (without.includes(name)) return
+  story.backend.node = story.random.below(2)
+  await step(story)
+  await story.check()
+}

@@ -1,0 +1,214 @@
+// A story is what one seed does to one room: its pages, its backend, and the model that they are held against.
+import { difference, template, viewOf } from './app'
+import type { Patch } from './app'
+import { Backend } from './backend'
+import type { Snapshot } from './backend'
+import { comparable, mayReturn, mayStartFromTemplate } from './clientfaults'
+import { Follower } from './follower'
+import { Model, emptyCopy } from './model'
+import type { Copy } from './model'
+import { Page } from './page'
+import type { Traits } from './page'
+import { Random } from './random'
+import type { Site } from './site'
+import { until } from './wait'
+
+/** The room after a step. */
+export interface Moment {
+  snapshot: Snapshot
+  copy: Copy
+}
+
+/** More rounds of messages than any step needs. */
+const mostRounds = 20
+
+export class Story {
+  readonly random: Random
+  readonly model = new Model()
+  readonly backend: Backend
+  readonly pages: Page[]
+  /** The steps so far, and with `traced` the frames too. */
+  readonly told: string[] = []
+  readonly moments: Moment[] = []
+  /** The index of the earliest moment that the store may go back to. */
+  durable = 0
+  failure?: Error
+
+  readonly #trace = (line: string) => void (this.traced && this.told.push(`      ${line}`))
+  readonly #follower = new Follower(this.#trace)
+  /** The room as each page saw it last. */
+  readonly #held = new Map<Page, Copy>()
+  #serial = 10
+
+  constructor(
+    readonly site: Site,
+    readonly seed: number,
+    readonly traced: boolean,
+  ) {
+    this.random = new Random(seed)
+    this.backend = new Backend(site, `seed-${seed}`)
+    const cast: Traits[] = [
+      { name: 'Ada', writes: true, persistent: true },
+      { name: 'Bob', writes: true, persistent: false },
+      { name: 'Cleo', writes: true, persistent: true, initialState: template },
+      { name: 'Viewer', writes: false, persistent: this.random.oneIn(2) },
+    ]
+    this.pages = cast.map((traits) => new Page(this.backend.room, traits, this.#trace))
+  }
+
+  get now(): Moment {
+    return this.moments.at(-1)!
+  }
+
+  tell(step: string) {
+    this.told.push(step)
+  }
+
+  /** Returns a number that the story has not used, so that every value names its edit. */
+  serial(): number {
+    return ++this.#serial
+  }
+
+  /** Runs a part of the story, unless an earlier one has failed. */
+  async run(part: (story: Story) => Promise<unknown>) {
+    if (this.failure) return
+    try {
+      await part(this)
+    } catch (error) {
+      this.failure = error as Error
+      await this.close()
+    }
+  }
+
+  async begin(mayFollow: boolean) {
+    for (const page of this.pages) await page.open()
+    if (this.random.oneIn(4) && mayFollow) {
+      this.tell('somebody looks into the room before it exists, and a follower opens its change stream')
+      await this.visit(this.backend.room, () => this.follow())
+    }
+    this.tell('the backend creates the room from the template')
+    await this.backend.create({ timestamp: 1, state: template })
+    this.model.create(viewOf(template))
+    await this.check()
+    for (const page of this.pages) await this.bringBack(page)
+  }
+
+  /** Brings everybody back, and compares them with a new page. */
+  async end() {
+    for (const page of this.random.shuffled(this.pages)) if (!page.online) await this.bringBack(page)
+    await this.follow()
+    await this.check()
+    await this.checkNewPage(this.backend.room)
+  }
+
+  async close() {
+    this.#follower.stop()
+    await Promise.all(this.pages.map((page) => page.close()))
+  }
+
+  async follow() {
+    if (!this.#follower.following) await this.#follower.follow(`${this.site.apiURL(this.seed)}/v1/rooms/${this.backend.room}/changes`)
+  }
+
+  /** Disconnects everybody, and returns the pages that were online. */
+  async disconnect(): Promise<Page[]> {
+    const online = this.pages.filter((page) => page.online)
+    this.#follower.stop()
+    await Promise.all(online.map((page) => page.disconnect()))
+    return online
+  }
+
+  /** Brings back most of these pages, in any order. The others stay away for now. */
+  async bringBackMost(pages: Page[]) {
+    for (const page of this.random.shuffled(pages)) if (!this.random.oneIn(3)) await this.bringBack(page)
+  }
+
+  async reload(page: Page, forget = false) {
+    await page.close()
+    if (forget) page.forget()
+    if (forget || !page.traits.persistent) this.#held.delete(page)
+    await page.open(mayStartFromTemplate(this.now.snapshot.state) ? undefined : {})
+  }
+
+  async bringBack(page: Page) {
+    if (!mayReturn(page, this.#held.get(page) ?? emptyCopy, this.model.room)) {
+      this.tell(`${page.name} starts afresh, to avoid a fault of the client`)
+      await this.reload(page, true)
+    }
+    const [node, eager] = [this.random.below(this.site.nodes.length), this.random.oneIn(2)]
+    const unsent = Object.keys(page.unsent).length > 0 ? ` with ${JSON.stringify(page.unsent)}` : ''
+    this.tell(`${page.name} connects to node ${node}${eager ? ', with a frame after every message' : ''}${unsent}`)
+    if (page.traits.writes) {
+      this.model.fillIn(this.#held.get(page) ?? emptyCopy)
+      this.model.edit(page.unsent)
+    }
+    await page.connect(this.site.socketURL(node), eager)
+    await this.check()
+  }
+
+  /** Lets the pages run until none of them has anything to say or to hear. */
+  async #settle(pages: Page[]) {
+    const traffic = () => pages.reduce((sum, page) => sum + page.traffic, 0)
+    for (let round = 0, before = -1; traffic() !== before; round++) {
+      if (round === mostRounds) throw new Error('the pages and the server never stop talking')
+      if (round > 0) before = traffic()
+      await Promise.all(pages.map((page) => page.catchUp()))
+    }
+  }
+
+  /** Throws unless the document is what the edits allow, and everybody who is connected shows it. */
+  async check() {
+    const online = this.pages.filter((page) => page.online)
+    await this.#settle(online)
+    const edits = this.pages.flatMap((page) => page.takeAcknowledged().filter(() => page.traits.writes))
+    for (const { patch } of edits.sort((a, b) => a.timestamp - b.timestamp)) this.model.edit(patch)
+
+    const snapshot = await this.backend.document()
+    const document = viewOf(snapshot.state)
+    this.model.judge(document)
+    this.moments.push({ snapshot, copy: this.model.room })
+    for (const page of online) {
+      refute(difference(page.name, comparable(page, document), document))
+      this.#held.set(page, this.model.room)
+    }
+    const behind = () => (this.#follower.following ? difference('the follower', viewOf(this.#follower.state), document) : '')
+    await until(() => `the follower catches up\n${behind()}`, () => !behind())
+  }
+
+  /** Opens a new page in a room, and closes it after `meanwhile`. */
+  async visit(room: string, meanwhile: (page: Page) => unknown) {
+    const page = new Page(room, { name: 'a new page', writes: true, persistent: false }, this.#trace)
+    await page.open()
+    try {
+      await page.connect(this.site.socketURL(this.random.below(2)), false)
+      await this.#settle([page])
+      await meanwhile(page)
+    } finally {
+      await page.close()
+    }
+  }
+
+  /** Throws unless a new page in this room shows the story's document. */
+  async checkNewPage(room: string) {
+    await this.visit(room, (page) => refute(difference(page.name, page.view(), viewOf(this.now.snapshot.state))))
+  }
+
+  /** Finds the moment that the store has gone back to. It throws if there is none that the guarantees allow. */
+  async findMoment() {
+    const { timestamp, state } = await this.backend.document()
+    const same = (other: Patch) => !difference('', viewOf(other), viewOf(state))
+    const moment = this.moments.slice(this.durable).findLast(({ snapshot }) => snapshot.timestamp === timestamp && same(snapshot.state))
+    if (!moment) throw new Error(`the room is back in a state that it has not had since it was last stored: timestamp ${timestamp}, ${JSON.stringify(state)}`)
+    this.tell(`the room is back at timestamp ${timestamp}, from ${this.now.snapshot.timestamp}`)
+    this.model.goBack(moment.copy)
+  }
+
+  /** Notes that the store has the room as it is now. */
+  stored() {
+    this.durable = this.moments.length - 1
+  }
+}
+
+function refute(difference: string) {
+  if (difference) throw new Error(difference)
+}
