@@ -28,7 +28,7 @@ func (n *Node) request(ctx context.Context, id string, q *room.Request) (*room.A
 	if q.TakesSpace() && n.life.Load().Headroom.Of(ctx, replog.PartitionOf(id)).Scarce(int64(len(q.Text))) {
 		return nil, room.ErrNoSpace
 	}
-	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Kind == room.AskCreate}
+	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Kind == room.AskCreate || q.Kind == room.AskBan}
 	it.Urgent = q.Kind != room.AskWrite && q.Kind != room.AskCreate && it.Size() < longRequest
 	again := q.Kind.Reads() && q.Kind != room.AskSay || q.Kind == room.AskBan || q.Key != ""
 	for asked := false; ; {

@@ -1,14 +1,30 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/room"
 )
 
-// roomIDs yields, in order, the ids of all rooms ever joined or created. Each partition has its own
+var _ room.Exporter = (*Node)(nil)
+
+// ExportIDs implements [room.Exporter].
+func (n *Node) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
+	limit := cmp.Or(o.Limit, 100)
+	ids, err = newRoomIDs(n.life.Load(), o.Prefix, o.After, limit).next(ctx, limit+1)
+	return ids[:min(len(ids), limit)], len(ids) > limit, err
+}
+
+// Export implements [room.Exporter].
+func (n *Node) Export(ctx context.Context, id string) (*room.Snapshot, error) {
+	return room.Export(ctx, n, id, n.request)
+}
+
+// roomIDs yields, in order, the ids of all rooms ever joined, created or banned from. Each partition has its own
 // sorted set of ids, which is read a few ids at a time.
 type roomIDs struct {
 	inc    *incarnation

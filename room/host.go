@@ -32,8 +32,8 @@ type Host interface {
 	// [ErrNoRoom].
 	Document(ctx context.Context, room string, keys ...string) (*Snapshot, error)
 	// Write applies w as a single change, broadcasts it like any other, and returns the document's
-	// new timestamp. After a successful return, the change is as durable as one acknowledged to a
-	// client. Write may return [ErrNoRoom], [ErrChanged], [ErrKeyReused], [ErrTooLarge],
+	// new timestamp. After a successful return, the change is stored where it outlives the
+	// process. Write may return [ErrNoRoom], [ErrChanged], [ErrKeyReused], [ErrTooLarge],
 	// [ErrNoSpace] or an error wrapping [ErrBadPatch].
 	Write(ctx context.Context, room string, w Write) (timestamp int64, err error)
 	// Say broadcasts an application-defined message to a room: {"type":"event","event":…} with any

@@ -12,7 +12,8 @@ import (
 
 var _ Host = (*Manager)(nil)
 
-// ask sends a request to a room, loading the room if necessary.
+// ask sends a request to a room, loading the room if necessary. If the request may change the
+// room, ask returns only once the room is saved.
 func (m *Manager) ask(ctx context.Context, id string, r *Request) (*Answer, error) {
 	if storage, knows := m.config.Storage.(Spacious); knows && r.TakesSpace() && !storage.HasSpace(int64(len(r.Text))) {
 		return nil, ErrNoSpace
@@ -24,6 +25,11 @@ func (m *Manager) ask(ctx context.Context, id string, r *Request) (*Answer, erro
 		}
 		if a := room.ask(r); a != nil {
 			a.Info.ID = id
+			if a.commits(r) {
+				if err := room.commit(ctx); err != nil {
+					return nil, err
+				}
+			}
 			return a, a.Err()
 		}
 		// The room was evicted in the meantime. The next call reloads it or finds the manager
@@ -65,8 +71,8 @@ func (m *Manager) Document(ctx context.Context, id string, keys ...string) (*Sna
 	return a.Snapshot, nil
 }
 
-// Write implements [Host]. On return the change is in memory, and it is saved like any other; see
-// [Manager.Flush].
+// Write implements [Host]. Like Create, Delete and Ban, it returns once the change is saved, and
+// may return [ErrNotSaved].
 func (m *Manager) Write(ctx context.Context, id string, w Write) (timestamp int64, err error) {
 	r, err := NewWrite(w, m.config.Limits.Limits)
 	if err != nil {

@@ -33,6 +33,8 @@ type Request struct {
 	// Keys lists the keys to read, or the keys that must be unchanged for a write, as canonical
 	// JSON strings; nil means all.
 	Keys []string `json:"keys,omitempty"`
+	// Whole makes a read return all that a backup needs; see [Exporter].
+	Whole bool `json:"whole,omitempty"`
 	// Text holds the patches to write or a new room's initial snapshot, if any.
 	Text []byte `json:"-"`
 }
@@ -43,7 +45,7 @@ type RequestKind string
 // The kinds of request.
 const (
 	AskInfo   RequestKind = "info"
-	AskRead   RequestKind = "read"   // Keys
+	AskRead   RequestKind = "read"   // Keys or Whole
 	AskWrite  RequestKind = "write"  // Client, If, Keys, Key, Body, Text
 	AskCreate RequestKind = "create" // Text
 	AskDelete RequestKind = "delete" // For
@@ -145,6 +147,8 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 		s.create(a, r, limits, now)
 	case r.Kind == AskBan:
 		s.ban(r, now)
+	case r.Kind == AskRead && r.Whole:
+		s.export(a, now)
 	case !exists:
 		a.Refused = "no room"
 	case r.Kind == AskWrite:

@@ -35,6 +35,8 @@ type saver struct {
 	saving bool          // the running save reschedules for any new changes
 	took   time.Duration // duration of the last save
 	next   time.Time     // time of the first change during the running save; zero if none
+	// running is the last commit to have begun, and waiting the one that follows it. Both may be nil.
+	running, waiting *commit
 
 	trouble atomic.Pointer[UnsavedRoom] // nil unless the last save failed; set with room.mu held
 	oldest  atomic.Pointer[time.Time]   // time of the oldest unsaved change, or nil; set with room.mu held

@@ -21,6 +21,15 @@ type memos struct {
 	mu      sync.Mutex
 	all     map[string]string // nil until read; never modified in place
 	changes int
+
+	joining sync.Mutex // guards next; taken after mu
+	next    *memoBatch
+}
+
+// memoBatch is changes that are saved together.
+type memoBatch struct {
+	texts map[string]string
+	err   error // guarded by memos.mu
 }
 
 // Memos returns the small named strings stored alongside the rooms, and their version. The map is
@@ -41,40 +50,80 @@ func (f *File) Memos(ctx context.Context, known string) (all map[string]string, 
 	return maps.Clone(f.beside.all), version, nil
 }
 
-func (f *File) readMemosLocked(ctx context.Context) error {
-	if f.beside.all != nil {
-		return nil
+func (f *File) readMemosLocked(ctx context.Context) (err error) {
+	if f.beside.all == nil {
+		f.beside.all, err = readMemos(ctx, f.dir, f.disk.read)
 	}
-	path := filepath.Join(f.dir, memosName)
-	all := map[string]string{}
-	text, err := f.disk.read(ctx, path)
-	if err == nil {
-		err = json.Unmarshal(text, &all)
-	} else if errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	if err != nil {
-		return fmt.Errorf("%s cannot be read: %w", path, err)
-	}
-	f.beside.all = all
-	return nil
+	return err
 }
 
-// SetMemo stores a string alongside the rooms. Empty text removes the memo. On error nothing has
-// changed, unless only the folder sync failed.
+func readMemos(ctx context.Context, dir string, read func(context.Context, string) ([]byte, error)) (map[string]string, error) {
+	path := filepath.Join(dir, memosName)
+	all := map[string]string{}
+	text, err := read(ctx, path)
+	if err == nil {
+		err = json.Unmarshal(text, &all)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s cannot be read: %w", path, err)
+	}
+	return all, nil
+}
+
+// Memos is like [File.Memos]. A Folder's memos never change, so they have no version.
+func (f *Folder) Memos(ctx context.Context, _ string) (all map[string]string, version string, err error) {
+	all, err = readMemos(ctx, f.dir, read)
+	return all, "", err
+}
+
+// SetMemo stores a string alongside the rooms. Empty text removes the memo. Calls that arrive during
+// a save share the next one, which the end of one caller's context does not interrupt. On error
+// nothing has changed, unless only the folder sync failed.
 func (f *File) SetMemo(ctx context.Context, name, text string) error {
 	if err := f.begin(ctx); err != nil {
 		return err
 	}
 	defer f.running.Done()
+	batch := f.beside.join(name, text)
 	f.beside.mu.Lock()
 	defer f.beside.mu.Unlock()
+	if f.beside.take(batch) {
+		batch.err = f.saveMemosLocked(context.WithoutCancel(ctx), batch.texts)
+	}
+	return batch.err
+}
+
+// join adds a change to the batch that is saved next.
+func (m *memos) join(name, text string) *memoBatch {
+	m.joining.Lock()
+	defer m.joining.Unlock()
+	if m.next == nil {
+		m.next = &memoBatch{texts: map[string]string{}}
+	}
+	m.next.texts[name] = text
+	return m.next
+}
+
+// take closes a batch to further changes. It reports whether the caller is the first to do so.
+func (m *memos) take(b *memoBatch) bool {
+	m.joining.Lock()
+	defer m.joining.Unlock()
+	if m.next != b {
+		return false
+	}
+	m.next = nil
+	return true
+}
+
+func (f *File) saveMemosLocked(ctx context.Context, texts map[string]string) error {
 	if err := f.readMemosLocked(ctx); err != nil {
 		return err
 	}
 	all := maps.Clone(f.beside.all)
-	if all[name] = text; text == "" {
-		delete(all, name)
+	for name, text := range texts {
+		if all[name] = text; text == "" {
+			delete(all, name)
+		}
 	}
 	content, err := json.Marshal(all)
 	if err != nil {

@@ -54,6 +54,10 @@ var rights = map[string]struct {
 	"uncordonNode":   {Nodes, false},
 	"listPartitions": {Nodes, false},
 
+	"listExport": {RoomsRead, false}, // only the key's rooms
+	"exportRoom": {RoomsRead, aboutRoom},
+	"ban":        {Sessions, aboutRoom},
+
 	"listWebhooks":       {Webhooks, false},
 	"listFailedWebhooks": {Webhooks, false}, // only for the key's rooms
 	"replayWebhooks":     {Webhooks, false}, // likewise

@@ -1,6 +1,8 @@
 package roomhttp
 
 import (
+	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -33,6 +35,12 @@ func (a *api) banOperations() []operation {
 			do: a.getBan,
 		},
 		{
+			method: "PUT", path: "/v1/rooms/{room}/bans/{client}", id: "ban", scope: Sessions,
+			does:  "Bans a client from a room, whether or not it is connected, and replaces any ban that it has.",
+			takes: asJSON(Banning{}), status: http.StatusNoContent,
+			do: a.setBan,
+		},
+		{
 			method: "DELETE", path: "/v1/rooms/{room}/bans/{client}", id: "liftBan", scope: Sessions,
 			does:   "Lifts a client's ban.",
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
@@ -46,6 +54,41 @@ type Ban struct {
 	ClientID string    `json:"clientId"`
 	Until    time.Time `json:"until"`
 	Reason   string    `json:"reason" doc:"The reason sent to the client."`
+}
+
+// Banning is a request to ban a client.
+type Banning struct {
+	TTL    string `json:"ttl" doc:"For how long, such as 10m."`
+	Reason string `json:"reason,omitempty" doc:"The reason sent to the client."`
+}
+
+func (a *api) setBan(x *exchange) error {
+	client := x.r.PathValue("client")
+	if err := checkID("the client's id", client); err != nil {
+		return err
+	}
+	var b Banning
+	if err := a.bodies.decode(x, &b); err != nil {
+		return err
+	}
+	ttl, err := parseTTL(b.TTL)
+	if err != nil {
+		return err
+	}
+	if err := a.config.Host.Ban(x.r.Context(), x.room, client, ttl, b.Reason); err != nil {
+		return err
+	}
+	x.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// parseTTL reads how long a ban or a revocation lasts.
+func parseTTL(text string) (time.Duration, error) {
+	ttl, err := time.ParseDuration(text)
+	if err != nil || ttl <= 0 || ttl > maxBan {
+		return 0, problem(http.StatusBadRequest, "ttl must be a duration such as 30s, 10m or 24h")
+	}
+	return ttl, nil
 }
 
 func (a *api) bans(x *exchange) ([]Ban, error) {
@@ -90,7 +133,7 @@ func (a *api) getBan(x *exchange) error {
 func (a *api) liftBan(x *exchange) error {
 	b, err := a.ban(x)
 	if err != nil {
-		return err
+		return cmp.Or(a.flush(x), err)
 	}
 	return a.lift(x, b)
 }
@@ -109,6 +152,20 @@ func (a *api) lift(x *exchange, bans ...Ban) error {
 			return err
 		}
 	}
+	if len(bans) == 0 {
+		if err := a.flush(x); err != nil {
+			return err
+		}
+	}
 	x.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// flush saves a room in which there was no ban to lift, because the caller may be repeating a
+// request whose save failed.
+func (a *api) flush(x *exchange) error {
+	if err := a.config.Host.Flush(x.r.Context(), x.room); err != nil {
+		return fmt.Errorf("%w: %w", room.ErrNotSaved, err)
+	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (a *api) documentOperations() []operation {
 		},
 		{
 			method: "PATCH", path: "/v1/rooms/{room}/document", id: "patchDocument", scope: RoomsWrite,
-			does: "Applies one change to a document and broadcasts it to the room. Once the request is answered, the change is as durable as a client's.",
+			does: "Applies one change to a document and broadcasts it to the room. Once the request is answered, the change is on disk or in Redis.",
 			params: []*huma.Param{
 				header("If-Match", "An ETag that the document must have, or `*`. Otherwise the answer is 412."),
 				header(idempotencyKey, "Any string. For a day, repeating the same body with the same key changes nothing and gets the same response."),

@@ -98,6 +98,9 @@ func problemOf(err error) (p *Problem) {
 func (x *exchange) trouble(err error) *Problem {
 	const away = "the room cannot be reached now (see the node's log); "
 	switch {
+	case errors.Is(err, room.ErrNotSaved):
+		return problem(http.StatusInternalServerError, "the change was applied but could not be saved, so a crash would lose it (see the node's log); "+
+			"the node keeps trying. To learn when it is saved, send this again; a document change needs the same Idempotency-Key")
 	case x.r.Method == http.MethodGet || x.r.Method == http.MethodHead:
 		return problem(http.StatusServiceUnavailable, away+"try again")
 	case x.reads("header", idempotencyKey) && x.header(idempotencyKey) != "":

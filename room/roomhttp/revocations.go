@@ -1,7 +1,6 @@
 package roomhttp
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -134,9 +133,9 @@ func (a *api) revoke(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	ttl, err := time.ParseDuration(cmp.Or(r.TTL, "none"))
-	if err != nil || ttl <= 0 || ttl > maxBan {
-		return problem(http.StatusBadRequest, "ttl must be a duration such as 30s, 10m or 24h")
+	ttl, err := parseTTL(r.TTL)
+	if err != nil {
+		return err
 	}
 	until := time.Now().Add(ttl)
 	if err := a.config.Revocations.Set(x.r.Context(), name, until); err != nil {

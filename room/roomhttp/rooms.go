@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -46,6 +47,7 @@ func (a *api) roomOperations() []operation {
 		{
 			method: "DELETE", path: "/v1/rooms/{room}", id: "deleteRoom", scope: RoomsWrite,
 			does:   "Deletes a room. Its clients are disconnected, and nobody can join it for a day, or until it is recreated.",
+			params: []*huma.Param{query("closedFor", "string", "How long nobody can join it, such as 1h, instead of a day.")},
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
 			do: a.deleteRoom,
 		},
@@ -196,7 +198,11 @@ func (a *api) createRoom(x *exchange) error {
 }
 
 func (a *api) deleteRoom(x *exchange) error {
-	if err := a.config.Host.Delete(x.r.Context(), x.room, a.config.DeletedRoomTTL); err != nil {
+	closedFor, err := x.duration("closedFor", a.config.DeletedRoomTTL, 0, math.MaxInt64)
+	if err != nil {
+		return err
+	}
+	if err := a.config.Host.Delete(x.r.Context(), x.room, closedFor); err != nil {
 		return err
 	}
 	x.w.WriteHeader(http.StatusNoContent)

@@ -56,7 +56,7 @@ func (a *api) describe(o *operation) *huma.Operation {
 	d.Responses[strconv.Itoa(o.status)] = &huma.Response{Description: http.StatusText(o.status), Content: a.content(o.gives, o.id+"Answer")}
 	errors := slices.Concat(always, o.errors)
 	if o.method != http.MethodGet {
-		errors = append(errors, http.StatusGatewayTimeout)
+		errors = append(errors, http.StatusInternalServerError, http.StatusGatewayTimeout)
 	}
 	for _, status := range errors {
 		r := &huma.Response{Description: http.StatusText(status)}

@@ -1,0 +1,72 @@
+package room
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// ErrNotSaved means that a backend's change was applied, and clients may have seen it, but that it
+// could not be saved. The room keeps trying; until it succeeds, a crash loses the change.
+var ErrNotSaved = errors.New("the change was applied but is not saved")
+
+// commit is one save that any number of backends wait for.
+type commit struct {
+	done chan struct{} // closed when err is set
+	err  error
+}
+
+// commit returns once the room's current state is saved. No client resends a backend's change after
+// a crash, so the backend must not be answered earlier. Callers that arrive during a save share the
+// next one. The save does not depend on ctx, which limits only the wait.
+func (r *Room) commit(ctx context.Context) (err error) {
+	if c, closed := r.nextCommit(); closed {
+		err = r.Flush(ctx)
+	} else if c != nil {
+		select {
+		case <-c.done:
+			err = c.err
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrNotSaved, err)
+	}
+	return nil
+}
+
+// nextCommit returns a commit that has not begun yet, or nil if none is needed or the room is closed.
+func (r *Room) nextCommit() (c *commit, closed bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := &r.saver
+	switch {
+	case r.config.Storage == nil || s.hasLocked():
+		return nil, false
+	case r.closed:
+		return nil, true
+	case s.waiting != nil:
+		return s.waiting, false
+	}
+	c, running := &commit{done: make(chan struct{})}, s.running
+	s.waiting = c
+	r.manager.tasks.Go(func() {
+		defer close(c.done)
+		if running != nil {
+			<-running.done
+		}
+		r.mu.Lock()
+		s.running, s.waiting = c, nil
+		r.mu.Unlock()
+		c.err = r.Flush(r.manager.ctx)
+	})
+	return c, false
+}
+
+// commits reports whether an answer tells a backend that the room is as it wants it. That includes
+// two refusals, which are what a backend gets when it repeats a request whose save failed.
+func (a *Answer) commits(r *Request) bool {
+	err := a.Err()
+	return !r.Kind.Reads() && (err == nil || errors.Is(err, ErrExists) || errors.Is(err, ErrNoRoom))
+}

@@ -1,0 +1,130 @@
+package roomhttp
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/budget"
+)
+
+func (a *api) exportOperations() []operation {
+	host, ok := a.config.Host.(room.Exporter)
+	if !ok {
+		return nil
+	}
+	return []operation{
+		{
+			method: "GET", path: "/v1/export", id: "listExport", scope: RoomsRead,
+			does:   "Lists what a backup must read: the ids of all rooms, including those that were deleted or cannot be read.",
+			params: []*huma.Param{query("after", "string", "Only rooms after this one: `next` from the previous page."), pageLimit},
+			status: http.StatusOK, gives: asJSON(Export{}), errors: []int{http.StatusNotImplemented},
+			do: func(x *exchange) error { return a.listExport(x, host) },
+		},
+		{
+			method: "GET", path: "/v1/rooms/{room}/export", id: "exportRoom", scope: RoomsRead,
+			does: "Returns a room as a data folder holds it: its document, and a member record with its bans and its deletion, if any. " +
+				"Without the scope sessions the bans are left out, and the header Weft-Left-Out says so if there are any.",
+			status: http.StatusOK, gives: asJSON(Snapshot{}), errors: []int{http.StatusNotFound, http.StatusInternalServerError},
+			do: func(x *exchange) error { return a.exportRoom(x, host) },
+		},
+	}
+}
+
+// Export is a page of what a backup must read.
+type Export struct {
+	Items    []string `json:"items" nullable:"false" doc:"Room ids, sorted bytewise. Nothing may be stored for some of them."`
+	Next     *string  `json:"next" doc:"Pass this as the after parameter to get the next page; null if this is the last."`
+	Unlisted []string `json:"unlisted,omitempty" doc:"On the first page: files in the data folder that look like rooms but cannot be listed."`
+	Revoked  bool     `json:"revoked,omitempty" doc:"On the first page: whether there are revocations."`
+}
+
+func (a *api) listExport(x *exchange, host room.Exporter) error {
+	limit, err := x.limit()
+	if err != nil {
+		return err
+	}
+	page, o := Export{Items: []string{}}, room.ListOptions{After: x.text("after"), Limit: limit + 1}
+	if o.After == "" {
+		if err := a.besideRooms(x, &page); err != nil {
+			return err
+		}
+	}
+	for _, o.Prefix = range x.prefixes("") {
+		for more := true; more && len(page.Items) <= limit; {
+			var ids []string
+			if ids, more, err = host.ExportIDs(x.r.Context(), o); err != nil {
+				return err
+			}
+			for _, o.After = range ids {
+				if x.caller.May(RoomsRead, o.After) {
+					page.Items = append(page.Items, o.After)
+				}
+			}
+		}
+	}
+	if len(page.Items) > limit {
+		page.Items, page.Next = page.Items[:limit], &page.Items[limit-1]
+	}
+	return x.send(http.StatusOK, page)
+}
+
+// besideRooms tells a backup about what is not in any room. That does not concern a caller that has
+// only some of the rooms.
+func (a *api) besideRooms(x *exchange, page *Export) (err error) {
+	if !slices.Equal(x.prefixes(""), []string{""}) {
+		return nil
+	}
+	if host, ok := a.config.Host.(room.Unlister); ok {
+		if page.Unlisted, err = host.Unlisted(x.r.Context()); err != nil {
+			return err
+		}
+		page.Unlisted = slices.DeleteFunc(page.Unlisted, func(name string) bool { return !x.caller.May(RoomsRead, name) })
+	}
+	if a.config.Revocations != nil {
+		all, err := a.config.Revocations.All(x.r.Context())
+		page.Revoked = len(all) > 0 || err != nil // the backup meets the error when it reads them
+	}
+	return nil
+}
+
+func (a *api) exportRoom(x *exchange, host room.Exporter) error {
+	s, free, err := a.export(x, host)
+	defer free()
+	if errors.Is(err, room.ErrBadSnapshot) {
+		a.config.Logger.Warn("a room cannot be exported", "room", truncate(x.room), "error", err)
+		return problem(http.StatusInternalServerError, "its stored data cannot be read (see the node's log)")
+	}
+	if err != nil {
+		return err
+	}
+	if len(s.Bans()) > 0 && !x.caller.May(Sessions, x.room) {
+		if s.OnlyBans() {
+			return x.may(Sessions, x.room)
+		}
+		x.w.Header().Set("Weft-Left-Out", "bans")
+		s = s.WithBans(nil)
+	}
+	x.w.Header().Set("Content-Type", "application/json")
+	_, _ = s.WriteTo(x.w) // the caller may be gone
+	return nil
+}
+
+// export reads a room. The result counts as memory in use until free is called, even on error.
+func (a *api) export(x *exchange, host room.Exporter) (s *room.Snapshot, free func(), err error) {
+	info, err := a.config.Host.Info(x.r.Context(), x.room)
+	if err != nil && !errors.Is(err, room.ErrNoRoom) {
+		return nil, func() {}, err
+	}
+	claim := a.bodies.budget.Claim(budget.Sending).For(x.caller.ID())
+	if err = grow(x, claim, int64(info.Bytes)); err == nil {
+		s, err = host.Export(x.r.Context(), x.room)
+	}
+	if err == nil { // the size of a deleted room is known only now
+		err = grow(x, claim, int64(s.Size()-info.Bytes))
+	}
+	return s, claim.Free, err
+}
