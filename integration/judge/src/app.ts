@@ -7,7 +7,7 @@ import { field } from '@woven-ecs/core'
 export type Fields = Record<string, unknown>
 /** Fields by key, with _exists and _version: a patch, or the state of a document. */
 export type Patch = Record<string, Fields>
-/** What a person sees: the components that exist, migrated, without _exists and _version. */
+/** What a person sees: the components that exist and that the application knows, migrated, without _exists and _version. */
 export type View = Record<string, Fields>
 
 export const strokeLength = 8
@@ -43,7 +43,7 @@ export function seen(key: string, { _exists, _version, ...fields }: Fields): Fie
 }
 
 export function viewOf(state: Patch): View {
-  const live = Object.entries(state).filter(([, data]) => data._exists !== false)
+  const live = Object.entries(state).filter(([key, data]) => data._exists !== false && (key === boardKey || kindOf(key) in components))
   return Object.fromEntries(live.map(([key, data]) => [key, seen(key, { ...data, _exists: true })]))
 }
 

@@ -19,7 +19,7 @@ export class Backend {
   ) {}
 
   #call(method: string, route: string, body?: unknown, type?: string) {
-    return this.site.call(this.node, method, `/v1/rooms/${this.room}${route}`, body === undefined ? undefined : JSON.stringify(body), type)
+    return this.site.call(this.node, method, `/v1/rooms/${this.room}${route}`, typeof body === 'string' ? body : JSON.stringify(body), type)
   }
 
   async #must(method: string, route: string, body?: unknown, type?: string): Promise<string> {
@@ -28,12 +28,17 @@ export class Backend {
     return text
   }
 
-  async document(): Promise<Snapshot> {
-    return JSON.parse(await this.#must('GET', '/document')) as Snapshot
+  documentText(): Promise<string> {
+    return this.#must('GET', '/document')
   }
 
-  async patch(patch: Patch) {
-    await this.#must('PATCH', '/document', { documentPatches: [patch] })
+  async document(): Promise<Snapshot> {
+    return JSON.parse(await this.documentText()) as Snapshot
+  }
+
+  /** Takes JSON text, as restore does, since JavaScript would round a 64-bit integer. */
+  async patch(patch: string) {
+    await this.#must('PATCH', '/document', `{"documentPatches":[${patch}]}`)
   }
 
   async jsonPatch(operations: object[]) {
@@ -54,12 +59,12 @@ export class Backend {
   }
 
   /** Restores by the route, or by the command if the server is a release that lacks the route. */
-  async restore(document: Snapshot) {
-    const { status, text } = await this.#call('POST', '/restore', { document, dryRun: false })
+  async restore(document: string) {
+    const { status, text } = await this.#call('POST', '/restore', `{"document":${document},"dryRun":false}`)
     if (status === 200) return
     if (status !== 404) throw new Error(`POST ${this.room}/restore: ${status} ${text}`)
     const file = path.join(this.site.newFolder(), 'room.json')
-    fs.writeFileSync(file, JSON.stringify(document))
+    fs.writeFileSync(file, document)
     await this.site.command('restore', this.room, '--file', file)
   }
 }

@@ -2,7 +2,6 @@
 import 'fake-indexeddb/auto'
 import { once } from 'node:events'
 import { CanvasStore, Synced } from '@woven-ecs/canvas-store'
-import type { CanvasStoreOptions } from '@woven-ecs/canvas-store'
 import { World, addComponent, createEntity, hasComponent, removeEntity } from '@woven-ecs/core'
 import type { Context } from '@woven-ecs/core'
 import { IDBFactory } from 'fake-indexeddb'
@@ -86,7 +85,7 @@ export class Page implements Tap {
     this.#store = new CanvasStore({
       history: { commitCheckpointAfterFrames: 1 },
       persistence: persistent ? { documentId: this.room } : undefined,
-      initialState: structuredClone(initialState) as CanvasStoreOptions['initialState'],
+      initialState: structuredClone(initialState),
       websocket: { url: '', documentId: this.room, clientId: this.#clientId, token: token(this.room, writes), startOffline: true },
     })
     globalThis.indexedDB = this.#database // every page is in a browser of its own; the client opens its databases at once

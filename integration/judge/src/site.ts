@@ -4,11 +4,13 @@ import type { ChildProcess } from 'node:child_process'
 import { createHmac, randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import fs from 'node:fs'
+import http from 'node:http'
 import net from 'node:net'
 import os from 'node:os'
 import path from 'node:path'
+import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
-import { until } from './wait'
+import { patience, until } from './wait'
 
 export type Mode = 'single' | 'cluster'
 
@@ -97,7 +99,7 @@ export class Site {
 
   #spawn(program: string, args: string[]): ChildProcess {
     const child = spawn(program, args, { env })
-    const log = (text: unknown) => (this.log = (this.log + String(text)).slice(-8000))
+    const log = (line: unknown) => (this.log = (this.log + String(line)).slice(-8000))
     child.on('error', log)
     child.stdout.on('data', log)
     child.stderr.on('data', log)
@@ -156,8 +158,10 @@ export class Site {
 
   async #try(node: number, method: string, route: string, body?: string, type = 'application/json'): Promise<Answer | undefined> {
     try {
-      const response = await fetch(this.apiURL(node) + route, { method, body, headers: { 'content-type': type } })
-      return { status: response.status, text: await response.text() }
+      const request = http.request(this.apiURL(node) + route, { method, headers: { 'content-type': type }, timeout: patience })
+      request.on('timeout', () => request.destroy()).end(body)
+      const [response] = (await once(request, 'response')) as [http.IncomingMessage]
+      return { status: response.statusCode!, text: await text(response) }
     } catch {
       return undefined
     }

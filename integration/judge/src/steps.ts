@@ -18,9 +18,8 @@ function newValue(story: Story, field: string): unknown {
   return field === 'text' ? `t${n}` : n
 }
 
-function newComponent(story: Story): [string, Fields] {
-  const kind = story.random.pick(Object.keys(components))!
-  return [`e${story.serial()}/${kind}`, Object.fromEntries(Object.keys(components[kind].schema as Fields).map((field) => [field, newValue(story, field)]))]
+function newComponent(story: Story, key = `e${story.serial()}/${story.random.pick(Object.keys(components))}`): [string, Fields] {
+  return [key, Object.fromEntries(Object.keys(components[kindOf(key)].schema as Fields).map((field) => [field, newValue(story, field)]))]
 }
 
 /** Returns a change of one field, or of one point of a buffer. */
@@ -99,19 +98,22 @@ const reload: Step = async (story) => {
   if (online) await story.bringBack(page)
 }
 
-/** Returns a change that a backend may make. Half of its new boxes are in the older version. */
+/** Returns a change that a backend may make. It also writes boxes whole, in either version. */
 function backendChange(story: Story): [string, Fields] {
   const document = documentOf(story)
   const key = anyKey(story, document)
-  if (key && !story.random.oneIn(3)) return [key, key !== boardKey && story.random.oneIn(4) ? { _exists: false } : newUpdate(story, key, document[key])!]
-  const [newKey, fields] = newComponent(story)
+  const rewrite = key && kindOf(key) === 'Box' && !story.random.oneIn(3)
+  if (key && !rewrite && !story.random.oneIn(3)) {
+    return [key, key !== boardKey && story.random.oneIn(4) ? { _exists: false } : newUpdate(story, key, document[key])!]
+  }
+  const [newKey, fields] = newComponent(story, rewrite ? key : undefined)
   return [newKey, { _exists: true, _version: kindOf(newKey) === 'Box' && story.random.oneIn(2) ? 'mm' : null, ...fields }]
 }
 
 const patch: Step = async (story) => {
   const [key, data] = backendChange(story)
   story.tell(`the backend patches ${key} ${json(data)}`)
-  await story.backend.patch({ [key]: data })
+  await story.backend.patch(json({ [key]: data }))
   story.model.edit({ [key]: data })
 }
 
@@ -128,8 +130,26 @@ const jsonPatch: Step = async (story) => {
 const restore: Step = async (story) => {
   const { snapshot } = story.random.pick(story.moments)!
   story.tell(`the backend restores the document of timestamp ${snapshot.timestamp}`)
-  await story.backend.restore(snapshot)
+  await story.backend.restore(json(snapshot))
   story.model.restore(viewOf(snapshot.state))
+}
+
+const restoreBigInteger: Step = async (story) => {
+  const { backend } = story
+  const [right, wrong] = ['1285704473650888701', '1285704473650888702']
+  const write = async (data: string) => {
+    await backend.patch(`{"ticket/Link":${data}}`)
+    await story.check()
+  }
+  story.tell('the backend stores a 64-bit id that pages do not use, changes it by one, and restores it')
+  await write(`{"_exists":true,"id":${right}}`)
+  const before = await backend.documentText()
+  await write(`{"id":${wrong}}`)
+  await backend.restore(before)
+  story.model.restore(documentOf(story))
+  await story.check()
+  if (!(await backend.documentText()).includes(right)) throw new Error(`ticket/Link: the id is not back at ${right}`)
+  await write('{"_exists":false}')
 }
 
 const copy: Step = async (story) => {
@@ -200,6 +220,7 @@ export const steps: Record<string, [number, Step]> = {
   patch: [10, patch],
   jsonPatch: [10, jsonPatch],
   restore: [6, restore],
+  restoreBigInteger: [1, restoreBigInteger],
   copy: [2, copy],
   createFromTemplate: [1, createFromTemplate],
   createFromSnapshot: [1, createFromSnapshot],

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 
 /** Bounds every wait, in milliseconds. It is long because the machine may be busy. Only a failing run waits this long. */
-const patience = 20_000
+export const patience = 20_000
 
 /** Waits for a condition that nothing announces, by asking again and again. */
 export async function until(what: string | (() => string), holds: () => boolean | Promise<boolean>): Promise<void> {
