@@ -27,14 +27,14 @@ func TestEveryNodeReportsEvents(t *testing.T) {
 		}
 		moved := 0
 		for _, e := range all {
-			if e.Node == "a" && e.Cause == "taken from another node" {
+			if e.Node == "a" && e.Cause == "received from another node" {
 				moved += len(e.Partitions)
 			}
 		}
 		return moved > 0 && has(all, "b", journal.Node, "left", left) && has(all, "b", journal.Refused, "banned", "") &&
 			has(all, "a", journal.Node, "joined", a.life.Load().ID) && has(all, "b", journal.Ownership, "handed over", "")
 	})
-	first := slices.IndexFunc(all, func(e journal.Entry) bool { return e.Cause == "taken from nobody" })
+	first := slices.IndexFunc(all, func(e journal.Entry) bool { return e.Cause == "claimed while unowned" })
 	if first < 0 || len(all[first].Partitions) == 0 || all[first].Count > replog.Partitions {
 		t.Errorf("a began with %+v", all[max(0, first)])
 	}

@@ -118,7 +118,7 @@ func (n *Node) obey() {
 			h.end()
 			h = newHold(n.ctx, i, requested)
 			i.Log.Info("the node's state was set to " + string(requested))
-			n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "told to be " + string(requested), Subject: i.ID})
+			n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "state set to " + string(requested), Subject: i.ID})
 		}
 		h.show()
 		if !pace.Every(n.ctx, holdInterval, n.stateRequests) {

@@ -64,7 +64,7 @@ func (n *Node) live() {
 			}
 		}
 		n.stats.rebirths.Add(1)
-		n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "began anew", Subject: i.ID})
+		n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "rejoined", Subject: i.ID})
 		i.abandon()
 		var said time.Time
 		for wait := 50 * time.Millisecond; ; wait = min(2*wait, 2*time.Second) {

@@ -129,7 +129,7 @@ func (n *Node) register(reg prometheus.Registerer) error {
 	counter("applied_total", "Log entries that this node read as an owner.", &s.owner.Applied)
 	counter("duplicates_total", "Log entries skipped because they were already applied.", &s.owner.Duplicates)
 	counter("unreadable_total", "Times that something in Redis could not be read: a partition has stopped, or a large message was lost.", &s.owner.Unreadable)
-	counter("panics_total", "Messages that broke the engine.", &s.owner.Panics)
+	counter("panics_total", "Messages that made the engine panic.", &s.owner.Panics)
 	counter("endless_total", "Messages that hung the engine; each keeps a CPU busy until the node is restarted.", &s.owner.Endless)
 	counter("emitted_total", "Entries put into the streams of other nodes.", &s.delivery.Emitted)
 	counter("emit_errors_total", "Entries for other nodes with an unknown outcome; they are retried.", &s.delivery.EmitErrors)

@@ -104,7 +104,7 @@ func (s *State) judge(c *client, was *before, taken bool, l *Limits) *protocol.C
 	case s.doc.steps > maxSteps, was.presence != nil && c.presence.steps > maxSteps:
 		why = closeTooMuchWork
 	case !taken:
-		why = protocol.PolicyViolation(fmt.Sprintf("a buffer delta leaves more than %d elements that no run names (%d in presence)", maxUnnamed, maxUnnamed/2))
+		why = protocol.PolicyViolation(fmt.Sprintf("a buffer delta adds more than %d elements without writing to them (%d in presence)", maxUnnamed, maxUnnamed/2))
 	case document > l.MaxDocumentBytes && document > was.doc.memory:
 		why = protocol.PolicyViolation(fmt.Sprintf("document is full: it may have %d bytes", l.MaxDocumentBytes))
 	case grown && size > l.MaxPresenceBytes:

@@ -26,7 +26,7 @@ const (
 
 // closeAsksMuch is sent before the ack, so the client retransmits its message and gets the
 // correction then.
-var closeAsksMuch = protocol.Close{Code: protocol.CodeTryLater, Reason: "too much of the document was asked for"}
+var closeAsksMuch = protocol.Close{Code: protocol.CodeTryLater, Reason: "too much of the document was requested"}
 
 // mayAsk reports whether a session may still be sent the corrections that m calls for, and closes
 // the session if not.

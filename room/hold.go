@@ -67,7 +67,7 @@ func (m *Manager) SetState(s NodeState) error {
 		s, m.hold.stop = NodeDraining, cancel
 		m.tasks.Go(func() { m.drain(ctx) })
 	}
-	m.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "told to be " + string(requested)})
+	m.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "state set to " + string(requested)})
 	m.hold.refusing.Store(s == NodeDraining)
 	m.hold.state = s
 	return nil

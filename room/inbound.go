@@ -107,7 +107,7 @@ func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []by
 		violations := in.config.Violations.Add(1)
 		in.misfits.Do(func() {
 			roomID, session, _ := s.Describe()
-			in.config.Logger.Info("a message has the wrong shape; its sender is disconnected", "room", roomID, "session", session, "at", violation.Member, "count", violations)
+			in.config.Logger.Info("a message is malformed; its sender is disconnected", "room", roomID, "session", session, "at", violation.Member, "count", violations)
 		})
 		s.Refuse(violation.Close())
 	case m.Kind == protocol.AuthRefresh:
@@ -240,7 +240,7 @@ func (r *Refresher) authorize(in *Inbound, s InboundSession, token string) bool 
 		err = errors.New("the authorizer granted no valid permission")
 	}
 	if errors.Is(err, ErrUndecided) || errors.Is(err, context.DeadlineExceeded) {
-		in.config.Logger.Debug("a token refresh was not decided; the session keeps its grant until that expires", "room", t.Room, "session", t.Session)
+		in.config.Logger.Debug("a token refresh could not be checked; the session keeps its permissions until they expire", "room", t.Room, "session", t.Session)
 		r.later(in, s, token)
 		return true
 	}

@@ -49,7 +49,7 @@ func TestClientErrorLogIsRateLimited(t *testing.T) {
 				t.Fatal("the client that sent null was not closed")
 			}
 		}
-		if n := strings.Count(log.String(), "wrong shape"); n == 0 || n > 10 {
+		if n := strings.Count(log.String(), "is malformed"); n == 0 || n > 10 {
 			t.Errorf("a thousand client errors logged %d lines", n)
 		}
 		time.Sleep(time.Minute)

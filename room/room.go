@@ -201,7 +201,7 @@ func (r *Room) reportPatchLocked(e *Event) {
 func (r *Room) panickedLocked(session string, err error) {
 	r.manager.stats.panics.Add(1)
 	r.callbacks.Add(func() { // logging may be slow, and the room is locked
-		r.config.Logger.Error("a message broke the room's engine; its sender is disconnected", "room", r.id, "session", session, "panic", err)
+		r.config.Logger.Error("a message caused a panic in the room's engine; its sender is disconnected", "room", r.id, "session", session, "panic", err)
 	})
 	if s := r.subscribers[session]; s != nil {
 		s.socket.Close(protocol.CloseInternal)

@@ -14,7 +14,7 @@ const (
 	unitsPerStep  = 16 // characters split off a string
 )
 
-var closeTooMuchWork = protocol.PolicyViolation("the buffer deltas are too much work for one message; send them in several")
+var closeTooMuchWork = protocol.PolicyViolation("the buffer deltas are too expensive for one message; split them into several")
 
 // charge counts the steps for applying a delta to v, and reports whether they are within the limit.
 // Only a message that can be rolled back is counted. No other can reach the limit; see mostSteps.

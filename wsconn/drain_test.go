@@ -239,7 +239,7 @@ func TestMaxConnectionAge(t *testing.T) {
 		var first, last time.Duration
 		perTen := map[int]int{}
 		for i := range n {
-			if body := <-closed; body != closeBody(1012, "this connection is old; come back") {
+			if body := <-closed; body != closeBody(1012, "maximum connection age reached; reconnect") {
 				t.Fatalf("closed with %q", body)
 			}
 			last = time.Since(began)

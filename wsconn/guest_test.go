@@ -21,9 +21,9 @@ func TestAcceptedSocketsHaveTheServersLimits(t *testing.T) {
 		config wsconn.Config
 		closed string
 	}{
-		"connections":  {wsconn.Config{MaxConnections: 1}, "1013 server has as many connections as it takes"},
-		"an address":   {wsconn.Config{MaxConnectionsPerAddress: 1, TrustedProxies: []string{"10.0.0.1"}}, "1013 this address has as many connections as it may"},
-		"the sessions": {wsconn.Config{MaxSessionsPerClient: 1}, "1013 this client has as many sessions in the room as it may"},
+		"connections":  {wsconn.Config{MaxConnections: 1}, "1013 server has reached its connection limit"},
+		"an address":   {wsconn.Config{MaxConnectionsPerAddress: 1, TrustedProxies: []string{"10.0.0.1"}}, "1013 this address has too many connections"},
+		"the sessions": {wsconn.Config{MaxSessionsPerClient: 1}, "1013 this client has too many sessions in the room"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.config.Rooms = newManager(t, room.Config{})
@@ -70,7 +70,7 @@ func TestAcceptedSocketsHaveTheServersRates(t *testing.T) {
 			for range 12 {
 				c.OnMessage([]byte(edit)) // the first waits for the session
 			}
-			if got := next(t, p.closed); got != "1013 too much at a time; come back later" {
+			if got := next(t, p.closed); got != "1013 rate limit exceeded; try again later" {
 				t.Errorf("closed with %s", got)
 			}
 		})
@@ -137,7 +137,7 @@ func TestWaitingMessageIsRefusedWhenMemoryRunsOut(t *testing.T) {
 	runtime.GC()
 	b.Look()
 	all.Free()
-	if got := next(t, p.closed); got != "1013 server is short of memory; come back" {
+	if got := next(t, p.closed); got != "1013 server is low on memory; reconnect later" {
 		t.Errorf("closed with %s", got)
 	}
 	runtime.KeepAlive(held)

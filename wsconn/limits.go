@@ -99,7 +99,7 @@ func (s *Server) openLocked(w who, name string) (*account, error) {
 	}
 	if !a.joins.take(1, may.joins, s.now()) {
 		s.countLimit(joinsLimit)
-		return nil, &errLimited{"this " + whoNames[w] + " comes too often"}
+		return nil, &errLimited{"this " + whoNames[w] + " is connecting too often"}
 	}
 	if may.connections > 0 && int(a.connections) >= may.connections {
 		has, full := "connections", addressLimit
@@ -107,7 +107,7 @@ func (s *Server) openLocked(w who, name string) (*account, error) {
 			has, full = "sessions in the room", sessionsLimit
 		}
 		s.countLimit(full)
-		return nil, &errLimited{"this " + whoNames[w] + " has as many " + has + " as it may"}
+		return nil, &errLimited{"this " + whoNames[w] + " has too many " + has}
 	}
 	a.connections++
 	return a, nil
@@ -165,7 +165,7 @@ func (s *Server) forgetAccounts() {
 }
 
 // closeLimited is sent to a client that exceeds a rate limit.
-var closeLimited = protocol.Close{Code: protocol.CodeTryLater, Reason: "too much at a time; come back later"}
+var closeLimited = protocol.Close{Code: protocol.CodeTryLater, Reason: "rate limit exceeded; try again later"}
 
 // tooMuch reports whether a frame of n bytes exceeds a rate limit of the client, address or
 // subject.

@@ -117,7 +117,7 @@ func TestFloodingClientIsClosed(t *testing.T) {
 					client.raw(c.frame)
 					synctest.Wait()
 				}
-				if gotClose := <-closed; gotClose != closeBody(1013, "too much at a time; come back later") {
+				if gotClose := <-closed; gotClose != closeBody(1013, "rate limit exceeded; try again later") {
 					t.Errorf("closed with %q", gotClose)
 				}
 				<-g.left
@@ -145,7 +145,7 @@ func TestLimitsAreSharedPerOwner(t *testing.T) {
 					}
 					synctest.Wait()
 				}
-				if len(ended) != 1 || <-ended != closeBody(1013, "too much at a time; come back later") {
+				if len(ended) != 1 || <-ended != closeBody(1013, "rate limit exceeded; try again later") {
 					t.Errorf("%d are closed", len(ended))
 				}
 			})

@@ -28,10 +28,10 @@ const (
 )
 
 var (
-	closeTooBigToRead = protocol.Close{Code: protocol.CodeTooBig, Reason: "message is too big for a session that may only read"}
-	closeLate         = protocol.Close{Code: protocol.CodeTryLater, Reason: "the rest of a message did not come in time"}
-	closeHeavy        = protocol.Close{Code: protocol.CodeTooBig, Reason: "message has more values than the server has memory to read at once"}
-	closeMemory       = protocol.Close{Code: protocol.CodeTryLater, Reason: "server is short of memory; come back"}
+	closeTooBigToRead = protocol.Close{Code: protocol.CodeTooBig, Reason: "message is too big for a read-only session"}
+	closeLate         = protocol.Close{Code: protocol.CodeTryLater, Reason: "timed out waiting for the rest of a message"}
+	closeHeavy        = protocol.Close{Code: protocol.CodeTooBig, Reason: "message has too many values for the server's memory"}
+	closeMemory       = protocol.Close{Code: protocol.CodeTryLater, Reason: "server is low on memory; reconnect later"}
 )
 
 // isLarge reports whether a frame is counted in the budget. Such a frame is written

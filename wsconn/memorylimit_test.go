@@ -36,7 +36,7 @@ func TestUnfinishedMessageClosesItsSocket(t *testing.T) {
 					t.Fatalf("%d bytes: still open after %v", size, most)
 				}
 			}
-			if gotClose != closeBody(1013, "the rest of a message did not come in time") {
+			if gotClose != closeBody(1013, "timed out waiting for the rest of a message") {
 				t.Errorf("%d bytes: closed with %q", size, gotClose)
 			}
 		}
@@ -56,7 +56,7 @@ func TestReadOnlySessionsMaySendOnlyShortMessages(t *testing.T) {
 	reader.send(text[:1000] + `"}`)
 	reader.expect(`{"type":"clientCount","count":2}`, `{"type":"ack","messageId":"m","timestamp":1}`)
 	reader.send(text)
-	reader.expectClose(1009, "message is too big for a session that may only read")
+	reader.expectClose(1009, "message is too big for a read-only session")
 }
 
 // newBudget returns a budget that earlier tests' garbage does not count against.
@@ -91,7 +91,7 @@ func TestIdleMemoryHolderIsEvicted(t *testing.T) {
 		if got := len(next(t, g.got)); got != 9*mib {
 			t.Errorf("a message of %d bytes came", got)
 		}
-		if gotClose := <-closed; gotClose != closeBody(1013, "server is short of memory; come back") {
+		if gotClose := <-closed; gotClose != closeBody(1013, "server is low on memory; reconnect later") {
 			t.Errorf("closed with %q", gotClose)
 		}
 		synctest.Wait()

@@ -66,10 +66,10 @@ func newMetrics(reg prometheus.Registerer, remaining func() float64) (*metrics, 
 		sentBytes:     counter("weft_sent_bytes_total", "Bytes written to sockets."),
 		writes:        counter("weft_writes_total", "Writes to sockets; frames per write shows how well batching works."),
 		joins: prometheus.NewHistogram(histogram.Seconds("weft_join_seconds",
-			"How long clients took to get in: from the arrival of the request until it was authorized, the room had the session, and the socket was open. Refusals do not count.")),
+			"How long clients took to join: from the arrival of the request until it was authorized, the room had the session, and the socket was open. Refusals do not count.")),
 		perWrite: prometheus.NewHistogram(histogram.Counts("weft_frames_per_write", "Frames that were written to a socket together.")),
 	}
-	closes := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "weft_closes_total", Help: "Sockets that ended, by reason."}, []string{"reason"})
+	closes := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "weft_closes_total", Help: "Closed sockets, by reason."}, []string{"reason"})
 	for i := range m.closes {
 		m.closes[i] = closes.WithLabelValues(closeLabels[i])
 	}
@@ -135,9 +135,9 @@ var roomMetrics = []struct {
 	{desc("weft_rooms_unsaved", "Rooms whose last save failed: their changes are in memory only."), prometheus.GaugeValue, func(s room.Stats) float64 { return float64(len(s.Unsaved)) }},
 	{desc("weft_room_messages_total", "Patches and reconnects handled by rooms."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Received) }},
 	{desc("weft_room_deliveries_total", "Messages handed to sockets by rooms."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Deliveries) }},
-	{desc("weft_room_violations_total", "Messages of the wrong shape; each closed its sender."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Violations) }},
+	{desc("weft_room_violations_total", "Malformed messages; each sender was disconnected."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Violations) }},
 	{desc("weft_room_slow_sessions_total", "Sessions closed because too much waited behind a large diff."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Slow) }},
-	{desc("weft_room_panics_total", "Messages that broke the room's engine; each closed its sender."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Panics) }},
+	{desc("weft_room_panics_total", "Messages that made the room's engine panic; each sender was disconnected."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Panics) }},
 	{desc("weft_room_loads_total", "Rooms loaded."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Loads) }},
 	{desc("weft_room_load_failures_total", "Rooms that could not be loaded."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.LoadFailures) }},
 	{desc("weft_room_saves_total", "Rooms saved."), prometheus.CounterValue, func(s room.Stats) float64 { return float64(s.Saves) }},

@@ -51,7 +51,7 @@ const idleAfter = 250 * time.Millisecond
 const waitedFor = time.Second
 
 // closeOld is sent to a socket that has reached its maximum age.
-var closeOld = protocol.Close{Code: protocol.CodeRestart, Reason: "this connection is old; come back"}
+var closeOld = protocol.Close{Code: protocol.CodeRestart, Reason: "maximum connection age reached; reconnect"}
 
 var pingFrame = ws.MustCompileFrame(ws.NewPingFrame(nil))
 

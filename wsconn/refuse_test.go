@@ -286,7 +286,7 @@ func TestTooManyConnections(t *testing.T) {
 	url := listen(t, server)
 	first := dial(t, url+"/?"+who)
 	dial(t, url+"/?"+who)
-	get(t, url+"/?"+who, upgradeRequest("").Header).expect(t, 503, "overloaded", "server has as many connections as it takes")
+	get(t, url+"/?"+who, upgradeRequest("").Header).expect(t, 503, "overloaded", "server has reached its connection limit")
 	expectRefusals(t, reg, map[string]float64{"overloaded": 1})
 	first.Conn.Close()
 	until(t, "one connection", func() bool { return server.Connections() == 1 })
@@ -304,7 +304,7 @@ func TestAcceptRate(t *testing.T) {
 		come := func(n int) {
 			for range n {
 				if a := knock(server, upgradeRequest(who)); a.reason != "refused" {
-					a.expect(t, 503, "overloaded", "more clients come than the server takes at a time")
+					a.expect(t, 503, "overloaded", "too many clients are connecting at once")
 				}
 			}
 		}

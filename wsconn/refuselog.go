@@ -81,7 +81,7 @@ func (l *refusalLog) add(r *refusals, what, reason, why string, t admission) {
 const (
 	refusedConnections = "connections were refused"
 	refusedTokens      = "new tokens were not accepted"
-	closedConnections  = "connections were closed at once"
+	closedConnections  = "connections were closed immediately after opening"
 )
 
 // flush logs the lines that are due, or all of them if atEnd is set.

@@ -86,11 +86,11 @@ func (s *Server) takeLocked(address netip.Addr) (*account, *refusal) {
 	case s.draining.Load():
 		return nil, refusedDraining()
 	case s.connectionsLocked() >= s.config.MaxConnections:
-		return nil, &refusal{reason: overloaded, text: "server has as many connections as it takes"}
+		return nil, &refusal{reason: overloaded, text: "server has reached its connection limit"}
 	case s.config.Budget.Full():
-		return nil, &refusal{reason: overloaded, text: "server has no memory left for more"}
+		return nil, &refusal{reason: overloaded, text: "server has no memory left for new connections"}
 	case s.arrivals != nil && !s.arrivals.Allow():
-		return nil, &refusal{reason: overloaded, text: "more clients come than the server takes at a time"}
+		return nil, &refusal{reason: overloaded, text: "too many clients are connecting at once"}
 	}
 	from, err := s.openLocked(anAddress, address.String())
 	if err != nil {
@@ -177,7 +177,7 @@ func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request
 	var granted atomic.Bool
 	result := make(chan error, 1)
 	s.asks.Go(func() {
-		err := errors.New("the authorizer or the room has ended its goroutine")
+		err := errors.New("the authorizer or the room exited its goroutine")
 		defer func() { result <- err }()
 		err = s.ask(ctx, c, t, r, &granted)
 	})
@@ -203,7 +203,7 @@ func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request
 func (s *Server) ask(ctx context.Context, c *conn, t admission, r *http.Request, granted *atomic.Bool) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.config.Logger.Error("a room broke while a client joined it", "room", truncate(t.room, maxLogged), "panic", fmt.Sprintf("%T", p))
+			s.config.Logger.Error("a room panicked while a client was joining", "room", truncate(t.room, maxLogged), "panic", fmt.Sprintf("%T", p))
 			err = errors.New("the room panicked")
 		}
 	}()

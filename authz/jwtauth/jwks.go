@@ -29,7 +29,7 @@ const (
 )
 
 var (
-	errFresh  = errors.New("key set was read a moment ago")
+	errFresh  = errors.New("the key set was fetched too recently to fetch again")
 	errClosed = errors.New("authz: jwt authorizer is closed")
 )
 

@@ -299,7 +299,7 @@ func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 	case exp != nil:
 		g.Expires = exp.Time
 	case j.mustEnd:
-		return room.Grant{}, badToken("token has no exp claim, which this server needs; get one that ends")
+		return room.Grant{}, badToken("token has no exp claim, which this server needs; get one that expires")
 	default:
 		j.endless.Do(func() {
 			j.log.Warn("a token without exp was accepted; it never expires, even if stolen: make the issuer set exp, then set --auth-require-exp", "room", info.RoomID)

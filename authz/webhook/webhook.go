@@ -150,7 +150,7 @@ func (w *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
 	if err := w.turns.take(ctx, info); err != nil {
-		return room.Grant{}, fmt.Errorf("authz: webhook %s: waiting for a turn: %w", w.url.Place, err)
+		return room.Grant{}, fmt.Errorf("authz: webhook %s: too many calls in progress: %w", w.url.Place, err)
 	}
 	defer w.turns.pass(info)
 	question, err := w.question(info).encode() // only now, since many calls may be queued

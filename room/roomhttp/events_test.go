@@ -33,10 +33,10 @@ func TestSingleNodeEvents(t *testing.T) {
 		t.Errorf("%+v", first)
 	}
 	x.do("POST", "/v1/nodes/n1/cordon", "").decode(new(Node))
-	if e := s.event(); e.Cause != "told to be cordoned" {
+	if e := s.event(); e.Cause != "state set to cordoned" {
 		t.Errorf("%+v", e)
 	}
-	if e := x.follow("/v1/events", "Last-Event-ID", first.ID).event(); e.Cause != "told to be cordoned" {
+	if e := x.follow("/v1/events", "Last-Event-ID", first.ID).event(); e.Cause != "state set to cordoned" {
 		t.Errorf("after the first comes %+v", e)
 	}
 	x.get("/v1/events", "Last-Event-ID", "x").refused(http.StatusBadRequest, "Last-Event-ID")

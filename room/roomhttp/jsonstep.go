@@ -65,7 +65,7 @@ func parseSteps(text []byte) ([]Step, error) {
 		if _, err = d.ReadToken(); errors.Is(err, io.EOF) {
 			err = nil
 		} else if err == nil {
-			err = errors.New("something follows")
+			err = errors.New("unexpected text after the patch")
 		}
 	}
 	var wrong *json.SemanticError

@@ -18,7 +18,7 @@ import (
 )
 
 // errPrivate is the error for an endpoint with a private address.
-var errPrivate = errors.New("its address is a private one, and webhook-allow-private is not set")
+var errPrivate = errors.New("its address is private, and webhook-allow-private is not set")
 
 // notPublic lists the non-public ranges that package netip does not recognize.
 var notPublic = []netip.Prefix{
@@ -66,7 +66,7 @@ func newClient(allowPrivate bool, timeout time.Duration) *http.Client {
 }
 
 // errGone: the endpoint wants no more events.
-var errGone = errors.New("answered 410, which means that it wants no more events")
+var errGone = errors.New("answered 410 Gone, which disables the endpoint")
 
 // answered is the status of a response that rejects the event.
 type answered int

@@ -258,7 +258,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		}
 	}
 	if failure != nil {
-		a.edge.life.Trouble.Note("the log cannot be appended to", failure)
+		a.edge.life.Trouble.Note("cannot append to the log in Redis", failure)
 	}
 	return failure == nil
 }

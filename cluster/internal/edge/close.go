@@ -205,7 +205,7 @@ func (e *Edge) Depart(ctx context.Context) error {
 }
 
 // errDepart is returned by [Edge.Depart].
-var errDepart = errors.New("not every session was taken out of its room in time")
+var errDepart = errors.New("some sessions were not removed from their rooms in time")
 
 const (
 	departTimeout = 5 * time.Second
@@ -214,7 +214,7 @@ const (
 )
 
 // closeRebalance is sent to sockets that should move to another node.
-var closeRebalance = protocol.Close{Code: protocol.CloseRestart.Code, Reason: "connect again, to a node with fewer sockets"}
+var closeRebalance = protocol.Close{Code: protocol.CloseRestart.Code, Reason: "rebalancing connections; reconnect"}
 
 // CloseSome closes up to n sockets, chosen at random.
 func (e *Edge) CloseSome(n int) {

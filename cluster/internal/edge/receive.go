@@ -87,7 +87,7 @@ func (e *Edge) take(p *partition, b *replog.Bundle) {
 }
 
 // closeMissed is sent to sockets whose updates were lost in transit.
-var closeMissed = protocol.Close{Code: protocol.CodeTryLater, Reason: "updates were missed; come back for them"}
+var closeMissed = protocol.Close{Code: protocol.CodeTryLater, Reason: "updates were missed; reconnect to catch up"}
 
 // confirmedLocked handles an owner's confirmation of batches. It reports false if the owner expects
 // a batch that the edge no longer has.

@@ -36,7 +36,7 @@ func (t *Trouble) Note(what string, err error) {
 	err = Explain(err, "its address", "")
 	t.last.Store(&err)
 	if t.isNews(err) {
-		t.log.Warn("trouble with Redis: "+what+"; sockets stay open, and nothing is acknowledged until Redis recovers", "error", err)
+		t.log.Warn("Redis error: "+what+"; sockets stay open, and nothing is acknowledged until Redis recovers", "error", err)
 	}
 }
 
@@ -73,6 +73,6 @@ func (t *Trouble) Over() {
 	}
 	t.mu.Unlock()
 	if over {
-		t.log.Info("Redis answers again")
+		t.log.Info("Redis is available again")
 	}
 }

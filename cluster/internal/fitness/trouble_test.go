@@ -55,7 +55,7 @@ func TestTroubleIsOverWhenNothingFails(t *testing.T) {
 			trouble.Over()
 			trouble.Over()
 		}
-		if text := lines.String(); strings.Count(text, "trouble with Redis") != 2 || strings.Count(text, "answers again") != 2 {
+		if text := lines.String(); strings.Count(text, "Redis error") != 2 || strings.Count(text, "available again") != 2 {
 			t.Errorf("logged:\n%s", text)
 		}
 	})

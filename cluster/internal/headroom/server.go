@@ -53,7 +53,7 @@ func (s *Server) setPolicy(policy string) {
 	switch {
 	case now != "" && before == "":
 		s.h.Logger.Error(s.name() + " " + now)
-		s.h.Journal.Note(journal.Entry{Kind: journal.Limited, Cause: "Redis may throw rooms away"})
+		s.h.Journal.Note(journal.Entry{Kind: journal.Limited, Cause: "Redis may evict rooms"})
 	case now == "" && before != "":
 		s.h.Logger.Warn(s.name() + " no longer evicts keys; all rooms in memory are being written again")
 		s.h.Restore()

@@ -259,7 +259,7 @@ func (q *Queue) Parked(ctx context.Context, endpoint string, s webhook.State, n 
 			continue // settled in the meantime
 		}
 		if err := json.Unmarshal([]byte(text), &p); err != nil {
-			return nil, 0, errors.New("a parked webhook cannot be read")
+			return nil, 0, errors.New("a failed webhook cannot be read")
 		}
 		list = append(list, p)
 	}

@@ -153,9 +153,9 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	case !c.orphaned.IsZero():
 		p.cause = "taken over from a dead node"
 	case c.from != "":
-		p.cause = "taken from another node"
+		p.cause = "received from another node"
 	default:
-		p.cause = "taken from nobody"
+		p.cause = "claimed while unowned"
 	}
 	p.verified.Store(new(time.Now()))
 	p.ctx, p.cancel = context.WithCancel(o.life.Ctx)
@@ -187,7 +187,7 @@ func (p *partition) fence() {
 	if !p.fenced.Swap(true) && !p.handedOver.Load() {
 		p.config.Counts.Fenced.Add(1)
 		p.config.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: "lost", Partitions: []int{p.number}})
-		p.life.Log.Info("a partition has another owner now", "partition", p.number, "epoch", p.epoch)
+		p.life.Log.Info("another node has taken over a partition", "partition", p.number, "epoch", p.epoch)
 	}
 	p.cancel()
 }

@@ -101,7 +101,7 @@ func (s partitionSource) Broke(at replog.Place, room, session string, tries int)
 		p.saved(<-p.saving)
 	}
 	p.config.Counts.Panics.Add(1)
-	p.life.Log.Error("a message broke the room's engine; rebuilding the room", "room", room, "session", session, "failures", tries)
+	p.life.Log.Error("a message caused a panic in the room's engine; rebuilding the room", "room", room, "session", session, "failures", tries)
 	s.Note(at, tries)
 }
 
@@ -111,7 +111,7 @@ func (s partitionSource) Begin(id replog.ID) { s.note("suspect", id.String()) }
 
 // note stores a count or an id in the base hash; 0 removes it.
 func (s partitionSource) note(what string, n any) {
-	_ = s.retry("a broken message cannot be recorded", func(ctx context.Context) error {
+	_ = s.retry("cannot record that a message failed", func(ctx context.Context) error {
 		err := s.p.fencedRun(ctx, schema.BrokeScript, nil, what, n)
 		if checkpoint.IsFenced(err) || checkpoint.IsForgotten(err) {
 			return fmt.Errorf("%w: %w", errUnreadable, err) // retrying would not help

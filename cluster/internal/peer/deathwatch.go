@@ -160,7 +160,7 @@ func (h *DeathWatch) Watch(peers map[string]string) {
 		h.running.Go(func() {
 			defer cancel()
 			if h.untilDead(ctx, w) {
-				h.logger.Info("a node is proved dead", "peer", w.incarnation)
+				h.logger.Info("a node is confirmed dead: its peer port refuses connections", "peer", w.incarnation)
 				select {
 				case h.proved <- w.incarnation:
 				case <-ctx.Done():

@@ -218,7 +218,7 @@ func Dial(ctx context.Context, addr, self, edge string, secret func(context.Cont
 		return nil, 0, err
 	}
 	if string(greeting) != hello+edge+"\n" {
-		return nil, 0, fmt.Errorf("%w: another node answers", ErrBroken)
+		return nil, 0, fmt.Errorf("%w: a different node answered", ErrBroken)
 	}
 	nonces = nonces[:2*nonceBytes]
 	if _, err := io.ReadFull(r, nonces[nonceBytes:]); err != nil {
