@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/weftsync/weft/internal/pieces"
 )
@@ -24,13 +25,14 @@ const (
 	tempSuffix = ".tmp"
 )
 
-// disk holds File's file system operations, so that tests can make them fail.
+// disk holds File's file system operations and its clock, so that tests can make them fail.
 type disk struct {
 	read       func(ctx context.Context, path string) ([]byte, error)
 	createTemp func(dir string) (tempFile, error) // mode fileMode
 	rename     func(from, to string) error
 	syncFolder func(dir string) error
 	lock       func(file *os.File) error
+	now        func() time.Time
 }
 
 // tempFile is an [*os.File] to write to.
@@ -49,6 +51,7 @@ var osDisk = disk{
 	rename:     os.Rename,
 	syncFolder: syncFolder,
 	lock:       lock,
+	now:        time.Now,
 }
 
 // replace writes w to a temporary file next to path, syncs it, and renames it to path. On error,

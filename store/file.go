@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/weftsync/weft/room"
 )
@@ -55,11 +54,17 @@ var errLocked = errors.New("locked")
 // but not on Linux), ids that differ only in that way share a file. File does not prevent this, so
 // use single-case ids there.
 //
-// # After a crash
+// # Timestamps
 //
-// If a File was not closed, rooms may have lost their last changes or may never have been saved.
-// The next File on the folder reports this when it loads a room that has not been saved since or
-// has no file: see [room.Forgotten].
+// A file may be older than what the room's clients have seen, after a crash or because it comes
+// from a backup. Load then marks the room to resume its timestamps from the clock: see
+// [room.Forgotten]. It does so for every file except those that this File wrote, or that were
+// current when this very folder was last closed. It does so for a room without a file if a File on
+// this folder was ever left unclosed. The age of a file plays no part, and the folder keeps a record
+// of the clock, so setting that back does no harm.
+//
+// A snapshot of the whole file system, taken while the folder was closed, cannot be told from the
+// original. Remove .weft.written after restoring one.
 //
 // # Guarantees
 //
@@ -77,8 +82,6 @@ type File struct {
 	lock  *os.File
 	disk  disk
 	spare spare
-	// crashed is when a crash was last detected in this folder. Zero means never.
-	crashed time.Time
 
 	notes []string // see Notes
 
@@ -89,8 +92,12 @@ type File struct {
 
 	mu      sync.Mutex
 	closed  bool
-	unsaved map[string]bool // rooms whose last save has failed
-	lost    bool            // some changes were never passed to Save
+	usage   usage
+	written map[uint64]written // by the hash of the room id
+	saved   bool               // a room was saved
+	served  bool               // a room was loaded
+	unsaved map[string]bool    // rooms whose last save has failed
+	lost    bool               // some changes were never passed to Save
 }
 
 // HasSpace implements [room.Spacious]. It keeps 5% of the disk free for existing rooms.
@@ -143,6 +150,11 @@ func (f *File) open() (err error) {
 	case err != nil:
 		return fmt.Errorf("the data folder %q cannot be locked: %w", f.dir, err)
 	}
+	previous, err := readUsage(f.lock)
+	if err != nil {
+		return fmt.Errorf("%s cannot be read: %w", f.lock.Name(), err)
+	}
+	f.takeOn(previous)
 	if err := removeLeftovers(f.dir); err != nil {
 		return fmt.Errorf("the data folder %q cannot be cleaned of temporary files: %w", f.dir, err)
 	}
@@ -158,7 +170,8 @@ func (f *File) open() (err error) {
 			return fmt.Errorf("the data folder %q cannot be taken over: %w", f.dir, err)
 		}
 	}
-	return f.beginUse()
+	f.usage = previous.inherited(f.disk.now())
+	return f.syncUsage()
 }
 
 // Notes returns one-sentence notes for the operator: features that the folder's file system lacks,
@@ -206,19 +219,19 @@ func (f *File) checkFolder() error {
 
 // Load reads a room's file. If there is none it returns nil, nil or, after a crash, an empty
 // snapshot that indicates the room may have existed. For a malformed or empty file, the error names
-// the file and wraps [room.ErrBadSnapshot]. An unreadable file is also an error. The file is never
-// modified.
+// the file and wraps [room.ErrBadSnapshot]. An unreadable file is also an error. Such a file is
+// never modified.
 func (f *File) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	if err := f.begin(ctx); err != nil {
 		return nil, err
 	}
 	defer f.running.Done()
+	last := f.lastWritten(id)
 	for _, name := range []string{fileName(id), publishedName(id)} {
 		if name == "" {
 			continue
 		}
 		path := filepath.Join(f.dir, name)
-		changed, forgetful := lastSave(path, f.crashed)
 		text, err := f.disk.read(ctx, path)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -230,19 +243,19 @@ func (f *File) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
-		if forgetful {
-			s = forget(s)
+		if info, err := os.Lstat(path); err == nil {
+			s = s.WithChanged(info.ModTime())
 		}
-		if !changed.IsZero() {
-			s = s.WithChanged(changed)
-		}
-		return s, nil
+		return f.resume(ctx, id, s, text, last), nil
 	}
-	if err := f.checkFolder(); err != nil || f.crashed.IsZero() {
+	if err := f.checkFolder(); err != nil || last == (written{}) && !f.crashed() {
 		return nil, err
 	}
-	return forget(new(room.Snapshot)), nil
+	return f.resume(ctx, id, new(room.Snapshot), nil, last), nil
 }
+
+// path returns where a room is saved.
+func (f *File) path(id string) string { return filepath.Join(f.dir, fileName(id)) }
 
 // StoredSize is the length of a room's file; 0 if there is none.
 func (f *File) StoredSize(id string) int64 {
@@ -269,7 +282,7 @@ func (f *File) Save(ctx context.Context, id string, s *room.Snapshot) (err error
 		return err
 	}
 	defer f.running.Done()
-	path := filepath.Join(f.dir, fileName(id))
+	path := f.path(id)
 	if err := f.turns.take(ctx, id); err != nil {
 		return fmt.Errorf("%s is not saved: %w", path, err)
 	}
@@ -277,10 +290,9 @@ func (f *File) Save(ctx context.Context, id string, s *room.Snapshot) (err error
 	if err := f.checkFolder(); err != nil {
 		return err
 	}
-	if err := f.disk.replace(ctx, path, withName(id, s)); err != nil {
+	if err := f.write(ctx, id, s); err != nil {
 		return fmt.Errorf("%s is not saved: %w", path, err)
 	}
-	f.rooms.add(id)
 	if err := f.disk.syncFolder(f.dir); err != nil && !notOffered(err) { // Notes already reports missing support
 		return fmt.Errorf("%s is written, but might not survive a power failure: %w", path, err)
 	}

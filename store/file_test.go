@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -60,12 +61,24 @@ func wantLoaded(t *testing.T, f *File, id string, n int) {
 	case s == nil:
 		t.Fatalf("room %q is missing", id)
 	}
-	if got, err := s.MarshalJSON(); err != nil || string(got) != text(n) {
-		t.Fatalf("room %q is %s, %v; want %s", id, got, err, text(n))
+	if got := contentOf(t, s); got != text(n) {
+		t.Fatalf("room %q is %s; want %s", id, got, text(n))
 	}
 }
 
-// listing returns a folder's files, except for the lock file.
+var forgottenMember = regexp.MustCompile(`,"forgotten":\[[][0-9,]*\]`)
+
+// contentOf returns a snapshot's JSON without the timestamps that its room skips.
+func contentOf(t *testing.T, s *room.Snapshot) string {
+	t.Helper()
+	text, err := s.MarshalJSON()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return forgottenMember.ReplaceAllString(string(text), "")
+}
+
+// listing returns a folder's files, except for those about its use.
 func listing(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -74,7 +87,7 @@ func listing(t *testing.T, dir string) map[string]string {
 	}
 	files := map[string]string{}
 	for _, e := range entries {
-		if e.Name() == lockName || e.IsDir() {
+		if e.Name() == lockName || e.Name() == writtenName || e.IsDir() {
 			continue
 		}
 		content, err := os.ReadFile(filepath.Join(dir, e.Name()))
@@ -114,11 +127,8 @@ func TestFileOpensPublishedFolder(t *testing.T) {
 		}
 		// The keys and fields are already in output order and have only one spelling, so the text
 		// is identical.
-		if got, err := s.MarshalJSON(); err != nil || string(got) != before[id+".json"] {
-			t.Errorf("room %q is %s, %v; want %s", id, got, err, before[id+".json"])
-		}
-		if err := f.Save(t.Context(), id, s); err != nil {
-			t.Error(err)
+		if got := contentOf(t, s); got != before[id+".json"] {
+			t.Errorf("room %q is %s; want %s", id, got, before[id+".json"])
 		}
 	}
 	if s, err := f.Load(t.Context(), "room-2"); s != nil || err != nil {

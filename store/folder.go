@@ -26,7 +26,7 @@ type Folder struct {
 	lock      *os.File          // nil: no File has ever used the folder
 	files     map[string]string // room id to path, relative to dir
 	unsettled bool              // the last process did not close the folder
-	crashed   time.Time         // when a crash was last detected; zero: never
+	resume    int64             // the timestamp from which rooms resume; zero: no reason to record one
 }
 
 // OpenFolder opens a folder and locks out any File until the Folder is closed. Errors are sentences
@@ -62,9 +62,10 @@ func (f *Folder) open() error {
 	if err != nil {
 		return err
 	}
-	f.unsettled, f.crashed = u.Open, u.Crashed
-	if u.Open {
-		f.crashed = time.Now()
+	f.unsettled = u.Open
+	now := time.Now()
+	if next := u.inherited(now); !next.Crashed.IsZero() || next.Clock > room.Clock(now) {
+		f.resume = next.Clock
 	}
 	f.files, err = savedFiles(f.dir)
 	return err
@@ -118,7 +119,6 @@ func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 		return nil, nil
 	}
 	path := filepath.Join(f.dir, name)
-	_, forgetful := lastSave(path, f.crashed)
 	text, err := read(ctx, path)
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be read: %w", path, err)
@@ -127,13 +127,10 @@ func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	switch {
-	case s.Deleted():
+	if s.Deleted() {
 		return nil, nil
-	case forgetful:
-		return forget(s), nil
 	}
-	return s, nil
+	return s.Forget(f.resume), nil
 }
 
 // Close unlocks the folder.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // oddIDs are ids that cannot be used directly as file names, sorted.
@@ -57,38 +56,26 @@ func TestFolderOfThePublishedServer(t *testing.T) {
 // Rooms read from a folder that was not closed behave as after a crash, wherever they are imported.
 func TestFolderThatWasNotClosed(t *testing.T) {
 	dir := t.TempDir()
-	f := newFile(t, dir)
-	if err := f.Save(t.Context(), "r", at(t, "7")); err != nil {
-		t.Fatal(err)
-	}
-	for _, closed := range []bool{false, true} {
-		if closed {
-			f = newFile(t, dir)
-			if err := f.Save(t.Context(), "r", at(t, "7")); err != nil {
-				t.Fatal(err)
-			}
-			later := time.Now().Add(time.Second)
-			if err := os.Chtimes(filepath.Join(dir, fileName("r")), later, later); err != nil {
-				t.Fatal(err)
-			}
-			if err := f.Close(); err != nil {
-				t.Fatal(err)
-			}
-		} else {
-			crash(t, f)
-		}
+	wants := func(when string, forgetful, unsettled bool) {
+		t.Helper()
 		folder, err := OpenFolder(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
+		defer folder.Close()
 		s, err := folder.Load(t.Context(), "r")
-		if err != nil || (len(s.Forgotten()) == 0) != closed {
-			t.Errorf("closed: %v; %v, %v", closed, s.Forgotten(), err)
-		}
-		if err := folder.Close(); err != nil {
-			t.Fatal(err)
+		if err != nil || (len(s.Forgotten()) > 0) != forgetful || folder.NotAllSaved() != unsettled {
+			t.Errorf("%s: %v, %v, %v", when, s.Forgotten(), folder.NotAllSaved(), err)
 		}
 	}
+	l := begin(t, dir, 0)
+	l.save("r", 7)
+	l.end()
+	wants("closed", false, false)
+	crash(t, newFile(t, dir))
+	wants("crashed", true, true)
+	begin(t, dir, 0).end()
+	wants("closed after a crash", true, false)
 }
 
 func TestFolderHasNoDeletedRooms(t *testing.T) {

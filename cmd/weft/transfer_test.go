@@ -193,7 +193,7 @@ func TestImportExistingRooms(t *testing.T) {
 	}
 	succeeds(t, "rooms: 1 restored, 3 unchanged\n", append(at, "--if-exists", "restore", "--verify")...)
 	now, _ := documents(t, to)["plain"].(map[string]any)
-	if state := now["state"].(map[string]any)["a/B"]; now["timestamp"] != 5.0 || !reflect.DeepEqual(state, map[string]any{"_exists": true, "x": 1.0}) {
+	if state := now["state"].(map[string]any)["a/B"]; now["timestamp"].(float64) <= 4 || !reflect.DeepEqual(state, map[string]any{"_exists": true, "x": 1.0}) {
 		t.Errorf("got %v", now)
 	}
 }

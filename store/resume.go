@@ -1,0 +1,74 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/weftsync/weft/room"
+)
+
+// A room's file may be older than what clients have seen: its process crashed, or it comes from a
+// backup. A file is therefore trusted only if it is known to be the last one written; see
+// [written]. Any other room resumes its timestamps from the clock; see [room.Forgotten].
+
+// clockMargin is how far a room skips when the clock is behind. It exceeds both the number of
+// changes that a crash can lose and the time for which a write to the lock file stays in the
+// system's cache: it is 6 million changes, or a minute in [room.Clock] units.
+const clockMargin = 6_000_000
+
+// resumeAfter returns the timestamp from which to resume, given the highest one known to be used.
+// It stays with the clock where it can, because a copy restored later has nothing else to go by.
+func resumeAfter(used int64, now time.Time) int64 {
+	if clock := room.Clock(now); clock >= used {
+		return clock
+	}
+	return used + clockMargin
+}
+
+// reached returns the highest timestamp that a room has issued or is about to resume from.
+func reached(s *room.Snapshot) int64 {
+	if list := s.Forgotten(); len(list) > 0 {
+		return max(s.Timestamp(), list[len(list)-1].Before)
+	}
+	return s.Timestamp()
+}
+
+// resume returns s, which was read as text, marked so that its room issues no timestamp twice.
+// last is from before the reading.
+//
+// Where the room resumes is recorded for the next process, whose clock may be behind. If the disk
+// refuses that, the room opens anyway: its saves will report the trouble.
+func (f *File) resume(ctx context.Context, id string, s *room.Snapshot, text []byte, last written) *room.Snapshot {
+	if last.Sum == xxhash.Sum64(text) {
+		return s
+	}
+	used := max(reached(s), last.Reached)
+	if clock := f.clock(); clock > used+1 {
+		return s.Forget(clock)
+	}
+	// The room is ahead of the folder's clock. Advancing that would take all other rooms along, so
+	// the room's own file keeps the record.
+	s = s.Forget(used + clockMargin)
+	if f.turns.take(ctx, id) != nil {
+		return s
+	}
+	defer f.turns.pass(id)
+	if f.lastWritten(id) == last && f.write(ctx, id, s) == nil {
+		_ = f.disk.syncFolder(f.dir)
+	}
+	return s
+}
+
+// clock returns the current [room.Clock] value, or the highest one so far if the clock was set
+// back, and records it in the lock file.
+func (f *File) clock() int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if now := room.Clock(f.disk.now()); now > f.usage.Clock {
+		f.usage.Clock = now
+		_ = f.usage.write(f.lock) // see resume
+	}
+	return f.usage.Clock
+}
