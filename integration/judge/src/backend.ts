@@ -12,6 +12,8 @@ export interface Snapshot {
 export class Backend {
   /** The node that gets the calls. */
   node = 0
+  /** Set whenever the server has confirmed a change of the document. */
+  wrote = false
 
   constructor(
     readonly site: Site,
@@ -20,6 +22,11 @@ export class Backend {
 
   #call(method: string, route: string, body?: unknown, type?: string) {
     return this.site.call(this.node, method, `/v1/rooms/${this.room}${route}`, typeof body === 'string' ? body : JSON.stringify(body), type)
+  }
+
+  async #write(method: string, route: string, body?: unknown, type?: string) {
+    await this.#must(method, route, body, type)
+    this.wrote = true
   }
 
   async #must(method: string, route: string, body?: unknown, type?: string): Promise<string> {
@@ -38,15 +45,15 @@ export class Backend {
 
   /** Takes JSON text, as restore does, since JavaScript would round a 64-bit integer. */
   async patch(patch: string) {
-    await this.#must('PATCH', '/document', `{"documentPatches":[${patch}]}`)
+    await this.#write('PATCH', '/document', `{"documentPatches":[${patch}]}`)
   }
 
   async jsonPatch(operations: object[]) {
-    await this.#must('PATCH', '/document', operations, 'application/json-patch+json')
+    await this.#write('PATCH', '/document', operations, 'application/json-patch+json')
   }
 
   async create(snapshot?: Snapshot) {
-    await this.#must('PUT', '', snapshot)
+    await this.#write('PUT', '', snapshot)
   }
 
   async delete() {
@@ -61,6 +68,7 @@ export class Backend {
   /** Restores by the route, or by the command if the server is a release that lacks the route. */
   async restore(document: string) {
     const { status, text } = await this.#call('POST', '/restore', `{"document":${document},"dryRun":false}`)
+    this.wrote = true
     if (status === 200) return
     if (status !== 404) throw new Error(`POST ${this.room}/restore: ${status} ${text}`)
     const file = path.join(this.site.newFolder(), 'room.json')

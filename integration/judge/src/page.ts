@@ -78,7 +78,7 @@ export class Page implements Tap {
     return this.#insides.historyAdapter.undoStack.at(-1)?.inverse
   }
 
-  /** Loads the page, without connecting it. */
+  /** Loads the page, without connecting it: before its first frame, the client would answer a resync with nothing. */
   async open(initialState = this.traits.initialState) {
     const { persistent, writes } = this.traits
     taps.set(this.#clientId, this)

@@ -19,7 +19,8 @@ const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) 
 const loopback = (port: number) => `127.0.0.1:${port}`
 
 export function token(roomId: string, canWrite: boolean): string {
-  const body = [{ alg: 'HS256', typ: 'JWT' }, { roomId, canWrite }].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
+  const exp = Math.floor(Date.now() / 1000) + 3600
+  const body = [{ alg: 'HS256', typ: 'JWT' }, { roomId, canWrite, exp }].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
   return `${body}.${createHmac('sha256', secret).update(body).digest('base64url')}`
 }
 

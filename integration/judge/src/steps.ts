@@ -167,7 +167,6 @@ function deleteAndCreate(prepare: (story: Story) => Promise<() => Promise<void>>
     await story.backend.delete()
     await create()
     await story.check()
-    if (story.site.mode === 'single') story.stored() // no client would send it again
     await story.bringBackMost(online)
   }
 }
@@ -192,6 +191,7 @@ const createFromCopy = deleteAndCreate(async (story) => {
   return async () => {
     await other.copyTo(story.backend.room)
     await other.delete()
+    story.backend.wrote = true
     story.model.create(story.model.room)
   }
 })

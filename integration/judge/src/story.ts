@@ -166,7 +166,11 @@ export class Story {
     const snapshot = await this.backend.document()
     const document = viewOf(snapshot.state)
     this.model.judge(document)
+    const changed = snapshot.timestamp !== this.moments.at(-1)?.snapshot.timestamp
     this.moments.push({ snapshot, copy: this.model.room })
+    // No client would resend a backend's change, so one node has it on disk before it answers.
+    if (this.backend.wrote && changed && this.site.mode === 'single') this.stored()
+    this.backend.wrote = false
     for (const page of online) {
       refute(difference(page.name, comparable(page, document), document))
       this.#held.set(page, this.model.room)
