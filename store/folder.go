@@ -87,6 +87,7 @@ func savedFiles(dir string) (map[string]string, error) {
 // publishedFiles maps room ids to file names in a published server's folder.
 func publishedFiles(dir string) (map[string]string, error) {
 	files := map[string]string{}
+	dir += string(filepath.Separator) // so that the folder itself may be a link
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -114,6 +115,15 @@ func (f *Folder) NotAllSaved() bool { return f.unsettled }
 // Load reads a room. It returns nil, nil if the room does not exist or was deleted. Errors name the
 // file and are the same as for [File.Load].
 func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
+	s, err := f.LoadStored(ctx, id)
+	if s != nil && s.Deleted() {
+		return nil, nil
+	}
+	return s, err
+}
+
+// LoadStored is like Load, but also returns what is kept of a deleted room.
+func (f *Folder) LoadStored(ctx context.Context, id string) (*room.Snapshot, error) {
 	name, ok := f.files[id]
 	if !ok {
 		return nil, nil
@@ -126,9 +136,6 @@ func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	s, err := room.ParseSnapshot(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	if s.Deleted() {
-		return nil, nil
 	}
 	return s.Forget(f.resume), nil
 }
