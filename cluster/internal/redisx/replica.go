@@ -16,12 +16,13 @@ var ErrReplica = errors.New("the server is a replica")
 
 // IsReplica reports whether err shows that the server is a replica.
 func IsReplica(err error) bool {
-	return err != nil && (errors.Is(err, ErrReplica) || redis.IsReadOnlyError(err))
+	return errors.Is(err, ErrReplica) || redis.IsReadOnlyError(err)
 }
 
 // masterOnly is a hook for a Redis behind one address. After a failover the address leads to the new
 // master, but open connections stay with the old one, which answers reads as a replica. The hook
-// makes every connection a [masterConn], and drops all of a node's connections at the first sign.
+// makes every connection a [masterConn], and drops all of a node's connections at the first sign:
+// a changed role or, behind a proxy that hides the role, a refused write.
 //
 // A Redis Cluster does not need it: there, a replica redirects commands to its master.
 type masterOnly struct {
@@ -45,7 +46,7 @@ func (m masterOnly) DialHook(next redis.DialHook) redis.DialHook {
 func (m masterOnly) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		err := next(ctx, cmd)
-		if refusedByReplica(err) {
+		if redis.IsReadOnlyError(err) {
 			m.all.drop()
 		}
 		return err
@@ -55,17 +56,11 @@ func (m masterOnly) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 func (m masterOnly) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
 		err := next(ctx, cmds)
-		if err != nil && slices.ContainsFunc(cmds, func(cmd redis.Cmder) bool { return refusedByReplica(cmd.Err()) }) {
+		if err != nil && slices.ContainsFunc(cmds, func(cmd redis.Cmder) bool { return redis.IsReadOnlyError(cmd.Err()) }) {
 			m.all.drop()
 		}
 		return err
 	}
-}
-
-// refusedByReplica reports whether a command failed because its server is a replica. Behind a proxy
-// that hides the server's role, that is the only sign.
-func refusedByReplica(err error) bool {
-	return err != nil && (redis.IsReadOnlyError(err) || redis.IsMasterDownError(err))
 }
 
 // masterConns holds the connections of all of a node's pools. The zero value is empty.
