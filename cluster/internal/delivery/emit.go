@@ -18,6 +18,8 @@ const (
 	// fullPause is the retry interval for a full stream. A stream that stays full for a lease TTL
 	// is emptied, because its node is not reading it.
 	fullPause = 5 * time.Millisecond
+	// maxEmitted limits the entries for one edge in a round trip.
+	maxEmitted = 128
 )
 
 // emitting is an entry in flight.
@@ -75,7 +77,7 @@ func (o *Outbox) giveUp() {
 	o.space.Broadcast()
 }
 
-// emit sends the next entry of every queue that has one. It skips streams that were just found
+// emit sends the next entries of every queue that has any. It skips streams that were just found
 // full, and reports whether there were any.
 func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
 	pipe := o.life.Emitting.Pipeline()
@@ -96,9 +98,11 @@ func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
 		if q.force {
 			force = 1
 		}
-		e := &q.entries[q.next]
-		round = append(round, emitting{edge: edge, number: e.number, cmd: o.script.Eval(ctx, pipe, []string{o.life.Keys.Out(edge), o.life.Keys.OutMeta(edge)},
-			o.life.ID, e.number, force, o.config.MaxOutBytes, e.data, enough, maxOutWhenFull, replog.RememberGone)})
+		for _, e := range q.nextEmitted() {
+			round = append(round, emitting{edge: edge, number: e.number, cmd: o.script.Eval(ctx, pipe, []string{o.life.Keys.Out(edge), o.life.Keys.OutMeta(edge)},
+				o.life.ID, e.number, force, o.config.MaxOutBytes, e.data, enough, maxOutWhenFull, replog.RememberGone)})
+			force, enough = 0, 0 // the others are added only after their predecessors
+		}
 	}
 	o.mu.Unlock()
 	if pipe.Len() > 0 {
@@ -107,17 +111,33 @@ func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
 	return round, full
 }
 
+// nextEmitted returns the entries for the next round trip. Usually there is one. A broken link leaves
+// many small ones, whose clients have already waited.
+func (q *outQueue) nextEmitted() []outEntry {
+	list := q.entries[q.next:]
+	n, size := 1, len(list[0].data)
+	for n < min(len(list), maxEmitted) && size+len(list[n].data) <= maxEntry {
+		size += len(list[n].data)
+		n++
+	}
+	return list[:n]
+}
+
 // settle handles the results of a round. It returns an error if something should be retried later.
 func (o *Outbox) settle(round []emitting) (failure error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	refused := "" // the edge whose remaining entries in this round must be sent again
 	for n := range round {
 		x := &round[n]
 		q := o.queues[x.edge]
-		if q == nil || q.linked { // the link will carry it
+		if q == nil || x.edge == refused || q.linked { // in the last case, the link will carry it
 			continue
 		}
 		code, err := x.cmd.Int64()
+		if code != 1 {
+			refused = x.edge
+		}
 		o.script.Observe(err)
 		switch {
 		case err != nil:

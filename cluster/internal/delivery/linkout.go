@@ -64,9 +64,8 @@ func (o *Outbox) dial(ctx context.Context, edge string) (*peer.Link, uint64, err
 // sendTo sends entries over a link until it breaks.
 func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, received uint64) {
 	ctx, cancel := context.WithCancel(ctx)
-	var reading sync.WaitGroup
-	defer reading.Wait()
-	defer l.Close()
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
 	defer cancel()
 	if o.config.OnLink != nil {
 		o.config.OnLink(l)
@@ -76,7 +75,13 @@ func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, received
 	o.confirmLocked(q, received)
 	o.mu.Unlock()
 	defer o.broken(q)
-	reading.Go(func() {
+	tasks.Go(func() {
+		defer l.Close() // also ends a write that waits for space
+		for wait := o.patience(q); wait > 0 && pace.Sleep(ctx, wait, nil); {
+			wait = o.patience(q)
+		}
+	})
+	tasks.Go(func() {
 		defer cancel()
 		for {
 			r, err := l.Receive()
@@ -89,18 +94,12 @@ func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, received
 			o.mu.Unlock()
 		}
 	})
-	tick := time.NewTicker(verifyInterval / 4)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-q.gone:
 			return
-		case <-tick.C:
-			if o.stalled(q) {
-				return
-			}
 		case <-q.woken:
 			if !o.life.Lease.Wait(ctx) || !o.write(l, q) {
 				return
@@ -225,9 +224,15 @@ func (o *Outbox) broken(q *outQueue) {
 	o.kick()
 }
 
-// stalled reports whether an edge has stopped confirming the entries on its link.
-func (o *Outbox) stalled(q *outQueue) bool {
+// patience returns how much longer an edge may take to confirm something on its link. Dropped
+// packets look the same as a busy edge. Half a lease period is enough for a busy one, and leaves the
+// other half to deliver through the stream.
+func (o *Outbox) patience(q *outQueue) time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return q.linked && q.flying > 0 && time.Since(q.progress) > o.config.LeaseTTL
+	left := o.config.LeaseTTL / 2
+	if q.linked && q.flying > 0 {
+		left -= time.Since(q.progress)
+	}
+	return left
 }
