@@ -22,7 +22,7 @@ var ErrUnfit = fitness.ErrUnfit
 // Remark is a finding about a Redis server that needs an operator's attention. Its text continues a
 // sentence whose subject is the server, and gives the remedy after the first colon.
 type Remark struct {
-	About string // version, policy, persistence, or kind (the type of server)
+	About string // version, policy, persistence, layout, or kind (the type of server)
 	Text  string
 	Unfit bool // no node can use the server as it is
 }

@@ -21,7 +21,7 @@ func TestLinksNoOpenTelemetry(t *testing.T) {
 // ladder orders the packages under internal. Each may import only those listed before it.
 var ladder = []string{
 	"badconfig", "format", "guests", "pace", "liveness", "replog", "ring", "gossip", "peer", "company", // no Redis dependency
-	"redisx", "checkpoint", "schema", "hookqueue", "headroom", "fitness", "lease", "life", "interrupt", "edge", "delivery", "owner",
+	"redisx", "checkpoint", "schema", "hookqueue", "headroom", "fitness", "lease", "migrate", "life", "interrupt", "edge", "delivery", "owner",
 }
 
 func TestImportLayering(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
+	"github.com/weftsync/weft/cluster/internal/migrate"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -28,6 +29,9 @@ import (
 // error names the last condition and wraps the context's error. Problems that need an operator fail
 // immediately: the error wraps [ErrUnfit] or names the address the node cannot listen on. Error
 // messages say what to do.
+//
+// If release b0cd30d wrote the Redis, Join migrates it first, or waits for the node that does; see
+// [ErrMigrating]. It fails with [ErrUnfit] while nodes of that release are running.
 func Join(ctx context.Context, c Config) (*Node, error) {
 	c, err := c.withDefaults()
 	if err != nil {
@@ -45,12 +49,10 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	w := waiting{onWait: c.OnWait, log: c.Logger}
-	err = w.until(ctx, func() error {
-		if err := fitness.Check(ctx, n.clients.Control, c.Prefix, ring.Parameters(format.Newest), c.Logger); err != nil {
-			return err
-		}
-		return fitness.ExplainAt(ctx, c.Redis, fitness.Identify(ctx, n.clients.Control, c.Prefix, c.ClusterID))
-	})
+	err = w.until(ctx, func() error { return fitness.Check(ctx, n.clients.Control, c.Prefix, c.Logger) })
+	if err == nil {
+		err = w.until(ctx, func() error { return n.settle(ctx, w.note) })
+	}
 	var i *incarnation
 	if err == nil {
 		err = w.until(ctx, func() (err error) {
@@ -80,6 +82,22 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	n.tasks.Go(n.lookAfterHooks)
 	c.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "joined", Subject: i.ID})
 	return n, nil
+}
+
+// settle brings Redis to the current layout, and makes sure that this node belongs there.
+func (n *Node) settle(ctx context.Context, progress func(error)) error {
+	c := &n.config
+	err := migrate.Run(ctx, migrate.Config{Client: n.clients.Storing, Prefix: c.Prefix, Limits: c.Limits, Log: c.Logger, OnProgress: progress})
+	if errors.Is(err, ErrMigrating) {
+		return err
+	}
+	if err == nil {
+		err = fitness.Agree(ctx, n.clients.Control, c.Prefix, ring.Parameters(format.Newest))
+	}
+	if err == nil {
+		err = fitness.Identify(ctx, n.clients.Control, c.Prefix, c.ClusterID)
+	}
+	return fitness.ExplainAt(ctx, c.Redis, err)
 }
 
 // hereError is a local error, such as a port in use, that retrying will not fix.
@@ -139,11 +157,16 @@ func (e *waitError) Unwrap() []error { return []error{e.last, e.ended, e.cause} 
 // ownPort matches the local port in a connection error, which differs on each attempt.
 var ownPort = regexp.MustCompile(`:\d+->`)
 
-func (w *waiting) report(err error) {
+// note records the reason for waiting without logging it.
+func (w *waiting) note(err error) {
 	w.last = err
 	if w.onWait != nil {
 		w.onWait(err)
 	}
+}
+
+func (w *waiting) report(err error) {
+	w.note(err)
 	what := ownPort.ReplaceAllString(err.Error(), "->")
 	if what != w.reported || time.Since(w.reportedAt) >= reportAgain {
 		w.reported, w.reportedAt = what, time.Now()

@@ -1,19 +1,26 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
+	"github.com/weftsync/weft/cluster/internal/fitness"
+	"github.com/weftsync/weft/cluster/internal/migrate"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
 )
 
 // Saved reads a room from a Redis that no node is using, or returns nil if the room does not exist.
 // The last node to leave saves all rooms; while nodes are running, the result may be a few seconds
-// old. prefix is [Config.Prefix]. The error is a Redis error or [room.ErrBadSnapshot].
+// old. prefix is [Config.Prefix]. The error is a Redis error, [room.ErrBadSnapshot], or [ErrUnfit]
+// if Redis has yet to be migrated.
 func Saved(ctx context.Context, client redis.UniversalClient, prefix, roomID string) (*room.Snapshot, error) {
+	if state, err := migrate.Look(ctx, client, cmp.Or(prefix, checkpoint.DefaultPrefix)); err != nil || state != migrate.Current {
+		return nil, cmp.Or(err, fitness.Unfit("this Redis has the layout of release b0cd30d: start a node, which migrates it"))
+	}
 	store := checkpoint.New(checkpoint.Config{Client: client, Prefix: prefix})
 	c, _, err := store.Load(ctx, replog.PartitionOf(roomID), roomID)
 	if err != nil || c == nil {

@@ -120,7 +120,7 @@ func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (r tra
 	case p.dataDir != "":
 		return openFolder(p.dataDir, stderr)
 	case p.redis != nil:
-		return p.joinAlone(ctx)
+		return p.joinAlone(ctx, stderr)
 	}
 	return &p.Client, func() error { return nil }, nil
 }
@@ -233,9 +233,13 @@ func openFolder(dir string, stderr io.Writer) (transfer.Rooms, func() error, err
 
 // joinAlone makes this process the cluster's only node for the duration of the command, so that it
 // reads the data in Redis exactly as a node would.
-func (p *place) joinAlone(ctx context.Context) (transfer.Rooms, func() error, error) {
+func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (transfer.Rooms, func() error, error) {
 	redis.SetLogger(discardRedisLog{})
-	starting, cancel := context.WithTimeoutCause(ctx, closeTimeout, fmt.Errorf("timeout after %s", closeTimeout))
+	starting, onWait, cancel := joinTimeout(ctx, closeTimeout, func(why error) {
+		if errors.Is(why, cluster.ErrMigrating) {
+			fmt.Fprintf(stderr, "weft: %s\n", why)
+		}
+	}, fmt.Errorf("timeout after %s", closeTimeout))
 	defer cancel()
 	names, err := cluster.Living(starting, p.redis, p.cluster.Prefix)
 	if err != nil {
@@ -244,7 +248,17 @@ func (p *place) joinAlone(ctx context.Context) (transfer.Rooms, func() error, er
 	if len(names) > 0 {
 		return nil, nil, fmt.Errorf("this Redis is in use by running nodes, such as %s: use their API (--api-url), or stop them first", names[0])
 	}
+	remarks, err := cluster.ExamineLayout(starting, p.redis, p.cluster.Prefix)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, r := range remarks {
+		if !r.Unfit { // Join fails with those
+			fmt.Fprintf(stderr, "weft: Redis %s\n", r.Text)
+		}
+	}
 	c := p.cluster
+	c.OnWait = onWait
 	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, "weft-command", "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits, c.RoomIdleTimeout = unlimited(), forget
 	node, err := cluster.Join(starting, c)

@@ -37,10 +37,10 @@ type clusterNode interface {
 // reports them meanwhile.
 func joinCluster(ctx context.Context, o *settings.Server, h *health, files *rotation, metrics prometheus.Registerer, log *slog.Logger) (*sharedRooms, error) {
 	redis.SetLogger(redisLog{log}) // process-wide
-	ctx, cancel := context.WithTimeoutCause(ctx, o.StartTimeout, fmt.Errorf("start-timeout of %s exceeded", settings.ShortDuration(o.StartTimeout)))
+	ctx, onWait, cancel := joinTimeout(ctx, o.StartTimeout, h.wait, fmt.Errorf("start-timeout of %s exceeded", settings.ShortDuration(o.StartTimeout)))
 	defer cancel()
 	config := o.Cluster
-	config.Logger, config.Registerer, config.OnWait = log, metrics, h.wait
+	config.Logger, config.Registerer, config.OnWait = log, metrics, onWait
 	config.Version = whatWasBuilt(version, commit, buildInfo()).version
 	var logins *cluster.Credentials
 	if o.RedisURLFile != nil {
@@ -83,6 +83,27 @@ func joinCluster(ctx context.Context, o *settings.Server, h *health, files *rota
 	}
 	return s, nil
 }
+
+// joinTimeout returns a context for [cluster.Join] that ends with cause after the timeout, and the
+// function for [cluster.Config.OnWait], which calls report. A migration takes as long as the rooms
+// need, so the timeout starts again whenever one is under way.
+func joinTimeout(ctx context.Context, timeout time.Duration, report func(error), cause error) (_ context.Context, onWait func(error), cancel func()) {
+	ctx, end := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(timeout, func() { end(cause) })
+	onWait = func(why error) {
+		if errors.Is(why, cluster.ErrMigrating) {
+			timer.Reset(max(timeout, migrationSilence))
+		}
+		report(why)
+	}
+	return ctx, onWait, func() {
+		timer.Stop()
+		end(nil)
+	}
+}
+
+// migrationSilence is longer than the time between two reports of a migration.
+const migrationSilence = 10 * time.Second
 
 func (s *sharedRooms) webhooks() *webhooks { return s.hooks }
 

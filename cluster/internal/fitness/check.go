@@ -19,13 +19,12 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
-// Check runs before a node joins. It verifies that Redis is reachable and retains its data, that
-// all nodes under the prefix have the same ring parameters (the first node stores them), and that
-// the user has every permission that a node needs. In a Redis Cluster it checks every master.
+// Check runs before a node joins. It verifies that Redis is reachable and retains its data, and
+// that the user has every permission that a node needs. In a Redis Cluster it checks every master.
 //
 // The error names the address, says what to do, and contains no credentials; see ErrUnfit. Settings
 // that may be intentional, or that Redis does not reveal, are logged as warnings.
-func Check(ctx context.Context, client redis.UniversalClient, prefix string, parameters map[string]string, log *slog.Logger) error {
+func Check(ctx context.Context, client redis.UniversalClient, prefix string, log *slog.Logger) error {
 	switch c := client.(type) {
 	case *redis.ClusterClient:
 		o := c.Options()
@@ -36,7 +35,7 @@ func Check(ctx context.Context, client redis.UniversalClient, prefix string, par
 		if err != nil {
 			return Explain(err, where, secret)
 		}
-		return Explain(settle(ctx, c, prefix, parameters), where, secret)
+		return Explain(permit(ctx, c, prefix), where, secret)
 	case *redis.Client:
 		where := c.Options().Addr
 		if where == "FailoverClient" { // the library's placeholder
@@ -45,9 +44,9 @@ func Check(ctx context.Context, client redis.UniversalClient, prefix string, par
 		if err := checkServer(ctx, c, where, false, log); err != nil {
 			return err
 		}
-		return Explain(settle(ctx, c, prefix, parameters), where, secretOf(ctx, c))
+		return Explain(permit(ctx, c, prefix), where, secretOf(ctx, c))
 	default:
-		return Explain(settle(ctx, client, prefix, parameters), "its address", "")
+		return Explain(permit(ctx, client, prefix), "its address", "")
 	}
 }
 
@@ -97,16 +96,13 @@ func secretOf(ctx context.Context, c *redis.Client) string {
 	return password(ctx, o.Password, o.CredentialsProvider, o.CredentialsProviderContext)
 }
 
-// settle runs the checks that apply to Redis as a whole.
-func settle(ctx context.Context, client redis.UniversalClient, prefix string, parameters map[string]string) error {
-	// Otherwise a user without XADD, say, would leave the node ready but unable to work.
-	if err := schema.PermitScript.Run(ctx, client, []string{prefix + "permit"}).Err(); err != nil {
-		return err
-	}
-	return Agree(ctx, client, prefix, parameters)
+// permit tries the commands that a node uses. Otherwise a user without XADD, say, would leave the
+// node ready but unable to work.
+func permit(ctx context.Context, client redis.UniversalClient, prefix string) error {
+	return schema.PermitScript.Run(ctx, client, []string{prefix + "permit"}).Err()
 }
 
-// Agree verifies that all nodes have this node's ring parameters.
+// Agree verifies that all nodes have this node's ring parameters. The first node stores them.
 func Agree(ctx context.Context, client redis.UniversalClient, prefix string, parameters map[string]string) error {
 	var args []any
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {

@@ -81,13 +81,16 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// check runs Check against a fake Redis that replies with answer.
+// check runs Check and Agree against a fake Redis that replies with answer.
 func check(t *testing.T, o redis.UniversalOptions, answer func(command []string) string) (log string, err error) {
 	t.Helper()
 	f := clustertest.StartFakeRedis(t, answer)
 	o.Addrs = []string{f.Addr}
 	var text bytes.Buffer
-	err = Check(t.Context(), connectTo(t, &o, redisx.ClientControl), "weft:", map[string]string{"partitions": "271"}, slog.New(slog.NewTextHandler(&text, nil)))
+	client := connectTo(t, &o, redisx.ClientControl)
+	if err = Check(t.Context(), client, "weft:", slog.New(slog.NewTextHandler(&text, nil))); err == nil {
+		err = ExplainAt(t.Context(), &o, Agree(t.Context(), client, "weft:", map[string]string{"partitions": "271"}))
+	}
 	if err != nil && !strings.Contains(err.Error(), f.Addr) && !strings.Contains(err.Error(), "nodes that share") {
 		t.Errorf("the error lacks the address: %v", err)
 	}
@@ -190,7 +193,7 @@ func TestCheckRedisUnreachable(t *testing.T) {
 	addr := clustertest.FreeAddr(t)
 	for _, clustered := range []bool{false, true} {
 		o := &redis.UniversalOptions{Addrs: []string{addr}, IsClusterMode: clustered, Username: "ada", Password: secretPassword}
-		err := Check(t.Context(), connectTo(t, o, redisx.ClientControl), "weft:", nil, slog.New(slog.DiscardHandler))
+		err := Check(t.Context(), connectTo(t, o, redisx.ClientControl), "weft:", slog.New(slog.DiscardHandler))
 		if err == nil || errors.Is(err, ErrUnfit) || strings.Contains(err.Error(), secretPassword) ||
 			!strings.HasPrefix(err.Error(), "redis at "+addr+" cannot be reached: check the address, ") || strings.Count(err.Error(), "cannot be reached") != 1 {
 			t.Errorf("cluster %v: %v", clustered, err)
@@ -204,7 +207,7 @@ func TestCheckRedisHonorsContext(t *testing.T) {
 	f := clustertest.StartFakeRedis(t, func([]string) string { <-release; return "" })
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	err := Check(ctx, connectTo(t, &redis.UniversalOptions{Addrs: []string{f.Addr}}, redisx.ClientControl), "weft:", nil, slog.New(slog.DiscardHandler))
+	err := Check(ctx, connectTo(t, &redis.UniversalOptions{Addrs: []string{f.Addr}}, redisx.ClientControl), "weft:", slog.New(slog.DiscardHandler))
 	if err == nil || errors.Is(err, ErrUnfit) {
 		t.Error(err)
 	}
@@ -224,7 +227,7 @@ func TestCheckRedisViaSentinels(t *testing.T) {
 			return clustertest.OK(command)
 		})
 		o := &redis.UniversalOptions{Addrs: []string{f.Addr}, MasterName: "m", Password: secretPassword}
-		err := Check(t.Context(), connectTo(t, o, redisx.ClientControl), "weft:", nil, slog.New(slog.DiscardHandler))
+		err := Check(t.Context(), connectTo(t, o, redisx.ClientControl), "weft:", slog.New(slog.DiscardHandler))
 		if err == nil || !strings.Contains(err.Error(), c.want) || errors.Is(err, ErrUnfit) != strings.HasPrefix(c.reply, "-") || strings.Contains(err.Error(), secretPassword) {
 			t.Errorf("%q: %v", c.reply, err)
 		}
@@ -248,7 +251,7 @@ func TestCheckRedisLooksAtEveryMaster(t *testing.T) {
 	}
 	good, bad = node("noeviction"), node("allkeys-random")
 	o := &redis.UniversalOptions{Addrs: []string{good.Addr}, IsClusterMode: true}
-	err := Check(t.Context(), connectTo(t, o, redisx.ClientControl), "weft:", nil, slog.New(slog.DiscardHandler))
+	err := Check(t.Context(), connectTo(t, o, redisx.ClientControl), "weft:", slog.New(slog.DiscardHandler))
 	if !errors.Is(err, ErrUnfit) || !strings.HasPrefix(err.Error(), "redis at "+bad.Addr+" has the maxmemory-policy allkeys-random") {
 		t.Error(err)
 	}

@@ -69,7 +69,7 @@ type Finding struct {
 
 // Run runs all checks concurrently.
 func Run(ctx context.Context, c Config) (all []Finding) {
-	checks := []func(context.Context) []Finding{c.redis, c.nodes, c.ports, c.descriptors, c.server}
+	checks := []func(context.Context) []Finding{c.redis, c.layout, c.nodes, c.ports, c.descriptors, c.server}
 	found := make([][]Finding, len(checks)+1)
 	var running sync.WaitGroup
 	for n, check := range checks {

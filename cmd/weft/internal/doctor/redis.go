@@ -110,6 +110,22 @@ func memory(s cluster.Examined) (f Finding, known bool) {
 	return f, true
 }
 
+// layout reports what an earlier release has left in Redis.
+func (c Config) layout(ctx context.Context) (all []Finding) {
+	if c.Redis == nil {
+		return nil
+	}
+	remarks, _ := cluster.ExamineLayout(ctx, c.Redis, c.Prefix) // the Redis check reports an error
+	for _, r := range remarks {
+		level := Warning
+		if r.Unfit {
+			level = Error
+		}
+		all = append(all, bad("redis "+r.About, level, "", "Redis "+r.Text))
+	}
+	return all
+}
+
 // nodes reports the live nodes in Redis.
 func (c Config) nodes(ctx context.Context) []Finding {
 	if c.Redis == nil {
