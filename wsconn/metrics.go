@@ -39,6 +39,33 @@ var closeLabels = [closeReasons]string{
 	"peer", "gone", "room", "slow_consumer", "write_timeout", "ping_timeout", "bad_frame", "bad_text", "binary", "too_big", "drain", "max_age", "message_timeout", "memory", "limited",
 }
 
+// closeDescriptions and limitDescriptions are what people read in the event history.
+var closeDescriptions = [closeReasons]string{
+	closedByPeer:   "the client disconnected",
+	closedGone:     "the connection was lost",
+	closedByRoom:   "the server closed the connection",
+	closedSlow:     "the client was too slow to keep up",
+	closedStalled:  "a write timed out",
+	closedDead:     "the client did not answer a ping",
+	closedBadFrame: "the client sent an invalid WebSocket frame",
+	closedBadText:  "the client sent text that is not UTF-8",
+	closedBinary:   "the client sent a binary message",
+	closedTooBig:   "the client sent a message that is too large",
+	closedDrained:  "the node was draining",
+	closedOld:      "the connection reached its maximum age",
+	closedLate:     "a message took too long to arrive",
+	closedMemory:   "the server was low on memory",
+	closedLimited:  "the client exceeded a rate limit",
+}
+
+var limitDescriptions = [limits]string{
+	sessionsLimit: "too many sessions for one client",
+	framesLimit:   "too many messages per second",
+	bytesLimit:    "too many bytes per second",
+	joinsLimit:    "too many joins per second",
+	addressLimit:  "too many connections from one address or user",
+}
+
 type metrics struct {
 	connections                       prometheus.Gauge
 	accepted, received, receivedBytes prometheus.Counter
@@ -96,12 +123,12 @@ func newMetrics(reg prometheus.Registerer, remaining func() float64) (*metrics, 
 
 func (s *Server) countClose(r closeReason) {
 	s.metrics.closes[r].Inc()
-	s.config.Journal.Note(journal.Entry{Kind: journal.Closed, Cause: closeLabels[r]})
+	s.config.Journal.Note(journal.Entry{Kind: journal.Closed, Cause: closeLabels[r], Description: closeDescriptions[r]})
 }
 
 func (s *Server) countLimit(l limit) {
 	s.metrics.limited[l].Inc()
-	s.config.Journal.Note(journal.Entry{Kind: journal.Limited, Cause: limitLabels[l]})
+	s.config.Journal.Note(journal.Entry{Kind: journal.Limited, Cause: limitLabels[l], Description: limitDescriptions[l]})
 }
 
 // NewRoomTimings registers histograms and returns them for use as the Timings of a [room.Config].

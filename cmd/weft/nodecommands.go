@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -74,6 +75,7 @@ func (p *program) events() command {
 			var e struct {
 				Time                       time.Time
 				Node, Kind, Cause, Subject string
+				Description                string
 				Count                      int
 				Partitions                 []int
 				Seconds                    float64
@@ -81,7 +83,7 @@ func (p *program) events() command {
 			if json.Unmarshal(data, &e) != nil {
 				return printable(string(data))
 			}
-			line := fmt.Sprintf("%s  %-10s  %-9s  %s", e.Time.Local().Format(time.DateTime), printable(e.Node), e.Kind, printable(e.Cause))
+			line := fmt.Sprintf("%s  %-10s  %-9s  %s", e.Time.Local().Format(time.DateTime), printable(e.Node), e.Kind, printable(cmp.Or(e.Description, e.Cause)))
 			if e.Subject != "" {
 				line += " " + printable(e.Subject)
 			}

@@ -46,6 +46,7 @@ func TestNodeCommands(t *testing.T) {
 			fmt.Fprint(w, `{"id":"n 1.x","name":"n 1","state":"draining"}`)
 		case "GET /v1/events":
 			fmt.Fprint(w, "id: 1-1\ndata: {\"id\":\"1-1\",\"time\":\"2026-01-02T03:04:05Z\",\"node\":\"n1\",\"kind\":\"ownership\",\"cause\":\"node died\",\"count\":2,\"subject\":\"n2\",\"partitions\":[1,2],\"seconds\":0.04}\n\n:\n\n")
+			fmt.Fprint(w, `data: {"kind":"closed","cause":"peer","description":"the client disconnected"}`, "\n\n")
 		case "GET /v1/trace":
 			fmt.Fprintf(w, "data: {\"time\":\"2026-01-02T03:04:05Z\",\"node\":\"n1\",\"session\":%q,\"way\":\"in\",\"kind\":\"patch\",\"size\":70,\"leftOut\":2}\n\n", "s of "+r.FormValue("room"))
 		default:
@@ -56,6 +57,6 @@ func TestNodeCommands(t *testing.T) {
 	contains(t, asks(t, server.URL, 1, "trace", "a&b"), "  n1          in   patch             70 B  s of a&b, 2 earlier frames omitted\n")
 	contains(t, asks(t, server.URL, 0, "drain", "n 1"), "node n 1 is draining\n")
 	contains(t, asks(t, server.URL, 0, "drain", "n 1", "--json"), `"state":"draining"`)
-	contains(t, asks(t, server.URL, 1, "events"), "  n1          ownership  node died n2, partitions: 2, 2 times, in 0.04 s\n", "the server has ended the stream")
+	contains(t, asks(t, server.URL, 1, "events"), "  n1          ownership  node died n2, partitions: 2, 2 times, in 0.04 s\n", "closed     the client disconnected\n", "the server has ended the stream")
 	contains(t, asks(t, server.URL, 1, "events", "--json"), `{"id":"1-1",`)
 }

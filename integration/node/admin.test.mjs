@@ -75,7 +75,7 @@ async function openWith(browser, key, url) {
 
 async function type(page, key) {
   await page.getByLabel('Key', { exact: true }).fill(key)
-  await page.getByRole('button', { name: 'Go on' }).click()
+  await page.getByRole('button', { name: 'Continue' }).click()
 }
 
 test('the page of one node', { timeout: 120_000 }, async (t) => {
@@ -111,13 +111,13 @@ test('the page of one node', { timeout: 120_000 }, async (t) => {
     await page.getByRole('link', { name: hostile }).click()
     await heading(page, hostile).waitFor()
     const row = page.locator('#people tr', { hasText: 'ada' })
-    await row.getByText('may write').waitFor()
-    await row.getByRole('button', { name: 'Only read' }).click()
-    await row.getByText('may read').waitFor()
-    await row.getByRole('button', { name: 'Let write' }).click()
-    await row.getByText('may write').waitFor()
+    await row.getByText('read-write').waitFor()
+    await row.getByRole('button', { name: 'Make read-only' }).click()
+    await row.getByText('read-only').waitFor()
+    await row.getByRole('button', { name: 'Allow writing' }).click()
+    await row.getByText('read-write').waitFor()
 
-    await page.getByText('as they come').waitFor()
+    await page.getByText('live').waitFor()
     ada.edit(`${hostile}/Text`, { text: hostile })
     const change = page.locator('#changes li', { hasText: 'ada' }).first()
     await change.locator('summary').click()
@@ -127,18 +127,18 @@ test('the page of one node', { timeout: 120_000 }, async (t) => {
     const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Download' }).click()])
     assert.match(file.suggestedFilename(), /^[\w.-]+\.json$/)
 
-    await row.getByRole('button', { name: 'Send away…' }).click()
-    await page.getByLabel('They may come back').selectOption('in 10 minutes')
-    await page.getByLabel('What they are told').fill('No spam here')
+    await row.getByRole('button', { name: 'Kick…' }).click()
+    await page.getByLabel('May reconnect').selectOption('in 10 minutes')
+    await page.getByLabel('Reason shown to the client').fill('No spam here')
     const closed = once(ada, 'close')
-    await page.getByRole('button', { name: 'Send away', exact: true }).click()
+    await page.getByRole('button', { name: 'Kick', exact: true }).click()
     const [code, reason] = await closed
     assert.deepEqual([code, String(reason)], [1008, 'No spam here'])
     await row.waitFor({ state: 'detached' })
     const ban = page.locator('#banned tr', { hasText: 'ada' })
     await ban.getByText('No spam here').waitFor()
     await page.screenshot({ path: join(screenshots, 'admin-room.png'), fullPage: true })
-    await ban.getByRole('button', { name: 'Let in again' }).click()
+    await ban.getByRole('button', { name: 'Lift ban' }).click()
     await ban.waitFor({ state: 'detached' })
     await enter(t, node, hostile, 'ada')
     await row.waitFor()
@@ -158,7 +158,7 @@ test('the page of one node', { timeout: 120_000 }, async (t) => {
     const event = { id: '1-0', time: '2026-05-01T09:30:00Z', node: 'n1', kind: 'ownership', cause: 'node died', count: 1, subject: hostile, partitions: [1, 2], seconds: 0.3 }
     await page.route('**/v1/events', (route) => route.fulfill({ contentType: 'text/event-stream', body: `id: 1-0\ndata: ${JSON.stringify(event)}\n\n` }))
     await type(page, 'key-of-all')
-    await page.locator('#events li', { hasText: `Partitions: node died, ${hostile}, 2 partitions, took 300 ms at n1` }).first().waitFor()
+    await page.locator('#events li', { hasText: `Partitions: node died, ${hostile}, 2 partitions, took 300 ms on n1` }).first().waitFor()
     await page.locator('#numbers div', { hasText: 'Edit to ack, p99' }).getByText('25 ms').waitFor()
     await page.locator('#numbers div', { hasText: 'Oldest unsaved edit' }).getByText('3 s').waitFor()
     assert.deepEqual(page.errors, [])
@@ -168,7 +168,7 @@ test('the page of one node', { timeout: 120_000 }, async (t) => {
     const page = await openWith(browser, 'key-to-read', url)
     await page.getByRole('link', { name: hostile }).click()
     await page.getByText('2 people').waitFor()
-    await page.getByText('as they come').waitFor()
+    await page.getByText('live').waitFor()
     assert.deepEqual(await page.locator('button:visible').allTextContents(), ['Change key', 'Show', 'Download'])
     await page.goto(url)
     await page.getByRole('link', { name: hostile }).waitFor()
@@ -214,7 +214,7 @@ test('the page of three nodes, of which one is killed', { timeout: 120_000 }, as
 
   // The node serving the page stops too. The page reports that and keeps its last data.
   process.kill(nodes[0].pid, 'SIGKILL')
-  await heading(page, 'This node does not answer').waitFor()
+  await heading(page, 'This node is not responding').waitFor()
   await page.getByRole('link', { name: 'team-7/roadmap' }).waitFor()
   assert.deepEqual(page.errors, [])
 })

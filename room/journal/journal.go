@@ -35,6 +35,8 @@ type Entry struct {
 	Kind  Kind      `json:"kind"`
 	Cause string    `json:"cause"`
 	Count int       `json:"count"`
+	// Description explains a Cause that is a metric label, for people. Its wording may change.
+	Description string `json:"description,omitempty"`
 	// Subject is the node or room concerned, if any. If there were several, it is the last.
 	Subject string `json:"subject,omitempty"`
 	// Partitions lists the partitions that changed owner.
