@@ -1,0 +1,127 @@
+// Package docs_test checks the repository's Markdown files.
+package docs_test
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+var (
+	repository = os.DirFS("..")
+
+	codeBlock   = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	codeSpan    = regexp.MustCompile("`[^`\n]*`")
+	link        = regexp.MustCompile(`(?m)\]\(([^)\s]+)\)|^\[[^\]]+\]: +(\S+)`)
+	heading     = regexp.MustCompile(`(?m)^#+ +(.*)$`)
+	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
+)
+
+func read(t *testing.T, files fs.FS, name string) string {
+	t.Helper()
+	text, err := fs.ReadFile(files, name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// anchors returns the ids that GitHub gives to a page's headings.
+func anchors(page string) (ids []string) {
+	seen := map[string]int{}
+	for _, m := range heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(page, ""), -1) {
+		id := strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-")
+		if seen[id]++; seen[id] > 1 {
+			id = fmt.Sprint(id, "-", seen[id]-1)
+		}
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// brokenLinks returns the relative links of a page that lead to no file or to no heading.
+func brokenLinks(t *testing.T, files fs.FS, page string) (broken []string) {
+	t.Helper()
+	prose := codeSpan.ReplaceAllString(codeBlock.ReplaceAllString(read(t, files, page), ""), "")
+	for _, m := range link.FindAllStringSubmatch(prose, -1) {
+		target := m[1] + m[2]
+		if strings.Contains(target, ":") {
+			continue
+		}
+		name, anchor, _ := strings.Cut(target, "#")
+		file := page
+		if name != "" {
+			file = path.Join(path.Dir(page), name)
+		}
+		_, err := fs.Stat(files, file)
+		if err != nil || anchor != "" && !slices.Contains(anchors(read(t, files, file)), anchor) {
+			broken = append(broken, target)
+		}
+	}
+	return broken
+}
+
+func TestLinksResolve(t *testing.T) {
+	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && slices.Contains([]string{".git", "bin", "dist", "node_modules"}, entry.Name()):
+			return fs.SkipDir
+		case path.Ext(name) == ".md":
+			for _, target := range brokenLinks(t, repository, name) {
+				t.Errorf("%s: the link to %s is broken", name, target)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestBrokenLinksAreFound(t *testing.T) {
+	files := fstest.MapFS{
+		"b.md": {Data: []byte("# What's `new`\n## Twice\n## Twice\n```\n# comment\n```\n")},
+		"docs/a.md": {Data: []byte("# Top\n[x](#top) [x](../b.md#whats-new) [x](../b.md#twice-1) [x](https://example.com) `[x](code)`\n" +
+			"[x](b.md) [x](#bottom) [x](../b.md#comment)\n[x]: gone.md\n")},
+	}
+	want := []string{"b.md", "#bottom", "../b.md#comment", "gone.md"}
+	if got := brokenLinks(t, files, "docs/a.md"); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestReadmeListsEveryPage(t *testing.T) {
+	readme := read(t, repository, "README.md")
+	pages, err := fs.Glob(repository, "docs/*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("%d pages, error %v", len(pages), err)
+	}
+	for _, page := range pages {
+		if !strings.Contains(readme, "]("+page+") |") {
+			t.Errorf("the README's table of pages lacks %s", page)
+		}
+	}
+}
+
+func TestHeadlineFiguresMatchTheBenchmarks(t *testing.T) {
+	_, section, _ := strings.Cut(read(t, repository, "README.md"), "## Headline figures")
+	section, _, _ = strings.Cut(section, "\n## ")
+	figures := regexp.MustCompile(`[\d.]+ (µs|ms|s|KiB|MiB)\b`).FindAllString(section, -1)
+	if len(figures) == 0 {
+		t.Fatal("the README has no headline figures")
+	}
+	benchmarks := read(t, repository, "docs/benchmarks.md")
+	for _, figure := range figures {
+		if !strings.Contains(benchmarks, " "+figure) {
+			t.Errorf("the README says %s, and docs/benchmarks.md does not", figure)
+		}
+	}
+}
