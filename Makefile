@@ -73,7 +73,8 @@ test: docker-deps test-go test-integration ## run every test (installs what they
 
 .PHONY: check
 check: lint-go ## run the Go linters and the short Go tests (needs only Go)
-	go test -short ./...
+	@# Most tests wait more than they compute, so run more packages at once than there are cores.
+	go test -short -p $$(( 2 * $$(getconf _NPROCESSORS_ONLN) )) ./...
 
 .PHONY: lint
 lint: lint-go lint-judge ## run every linter

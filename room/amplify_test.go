@@ -191,6 +191,9 @@ func TestSmallMessagesAreNotAmplified(t *testing.T) {
 // Accounted memory matches heap use within a factor of two, whatever the room holds or has
 // released.
 func TestAccountingMatchesMemoryUse(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	long, list := strings.Repeat("x", 20_000), "[1"+strings.Repeat(",1", 10_000)+"]"
 	component := func(fields string) string { return `{"k":{"_exists":true,` + fields + `}}` }
 	for _, of := range lists {

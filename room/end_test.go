@@ -57,6 +57,9 @@ func TestCloseAllSaysWhyAtItsDeadline(t *testing.T) {
 // Neither a room busy with a message nor a storage that ignores its context stops the other rooms
 // from being saved or the process from exiting.
 func TestCloseAllDoesNotWaitForever(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	busy, release := make(chan struct{}), make(chan struct{})
 	storage := &fakeStorage{}
 	m := NewManager(Config{Storage: storage, SaveInterval: time.Hour})

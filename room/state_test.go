@@ -211,11 +211,14 @@ func compareEffects(t testing.TB, what string, got []string, want []said) {
 }
 
 func TestStateFollowsProtocol(t *testing.T) {
-	compared := 0
-	for seed := range uint64(40) {
+	compared, seeds := 0, 40
+	if testing.Short() {
+		seeds = 8
+	}
+	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { compared += play(t, seeded(seed, 15_000), nil, seed%4 > 0) })
 	}
-	if compared < 4000 {
+	if compared < 100*seeds {
 		t.Errorf("the model was asked only %d times", compared)
 	}
 }

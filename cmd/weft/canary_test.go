@@ -47,6 +47,9 @@ func TestCanary(t *testing.T) {
 
 // The error says what failed and where.
 func TestCanaryFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	s, other := start(t, withSecret, "--store", "memory"), start(t, withSecret, "--store", "memory")
 	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Weft-Reason", "draining")

@@ -56,6 +56,9 @@ func TestExceededLimitsAreCountedByLabel(t *testing.T) {
 
 // A client that was not upgraded must not be able to hold a file descriptor by staying silent.
 func TestIdleKeepAliveIsClosed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	const upgrade = "Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
 	s, dev := start(t, withSecret), start(t, nil, "--dev")
 	for _, c := range []struct {

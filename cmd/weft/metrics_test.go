@@ -66,6 +66,9 @@ func checkMetrics(t *testing.T, s *instance) (names []string) {
 var ofClusters = []string{`weft_ack_seconds_count{path="forwarded"}`, "weft_log_lag_seconds_count", "weft_takeover_seconds_count", "weft_handoff_seconds_count", "weft_redis_command_seconds_count"}
 
 func TestSingleNodeMetrics(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	names := checkMetrics(t, start(t, withSecret))
 	for _, name := range names {
 		if strings.HasPrefix(name, "weft_cluster") || slices.ContainsFunc(ofClusters, func(x string) bool { return strings.HasPrefix(name, x) }) {

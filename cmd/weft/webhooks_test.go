@@ -175,6 +175,9 @@ func TestApplicationReceivesRoomEvents(t *testing.T) {
 
 // A server killed under load reports, after a restart, everything its clients saw and nothing else.
 func TestKilledServerLosesNoWebhook(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for seconds")
+	}
 	a := newApplication(t)
 	dir := t.TempDir()
 	args := append([]string{

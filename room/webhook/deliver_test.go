@@ -169,6 +169,9 @@ func TestBusyRoomDoesNotBlockOthers(t *testing.T) {
 
 // A room whose events are rejected does not block other rooms, however busy it is.
 func TestFailingRoomDoesNotBlockOthers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		q := openQueue(t, t.TempDir())
 		defer closeQueue(t, q)
@@ -366,7 +369,11 @@ func TestEndpointFiltersEvents(t *testing.T) {
 // Whatever the endpoint responds and however often the process restarts, every event arrives,
 // always with the same id and body. Events that were not parked arrive in order within their room.
 func TestEveryEventArrives(t *testing.T) {
-	for seed := range uint64(20) {
+	seeds := uint64(20)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 2))
 			var mu sync.Mutex

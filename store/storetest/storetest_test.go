@@ -220,6 +220,9 @@ const faultVariable = "STORETEST_FAULT"
 // TestSuiteFindsFaults runs the suite on broken stores, each in a process of
 // its own, which is this test again with the fault in its environment.
 func TestSuiteFindsFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	if fault, ok := os.LookupEnv(faultVariable); ok {
 		storetest.Run(t, func(*testing.T) room.Storage { return &broken{fault: fault, loads: make(chan struct{})} })
 		return
