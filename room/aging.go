@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// A tombstone tells a returning client about a deletion. A new client needs none, and tombstones
-// only accumulate, so those older than Limits.TombstoneTTL are not sent to new clients. They are
-// never dropped, however old they are: a client that was offline for a year would otherwise keep
-// showing and editing components that are long gone. A client only removes a component when it
-// receives that component's key.
+// A tombstone tells a client about a deletion. A new client needs none, unless it starts with
+// components of its own, and tombstones only accumulate. So if Limits.TombstoneTTL is set, older ones
+// are not sent to new clients. They are never dropped, however old they are: a client that was
+// offline for a year would otherwise keep showing and editing components that are long gone. A
+// client only removes a component when it receives that component's key.
 //
 // Room timestamps are only counters, so the room periodically records which timestamp it had at
 // what time.
@@ -19,6 +19,12 @@ import (
 type Written struct{ Upto, Before int64 }
 
 const (
+	// forever is the default TTL. It is not 0, because limits travel to the other nodes of a cluster,
+	// and earlier builds would then leave out every tombstone.
+	forever = 100 * 365 * 24 * time.Hour
+	// usualTTL is the TTL that write times are recorded for while there is none, so that one that is
+	// set later applies at once.
+	usualTTL = 30 * 24 * time.Hour
 	// agingSteps is the number of Written entries per tombstone TTL.
 	agingSteps = 16
 	// maxWritten bounds the number of entries in case the TTL has changed.
@@ -35,6 +41,9 @@ func inClock(d time.Duration) int64 { return int64(d / (10 * time.Microsecond)) 
 func (d *Document) age(now int64, ttl time.Duration) {
 	if now <= 0 || now < d.writtenBefore {
 		return
+	}
+	if ttl == forever {
+		ttl = usualTTL
 	}
 	before := d.writtenBefore
 	if before == 0 {

@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// A new client does not receive old tombstones. A returning client does, no matter how long it was
-// away.
+// With a TTL, a new client does not receive old tombstones. A returning client does, no matter how
+// long it was away.
 func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 	const ttl = 30 * 24 * time.Hour
 	at := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
 	later := func(d time.Duration) { at += inClock(d) }
-	s := NewState(nil, Limits{})
+	limits := Limits{TombstoneTTL: ttl}
+	s := NewState(nil, limits)
 	for session, p := range map[string]Permission{"a": ReadWrite, "reader": ReadOnly} {
 		s.Apply(Event{Kind: Join, Session: session, Client: session, Grant: Grant{Permission: p}})
 	}
@@ -30,7 +31,7 @@ func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 	check := func(when string, newcomer, returning int) {
 		t.Helper()
 		snapshot := parseSnapshot(t, snapshotText(t, s.doc.Snapshot()))
-		for name, s := range map[string]*State{"": s, ", from a file": RestoreState(snapshot, s.Checkpoint(), Limits{})} {
+		for name, s := range map[string]*State{"": s, ", from a file": RestoreState(snapshot, s.Checkpoint(), limits)} {
 			if name != "" && !reflect.DeepEqual(snapshot.Written(), s.doc.Snapshot().Written()) {
 				t.Errorf("%s%s it was written %v, want %v", when, name, s.doc.Snapshot().Written(), snapshot.Written())
 			}
@@ -60,6 +61,22 @@ func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 	edit(`{"old1":{"_exists":true}}`)
 	if got := saysAt(t, s, "a", reconnectAt(0), at); !strings.Contains(got, `"old1":{"_exists":true}`) {
 		t.Errorf("the recreated component was not sent: %s", got)
+	}
+}
+
+// A page with an initial state joins at timestamp 0, and only tombstones tell it what is gone.
+func TestAllTombstonesAreSentByDefault(t *testing.T) {
+	at := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
+	s := NewState(nil, Limits{})
+	s.Apply(Event{Kind: Join, Session: "a", Client: "a", Grant: Grant{Permission: ReadWrite}})
+	saysAt(t, s, "a", `{"type":"patch","documentPatches":[{"template/block":{"_exists":false}}]}`, at)
+	const day = 24 * time.Hour
+	if got := saysAt(t, s, "a", reconnectAt(0), at+inClock(3650*day)); !strings.Contains(got, "template/block") {
+		t.Errorf("after ten years a new client received %s", got)
+	}
+	s = RestoreState(s.doc.Snapshot(), s.Checkpoint(), Limits{TombstoneTTL: 30 * day})
+	if got := saysAt(t, s, "a", reconnectAt(0), at+inClock(33*day)); strings.Contains(got, "template/block") {
+		t.Errorf("with a TTL that was set later, a new client received %s", got)
 	}
 }
 

@@ -14,6 +14,9 @@ import (
 // A client sends its offline changes twice: on reconnect, and then in an ordinary patch, unless it
 // has received a document update first. So on reconnect, a correction is only sent together with
 // other updates, and is repeated later; see recorrect.go.
+//
+// Deletions may have to wait; see withhold.go. A write to another client's presence is corrected
+// too, whatever the session's permission.
 
 const (
 	// plainAnswer is the allowance for a correction, as a multiple of the size of the patches that
@@ -46,7 +49,8 @@ func (s *State) sendCorrection(id string, x *session, l *protocol.List) {
 		return
 	}
 	named := s.doc.named(l, x.excessBytes <= longAnswers)
-	if named == nil {
+	named = slices.DeleteFunc(named, func(c *component) bool { return c.kind != live && s.withhold(x, c.key) })
+	if len(named) == 0 {
 		return
 	}
 	d := newCorrection(named, s.doc.timestamp)
@@ -56,6 +60,51 @@ func (s *State) sendCorrection(id string, x *session, l *protocol.List) {
 		s.doc.epoch++ // the diff's data must not be changed in place
 	}
 	s.sendDiff(id, d, atOnce)
+}
+
+// sequel is the corrections that follow the answer to a message because of its presence patches, or
+// because it asks for everything.
+type sequel struct {
+	ignored   []*component // other clients' presence that it tried to change
+	allowance int          // for those, in bytes
+	due       protocol.ComponentPatches
+	all       bool
+}
+
+// sequelOf returns a message's sequel, or nil if it has none. It must be called once, before the
+// message is applied.
+func (s *State) sequelOf(x *session, m *protocol.Message) *sequel {
+	if m.Kind != protocol.Patch && (m.Kind != protocol.Reconnect || m.ProtocolVersion != protocol.Version) {
+		return nil
+	}
+	ignored, due := s.foreignPresence(x.client, &m.Presence), s.trackHolds(x, &m.Presence)
+	all := m.CorrectAll && m.Kind == protocol.Patch // a client ignores it after a reconnect
+	if ignored == nil && due == nil && !all {
+		return nil
+	}
+	return &sequel{ignored, plainAnswer * len(m.Presence.Raw), due, all}
+}
+
+func (s *State) sendSequel(id string, x *session, q *sequel) {
+	if x.cause != "" { // the message has closed the session
+		return
+	}
+	if q.all {
+		s.catchUp(id, x, 0, 0)
+	}
+	if q.due != nil {
+		s.sendCorrection(id, x, &protocol.List{Patches: []protocol.ComponentPatches{q.due}})
+	}
+	if q.ignored == nil {
+		return
+	}
+	if x.excessBytes > mostAnswers {
+		s.close(id, closeAsksMuch) // it gets all presence when it joins again
+		return
+	}
+	d := s.presenceDiff(q.ignored)
+	x.excessBytes = max(0, x.excessBytes+d.Size()-q.allowance)
+	s.sendDiff(id, d, d.Size() <= smallDocument)
 }
 
 // named returns the components that l names, without duplicates. Unless whole is set, a live

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 // A read-only client whose small messages trigger large corrections gets reduced ones, and must
@@ -89,5 +90,76 @@ func TestCorrectionOfOfflineEditsIsRepeated(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestIgnoredPresenceIsCorrected(t *testing.T) {
+	const actual = `"ephemeralPatches":[{"n/held":{"_exists":true,"by":"a"}}]`
+	for _, p := range []Permission{ReadWrite, ReadOnly} {
+		s := stateWith(map[string]Permission{"a": ReadWrite, "b": p})
+		says(t, s, "a", patchWith(actual))
+		for _, write := range []string{selected, released, `"ephemeralPatches":[{"n/held":{"by":"b"}},{"n/held":{"by":"c"}}]`} {
+			want := `{"type":"ack","messageId":"m","timestamp":0}` + "\n" + `{"type":"patch","clientId":"",` + actual + `}`
+			if got := says(t, s, "b", patchWith(write)); got != want {
+				t.Errorf("%s sent %s and received\n%s", p, write, got)
+			}
+		}
+		says(t, s, "a", patchWith(released))
+		if got := says(t, s, "b", patchWith(selected)); strings.Contains(got, "n/held") {
+			t.Errorf("%s took a free key and received %s", p, got)
+		}
+	}
+}
+
+func TestPresenceCorrectionsAreNotAmplified(t *testing.T) {
+	s := stateWith(map[string]Permission{"a": ReadWrite, "b": ReadWrite})
+	says(t, s, "a", patchWith(`"ephemeralPatches":[{"n/held":{"_exists":true,"by":"`+strings.Repeat("a", 500_000)+`"}}]`))
+	for received := 0; received < 2*mostAnswers; {
+		got := says(t, s, "b", patchWith(released))
+		if strings.Contains(got, "close 1013") {
+			return
+		}
+		received += max(len(got), 100_000)
+	}
+	t.Error("the session was never closed")
+}
+
+// A reader's page may start with any number of components, and ends up showing the room's.
+func TestLargeInitialStateIsCorrected(t *testing.T) {
+	for name, c := range map[string]struct{ components, keyLen, textLen int }{
+		"more keys than are owed":    {500, 10, 1},
+		"longer than is parsed":      {1500, 10, 720},
+		"more keys than are skimmed": {1500, 720, 1},
+	} {
+		key := func(i int) string { return fmt.Sprintf(`"%0*d/text"`, c.keyLen, i) }
+		var entries []string
+		for i := range c.components {
+			entries = append(entries, fmt.Sprintf(`%s:{"_exists":true,"t":%q}`, key(i), strings.Repeat("x", c.textLen)))
+		}
+		state := `"documentPatches":[{` + strings.Join(entries, ",") + `}]`
+		actual := key(c.components-1) + `:{"_exists":true,"t":"new"}`
+		offline := `{"type":"reconnect","protocolVersion":2,"lastTimestamp":1,` + state + `}`
+		for how, story := range map[string][2]string{
+			"as a patch":             {reconnectAt(0), patchWith(state)},
+			"offline, then again":    {offline, patchWith(state)},
+			"offline, then a cursor": {offline, patchWith(selected)},
+		} {
+			t.Run(name+"/"+how, func(t *testing.T) {
+				managed(t, Config{}, func(t *testing.T, m *Manager) {
+					writer, _ := connect(t, m, "r", "writer", ReadWrite)
+					receive(writer, patchWith(`"documentPatches":[{`+actual+`}]`))
+					reader, socket := connect(t, m, "r", "reader", ReadOnly)
+					receive(reader, story[0])
+					synctest.Wait()
+					socket.take()
+					receive(reader, story[1])
+					synctest.Wait()
+					got := strings.Join(socket.take(), "\n")
+					if !strings.HasPrefix(got, ack("1")) || strings.Count(got, actual) != 1 || len(socket.closed()) > 0 {
+						t.Errorf("received %.200s, closed with %v", got, socket.closed())
+					}
+				})
+			})
+		}
 	}
 }

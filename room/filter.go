@@ -33,10 +33,7 @@ func (in *Inbound) vet(s InboundSession, parser *protocol.Parser, text []byte, m
 	_, remote := s.(RemoteSession)
 	filtered := in.config.FilterPatch != nil && len(m.Document.Patches) > 0
 	if (filtered || remote && len(text) >= longMessage) && in.isReader(s) {
-		m.Presence.Raw = nil
-		if len(m.Presence.Patches) > 0 {
-			m.Presence.Raw = []byte("[{}]") // a message without any patch gets no ack
-		}
+		m.Presence.Raw = keysOnly(&m.Presence)
 		text = rewrite(m, &protocol.List{Raw: []byte("[]")})
 		m, err := in.parse(parser, text)
 		return text, m, err
@@ -45,6 +42,21 @@ func (in *Inbound) vet(s InboundSession, parser *protocol.Parser, text []byte, m
 		return in.filter(s, parser, text, m)
 	}
 	return text, m, nil
+}
+
+// keysOnly returns the text of l without any field but _exists, or nil if l has no patches. That is
+// all that the room needs of a reader's presence.
+func keysOnly(l *protocol.List) []byte {
+	if len(l.Patches) == 0 {
+		return nil
+	}
+	for _, patch := range l.Patches {
+		for i := range patch {
+			p := &patch[i]
+			p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool { return p.Exists == protocol.Updates || !isExists(f) })
+		}
+	}
+	return encodePatches(l.Patches)
 }
 
 // isReader reports whether a session is known to be read-only. Stripping the edit of a session that
@@ -115,6 +127,9 @@ func rewrite(m *protocol.Message, patches *protocol.List) []byte {
 	b = pieces.Append(append(b, `,"documentPatches":`...), patches.Raw)
 	if m.Presence.Raw != nil {
 		b = pieces.Append(append(b, `,"ephemeralPatches":`...), m.Presence.Raw)
+	}
+	if m.CorrectAll {
+		b = append(b, tellAll...)
 	}
 	b = append(b, `,"weft:tell":[`...)
 	for i, patch := range slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches) {

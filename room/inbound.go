@@ -83,10 +83,30 @@ func (in *Inbound) parse(p *protocol.Parser, text []byte) (*protocol.Message, er
 	return p.Parse(text)
 }
 
+// closeUnsure is sent before the ack, so the client sends its message again.
+var closeUnsure = protocol.Close{Code: protocol.CodeTryLater, Reason: "the session's permission could not be confirmed; reconnect later"}
+
+// skim returns the text to parse in place of a very long message. A reader's, such as a page's whole
+// initial state, is shortened first: the socket handler has set no memory aside for parsing it.
+func (in *Inbound) skim(s InboundSession, parser *protocol.Parser, text []byte) []byte {
+	if info, err := s.Info(); err != nil {
+		return nil // the session has left
+	} else if info.Permission == ReadWrite {
+		return text
+	}
+	if !in.isReader(s) {
+		s.Refuse(closeUnsure)
+		return nil
+	}
+	in.parsing <- struct{}{}
+	defer func() { <-in.parsing }()
+	return parser.Skim(text)
+}
+
 // Intake is what an [Inbound] keeps for one session.
 type Intake struct {
 	Refresher
-	owed map[string]bool // keys as JSON strings; see recorrect.go. Owned by the session's reader.
+	owed *owed // see recorrect.go. Owned by the session's reader.
 }
 
 // Receive parses and handles one message from a session. It does not retain text. If the message is
@@ -95,12 +115,18 @@ type Intake struct {
 func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []byte) {
 	came := time.Now()
 	parser := in.parsers.Get().(*protocol.Parser)
+	if len(text) > protocol.LongestParsed {
+		text = in.skim(s, parser, text)
+	}
 	m, err := in.parse(parser, text)
-	if err == nil && (x.owed != nil || m.Kind == protocol.Reconnect) {
-		text, m, err = in.recorrect(s, x, parser, text, m)
+	if err == nil && x.owed != nil {
+		text, m, err = in.recorrect(x, parser, text, m)
 	}
 	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {
 		text, m, err = in.vet(s, parser, text, m)
+	}
+	if err == nil && m.Kind == protocol.Reconnect {
+		x.noteOwed(s, m)
 	}
 	switch violation, invalid := errors.AsType[*protocol.Violation](err); {
 	case invalid:

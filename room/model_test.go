@@ -27,6 +27,47 @@ type modelSession struct {
 	client     string
 	permission Permission
 	keys       map[string]bool // presence keys it has announced
+	// held is the presence keys that its client believes it has, or nil while that is keys.
+	held     map[string]bool
+	withheld map[string]bool // deletions that wait for a release
+}
+
+// holds reports whether the session holds a presence key of the same entity as key.
+func (s *modelSession) holds(key string) bool {
+	entity, _, ok := strings.Cut(key, "/")
+	if !ok || entity == "SINGLETON" {
+		return false
+	}
+	if s.held == nil {
+		s.held = maps.Clone(s.keys)
+	}
+	return slices.ContainsFunc(slices.Collect(maps.Keys(s.held)), func(k string) bool { return strings.HasPrefix(k, entity+"/") })
+}
+
+// believe notes a message's presence, and returns the deletions that no longer wait.
+func (s *modelSession) believe(message object) (due object) {
+	due = object{}
+	for _, p := range list(message, "ephemeralPatches") {
+		for key, data := range p.(object) {
+			exists, ok := data.(object)["_exists"].(bool)
+			if !ok || s.held == nil && s.permission == ReadWrite {
+				continue
+			}
+			if s.held == nil {
+				s.held = maps.Clone(s.keys)
+			}
+			if s.held[key] = true; !exists {
+				delete(s.held, key)
+			}
+		}
+		for key := range s.withheld {
+			if !s.holds(key) {
+				due[key] = nil
+				delete(s.withheld, key)
+			}
+		}
+	}
+	return due
 }
 
 // said is one effect with its message decoded.
@@ -68,7 +109,7 @@ func (m *model) join(id, client string, p Permission) {
 	if m.sessions[id] != nil {
 		return
 	}
-	m.sessions[id] = &modelSession{client, p, map[string]bool{}}
+	m.sessions[id] = &modelSession{client: client, permission: p, keys: map[string]bool{}, withheld: map[string]bool{}}
 	if others := m.others(client); len(others) > 0 {
 		m.say(id, "", object{"type": "patch", "clientId": "", "ephemeralPatches": []any{others}})
 	}
@@ -150,6 +191,10 @@ func (m *model) truth(id string, message object) {
 			if data, ok := m.state[key]; ok {
 				truth[key] = any(data)
 			}
+			if s := m.sessions[id]; truth[key].(object)["_exists"] == false && s.holds(key) {
+				s.withheld[key] = true
+				delete(truth, key)
+			}
 		}
 	}
 	if len(truth) > 0 {
@@ -182,6 +227,27 @@ func (m *model) receive(id string, message object) {
 	if s == nil {
 		return
 	}
+	if message["type"] != "patch" && (message["type"] != "reconnect" || float(message["protocolVersion"]) != 2) {
+		m.answer(id, s, message)
+		return
+	}
+	ignored := object{}
+	for _, p := range list(message, "ephemeralPatches") {
+		for key := range p.(object) {
+			if !m.isFor(key, s.client) {
+				ignored[key] = m.others(s.client)[key]
+			}
+		}
+	}
+	due := s.believe(message)
+	m.answer(id, s, message)
+	m.truth(id, object{"documentPatches": []any{due}})
+	if len(ignored) > 0 {
+		m.say(id, "", object{"type": "patch", "clientId": "", "ephemeralPatches": []any{ignored}})
+	}
+}
+
+func (m *model) answer(id string, s *modelSession, message object) {
 	writes := s.permission == ReadWrite
 	changes := len(list(message, "documentPatches"))+len(list(message, "ephemeralPatches")) > 0
 	switch message["type"] {

@@ -11,7 +11,7 @@ import (
 // Presence belongs to a client, not a session, and is removed when the client's last session
 // leaves. A key announced by only one of several sessions is removed with that session. A key
 // belongs to the client that created it until that client deletes it or leaves; patches to it from
-// other clients are ignored.
+// other clients are ignored, and their senders are told its actual state.
 
 // client is the state shared by all sessions with the same clientId.
 type client struct {
@@ -71,6 +71,9 @@ func (s *State) leave(id string, x *session) {
 	if isHidden(id) {
 		s.hidden--
 		s.onlookers = slices.DeleteFunc(s.onlookers, func(other string) bool { return other == id })
+	}
+	if x.holds != nil {
+		s.holdsSize -= x.holds.size
 	}
 	c := x.client
 	c.sessions = slices.DeleteFunc(c.sessions, func(other *session) bool { return other == x })
@@ -132,6 +135,27 @@ var deleted = []protocol.Field{{Name: []byte(existsName), Value: []byte("false")
 
 // shared reports whether key is a singleton, which all clients share.
 func shared(key string) bool { return strings.HasPrefix(key, `"SINGLETON/`) }
+
+// foreignPresence returns the other clients' components that l tries to change, without duplicates.
+func (s *State) foreignPresence(c *client, l *protocol.List) (list []*component) {
+	var seen map[*component]bool
+	for _, patch := range l.Patches {
+		for i := range patch {
+			maker := s.makers[string(patch[i].Key)]
+			if maker == nil || maker == c {
+				continue
+			}
+			if actual := maker.presence.liveComponent(patch[i].Key); actual != nil && !seen[actual] {
+				if seen == nil {
+					seen = map[*component]bool{}
+				}
+				seen[actual] = true
+				list = append(list, actual)
+			}
+		}
+	}
+	return list
+}
 
 // withoutForeign removes changes to other clients' keys from l. It returns l's text, or nil if l
 // has no patches.
@@ -230,14 +254,20 @@ func (s *State) greeting(to *client) *Diff {
 	if shown == nil {
 		return nil
 	}
-	d := newCorrection(shown, noTimestamp)
+	d := s.presenceDiff(shown)
+	if to.presence == nil {
+		s.greets = d
+	}
+	return d
+}
+
+// presenceDiff returns a message with the given components of the clients' presence.
+func (s *State) presenceDiff(components []*component) *Diff {
+	d := newCorrection(components, noTimestamp)
 	if d.Size() > smallDocument {
 		for _, c := range s.present {
 			c.presence.epoch++ // the diff's data must not be changed in place
 		}
-	}
-	if to.presence == nil {
-		s.greets = d
 	}
 	return d
 }

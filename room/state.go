@@ -19,7 +19,9 @@ type Limits struct {
 	// MaxSessions limits the number of sessions in a room. Default 10,000.
 	MaxSessions int
 	// TombstoneTTL is how long a deleted component's tombstone is still sent to clients new to the
-	// room. Returning clients receive it no matter how long they were away. Default 30 days.
+	// room. Returning clients receive it no matter how long they were away. By default every client
+	// receives every tombstone. Set it only if no page starts with components of its own
+	// (initialState): such a page keeps showing those whose deletion it is not sent.
 	TombstoneTTL time.Duration
 }
 
@@ -36,7 +38,7 @@ func (l Limits) WithDefaults() Limits {
 		l.MaxSessions = 10_000
 	}
 	if l.TombstoneTTL <= 0 {
-		l.TombstoneTTL = 30 * 24 * time.Hour
+		l.TombstoneTTL = forever
 	}
 	return l
 }
@@ -57,6 +59,7 @@ type State struct {
 	present      []*client          // clients with presence, in order of first announcement
 	presenceSize int                // total, in bytes
 	makers       map[string]*client // creator of each presence key
+	holdsSize    int                // of all sessions, in bytes; see withhold.go
 	greets       *Diff              // greeting cached at the last join; nil if stale
 
 	notifies bool // notices are enabled
@@ -80,6 +83,8 @@ type session struct {
 	suppressed bool
 	// stale means that the session reconnected with stale deltas; see stale.go.
 	stale bool
+	// holds is nil until it is needed; see withhold.go.
+	holds *holds
 }
 
 // granted is the part of a [Grant] that a room keeps. The rest is for the socket handler.
@@ -109,7 +114,7 @@ func NewState(s *Snapshot, limits Limits) *State {
 func (s *State) Document() *Document { return s.doc }
 
 // Memory estimates the memory used by the document and by presence, in bytes.
-func (s *State) Memory() (document, presence int) { return s.doc.memory, s.presenceSize }
+func (s *State) Memory() (document, presence int) { return s.doc.memory, s.presenceSize + s.holdsSize }
 
 // Sessions is the number of sessions.
 func (s *State) Sessions() int { return len(s.sessions) }
@@ -168,11 +173,15 @@ func (s *State) apply(e *Event) []Effect {
 			s.introduce(s.onlookers, x)
 		}
 	case Received:
+		sequel := s.sequelOf(x, e.Message)
 		switch e.Message.Kind {
 		case protocol.Patch:
 			s.patch(e.Session, x, e.Message, limits, e.Now)
 		case protocol.Reconnect:
 			s.reconnect(e.Session, x, e.Message, limits, e.Now)
+		}
+		if sequel != nil {
+			s.sendSequel(e.Session, x, sequel)
 		}
 	}
 	return s.effects

@@ -65,15 +65,11 @@ func (g *guest) turn(text []byte) (*budget.Claim, bool) {
 	if c.client.inRoom() == nil {
 		return nil, false
 	}
-	switch {
-	case len(text) > maxReadOnlyBytes && c.client.readOnly():
-		c.client.greeting.Close(closeTooBigToRead)
-		return nil, false
-	case g.server.tooMuch(&g.of, int64(len(text)), g.server.now()):
+	if g.server.tooMuch(&g.of, int64(len(text)), g.server.now()) {
 		c.client.greeting.Close(closeLimited)
 		return nil, false
 	}
-	claim, no, ok := g.server.turn(c.client.target.room, text, g.left)
+	claim, no, ok := g.server.turn(&c.client, text, g.left)
 	if no != nil {
 		c.client.greeting.Close(*no)
 	}

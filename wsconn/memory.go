@@ -19,19 +19,18 @@ const (
 	// shortMessage is the size in bytes up to which a message is accepted even when no memory is
 	// left. It fits a few edits.
 	shortMessage = 1 << 10
-	// maxReadOnlyBytes is the maximum message size for a read-only session. Its patches change
-	// nothing, and its other messages are short.
-	maxReadOnlyBytes = 1 << 20
+	// skimWeight is the most memory needed for a read-only session's very long message, of which only the
+	// keys are parsed; see [protocol.Parser.Skim].
+	skimWeight = 20 * protocol.LongestParsed
 	// heaviest limits parsing one message to 1/heaviest of the budget. Millions of tiny values take
 	// twenty times the size of their text, and garbage collection would starve other clients.
 	heaviest = 4
 )
 
 var (
-	closeTooBigToRead = protocol.Close{Code: protocol.CodeTooBig, Reason: "message is too big for a read-only session"}
-	closeLate         = protocol.Close{Code: protocol.CodeTryLater, Reason: "timed out waiting for the rest of a message"}
-	closeHeavy        = protocol.Close{Code: protocol.CodeTooBig, Reason: "message has too many values for the server's memory"}
-	closeMemory       = protocol.Close{Code: protocol.CodeTryLater, Reason: "server is low on memory; reconnect later"}
+	closeLate   = protocol.Close{Code: protocol.CodeTryLater, Reason: "timed out waiting for the rest of a message"}
+	closeHeavy  = protocol.Close{Code: protocol.CodeTooBig, Reason: "message has too many values for the server's memory"}
+	closeMemory = protocol.Close{Code: protocol.CodeTryLater, Reason: "server is low on memory; reconnect later"}
 )
 
 // isLarge reports whether a frame is counted in the budget. Such a frame is written
@@ -61,7 +60,7 @@ func (c *conn) turn(text []byte) (*budget.Claim, bool) {
 	if len(text) > smallMessage {
 		ended = c.drained()
 	}
-	claim, no, ok := c.server.turn(c.client.target.room, text, ended)
+	claim, no, ok := c.server.turn(&c.client, text, ended)
 	if no != nil {
 		c.closeWith(*no, closedMemory)
 	}
@@ -70,7 +69,7 @@ func (c *conn) turn(text []byte) (*budget.Claim, bool) {
 
 // turn implements conn.turn for any socket. If no is not nil, the caller must close the socket with
 // it.
-func (s *Server) turn(room string, text []byte, done <-chan struct{}) (claim *budget.Claim, no *protocol.Close, ok bool) {
+func (s *Server) turn(from *client, text []byte, done <-chan struct{}) (claim *budget.Claim, no *protocol.Close, ok bool) {
 	b := s.config.Budget
 	if len(text) > shortMessage && b.Full() { // it might grow a document, and there is no memory for that
 		return nil, &closeMemory, false
@@ -78,11 +77,13 @@ func (s *Server) turn(room string, text []byte, done <-chan struct{}) (claim *bu
 	if b == nil || len(text) <= smallMessage {
 		return nil, nil, true
 	}
-	weight := protocol.Weight(text)
-	if int64(weight) > b.Limit()/heaviest {
+	weight, most := protocol.Weight(text), b.Limit()/heaviest
+	if len(text) > protocol.LongestParsed && from.readOnly() {
+		weight = int(min(int64(weight), skimWeight, most))
+	} else if int64(weight) > most {
 		return nil, &closeHeavy, false
 	}
-	claim = b.Claim(budget.Handling).For(room)
+	claim = b.Claim(budget.Handling).For(from.target.room)
 	if ok = claim.Grow(done, weight); ok && b.Full() { // earlier messages used up the memory
 		claim.Free()
 		return nil, &closeMemory, false

@@ -43,20 +43,20 @@ func TestUnfinishedMessageClosesItsSocket(t *testing.T) {
 	})
 }
 
-func TestReadOnlySessionsMaySendOnlyShortMessages(t *testing.T) {
-	url, _ := start(t, wsconn.Config{Authorizer: authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {
+// A page sends its whole initial state even if it may only read, and repeats it until it gets an ack.
+func TestReaderMaySendMoreThanCanBeParsed(t *testing.T) {
+	url, _ := start(t, wsconn.Config{Budget: newBudget(256 * mib), Authorizer: authz.AuthorizerFunc(func(_ context.Context, info authz.Info) (room.Grant, error) {
 		return room.Grant{Permission: room.Permission(info.Token)}, nil
 	})})
-	text := `{"type":"patch","messageId":"m","documentPatches":[{}],"x":"` + strings.Repeat("x", mib) + `"}`
-	writer := dial(t, url+"/?roomId=r&clientId=w&token=readwrite")
+	text := `{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"points":[` + strings.Repeat("0,", 2*mib) + `0]}}]}`
+	reader := dial(t, url+"/?roomId=r&clientId=r&token=readonly")
+	reader.send(text)
+	reader.expect(`{"type":"clientCount","count":1}`, `{"type":"ack","messageId":"m","timestamp":0}`,
+		`{"type":"patch","clientId":"","documentPatches":[{"k":{"_exists":false}}],"timestamp":0}`)
+	writer := dial(t, url+"/?roomId=other&clientId=w&token=readwrite")
 	writer.expect(`{"type":"clientCount","count":1}`)
 	writer.send(text)
-	writer.expect(`{"type":"ack","messageId":"m","timestamp":1}`)
-	reader := dial(t, url+"/?roomId=r&clientId=r&token=readonly")
-	reader.send(text[:1000] + `"}`)
-	reader.expect(`{"type":"clientCount","count":2}`, `{"type":"ack","messageId":"m","timestamp":1}`)
-	reader.send(text)
-	reader.expectClose(1009, "message is too big for a read-only session")
+	writer.expectClose(1009, "message has too many values for the server's memory")
 }
 
 // newBudget returns a budget that earlier tests' garbage does not count against.

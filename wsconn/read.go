@@ -122,9 +122,6 @@ func (r *reader) frame(c *conn) closeReason {
 	if h.Length > int64(c.server.config.MaxMessageBytes-r.messageLen()) { // a sum might overflow
 		return r.refuse(c, protocol.CloseTooBig, closedTooBig)
 	}
-	if h.Length > int64(maxReadOnlyBytes-r.messageLen()) && c.client.readOnly() {
-		return r.refuse(c, closeTooBigToRead, closedTooBig)
-	}
 	if c.tooMuch(h.Length) {
 		return r.refuse(c, closeLimited, closedLimited)
 	}

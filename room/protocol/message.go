@@ -30,6 +30,8 @@ type Message struct {
 	// values are ignored. Published clients do not send it; Weft adds it when it removes something
 	// from a message.
 	Correct List
+	// CorrectAll asks for the whole document after a patch, because Correct would be too long.
+	CorrectAll bool
 }
 
 // HasPatches reports whether the message changes anything.

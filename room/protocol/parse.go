@@ -56,6 +56,7 @@ func (p *Parser) Parse(data []byte) (*Message, error) {
 	m.Document.reset()
 	m.Presence.reset()
 	m.Correct.reset()
+	m.CorrectAll = false
 	p.violation = nil
 	p.member, p.key = "", nil
 
@@ -102,6 +103,7 @@ var members = map[string]*memberOf{
 	`"documentPatches"`:  {"documentPatches", (*Parser).readDocument, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"ephemeralPatches"`: {"ephemeralPatches", (*Parser).readPresence, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"weft:tell"`:        {"weft:tell", (*Parser).readCorrect, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
+	`"weft:tellAll"`:     {"weft:tellAll", (*Parser).readCorrectAll, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"lastTimestamp"`:    {"lastTimestamp", (*Parser).readLastTimestamp, [...]bool{Reconnect: true, AuthRefresh: false}},
 	`"protocolVersion"`:  {versionMember, (*Parser).readProtocolVersion, [...]bool{Reconnect: true, AuthRefresh: false}},
 	`"token"`:            {"token", (*Parser).readToken, [...]bool{AuthRefresh: true}},

@@ -241,6 +241,7 @@ func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
 		return
 	}
 	s.backlog.End()
+	s.wakeLocked()
 	p := s.partition
 	r := p.rooms[s.room]
 	delete(r.byID, s.id)

@@ -34,6 +34,8 @@ type subscriber struct {
 	// backlog holds later frames while the owner builds a large diff for the session.
 	backlog room.Backlog[held]
 	awaited uint8 // one bit for each kind of diff that has a place in the backlog
+	// diffsDone is closed when no diff is awaited any more. It is nil unless the reader waits for that.
+	diffsDone chan struct{}
 
 	// unacked holds the arrival times of the messages awaiting an ack, in order, relative to the
 	// start of the incarnation. Presence-only messages are not measured and have 0.
@@ -43,6 +45,7 @@ type subscriber struct {
 	// the message being processed
 	soft  bool // it contains only presence
 	acked bool // it will be acknowledged
+	asks  bool // it asks for a correction
 	came  time.Duration
 }
 
@@ -139,6 +142,40 @@ func (s *subscriber) built(kind room.DiffKind, diff protocol.Frame) {
 			s.pass(held{frame: diff, reply: true, diff: true})
 		}
 	}
+	if s.awaited == 0 {
+		s.wakeLocked()
+	}
+}
+
+// diffPatience is how long a message waits for its session's diffs.
+const diffPatience = 10 * time.Second
+
+// awaitDiffs waits until the session has received its large diffs. A client sends its offline
+// changes with its reconnect and again right after, and asking for the second correction before
+// the first has arrived would close it every time; see hold.
+func (s *subscriber) awaitDiffs() {
+	s.partition.mu.Lock()
+	if s.awaited == 0 || s.left.Load() {
+		s.partition.mu.Unlock()
+		return
+	}
+	if s.diffsDone == nil {
+		s.diffsDone = make(chan struct{})
+	}
+	done := s.diffsDone
+	s.partition.mu.Unlock()
+	select {
+	case <-done:
+	case <-time.After(diffPatience):
+	}
+}
+
+// wakeLocked ends awaitDiffs.
+func (s *subscriber) wakeLocked() {
+	if s.diffsDone != nil {
+		close(s.diffsDone)
+		s.diffsDone = nil
+	}
 }
 
 // Receive validates a message and forwards it to the room's owner. It blocks while too many bytes
@@ -146,6 +183,9 @@ func (s *subscriber) built(kind room.DiffKind, diff protocol.Frame) {
 func (s *subscriber) Receive(text []byte) {
 	s.edge.config.Tracer.Note(s.room, s.id, trace.In, text)
 	if text = s.edge.inbound.Receive(s, &s.intake, text); text != nil {
+		if s.asks {
+			s.awaitDiffs()
+		}
 		if !s.affordMessage(len(text)) {
 			s.Refuse(protocol.CloseNoMemory)
 			return
@@ -164,6 +204,7 @@ func (s *subscriber) Describe() (roomID, session, client string) { return s.room
 func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	s.soft = m.Kind == protocol.Patch && len(m.Document.Patches) == 0
 	s.acked = m.Kind == protocol.Patch && (m.HasPatches() || len(m.Correct.Patches) > 0)
+	s.asks = m.Kind == protocol.Patch && (len(m.Correct.Patches) > 0 || m.CorrectAll)
 	if s.came = 0; !s.soft {
 		s.came = came.Sub(s.edge.life.Start)
 	}

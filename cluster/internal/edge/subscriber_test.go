@@ -64,6 +64,35 @@ func TestDiffsMayArriveInAnyOrder(t *testing.T) {
 	}
 }
 
+func TestSecondCorrectionWaitsForTheFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, _ := offline(t, nil)
+		s, err := e.admit("r", room.ConnectOptions{Socket: new(clustertest.RecordingSocket), Grant: writer})
+		if err != nil {
+			t.Fatal(err)
+		}
+		deliver := func(o replog.Output) {
+			s.partition.mu.Lock()
+			defer s.partition.mu.Unlock()
+			o.To = replog.DiffFor(s.id, room.DiffCorrection)
+			e.deliverTo(s, &o)
+		}
+		deliver(replog.Output{Joined: true})
+		deliver(replog.Output{Hold: true})
+		before := s.waiting.Load()
+		go s.Receive([]byte(`{"type":"patch","weft:tell":[{"k":{}}]}`))
+		synctest.Wait()
+		if s.waiting.Load() > before {
+			t.Error("the message was forwarded before the diff arrived")
+		}
+		deliver(replog.Output{Late: true})
+		synctest.Wait()
+		if s.waiting.Load() == before {
+			t.Error("the message was not forwarded after the diff")
+		}
+	})
+}
+
 func TestOutageDelaysASocketOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, _ := offline(t, func(c *Config) { c.Budget = budget.New(1 << 30) })

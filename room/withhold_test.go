@@ -1,0 +1,113 @@
+package room
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+const (
+	drawn    = `"documentPatches":[{"n/block":{"_exists":true},"n/text":{"_exists":true}}]`
+	erased   = `"documentPatches":[{"n/block":{"_exists":false},"n/text":{"_exists":false}}]`
+	selected = `"ephemeralPatches":[{"n/held":{"_exists":true,"by":"me"}}]`
+	released = `"ephemeralPatches":[{"n/held":{"_exists":false}}]`
+)
+
+func patchWith(members ...string) string {
+	return `{"type":"patch","messageId":"m",` + strings.Join(members, ",") + `}`
+}
+
+func stateWith(permissions map[string]Permission) *State {
+	s := NewState(nil, Limits{})
+	for id, p := range permissions {
+		s.Apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: p}})
+	}
+	return s
+}
+
+// In each story, the deletion must come with the last message and no earlier.
+func TestDeletionWaitsForRelease(t *testing.T) {
+	const editing, edited = `"ephemeralPatches":[{"n/caret":{"_exists":true}}]`, `"ephemeralPatches":[{"n/caret":{"_exists":false}}]`
+	stories := map[string][]string{
+		"not held":         {patchWith(drawn)},
+		"another is held":  {patchWith(drawn, `"ephemeralPatches":[{"nn/held":{"_exists":true}}]`)},
+		"held at once":     {patchWith(drawn, selected), patchWith(`"documentPatches":[{"n/block":{"x":1}}]`), patchWith(released)},
+		"held before":      {patchWith(selected), patchWith(drawn), patchWith(released)},
+		"released before":  {patchWith(selected), patchWith(released), patchWith(drawn)},
+		"two keys":         {patchWith(drawn, selected), patchWith(editing), patchWith(released), patchWith(edited)},
+		"held again":       {patchWith(drawn, selected), patchWith(`"ephemeralPatches":[{"n/held":{"_exists":false}},{"n/held":{"_exists":true}}]`), patchWith(released)},
+		"drawn offline":    {`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0,` + drawn + `,` + selected + `}`, patchWith(drawn), patchWith(released)},
+		"in a long patch":  {patchWith(drawn, selected, `"x":"`+strings.Repeat("x", 2<<20)+`"`), patchWith(released)},
+		"in a last change": {patchWith(drawn, selected), patchWith(drawn, released)},
+	}
+	refuse := func(context.Context, SessionInfo, json.RawMessage) (json.RawMessage, error) {
+		return nil, errors.New("no")
+	}
+	for who, c := range map[string]struct {
+		permission Permission
+		filter     PatchFilter
+	}{"reader": {ReadOnly, nil}, "stripped reader": {ReadOnly, refuse}, "filtered writer": {ReadWrite, refuse}} {
+		for name, story := range stories {
+			t.Run(who+"/"+name, func(t *testing.T) {
+				managed(t, Config{FilterPatch: c.filter}, func(t *testing.T, m *Manager) {
+					s, socket := connect(t, m, "r", "c", c.permission)
+					for i, text := range story {
+						receive(s, text)
+						got := strings.Join(socket.take(), "\n")
+						if last := i == len(story)-1; last && !strings.Contains(got, erased) || !last && strings.Contains(got, `"_exists":false`) {
+							t.Fatalf("message %d was answered with %s", i, got)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestOnlyDeletionsWait(t *testing.T) {
+	s := stateWith(map[string]Permission{"w": ReadWrite, "r": ReadOnly})
+	const block, text = `"documentPatches":[{"n/block":{"_exists":true,"x":1}}]`, `"documentPatches":[{"n/text":{"_exists":true,"x":2}}]`
+	says(t, s, "w", patchWith(block))
+	if got := says(t, s, "r", patchWith(drawn, selected)); !strings.Contains(got, block) {
+		t.Errorf("while it was held: %s", got)
+	}
+	says(t, s, "w", patchWith(text))
+	if got := says(t, s, "r", patchWith(released)); !strings.Contains(got, text) {
+		t.Errorf("what was created in the meantime: %s", got)
+	}
+}
+
+func TestHoldsAreBounded(t *testing.T) {
+	s := NewState(nil, Limits{})
+	var keys []string
+	for i := range 200 {
+		keys = append(keys, fmt.Sprintf(`"%d/%s":{"_exists":true}`, i, strings.Repeat("k", 30<<10)))
+	}
+	many := patchWith(`"ephemeralPatches":[{` + strings.Join(keys, ",") + `,"n/` + strings.Repeat("k", 40<<10) + `":{"_exists":true}}]`)
+	ids := []string{"a", "b", "c", "d", "e", "modest"}
+	for _, id := range ids {
+		s.Apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: ReadOnly}})
+	}
+	for _, id := range ids[:5] {
+		says(t, s, id, many)
+		if got := says(t, s, id, patchWith(drawn)); strings.Contains(got, "n/block") {
+			t.Errorf("%s holds more than is recorded, and received %s", id, got)
+		}
+	}
+	says(t, s, "modest", patchWith(drawn, selected))
+	if got := says(t, s, "modest", patchWith(released)); !strings.Contains(got, erased) {
+		t.Errorf("beside the others, a modest session received %s", got)
+	}
+	if _, size := s.Memory(); size < maxHolds || size > maxRoomHolds+len(ids)*leastHolds {
+		t.Errorf("the holds take %d bytes", size)
+	}
+	for _, id := range ids {
+		s.Apply(Event{Kind: Leave, Session: id})
+	}
+	if _, size := s.Memory(); size != 0 {
+		t.Errorf("%d bytes are left", size)
+	}
+}
