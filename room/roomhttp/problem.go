@@ -54,7 +54,7 @@ var problems = []struct {
 	status int
 	todo   string
 }{
-	{room.ErrNoRoom, http.StatusNotFound, "PUT makes one"},
+	{room.ErrNoRoom, http.StatusNotFound, "create it with PUT"},
 	{room.ErrNoSession, http.StatusNotFound, "it may have left; GET the sessions"},
 	{room.ErrExists, http.StatusConflict, "DELETE it first, or PATCH its document"},
 	{room.ErrDeleted, http.StatusNotFound, "PUT recreates it"},

@@ -166,7 +166,7 @@ func (a *api) unrevoke(x *exchange, name string) error {
 		return err
 	}
 	if _, known := all[name]; !known {
-		return problem(http.StatusNotFound, "that is not revoked; GET the revocations")
+		return problem(http.StatusNotFound, "there is no such revocation; GET the revocations")
 	}
 	if err := a.config.Revocations.Set(x.r.Context(), name, time.Time{}); err != nil {
 		return err

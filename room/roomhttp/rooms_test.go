@@ -34,7 +34,7 @@ const example = `{"timestamp":7,"state":{"a/B":{"_exists":true,"x":1},"c/D":{"_e
 func TestCreateAndDeleteRooms(t *testing.T) {
 	x := start(t)
 	const at = "/v1/rooms/a%2Fb%20%C3%A9%25"
-	x.get(at).refused(http.StatusNotFound, "PUT makes one")
+	x.get(at).refused(http.StatusNotFound, "create it with PUT")
 	x.do("DELETE", at, "").refused(http.StatusNotFound, "no such room")
 	x.do("PUT", at, "").is(http.StatusCreated, `{"id":"a/b é%","timestamp":0,"keys":0,"bytes":0,"sessions":0,"lastChange":"*","owner":"n1"}`)
 	x.do("PUT", at, "").refused(http.StatusConflict, "already exists")
