@@ -8,7 +8,7 @@ import (
 )
 
 // Storage persists rooms. Its methods are safe for concurrent use; calls for the same room are
-// serialized.
+// serialized. Only a [Manager] uses a Storage: a cluster stores its rooms in Redis.
 type Storage interface {
 	// Load returns a room's snapshot, or nil and no error if there is none. A
 	// snapshot that cannot be read is an error: the room must not start empty.
