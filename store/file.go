@@ -42,7 +42,7 @@ var errLocked = errors.New("locked")
 // The published server escapes nothing, so in its folders a name that looks escaped is the literal
 // id: team%2Fsketch.json belongs to the room team%2Fsketch, not team/sketch. The first time a File
 // opens a folder (when there is no .weft.lock), it renames such files to its own scheme and lists
-// them in .weft.renamed.
+// them in .weft.renamed; see [UndoRenames].
 //
 // If a room whose id needs escaping has no file yet, File also tries the name that the published
 // server would have used, provided that it is directly in the folder and cannot belong to another
@@ -134,8 +134,10 @@ func (f *File) open() (err error) {
 	if f.info, err = os.Stat(f.dir); err != nil {
 		return fmt.Errorf("the data folder %q cannot be read: %w", f.dir, err)
 	}
-	var lockInfo fs.FileInfo
-	f.lock, lockInfo, err = openRegular(filepath.Join(f.dir, lockName), os.O_CREATE|os.O_RDWR)
+	if err := f.markForTakeOver(); err != nil {
+		return fmt.Errorf("the data folder %q cannot be written: %w", f.dir, err)
+	}
+	f.lock, _, err = openRegular(filepath.Join(f.dir, lockName), os.O_CREATE|os.O_RDWR)
 	if errors.Is(err, errNotRegular) {
 		err = fmt.Errorf("%s: %w", lockName, err)
 	}
@@ -165,17 +167,25 @@ func (f *File) open() (err error) {
 	if len(lacks) > 0 {
 		f.notes = append(f.notes, fmt.Sprintf("the file system of the data folder %q cannot %s: the last saves may not survive a power failure", f.dir, strings.Join(lacks, " and ")))
 	}
-	if lockInfo.Size() == 0 {
+	if info, err := f.lock.Stat(); err == nil && info.Size() == 0 && awaitsTakeOver(f.dir) {
 		if err := f.takeOver(); err != nil {
 			return fmt.Errorf("the data folder %q cannot be taken over: %w", f.dir, err)
 		}
 	}
 	f.usage = previous.inherited(f.disk.now())
-	return f.syncUsage()
+	if err := f.syncUsage(); err != nil {
+		return err
+	}
+	_ = os.Remove(filepath.Join(f.dir, newName)) // it has no effect any more
+	names, _ := unnamedFiles(f.dir)              // the folder was just read
+	for _, name := range names[:min(len(names), mostNoted)] {
+		f.notes = append(f.notes, filepath.Join(f.dir, name)+": "+unnamed)
+	}
+	return nil
 }
 
 // Notes returns one-sentence notes for the operator: features that the folder's file system lacks,
-// and files of the published server that were renamed.
+// files of the published server that were renamed, and files of rooms that cannot be listed.
 func (f *File) Notes() []string { return f.notes }
 
 // Close waits for loads and saves in progress, bounded by their contexts, and unlocks the folder.

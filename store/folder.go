@@ -25,6 +25,7 @@ type Folder struct {
 	dir       string
 	lock      *os.File          // nil: no File has ever used the folder
 	files     map[string]string // room id to path, relative to dir
+	unnamed   []string          // files of rooms whose ids are unknown
 	unsettled bool              // the last process did not close the folder
 	resume    int64             // the timestamp from which rooms resume; zero: no reason to record one
 }
@@ -54,8 +55,8 @@ func (f *Folder) open() error {
 	} else if err != nil && !notOffered(err) {
 		return err
 	}
-	if info.Size() == 0 { // the first File stopped before or during the renaming
-		f.files, err = publishedFiles(f.dir)
+	if info.Size() == 0 && awaitsTakeOver(f.dir) {
+		f.files, err = interruptedFiles(f.dir)
 		return err
 	}
 	u, err := readUsage(file)
@@ -67,7 +68,10 @@ func (f *Folder) open() error {
 	if next := u.inherited(now); !next.Crashed.IsZero() || next.Clock > room.Clock(now) {
 		f.resume = next.Clock
 	}
-	f.files, err = savedFiles(f.dir)
+	if f.files, err = savedFiles(f.dir); err != nil {
+		return err
+	}
+	f.unnamed, err = unnamedFiles(f.dir)
 	return err
 }
 
@@ -105,8 +109,13 @@ func publishedFiles(dir string) (map[string]string, error) {
 	return files, err
 }
 
-// Rooms lists the room ids in byte order, including deleted rooms.
-func (f *Folder) Rooms() []string { return slices.Sorted(maps.Keys(f.files)) }
+// Rooms lists the room ids in byte order, including deleted rooms. A room whose id is unknown is
+// listed under its file's name, for which Load returns an error, so that nobody overlooks it.
+func (f *Folder) Rooms() []string {
+	ids := slices.AppendSeq(slices.Clone(f.unnamed), maps.Keys(f.files))
+	slices.Sort(ids)
+	return ids
+}
 
 // NotAllSaved reports whether the last process exited without saving all rooms, or without
 // recording that it had.
@@ -125,7 +134,13 @@ func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 // LoadStored is like Load, but also returns what is kept of a deleted room.
 func (f *Folder) LoadStored(ctx context.Context, id string) (*room.Snapshot, error) {
 	name, ok := f.files[id]
-	if !ok {
+	switch {
+	case ok:
+	case slices.Contains(f.unnamed, id):
+		return nil, errors.New(unnamed)
+	case slices.Contains(f.unnamed, fileName(id)):
+		name = fileName(id)
+	default:
 		return nil, nil
 	}
 	path := filepath.Join(f.dir, name)

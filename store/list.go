@@ -1,11 +1,9 @@
 package store
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"net/url"
@@ -25,13 +23,13 @@ const lookAgain = 5 * time.Second
 // roomList caches the rooms in a folder. It is filled on first use.
 type roomList struct {
 	mu   sync.Mutex
-	read time.Time // when the folder was last read; zero: never
-	ids  []string  // sorted
-	long map[string]string
+	read time.Time         // when the folder was last read; zero: never
+	ids  []string          // sorted
+	long map[string]string // ids by truncated file name; "" if unknown
 }
 
-// ListRooms implements [room.Lister]. A room with a truncated file name is listed once this version
-// has saved it. Errors are the same as for [File.Load].
+// ListRooms implements [room.Lister]. A room with a truncated file name that the first release
+// wrote may be missing until it is loaded; see [File.Notes]. Errors are the same as for [File.Load].
 func (f *File) ListRooms(ctx context.Context, prefix, after string, limit int) ([]room.Stored, error) {
 	if err := f.begin(ctx); err != nil {
 		return nil, err
@@ -102,6 +100,9 @@ func (l *roomList) add(id string) {
 	if l.read.IsZero() {
 		return
 	}
+	if name := fileName(id); isTruncated(name) {
+		l.long[name] = id
+	}
 	if at, there := slices.BinarySearch(l.ids, id); !there {
 		l.ids = slices.Insert(l.ids, at, id)
 	}
@@ -120,14 +121,15 @@ func (l *roomList) readFolder(dir string) error {
 	ids := make(map[string]bool, len(names))
 	long := map[string]string{}
 	for _, name := range names {
-		id, ok := l.long[name]
-		if !ok {
+		id, known := l.long[name]
+		ok := id != ""
+		if !known {
 			id, ok = roomOf(dir, name)
 		}
 		if ok {
 			ids[id] = true
 		}
-		if ok && isTruncated(name) {
+		if isTruncated(name) {
 			long[name] = id
 		}
 	}
@@ -142,71 +144,15 @@ func roomOf(dir, name string) (id string, ok bool) {
 		return "", false
 	}
 	if isTruncated(name) {
-		stem, _ = wholeName(filepath.Join(dir, name))
+		if id := longID(dir, name); id != "" {
+			return id, true
+		}
 	}
 	if id, err := url.PathUnescape(strings.TrimPrefix(stem, marker)); err == nil && fileName(id) == name {
 		return id, true
 	}
-	return stem, publishedName(stem) == name
-}
-
-// isTruncated reports whether a file name holds a truncated id.
-func isTruncated(name string) bool { return strings.LastIndex(name, marker) > 0 }
-
-// A file with a truncated name starts with the full name. Other Weft versions and the published
-// server ignore this member.
-const nameMember = `{"file":"`
-
-// named is the file content for a room with a truncated name.
-type named struct {
-	stem string // needs no JSON escaping
-	s    io.WriterTo
-}
-
-// withName returns the content to write to a room's file.
-func withName(id string, s *room.Snapshot) io.WriterTo {
-	if isTruncated(fileName(id)) {
-		return named{escape(id), s}
+	if publishedName(stem) != name {
+		return "", false
 	}
-	return s
-}
-
-func (n named) WriteTo(w io.Writer) (int64, error) {
-	written, err := io.WriteString(w, nameMember+n.stem+`",`)
-	if err != nil {
-		return int64(written), err
-	}
-	rest, err := n.s.WriteTo(&withoutFirst{w: w})
-	return int64(written) + rest, err
-}
-
-// withoutFirst leaves out the first byte, which is an object's brace.
-type withoutFirst struct {
-	w    io.Writer
-	done bool
-}
-
-func (o *withoutFirst) Write(b []byte) (int, error) {
-	if o.done || len(b) == 0 {
-		return o.w.Write(b)
-	}
-	o.done = true
-	n, err := o.w.Write(b[1:])
-	return n + 1, err
-}
-
-// wholeName reads the name that a file begins with.
-func wholeName(path string) (string, error) {
-	file, _, err := openRegular(path, os.O_RDONLY)
-	if err != nil {
-		return "", err
-	}
-	defer file.Close() //nolint:errcheck // nothing was written
-	r := bufio.NewReader(io.LimitReader(file, maxFile))
-	head := make([]byte, len(nameMember))
-	if _, err := io.ReadFull(r, head); err != nil || string(head) != nameMember {
-		return "", errors.New("the file does not name its room")
-	}
-	stem, err := r.ReadString('"')
-	return strings.TrimSuffix(stem, `"`), err
+	return stem, true
 }

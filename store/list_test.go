@@ -30,7 +30,7 @@ func listed(t *testing.T, f *File, prefix string) map[string]time.Time {
 // Files added from outside are listed, including those with the published server's names.
 func TestFileListsExistingFiles(t *testing.T) {
 	dir := t.TempDir()
-	long := strings.Repeat("long/", 100)
+	long := strings.Repeat("long/", 100) + "er"
 	at := time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
 	for name, content := range map[string]string{
 		"plain.json": text(1), ".hidden.json": text(1), "a:b.json": text(1), "50% off.json": text(1),

@@ -45,18 +45,22 @@ func (f *File) resume(ctx context.Context, id string, s *room.Snapshot, text []b
 		return s
 	}
 	used := max(reached(s), last.Reached)
-	if clock := f.clock(); clock > used+1 {
-		return s.Forget(clock)
+	clock := f.clock()
+	ahead := clock <= used+1
+	if ahead {
+		// Advancing the folder's clock would take all other rooms along, so the room's own file
+		// keeps the record.
+		clock = used + clockMargin
 	}
-	// The room is ahead of the folder's clock. Advancing that would take all other rooms along, so
-	// the room's own file keeps the record.
-	s = s.Forget(used + clockMargin)
+	if s = s.Forget(clock); !ahead && !lacksName(id, text) {
+		return s
+	}
 	if f.turns.take(ctx, id) != nil {
 		return s
 	}
 	defer f.turns.pass(id)
 	if f.lastWritten(id) == last && f.write(ctx, id, s) == nil {
-		_ = f.disk.syncFolder(f.dir)
+		_ = f.syncFolder()
 	}
 	return s
 }

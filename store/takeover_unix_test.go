@@ -44,6 +44,18 @@ func TestPublishedFolderIsTakenOver(t *testing.T) {
 		if err := end(); err != nil {
 			t.Fatal(err)
 		}
+		folder, err := OpenFolder(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, id := range published {
+			if s, err := folder.Load(t.Context(), id); err != nil || s == nil || s.Timestamp() != int64(i) || len(folder.Rooms()) != len(published) {
+				t.Errorf("after %d renames, %q of %q is read as %v, %v", stops, id, folder.Rooms(), s, err)
+			}
+		}
+		if err := folder.Close(); err != nil {
+			t.Fatal(err)
+		}
 		f := newFile(t, dir)
 		if stops < 5 && len(f.Notes()) != 5 {
 			t.Errorf("notes = %q", f.Notes())
@@ -64,6 +76,53 @@ func TestPublishedFolderIsTakenOver(t *testing.T) {
 			t.Errorf("again: %q", again.Notes())
 		}
 		wantLoaded(t, again, "100%25", 1)
+	}
+}
+
+// A first start that fails leaves an empty lock file, which must not pass for the first release's.
+func TestTakeOverSurvivesAFailedStart(t *testing.T) {
+	dir := t.TempDir()
+	put(t, dir, "a%2Fb.json", text(1))
+	broken := &File{dir: dir, disk: osDisk}
+	broken.disk.createTemp = func(string) (tempFile, error) { return nil, syscall.ENOSPC }
+	if err := errors.Join(broken.open(), broken.lock.Close()); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatal(err)
+	}
+	wantLoaded(t, newFile(t, dir), "a%2Fb", 1)
+}
+
+func TestUndoRenames(t *testing.T) {
+	dir := t.TempDir()
+	for i, id := range published {
+		put(t, dir, id+extension, text(i))
+	}
+	want := listing(t, dir)
+	f := newFile(t, dir)
+	save(t, f, "team/sketch", 50) // takes an old name
+	if _, err := UndoRenames(dir); !errors.Is(err, ErrInUse) {
+		t.Errorf("a folder in use: %v", err)
+	}
+	if err := f.Close(); err != nil {
+		t.Fatal(err)
+	}
+	aside := dir + "/" + displacedName
+	if err := os.Mkdir(aside, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	put(t, aside, "team%2Fsketch.json", "in the way") // stops it after all other files
+	if notes, err := UndoRenames(dir); !errors.Is(err, os.ErrExist) || len(notes) != 4 {
+		t.Fatalf("%q, %v", notes, err)
+	}
+	if err := os.Remove(aside + "/team%2Fsketch.json"); err != nil {
+		t.Fatal(err)
+	}
+	if notes, err := UndoRenames(dir); err != nil || len(notes) != 2 {
+		t.Fatalf("%q, %v", notes, err)
+	}
+	wantListing(t, dir, want)
+	wantListing(t, aside, map[string]string{"team%2Fsketch.json": text(50)})
+	if _, err := UndoRenames(dir); err == nil {
+		t.Error("it is undone twice")
 	}
 }
 
@@ -117,6 +176,7 @@ func TestFileSystemThatCannotSync(t *testing.T) {
 			if !errors.Is(err, c.err) {
 				t.Errorf("%v: %v", c.err, err)
 			}
+			continue
 		case err != nil || len(f.Notes()) != c.notes:
 			t.Errorf("%v: %v, %q", c.err, err, f.Notes())
 		default:
