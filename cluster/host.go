@@ -29,8 +29,8 @@ func (n *Node) request(ctx context.Context, id string, q *room.Request) (*room.A
 		return nil, room.ErrNoSpace
 	}
 	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Kind == room.AskCreate || q.Kind == room.AskBan}
-	it.Urgent = q.Kind != room.AskWrite && q.Kind != room.AskCreate && it.Size() < longRequest
-	again := q.Kind.Reads() && q.Kind != room.AskSay || q.Kind == room.AskBan || q.Key != ""
+	it.Urgent = !q.Kind.Adds() && it.Size() < longRequest
+	again := q.Kind.Reads() && q.Kind != room.AskSay || q.Kind == room.AskBan || q.Key != "" || q.DryRun
 	for asked := false; ; {
 		r, err := n.life.Load().edge.Question(ctx, it, q.Kind == room.AskRead)
 		switch {

@@ -64,11 +64,16 @@ func (s step) String() string {
 	}
 }
 
-type generator struct{ *rand.Rand }
+type generator struct {
+	*rand.Rand
+	// whole rules out updates. If a client that is behind reconnects with one, Weft does not send it that
+	// component whole.
+	whole bool
+}
 
 // generate returns the sequence for a seed.
 func generate(seed uint64, steps int) []step {
-	g := generator{rand.New(rand.NewPCG(seed, 0x77656674))}
+	g := generator{Rand: rand.New(rand.NewPCG(seed, 0x77656674))}
 	out := []step{
 		{Kind: stepJoin, Slot: watcher, Client: "watcher", Write: true, Path: "/"},
 		g.join(1 + g.IntN(slots-1)),
@@ -139,10 +144,12 @@ func (g generator) addFrame(s *step) {
 		default:
 			s.Mismatches++
 		}
-		if since := pick(g, sinces); since != "" {
+		since := pick(g, sinces)
+		if since != "" {
 			members = append(members, `"lastTimestamp":`+since)
 		}
 		if g.chance(50) {
+			g.whole = since != "@ts+0@"
 			members = append(members, g.lists(s)...)
 		}
 		s.Frames = append(s.Frames, g.object(members))
@@ -202,10 +209,10 @@ func (g generator) patches(keys []string, prefix string) string {
 
 // Keys and fields are few so that patches collide, and odd so that nothing depends on their form.
 // Names on JavaScript prototypes are omitted, because the published server's handling of them is
-// accidental.
+// accidental. So are singletons in the document, which Weft does not delete.
 var (
 	documentKeys = []string{
-		"a/Block", "a/Block", "a/Block", "b/Block", "b/Block", "a/Pen", "a/Pen", "SINGLETON/camera",
+		"a/Block", "a/Block", "a/Block", "b/Block", "b/Block", "a/Pen", "a/Pen", "singleton/camera",
 		"", "a/b/c", "no slash", "é/ü", "\xed\xa0\x80/lone", "😀/face", "\x00", "\"quoted\\\"/x", "17", "\u2028/<&>",
 	}
 	presenceKeys = []string{"p/Cursor", "p/Cursor", "q/Cursor", "r/Cursor", "SINGLETON/me", "", "a/Block", "é/ü"}
@@ -221,7 +228,7 @@ func (g generator) component() string {
 	switch n := g.IntN(100); {
 	case n < 34:
 		members = append(members, exists+"true")
-	case n < 48:
+	case n < 48 || g.whole:
 		members = append(members, exists+"false")
 	case n < 56:
 		members = append(members, exists+g.value(1))

@@ -118,7 +118,7 @@ var hundred = sync.OnceValue(func() *Snapshot {
 func BenchmarkJoinDiff(b *testing.B) {
 	for name, since := range map[string]float64{"all": 0, "last-ten": 99_990} {
 		b.Run(name, func(b *testing.B) {
-			d := &Diff{snapshot: hundred(), since: since}
+			d := &Diff{snapshot: hundred(), missed: missed{since: since}}
 			b.ReportAllocs()
 			for b.Loop() {
 				b.SetBytes(int64(d.Frame().Len()))

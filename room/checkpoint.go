@@ -26,6 +26,15 @@ type SessionState struct {
 	// Stale means that the session reconnected with deltas for a list that has since been cut. Such
 	// deltas are dropped instead of closing it.
 	Stale bool
+	// Later is the state that the first releases did not have.
+	Later LaterState
+}
+
+// LaterState is part of a session's state. A checkpoint stores it as JSON, unless the first releases
+// must be able to read that checkpoint. Its members are replaced, never changed in place.
+type LaterState struct {
+	// Resync is set while the session owes the answer to a resync.
+	Resync *Resync `json:"resync,omitempty"`
 }
 
 // Checkpoint returns the sessions and their presence. Together with a document snapshot, they make
@@ -42,6 +51,7 @@ func (s *State) Checkpoint() []SessionState {
 		for _, id := range byClient[c] {
 			x := SessionState{ID: id, Client: c.id, Grant: s.sessions[id].grant.whole(), Presence: presence}
 			x.ExcessBytes, x.Suppressed, x.Stale = s.sessions[id].excessBytes, s.sessions[id].suppressed, s.sessions[id].stale
+			x.Later = s.sessions[id].later
 			if keys := s.sessions[id].keys; keys != nil {
 				x.Keys = append([]string{}, slices.Sorted(maps.Keys(keys))...)
 			}
@@ -71,6 +81,7 @@ func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *S
 	for _, x := range sessions {
 		session := s.enter(x.ID, x.Client, x.Grant)
 		session.excessBytes, session.suppressed, session.stale = x.ExcessBytes, x.Suppressed, x.Stale
+		session.later = x.Later
 		if c := session.client; x.Presence != nil {
 			c.presence = restorePresence(parser, x.Presence)
 			s.present = append(s.present, c)

@@ -210,8 +210,8 @@ func (c *component) changedAfter(timestamp int64) bool {
 }
 
 // appendDiff appends the fields written after since, if any. A field with a timestamp but no value
-// counts as written but is omitted.
-func (c *component) appendDiff(b []byte, since float64, first bool) (_ []byte, some bool) {
+// counts as written but is omitted, and so is _exists from an update.
+func (c *component) appendDiff(b []byte, since float64, first, update bool) (_ []byte, some bool) {
 	if c.kind == absent {
 		return b, false
 	}
@@ -227,7 +227,7 @@ func (c *component) appendDiff(b []byte, since float64, first bool) (_ []byte, s
 				b = append(append(b, c.key...), ':', '{')
 				first = true
 			}
-			if !f.value.isZero() {
+			if !f.value.isZero() && !(update && f.name == existsName) {
 				b, first = comma(b, first), false
 				b = append(append(b, f.name...), ':')
 				b = f.value.appendJSON(b)

@@ -90,7 +90,7 @@ func (s *State) sendSequel(id string, x *session, q *sequel) {
 		return
 	}
 	if q.all {
-		s.catchUp(id, x, 0, 0)
+		s.catchUp(id, x, missed{})
 	}
 	if q.due != nil {
 		s.sendCorrection(id, x, &protocol.List{Patches: []protocol.ComponentPatches{q.due}})

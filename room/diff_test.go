@@ -247,7 +247,7 @@ func TestSmallDiffOfALargeComponentIsSmall(t *testing.T) {
 	}
 	edit(t, doc, `[{"a/B":{"_exists":true`+fields.String()+`}}]`)
 	edit(t, doc, `[{"a/B":{"f7":1}}]`)
-	all, last := &Diff{snapshot: doc.Snapshot(), since: 0}, &Diff{snapshot: doc.Snapshot(), since: float64(doc.Timestamp() - 1)}
+	all, last := &Diff{snapshot: doc.Snapshot(), missed: missed{since: 0}}, &Diff{snapshot: doc.Snapshot(), missed: missed{since: float64(doc.Timestamp() - 1)}}
 	for _, d := range []*Diff{all, last} {
 		if got, n := d.Size(), d.Frame().Len(); got < n/2 || got > 3*n+1000 {
 			t.Errorf("a diff of %d bytes is estimated at %d", n, got)
@@ -265,7 +265,7 @@ func TestDiffSizeWithUnevenPages(t *testing.T) {
 		for i := range fewPages + 1 {
 			edit(t, doc, fmt.Sprintf(`[{"%d":{%s}}]`, i*pageLen, value))
 		}
-		d := &Diff{snapshot: doc.Snapshot(), since: since}
+		d := &Diff{snapshot: doc.Snapshot(), missed: missed{since: since}}
 		if got, n := d.Size(), d.Frame().Len(); got < n/2 || got > 3*n {
 			t.Errorf("a diff of %d bytes is estimated at %d", n, got)
 		}

@@ -2,16 +2,23 @@ package room
 
 import (
 	"encoding/json"
-	"slices"
+	"iter"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"github.com/weftsync/weft/internal/jsonequal"
 )
 
 // Difference returns a list of patches, for [Write], that turns the document from into the document
 // to. The patches are new edits, so connected clients follow them and reconnecting clients do not
-// undo them. Anything missing in to is deleted. The list is [] if the documents have the same
-// content.
+// undo them. Anything missing in to is deleted, except singletons and their fields, which a page
+// cannot lose. The list is [] if there is nothing to change.
 func Difference(from, to *Snapshot) json.RawMessage {
+	patches, _ := difference(from, to)
+	return patches
+}
+
+// difference also counts the components. One that differs is written whole, because only then does a
+// page migrate it.
+func difference(from, to *Snapshot) (patches []byte, n Restored) {
 	wanted := make(map[string]*component, to.Len())
 	for _, c := range to.components() {
 		if c.kind == live {
@@ -23,103 +30,78 @@ func Difference(from, to *Snapshot) json.RawMessage {
 		if old.kind != live {
 			continue
 		}
-		c := wanted[old.key]
+		c, removes := wanted[old.key], true
 		delete(wanted, old.key)
-		if c != nil && c.hasAll(old) {
-			changed = c.appendChanged(changed, old)
-			continue
+		differs := false
+		if c != nil {
+			differs, removes = c.compare(old)
 		}
-		deleted = append(append(comma(deleted, len(deleted) == 1), old.key...), `:{"_exists":false}`...)
-		if c != nil { // no patch can remove one field, so recreate the component; the published client would keep the field
-			changed = c.appendNew(changed)
+		removes = removes && !isSingleton([]byte(old.key))
+		if removes { // no patch can remove one field, so the component is deleted and created again
+			deleted = append(append(comma(deleted, len(deleted) == 1), old.key...), `:{"_exists":false}`...)
+		}
+		switch {
+		case c != nil && (differs || removes):
+			changed = c.appendWhole(comma(changed, len(changed) == 1))
+			n.Changed++
+		case removes:
+			n.Deleted++
 		}
 	}
 	for _, c := range to.components() {
 		if wanted[c.key] != nil {
-			changed = c.appendNew(changed)
+			changed = c.appendWhole(comma(changed, len(changed) == 1))
+			n.Created++
 		}
 	}
-	var patches [][]byte
+	patches = []byte("[")
 	for _, p := range [][]byte{deleted, changed} {
 		if len(p) > 1 {
-			patches = append(patches, append(p, '}'))
+			patches = append(append(comma(patches, len(patches) == 1), p...), '}')
 		}
 	}
-	list := []byte("[")
-	for i, p := range patches {
-		list = append(comma(list, i == 0), p...)
-	}
-	return append(list, ']')
+	return append(patches, ']'), n
 }
 
-// values returns the component's fields that have a value, except _exists.
-func (c *component) values() map[string]value {
-	values := make(map[string]value, c.len())
-	for fields := range c.all() {
-		for i := range fields {
-			if f := &fields[i]; f.name != existsName && !f.value.isZero() {
-				values[f.name] = f.value
+// valued yields the component's fields that have a value, except _exists.
+func (c *component) valued() iter.Seq[*field] {
+	return func(yield func(*field) bool) {
+		for fields := range c.all() {
+			for i := range fields {
+				if f := &fields[i]; f.name != existsName && !f.value.isZero() && !yield(f) {
+					return
+				}
 			}
 		}
 	}
-	return values
 }
 
-// hasAll reports whether c has every field that old has.
-func (c *component) hasAll(old *component) bool {
-	values := c.values()
-	for name := range old.values() {
-		if _, ok := values[name]; !ok {
-			return false
-		}
+// compare reports whether c has a value that old has not, and whether it lacks a field of old.
+func (c *component) compare(old *component) (differs, lacks bool) {
+	were := make(map[string]value, old.len())
+	for f := range old.valued() {
+		were[f.name] = f.value
 	}
-	return true
+	for f := range c.valued() {
+		differs = differs || !f.value.same(were[f.name])
+		delete(were, f.name)
+	}
+	return differs, len(were) > 0
 }
 
-// appendNew appends a member of a patch that creates the component.
-func (c *component) appendNew(b []byte) []byte {
-	b = append(append(comma(b, len(b) == 1), c.key...), `:{"_exists":true`...)
-	return append(c.appendValues(b, nil, false), '}')
-}
-
-// appendChanged appends a patch member with the fields that are missing or different in old, if
-// there are any.
-func (c *component) appendChanged(b []byte, old *component) []byte {
-	start := len(b)
-	b = append(append(comma(b, len(b) == 1), c.key...), `:{`...)
-	empty := len(b)
-	if b = c.appendValues(b, old.values(), true); len(b) == empty {
-		return b[:start]
+// appendWhole appends a member of a patch that creates the component.
+func (c *component) appendWhole(b []byte) []byte {
+	b = append(append(b, c.key...), `:{"_exists":true`...)
+	for f := range c.valued() {
+		b = f.value.appendJSON(append(append(append(b, ','), f.name...), ':'))
 	}
 	return append(b, '}')
 }
 
-// appendValues appends the fields, skipping unchanged ones.
-func (c *component) appendValues(b []byte, were map[string]value, first bool) []byte {
-	for fields := range c.all() {
-		for i := range fields {
-			f := &fields[i]
-			if f.name == existsName || f.value.isZero() || f.value.same(were[f.name]) {
-				continue
-			}
-			b = append(append(comma(b, first), f.name...), ':')
-			b, first = f.value.appendJSON(b), false
-		}
-	}
-	return b
-}
-
-// same reports whether two values are equal, ignoring how they are encoded.
+// same reports whether two values are exactly equal, however they are encoded.
 func (v value) same(other value) bool {
 	if other.isZero() || v.isZero() {
 		return v.isZero() == other.isZero()
 	}
-	if v == other {
-		return true
-	}
-	a, b := jsontext.Value(v.appendJSON(nil)), jsontext.Value(other.appendJSON(nil))
-	if slices.Equal(a, b) {
-		return true
-	}
-	return a.Canonicalize() == nil && b.Canonicalize() == nil && slices.Equal(a, b)
+	return v == other || jsonequal.Values(v.appendJSON(nil), other.appendJSON(nil))
 }

@@ -12,7 +12,7 @@ func TestDifference(t *testing.T) {
 	for to, want := range map[string]string{
 		`{"a":{"_exists":true,"x":1,"y":[1,2]},"b":{"_exists":true,"x":1}}`:                            `[]`,
 		`{"b":{"x":1.0,"_exists":true},"a":{"_exists":true,"y":[ 1, 2 ],"x":1},"z":{"_exists":false}}`: `[]`,
-		`{"a":{"_exists":true,"x":2,"y":[1,2],"z":null}}`:                                              `[{"b":{"_exists":false}},{"a":{"x":2,"z":null}}]`,
+		`{"a":{"_exists":true,"x":2,"y":[1,2],"z":null}}`:                                              `[{"b":{"_exists":false}},{"a":{"_exists":true,"x":2,"y":[1,2],"z":null}}]`,
 		`{}`: `[{"a":{"_exists":false},"b":{"_exists":false}}]`,
 		`{"a":{"_exists":false},"b":{"_exists":true,"x":1}}`:                                            `[{"a":{"_exists":false}}]`,
 		`{"a":{"_exists":true,"x":1},"b":{"_exists":true,"x":1}}`:                                       `[{"a":{"_exists":false}},{"a":{"_exists":true,"x":1}}]`,

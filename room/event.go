@@ -73,13 +73,19 @@ func (e *Effect) held() int {
 // later messages behind it.
 type Diff struct {
 	snapshot *Snapshot
-	since    float64
-	expired  int64  // tombstones up to this timestamp are left out
+	missed
 	presence []byte // an object, or nil
 	whole    bool   // build the snapshot's JSON instead of a message
 	// components, if any, are sent instead; see newCorrection.
 	components []*component
 	correction func() protocol.Frame
+}
+
+// missed selects what a client is sent when it reconnects.
+type missed struct {
+	since   float64
+	expired int64           // tombstones up to this timestamp are left out
+	updated map[string]bool // these components are sent without _exists; see [Document.updatedOffline]
 }
 
 // newCorrection returns a message with the current state of the given components, marking missing ones as
@@ -158,7 +164,7 @@ func (d *Diff) Frame() protocol.Frame {
 		_, _ = d.snapshot.WriteTo(&w) // writing to memory cannot fail
 		return protocol.Seal(w.b)
 	}
-	return diffFrame(d.snapshot.pages, d.snapshot.timestamp, d.changed(), d.since, d.expired, d.presence)
+	return diffFrame(d.snapshot.pages, d.snapshot.timestamp, d.changed(), d.missed, d.presence)
 }
 
 // Size estimates the message's size in bytes. It may overestimate.
@@ -194,7 +200,7 @@ func (d *Diff) changed() (size int) {
 // Same reports whether another diff of the same room yields the same message, so that it need only
 // be built once.
 func (d *Diff) Same(other *Diff) bool {
-	if d.correction != nil || other.correction != nil || d.whole != other.whole {
+	if d.correction != nil || other.correction != nil || d.whole != other.whole || d.updated != nil || other.updated != nil {
 		return d == other
 	}
 	return d.snapshot == other.snapshot && d.whole ||
@@ -203,11 +209,11 @@ func (d *Diff) Same(other *Diff) bool {
 
 var nobody = []byte(`""`) // the clientId of the server's own messages
 
-func diffFrame(pages []*page, timestamp int64, size int, since float64, expired int64, presence []byte) protocol.Frame {
+func diffFrame(pages []*page, timestamp int64, size int, m missed, presence []byte) protocol.Frame {
 	b := protocol.BeginPatch(nobody, size+size/16+len(presence)) // headroom avoids a copy for the last few bytes
 	empty := len(b)
 	b = append(b, `,"documentPatches":[`...)
-	b, some := appendDiff(b, pages, since, expired)
+	b, some := appendDiff(b, pages, m)
 	if some {
 		b = append(b, ']')
 		b = protocol.AppendTimestamp(b, timestamp)

@@ -91,7 +91,7 @@ func TestEditOfALargeComponentCopiesLittle(t *testing.T) {
 	for i := range int64(times) {
 		s := d.Snapshot()
 		d.apply(patch, 2+i)
-		if f := (&Diff{snapshot: s, since: float64(1 + i)}).Frame(); i > 0 && !f.IsZero() {
+		if f := (&Diff{snapshot: s, missed: missed{since: float64(1 + i)}}).Frame(); i > 0 && !f.IsZero() {
 			t.Fatalf("%s was sent again", f.Text())
 		}
 	}

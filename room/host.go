@@ -129,17 +129,23 @@ func NewWrite(w Write, limits protocol.Limits) (*Request, error) {
 	if r.Client == "" {
 		r.Client = "server"
 	}
-	if w.Key != "" {
-		r.Key, r.Body = digest(w.Key), digest(w.Body)
-	}
-	if w.Key != "" && w.Body == "" {
-		condition := ""
-		if w.If != nil {
-			condition = fmt.Sprint(*w.If)
-		}
-		r.Body = digest(r.Client, condition, pieces.String(w.Patches))
-	}
+	r.setKey(w.Key, w.Body)
 	return r, nil
+}
+
+// setKey gives a request an idempotency key, unless key is empty; see [Write].
+func (r *Request) setKey(key, body string) {
+	if key == "" {
+		return
+	}
+	r.Key, r.Body = digest(key), digest(body)
+	if body == "" {
+		condition := ""
+		if r.If != nil {
+			condition = fmt.Sprint(*r.If)
+		}
+		r.Body = digest(r.Client, condition, pieces.String(r.Text))
+	}
 }
 
 // digest returns a short hash of a list of strings.

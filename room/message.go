@@ -6,6 +6,13 @@ func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits
 	if !m.HasPatches() && len(m.Correct.Patches) == 0 {
 		return
 	}
+	if x.grant.Permission == ReadWrite && !limits.FirstRules {
+		if x.later.Resync != nil && answersResync(m) {
+			s.takeAnswer(id, x, m, limits, now)
+			return
+		}
+		s.prepare(x, m, now)
+	}
 	if x.stale && x.grant.Permission == ReadWrite {
 		s.patchStale(id, x, m, limits, now)
 		return
@@ -16,14 +23,27 @@ func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits
 	if !s.mayAsk(id, x, m) {
 		return
 	}
-	s.acknowledge(id, x, m)
+	s.acknowledge(id, x, m, now)
+}
+
+// prepare readies a writer's edits for being applied.
+func (s *State) prepare(x *session, m *protocol.Message, now int64) {
+	if x.later.Resync != nil {
+		s.noteOwn(x, &m.Document)
+	}
+	if reworded := s.doc.keepSingletons(&m.Document, true); reworded != nil {
+		m.Correct.Patches = append(m.Correct.Patches, reworded)
+		s.watch(&m.Correct, now)
+	}
 }
 
 // acknowledge sends the ack for a patch, and the corrections that it calls for.
-func (s *State) acknowledge(id string, x *session, m *protocol.Message) {
+func (s *State) acknowledge(id string, x *session, m *protocol.Message, now int64) {
 	s.send(id, protocol.Ack(m.ID, s.doc.timestamp))
 	if x.grant.Permission != ReadWrite {
 		s.sendCorrection(id, x, &m.Document)
+	} else if s.crossable.until != nil {
+		s.echo(id, &m.Document, now)
 	}
 	s.sendCorrection(id, x, &m.Correct)
 }
@@ -35,7 +55,16 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 	}
 	before, writes := s.doc.timestamp, x.grant.Permission == ReadWrite
 	since, lost := s.agree(m.LastTimestamp, writes, now)
+	var updated map[string]bool
 	if writes {
+		if !limits.FirstRules {
+			x.later.Resync = nil
+			if lost || m.LastTimestamp > float64(before) {
+				x.later.Resync = &Resync{Saw: int64(min(m.LastTimestamp, float64(s.doc.next())))}
+			}
+			s.prepare(x, m, now)
+		}
+		updated = s.doc.updatedOffline(&m.Document, since)
 		x.stale = s.doc.dropStale(&m.Document) != nil
 		if m.HasPatches() && !s.change(id, x, m, limits, now) {
 			return
@@ -57,7 +86,7 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 	if !(m.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
 		expired = s.doc.old(now, limits.TombstoneTTL)
 	}
-	written := s.catchUp(id, x, since, expired)
+	written := s.catchUp(id, x, missed{since, expired, updated})
 	if written && !writes {
 		s.sendCorrection(id, x, &m.Document)
 	}
@@ -75,11 +104,11 @@ const smallDocument = 256 << 10
 // one that asks in a loop must not block the others.
 const mostAnswered = 8
 
-// catchUp sends a session everything written after since, and the other clients' presence. It omits
-// tombstones up to the timestamp expired, and reports whether anything was written.
-func (s *State) catchUp(id string, x *session, since float64, expired int64) (written bool) {
+// catchUp sends a session what it has missed, and the other clients' presence. It reports whether
+// anything was written.
+func (s *State) catchUp(id string, x *session, m missed) (written bool) {
 	others := s.othersPresence(x.client)
-	if !s.doc.hasAfter(since) {
+	if !s.doc.hasAfter(m.since) {
 		if others != nil {
 			s.sendDiff(id, others, true)
 		}
@@ -87,11 +116,11 @@ func (s *State) catchUp(id string, x *session, since float64, expired int64) (wr
 	}
 	presence := others.greeted()
 	if x.answered++; s.doc.size > smallDocument || x.answered > mostAnswered {
-		diff := &Diff{snapshot: s.doc.Snapshot(), since: since, expired: expired, presence: presence}
+		diff := &Diff{snapshot: s.doc.Snapshot(), missed: m, presence: presence}
 		s.sendDiff(id, diff, false)
 		return true
 	}
-	if f := diffFrame(s.doc.pages, s.doc.timestamp, 0, since, expired, presence); !f.IsZero() {
+	if f := diffFrame(s.doc.pages, s.doc.timestamp, 0, m, presence); !f.IsZero() {
 		s.send(id, f)
 	}
 	return true

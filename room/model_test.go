@@ -272,7 +272,16 @@ func (m *model) answer(id string, s *modelSession, message object) {
 			return
 		}
 		since, last := m.timestamp, float(message["lastTimestamp"])
+		var updated []string
 		if writes {
+			for _, patch := range list(message, "documentPatches") {
+				for key, data := range patch.(object) {
+					_, says := data.(object)["_exists"].(bool)
+					if was := m.state[key]; !says && was != nil && was["_exists"] != false && float64(m.stamps[key]["_exists"]) > last {
+						updated = append(updated, key)
+					}
+				}
+			}
 			if changes {
 				m.change(id, s, message)
 			}
@@ -282,6 +291,11 @@ func (m *model) answer(id string, s *modelSession, message object) {
 		}
 		answer := object{"type": "patch", "clientId": ""}
 		if diff := m.diff(last); len(diff) > 0 {
+			for _, key := range updated {
+				if m.state[key]["_exists"] != false {
+					delete(diff[key].(object), "_exists")
+				}
+			}
 			answer["documentPatches"] = []any{diff}
 			answer["timestamp"] = num(m.timestamp)
 		}

@@ -134,6 +134,10 @@ func (d *dice) patches(existsOften bool) string {
 // implement.
 var shorter = strings.NewReplacer(`"len":255`, `"len":125`, `"len":256`, `"len":126`, `"len":257`, `"len":127`, `"len":300`, `"len":130`)
 
+// ordinary keeps singletons out of the document. The model does not have their rules, which
+// meaning_test.go covers.
+var ordinary = strings.NewReplacer("SINGLETON/", "singleton/")
+
 // message makes the text of a patch or a reconnect.
 func (d *dice) message() string {
 	var m []string
@@ -154,7 +158,7 @@ func (d *dice) message() string {
 		}
 	}
 	if d.roll(4) > 0 {
-		m = append(m, `"documentPatches":`+d.patches(d.roll(2) == 0))
+		m = append(m, `"documentPatches":`+ordinary.Replace(d.patches(d.roll(2) == 0)))
 	}
 	if d.roll(3) == 0 {
 		m = append(m, `"ephemeralPatches":`+shorter.Replace(d.patches(true)))

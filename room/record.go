@@ -18,6 +18,11 @@ type Record struct {
 	Bans    []Ban `json:"bans,omitempty"`
 	// Writes lists the writes that had an idempotency key, oldest first.
 	Writes []KeyedWrite `json:"writes,omitempty"`
+	// Fills lists the latest answers to a resync, oldest first.
+	Fills []Fill `json:"fills,omitempty"`
+	// Superseded is the timestamp before which no lost change is taken back, because the room has been
+	// restored or deleted since.
+	Superseded int64 `json:"superseded,omitempty"`
 }
 
 // Ban keeps a client out of a room.
@@ -33,6 +38,8 @@ type KeyedWrite struct {
 	Body      string `json:"b"` // distinguishes different writes with the same key
 	Timestamp int64  `json:"t"` // the result
 	Until     int64  `json:"u"` // when the entry expires
+	// Restored is the result of a restore.
+	Restored *Restored `json:"r,omitempty"`
 }
 
 const (

@@ -35,6 +35,8 @@ type Request struct {
 	Keys []string `json:"keys,omitempty"`
 	// Whole makes a read return all that a backup needs; see [Exporter].
 	Whole bool `json:"whole,omitempty"`
+	// DryRun asks only what a restore would change.
+	DryRun bool `json:"dryRun,omitempty"`
 	// Text holds the patches to write or a new room's initial snapshot, if any.
 	Text []byte `json:"-"`
 }
@@ -44,22 +46,26 @@ type RequestKind string
 
 // The kinds of request.
 const (
-	AskInfo   RequestKind = "info"
-	AskRead   RequestKind = "read"   // Keys or Whole
-	AskWrite  RequestKind = "write"  // Client, If, Keys, Key, Body, Text
-	AskCreate RequestKind = "create" // Text
-	AskDelete RequestKind = "delete" // For
-	AskBan    RequestKind = "ban"    // Client, For, Reason; a zero For lifts the ban
-	AskBans   RequestKind = "bans"
-	AskSay    RequestKind = "say"  // Text
-	AskNotice RequestKind = "tell" // reports [State.Unreported] changes in a [Notice], not in the answer
+	AskInfo    RequestKind = "info"
+	AskRead    RequestKind = "read"    // Keys or Whole
+	AskWrite   RequestKind = "write"   // Client, If, Keys, Key, Body, Text
+	AskCreate  RequestKind = "create"  // Text
+	AskRestore RequestKind = "restore" // Client, If, Key, Body, DryRun, Text
+	AskDelete  RequestKind = "delete"  // For
+	AskBan     RequestKind = "ban"     // Client, For, Reason; a zero For lifts the ban
+	AskBans    RequestKind = "bans"
+	AskSay     RequestKind = "say"  // Text
+	AskNotice  RequestKind = "tell" // reports [State.Unreported] changes in a [Notice], not in the answer
 )
 
 // TakesSpace reports whether a request adds a significant amount of stored data. Such a request is
 // refused with [ErrNoSpace] while the remaining space is reserved for clients.
 func (r *Request) TakesSpace() bool {
-	return (r.Kind == AskWrite || r.Kind == AskCreate) && len(r.Text) > 4<<10
+	return r.Kind.Adds() && len(r.Text) > 4<<10
 }
+
+// Adds reports whether a request may add to a document.
+func (k RequestKind) Adds() bool { return k == AskWrite || k == AskCreate || k == AskRestore }
 
 // Reads reports whether a request changes nothing.
 func (k RequestKind) Reads() bool { return k == AskInfo || k == AskRead || k == AskBans || k == AskSay }
@@ -71,6 +77,8 @@ type Answer struct {
 	Detail  string `json:"detail,omitempty"`
 	Info    Info   `json:"info"`
 	Bans    []Ban  `json:"bans,omitempty"`
+	// Restored is set if a restore was carried out.
+	Restored *Restored `json:"restored,omitempty"`
 	// Snapshot is what was read, and Patches what was written.
 	Snapshot *Snapshot       `json:"-"`
 	Patches  json.RawMessage `json:"-"`
@@ -153,10 +161,12 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 		a.Refused = "no room"
 	case r.Kind == AskWrite:
 		s.write(a, r, limits, now)
+	case r.Kind == AskRestore && !limits.FirstRules:
+		s.restore(a, r, limits, now)
 	case r.Kind == AskSay:
 		s.broadcast("", protocol.Event(r.Text))
 	case r.Kind == AskDelete:
-		s.delete(r, now)
+		s.delete(r, limits, now)
 	case r.Kind == AskRead:
 		a.Snapshot = s.doc.only(r.Keys)
 	}
@@ -170,11 +180,18 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 
 // delete deletes every component and refuses joins for a while. Tombstones remain so that a client
 // that was offline cannot bring anything back.
-func (s *State) delete(r *Request, now int64) {
+func (s *State) delete(r *Request, limits *Limits, now int64) {
+	if !limits.FirstRules {
+		s.doc.supersede()
+	}
 	s.doc.count()
 	for at, c := range s.doc.Snapshot().components() {
 		if c.kind == live {
-			s.doc.writable(uint32(at), true, []byte(c.key), s.doc.timestamp).delete(s.doc, deleted, s.doc.timestamp)
+			dead := s.doc.writable(uint32(at), true, []byte(c.key), s.doc.timestamp)
+			dead.delete(s.doc, deleted, s.doc.timestamp)
+			if !limits.FirstRules {
+				dead.keepVersion(s.doc, c)
+			}
 		}
 	}
 	s.doc.changed = now
@@ -242,6 +259,9 @@ func (s *State) closeAll(of func(client string) bool, why protocol.Close) {
 func (d *Document) only(keys []string) *Snapshot {
 	s := d.Snapshot()
 	s.record = nil
+	if d.passes() { // says nothing yet, and a room that is created from s skips ahead anyway
+		s.forgotten = s.forgotten[:len(s.forgotten)-1]
+	}
 	if keys == nil {
 		return s
 	}

@@ -247,17 +247,17 @@ func pagesAfter(pages []*page, since float64) iter.Seq[*page] {
 	}
 }
 
-// appendDiff appends an object with everything written after since, except tombstones up to
-// expired. It reports whether the object is non-empty.
-func appendDiff(b []byte, pages []*page, since float64, expired int64) (_ []byte, some bool) {
+// appendDiff appends an object with what a client has missed. It reports whether the object is
+// non-empty.
+func appendDiff(b []byte, pages []*page, m missed) (_ []byte, some bool) {
 	b = append(b, '{')
-	for p := range pagesAfter(pages, since) {
+	for p := range pagesAfter(pages, m.since) {
 		for _, c := range p.components {
-			if c.expired(expired) {
+			if c.expired(m.expired) {
 				continue
 			}
 			var added bool
-			b, added = c.appendDiff(b, since, !some)
+			b, added = c.appendDiff(b, m.since, !some, c.kind == live && m.updated[c.key])
 			some = some || added
 		}
 	}

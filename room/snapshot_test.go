@@ -222,7 +222,7 @@ func TestDiffSinceAnyNumber(t *testing.T) {
 		{3, ``}, {4, ``}, {1e300, ``}, {math.Inf(1), ``}, {math.NaN(), ``},
 	} {
 		s := doc.Snapshot()
-		b, some := appendDiff(nil, s.pages, c.since, 0)
+		b, some := appendDiff(nil, s.pages, missed{since: c.since})
 		if want := c.want; want == "" {
 			if some || string(b) != "{}" {
 				t.Errorf("since %v: %s", c.since, b)
@@ -234,12 +234,12 @@ func TestDiffSinceAnyNumber(t *testing.T) {
 			t.Errorf("since %v: hasAfter %v", c.since, !some)
 		}
 		// A diff built in the background matches one built inline.
-		f := (&Diff{snapshot: s, since: c.since}).Frame()
+		f := (&Diff{snapshot: s, missed: missed{since: c.since}}).Frame()
 		if f.IsZero() == some {
 			t.Errorf("since %v: a frame of %d bytes", c.since, f.Len())
 		}
 	}
-	f := (&Diff{snapshot: doc.Snapshot(), since: math.NaN(), presence: []byte(`{"p":{}}`)}).Frame()
+	f := (&Diff{snapshot: doc.Snapshot(), missed: missed{since: math.NaN()}, presence: []byte(`{"p":{}}`)}).Frame()
 	if got := string(f.Text()); got != `{"type":"patch","clientId":"","ephemeralPatches":[{"p":{}}]}` {
 		t.Errorf("presence alone: %s", got)
 	}
@@ -252,7 +252,7 @@ func TestSmallDiffOfALargeDocumentIsSmall(t *testing.T) {
 	for i := range 1000 {
 		edit(t, doc, fmt.Sprintf(`[{"k%d":{"_exists":true,"text":"%01000d"}}]`, i, i))
 	}
-	f := (&Diff{snapshot: doc.Snapshot(), since: 999}).Frame()
+	f := (&Diff{snapshot: doc.Snapshot(), missed: missed{since: 999}}).Frame()
 	if got, most := cap(f.Text()), 4*f.Len()+4096; got > most {
 		t.Errorf("%d bytes for a diff of %d", got, f.Len())
 	}

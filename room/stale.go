@@ -22,7 +22,7 @@ func (s *State) patchStale(id string, x *session, m *protocol.Message, limits *L
 	dropped := protocol.List{Raw: m.Document.Raw}
 	dropped.Patches = append(dropped.Patches, s.doc.dropStale(&m.Document))
 	if !m.HasPatches() || s.change(id, x, m, limits, now) {
-		s.acknowledge(id, x, m)
+		s.acknowledge(id, x, m, now)
 		s.sendCorrection(id, x, &dropped)
 	}
 }

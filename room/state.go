@@ -23,6 +23,9 @@ type Limits struct {
 	// receives every tombstone. Set it only if no page starts with components of its own
 	// (initialState): such a page keeps showing those whose deletion it is not sent.
 	TombstoneTTL time.Duration
+	// FirstRules applies events as the first releases did. A cluster sets it for log entries that a
+	// node of such a release may apply too. Applications leave it unset.
+	FirstRules bool
 }
 
 // WithDefaults returns l with its zero fields replaced.
@@ -62,6 +65,8 @@ type State struct {
 	holdsSize    int                // of all sessions, in bytes; see withhold.go
 	greets       *Diff              // greeting cached at the last join; nil if stale
 
+	crossable crossable
+
 	notifies bool // notices are enabled
 	notices  []Notice
 	ending   bool // the room was deleted, but some sessions have yet to leave
@@ -85,6 +90,7 @@ type session struct {
 	stale bool
 	// holds is nil until it is needed; see withhold.go.
 	holds *holds
+	later LaterState
 }
 
 // granted is the part of a [Grant] that a room keeps. The rest is for the socket handler.

@@ -11,8 +11,15 @@ import (
 
 // write applies patches as if an invisible session had sent them.
 func (s *State) write(a *Answer, r *Request, limits *Limits, now int64) {
-	record := s.doc.noted()
-	if r.Key != "" {
+	if s.admits(a, r, now) && s.edit(a, r.Client, r.Text, limits, now) {
+		s.remember(a, r, now)
+	}
+}
+
+// admits reports whether a request is to be carried out, given its key and its condition. If not, it
+// has filled in the answer.
+func (s *State) admits(a *Answer, r *Request, now int64) bool {
+	if record := s.doc.noted(); r.Key != "" {
 		for _, w := range record.Writes {
 			if w.Key != r.Key || w.Until <= now {
 				continue
@@ -20,24 +27,26 @@ func (s *State) write(a *Answer, r *Request, limits *Limits, now int64) {
 			if w.Body != r.Body {
 				a.Refused = "key reused"
 			}
-			a.Info.Timestamp = w.Timestamp
-			return
+			a.Info.Timestamp, a.Restored = w.Timestamp, w.Restored
+			return false
 		}
 		if !record.mayWrite(now) {
 			a.Refused = "too many keys"
-			return
+			return false
 		}
 	}
 	if r.If != nil && *r.If != s.doc.timestamp && (r.Keys == nil || s.doc.changedAfter(*r.If, r.Keys)) {
 		a.Refused = "changed"
-		return
+		return false
 	}
-	if !s.edit(a, r.Client, r.Text, limits, now) {
-		return
-	}
+	return true
+}
+
+// remember keeps the outcome of a request that has a key.
+func (s *State) remember(a *Answer, r *Request, now int64) {
 	if r.Key != "" {
-		record = s.doc.noted()
-		record.written(KeyedWrite{Key: r.Key, Body: r.Body, Timestamp: s.doc.timestamp, Until: now + keyedFor}, now)
+		record := s.doc.noted()
+		record.written(KeyedWrite{Key: r.Key, Body: r.Body, Timestamp: s.doc.timestamp, Until: now + keyedFor, Restored: a.Restored}, now)
 		s.doc.note(record)
 	}
 }
@@ -63,6 +72,11 @@ func (s *State) edit(a *Answer, client string, patches []byte, limits *Limits, n
 	if len(m.Document.Patches) == 0 {
 		return true
 	}
+	var whole []string
+	if !limits.FirstRules {
+		s.doc.keepSingletons(&m.Document, false)
+		whole = s.doc.asUpdates(&m.Document)
+	}
 	var undo *before
 	if s.doc.mayExceed(&m.Document, limits.MaxDocumentBytes) {
 		undo = &before{doc: s.doc.mark()}
@@ -76,13 +90,22 @@ func (s *State) edit(a *Answer, client string, patches []byte, limits *Limits, n
 			return false
 		}
 	}
-	a.Patches = m.Document.Raw
-	s.broadcast("", protocol.Broadcast(protocol.AppendQuoted(nil, cmp.Or(client, "server")), m.Document.Raw, nil, s.doc.timestamp))
+	a.Patches = s.doc.rewriteWhole(m.Document.Raw, whole)
+	s.announce(client, a.Patches)
+	s.watch(&m.Document, now)
 	return true
+}
+
+// announce broadcasts a backend's change.
+func (s *State) announce(client string, patches []byte) {
+	s.broadcast("", protocol.Broadcast(protocol.AppendQuoted(nil, cmp.Or(client, "server")), patches, nil, s.doc.timestamp))
 }
 
 // create initializes a room, from a snapshot if there is one. If the room was previously deleted,
 // the snapshot is applied as a new change so that reconnecting clients receive it.
+//
+// The room that a snapshot was taken from may have gone on, and pages may have seen that. So the next
+// change takes its timestamp from the clock.
 func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 	record := s.doc.noted()
 	snapshot := new(Snapshot)
@@ -93,6 +116,7 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 			return
 		}
 	}
+	hadLife := !limits.FirstRules && (snapshot.timestamp > 0 || snapshot.Len() > 0)
 	switch {
 	case snapshot.memory > limits.MaxDocumentBytes:
 		a.Refused = "too large"
@@ -105,8 +129,21 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 		if was.passes() { // an earlier room with this id may have been lost
 			s.doc.forget(was.next())
 		}
-	case !s.edit(a, "", snapshot.asPatches(), limits, now):
-		return
+		if s.hidden > 0 && s.doc.timestamp > 0 { // change streams are open
+			s.announce("", s.doc.Snapshot().asPatches())
+		}
+		if hadLife {
+			s.doc.forget(now)
+		}
+	default:
+		forgotten := s.doc.forgotten
+		if hadLife {
+			s.doc.forget(now)
+		}
+		if !s.edit(a, "", snapshot.asPatches(), limits, now) {
+			s.doc.forgotten = forgotten
+			return
+		}
 	}
 	record.Created, record.Deleted = s.doc.timestamp == 0, 0
 	s.doc.note(record)
@@ -128,22 +165,16 @@ func ParsePatches(text []byte, limits protocol.Limits) (*protocol.Message, error
 }
 
 // asPatches returns a list with a single patch that creates the document.
-func (s *Snapshot) asPatches() []byte {
-	b := make([]byte, 0, s.size)
-	b = append(b, "[{"...)
+func (s *Snapshot) asPatches() []byte { return s.wrapLive("[", "]") }
+
+// wrapLive returns an object that has the live components, between a head and a tail.
+func (s *Snapshot) wrapLive(head, tail string) []byte {
+	b := append(make([]byte, 0, s.size), head+"{"...)
 	first := true
 	for _, c := range s.components() {
-		if c.kind != live {
-			continue
-		}
-		b = append(append(comma(b, first), c.key...), `:{"_exists":true`...)
-		first = false
-		state := c.appendState(nil)
-		if len(state) > len("{}") {
-			b = append(append(b, ','), state[1:]...)
-		} else {
-			b = append(b, '}')
+		if c.kind == live {
+			b, first = c.appendWhole(comma(b, first)), false
 		}
 	}
-	return append(b, "}]"...)
+	return append(b, "}"+tail...)
 }

@@ -36,7 +36,7 @@ func faultUpgrade(t *testing.T, r *report) {
 		for _, build := range []struct {
 			path    string
 			version int
-		}{{next, 2}, {needBinary(t), 1}} {
+		}{{next, currentFormat + 1}, {needBinary(t), currentFormat}} {
 			for _, n := range c.nodes {
 				from := c.load.Since()
 				signal(t, n, syscall.SIGTERM)
@@ -60,7 +60,7 @@ func faultUpgrade(t *testing.T, r *report) {
 			})
 			for i := range idleRooms {
 				conn := dial(t, "ws://"+c.nodes[i%clusterSize].Addr+"/", fmt.Sprint("quiet-", i), "c")
-				if build.version == 2 {
+				if build.version > currentFormat {
 					exchangeOn(t, conn, fmt.Sprint("later-", i))
 				} else {
 					finds(t, conn, fmt.Sprint("later-", i))
@@ -77,11 +77,14 @@ func faultUpgrade(t *testing.T, r *report) {
 	r.note(t, "wait for an ack on other nodes, max", w.Max())
 }
 
+// currentFormat is the format version that this checkout writes.
+const currentFormat = 2
+
 // idleRooms is the number of rooms that are edited under the newer version and then left idle.
 const idleRooms = 50
 
 // writtenIn reports whether all Redis data for the load's first room has the given format version.
-// For the first version it checks all rooms.
+// For the current version it checks all rooms.
 func writtenIn(t *testing.T, db *redis.Client, version int) bool {
 	t.Helper()
 	ctx, name := t.Context(), faults.RoomName("", 0)
@@ -95,11 +98,11 @@ func writtenIn(t *testing.T, db *redis.Client, version int) bool {
 	if len(log) > 0 && log[0].Values["b"].(string)[0] != byte(version) {
 		return false
 	}
-	if version > 1 {
+	if version > currentFormat {
 		return true
 	}
 	for p := range faults.Partitions {
-		if db.Exists(ctx, fmt.Sprintf("weft:{p%d}:v2", p)).Val() != 0 {
+		if db.Exists(ctx, fmt.Sprintf("weft:{p%d}:v%d", p, currentFormat+1)).Val() != 0 {
 			return false
 		}
 	}
@@ -118,9 +121,9 @@ func TestNewerNodeTakesOverStoppedPartition(t *testing.T) {
 	partition := faults.PartitionOf("r")
 	log := fmt.Sprintf("weft:{p%d}:log", partition)
 
-	// An empty version 2 batch from a known edge.
+	// An empty batch of the next version from a known edge.
 	owner := db.HGet(t.Context(), fmt.Sprintf("weft:{p%d}:own", partition), "owner").Val()
-	if err := db.XAdd(t.Context(), &redis.XAddArgs{Stream: log, Values: []any{"p", "", "b", emptyBatch(2, owner, " next")}}).Err(); err != nil {
+	if err := db.XAdd(t.Context(), &redis.XAddArgs{Stream: log, Values: []any{"p", "", "b", emptyBatch(currentFormat+1, owner, " next")}}).Err(); err != nil {
 		t.Fatal(err)
 	}
 	// The partition may still be moving between nodes, so any node may report it.

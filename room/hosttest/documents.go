@@ -112,8 +112,8 @@ func testCreate(x *x) {
 	x.is(text(x, s), example)
 	_, err = x.host().Create(x.ctx, x.room, nil)
 	x.fails(err, room.ErrExists)
-	if n := x.write(`[{"a/B":{"x":2}}]`); n != 8 {
-		x.Errorf("timestamp %d", n)
+	if n := x.write(`[{"a/B":{"x":2}}]`); n < 1e12 {
+		x.Errorf("timestamp %d, which the room may have issued after the snapshot was taken", n)
 	}
 }
 
@@ -124,9 +124,47 @@ func testCreateWithoutTimestamps(x *x) {
 	defer session.Leave()
 	session.Receive(fmt.Appendf(nil, `{"type":"reconnect","protocolVersion":%d,"lastTimestamp":0}`, protocol.Version))
 	c.awaitFrame(x, `"a/B":{"_exists":true,"x":1,"y":2},"c/D":{"_exists":false},"e/F":{"z":3,"_exists":true}}],"timestamp":1`)
-	if n := x.write(`[{"a/B":{"x":2}}]`); n != 2 {
-		x.Errorf("timestamp %d", n)
+}
+
+// A session that was waiting in an empty room gets the document that the room is created with.
+func testCreateIsBroadcast(x *x) {
+	c := &client{news: make(chan struct{})}
+	id := room.NewHiddenSessionID()
+	session, err := x.host().Connect(x.ctx, x.room, room.ConnectOptions{ID: id, Socket: c, Client: id, Grant: room.Grant{Permission: room.ReadOnly}})
+	x.must(err)
+	defer session.Leave()
+	x.create(example)
+	c.awaitFrame(x, `"documentPatches":[{"a/B":{"_exists":true,"x":1}}],"timestamp":7`)
+}
+
+func testRestore(x *x) {
+	restorer, ok := x.host().(room.Restorer)
+	if !ok {
+		x.Skip("the host is no Restorer")
 	}
+	to, err := room.ParseSnapshot([]byte(`{"timestamp":0,"state":{"same":{"n":1.0},"other":{"id":1285704473650888701,"y":2},"new":{"n":3}}}`))
+	x.must(err)
+	_, err = restorer.Restore(x.ctx, x.room, room.Restore{Document: to})
+	x.fails(err, room.ErrNoRoom)
+	x.create("")
+	x.write(`[{"same":{"_exists":true,"n":1},"other":{"_exists":true,"id":1285704473650888702,"y":2},"old":{"_exists":true},"SINGLETON/s":{"_exists":true}}]`)
+	c, session := x.connect("somebody", room.ReadWrite)
+	defer session.Leave()
+	restores := func(r room.Restore, want room.Restored) {
+		x.Helper()
+		r.Document = to
+		got, err := restorer.Restore(x.ctx, x.room, r)
+		if err != nil || got != want {
+			x.Errorf("%+v and %v, want %+v", got, err, want)
+		}
+	}
+	restores(room.Restore{DryRun: true, Key: "k"}, room.Restored{Timestamp: 1, Created: 1, Changed: 1, Deleted: 1})
+	for range 2 {
+		restores(room.Restore{Key: "k"}, room.Restored{Timestamp: 2, Created: 1, Changed: 1, Deleted: 1})
+	}
+	c.awaitFrame(x, `[{"old":{"_exists":false}},{"other":{"_exists":true,"id":1285704473650888701,"y":2},"new":{"_exists":true,"n":3}}],"timestamp":2`)
+	restores(room.Restore{}, room.Restored{Timestamp: 2})
+	x.is(x.state("SINGLETON/s"), `{"SINGLETON/s":{"_exists":true}}`)
 }
 
 func testDelete(x *x) {

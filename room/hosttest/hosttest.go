@@ -32,6 +32,8 @@ func Run(t *testing.T, start func(t *testing.T, app *App) []room.Host) {
 		{"a large document", testLarge},
 		{"creating", testCreate},
 		{"creating without timestamps", testCreateWithoutTimestamps},
+		{"creating while somebody waits", testCreateIsBroadcast},
+		{"restoring", testRestore},
 		{"deleting", testDelete},
 		{"a deleted room that is made anew", testDeletedAndRecreated},
 		{"banning", testBan},

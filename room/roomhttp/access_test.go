@@ -35,6 +35,7 @@ var rights = map[string]struct {
 	"copyRoom":       {RoomsWrite, aboutRoom}, // and needs the other room, too
 	"getDocument":    {RoomsRead, aboutRoom},
 	"patchDocument":  {RoomsWrite, aboutRoom},
+	"restoreRoom":    {RoomsWrite, aboutRoom},
 	"getChanges":     {RoomsRead, aboutRoom},
 	"putPresence":    {RoomsWrite, aboutRoom},
 	"deletePresence": {RoomsWrite, aboutRoom},

@@ -33,11 +33,8 @@ func (a *api) documentOperations() []operation {
 		},
 		{
 			method: "PATCH", path: "/v1/rooms/{room}/document", id: "patchDocument", scope: RoomsWrite,
-			does: "Applies one change to a document and broadcasts it to the room. Once the request is answered, the change is on disk or in Redis.",
-			params: []*huma.Param{
-				header("If-Match", "An ETag that the document must have, or `*`. Otherwise the answer is 412."),
-				header(idempotencyKey, "Any string. For a day, repeating the same body with the same key changes nothing and gets the same response."),
-			},
+			does:   "Applies one change to a document and broadcasts it to the room. Once the request is answered, the change is on disk or in Redis.",
+			params: []*huma.Param{ifMatchHeader, idempotencyHeader},
 			takes:  types{"application/json": Change{}, jsonPatch: []Step{}},
 			status: http.StatusOK, gives: asJSON(Changed{}),
 			errors: []int{
@@ -46,10 +43,25 @@ func (a *api) documentOperations() []operation {
 			},
 			do: a.patchDocument,
 		},
+		a.restoreOperation(),
 	}
 }
 
 const idempotencyKey = "Idempotency-Key"
+
+var (
+	ifMatchHeader     = header("If-Match", "An ETag that the document must have, or `*`. Otherwise the answer is 412.")
+	idempotencyHeader = header(idempotencyKey, "Any string. For a day, repeating the same body with the same key changes nothing and gets the same response.")
+)
+
+// idempotency returns the Key and Body of a [room.Write] for a request with the given body.
+func (x *exchange) idempotency(text []byte) (key, body string) {
+	if key = x.header(idempotencyKey); key == "" {
+		return "", ""
+	}
+	sum := sha256.Sum256(text)
+	return strconv.Quote(x.caller.ID()) + key, hex.EncodeToString(sum[:])
+}
 
 const jsonPatch = "application/json-patch+json"
 
@@ -71,7 +83,31 @@ type Change struct {
 
 // Changed is the result of a change.
 type Changed struct {
-	Timestamp int64 `json:"timestamp" doc:"The document's timestamp after the change."`
+	Timestamp int64    `json:"timestamp" doc:"The document's timestamp after the change."`
+	Kept      []string `json:"kept,omitempty" doc:"Singletons that the change would have deleted. They are kept, because open pages would keep them: set their fields instead."`
+}
+
+// singleton is how the keys of singletons begin.
+const singleton = "SINGLETON/"
+
+// deletedSingletons lists the singletons that a valid list of patches deletes.
+func (a *api) deletedSingletons(patches []byte) (keys []string) {
+	if !bytes.Contains(patches, []byte("SINGLETON")) {
+		return nil
+	}
+	m, err := room.ParsePatches(patches, a.config.Limits.Limits)
+	if err != nil {
+		return nil
+	}
+	for _, patch := range m.Document.Patches {
+		for _, p := range patch {
+			var key string
+			if p.Exists == protocol.Deletes && json.Unmarshal(p.Key, &key) == nil && strings.HasPrefix(key, singleton) {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys
 }
 
 func etag(timestamp int64) string { return `"` + strconv.FormatInt(timestamp, 10) + `"` }
@@ -149,10 +185,7 @@ func (a *api) patchDocument(x *exchange) error {
 	if w.If, err = ifMatch(x.header("If-Match")); err != nil {
 		return err
 	}
-	if key := x.header(idempotencyKey); key != "" {
-		sum := sha256.Sum256(text)
-		w.Key, w.Body = strconv.Quote(x.caller.ID())+key, hex.EncodeToString(sum[:])
-	}
+	w.Key, w.Body = x.idempotency(text)
 	var timestamp int64
 	if kind, _, _ := mime.ParseMediaType(x.r.Header.Get("Content-Type")); kind == jsonPatch {
 		timestamp, err = a.writeSteps(x, w, text)
@@ -163,7 +196,7 @@ func (a *api) patchDocument(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(timestamp))
-	return x.send(http.StatusOK, Changed{timestamp})
+	return x.send(http.StatusOK, Changed{timestamp, a.deletedSingletons(w.Patches)})
 }
 
 // ifMatch returns the timestamp that the document must have, or nil for any.

@@ -133,7 +133,8 @@ func TestConcurrentWritesWithSameKey(t *testing.T) {
 		jsonPatch:          `[{"op":"test","path":"/n/x","value":0},{"op":"replace","path":"/n/x","value":1}]`,
 	} {
 		x := start(t)
-		x.do("PUT", "/v1/rooms/r", `{"timestamp":1,"state":{"n":{"_exists":true,"x":0}},"timestamps":{}}`)
+		x.do("PUT", "/v1/rooms/r", "")
+		x.do("PATCH", doc, `{"documentPatches":[{"n":{"_exists":true,"x":0}}]}`)
 		var all sync.WaitGroup
 		for range 10 {
 			all.Go(func() {
@@ -165,7 +166,8 @@ func TestJSONPatchOvertakenByItsRetry(t *testing.T) {
 				"Idempotency-Key", "k", "Content-Type", jsonPatch, "If-Match", tag).is(http.StatusOK, `{"timestamp":2}`)
 		}
 		x := start(t)
-		x.do("PUT", "/v1/rooms/r", `{"timestamp":1,"state":{"n":{"_exists":true,"x":0}},"timestamps":{}}`)
+		x.do("PUT", "/v1/rooms/r", "")
+		x.do("PATCH", doc, `{"documentPatches":[{"n":{"_exists":true,"x":0}}]}`)
 		patch(serve(t, &overtaken{Host: x.host, before: func() { patch(x) }}))
 	}
 }
@@ -178,27 +180,29 @@ func TestJSONPatch(t *testing.T) {
 		want   string // the changed state, or part of the error
 	}{
 		{`[]`, 200, `{}`},
-		{`[{"op":"add","path":"/a~1B/y","value":1}]`, 200, `{"a/B":{"_exists":true,"y":1}}`},
-		{`[{"op":"replace","path":"/a~1B/x","value":{"n":12345678901234567890}}]`, 200, `{"a/B":{"_exists":true,"x":{"n":12345678901234567890}}}`},
+		{`[{"op":"add","path":"/a~1B/y","value":1}]`, 200, `{"a/B":{"y":1}}`},
+		{`[{"op":"replace","path":"/a~1B/x","value":{"n":12345678901234567890}}]`, 200, `{"a/B":{"x":{"n":12345678901234567890}}}`},
 		{`[{"op":"add","path":"/new/x","value":null}]`, 200, `{"new":{"_exists":true,"x":null}}`},
 		{`[{"op":"replace","path":"/gone/x","value":"<"}]`, 200, `{"gone":{"_exists":true,"x":"<"}}`},
 		{`[{"op":"add","path":"/new","value":{"x":1}}]`, 200, `{"new":{"_exists":true,"x":1}}`},
-		{`[{"op":"add","path":"/t~0","value":{}}]`, 200, `{"t~":{"_exists":true}}`},
+		{`[{"op":"add","path":"/t~0","value":{}}]`, 200, `{}`},
 		{`[{"op":"remove","path":"/a~1B"}]`, 200, `{"a/B":{"_exists":false}}`},
-		{`[{"op":"add","path":"/a~1B/l/-","value":3},{"op":"add","path":"/a~1B/l/0","value":0},{"op":"remove","path":"/a~1B/l/2/m"}]`, 200, `{"a/B":{"_exists":true,"l":[0,1,{},3]}}`},
-		{`[{"op":"replace","path":"/a~1B/l/1/m","value":3},{"op":"remove","path":"/a~1B/l/0"}]`, 200, `{"a/B":{"_exists":true,"l":[{"m":3}]}}`},
+		{`[{"op":"add","path":"/a~1B/l/-","value":3},{"op":"add","path":"/a~1B/l/0","value":0},{"op":"remove","path":"/a~1B/l/2/m"}]`, 200, `{"a/B":{"l":[0,1,{},3]}}`},
+		{`[{"op":"replace","path":"/a~1B/l/1/m","value":3},{"op":"remove","path":"/a~1B/l/0"}]`, 200, `{"a/B":{"l":[{"m":3}]}}`},
 		{`[{"op":"copy","from":"/a~1B","path":"/new"},{"op":"replace","path":"/new/l/0","value":7}]`, 200, `{"new":{"_exists":true,"x":1,"l":[7,{"m":2}],"s":"é"}}`},
 		{`[{"op":"move","from":"/a~1B","path":"/new"}]`, 200, `{"a/B":{"_exists":false},"new":{"_exists":true,"x":1,"l":[1,{"m":2}],"s":"é"}}`},
 		{`[{"op":"remove","path":"/a~1B"},{"op":"add","path":"/a~1B","value":{"x":2}}]`, 200, `{"a/B":{"_exists":true,"x":2}}`},
 		{`[{"op":"replace","path":"/a~1B/s","value":""},{"op":"remove","path":"/a~1B"},{"op":"add","path":"/a~1B/n","value":3}]`, 200, `{"a/B":{"_exists":true,"n":3}}`},
 		{`[{"op":"add","path":"/new","value":{"x":1}},{"op":"remove","path":"/new"},{"op":"add","path":"/new","value":{"y":1}}]`, 200, `{"new":{"_exists":true,"y":1}}`},
 		{`[{"op":"move","from":"/a~1B","path":"/new"},{"op":"add","path":"/a~1B/x","value":1}]`, 200, `{"a/B":{"_exists":true,"x":1},"new":{"_exists":true,"x":1,"l":[1,{"m":2}],"s":"é"}}`},
-		{`[{"op":"move","from":"/a~1B/l/0","path":"/a~1B/l/1"}]`, 200, `{"a/B":{"_exists":true,"l":[{"m":2},1]}}`},
-		{`[{"op":"test","path":"/a~1B/x","value":1.0},{"op":"test","path":"/a~1B/l","value":[1,{"m":2}]},{"op":"test","path":"/a~1B/s","value":"\u00e9"},{"op":"add","path":"/a~1B/x","value":2}]`, 200, `{"a/B":{"_exists":true,"x":2}}`},
+		{`[{"op":"move","from":"/a~1B/l/0","path":"/a~1B/l/1"}]`, 200, `{"a/B":{"l":[{"m":2},1]}}`},
+		{`[{"op":"test","path":"/a~1B/x","value":1.0},{"op":"test","path":"/a~1B/l","value":[1,{"m":2}]},{"op":"test","path":"/a~1B/s","value":"\u00e9"},{"op":"add","path":"/a~1B/x","value":2}]`, 200, `{"a/B":{"x":2}}`},
 		{`[{"op":"test","path":"/a~1B","value":{"s":"é","x":1,"l":[1,{"m":2}]}}]`, 200, `{}`},
 		{`[{"op":"test","path":"/gone/_exists","value":false}]`, 200, `{}`},
 
 		{`[{"op":"add","path":"/a~1B/x","value":2},{"op":"test","path":"/a~1B/x","value":1}]`, 409, "/1: the test of /a~1B/x failed"},
+		{`[{"op":"add","path":"/n/x","value":1285704473650888701},{"op":"test","path":"/n/x","value":1285704473650888702}]`, 409, "/1: the test"},
+		{`[{"op":"add","path":"/SINGLETON~1S/x","value":1},{"op":"remove","path":"/SINGLETON~1S"}]`, 422, "/1: a singleton cannot be removed"},
 		{`[{"op":"test","path":"/none/x","value":null}]`, 409, "/0: the test"},
 		{`[{"op":"remove","path":"/none"}]`, 409, "/0: there is nothing at /none"},
 		{`[{"op":"remove","path":"/gone"}]`, 409, "nothing at /gone"},

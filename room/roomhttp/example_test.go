@@ -62,7 +62,8 @@ func ExampleNew() {
 		}
 		return string(answer)
 	}
-	ask("PUT", "/v1/rooms/team-a%2Fsketch", `{"timestamp":1,"state":{"note/Text":{"_exists":true,"text":"Hi"}}}`)
+	ask("PUT", "/v1/rooms/team-a%2Fsketch", "")
+	ask("PATCH", "/v1/rooms/team-a%2Fsketch/document", `{"documentPatches":[{"note/Text":{"_exists":true,"text":"Hi"}}]}`)
 	fmt.Print(ask("PATCH", "/v1/rooms/team-a%2Fsketch/document", `{"documentPatches":[{"note/Text":{"text":"Hello"}}]}`))
 	fmt.Print(ask("GET", "/v1/rooms/team-a%2Fsketch/changes?since=1", ""))
 	fmt.Print(ask("GET", "/v1/rooms/team-b%2Fsketch", ""))

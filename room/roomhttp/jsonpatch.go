@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -63,11 +64,14 @@ func patchesOf(steps []Step, snapshot []byte) ([]byte, error) {
 			}
 			deleted[key] = object{"_exists": false} // all its current fields were touched after the removal
 		}
-		c := object{"_exists": true}
+		c := object{}
 		for name := range fields {
-			if value, ok := is[name]; ok {
+			if value, ok := is[name]; ok && name != "_exists" {
 				c[name] = value
 			}
+		}
+		if was == nil || p.removed[key] { // a page takes this for the whole component
+			c["_exists"] = true
 		}
 		changed[key] = c
 	}
@@ -269,6 +273,9 @@ func (p *patching) remove(path []string, said string) *Problem {
 	}
 	switch len(path) {
 	case 1:
+		if strings.HasPrefix(key, singleton) {
+			return problem(http.StatusUnprocessableEntity, "a singleton cannot be removed, because open pages would keep it; replace its fields instead")
+		}
 		p.state[key] = object{"_exists": false}
 		p.touch(key)
 		p.removed[key] = true

@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/jsonequal"
 	"github.com/weftsync/weft/internal/pieces"
 )
 
@@ -125,9 +126,7 @@ func (p *patching) equal(a, b any) bool {
 			y, _ := jsontext.AppendUnquote(nil, b)
 			return bytes.Equal(x, y)
 		}
-		x, _ := strconv.ParseFloat(string(a), 64)
-		y, _ := strconv.ParseFloat(string(b), 64)
-		return x == y
+		return jsonequal.Numbers(a, b)
 	}
 	if _, ok := b.(bool); !ok && b != nil {
 		return false

@@ -23,7 +23,7 @@ func appendJSON(b []byte, text json.RawMessage) []byte {
 }
 
 // encodeSession leaves out the session's id, which is the field's name.
-func encodeSession(x *room.SessionState, edge string) []byte {
+func encodeSession(x *room.SessionState, edge string, version int) []byte {
 	b := appendText(nil, x.Client)
 	b = appendText(b, x.Grant.Permission)
 	b = appendJSON(b, x.Grant.Metadata)
@@ -42,6 +42,11 @@ func encodeSession(x *room.SessionState, edge string) []byte {
 	if x.Stale {
 		b = append(b, isStale)
 	}
+	if version > 1 {
+		if later, _ := json.Marshal(&x.Later); len(later) > len("{}") { // strings and numbers cannot fail
+			b = appendText(append(b, laterFollows), later)
+		}
+	}
 	b = appendJSON(b, x.Presence)
 	return appendText(b, edge)
 }
@@ -53,6 +58,7 @@ const (
 	excessFollows = 3
 	isSuppressed  = 4
 	isStale       = 5
+	laterFollows  = 6 // from format version 2 on
 )
 
 // decodeSession reverses encodeSession; ok is false if text is malformed.
@@ -73,6 +79,9 @@ func decodeSession(id string, text []byte) (x room.SessionState, edge string, ok
 	}
 	x.Suppressed = r.tag(isSuppressed)
 	x.Stale = r.tag(isStale)
+	if r.tag(laterFollows) && json.Unmarshal(r.bytes(), &x.Later) != nil {
+		r.bad = true
+	}
 	x.Presence = r.json()
 	edge = r.text()
 	return x, edge, !r.bad && len(r.rest) == 0 && (x.Presence == nil || json.Valid(x.Presence))

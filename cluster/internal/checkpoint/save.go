@@ -232,7 +232,7 @@ func (s *Stored) encodeSessions(c *Checkpoint, last *Stored) ([]any, error) {
 		if _, twice := s.sessions[x.ID]; twice {
 			return nil, fmt.Errorf("the checkpoint has session %q twice", x.ID)
 		}
-		text := encodeSession(x, c.EdgeOf[x.ID])
+		text := encodeSession(x, c.EdgeOf[x.ID], s.format)
 		s.sessions[x.ID] = hashOf(text)
 		if had, ok := last.sessions[x.ID]; !ok || had != s.sessions[x.ID] {
 			list = append(list, x.ID, text)

@@ -5,6 +5,12 @@
 // because all of them must be able to read it; see cluster/version.go. A change to any of these
 // formats, or to the ring, creates a new version of all of them. The code that reads the previous
 // version stays.
+//
+// A change to what the engine makes of a log entry needs a new version too, because every owner must
+// get the same room from the same log. Version 2 has the encodings of version 1, with these changes:
+//
+//   - Its batches are applied without [room.Limits.FirstRules], and may ask for a restore.
+//   - A session in a checkpoint may have a [room.LaterState].
 package format
 
 import (

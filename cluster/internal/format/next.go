@@ -4,11 +4,11 @@ package format
 
 // Newest is one higher than in a normal build, so that tests can upgrade a cluster and roll it
 // back.
-const Newest = 2
+const Newest = 3
 
-// added returns a field that every encoding has in version 2 and none has in version 1.
+// added returns a field that every encoding has in that version and none has in earlier ones.
 func added(version int) string {
-	if version < 2 {
+	if version < Newest {
 		return ""
 	}
 	return " next"

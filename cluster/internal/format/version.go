@@ -3,7 +3,7 @@
 package format
 
 // Newest is the newest version that this build reads and writes.
-const Newest = 1
+const Newest = 2
 
-// added returns what a version adds to the first; see next.go.
+// added returns what a version adds to its header; see next.go.
 func added(int) string { return "" }

@@ -176,10 +176,11 @@ var ErrEncoding = errors.New("unreadable encoding")
 // ParseBatch decodes the result of EncodeBatch. The message texts alias data. The error is a
 // [*format.UnknownError] if this build cannot read the format version.
 func ParseBatch(data []byte) (x Batch, err error) {
-	_, data, err = format.Cut(data)
+	version, data, err := format.Cut(data)
 	if err != nil {
 		return x, err
 	}
+	x.limits.FirstRules = version == 1
 	r := Reader{Data: data}
 	x.Edge = string(r.Text())
 	x.Number = r.Uint()

@@ -2,4 +2,6 @@
 
 package ring
 
-func init() { replication[2] = 101 } // so that the ring changes, too
+import "github.com/weftsync/weft/cluster/internal/format"
+
+func init() { replication[format.Newest] = 101 } // so that the ring changes, too
