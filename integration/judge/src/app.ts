@@ -44,7 +44,7 @@ export function seen(key: string, { _exists, _version, ...fields }: Fields): Fie
 
 export function viewOf(state: Patch): View {
   const live = Object.entries(state).filter(([key, data]) => data._exists !== false && (key === boardKey || kindOf(key) in components))
-  return Object.fromEntries(live.map(([key, data]) => [key, seen(key, { ...data, _exists: true })]))
+  return Object.fromEntries(live.map(([key, data]) => [key, seen(key, { ...(key === boardKey && blankBoard), ...data, _exists: true })]))
 }
 
 export const show = (fields: Fields | undefined) => (fields ? JSON.stringify(fields, Object.keys(fields).sort()) : 'nothing')

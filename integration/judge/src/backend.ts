@@ -60,9 +60,16 @@ export class Backend {
     await this.#must('DELETE', '')
   }
 
-  async copyTo(room: string): Promise<Backend> {
-    await this.#must('POST', '/copy', { to: room })
-    return new Backend(this.site, room)
+  async createFrom(other: Backend) {
+    await other.#must('POST', '/copy', { to: this.room })
+    this.wrote = true
+  }
+
+  /** Copies the room to a new one, whose id ends with n. */
+  async copy(n: number): Promise<Backend> {
+    const other = new Backend(this.site, `${this.room}-copy-${n}`)
+    await other.createFrom(this)
+    return other
   }
 
   /** Restores by the route, or by the command if the server is a release that lacks the route. */

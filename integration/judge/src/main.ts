@@ -71,7 +71,7 @@ async function run(mode: Mode, from: number, to: number): Promise<Story[]> {
 }
 
 function report(mode: Mode, { seed, told, failure }: Story) {
-  console.log(`\nFAILED: ${mode}, seed ${seed}\n${told.map((line) => `  ${line}\n`).join('')}${failure?.message.replace(/^/gm, '  WRONG: ')}`)
+  console.log(`\nFAILED: ${mode}, seed ${seed}\n${told.map((line) => `  ${line}\n`).join('')}${failure?.message.trim().replace(/^/gm, '  WRONG: ')}`)
   const skipped = without.length > 0 ? ` JUDGE_WITHOUT=${without.join()}` : ''
   console.log(`To run it alone, with every frame: make judge JUDGE_MODE=${mode} JUDGE_SEED=${seed} JUDGE_SEEDS=1 JUDGE_TRACE=1${skipped}`)
 }

@@ -5,13 +5,12 @@
 // returns, the later edit wins for every value. So an edit is gone only if no writer that holds it ever returns.
 import { isDeepStrictEqual } from 'node:util'
 import { applyBufferDelta, isBufferDelta } from '@woven-ecs/canvas-store'
-import { boardKey, seen, show } from './app'
+import { blankBoard, boardKey, seen, show } from './app'
 import type { Fields, Patch, View } from './app'
 
 /**
  * A value and the number of the edit that wrote it. That is a range if the value was written at `from` and confirmed
- * at `to`, by a restore that left it alone or by a room that was created anew. A lost edit from in between may
- * come back or not: the guarantees allow both.
+ * at `to`, by a restore or a new room that left it as it was. A lost edit from in between may come back or not.
  */
 interface Write<T = unknown> {
   readonly value: T
@@ -32,6 +31,9 @@ export interface Copy {
 
 export const emptyCopy: Copy = { components: {}, confirmed: 0 }
 
+const always = <T>(value: T): Write<T> => ({ value, from: 0, to: 0 })
+const unsetBoard: Component = { exists: always(true), fields: mapValues(blankBoard, always) }
+
 export function componentOf(copy: Copy, key: string): Component {
   return copy.components[key] ?? { exists: { value: false, from: 0, to: copy.confirmed }, fields: {} }
 }
@@ -42,11 +44,11 @@ function mapValues<A, B>(record: Readonly<Record<string, A>>, f: (value: A, name
 
 const valuesOf = (c: Component): Fields | undefined => (c.exists.value ? mapValues(c.fields, (w) => w.value) : undefined)
 
-/** Returns c after an edit. An update of a component that does not exist has no effect, and a singleton cannot be deleted. */
+/** Returns c after an edit. An update of a component that does not exist has no effect, but a singleton always exists. */
 function edited(key: string, c: Component, data: Fields, edit: number): Component {
   const write = <T>(value: T): Write<T> => ({ value, from: edit, to: edit })
   if (data._exists === false) return key === boardKey ? c : { exists: write(false), fields: {} }
-  if (data._exists !== true && !c.exists.value) return c
+  if (data._exists !== true && !c.exists.value) return key === boardKey ? edited(key, unsetBoard, data, edit) : c
   const fields = mapValues(seen(key, data), (value, name) =>
     write(isBufferDelta(value) ? applyBufferDelta(c.fields[name].value as number[], value) : value),
   )
@@ -132,11 +134,14 @@ export class Model {
     this.#confirm(keys, edit)
   }
 
-  /** The room was deleted and created anew from a file, which holds an earlier copy or has nothing to do with the room. */
-  create(source: Copy | View) {
-    const unrelated = <T>(value: T): Write<T> => ({ value, from: 0, to: 0 })
-    const components = isCopy(source) ? source.components : mapValues(source, (fields) => ({ exists: unrelated(true), fields: mapValues(fields, unrelated) }))
-    this.#confirm(components, ++this.#edits)
+  /** The room was deleted and created anew with a view. If that lacks the singleton, a page that still shows it may bring it back. */
+  create(view: View) {
+    const edit = ++this.#edits
+    const write = <T>(value: T): Write<T> => ({ value, from: edit, to: edit })
+    const components = mapValues(this.#room.components, (c, key) => (c.exists.value ? edited(key, c, { _exists: false }, edit) : c))
+    delete components[boardKey]
+    for (const [key, fields] of Object.entries(view)) components[key] = { exists: write(true), fields: mapValues(fields, write) }
+    this.#confirm(components, edit)
   }
 
   #confirm(components: Copy['components'], edit: number) {
@@ -158,5 +163,3 @@ export class Model {
     this.goBack({ ...this.#room, components })
   }
 }
-
-const isCopy = (source: Copy | View): source is Copy => typeof source.confirmed === 'number'

@@ -154,47 +154,38 @@ const restoreBigInteger: Step = async (story) => {
 
 const copy: Step = async (story) => {
   story.tell('the backend copies the room, and a new page opens the copy')
-  const other = await story.backend.copyTo(`${story.backend.room}-copy-${story.serial()}`)
+  const other = await story.backend.copy(story.serial())
   await story.checkNewPage(other.room)
   await other.delete()
 }
 
-/** Returns a step that deletes the room and creates it again, with what `prepare` returns. */
-function deleteAndCreate(prepare: (story: Story) => Promise<() => Promise<void>> | (() => Promise<void>)): Step {
-  return async (story) => {
-    const create = await prepare(story)
-    const online = await story.disconnect()
-    await story.backend.delete()
-    await create()
-    await story.check()
-    await story.bringBackMost(online)
-  }
+/** Deletes the room, and lets `create` make it again with `view`. */
+async function recreate(story: Story, view: View, create: () => Promise<unknown>) {
+  const online = await story.disconnect()
+  await story.backend.delete()
+  await create()
+  story.model.create(view)
+  await story.check()
+  await story.bringBackMost(online)
 }
 
-const createFromTemplate = deleteAndCreate((story) => async () => {
-  const empty = story.random.oneIn(2)
-  story.tell(`the backend deletes the room and creates it ${empty ? 'empty' : 'from the template'}`)
-  await story.backend.create(empty ? undefined : { timestamp: 1, state: template })
-  story.model.create(empty ? {} : viewOf(template))
-})
+const createEmpty: Step = (story) => {
+  story.tell('the backend deletes the room and creates it empty')
+  return recreate(story, {}, () => story.backend.create())
+}
 
-const createFromSnapshot = deleteAndCreate((story) => async () => {
-  const { snapshot, copy } = story.random.pick(story.moments)!
+const createFromSnapshot: Step = (story) => {
+  const snapshot = story.random.oneIn(3) ? { timestamp: 1, state: template } : story.random.pick(story.moments)!.snapshot
   story.tell(`the backend deletes the room and creates it from the document of timestamp ${snapshot.timestamp}`)
-  await story.backend.create(snapshot)
-  story.model.create(copy)
-})
+  return recreate(story, viewOf(snapshot.state), () => story.backend.create(snapshot))
+}
 
-const createFromCopy = deleteAndCreate(async (story) => {
+const createFromCopy: Step = async (story) => {
   story.tell('the backend copies the room, deletes it and copies it back')
-  const other = await story.backend.copyTo(`${story.backend.room}-copy-${story.serial()}`)
-  return async () => {
-    await other.copyTo(story.backend.room)
-    await other.delete()
-    story.backend.wrote = true
-    story.model.create(story.model.room)
-  }
-})
+  const other = await story.backend.copy(story.serial())
+  await recreate(story, documentOf(story), () => story.backend.createFrom(other))
+  await other.delete()
+}
 
 const follow: Step = (story) => {
   story.tell('the follower opens the change stream, unless it is open')
@@ -222,7 +213,7 @@ export const steps: Record<string, [number, Step]> = {
   restore: [6, restore],
   restoreBigInteger: [1, restoreBigInteger],
   copy: [2, copy],
-  createFromTemplate: [1, createFromTemplate],
+  createEmpty: [1, createEmpty],
   createFromSnapshot: [1, createFromSnapshot],
   createFromCopy: [1, createFromCopy],
   follow: [6, follow],
