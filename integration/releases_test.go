@@ -28,6 +28,7 @@ func TestStoresOfReleases(t *testing.T) {
 	}{
 		{"b0cd30d", "data.tar.gz", serveFolder},
 		{"b0cd30d", "data.tar.gz", serveExport},
+		{"b0cd30d", "data-renamed.tar.gz", serveUndone},
 		{"97a0a69", "data.tar.gz", serveFolder},
 		{"97a0a69", "redis-clean.rdb", serveRedis},
 		{"97a0a69", "redis-killed.rdb", serveRedis},
@@ -64,6 +65,12 @@ func serveFolder(t *testing.T, archive string) *server { return startWeft(t, unp
 func serveExport(t *testing.T, archive string) *server {
 	dir := t.TempDir()
 	mustRun(t, need(t, weftBinary), "export", "--data-dir", unpack(t, archive), "--dir", dir)
+	return startWeft(t, dir)
+}
+
+func serveUndone(t *testing.T, archive string) *server {
+	dir := unpack(t, archive)
+	mustRun(t, need(t, weftBinary), "undo-renames", dir)
 	return startWeft(t, dir)
 }
 

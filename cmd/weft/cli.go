@@ -54,7 +54,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	err := p.dispatch(ctx, args[1:], slices.Concat(
 		[]command{p.serve(), p.configCheck(), p.configPrint(), p.configReference()},
 		p.overAPI(),
-		[]command{p.token(), p.keysNew(), p.canary(), p.doctor(), p.load(), p.version()},
+		[]command{p.token(), p.keysNew(), p.canary(), p.doctor(), p.undoRenames(), p.load(), p.version()},
 	))
 	if err != nil && !errors.Is(err, errReported) {
 		fmt.Fprintf(p.stderr, "weft: %s\n", strings.ReplaceAll(err.Error(), "\n", "; "))

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 
@@ -40,4 +42,22 @@ func (s openStorage) close() error {
 		return nil
 	}
 	return s.closer.Close()
+}
+
+func (p *program) undoRenames() command {
+	var table settings.Table
+	return command{name: "undo-renames", args: "FOLDER", usage: "undo the renaming of files that took place when a data folder was first opened", table: table, run: func(_ context.Context, sources settings.Sources) error {
+		dirs, problems := table.Read(sources)
+		if err := first(problems); err != nil {
+			return err
+		}
+		if len(dirs) != 1 {
+			return settings.Misused("a folder is required: weft undo-renames FOLDER")
+		}
+		notes, err := store.UndoRenames(dirs[0])
+		for _, note := range notes {
+			fmt.Fprintln(p.stdout, note)
+		}
+		return err
+	}}
 }
