@@ -29,6 +29,8 @@ func TestStoresOfReleases(t *testing.T) {
 		{"b0cd30d", "data.tar.gz", serveFolder},
 		{"b0cd30d", "data.tar.gz", serveExport},
 		{"b0cd30d", "data-renamed.tar.gz", serveUndone},
+		{"b0cd30d", "redis-clean.rdb", serveRedis},
+		{"b0cd30d", "redis-killed.rdb", serveRedis},
 		{"97a0a69", "data.tar.gz", serveFolder},
 		{"97a0a69", "redis-clean.rdb", serveRedis},
 		{"97a0a69", "redis-killed.rdb", serveRedis},

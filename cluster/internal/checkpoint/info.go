@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,12 +41,13 @@ func decodeInfo(text string) (info room.Info, ok bool) {
 }
 
 // Infos returns the summaries from the rooms' checkpoints, by room id. rooms maps ids to
-// partitions. Rooms that do not exist are omitted.
+// partitions. Rooms that do not exist are omitted. A checkpoint without a summary, such as one that
+// could not be migrated, gets an empty one: its room must not seem to be missing.
 func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]room.Info, error) {
 	pipe := r.client.Pipeline()
 	cmds := map[string]*redis.SliceCmd{}
 	for id, partition := range rooms {
-		cmds[id] = pipe.HMGet(ctx, r.key(partition, "r:"+id), "info", "timestamp")
+		cmds[id] = pipe.HMGet(ctx, r.key(partition, "r:"+id), "info", "timestamp", "id")
 	}
 	if len(cmds) == 0 {
 		return nil, nil
@@ -55,7 +57,11 @@ func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]roo
 	}
 	infos := map[string]room.Info{}
 	for id, cmd := range cmds {
-		text, _ := cmd.Val()[0].(string)
+		text, summarized := cmd.Val()[0].(string)
+		if !summarized && cmp.Or(cmd.Val()...) != nil {
+			infos[id] = room.Info{ID: id}
+			continue
+		}
 		timestamp, _ := cmd.Val()[1].(string)
 		info, ok := decodeInfo(text)
 		if _, err := fmt.Sscan(timestamp, &info.Timestamp); ok && err == nil {
