@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/integration/docker/faults"
+	"github.com/weftsync/weft/internal/program"
 )
 
 // faultCluster runs Redis in a container and Weft nodes as processes. Each node has one proxy to
@@ -25,6 +26,9 @@ type faultCluster struct {
 	nodes  []*faultNode
 	args   []string
 	random *rand.Rand
+	// proxyPeers makes the peer ports go through the gossip's proxy too. The proxy accepts connections
+	// for a dead node, so no death can be proved.
+	proxyPeers bool
 
 	load      *faults.Load
 	loadConf  faults.LoadConfig
@@ -36,7 +40,12 @@ type faultNode struct {
 	*faults.Node
 	proxy     *faults.RedisProxy // nil if not proxied
 	advertise string
+
+	peerListen, peerAdvertise string
 }
+
+// peerPort is the name of the node's peer port in the gossip's proxy.
+func (n *faultNode) peerPort() string { return n.Name + " peer" }
 
 // settling limits how long a cluster may take to settle after a fault.
 const settling = 90 * time.Second
@@ -116,7 +125,7 @@ func (c *faultCluster) add(t *testing.T, name string) *faultNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &faultNode{Node: node}
+	n := &faultNode{Node: node, peerListen: loopback + ":0", peerAdvertise: loopback}
 	if c.redis != nil {
 		if n.proxy, err = faults.NewRedisProxy(c.redis.addr(redisPort)); err != nil {
 			t.Fatal(err)
@@ -125,6 +134,14 @@ func (c *faultCluster) add(t *testing.T, name string) *faultNode {
 	}
 	if n.advertise, err = c.gossip.Add(name, node.Gossip); err != nil {
 		t.Fatal(err)
+	}
+	if c.proxyPeers {
+		if n.peerListen, err = program.FreeAddr(); err != nil {
+			t.Fatal(err)
+		}
+		if n.peerAdvertise, err = c.gossip.Add(n.peerPort(), n.peerListen); err != nil {
+			t.Fatal(err)
+		}
 	}
 	c.nodes = append(c.nodes, n)
 	t.Cleanup(func() {
@@ -152,7 +169,7 @@ func (c *faultCluster) start(t *testing.T, n *faultNode) {
 		"--dev", "--node-name", n.Name,
 		"--redis-url", url,
 		"--gossip-listen", n.Gossip, "--gossip-advertise", n.advertise,
-		"--peer-listen", loopback + ":0", "--peer-advertise", loopback,
+		"--peer-listen", n.peerListen, "--peer-advertise", n.peerAdvertise,
 		"--join", strings.Join(join, ","),
 	}, c.args...)...)
 	if err := n.Start(); err != nil {

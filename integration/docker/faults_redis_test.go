@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/integration/docker/faults"
 )
@@ -75,6 +78,54 @@ func faultReplica(t *testing.T, r *report) {
 	r.note(t, "sockets closed", closed)
 }
 
+// Redis fails over behind one address, and loses nothing. Open connections stay with the old master,
+// which becomes a replica and then falls behind. When a node dies, the others must not load its
+// rooms from there.
+func faultDemoted(t *testing.T, r *report) {
+	c := startFaultCluster(t)
+	old, successor := c.redis.Client(), startReplica(t, c.redis)
+	c.begin(t, c.usualLoad(t))
+	c.pass(t, 2*time.Second)
+	from := c.load.Since()
+	if err := old.Do(t.Context(), "failover").Err(); err != nil {
+		t.Fatal(err)
+	}
+	waitFor(t, "the failover to finish", func() bool {
+		info, err := old.InfoMap(t.Context(), "replication").Result()
+		return err == nil && info["Replication"]["role"] == "slave" && info["Replication"]["master_failover_state"] == "no-failover"
+	})
+	for _, n := range c.nodes {
+		n.proxy.Repoint(successor.addr(redisPort))
+	}
+	moved := c.load.Since()
+	c.watch(successor.Client())
+	if err := old.ReplicaOf(t.Context(), "127.0.0.1", "1").Err(); err != nil { // nothing listens there
+		t.Fatal(err)
+	}
+	c.pass(t, lasts(t, 5*time.Second, 20*time.Second))
+	r.none(t, "nodes' connections left on the old master", connectionsOfNodes(t, old))
+
+	n := c.ownerOf(t, faults.RoomName("", 0))
+	owned, killed := c.partitionsOf(n), c.load.Since()
+	n.Kill()
+	c.takeover(t, n, owned, killed)
+	c.pass(t, 2*time.Second)
+	c.restart(t, n, killed)
+	run := c.finish(t, r)
+	r.note(t, "the failover took", moved-from)
+	r.within(t, "until all was acked that had waited for the address to move", max(0, faults.LastAck(run.Recordings, moved)-moved), 3*time.Second)
+}
+
+// connectionsOfNodes counts a server's connections that use RESP2, as nodes do and the tests do not.
+func connectionsOfNodes(t *testing.T, server *redis.Client) int {
+	t.Helper()
+	list, err := server.ClientList(t.Context()).Result()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Count(list, " resp=2")
+}
+
 // appended returns the total number of log entries appended, according to the nodes.
 func (c *faultCluster) appended(t *testing.T) int {
 	t.Helper()
@@ -132,6 +183,41 @@ func faultIsolatedFromGossip(t *testing.T, r *report) {
 	w := faults.WaitsDuring(run.Recordings, []faults.Window{{From: from, To: to, Node: "nobody"}})
 	r.note(t, "wait for an ack during the cut, p99", w.Percentile(99))
 	r.note(t, "wait for an ack during the cut, max", w.Max())
+}
+
+// All packets between the nodes are dropped, but all nodes still reach Redis. Outputs take the way
+// through Redis instead.
+func faultNodesApart(t *testing.T, r *report) {
+	server := startRedis(t)
+	c := (&faultCluster{redis: server, client: server.Client(), proxyPeers: true}).startAll(t)
+	c.awaitRest(t)
+	c.begin(t, c.usualLoad(t))
+	emitted := func() int { return c.metric(t, "weft_cluster_emitted_total") }
+	var cuts []faults.Window
+	for range times(t, 1, 3) {
+		waitFor(t, "the nodes to find each other", func() bool { return c.members(t, clusterSize, clusterSize, nil) })
+		waitFor(t, "all outputs to go over links", func() bool {
+			before := emitted()
+			c.pass(t, 500*time.Millisecond)
+			return emitted() == before
+		})
+		from, before := c.load.Since(), emitted()
+		for _, n := range c.nodes {
+			c.gossip.Sever(n.peerPort())
+			c.gossip.Sever(n.Name)
+		}
+		waitFor(t, "outputs to go through Redis", func() bool { return emitted() > before })
+		c.pass(t, lasts(t, 3*time.Second, 15*time.Second))
+		cuts = append(cuts, faults.Window{From: from, To: c.load.Since(), Node: "nobody"})
+		for _, n := range c.nodes {
+			c.gossip.Heal(n.peerPort())
+			c.gossip.Heal(n.Name)
+		}
+	}
+	run := c.finish(t, r)
+	w := faults.WaitsDuring(run.Recordings, cuts)
+	r.note(t, "wait for an ack during the cut, p50", w.Percentile(50))
+	r.within(t, "wait for an ack during the cut, max", w.Max(), 2*time.Second) // one lease period
 }
 
 // members reports whether the member count is one on node n and others on every other node.

@@ -95,6 +95,10 @@ func (p *RedisProxy) Redirect(target string) {
 	}
 }
 
+// Repoint sends new connections to another Redis, as a DNS name or a Kubernetes Service does. Open
+// connections stay where they are.
+func (p *RedisProxy) Repoint(target string) { p.set(func() { p.target = target }) }
+
 // Close stops the proxy and closes all connections.
 func (p *RedisProxy) Close() {
 	p.mu.Lock()
