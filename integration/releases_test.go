@@ -192,3 +192,30 @@ func existing(state map[string]any) map[string]any {
 	maps.DeleteFunc(state, func(_ string, v any) bool { return v.(map[string]any)["_exists"] == false })
 	return state
 }
+
+// A server that is started on an export or on a copy of its folder cannot know what the original
+// went on to issue.
+func TestBackupServedAsAFolderRepeatsNoTimestamp(t *testing.T) {
+	t.Parallel()
+	dir, export, copied := t.TempDir(), t.TempDir(), t.TempDir()
+	edit := func(dir string) float64 {
+		s := startWeft(t, dir)
+		defer s.stop(t)
+		c := join(t, s, "r", "c")
+		defer c.leave()
+		return c.mustPatch(t, "m", `[{"k/A":{"_exists":true}}]`)
+	}
+	edit(dir)
+	for range 2 {
+		mustRun(t, need(t, weftBinary), "export", "--data-dir", dir, "--dir", export)
+	}
+	mustRun(t, "cp", "-Rp", dir+"/.", copied)
+	if got := edit(dir); got != 2 {
+		t.Errorf("after a clean restart the second edit has timestamp %v", got)
+	}
+	for name, backup := range map[string]string{"export": export, "copy": copied} {
+		if got := edit(backup); got <= 2 {
+			t.Errorf("the %s issues %v again", name, got)
+		}
+	}
+}
