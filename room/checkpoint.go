@@ -33,6 +33,8 @@ type SessionState struct {
 // LaterState is part of a session's state. A checkpoint stores it as JSON, unless the first releases
 // must be able to read that checkpoint. Its members are replaced, never changed in place.
 type LaterState struct {
+	// Holds is set once the room keeps track of what the session holds.
+	Holds *Holds `json:"holds,omitempty"`
 	// Resync is set while the session owes the answer to a resync.
 	Resync *Resync `json:"resync,omitempty"`
 }
@@ -52,6 +54,7 @@ func (s *State) Checkpoint() []SessionState {
 			x := SessionState{ID: id, Client: c.id, Grant: s.sessions[id].grant.whole(), Presence: presence}
 			x.ExcessBytes, x.Suppressed, x.Stale = s.sessions[id].excessBytes, s.sessions[id].suppressed, s.sessions[id].stale
 			x.Later = s.sessions[id].later
+			x.Later.Holds = s.sessions[id].holds.checkpoint()
 			if keys := s.sessions[id].keys; keys != nil {
 				x.Keys = append([]string{}, slices.Sorted(maps.Keys(keys))...)
 			}
@@ -82,6 +85,7 @@ func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *S
 		session := s.enter(x.ID, x.Client, x.Grant)
 		session.excessBytes, session.suppressed, session.stale = x.ExcessBytes, x.Suppressed, x.Stale
 		session.later = x.Later
+		session.later.Holds, session.holds = nil, s.restoreHolds(x.Later.Holds)
 		if c := session.client; x.Presence != nil {
 			c.presence = restorePresence(parser, x.Presence)
 			s.present = append(s.present, c)

@@ -158,3 +158,40 @@ func (s *State) withhold(x *session, key string) bool {
 	}
 	return true
 }
+
+// Holds is a session's presence keys and the deletions that wait for their release, as stored in a
+// checkpoint. Keys are canonical JSON strings, in order.
+type Holds struct {
+	Keys       []string `json:"keys,omitempty"`
+	Withheld   []string `json:"withheld,omitempty"`
+	Overflowed bool     `json:"overflowed,omitempty"` // there were more keys than these
+}
+
+func (h *holds) checkpoint() *Holds {
+	if h == nil {
+		return nil
+	}
+	stored := &Holds{Keys: slices.Sorted(maps.Keys(h.keys)), Overflowed: h.overflowed}
+	for _, e := range h.entities {
+		stored.Withheld = slices.AppendSeq(stored.Withheld, maps.Keys(e.withheld))
+	}
+	slices.Sort(stored.Withheld)
+	return stored
+}
+
+func (s *State) restoreHolds(stored *Holds) *holds {
+	if stored == nil {
+		return nil
+	}
+	h := newHolds()
+	h.overflowed = stored.Overflowed
+	for _, key := range stored.Keys {
+		s.keepHold(h, key)
+	}
+	for _, key := range stored.Withheld {
+		if entity, _ := entityOf(key); h.entities[entity] != nil {
+			s.keepWithheld(h, h.entities[entity], key)
+		}
+	}
+	return h
+}

@@ -80,6 +80,22 @@ func TestOnlyDeletionsWait(t *testing.T) {
 	}
 }
 
+func TestWithheldDeletionsSurviveACheckpoint(t *testing.T) {
+	s := stateWith(map[string]Permission{"r": ReadOnly})
+	says(t, s, "r", patchWith(drawn, selected))
+	_, size := s.Memory()
+	s = RestoreState(s.doc.Snapshot(), s.Checkpoint(), Limits{})
+	if _, restored := s.Memory(); restored != size {
+		t.Errorf("the holds took %d bytes and now take %d", size, restored)
+	}
+	if got := says(t, s, "r", patchWith(`"documentPatches":[{"n/block":{"x":1}}]`)); strings.Contains(got, "n/block") {
+		t.Errorf("while it was held: %s", got)
+	}
+	if got := says(t, s, "r", patchWith(released)); !strings.Contains(got, erased) {
+		t.Errorf("after the release: %s", got)
+	}
+}
+
 func TestHoldsAreBounded(t *testing.T) {
 	s := NewState(nil, Limits{})
 	var keys []string
