@@ -54,7 +54,7 @@ func (m *Manager) Export(ctx context.Context, id string) (*Snapshot, error) {
 func Export(ctx context.Context, h Host, id string, ask func(context.Context, string, *Request) (*Answer, error)) (*Snapshot, error) {
 	a, err := ask(ctx, id, &Request{Kind: AskRead, Whole: true})
 	if errors.Is(err, ErrNoRoom) && a.Detail == "" {
-		return nil, errOldOwner
+		return nil, fmt.Errorf("%w, and those cannot export a deleted room", ErrUpgrading)
 	}
 	if err != nil {
 		return nil, err
@@ -65,8 +65,6 @@ func Export(ctx context.Context, h Host, id string, ask func(context.Context, st
 	bans, err := h.Bans(ctx, id)
 	return a.Snapshot.withRecord(Record{Created: true}).WithBans(bans), err
 }
-
-var errOldOwner = errors.New("the room's owner runs an earlier version, which cannot export a deleted room: finish the upgrade")
 
 // export answers a read of the whole room. The record is never empty; see [Export].
 func (s *State) export(a *Answer, now int64) {

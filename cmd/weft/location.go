@@ -9,10 +9,12 @@ import (
 	"math"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/cluster"
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
@@ -111,9 +113,8 @@ func hopeless(err error) bool {
 	return errors.Is(err, client.ErrUnreachable) || errors.Is(err, store.ErrFolderGone) || errors.Is(err, room.ErrClosed)
 }
 
-// rooms opens the place for writing or, in a dry run, for inspection. The caller must call close;
-// only then is everything saved.
-func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (r transfer.Rooms, close func() error, err error) {
+// rooms opens the place for writing or, in a dry run, for inspection. The caller must call close.
+func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
 	switch {
 	case p.dataDir != "" && dryRun:
 		return lookInto(p.dataDir)
@@ -122,7 +123,11 @@ func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (r tra
 	case p.redis != nil:
 		return p.joinAlone(ctx, stderr)
 	}
-	return &p.Client, func() error { return nil }, nil
+	p.Outdated = sync.OnceFunc(func() {
+		fmt.Fprintln(stderr, "weft: the server runs an earlier version, which does not list deleted or unreadable rooms: "+
+			"if it has any, they are left out. To include them, stop it and export its storage")
+	})
+	return transfer.Destination{Rooms: &p.Client, Revocations: p.Revocations()}, func() error { return nil }, nil
 }
 
 // source opens the place for reading.
@@ -130,11 +135,8 @@ func (p *place) source(ctx context.Context, stderr io.Writer) (from transfer.Sou
 	if p.dataDir != "" {
 		return openSource(p.dataDir, stderr)
 	}
-	r, close, err := p.rooms(ctx, false, stderr)
-	if err != nil {
-		return from, nil, err
-	}
-	return transfer.FromRooms(ctx, r), close, nil
+	at, close, err := p.rooms(ctx, false, stderr)
+	return transfer.Source{Exporter: at.Rooms, Revocations: at.Revocations}, close, err
 }
 
 // openSource opens a folder read-only.
@@ -160,22 +162,29 @@ func inUse(err error) error {
 // readOnly is a folder that rejects saves.
 type readOnly struct{ *store.Folder }
 
+func (r readOnly) Load(ctx context.Context, id string) (*room.Snapshot, error) {
+	return r.LoadStored(ctx, id)
+}
+
 func (readOnly) Save(context.Context, string, *room.Snapshot) error {
 	return errors.New("changes are not allowed")
 }
 
 // lookInto opens a folder to see which rooms it has. It need not exist.
-func lookInto(dir string) (transfer.Rooms, func() error, error) {
-	config, closeFolder := room.Config{IdleTimeout: forget}, func() error { return nil }
+func lookInto(dir string) (to transfer.Destination, close func() error, err error) {
+	config, closeFolder := room.Config{IdleTimeout: forget, Limits: unlimited()}, func() error { return nil }
+	to.Revocations = revoke.New(nil)
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		folder, err := store.OpenFolder(dir)
 		if err != nil {
-			return nil, nil, inUse(err)
+			return to, nil, inUse(err)
 		}
 		config.Storage, closeFolder = readOnly{folder}, folder.Close
+		to.Revocations = transfer.FromFolder(folder).Revocations
 	}
 	rooms := room.NewManager(config)
-	return rooms, func() error {
+	to.Rooms = rooms
+	return to, func() error {
 		return errors.Join(rooms.CloseAll(context.Background(), protocol.CloseNormal), closeFolder())
 	}, nil
 }
@@ -185,25 +194,6 @@ func unlimited() room.Limits {
 	return room.Limits{Limits: protocol.Limits{MaxMessageBytes: math.MaxInt32, MaxBufferLength: math.MaxInt32}, MaxDocumentBytes: math.MaxInt32}
 }
 
-// flushing wraps a folder's rooms to save after every write.
-type flushing struct{ *room.Manager }
-
-func (f flushing) Create(ctx context.Context, id string, s *room.Snapshot) (room.Info, error) {
-	info, err := f.Manager.Create(ctx, id, s)
-	if err != nil {
-		return info, err
-	}
-	return info, f.Flush(ctx, id)
-}
-
-func (f flushing) Write(ctx context.Context, id string, w room.Write) (int64, error) {
-	timestamp, err := f.Manager.Write(ctx, id, w)
-	if err != nil {
-		return 0, err
-	}
-	return timestamp, f.Flush(ctx, id)
-}
-
 const (
 	// forget is how long a room stays in memory after it is written.
 	forget = time.Millisecond
@@ -211,16 +201,16 @@ const (
 	closeTimeout = 30 * time.Second
 )
 
-func openFolder(dir string, stderr io.Writer) (transfer.Rooms, func() error, error) {
+func openFolder(dir string, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
 	files, err := store.NewFile(dir)
 	if err != nil {
-		return nil, nil, inUse(err)
+		return to, nil, inUse(err)
 	}
 	for _, note := range files.Notes() {
 		fmt.Fprintf(stderr, "weft: %s\n", note)
 	}
 	rooms := room.NewManager(room.Config{Storage: files, IdleTimeout: forget, Limits: unlimited()})
-	return flushing{rooms}, func() error {
+	return transfer.Destination{Rooms: rooms, Revocations: revoke.New(files)}, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
 		err := rooms.CloseAll(ctx, protocol.CloseNormal)
@@ -233,7 +223,7 @@ func openFolder(dir string, stderr io.Writer) (transfer.Rooms, func() error, err
 
 // joinAlone makes this process the cluster's only node for the duration of the command, so that it
 // reads the data in Redis exactly as a node would.
-func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (transfer.Rooms, func() error, error) {
+func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
 	redis.SetLogger(discardRedisLog{})
 	starting, onWait, cancel := joinTimeout(ctx, closeTimeout, func(why error) {
 		if errors.Is(why, cluster.ErrMigrating) {
@@ -243,14 +233,14 @@ func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (transfer.Rooms
 	defer cancel()
 	names, err := cluster.Living(starting, p.redis, p.cluster.Prefix)
 	if err != nil {
-		return nil, nil, err
+		return to, nil, err
 	}
 	if len(names) > 0 {
-		return nil, nil, fmt.Errorf("this Redis is in use by running nodes, such as %s: use their API (--api-url), or stop them first", names[0])
+		return to, nil, fmt.Errorf("this Redis is in use by running nodes, such as %s: use their API (--api-url), or stop them first", names[0])
 	}
 	remarks, err := cluster.ExamineLayout(starting, p.redis, p.cluster.Prefix)
 	if err != nil {
-		return nil, nil, err
+		return to, nil, err
 	}
 	for _, r := range remarks {
 		if !r.Unfit { // Join fails with those
@@ -263,9 +253,9 @@ func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (transfer.Rooms
 	c.Limits, c.RoomIdleTimeout = unlimited(), forget
 	node, err := cluster.Join(starting, c)
 	if err != nil {
-		return nil, nil, err
+		return to, nil, err
 	}
-	return node, func() error {
+	return transfer.Destination{Rooms: node, Revocations: revoke.New(node)}, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
 		return node.Leave(ctx, protocol.CloseRestart)

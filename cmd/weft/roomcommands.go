@@ -199,11 +199,13 @@ func (p *program) restore() command {
 	var (
 		to     place
 		file   string
+		dryRun bool
 		asJSON bool
 	)
 	table := append(settings.Table{{Settings: []*settings.Setting{
 		{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: "document as weft export writes it; - for standard input"},
-		jsonSwitch(&asJSON, "print the document's timestamp as JSON"),
+		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&dryRun), Default: "false", Usage: "change nothing, and report how many components would be created, changed and deleted"},
+		jsonSwitch(&asJSON, "print the document's timestamp and the numbers of components as JSON"),
 	}}}, to.groups()...)
 	return command{name: "restore", args: "ROOM", usage: "restore a room's document from a file, as edits that all clients see and that reconnecting clients do not undo", table: table, run: func(ctx context.Context, from settings.Sources) (err error) {
 		args, problems := table.Read(from)
@@ -218,29 +220,37 @@ func (p *program) restore() command {
 		if err != nil {
 			return fmt.Errorf("the file is not a valid room document: %w", err)
 		}
-		rooms, close, err := to.rooms(ctx, false, p.stderr)
+		at, close, err := to.rooms(ctx, dryRun, p.stderr)
 		if err != nil {
 			return err
 		}
 		defer func() { err = also(err, close()) }()
-		result, timestamp, err := transfer.Restore(ctx, rooms, args[0], s)
-		if err != nil {
-			return err
+		result, done, err := transfer.Restore(ctx, at.Rooms, args[0], room.Restore{Document: s, DryRun: dryRun})
+		switch {
+		case err != nil:
+		case asJSON:
+			text, _ := json.Marshal(done) // numbers cannot fail
+			err = p.writeBody(text)
+		case dryRun:
+			_, err = fmt.Fprintf(p.stdout, "nothing was changed; room %s would be %s; components: %d created, %d changed, %d deleted\n",
+				printable(args[0]), result, done.Created, done.Changed, done.Deleted)
+		default:
+			_, err = fmt.Fprintf(p.stdout, "room %s is %s, at timestamp %d\n", printable(args[0]), result, done.Timestamp)
 		}
-		if asJSON {
-			return p.writeBody(fmt.Appendf(nil, `{"timestamp":%d}`, timestamp))
-		}
-		_, err = fmt.Fprintf(p.stdout, "room %s is %s, at timestamp %d\n", printable(args[0]), result, timestamp)
 		return err
 	}}
 }
 
-// readDocument parses a file to restore from. It rejects a file without a document, which would
-// delete everything.
+// readDocument parses a file to restore from. It rejects a file without a document, or that of a
+// deleted room, which would delete everything.
 func readDocument(text []byte) (*room.Snapshot, error) {
 	var has struct{ State *json.RawMessage }
 	if json.Unmarshal(text, &has) == nil && has.State == nil {
 		return nil, errors.New(`there is no member "state"`)
 	}
-	return room.ParseSnapshot(text)
+	s, err := room.ParseSnapshot(text)
+	if err == nil && (s.Deleted() || s.OnlyBans()) {
+		return nil, errors.New("its room was deleted or never existed: use an earlier export")
+	}
+	return s, err
 }

@@ -24,7 +24,7 @@ func (p *program) export() command {
 		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "output folder, created if missing, with one file per room in the format of `weft serve --data-dir`. Existing files of exported rooms are replaced"},
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}}}, from.groups()...)
-	return command{name: "export", args: "[ROOM…]", usage: "write rooms to files, all if none are named", table: table, run: func(ctx context.Context, sources settings.Sources) (err error) {
+	return command{name: "export", args: "[ROOM…]", usage: "write rooms, with their bans, to files; if none are named, all rooms, deletions and revocations", table: table, run: func(ctx context.Context, sources settings.Sources) (err error) {
 		ids, problems := table.Read(sources)
 		if err := cmp.Or(first(problems), from.check()); err != nil {
 			return err
@@ -37,16 +37,17 @@ func (p *program) export() command {
 			return err
 		}
 		defer func() { err = also(err, close()) }()
-		if len(ids) > 0 {
-			source.IDs = transfer.These(ids)
-		}
 		to, err := store.NewFile(dir)
 		if err != nil {
 			return inUse(err)
 		}
-		defer func() { err = also(err, to.Close()) }()
 		t := p.newTally(asJSON, false)
-		return t.end(t.job().Export(ctx, source, to))
+		job := t.job()
+		err = errors.Join(job.Export(ctx, source, ids, to), to.Close())
+		if err == nil && len(ids) == 0 {
+			err = job.Leftovers(ctx, dir)
+		}
+		return t.end(err)
 	}}
 }
 
@@ -61,12 +62,12 @@ func (p *program) imports() command {
 		{Name: "if-exists", FlagOnly: true, Kind: settings.Choice(&ifExists, "skip", "fail", "restore"), Default: "fail",
 			Usage: "what to do with a room that already exists: skip it; leave it and report a failure; or restore its document from the file, as edits that all its clients see"},
 		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&o.DryRun), Default: "false", Usage: "change nothing, and report what would happen to each room"},
-		{Name: "verify", FlagOnly: true, Kind: settings.Switch(&o.Verify), Default: "false", Usage: "read back what was written, and compare it with the file"},
+		{Name: "verify", FlagOnly: true, Kind: settings.Switch(&o.Verify), Default: "false", Usage: "read back each room that is not skipped, and fail if its content differs from its file"},
 		{Name: "resume", FlagOnly: true, Kind: settings.Switch(&o.Resume), Default: "false",
-			Usage: "resume an interrupted import: rooms already imported from their files count as done, even if edited since"},
+			Usage: "resume an interrupted import: rooms already imported from their files count as done, even if edited since. With --if-exists restore, every room that differs from its file is restored"},
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}}}, to.groups()...)
-	return command{name: "import", args: "FOLDER", usage: "import all rooms from a data folder written by Weft or the published server", table: table, run: func(ctx context.Context, sources settings.Sources) (err error) {
+	return command{name: "import", args: "FOLDER", usage: "import an export, or a data folder written by Weft or the published server", table: table, run: func(ctx context.Context, sources settings.Sources) (err error) {
 		dirs, problems := table.Read(sources)
 		if err := cmp.Or(first(problems), to.check()); err != nil {
 			return err
@@ -102,6 +103,10 @@ type tally struct {
 	progress *progress
 	count    map[transfer.Result]int
 	rooms    []outcome
+
+	revocations int
+	revoked     transfer.Result // what was done with the revocations
+	errors      []string        // failures that are not about one of the rooms
 }
 
 // outcome is one room's result in the JSON output.
@@ -115,7 +120,18 @@ func (p *program) newTally(asJSON, dryRun bool) *tally {
 	return &tally{p: p, asJSON: asJSON, dryRun: dryRun, progress: newProgress(p.stderr), count: map[transfer.Result]int{}, rooms: []outcome{}}
 }
 
-func (t *tally) job() *transfer.Job { return &transfer.Job{Each: t.each, Hopeless: hopeless} }
+func (t *tally) job() *transfer.Job {
+	return &transfer.Job{
+		Each: t.each, Trouble: t.trouble, Hopeless: hopeless,
+		Revocations: func(n int, result transfer.Result) { t.revocations, t.revoked = n, result },
+	}
+}
+
+func (t *tally) trouble(err error) {
+	t.progress.clear()
+	t.errors = append(t.errors, oneLine(err))
+	fmt.Fprintf(t.p.stderr, "weft: %s\n", oneLine(err))
+}
 
 func (t *tally) each(id string, result transfer.Result, err error) {
 	t.count[result]++
@@ -134,7 +150,7 @@ func (t *tally) each(id string, result transfer.Result, err error) {
 // sum summarizes the number of rooms per result.
 func (t *tally) sum() string {
 	var parts []string
-	for _, r := range []transfer.Result{transfer.Exported, transfer.Created, transfer.Restored, transfer.Unchanged, transfer.Skipped, transfer.Failed} {
+	for _, r := range []transfer.Result{transfer.Exported, transfer.Created, transfer.Restored, transfer.Deleted, transfer.Unchanged, transfer.Skipped, transfer.Failed} {
 		if n := t.count[r]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, r))
 		}
@@ -145,7 +161,7 @@ func (t *tally) sum() string {
 	return "rooms: " + strings.Join(parts, ", ")
 }
 
-// end prints the final report. It returns an error if some rooms failed or were not attempted.
+// end prints the final report. It returns an error if anything failed or was not attempted.
 func (t *tally) end(err error) error {
 	t.progress.clear()
 	slices.SortFunc(t.rooms, func(a, b outcome) int { return strings.Compare(a.Room, b.Room) })
@@ -153,7 +169,11 @@ func (t *tally) end(err error) error {
 		e := json.NewEncoder(t.p.stdout)
 		e.SetEscapeHTML(false)
 		e.SetIndent("", "  ")
-		if wrong := e.Encode(map[string][]outcome{"rooms": t.rooms}); wrong != nil {
+		if wrong := e.Encode(struct {
+			Rooms       []outcome `json:"rooms"`
+			Revocations int       `json:"revocations,omitempty"`
+			Errors      []string  `json:"errors,omitempty"`
+		}{t.rooms, t.revocations, t.errors}); wrong != nil {
 			return wrong
 		}
 	} else {
@@ -161,6 +181,9 @@ func (t *tally) end(err error) error {
 			fmt.Fprintf(t.p.stdout, "%-10s%s\n", r.Result, printable(r.Room))
 		}
 		sum := t.sum()
+		if t.revocations > 0 {
+			sum += fmt.Sprintf("; revocations: %d %s", t.revocations, t.revoked)
+		}
 		if t.dryRun {
 			sum = "nothing was changed; " + strings.Replace(sum, "rooms:", "expected result:", 1)
 		}
@@ -169,7 +192,7 @@ func (t *tally) end(err error) error {
 	if err != nil {
 		return fmt.Errorf("not all rooms were processed: %w", err)
 	}
-	if t.count[transfer.Failed] > 0 {
+	if t.count[transfer.Failed] > 0 || len(t.errors) > 0 {
 		return errReported
 	}
 	return nil

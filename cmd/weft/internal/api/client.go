@@ -19,6 +19,9 @@ import (
 type Client struct {
 	URL string // such as http://127.0.0.1:9090
 	Key string // API key, if the server wants one
+	// Outdated, if set, is called when an export may be incomplete because the server is of an earlier
+	// version.
+	Outdated func()
 }
 
 // Request is an API request.
@@ -138,7 +141,7 @@ func (c *Client) once(ctx context.Context, r Request) (_ *http.Response, pause t
 		p.Title = http.StatusText(p.Status)
 	}
 	switch {
-	case p.Status == http.StatusNotModified:
+	case p.Status == http.StatusNotModified, p.upgrading():
 	case p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests || p.Status == http.StatusGatewayTimeout:
 		seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 		pause = time.Duration(max(1, seconds)) * time.Second

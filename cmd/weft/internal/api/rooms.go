@@ -1,6 +1,8 @@
 package api
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -9,6 +11,8 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/weftsync/weft/room"
 )
@@ -22,6 +26,46 @@ func meaning(err error, of map[int]error) error {
 	return err
 }
 
+// lacking reports whether the server does not know a request's route or parameter, which is how one
+// of an earlier version answers.
+func lacking(err error) bool {
+	var p *Problem
+	return errors.As(err, &p) && (p.Status == http.StatusMethodNotAllowed ||
+		p.Status == http.StatusNotFound && strings.HasPrefix(p.Detail, "there is nothing at this address") ||
+		p.Status == http.StatusBadRequest && strings.HasPrefix(p.Detail, "unknown parameter"))
+}
+
+// upgrading reports whether the problem stands for [room.ErrUpgrading].
+func (p *Problem) upgrading() bool { return strings.HasPrefix(p.Detail, room.ErrUpgrading.Error()) }
+
+// page is a page of a list.
+type page[T any] struct {
+	Items []T     `json:"items"`
+	Next  *string `json:"next"`
+}
+
+// get reads a page of a list.
+func (c *Client) get(ctx context.Context, path string, o room.ListOptions, into any) error {
+	query := url.Values{"limit": {strconv.Itoa(cmp.Or(o.Limit, 1000))}}
+	if o.After != "" {
+		query.Set("after", o.After)
+	}
+	_, err := c.JSON(ctx, Request{Method: http.MethodGet, Path: path, Query: query, Again: true}, into)
+	return err
+}
+
+// all reads a whole list.
+func all[T any](ctx context.Context, c *Client, path string) (items []T, err error) {
+	for after := new(string); after != nil; {
+		var p page[T]
+		if err := c.get(ctx, path, room.ListOptions{After: *after}, &p); err != nil {
+			return nil, err
+		}
+		items, after = append(items, p.Items...), p.Next
+	}
+	return items, nil
+}
+
 // meant pairs a server error with the error it stands for.
 type meant struct {
 	error
@@ -29,26 +73,6 @@ type meant struct {
 }
 
 func (m meant) Unwrap() []error { return []error{m.error, m.means} }
-
-// List lists rooms, as [room.Host] does.
-func (c *Client) List(ctx context.Context, o room.ListOptions) (rooms []room.Info, more bool, err error) {
-	query := url.Values{}
-	if o.Prefix != "" {
-		query.Set("prefix", o.Prefix)
-	}
-	if o.After != "" {
-		query.Set("after", o.After)
-	}
-	if o.Limit > 0 {
-		query.Set("limit", strconv.Itoa(o.Limit))
-	}
-	var list struct {
-		Items []room.Info `json:"items"`
-		Next  *string     `json:"next"`
-	}
-	_, err = c.JSON(ctx, Request{Method: http.MethodGet, Path: "/rooms", Query: query, Again: true}, &list)
-	return list.Items, list.Next != nil, err
-}
 
 // Document reads a document, as [room.Host] does.
 func (c *Client) Document(ctx context.Context, id string, keys ...string) (*room.Snapshot, error) {
@@ -102,6 +126,36 @@ func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info 
 	return info, meaning(err, map[int]error{
 		http.StatusConflict: room.ErrExists, http.StatusPreconditionFailed: room.ErrExists, http.StatusRequestEntityTooLarge: room.ErrTooLarge,
 	})
+}
+
+// Restore implements [room.Restorer] for a document and a dry run. It also returns [room.ErrUpgrading]
+// if the server is of an earlier version.
+func (c *Client) Restore(ctx context.Context, id string, r room.Restore) (done room.Restored, err error) {
+	body := bytes.NewBufferString(`{"dryRun":` + strconv.FormatBool(r.DryRun) + `,"document":`)
+	if _, err := r.Document.WriteTo(body); err != nil {
+		return done, err
+	}
+	body.WriteByte('}')
+	_, err = c.JSON(ctx, Request{
+		Method: http.MethodPost, Path: Path("rooms", id, "restore"), Header: http.Header{"Idempotency-Key": {NewKey()}}, Body: body.Bytes(), Again: true,
+	}, &done)
+	var p *Problem
+	if lacking(err) || errors.As(err, &p) && (p.upgrading() || p.Status == http.StatusNotImplemented) {
+		return done, meant{err, room.ErrUpgrading}
+	}
+	return done, meaning(err, map[int]error{http.StatusNotFound: room.ErrNoRoom, http.StatusRequestEntityTooLarge: room.ErrTooLarge})
+}
+
+// Delete deletes a room, as [room.Host] does. A server of an earlier version closes it for as long
+// as it is configured to.
+func (c *Client) Delete(ctx context.Context, id string, closedFor time.Duration) error {
+	r := Request{Method: http.MethodDelete, Path: Path("rooms", id), Query: url.Values{"closedFor": {closedFor.String()}}}
+	_, err := c.JSON(ctx, r, nil)
+	if lacking(err) {
+		r.Query = nil
+		_, err = c.JSON(ctx, r, nil)
+	}
+	return meaning(err, map[int]error{http.StatusNotFound: room.ErrNoRoom})
 }
 
 // NewKey returns a new Idempotency-Key, which makes a change safe to retry.

@@ -2,22 +2,85 @@ package transfer
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"time"
 
+	"github.com/weftsync/weft/authz/revoke"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store"
 )
 
-// Target is where rooms are exported to, such as a [store.File].
-type Target interface {
-	Save(ctx context.Context, room string, s *room.Snapshot) error
+// Export writes the named rooms to a folder or, if none are named, all that the source has.
+//
+// It loads no room through to, which keeps a server that is started on the folder from taking the
+// files for the rooms' latest state.
+func (j *Job) Export(ctx context.Context, from Source, ids []string, to *store.File) error {
+	if len(ids) > 0 {
+		return j.run(ctx, these(ids), func(ctx context.Context, id string) (Result, error) { return export(ctx, from, id, to) })
+	}
+	err := j.run(ctx, allIDs(ctx, from), func(ctx context.Context, id string) (Result, error) {
+		result, err := export(ctx, from, id, to)
+		if errors.Is(err, room.ErrNoRoom) { // it was joined once, and nothing was written
+			return "", nil
+		}
+		return result, err
+	})
+	if err == nil {
+		j.unlisted(ctx, from)
+		j.revocations(Exported, func() (int, error) { return exportRevocations(ctx, from, revoke.New(to)) })
+	}
+	return err
 }
 
-// Export writes the rooms of a source to a target.
-func (j *Job) Export(ctx context.Context, from Source, to Target) error {
-	return j.run(ctx, from.IDs, func(ctx context.Context, id string) (Result, error) {
-		s, err := from.Load(ctx, id)
-		if err != nil {
-			return "", err
+func export(ctx context.Context, from Source, id string, to *store.File) (Result, error) {
+	s, err := from.Export(ctx, id)
+	if s == nil {
+		return "", err
+	}
+	err = errors.Join(err, to.Save(ctx, id, s))
+	if s.Deleted() {
+		return Deleted, err
+	}
+	return Exported, err
+}
+
+// exportRevocations makes a folder's revocations the same as the source's.
+func exportRevocations(ctx context.Context, from Source, to Revocations) (int, error) {
+	wanted, err := from.Revocations.All(ctx)
+	if err != nil {
+		return 0, err
+	}
+	held, err := to.All(ctx)
+	if err != nil {
+		return 0, err
+	}
+	changes := map[string]time.Time{}
+	for _, names := range []map[string]time.Time{wanted, held} {
+		for name := range names {
+			if wanted[name].Sub(held[name]).Abs() > time.Second {
+				changes[name] = wanted[name] // the zero time lifts it
+			}
 		}
-		return Exported, to.Save(ctx, id, s)
-	})
+	}
+	return len(wanted), setAll(ctx, to, changes)
+}
+
+// Leftovers follows the Job's export of a whole source to dir. It reports the rooms that an import of
+// the folder would add to those of the source. A source remembers the rooms that it deleted, so these
+// are from another source, or from one that has lost them. Their files may be the only copies, and stay.
+func (j *Job) Leftovers(ctx context.Context, dir string) error {
+	folder, err := store.OpenFolder(dir)
+	if err != nil {
+		return err
+	}
+	for _, id := range folder.Rooms() {
+		if j.reported[id] {
+			continue
+		}
+		if s, err := folder.Load(ctx, id); err != nil || s != nil && s.Len() > 0 {
+			j.Trouble(fmt.Errorf("the folder also holds the room %q, which the source does not have: remove its file, or export to an empty folder", id))
+		}
+	}
+	return folder.Close()
 }

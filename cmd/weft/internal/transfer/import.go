@@ -9,6 +9,25 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
+// Rooms is a collection of rooms. Its methods match those of [room.Host], and changes are durable
+// once they return.
+type Rooms interface {
+	room.Exporter
+	room.Restorer
+	Document(ctx context.Context, room string, keys ...string) (*room.Snapshot, error)
+	Write(ctx context.Context, room string, w room.Write) (timestamp int64, err error)
+	Create(ctx context.Context, room string, s *room.Snapshot) (room.Info, error)
+	Delete(ctx context.Context, room string, closedFor time.Duration) error
+	Ban(ctx context.Context, room, client string, d time.Duration, reason string) error
+	Bans(ctx context.Context, room string) ([]room.Ban, error)
+}
+
+// Destination is where rooms are imported to.
+type Destination struct {
+	Rooms       Rooms
+	Revocations Revocations
+}
+
 // IfExists says what to do with a room that already exists.
 type IfExists string
 
@@ -27,106 +46,138 @@ type ImportOptions struct {
 	Resume   bool // treat rooms from an earlier import as done, not as conflicts
 }
 
-// Import copies the rooms of a source to a destination.
-func (j *Job) Import(ctx context.Context, from Source, to Rooms, o ImportOptions) error {
-	return j.run(ctx, from.IDs, func(ctx context.Context, id string) (Result, error) {
-		s, err := from.Load(ctx, id)
+// Import copies all that a source has to a destination. Revocations go first, so that they protect
+// the rooms as these appear.
+func (j *Job) Import(ctx context.Context, from Source, to Destination, o ImportOptions) error {
+	j.unlisted(ctx, from)
+	j.revocations(Created, func() (int, error) { return importRevocations(ctx, from.Revocations, to.Revocations, o) })
+	return j.run(ctx, allIDs(ctx, from), func(ctx context.Context, id string) (Result, error) {
+		s, err := from.Export(ctx, id)
 		if err != nil {
 			return "", err
 		}
-		result, err := bring(ctx, to, id, s, o)
-		if err != nil || !o.Verify || o.DryRun || result == Skipped {
-			return result, err
-		}
-		return result, verify(ctx, to, id, s)
+		return (&arrival{to.Rooms, id, s, o}).bring(ctx)
 	})
 }
 
-func bring(ctx context.Context, to Rooms, id string, s *room.Snapshot, o ImportOptions) (Result, error) {
-	var err error
-	if o.DryRun {
-		if _, err = to.Document(ctx, id, ""); err == nil {
-			err = room.ErrExists
-		} else if errors.Is(err, room.ErrNoRoom) {
-			err = nil
-		}
-	} else {
-		_, err = to.Create(ctx, id, s)
+// arrival is the import of one room.
+type arrival struct {
+	to   Rooms
+	id   string
+	file *room.Snapshot
+	ImportOptions
+}
+
+func (a *arrival) bring(ctx context.Context) (result Result, err error) {
+	switch {
+	case a.file.OnlyBans():
+		result = Unchanged
+	case a.file.Deleted():
+		result, err = a.deletion(ctx)
+	default:
+		result, err = a.document(ctx)
 	}
+	if err != nil || result == Skipped {
+		return result, err
+	}
+	lacked, err := importBans(ctx, a.to, a.id, a.file, a.DryRun)
+	if lacked && result == Unchanged {
+		result = Restored
+	}
+	if err != nil || !a.Verify || a.DryRun {
+		return result, err
+	}
+	return result, a.verify(ctx)
+}
+
+// document imports a room that exists.
+func (a *arrival) document(ctx context.Context) (Result, error) {
+	err := a.create(ctx)
 	if !errors.Is(err, room.ErrExists) {
 		return Created, err
 	}
-	if o.Resume {
-		if is, err := to.Document(ctx, id); err != nil || is.Continues(s) {
+	// Every later state of a room continues its backup, so that says nothing about whether an
+	// interrupted run has restored it.
+	if a.IfExists == IsRestored {
+		result, _, err := Restore(ctx, a.to, a.id, room.Restore{Document: a.file, DryRun: a.DryRun})
+		return result, err
+	}
+	if a.Resume {
+		if is, err := a.to.Document(ctx, a.id); err != nil || is.Continues(a.file) || sameContent(is, a.file) {
 			return Unchanged, err
 		}
 	}
-	switch {
-	case o.IfExists == IsSkipped:
+	return a.conflict()
+}
+
+// deletion imports a deleted room: it creates the room from its tombstones, which keep a page that
+// returns from bringing anything back, and deletes it again.
+func (a *arrival) deletion(ctx context.Context) (Result, error) {
+	if is, _ := a.to.Export(ctx, a.id); is != nil && is.Deleted() { // after an error, creating it tells more
+		return Unchanged, nil
+	}
+	err := a.create(ctx)
+	if errors.Is(err, room.ErrExists) {
+		if err = nil; a.IfExists != IsRestored && !a.halfDeleted(ctx) {
+			return a.conflict()
+		}
+	}
+	if err != nil || a.DryRun {
+		return Deleted, err
+	}
+	return Deleted, a.to.Delete(ctx, a.id, max(0, time.Until(room.FromClock(a.file.ClosedUntil()))))
+}
+
+// halfDeleted reports whether the run that is being resumed created the room, and stopped before it
+// deleted it.
+func (a *arrival) halfDeleted(ctx context.Context) bool {
+	if !a.Resume {
+		return false
+	}
+	is, err := a.to.Document(ctx, a.id)
+	return err == nil && is.Timestamp() == a.file.Timestamp() && sameContent(is, a.file)
+}
+
+func (a *arrival) create(ctx context.Context) error {
+	if !a.DryRun {
+		_, err := a.to.Create(ctx, a.id, a.file)
+		return err
+	}
+	_, err := a.to.Document(ctx, a.id, "")
+	if err == nil {
+		return room.ErrExists
+	}
+	if errors.Is(err, room.ErrNoRoom) {
+		return nil
+	}
+	return err
+}
+
+// conflict returns the outcome for a room that exists and is to be left as it is.
+func (a *arrival) conflict() (Result, error) {
+	if a.IfExists == IsSkipped {
 		return Skipped, nil
-	case o.IfExists == IsFailure:
-		return "", errExists
-	case o.DryRun:
-		is, err := to.Document(ctx, id)
-		if err != nil || string(room.Difference(is, s)) == "[]" {
-			return Unchanged, err
-		}
-		return Restored, nil
 	}
-	result, _, err := Restore(ctx, to, id, s)
-	return result, err
+	return "", fmt.Errorf("%w: --if-exists skip leaves it unchanged, --if-exists restore makes it match its file", room.ErrExists)
 }
 
-var errExists = fmt.Errorf("%w: --if-exists skip leaves it unchanged, --if-exists restore makes it match its file", room.ErrExists)
-
-// verify compares a room with the imported snapshot, allowing for later edits.
-func verify(ctx context.Context, to Rooms, id string, s *room.Snapshot) error {
-	is, err := to.Document(ctx, id)
-	if err != nil {
+// verify compares the room's content with its file.
+func (a *arrival) verify(ctx context.Context) error {
+	is, err := a.to.Document(ctx, a.id)
+	switch {
+	case a.file.OnlyBans(), a.file.Deleted() && errors.Is(err, room.ErrNoRoom):
+	case err != nil:
 		return fmt.Errorf("it cannot be read back: %w", err)
+	case a.file.Deleted():
+		return errors.New("it exists, but its file says that it was deleted; someone may have joined or created it")
+	case !sameContent(is, a.file):
+		return errors.New("its document differs from its file; someone may have edited it")
 	}
-	if !is.Continues(s) && string(room.Difference(is, s)) != "[]" {
-		return errors.New("the document read back differs from what was written; someone may be editing the room")
+	lacks, err := missingBans(ctx, a.to, a.id, a.file, time.Now().Add(slack))
+	if err == nil && len(lacks) > 0 {
+		err = errors.New("it lacks bans that its file has")
 	}
-	return nil
+	return err
 }
 
-// mostTries limits how often a restore starts over because of concurrent edits. tryAgain is the
-// longest delay between attempts.
-const (
-	mostTries = 100
-	tryAgain  = 100 * time.Millisecond
-)
-
-// Restore makes a room's document match a snapshot. It does so with new edits, so connected clients
-// see the change and reconnecting clients do not undo it. It creates the room if needed, and
-// returns the document's timestamp.
-func Restore(ctx context.Context, to Rooms, id string, s *room.Snapshot) (_ Result, timestamp int64, err error) {
-	for try := range mostTries {
-		is, err := to.Document(ctx, id)
-		if errors.Is(err, room.ErrNoRoom) {
-			info, err := to.Create(ctx, id, s)
-			if errors.Is(err, room.ErrExists) {
-				continue
-			}
-			return Created, info.Timestamp, err
-		}
-		if err != nil {
-			return "", 0, err
-		}
-		patches, at := room.Difference(is, s), is.Timestamp()
-		if string(patches) == "[]" {
-			return Unchanged, at, nil
-		}
-		timestamp, err := to.Write(ctx, id, room.Write{Patches: patches, If: &at})
-		if !errors.Is(err, room.ErrChanged) {
-			return Restored, timestamp, err
-		}
-		select {
-		case <-ctx.Done():
-			return "", 0, context.Cause(ctx)
-		case <-time.After(min(time.Duration(try)*time.Millisecond, tryAgain)):
-		}
-	}
-	return "", 0, errors.New("the room was edited during every attempt to write it: try again when it is quieter")
-}
+func sameContent(is, file *room.Snapshot) bool { return string(room.Difference(is, file)) == "[]" }

@@ -1,85 +1,17 @@
 // Package transfer copies rooms from a server, a data folder or Redis to a folder of files, and
-// back.
+// back. Whatever it cannot copy, it reports.
 package transfer
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"iter"
-	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/store"
 )
-
-// Rooms is a collection of rooms. Its methods match those of [room.Host], and writes are durable
-// once they return.
-type Rooms interface {
-	List(ctx context.Context, o room.ListOptions) (rooms []room.Info, more bool, err error)
-	Document(ctx context.Context, room string, keys ...string) (*room.Snapshot, error)
-	Write(ctx context.Context, room string, w room.Write) (timestamp int64, err error)
-	Create(ctx context.Context, room string, s *room.Snapshot) (room.Info, error)
-}
-
-// Source is where rooms come from.
-type Source struct {
-	// IDs yields the room ids. It stops after an error.
-	IDs iter.Seq2[string, error]
-	// Load reads a room. If it returns [room.ErrDeleted], the room is skipped.
-	Load func(ctx context.Context, id string) (*room.Snapshot, error)
-}
-
-// FromRooms returns a source of all rooms in r.
-func FromRooms(ctx context.Context, r Rooms) Source {
-	return Source{Load: func(ctx context.Context, id string) (*room.Snapshot, error) { return r.Document(ctx, id) }, IDs: func(yield func(string, error) bool) {
-		after := ""
-		for {
-			rooms, more, err := r.List(ctx, room.ListOptions{After: after, Limit: 1000})
-			if err != nil {
-				yield("", err)
-				return
-			}
-			for _, r := range rooms {
-				if !yield(r.ID, nil) {
-					return
-				}
-				after = r.ID
-			}
-			if !more {
-				return
-			}
-		}
-	}}
-}
-
-// FromFolder returns a source of all rooms in a folder. Deleted rooms are detected only on load.
-func FromFolder(f *store.Folder) Source {
-	ids := f.Rooms()
-	return Source{IDs: These(ids), Load: func(ctx context.Context, id string) (*room.Snapshot, error) {
-		s, err := f.Load(ctx, id)
-		if err == nil && s == nil {
-			err = room.ErrNoRoom
-			if _, listed := slices.BinarySearch(ids, id); listed {
-				err = room.ErrDeleted
-			}
-		}
-		return s, err
-	}}
-}
-
-// These yields the given ids.
-func These(ids []string) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		for _, id := range ids {
-			if !yield(id, nil) {
-				return
-			}
-		}
-	}
-}
 
 // Result is the outcome for one room.
 type Result string
@@ -90,6 +22,7 @@ const (
 	Created   Result = "created"
 	Restored  Result = "restored"
 	Unchanged Result = "unchanged" // already up to date
+	Deleted   Result = "deleted"   // its deletion was copied
 	Skipped   Result = "skipped"
 	Failed    Result = "failed"
 )
@@ -98,17 +31,49 @@ const (
 type Job struct {
 	// Each is called with the result for each room, one call at a time. err explains a failure.
 	Each func(id string, result Result, err error)
+	// Revocations is called with the number of revocations that were copied.
+	Revocations func(n int, result Result)
+	// Trouble is called for each failure that is not about one of the source's rooms.
+	Trouble func(err error)
 	// Hopeless reports whether an error makes it pointless to try other rooms.
 	Hopeless func(error) bool
+
+	reported map[string]bool // the rooms of the last run for which Each was called
+}
+
+// unlisted reports what a source holds besides its rooms.
+func (j *Job) unlisted(ctx context.Context, from Source) {
+	source, ok := from.Exporter.(room.Unlister)
+	if !ok {
+		return
+	}
+	names, err := source.Unlisted(ctx)
+	if err != nil {
+		j.Trouble(err)
+	}
+	for _, name := range names {
+		j.Trouble(fmt.Errorf("%q is left out: it is a link, or not a room's file", name))
+	}
+}
+
+// revocations reports the outcome of copying the revocations.
+func (j *Job) revocations(result Result, transfer func() (int, error)) {
+	n, err := transfer()
+	if err != nil {
+		j.Trouble(fmt.Errorf("revocations are left out: %w", err))
+		return
+	}
+	j.Revocations(n, result)
 }
 
 // atOnce is how many rooms are transferred concurrently.
 const atOnce = 4
 
-// run calls do for every room. A failed room does not stop the others. An error explains why some
-// rooms were not attempted.
+// run calls do for every room. A failed room does not stop the others, and one with no result is not
+// reported. An error explains why some rooms were not attempted.
 func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx context.Context, id string) (Result, error)) error {
 	var reportMu sync.Mutex
+	j.reported = map[string]bool{}
 	g, working := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
 	for id, err := range ids {
@@ -118,8 +83,8 @@ func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx
 		}
 		g.Go(func() error {
 			result, err := do(working, id)
-			if errors.Is(err, room.ErrDeleted) {
-				result, err = Skipped, nil
+			if err == nil && result == "" {
+				return nil
 			}
 			if err != nil && (working.Err() != nil || j.Hopeless(err)) {
 				return err
@@ -129,6 +94,7 @@ func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx
 			}
 			reportMu.Lock()
 			defer reportMu.Unlock()
+			j.reported[id] = true
 			j.Each(id, result, err)
 			return nil
 		})

@@ -1,0 +1,88 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/weftsync/weft/room"
+)
+
+// exportPage is a page of what a backup must read.
+type exportPage struct {
+	page[string]
+	Unlisted []string `json:"unlisted"`
+	Revoked  bool     `json:"revoked"`
+}
+
+func (c *Client) firstPage(ctx context.Context) (p exportPage, err error) {
+	err = c.get(ctx, "/export", room.ListOptions{Limit: 1}, &p)
+	return p, err
+}
+
+// ExportIDs implements [room.Exporter], but ignores the prefix. A server of an earlier version lists
+// only the rooms that exist and that it can read; see [Client.Outdated].
+func (c *Client) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
+	var p exportPage
+	if err := c.get(ctx, "/export", o, &p); !lacking(err) {
+		return p.Items, p.Next != nil, err
+	}
+	if c.Outdated != nil {
+		c.Outdated()
+	}
+	var rooms page[room.Info]
+	err = c.get(ctx, "/rooms", o, &rooms)
+	for _, r := range rooms.Items {
+		ids = append(ids, r.ID)
+	}
+	return ids, rooms.Next != nil, err
+}
+
+// Unlisted implements [room.Unlister].
+func (c *Client) Unlisted(ctx context.Context) ([]string, error) {
+	p, err := c.firstPage(ctx)
+	if lacking(err) {
+		return nil, nil
+	}
+	return p.Unlisted, err
+}
+
+// Export implements [room.Exporter]. If the bans cannot be read, it returns the rest of the room
+// together with an error.
+func (c *Client) Export(ctx context.Context, id string) (*room.Snapshot, error) {
+	response, err := c.Do(ctx, Request{Method: http.MethodGet, Path: Path("rooms", id, "export"), Again: true})
+	if lacking(err) {
+		return c.exportInParts(ctx, id)
+	}
+	if err != nil {
+		return nil, meaning(err, map[int]error{http.StatusNotFound: room.ErrNoRoom})
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		return nil, fmt.Errorf("the response was interrupted: %w", err)
+	}
+	s, err := room.ParseSnapshot(text)
+	if err == nil && response.Header.Get("Weft-Left-Out") != "" {
+		err = errors.New("its bans are left out: the API key needs the scope sessions")
+	}
+	return s, err
+}
+
+// exportInParts reads a room from a server of an earlier version.
+func (c *Client) exportInParts(ctx context.Context, id string) (*room.Snapshot, error) {
+	s, err := c.Document(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if s, err = s.WithRecord([]byte(`{"created":true}`)); err != nil {
+		return nil, err
+	}
+	bans, err := c.Bans(ctx, id)
+	if err != nil {
+		err = fmt.Errorf("any bans are left out: %w", err)
+	}
+	return s.WithBans(bans), err
+}

@@ -1,0 +1,109 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weftsync/weft/room"
+)
+
+// An import adds bans and revocations, and lengthens them, but never lifts one: those that were made
+// after the backup still have their reason.
+
+// Revocations is a revocation list. Its methods match those of [revoke.List].
+type Revocations interface {
+	All(ctx context.Context) (map[string]time.Time, error)
+	Set(ctx context.Context, name string, until time.Time) error
+}
+
+// slack is how much earlier a ban or a revocation may end than its original, because a server is
+// told a duration and has its own clock.
+const slack = time.Minute
+
+// missing returns those of wanted that are in effect at the time from, and that held lacks or ends
+// too early.
+func missing(wanted, held map[string]time.Time, from time.Time) map[string]time.Time {
+	lacks := maps.Clone(wanted)
+	maps.DeleteFunc(lacks, func(name string, until time.Time) bool {
+		return !until.After(from) || until.Sub(held[name]) <= slack
+	})
+	return lacks
+}
+
+// missingBans returns the bans of s that are in effect at the time from and that a room lacks.
+func missingBans(ctx context.Context, to Rooms, id string, s *room.Snapshot, from time.Time) (lacks []room.Ban, err error) {
+	wanted := missing(ends(s.Bans()), nil, from)
+	if len(wanted) == 0 {
+		return nil, nil
+	}
+	held, err := to.Bans(ctx, id)
+	wanted = missing(wanted, ends(held), from)
+	for _, b := range s.Bans() {
+		if _, ok := wanted[b.Client]; ok {
+			lacks = append(lacks, b)
+		}
+	}
+	return lacks, err
+}
+
+func ends(bans []room.Ban) map[string]time.Time {
+	ends := make(map[string]time.Time, len(bans))
+	for _, b := range bans {
+		ends[b.Client] = room.FromClock(b.Until)
+	}
+	return ends
+}
+
+// importBans gives a room the bans of s, and reports whether it lacked any.
+func importBans(ctx context.Context, to Rooms, id string, s *room.Snapshot, dryRun bool) (lacked bool, err error) {
+	bans, err := missingBans(ctx, to, id, s, time.Now())
+	for _, b := range bans {
+		if left := time.Until(room.FromClock(b.Until)); err == nil && !dryRun && left > 0 {
+			err = to.Ban(ctx, id, b.Client, left, b.Reason)
+		}
+	}
+	if err != nil {
+		return false, fmt.Errorf("its bans are left out: %w", err)
+	}
+	return len(bans) > 0, nil
+}
+
+// importRevocations adds the revocations of one list to another, and returns how many it lacked.
+func importRevocations(ctx context.Context, from, to Revocations, o ImportOptions) (int, error) {
+	wanted, err := from.All(ctx)
+	if err != nil || len(wanted) == 0 {
+		return 0, err
+	}
+	held, err := to.All(ctx)
+	if err != nil {
+		return 0, err
+	}
+	lacks := missing(wanted, held, time.Now())
+	if o.DryRun {
+		return len(lacks), nil
+	}
+	if err := setAll(ctx, to, lacks); err != nil || !o.Verify {
+		return len(lacks), err
+	}
+	if held, err = to.All(ctx); err == nil && len(missing(wanted, held, time.Now().Add(slack))) > 0 {
+		err = errors.New("those read back differ from the folder's")
+	}
+	return len(lacks), err
+}
+
+// revocationsAtOnce is how many revocations are set concurrently. A data folder saves them together.
+const revocationsAtOnce = 32
+
+func setAll(ctx context.Context, to Revocations, ends map[string]time.Time) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(revocationsAtOnce)
+	for name, until := range ends {
+		g.Go(func() error { return to.Set(ctx, name, until) })
+	}
+	return g.Wait()
+}

@@ -1,0 +1,86 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store"
+)
+
+// Source is where rooms come from.
+type Source struct {
+	// Exporter may also be a [room.Unlister]. Its Export returns both a snapshot and an error if it
+	// can read only part of a room.
+	room.Exporter
+	Revocations Revocations
+}
+
+// pageSize is how many rooms are listed at a time.
+const pageSize = 1000
+
+// allIDs yields the ids of a source's rooms. It stops after an error.
+func allIDs(ctx context.Context, from Source) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		o := room.ListOptions{Limit: pageSize}
+		for {
+			ids, more, err := from.ExportIDs(ctx, o)
+			if err != nil {
+				yield("", err)
+				return
+			}
+			for _, o.After = range ids {
+				if !yield(o.After, nil) {
+					return
+				}
+			}
+			if !more {
+				return
+			}
+		}
+	}
+}
+
+// these yields the given ids.
+func these(ids []string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		for _, id := range ids {
+			if !yield(id, nil) {
+				return
+			}
+		}
+	}
+}
+
+// FromFolder returns a source of all that a folder holds.
+func FromFolder(f *store.Folder) Source {
+	all := folder{f, f.Rooms()}
+	return Source{all, revoke.New(all)}
+}
+
+// folder adapts a folder to [room.Exporter] and [revoke.Memos].
+type folder struct {
+	*store.Folder
+	ids []string
+}
+
+func (f folder) ExportIDs(_ context.Context, o room.ListOptions) (ids []string, more bool, err error) {
+	from, found := slices.BinarySearch(f.ids, o.After)
+	if found && o.After != "" {
+		from++
+	}
+	return f.ids[from:], false, nil
+}
+
+func (f folder) Export(ctx context.Context, id string) (*room.Snapshot, error) {
+	s, err := f.LoadStored(ctx, id)
+	if s == nil && err == nil {
+		err = room.ErrNoRoom
+	}
+	return s, err
+}
+
+func (folder) SetMemo(context.Context, string, string) error { return errors.ErrUnsupported }
