@@ -2,6 +2,9 @@ package store
 
 import (
 	"maps"
+	"runtime"
+	"strconv"
+	"sync"
 	"testing"
 )
 
@@ -36,5 +39,31 @@ func TestMemosPersist(t *testing.T) {
 	}
 	if all, _, err = newFile(t, dir).Memos(t.Context(), ""); err != nil || !maps.Equal(all, want) {
 		t.Errorf("read back: %v, %v", all, err)
+	}
+}
+
+func TestMemosShareSaves(t *testing.T) {
+	f := newFile(t, t.TempDir())
+	const callers = 20
+	var setting sync.WaitGroup
+	f.beside.mu.Lock() // as during a save
+	for n := range callers {
+		setting.Go(func() {
+			if err := f.SetMemo(t.Context(), strconv.Itoa(n), "x"); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	for waiting := 0; waiting < callers; runtime.Gosched() {
+		f.beside.joining.Lock()
+		if f.beside.next != nil {
+			waiting = len(f.beside.next.texts)
+		}
+		f.beside.joining.Unlock()
+	}
+	f.beside.mu.Unlock()
+	setting.Wait()
+	if all, saves, err := f.Memos(t.Context(), ""); len(all) != callers || saves != "1" || err != nil {
+		t.Errorf("%d memos after %s saves: %v", len(all), saves, err)
 	}
 }

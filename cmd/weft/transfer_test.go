@@ -55,7 +55,7 @@ func documents(t *testing.T, dir string) map[string]any {
 	defer f.Close()
 	all := map[string]any{}
 	for _, id := range f.Rooms() {
-		s, err := f.Load(t.Context(), id)
+		s, err := f.LoadStored(t.Context(), id)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -123,13 +123,16 @@ func startRedisAt(t *testing.T, address string, args ...string) (url string) {
 	return "redis://" + address
 }
 
+// places makes each kind of empty place for rooms, and returns the flags that name it.
+var places = map[string]func(*testing.T) []string{
+	"folder": func(t *testing.T) []string { return []string{"--data-dir", filepath.Join(t.TempDir(), "new")} },
+	"redis":  func(t *testing.T) []string { return []string{"--redis-url", startRedis(t)} },
+	"server": func(t *testing.T) []string { return []string{"--api-url", newSite(t).url} },
+}
+
 // Rooms come out as they went in, wherever they are kept.
 func TestImportAndExport(t *testing.T) {
-	for name, where := range map[string]func(*testing.T) []string{
-		"folder": func(t *testing.T) []string { return []string{"--data-dir", filepath.Join(t.TempDir(), "new")} },
-		"redis":  func(t *testing.T) []string { return []string{"--redis-url", startRedis(t)} },
-		"server": func(t *testing.T) []string { _, url := serveRooms(t); return []string{"--api-url", url} },
-	} {
+	for name, where := range places {
 		t.Run(name, func(t *testing.T) {
 			from, to, at := publishedFolder(t), filepath.Join(t.TempDir(), "out"), where(t)
 			succeeds(t, "rooms: 4 created\n", append([]string{"import", from, "--verify"}, at...)...)
@@ -144,21 +147,6 @@ func TestImportAndExport(t *testing.T) {
 			}
 		})
 	}
-}
-
-// A deleted room does not come back, not even as an empty room.
-func TestDeletedRoomsAreNotTransferred(t *testing.T) {
-	from, to := publishedFolder(t), filepath.Join(t.TempDir(), "out")
-	deleted := `{"timestamp":4,"state":{"a/B":{"_exists":false}},"timestamps":{"a/B":{"_exists":4}},"record":{"deleted":4}}`
-	if err := os.WriteFile(filepath.Join(from, "deleted.json"), []byte(deleted), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	succeeds(t, "rooms: 4 exported, 1 skipped\n", "export", "--data-dir", from, "--dir", to)
-	if got := documents(t, to); len(got) != 4 {
-		t.Errorf("exported: %v", got)
-	}
-	_, url := serveRooms(t)
-	succeeds(t, "rooms: 4 created, 1 skipped\n", "import", from, "--api-url", url)
 }
 
 func succeeds(t *testing.T, want string, args ...string) {

@@ -1,0 +1,33 @@
+package room
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+)
+
+// An owner of an earlier release ignores Request.Whole.
+func TestExportFromAnEarlierOwner(t *testing.T) {
+	managed(t, Config{}, func(t *testing.T, m *Manager) {
+		ctx := t.Context()
+		earlier := func(ctx context.Context, id string, r *Request) (*Answer, error) {
+			return m.ask(ctx, id, &Request{Kind: r.Kind})
+		}
+		if _, err := m.Create(ctx, "r", nil); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.Ban(ctx, "r", "c", time.Hour, ""); err != nil {
+			t.Fatal(err)
+		}
+		if s, err := Export(ctx, m, "r", earlier); err != nil || len(s.Bans()) != 1 || s.OnlyBans() {
+			t.Errorf("%+v, %v", s, err)
+		}
+		if err := m.Delete(ctx, "r", time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Export(ctx, m, "r", earlier); !errors.Is(err, ErrUpgrading) {
+			t.Errorf("a deleted room: %v", err)
+		}
+	})
+}
