@@ -68,5 +68,5 @@ func (r *Room) nextCommit() (c *commit, closed bool) {
 // two refusals, which are what a backend gets when it repeats a request whose save failed.
 func (a *Answer) commits(r *Request) bool {
 	err := a.Err()
-	return !r.Kind.Reads() && (err == nil || errors.Is(err, ErrExists) || errors.Is(err, ErrNoRoom))
+	return !r.Kind.Reads() && !r.DryRun && (err == nil || errors.Is(err, ErrExists) || errors.Is(err, ErrNoRoom))
 }

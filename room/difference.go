@@ -12,13 +12,13 @@ import (
 // undo them. Anything missing in to is deleted, except singletons and their fields, which a page
 // cannot lose. The list is [] if there is nothing to change.
 func Difference(from, to *Snapshot) json.RawMessage {
-	patches, _ := difference(from, to)
+	patches, _ := CountedDifference(from, to)
 	return patches
 }
 
-// difference also counts the components. One that differs is written whole, because only then does a
+// CountedDifference is like [Difference], and also counts the components. One that differs is written whole, because only then does a
 // page migrate it.
-func difference(from, to *Snapshot) (patches []byte, n Restored) {
+func CountedDifference(from, to *Snapshot) (patches []byte, n Restored) {
 	wanted := make(map[string]*component, to.Len())
 	for _, c := range to.components() {
 		if c.kind == live {

@@ -79,7 +79,7 @@ func (s *State) restore(a *Answer, r *Request, limits *Limits, now int64) {
 		a.Refused, a.Detail = "bad snapshot", err.Error()
 		return
 	}
-	patches, n := difference(s.doc.Snapshot(), to)
+	patches, n := CountedDifference(s.doc.Snapshot(), to)
 	if !r.DryRun {
 		record := s.doc.record
 		s.doc.supersede()

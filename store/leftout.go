@@ -43,6 +43,9 @@ func (f *Folder) Unlisted(context.Context) (names []string, err error) {
 			listed[publishedName(id)] = true // superseded, and left in place
 		}
 	}
+	for _, name := range f.unnamed {
+		listed[name] = true
+	}
 	err = fs.WalkDir(os.DirFS(f.dir), ".", func(path string, e fs.DirEntry, err error) error {
 		switch {
 		case path == ".":

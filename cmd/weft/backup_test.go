@@ -138,6 +138,16 @@ func TestSecondExportFollowsTheServer(t *testing.T) {
 	if documents(t, backup)["new"] == nil {
 		t.Error("its file is gone")
 	}
+
+	// Looking at that file has not made the folder pass for the rooms' latest state.
+	fails(t, "export", "--dir", backup, "--api-url", filledSite(t).url)
+	files, err := store.NewFile(backup)
+	must(t, err)
+	kept, err := files.Load(ctx, "team/kept")
+	must(t, err, files.Close())
+	if gaps := kept.Forgotten(); len(gaps) == 0 || gaps[len(gaps)-1].After != kept.Timestamp() {
+		t.Errorf("a room served from the export would reuse timestamps: %s", text(t, kept))
+	}
 }
 
 func TestResumeRestoresWhatWasNotReached(t *testing.T) {
