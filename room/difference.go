@@ -16,8 +16,8 @@ func Difference(from, to *Snapshot) json.RawMessage {
 	return patches
 }
 
-// CountedDifference is like [Difference], and also counts the components. One that differs is written whole, because only then does a
-// page migrate it.
+// CountedDifference is like [Difference], and also counts the components. One that differs is written
+// whole, because only then does a page migrate it.
 func CountedDifference(from, to *Snapshot) (patches []byte, n Restored) {
 	wanted := make(map[string]*component, to.Len())
 	for _, c := range to.components() {

@@ -69,10 +69,10 @@ func Export(ctx context.Context, h Host, id string, ask func(context.Context, st
 
 // export answers a read of the whole room. The record is never empty; see [Export].
 func (s *State) export(a *Answer, now int64) {
-	record := s.doc.noted()
-	whole := Record{Created: s.exists(), Bans: record.banned("", now)}
-	if !whole.Created {
-		whole.Deleted = record.Deleted
+	whole := s.doc.noted()
+	whole.Created, whole.Bans, whole.Writes = s.exists(), whole.banned("", now), nil
+	if whole.Created {
+		whole.Deleted = 0
 	}
 	if !whole.Created && whole.Deleted == 0 && len(whole.Bans) == 0 {
 		a.Refused, a.Detail = "no room", "nothing is stored for it"

@@ -185,6 +185,9 @@ func NewCreate(s *Snapshot) (*Request, error) {
 	}
 	bare, err := s.WithRecord(nil)
 	if err == nil {
+		if s.record != nil { // this much of the record is about the document
+			bare.record = &Record{Superseded: s.record.Superseded}
+		}
 		r.Text, err = bare.MarshalJSON()
 	}
 	return r, err

@@ -124,6 +124,9 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 	case s.doc.timestamp == 0 && s.doc.Len() == 0:
 		was := s.doc
 		s.doc = snapshot.Document()
+		if hadLife {
+			record.Superseded = min(now, s.doc.noted().Superseded)
+		}
 		s.doc.complete()
 		s.doc.changed, s.doc.noticed = now, was.noticed
 		if was.passes() { // an earlier room with this id may have been lost

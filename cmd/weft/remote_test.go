@@ -132,7 +132,7 @@ func (m *meddler) Document(ctx context.Context, id string, keys ...string) (*roo
 	return s, err
 }
 
-// The room matches the file even if it was edited during the restore.
+// On a server that cannot restore in one step, the room matches the file even if it was edited meanwhile.
 func TestRestoreWhileRoomIsEdited(t *testing.T) {
 	m := &meddler{times: 3}
 	rooms, url := serveRooms(t, func(c *roomhttp.Config) { m.Host, c.Host = c.Host, m })
@@ -141,13 +141,14 @@ func TestRestoreWhileRoomIsEdited(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := writeFile(t, `{"timestamp":2,"state":{"a/B":{"_exists":true,"x":2}},"timestamps":{}}`)
-	contains(t, asks(t, url, 0, "restore", "r", "--file", file), "room r is restored, at timestamp 11\n")
+	said := asks(t, url, 0, "restore", "r", "--file", file)
 	got, err := rooms.Document(t.Context(), "r")
 	if err != nil {
 		t.Fatal(err)
 	}
+	contains(t, said, fmt.Sprintf("room r is restored, at timestamp %d\n", got.Timestamp()))
 	contains(t, text(t, got), `"a/B":{"_exists":true,"x":2}`, `"b/B":{"_exists":false}`, `"late0/B":{"_exists":false}`, `"late2/B":{"_exists":false}`)
-	contains(t, asks(t, url, 0, "restore", "r", "--file", file, "--json"), `{"timestamp":11}`)
+	contains(t, asks(t, url, 0, "restore", "r", "--file", file, "--json"), fmt.Sprintf(`{"timestamp":%d,"created":0,"changed":0,"deleted":0}`, got.Timestamp()))
 	contains(t, asks(t, url, 0, "restore", "new", "--file", file), "room new is created, at timestamp 2\n")
 	contains(t, asks(t, url, 1, "restore", "r", "--file", writeFile(t, `{"documentPatches":[]}`)), `there is no member "state"`)
 }

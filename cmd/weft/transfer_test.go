@@ -60,10 +60,11 @@ func documents(t *testing.T, dir string) map[string]any {
 			t.Fatal(err)
 		}
 		text, _ := s.MarshalJSON()
-		var document any
+		var document map[string]any
 		if err := json.Unmarshal(text, &document); err != nil {
 			t.Fatal(err)
 		}
+		delete(document, "forgotten") // every import adds to it
 		all[id] = document
 	}
 	return all
