@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -104,6 +105,9 @@ func (p *play) step(s step) string {
 	if reads {
 		got[1].frames[s.Slot] = withoutTruth(got[0].frames[s.Slot], got[1].frames[s.Slot])
 	}
+	for slot := range slots {
+		allowOmittedUpdates(got[0].frames[slot], got[1].frames[slot])
+	}
 	if what := got[0].compare(got[1], p.sides[0].srv.name(), p.sides[1].srv.name()); what != "" {
 		return what
 	}
@@ -154,6 +158,24 @@ func (p *play) hasTwinWithPresence(slot int) bool {
 }
 
 var placeholder = regexp.MustCompile(`@ts([+-][0-9.]+)@`)
+
+// allowOmittedUpdates takes out of the published server's broadcasts the updates that Weft's lack. Weft
+// does not pass on an update to a deleted component; package room tests that it omits no others.
+func allowOmittedUpdates(published, weft []frame) {
+	for i := range min(len(published), len(weft)) {
+		theirs, _ := published[i].value["documentPatches"].([]any)
+		ours, _ := weft[i].value["documentPatches"].([]any)
+		if published[i].value["clientId"] == "" || len(theirs) != len(ours) {
+			continue
+		}
+		for k := range theirs {
+			maps.DeleteFunc(theirs[k].(map[string]any), func(key string, data any) bool {
+				_, says := data.(map[string]any)["_exists"].(bool)
+				return !says && ours[k].(map[string]any)[key] == nil
+			})
+		}
+	}
+}
 
 // withoutTruth removes the corrections that Weft deliberately sends to a read-only client that
 // tried to write. TestBetterReadOnlyClientGetsCorrection covers them.

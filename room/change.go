@@ -64,8 +64,12 @@ func (s *State) tryPatches(id string, c *client, m *protocol.Message, limits *Li
 func (s *State) applyDocument(l *protocol.List, limits *Limits, now int64) bool {
 	s.doc.age(now, limits.TombstoneTTL)
 	s.doc.count()
+	s.doc.updatedDead = false
 	if !s.doc.applyAll(l, s.doc.timestamp) {
 		return false
+	}
+	if s.doc.updatedDead {
+		s.doc.omitDeadUpdates(l)
 	}
 	s.doc.changed = now
 	s.doc.undelete() // the lockout has ended, or nobody could write

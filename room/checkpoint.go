@@ -37,6 +37,8 @@ type LaterState struct {
 	Holds *Holds `json:"holds,omitempty"`
 	// Resync is set while the session owes the answer to a resync.
 	Resync *Resync `json:"resync,omitempty"`
+	// Unmigrated lists the keys that the session is still to be sent whole, as canonical JSON strings.
+	Unmigrated []string `json:"unmigrated,omitempty"`
 }
 
 // Checkpoint returns the sessions and their presence. Together with a document snapshot, they make

@@ -36,6 +36,8 @@ type Document struct {
 	presence      bool // keeps no timestamps, and tombstones keep no field names
 	owner         *owner
 
+	updatedDead bool // the last change had an update to a deleted component
+
 	marked bool    // may be rolled back
 	steps  int     // work since mark; see charge
 	added  []added // fields added since mark to components with many fields
@@ -112,6 +114,7 @@ func (d *Document) apply(patch protocol.ComponentPatches, timestamp int64) bool 
 			was = d.at(at).kind
 		}
 		if was != live && p.Exists != protocol.Creates {
+			d.updatedDead = d.updatedDead || was == tombstone
 			continue // drop an update to a missing component
 		}
 		c := d.writable(at, known, p.Key, timestamp)

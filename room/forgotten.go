@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // Forgotten is a range of timestamps, strictly between After and Before, that a room may have
@@ -122,22 +120,6 @@ func (s *State) agree(last float64, writes bool, now int64) (since float64, lost
 		return float64(s.doc.timestamp), true
 	}
 	return since, lost
-}
-
-// shortLoss is the largest number of lost timestamps for which a read-only client is asked to
-// resync.
-const shortLoss = 1000
-
-// rightReader starts to correct a read-only client that has diverged from the document. A client
-// only removes a component when it receives that component's key, so the room asks for everything
-// the client has received since they last agreed. The reply changes nothing, and the room responds
-// with the actual state; see [State.sendCorrection]. An oversized reply would close the socket on every
-// attempt, so the client is not asked after a long loss. A backend does not reply, but still needs
-// to know.
-func (s *State) rightReader(id string, last, since float64) {
-	if isHidden(id) || last-since <= shortLoss {
-		s.send(id, protocol.Resync(int64(since)))
-	}
 }
 
 // Forgotten returns the ranges of timestamps that may have been issued and lost, in order. The

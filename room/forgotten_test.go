@@ -164,7 +164,7 @@ func TestReadersCannotForceTimestampJump(t *testing.T) {
 		session string
 		last    int
 		want    string
-	}{{"reader", 5, asked + whole}, {"reader", 4, asked + whole}, {backend, 5, asked + whole}, {backend, 3 + shortLoss + 1, asked + whole}, {"reader", 3 + shortLoss + 1, whole}, {"reader", 3, `{"type":"synced","timestamp":3}`}} {
+	}{{"reader", 5, asked + whole}, {"reader", 4, asked + whole}, {backend, 5, asked + whole}, {"reader", 5000, asked + whole}, {"reader", 3, `{"type":"synced","timestamp":3}`}} {
 		if got := says(t, s, c.session, reconnectAt(c.last)); got != c.want {
 			t.Errorf("%s, who has %d, gets\n%s\nwant\n%s", c.session, c.last, got, c.want)
 		}

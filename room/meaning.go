@@ -2,6 +2,7 @@ package room
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 
 	"github.com/weftsync/weft/room/protocol"
@@ -13,6 +14,7 @@ import (
 //     lacks, migrates the entry from its _version, and expands no delta in it.
 //   - It takes any other entry for an update, and never migrates that.
 //   - It ignores the deletion of a singleton, and goes on sending updates to it.
+//   - It merges all that arrives between two frames, and an update then undoes a deletion.
 //
 // So patches are reworded, before they are applied, until they mean the same to both.
 
@@ -194,6 +196,17 @@ func (d *Document) rewriteWhole(list []byte, keys []string) []byte {
 	return slices.Concat(list[:len(list)-1], []byte(","), patch, []byte("}]"))
 }
 
+// omitDeadUpdates takes the updates to deleted components out of a list that has been applied.
+func (d *Document) omitDeadUpdates(l *protocol.List) {
+	for i, patch := range l.Patches {
+		l.Patches[i] = slices.DeleteFunc(patch, func(p protocol.ComponentPatch) bool {
+			c := d.known(p.Key)
+			return p.Exists == protocol.Updates && c != nil && c.kind == tombstone
+		})
+	}
+	l.Raw = encodePatches(l.Patches)
+}
+
 // updatedOffline returns the components that a reconnecting page updates in l, and that have been
 // created again after since. The page must get them as updates. It takes its own fields out of what
 // it receives, and would reset them if the rest were a whole component.
@@ -204,6 +217,18 @@ func (d *Document) updatedOffline(l *protocol.List, since float64) (keys map[str
 			if c != nil && patch[i].Exists == protocol.Updates && float64(d.writtenAt(c, existsTrue.Name)) > since {
 				keys = with(keys, patch[i].Key)
 			}
+		}
+	}
+	return keys
+}
+
+// unmigrated returns those of the components sent as updates that the page may have to migrate. It
+// gets them whole after its next patch, which shows that it is done with its offline edits.
+func (d *Document) unmigrated(updated map[string]bool) (keys []string) {
+	size := 0
+	for _, key := range slices.Sorted(maps.Keys(updated)) {
+		if size += len(key); size <= maxOwed && !d.valueIn(d.liveComponent([]byte(key)), []byte(versionName)).isZero() {
+			keys = append(keys, key)
 		}
 	}
 	return keys

@@ -67,3 +67,20 @@ func TestEditThatCrossesABackendWriteIsEchoed(t *testing.T) {
 	s.edits("ada", `{"a":{"y":6}}`)
 	s.hears("ada", `[{"a":{"y":6}}]`)
 }
+
+func TestUpdateToDeletedComponentIsNotPassedOn(t *testing.T) {
+	s := tell(t, `{"a":{"_exists":false},"b":{"_exists":true}}`)
+	s.returns("ada", 1, `{"a":{"x":1},"b":{"x":1}}`)
+	s.hears("", `[{"b":{"x":1}}]`)
+	s.write(`{"a":{"x":1}}`)
+	s.hears("", `[{}]`)
+}
+
+func TestComponentEditedOfflineIsMigratedAfterTheNextPatch(t *testing.T) {
+	s := tell(t, `{"a":{"_exists":true,"_version":"mm","width":70,"y":0}}`)
+	s.handsOver = true
+	s.restore(`{"a":{"_version":null,"width":5,"y":0}}`)
+	s.returns("ada", 1, `{"a":{"y":9}}`)
+	s.says("ada", `{"type":"patch","ephemeralPatches":[{"cursor":{"_exists":true}}]}`)
+	s.hears("ada", `{"a":{"_exists":true,"_version":null,"width":5,"y":9}}`)
+}

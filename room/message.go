@@ -7,11 +7,19 @@ func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits
 		return
 	}
 	if x.grant.Permission == ReadWrite && !limits.FirstRules {
-		if x.later.Resync != nil && answersResync(m) {
+		if x.later.Resync != nil && answersResync(m) && len(m.Document.Patches) == 1 {
 			s.takeAnswer(id, x, m, limits, now)
 			return
 		}
 		s.prepare(x, m, now)
+		if keys := x.later.Unmigrated; keys != nil {
+			x.later.Unmigrated = nil
+			whole := make(protocol.ComponentPatches, len(keys))
+			for i, key := range keys {
+				whole[i].Key = []byte(key)
+			}
+			s.askWhole(m, whole, now)
+		}
 	}
 	if x.stale && x.grant.Permission == ReadWrite {
 		s.patchStale(id, x, m, limits, now)
@@ -32,9 +40,14 @@ func (s *State) prepare(x *session, m *protocol.Message, now int64) {
 		s.noteOwn(x, &m.Document)
 	}
 	if reworded := s.doc.keepSingletons(&m.Document, true); reworded != nil {
-		m.Correct.Patches = append(m.Correct.Patches, reworded)
-		s.watch(&m.Correct, now)
+		s.askWhole(m, reworded, now)
 	}
+}
+
+// askWhole has the given components sent whole to the writer of m, after the answer to m.
+func (s *State) askWhole(m *protocol.Message, keys protocol.ComponentPatches, now int64) {
+	m.Correct.Patches = append(m.Correct.Patches, keys)
+	s.watch(&m.Correct, now)
 }
 
 // acknowledge sends the ack for a patch, and the corrections that it calls for.
@@ -65,6 +78,7 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 			s.prepare(x, m, now)
 		}
 		updated = s.doc.updatedOffline(&m.Document, since)
+		x.later.Unmigrated = s.doc.unmigrated(updated)
 		x.stale = s.doc.dropStale(&m.Document) != nil
 		if m.HasPatches() && !s.change(id, x, m, limits, now) {
 			return
@@ -76,7 +90,9 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 			s.send(id, protocol.Resync(before))
 		}
 	} else if lost {
-		s.rightReader(id, m.LastTimestamp, since)
+		// A client removes a component only when it is sent that key. So a reader is asked too: its
+		// answer changes nothing, and is corrected. A backend does not answer, but needs to know.
+		s.send(id, protocol.Resync(int64(since)))
 		since = 0 // send the whole document
 	}
 	if !s.mayAsk(id, x, m) {

@@ -335,11 +335,20 @@ func (m *model) diff(since float64) object {
 	return diff
 }
 
+func (m *model) updatesDead(key string, data any) bool {
+	_, says := data.(object)["_exists"].(bool)
+	return !says && m.state[key]["_exists"] == false
+}
+
 func (m *model) change(id string, s *modelSession, message object) {
 	broadcast := object{"type": "patch", "clientId": s.client}
 	if patches := list(message, "documentPatches"); len(patches) > 0 {
 		m.timestamp++
+		updatedDead := false
 		for _, p := range patches {
+			for key, data := range p.(object) {
+				updatedDead = updatedDead || m.updatesDead(key, data)
+			}
 			m.apply(m.state, p.(object), func(key string, data object) {
 				if m.stamps[key] == nil || data["_exists"] == false {
 					m.stamps[key] = map[string]int64{}
@@ -348,6 +357,11 @@ func (m *model) change(id string, s *modelSession, message object) {
 					m.stamps[key][name] = m.timestamp
 				}
 			})
+		}
+		if updatedDead {
+			for _, p := range patches {
+				maps.DeleteFunc(p.(object), m.updatesDead)
+			}
 		}
 		broadcast["documentPatches"], broadcast["timestamp"] = patches, num(m.timestamp)
 	}

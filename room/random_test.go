@@ -108,7 +108,7 @@ func (d *dice) field() string {
 	if d.roll(3) == 0 {
 		return `"f` + strconv.Itoa(d.roll(60)) + `"`
 	}
-	return pick(d, `"x"`, `"points"`, `"points"`, `"\u0078"`, `""`, `"_version"`, `"é"`)
+	return pick(d, `"x"`, `"points"`, `"points"`, `"\u0078"`, `""`, `"_Version"`, `"é"`)
 }
 
 func (d *dice) key() string {

@@ -11,7 +11,8 @@ import (
 // The published client ignores updates to the fields that it changed offline until it has applied
 // its first update, and then forgets that it had changed them. So it usually ignores the correction
 // that comes with the answer to its reconnect. Its next patch, a cursor move for example, shows
-// that this phase is over, and is answered with the correction again.
+// that this phase is over, and is answered with the correction again. The answer to a resync shows
+// nothing of the kind.
 
 // maxOwed limits the keys that are kept for that, in bytes. Beyond it, the whole document is sent.
 const maxOwed = 16 << 10
@@ -78,7 +79,7 @@ const tellAll = `,"weft:tellAll":true`
 
 // recorrect returns the message to handle in place of m, for a session that is owed a correction.
 func (in *Inbound) recorrect(x *Intake, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
-	if m.Kind == protocol.Patch && (m.HasPatches() || len(m.Correct.Patches) > 0) {
+	if m.Kind == protocol.Patch && !answersResync(m) && (m.HasPatches() || len(m.Correct.Patches) > 0) {
 		if longer := x.askOwed(text, m); longer != nil {
 			m, err := in.parse(parser, longer)
 			return longer, m, err

@@ -52,7 +52,7 @@ func (s *State) noteOwn(x *session, l *protocol.List) {
 // it from an edit that was already on its way.
 func answersResync(m *protocol.Message) bool {
 	rest := bytes.TrimRight(bytes.TrimSuffix(m.ID, []byte(`"`)), "0123456789")
-	return bytes.HasSuffix(rest, []byte("-resync-")) && len(m.Document.Patches) == 1
+	return bytes.HasSuffix(rest, []byte("-resync-"))
 }
 
 // takeAnswer applies the answer to a resync, and then corrects the client: it has ignored the room's
