@@ -134,7 +134,7 @@ func TestBrokenEngineClosesOnlyTheSender(t *testing.T) {
 			t.Errorf("stats %+v", s)
 		}
 	})
-	if strings.Contains(out.String(), "secret") || !strings.Contains(out.String(), "broke") {
+	if strings.Contains(out.String(), "secret") || !strings.Contains(out.String(), "caused a panic") {
 		t.Errorf("logged: %s", out)
 	}
 }
