@@ -17,6 +17,7 @@ PLAYGROUND := cmd/weft/playground
 ADMIN_PAGE := cmd/weft/adminpage
 NODE_TESTS := integration/node
 JUDGE      := integration/judge
+EDITOR_TEST := integration/editor
 DOCKER_TESTS := integration/docker
 CHART_TESTS := integration/chart
 KUBE_TESTS := integration/kube
@@ -77,7 +78,7 @@ check: lint-go ## run the Go linters and the short Go tests (needs only Go)
 	go test -short -p $$(( 2 * $$(getconf _NPROCESSORS_ONLN) )) ./...
 
 .PHONY: lint
-lint: lint-go lint-judge ## run every linter
+lint: lint-go lint-judge lint-editor ## run every linter
 
 .PHONY: lint-judge
 lint-judge: $(JUDGE)/node_modules/.package-lock.json
@@ -85,6 +86,13 @@ lint-judge: $(JUDGE)/node_modules/.package-lock.json
 
 $(JUDGE)/node_modules/.package-lock.json: $(JUDGE)/package-lock.json
 	cd $(JUDGE) && $(NPM_CI)
+
+.PHONY: lint-editor
+lint-editor: $(EDITOR_TEST)/node_modules/.package-lock.json
+	cd $(EDITOR_TEST) && npm run --silent lint
+
+$(EDITOR_TEST)/node_modules/.package-lock.json: $(EDITOR_TEST)/package-lock.json
+	cd $(EDITOR_TEST) && $(NPM_CI)
 
 .PHONY: lint-go
 lint-go: bin/golangci-lint ## run gofmt and golangci-lint (with go vet) on every Go module; see .golangci.yml
@@ -117,7 +125,7 @@ test-release: playground ## check that a release is correct and reproducible
 	cd $(TOOLS) && nice go test -count=1 -timeout 20m ./...
 
 .PHONY: test-deps
-test-deps: $(JUDGE)/node_modules/.package-lock.json ## install what the integration tests need: npm packages, Chromium, Redis, Prometheus
+test-deps: $(JUDGE)/node_modules/.package-lock.json $(EDITOR_TEST)/node_modules/.package-lock.json ## install what the integration tests need: npm packages, Chromium, Redis, Prometheus
 	./integration/deps.sh
 	cd $(NODE_TESTS) && $(NPM_CI)
 
@@ -218,4 +226,4 @@ docs: ## generate docs/settings.md from the setting definitions
 
 .PHONY: clean
 clean: ## remove build output
-	rm -rf bin $(DIST) $(PLAYGROUND)/node_modules $(NODE_TESTS)/node_modules $(JUDGE)/node_modules $(JUDGE)/dist
+	rm -rf bin $(DIST) $(PLAYGROUND)/node_modules $(NODE_TESTS)/node_modules $(JUDGE)/node_modules $(JUDGE)/dist $(EDITOR_TEST)/node_modules $(EDITOR_TEST)/dist
