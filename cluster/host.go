@@ -56,7 +56,7 @@ func (n *Node) request(ctx context.Context, id string, q *room.Request) (*room.A
 	}
 }
 
-var errNotAnswered = errors.New("the room cannot be loaded, or failed; the log of its owner says why")
+var errNotAnswered = errors.New("the room failed or cannot be loaded; see the log of the node that owns it")
 
 // ownerOf returns the name of the node that last sent output for the room's partition.
 func (n *Node) ownerOf(id string) string {

@@ -91,11 +91,11 @@ var (
 	ErrDeleted   = errors.New("the room was deleted")
 	ErrBanned    = errors.New("the client is banned from the room")
 	ErrChanged   = errors.New("the document has a different timestamp")
-	ErrKeyReused = errors.New("the key was used for another write")
-	ErrTooLarge  = errors.New("the room cannot hold that")
+	ErrKeyReused = errors.New("the idempotency key was used for another write")
+	ErrTooLarge  = errors.New("the change exceeds the room's size limit")
 	ErrNoSpace   = errors.New("there is not enough space in room storage; what is left is reserved for client edits")
 	// ErrManyKeys means that nothing was written because the room could not remember another key.
-	ErrManyKeys = errors.New("there were too many writes with a key in the last few minutes")
+	ErrManyKeys = errors.New("too many writes with an idempotency key in the last few minutes")
 	// ErrBadPatch is wrapped by an error that gives the location.
 	ErrBadPatch = errors.New("malformed patches")
 )
