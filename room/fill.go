@@ -13,15 +13,18 @@ import (
 type Fill struct {
 	At  int64 `json:"at,omitempty"`
 	Saw int64 `json:"saw"`
+	// Same holds hashes of the fields in which the answer agreed with the room. They may have changed
+	// and changed back, so an answer that saw less must leave them alone. All stands for too many.
+	Same []uint32 `json:"same,omitempty"`
+	All  bool     `json:"all,omitempty"`
 }
 
 const (
 	// maxFills bounds [Record.Fills]. What an older answer wrote then counts as an edit, so no later
 	// answer overrides it.
-	maxFills = 256
-	// sameLife is a distance between two lost timestamps below which the same run of the room issued
-	// both. A run that follows a loss starts from the [Clock], and no restart is this quick.
-	sameLife = clockSecond / 10
+	maxFills = 64
+	// maxSame bounds [Fill.Same].
+	maxSame = 128
 )
 
 // supersede records that the document is about to be replaced, so that what it has lost stays lost.
@@ -44,8 +47,11 @@ type filler struct {
 	ages  map[int64]int64 // At → Saw
 
 	superseded bool // the room has been restored or deleted since
-	outranked  bool // the room has an answer from a client that saw all that this one did
+	// What clients have confirmed that saw at least as much of the same loss.
+	outranked, allConfirmed bool
+	confirmed               map[uint32]bool
 
+	same  []uint32
 	fill  protocol.ComponentPatches // what the room had lost
 	edits protocol.ComponentPatches // see [Resync.Own]
 	wrong []mistake
@@ -61,7 +67,7 @@ type mistake struct {
 func newFiller(d *Document, r *Resync) *filler {
 	since, _ := d.agrees(float64(r.Saw))
 	record := d.noted()
-	f := &filler{doc: d, saw: r.Saw, since: min(int64(since), r.Saw-1), own: map[uint64]bool{}, ages: map[int64]int64{}}
+	f := &filler{doc: d, saw: r.Saw, since: min(int64(since), r.Saw-1), own: map[uint64]bool{}, ages: map[int64]int64{}, confirmed: map[uint32]bool{}}
 	f.superseded = r.Saw < record.Superseded
 	for _, h := range r.Own {
 		f.own[h] = true
@@ -70,20 +76,29 @@ func newFiller(d *Document, r *Resync) *filler {
 		if earlier.At != 0 {
 			f.ages[earlier.At] = earlier.Saw
 		}
-		if ahead := earlier.Saw - r.Saw; ahead > 0 && ahead < sameLife {
-			theirs, _ := d.agrees(float64(earlier.Saw))
-			f.outranked = f.outranked || theirs == since
+		if theirs, _ := d.agrees(float64(earlier.Saw)); theirs == since && earlier.Saw >= r.Saw {
+			f.outranked, f.allConfirmed = true, f.allConfirmed || earlier.All && earlier.Saw > r.Saw
+			for _, h := range earlier.Same {
+				f.confirmed[h] = f.confirmed[h] || earlier.Saw > r.Saw
+			}
 		}
 	}
 	return f
 }
 
-// stands reports whether what the room wrote at timestamp stands against the answer.
-func (f *filler) stands(timestamp int64) bool {
+// stands reports whether a field that the room wrote at timestamp stands against the answer.
+func (f *filler) stands(key, field []byte, timestamp int64) bool {
 	if saw, filled := f.ages[timestamp]; filled {
 		timestamp = saw
 	}
-	return f.superseded || f.outranked || timestamp >= f.saw
+	return f.superseded || timestamp >= f.saw || f.allConfirmed || f.confirmed[uint32(hashOf(key, field))]
+}
+
+// agree notes that the answer has the room's value for a field.
+func (f *filler) agree(key, field []byte) {
+	if len(f.same) <= maxSame {
+		f.same = append(f.same, uint32(hashOf(key, field)))
+	}
 }
 
 // mayReplace reports whether the answer may create or delete a component. c is nil if the room has
@@ -94,7 +109,7 @@ func (f *filler) mayReplace(c *component, key []byte) bool {
 	}
 	for fields := range c.all() {
 		for i := range fields {
-			if f.stands(fields[i].timestamp) {
+			if f.stands(key, []byte(fields[i].name), fields[i].timestamp) {
 				return false
 			}
 		}
@@ -108,17 +123,33 @@ func (f *filler) consider(p *protocol.ComponentPatch) {
 	alive := c != nil && c.kind == live
 	p.Fields = slices.DeleteFunc(p.Fields, isDelta) // unacknowledged edits, which also come by themselves
 	switch {
+	case alive && singleton && p.Exists == protocol.Creates && f.doc.valueIn(c, existsTrue.Name).isZero():
+		f.complete(c, p)
 	case alive && p.Exists != protocol.Deletes:
 		f.merge(c, p)
-	case p.Exists == protocol.Deletes && (singleton || c != nil && !alive):
+	case p.Exists == protocol.Deletes && singleton:
+	case p.Exists == protocol.Deletes && c != nil && !alive:
+		f.agree(p.Key, existsTrue.Name)
 	case f.mayReplace(c, p.Key) && (p.Exists != protocol.Updates || singleton):
 		f.fill = append(f.fill, *p)
 		f.edits = appendUpdate(f.edits, p.Key, slices.DeleteFunc(slices.Clone(p.Fields), func(field protocol.Field) bool {
 			return !f.own[hashOf(p.Key, field.Name)]
 		}))
+		if c != nil && !alive { // the client may just have been sent the tombstone
+			f.wrong = append(f.wrong, mistake{key: p.Key, whole: true})
+		}
 	case !singleton && (c != nil || p.Exists == protocol.Creates):
 		f.wrong = append(f.wrong, mistake{key: p.Key, whole: true})
 	}
+}
+
+// complete takes a singleton of which the room has only some later edits; see [Document.revive].
+func (f *filler) complete(c *component, p *protocol.ComponentPatch) {
+	edits := c.asFields()[1:]
+	p.Fields = slices.DeleteFunc(p.Fields, func(field protocol.Field) bool { return !f.doc.valueIn(c, field.Name).isZero() })
+	f.fill = append(f.fill, protocol.ComponentPatch{Key: p.Key, Exists: protocol.Creates, Fields: slices.Concat(p.Fields, edits)})
+	f.edits = appendUpdate(f.edits, p.Key, edits)
+	f.wrong = append(f.wrong, mistake{key: p.Key, whole: true})
 }
 
 // merge sorts the fields of a component that both have.
@@ -132,14 +163,16 @@ func (f *filler) merge(c *component, p *protocol.ComponentPatch) {
 			at = created
 		}
 		switch {
-		case isExists(field):
-		case f.doc.valueIn(c, field.Name).looksLike(field.Value):
+		case isExists(field) || f.doc.valueIn(c, field.Name).looksLike(field.Value):
+			f.agree(p.Key, field.Name)
 			m.whole = m.whole && !isVersion(field) // nothing to migrate
 		case f.own[hashOf(p.Key, field.Name)]:
 			edits = append(edits, field)
-		case f.stands(at):
+		case f.stands(p.Key, field.Name, at):
 			m.whole, m.fields = m.whole || isVersion(field), append(m.fields, field.Name)
-		case !isVersion(field) || f.doc.namesAll(p, c): // the answer lacks fields that a migration has renamed
+		case isVersion(field) && p.Exists == protocol.Creates && !f.doc.namesAll(p, c):
+			// The client has migrated it, and the answer lacks the fields that have a new name.
+		default:
 			fill = append(fill, field)
 		}
 	}
@@ -167,10 +200,13 @@ func (v value) looksLike(text []byte) bool {
 
 // record adds the answer to the room's record, right after f.fill has been applied.
 func (f *filler) record() {
-	r, fill := f.doc.noted(), Fill{Saw: f.saw}
+	r, fill := f.doc.noted(), Fill{Saw: f.saw, Same: f.same}
+	if len(f.same) > maxSame {
+		fill.Same, fill.All = nil, true
+	}
 	if f.fill != nil {
 		fill.At = f.doc.timestamp
-	} else if f.superseded || f.outranked || slices.ContainsFunc(r.Fills, func(earlier Fill) bool { return earlier.Saw == f.saw }) {
+	} else if f.superseded || f.outranked {
 		return
 	}
 	r.Fills = append(slices.Clone(r.Fills[max(0, len(r.Fills)+1-maxFills):]), fill)

@@ -27,11 +27,11 @@ func TestAnswerNeverOverridesLaterWork(t *testing.T) {
 
 func TestWhoSawMoreWinsInAnyOrder(t *testing.T) {
 	saw := map[int64]string{
-		2: `{"a":{"x":1,"y":1},"b":{"_exists":false},"c":{"_exists":true,"n":1}}`,
-		3: `{"a":{"x":2,"y":1},"b":{"_exists":false},"c":{"_exists":true,"n":2}}`,
-		4: `{"a":{"x":0,"y":3},"b":{"_exists":true,"n":0},"c":{"_exists":false}}`, // x and b are as they were
+		2:   `{"a":{"x":1,"y":1},"b":{"_exists":false},"c":{"_exists":true,"n":1}}`,
+		3:   `{"a":{"x":2,"y":1},"b":{"_exists":false},"c":{"_exists":true,"n":2}}`,
+		1e9: `{"a":{"x":0,"y":3},"b":{"_exists":true,"n":0},"c":{"_exists":false}}`, // x and b are as they were
 	}
-	for _, order := range [][]int64{{2, 3, 4}, {2, 4, 3}, {3, 2, 4}, {3, 4, 2}, {4, 2, 3}, {4, 3, 2}} {
+	for _, order := range [][]int64{{2, 3, 1e9}, {2, 1e9, 3}, {3, 2, 1e9}, {3, 1e9, 2}, {1e9, 2, 3}, {1e9, 3, 2}} {
 		t.Run(fmt.Sprint(order), func(t *testing.T) {
 			s := crashed(t, `{"a":{"_exists":true,"x":0,"y":0},"b":{"_exists":true,"n":0}}`)
 			for _, last := range order {
@@ -49,7 +49,7 @@ func TestAnswersFromTwoCrashesBothCount(t *testing.T) {
 	second := s.now + 1
 	s.crash()
 	s.returns("bob", second, ``)
-	s.answers("bob", `{"a":{"_exists":true,"x":0,"y":2}}`)
+	s.answers("bob", `{"a":{"y":2}}`)
 	s.returns("ada", 2, ``)
 	s.answers("ada", `{"a":{"x":1}}`)
 	s.has(`{"a":{"x":1,"y":2}}`)
@@ -111,4 +111,28 @@ func TestFirstRulesTakeAnAnswerForAnEdit(t *testing.T) {
 		t.Error(err)
 	}
 	s.has(`{"a":{"x":1}}`)
+}
+
+func TestPageThatBringsAComponentBackGetsIt(t *testing.T) {
+	s := crashed(t, `{"a":{"_exists":true}}`)
+	s.returns("bob", 2, ``)
+	s.answers("bob", `{"a":{"_exists":false}}`)
+	s.returns("ada", 3, ``)
+	s.hears("ada", `"a":{"_exists":false}`)
+	s.answers("ada", `{"a":{"_exists":true,"x":1}}`)
+	s.hears("ada", `"a":{"_exists":true,"x":1}`)
+}
+
+func TestAnswerCompletesASingletonThatWasEditedOffline(t *testing.T) {
+	s := crashed(t, `{"a":{"_exists":true}}`)
+	s.returns("ada", 2, `{"SINGLETON/s":{"x":1}}`)
+	s.answers("ada", `{"SINGLETON/s":{"_exists":true,"x":1,"y":2}}`)
+	s.hears("", `{"SINGLETON/s":{"_exists":true,"y":2,"x":1}}`)
+}
+
+func TestFilledValueKeepsItsVersion(t *testing.T) {
+	s := crashed(t, `{"box":{"_exists":true,"_version":null,"width":17,"text":""}}`)
+	s.returns("ada", 2, ``)
+	s.answers("ada", `{"box":{"_version":"mm","width":170}}`)
+	s.has(`{"box":{"_version":"mm","width":170,"text":""}}`)
 }
