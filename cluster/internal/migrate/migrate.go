@@ -94,7 +94,7 @@ func (m *migration) all(ctx context.Context) error {
 	if pending, err := beginScript.Run(ctx, m.Client, []string{m.keys.Cfg()}, mark).Bool(); err != nil || !pending {
 		return err
 	}
-	m.Log.Info(ErrUnderWay.Error()+"; it is safe to interrupt, and that release cannot use this Redis any more", "prefix", m.Prefix)
+	m.Log.Info(ErrUnderWay.Error()+"; it is safe to interrupt, and that release cannot use this Redis any more")
 	for _, step := range []func() error{
 		func() error { return m.refuseOldNodes(ctx) }, // one may have started just before the mark
 		func() error { return eachPartition(ctx, m.freeze) },
@@ -110,7 +110,7 @@ func (m *migration) all(ctx context.Context) error {
 			return err
 		}
 	}
-	m.Log.Info("Redis is migrated", "rooms", m.rooms.Load(), "took", time.Since(began).Round(time.Millisecond))
+	m.Log.Info("the rooms in Redis are migrated", "count", m.rooms.Load(), "for", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
@@ -144,7 +144,7 @@ func (m *migration) retry(ctx context.Context) error {
 		return err
 	}
 	if len(running) > 0 {
-		m.Log.Error("rooms of release b0cd30d were unreadable and stay closed; see docs/upgrading.md", "rooms", left.Rooms, "example", left.Example)
+		m.Log.Error("rooms of release b0cd30d were unreadable and stay closed, among them this one; see docs/upgrading.md", "count", left.Rooms, "room", left.Example)
 		return nil
 	}
 	return m.locked(ctx, func(ctx context.Context) error {
@@ -189,12 +189,14 @@ func (m *migration) locked(ctx context.Context, work func(context.Context) error
 		}
 		if err := m.lock(ctx, lockFor); err != nil {
 			stop()
-			<-over
+			if <-over == nil {
+				return nil // it was done already
+			}
 			return err
 		}
 		m.OnProgress(fmt.Errorf("%w: %s", ErrUnderWay, m.progress()))
 		if renewals%logEvery == 0 {
-			m.Log.Info(ErrUnderWay.Error(), "progress", m.progress())
+			m.Log.Info(ErrUnderWay.Error(), "status", m.progress())
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (p *partition) convertRooms(ctx context.Context, key string) error {
 			switch err := p.convertRoom(ctx, id); {
 			case errors.Is(err, room.ErrBadSnapshot):
 				p.Log.Error("a room of release b0cd30d is unreadable; it stays closed, and its keys and log are kept; see docs/upgrading.md",
-					"room", id, "key", p.old.Key(p.fence.Partition, "r:"+id), "error", err)
+					"room", id, "at", p.old.Key(p.fence.Partition, "r:"+id), "error", err)
 				if err := errors.Join(p.Client.SAdd(ctx, p.Prefix+leftKey, p.fence.Partition).Err(), p.Client.ZAdd(ctx, unreadable, redis.Z{Member: id}).Err()); err != nil {
 					return err
 				}
@@ -170,7 +170,7 @@ func (p *partition) convertRoom(ctx context.Context, id string) error {
 		return err
 	}
 	if refused > 0 {
-		p.Log.Warn("the old log has sessions that exceeded this node's limits; they end there, as they did if the old nodes had the same limits", "room", id, "sessions", refused)
+		p.Log.Warn("the old log has sessions that exceeded this node's limits; they end there, as they did if the old nodes had the same limits", "room", id, "count", refused)
 	}
 	// The new log starts empty, and the oldest format needs no rewriting for a rollback.
 	next := &checkpoint.Checkpoint{Applied: replog.ID{}.String(), Snapshot: document, Format: format.Oldest}
