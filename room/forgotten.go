@@ -63,7 +63,7 @@ func forgetting(list []Forgotten, timestamp, now int64) []Forgotten {
 func joined(list []Forgotten) []Forgotten {
 	between := func(i int) int64 { return list[i+1].After - list[i].Before }
 	least := 0
-	for i := range len(list) - 1 {
+	for i := range len(list) - 2 { // never the last, which says what the next timestamp is
 		if between(i) <= between(least) { // prefer the latest, in case a client keeps creating such ranges
 			least = i
 		}

@@ -131,6 +131,9 @@ func TestForgottenRangesAreBounded(t *testing.T) {
 		s.doc.forget(now*(i+2) - 5)
 		s.doc.forget(now * (i + 2)) // no change in between, so the same range
 		s.doc.forget(7)
+		if next := s.doc.next(); next != now*(i+2) {
+			t.Fatalf("after %d ranges the next timestamp is %d", i, next)
+		}
 		edit(1)
 	}
 	list := s.doc.forgotten
