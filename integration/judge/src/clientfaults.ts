@@ -1,6 +1,7 @@
 // Faults of canvas-store 2.0.1 that no server can mend, and how the stories stay clear of them.
+import { isDeepStrictEqual } from 'node:util'
 import { isBufferDelta } from '@woven-ecs/canvas-store'
-import { boardKey, kindOf, template } from './app'
+import { blankBoard, boardKey, kindOf, template } from './app'
 import type { Patch, View } from './app'
 import { componentOf } from './model'
 import type { Copy } from './model'
@@ -20,27 +21,20 @@ export function mayEdit(writes: boolean, room: Copy, key: string, field: string)
   return writes || key !== boardKey || componentOf(room, key).exists.value
 }
 
-/**
- * Undoing the first edit of a singleton changes nothing on the page, but makes the client forget the singleton in
- * IndexedDB and for resyncs. Undoing an edit of a component that is gone makes it forget the deletion.
- */
+/** Undoing an edit of a component that is gone makes the client forget the deletion, which a resync then lacks. */
 export function mayUndo(page: Page): boolean {
   const view = page.view()
   return Object.entries(page.nextUndo ?? {}).every(([key, { _exists }]) =>
-    _exists === false ? key !== boardKey && mayDelete(page, key) : _exists === true || key in view,
+    _exists === false ? mayDelete(page, key) : _exists === true || key in view,
   )
 }
 
-/**
- * A returning client ignores the server's values for the fields that it has changed offline. So it goes wrong if its
- * delta meets a buffer that has changed, or if the component was written whole meanwhile: it resets those fields.
- */
+/** A returning client ignores the server's value of a field that it has changed offline, so its delta must not meet a buffer that has changed. */
 export function mayReturn(page: Page, held: Copy, room: Copy): boolean {
   return Object.entries(page.unsent).every(([key, fields]) => {
     const [mine, theirs] = [componentOf(held, key), componentOf(room, key)]
     if ('_exists' in fields || !theirs.exists.value || !page.traits.writes) return true
-    if (!mine.exists.value || theirs.exists.from > mine.exists.from) return false
-    return !isBufferDelta(fields.points) || theirs.fields.points.from <= mine.fields.points.from
+    return !isBufferDelta(fields.points) || theirs.fields.points.from <= mine.fields.points?.from
   })
 }
 
@@ -49,7 +43,12 @@ export function mayStartFromTemplate(state: Patch): boolean {
   return Object.keys(template).every((key) => key in state)
 }
 
-/** The client ignores the deletion of a singleton, so a viewer keeps one that the room has lost. */
+/** The client ignores the deletion of a singleton, so it must be reloaded if its room is created anew without one that it shows. */
+export function mayOutlive(page: Page, created: View): boolean {
+  return boardKey in created || isDeepStrictEqual(page.view()[boardKey], blankBoard)
+}
+
+/** For the same reason, a viewer keeps a singleton that the room has lost. */
 export function comparable(page: Page, document: View): View {
   const view = page.view()
   if (!page.traits.writes && !document[boardKey]) delete view[boardKey]

@@ -134,7 +134,7 @@ export class Model {
     this.#confirm(keys, edit)
   }
 
-  /** The room was deleted and created anew with a view. If that lacks the singleton, a page that still shows it may bring it back. */
+  /** The room was deleted and created anew with a view. */
   create(view: View) {
     const edit = ++this.#edits
     const write = <T>(value: T): Write<T> => ({ value, from: edit, to: edit })

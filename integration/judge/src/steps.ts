@@ -1,7 +1,7 @@
 // The steps that concern one room. A step that is impossible at the moment does nothing. The story is checked after each.
 import { boardKey, components, kindOf, strokeLength, template, viewOf } from './app'
 import type { Fields, View } from './app'
-import { mayDelete, mayEdit, mayUndo } from './clientfaults'
+import { mayDelete, mayEdit, mayOutlive, mayUndo } from './clientfaults'
 import type { Page } from './page'
 import type { Story } from './story'
 
@@ -117,6 +117,11 @@ const patch: Step = async (story) => {
   story.model.edit({ [key]: data })
 }
 
+const deleteSingleton: Step = async (story) => {
+  story.tell(`the backend deletes ${boardKey}`)
+  await story.backend.patch(json({ [boardKey]: { _exists: false } }))
+}
+
 const jsonPatch: Step = async (story) => {
   const [key, data] = backendChange(story)
   const path = `/${key.replace('/', '~1')}`
@@ -166,6 +171,7 @@ async function recreate(story: Story, view: View, create: () => Promise<unknown>
   await create()
   story.model.create(view)
   await story.check()
+  for (const page of story.pages) if (!mayOutlive(page, view)) await story.startAfresh(page)
   await story.bringBackMost(online)
 }
 
@@ -210,6 +216,7 @@ export const steps: Record<string, [number, Step]> = {
   reload: [10, reload],
   patch: [10, patch],
   jsonPatch: [10, jsonPatch],
+  deleteSingleton: [1, deleteSingleton],
   restore: [6, restore],
   restoreBigInteger: [1, restoreBigInteger],
   copy: [2, copy],

@@ -130,11 +130,13 @@ export class Story {
     await page.open(mayStartFromTemplate(this.now.snapshot.state) ? undefined : {})
   }
 
+  async startAfresh(page: Page) {
+    this.tell(`${page.name} starts afresh, to avoid a fault of the client`)
+    await this.reload(page, true)
+  }
+
   async bringBack(page: Page) {
-    if (!mayReturn(page, this.#held.get(page) ?? emptyCopy, this.model.room)) {
-      this.tell(`${page.name} starts afresh, to avoid a fault of the client`)
-      await this.reload(page, true)
-    }
+    if (!mayReturn(page, this.#held.get(page) ?? emptyCopy, this.model.room)) await this.startAfresh(page)
     const [node, eager] = [this.random.below(this.site.nodes.length), this.random.oneIn(2)]
     const unsent = Object.keys(page.unsent).length > 0 ? ` with ${JSON.stringify(page.unsent)}` : ''
     this.tell(`${page.name} connects to node ${node}${eager ? ', with a frame after every message' : ''}${unsent}`)
