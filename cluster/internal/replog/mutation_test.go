@@ -40,6 +40,7 @@ var mutations = []mutation{
 	{"entries read twice", "replog/cursor.go", "!entries[0].ID.After(c.After)", "false"},
 	{"lost tail", "replog/cursor.go", "e.Before == last", "true"},
 	{"smaller reads", "redisx/allowance.go", "a.Entries() / 2", "a.Entries()"},
+	{"replies from a replica", "redisx/role.go", `string(text) == "replica"`, "false"},
 
 	{"lease term", "liveness/clock.go", "began + c.term()", "began + c.ttl"},
 	{"renewal interval", "liveness/clock.go", "c.ttl / renewals", "2 * c.ttl"},

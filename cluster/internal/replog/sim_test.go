@@ -23,6 +23,7 @@ type world struct {
 	history    []simRedis // state before each command
 	full       bool       // Redis refuses writes that need memory
 	outageEnds time.Time
+	failover   simFailover
 	late       [][]byte  // appends that arrive again
 	forwards   []forward // entries on their way to an owner
 
@@ -81,6 +82,7 @@ func newWorld(seed uint64, scripts *simScripts, logf func(string, ...any)) *worl
 		rng: rand.New(rand.NewPCG(seed, 1)), logf: logf, scripts: scripts, now: time.Unix(100, 0),
 		declared: map[string]bool{}, passed: map[int64]bool{},
 	}
+	w.failover.rng = rand.New(rand.NewPCG(seed, 2))
 	scripts.w = w
 	w.logLimit, w.pageBytes, w.slowLink = pick(w, 4<<10, 1<<20), pick(w, 0, 0, 2<<10, 1<<20), w.chance(20)
 	for i := range simNodes {
@@ -202,6 +204,7 @@ func (w *world) advance(d time.Duration) {
 // step performs one random action.
 func (w *world) step() {
 	w.advance(w.upTo(simTick / 2))
+	w.mayFailOver()
 	n := pick(w, w.nodes...)
 	switch p := w.rng.IntN(1000); {
 	case p < 200:

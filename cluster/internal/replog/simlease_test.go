@@ -139,7 +139,7 @@ func (w *world) assigned(n *node) bool {
 // contend lets a node decide on a claim, which reaches Redis now or later.
 func (w *world) contend(n *node) {
 	if n.own == nil && !n.claiming.Allowed && w.leased(n) && w.due(&n.nextClaim, simTTL/4) {
-		r := w.record()
+		r := w.read(n).record()
 		n.claiming = n.lease.judge.Claim(r, w.assigned(n), w.now)
 		if n.claiming.Allowed && !n.claiming.Takeover && w.soleCopy != nil && w.now.Sub(w.outageEnds) < simTTL/2 {
 			violated("%s claims before the owner could reconnect", n.id)

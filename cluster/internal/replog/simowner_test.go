@@ -116,7 +116,7 @@ func (w *world) readLog(n *node) {
 		if c.Cool(c.Mode, w.now); c.Mode == ReadPolled && !c.PollDue(!w.fault(50), w.now) {
 			return
 		}
-		found := entriesAfter(w.log, c.After)
+		found := entriesAfter(w.read(n).log, c.After)
 		found = found[:min(len(found), o.allowance.Each(1))]
 		if w.slowLink && len(found) > 2 {
 			o.allowance.Failed()
@@ -209,7 +209,7 @@ func (w *world) loadRoom(n *node) {
 	}
 	c, read := n.own.loading[name]
 	if !read {
-		n.own.loading[name] = w.rooms[name]
+		n.own.loading[name] = w.read(n).rooms[name]
 		return
 	}
 	if !w.verify(n) {

@@ -152,9 +152,10 @@ type simSource struct {
 	n *node
 }
 
-func (s simSource) Base() PartitionCheckpoint                 { return s.w.base }
-func (s simSource) Load(name string) (*RoomCheckpoint, error) { return s.w.rooms[name], nil }
-func (s simSource) Live() []string                            { return slices.Sorted(maps.Keys(s.w.rooms)) }
+func (s simSource) read() *simRedis                           { return s.w.read(s.n) }
+func (s simSource) Base() PartitionCheckpoint                 { return s.read().base }
+func (s simSource) Load(name string) (*RoomCheckpoint, error) { return s.read().rooms[name], nil }
+func (s simSource) Live() []string                            { return slices.Sorted(maps.Keys(s.read().rooms)) }
 func (s simSource) Text(string, *Item) ([]byte, error)        { return nil, ErrEncoding }
 func (s simSource) Begin(ID)                                  {}
 
@@ -174,7 +175,7 @@ func (s simSource) Note(at Place, tries int) {
 }
 
 func (s simSource) History(base, upto ID, yield func(ID, *Batch)) {
-	for _, e := range s.w.log {
+	for _, e := range s.read().log {
 		if b, err := e.Batch(); err == nil && e.ID.After(base) && !e.ID.After(upto) {
 			yield(e.ID, &b)
 		}
