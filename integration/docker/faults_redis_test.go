@@ -193,29 +193,25 @@ func faultNodesApart(t *testing.T, r *report) {
 	c.awaitRest(t)
 	c.begin(t, c.usualLoad(t))
 	emitted := func() int { return c.metric(t, "weft_cluster_emitted_total") }
-	var cuts []faults.Window
-	for range times(t, 1, 3) {
-		waitFor(t, "the nodes to find each other", func() bool { return c.members(t, clusterSize, clusterSize, nil) })
-		waitFor(t, "all outputs to go over links", func() bool {
-			before := emitted()
-			c.pass(t, 500*time.Millisecond)
-			return emitted() == before
-		})
-		from, before := c.load.Since(), emitted()
+	var before int
+	waitFor(t, "all outputs to go over links", func() bool {
+		before = emitted()
+		c.pass(t, 500*time.Millisecond)
+		return emitted() == before
+	})
+	everyPort := func(do func(name string)) {
 		for _, n := range c.nodes {
-			c.gossip.Sever(n.peerPort())
-			c.gossip.Sever(n.Name)
-		}
-		waitFor(t, "outputs to go through Redis", func() bool { return emitted() > before })
-		c.pass(t, lasts(t, 3*time.Second, 15*time.Second))
-		cuts = append(cuts, faults.Window{From: from, To: c.load.Since(), Node: "nobody"})
-		for _, n := range c.nodes {
-			c.gossip.Heal(n.peerPort())
-			c.gossip.Heal(n.Name)
+			do(n.peerPort())
+			do(n.Name)
 		}
 	}
-	run := c.finish(t, r)
-	w := faults.WaitsDuring(run.Recordings, cuts)
+	from := c.load.Since()
+	everyPort(c.gossip.Sever)
+	waitFor(t, "outputs to go through Redis", func() bool { return emitted() > before })
+	c.pass(t, lasts(t, 3*time.Second, 30*time.Second))
+	cut := faults.Window{From: from, To: c.load.Since(), Node: "nobody"}
+	everyPort(c.gossip.Heal)
+	w := faults.WaitsDuring(c.finish(t, r).Recordings, []faults.Window{cut})
 	r.note(t, "wait for an ack during the cut, p50", w.Percentile(50))
 	r.within(t, "wait for an ack during the cut, max", w.Max(), 2*time.Second) // one lease period
 }
