@@ -168,6 +168,8 @@ func (f *filler) merge(c *component, p *protocol.ComponentPatch) {
 			m.whole = m.whole && !isVersion(field) // nothing to migrate
 		case f.own[hashOf(p.Key, field.Name)]:
 			edits = append(edits, field)
+		case isSingleton(p.Key) && f.doc.valueIn(c, field.Name).isZero(): // no correction could take it from the page
+			fill = append(fill, field)
 		case f.stands(p.Key, field.Name, at):
 			m.whole, m.fields = m.whole || isVersion(field), append(m.fields, field.Name)
 		case isVersion(field) && p.Exists == protocol.Creates && !f.doc.namesAll(p, c):

@@ -32,40 +32,46 @@ func isDelta(f protocol.Field) bool { return f.IsDelta }
 // singleton that is missing. It returns the singletons whose sender may now be wrong about them.
 func (d *Document) keepSingletons(l *protocol.List, fromPage bool) (reworded protocol.ComponentPatches) {
 	var created map[string]bool // by an earlier patch of the list
+	deletes := false
 	for _, patch := range l.Patches {
 		for i := range patch {
 			p := &patch[i]
 			if !isSingleton(p.Key) {
 				continue
 			}
-			c := d.known(p.Key)
+			c, was := d.known(p.Key), p.Exists
 			missing := (c == nil || c.kind != live) && !created[string(p.Key)]
 			switch {
-			case p.Exists == protocol.Deletes:
-				p.Exists, p.Fields = protocol.Updates, nil
-				if missing {
-					l.Raw = nil
-					continue
-				}
-				if fromPage && len(l.Patches) == 1 && c.size <= maxEcho { // undo does this, and the page has stored the tombstone
-					p.Exists, p.Fields = protocol.Creates, c.asFields()
-				}
-			case p.Exists == protocol.Updates && missing && len(p.Fields) > 0:
+			case was == protocol.Updates && missing && len(p.Fields) > 0:
 				d.revive(p, c, fromPage)
-			case p.Exists == protocol.Updates || !missing:
-				continue
+			case was != protocol.Deletes:
+			case fromPage && !missing && len(l.Patches) == 1 && c.size <= maxEcho:
+				p.Exists, p.Fields = protocol.Creates, c.asFields() // undo does this, and the page has stored the tombstone
 			default:
-				created = with(created, p.Key)
-				continue
+				deletes = true
 			}
-			created, l.Raw = with(created, p.Key), nil
-			reworded = append(reworded, protocol.ComponentPatch{Key: p.Key})
+			if p.Exists == protocol.Creates {
+				created = with(created, p.Key)
+			}
+			if p.Exists != was {
+				reworded = append(reworded, protocol.ComponentPatch{Key: p.Key})
+			}
 		}
 	}
-	if l.Raw == nil && len(l.Patches) > 0 {
+	if deletes {
+		omit(l, func(p protocol.ComponentPatch) bool { return p.Exists == protocol.Deletes && isSingleton(p.Key) })
+	} else if reworded != nil {
 		l.Raw = encodePatches(l.Patches)
 	}
 	return reworded
+}
+
+// omit takes the matching entries out of a list.
+func omit(l *protocol.List, matches func(protocol.ComponentPatch) bool) {
+	for i, patch := range l.Patches {
+		l.Patches[i] = slices.DeleteFunc(patch, matches)
+	}
+	l.Raw = encodePatches(l.Patches)
 }
 
 func with(set map[string]bool, key []byte) map[string]bool {
@@ -198,13 +204,10 @@ func (d *Document) rewriteWhole(list []byte, keys []string) []byte {
 
 // omitDeadUpdates takes the updates to deleted components out of a list that has been applied.
 func (d *Document) omitDeadUpdates(l *protocol.List) {
-	for i, patch := range l.Patches {
-		l.Patches[i] = slices.DeleteFunc(patch, func(p protocol.ComponentPatch) bool {
-			c := d.known(p.Key)
-			return p.Exists == protocol.Updates && c != nil && c.kind == tombstone
-		})
-	}
-	l.Raw = encodePatches(l.Patches)
+	omit(l, func(p protocol.ComponentPatch) bool {
+		c := d.known(p.Key)
+		return p.Exists == protocol.Updates && c != nil && c.kind == tombstone
+	})
 }
 
 // updatedOffline returns the components that a reconnecting page updates in l, and that have been

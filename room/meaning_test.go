@@ -9,7 +9,7 @@ func TestBackendWritesMeanTheSameToPages(t *testing.T) {
 		`{"a":{"_version":null,"x":2}}`:                                   `[{"a":{"_version":null,"x":2}},{"a":{"_exists":true,"_version":null,"x":2,"y":[1]}}]`,
 		`{"a":{"_exists":false}},{"a":{"_exists":true,"x":2}}`:            `[{"a":{"_exists":false}},{"a":{"_exists":true,"x":2}}]`,
 		`{"b":{"_exists":true,"y":{"__buf":1,"len":1,"runs":[[0,[4]]]}}}`: `{"b":{"_exists":true,"y":[4]}}]`,
-		`{"SINGLETON/s":{"_exists":false}}`:                               `[{"SINGLETON/s":{}}]`,
+		`{"SINGLETON/s":{"_exists":false}}`:                               `[{}]`,
 		`{"SINGLETON/new":{"n":1}}`:                                       `[{"SINGLETON/new":{"n":1,"_exists":true}}]`,
 	} {
 		s := tell(t, `{"a":{"_exists":true,"_version":"v","x":1,"y":[1]},"SINGLETON/s":{"_exists":true,"n":1}}`)

@@ -68,7 +68,8 @@ func (s *State) takeAnswer(id string, x *session, m *protocol.Message, limits *L
 		part := protocol.Message{Presence: presence}
 		if patch != nil {
 			part.Document.Patches = []protocol.ComponentPatches{patch}
-			s.doc.keepSingletons(&part.Document, true) // and encodes it
+			part.Document.Raw = encodePatches(part.Document.Patches)
+			s.doc.keepSingletons(&part.Document, true)
 			applied = append(applied, patch)
 		}
 		return !part.HasPatches() || s.change(id, x, &part, limits, now)

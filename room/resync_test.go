@@ -136,3 +136,12 @@ func TestFilledValueKeepsItsVersion(t *testing.T) {
 	s.answers("ada", `{"box":{"_version":"mm","width":170}}`)
 	s.has(`{"box":{"_version":"mm","width":170,"text":""}}`)
 }
+
+func TestSingletonIsFilledEvenAfterARestore(t *testing.T) {
+	s := crashed(t, `{"a":{"_exists":true}}`)
+	s.restore(`{}`)
+	s.write(`{"SINGLETON/s":{"x":1}}`)
+	s.returns("ada", 2, ``)
+	s.answers("ada", `{"SINGLETON/s":{"_exists":true,"x":0,"y":2}}`)
+	s.has(`{"SINGLETON/s":{"x":1,"y":2}}`)
+}
