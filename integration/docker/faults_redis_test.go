@@ -199,18 +199,16 @@ func faultNodesApart(t *testing.T, r *report) {
 		c.pass(t, 500*time.Millisecond)
 		return emitted() == before
 	})
-	everyPort := func(do func(name string)) {
-		for _, n := range c.nodes {
-			do(n.peerPort())
-			do(n.Name)
-		}
-	}
 	from := c.load.Since()
-	everyPort(c.gossip.Sever)
+	for _, n := range c.nodes {
+		c.gossip.Sever(n.peerPort())
+	}
+	for _, n := range c.nodes {
+		c.gossip.Sever(n.Name)
+	}
 	waitFor(t, "outputs to go through Redis", func() bool { return emitted() > before })
 	c.pass(t, lasts(t, 3*time.Second, 30*time.Second))
 	cut := faults.Window{From: from, To: c.load.Since(), Node: "nobody"}
-	everyPort(c.gossip.Heal)
 	w := faults.WaitsDuring(c.finish(t, r).Recordings, []faults.Window{cut})
 	r.note(t, "wait for an ack during the cut, p50", w.Percentile(50))
 	r.within(t, "wait for an ack during the cut, max", w.Max(), 2*time.Second) // one lease period

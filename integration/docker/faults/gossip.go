@@ -108,7 +108,7 @@ func (g *GossipNet) set(node string, severed bool) {
 
 // adjustLocked blocks a link if either end is isolated, and opens it otherwise.
 func (g *GossipNet) adjustLocked(l *gossipLink) {
-	l.gate.set(g.isSeveredLocked(g.isolatedSenderLocked(l.a), l.to))
+	l.gate.set(g.ports[l.to].severed || g.isolatedSenderLocked(l.a) != "")
 }
 
 func (g *GossipNet) isSeveredLocked(from, to string) bool {
