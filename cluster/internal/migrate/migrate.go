@@ -94,7 +94,7 @@ func (m *migration) all(ctx context.Context) error {
 	if pending, err := beginScript.Run(ctx, m.Client, []string{m.keys.Cfg()}, mark).Bool(); err != nil || !pending {
 		return err
 	}
-	m.Log.Info(ErrUnderWay.Error()+"; it is safe to interrupt, and that release cannot use this Redis any more")
+	m.Log.Info(ErrUnderWay.Error() + "; it is safe to interrupt, and that release cannot use this Redis any more")
 	for _, step := range []func() error{
 		func() error { return m.refuseOldNodes(ctx) }, // one may have started just before the mark
 		func() error { return eachPartition(ctx, m.freeze) },
