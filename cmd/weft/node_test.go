@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -225,10 +226,9 @@ func answerAllAt(t *testing.T, where, reply string) (address string) {
 			}
 			tasks.Go(func() {
 				defer c.Close()
-				buf := make([]byte, 64<<10)
-				for {
-					if _, err := c.Read(buf); err != nil {
-						return
+				for lines := bufio.NewScanner(c); lines.Scan(); {
+					if !strings.HasPrefix(lines.Text(), "*") { // not the start of a command
+						continue
 					}
 					if _, err := io.WriteString(c, reply); err != nil {
 						return
