@@ -27,6 +27,8 @@ type play struct {
 	sides    [2]*side
 	identity [slots]string // connected client id or ""; same on both sides
 	canWrite [slots]bool
+	// hasRead is set for a session that has been read-only. It may still be owed a correction.
+	hasRead  [slots]bool
 	presence map[string]bool // which clients may have presence
 	ts       float64         // the room's timestamp, as seen in frames
 }
@@ -102,7 +104,7 @@ func (p *play) step(s step) string {
 			return fmt.Sprintf("%s: %v\nso far: %v", side.srv.name(), err, got[i])
 		}
 	}
-	if reads {
+	if p.hasRead[s.Slot] = reads || p.hasRead[s.Slot] && s.Kind != stepJoin; p.hasRead[s.Slot] {
 		got[1].frames[s.Slot] = withoutTruth(got[0].frames[s.Slot], got[1].frames[s.Slot])
 	}
 	for slot := range slots {
