@@ -1,0 +1,68 @@
+package usertext
+
+import (
+	"encoding/binary"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"unicode/utf16"
+)
+
+func inUTF16(text string, order binary.AppendByteOrder) string {
+	var data []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		data = order.AppendUint16(data, unit)
+	}
+	return string(data)
+}
+
+func TestEveryEncodingGivesTheSameText(t *testing.T) {
+	const want = "{\r\n\"Café 😀 \ufffd\"}"
+	for name, data := range map[string]string{
+		"plain":           want,
+		"mark":            "\ufeff" + want,
+		"two marks":       "\ufeff\ufeff" + want,
+		"little":          inUTF16("\ufeff"+want, binary.LittleEndian),
+		"big":             inUTF16("\ufeff"+want, binary.BigEndian),
+		"little, no mark": inUTF16(want, binary.LittleEndian),
+		"big, no mark":    inUTF16(want, binary.BigEndian),
+	} {
+		if got, err := Decode([]byte(data)); err != nil || string(got) != want {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+}
+
+func TestUTF8IsNotCopied(t *testing.T) {
+	data := []byte("Café")
+	if got, _ := Decode(data); &got[0] != &data[0] {
+		t.Error("copied")
+	}
+}
+
+func TestOtherBytesAreRefusedWithPlaceAndCause(t *testing.T) {
+	for data, want := range map[string]string{
+		"\ufeffa\r\nü Caf\xe9 x": "line 2, column 6 (byte 12): 0xE9 is not UTF-8: the text was probably saved as Windows-1252",
+		"a\rb\n\xe2\x82":         "line 3, column 1 (byte 4): 0xE2 is not UTF-8: the text was cut off",
+		"\x1f\x8b\x08\x00":       "gzip",
+		"\xff\xfe\x00\x00":       "UTF-32",
+		"{\x00\x00\x00":          "UTF-32",
+		"\xff\xfea\x00\n":        "line 1, column 2 (byte 4): the UTF-16 text ends in half a character",
+		"a\x00\x3d\xd8b\x00":     "line 1, column 2 (byte 2): the UTF-16 text has half a character",
+	} {
+		if _, err := Decode([]byte(data)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %s", data, err, want)
+		}
+	}
+}
+
+func TestReadFileNamesTheFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "ansi.txt")
+	if err := os.WriteFile(path, []byte("\xe9 x"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ReadFile(path); err == nil || !strings.HasPrefix(err.Error(), path+": line 1") {
+		t.Error(err)
+	}
+}
