@@ -128,6 +128,9 @@ func (f *filler) consider(p *protocol.ComponentPatch) {
 	case alive && p.Exists != protocol.Deletes:
 		f.merge(c, p)
 	case p.Exists == protocol.Deletes && singleton:
+		if alive {
+			f.wrong = append(f.wrong, mistake{key: p.Key, whole: true})
+		}
 	case p.Exists == protocol.Deletes && c != nil && !alive:
 		f.agree(p.Key, existsTrue.Name)
 	case f.mayReplace(c, p.Key) && (p.Exists != protocol.Updates || singleton):

@@ -145,3 +145,10 @@ func TestSingletonIsFilledEvenAfterARestore(t *testing.T) {
 	s.answers("ada", `{"SINGLETON/s":{"_exists":true,"x":0,"y":2}}`)
 	s.has(`{"SINGLETON/s":{"x":1,"y":2}}`)
 }
+
+func TestAnswerDeletesNoSingleton(t *testing.T) {
+	s := crashed(t, `{"SINGLETON/s":{"_exists":true,"x":1}}`)
+	s.returns("ada", 2, ``)
+	s.answers("ada", `{"SINGLETON/s":{"_exists":false}}`)
+	s.hears("ada", `{"SINGLETON/s":{"_exists":true,"x":1}}`)
+}
