@@ -6,23 +6,28 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/weftsync/weft/authz/internal/call"
+	"github.com/weftsync/weft/internal/jsonid"
 	"github.com/weftsync/weft/room"
 )
 
 // ClaimNames names the token claims that Weft reads. An empty name selects the default. The names
 // must differ from each other and from the registered JWT claims (iss, sub, aud, exp, nbf, iat,
 // jti), except that Room may be "sub" or "aud", and Client may be "sub".
+//
+// A name with dots also reaches into objects: "app_metadata.roomId" is the claim of exactly that
+// name if the token has one, and otherwise the member roomId of the claim app_metadata.
 type ClaimNames struct {
-	Room     string // "roomId": a string, the one room that the token is for
-	Write    string // "canWrite": a boolean; absent means readonly
+	Room     string // "roomId": a string or a number, the one room that the token is for
+	Write    string // "canWrite": a boolean, or "true" or "false"; absent means readonly
 	Metadata string // "metadata": any JSON value; absent or null means none
-	// Client names a string claim. The client id must equal it, or start with it followed by a
-	// colon: a token for "alice" is valid for the clients "alice" and "alice:tab2". By default a
-	// token works with any client id, so one client can impersonate another.
+	// Client names a claim that is a string or a number. The client id must equal it, or start with
+	// it followed by a colon: a token for "alice" is valid for the clients "alice" and "alice:tab2".
+	// By default a token works with any client id, so one client can impersonate another.
 	Client string
 }
 
@@ -58,7 +63,7 @@ func (c claims) GetExpirationTime() (*jwt.NumericDate, error) { return c.time("e
 func (c claims) GetNotBefore() (*jwt.NumericDate, error)      { return c.time("nbf") }
 func (c claims) GetIssuedAt() (*jwt.NumericDate, error)       { return c.time("iat") }
 func (c claims) GetIssuer() (string, error)                   { return c.text("iss") }
-func (c claims) GetSubject() (string, error)                  { return c.text("sub") }
+func (c claims) GetSubject() (string, error)                  { return c.id("sub") }
 
 func (c claims) GetAudience() (jwt.ClaimStrings, error) {
 	raw, ok := c["aud"]
@@ -98,20 +103,48 @@ func (c claims) text(name string) (string, error) {
 	return *s, nil
 }
 
+// find returns the claim with this name or, failing that, the nested member that the name's dots
+// lead to. Names may have dots of their own at any level; the longest is tried first. It returns
+// nil if there is none.
+func (c claims) find(name string) json.RawMessage {
+	if raw, ok := c[name]; ok {
+		return raw
+	}
+	for dot := strings.LastIndexByte(name, '.'); dot >= 0; dot = strings.LastIndexByte(name[:dot], '.') {
+		var inner claims
+		if json.Unmarshal(c[name[:dot]], &inner) != nil {
+			continue
+		}
+		if raw := inner.find(name[dot+1:]); raw != nil {
+			return raw
+		}
+	}
+	return nil
+}
+
+// id returns a claim that identifies something, or "" if it is absent.
+func (c claims) id(name string) (string, error) {
+	raw := c.find(name)
+	id, ok := jsonid.Text(raw)
+	if !ok && raw != nil {
+		return "", denyType(name, "a string or a number")
+	}
+	return id, nil
+}
+
+// bool also accepts the strings "true" and "false", since all of Cognito's custom claims are strings.
 func (c claims) bool(name string) (bool, error) {
-	raw, ok := c[name]
-	if !ok {
+	switch string(c.find(name)) {
+	case `true`, `"true"`:
+		return true, nil
+	case `false`, `"false"`, ``:
 		return false, nil
 	}
-	var b *bool
-	if json.Unmarshal(raw, &b) != nil || b == nil {
-		return false, denyType(name, "true or false")
-	}
-	return *b, nil
+	return false, denyType(name, "true or false")
 }
 
 // raw returns the claim's value as it was written, nil if absent or null.
-func (c claims) raw(name string) json.RawMessage { return call.NotNull(c[name]) }
+func (c claims) raw(name string) json.RawMessage { return call.NotNull(c.find(name)) }
 
 // denyType names the claim but not its value. Names are safe because they come from the server's
 // config.

@@ -12,9 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/MicahParks/jwkset"
-	"github.com/MicahParks/keyfunc/v3"
-
 	"github.com/weftsync/weft/authz/internal/call"
 )
 
@@ -54,12 +51,6 @@ type keySet struct {
 	asked   time.Time // when a token last triggered a fetch
 	waiting *reading  // the fetch that is requested but not started
 	running *reading  // the fetch in progress
-}
-
-// keyRing is the result of one fetch. Rings are compared by pointer.
-type keyRing struct {
-	keyfunc.Keyfunc
-	text []byte // the response body
 }
 
 // reading is one attempt to fetch the set. Its err is set before done is closed.
@@ -238,39 +229,24 @@ func (s *keySet) read(ctx context.Context) (*keyRing, error) {
 	if len(set.Keys) > jwksMaxKeys {
 		return nil, fmt.Errorf("key set holds %d keys, at most %d are read", len(set.Keys), jwksMaxKeys)
 	}
-	store := jwkset.NewMemoryStorage()
-	skipped := 0
+	s.mu.Lock()
+	known := s.keys
+	s.mu.Unlock()
+	ring, log := &keyRing{text: body}, s.log
+	if known != nil && bytes.Equal(known.text, body) {
+		log = orDiscard(nil) // this set has been reported on
+	}
 	for _, raw := range set.Keys {
-		key, ok := usableKey(raw)
-		if !ok {
-			skipped++
+		key, err := parseSetKey(raw)
+		if err != nil {
+			log.WarnContext(ctx, "a key in the JWKS is skipped; tokens signed with it are refused", "url", s.from.Place, "id", key.id, "reason", err)
 			continue
 		}
-		if err := store.KeyWrite(ctx, key); err != nil {
-			return nil, errors.New("key cannot be stored")
-		}
+		ring.keys = append(ring.keys, key)
 	}
 	// Accept an empty set: the issuer may have revoked every key.
-	if skipped == len(set.Keys) {
-		s.log.WarnContext(ctx, "the JWKS holds no key that can verify a token", "url", s.from.Place, "count", skipped)
+	if len(ring.keys) == 0 {
+		s.log.WarnContext(ctx, "the JWKS holds no key that can verify a token", "url", s.from.Place, "count", len(set.Keys))
 	}
-	keys, err := keyfunc.New(keyfunc.Options{Storage: store})
-	if err != nil {
-		return nil, err
-	}
-	return &keyRing{keys, body}, nil
-}
-
-// usableKey parses a key and reports whether it may verify signatures. A set may contain keys for
-// other uses, and keys that this version cannot parse.
-func usableKey(raw json.RawMessage) (jwkset.JWK, bool) {
-	// Symmetric and private keys are not read at all without Private.
-	jwk, err := jwkset.NewJWKFromRawJSON(raw, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
-	if err != nil {
-		return jwk, false
-	}
-	alg, err := algFor(jwk.Key())
-	m := jwk.Marshal()
-	forSigning := m.USE == "" || m.USE == jwkset.UseSig
-	return jwk, err == nil && forSigning && (m.ALG == "" || m.ALG.String() == alg)
+	return ring, nil
 }

@@ -105,7 +105,7 @@ func TestJWKSKeys(t *testing.T) {
 	j := newJWT(t, Config{JWKSURL: "https://issuer.invalid/keys", Transport: staticKeys(
 		oct,
 		json.RawMessage(`{"kty":"future"}`), json.RawMessage(`5`), json.RawMessage(`null`),
-		jwk("p384", p384, nil),
+		jwk("p384", p384, map[string]any{"alg": "ES256"}),
 		jwk("enc", enc, map[string]any{"use": "enc"}),
 		jwk("ps", wrongAlg, map[string]any{"alg": "PS256"}),
 		jwk("rsa", rsaKey(), map[string]any{"use": "sig", "alg": "RS256"}),
@@ -129,7 +129,7 @@ func TestJWKSKeys(t *testing.T) {
 		"symmetric key":             sign(jwt.SigningMethodHS256, secret, c, "kid", "oct"),
 		"HS256 of another key":      sign(jwt.SigningMethodHS256, []byte(jwk("ec", ecKey(), nil)), c, "kid", "ec"),
 		"none":                      sign(jwt.SigningMethodNone, jwt.UnsafeAllowNoneSignatureType, c, "kid", "ec"),
-		"other curve":               sign(jwt.SigningMethodES384, p384, c, "kid", "p384"),
+		"alg of another curve":      sign(jwt.SigningMethodES384, p384, c, "kid", "p384"),
 		"encryption key":            sign(jwt.SigningMethodES256, enc, c, "kid", "enc"),
 		"encryption, no id":         sign(jwt.SigningMethodES256, enc, c),
 		"key of another alg":        sign(jwt.SigningMethodRS256, wrongAlg, c, "kid", "ps"),

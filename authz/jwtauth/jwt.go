@@ -32,14 +32,15 @@ type Config struct {
 	// a secret can be rotated without refusing any client. [Authorizer.SetSecrets] changes them.
 	Secrets [][]byte
 	// PublicKey is one PEM-encoded public key, or a certificate whose other contents are ignored:
-	// RSA of at least 2048 bits for RS256, P-256 for ES256, or Ed25519 for EdDSA. Tokens signed
-	// with any other algorithm are refused.
+	// RSA of at least 2048 bits for RS256, RS384, RS512, PS256, PS384 and PS512; P-256, P-384 or
+	// P-521 for ES256, ES384 or ES512; or Ed25519 for EdDSA. Tokens signed with an algorithm of
+	// another key type are refused.
 	PublicKey []byte
-	// JWKSURL is the http or https URL of a JSON Web Key Set. Its RSA, P-256 and Ed25519 signature
-	// keys are used, each with its own algorithm; other keys, in particular symmetric ones, are
-	// skipped. The set is fetched at startup and every JWKSInterval. A token whose signature
-	// matches no known key also triggers a fetch, at most once every 10 seconds. While fetches
-	// fail, the known keys stay in use.
+	// JWKSURL is the http or https URL of a JSON Web Key Set. Its signature keys of the types that
+	// PublicKey lists are used; one that names an algorithm verifies only that one. Other keys, in
+	// particular symmetric ones, are skipped and logged. The set is fetched at startup and every
+	// JWKSInterval. A token whose signature matches no known key also triggers a fetch, at most
+	// once every 10 seconds. While fetches fail, the known keys stay in use.
 	JWKSURL string
 	// JWKSInterval is the time between fetches of the set; zero means 15 minutes. A key removed
 	// from the set keeps working for up to that long.
@@ -115,11 +116,11 @@ func (cfg Config) check() (key any, algs []string, err error) {
 	case [3]bool{true, false, false}:
 		return nil, []string{algHS256}, cfg.checkSecrets()
 	case [3]bool{false, true, false}:
-		field, algs = "PublicKey", []string{""}
-		key, algs[0], err = parsePublicKey(cfg.PublicKey)
+		field = "PublicKey"
+		key, algs, err = parsePublicKey(cfg.PublicKey)
 	case [3]bool{false, false, true}:
 		key, err = call.ParseEndpoint("jwtauth.Config.JWKSURL", cfg.JWKSURL)
-		return key, []string{algRS256, algES256, algEdDSA}, err
+		return key, publicAlgs, err
 	case [3]bool{}:
 		err = errors.New("is not set, nor are PublicKey and JWKSURL: one of them must be")
 	default:
@@ -267,7 +268,7 @@ func (j *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant
 
 // grant builds the grant from the claims of a verified token.
 func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
-	id, err := c.text(j.names.Room)
+	id, err := c.id(j.names.Room)
 	if err != nil {
 		return room.Grant{}, err
 	}
@@ -288,9 +289,9 @@ func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 	if write {
 		g.Permission = room.ReadWrite
 	}
-	// Non-string values are ignored.
-	g.Subject, _ = c.text("sub")
-	g.TokenID, _ = c.text("jti")
+	// Values that are neither strings nor numbers are ignored.
+	g.Subject, _ = c.id("sub")
+	g.TokenID, _ = c.id("jti")
 	exp, err := c.GetExpirationTime()
 	if err != nil {
 		return room.Grant{}, err
@@ -313,7 +314,7 @@ func (j *Authorizer) checkClient(c claims, clientID string) error {
 	if j.names.Client == "" {
 		return nil
 	}
-	id, err := c.text(j.names.Client)
+	id, err := c.id(j.names.Client)
 	switch {
 	case err != nil:
 		return err
@@ -340,7 +341,7 @@ func (j *Authorizer) verify(ctx context.Context, token string) (claims, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, noKey, err := j.parse(token, keys.KeyfuncCtx(ctx))
+	c, noKey, err := j.parse(token, keys.keysFor)
 	if !noKey {
 		return c, err
 	}
@@ -351,7 +352,7 @@ func (j *Authorizer) verify(ctx context.Context, token string) (claims, error) {
 	case refreshErr != nil:
 		return nil, refreshErr
 	default:
-		c, _, err = j.parse(token, newer.KeyfuncCtx(ctx))
+		c, _, err = j.parse(token, newer.keysFor)
 		return c, err
 	}
 }

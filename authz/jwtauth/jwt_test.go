@@ -146,14 +146,15 @@ func TestJWTAlgorithmConfusion(t *testing.T) {
 			"none":                sign(jwt.SigningMethodNone, jwt.UnsafeAllowNoneSignatureType, c),
 			"HS384 of the secret": sign(jwt.SigningMethodHS384, secret, c),
 			"HS512 of the secret": sign(jwt.SigningMethodHS512, secret, c),
-			"RS512":               sign(jwt.SigningMethodRS512, rsaKey(), c),
-			"PS256":               sign(jwt.SigningMethodPS256, rsaKey(), c),
 			"ES384":               sign(jwt.SigningMethodES384, p384, c),
 			"unknown":             encode(`{"alg":"XX256"}`) + "." + encode(`{"roomId":"r1"}`) + ".AAAA",
 			"NONE":                encode(`{"alg":"NONE"}`) + "." + encode(`{"roomId":"r1"}`) + ".",
 			"no alg":              encode(`{}`) + "." + encode(`{"roomId":"r1"}`) + ".AAAA",
 			"alg not a string":    encode(`{"alg":1}`) + "." + encode(`{"roomId":"r1"}`) + ".AAAA",
 			"header is null":      encode(`null`) + "." + encode(`{"roomId":"r1"}`) + ".AAAA",
+		}
+		if name != "rsa" {
+			tokens["RS512"], tokens["PS256"] = sign(jwt.SigningMethodRS512, rsaKey(), c), sign(jwt.SigningMethodPS256, rsaKey(), c)
 		}
 		if der != nil {
 			tokens["HS256 of the PEM"] = sign(jwt.SigningMethodHS256, cfg.PublicKey, c)
@@ -227,7 +228,7 @@ func TestJWTRefusals(t *testing.T) {
 		{"no room", signRaw(hs, `{"iss":"iss-wanted","aud":"aud-wanted"}`), "token names no room"},
 		{"room null", signRaw(hs, `{"iss":"iss-wanted","aud":"aud-wanted","roomId":null}`), `token claim "roomId" must be a string`},
 		{"room a list", signRaw(hs, `{"iss":"iss-wanted","aud":"aud-wanted","roomId":["r1"]}`), `token claim "roomId" must be a string`},
-		{"write a string", signRaw(hs, "{"+ok+`,"canWrite":"true"}`), `token claim "canWrite" must be true or false`},
+		{"write another string", signRaw(hs, "{"+ok+`,"canWrite":"yes"}`), `token claim "canWrite" must be true or false`},
 		{"write a number", signRaw(hs, "{"+ok+`,"canWrite":1}`), `token claim "canWrite" must be true or false`},
 		{"write null", signRaw(hs, "{"+ok+`,"canWrite":null}`), `token claim "canWrite" must be true or false`},
 		{"expired", signRaw(hs, "{"+ok+`,"exp":1799999000}`), "token expired"},
@@ -287,7 +288,8 @@ func TestJWTGrants(t *testing.T) {
 		})
 	}
 	for payload, want := range map[string][2]string{
-		`{"roomId":"r1","sub":"ada","jti":"t1"}`: {"ada", "t1"}, `{"roomId":"r1","sub":7,"SUB":"ada","jti":null}`: {},
+		`{"roomId":"r1","sub":"ada","jti":"t1"}`: {"ada", "t1"}, `{"roomId":"r1","sub":[7],"SUB":"ada","jti":null}`: {},
+		`{"roomId":"r1","sub":17,"jti":108204268033311374519}`: {"17", "108204268033311374519"},
 	} {
 		g, err := authztest.Authorize(j, "r1", signRaw(`{"alg":"HS256"}`, payload))
 		if err != nil || g.Subject != want[0] || g.TokenID != want[1] {
@@ -347,7 +349,7 @@ func TestJWTClaimNames(t *testing.T) {
 
 func TestNewJWTRefusesConfigurations(t *testing.T) {
 	weak := authztest.Must(rsa.GenerateKey(rand.Reader, 1024))
-	p384 := authztest.Must(ecdsa.GenerateKey(elliptic.P384(), rand.Reader))
+	p224 := authztest.Must(ecdsa.GenerateKey(elliptic.P224(), rand.Reader))
 	for _, tc := range []struct {
 		name string
 		cfg  Config
@@ -364,7 +366,7 @@ func TestNewJWTRefusesConfigurations(t *testing.T) {
 		{"bad DER", Config{PublicKey: pemOf("PUBLIC KEY", []byte("x"))}, "cannot be read"},
 		{"bad certificate", Config{PublicKey: pemOf("CERTIFICATE", []byte("x"))}, "cannot be read"},
 		{"two keys", Config{PublicKey: append(publicPEM(ecKey()), publicPEM(edKey())...)}, "exactly one PEM key"},
-		{"wrong curve", Config{PublicKey: publicPEM(p384)}, "P-384"},
+		{"wrong curve", Config{PublicKey: publicPEM(p224)}, "P-224"},
 		{"short RSA", Config{PublicKey: publicPEM(weak)}, "1024 bits"},
 		{"bad URL", Config{JWKSURL: "://user:hunter2@x"}, "jwtauth.Config.JWKSURL is not an http or https URL"},
 		{"bad scheme", Config{JWKSURL: "ftp://user:hunter2@x/"}, "jwtauth.Config.JWKSURL is not an http or https URL"},

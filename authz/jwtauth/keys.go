@@ -4,53 +4,56 @@ import (
 	"bytes"
 	"crypto/ecdsa"
 	"crypto/ed25519"
-	"crypto/elliptic"
 	"crypto/rsa"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 )
 
-const (
-	algHS256 = "HS256"
-	algRS256 = "RS256"
-	algES256 = "ES256"
-	algEdDSA = "EdDSA"
+const algHS256 = "HS256"
+
+// The algorithms of each type of public key.
+var (
+	rsaAlgs    = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"}
+	curveAlgs  = map[string][]string{"P-256": {"ES256"}, "P-384": {"ES384"}, "P-521": {"ES512"}}
+	edAlgs     = []string{"EdDSA"}
+	publicAlgs = slices.Concat(rsaAlgs, edAlgs, slices.Concat(slices.Collect(maps.Values(curveAlgs))...))
 )
 
-// minRSABits is the key size that RFC 7518 requires for RS256.
+// minRSABits is the key size that RFC 7518 requires.
 const minRSABits = 2048
 
-// algFor returns the only algorithm that a public key may be used with. Not tying each key to
-// exactly one invites algorithm confusion attacks.
-func algFor(key any) (string, error) {
+// algsFor returns the only algorithms that a public key may be used with. Not tying each key to
+// those of its type invites algorithm confusion attacks.
+func algsFor(key any) ([]string, error) {
 	switch k := key.(type) {
 	case *rsa.PublicKey:
 		if bits := k.N.BitLen(); bits < minRSABits {
-			return "", fmt.Errorf("RSA key has %d bits, at least %d are needed", bits, minRSABits)
+			return nil, fmt.Errorf("RSA key has %d bits, at least %d are needed", bits, minRSABits)
 		}
-		return algRS256, nil
+		return rsaAlgs, nil
 	case *ecdsa.PublicKey:
-		if k.Curve != elliptic.P256() {
-			return "", fmt.Errorf("elliptic curve %s does not fit ES256, only P-256 does", k.Curve.Params().Name)
+		if algs, ok := curveAlgs[k.Params().Name]; ok {
+			return algs, nil
 		}
-		return algES256, nil
+		return nil, fmt.Errorf("elliptic curve %s is not P-256, P-384 or P-521", k.Params().Name)
 	case ed25519.PublicKey:
-		return algEdDSA, nil
+		return edAlgs, nil
 	}
-	return "", fmt.Errorf("key type %T is not RSA, P-256 or Ed25519", key)
+	return nil, fmt.Errorf("key type %T is not RSA, ECDSA or Ed25519", key)
 }
 
-// parsePublicKey parses a single PEM-encoded public key and returns it with its algorithm.
-func parsePublicKey(text []byte) (key any, alg string, err error) {
+// parsePublicKey parses a single PEM-encoded public key and returns it with its algorithms.
+func parsePublicKey(text []byte) (key any, algs []string, err error) {
 	block, rest := pem.Decode(text)
 	if block == nil {
-		return nil, "", errors.New("is not PEM: it must begin with -----BEGIN PUBLIC KEY-----")
+		return nil, nil, errors.New("is not PEM: it must begin with -----BEGIN PUBLIC KEY-----")
 	}
 	if len(bytes.TrimSpace(rest)) > 0 {
-		return nil, "", errors.New("must hold exactly one PEM key and nothing after it")
+		return nil, nil, errors.New("must hold exactly one PEM key and nothing after it")
 	}
 	switch block.Type {
 	case "PUBLIC KEY":
@@ -64,15 +67,15 @@ func parsePublicKey(text []byte) (key any, alg string, err error) {
 		}
 	default:
 		// Most likely a private key, which has no business on this server.
-		return nil, "", fmt.Errorf("holds a %q PEM block: give the public key", block.Type)
+		return nil, nil, fmt.Errorf("holds a %q PEM block: give the public key", block.Type)
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("holds a key that cannot be read: %w", err)
+		return nil, nil, fmt.Errorf("holds a key that cannot be read: %w", err)
 	}
-	if alg, err = algFor(key); err != nil {
-		return nil, "", fmt.Errorf("holds a key that cannot be used: %w", err)
+	if algs, err = algsFor(key); err != nil {
+		return nil, nil, fmt.Errorf("holds a key that cannot be used: %w", err)
 	}
-	return key, alg, nil
+	return key, algs, nil
 }
 
 // minSecretBytes is the minimum length of a shared secret. A shorter one can be brute-forced

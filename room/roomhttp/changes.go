@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/jsonid"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -208,6 +209,18 @@ func (s *stream) sendChange(frame protocol.Frame) error {
 // to onlookers.
 type subjects map[string]*string
 
+// subjectIn returns the subject that a session's metadata names, or nil.
+func subjectIn(metadata []byte) *string {
+	var has struct{ Subject, Sub stdjson.RawMessage }
+	_ = stdjson.Unmarshal(metadata, &has) // metadata may have any shape
+	for _, raw := range [][]byte{has.Subject, has.Sub} {
+		if id, ok := jsonid.Text(raw); ok {
+			return &id
+		}
+	}
+	return nil
+}
+
 // learn applies a "sessions" message.
 func (s subjects) learn(text []byte) error {
 	var news struct {
@@ -221,9 +234,7 @@ func (s subjects) learn(text []byte) error {
 		return err
 	}
 	for _, x := range news.Joined {
-		var metadata struct{ Subject, Sub *string }
-		_ = stdjson.Unmarshal(x.Metadata, &metadata) // metadata may have any shape
-		s[x.ClientID] = cmp.Or(metadata.Subject, metadata.Sub)
+		s[x.ClientID] = subjectIn(x.Metadata)
 	}
 	if news.Left != nil {
 		delete(s, *news.Left)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/weftsync/weft/internal/jsonid"
 )
 
 // Revocations withdraws access granted by tokens. Each name starts with its kind: jti:, subject: or
@@ -38,7 +40,7 @@ func (a *api) revocationOperations() []operation {
 		{
 			method: "POST", path: "/v1/revocations", id: "revoke", scope: Admin,
 			does: "Disconnects a client from all rooms and keeps it out, on every node: by its token's id, by its subject, which all its tokens " +
-				"share, or by its clientId. Set ttl to the tokens' remaining lifetime.",
+				"share, or by its clientId. An id may also be given as a number: 17 and \"17\" are the same. Set ttl to the tokens' remaining lifetime.",
 			takes: asJSON(Revoke{}), status: http.StatusCreated, gives: asJSON(Revocation{}),
 			do: a.revoke,
 		},
@@ -124,9 +126,21 @@ func (a *api) listRevocations(x *exchange) error {
 	return sendPage(x, list, func(r Revocation) string { return r.ID })
 }
 
+// readRevoke reads a [Revoke] from the body, in which ids may also be numbers.
+func (a *api) readRevoke(x *exchange) (Revoke, error) {
+	var body struct {
+		JTI      jsonid.ID `json:"jti"`
+		Subject  jsonid.ID `json:"subject"`
+		ClientID jsonid.ID `json:"clientId"`
+		TTL      string    `json:"ttl"`
+	}
+	err := a.bodies.decode(x, &body)
+	return Revoke{Whose{string(body.JTI), string(body.Subject), string(body.ClientID)}, body.TTL}, err
+}
+
 func (a *api) revoke(x *exchange) error {
-	var r Revoke
-	if err := a.bodies.decode(x, &r); err != nil {
+	r, err := a.readRevoke(x)
+	if err != nil {
 		return err
 	}
 	name, err := r.name()
@@ -147,8 +161,8 @@ func (a *api) revoke(x *exchange) error {
 func (a *api) endRevocation(x *exchange) error {
 	whose := Whose{x.text("jti"), x.text("subject"), x.text("clientId")}
 	if x.r.ContentLength != 0 && whose == (Whose{}) {
-		var r Revoke
-		if err := a.bodies.decode(x, &r); err != nil {
+		r, err := a.readRevoke(x)
+		if err != nil {
 			return err
 		}
 		whose = r.Whose

@@ -30,10 +30,31 @@ func TestRevocations(t *testing.T) {
 	x.do("POST", path, `{"subject":"bob","ttl":"24h"}`).is(201, `"*"`)
 	x.do("DELETE", path, `{"subject":"bob","ttl":"24h"}`).is(204, "")
 	x.do("DELETE", path, `{"subject":"bob"}`).is(404, none)
+	x.do("POST", path, `{"subject":9007199254740993,"ttl":"1h"}`).is(201, `{"id":"subject:9007199254740993","subject":"9007199254740993","until":"*"}`)
+	x.do("DELETE", path+"?subject=9007199254740993", "").is(204, "")
+	x.do("POST", path, `{"jti":"17","subject":null,"ttl":"1h"}`).is(201, `"*"`)
+	x.do("DELETE", path, `{"jti":17}`).is(204, "")
+	x.do("POST", path, `{"subject":true,"ttl":"1h"}`).is(400, bad)
 	x.do("DELETE", path, `{"who":"bob"}`).is(400, bad)
 	x.get(path).is(200, `{"items":[{"id":"subject:ada","subject":"ada","until":"*"}],"next":null}`)
 	for _, body := range []string{`{}`, `{"ttl":"1h"}`, `{"jti":"a"}`, `{"jti":"a","ttl":"0s"}`, `{"jti":"a","ttl":"soon"}`, `{"jti":"a","subject":"b","ttl":"1h"}`, `{"sub":"a","ttl":"1h"}`} {
 		x.do("POST", path, body).is(400, bad)
 	}
 	start(t).get(path).is(404, none)
+}
+
+func TestSubjectsOfChanges(t *testing.T) {
+	for metadata, want := range map[string]string{
+		`{"sub":"ada"}`: "ada", `{"sub":9007199254740993}`: "9007199254740993", `{"subject":17,"sub":"ada"}`: "17",
+		`{"subject":{},"sub":17}`: "17", `{"sub":true}`: "unknown", `[17]`: "unknown",
+	} {
+		s, got := subjects{}, "unknown"
+		err := s.learn([]byte(`{"joined":[{"clientId":"c","metadata":` + metadata + `}]}`))
+		if s["c"] != nil {
+			got = *s["c"]
+		}
+		if err != nil || got != want {
+			t.Errorf("%s: %s, %v", metadata, got, err)
+		}
+	}
 }

@@ -23,9 +23,9 @@ func (a *Auth) settings() []*Setting {
 		{Name: secretFileName, Kind: Text(&a.secretFile, "FILE"), Field: "jwtauth.Config.Secrets",
 			Usage: "accept JWTs signed with any shared secret in this file, one per line, at most 16. Reloaded when it changes, so secrets can be rotated without a restart"},
 		{Name: "auth-jwks-url", Kind: Text(&a.JWT.JWKSURL, "URL"), Secret: true, Field: "jwtauth.Config.JWKSURL",
-			Usage: "accept JWTs signed by a key of this JSON Web Key Set (RS256, ES256, EdDSA)"},
+			Usage: "accept JWTs signed by a key of this JSON Web Key Set (RSA, ECDSA or Ed25519)"},
 		{Name: "auth-public-key-file", Kind: Text(&a.publicKeyFile, "FILE"), Field: "jwtauth.Config.PublicKey",
-			Usage: "accept JWTs that verify against the public key in this PEM file (RS256, ES256, EdDSA). Read only at startup"},
+			Usage: "accept JWTs that verify against the public key in this PEM file (RSA, ECDSA or Ed25519). Read only at startup"},
 		{Name: "auth-webhook-url", Kind: Text(&a.Webhook.URL, "URL"), Secret: true, Field: "webhook.Config.URL",
 			Usage: "call this URL to authorize each client"},
 		{Name: "auth-webhook-headers", Kind: List(&a.Webhook.ForwardHeaders, "NAME,…"), Only: ByWebhook, Field: "webhook.Config.ForwardHeaders",
@@ -93,7 +93,7 @@ func (a *Auth) claimSettings() []*Setting {
 	c := &a.JWT.Claims
 	return []*Setting{
 		{Name: "auth-room-claim", Kind: Filled(&c.Room, "NAME"), Default: "roomId", Only: ByJWT, Field: "jwtauth.ClaimNames.Room",
-			Usage: "claim that names the room"},
+			Usage: "claim that names the room; this and the other claims may be nested, as in app_metadata.roomId"},
 		{Name: "auth-write-claim", Kind: Filled(&c.Write, "NAME"), Default: "canWrite", Only: ByJWT, Field: "jwtauth.ClaimNames.Write",
 			Usage: "claim that is true if the client may write"},
 		{Name: "auth-metadata-claim", Kind: Filled(&c.Metadata, "NAME"), Default: "metadata", Only: ByJWT, Field: "jwtauth.ClaimNames.Metadata",
