@@ -99,6 +99,7 @@ var docsPage string
 // serveSpec serves the spec as JSON and as HTML. Neither needs a key: the spec holds no secrets,
 // and a browser could not send one.
 func (a *api) serveSpec(described []*huma.Operation) error {
+	a.describeWebhooks()
 	for _, s := range a.spec.Components.Schemas.Map() {
 		s.AdditionalProperties = nil // huma forbids extra properties, but a later version may add some
 	}

@@ -26,6 +26,7 @@ const testSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
 type receiver struct {
 	answer func(id, body string) (status int, err error) // nil accepts everything
 	log    *slog.Logger                                  // the sender's
+	header http.Header                                   // of every response
 
 	mu    sync.Mutex
 	tries []try
@@ -60,7 +61,7 @@ func (r *receiver) RoundTrip(q *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &http.Response{StatusCode: status, Body: http.NoBody, Header: http.Header{}, Request: q}, nil
+	return &http.Response{StatusCode: status, Body: http.NoBody, Header: r.header, Request: q}, nil
 }
 
 // of returns the delivery attempts for one room, or for all rooms.

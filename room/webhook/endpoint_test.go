@@ -46,6 +46,8 @@ func TestPrivateAddresses(t *testing.T) {
 		"127.0.0.1": false, "127.9.9.9": false, "10.0.0.1": false, "172.16.0.1": false, "192.168.1.1": false, "169.254.169.254": false,
 		"0.0.0.0": false, "100.64.0.1": false, "198.18.0.1": false, "224.0.0.1": false, "255.255.255.255": false, "192.0.0.192": false,
 		"::1": false, "::": false, "fe80::1%eth0": false, "fd00::1": false, "ff02::1": false, "::ffff:127.0.0.1": false, "::ffff:10.0.0.1": false,
+		"64:ff9b::1.1.1.1": true, "64:ff9b:1::1.1.1.1": true, "64:ff9b::10.0.0.1": false, "64:ff9b::169.254.0.1": false, "64:ff9b::100.64.0.1": false,
+		"64:ff9b::": false, "64:ff9b:1::192.168.0.1": false, "64:ff9b:1:a00:0:100:101:101": false,
 		"64:ff9b::7f00:1": false, "2002:7f00:1::": false, "::127.0.0.1": false, "fec0::1": false,
 	} {
 		if got := isPublic(netip.MustParseAddr(address)); got != public {

@@ -39,34 +39,33 @@ func (e *Event) ID() string {
 	return "evt_" + base64.RawURLEncoding.EncodeToString(sum[:12]) + "_" + strconv.FormatInt(e.Sequence, 36)
 }
 
-// payload is what an endpoint gets.
-type payload struct {
-	Type      room.NoticeKind `json:"type"`
-	Timestamp time.Time       `json:"timestamp"`
-	Data      payloadData     `json:"data"`
+// Payload is the body of a request to an endpoint.
+type Payload struct {
+	Type      room.NoticeKind `json:"type" doc:"The kind of event. More may be added."`
+	Timestamp time.Time       `json:"timestamp" doc:"When it happened."`
+	Data      PayloadData     `json:"data"`
 }
 
-type payloadData struct {
-	Room     string `json:"room"`
-	Sequence int64  `json:"sequence"`
-	// Sessions is the number of sessions in the room after the event.
-	Sessions *int `json:"sessions,omitempty"`
-	// Unreported is the number of earlier joins that got no event because there were too many.
-	Unreported int             `json:"untold,omitempty"`
+// PayloadData has the details of an event. Its type decides which members are present.
+type PayloadData struct {
+	Room       string          `json:"room"`
+	Sequence   int64           `json:"sequence" doc:"Increases with each event of the room, with gaps."`
+	Sessions   *int            `json:"sessions,omitempty" doc:"The number of sessions in the room after the event."`
+	Unreported int             `json:"untold,omitempty" doc:"The number of earlier joins that got no event because there were too many."`
 	Session    string          `json:"sessionId,omitempty"`
-	Client     *string         `json:"clientId,omitempty"`
-	Permission room.Permission `json:"permissions,omitempty"`
-	Metadata   json.RawMessage `json:"metadata,omitempty"`
-	Cause      room.Cause      `json:"cause,omitempty"`
-	From       *int64          `json:"from,omitempty"`
-	To         *int64          `json:"to,omitempty"`
-	Count      int             `json:"count,omitempty"`
-	Reason     string          `json:"reason,omitempty"`
+	Client     *string         `json:"clientId,omitempty" doc:"The session's client, or the last one that was refused."`
+	Permission room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
+	Metadata   json.RawMessage `json:"metadata,omitempty" doc:"What the authorizer granted the session, if anything."`
+	Cause      room.Cause      `json:"cause,omitempty" doc:"Why the session left: closed, kicked, refused, timeout, limit, drained or node_died."`
+	From       *int64          `json:"from,omitempty" doc:"The document's timestamp before the changes."`
+	To         *int64          `json:"to,omitempty" doc:"The document's timestamp after the changes."`
+	Count      int             `json:"count,omitempty" doc:"The number of refusals."`
+	Reason     string          `json:"reason,omitempty" doc:"The reason for the last refusal."`
 }
 
 // Payload returns the request body for the event. It is the same every time.
 func (e *Event) Payload() ([]byte, error) {
-	p := payload{Type: e.Kind, Timestamp: room.FromClock(e.At), Data: payloadData{Room: e.Room, Sequence: e.Sequence, Unreported: e.Unreported, Cause: e.Cause}}
+	p := Payload{Type: e.Kind, Timestamp: room.FromClock(e.At), Data: PayloadData{Room: e.Room, Sequence: e.Sequence, Unreported: e.Unreported, Cause: e.Cause}}
 	switch e.Kind {
 	case room.DocumentChanged:
 		p.Data.From, p.Data.To = &e.From, &e.To

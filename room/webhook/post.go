@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -25,12 +26,19 @@ var notPublic = []netip.Prefix{
 	netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("100.64.0.0/10"), netip.MustParsePrefix("192.0.0.0/24"),
 	netip.MustParsePrefix("198.18.0.0/15"), netip.MustParsePrefix("240.0.0.0/4"),
 	// These embed an arbitrary IPv4 address.
-	netip.MustParsePrefix("64:ff9b::/96"), netip.MustParsePrefix("64:ff9b:1::/48"), netip.MustParsePrefix("2002::/16"), netip.MustParsePrefix("2001::/32"), netip.MustParsePrefix("::/96"),
+	netip.MustParsePrefix("64:ff9b:1::/48"), netip.MustParsePrefix("2002::/16"), netip.MustParsePrefix("2001::/32"), netip.MustParsePrefix("::/96"),
 	netip.MustParsePrefix("fec0::/10"),
 }
 
+// nat64 lists the NAT64 prefixes whose addresses end with the IPv4 address that they lead to. In the
+// rest of 64:ff9b:1::/48, only the network's operator knows where that address is.
+var nat64 = []netip.Prefix{netip.MustParsePrefix("64:ff9b::/96"), netip.MustParsePrefix("64:ff9b:1::/96")}
+
 func isPublic(a netip.Addr) bool {
 	a = a.Unmap().WithZone("")
+	if slices.ContainsFunc(nat64, func(p netip.Prefix) bool { return p.Contains(a) }) {
+		a = netip.AddrFrom4([4]byte(a.AsSlice()[12:]))
+	}
 	if !a.IsGlobalUnicast() || a.IsPrivate() { // loopback, link-local and multicast are not global
 		return false
 	}
@@ -68,11 +76,14 @@ func newClient(allowPrivate bool, timeout time.Duration) *http.Client {
 // errGone: the endpoint wants no more events.
 var errGone = errors.New("answered 410 Gone, which disables the endpoint")
 
-// answered is the status of a response that rejects the event.
-type answered int
+// answered is a response that rejects the event.
+type answered struct {
+	status int
+	pause  time.Duration // from Retry-After
+}
 
 func (a answered) Error() string {
-	return fmt.Sprintf("answered %d %s", int(a), http.StatusText(int(a)))
+	return fmt.Sprintf("answered %d %s", a.status, http.StatusText(a.status))
 }
 
 // post sends an event once. The error explains the failure without quoting the URL.
@@ -113,7 +124,7 @@ func post(ctx context.Context, client *http.Client, e *Endpoint, event *Event) e
 	case answer.StatusCode == http.StatusGone:
 		return errGone
 	case answer.StatusCode < 200 || answer.StatusCode > 299:
-		return answered(answer.StatusCode)
+		return answered{answer.StatusCode, retryAfter(answer.Header)}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -61,8 +62,9 @@ type target struct {
 	reconfigured bool          // the settings changed while this process was running
 	slots        chan struct{} // semaphore for concurrent requests
 
-	mu   sync.Mutex
-	gone bool // it responded with 410
+	mu         sync.Mutex
+	gone       bool      // it responded with 410
+	restsUntil time.Time // from Retry-After
 
 	untaken rate.Sometimes // rate limit for logging delivery failures
 }
@@ -201,12 +203,16 @@ func pause(ctx context.Context, changed <-chan struct{}) {
 	}
 }
 
-// send makes one delivery attempt, within the endpoint's concurrency limit.
+// send makes one delivery attempt, within the endpoint's concurrency limit and after any pause
+// that it has asked for.
 func (s *Sender) send(ctx context.Context, q Queue, t *target, event *Event) error {
 	select {
 	case t.slots <- struct{}{}:
 		defer func() { <-t.slots }()
 	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if !t.rested(ctx) {
 		return ctx.Err()
 	}
 	if t.isGone() {
@@ -227,6 +233,9 @@ func (s *Sender) send(ctx context.Context, q Queue, t *target, event *Event) err
 		}
 	default:
 		s.metrics.refused.Inc()
+		if response, ok := errors.AsType[answered](err); ok {
+			t.rest(response.pause)
+		}
 	}
 	return err
 }
