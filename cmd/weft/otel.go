@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -60,7 +61,7 @@ func startTelemetry(ctx context.Context, node string, metrics prometheus.Gathere
 		trouble(err) // the partial resource is still usable
 	}
 	if traces {
-		if exporter, err := otlptracehttp.New(ctx); err != nil {
+		if exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEncoding(traceEncoding())); err != nil {
 			trouble(err)
 		} else {
 			provider := sdk.NewTracerProvider(sdk.WithBatcher(exporter), sdk.WithResource(from), sdk.WithIDGenerator(spanIDs{}))
@@ -86,24 +87,38 @@ func startTelemetry(ctx context.Context, node string, metrics prometheus.Gathere
 // wantsTelemetry reports whether to export traces or metrics. Left unconfigured, OpenTelemetry
 // would send them to localhost.
 func wantsTelemetry(signal string, log *slog.Logger) bool {
-	of := func(name string) string { // the signal-specific variable wins
-		return strings.TrimSpace(cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_"+signal+"_"+name), os.Getenv("OTEL_EXPORTER_OTLP_"+name)))
-	}
-	if of("ENDPOINT") == "" || strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true") {
+	if otlpSetting(signal, "ENDPOINT") == "" || otelValue("OTEL_SDK_DISABLED") == "true" {
 		return false
 	}
 	name := "OTEL_" + signal + "_EXPORTER"
-	switch exporter := strings.TrimSpace(os.Getenv(name)); {
-	case exporter == "none":
+	exporters := strings.FieldsFunc(otelValue(name), func(r rune) bool { return r == ',' || r == ' ' })
+	if slices.ContainsFunc(exporters, func(e string) bool { return e != "otlp" && e != "none" }) {
+		log.Warn("an OpenTelemetry exporter is ignored: the only one is otlp", "name", name)
+	}
+	switch {
+	case slices.Contains(exporters, "none"), len(exporters) > 0 && !slices.Contains(exporters, "otlp"):
 		return false
-	case exporter != "" && exporter != "otlp":
-		log.Warn("nothing is sent to OpenTelemetry: the only exporter is otlp", "name", name)
-		return false
-	case of("PROTOCOL") == "grpc":
+	case otlpSetting(signal, "PROTOCOL") == "grpc":
 		log.Warn("nothing is sent to OpenTelemetry: grpc is not supported; set OTEL_EXPORTER_OTLP_PROTOCOL to http/protobuf and use the collector's HTTP port, usually 4318", "of", strings.ToLower(signal))
 		return false
 	}
 	return true
+}
+
+// otelValue returns a variable's value for comparing: OpenTelemetry's keywords have no letter case.
+func otelValue(name string) string { return strings.ToLower(strings.TrimSpace(os.Getenv(name))) }
+
+// otlpSetting is [otelValue] for a setting of the exporter. The signal's own variable wins.
+func otlpSetting(signal, name string) string {
+	return cmp.Or(otelValue("OTEL_EXPORTER_OTLP_"+signal+"_"+name), otelValue("OTEL_EXPORTER_OTLP_"+name))
+}
+
+// traceEncoding reads the protocol, which the exporter itself recognizes only in lower case.
+func traceEncoding() otlptracehttp.Encoding {
+	if otlpSetting("TRACES", "PROTOCOL") == "http/json" {
+		return otlptracehttp.EncodingJSON
+	}
+	return otlptracehttp.EncodingProtobuf
 }
 
 // troubleOfTelemetry logs errors at a limited rate, since an unreachable collector causes one every
