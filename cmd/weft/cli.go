@@ -50,7 +50,7 @@ type command struct {
 // has the form of [os.Environ]. It returns soon after ctx ends; by then `serve` has closed its
 // sockets and saved its rooms.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
-	p := &program{env: settings.Environment(environ), stdout: stdout, stderr: stderr}
+	p := &program{env: settings.Environment(environ), stdout: textWriter{stdout}, stderr: textWriter{stderr}}
 	err := p.dispatch(ctx, args[1:], slices.Concat(
 		[]command{p.serve(), p.configCheck(), p.configPrint(), p.configReference()},
 		p.overAPI(),

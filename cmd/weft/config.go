@@ -17,7 +17,7 @@ func (p *program) configCheck() command {
 
 func (p *program) configPrint() command {
 	return p.config("config print", "print the effective settings of `weft serve` and their sources as YAML, without secrets", func(o *settings.Server, t settings.Table) error {
-		return o.WriteYAML(p.stdout, t)
+		return o.WriteYAML(unescaped(p.stdout), t)
 	})
 }
 

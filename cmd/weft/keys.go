@@ -57,7 +57,7 @@ func (p *program) keysNew() command {
 		if err != nil {
 			return settings.Misused("the key would be invalid: %w", err)
 		}
-		_, err = fmt.Fprintf(p.stdout, "# The key is shown only once. Do not put it in the file:\n# %s\n%s", secret, text)
+		_, err = fmt.Fprintf(unescaped(p.stdout), "# The key is shown only once. Do not put it in the file:\n# %s\n%s", secret, text)
 		return err
 	}}
 }

@@ -6,6 +6,7 @@
 // environment and returns an exit status.
 //
 //   - cli.go: command dispatch and one-line error reporting
+//   - output.go, table.go, style.go: what the commands print through
 //   - internal/settings: the settings and their sources
 //   - config.go: checking, printing and documenting the settings
 //   - serve.go, shutdown.go: server startup and shutdown

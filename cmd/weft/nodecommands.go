@@ -83,7 +83,7 @@ func (p *program) events() command {
 			if json.Unmarshal(data, &e) != nil {
 				return printable(string(data))
 			}
-			line := fmt.Sprintf("%s  %-10s  %-9s  %s", e.Time.Local().Format(time.DateTime), printable(e.Node), e.Kind, printable(cmp.Or(e.Description, e.Cause)))
+			line := fmt.Sprintf("%s  %s  %-9s  %s", e.Time.Local().Format(time.DateTime), padded(printable(e.Node), 10), e.Kind, printable(cmp.Or(e.Description, e.Cause)))
 			if e.Subject != "" {
 				line += " " + printable(e.Subject)
 			}
@@ -110,7 +110,7 @@ func (p *program) trace() command {
 			if json.Unmarshal(data, &f) != nil {
 				return printable(string(data))
 			}
-			line := fmt.Sprintf("%s  %-10s  %-3s  %-12s  %6d B  %s", f.Time.Local().Format("15:04:05.000"), printable(f.Node), f.Way, printable(f.Kind), f.Size, printable(f.Session))
+			line := fmt.Sprintf("%s  %s  %-3s  %s  %6d B  %s", f.Time.Local().Format("15:04:05.000"), padded(printable(f.Node), 10), f.Way, padded(printable(f.Kind), 12), f.Size, printable(f.Session))
 			if f.LeftOut > 0 {
 				line += fmt.Sprintf(", %d earlier frames omitted", f.LeftOut)
 			}

@@ -20,7 +20,7 @@ func newProgress(w io.Writer) *progress {
 	if !isTerminal(w) {
 		w = nil
 	}
-	return &progress{w: w, began: time.Now()}
+	return &progress{w: unescaped(w), began: time.Now()}
 }
 
 const (
@@ -36,7 +36,7 @@ func (p *progress) say(format string, args ...any) {
 		return
 	}
 	p.shown = now
-	fmt.Fprintf(p.w, clearLine+format, args...)
+	fmt.Fprint(p.w, clearLine, escape(fmt.Sprintf(format, args...), false))
 }
 
 // clear removes the line, so that something else can be written.
@@ -49,6 +49,6 @@ func (p *progress) clear() {
 
 // isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
-	file, ok := w.(*os.File)
+	file, ok := unescaped(w).(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
 }

@@ -2,19 +2,14 @@ package main
 
 import (
 	"io"
-	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
+
+	"github.com/clipperhouse/displaywidth"
 )
 
-// printable makes text safe for a terminal by quoting it if it is empty or has unprintable
-// characters.
-func printable(text string) string {
-	if text == "" || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar }) {
-		return strconv.Quote(text)
-	}
-	return text
+// padded appends spaces to text until it fills width columns of a terminal.
+func padded(text string, width int) string {
+	return text + strings.Repeat(" ", max(0, width-displaywidth.String(text)))
 }
 
 // cell is a table cell.
@@ -23,7 +18,7 @@ type cell struct {
 	right       bool // right-aligned, for numbers
 }
 
-// table writes rows in aligned columns, with an optional header.
+// table writes rows in aligned columns, with an optional header. Each row stays on one line.
 func (s style) table(w io.Writer, head []string, rows [][]cell) error {
 	if head != nil {
 		first := make([]cell, len(head))
@@ -38,14 +33,15 @@ func (s style) table(w io.Writer, head []string, rows [][]cell) error {
 			if i == len(width) {
 				width = append(width, 0)
 			}
-			width[i] = max(width[i], utf8.RuneCountInString(c.text))
+			width[i] = max(width[i], displaywidth.String(escape(c.text, false)))
 		}
 	}
 	var all strings.Builder
 	for _, row := range rows {
 		var b strings.Builder
 		for i, c := range row {
-			gap := strings.Repeat(" ", width[i]-utf8.RuneCountInString(c.text))
+			c.text = escape(c.text, false)
+			gap := strings.Repeat(" ", width[i]-displaywidth.String(c.text))
 			switch text := s.in(c.color, c.text); {
 			case c.right:
 				b.WriteString(gap + text)
@@ -60,6 +56,6 @@ func (s style) table(w io.Writer, head []string, rows [][]cell) error {
 		}
 		all.WriteString(strings.TrimRight(b.String(), " ") + "\n")
 	}
-	_, err := io.WriteString(w, all.String())
+	_, err := io.WriteString(unescaped(w), all.String())
 	return err
 }

@@ -1,4 +1,5 @@
 // The people panel: who is here, whom to follow, and the local user's name and colour.
+import { isolated, plain } from './bidi'
 import { longestName, type Me, saveMe } from './me'
 import { colours, ink, onThemeChange } from './palette'
 import type { Other, Presence } from './presence'
@@ -51,7 +52,7 @@ export class People {
     this.shown = now
     const { button } = this
     button.dataset.count = String(count)
-    button.title = `${[this.me, ...others].map((one) => one.name).join(', ')}. Click to follow somebody or change your name.`
+    button.title = `${[this.me, ...others].map((one) => isolated(one.name)).join(', ')}. Click to follow somebody or change your name.`
     element('#people-count').textContent = String(count)
     element('#people-word').textContent = count === 1 ? 'person here' : 'people here'
     this.showFaces([this.me, ...others])
@@ -60,7 +61,7 @@ export class People {
     if (focused) document.querySelector<HTMLElement>(`li[data-id="${focused}"] button`)?.focus()
     const leader = others.find((other) => other.id === following)
     element('#following').hidden = !leader
-    if (leader) element('#following').textContent = `Following ${leader.name} · Stop`
+    if (leader) element('#following').textContent = `Following ${isolated(leader.name)} · Stop`
     press(element('#my-colours'), this.me.colour, 1)
     document.querySelectorAll<HTMLButtonElement>('#my-colours button').forEach((swatch, i) => {
       swatch.disabled = others.some((other) => other.colour === i + 1)
@@ -100,7 +101,7 @@ export class People {
     row.dataset.testid = 'person'
     row.dataset.id = String(id)
     const words = document.createElement('span')
-    words.textContent = name
+    words.textContent = plain(name)
     const follow = document.createElement('button')
     const following = this.presence.following === id
     follow.type = 'button'
@@ -123,7 +124,7 @@ function newFace(text: string, colour: string): HTMLElement {
 }
 
 function initials(name: string): string {
-  const words = name.trim().split(/\s+/)
+  const words = plain(name).trim().split(/\s+/)
   const letters = words.length > 1 ? [words[0]!, words.at(-1)!] : [words[0] ?? '?']
   return letters.map((word) => Array.from(word)[0] ?? '').join('').toUpperCase()
 }

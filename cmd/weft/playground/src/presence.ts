@@ -2,6 +2,7 @@
 // person, which the server keeps in memory for as long as they are connected.
 import { addComponent, createEntity, defineQuery, type EntityId } from '@woven-ecs/core'
 import { Synced } from '@woven-ecs/canvas-store'
+import { plain } from './bidi'
 import { type Box, type Camera, mostZoom, type Point, same } from './camera'
 import { has, Person } from './components'
 import type { Me } from './me'
@@ -186,6 +187,6 @@ function newCursor(): HTMLElement {
 
 function dress({ element, name, colour, pointing }: Cursor): void {
   element.style.setProperty('--person', ink(colour))
-  element.querySelector('.cursor-name')!.textContent = name
+  element.querySelector('.cursor-name')!.textContent = plain(name)
   element.classList.toggle('away', !pointing)
 }

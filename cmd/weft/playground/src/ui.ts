@@ -1,5 +1,6 @@
 // The controls around the paper. The markup is in index.html; this file fills it in, handles
 // its events and keeps it up to date.
+import { isolated, plain } from './bidi'
 import type { Camera } from './camera'
 import type { Keys } from './keys'
 import type { Painter } from './paint'
@@ -99,8 +100,8 @@ export class UI {
 
   private buildCorner(): void {
     const { room, link } = this.place
-    element('#room').textContent = room
-    document.title = `${room} · Weft`
+    element('#room').textContent = plain(room)
+    document.title = `${isolated(room)} · Weft`
     document.body.classList.toggle('reading', this.session.reader)
     element<HTMLAnchorElement>('#reading').href = link
     const asReader = new URL(link)
@@ -138,7 +139,7 @@ export class UI {
     element('#badge-label').textContent = label
     const notice = element('#notice')
     notice.hidden = !refusal
-    notice.textContent = refusal && `${refusal} What you draw stays in this browser.`
+    notice.textContent = refusal && `${isolated(refusal)} What you draw stays in this browser.`
   }
 
   private showTool(): void {

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+const unruly = "a\x1b[2J\u009b31m\u202e\u2066\u2028\r\x7fb"
+
+func TestCommandsPrintOnlyText(t *testing.T) {
+	// JSON may hold these as they are.
+	quoted, _ := json.Marshal(unruly)
+	text := strings.NewReplacer(`\u2028`, "\u2028").Replace(string(quoted))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body := `{"items":[{"id":T,"clientId":T,"metadata":{"name":T},"node":T,"owner":T,"name":T,"state":T,"version":T,"rooms":null}],"next":null}`
+		switch r.URL.Path {
+		case "/v1/events":
+			body = "data: {\"kind\":T,\"node\":T}\n\n"
+		case "/v1/rooms/refused":
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusBadRequest)
+			body = `{"status":400,"title":"Bad Request","detail":T}`
+		}
+		_, _ = w.Write([]byte(strings.ReplaceAll(body, ":T", ":"+text)))
+	}))
+	defer server.Close()
+	for _, command := range []string{"sessions r", "sessions r --json", "rooms", "nodes", "events", "events --json", "room refused", "room refused --json"} {
+		var out, errs strings.Builder
+		run(t.Context(), strings.Fields("weft "+command+" --api-url "+server.URL), nil, &out, &errs)
+		if all := out.String() + errs.String(); strings.ContainsAny(all, "\x1b\u009b\u202e\u2066\u2028\r\x7f") || !strings.Contains(all, `\u009b31m\u202e`) {
+			t.Errorf("weft %s printed %q", command, all)
+		}
+		var list page[session]
+		if command == "sessions r --json" && (json.Unmarshal([]byte(out.String()), &list) != nil || list.Items[0].ClientID != unruly) {
+			t.Errorf("the JSON has changed its meaning: %s", &out)
+		}
+	}
+}
+
+func TestEscape(t *testing.T) {
+	const kept = "é שלום 👩\u200d💻 \ufffd\tx\r\n"
+	for text, want := range map[string]string{kept: kept, "a\x9bb\r": `a\ufffdb\u000d`} {
+		if got := escape(text, true); got != want {
+			t.Errorf("%q became %q", text, got)
+		}
+	}
+}
+
+func TestTableAlignsByDisplayWidth(t *testing.T) {
+	var rows [][]cell
+	for _, name := range []string{"設計室", "e\u0301", "👩\u200d💻", "a\n"} {
+		rows = append(rows, []cell{{text: name}, {text: "x", color: red}})
+	}
+	var out strings.Builder
+	err := style(true).table(textWriter{&out}, nil, rows)
+	want := strings.ReplaceAll("設計室   x\ne\u0301        x\n👩\u200d💻       x\na\\u000a  x\n", "x", "\x1b[31mx\x1b[0m")
+	if err != nil || out.String() != want {
+		t.Errorf("%v\n%s", err, &out)
+	}
+}
