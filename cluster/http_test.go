@@ -61,7 +61,7 @@ func TestAPIWorksOnAnyNode(t *testing.T) {
 		is(do(0, "PATCH", id+"/document", `[{"op":"test","path":"/a/x","value":1}]`, "Content-Type", jsonPatch), 409, "failed")
 		is(do(0, "GET", id+"/document", "", "If-None-Match", `"2"`), 304, "")
 		is(do(1, "GET", id+"/document?keys=a", ""), 200, `"state":{"a":{"_exists":true,"x":2}}`)
-		is(do(0, "GET", id+"/changes?since=1", ""), 200, `{"since":1,"timestamp":2,"documentPatches":[{"a":{"_exists":true,"x":2}}]}`)
+		is(do(0, "GET", id+"/changes?since=1", ""), 200, `{"since":1,"timestamp":2,"documentPatches":[{"a":{"x":2}}]}`)
 		is(do(1, "POST", id+"/copy", `{"to":"copy of `+id[1:]+`"}`), 201, `"timestamp":2`)
 		lines := bufio.NewScanner(events.Body)
 		for _, want := range []string{`"clientId":"server","subject":null,"documentPatches":[{"a":{"_exists":true,"x":1}}]`, `"x":2`} {

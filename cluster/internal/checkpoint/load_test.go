@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/room"
 )
 
@@ -136,7 +137,7 @@ func testStoreBadData(x *storeTest) {
 	meta, pages, sessions := x.key("r:"+id), x.key("d:"+id), x.key("s:"+id)
 	page := func() string { return "3@" + x.db.HGet(x.ctx, meta, "id").Val() }
 	for name, spoil := range map[string]func() error{
-		"later format":               func() error { return x.db.HSet(x.ctx, meta, "format", "2").Err() },
+		"later format":               func() error { return x.db.HSet(x.ctx, meta, "format", format.Newest+1).Err() },
 		"no format":                  func() error { return x.db.HDel(x.ctx, meta, "format").Err() },
 		"no id":                      func() error { return x.db.HDel(x.ctx, meta, "id").Err() },
 		"no log position":            func() error { return x.db.HDel(x.ctx, meta, "applied").Err() },

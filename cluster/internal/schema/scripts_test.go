@@ -19,6 +19,9 @@ func TestPermitTriesEveryCommand(t *testing.T) {
 		t.Fatal(files, err)
 	}
 	for _, file := range files {
+		if strings.HasPrefix(file, "../migrate/") {
+			continue // a user who has nothing to migrate does not need these commands
+		}
 		script, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
