@@ -15,7 +15,10 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-var _ room.Host = (*Node)(nil)
+var (
+	_ room.Host    = (*Node)(nil)
+	_ room.Guarder = (*Node)(nil)
+)
 
 // Requests reach a room's owner through the log, like session messages, so an acknowledged change
 // is visible to everyone. Only rooms that no node has in memory are read from Redis.
@@ -28,7 +31,7 @@ func (n *Node) request(ctx context.Context, id string, q *room.Request) (*room.A
 	if q.TakesSpace() && n.life.Load().Headroom.Of(ctx, replog.PartitionOf(id)).Scarce(int64(len(q.Text))) {
 		return nil, room.ErrNoSpace
 	}
-	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Kind == room.AskCreate || q.Kind == room.AskBan}
+	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Kind.Unguarded() == room.AskCreate || q.Kind == room.AskBan}
 	it.Urgent = !q.Kind.Adds() && it.Size() < longRequest
 	again := q.Kind.Reads() && q.Kind != room.AskSay || q.Kind == room.AskBan || q.Key != "" || q.DryRun
 	for asked := false; ; {
@@ -168,6 +171,21 @@ func (n *Node) Create(ctx context.Context, id string, s *room.Snapshot) (room.In
 // Delete implements [room.Host].
 func (n *Node) Delete(ctx context.Context, id string, closedFor time.Duration) error {
 	_, err := n.request(ctx, id, room.NewDelete(closedFor))
+	return err
+}
+
+// CreateGuarded implements [room.Guarder].
+func (n *Node) CreateGuarded(ctx context.Context, id string, s *room.Snapshot, g room.Guard) (room.Info, error) {
+	q, err := room.NewGuardedCreate(s, g)
+	if err != nil {
+		return room.Info{}, err
+	}
+	return room.GuardedOutcome(n.request(ctx, id, q))
+}
+
+// DeleteGuarded implements [room.Guarder].
+func (n *Node) DeleteGuarded(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
+	_, err := room.GuardedOutcome(n.request(ctx, id, room.NewGuardedDelete(closedFor, g)))
 	return err
 }
 

@@ -71,7 +71,13 @@ func TestAPIWorksOnAnyNode(t *testing.T) {
 				t.Errorf("the stream ends without %s: %v", want, lines.Err())
 			}
 		}
-		is(do(0, "DELETE", id, ""), 204, "")
+		is(do(0, "PUT", id+"/bans/c", `{"ttl":"1h"}`, "Idempotency-Key", "k"), 204, "")
+		is(do(0, "DELETE", id+"/bans/c", ""), 204, "")
+		is(do(1, "PUT", id+"/bans/c", `{"ttl":"1h"}`, "Idempotency-Key", "k"), 204, "")
+		is(do(1, "GET", id+"/bans/c", ""), 404, "not banned")
+		is(do(1, "DELETE", id, "", "If-Match", `"0", "1"`), 412, "new ETag")
+		is(do(0, "DELETE", id, "", "If-Match", `"1", "2"`, "Idempotency-Key", "k"), 204, "")
+		is(do(1, "DELETE", id, "", "If-Match", `"1", "2"`, "Idempotency-Key", "k"), 204, "")
 		for lines.Scan() { // until the stream ends
 		}
 		is(do(1, "GET", id, ""), 404, "no such room")

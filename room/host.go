@@ -144,7 +144,11 @@ func (r *Request) setKey(key, body string) {
 		if r.If != nil {
 			condition = fmt.Sprint(*r.If)
 		}
-		r.Body = digest(r.Client, condition, pieces.String(r.Text))
+		parts := []string{r.Client, condition, pieces.String(r.Text)}
+		if r.Kind != AskWrite { // whose digests are in rooms that earlier releases stored
+			parts = append(parts, string(r.Kind), fmt.Sprint(r.For))
+		}
+		r.Body = digest(parts...)
 	}
 }
 

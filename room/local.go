@@ -48,7 +48,7 @@ func (r *Room) ask(q *Request) (a *Answer) {
 	r.answer = nil
 	r.applyLocked(&Event{Kind: Asked, Request: q, Now: Clock(time.Now())})
 	if r.answer == nil { // the engine panicked
-		return &Answer{Refused: "the room failed; see the server's log"}
+		return &Answer{Refused: roomFailed}
 	}
 	return r.answer
 }

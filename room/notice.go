@@ -186,14 +186,9 @@ func (s *State) noticing(e *Event) []Effect {
 	if before > 0 && after == 0 && !unannounced {
 		s.notice(e, Notice{Kind: RoomVacated})
 	}
-	if e.Kind == Asked {
-		switch {
-		case e.Request.Kind == AskDelete && existed:
-			s.ending = true
-		case e.Request.Kind == AskNotice && s.Unreported():
-			s.notice(e, Notice{Kind: DocumentChanged, From: s.doc.noticed.Changed, To: s.doc.timestamp})
-			s.doc.noticed.Changed = s.doc.timestamp
-		}
+	if e.Kind == Asked && e.Request.Kind == AskNotice && s.Unreported() {
+		s.notice(e, Notice{Kind: DocumentChanged, From: s.doc.noticed.Changed, To: s.doc.timestamp})
+		s.doc.noticed.Changed = s.doc.timestamp
 	}
 	if s.ending && after == 0 { // all sessions have now left
 		s.ending = false

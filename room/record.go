@@ -40,6 +40,8 @@ type KeyedWrite struct {
 	Until     int64  `json:"u"` // when the entry expires
 	// Restored is the result of a restore.
 	Restored *Restored `json:"r,omitempty"`
+	// Created is the result of creating the room.
+	Created *Info `json:"c,omitempty"`
 }
 
 const (

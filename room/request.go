@@ -2,7 +2,6 @@ package room
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,6 +55,9 @@ const (
 	AskBans    RequestKind = "bans"
 	AskSay     RequestKind = "say"  // Text
 	AskNotice  RequestKind = "tell" // reports [State.Unreported] changes in a [Notice], not in the answer
+
+	AskGuardedCreate RequestKind = "guarded create" // as AskCreate, and If, Key, Body
+	AskGuardedDelete RequestKind = "guarded delete" // as AskDelete, and If, Key, Body
 )
 
 // TakesSpace reports whether a request adds a significant amount of stored data. Such a request is
@@ -65,7 +67,9 @@ func (r *Request) TakesSpace() bool {
 }
 
 // Adds reports whether a request may add to a document.
-func (k RequestKind) Adds() bool { return k == AskWrite || k == AskCreate || k == AskRestore }
+func (k RequestKind) Adds() bool {
+	return k == AskWrite || k.Unguarded() == AskCreate || k == AskRestore
+}
 
 // Reads reports whether a request changes nothing.
 func (k RequestKind) Reads() bool { return k == AskInfo || k == AskRead || k == AskBans || k == AskSay }
@@ -79,10 +83,17 @@ type Answer struct {
 	Bans    []Ban  `json:"bans,omitempty"`
 	// Restored is set if a restore was carried out.
 	Restored *Restored `json:"restored,omitempty"`
+	// Guarded is set if the room knew the guarded request; see [GuardedOutcome].
+	Guarded bool `json:"guarded,omitempty"`
 	// Snapshot is what was read, and Patches what was written.
 	Snapshot *Snapshot       `json:"-"`
 	Patches  json.RawMessage `json:"-"`
+
+	repeated bool // the answer is that of an earlier request with the same key
 }
+
+// roomFailed is the refusal of a room whose engine has panicked.
+const roomFailed = "the room failed; see the server's log"
 
 // Reasons for refusing a request.
 var (
@@ -147,34 +158,39 @@ func (s *State) exists() bool {
 
 // answer carries out a request. The answer describes the room after the request.
 func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
-	a := &Answer{}
+	a, kind := &Answer{}, r.Kind
+	if !limits.FirstRules {
+		kind = kind.Unguarded()
+	}
+	a.Guarded = kind != r.Kind
 	switch exists := s.exists(); {
-	case r.Kind == AskCreate && exists:
+	case (exists || !limits.FirstRules) && s.repeats(a, r, now):
+	case kind == AskCreate && exists:
 		a.Refused = "exists"
-	case r.Kind == AskCreate:
-		s.create(a, r, limits, now)
-	case r.Kind == AskBan:
+	case kind == AskCreate:
+		s.guard(a, r, now, func() { s.create(a, r, limits, now) })
+	case kind == AskBan:
 		s.ban(r, now)
-	case r.Kind == AskRead && r.Whole:
+	case kind == AskRead && r.Whole:
 		s.export(a, now)
 	case !exists:
 		a.Refused = "no room"
-	case r.Kind == AskWrite:
-		s.write(a, r, limits, now)
-	case r.Kind == AskRestore && !limits.FirstRules:
-		s.restore(a, r, limits, now)
-	case r.Kind == AskSay:
+	case kind == AskWrite:
+		s.guard(a, r, now, func() { s.edit(a, r.Client, r.Text, limits, now) })
+	case kind == AskRestore && !limits.FirstRules:
+		s.guard(a, r, now, func() { s.restore(a, r, limits, now) })
+	case kind == AskSay:
 		s.broadcast("", protocol.Event(r.Text))
-	case r.Kind == AskDelete:
-		s.delete(r, limits, now)
-	case r.Kind == AskRead:
+	case kind == AskDelete:
+		s.guard(a, r, now, func() { s.delete(r, limits, now) })
+	case kind == AskRead:
 		a.Snapshot = s.doc.only(r.Keys)
 	}
 	record := s.doc.noted()
 	a.Bans = record.banned("", now)
-	written := a.Info.Timestamp
-	a.Info = s.info()
-	a.Info.Timestamp = cmp.Or(written, a.Info.Timestamp)
+	if !a.repeated {
+		a.Info = s.info()
+	}
 	return a
 }
 
@@ -196,8 +212,12 @@ func (s *State) delete(r *Request, limits *Limits, now int64) {
 	}
 	s.doc.changed = now
 	record := s.doc.noted()
-	record.Created, record.Deleted, record.Writes = false, max(1, now+r.For), nil
+	record.Created, record.Deleted = false, max(1, now+r.For)
+	if limits.FirstRules {
+		record.Writes = nil
+	}
 	s.doc.note(record)
+	s.ending = s.notifies
 	s.closeAll(func(string) bool { return true }, protocol.CloseRoomDeleted)
 }
 

@@ -71,9 +71,6 @@ func (m *Manager) Restore(ctx context.Context, id string, r Restore) (Restored, 
 
 // restore carries out an [AskRestore].
 func (s *State) restore(a *Answer, r *Request, limits *Limits, now int64) {
-	if !s.admits(a, r, now) {
-		return
-	}
 	to, err := ParseSnapshot(r.Text)
 	if err != nil {
 		a.Refused, a.Detail = "bad snapshot", err.Error()
@@ -90,5 +87,4 @@ func (s *State) restore(a *Answer, r *Request, limits *Limits, now int64) {
 	}
 	n.Timestamp = s.doc.timestamp
 	a.Restored = &n
-	s.remember(a, r, now)
 }

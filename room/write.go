@@ -9,59 +9,6 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// write applies patches as if an invisible session had sent them.
-func (s *State) write(a *Answer, r *Request, limits *Limits, now int64) {
-	if s.admits(a, r, now) && s.edit(a, r.Client, r.Text, limits, now) {
-		s.remember(a, r, now)
-	}
-}
-
-// admits reports whether a request is to be carried out, given its key and its condition. If not, it
-// has filled in the answer.
-func (s *State) admits(a *Answer, r *Request, now int64) bool {
-	if record := s.doc.noted(); r.Key != "" {
-		for _, w := range record.Writes {
-			if w.Key != r.Key || w.Until <= now {
-				continue
-			}
-			if w.Body != r.Body {
-				a.Refused = "key reused"
-			}
-			a.Info.Timestamp, a.Restored = w.Timestamp, w.Restored
-			return false
-		}
-		if !record.mayWrite(now) {
-			a.Refused = "too many keys"
-			return false
-		}
-	}
-	if r.If != nil && *r.If != s.doc.timestamp && (r.Keys == nil || s.doc.changedAfter(*r.If, r.Keys)) {
-		a.Refused = "changed"
-		return false
-	}
-	return true
-}
-
-// remember keeps the outcome of a request that has a key.
-func (s *State) remember(a *Answer, r *Request, now int64) {
-	if r.Key != "" {
-		record := s.doc.noted()
-		record.written(KeyedWrite{Key: r.Key, Body: r.Body, Timestamp: s.doc.timestamp, Until: now + keyedFor, Restored: a.Restored}, now)
-		s.doc.note(record)
-	}
-}
-
-// changedAfter reports whether any of keys was written after timestamp, or the document has not
-// reached timestamp.
-func (d *Document) changedAfter(timestamp int64, keys []string) bool {
-	for _, key := range keys {
-		if at, known := d.index[key]; known && d.at(at).changedAfter(timestamp) {
-			return true
-		}
-	}
-	return timestamp > d.timestamp
-}
-
 // edit applies and broadcasts a list of patches. It reports whether the room accepted them.
 func (s *State) edit(a *Answer, client string, patches []byte, limits *Limits, now int64) bool {
 	m, err := ParsePatches(patches, noLimits)

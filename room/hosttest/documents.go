@@ -177,6 +177,37 @@ func testDelete(x *x) {
 	x.barred(err, room.ErrDeleted, protocol.CloseRoomDeleted)
 }
 
+func testGuards(x *x) {
+	if _, ok := x.host().(room.Guarder); !ok {
+		x.Skip("the host is no Guarder")
+	}
+	host := func() room.Guarder { return x.host().(room.Guarder) }
+	create, remove := room.Guard{Key: "create"}, room.Guard{Key: "delete"}
+	x.fails(host().DeleteGuarded(x.ctx, x.room, time.Hour, remove), room.ErrNoRoom)
+	_, err := host().CreateGuarded(x.ctx, x.room, nil, create)
+	x.must(err)
+	createsAgain := func() {
+		x.Helper()
+		if info, err := host().CreateGuarded(x.ctx, x.room, nil, create); err != nil || info.ID != x.room || info.Timestamp != 0 || info.Keys != 0 {
+			x.Errorf("%+v and %v, want the first answer", info, err)
+		}
+	}
+	now := x.write(`[{"a":{"_exists":true}}]`)
+	createsAgain()
+	x.fails(host().DeleteGuarded(x.ctx, x.room, time.Hour, room.Guard{If: new(int64)}), room.ErrChanged)
+	x.fails(host().DeleteGuarded(x.ctx, x.room, time.Hour, create), room.ErrKeyReused)
+	x.is(x.state(), `{"a":{"_exists":true}}`)
+	remove.If = &now
+	for range 2 {
+		x.must(host().DeleteGuarded(x.ctx, x.room, time.Hour, remove))
+	}
+	createsAgain()
+	testMissing(x)
+	x.create(example)
+	x.must(host().DeleteGuarded(x.ctx, x.room, time.Hour, remove))
+	x.is(x.state("a/B"), `{"a/B":{"_exists":true,"x":1}}`)
+}
+
 // A returning client learns what was deleted and what is new.
 func testDeletedAndRecreated(x *x) {
 	x.create(example)

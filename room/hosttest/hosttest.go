@@ -36,6 +36,7 @@ func Run(t *testing.T, start func(t *testing.T, app *App) []room.Host) {
 		{"restoring", testRestore},
 		{"deleting", testDelete},
 		{"a deleted room that is made anew", testDeletedAndRecreated},
+		{"creating and deleting with a guard", testGuards},
 		{"banning", testBan},
 		{"sessions", testSessions},
 		{"sessions that nobody sees", testHidden},

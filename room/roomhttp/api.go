@@ -104,12 +104,13 @@ func (everybody) May(string, string) bool                    { return true }
 
 // api is the handler.
 type api struct {
-	config Config
-	mux    *http.ServeMux
-	spec   *huma.OpenAPI
-	bodies *bodies
-	agents agents
-	began  time.Time
+	config   Config
+	mux      *http.ServeMux
+	spec     *huma.OpenAPI
+	bodies   *bodies
+	agents   agents
+	receipts receipts
+	began    time.Time
 
 	metrics *metrics
 }
@@ -130,6 +131,9 @@ func New(c Config) (http.Handler, error) {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	a := &api{config: c, mux: http.NewServeMux(), spec: newSpec(), bodies: newBodies(c.Limits, c.Budget), began: time.Now().UTC()}
+	if a.receipts, _ = c.Host.(receipts); a.receipts == nil {
+		a.receipts = new(ownReceipts)
+	}
 	var err error
 	if a.metrics, err = newMetrics(c.Registerer); err != nil {
 		return nil, fmt.Errorf("roomhttp: %w", err)
@@ -137,6 +141,7 @@ func New(c Config) (http.Handler, error) {
 	methods := map[string][]string{}
 	var described []*huma.Operation
 	for _, o := range a.operations() {
+		o.declare()
 		described = append(described, a.describe(&o))
 		a.mux.HandleFunc(o.method+" "+o.path, func(w http.ResponseWriter, r *http.Request) {
 			for _, name := range inPath.FindAllStringSubmatch(o.path, -1) {

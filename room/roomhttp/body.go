@@ -2,18 +2,19 @@ package roomhttp
 
 import (
 	"cmp"
+	"compress/gzip"
 	"context"
 	stdjson "encoding/json"
 	"errors"
 	"io"
 	"net/http"
 	"time"
-	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/usertext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 )
@@ -61,19 +62,57 @@ func grow(x *exchange, claim *budget.Claim, size int64) error {
 	return nil
 }
 
-// read reads a body of up to most bytes. The bytes received count as memory in use until free is
-// called, even on error.
+// read reads a body of up to most bytes, counted after it is inflated and decoded. The result is one
+// JSON value in UTF-8, or blank. It counts as memory in use until free is called, even on error.
 func (b *bodies) read(x *exchange, most int64) (text []byte, free func(), err error) {
+	if x.body != nil {
+		return x.body, func() {}, nil
+	}
+	claim := b.budget.Claim(budget.Reading).For(x.caller.ID())
+	sent, err := receive(x, claim, most)
+	if err != nil {
+		return nil, claim.Free, err
+	}
+	text, err = usertext.Decode(sent)
+	switch {
+	case err != nil:
+		err = problem(http.StatusBadRequest, "the body cannot be read: %s", err.Error())
+	case int64(len(text)) > most:
+		err = &http.MaxBytesError{Limit: most}
+	case len(text) > shortBody && b.process.Full(): // part of any body may have to stay in memory
+		err = problem(http.StatusServiceUnavailable, "this node has no memory left; try again later")
+	default:
+		err = checkSyntax(text)
+	}
+	return text, claim.Free, err
+}
+
+// receive returns the bytes of a body, inflated if it is compressed.
+func receive(x *exchange, claim *budget.Claim, most int64) (text []byte, err error) {
 	size := x.r.ContentLength
+	if size == 0 {
+		return nil, nil
+	}
+	if err := checkMediaType(x); err != nil {
+		return nil, err
+	}
+	gzipped, err := isGzipped(x)
+	if err != nil {
+		return nil, err
+	}
 	if size > most {
-		return nil, func() {}, &http.MaxBytesError{Limit: most}
+		return nil, &http.MaxBytesError{Limit: most}
 	}
 	x.timer.Stop()
 	defer x.timer.Reset(timeLimit)
-	socket := http.NewResponseController(x.w)
-	defer func() { _ = socket.SetReadDeadline(time.Time{}) }()
-	claim := b.budget.Claim(budget.Reading).For(x.caller.ID())
-	body, pace := http.MaxBytesReader(x.w, x.r.Body, most), pace{}
+	wire := &paced{Reader: http.MaxBytesReader(x.w, x.r.Body, most), socket: http.NewResponseController(x.w)}
+	defer func() { _ = wire.socket.SetReadDeadline(time.Time{}) }()
+	var body io.Reader = wire
+	if gzipped {
+		var inflated *gzip.Reader
+		inflated, err = gzip.NewReader(wire)
+		body, size = http.MaxBytesReader(x.w, inflated, most), -1
+	}
 	for err == nil {
 		if len(text) == cap(text) {
 			more := max(int64(len(text)), 4<<10)
@@ -81,29 +120,38 @@ func (b *bodies) read(x *exchange, most int64) (text []byte, free func(), err er
 				more = min(more, size-int64(len(text))+1) // one extra byte to detect EOF
 			}
 			if err = grow(x, claim, more); err != nil {
-				return nil, claim.Free, err
+				return nil, err
 			}
 			text = pieces.Grow(text, int(more))
 		}
-		_ = socket.SetReadDeadline(pace.deadline()) // not every server supports deadlines
-		began, n := time.Now(), 0
+		n := 0
 		n, err = body.Read(text[len(text):min(cap(text), len(text)+piece)])
 		text = text[:len(text)+n]
-		pace.moved(n, time.Since(began))
 	}
-	long := (*http.MaxBytesError)(nil)
 	switch {
-	case errors.As(err, &long):
-	case !errors.Is(err, io.EOF):
-		err = problem(http.StatusBadRequest, "the body is incomplete; send it again")
-	case !utf8.Valid(text): // browsers close a socket that delivers invalid UTF-8
-		err = problem(http.StatusBadRequest, "the body is not UTF-8")
-	case len(text) > shortBody && b.process.Full(): // part of any body may have to stay in memory
-		err = problem(http.StatusServiceUnavailable, "this node has no memory left; try again later")
-	default:
-		err = nil
+	case errors.Is(err, io.EOF):
+		return text, nil
+	case errors.As(err, new(*http.MaxBytesError)):
+		return nil, err
+	case gzipped:
+		return nil, problem(http.StatusBadRequest, "the body is incomplete, or is not gzip data although Content-Encoding says so")
 	}
-	return text, claim.Free, err
+	return nil, problem(http.StatusBadRequest, "the body is incomplete; send it again")
+}
+
+// paced reads a body from a caller that must keep up the pace.
+type paced struct {
+	io.Reader
+	socket *http.ResponseController
+	pace   pace
+}
+
+func (p *paced) Read(b []byte) (int, error) {
+	_ = p.socket.SetReadDeadline(p.pace.deadline()) // not every server supports deadlines
+	began := time.Now()
+	n, err := p.Reader.Read(b)
+	p.pace.moved(n, time.Since(began))
+	return n, err
 }
 
 // pace tracks how fast a caller sends or reads a body. A slow caller is cut off, because others are
@@ -139,7 +187,7 @@ func (b *bodies) decode(x *exchange, into any) error {
 	case errors.As(err, &wrong):
 		return problem(http.StatusBadRequest, "%s has the wrong type; /v1/docs describes the body", cmp.Or(truncate(string(wrong.JSONPointer)), "the body"))
 	case errors.As(err, new(*jsontext.SyntacticError)):
-		return problem(http.StatusBadRequest, "the body is not JSON")
+		return notJSON(text, err)
 	}
 	return err
 }

@@ -100,6 +100,9 @@ const heartbeat = 15 * time.Second
 
 // streamChanges sends changes to the caller until either side ends the stream.
 func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
+	if x.beginStream() {
+		return nil
+	}
 	ctx, size := x.r.Context(), int64(info.Bytes)
 	if since == info.Timestamp {
 		size = 0
@@ -116,9 +119,6 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 	defer f.session.Leave()
 	a.metrics.streams.Inc()
 	defer a.metrics.streams.Dec()
-	x.w.Header().Set("Content-Type", eventStream)
-	x.w.Header().Set("Cache-Control", "no-store")
-	x.w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer events
 	x.w.WriteHeader(http.StatusOK)
 	s := &stream{x: x, who: subjects{}, last: info}
 	beat := time.NewTicker(heartbeat)

@@ -2,13 +2,8 @@ package roomhttp
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
-	"io"
-	"mime"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -26,41 +21,26 @@ func (a *api) documentOperations() []operation {
 	return []operation{
 		{
 			method: "GET", path: "/v1/rooms/{room}/document", id: "getDocument", scope: RoomsRead,
-			does:   "Returns a room's document, in the form of the published server's files. The ETag is its timestamp.",
-			params: []*huma.Param{keys, header("If-None-Match", "An ETag: the answer is 304 if the document still has it.")},
+			does: "Returns a room's document, in the form of the published server's files. The ETag is its timestamp.",
+			params: []*huma.Param{
+				keys, ifMatchHeader, ifUnmodifiedSinceHeader,
+				header("If-None-Match", "ETags: the answer is 304 if the document has one of them."),
+				header("If-Modified-Since", "A date: the answer is 304 if the document has not changed since."),
+			},
 			status: http.StatusOK, gives: asJSON(Snapshot{}), errors: []int{http.StatusNotModified, http.StatusNotFound},
-			do: a.getDocument,
+			conditional: true, do: a.getDocument,
 		},
 		{
 			method: "PATCH", path: "/v1/rooms/{room}/document", id: "patchDocument", scope: RoomsWrite,
 			does:   "Applies one change to a document and broadcasts it to the room. Once the request is answered, the change is on disk or in Redis.",
-			params: []*huma.Param{ifMatchHeader, idempotencyHeader},
+			params: conditionHeaders,
 			takes:  types{"application/json": Change{}, jsonPatch: []Step{}},
 			status: http.StatusOK, gives: asJSON(Changed{}),
-			errors: []int{
-				http.StatusNotFound, http.StatusConflict, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge,
-				http.StatusUnprocessableEntity, http.StatusTooManyRequests, http.StatusInsufficientStorage,
-			},
-			do: a.patchDocument,
+			errors:      []int{http.StatusNotFound, http.StatusConflict, http.StatusInsufficientStorage},
+			conditional: true, keys: theRoom, do: a.patchDocument,
 		},
 		a.restoreOperation(),
 	}
-}
-
-const idempotencyKey = "Idempotency-Key"
-
-var (
-	ifMatchHeader     = header("If-Match", "An ETag that the document must have, or `*`. Otherwise the answer is 412.")
-	idempotencyHeader = header(idempotencyKey, "Any string. For a day, repeating the same body with the same key changes nothing and gets the same response.")
-)
-
-// idempotency returns the Key and Body of a [room.Write] for a request with the given body.
-func (x *exchange) idempotency(text []byte) (key, body string) {
-	if key = x.header(idempotencyKey); key == "" {
-		return "", ""
-	}
-	sum := sha256.Sum256(text)
-	return strconv.Quote(x.caller.ID()) + key, hex.EncodeToString(sum[:])
 }
 
 const jsonPatch = "application/json-patch+json"
@@ -110,15 +90,16 @@ func (a *api) deletedSingletons(patches []byte) (keys []string) {
 	return keys
 }
 
-func etag(timestamp int64) string { return `"` + strconv.FormatInt(timestamp, 10) + `"` }
-
 func (a *api) getDocument(x *exchange) error {
 	ctx, keys := x.r.Context(), x.query("keys")
 	info, err := a.config.Host.Info(ctx, x.room)
 	if err != nil {
 		return err
 	}
-	unchanged := hasTag(x.header("If-None-Match"), etag(info.Timestamp))
+	if err := x.conditions.required(info); err != nil {
+		return err
+	}
+	unchanged := x.conditions.known(info)
 	if unchanged || x.r.Method == http.MethodHead {
 		x.w.Header().Set("ETag", etag(info.Timestamp))
 		if unchanged {
@@ -129,6 +110,9 @@ func (a *api) getDocument(x *exchange) error {
 	s, free, err := a.document(x, info, keys...)
 	defer free()
 	if err != nil {
+		return err
+	}
+	if err := x.conditions.required(asOf(info, s)); err != nil {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(s.Timestamp()))
@@ -162,16 +146,6 @@ func (a *api) fits(size int) error {
 	return problem(http.StatusServiceUnavailable, "this node has no memory left for something of that size; try again later")
 }
 
-// hasTag reports whether a list of ETags matches tag.
-func hasTag(list, tag string) bool {
-	for one := range strings.SplitSeq(list, ",") {
-		if one = strings.TrimSpace(one); one == "*" || strings.TrimPrefix(one, "W/") == tag {
-			return true
-		}
-	}
-	return false
-}
-
 func (a *api) patchDocument(x *exchange) error {
 	text, free, err := a.bodies.read(x, int64(a.config.Limits.MaxMessageBytes))
 	defer free()
@@ -181,37 +155,30 @@ func (a *api) patchDocument(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	w := room.Write{}
-	if w.If, err = ifMatch(x.header("If-Match")); err != nil {
+	var w room.Write
+	write := func() (int64, error) { return a.config.Host.Write(x.r.Context(), x.room, w) }
+	if mediaType(x.r) == jsonPatch {
+		var steps []Step
+		steps, err = parseSteps(text)
+		write = func() (int64, error) { return a.writeSteps(x, w, steps) }
+	} else {
+		err = readChange(text, &w)
+	}
+	if err != nil {
 		return err
 	}
 	w.Key, w.Body = x.idempotency(text)
 	var timestamp int64
-	if kind, _, _ := mime.ParseMediaType(x.r.Header.Get("Content-Type")); kind == jsonPatch {
-		timestamp, err = a.writeSteps(x, w, text)
-	} else if err = readChange(text, &w); err == nil {
-		timestamp, err = a.config.Host.Write(x.r.Context(), x.room, w)
-	}
+	err = a.conditionally(x, func(must *int64) (err error) {
+		w.If = must
+		timestamp, err = write()
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(timestamp))
 	return x.send(http.StatusOK, Changed{timestamp, a.deletedSingletons(w.Patches)})
-}
-
-// ifMatch returns the timestamp that the document must have, or nil for any.
-func ifMatch(tag string) (*int64, error) {
-	if tag == "" || tag == "*" {
-		return nil, nil
-	}
-	if strings.Contains(tag, ",") {
-		return nil, problem(http.StatusBadRequest, "If-Match can only be one ETag, or *")
-	}
-	never := int64(-1) // for an ETag that no document has
-	if n, err := strconv.ParseInt(strings.Trim(tag, `"`), 10, 64); err == nil && etag(n) == tag {
-		return &n, nil
-	}
-	return &never, nil
 }
 
 // readChange parses a [Change] without copying.
@@ -220,6 +187,7 @@ func readChange(text []byte, w *room.Write) error {
 		switch name {
 		case "documentPatches":
 			w.Patches = []byte(value)
+			return checkExists(value, name, inPatches)
 		case "clientId":
 			if json.Unmarshal(value, &w.Client) != nil || value.Kind() != '"' {
 				return problem(http.StatusBadRequest, "clientId must be a string")
@@ -238,47 +206,7 @@ func readChange(text []byte, w *room.Write) error {
 	return err
 }
 
-// members iterates over the members of an object. The values alias text.
-func members(text []byte, each func(name string, value jsontext.Value) error) error {
-	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	broken := problem(http.StatusBadRequest, "the body is not JSON")
-	if kind := d.PeekKind(); kind != '{' {
-		if kind == '[' {
-			return problem(http.StatusBadRequest, "the body is a list; a JSON Patch needs the Content-Type %s", jsonPatch)
-		}
-		if _, err := d.ReadValue(); err != nil {
-			return broken
-		}
-		return problem(http.StatusBadRequest, "the body is not an object")
-	}
-	if _, err := d.ReadToken(); err != nil {
-		return broken
-	}
-	for d.PeekKind() != '}' {
-		name, err := d.ReadToken()
-		if err != nil {
-			return broken
-		}
-		member := name.String()
-		value, err := d.ReadValue()
-		if err != nil {
-			return broken
-		}
-		end := int(d.InputOffset())
-		if err := each(member, text[end-len(value):end]); err != nil {
-			return err
-		}
-	}
-	if _, err := d.ReadToken(); err != nil {
-		return broken
-	}
-	if _, err := d.ReadToken(); !errors.Is(err, io.EOF) {
-		return broken
-	}
-	return nil
-}
-
-// maxTries limits the attempts to apply a JSON Patch that conflicts with concurrent writes.
+// maxTries limits the attempts to make a change that conflicts with concurrent writes.
 const maxTries = 100
 
 // maxPatched is the approximate memory limit for one copy of the components that a JSON Patch
@@ -323,8 +251,7 @@ func (a *api) recall(x *exchange, w room.Write) (int64, error) {
 	if w.Key == "" {
 		return 0, errNotWritten
 	}
-	never := int64(-1) // a room looks up the key before it checks the condition
-	w.If, w.Keys, w.Patches = &never, nil, []byte("[]")
+	w.If, w.Keys, w.Patches = never(), nil, []byte("[]")
 	timestamp, err := a.config.Host.Write(x.r.Context(), x.room, w)
 	if errors.Is(err, room.ErrChanged) {
 		return 0, errNotWritten
@@ -334,11 +261,7 @@ func (a *api) recall(x *exchange, w room.Write) (int64, error) {
 
 // writeSteps writes a JSON Patch. Its effect depends on the document, so it is evaluated here, and
 // the result is written only if the same components have not changed in the meantime.
-func (a *api) writeSteps(x *exchange, w room.Write, text []byte) (int64, error) {
-	steps, err := parseSteps(text)
-	if err != nil {
-		return 0, err
-	}
+func (a *api) writeSteps(x *exchange, w room.Write, steps []Step) (int64, error) {
 	ctx, host := x.r.Context(), a.config.Host
 	if timestamp, err := a.recall(x, w); !errors.Is(err, errNotWritten) {
 		return timestamp, err

@@ -67,7 +67,7 @@ func TestPatchDocument(t *testing.T) {
 
 	x.do("PATCH", doc, `{"documentPatches":[{"a/B":{"x":4}}]}`, "If-Match", `"1"`).refused(http.StatusPreconditionFailed, "new ETag")
 	x.do("PATCH", doc, `{"documentPatches":[{"a/B":{"x":4}}]}`, "If-Match", `"nonsense"`).refused(http.StatusPreconditionFailed, "")
-	x.do("PATCH", doc, `{"documentPatches":[{"a/B":{"x":4}}]}`, "If-Match", `"1", "2"`).refused(http.StatusBadRequest, "one ETag")
+	x.do("PATCH", doc, `{"documentPatches":[{"a/B":{"x":4}}]}`, "If-Match", `"1", "3"`).refused(http.StatusPreconditionFailed, "new ETag")
 	x.do("PATCH", doc, `{"documentPatches":[{"a/B":{"x":4}}]}`, "If-Match", `"2"`).is(http.StatusOK, `{"timestamp":3}`)
 	x.do("PATCH", doc, `{"documentPatches":[{"a/B":{"x":4}}]}`, "If-Match", `*`).is(http.StatusOK, `{"timestamp":4}`)
 	x.do("PATCH", "/v1/rooms/s/document", put, "If-Match", `*`).refused(http.StatusNotFound, "no such room")

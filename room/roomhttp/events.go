@@ -62,6 +62,15 @@ func (a *api) getEvents(x *exchange) error {
 	})
 }
 
+// beginStream sets the headers of an event stream. It reports whether they are all that the caller
+// wants: after HEAD, a stream would send nothing and block the connection.
+func (x *exchange) beginStream() (done bool) {
+	x.w.Header().Set("Content-Type", eventStream)
+	x.w.Header().Set("Cache-Control", "no-store")
+	x.w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer events
+	return x.r.Method == http.MethodHead
+}
+
 // streamPolled streams a response by calling write repeatedly until the caller disconnects. It
 // polls sooner after a call that wrote something, since there may be more. If the first call fails,
 // its error is the response.
@@ -69,8 +78,8 @@ func (a *api) streamPolled(x *exchange, every time.Duration, write func(context.
 	ctx := x.r.Context()
 	a.metrics.streams.Inc()
 	defer a.metrics.streams.Dec()
-	for name, value := range map[string]string{"Content-Type": eventStream, "Cache-Control": "no-store", "X-Accel-Buffering": "no"} { // nginx would buffer events
-		x.w.Header().Set(name, value)
+	if x.beginStream() {
+		return nil
 	}
 	pause := time.NewTimer(0)
 	defer pause.Stop()

@@ -98,9 +98,6 @@ func (a *api) exportRoom(x *exchange, host room.Exporter) error {
 		a.config.Logger.Warn("a room cannot be exported", "room", truncate(x.room), "error", err)
 		return problem(http.StatusInternalServerError, "its stored data cannot be read (see the node's log)")
 	}
-	if errors.Is(err, room.ErrUpgrading) {
-		return problem(http.StatusServiceUnavailable, "%s", err.Error())
-	}
 	if err != nil {
 		return err
 	}

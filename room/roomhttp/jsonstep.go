@@ -6,7 +6,6 @@ import (
 	stdjson "encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -37,7 +36,7 @@ const (
 	maxPointer = 8 << 10
 )
 
-// parseSteps reads a JSON Patch.
+// parseSteps reads a JSON Patch from a body that has passed [checkSyntax].
 func parseSteps(text []byte) ([]Step, error) {
 	var steps []Step
 	var err error
@@ -61,19 +60,12 @@ func parseSteps(text []byte) ([]Step, error) {
 			_, err = d.ReadToken()
 		}
 	}
-	if err == nil {
-		if _, err = d.ReadToken(); errors.Is(err, io.EOF) {
-			err = nil
-		} else if err == nil {
-			err = errors.New("unexpected text after the patch")
-		}
-	}
 	var wrong *json.SemanticError
 	switch {
 	case errors.As(err, &wrong):
 		return nil, problem(http.StatusBadRequest, "%s has the wrong type: a JSON Patch is a list of operations", cmp.Or(truncate(string(wrong.JSONPointer)), "the body"))
 	case err != nil:
-		return nil, problem(http.StatusBadRequest, "the body is not JSON")
+		return nil, notJSON(text, err)
 	}
 	for i := range steps {
 		if err := steps[i].check(); err != nil {
@@ -101,6 +93,9 @@ func (s *Step) check() (err error) {
 		}
 		if s.from, err = pointer("from", *s.From); err != nil {
 			return err
+		}
+		if s.Op == "move" && len(s.from) < len(s.path) && slices.Equal(s.from, s.path[:len(s.from)]) {
+			return errors.New("a value cannot be moved into itself: path is inside from")
 		}
 	case "remove":
 	default:

@@ -32,8 +32,36 @@ type operation struct {
 	// streams is set if the operation runs for as long as the caller likes. Otherwise [timeLimit]
 	// applies.
 	streams bool
-	do      func(*exchange) error
+	// conditional is set if the operation honours [exchange.conditions], which are about the room's
+	// document. Other operations refuse preconditions.
+	conditional bool
+	keys        keeper // who remembers its Idempotency-Keys
+	do          func(*exchange) error
 }
+
+// declare adds the headers and statuses that are handled outside the operation itself.
+func (o *operation) declare() {
+	o.params, o.errors = slices.Clone(o.params), slices.Clone(o.errors)
+	if o.conditional {
+		o.errors = append(o.errors, http.StatusPreconditionFailed)
+	}
+	if o.takes != nil {
+		o.errors = append(o.errors, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType)
+	}
+	if !o.writes() || o.keys == nobody {
+		return
+	}
+	o.params = append(o.params, idempotencyHeader)
+	o.errors = append(o.errors, http.StatusUnprocessableEntity)
+	if o.keys == theRoom {
+		o.errors = append(o.errors, http.StatusTooManyRequests)
+	} else {
+		o.errors = append(o.errors, http.StatusConflict)
+	}
+}
+
+// writes reports whether the operation may change something.
+func (o *operation) writes() bool { return o.method != http.MethodGet }
 
 // types maps each content type of a body to a value of its Go type.
 type types map[string]any
@@ -53,6 +81,9 @@ type exchange struct {
 	room   string // from the path or the room parameter; empty if there is none
 	values url.Values
 	timer  *time.Timer
+	body   []byte // set if the body was read before the operation began
+
+	conditions conditions
 }
 
 func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
@@ -67,7 +98,7 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 	}
 	err := a.allow(x)
 	if err == nil {
-		err = o.do(x)
+		err = a.guard(x)
 	}
 	switch {
 	case err != nil && r.Context().Err() != nil:
@@ -76,9 +107,20 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 		a.fail(x, noted, err)
 	}
 	a.metrics.requests.WithLabelValues(o.id, strconv.Itoa(noted.answered())).Inc()
-	if o.method != http.MethodGet && x.caller != nil {
+	if o.writes() && x.caller != nil {
 		a.config.Logger.Info("API write request", "operation", o.id, "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
 	}
+}
+
+// guard carries out an operation. Every precondition and Idempotency-Key passes through here.
+func (a *api) guard(x *exchange) (err error) {
+	if x.conditions, err = readConditions(x.op, x.r.Header); err != nil {
+		return err
+	}
+	if x.op.writes() && x.op.keys == theAPI && x.header(idempotencyKey) != "" {
+		return a.once(x)
+	}
+	return x.op.do(x)
 }
 
 // about returns the session, client, node or revocation named in the path, if any.

@@ -23,13 +23,13 @@ func (a *api) presenceOperations() []operation {
 			params: []*huma.Param{query("ttl", "string", "How long the presence lasts if no other request follows. Default: 30s."), count},
 			takes:  asJSON(Presence{}),
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
-			do: a.putPresence,
+			keys: nobody, do: a.putPresence,
 		},
 		{
 			method: "DELETE", path: "/v1/rooms/{room}/presence/{client}", id: "deletePresence", scope: RoomsWrite,
 			does:   "Removes a client's presence that was set by PUT.",
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
-			do: a.deletePresence,
+			keys: nobody, do: a.deletePresence,
 		},
 	}
 }
@@ -93,7 +93,7 @@ func readPresence(text []byte) (patches []byte, err error) {
 			return problem(http.StatusBadRequest, "ephemeralPatches is not a list")
 		}
 		patches = value
-		return nil
+		return checkExists(value, name, inPatches)
 	})
 	if err == nil && patches == nil {
 		err = problem(http.StatusBadRequest, "ephemeralPatches is missing: a list of patches")

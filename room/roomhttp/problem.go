@@ -66,6 +66,7 @@ var problems = []struct {
 	{room.ErrNoSpace, http.StatusInsufficientStorage, "delete rooms, or add storage"},
 	{room.ErrFull, http.StatusServiceUnavailable, "try again later"},
 	{room.ErrNoMemory, http.StatusServiceUnavailable, "nothing has changed; try again later"},
+	{room.ErrUpgrading, http.StatusServiceUnavailable, "nothing has changed, so try again when all nodes run this release"},
 	{room.ErrNoNode, http.StatusNotFound, "GET /v1/nodes lists the nodes"},
 	{room.ErrTraced, http.StatusServiceUnavailable, "try again when another trace has ended"},
 	{room.ErrNotObeyed, http.StatusServiceUnavailable, "GET /v1/nodes shows its state"},
@@ -103,7 +104,7 @@ func (x *exchange) trouble(err error) *Problem {
 			"the node keeps trying. To learn when it is saved, send this again; a document change needs the same Idempotency-Key")
 	case x.r.Method == http.MethodGet || x.r.Method == http.MethodHead:
 		return problem(http.StatusServiceUnavailable, away+"try again")
-	case x.reads("header", idempotencyKey) && x.header(idempotencyKey) != "":
+	case x.op.keys == theRoom && x.header(idempotencyKey) != "":
 		return problem(http.StatusServiceUnavailable, away+"send this again with the same Idempotency-Key, and it is applied only once")
 	case errors.As(err, new(*room.NotAsked)):
 		return problem(http.StatusServiceUnavailable, away+"nothing has changed, so try again")

@@ -1,10 +1,8 @@
 package roomhttp
 
 import (
-	"errors"
 	"net/http"
 
-	"github.com/danielgtaylor/huma/v2"
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -16,14 +14,11 @@ func (a *api) restoreOperation() operation {
 		method: "POST", path: "/v1/rooms/{room}/restore", id: "restoreRoom", scope: RoomsWrite,
 		does: "Puts a room back to the given document, as one new change that open pages follow. " +
 			"Singletons that the document lacks are kept, because a page cannot delete one.",
-		params: []*huma.Param{ifMatchHeader, idempotencyHeader},
+		params: conditionHeaders,
 		takes:  asJSON(Restore{}),
 		status: http.StatusOK, gives: asJSON(Restored{}),
-		errors: []int{
-			http.StatusNotFound, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,
-			http.StatusTooManyRequests, http.StatusNotImplemented, http.StatusInsufficientStorage,
-		},
-		do: a.restoreRoom,
+		errors:      []int{http.StatusNotFound, http.StatusNotImplemented, http.StatusInsufficientStorage},
+		conditional: true, keys: theRoom, do: a.restoreRoom,
 	}
 }
 
@@ -52,9 +47,6 @@ func (a *api) restoreRoom(x *exchange) error {
 		return err
 	}
 	var r room.Restore
-	if r.If, err = ifMatch(x.header("If-Match")); err != nil {
-		return err
-	}
 	r.Key, r.Body = x.idempotency(text)
 	if err := readRestore(text, &r); err != nil {
 		return err
@@ -62,10 +54,12 @@ func (a *api) restoreRoom(x *exchange) error {
 	if err := a.fits(len(text)); err != nil {
 		return err
 	}
-	done, err := restorer.Restore(x.r.Context(), x.room, r)
-	if errors.Is(err, room.ErrUpgrading) {
-		return problem(http.StatusServiceUnavailable, "%s; nothing has changed, so try again when all nodes run this release", err.Error())
-	}
+	var done room.Restored
+	err = a.conditionally(x, func(must *int64) (err error) {
+		r.If = must
+		done, err = restorer.Restore(x.r.Context(), x.room, r)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -78,17 +72,8 @@ func readRestore(text []byte, r *room.Restore) error {
 	err := members(text, func(name string, value jsontext.Value) (err error) {
 		switch name {
 		case "document":
-			if r.Document, err = room.ParseSnapshot(value); err != nil {
-				return problem(http.StatusBadRequest, "document: %s", err.Error())
-			}
-			hasState := false
-			_ = members(value, func(name string, _ jsontext.Value) error { // it has just been parsed
-				hasState = hasState || name == "state"
-				return nil
-			})
-			if !hasState {
-				return problem(http.StatusBadRequest, `document has no state; to empty the room, send {"timestamp":0,"state":{}}`)
-			}
+			r.Document, err = readDocument(value, name+"/state")
+			return err
 		case "dryRun":
 			if json.Unmarshal(value, &r.DryRun) != nil {
 				return problem(http.StatusBadRequest, "dryRun must be true or false")
@@ -102,4 +87,24 @@ func readRestore(text []byte, r *room.Restore) error {
 		err = problem(http.StatusBadRequest, "document is missing: a document as GET returns it, or a file of an export")
 	}
 	return err
+}
+
+// readDocument parses a [Snapshot]. state is the place of its state in the body.
+func readDocument(text []byte, state string) (*room.Snapshot, error) {
+	s, err := room.ParseSnapshot(text)
+	if err != nil {
+		return nil, problem(http.StatusBadRequest, "document: %s", err.Error())
+	}
+	hasState := false
+	err = members(text, func(name string, value jsontext.Value) error {
+		if name != "state" {
+			return nil
+		}
+		hasState = true
+		return checkExists(value, state, inState)
+	})
+	if err == nil && !hasState {
+		err = problem(http.StatusBadRequest, `document has no state; an empty one is {"timestamp":0,"state":{}}`)
+	}
+	return s, err
 }

@@ -41,23 +41,27 @@ func (a *api) roomOperations() []operation {
 			params: []*huma.Param{header("If-None-Match", "`*`: if the room exists already, the answer is 412 and not 409.")},
 			takes:  asJSON(Snapshot{}),
 			status: http.StatusCreated, gives: asJSON(Room{}),
-			errors: []int{http.StatusConflict, http.StatusPreconditionFailed, http.StatusRequestEntityTooLarge, http.StatusInsufficientStorage},
-			do:     a.createRoom,
+			errors:      []int{http.StatusConflict, http.StatusInsufficientStorage},
+			conditional: true, keys: theRoom, do: a.createRoom,
 		},
 		{
 			method: "DELETE", path: "/v1/rooms/{room}", id: "deleteRoom", scope: RoomsWrite,
 			does:   "Deletes a room. Its clients are disconnected, and nobody can join it for a day, or until it is recreated.",
-			params: []*huma.Param{query("closedFor", "string", "How long nobody can join it, such as 1h, instead of a day.")},
+			params: append([]*huma.Param{query("closedFor", "string", "How long nobody can join it, such as 1h, instead of a day.")}, conditionHeaders...),
 			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
-			do: a.deleteRoom,
+			conditional: true, keys: theRoom, do: a.deleteRoom,
 		},
 		{
 			method: "POST", path: "/v1/rooms/{room}/copy", id: "copyRoom", scope: RoomsWrite,
-			does:   "Creates another room from this room's current document. Deleted components are not copied.",
+			does: "Creates another room from this room's current document. Deleted components are not copied.",
+			params: []*huma.Param{
+				ifMatchHeader, ifUnmodifiedSinceHeader,
+				header("If-None-Match", "ETags that the document must not have. Or `*`: if the new room exists already, the answer is 412 and not 409."),
+			},
 			takes:  asJSON(Copy{}),
 			status: http.StatusCreated, gives: asJSON(Room{}),
-			errors: []int{http.StatusNotFound, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusInsufficientStorage},
-			do:     a.copyRoom,
+			errors:      []int{http.StatusNotFound, http.StatusConflict, http.StatusInsufficientStorage},
+			conditional: true, keys: theRoom, do: a.copyRoom,
 		},
 	}
 }
@@ -169,9 +173,8 @@ func (a *api) getRoom(x *exchange) error {
 }
 
 func (a *api) createRoom(x *exchange) error {
-	condition := x.header("If-None-Match")
-	if condition != "" && condition != "*" {
-		return problem(http.StatusBadRequest, "If-None-Match can only be * here")
+	if err := x.conditions.ofNewRoom(); err != nil {
+		return err
 	}
 	text, free, err := a.bodies.read(x, a.bodies.all)
 	defer free()
@@ -180,15 +183,25 @@ func (a *api) createRoom(x *exchange) error {
 	}
 	var snapshot *room.Snapshot
 	if len(bytes.TrimSpace(text)) > 0 {
-		if snapshot, err = room.ParseSnapshot(text); err != nil {
-			return problem(http.StatusBadRequest, "%s", err.Error())
+		if snapshot, err = readDocument(text, "state"); err != nil {
+			return err
 		}
 	}
 	if err := a.fits(len(text)); err != nil {
 		return err
 	}
-	info, err := a.config.Host.Create(x.r.Context(), x.room, snapshot)
-	if errors.Is(err, room.ErrExists) && condition != "" {
+	var g room.Guard
+	g.Key, g.Body = x.idempotency(text)
+	return a.create(x, x.room, snapshot, g)
+}
+
+// create creates a room and sends the response.
+func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard) error {
+	info, err := a.createOnce(x, id, s, g)
+	if errors.Is(err, errUnguarded) { // a repeat then gets 409, and overwrites nothing
+		info, err = a.config.Host.Create(x.r.Context(), id, s)
+	}
+	if errors.Is(err, room.ErrExists) && x.conditions.noneMatch.any {
 		return problem(http.StatusPreconditionFailed, "%s", err.Error())
 	}
 	if err != nil {
@@ -197,12 +210,40 @@ func (a *api) createRoom(x *exchange) error {
 	return x.send(http.StatusCreated, a.shown(info))
 }
 
+var errUnguarded = errors.New("there is no key, or the room cannot remember it")
+
+// createOnce creates a room with a key, or does nothing and returns errUnguarded.
+func (a *api) createOnce(x *exchange, id string, s *room.Snapshot, g room.Guard) (room.Info, error) {
+	host, ok := a.config.Host.(room.Guarder)
+	if !ok || g.Key == "" {
+		return room.Info{}, errUnguarded
+	}
+	info, err := host.CreateGuarded(x.r.Context(), id, s, g)
+	if errors.Is(err, room.ErrUpgrading) {
+		err = errUnguarded
+	}
+	return info, err
+}
+
 func (a *api) deleteRoom(x *exchange) error {
 	closedFor, err := x.duration("closedFor", a.config.DeletedRoomTTL, 0, math.MaxInt64)
 	if err != nil {
 		return err
 	}
-	if err := a.config.Host.Delete(x.r.Context(), x.room, closedFor); err != nil {
+	var g room.Guard
+	g.Key, g.Body = x.idempotency([]byte(x.text("closedFor")))
+	err = a.conditionally(x, func(must *int64) error {
+		g.If = must
+		host, ok := a.config.Host.(room.Guarder)
+		switch {
+		case g == room.Guard{}:
+			return a.config.Host.Delete(x.r.Context(), x.room, closedFor)
+		case !ok:
+			return problem(http.StatusBadRequest, "this server cannot delete a room with a precondition or an Idempotency-Key; leave them out")
+		}
+		return host.DeleteGuarded(x.r.Context(), x.room, closedFor, g)
+	})
+	if err != nil {
 		return err
 	}
 	x.w.WriteHeader(http.StatusNoContent)
@@ -222,6 +263,15 @@ func (a *api) copyRoom(x *exchange) error {
 			return allowed
 		}
 	}
+	var g room.Guard
+	g.Key, g.Body = x.idempotency([]byte(x.room)) // the new room remembers the key
+	// A retry gets the first answer, whatever has become of the original.
+	switch first, err := a.createOnce(x, c.To, nil, room.Guard{If: never(), Key: g.Key, Body: g.Body}); {
+	case err == nil:
+		return x.send(http.StatusCreated, a.shown(first))
+	case !errors.Is(err, errUnguarded) && !errors.Is(err, room.ErrChanged) && !errors.Is(err, room.ErrExists):
+		return err
+	}
 	info, err := a.config.Host.Info(x.r.Context(), x.room)
 	if err != nil {
 		return err
@@ -234,9 +284,10 @@ func (a *api) copyRoom(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	info, err = a.config.Host.Create(x.r.Context(), c.To, snapshot.WithoutTombstones())
-	if err != nil {
+	ofOriginal := x.conditions
+	ofOriginal.noneMatch.any = false // that is about the new room
+	if err := ofOriginal.check(asOf(info, snapshot)); err != nil {
 		return err
 	}
-	return x.send(http.StatusCreated, a.shown(info))
+	return a.create(x, c.To, snapshot.WithoutTombstones(), g)
 }

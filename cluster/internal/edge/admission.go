@@ -35,7 +35,7 @@ func needsAdmission(it *replog.Item) bool {
 		return false
 	case it.Kind == replog.ItemRequest && it.Urgent: // short, so cheap to parse
 		q, err := room.ParseRequest(it.Text)
-		return err != nil || q.Kind != room.AskDelete && q.Kind != room.AskBan
+		return err != nil || q.Kind.Unguarded() != room.AskDelete && q.Kind != room.AskBan
 	}
 	return it.Kind != replog.ItemDisconnect && it.Kind != replog.ItemRegrant
 }

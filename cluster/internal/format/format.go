@@ -9,7 +9,8 @@
 // A change to what the engine makes of a log entry needs a new version too, because every owner must
 // get the same room from the same log. Version 2 has the encodings of version 1, with these changes:
 //
-//   - Its batches are applied without [room.Limits.FirstRules], and may ask for a restore.
+//   - Its batches are applied without [room.Limits.FirstRules], and may ask for a restore or
+//     have a [room.Guard].
 //   - A session in a checkpoint may have a [room.LaterState].
 package format
 

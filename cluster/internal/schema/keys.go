@@ -83,6 +83,12 @@ func (k Keys) Lower() string { return k.Prefix + "lower" }
 // update.
 func (k Keys) Memos() string { return k.Prefix + "memos" }
 
+// Receipts are two hashes of what the API answered to requests that had an
+// idempotency key; see receipt.lua.
+func (k Keys) Receipts() []string {
+	return []string{k.Prefix + "{receipts}:a", k.Prefix + "{receipts}:b"}
+}
+
 // RequestedState is a string, kept for an hour: the state that an operator has set for a node (active,
 // cordoned or drained).
 func (k Keys) RequestedState(node string) string { return k.Prefix + "requested:" + node }

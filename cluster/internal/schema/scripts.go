@@ -28,6 +28,7 @@ var (
 	LaterScript     = plainScript("later")
 	AgreeScript     = plainScript("agree")
 	PermitScript    = plainScript("permit")
+	ReceiptScript   = plainScript("receipt")
 
 	// These write on behalf of an owner. Run them through a [checkpoint.Fence].
 	ReleaseScript = fencedScript("release")

@@ -1,0 +1,159 @@
+package roomhttp
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/weftsync/weft/room"
+)
+
+const idempotencyKey = "Idempotency-Key"
+
+var idempotencyHeader = header(idempotencyKey, "Any string. For a day, repeating the same request with the same key changes nothing and gets the same response.")
+
+// keeper says who remembers the Idempotency-Keys of an operation that writes.
+type keeper int
+
+const (
+	// theAPI keeps a receipt around the operation, which need not know of it; see [api.once].
+	theAPI keeper = iota
+	// theRoom stores the key with the change that it makes; see [exchange.idempotency].
+	theRoom
+	// nobody is for an operation that is meant to be repeated, and whose effect soon ends by itself.
+	nobody
+)
+
+func fingerprint(text []byte) string {
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:])
+}
+
+// idempotency returns the Key and Body of a [room.Write] or a [room.Guard]. what is all that tells
+// two requests of the operation to one room apart. Each caller and each operation has keys of its own.
+func (x *exchange) idempotency(what []byte) (key, body string) {
+	if key = x.header(idempotencyKey); key == "" {
+		return "", ""
+	}
+	key = strconv.Quote(x.caller.ID()) + key
+	if x.op.id != "patchDocument" { // whose keys are in rooms that earlier releases stored
+		key = x.op.id + key
+	}
+	return key, fingerprint(what)
+}
+
+// receipt is what the API remembers of a request that had a key.
+type receipt struct {
+	Request string `json:"q"`           // a fingerprint
+	Attempt string `json:"a,omitempty"` // random, so that an attempt can tell its own claim
+	Until   int64  `json:"u"`           // Unix time
+	Status  int    `json:"s,omitempty"` // 0 while the request is being carried out
+	Body    string `json:"b,omitempty"` // JSON
+}
+
+func (r receipt) String() string {
+	text, _ := json.Marshal(r) // strings and numbers cannot fail
+	return string(text)
+}
+
+const (
+	// receiptFor is how long a response is remembered.
+	receiptFor = 24 * time.Hour
+	// claimFor is how long a request whose node has died keeps its retries waiting.
+	claimFor = timeLimit + settleLimit
+	// settleLimit is how long storing a response may take.
+	settleLimit = 5 * time.Second
+)
+
+// once carries out an operation, unless there is a receipt for its key: then it sends that response.
+func (a *api) once(x *exchange) error {
+	if x.op.takes != nil {
+		text, free, err := a.bodies.read(x, smallBody)
+		defer free()
+		if err != nil {
+			return err
+		}
+		x.body = append([]byte{}, text...)
+	}
+	name := fingerprint(fmt.Appendf(nil, "%s %q %q %s", x.op.id, x.caller.ID(), x.r.URL.RawPath, x.header(idempotencyKey)))
+	mine := receipt{
+		Request: fingerprint(fmt.Appendf(nil, "%s %s", x.values.Encode(), x.body)), Attempt: rand.Text(), Until: time.Now().Add(claimFor).Unix(),
+	}
+	switch first, err := a.claim(x.r.Context(), name, mine); {
+	case err != nil:
+		return &room.NotAsked{Why: err}
+	case first == mine:
+		return a.firstTime(x, name, mine)
+	case first.Request != mine.Request:
+		return room.ErrKeyReused
+	case first.Status == 0:
+		x.w.Header().Set("Retry-After", "1")
+		return problem(http.StatusConflict, "the first request with this Idempotency-Key is still being carried out; send this again in a moment")
+	case first.Body == "":
+		x.w.WriteHeader(first.Status)
+		return nil
+	default:
+		return x.send(first.Status, json.RawMessage(first.Body))
+	}
+}
+
+// claim stores mine unless there is a receipt that has not expired. It returns the one that is stored.
+func (a *api) claim(ctx context.Context, name string, mine receipt) (receipt, error) {
+	for expected := ""; ctx.Err() == nil; {
+		found, err := a.receipts.SwapReceipt(ctx, name, expected, mine.String())
+		if err != nil || found == expected {
+			return mine, err
+		}
+		var first receipt
+		if json.Unmarshal([]byte(found), &first) == nil && first.Until > time.Now().Unix() {
+			return first, nil
+		}
+		expected = found
+	}
+	return mine, ctx.Err()
+}
+
+// firstTime carries out an operation whose key it has claimed. It stores a success before the caller
+// learns of it, and gives the key up after a failure.
+func (a *api) firstTime(x *exchange, name string, claim receipt) error {
+	// A caller that goes away will retry, so the outcome must become known.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.r.Context()), timeLimit)
+	defer cancel()
+	held, inner := &heldResponse{ResponseWriter: x.w}, *x
+	inner.w, inner.r = held, x.r.WithContext(ctx)
+	failure := x.op.do(&inner)
+	outcome := ""
+	if failure == nil {
+		outcome = receipt{Request: claim.Request, Until: time.Now().Add(receiptFor).Unix(), Status: held.status, Body: string(held.body)}.String()
+	}
+	settling, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleLimit)
+	defer cancel()
+	if _, err := a.receipts.SwapReceipt(settling, name, claim.String(), outcome); err != nil {
+		a.config.Logger.Warn("the response to a request with an Idempotency-Key cannot be stored", "operation", x.op.id, "error", err)
+	}
+	if failure == nil {
+		x.w.WriteHeader(held.status)
+		_, _ = x.w.Write(held.body) // the caller may be gone
+	}
+	return failure
+}
+
+// heldResponse keeps a response's status and body back.
+type heldResponse struct {
+	http.ResponseWriter
+	status int
+	body   []byte
+}
+
+func (h *heldResponse) WriteHeader(status int) { h.status = status }
+
+func (h *heldResponse) Write(b []byte) (int, error) {
+	h.body = append(h.body, b...)
+	return len(b), nil
+}
