@@ -31,3 +31,26 @@ func (d *Document) complete() {
 		d.timestamp = timestamp
 	}
 }
+
+// WithBooleanExists returns the document with true in place of any other _exists of a live component.
+// A client can store any value there, but the HTTP API takes only booleans.
+func (s *Snapshot) WithBooleanExists() *Snapshot {
+	var d *Document
+	for at, c := range s.components() {
+		for fields := range c.all() {
+			for _, f := range fields {
+				if c.kind != live || f.name != existsName || f.value.isZero() || f.value.raw == "true" {
+					continue
+				}
+				if d == nil {
+					d = s.Document()
+				}
+				d.writable(uint32(at), true, nil, f.timestamp).set(d, &protocol.Field{Name: []byte(existsName), Value: []byte("true")}, f.timestamp)
+			}
+		}
+	}
+	if d == nil {
+		return s
+	}
+	return d.Snapshot()
+}

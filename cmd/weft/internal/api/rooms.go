@@ -118,7 +118,7 @@ func (c *Client) Write(ctx context.Context, id string, w room.Write) (timestamp 
 func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info room.Info, err error) {
 	var body []byte
 	if s != nil {
-		if body, err = s.MarshalJSON(); err != nil {
+		if body, err = s.WithBooleanExists().MarshalJSON(); err != nil {
 			return info, err
 		}
 	}
@@ -132,7 +132,7 @@ func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info 
 // if the server is of an earlier version.
 func (c *Client) Restore(ctx context.Context, id string, r room.Restore) (done room.Restored, err error) {
 	body := bytes.NewBufferString(`{"dryRun":` + strconv.FormatBool(r.DryRun) + `,"document":`)
-	if _, err := r.Document.WriteTo(body); err != nil {
+	if _, err := r.Document.WithBooleanExists().WriteTo(body); err != nil {
 		return done, err
 	}
 	body.WriteByte('}')
