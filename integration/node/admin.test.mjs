@@ -147,6 +147,17 @@ test('the page of one node', { timeout: 120_000 }, async (t) => {
     assert.deepEqual(page.errors, [])
   })
 
+  await t.test('keeps names from reordering their neighbours, and shows a numeric subject whole', async () => {
+    const page = await openWith(browser, 'key-of-all', url)
+    const person = (id, name) => `{"id":"${id}","clientId":"${name}","permissions":"readonly","metadata":{"name":"${name}","sub":9007199254740993}}`
+    await page.route('**/sessions?*', (route) => route.fulfill({ contentType: 'application/json', body: `{"items":[${person(1, 'a\u2069\u202eb')},${person(2, 'שרה')}]}` }))
+    await page.getByRole('link', { name: hostile }).click()
+    await page.locator('#people tr', { hasText: 'a\\u2069\\u202eb a\\u2069\\u202eb, 9007199254740993' }).waitFor()
+    const lefts = await page.locator('#people tr:last-child bdi').evaluateAll((all) => all.map((one) => one.getBoundingClientRect().left))
+    assert.ok(lefts.length === 3 && lefts[0] < lefts[1] && lefts[1] < lefts[2], `the names are at ${lefts}`)
+    assert.deepEqual(page.errors, [])
+  })
+
   await t.test('tells how long edits take, and what has happened', async () => {
     const page = await open(browser, url)
     let slow = 0
