@@ -29,6 +29,10 @@ type Config struct {
 	Redis *redis.UniversalOptions
 	// Prefix is prepended to all Redis keys. Default "weft:".
 	Prefix string
+	// MaxRedisConnections limits the connections that the node keeps to each Redis server. It is at
+	// least 9, one of which serves only the lease. Default 14, or 9 if Redis reports a maxclients of
+	// 100 or less.
+	MaxRedisConnections int
 	// ClusterID identifies the cluster. The first node that has an id writes it to Redis. From then
 	// on, a node with a different id or none cannot join under the same Prefix. Default: none, in
 	// which case [Join] waits until one of the live nodes under Prefix, if there are any, appears

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"sync/atomic"
@@ -32,11 +33,23 @@ func (c *Credentials) get() (user, password string) {
 	return l.user, l.password
 }
 
+// PresentCertificate makes TLS connections to Redis (rediss://) and its Sentinels present a client
+// certificate. current is called for each new connection, so the certificate can be renewed.
+func PresentCertificate(o *redis.UniversalOptions, current func() *tls.Certificate) error {
+	if o.TLSConfig == nil {
+		return errNoTLS
+	}
+	o.TLSConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return current(), nil }
+	return nil
+}
+
+var errNoTLS = errors.New("has no effect without TLS: begin the Redis URL with rediss://")
+
 // TrustOnly makes TLS connections to Redis (rediss://) trust only the given PEM-encoded CA
 // certificates.
 func TrustOnly(o *redis.UniversalOptions, pem []byte) error {
 	if o.TLSConfig == nil {
-		return errors.New("has no effect without TLS: begin the Redis URL with rediss://")
+		return errNoTLS
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {

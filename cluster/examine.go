@@ -68,7 +68,18 @@ func Examine(ctx context.Context, o *redis.UniversalOptions) (list []Examined, e
 }
 
 func examine(ctx context.Context, c *redis.Client, where string, clustered bool) (e Examined, err error) {
-	e = Examined{Address: where, Info: map[string]string{}}
+	e = Examined{Address: where}
+	text, _ := c.Info(ctx).Result() // managed servers may restrict INFO
+	e.Info = redisx.ParseInfo(text)
+	if fitness.IsReplica(e.Info) {
+		return e, fitness.ExplainReplica(where, nil)
+	}
+	for _, r := range fitness.Remarks(e.Info, fitness.ConfigOf(ctx, c), clustered) {
+		e.Remarks = append(e.Remarks, Remark(r))
+		if r.Unfit && r.About == "kind" { // a Sentinel does not know TIME
+			return e, nil
+		}
+	}
 	type probe struct{ took, ahead time.Duration }
 	var times []probe
 	for range probes {
@@ -82,14 +93,5 @@ func examine(ctx context.Context, c *redis.Client, where string, clustered bool)
 	}
 	slices.SortFunc(times, func(a, b probe) int { return cmp.Compare(a.took, b.took) })
 	e.Latency, e.Ahead = times[probes/2].took, times[0].ahead
-	if text, err := c.Info(ctx).Result(); err == nil { // managed servers may restrict INFO
-		e.Info = redisx.ParseInfo(text)
-	}
-	if e.Info["role"] == "slave" && e.Info["redis_mode"] != "sentinel" {
-		return e, fitness.ExplainReplica(where, nil)
-	}
-	for _, r := range fitness.Remarks(e.Info, fitness.ConfigOf(ctx, c), clustered) {
-		e.Remarks = append(e.Remarks, Remark(r))
-	}
 	return e, nil
 }

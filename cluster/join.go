@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,7 @@ import (
 // joining.
 //
 // Join waits out transient conditions until ctx ends: Redis is unreachable, unresolvable, loading,
-// full, or currently a replica; the Sentinels know no master; the live nodes in that Redis are not
+// full, out of connections, or currently a replica; the Sentinels know no master; the live nodes in that Redis are not
 // in the gossip; the first lease is pending. It reports these to [Config.OnWait]. If ctx ends, the
 // error names the last condition and wraps the context's error. Problems that need an operator fail
 // immediately: the error wraps [ErrUnfit] or names the address the node cannot listen on. Error
@@ -43,13 +44,17 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	if c.keyring == nil && !c.GossipInsecure && !c.staysHere() {
 		c.Logger.Warn("THE GOSSIP HAS NO KEY: anyone who can reach its port can disrupt this cluster; set the same --gossip-key on all nodes, or --gossip-insecure if nobody else can reach it", "listen", c.GossipListen)
 	}
-	n := &Node{config: c, clients: redisx.NewClients(c.Redis), stateRequests: make(chan struct{}, 1)}
+	w := waiting{onWait: c.OnWait, log: c.Logger}
+	clients, err := connect(ctx, &c, &w)
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{config: c, clients: clients, stateRequests: make(chan struct{}, 1)}
 	if c.Registerer != nil {
 		n.time()
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	w := waiting{onWait: c.OnWait, log: c.Logger}
-	err = w.until(ctx, func() error { return fitness.Check(ctx, n.clients.Control, c.Prefix, c.Logger) })
+	err = w.until(ctx, func() error { return fitness.ExplainAt(ctx, c.Redis, n.clients.Connect(ctx)) })
 	if err == nil {
 		err = w.until(ctx, func() error { return n.settle(ctx, w.note) })
 	}
@@ -82,6 +87,29 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	n.tasks.Go(n.lookAfterHooks)
 	c.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "joined", Subject: i.ID})
 	return n, nil
+}
+
+// connect waits for a usable Redis, and returns clients that suit it.
+func connect(ctx context.Context, c *Config, w *waiting) (redisx.Clients, error) {
+	first := redisx.NewClient(c.Redis, redisx.ClientControl, &redisx.OpenConns{})
+	defer first.Close() //nolint:errcheck // nothing is pending
+	var traits fitness.Traits
+	err := w.until(ctx, func() (err error) {
+		if err = fitness.Check(ctx, first, c.Prefix, c.Logger); err == nil {
+			traits, err = fitness.Survey(ctx, first, c.Prefix)
+		}
+		return fitness.ExplainAt(ctx, c.Redis, err)
+	})
+	if err != nil {
+		return redisx.Clients{}, err
+	}
+	conns := cmp.Or(c.MaxRedisConnections, redisx.ConnsFor(traits.MaxClients))
+	clients := redisx.NewClients(c.Redis, conns)
+	if traits.Sharded {
+		clients.SetSharded()
+	}
+	c.Logger.Debug("Redis is usable", "sharded", traits.Sharded, "limit", conns)
+	return clients, nil
 }
 
 // settle brings Redis to the current layout, and makes sure that this node belongs there.

@@ -80,6 +80,7 @@ func TestMasterOutageAffectsOnlyItsPartitions(t *testing.T) {
 	other.drawn("before")
 	master := &away{}
 	b.clients.Control.AddHook(master)
+	b.clients.Renewing.AddHook(master)
 	master.is.Store(true)
 	owned := b.Stats().OwnedPartitions
 

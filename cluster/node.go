@@ -169,7 +169,11 @@ func (n *Node) Troubles() []string {
 	if all {
 		stalled = nil // see Stalled
 	}
-	return slices.Concat(i.Headroom.Full(), i.Headroom.Evicting(), stalled, i.ownership.Troubles(), i.company.Troubles())
+	var refusing []string
+	if n.clients.TurnedAway() {
+		refusing = []string{"Redis " + fitness.AtMaxClients}
+	}
+	return slices.Concat(refusing, i.Headroom.Full(), i.Headroom.Evicting(), stalled, i.ownership.Troubles(), i.company.Troubles())
 }
 
 // Stalled explains why the node should get no new clients even though it is [Node.Ready]: no client

@@ -22,6 +22,8 @@ import (
 //	redis+sentinel://:password@host1,host2/mymaster/0
 //	                                       the Sentinel master mymaster; rediss+sentinel:// for TLS
 //
+// In every scheme, valkey can stand for redis: valkey://, valkeys://, valkey+sentinel://.
+//
 // The default port is 6379, or 26379 for Sentinels. The user and password are for Redis itself,
 // percent-encoded where needed. Sentinel credentials go in the options sentinel_username and
 // sentinel_password. The option server_name sets the name to expect in Redis's certificate if it
@@ -33,6 +35,9 @@ func ParseRedisURL(s string) (*redis.UniversalOptions, error) {
 	scheme, rest, ok := strings.Cut(s, "://")
 	if !ok {
 		return nil, errors.New("is not a URL such as redis://user:password@host:6379")
+	}
+	if scheme = strings.ToLower(scheme); strings.HasPrefix(scheme, "valkey") {
+		scheme = "redis" + strings.TrimPrefix(scheme, "valkey")
 	}
 	if strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
 		return nil, errors.New("has a space or a control character: percent-encode it if it is part of the password")
@@ -82,7 +87,7 @@ func ParseRedisURL(s string) (*redis.UniversalOptions, error) {
 		}
 		return o, nil
 	default:
-		return nil, errors.New("must begin with redis://, rediss://, unix://, redis+sentinel:// or rediss+sentinel://")
+		return nil, errors.New("must begin with redis://, rediss://, unix://, redis+sentinel:// or rediss+sentinel://; valkey can stand for redis")
 	}
 
 	if o.Addrs, err = parseHosts(hosts, port); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/badconfig"
 	"github.com/weftsync/weft/cluster/internal/gossip"
+	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
 // Validate returns a [room.ConfigError] for each invalid field, joined into one error, or nil.
@@ -31,6 +32,9 @@ func (c Config) Validate() error {
 		check("Redis", errors.New("is not set"))
 	}
 	check("Prefix", checkName(c.Prefix, ":-_./"))
+	if c.MaxRedisConnections != 0 && c.MaxRedisConnections < redisx.MinConns {
+		check("MaxRedisConnections", fmt.Errorf("is less than %d, which a node needs", redisx.MinConns))
+	}
 	check("NodeName", checkName(c.NodeName, "-_."))
 	check("ClusterID", checkName(c.ClusterID, ":-_./"))
 	add(gossip.CheckJoin(c.Join))

@@ -4,8 +4,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/edge"
 	"github.com/weftsync/weft/cluster/internal/gossip"
@@ -51,7 +49,7 @@ func newOwnership(i *incarnation) *owner.Ownership {
 
 func newLease(i *incarnation) *lease.Lease {
 	return lease.New(lease.Config{
-		ID: i.ID, TTL: i.config.LeaseTTL, Control: i.Control, Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal,
+		ID: i.ID, TTL: i.config.LeaseTTL, Control: i.Control, Renewing: i.Renewing, Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal,
 		Trouble: i.Trouble, Owner: i.ownership, Counts: &i.stats.leases, End: i.End,
 		NotifyDead: func(incarnation string) { i.gossip.NotifyDead(incarnation) }, // i.gossip is set later
 	})
@@ -73,9 +71,6 @@ func (o owners) Alone() bool             { return o.i.ownership.Alone() }
 func (o owners) Owns(partition int) bool { return o.i.ownership.Owns(partition) }
 
 func (o owners) Appended(partition int, owner, id string, batch []byte) {
-	if _, clustered := o.i.Reading.(*redis.ClusterClient); clustered { // there, each log has its own reader
-		return
-	}
 	id, before, _ := strings.Cut(id, " ")
 	o.forward(owner, partition, id, before, batch)
 	// An edge knows an owner only from its outputs, so it may know none, or the previous one.

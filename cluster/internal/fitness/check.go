@@ -4,9 +4,11 @@ package fitness
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,7 +56,7 @@ func Check(ctx context.Context, client redis.UniversalClient, prefix string, log
 func checkServer(ctx context.Context, c *redis.Client, where string, clustered bool, log *slog.Logger) error {
 	text, err := c.Info(ctx).Result()
 	switch {
-	case (redis.HasErrorPrefix(err, "NOPERM") || redis.HasErrorPrefix(err, "unknown command")) && strings.Contains(strings.ToLower(err.Error()), "'info'"):
+	case withheld(err):
 		log.Warn("redis does not answer INFO: make sure that it is version 6.2 or later, that its maxmemory-policy is noeviction, and that it keeps an append-only file; or allow it with ACL SETUSER weft +info", "redis", where)
 		return nil
 	case err != nil:
@@ -62,7 +64,7 @@ func checkServer(ctx context.Context, c *redis.Client, where string, clustered b
 	}
 	config := ConfigOf(ctx, c)
 	info := redisx.ParseInfo(text)
-	if info["role"] == "slave" && info["redis_mode"] != "sentinel" {
+	if IsReplica(info) {
 		return ExplainReplica(where, nil) // skip its settings: the master's may differ
 	}
 	wrong, warnings := judge(info, config, clustered)
@@ -78,6 +80,14 @@ func checkServer(ctx context.Context, c *redis.Client, where string, clustered b
 	})
 	return Explain(err, where, secretOf(ctx, c))
 }
+
+// withheld reports whether Redis refused INFO because it is renamed or forbidden. Versions and
+// services quote the command in different ways.
+func withheld(err error) bool {
+	return err != nil && errors.As(err, new(redis.Error)) && withheldInfo.MatchString(err.Error())
+}
+
+var withheldInfo = regexp.MustCompile(`(?i)(NOPERM|unknown|unsupported|not allowed).*\binfo\b|\binfo\b.*not (allowed|supported|available)`)
 
 // ConfigOf returns a function that looks up a server's settings.
 func ConfigOf(ctx context.Context, c *redis.Client) func(name string) (value string, known bool) {

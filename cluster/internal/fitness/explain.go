@@ -6,8 +6,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
+	"syscall"
 
 	"github.com/redis/go-redis/v9"
 
@@ -48,8 +50,12 @@ func ExplainAt(ctx context.Context, o *redis.UniversalOptions, err error) error 
 	return Explain(err, Describe(o), password(ctx, o.Password, o.CredentialsProvider, o.CredentialsProviderContext))
 }
 
+// AtMaxClients continues a sentence about a server that turns connections away.
+var AtMaxClients = fmt.Sprintf("has reached its limit on connections (maxclients): raise the limit or choose a larger plan, "+
+	"close other clients, or lower redis-max-connections; each node needs at least %d", redisx.MinConns)
+
 // refusedCommand extracts the command name from a permission error.
-var refusedCommand = regexp.MustCompile(`'([a-z|]+)' command`)
+var refusedCommand = regexp.MustCompile("['`]([a-z|]+)['`] command")
 
 // Explain turns an error from the Redis at where into a readable message. It keeps only the text of
 // a Redis reply and redacts the password, which a proxy may have quoted.
@@ -61,12 +67,16 @@ func Explain(err error, where, password string) error {
 	has := func(part string) bool { return strings.Contains(err.Error(), part) }
 	var reply redis.Error
 	switch {
+	case errors.Is(err, redisx.ErrMaxClients):
+		return &Error{cause: err, text: fmt.Sprintf("redis at %s %s", where, AtMaxClients)}
 	case errors.As(err, new(x509.HostnameError)):
 		return &Error{unfit: true, cause: err, text: fmt.Sprintf("redis at %s has a TLS certificate for another name: use the host name in the certificate, or add the option server_name to the URL: %v", where, err)}
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return &Error{unfit: true, cause: err, text: fmt.Sprintf("redis at %s has a TLS certificate that is not trusted: set redis-ca-file to its CA, or renew it if it has expired: %v", where, err)}
-	case has("tls: certificate required") || has("tls: bad certificate"):
-		return Unfit("redis at %s requires a client TLS certificate, and Weft has none: set its tls-auth-clients to no or optional, and authenticate with passwords", where)
+	case has("tls: certificate required"):
+		return Unfit("redis at %s requires a client TLS certificate: set redis-cert-file and redis-key-file to one from a CA that it trusts, or set its tls-auth-clients to no", where)
+	case has("tls: bad certificate") || has("tls: unknown certificate") || has("tls: expired certificate") || has("tls: unsupported certificate"):
+		return Unfit("redis at %s refuses the client TLS certificate: set redis-cert-file and redis-key-file to a valid one from a CA that it trusts: %v", where, err)
 	case has("all sentinels specified"):
 		return explainSentinels(err)
 	case is("WRONGPASS") || is("invalid password"):
@@ -100,6 +110,9 @@ func Explain(err error, where, password string) error {
 		return &Error{text: fmt.Sprintf("redis at %s refuses: %s", where, strings.Join(strings.Fields(text), " "))}
 	case has("first record does not look like a TLS handshake"):
 		return Unfit("redis at %s does not use TLS on that port: begin the URL with redis:// instead of rediss://, or name its TLS port", where)
+	case errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE): // with TLS, Redis gives no reason
+		return &Error{cause: err, text: fmt.Sprintf("redis at %s cannot be reached, because it closes the connection: check whether it uses TLS on that port (rediss://) or not (redis://), "+
+			"has reached its limit on connections (maxclients), or wants a client certificate (redis-cert-file): %v", where, err)}
 	}
 	return &Error{cause: err, text: fmt.Sprintf("redis at %s cannot be reached: check the address, that Redis is running, and whether it uses TLS on that port (rediss://) or not (redis://): %v", where, err)}
 }

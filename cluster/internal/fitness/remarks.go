@@ -39,7 +39,7 @@ func Remarks(info map[string]string, config func(name string) (string, bool), cl
 	version := info["redis_version"]
 	known, enough := atLeast62(version)
 	switch {
-	case info["redis_mode"] == "sentinel":
+	case isSentinel(info):
 		return unfit("kind", "is a Sentinel: begin the URL with redis+sentinel:// and end it with the master name")
 	case info["cluster_enabled"] == "1" && !clustered:
 		return unfit("kind", "belongs to a Redis Cluster: name several of its nodes, or add ?cluster=true to the URL")
@@ -65,6 +65,16 @@ func Remarks(info map[string]string, config func(name string) (string, bool), cl
 		warn("persistence", "%s", warning)
 	}
 	return list
+}
+
+// isSentinel reads the mode, for which Valkey has a name of its own.
+func isSentinel(info map[string]string) bool {
+	return info["redis_mode"] == "sentinel" || info["server_mode"] == "sentinel"
+}
+
+// IsReplica reports whether an INFO reply comes from a replica.
+func IsReplica(info map[string]string) bool {
+	return (info["role"] == "slave" || info["role"] == "replica") && !isSentinel(info)
 }
 
 func warnPersistence(aof string, config func(name string) (string, bool)) string {

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
 // Trouble logs a Redis outage without repeating itself: once when it starts, once for each problem
@@ -45,7 +47,7 @@ func (t *Trouble) isNews(err error) bool {
 	defer t.mu.Unlock()
 	first := t.failed.IsZero()
 	t.failed = time.Now()
-	if !errors.Is(err, ErrUnfit) {
+	if !errors.Is(err, ErrUnfit) && !errors.Is(err, redisx.ErrMaxClients) {
 		return first
 	}
 	if len(t.logged) == maxLogged || slices.Contains(t.logged, err.Error()) {

@@ -62,7 +62,7 @@ func (b *Interrupter) Reset() { b.pending.Store(false) }
 // Read is [redisx.Xread] with the extra stream added.
 func (b *Interrupter) Read(ctx context.Context, client redisx.Processor, count int, block time.Duration, streams, ids []string) ([]redis.XStream, error) {
 	if _, ok := client.(*redis.ClusterClient); ok {
-		return redisx.Xread(ctx, client, count, min(block, BlockWhenUsed), streams, ids...)
+		return redisx.Xread(ctx, client, count, min(block, blockInCluster), streams, ids...)
 	}
 	found, err := redisx.Xread(ctx, client, count, block, append(streams, b.key), append(ids, b.last)...)
 	for n, stream := range found {
@@ -74,7 +74,6 @@ func (b *Interrupter) Read(ctx context.Context, client redisx.Processor, count i
 	return found, err
 }
 
-// BlockWhenUsed is how long a read may block in a Redis Cluster. A master does not notify a blocked
-// read that its stream has moved to another master, so reads time out quickly, and sooner if the
-// stream is in use.
-const BlockWhenUsed = 50 * time.Millisecond
+// blockInCluster is how long a read may block in a Redis Cluster. A master does not notify a blocked
+// read that its stream has moved to another master, so reads time out quickly.
+const blockInCluster = 50 * time.Millisecond

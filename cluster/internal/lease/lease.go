@@ -25,17 +25,19 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// Config configures a [Lease]. All fields are required.
+// Config configures a [Lease]. All fields but Renewing are required.
 type Config struct {
 	ID      string // of the incarnation
 	TTL     time.Duration
 	Control redis.UniversalClient
-	Keys    schema.Keys
-	Logger  *slog.Logger
-	Journal *journal.Journal
-	Trouble Trouble
-	Owner   Owner
-	Counts  *Counts
+	// Renewing is used for renewals only, so that they never wait for a connection. Default: Control.
+	Renewing redis.UniversalClient
+	Keys     schema.Keys
+	Logger   *slog.Logger
+	Journal  *journal.Journal
+	Trouble  Trouble
+	Owner    Owner
+	Counts   *Counts
 	// NotifyDead notifies a node that it was declared dead. It bypasses Redis, which that node may be
 	// unable to reach. The message may be lost.
 	NotifyDead func(incarnation string)
@@ -79,6 +81,9 @@ type Lease struct {
 
 // New returns a lease that is invalid until its first renewal.
 func New(c Config) *Lease {
+	if c.Renewing == nil {
+		c.Renewing = c.Control
+	}
 	l := &Lease{Config: c, start: time.Now(), clock: liveness.NewClock(c.TTL)}
 	l.Others = newLiveness(c)
 	return l
@@ -157,8 +162,8 @@ func (l *Lease) exchange(ctx context.Context) (liveness.Reading, error) {
 	key := l.Keys.Leases()
 	if !l.clock.Synced() {
 		began := time.Since(l.start)
-		clock := clockOf(ctx, l.Control, key)
-		if err := l.Control.Process(ctx, clock); err != nil {
+		clock := clockOf(ctx, key)
+		if err := l.Renewing.Process(ctx, clock); err != nil {
 			return liveness.Reading{}, err
 		}
 		l.clock.Sync(clock.Val(), began)
@@ -167,8 +172,8 @@ func (l *Lease) exchange(ctx context.Context) (liveness.Reading, error) {
 	began := time.Since(l.start)
 	_, absent := l.Others.suspects()
 	plan := l.clock.Plan(absent, began)
-	pipe := l.Control.Pipeline()
-	clock := clockOf(ctx, l.Control, key)
+	pipe := l.Renewing.Pipeline()
+	clock := clockOf(ctx, key)
 	_ = pipe.Process(ctx, clock)
 	had := pipe.ZScore(ctx, key, l.ID)
 	wrote := pipe.ZAdd(ctx, key, redis.Z{Score: plan.Expiry, Member: l.ID})
@@ -180,7 +185,7 @@ func (l *Lease) exchange(ctx context.Context) (liveness.Reading, error) {
 		l.noteClock(clock.Val(), began)
 	}
 	if redis.HasErrorPrefix(wrote.Err(), "OOM") {
-		wrote.SetErr(schema.RenewScript.Run(ctx, l.Control, []string{key}, l.ID, plan.Expiry).Err())
+		wrote.SetErr(schema.RenewScript.Run(ctx, l.Renewing, []string{key}, l.ID, plan.Expiry).Err())
 	}
 	for _, cmd := range []redis.Cmder{clock, had, wrote, gone, others} {
 		if err := cmd.Err(); err != nil && !errors.Is(err, redis.Nil) {
@@ -197,13 +202,10 @@ func (l *Lease) exchange(ctx context.Context) (liveness.Reading, error) {
 	return l.clock.Renewed(plan, reply, time.Now()), nil
 }
 
-// clockOf returns a command that reads the clock of the server that holds key. Each Redis Cluster
-// master has its own clock, and some masters may be down.
-func clockOf(ctx context.Context, c redis.UniversalClient, key string) *redis.TimeCmd {
-	if _, ok := c.(*redis.ClusterClient); ok {
-		return redis.NewTimeCmd(ctx, "eval", "return redis.call('TIME')", 1, key)
-	}
-	return redis.NewTimeCmd(ctx, "time")
+// clockOf returns a command that reads the clock of the server that holds key. Each shard of a
+// Redis has its own clock, and some may be down.
+func clockOf(ctx context.Context, key string) *redis.TimeCmd {
+	return redis.NewTimeCmd(ctx, "eval", "return redis.call('TIME')", 1, key)
 }
 
 // Wait blocks until the lease is valid. It returns false if ctx is done first.

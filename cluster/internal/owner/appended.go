@@ -35,7 +35,7 @@ func (o *Ownership) ReceiveBatch(partition int, id, before string, batch []byte)
 func (r *readers) receiveBatch(partition int, id, before string, data []byte) {
 	p := r.all.get(partition)
 	at, err := replog.ParseID(id)
-	if p == nil || err != nil || r.hot == nil {
+	if p == nil || err != nil {
 		return
 	}
 	r.mu.Lock()
@@ -46,6 +46,9 @@ func (r *readers) receiveBatch(partition int, id, before string, data []byte) {
 	}
 	if x.Forwarded(replog.NewEntry(at, before, data), time.Now()) {
 		pace.Wake(r.missing)
+		if x.Mode == replog.ReadCold {
+			pace.Wake(r.cold.kicked) // if it polls, it has not seen the missing entry
+		}
 	}
 }
 
@@ -67,12 +70,12 @@ func (r *readers) poll(ctx context.Context) {
 			continue
 		}
 		most := min(len(list), allowed.Entries())
-		found, err := redisx.Xread(ctx, r.life.Reading, allowed.Each(most), 0, streams[:most], ids[:most]...)
+		found, err := r.life.Poll(ctx, allowed.Each(most), streams[:most], ids[:most])
 		if err != nil {
 			allowed.Failed() // the other readers report the error
-			continue
+		} else {
+			allowed.Took(found)
 		}
-		allowed.Took(found)
 		for _, stream := range found {
 			for n, name := range streams {
 				if name == stream.Stream {

@@ -15,7 +15,7 @@ func TestForwardedEntriesComeInTheOrderOfTheLog(t *testing.T) {
 	o := offline(t)
 	p := newPartition(o, 7, claimed{epoch: 1})
 	o.owned[7] = p
-	x := &reading{Cursor: replog.NewCursor(replog.ID{MS: 1}, p.enqueue, time.Now())}
+	x := replog.NewCursor(replog.ID{MS: 1}, p.enqueue, time.Now())
 	o.readers.reading[p] = x
 	forward := func(n uint64) {
 		o.readers.receiveBatch(7, replog.ID{MS: n, Seq: 0}.String(), replog.ID{MS: n - 1, Seq: 0}.String(), []byte{byte(n)})
@@ -63,13 +63,13 @@ func TestForwardedEntriesComeInTheOrderOfTheLog(t *testing.T) {
 func TestALogThatCoolsIsReadAgain(t *testing.T) {
 	o := offline(t)
 	p := newPartition(o, 7, claimed{epoch: 1})
-	x := &reading{Cursor: replog.NewCursor(replog.ID{}, p.enqueue, time.Now())}
+	x := replog.NewCursor(replog.ID{}, p.enqueue, time.Now())
 	x.Mode = replog.ReadPolled
 	o.readers.reading[p] = x
 	if list, _, _ := o.readers.polled(true); len(list) != 1 || x.Mode != replog.ReadPolled {
 		t.Fatalf("while it is used %d logs are asked for, mode %v", len(list), x.Mode)
 	}
-	x.Cursor = replog.NewCursor(replog.ID{}, p.enqueue, time.Now().Add(-time.Minute))
+	*x = *replog.NewCursor(replog.ID{}, p.enqueue, time.Now().Add(-time.Minute))
 	x.Mode = replog.ReadPolled
 	if list, _, _ := o.readers.polled(true); len(list) != 0 || x.Mode != replog.ReadCold {
 		t.Errorf("later %d logs are asked for, mode %v", len(list), x.Mode)

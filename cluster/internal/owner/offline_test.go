@@ -26,7 +26,7 @@ func owning(t *testing.T) (*Ownership, *redis.Client) {
 	r := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
 	t.Cleanup(func() { _ = r.Close() })
 	o := offline(t)
-	o.life.Appending = r
+	o.life.Appending, o.life.Emitting = r, r
 	if err := r.HSet(t.Context(), o.life.Keys.Own(1), "epoch", 1, "owner", o.life.ID).Err(); err != nil {
 		t.Fatal(err)
 	}

@@ -329,7 +329,7 @@ func (p *partition) fenceOf() checkpoint.Fence {
 // fencedRun runs a fenced script. If it is refused, the partition ends or checks what Redis has
 // lost.
 func (p *partition) fencedRun(ctx context.Context, script *redis.Script, keys []string, args ...any) error {
-	err := p.fenceOf().Run(ctx, p.life.Appending, p.life.Keys.Prefix, script, keys, args...).Err()
+	err := p.fenceOf().Run(ctx, p.life.Emitting, p.life.Keys.Prefix, script, keys, args...).Err()
 	p.refused(err)
 	return err
 }

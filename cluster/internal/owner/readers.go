@@ -18,99 +18,63 @@ import (
 // readers reads the logs of the partitions that this node owns. Edges forward their entries to the
 // owner (see appended.go), so most logs are only polled for missing entries. The others share two
 // blocking commands: one for active logs, which is cheaper for Redis the fewer there are, and one
-// for the rest. In a Redis Cluster a command cannot span partitions, so each has its own.
+// for the rest. If Redis is sharded, a command cannot span partitions, and blocking on each log
+// would take a connection for each. There, the two readers poll instead.
 type readers struct {
 	all       *Ownership
 	life      *life.Life
-	hot, cold *logReader    // nil in a Redis Cluster
+	hot, cold *logReader
 	missing   chan struct{} // a forwarded entry arrived out of order
 
 	mu      sync.Mutex
-	reading map[*partition]*reading
-}
-
-// reading is how far a log has been read.
-type reading struct {
-	*replog.Cursor
-	own *logReader // in a Redis Cluster
+	reading map[*partition]*replog.Cursor
 }
 
 func newReaders(o *Ownership) *readers {
-	l := o.life
-	r := &readers{all: o, life: l, reading: map[*partition]*reading{}, missing: make(chan struct{}, 1)}
-	if _, ok := l.Reading.(*redis.Client); ok {
-		r.hot, r.cold = newLogReader(r, interrupt.New(l, "hot")), newLogReader(r, interrupt.New(l, "cold"))
-		r.cold.mode = replog.ReadCold
-	}
+	r := &readers{all: o, life: o.life, reading: map[*partition]*replog.Cursor{}, missing: make(chan struct{}, 1)}
+	r.hot, r.cold = newLogReader(r, replog.ReadHot, "hot"), newLogReader(r, replog.ReadCold, "cold")
 	return r
 }
 
 func (r *readers) start(ctx context.Context) {
-	if r.hot != nil {
-		r.life.Tasks.Go(func() { r.hot.run(ctx) })
-		r.life.Tasks.Go(func() { r.cold.run(ctx) })
-		r.life.Tasks.Go(func() { r.poll(ctx) })
-	}
+	r.life.Tasks.Go(func() { r.hot.run(ctx) })
+	r.life.Tasks.Go(func() { r.cold.run(ctx) })
+	r.life.Tasks.Go(func() { r.poll(ctx) })
 }
 
 // add starts feeding a partition the entries after a position.
 func (r *readers) add(p *partition, after replog.ID) {
-	x := &reading{Cursor: replog.NewCursor(after, p.enqueue, time.Now())}
-	reader := r.hot
-	if reader == nil {
-		reader = newLogReader(r, nil)
-		reader.only = p
-		x.own = reader
-	}
 	r.mu.Lock()
-	r.reading[p] = x
+	r.reading[p] = replog.NewCursor(after, p.enqueue, time.Now())
 	r.mu.Unlock()
-	if x.own != nil {
-		p.tasks.Go(func() { reader.run(p.ctx) })
-	}
-	reader.interrupt()
+	r.hot.interrupt()
 }
 
 // remove stops feeding p at once. Results of reads in flight are not passed to it.
 func (r *readers) remove(p *partition) {
 	r.mu.Lock()
-	x := r.reading[p]
+	defer r.mu.Unlock()
 	delete(r.reading, p)
-	r.mu.Unlock()
-	if x != nil && x.own != nil {
-		x.own.interrupt()
-	}
 }
 
 // wake makes the readers recheck which logs to read.
 func (r *readers) wake() {
-	if r.hot != nil {
-		r.hot.interrupt()
-		r.cold.interrupt()
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, x := range r.reading {
-		x.own.interrupt()
-	}
+	r.hot.interrupt()
+	r.cold.interrupt()
 }
 
 // removeInterrupters cleans up after the readers have ended.
 func (r *readers) removeInterrupters() {
-	if r.hot != nil {
-		r.hot.interrupter.Remove()
-		r.cold.interrupter.Remove()
-	}
+	r.hot.interrupter.Remove()
+	r.cold.interrupter.Remove()
 }
 
 // logReader reads the logs of some partitions with one blocking command at a time.
 type logReader struct {
 	readers     *readers
 	mode        replog.ReadMode
-	interrupter *interrupt.Interrupter // nil in a Redis Cluster
-	only        *partition             // in a Redis Cluster
-	kicked      chan struct{}          // there is something to read again
+	interrupter *interrupt.Interrupter // ends a blocking read
+	kicked      chan struct{}          // ends the pause between two polls
 	pace        *rate.Limiter
 	allowed     redisx.Allowance
 }
@@ -122,17 +86,19 @@ const (
 	readsAtOnce    = 30
 )
 
-func newLogReader(r *readers, b *interrupt.Interrupter) *logReader {
-	return &logReader{readers: r, interrupter: b, kicked: make(chan struct{}, 1), pace: rate.NewLimiter(readsPerSecond, readsAtOnce)}
+func newLogReader(r *readers, mode replog.ReadMode, name string) *logReader {
+	return &logReader{
+		readers: r, mode: mode, interrupter: interrupt.New(r.life, name),
+		kicked: make(chan struct{}, 1), pace: rate.NewLimiter(readsPerSecond, readsAtOnce),
+	}
 }
 
 // interrupt makes the reader recheck which logs to read.
 func (r *logReader) interrupt() {
-	if r.interrupter != nil {
-		r.interrupter.Interrupt()
-		return
-	}
 	pace.Wake(r.kicked)
+	if !r.readers.life.Sharded() {
+		r.interrupter.Interrupt()
+	}
 }
 
 // run reads until the context ends.
@@ -151,55 +117,53 @@ func (r *logReader) run(ctx context.Context) {
 
 // read reads once, or waits until there is something to read.
 func (r *logReader) read(ctx context.Context) error {
-	if r.interrupter != nil {
-		if err := r.pace.Wait(ctx); err != nil {
-			return err
-		}
-		r.interrupter.Reset()
+	if err := r.pace.Wait(ctx); err != nil {
+		return err
 	}
+	r.interrupter.Reset()
+	l, block := r.readers.life, redisx.MaxBlock
 	list, streams, ids := r.todo()
-	if len(list) == 0 && r.interrupter == nil {
-		select {
-		case <-ctx.Done():
-		case <-r.kicked:
-		}
-		return nil
-	}
-	block := redisx.MaxBlock
-	if r.only != nil {
-		block = r.blockInCluster()
-	}
 	if most := r.allowed.Entries(); most < redisx.MaxAllowed && len(list) > most {
 		// Read a random subset. Do not block, because the other logs may have entries.
 		list, streams, ids, block = list[:most], streams[:most], ids[:most], 0
 	}
-	count := r.allowed.Each(len(list))
+	count, sharded := r.allowed.Each(len(list)), l.Sharded()
 	var found []redis.XStream
 	var err error
-	if r.interrupter != nil {
-		found, err = r.interrupter.Read(ctx, r.readers.life.Reading, count, block, streams, ids)
+	if sharded {
+		found, err = l.Poll(ctx, count, streams, ids)
 	} else {
-		found, err = redisx.Xread(ctx, r.readers.life.Reading, count, block, streams, ids...)
+		found, err = r.interrupter.Read(ctx, l.Reading, count, block, streams, ids)
 	}
-	if err != nil {
+	r.give(list, streams, found) // some shards may have answered
+	switch {
+	case !sharded && redisx.IsCrossSlot(err):
+		l.Log.Info("Redis has become sharded; reading each log with a command of its own")
+		l.SetSharded()
+		return nil
+	case err != nil:
 		r.allowed.Failed()
 		return err
 	}
 	r.allowed.Took(found)
-	r.give(list, streams, found)
+	if sharded && block > 0 && len(found) == 0 {
+		pace.Sleep(ctx, r.pause(len(list)), r.kicked)
+	}
 	return nil
 }
 
-// blockWhenIdle is the block time for an idle log; see [interrupt.BlockWhenUsed].
-const blockWhenIdle = 250 * time.Millisecond
+// The pauses between two polls of a sharded Redis. They delay only entries that are not forwarded.
+const (
+	coldPause   = 250 * time.Millisecond
+	hotPause    = 5 * time.Millisecond
+	pausePerLog = 200 * time.Microsecond // at most 5000 commands per second
+)
 
-func (r *logReader) blockInCluster() time.Duration {
-	r.readers.mu.Lock()
-	defer r.readers.mu.Unlock()
-	if x := r.readers.reading[r.only]; x != nil && x.Active(time.Now()) {
-		return interrupt.BlockWhenUsed
+func (r *logReader) pause(logs int) time.Duration {
+	if r.mode == replog.ReadCold || logs == 0 {
+		return coldPause
 	}
-	return blockWhenIdle
+	return max(hotPause, time.Duration(logs)*pausePerLog)
 }
 
 // todo lists this reader's partitions in no particular order, except those under backpressure.
@@ -210,7 +174,7 @@ func (r *logReader) todo() (list []*partition, streams, ids []string) {
 		if r == r.readers.hot && x.Cool(replog.ReadHot, now) {
 			cooled = true
 		}
-		if !r.mine(p, x) || p.skipReading() {
+		if x.Mode != r.mode || p.skipReading() {
 			continue
 		}
 		list = append(list, p)
@@ -224,14 +188,6 @@ func (r *logReader) todo() (list []*partition, streams, ids []string) {
 	return list, streams, ids
 }
 
-// mine reports whether this reader is responsible for p. The caller holds readers.mu.
-func (r *logReader) mine(p *partition, x *reading) bool {
-	if r.only != nil {
-		return r.only == p && x.own == r
-	}
-	return x.Mode == r.mode
-}
-
 // give passes the entries read to their partitions.
 func (r *logReader) give(list []*partition, streams []string, found []redis.XStream) {
 	byStream := make(map[string]*partition, len(found))
@@ -243,7 +199,7 @@ func (r *logReader) give(list []*partition, streams []string, found []redis.XStr
 	for _, stream := range found {
 		p := byStream[stream.Stream]
 		x := r.readers.reading[p]
-		if x == nil || !r.mine(p, x) || len(stream.Messages) == 0 {
+		if x == nil || len(stream.Messages) == 0 {
 			continue
 		}
 		if x.Read(r.mode, logEntries(stream.Messages), time.Now()) {

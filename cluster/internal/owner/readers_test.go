@@ -32,7 +32,7 @@ func TestAReaderComesBackToAPartitionThatWasFull(t *testing.T) {
 	var sent commandLog
 	o.life.Control.AddHook(&sent)
 	p := newPartition(o, 7, claimed{epoch: 1})
-	o.readers.reading[p] = &reading{Cursor: replog.NewCursor(replog.ID{}, p.enqueue, time.Now())}
+	o.readers.reading[p] = replog.NewCursor(replog.ID{}, p.enqueue, time.Now())
 	for n := range maxQueue {
 		if list, _, _ := o.readers.hot.todo(); len(list) != 1 {
 			t.Fatalf("it is not read although %d reads wait", n)

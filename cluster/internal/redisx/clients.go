@@ -8,28 +8,39 @@ import (
 )
 
 // Clients holds one Redis connection pool per purpose, so that large or frequent commands of one
-// kind do not delay the others.
+// kind do not delay the others. The pools' sizes add up to the node's limit.
 type Clients struct {
-	Appending redis.UniversalClient // batches, and owners' writes other than checkpoints
-	Emitting  redis.UniversalClient // outputs from owners to other nodes
+	Renewing  redis.UniversalClient // this node's lease and nothing else, so that it never waits
+	Appending redis.UniversalClient // batches
+	Emitting  redis.UniversalClient // owners' outputs to other nodes, and their small writes
 	Storing   redis.UniversalClient // checkpoint saves and loads
 	Reading   redis.UniversalClient // streams
-	Control   redis.UniversalClient // leases, claims, and other small, urgent commands
+	Control   redis.UniversalClient // claims, and other small, urgent commands
 	open      *OpenConns
 }
 
-// NewClients returns clients that connect on first use.
-func NewClients(o *redis.UniversalOptions) Clients {
-	open := &OpenConns{}
+// NewClients returns clients that connect on first use, and together keep at most conns connections
+// to each server. conns is at least [MinConns].
+func NewClients(o *redis.UniversalOptions, conns int) Clients {
+	open, size := &OpenConns{}, divide(conns)
 	return Clients{
-		Appending: NewClient(o, ClientAppend, open), Emitting: NewClient(o, ClientWrite, open), Storing: NewClient(o, ClientWrite, open),
-		Reading: NewClient(o, ClientRead, open), Control: NewClient(o, ClientControl, open), open: open,
+		Renewing:  newClient(o, ClientControl, open, size.renewing),
+		Appending: newClient(o, ClientAppend, open, size.appending),
+		Emitting:  newClient(o, ClientWrite, open, size.emitting),
+		Storing:   newClient(o, ClientWrite, open, size.storing),
+		Reading:   newClient(o, ClientRead, open, size.reading),
+		Control:   newClient(o, ClientControl, open, size.control),
+		open:      open,
 	}
+}
+
+func (c *Clients) all() []redis.UniversalClient {
+	return []redis.UniversalClient{c.Renewing, c.Control, c.Appending, c.Emitting, c.Storing, c.Reading}
 }
 
 // Hook adds h to every client.
 func (c *Clients) Hook(h redis.Hook) {
-	for _, client := range []redis.UniversalClient{c.Appending, c.Emitting, c.Storing, c.Reading, c.Control} {
+	for _, client := range c.all() {
 		client.AddHook(h)
 	}
 }
@@ -70,5 +81,9 @@ func (r *Redialed) MarshalBinary() ([]byte, error) {
 
 // Close closes all clients.
 func (c Clients) Close() error {
-	return errors.Join(c.Appending.Close(), c.Emitting.Close(), c.Storing.Close(), c.Reading.Close(), c.Control.Close())
+	var errs []error
+	for _, client := range c.all() {
+		errs = append(errs, client.Close())
+	}
+	return errors.Join(errs...)
 }

@@ -41,10 +41,11 @@ const (
 	// redirect clients to its successor.
 	slotsInterval = time.Second
 
-	// maxConns limits a role's connections to one server. They are opened on demand. In a Redis
-	// Cluster a read cannot span partitions, so each partition being read needs its own connection.
-	maxConns            = 16
-	maxReadConnsCluster = 512
+	// maxConns is the pool size of a client that is not one of a node's [Clients].
+	maxConns = 4
+	// queueTimeout is how long a command that is not urgent may wait for a connection. All partitions
+	// may want one at the same moment.
+	queueTimeout = 10 * time.Second
 )
 
 // NewClient returns a client for one role. Addresses and credentials come from o; timeouts, retries
@@ -54,6 +55,10 @@ const (
 // lost would run twice. In a Redis Cluster it follows redirects; see [redirects]. It returns
 // nothing that a replica answered; see [masterOnly].
 func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redis.UniversalClient {
+	return newClient(o, role, open, maxConns)
+}
+
+func newClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns, conns int) redis.UniversalClient {
 	c := *o
 	if c.TLSConfig != nil {
 		c.TLSConfig = c.TLSConfig.Clone()
@@ -63,7 +68,7 @@ func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redi
 	c.MinRetryBackoff, c.MaxRetryBackoff = time.Millisecond, longestSplit // before a pipeline is redirected
 	c.DialerRetries = 1
 	c.DialTimeout = dialTimeout
-	c.PoolSize, c.PoolTimeout = maxConns, dialTimeout
+	c.PoolSize, c.PoolTimeout = conns, queueTimeout
 	c.MinIdleConns, c.MaxIdleConns, c.MaxActiveConns = 0, 0, 0
 	c.ConnMaxIdleTime = connIdleTime
 	c.PipelinePoolSize = -1 // pipelines share the connections
@@ -81,9 +86,6 @@ func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redi
 		c.ReadTimeout, c.WriteTimeout = writeTimeout, writeTimeout
 	case ClientRead:
 		c.ReadTimeout, c.WriteTimeout = MaxBlock+readSlack, dialTimeout
-		if clustered {
-			c.PoolSize = maxReadConnsCluster
-		}
 	case ClientControl:
 		c.DialTimeout, c.PoolTimeout = ControlTimeout, ControlTimeout
 		c.ReadTimeout, c.WriteTimeout = ControlTimeout, ControlTimeout
@@ -101,28 +103,45 @@ func NewClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns) redi
 	}
 	c.Dialer = alwaysDials(dial)
 	if clustered {
-		c.Dialer = alwaysDials(open.keep(dial))
+		dial = open.keep(dial)
+		if len(c.Addrs) > 0 {
+			dial = onHost(hostOf(c.Addrs[0]), dial)
+		}
+		c.Dialer = alwaysDials(dial)
 		cluster := c.Cluster()
 		cluster.ClusterStateReloadInterval = slotsInterval
 		cluster.DisableRoutingPolicies = true // each command has one key, or keys of one slot
 		client := redis.NewClusterClient(cluster)
+		client.OnNewNode(func(node *redis.Client) {
+			node.AddHook(turnedAway{open})
+			node.AddHook(slotsOnHost{hostOf(node.Options().Addr)})
+		})
 		client.AddHook(redirects{client: client, patient: role != ClientAppend})
 		return client
 	}
 	client := redis.NewUniversalClient(&c)
 	client.AddHook(unconnected{})
+	client.AddHook(turnedAway{open})
 	client.AddHook(masterOnly{all: &open.masters, urgent: role == ClientControl})
 	return client
 }
 
 // Xread reads up to count entries from each stream, after the corresponding id in ids. If there are
 // none, it waits for up to block, capped at MaxBlock; 0 means no wait. Streams without new entries
-// are omitted, so the result may be empty. In a Redis Cluster all streams must be in one slot.
+// are omitted, so the result may be empty. If Redis is sharded, all streams must be in one slot.
 //
 // The context's deadline cuts the wait short, but cancellation does not.
 //
 // The library's XRead is not used because it takes 10 s longer to notice a dead connection.
 func Xread(ctx context.Context, client Processor, count int, block time.Duration, streams []string, ids ...string) ([]redis.XStream, error) {
+	cmd := xread(ctx, count, block, streams, ids)
+	if err := client.Process(ctx, cmd); err != nil && !errors.Is(err, redis.Nil) {
+		return nil, err
+	}
+	return cmd.Val(), nil
+}
+
+func xread(ctx context.Context, count int, block time.Duration, streams, ids []string) *redis.XStreamSliceCmd {
 	args := make([]any, 0, 6+2*len(streams))
 	args = append(args, "xread", "count", count)
 	if block > 0 {
@@ -138,10 +157,7 @@ func Xread(ctx context.Context, client Processor, count int, block time.Duration
 	}
 	cmd := redis.NewXStreamSliceCmd(ctx, args...)
 	cmd.SetFirstKeyPos(int8(first))
-	if err := client.Process(ctx, cmd); err != nil && !errors.Is(err, redis.Nil) {
-		return nil, err
-	}
-	return cmd.Val(), nil
+	return cmd
 }
 
 // Processor is a client or one of its connections.

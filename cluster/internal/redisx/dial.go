@@ -45,6 +45,9 @@ type OpenConns struct {
 	masters masterConns // with any other Redis
 
 	dials atomic.Uint64 // by the appending client, whatever the kind of Redis
+
+	turnedAway atomic.Pointer[time.Time] // when Redis last refused a connection for its limit
+	sharded    atomic.Bool
 }
 
 func (o *OpenConns) count(dial dialFunc) dialFunc {

@@ -28,11 +28,20 @@ func Memory(info map[string]string) (used, limit int64) {
 
 // Evicts describes what is wrong with a maxmemory-policy and how to fix it. It returns "" if a full
 // Redis refuses writes instead of evicting keys.
+//
+// The volatile policies are no exception. They evict keys that expire, and a large message is such a
+// key until it is in the log, as is the stream that carries a node's outputs.
 func Evicts(policy string) string {
 	if policy == "noeviction" {
 		return ""
 	}
-	return "has the maxmemory-policy " + policy + ", which evicts rooms when memory is full: set it to noeviction, in its configuration and by CONFIG SET maxmemory-policy noeviction"
+	victims := "rooms"
+	if strings.HasPrefix(policy, "volatile-") {
+		victims = "large edits and updates on their way between nodes"
+	}
+	return "has the maxmemory-policy " + policy + ", which evicts " + victims + " when memory is full: set it to noeviction. " +
+		"On a rented Redis, use the provider's settings: on ElastiCache and MemoryDB a parameter group of your own, since the default one cannot be changed. " +
+		"On your own, set it in the configuration and by CONFIG SET maxmemory-policy noeviction"
 }
 
 // IsFull reports whether Redis refused a command, inside or outside a script, because it is full.

@@ -24,7 +24,7 @@ func behind(t *testing.T, addr string, o redis.UniversalOptions) (c Clients, rep
 	o.Dialer = func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, *target.Load())
 	}
-	c = NewClients(&o)
+	c = NewClients(&o, DefaultConns)
 	t.Cleanup(func() { c.Close() })
 	return c, func(addr string) { target.Store(&addr) }
 }

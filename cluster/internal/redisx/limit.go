@@ -1,0 +1,112 @@
+package redisx
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// The number of connections that a node opens to one Redis server, at most.
+const (
+	MinConns     = 9 // one for each pool, and one for each blocking read
+	DefaultConns = 14
+	// fewClients is the maxclients up to which a node takes MinConns by default.
+	fewClients = 100
+)
+
+// blockingReads is how many reads may block at once: the hot logs, the cold logs and the inbox.
+const blockingReads = 3
+
+// poolSizes divides a node's connections.
+type poolSizes struct{ renewing, appending, control, emitting, storing, reading int }
+
+// divide gives each pool what it needs, and the rest to those whose commands run concurrently.
+func divide(conns int) poolSizes {
+	s := poolSizes{renewing: 1, appending: 1, control: 1, emitting: 1, storing: 1, reading: blockingReads + 1}
+	turns := []*int{&s.storing, &s.control, &s.emitting, &s.storing, &s.storing, &s.reading}
+	for n := range conns - MinConns {
+		*turns[n%len(turns)]++
+	}
+	return s
+}
+
+// ConnsFor returns the default number of connections to a server with the given maxclients, which
+// is 0 if unknown.
+func ConnsFor(maxClients int) int {
+	if maxClients > 0 && maxClients <= fewClients {
+		return MinConns
+	}
+	return DefaultConns
+}
+
+// ErrMaxClients means that Redis turned a connection away because it has too many.
+var ErrMaxClients = errors.New("max number of clients reached")
+
+// turnedAway is a hook that reports [ErrMaxClients]. Redis sends its refusal unasked and hangs up.
+// The library would take it for the reply of a server without HELLO, carry on, and report a broken
+// connection.
+type turnedAway struct{ open *OpenConns }
+
+func (turnedAway) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (turnedAway) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return next
+}
+
+func (t turnedAway) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		err := next(ctx, cmd)
+		if err != nil && redis.HasErrorPrefix(err, "max number of clients") {
+			now := time.Now()
+			t.open.turnedAway.Store(&now)
+			return ErrMaxClients
+		}
+		return err
+	}
+}
+
+// rememberRefusal is how long [Clients.TurnedAway] reports a refusal.
+const rememberRefusal = 30 * time.Second
+
+// TurnedAway reports whether a connection has recently failed with [ErrMaxClients].
+func (c *Clients) TurnedAway() bool {
+	at := c.open.turnedAway.Load()
+	return at != nil && time.Since(*at) < rememberRefusal
+}
+
+// Connect opens the connections that a node cannot work without, the lease's first. It returns
+// [ErrMaxClients] if Redis has no room for them. Other errors are left to the commands that follow.
+func (c *Clients) Connect(ctx context.Context) error {
+	var err error
+	for _, client := range c.all() {
+		switch client := client.(type) {
+		case *redis.ClusterClient:
+			err = client.ForEachMaster(ctx, func(ctx context.Context, master *redis.Client) error { return warm(ctx, master, 1) })
+		case *redis.Client:
+			conns := 1
+			if client == c.Reading {
+				conns += blockingReads
+			}
+			err = warm(ctx, client, conns)
+		}
+		if errors.Is(err, ErrMaxClients) {
+			return err
+		}
+	}
+	return nil
+}
+
+// warm leaves n open connections in the client's pool.
+func warm(ctx context.Context, client *redis.Client, n int) error {
+	if n == 0 {
+		return nil
+	}
+	conn := client.Conn()
+	defer conn.Close() //nolint:errcheck // this only returns it to the pool
+	if err := conn.Time(ctx).Err(); err != nil {
+		return err
+	}
+	return warm(ctx, client, n-1)
+}
