@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/badconfig"
 	"github.com/weftsync/weft/cluster/internal/peer"
+	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/journal"
@@ -19,6 +20,9 @@ import (
 	"github.com/weftsync/weft/room/trace"
 	"github.com/weftsync/weft/room/webhook"
 )
+
+// MinRedisConnections is the least that [Config.MaxRedisConnections] can be.
+const MinRedisConnections = redisx.MinConns
 
 // Config configures a node of a cluster. Only Redis is required. All nodes of a cluster must agree
 // on Redis, Prefix, LeaseTTL and the first of GossipKeys.
@@ -150,6 +154,7 @@ type Config struct {
 
 	keyring *memberlist.Keyring // built from GossipKeys; nil if the gossip is unencrypted
 	tracer  *trace.Tracer       // one per node
+	escaped bool                // room ids with braces are escaped in keys; found out when joining
 	// rejoin is how often to search for lost nodes, for tests.
 	rejoin time.Duration
 	// noLinks makes nodes communicate through streams only, for tests.

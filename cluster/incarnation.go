@@ -67,7 +67,7 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 	i.Log = c.Logger.With("node", i.ID)
 	i.Ctx, i.cancel = context.WithCancel(context.Background())
 	i.Trouble = fitness.NewTrouble(i.Log)
-	i.store = checkpoint.New(checkpoint.Config{Client: i.Storing, Prefix: c.Prefix})
+	i.store = checkpoint.New(checkpoint.Config{Client: i.Storing, Prefix: c.Prefix, Escaped: c.escaped})
 	i.edge = newEdge(i)
 	i.outbox, i.inbox = newDelivery(i)
 	i.ownership = newOwnership(i)

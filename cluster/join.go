@@ -103,19 +103,21 @@ func connect(ctx context.Context, c *Config, w *waiting) (redisx.Clients, error)
 	if err != nil {
 		return redisx.Clients{}, err
 	}
-	conns := cmp.Or(c.MaxRedisConnections, redisx.ConnsFor(traits.MaxClients))
-	clients := redisx.NewClients(c.Redis, conns)
+	clients := redisx.NewClients(c.Redis, cmp.Or(c.MaxRedisConnections, redisx.ConnsFor(traits.MaxClients)))
 	if traits.Sharded {
+		c.Logger.Info("Redis is sharded; reading each log with a command of its own")
 		clients.SetSharded()
 	}
-	c.Logger.Debug("Redis is usable", "sharded", traits.Sharded, "limit", conns)
 	return clients, nil
 }
 
 // settle brings Redis to the current layout, and makes sure that this node belongs there.
-func (n *Node) settle(ctx context.Context, progress func(error)) error {
+func (n *Node) settle(ctx context.Context, progress func(error)) (err error) {
 	c := &n.config
-	err := migrate.Run(ctx, migrate.Config{Client: n.clients.Storing, Prefix: c.Prefix, Limits: c.Limits, Log: c.Logger, OnProgress: progress})
+	if c.escaped, err = migrate.Escape(ctx, n.clients.Storing, c.Prefix); err != nil {
+		return fitness.ExplainAt(ctx, c.Redis, err)
+	}
+	err = migrate.Run(ctx, migrate.Config{Client: n.clients.Storing, Prefix: c.Prefix, Escaped: c.escaped, Limits: c.Limits, Log: c.Logger, OnProgress: progress})
 	if errors.Is(err, ErrMigrating) {
 		return err
 	}

@@ -64,7 +64,7 @@ func TestParseRedisURLRefuses(t *testing.T) {
 		"localhost:6379":                      "is not a URL",
 		"redis:localhost":                     "is not a URL",
 		"http://:hunter2@h":                   "redis://",
-		"REDIS://:hunter2@h":                  "redis://",
+		"redix://:hunter2@h":                  "redis://",
 		"redis://":                            "invalid host",
 		"redis:///0":                          "invalid host",
 		"redis://:hunter2@":                   "invalid host",

@@ -18,10 +18,15 @@ import (
 // old. prefix is [Config.Prefix]. The error is a Redis error, [room.ErrBadSnapshot], or [ErrUnfit]
 // if Redis has yet to be migrated.
 func Saved(ctx context.Context, client redis.UniversalClient, prefix, roomID string) (*room.Snapshot, error) {
-	if state, err := migrate.Look(ctx, client, cmp.Or(prefix, checkpoint.DefaultPrefix)); err != nil || state != migrate.Current {
+	prefix = cmp.Or(prefix, checkpoint.DefaultPrefix)
+	if state, err := migrate.Look(ctx, client, prefix); err != nil || state != migrate.Current {
 		return nil, cmp.Or(err, fitness.Unfit("this Redis has the layout of release b0cd30d: start a node, which migrates it"))
 	}
-	store := checkpoint.New(checkpoint.Config{Client: client, Prefix: prefix})
+	escaped, err := migrate.Escaped(ctx, client, prefix)
+	if err != nil {
+		return nil, err
+	}
+	store := checkpoint.New(checkpoint.Config{Client: client, Prefix: prefix, Escaped: escaped})
 	c, _, err := store.Load(ctx, replog.PartitionOf(roomID), roomID)
 	if err != nil || c == nil {
 		return nil, err

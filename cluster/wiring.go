@@ -49,7 +49,7 @@ func newOwnership(i *incarnation) *owner.Ownership {
 
 func newLease(i *incarnation) *lease.Lease {
 	return lease.New(lease.Config{
-		ID: i.ID, TTL: i.config.LeaseTTL, Control: i.Control, Renewing: i.Renewing, Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal,
+		ID: i.ID, TTL: i.config.LeaseTTL, Control: i.Control, Renewing: i.Renewing, Sharded: i.Sharded(), Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal,
 		Trouble: i.Trouble, Owner: i.ownership, Counts: &i.stats.leases, End: i.End,
 		NotifyDead: func(incarnation string) { i.gossip.NotifyDead(incarnation) }, // i.gossip is set later
 	})

@@ -34,6 +34,7 @@ type doctorOptions struct {
 	url, token, room, client string
 
 	redisFile, caFile, keyFile, peerListen string
+	cert                                   settings.RedisCert
 	connections                            int
 }
 
@@ -55,6 +56,8 @@ func (o *doctorOptions) table() settings.Table {
 		{Name: "redis-url", Kind: settings.Parsed(&c.Redis, "URL", redisOrNone), Secret: true, Usage: "Redis of the cluster"},
 		{Name: "redis-url-file", Kind: settings.Text(&o.redisFile, "FILE"), Usage: "file with the redis-url"},
 		{Name: "redis-ca-file", Kind: settings.Text(&o.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis"},
+		{Name: "redis-cert-file", Kind: settings.Text(&o.cert.CertFile, "FILE"), Usage: settings.RedisCertUsage},
+		{Name: "redis-key-file", Kind: settings.Text(&o.cert.KeyFile, "FILE"), Usage: settings.RedisKeyUsage},
 		{Name: "redis-prefix", Kind: settings.Filled(&c.Prefix, "TEXT"), Default: "weft:", Usage: "prefix of all keys in Redis"},
 		{Name: "join", Kind: settings.List(&c.Join, "HOST:PORT,…"), Usage: "gossip addresses of the nodes whose ports to check"},
 		{Name: "gossip-key", Kind: settings.Parsed(&c.GossipKeys, "KEY", func(text string) ([]string, error) { return settings.Lines([]byte(text)), nil }), Secret: true, Usage: "key that encrypts gossip"},
@@ -114,7 +117,7 @@ const exitUnknown = 3
 // prepare builds o.config from the settings.
 func (o *doctorOptions) prepare(table settings.Table) (err error) {
 	c := &o.config
-	if c.Redis, err = withFiles(c.Redis, o.redisFile, o.caFile); err != nil {
+	if c.Redis, err = withFiles(c.Redis, o.redisFile, o.caFile, o.cert); err != nil {
 		return err
 	}
 	if o.keyFile != "" {

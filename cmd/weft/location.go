@@ -41,6 +41,7 @@ type place struct {
 	server
 	dataDir, redisFile, caFile string
 	redis                      *redis.UniversalOptions
+	cert                       settings.RedisCert
 	cluster                    cluster.Config
 	table                      settings.Table
 }
@@ -55,6 +56,8 @@ func (p *place) groups() settings.Table {
 			Usage: "Redis of a cluster, instead of a server. Other users of the machine can see flags, so prefer the file"},
 		{Name: "redis-url-file", FlagOnly: true, Kind: settings.Text(&p.redisFile, "FILE"), Usage: "file with the redis-url"},
 		{Name: "redis-ca-file", FlagOnly: true, Kind: settings.Text(&p.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis, instead of the system's"},
+		{Name: "redis-cert-file", FlagOnly: true, Kind: settings.Text(&p.cert.CertFile, "FILE"), Usage: settings.RedisCertUsage},
+		{Name: "redis-key-file", FlagOnly: true, Kind: settings.Text(&p.cert.KeyFile, "FILE"), Usage: settings.RedisKeyUsage},
 		{Name: "redis-prefix", FlagOnly: true, Kind: settings.Filled(&p.cluster.Prefix, "TEXT"), Default: "weft:", Field: "cluster.Config.Prefix", Usage: "prefix of the cluster's keys"},
 		{Name: "cluster-id", FlagOnly: true, Kind: settings.Text(&p.cluster.ClusterID, "TEXT"), Field: "cluster.Config.ClusterID", Usage: "the nodes' cluster-id, if they have one"},
 	}}}
@@ -78,16 +81,20 @@ func (p *place) check() error {
 		return settings.Wrong(named[0], "cannot be set together with %s: choose one location for the rooms", named[1])
 	}
 	var err error
-	p.redis, err = withFiles(p.redis, p.redisFile, p.caFile)
+	p.redis, err = withFiles(p.redis, p.redisFile, p.caFile, p.cert)
 	return err
 }
 
-// withFiles returns the Redis options after applying the optional URL file and CA file.
-func withFiles(o *redis.UniversalOptions, urlFile, caFile string) (_ *redis.UniversalOptions, err error) {
+// withFiles returns the Redis options after applying the optional URL file, CA file and
+// client certificate.
+func withFiles(o *redis.UniversalOptions, urlFile, caFile string, cert settings.RedisCert) (_ *redis.UniversalOptions, err error) {
 	if urlFile != "" {
 		if o, err = readInto(urlFile, settings.RedisURL); err != nil {
 			return nil, settings.Wrong("redis-url-file", "the file %w", err)
 		}
+	}
+	if err := cert.Apply(o); err != nil {
+		return nil, err
 	}
 	if caFile == "" || o == nil {
 		return o, nil

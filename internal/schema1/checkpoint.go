@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -56,7 +57,7 @@ func damaged(format string, args ...any) error {
 }
 
 func (r Reader) load(ctx context.Context, partition int, id string, large func()) (*Checkpoint, error) {
-	keys := []string{r.Key(partition, "r:"+id), r.Key(partition, "s:"+id), r.Key(partition, "d:"+id)}
+	keys := []string{r.RoomKey(partition, roomkey.Checkpoint, id), r.RoomKey(partition, roomkey.Sessions, id), r.RoomKey(partition, roomkey.Document, id)}
 	reply, err := loadScript.Run(ctx, r.Client, keys, smallBytes).Slice()
 	if err != nil {
 		return nil, err

@@ -7,17 +7,26 @@ import (
 	"sync"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/internal/roomkey"
 )
 
 // Reader reads the keys under one prefix. It is safe for concurrent use.
 type Reader struct {
 	Client redis.UniversalClient
 	Prefix string
+	// Escaped says that room ids with braces have been escaped in keys; see [roomkey].
+	Escaped bool
 }
 
 // Key returns the partition's key with the given name.
 func (r Reader) Key(partition int, name string) string {
 	return r.Prefix + "{p" + strconv.Itoa(partition) + "}:" + name
+}
+
+// RoomKey returns one of a room's keys.
+func (r Reader) RoomKey(partition int, kind, id string) string {
+	return r.Key(partition, roomkey.Name(kind, id, r.Escaped))
 }
 
 // Room says where a checkpoint is.
@@ -29,11 +38,11 @@ type Room struct {
 // Rooms calls each with the rooms that have a checkpoint, some at a time and in no order. A room
 // may come twice. It walks through all keys of Redis, and stops at the first error.
 func (r Reader) Rooms(ctx context.Context, each func([]Room) error) error {
-	return r.scan(ctx, "{p", "*}:r:*", "hash", func(names []string) error {
+	return r.scan(ctx, "{p", "*}:[rR]:*", "hash", func(names []string) error {
 		var rooms []Room
 		for _, name := range names {
 			number, rest, _ := strings.Cut(name, "}:")
-			id, isCheckpoint := strings.CutPrefix(rest, "r:") // the pattern may match within an id
+			id, isCheckpoint := roomkey.ID(roomkey.Checkpoint, rest) // the pattern may match within an id
 			if n, err := strconv.Atoi(number); err == nil && isCheckpoint {
 				rooms = append(rooms, Room{n, id})
 			}

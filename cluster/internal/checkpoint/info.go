@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -47,7 +48,7 @@ func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]roo
 	pipe := r.client.Pipeline()
 	cmds := map[string]*redis.SliceCmd{}
 	for id, partition := range rooms {
-		cmds[id] = pipe.HMGet(ctx, r.key(partition, "r:"+id), "info", "timestamp", "id")
+		cmds[id] = pipe.HMGet(ctx, r.roomKey(partition, roomkey.Checkpoint, id), "info", "timestamp", "id")
 	}
 	if len(cmds) == 0 {
 		return nil, nil
@@ -74,7 +75,7 @@ func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]roo
 
 // Size returns a room's stored size as [Store.LoadAfter] sees it, or 0 if it has no checkpoint.
 func (r *Store) Size(ctx context.Context, partition int, roomID string) (int, error) {
-	size, err := r.client.HGet(ctx, r.key(partition, "r:"+roomID), "size").Result()
+	size, err := r.client.HGet(ctx, r.roomKey(partition, roomkey.Checkpoint, roomID), "size").Result()
 	if err != nil && !errors.Is(err, redis.Nil) {
 		return 0, fmt.Errorf("room metadata cannot be read: %w", err)
 	}

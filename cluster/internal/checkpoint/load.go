@@ -14,6 +14,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -110,8 +111,8 @@ type loading struct {
 
 // read returns nil if there is no such room.
 func (r *Store) read(ctx context.Context, partition int, roomID string) (*loading, error) {
-	l := &loading{client: r.client, large: r.large, key: r.key(partition, "d:"+roomID)}
-	keys := []string{r.key(partition, "r:"+roomID), l.key, r.key(partition, "s:"+roomID)}
+	l := &loading{client: r.client, large: r.large, key: r.roomKey(partition, roomkey.Document, roomID)}
+	keys := []string{r.roomKey(partition, roomkey.Checkpoint, roomID), l.key, r.roomKey(partition, roomkey.Sessions, roomID)}
 	release, err := turn(ctx, r.loads)
 	if err != nil {
 		return nil, err

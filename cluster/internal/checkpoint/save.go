@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -294,7 +295,7 @@ func (w *writing) ahead(ctx context.Context) error {
 func (w *writing) call(ctx context.Context, kind string, sessions int, lists ...[]any) (kept int, err error) {
 	r, n := w.redis, w.fence.Partition
 	keys := []string{
-		r.key(n, "r:"+w.room), r.key(n, "d:"+w.room), r.key(n, "s:"+w.room), r.key(n, "live"), r.key(n, "rooms"),
+		r.roomKey(n, roomkey.Checkpoint, w.room), r.roomKey(n, roomkey.Document, w.room), r.roomKey(n, roomkey.Sessions, w.room), r.key(n, "live"), r.key(n, "rooms"),
 	}
 	for version := format.Oldest + 1; version <= format.Newest; version++ {
 		keys = append(keys, VersionKey(r.prefix, n, version))
@@ -336,7 +337,7 @@ func (w *writing) remove(ctx context.Context, fields []any) {
 func (w *writing) sweep(ctx context.Context) {
 	w.swept = true
 	r, n := w.redis, w.fence.Partition
-	meta, err := r.client.HGetAll(ctx, r.key(n, "r:"+w.room)).Result()
+	meta, err := r.client.HGetAll(ctx, r.roomKey(n, roomkey.Checkpoint, w.room)).Result()
 	if err != nil || meta["id"] != w.before && meta["id"] != w.id {
 		return
 	}
@@ -353,7 +354,7 @@ func (w *writing) sweep(ctx context.Context) {
 		}
 	}
 	for cursor := "0"; ; {
-		reply, err := fieldsScript.Run(ctx, r.client, []string{r.key(n, "d:"+w.room)}, cursor).StringSlice()
+		reply, err := fieldsScript.Run(ctx, r.client, []string{r.roomKey(n, roomkey.Document, w.room)}, cursor).StringSlice()
 		if err != nil || len(reply) == 0 {
 			return
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -19,6 +20,8 @@ type Config struct {
 	// Prefix starts every key. It must not contain braces, which Redis Cluster treats as a hash
 	// tag. Default "weft:".
 	Prefix string
+	// Escaped says that room ids with braces are escaped in keys; see [roomkey].
+	Escaped bool
 }
 
 // DefaultPrefix begins every key in Redis unless another prefix is configured.
@@ -60,8 +63,9 @@ const DefaultPrefix = "weft:"
 // Every save picks a new random id, and takes effect only if Redis still has the id that the save
 // is based on. A call that reaches Redis late or twice is therefore harmless.
 type Store struct {
-	client redis.UniversalClient
-	prefix string
+	client  redis.UniversalClient
+	prefix  string
+	escaped bool
 	// These semaphores limit concurrent loads. Rooms that need more than one call neither block
 	// small rooms nor take every processor for parsing.
 	loads, large chan struct{}
@@ -76,7 +80,7 @@ func New(c Config) *Store {
 		c.Prefix = DefaultPrefix
 	}
 	return &Store{
-		client: c.Client, prefix: c.Prefix,
+		client: c.Client, prefix: c.Prefix, escaped: c.Escaped,
 		loads: make(chan struct{}, loadsAtOnce), large: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 	}
 }
@@ -141,6 +145,10 @@ func VersionKey(prefix string, partition, version int) string {
 
 func (r *Store) key(partition int, name string) string {
 	return PartitionKey(r.prefix, partition, name)
+}
+
+func (r *Store) roomKey(partition int, kind, roomID string) string {
+	return r.key(partition, roomkey.Name(kind, roomID, r.escaped))
 }
 
 // Live returns the ids of the rooms whose checkpoints have sessions, in no particular order.

@@ -32,6 +32,7 @@ type Config struct {
 	Control redis.UniversalClient
 	// Renewing is used for renewals only, so that they never wait for a connection. Default: Control.
 	Renewing redis.UniversalClient
+	Sharded  bool // Redis has several shards
 	Keys     schema.Keys
 	Logger   *slog.Logger
 	Journal  *journal.Journal
@@ -162,7 +163,7 @@ func (l *Lease) exchange(ctx context.Context) (liveness.Reading, error) {
 	key := l.Keys.Leases()
 	if !l.clock.Synced() {
 		began := time.Since(l.start)
-		clock := clockOf(ctx, key)
+		clock := clockOf(ctx, key, l.Sharded)
 		if err := l.Renewing.Process(ctx, clock); err != nil {
 			return liveness.Reading{}, err
 		}
@@ -173,7 +174,7 @@ func (l *Lease) exchange(ctx context.Context) (liveness.Reading, error) {
 	_, absent := l.Others.suspects()
 	plan := l.clock.Plan(absent, began)
 	pipe := l.Renewing.Pipeline()
-	clock := clockOf(ctx, key)
+	clock := clockOf(ctx, key, l.Sharded)
 	_ = pipe.Process(ctx, clock)
 	had := pipe.ZScore(ctx, key, l.ID)
 	wrote := pipe.ZAdd(ctx, key, redis.Z{Score: plan.Expiry, Member: l.ID})
@@ -204,8 +205,11 @@ func (l *Lease) exchange(ctx context.Context) (liveness.Reading, error) {
 
 // clockOf returns a command that reads the clock of the server that holds key. Each shard of a
 // Redis has its own clock, and some may be down.
-func clockOf(ctx context.Context, key string) *redis.TimeCmd {
-	return redis.NewTimeCmd(ctx, "eval", "return redis.call('TIME')", 1, key)
+func clockOf(ctx context.Context, key string, sharded bool) *redis.TimeCmd {
+	if sharded {
+		return redis.NewTimeCmd(ctx, "eval", "return redis.call('TIME')", 1, key)
+	}
+	return redis.NewTimeCmd(ctx, "time")
 }
 
 // Wait blocks until the lease is valid. It returns false if ctx is done first.

@@ -48,7 +48,7 @@ func Tombstone(incarnation string) string { return tombstone + incarnation }
 
 // List returns the incarnations that hold a lease, with its expiry in ms by Redis's clock.
 func List(ctx context.Context, client redis.UniversalClient, key string) (map[string]float64, error) {
-	clock := clockOf(ctx, key)
+	clock := clockOf(ctx, key, true) // right for any Redis
 	if err := client.Process(ctx, clock); err != nil {
 		return nil, err
 	}

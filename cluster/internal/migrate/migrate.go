@@ -29,6 +29,8 @@ import (
 type Config struct {
 	Client redis.UniversalClient
 	Prefix string
+	// Escaped is the result of [Escape].
+	Escaped bool
 	// Limits are taken for the old nodes' limits when their logs are replayed.
 	Limits room.Limits
 	Log    *slog.Logger
@@ -46,8 +48,8 @@ var ErrUnderWay = errors.New("migrating the Redis of release b0cd30d")
 func Run(ctx context.Context, c Config) error {
 	m := &migration{
 		Config: c, token: "migration." + rand.Text(), keys: schema.Keys{Prefix: c.Prefix},
-		old:   schema1.Reader{Client: c.Client, Prefix: c.Prefix},
-		store: checkpoint.New(checkpoint.Config{Client: c.Client, Prefix: c.Prefix}),
+		old:   schema1.Reader{Client: c.Client, Prefix: c.Prefix, Escaped: c.Escaped},
+		store: checkpoint.New(checkpoint.Config{Client: c.Client, Prefix: c.Prefix, Escaped: c.Escaped}),
 	}
 	state, err := Look(ctx, c.Client, c.Prefix)
 	switch {

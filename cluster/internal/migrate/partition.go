@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/internal/schema1"
 	"github.com/weftsync/weft/room"
 )
@@ -131,7 +132,7 @@ func (p *partition) convertRooms(ctx context.Context, key string) error {
 			switch err := p.convertRoom(ctx, id); {
 			case errors.Is(err, room.ErrBadSnapshot):
 				p.Log.Error("a room of release b0cd30d is unreadable; it stays closed, and its keys and log are kept; see docs/upgrading.md",
-					"room", id, "at", p.old.Key(p.fence.Partition, "r:"+id), "error", err)
+					"room", id, "at", p.old.RoomKey(p.fence.Partition, roomkey.Checkpoint, id), "error", err)
 				if err := errors.Join(p.Client.SAdd(ctx, p.Prefix+leftKey, p.fence.Partition).Err(), p.Client.ZAdd(ctx, unreadable, redis.Z{Member: id}).Err()); err != nil {
 					return err
 				}

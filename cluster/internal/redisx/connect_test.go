@@ -180,7 +180,7 @@ func TestClosedConnectionsAreNotUsed(t *testing.T) {
 	for role, name := range map[ClientRole]string{ClientWrite: "write", ClientAppend: "append", ClientRead: "read", ClientControl: "control"} {
 		client := connect(t, &redis.UniversalOptions{Addrs: []string{r.Addr}}, role).(*redis.Client)
 		var conns []*redis.Conn
-		for range 5 {
+		for range maxConns {
 			c := client.Conn()
 			if err := c.Ping(t.Context()).Err(); err != nil {
 				t.Fatal(err)

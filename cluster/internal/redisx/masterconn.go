@@ -27,6 +27,7 @@ type masterConn struct {
 	greeted   bool
 	asked     bool // the answer has yet to be read
 	wasMaster bool
+	futile    bool // the server does not take the question, and may count or log every attempt
 }
 
 // maxJoined is the longest write that is copied to share a system call with the question.
@@ -37,7 +38,7 @@ func newMasterConn(conn net.Conn, hook masterOnly) *masterConn {
 }
 
 func (c *masterConn) Write(b []byte) (int, error) {
-	if c.asked || !c.greeted {
+	if c.asked || c.futile || !c.greeted {
 		return c.Conn.Write(b)
 	}
 	c.asked = true
@@ -54,7 +55,11 @@ func (c *masterConn) Read(b []byte) (int, error) {
 	c.greeted = true
 	if c.asked {
 		c.asked = false
-		if err := CheckRole(c.in); err != nil {
+		var err error
+		if c.futile, err = refusesHello(c.in); err == nil {
+			err = CheckRole(c.in)
+		}
+		if err != nil {
 			c.failed(err)
 			return 0, err
 		}

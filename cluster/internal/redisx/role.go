@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"regexp"
 	"strconv"
 )
 
@@ -12,6 +13,18 @@ import (
 const askRole = "*1\r\n$5\r\nhello\r\n"
 
 var errBadHello = errors.New("the reply to HELLO is malformed")
+
+// refusesHello waits for a reply to HELLO and reports, without consuming it, whether it says that
+// the command is not available. Other errors may pass.
+func refusesHello(r *bufio.Reader) (bool, error) {
+	if _, err := r.Peek(1); err != nil {
+		return false, err
+	}
+	reply, _ := r.Peek(r.Buffered())
+	return reply[0] == '-' && unavailable.Match(reply), nil
+}
+
+var unavailable = regexp.MustCompile(`(?i)^-(NOPERM|ERR (unknown|unsupported) command)`)
 
 // CheckRole reads one reply to HELLO, and returns [ErrReplica] if it comes from a replica. A reply
 // that names no role passes, because a proxy may not know the command.

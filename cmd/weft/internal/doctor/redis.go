@@ -32,8 +32,14 @@ func (c Config) redis(ctx context.Context) (all []Finding) {
 	}
 	for _, s := range servers {
 		all = append(all, judged(s)...)
+		if s.Latency == 0 { // it is the wrong kind of server
+			continue
+		}
 		all = append(all, latency(s), clock(s))
 		if f, known := memory(s); known {
+			all = append(all, f)
+		}
+		if f, known := connections(s); known {
 			all = append(all, f)
 		}
 	}
@@ -106,6 +112,22 @@ func memory(s cluster.Examined) (f Finding, known bool) {
 		f.Level, f.Todo = Error, "edits are not being accepted: raise maxmemory, or remove other data from Redis"
 	case free <= 2*reserve:
 		f.Level, f.Todo = Warning, "edits will soon stop being accepted: raise maxmemory, or remove other data from Redis"
+	}
+	return f, true
+}
+
+// connections checks whether a server has room for another node.
+func connections(s cluster.Examined) (f Finding, known bool) {
+	open, err1 := strconv.Atoi(s.Info["connected_clients"])
+	most, err2 := strconv.Atoi(s.Info["maxclients"])
+	if err1 != nil || err2 != nil {
+		return f, false
+	}
+	free := max(0, most-open+1) // one is the doctor's
+	f = Finding{Check: "redis connections", At: s.Address, Metric: "redis_connections_free", Value: float64(free),
+		Text: fmt.Sprintf("%d of %d are in use, which is maxclients", open, most)}
+	if free < cluster.MinRedisConnections {
+		f.Level, f.Todo = Warning, fmt.Sprintf("another node needs %d: raise the limit or choose a larger plan, close other clients, or lower redis-max-connections", cluster.MinRedisConnections)
 	}
 	return f, true
 }

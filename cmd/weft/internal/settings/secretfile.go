@@ -104,6 +104,9 @@ func (o *Server) readFiles(t Table) (problems []error) {
 		}
 		return cluster.TrustOnly(o.Cluster.Redis, content)
 	})
+	if err := o.redisCert.Apply(o.Cluster.Redis); err != nil {
+		problems = append(problems, err)
+	}
 	o.Webhooks.File = read("webhooks-file", o.Webhooks.file, func(content []byte) (err error) {
 		o.Webhooks.Endpoints, err = webhook.ParseEndpoints(content)
 		return err

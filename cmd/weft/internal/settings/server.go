@@ -34,8 +34,9 @@ type Server struct {
 	// Files that are read again when they change; nil if they are not set.
 	SecretFile, GossipKeyFile, RedisURLFile, APIKeysFile *File
 
-	files struct{ gossipKeys, redisURL, redisCA, apiKeys string }
-	redis string // name of the setting that specifies Redis
+	files     struct{ gossipKeys, redisURL, redisCA, apiKeys string }
+	redisCert RedisCert
+	redis     string // name of the setting that specifies Redis
 }
 
 // RedisSetting returns the name of the setting that specifies Redis. Call it after reading the
@@ -85,11 +86,15 @@ func (o *Server) Table() Table {
 		}},
 		{"Cluster", []*Setting{
 			{Name: "redis-url", Kind: Parsed(&shared.Redis, "URL", parseRedisURL), Secret: true, Field: "cluster.Config.Redis",
-				Usage: "share rooms with other nodes through this Redis, which also stores them: redis://user:password@host:6379/0, rediss:// with TLS, redis://host1,host2,host3 for a Redis Cluster (one host is enough with ?cluster=true), redis+sentinel://host1,host2/mymaster through Sentinels, unix:///run/redis.sock"},
+				Usage: "share rooms with other nodes through this Redis, which also stores them: redis://user:password@host:6379/0, rediss:// with TLS (valkey:// and valkeys:// are the same), redis://host1,host2,host3 for a Redis Cluster (one host is enough with ?cluster=true), redis+sentinel://host1,host2/mymaster through Sentinels, unix:///run/redis.sock"},
 			{Name: "redis-url-file", Kind: Text(&o.files.redisURL, "FILE"), Field: "cluster.Config.Redis",
 				Usage: "file with the redis-url. Reloaded when it changes: new connections use the new user and password; nothing else in the URL may change"},
 			{Name: "redis-ca-file", Kind: Text(&o.files.redisCA, "FILE"), Only: InCluster,
 				Usage: "CA certificates (PEM) for verifying Redis, instead of the system's; for rediss://. Read only at startup"},
+			{Name: "redis-cert-file", Kind: Text(&o.redisCert.CertFile, "FILE"), Only: InCluster, Usage: RedisCertUsage},
+			{Name: "redis-key-file", Kind: Text(&o.redisCert.KeyFile, "FILE"), Only: InCluster, Usage: RedisKeyUsage},
+			{Name: "redis-max-connections", Kind: Count(&shared.MaxRedisConnections, 0), Default: "0", Only: InCluster, Field: "cluster.Config.MaxRedisConnections",
+				Usage: "maximum connections from this node to each Redis server, at least 9; 0 means 14, or 9 if Redis allows at most 100 clients"},
 			{Name: "redis-prefix", Kind: Filled(&shared.Prefix, "TEXT"), Default: "weft:", Only: InCluster, Field: "cluster.Config.Prefix",
 				Usage: "prefix of all keys in Redis; clusters with different prefixes can share a Redis"},
 			{Name: "cluster-id", Kind: Text(&shared.ClusterID, "TEXT"), Only: InCluster, Field: "cluster.Config.ClusterID",

@@ -1,0 +1,73 @@
+package settings
+
+import (
+	"cmp"
+	"crypto/tls"
+	"os"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster"
+)
+
+// RedisCert names the files of a client certificate for Redis.
+type RedisCert struct{ CertFile, KeyFile string }
+
+// The descriptions of its settings.
+const (
+	RedisCertUsage = "client certificate (PEM) to present to Redis; for rediss://. Read again for each new connection"
+	RedisKeyUsage  = "private key (PEM) of the redis-cert-file, unless that file contains it"
+)
+
+// Apply makes connections to Redis present the certificate, if there is one. While the files are
+// unusable, as they are halfway through a renewal, the last good certificate is used.
+func (c RedisCert) Apply(o *redis.UniversalOptions) error {
+	switch {
+	case o == nil || c == RedisCert{}:
+		return nil
+	case c.CertFile == "":
+		return Wrong("redis-key-file", "has no effect without redis-cert-file")
+	}
+	first, err := c.load()
+	if err != nil {
+		return err
+	}
+	var last atomic.Pointer[tls.Certificate]
+	last.Store(first)
+	err = cluster.PresentCertificate(o, func() *tls.Certificate {
+		if isRegular(c.CertFile) && isRegular(cmp.Or(c.KeyFile, c.CertFile)) { // a pipe can be read only once
+			if now, err := c.load(); err == nil {
+				last.Store(now)
+			}
+		}
+		return last.Load()
+	})
+	if err != nil {
+		return Wrong("redis-cert-file", "%w", err)
+	}
+	return nil
+}
+
+func (c RedisCert) load() (*tls.Certificate, error) {
+	cert, err := (&File{Path: c.CertFile}).Read()
+	if err != nil {
+		return nil, Wrong("redis-cert-file", "the file %w", err)
+	}
+	key := cert
+	if c.KeyFile != "" {
+		if key, err = (&File{Path: c.KeyFile}).Read(); err != nil {
+			return nil, Wrong("redis-key-file", "the file %w", err)
+		}
+	}
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil {
+		return nil, Wrong("redis-cert-file", "must be a certificate in PEM, with its unencrypted key in the same file or in redis-key-file: %w", err)
+	}
+	return &pair, nil
+}
+
+func isRegular(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}
