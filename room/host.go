@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/usertext"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -122,6 +123,9 @@ type Write struct {
 // NewWrite returns the request for a write. The error wraps [ErrBadPatch] if the patches are
 // malformed or exceed the limits.
 func NewWrite(w Write, limits protocol.Limits) (*Request, error) {
+	if err := usertext.CheckUTF8(w.Patches); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBadPatch, err)
+	}
 	if _, err := ParsePatches(w.Patches, limits); err != nil {
 		return nil, err
 	}
@@ -163,6 +167,9 @@ func digest(texts ...string) string {
 
 // NewSay returns a request to broadcast an event.
 func NewSay(event json.RawMessage) (*Request, error) {
+	if err := usertext.CheckUTF8(event); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBadPatch, err)
+	}
 	if !json.Valid(event) {
 		return nil, fmt.Errorf("%w: this is not JSON", ErrBadPatch)
 	}

@@ -24,7 +24,8 @@ func TestImportsNoNetworkPackages(t *testing.T) {
 	}
 	for _, dep := range deps {
 		switch {
-		case dep == "github.com/weftsync/weft/internal/pieces", dep == "github.com/weftsync/weft/internal/jsonequal": // they only compute
+		case dep == "github.com/weftsync/weft/internal/pieces", dep == "github.com/weftsync/weft/internal/jsonequal",
+			dep == "github.com/weftsync/weft/internal/usertext": // they only compute
 		case dep == "net", strings.HasPrefix(dep, "net/"),
 			strings.Contains(dep, "redis"), strings.Contains(dep, "gobwas"), strings.Contains(dep, "prometheus"),
 			strings.HasPrefix(dep, "github.com/weftsync/weft/") && !strings.HasPrefix(dep, "github.com/weftsync/weft/room"):

@@ -3,6 +3,7 @@ package room
 import (
 	"encoding/json"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -29,7 +30,7 @@ func (s *State) introduce(to []string, others ...*session) {
 	for i, x := range others {
 		b = append(append(comma(b, i == 0), `{"clientId":`...), x.client.quoted...)
 		b = append(b, `,"metadata":`...)
-		if json.Valid(x.grant.Metadata) { // the application may have supplied anything
+		if json.Valid(x.grant.Metadata) && utf8.Valid(x.grant.Metadata) { // the application may have supplied anything
 			b = append(b, x.grant.Metadata...)
 		} else {
 			b = append(b, "null"...)

@@ -1,7 +1,6 @@
 package room
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,15 +11,17 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/usertext"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // ErrBadSnapshot is wrapped by the errors of [ParseSnapshot].
 var ErrBadSnapshot = errors.New("unreadable snapshot")
 
-// ParseSnapshot parses a snapshot's JSON. It does not retain data, and it ignores unknown members.
-// If the timestamp is missing or a value has the wrong type, the error wraps [ErrBadSnapshot] and
-// includes the byte offset.
+// ParseSnapshot parses a snapshot's JSON, in UTF-8 or UTF-16, with or without a byte order mark. It
+// does not retain data, and it ignores unknown members. If data has other bytes, the timestamp is
+// missing or a value has the wrong type, the error wraps [ErrBadSnapshot] and includes the line and
+// the byte offset.
 func ParseSnapshot(data []byte) (*Snapshot, error) {
 	l := &loader{doc: newDocument()}
 	if err := l.load(data, l.snapshot); err != nil {
@@ -61,9 +62,7 @@ func (p *PageParser) Snapshot(timestamp int64, forgotten ...Forgotten) (s *Snaps
 }
 
 // newDecoder returns a decoder as lenient as the message parser; see [protocol.Parser].
-func newDecoder(text []byte) *jsontext.Decoder {
-	return jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-}
+func newDecoder(text []byte) *jsontext.Decoder { return usertext.NewJSONDecoder(text) }
 
 type loader struct {
 	data []byte
@@ -74,20 +73,24 @@ type loader struct {
 	writtenUpto int64            // from the last Written entry read
 }
 
-// load parses data into the document.
+// load parses data into the document. All stored text enters a room here, so this is what keeps
+// bytes that are not UTF-8 out of text frames, for which a browser would close the socket.
 func (l *loader) load(data []byte, read func() error) error {
-	l.data, l.dec = data, newDecoder(data)
-	err := read()
-	if err == nil {
+	text, err := usertext.Decode(data)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrBadSnapshot, err)
+	}
+	l.data, l.dec = text, newDecoder(text)
+	if err = read(); err == nil {
 		switch _, end := l.dec.ReadToken(); {
 		case end == nil:
 			err = errors.New("text after the snapshot")
 		case !errors.Is(end, io.EOF):
-			err = reason(end)
+			err = end
 		}
 	}
 	if err != nil {
-		err = fmt.Errorf("%w: at byte %d: %w", ErrBadSnapshot, l.dec.InputOffset(), err)
+		err = fmt.Errorf("%w: %w", ErrBadSnapshot, usertext.JSONError(data, text, l.dec, err))
 	}
 	l.data, l.dec = nil, nil
 	return err
@@ -131,28 +134,16 @@ func (l *loader) member(name []byte) error {
 	}
 }
 
-// reason strips document text from a syntax error, because the error will be logged.
-func reason(err error) error {
-	var syntax *jsontext.SyntacticError
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
-		return errors.New("the text ends too early")
-	}
-	if errors.As(err, &syntax) {
-		return errors.New("this is not JSON")
-	}
-	return err
-}
-
 // object reads an object, calling each to read every member's value.
 func (l *loader) object(what string, each func(name []byte) error) error {
 	if l.dec.PeekKind() != '{' {
 		if _, err := l.dec.ReadToken(); err != nil {
-			return reason(err)
+			return err
 		}
 		return fmt.Errorf("%s is not an object", what)
 	}
 	if _, err := l.dec.ReadToken(); err != nil {
-		return reason(err)
+		return err
 	}
 	for l.dec.PeekKind() != '}' {
 		name, err := l.value()
@@ -160,7 +151,7 @@ func (l *loader) object(what string, each func(name []byte) error) error {
 			return err
 		}
 		if err := each(protocol.Canonical(name)); err != nil {
-			return reason(err)
+			return err
 		}
 	}
 	_, err := l.dec.ReadToken()
@@ -170,7 +161,7 @@ func (l *loader) object(what string, each func(name []byte) error) error {
 func (l *loader) value() ([]byte, error) {
 	v, err := l.dec.ReadValue()
 	if err != nil {
-		return nil, reason(err)
+		return nil, err
 	}
 	end := int(l.dec.InputOffset())
 	return l.data[end-len(v) : end], nil
@@ -237,7 +228,7 @@ func (l *loader) timestamps(key []byte) error {
 func (l *loader) timestamp() (int64, error) {
 	if l.dec.PeekKind() != '0' {
 		if _, err := l.dec.ReadToken(); err != nil {
-			return 0, reason(err)
+			return 0, err
 		}
 		return 0, errors.New("a timestamp is not a number")
 	}
@@ -309,16 +300,16 @@ func (l *loader) pairs(what, one string, each func(a, b int64)) error {
 func (l *loader) list(what string, each func() error) error {
 	if l.dec.PeekKind() != '[' {
 		if _, err := l.dec.ReadToken(); err != nil {
-			return reason(err)
+			return err
 		}
 		return fmt.Errorf("%s is not a list", what)
 	}
 	if _, err := l.dec.ReadToken(); err != nil {
-		return reason(err)
+		return err
 	}
 	for l.dec.PeekKind() != ']' {
 		if err := each(); err != nil {
-			return reason(err)
+			return err
 		}
 	}
 	_, err := l.dec.ReadToken()

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/room"
 )
 
@@ -249,7 +250,7 @@ func (f *File) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s cannot be read: %w", path, err)
 		}
-		s, err := room.ParseSnapshot(text)
+		s, err := roomfile.ParseStored(text)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}

@@ -184,6 +184,7 @@ func TestFileRefusesBadFiles(t *testing.T) {
 		"empty": "", "blank": " \n", "null": "null", "half": `{"timestamp":1,"state":{"secret`, "list": "[]",
 		"twice": text(1) + text(2), "no timestamp": `{"state":{},"timestamps":{}}`, "zeros": strings.Repeat("\x00", 4096),
 		"wrong": `{"timestamp":1,"state":{"secret":"secret"},"timestamps":{}}`, "binary": "\x1f\x8b\x08secret",
+		"not UTF-8": "{\"timestamp\":1,\"state\":{\"secret\xe9\":{}}}", "no state": `{"timestamp":1,"documentPatches":[{"secret":{}}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/room"
 )
 
@@ -38,6 +39,25 @@ func OpenFolder(dir string) (*Folder, error) {
 		return nil, errors.Join(fmt.Errorf("the folder %q cannot be read: %w", dir, err), f.Close())
 	}
 	return f, nil
+}
+
+// OpenRoomFile opens a view of one room's file, which takes no lock. The room has the id that
+// [OpenFolder] would give it, and the name's ".json" may be in any case.
+func OpenRoomFile(path string) (*Folder, error) {
+	dir, name := filepath.Split(path)
+	ext := filepath.Ext(name)
+	id, ok := strings.TrimSuffix(name, ext), strings.EqualFold(ext, extension)
+	if _, err := os.Stat(filepath.Join(dir, lockName)); err == nil && ext == extension {
+		id, ok = roomOf(filepath.Clean(dir), name)
+	}
+	if !ok || id == "" {
+		return nil, fmt.Errorf("the file %q does not name a room: a room's file is called ID%s", path, extension)
+	}
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return nil, fmt.Errorf("the file %q cannot be read: %w", path, err)
+	}
+	return &Folder{dir: filepath.Dir(target), files: map[string]string{id: filepath.Base(target)}}, nil
 }
 
 func (f *Folder) open() error {
@@ -124,15 +144,20 @@ func (f *Folder) NotAllSaved() bool { return f.unsettled }
 // Load reads a room. It returns nil, nil if the room does not exist or was deleted. Errors name the
 // file and are the same as for [File.Load].
 func (f *Folder) Load(ctx context.Context, id string) (*room.Snapshot, error) {
-	s, err := f.LoadStored(ctx, id)
+	s, err := f.load(ctx, id, roomfile.ParseStored)
 	if s != nil && s.Deleted() {
 		return nil, nil
 	}
 	return s, err
 }
 
-// LoadStored is like Load, but also returns what is kept of a deleted room.
+// LoadStored is like Load, but also returns what is kept of a deleted room. It is for copying
+// rooms, and so refuses every file without a document.
 func (f *Folder) LoadStored(ctx context.Context, id string) (*room.Snapshot, error) {
+	return f.load(ctx, id, roomfile.Parse)
+}
+
+func (f *Folder) load(ctx context.Context, id string, parse func([]byte) (*room.Snapshot, error)) (*room.Snapshot, error) {
 	name, ok := f.files[id]
 	switch {
 	case ok:
@@ -148,7 +173,7 @@ func (f *Folder) LoadStored(ctx context.Context, id string) (*room.Snapshot, err
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be read: %w", path, err)
 	}
-	s, err := room.ParseSnapshot(text)
+	s, err := parse(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -82,7 +82,7 @@ func TestBrokenFiles(t *testing.T) {
 	}
 	for file, want := range map[string]string{
 		"": "is empty", "# nothing\n": "is empty", "a: b": "line 1: this is not a YAML list", "hello": "line 1",
-		good + "  - [": "line 3: this is not YAML", good + "---\n" + good: "more than one",
+		good + "  - [": "is not YAML: line 4", good + "---\n" + good: "more than one",
 		good + "- id: b\n": "line 4: key 2 (b): it has no sha256", good + "- b\n": "line 4: key 2: it is not a mapping",
 		good + "- id: b\n  sha256: 12\n":                      "line 5: key 2 (b): sha256 is not 64",
 		good + "  room: [x]\n":                                `line 4: key 1 (a): unknown field "room"`,

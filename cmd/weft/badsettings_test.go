@@ -75,7 +75,7 @@ func TestBadSettings(t *testing.T) {
 		{name: "choice", args: []string{"serve", "--store", "tape"}, want: []string{`store: "tape" is not one of file, memory`}},
 		{name: "log level", args: []string{"serve"}, env: map[string]string{"WEFT_LOG_LEVEL": "loud"}, want: []string{"log-level: ", "debug, info, warn, error", "WEFT_LOG_LEVEL"}},
 		{name: "switch", args: []string{"serve", "--dev=maybe"}, want: []string{`dev: "maybe" is not true or false`}},
-		{name: "switch by variable", args: []string{"serve"}, env: map[string]string{"WEFT_PPROF": "on"}, want: []string{"pprof: ", "WEFT_PPROF"}},
+		{name: "switch by variable", args: []string{"serve"}, env: map[string]string{"WEFT_PPROF": "sometimes"}, want: []string{"pprof: ", "WEFT_PPROF"}},
 		{name: "origin", args: []string{"serve", "--allowed-origins", "https://a.example,b.example"}, want: []string{"allowed-origins: ", "origin"}},
 		{name: "origin with a path", args: []string{"serve", "--allowed-origins", "https://a.example/"}, want: []string{"allowed-origins: "}},
 		{name: "any origin", args: []string{"serve", "--allowed-origins", "*"}, want: []string{"allowed-origins: "}},

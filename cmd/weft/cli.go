@@ -43,6 +43,7 @@ type command struct {
 	args        string         // positional arguments, for the help text
 	table       settings.Table // the command's settings
 	inFile      settings.Table // settings allowed in a config file; nil if it reads no file
+	logs        bool           // it puts the warnings about its settings in its log
 	run         func(context.Context, settings.Sources) error
 }
 
@@ -96,6 +97,11 @@ func (p *program) dispatch(ctx context.Context, args []string, commands []comman
 		err := c.run(ctx, settings.Sources{Command: "weft " + c.name, Args: args[len(words):], Env: p.env, InFile: c.inFile})
 		if errors.Is(err, settings.ErrHelp) {
 			return c.help(p.stdout)
+		}
+		if !c.logs {
+			for _, text := range c.table.Warnings() {
+				fmt.Fprintf(p.stderr, "weft: warning: %s\n", text)
+			}
 		}
 		return err
 	}

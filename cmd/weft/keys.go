@@ -22,7 +22,7 @@ func (p *program) keysNew() command {
 	table := settings.Table{{Settings: []*settings.Setting{
 		{Name: "id", FlagOnly: true, Kind: settings.Text(&id, "NAME"), Usage: "name of the key in the log; defaults to key- followed by the time"},
 		{Name: "scopes", FlagOnly: true, Kind: settings.List(&scopes, "SCOPE,…"), Default: "rooms:read,rooms:write,sessions", Usage: "scopes to grant: " + strings.Join(apikeys.Scopes, ", ")},
-		{Name: "rooms", FlagOnly: true, Kind: settings.List(&rooms, "GLOB,…"), Usage: "rooms that the key may access, such as team-*, where * does not match a slash; defaults to all"},
+		{Name: "rooms", FlagOnly: true, Kind: settings.Patterns(&rooms, "GLOB,…"), Usage: "rooms that the key may access, such as team-*, where * does not match a slash; defaults to all"},
 		{Name: "ttl", FlagOnly: true, Kind: settings.Duration(&ttl, 0), Default: "0s", Usage: "how long the key is valid; 0s means forever"},
 	}}}
 	return command{name: "keys new", usage: "create a key for the HTTP API, and its entry for the server's api-keys-file", table: table, run: func(_ context.Context, from settings.Sources) error {

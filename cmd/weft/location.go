@@ -29,7 +29,7 @@ type server struct{ client.Client }
 
 func (s *server) group() settings.Group {
 	return settings.Group{Heading: "Server", Settings: []*settings.Setting{
-		{Name: "api-url", Kind: settings.Filled(&s.URL, "URL"), Secret: true, Default: "http://127.0.0.1:9090",
+		{Name: "api-url", Kind: settings.HTTPURL(&s.URL), Secret: true, Default: "http://127.0.0.1:9090",
 			Usage: "API URL of any node (each answers for all rooms): its admin address or its --api-listen"},
 		{Name: "api-key", Kind: settings.Text(&s.Key, "KEY"), Secret: true,
 			Usage: "API key, if the server requires one. Other users of the machine can see flags, so prefer the variable"},

@@ -7,10 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -157,28 +155,6 @@ func ago(at *time.Time) string {
 		return "unknown"
 	}
 	return humanize.Time(*at)
-}
-
-// maxInput is the size limit for a file sent to a server.
-const maxInput = 2 << 30
-
-// readInput reads a file, or standard input if name is "-".
-func readInput(name string) ([]byte, error) {
-	if name == "" {
-		return nil, settings.Wrong("file", "is required: --file FILE, or --file - for standard input")
-	}
-	if name != "-" {
-		text, err := settings.ReadFile(name, maxInput)
-		if err != nil {
-			return nil, fmt.Errorf("the file %s %w", printable(name), err)
-		}
-		return text, nil
-	}
-	text, err := io.ReadAll(io.LimitReader(os.Stdin, maxInput))
-	if err != nil {
-		return nil, fmt.Errorf("standard input cannot be read: %w", err)
-	}
-	return text, nil
 }
 
 // follow prints an event stream until the stream or ctx ends. Each event is printed raw with

@@ -14,6 +14,7 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
+	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/room"
 )
 
@@ -218,7 +219,7 @@ func (p *program) restore() command {
 		}
 		s, err := readDocument(text)
 		if err != nil {
-			return fmt.Errorf("the file is not a valid room document: %w", err)
+			return fmt.Errorf("%s is not a valid room document: %w", inputName(file), withField(err))
 		}
 		at, close, err := to.rooms(ctx, dryRun, p.stderr)
 		if err != nil {
@@ -244,11 +245,7 @@ func (p *program) restore() command {
 // readDocument parses a file to restore from. It rejects a file without a document, or that of a
 // deleted room, which would delete everything.
 func readDocument(text []byte) (*room.Snapshot, error) {
-	var has struct{ State *json.RawMessage }
-	if json.Unmarshal(text, &has) == nil && has.State == nil {
-		return nil, errors.New(`there is no member "state"`)
-	}
-	s, err := room.ParseSnapshot(text)
+	s, err := roomfile.Parse(text)
 	if err == nil && (s.Deleted() || s.OnlyBans()) {
 		return nil, errors.New("its room was deleted or never existed: use an earlier export")
 	}

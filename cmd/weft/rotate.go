@@ -81,6 +81,9 @@ func (f *rotating) look(log *slog.Logger) {
 	if err == nil {
 		f.Content, f.trouble = content, ""
 		log.Info("a secrets file has changed: its new content is now in use", "setting", f.Setting.Name)
+		for _, text := range f.Setting.Warnings() {
+			log.Warn(text)
+		}
 		return
 	}
 	if f.trouble != err.Error() {

@@ -25,7 +25,7 @@ import (
 func (p *program) serve() command {
 	o := new(settings.Server)
 	table := o.Table()
-	return command{name: "serve", usage: "serve rooms to browsers", table: table, inFile: table, run: func(ctx context.Context, from settings.Sources) error {
+	return command{name: "serve", usage: "serve rooms to browsers", table: table, inFile: table, logs: true, run: func(ctx context.Context, from settings.Sources) error {
 		if err := first(o.Read(table, from)); err != nil {
 			return err
 		}
@@ -62,7 +62,7 @@ func serve(ctx context.Context, o *settings.Server, table settings.Table, log *s
 	defer telemetry.end()
 	o.Rooms.Spans, o.Cluster.Spans = telemetry.spans, telemetry.spans
 	var h health
-	for _, text := range weaknesses(o) {
+	for _, text := range append(table.Warnings(), weaknesses(o)...) {
 		log.Warn(text)
 	}
 	backend := new(api)

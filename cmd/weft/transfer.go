@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -67,28 +69,49 @@ func (p *program) imports() command {
 			Usage: "resume an interrupted import: rooms already imported from their files count as done, even if edited since. With --if-exists restore, every room that differs from its file is restored"},
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}}}, to.groups()...)
-	return command{name: "import", args: "FOLDER", usage: "import an export, or a data folder written by Weft or the published server", table: table, run: func(ctx context.Context, sources settings.Sources) (err error) {
-		dirs, problems := table.Read(sources)
+	return command{name: "import", args: "FOLDER|FILE…", usage: "import an export, a data folder written by Weft or the published server, or files of single rooms", table: table, run: func(ctx context.Context, sources settings.Sources) (err error) {
+		paths, problems := table.Read(sources)
 		if err := cmp.Or(first(problems), to.check()); err != nil {
 			return err
 		}
-		if len(dirs) != 1 {
-			return settings.Misused("a folder is required: weft import FOLDER")
+		if len(paths) == 0 {
+			return settings.Misused("a folder is required: weft import FOLDER, or weft import ROOM.json for one room")
 		}
 		o.IfExists = transfer.IfExists(ifExists)
-		from, closeSource, err := openSource(dirs[0], p.stderr)
-		if err != nil {
-			return err
+		var all []transfer.Source
+		for _, path := range paths {
+			from, closeSource, wrong := openImport(path, p.stderr)
+			if wrong != nil {
+				return wrong
+			}
+			defer func() { err = also(err, closeSource()) }()
+			all = append(all, from)
 		}
-		defer func() { err = also(err, closeSource()) }()
 		rooms, close, err := to.rooms(ctx, o.DryRun, p.stderr)
 		if err != nil {
 			return err
 		}
 		defer func() { err = also(err, close()) }()
 		t := p.newTally(asJSON, o.DryRun)
-		return t.end(t.job().Import(ctx, from, rooms, o))
+		for _, from := range all {
+			if err := t.job().Import(ctx, from, rooms, o); err != nil {
+				return t.end(err)
+			}
+		}
+		return t.end(nil)
 	}}
+}
+
+// openImport opens a folder of rooms, or the file of one room.
+func openImport(path string, stderr io.Writer) (from transfer.Source, close func() error, err error) {
+	if info, err := os.Stat(path); err != nil || info.IsDir() {
+		return openSource(path, stderr)
+	}
+	file, err := store.OpenRoomFile(path)
+	if err != nil {
+		return from, nil, err
+	}
+	return transfer.FromFile(file), file.Close, nil
 }
 
 func jsonSwitch(to *bool, usage string) *settings.Setting {
@@ -123,7 +146,7 @@ func (p *program) newTally(asJSON, dryRun bool) *tally {
 func (t *tally) job() *transfer.Job {
 	return &transfer.Job{
 		Each: t.each, Trouble: t.trouble, Hopeless: hopeless,
-		Revocations: func(n int, result transfer.Result) { t.revocations, t.revoked = n, result },
+		Revocations: func(n int, result transfer.Result) { t.revocations, t.revoked = t.revocations+n, result },
 	}
 }
 
@@ -138,7 +161,7 @@ func (t *tally) each(id string, result transfer.Result, err error) {
 	one := outcome{Room: id, Result: result}
 	if err != nil {
 		t.progress.clear()
-		one.Error = oneLine(err)
+		one.Error = oneLine(withField(err))
 		fmt.Fprintf(t.p.stderr, "weft: room %q: %s\n", settings.Truncate(id, maxErrorShown), one.Error)
 	}
 	if t.asJSON || t.dryRun {

@@ -14,11 +14,13 @@ import (
 
 const utf8Mark = "\xef\xbb\xbf"
 
-// An Error says where and why data is not text. It quotes none of the text.
+// An Error says where and why data cannot be read. Its message quotes none of the text.
 type Error struct {
 	Line, Column int    // from 1; the column counts characters
 	Offset       int    // of the faulty byte in the data as it was saved, from 0
 	Cause        string // what is wrong, and what to do about it
+	// Field is the JSON Pointer of the faulty value, if known. It is content, so Error leaves it out.
+	Field string
 }
 
 func (e *Error) Error() string {
@@ -41,6 +43,16 @@ func Decode(data []byte) ([]byte, error) {
 	}
 	at := validPrefix(text)
 	return nil, errorAfter(text[:at], len(data)-len(text)+at, likelyCause(text, at))
+}
+
+// CheckUTF8 returns an [*Error] unless text is UTF-8 as it stands. It is for text that programs
+// wrote, which is passed on without decoding.
+func CheckUTF8(text []byte) error {
+	if utf8.Valid(text) {
+		return nil
+	}
+	at := validPrefix(text)
+	return errorAfter(text[:at], at, likelyCause(text, at))
 }
 
 // ReadFile reads and decodes a file. Its errors name the file.
@@ -122,6 +134,18 @@ func decodeUTF16(data []byte, order binary.ByteOrder) ([]byte, error) {
 		text = utf8.AppendRune(text, r)
 	}
 	return trimMarks(text), nil
+}
+
+// savedLength returns how many bytes of data a part of its decoded text came from.
+func savedLength(data, part []byte) int {
+	if utf16Order(data) == nil {
+		return len(part)
+	}
+	units := 0
+	for _, r := range string(part) {
+		units += utf16.RuneLen(r)
+	}
+	return 2 * units
 }
 
 // validPrefix returns the number of bytes before the first that is not UTF-8.

@@ -2,6 +2,7 @@ package usertext
 
 import (
 	"encoding/binary"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -64,5 +65,29 @@ func TestReadFileNamesTheFile(t *testing.T) {
 	}
 	if _, err := ReadFile(path); err == nil || !strings.HasPrefix(err.Error(), path+": line 1") {
 		t.Error(err)
+	}
+}
+
+func TestJSONErrorsHaveLineAndField(t *testing.T) {
+	_, err := DecodeJSON([]byte(inUTF16("\ufeff{\n\"é\":[1,x]}", binary.LittleEndian)))
+	want := Error{Line: 2, Column: 8, Offset: 20, Cause: "this is not JSON", Field: "/é/1"}
+	if got, ok := errors.AsType[*Error](err); !ok || *got != want {
+		t.Errorf("%#v", err)
+	}
+}
+
+func TestIsPlaceholder(t *testing.T) {
+	for want, texts := range map[bool][]string{
+		true: {
+			"${SECRET}", "${SECRET:-change-me}", `"${secret}"`, "$JWT_SECRET\r", "$(JWT_SECRET)", "$(cat /run/secret)", "%JWT_SECRET%",
+			"$env:JWT_SECRET", "{{ .Values.secret }}", "${{ secrets.JWT }}", "<your-secret-here>", "redis://:${PASSWORD}@h", "https://${HOST}/a",
+		},
+		false: {"", "$", "$2a$10$N9qo8uLOickgx2ZMRZoMye", "$k3JmV0ZtS2VjcmV0", "pa$$word-${A}", "%k3JmV0Zt%", "redis://:$ECRET@h", "redis://:a$(b)c@h"},
+	} {
+		for _, text := range texts {
+			if IsPlaceholder(text) != want {
+				t.Errorf("%q: %v", text, !want)
+			}
+		}
 	}
 }

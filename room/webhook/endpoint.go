@@ -1,19 +1,16 @@
 package webhook
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"net/url"
 	"path"
 	"slices"
 	"strings"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/weftsync/weft/room"
 )
@@ -61,21 +58,38 @@ const minSecret, maxSecret = 24, 64
 
 // Validate checks the endpoint. The error never contains the secret.
 func (e *Endpoint) Validate() error {
-	u, err := url.Parse(e.URL)
-	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
-		return errors.New("url must begin with https:// or http://")
-	}
-	if err := CheckSecret(e.Secret); err != nil {
-		return fmt.Errorf("secret %w", err)
-	}
-	for _, pattern := range e.Events {
-		if !slices.ContainsFunc(Kinds, func(k room.NoticeKind) bool { return anyMatches([]string{pattern}, string(k)) }) {
-			return fmt.Errorf("events has %q, which is not a known event", pattern)
+	for _, field := range endpointFields {
+		if err := e.check(field); err != nil {
+			return err
 		}
 	}
-	for _, pattern := range e.Rooms {
-		if _, err := path.Match(pattern, ""); err != nil {
-			return fmt.Errorf("rooms has %q, which is not a valid pattern", pattern)
+	return nil
+}
+
+// endpointFields are the fields of an endpoint in a file. The first two are required.
+var endpointFields = []string{"url", "secret", "events", "rooms"}
+
+func (e *Endpoint) check(field string) error {
+	switch field {
+	case "url":
+		if u, err := url.Parse(e.URL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
+			return errors.New("url must begin with https:// or http://")
+		}
+	case "secret":
+		if err := CheckSecret(e.Secret); err != nil {
+			return fmt.Errorf("secret %w", err)
+		}
+	case "events":
+		for _, pattern := range e.Events {
+			if !slices.ContainsFunc(Kinds, func(k room.NoticeKind) bool { return anyMatches([]string{pattern}, string(k)) }) {
+				return fmt.Errorf("events has %q, which is not a known event", pattern)
+			}
+		}
+	case "rooms":
+		for _, pattern := range e.Rooms {
+			if _, err := path.Match(pattern, ""); err != nil {
+				return fmt.Errorf("rooms has %q, which is not a valid pattern", pattern)
+			}
 		}
 	}
 	return nil
@@ -106,27 +120,4 @@ func checkOne(secret string) error {
 		return fmt.Errorf("does not have %d to %d bytes in base64; make one with: echo whsec_$(openssl rand -base64 32)", minSecret, maxSecret)
 	}
 	return nil
-}
-
-// ParseEndpoints reads a YAML list of endpoints. The error completes the sentence "the file …" and
-// never contains a secret.
-func ParseEndpoints(text []byte) ([]Endpoint, error) {
-	d := yaml.NewDecoder(bytes.NewReader(text))
-	d.KnownFields(true)
-	var list []Endpoint
-	if err := d.Decode(&list); err != nil && !errors.Is(err, io.EOF) {
-		return nil, errors.New("is not a YAML list of {url, secret, events, rooms}")
-	}
-	names := map[string]bool{}
-	for i := range list {
-		if err := list[i].Validate(); err != nil {
-			return nil, fmt.Errorf("has an error in endpoint %d: %w", i+1, err)
-		}
-		name := list[i].Name()
-		if names[name] {
-			return nil, fmt.Errorf("has two endpoints that differ at most by credentials and query: %s", name)
-		}
-		names[name] = true
-	}
-	return list, nil
 }

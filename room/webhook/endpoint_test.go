@@ -22,7 +22,7 @@ func TestEndpointsAreChecked(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"url: https://a.example":   "is not a YAML list",
-		"- uri: https://a.example": "is not a YAML list",
+		"- uri: https://a.example": `line 1: endpoint 1: unknown field "uri"`,
 		good + good:                "has two endpoints",
 		strings.ReplaceAll(good, "https://u", "ftp://u"): "url must begin with",
 		strings.ReplaceAll(good, "whsec_", ""):           "secret does not begin with whsec_",

@@ -10,6 +10,9 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/yamlfile"
 )
 
 const configName = "config"
@@ -29,114 +32,105 @@ const maxConfigFile = 1 << 20
 // readFile reads a YAML config file: a mapping from flag names to values in flag syntax. A list may
 // also be a YAML list. The errors complete the sentence "the file …".
 func readFile(path string, known Table) (map[string]fileValue, []error) {
-	text, err := ReadFile(path, maxConfigFile)
+	text, err := ReadBytes(path, maxConfigFile)
 	if err != nil {
 		return nil, []error{err}
 	}
-	decoder := yaml.NewDecoder(strings.NewReader(string(text)))
-	var doc yaml.Node
-	switch err := decoder.Decode(&doc); {
-	case errors.Is(err, io.EOF):
-		return nil, nil // nothing but comments
+	var names []string
+	for _, s := range known.All() {
+		names = append(names, s.Name)
+	}
+	root, err := yamlfile.Parse(text, names...)
+	switch {
 	case err != nil:
-		return nil, []error{yamlError(err)}
-	}
-	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return nil, []error{errors.New("has more than one YAML document")}
-	}
-	root := doc.Content[0]
-	if root.Kind == yaml.ScalarNode && root.Tag == "!!null" {
-		return nil, nil
-	}
-	if root.Kind != yaml.MappingNode {
-		return nil, []error{errors.New("is not a YAML mapping from settings to values")}
+		return nil, []error{err}
+	case root == nil:
+		return nil, nil // nothing but comments
+	case root.Kind != yaml.MappingNode:
+		return nil, []error{fmt.Errorf("is not a YAML mapping from settings to values: line %d should look like `log-level: info`", root.Line)}
 	}
 	values := map[string]fileValue{}
 	var problems []error
-	for i := 0; i+1 < len(root.Content); i += 2 {
-		key, value := root.Content[i], root.Content[i+1]
-		if _, twice := values[key.Value]; twice {
-			problems = append(problems, fmt.Errorf("line %d: %s appears twice", key.Line, key.Value))
+	for _, f := range yamlfile.Fields(root) {
+		name := settingName(f.Name)
+		s := known.find(name)
+		if s == nil || s.FlagOnly {
+			shown := f.Name
+			if end := strings.IndexAny(shown, ":= "); end >= 0 { // a value follows, which may be a secret
+				shown = shown[:end+1] + "…"
+			}
+			problems = append(problems, fmt.Errorf("line %d: unknown setting %q%s", f.Line, Truncate(shown, maxShown), Suggest("", name, names)))
 			continue
 		}
-		text, err := known.fileText(key, value)
-		if err != nil {
-			problems = append(problems, err)
-			continue
+		text, ok := s.fileText(f.Value)
+		if _, twice := values[name]; twice {
+			problems = append(problems, fmt.Errorf("line %d: %s appears twice", f.Line, name))
+		} else if !ok {
+			problems = append(problems, fmt.Errorf("line %d: %s must have a plain value", f.Line, name))
+		} else {
+			values[name] = fileValue{text, fmt.Sprintf("%s, line %d", path, f.Line)}
 		}
-		values[key.Value] = fileValue{text, fmt.Sprintf("%s, line %d", path, value.Line)}
 	}
 	return values, problems
 }
 
-// fileText is the text of one setting in the file.
-func (t Table) fileText(key, value *yaml.Node) (string, error) {
-	s := t.find(key.Value)
-	if s == nil || s.FlagOnly {
-		var names []string
-		for _, s := range t.All() {
-			names = append(names, s.Name)
-		}
-		return "", fmt.Errorf("line %d: unknown setting %q%s", key.Line, Truncate(key.Value, maxShown), Suggest("", key.Value, names))
-	}
-	text, ok := scalar(value)
-	if !ok && s.Kind.isList {
-		text, ok = list(value)
-	}
-	if !ok {
-		return "", fmt.Errorf("line %d: %s must have a plain value", value.Line, key.Value)
-	}
-	return text, nil
+// settingName returns the name that a key stands for, which may be spelled like the variable.
+func settingName(key string) string {
+	return strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(key, envPrefix)), "_", "-")
 }
 
-// scalar returns a value's literal text, so that 1h, true and 8MiB are parsed by the setting and
+// fileText returns a value's literal text, so that 1h, true and 8MiB are parsed by the setting and
 // not by YAML.
-func scalar(n *yaml.Node) (string, bool) {
-	return n.Value, n.Kind == yaml.ScalarNode && n.Tag != "!!null"
+func (s *Setting) fileText(value *yaml.Node) (text string, ok bool) {
+	if items, ok := yamlfile.Texts(value); ok && s.Kind.isList {
+		return strings.Join(items, ","), true
+	}
+	return yamlfile.Text(value)
 }
 
-func list(n *yaml.Node) (string, bool) {
-	if n.Kind != yaml.SequenceNode {
-		return "", false
-	}
-	var items []string
-	for _, item := range n.Content {
-		text, ok := scalar(item)
-		if !ok {
-			return "", false
-		}
-		items = append(items, text)
-	}
-	return strings.Join(items, ","), true
-}
-
-var yamlLine = regexp.MustCompile(`line \d+`)
-
-// yamlError keeps only the line number of the library's error. The rest may quote the file, which
-// may hold secrets.
-func yamlError(err error) error {
-	if line := yamlLine.FindString(err.Error()); line != "" {
-		return fmt.Errorf("is not YAML: %s", line)
-	}
-	return errors.New("is not YAML")
-}
-
-// ReadFile reads a file of at most limit bytes. Its errors complete the sentence
-// "the file …".
+// ReadFile reads and decodes a text file of at most limit bytes. Its errors complete the sentence
+// "the file …", as do those of the functions below.
 func ReadFile(path string, limit int64) ([]byte, error) {
+	data, err := ReadBytes(path, limit)
+	if err != nil {
+		return nil, err
+	}
+	return decode(data)
+}
+
+var pemBlock = regexp.MustCompile(`(?m)^-----BEGIN `)
+
+func decode(data []byte) ([]byte, error) {
+	text, err := usertext.Decode(data)
+	switch {
+	case err == nil:
+		return text, nil
+	case pemBlock.Match(data): // what stands between PEM blocks is never read, such as names in Latin-1
+		return bytes.ToValidUTF8(bytes.TrimPrefix(data, []byte("\ufeff")), []byte("?")), nil
+	}
+	return nil, fmt.Errorf("is not UTF-8 text: %w", err)
+}
+
+// ReadBytes reads a file of at most limit bytes, for a caller that decodes it.
+func ReadBytes(path string, limit int64) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot be read: %w", rootCause(err))
 	}
 	defer func() { _ = file.Close() }() // it was only read
-	text, err := io.ReadAll(io.LimitReader(file, limit+1))
+	return ReadAll(file, limit)
+}
+
+// ReadAll is [ReadBytes] for a file that is open.
+func ReadAll(file io.Reader, limit int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(file, limit+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("cannot be read: %w", rootCause(err))
-	case int64(len(text)) > limit:
+	case int64(len(data)) > limit:
 		return nil, fmt.Errorf("is larger than %d bytes", limit)
 	}
-	return bytes.TrimPrefix(text, []byte("\ufeff")), nil // some editors write a byte order mark
+	return data, nil
 }
 
 // rootCause returns the innermost error, such as `open x: no such file or directory` without `open

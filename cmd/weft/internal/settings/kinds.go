@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/dustin/go-humanize"
 )
@@ -20,6 +22,7 @@ type Kind struct {
 	isSwitch bool   // needs no value on the command line
 	isList   bool   // may be a list in YAML
 	plain    bool   // not a YAML string, so written without quotes
+	tidies   bool   // ignores whitespace and quotes around the value
 	// set parses and stores a value. Its error completes the sentence "the value …" and does not
 	// quote the value.
 	set func(text string) error
@@ -51,9 +54,35 @@ func Parsed[T any](p *T, metavar string, parse func(string) (T, error)) Kind {
 	}}
 }
 
+// tidied is like Parsed, for values of which surrounding whitespace and quotes cannot be a part.
+// Environment files leave them there.
+func tidied[T any](p *T, metavar string, parse func(string) (T, error)) Kind {
+	k := Parsed(p, metavar, func(text string) (T, error) { return parse(tidy(text)) })
+	k.tidies = true
+	return k
+}
+
+// HTTPURL is the URL of a server. An address such as 127.0.0.1:9090 or :9090 stands for its URL.
+func HTTPURL(p *string) Kind {
+	return tidied(p, "URL", func(text string) (string, error) {
+		switch {
+		case text == "":
+			return "", errors.New("must not be empty")
+		case strings.Contains(text, "://"):
+			return text, nil
+		case text[0] == ':':
+			text = "127.0.0.1" + text
+		}
+		if host, _, _ := strings.Cut(text, "/"); strings.HasSuffix(host, ":443") {
+			return "https://" + text, nil
+		}
+		return "http://" + text, nil
+	})
+}
+
 // Address is a listen address.
 func Address(p *string) Kind {
-	return Parsed(p, "HOST:PORT", func(text string) (string, error) {
+	return tidied(p, "HOST:PORT", func(text string) (string, error) {
 		_, port, err := net.SplitHostPort(text)
 		if err != nil {
 			return "", errors.New("is not an address, such as :8080 or 127.0.0.1:8080")
@@ -70,7 +99,7 @@ func AddressOrNone(p *string) Kind {
 	k := Address(p)
 	set := k.set
 	k.set = func(text string) error {
-		if text == "" {
+		if tidy(text) == "" {
 			*p = ""
 			return nil
 		}
@@ -79,9 +108,12 @@ func AddressOrNone(p *string) Kind {
 	return k
 }
 
-// Choice is one of the given strings.
+// Choice is one of the given strings, which are in lower case, in any case.
 func Choice(p *string, choices ...string) Kind {
-	return Parsed(p, strings.Join(choices, "|"), func(text string) (string, error) {
+	return tidied(p, strings.Join(choices, "|"), func(text string) (string, error) {
+		if text = strings.ToLower(text); text == "warning" { // as most other programs call this level
+			text = "warn"
+		}
 		if !slices.Contains(choices, text) {
 			return "", fmt.Errorf("is not one of %s", strings.Join(choices, ", "))
 		}
@@ -91,12 +123,14 @@ func Choice(p *string, choices ...string) Kind {
 
 // Switch is true when its flag stands alone: --dev.
 func Switch(p *bool) Kind {
-	k := Parsed(p, "", func(text string) (bool, error) {
-		v, err := strconv.ParseBool(text)
-		if err != nil {
-			return false, errors.New("is not true or false")
+	k := tidied(p, "", func(text string) (bool, error) {
+		switch strings.ToLower(text) {
+		case "true", "t", "1", "yes", "on":
+			return true, nil
+		case "false", "f", "0", "no", "off":
+			return false, nil
 		}
-		return v, nil
+		return false, errors.New("is not true or false")
 	})
 	k.isSwitch, k.plain = true, true
 	return k
@@ -104,7 +138,10 @@ func Switch(p *bool) Kind {
 
 // Duration is a duration no shorter than least, in Go's notation or as whole days, such as 30d.
 func Duration(p *time.Duration, least time.Duration) Kind {
-	return Parsed(p, "DURATION", func(text string) (time.Duration, error) {
+	return tidied(p, "DURATION", func(text string) (time.Duration, error) {
+		text = durationPart.ReplaceAllStringFunc(text, func(part string) string {
+			return strings.ToLower(strings.ReplaceAll(part, " ", ""))
+		})
 		v, err := time.ParseDuration(text)
 		if number, ok := strings.CutSuffix(text, "d"); ok {
 			var days uint64
@@ -120,6 +157,10 @@ func Duration(p *time.Duration, least time.Duration) Kind {
 		return v, nil
 	})
 }
+
+// durationPart matches the units that may have spaces around them, or capitals. M is left out,
+// because it may mean months.
+var durationPart = regexp.MustCompile(` *((?i:ms|s|h|d)|m) *`)
 
 // shortest is the minimum for durations where zero makes no sense.
 const shortest = time.Millisecond
@@ -141,7 +182,7 @@ func ShortDuration(d time.Duration) string {
 
 // Size is a number of bytes, least or more.
 func Size(p *int, least int) Kind {
-	return Parsed(p, "BYTES", func(text string) (int, error) {
+	return tidied(p, "BYTES", func(text string) (int, error) {
 		v, err := humanize.ParseBytes(text)
 		if err != nil || strings.Contains(text, ",") { // the library drops commas: 1,5MB would be 15 MB
 			return 0, errors.New("is not a number of bytes, such as 8388608, 8MiB or 32MB")
@@ -158,7 +199,7 @@ func SizeOrNone(p *int, least int) Kind {
 	k := Size(p, least)
 	set := k.set
 	k.set = func(text string) error {
-		if text == "" {
+		if tidy(text) == "" {
 			*p = 0
 			return nil
 		}
@@ -174,7 +215,7 @@ func shortSize(n int) string {
 
 // Count is a whole number, least or more.
 func Count(p *int, least int) Kind {
-	k := Parsed(p, "N", func(text string) (int, error) {
+	k := tidied(p, "N", func(text string) (int, error) {
 		v, err := strconv.ParseInt(text, 10, 0)
 		if err != nil {
 			return 0, errors.New("is not a whole number")
@@ -190,7 +231,7 @@ func Count(p *int, least int) Kind {
 
 // Number is a number above 0.
 func Number(p *float64) Kind {
-	return Parsed(p, "NUMBER", func(text string) (float64, error) {
+	return tidied(p, "NUMBER", func(text string) (float64, error) {
 		v, err := strconv.ParseFloat(text, 64)
 		if err != nil || v <= 0 || math.IsInf(v, 0) || math.IsNaN(v) {
 			return 0, errors.New("is not a number above 0")
@@ -212,12 +253,16 @@ func JSON(p *json.RawMessage) Kind {
 	})
 }
 
-// List is a comma-separated list. Surrounding whitespace and empty items are ignored.
+// List is a list of words, separated by commas, semicolons or whitespace, or written as in JSON.
+// Quotes and empty items are ignored.
 func List(p *[]string, metavar string) Kind {
-	k := Parsed(p, metavar, func(text string) ([]string, error) {
-		var items []string
-		for item := range strings.SplitSeq(text, ",") {
-			if item = strings.TrimSpace(item); item != "" {
+	k := tidied(p, metavar, func(text string) (items []string, _ error) {
+		var inJSON []string
+		if strings.HasPrefix(text, "[") && json.Unmarshal([]byte(text), &inJSON) == nil {
+			text = strings.Join(inJSON, ",")
+		}
+		for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }) {
+			if item = tidy(item); item != "" {
 				items = append(items, item)
 			}
 		}
@@ -225,4 +270,17 @@ func List(p *[]string, metavar string) Kind {
 	})
 	k.isList = true
 	return k
+}
+
+// Patterns is a comma-separated list whose items may have any other character. Whitespace around
+// them and empty items are ignored.
+func Patterns(p *[]string, metavar string) Kind {
+	return Parsed(p, metavar, func(text string) (items []string, _ error) {
+		for item := range strings.SplitSeq(text, ",") {
+			if item = strings.TrimSpace(item); item != "" {
+				items = append(items, item)
+			}
+		}
+		return items, nil
+	})
 }

@@ -43,7 +43,7 @@ func (t Table) Read(from Sources) (rest []string, problems []error) {
 		t = append(Table{{Settings: []*Setting{configSetting()}}}, t...)
 	}
 	for _, s := range t.All() {
-		s.text, s.from = s.Default, ""
+		s.text, s.from, s.warnings = s.Default, "", nil
 		if err := s.Kind.set(s.Default); err != nil {
 			panic(fmt.Sprintf("the default of %s %v", s.Name, err))
 		}

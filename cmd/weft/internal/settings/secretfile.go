@@ -3,6 +3,8 @@ package settings
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
@@ -23,8 +25,43 @@ type File struct {
 // maxSecretFile bounds a file of keys or certificates, in bytes.
 const maxSecretFile = 1 << 20
 
-// Read reads the file again. The error completes the sentence "the file …".
-func (f *File) Read() ([]byte, error) { return ReadFile(f.Path, maxSecretFile) }
+// lineFiles are the settings whose files hold one secret per line.
+var lineFiles = []string{secretFileName, "gossip-key-file", "redis-url-file", "webhook-secret-file"}
+
+// emptyMeans says, by setting and field, what an empty list in a YAML file means.
+var emptyMeans = map[string]map[string]string{
+	"api-keys-file": {"rooms": "no room here, though all rooms in the webhooks file; leave it out for all rooms"},
+	"webhooks-file": {
+		"rooms":  "all rooms here, though no room in the API keys file; leave it out for all rooms, or remove the endpoint for none",
+		"events": "all events; leave it out for all events, or remove the endpoint for none",
+	},
+}
+
+// Read reads and decodes the file again, and renews its setting's warnings. The error completes the
+// sentence "the file …".
+func (f *File) Read() ([]byte, error) {
+	content, err := ReadBytes(f.Path, maxSecretFile)
+	if err != nil {
+		return nil, err
+	}
+	name := f.Setting.Name
+	if name == secretFileName && isBinary(content) { // any bytes can sign a token
+		content = bytes.TrimPrefix(content, []byte("\ufeff"))
+	} else if content, err = decode(content); err != nil {
+		return nil, err
+	}
+	var warnings []string
+	if slices.Contains(lineFiles, name) {
+		warnings, err = checkLines(content)
+	} else if meanings := emptyMeans[name]; meanings != nil {
+		warnings = emptyLists(content, meanings)
+	}
+	f.Setting.warnings = nil
+	for _, text := range warnings {
+		f.Setting.warnings = append(f.Setting.warnings, fmt.Sprintf("%q %s", f.Path, text))
+	}
+	return content, err
+}
 
 // Refuse reports a problem with the file as an error of its setting.
 func (f *File) Refuse(why error) error {
@@ -32,17 +69,6 @@ func (f *File) Refuse(why error) error {
 		why = bad.Problem
 	}
 	return f.Setting.refuse(why)
-}
-
-// Lines returns the secrets in a file, one per line. Surrounding whitespace and empty lines are
-// ignored.
-func Lines(content []byte) (lines []string) {
-	for line := range strings.Lines(string(content)) {
-		if line = strings.TrimSpace(line); line != "" {
-			lines = append(lines, line)
-		}
-	}
-	return lines
 }
 
 // Secrets parses a file of shared secrets.
@@ -55,12 +81,19 @@ func Secrets(content []byte) (secrets [][]byte) {
 
 // RedisURL parses a file that holds a Redis URL.
 func RedisURL(content []byte) (*redis.UniversalOptions, error) {
-	return cluster.ParseRedisURL(string(bytes.TrimSpace(content)))
+	if _, err := checkLines(content); err != nil {
+		return nil, err
+	}
+	lines := Lines(content)
+	if len(lines) > 1 {
+		return nil, errors.New("has more than one line besides comments, which begin with # and a space")
+	}
+	return cluster.ParseRedisURL(tidy(strings.Join(lines, "")))
 }
 
 func atLeastOne[T any](lines []T) error {
 	if len(lines) == 0 {
-		return errors.New("is empty or has only blank lines")
+		return errors.New("is empty or has only blank lines and comments")
 	}
 	return nil
 }

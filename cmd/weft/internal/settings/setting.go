@@ -11,9 +11,11 @@ package settings
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/weftsync/weft/internal/usertext"
 	"github.com/weftsync/weft/room"
 )
 
@@ -34,6 +36,8 @@ type Setting struct {
 
 	text string // its value
 	from string // source of the value; empty for the default
+
+	warnings []string // about the value, or the file that it names
 }
 
 // Mode says when a setting applies.
@@ -66,10 +70,26 @@ func envName(name string) string {
 // take sets the value and records its source.
 func (s *Setting) take(text, source string) error {
 	s.text, s.from = text, source
+	if s.Secret && usertext.IsPlaceholder(text) {
+		return s.refuse(fmt.Errorf("%s: %s", unexpanded, s.placesForSecret()))
+	}
 	if err := s.Kind.set(text); err != nil {
 		return s.refuse(err)
 	}
+	s.warnings = s.strayCharacters()
 	return nil
+}
+
+// placesForSecret says how to give a secret without writing it into the settings.
+func (s *Setting) placesForSecret() string {
+	if s.FlagOnly {
+		return "give the value itself"
+	}
+	advice := "set the variable " + s.Env() + " to the value itself"
+	if slices.Contains(lineFiles, s.Name+"-file") {
+		advice += ", or name a file that holds it with " + s.Name + "-file"
+	}
+	return advice
 }
 
 // refuse returns an error that rejects the value. why completes the sentence "the value …".

@@ -61,6 +61,12 @@ func FromFolder(f *store.Folder) Source {
 	return Source{all, revoke.New(all)}
 }
 
+// FromFile returns a source of the room in a view from [store.OpenRoomFile], and of nothing else in
+// the folder around it.
+func FromFile(f *store.Folder) Source {
+	return Source{struct{ room.Exporter }{folder{f, f.Rooms()}}, revoke.New(nil)}
+}
+
 // folder adapts a folder to [room.Exporter] and [revoke.Memos].
 type folder struct {
 	*store.Folder
