@@ -132,6 +132,18 @@ func TestAcceptRefusals(t *testing.T) {
 	}
 }
 
+func TestAcceptClosesOnTextThatIsNotUTF8(t *testing.T) {
+	p := newPlain(t)
+	c := accept(t, p, wsconn.AcceptOptions{Rooms: newLobby(), URL: "/?" + who, Authorizer: authz.Insecure{}})
+	if _, err := c.Ready(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c.OnMessage([]byte("\"Caf\xe9\""))
+	if got := next(t, p.closed); got != "1007 text is not UTF-8" {
+		t.Errorf("closed with %s", got)
+	}
+}
+
 // An authorizer outage is not a refusal: the client may retry.
 func TestAcceptWhileTheAuthorizerIsDown(t *testing.T) {
 	p := newPlain(t)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"unicode/utf8"
 
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -147,11 +148,16 @@ func (c *Connection) Session() room.Session { return c.client.inRoom() }
 
 // OnMessage handles a message. It does not retain text. Messages are buffered until the session is
 // ready; if there are more than 1000, or together they exceed the maximum message size, the socket
-// is closed.
+// is closed. So it is for text that is not UTF-8.
 //
 // If [AcceptOptions.Server] is set, OnMessage instead blocks until the session is ready and there
 // is memory for the message.
 func (c *Connection) OnMessage(text []byte) {
+	if !utf8.Valid(text) { // not every library checks this, and browsers cannot receive such text
+		c.client.greeting.Close(protocol.CloseInvalidText)
+		c.leave(room.CauseClosed)
+		return
+	}
 	turn, ok := c.guest.turn(text)
 	defer turn.Free()
 	if !ok {

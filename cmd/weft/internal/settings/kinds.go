@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/dustin/go-humanize"
 )
@@ -253,15 +252,15 @@ func JSON(p *json.RawMessage) Kind {
 	})
 }
 
-// List is a list of words, separated by commas, semicolons or whitespace, or written as in JSON.
-// Quotes and empty items are ignored.
+// List is a list of words, separated by commas, semicolons or line ends, or written as in JSON.
+// Whitespace and quotes around an item, and empty items, are ignored.
 func List(p *[]string, metavar string) Kind {
 	k := tidied(p, metavar, func(text string) (items []string, _ error) {
 		var inJSON []string
 		if strings.HasPrefix(text, "[") && json.Unmarshal([]byte(text), &inJSON) == nil {
 			text = strings.Join(inJSON, ",")
 		}
-		for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }) {
+		for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ';' || r == '\n' }) {
 			if item = tidy(item); item != "" {
 				items = append(items, item)
 			}

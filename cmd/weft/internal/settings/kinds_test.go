@@ -29,7 +29,7 @@ func TestValuesAsPeopleTypeThem(t *testing.T) {
 	})
 	typed(t, func(p *int) Kind { return Count(p, 0) }, map[string]string{"10\r": "10", "1,000": "refused"})
 	typed(t, func(p *[]string) Kind { return List(p, "") }, map[string]string{
-		"a b;c,,\nd": "[a b c d]", `["a", "b"]`: "[a b]", `"a,b"`: "[a b]", `"a","b"`: "[a b]", "[::1]:1,[::2]:1": "[[::1]:1 [::2]:1]",
+		"a, b;c,,\nd": "[a b c d]", `["a", "b"]`: "[a b]", `"a,b"`: "[a b]", `"a","b"`: "[a b]", "[::1]:1,[::2]:1": "[[::1]:1 [::2]:1]",
 	})
 	typed(t, HTTPURL, map[string]string{
 		"127.0.0.1:9090": "http://127.0.0.1:9090", ":9090": "http://127.0.0.1:9090", "[::1]:9090/": "http://[::1]:9090/",

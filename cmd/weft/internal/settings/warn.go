@@ -2,6 +2,7 @@ package settings
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -26,8 +27,13 @@ func (s *Setting) Warnings() (all []string) {
 	return all
 }
 
-// strayCharacters warns of what an environment file leaves around a value that is used as it is.
+var spaceInItem = regexp.MustCompile(`[^\s,;["']+ +[^\s,;\]"']`)
+
+// strayCharacters warns of characters that count as a part of a value, but were hardly meant to.
 func (s *Setting) strayCharacters() []string {
+	if s.Kind.isList && spaceInItem.MatchString(tidy(s.text)) {
+		return []string{fmt.Sprintf("an item has a space in it: separate items with commas (from %s)", s.from)}
+	}
 	if s.Kind.tidies || s.FlagOnly || s.Name == secretName || tidy(s.text) == s.text { // jwtauth warns of its secret
 		return nil
 	}
