@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"os"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -53,19 +52,6 @@ func CheckUTF8(text []byte) error {
 	}
 	at := validPrefix(text)
 	return errorAfter(text[:at], at, likelyCause(text, at))
-}
-
-// ReadFile reads and decodes a file. Its errors name the file.
-func ReadFile(path string) ([]byte, error) {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	text, err := Decode(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return text, nil
 }
 
 // Position returns the line and the column, both from 1, of the byte at offset in decoded text. The

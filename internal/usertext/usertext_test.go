@@ -3,8 +3,6 @@ package usertext
 import (
 	"encoding/binary"
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -55,16 +53,6 @@ func TestOtherBytesAreRefusedWithPlaceAndCause(t *testing.T) {
 		if _, err := Decode([]byte(data)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", data, err, want)
 		}
-	}
-}
-
-func TestReadFileNamesTheFile(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "ansi.txt")
-	if err := os.WriteFile(path, []byte("\xe9 x"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := ReadFile(path); err == nil || !strings.HasPrefix(err.Error(), path+": line 1") {
-		t.Error(err)
 	}
 }
 

@@ -40,6 +40,9 @@ var emptyMeans = map[string]map[string]string{
 // Read reads and decodes the file again, and renews its setting's warnings. The error completes the
 // sentence "the file …".
 func (f *File) Read() ([]byte, error) {
+	if f.Setting == nil { // no rules of a setting apply
+		return ReadFile(f.Path, maxSecretFile)
+	}
 	content, err := ReadBytes(f.Path, maxSecretFile)
 	if err != nil {
 		return nil, err

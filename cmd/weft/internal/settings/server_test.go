@@ -74,7 +74,7 @@ func TestByteOrderMarkIsNotPartOfSecret(t *testing.T) {
 	if err := os.WriteFile(path, []byte("\ufeff0123456789abcdef\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	content, err := (&File{Setting: &Setting{Name: secretFileName}, Path: path}).Read()
+	content, err := (&File{Path: path}).Read()
 	if secrets := Secrets(content); err != nil || len(secrets) != 1 || string(secrets[0]) != "0123456789abcdef" {
 		t.Errorf("%q, %v", secrets, err)
 	}
