@@ -14,7 +14,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/internal/usertext"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 )
@@ -63,7 +62,7 @@ func grow(x *exchange, claim *budget.Claim, size int64) error {
 }
 
 // read reads a body of up to most bytes, counted after it is inflated and decoded. The result is one
-// JSON value in UTF-8, or blank. It counts as memory in use until free is called, even on error.
+// JSON value in UTF-8, or empty. It counts as memory in use until free is called, even on error.
 func (b *bodies) read(x *exchange, most int64) (text []byte, free func(), err error) {
 	if x.body != nil {
 		return x.body, func() {}, nil
@@ -73,16 +72,13 @@ func (b *bodies) read(x *exchange, most int64) (text []byte, free func(), err er
 	if err != nil {
 		return nil, claim.Free, err
 	}
-	text, err = usertext.Decode(sent)
+	text, err = decodeBody(sent)
 	switch {
 	case err != nil:
-		err = problem(http.StatusBadRequest, "the body cannot be read: %s", err.Error())
 	case int64(len(text)) > most:
 		err = &http.MaxBytesError{Limit: most}
 	case len(text) > shortBody && b.process.Full(): // part of any body may have to stay in memory
 		err = problem(http.StatusServiceUnavailable, "this node has no memory left; try again later")
-	default:
-		err = checkSyntax(text)
 	}
 	return text, claim.Free, err
 }
@@ -187,7 +183,7 @@ func (b *bodies) decode(x *exchange, into any) error {
 	case errors.As(err, &wrong):
 		return problem(http.StatusBadRequest, "%s has the wrong type; /v1/docs describes the body", cmp.Or(truncate(string(wrong.JSONPointer)), "the body"))
 	case errors.As(err, new(*jsontext.SyntacticError)):
-		return notJSON(text, err)
+		return ambiguous(text, err)
 	}
 	return err
 }

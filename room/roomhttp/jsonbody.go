@@ -3,6 +3,7 @@ package roomhttp
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 
@@ -11,38 +12,34 @@ import (
 	"github.com/weftsync/weft/internal/usertext"
 )
 
-// lenientDecoder accepts what a room accepts from its clients.
-func lenientDecoder(text []byte) *jsontext.Decoder {
-	return jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+// decodeBody returns a body as one JSON value in UTF-8, or nil if it is blank.
+func decodeBody(sent []byte) ([]byte, error) {
+	text, err := usertext.DecodeJSON(sent)
+	fault, ok := errors.AsType[*usertext.Error](err)
+	if !ok {
+		return text, err
+	}
+	if text, err := usertext.Decode(sent); err == nil && len(bytes.TrimSpace(text)) == 0 {
+		return nil, nil
+	}
+	return nil, notJSON(fault.Field, fault.Error())
 }
 
-// checkSyntax returns a problem unless text is one JSON value, or blank.
-func checkSyntax(text []byte) error {
-	d := lenientDecoder(text)
-	_, err := d.ReadValue()
-	if err == nil {
-		if rest := bytes.TrimLeft(text[d.InputOffset():], " \t\r\n"); len(rest) > 0 {
-			err = &jsontext.SyntacticError{ByteOffset: int64(len(text) - len(rest)), Err: errors.New("there is more text after the value")}
-		}
-	}
-	if err == nil || err == io.EOF { //nolint:errorlint // only blank text gives it bare
-		return nil
-	}
-	return notJSON(text, err)
-}
-
-// notJSON returns the problem for an error in decoding text.
-func notJSON(text []byte, err error) *Problem {
-	var syntax *jsontext.SyntacticError
-	if !errors.As(err, &syntax) {
+// ambiguous returns the problem for JSON that a strict decoder has refused, as for a duplicate name.
+func ambiguous(text []byte, err error) *Problem {
+	syntax, ok := errors.AsType[*jsontext.SyntacticError](err)
+	if !ok {
 		return problem(http.StatusBadRequest, "the body is not JSON")
 	}
 	line, column := usertext.Position(text, int(syntax.ByteOffset))
-	field := ""
-	if syntax.JSONPointer != "" {
-		field = ", in " + truncate(string(syntax.JSONPointer))
+	return notJSON(string(syntax.JSONPointer), fmt.Sprintf("line %d, column %d: %v", line, column, syntax.Err))
+}
+
+func notJSON(field, why string) *Problem {
+	if field != "" {
+		field = "in " + truncate(field) + ", "
 	}
-	return problem(http.StatusBadRequest, "the body is not JSON: line %d, column %d%s: %v", line, column, field, syntax.Err)
+	return problem(http.StatusBadRequest, "the body is not JSON: %s%s", field, why)
 }
 
 // How many lists and objects enclose a component.
@@ -55,7 +52,7 @@ const (
 // store it, and "false" would delete nothing. where is the place of text in the body. Any other fault is
 // left for the room to find.
 func checkExists(text []byte, where string, depth int) error {
-	for d := lenientDecoder(text); ; {
+	for d := usertext.NewJSONDecoder(text); ; {
 		token, err := d.ReadToken()
 		if err != nil {
 			return nil //nolint:nilerr // the end of the text
@@ -74,7 +71,7 @@ func checkExists(text []byte, where string, depth int) error {
 
 // members iterates over the members of an object. The values alias text.
 func members(text []byte, each func(name string, value jsontext.Value) error) error {
-	d := lenientDecoder(text)
+	d := usertext.NewJSONDecoder(text)
 	broken := problem(http.StatusBadRequest, "the body is not JSON")
 	if kind := d.PeekKind(); kind != '{' {
 		if kind == '[' {

@@ -36,7 +36,7 @@ const (
 	maxPointer = 8 << 10
 )
 
-// parseSteps reads a JSON Patch from a body that has passed [checkSyntax].
+// parseSteps reads a JSON Patch from a body that has passed [decodeBody].
 func parseSteps(text []byte) ([]Step, error) {
 	var steps []Step
 	var err error
@@ -65,7 +65,7 @@ func parseSteps(text []byte) ([]Step, error) {
 	case errors.As(err, &wrong):
 		return nil, problem(http.StatusBadRequest, "%s has the wrong type: a JSON Patch is a list of operations", cmp.Or(truncate(string(wrong.JSONPointer)), "the body"))
 	case err != nil:
-		return nil, notJSON(text, err)
+		return nil, ambiguous(text, err)
 	}
 	for i := range steps {
 		if err := steps[i].check(); err != nil {

@@ -1,7 +1,6 @@
 package roomhttp
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"math"
@@ -182,7 +181,7 @@ func (a *api) createRoom(x *exchange) error {
 		return err
 	}
 	var snapshot *room.Snapshot
-	if len(bytes.TrimSpace(text)) > 0 {
+	if len(text) > 0 {
 		if snapshot, err = readDocument(text, "state"); err != nil {
 			return err
 		}
