@@ -95,6 +95,8 @@ func TestFaultsInFilesHaveTheirPlace(t *testing.T) {
 		{"config", "auth-jwt-secret: !secret " + testSecret, "line 1: a value begins with !", exitSetting},
 		{"config", "pprof: true\nauth-jwt-secret:" + testSecret + ": x", `line 2: unknown setting "auth-jwt-secret:…"`, exitSetting},
 		{"config", "pprof: true\ndata-dir: \"C:\\data\"\nstore: file", `line 2, at data-dir: a value with a \ needs single quotes`, exitSetting},
+		{"config", "allowed-origins:\n  -\n", "line 1: allowed-origins must have a plain value", exitSetting},
+		{"config", "admin-known-hosts: a.example b.example", "separate items with commas", exitOK},
 		{"config", "listen: a: b", "line 1, at listen: mapping values", exitSetting},
 		{"config", "pprof: true\n# Caf\xe9 x\n", "line 2, column 6 (byte 17): 0xE9 is not UTF-8", exitSetting},
 		{"config", "data-dir: './data '", "data-dir: the value has quotes, spaces or a line end", exitOK},

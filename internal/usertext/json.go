@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -37,6 +38,9 @@ func JSONError(data, text []byte, d *jsontext.Decoder, err error) *Error {
 	at, field, cause := int(d.InputOffset()), d.StackPointer(), err.Error()
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		at, field, cause = min(int(syntax.ByteOffset), len(text)), syntax.JSONPointer, "this is not JSON"
+		if slip := commonSlip(text, at); slip != "" {
+			cause = slip + ": " + cause
+		}
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) {
 		at, cause = len(text), "the text ends too early"
@@ -44,4 +48,27 @@ func JSONError(data, text []byte, d *jsontext.Decoder, err error) *Error {
 	e := errorAfter(text[:at], len(data)-savedLength(data, text[at:]), cause)
 	e.Field = string(field)
 	return e
+}
+
+// commonSlip names what is at a syntax error, if JavaScript or Python would allow it.
+func commonSlip(text []byte, at int) string {
+	const space = " \t\r\n"
+	before, rest := bytes.TrimRight(text[:at], space), text[at:]
+	if after, ok := bytes.CutPrefix(rest, []byte(",")); ok {
+		before, rest = text[:at+1], bytes.TrimLeft(after, space)
+	}
+	begins := func(prefixes ...string) bool {
+		return slices.ContainsFunc(prefixes, func(p string) bool { return bytes.HasPrefix(rest, []byte(p)) })
+	}
+	switch {
+	case begins("}", "]") && bytes.HasSuffix(before, []byte(",")):
+		return "a comma before a closing bracket"
+	case begins("//", "/*", "#"):
+		return "a comment"
+	case begins("'", "“", "„"):
+		return "other quotes than straight double ones"
+	case begins("NaN", "Infinity"):
+		return "a number that is not finite"
+	}
+	return ""
 }

@@ -11,7 +11,6 @@ var (
 	placeholder = regexp.MustCompile(`^["']?(?:` + strings.Join([]string{
 		bracketed,                        // shells, Compose, Kubernetes
 		`\$[A-Z]+(?:_[A-Z0-9]+)*`,        // shells
-		`\$[a-z]+(?:_[a-z]+)+`,           // shells
 		`(?i:\$env:\w+)`,                 // PowerShell
 		`%[A-Z]+(?:_[A-Z0-9]+)*%`,        // cmd.exe
 		`\$?\{\{-? *[\w.$][^{}]*\}\}`,    // Helm, Ansible, GitHub Actions

@@ -64,13 +64,23 @@ func TestJSONErrorsHaveLineAndField(t *testing.T) {
 	}
 }
 
+func TestJSONErrorsNameCommonSlips(t *testing.T) {
+	for text, want := range map[string]string{
+		"{\"a\":1,\n}": "a comma", "[1, ]": "a comma", "// a\n{}": "a comment", "{'a':1}": "quotes", "[NaN]": "not finite",
+	} {
+		if _, err := DecodeJSON([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
 func TestIsPlaceholder(t *testing.T) {
 	for want, texts := range map[bool][]string{
 		true: {
 			"${SECRET}", "${SECRET:-change-me}", `"${secret}"`, "$JWT_SECRET\r", "$(JWT_SECRET)", "$(cat /run/secret)", "%JWT_SECRET%",
 			"$env:JWT_SECRET", "{{ .Values.secret }}", "${{ secrets.JWT }}", "<your-secret-here>", "redis://:${PASSWORD}@h", "https://${HOST}/a",
 		},
-		false: {"", "$", "$2a$10$N9qo8uLOickgx2ZMRZoMye", "$k3JmV0ZtS2VjcmV0", "pa$$word-${A}", "%k3JmV0Zt%", "redis://:$ECRET@h", "redis://:a$(b)c@h"},
+		false: {"", "$", "$2a$10$N9qo8uLOickgx2ZMRZoMye", "$k3JmV0ZtS2VjcmV0", "$ecret_pass_phrase", "pa$$word-${A}", "%k3JmV0Zt%", "redis://:$ECRET@h", "redis://:a$(b)c@h"},
 	} {
 		for _, text := range texts {
 			if IsPlaceholder(text) != want {

@@ -83,7 +83,8 @@ func settingName(key string) string {
 // not by YAML.
 func (s *Setting) fileText(value *yaml.Node) (text string, ok bool) {
 	if items, ok := yamlfile.Texts(value); ok && s.Kind.isList {
-		return strings.Join(items, ","), true
+		// A list of only empty items is a template's mistake, and an empty list may allow everything.
+		return strings.Join(items, ","), len(items) > 0 || len(value.Content) == 0
 	}
 	return yamlfile.Text(value)
 }

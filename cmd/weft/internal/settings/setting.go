@@ -70,10 +70,11 @@ func envName(name string) string {
 // take sets the value and records its source.
 func (s *Setting) take(text, source string) error {
 	s.text, s.from = text, source
+	err := s.Kind.set(text)
 	if s.Secret && usertext.IsPlaceholder(text) {
-		return s.refuse(fmt.Errorf("%s: %s", unexpanded, s.placesForSecret()))
+		err = fmt.Errorf("%s: %s", unexpanded, s.placesForSecret())
 	}
-	if err := s.Kind.set(text); err != nil {
+	if err != nil {
 		return s.refuse(err)
 	}
 	s.warnings = s.strayCharacters()
