@@ -120,6 +120,17 @@ test-go: ## run the Go tests (cluster tests use redis-server) and every benchmar
 	cd $(KUBE_TESTS) && go test ./images ./withkube
 	go test -run '^$$' -bench . -benchtime 1x -timeout 10m ./... > /dev/null
 
+# The tests start whatever is called redis-server. The simulator (replog) starts none.
+.PHONY: test-valkey
+test-valkey: bin/as-redis/redis-server ## run the cluster's Go tests against Valkey (installs it with micromamba if missing)
+	$< --version
+	PATH="$(abspath $(<D)):$$PATH" go test -count=1 -parallel 4 -timeout 15m $$(go list ./cluster/... | grep -v /replog)
+
+bin/as-redis/redis-server:
+	command -v valkey-server || test -x bin/valkey/bin/valkey-server || micromamba create -q -y -p $(abspath bin/valkey) -c conda-forge valkey-server
+	mkdir -p $(@D)
+	ln -sf "$$(command -v valkey-server || echo $(abspath bin/valkey/bin/valkey-server))" $@
+
 .PHONY: test-release
 test-release: playground ## check that a release is correct and reproducible
 	cd $(TOOLS) && nice go test -count=1 -timeout 20m ./...

@@ -18,6 +18,8 @@ func TestParseRedisURL(t *testing.T) {
 		"redis://h_1.example-a.com:6380/3":          {Addrs: []string{"h_1.example-a.com:6380"}, DB: 3},
 		"redis://:hunter2@h":                        {Addrs: []string{"h:6379"}, Password: secretPassword},
 		"redis://ada:hunter2@h/1":                   {Addrs: []string{"h:6379"}, Username: "ada", Password: secretPassword, DB: 1},
+		"valkey://h/2":                              {Addrs: []string{"h:6379"}, DB: 2},
+		"Valkeys://h":                               tls(redis.UniversalOptions{Addrs: []string{"h:6379"}}),
 		"redis://@h":                                {Addrs: []string{"h:6379"}},
 		"redis://a%3Ab:%2Fp%40s%3As%23%25%3F%2C@h":  {Addrs: []string{"h:6379"}, Username: "a:b", Password: "/p@s:s#%?,"},
 		"redis://:p,q:r@s@h":                        {Addrs: []string{"h:6379"}, Password: "p,q:r@s"},

@@ -67,6 +67,10 @@ redis:
   urlKey: redis-url
   # -- Key in the same Secret with CA certificates (PEM) for verifying Redis; empty to use the public CAs.
   caKey: ""
+  # -- Key in the same Secret with a client certificate (PEM) to present to Redis; empty for none.
+  certKey: ""
+  # -- Key in the same Secret with that certificate's private key (PEM), unless `certKey` contains it.
+  privateKeyKey: ""
   embedded:
     # -- Run Redis in the cluster to try Weft out. It is one pod without a password; production needs a properly operated
     # Redis.

@@ -109,7 +109,7 @@ func TestReplicas(t *testing.T) {
 func TestSecretsAreFiles(t *testing.T) {
 	r := mustInstall(t, parse(t, `
 auth: {existingSecret: a, jwtSecretKey: jwt}
-redis: {existingSecret: r, urlKey: url, caKey: ca.crt}
+redis: {existingSecret: r, urlKey: url, caKey: ca.crt, certKey: tls.crt, privateKeyKey: tls.key}
 gossip: {existingSecret: g, key: keys}
 api: {existingSecret: p, key: api}
 webhooks: {existingSecret: w, key: hooks}
@@ -117,6 +117,7 @@ webhooks: {existingSecret: w, key: hooks}
 	pod := podsOf(t, r)["server"].Spec
 	want := map[string]string{
 		"WEFT_AUTH_JWT_SECRET_FILE": "a/jwt", "WEFT_REDIS_URL_FILE": "r/url", "WEFT_REDIS_CA_FILE": "r/ca.crt", "WEFT_GOSSIP_KEY_FILE": "g/keys",
+		"WEFT_REDIS_CERT_FILE": "r/tls.crt", "WEFT_REDIS_KEY_FILE": "r/tls.key",
 		"WEFT_API_KEYS_FILE": "p/api", "WEFT_WEBHOOKS_FILE": "w/hooks",
 	}
 	mounts := map[string]string{} // contents by path

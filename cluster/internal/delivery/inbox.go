@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -30,6 +31,10 @@ type Inbox struct {
 	links       sync.WaitGroup         // links being served
 	forgot      time.Time              // when dead nodes were last forgotten
 	much        chan struct{}          // signals that many bytes can be trimmed
+
+	idReads atomic.Uint64    // reads that lastID has begun
+	idTurn  sync.Mutex       // held during one
+	id      *redis.StringCmd // the latest
 
 	mu      sync.Mutex
 	senders map[string]*senderState // by owner's node
@@ -185,7 +190,7 @@ func (x *Inbox) delivered() {
 // CaughtUp waits until the entries now in the stream have been delivered. Errors come from Redis or
 // the context.
 func (x *Inbox) CaughtUp(ctx context.Context) error {
-	text, err := x.life.Control.HGet(ctx, x.life.Keys.OutMeta(x.life.ID), "id").Result()
+	text, err := x.lastID(ctx)
 	if errors.Is(err, redis.Nil) {
 		return nil
 	}
@@ -207,6 +212,19 @@ func (x *Inbox) CaughtUp(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// lastID reads the id of the stream's last entry. Hundreds of partitions may ask at once, so they
+// share any read that began after they asked.
+func (x *Inbox) lastID(ctx context.Context) (string, error) {
+	asked := x.idReads.Load()
+	x.idTurn.Lock()
+	defer x.idTurn.Unlock()
+	if x.idReads.Load() == asked {
+		x.idReads.Add(1)
+		x.id = x.life.Control.HGet(context.WithoutCancel(ctx), x.life.Keys.OutMeta(x.life.ID), "id")
+	}
+	return x.id.Result()
 }
 
 // inboxPoll is how often CaughtUp checks for progress.

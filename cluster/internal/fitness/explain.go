@@ -69,6 +69,8 @@ func Explain(err error, where, password string) error {
 	switch {
 	case errors.Is(err, redisx.ErrMaxClients):
 		return &Error{cause: err, text: fmt.Sprintf("redis at %s %s", where, AtMaxClients)}
+	case errors.Is(err, redis.ErrPoolTimeout):
+		return &Error{cause: err, text: fmt.Sprintf("redis at %s answers too slowly for this node's connections: check its latency, or raise redis-max-connections", where)}
 	case errors.As(err, new(x509.HostnameError)):
 		return &Error{unfit: true, cause: err, text: fmt.Sprintf("redis at %s has a TLS certificate for another name: use the host name in the certificate, or add the option server_name to the URL: %v", where, err)}
 	case errors.As(err, new(*tls.CertificateVerificationError)):

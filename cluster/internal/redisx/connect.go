@@ -87,7 +87,7 @@ func newClient(o *redis.UniversalOptions, role ClientRole, open *OpenConns, conn
 	case ClientRead:
 		c.ReadTimeout, c.WriteTimeout = MaxBlock+readSlack, dialTimeout
 	case ClientControl:
-		c.DialTimeout, c.PoolTimeout = ControlTimeout, ControlTimeout
+		c.DialTimeout, c.PoolTimeout = ControlTimeout, writeTimeout
 		c.ReadTimeout, c.WriteTimeout = ControlTimeout, ControlTimeout
 	}
 	dial := c.Dialer

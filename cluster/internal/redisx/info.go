@@ -40,7 +40,7 @@ func Evicts(policy string) string {
 		victims = "large edits and updates on their way between nodes"
 	}
 	return "has the maxmemory-policy " + policy + ", which evicts " + victims + " when memory is full: set it to noeviction. " +
-		"On a rented Redis, use the provider's settings: on ElastiCache and MemoryDB a parameter group of your own, since the default one cannot be changed. " +
+		"On a rented Redis, use the provider's settings: on ElastiCache a parameter group of your own, since the default one cannot be changed. " +
 		"On your own, set it in the configuration and by CONFIG SET maxmemory-policy noeviction"
 }
 

@@ -28,6 +28,8 @@ gossip-key-file: set gossip.existingSecret and gossip.key
 redis-url: a secret does not belong in a ConfigMap; put it in a Secret and set redis.existingSecret
 redis-url-file: set redis.existingSecret and redis.urlKey
 redis-ca-file: set redis.existingSecret and redis.caKey
+redis-cert-file: set redis.existingSecret and redis.certKey
+redis-key-file: set redis.existingSecret and redis.privateKeyKey
 api-keys-file: set api.existingSecret and api.key
 webhook-url: a URL that may hold a secret does not belong in a ConfigMap; list it in a Secret and set webhooks.existingSecret
 webhooks-file: set webhooks.existingSecret and webhooks.key
@@ -41,7 +43,7 @@ config: the chart generates the configuration file
 
 {{/* Settings that apply only in a cluster or with one kind of authorizer. Weft refuses to start with them otherwise. */}}
 {{- define "weft.settingsOnlyFor" -}}
-cluster: [redis-prefix, cluster-id, gossip-insecure, lease-ttl, rebalance, max-session-buffer, max-node-buffer, max-log-bytes, max-out-bytes, start-timeout]
+cluster: [redis-max-connections, redis-prefix, cluster-id, gossip-insecure, lease-ttl, rebalance, max-session-buffer, max-node-buffer, max-log-bytes, max-out-bytes, start-timeout]
 jwt: [auth-room-claim, auth-write-claim, auth-metadata-claim, auth-client-claim, auth-require-exp, auth-issuer, auth-audience]
 webhook: [auth-webhook-headers]
 {{- end }}

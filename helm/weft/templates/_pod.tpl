@@ -58,6 +58,12 @@
     {{- with $v.redis.caKey }}
     WEFT_REDIS_CA_FILE: {{ . | quote }}
     {{- end }}
+    {{- with $v.redis.certKey }}
+    WEFT_REDIS_CERT_FILE: {{ . | quote }}
+    {{- end }}
+    {{- with $v.redis.privateKeyKey }}
+    WEFT_REDIS_KEY_FILE: {{ . | quote }}
+    {{- end }}
 {{- end }}
 {{- with $v.gossip.existingSecret }}
 - name: gossip
