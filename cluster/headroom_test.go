@@ -150,7 +150,7 @@ func TestSpikeThatFillsRedis(t *testing.T) {
 				t.Fatal(err)
 			}
 			used, _ := redisx.Memory(redisx.ParseInfo(info))
-			setMaxMemory(t, db, 3*used)
+			setMaxMemory(t, db, max(3*used, 10<<20)) // the rooms fit, however little an empty server uses
 			var sending sync.WaitGroup
 			for n, p := range list {
 				sending.Go(func() {
