@@ -276,7 +276,7 @@ func TestLogIsTrimmedWithoutLargeMessagePayload(t *testing.T) {
 	})
 	hold := holdCommands(func(cmd redis.Cmder) bool { return schema.CommandName(cmd) == "trim.lua" })
 	hold.passed = make(chan error, 1000)
-	n.clients.Appending.AddHook(hold)
+	n.clients.Emitting.AddHook(hold)
 	w.scrawl("one", 300<<10)
 	w.gets(`"ack","messageId":"one"`)
 	<-hold.reached
