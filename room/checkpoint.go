@@ -37,8 +37,9 @@ type LaterState struct {
 	Holds *Holds `json:"holds,omitempty"`
 	// Resync is set while the session owes the answer to a resync.
 	Resync *Resync `json:"resync,omitempty"`
-	// Unmigrated lists the keys that the session is still to be sent whole, as canonical JSON strings.
-	Unmigrated []string `json:"unmigrated,omitempty"`
+	// Whole lists the keys that the session is sent whole after its next patch, as canonical JSON
+	// strings; see [session.sendWholeLater].
+	Whole []string `json:"whole,omitempty"`
 }
 
 // Checkpoint returns the sessions and their presence. Together with a document snapshot, they make

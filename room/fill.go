@@ -104,8 +104,11 @@ func (f *filler) agree(key, field []byte) {
 // mayReplace reports whether the answer may create or delete a component. c is nil if the room has
 // never had it.
 func (f *filler) mayReplace(c *component, key []byte) bool {
+	if isSingleton(key) { // it is missing, and a restore would have kept it
+		return c == nil || f.doc.writtenAt(c, existsTrue.Name) < f.saw
+	}
 	if c == nil {
-		return !f.superseded || isSingleton(key)
+		return !f.superseded
 	}
 	for fields := range c.all() {
 		for i := range fields {
@@ -138,7 +141,7 @@ func (f *filler) consider(p *protocol.ComponentPatch) {
 		f.edits = appendUpdate(f.edits, p.Key, slices.DeleteFunc(slices.Clone(p.Fields), func(field protocol.Field) bool {
 			return !f.own[hashOf(p.Key, field.Name)]
 		}))
-		if c != nil && !alive { // the client may just have been sent the tombstone
+		if c != nil && !alive && c.changedAfter(f.since) { // the client has just been sent the tombstone
 			f.wrong = append(f.wrong, mistake{key: p.Key, whole: true})
 		}
 	case !singleton && (c != nil || p.Exists == protocol.Creates):
@@ -218,14 +221,16 @@ func (f *filler) record() {
 	f.doc.note(r)
 }
 
-// corrections returns what the client must be sent, once the answer has been applied.
-func (f *filler) corrections() (list []*component) {
+// corrections returns what the client must be sent, once the answer has been applied. later is the
+// sorted keys that it must not be sent whole yet.
+func (f *filler) corrections(later []string) (list []*component) {
 	for _, m := range f.wrong {
 		c := f.doc.liveComponent(m.key)
+		_, edited := slices.BinarySearch(later, string(m.key))
 		switch {
 		case c == nil:
 			c = &component{key: string(m.key)}
-		case !m.whole:
+		case !m.whole || edited:
 			refused := map[string]bool{}
 			for _, name := range m.fields {
 				refused[string(name)] = true

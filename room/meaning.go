@@ -225,14 +225,28 @@ func (d *Document) updatedOffline(l *protocol.List, since float64) (keys map[str
 	return keys
 }
 
-// unmigrated returns those of the components sent as updates that the page may have to migrate. It
-// gets them whole after its next patch, which shows that it is done with its offline edits.
-func (d *Document) unmigrated(updated map[string]bool) (keys []string) {
-	size := 0
-	for _, key := range slices.Sorted(maps.Keys(updated)) {
-		if size += len(key); size <= maxOwed && !d.valueIn(d.liveComponent([]byte(key)), []byte(versionName)).isZero() {
-			keys = append(keys, key)
-		}
+// sendWholeLater has components sent whole to a page that has returned with edits of them. Until it is
+// done with those edits, it ignores its own fields in all that it receives. Its next patch shows that
+// it is done.
+func (x *session) sendWholeLater(keys []string) {
+	all, size := slices.Concat(x.later.Whole, keys), 0
+	slices.Sort(all)
+	x.later.Whole = slices.DeleteFunc(slices.Compact(all), func(key string) bool {
+		size += len(key)
+		return size > maxOwed
+	})
+}
+
+// versioned returns those of the keys whose components have a version, and so may need migrating.
+func (d *Document) versioned(keys map[string]bool) []string {
+	return slices.DeleteFunc(slices.Collect(maps.Keys(keys)), func(key string) bool {
+		return d.valueIn(d.liveComponent([]byte(key)), []byte(versionName)).isZero()
+	})
+}
+
+func keysOf(patch protocol.ComponentPatches) (keys []string) {
+	for i := range patch {
+		keys = append(keys, string(patch[i].Key))
 	}
 	return keys
 }

@@ -84,3 +84,10 @@ func TestComponentEditedOfflineIsMigratedAfterTheNextPatch(t *testing.T) {
 	s.says("ada", `{"type":"patch","ephemeralPatches":[{"cursor":{"_exists":true}}]}`)
 	s.hears("ada", `{"a":{"_exists":true,"_version":null,"width":5,"y":9}}`)
 }
+
+func TestOfflineUndoOfASingletonIsCorrectedAfterTheNextPatch(t *testing.T) {
+	s := tell(t, `{"SINGLETON/s":{"_exists":true,"x":1}}`)
+	s.returns("ada", 1, `{"SINGLETON/s":{"_exists":false}}`)
+	s.says("ada", `{"type":"patch","ephemeralPatches":[{"cursor":{"_exists":true}}]}`)
+	s.hears("ada", `{"SINGLETON/s":{"_exists":true,"x":1}}`)
+}

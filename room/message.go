@@ -12,8 +12,8 @@ func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits
 			return
 		}
 		s.prepare(x, m, now)
-		if keys := x.later.Unmigrated; keys != nil {
-			x.later.Unmigrated = nil
+		if keys := x.later.Whole; len(keys) > 0 {
+			x.later.Whole = nil
 			whole := make(protocol.ComponentPatches, len(keys))
 			for i, key := range keys {
 				whole[i].Key = []byte(key)
@@ -41,6 +41,9 @@ func (s *State) prepare(x *session, m *protocol.Message, now int64) {
 	}
 	if reworded := s.doc.keepSingletons(&m.Document, true); reworded != nil {
 		s.askWhole(m, reworded, now)
+		if m.Kind == protocol.Reconnect {
+			x.sendWholeLater(keysOf(reworded))
+		}
 	}
 }
 
@@ -78,7 +81,7 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 			s.prepare(x, m, now)
 		}
 		updated = s.doc.updatedOffline(&m.Document, since)
-		x.later.Unmigrated = s.doc.unmigrated(updated)
+		x.sendWholeLater(s.doc.versioned(updated))
 		x.stale = s.doc.dropStale(&m.Document) != nil
 		if m.HasPatches() && !s.change(id, x, m, limits, now) {
 			return

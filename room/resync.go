@@ -84,7 +84,8 @@ func (s *State) takeAnswer(id string, x *session, m *protocol.Message, limits *L
 		return
 	}
 	s.send(id, protocol.Ack(m.ID, s.doc.timestamp))
-	if list := f.corrections(); list != nil {
+	if list := f.corrections(x.later.Whole); list != nil {
+		x.sendWholeLater(keysOf(f.edits))
 		s.doc.epoch++ // the diff's data must not be changed in place
 		d := newCorrection(list, s.doc.timestamp)
 		s.sendDiff(id, d, d.Size() <= smallDocument)

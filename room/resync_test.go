@@ -152,3 +152,14 @@ func TestAnswerDeletesNoSingleton(t *testing.T) {
 	s.answers("ada", `{"SINGLETON/s":{"_exists":false}}`)
 	s.hears("ada", `{"SINGLETON/s":{"_exists":true,"x":1}}`)
 }
+
+func TestRestoreDoesNotKeepALostSingletonOut(t *testing.T) {
+	s := tell(t, `{"SINGLETON/s":{"_exists":true,"x":1}}`)
+	s.ask(NewDelete(0))
+	s.ask(&Request{Kind: AskCreate})
+	s.crash()
+	s.restore(`{"a":{}}`)
+	s.returns("ada", 3, ``)
+	s.answers("ada", `{"SINGLETON/s":{"_exists":true,"x":2}}`)
+	s.has(`{"a":{},"SINGLETON/s":{"x":2}}`)
+}

@@ -34,7 +34,10 @@ export class Batch {
 
   /** Makes the present the earliest moment that a crash may go back to. One node has just loaded it from its disk. */
   async store() {
-    if (this.site.mode === 'cluster') await this.site.saveRedis()
+    if (this.site.mode === 'cluster') {
+      await this.site.settle()
+      await this.site.saveRedis()
+    }
     await this.each((story) => story.stored())
   }
 
@@ -99,6 +102,8 @@ const backUp: Event = async (batch) => {
   const folder = batch.site.newFolder()
   await batch.site.command('export', '--dir', folder)
   batch.backup = { folder, copies: new Map(batch.stories.map((story) => [story, story.model.room])) }
+  // An export of edits that Redis then loses is a history of its own; see docs/guarantees.md.
+  if (batch.site.mode === 'cluster') await batch.store()
 }
 
 /** Returns an event that replaces the store by an empty one, which `recover` fills from the latest export. */

@@ -137,6 +137,8 @@ export class Page implements Tap {
     let messageId = ''
     await until(`${this.name} gets an acknowledgement`, () => {
       if (adapter.isOnline && adapter.ws !== probed) {
+        // A real page sends a patch only from a frame, which first disposes of its offline edits.
+        if (Object.keys(adapter.offlineBuffer).length > 0) this.frame()
         probed = adapter.ws
         messageId = `probe-${++this.#probes}`
         probed?.send(JSON.stringify({ type: 'patch', messageId, ephemeralPatches: [{}] }))

@@ -16,6 +16,8 @@ export type Mode = 'single' | 'cluster'
 
 const secret = 'the-judge-signs-its-tokens-with-this-text'
 const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('WEFT_'))), WEFT_AUTH_JWT_SECRET: secret }
+/** The ring depends only on the nodes' names. */
+const [partitions, firstShare] = [271, 103]
 const loopback = (port: number) => `127.0.0.1:${port}`
 
 export function token(roomId: string, canWrite: boolean): string {
@@ -140,6 +142,19 @@ export class Site {
   async killRedis() {
     await end(this.#redis, 'SIGKILL')
     this.#redis = undefined
+  }
+
+  /** Waits until no partition is being handed over. A new owner does not hold the idle rooms, so a rollback would lose their edits. */
+  async settle() {
+    let owned: number[] = []
+    await until(
+      () => `node-0 owns ${firstShare} partitions and node-1 the rest (now: ${owned.join()})`,
+      async () => {
+        const { items } = JSON.parse((await this.call(0, 'GET', '/v1/nodes')).text) as { items: { name: string; partitions: number }[] }
+        owned = this.nodes.map((_, i) => items.findLast(({ name }) => name === `node-${i}`)?.partitions ?? 0)
+        return owned[0] === firstShare && owned[1] === partitions - firstShare
+      },
+    )
   }
 
   async saveRedis() {
