@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -25,6 +26,7 @@ type faultCluster struct {
 	gossip *faults.GossipNet
 	nodes  []*faultNode
 	args   []string
+	binary string // that new nodes run; empty for this checkout's
 	random *rand.Rand
 	// proxyPeers makes the peer ports go through the gossip's proxy too. The proxy accepts connections
 	// for a dead node, so no death can be proved.
@@ -121,7 +123,7 @@ func (c *faultCluster) isSpread(nodes []*faultNode) bool {
 // add creates a node without starting it. All existing nodes know each other's addresses.
 func (c *faultCluster) add(t *testing.T, name string) *faultNode {
 	t.Helper()
-	node, err := faults.NewNode(name, needBinary(t))
+	node, err := faults.NewNode(name, cmp.Or(c.binary, needBinary(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,15 +28,45 @@ func nextBinary(t *testing.T) string {
 // faultUpgrade upgrades the nodes in turn to a build with the next format version, waits until the
 // cluster writes that version, and rolls back the same way.
 func faultUpgrade(t *testing.T, r *report) {
-	next := nextBinary(t)
-	c := startFaultCluster(t, "--save-interval", "500ms", "--room-idle-timeout", "1s")
+	upgradeAndRollBack(t, r, build{needBinary(t), currentFormat}, build{nextBinary(t), currentFormat + 1})
+}
+
+// faultUpgradeFromRelease does the same from the last release to this checkout.
+func faultUpgradeFromRelease(t *testing.T, r *report) {
+	upgradeAndRollBack(t, r, lastRelease(t), build{needBinary(t), currentFormat})
+}
+
+// build is a weft binary and the newest format version that it writes.
+type build struct {
+	path    string
+	version int
+}
+
+func upgradeAndRollBack(t *testing.T, r *report, older, newer build) {
+	db := startRedis(t)
+	c := (&faultCluster{
+		redis: db, client: db.Client(), binary: older.path,
+		args: []string{"--save-interval", "500ms", "--room-idle-timeout", "1s"},
+	}).startAll(t)
 	c.begin(t, c.usualLoad(t))
+	// Each build must find what the other one last wrote to rooms that have been idle since.
+	visits := 0
+	visitIdleRooms := func() {
+		for i := range idleRooms {
+			conn := dial(t, "ws://"+c.nodes[i%clusterSize].Addr+"/", fmt.Sprint("quiet-", i), "c")
+			if visits > 0 {
+				finds(t, conn, fmt.Sprint("visit-", visits-1, "-", i))
+			}
+			exchangeOn(t, conn, fmt.Sprint("visit-", visits, "-", i))
+			conn.CloseNow()
+		}
+		visits++
+		c.pass(t, 2*time.Second)
+	}
+	visitIdleRooms()
 	var down []faults.Window
 	for range times(t, 1, 3) {
-		for _, build := range []struct {
-			path    string
-			version int
-		}{{next, currentFormat + 1}, {needBinary(t), currentFormat}} {
+		for _, build := range []build{newer, older} {
 			for _, n := range c.nodes {
 				from := c.load.Since()
 				signal(t, n, syscall.SIGTERM)
@@ -56,18 +86,9 @@ func faultUpgrade(t *testing.T, r *report) {
 				return c.metric(t, "weft_cluster_format_version") == build.version*len(c.nodes)
 			})
 			waitFor(t, fmt.Sprintf("checkpoints and logs in version %d", build.version), func() bool {
-				return writtenIn(t, c.redis.Client(), build.version)
+				return writtenIn(t, c.client, build.version)
 			})
-			for i := range idleRooms {
-				conn := dial(t, "ws://"+c.nodes[i%clusterSize].Addr+"/", fmt.Sprint("quiet-", i), "c")
-				if build.version > currentFormat {
-					exchangeOn(t, conn, fmt.Sprint("later-", i))
-				} else {
-					finds(t, conn, fmt.Sprint("later-", i))
-				}
-				conn.CloseNow()
-			}
-			c.pass(t, 2*time.Second)
+			visitIdleRooms()
 		}
 	}
 	r.none(t, "partitions that have stopped", c.metric(t, "weft_cluster_stopped_partitions"))
@@ -80,12 +101,12 @@ func faultUpgrade(t *testing.T, r *report) {
 // currentFormat is the format version that this checkout writes.
 const currentFormat = 2
 
-// idleRooms is the number of rooms that are edited under the newer version and then left idle.
+// idleRooms is the number of rooms that are edited under one build and then left idle.
 const idleRooms = 50
 
 // writtenIn reports whether all Redis data for the load's first room has the given format version.
-// For the current version it checks all rooms.
-func writtenIn(t *testing.T, db *redis.Client, version int) bool {
+// It also checks that no room has the version after it.
+func writtenIn(t *testing.T, db redis.UniversalClient, version int) bool {
 	t.Helper()
 	ctx, name := t.Context(), faults.RoomName("", 0)
 	partition := fmt.Sprintf("weft:{p%d}:", faults.PartitionOf(name))
@@ -98,11 +119,8 @@ func writtenIn(t *testing.T, db *redis.Client, version int) bool {
 	if len(log) > 0 && log[0].Values["b"].(string)[0] != byte(version) {
 		return false
 	}
-	if version > currentFormat {
-		return true
-	}
 	for p := range faults.Partitions {
-		if db.Exists(ctx, fmt.Sprintf("weft:{p%d}:v%d", p, currentFormat+1)).Val() != 0 {
+		if db.Exists(ctx, fmt.Sprintf("weft:{p%d}:v%d", p, version+1)).Val() != 0 {
 			return false
 		}
 	}

@@ -36,12 +36,17 @@ func Build(dir string, flags ...string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("look for the module %s: %w", module, err)
 	}
+	return BuildFrom(strings.TrimSpace(string(source)), dir, flags...)
+}
+
+// BuildFrom is [Build] for the module in the folder source.
+func BuildFrom(source, dir string, flags ...string) (string, error) {
 	path, err := filepath.Abs(filepath.Join(dir, "weft"))
 	if err != nil {
 		return "", err
 	}
 	build := exec.Command("go", append(append([]string{"build", "-trimpath", "-o", path}, flags...), "./cmd/weft")...)
-	build.Dir = strings.TrimSpace(string(source))
+	build.Dir = source
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build weft: %w\n%s", err, out)
