@@ -4,7 +4,7 @@
 // token. It returns a [room.Grant], a [*Denied] whose reason is sent to the client, or any other
 // error, in which case the client learns only that authorization failed.
 //
-// The following authorizers are provided. A program that brings its own links none of them.
+// The following authorizers are provided.
 //
 //   - package jwtauth verifies tokens against a shared secret, a public key, or keys from a JWKS
 //     URL. It can also mint tokens.
@@ -21,49 +21,28 @@ package authz
 
 import (
 	"context"
-	"log/slog"
-	"net/http"
-	"net/netip"
-	"strings"
-	"unicode"
+	"time"
 
+	"github.com/weftsync/weft/authz/internal/authz"
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/protocol"
 )
 
 // MaxReason is the maximum length in bytes of the reason in a WebSocket close frame.
-const MaxReason = protocol.MaxCloseReason
+const MaxReason = authz.MaxReason
 
-// Info describes a session to an Authorizer.
+// Info describes a session to an Authorizer. Its fields are:
+//
+//   - RoomID, ClientID, Token string: as the client sent them, and not empty.
+//   - SessionID string: the session's id, even if the session does not exist yet.
+//   - Refresh bool: true if an existing session has sent a new token.
+//   - Request *http.Request: the request that opened the connection, without a body. It is nil on a
+//     refresh, or if the socket was accepted without a request.
+//   - Address netip.Addr: the client's address as reported by trusted proxies (for IPv6, its /64), or
+//     the zero value if unknown.
 //
 // Because it contains the token, printing or logging it shows only the room and the client. The
 // request's URL also contains the token: do not log it.
-type Info struct {
-	// RoomID, ClientID and Token are as the client sent them. The calling server has only checked
-	// that they are not empty.
-	RoomID, ClientID, Token string
-	// SessionID is the session's id, even if the session does not exist yet.
-	SessionID string
-	// Refresh is true if an existing session has sent a new token.
-	Refresh bool
-	// Request is the HTTP request that opened the connection. It has no body to read. It is nil on
-	// a refresh, or if the socket was accepted without a request.
-	Request *http.Request
-	// Address is the client's address, as reported by trusted proxies. For IPv6 it is the /64
-	// shared by the client's home or machine. It is the zero value if unknown.
-	Address netip.Addr
-}
-
-// LogValue leaves the token and the request out.
-func (i Info) LogValue() slog.Value {
-	return slog.GroupValue(slog.String("room", i.RoomID), slog.String("client", i.ClientID))
-}
-
-// String leaves the token and the request out.
-func (i Info) String() string { return "room " + i.RoomID + ", client " + i.ClientID }
-
-// GoString leaves the token and the request out.
-func (i Info) GoString() string { return "authz.Info{" + i.String() + "}" }
+type Info = authz.Info
 
 // Authorizer decides what a session may do.
 type Authorizer interface {
@@ -83,57 +62,55 @@ func (f AuthorizerFunc) Authorize(ctx context.Context, info Info) (room.Grant, e
 
 // Kind classifies a refusal. Before the WebSocket is open it determines the HTTP status, from which
 // client code can tell whether a new token would help.
-type Kind string
+type Kind = authz.Kind
 
 const (
 	// Refused: the client is not permitted. 403. The zero Kind means the same.
-	Refused Kind = "refused"
+	Refused = authz.Refused
 	// BadToken: the token is missing, malformed, or not genuine. 401.
-	BadToken Kind = "bad_token"
+	BadToken = authz.BadToken
 	// ExpiredToken: the token has expired. 401.
-	ExpiredToken Kind = "expired_token"
+	ExpiredToken = authz.ExpiredToken
 	// WrongRoom: the token is valid, but for another room. 403.
-	WrongRoom Kind = "wrong_room"
+	WrongRoom = authz.WrongRoom
 	// Limited: a client, address or session is over a limit; a retry may succeed. 429.
 	// [RememberRefusals] does not cache these refusals.
-	Limited Kind = "limited"
+	Limited = authz.Limited
 )
 
-// Denied is a refusal that is reported to the client.
-type Denied struct {
-	// Kind classifies the refusal; empty means Refused.
-	Kind Kind
-	// Reason is a sentence for the user. It is sent in a close frame, so it must be at most
-	// MaxReason bytes of valid UTF-8. Deny ensures this.
-	Reason string
-}
-
-// Error returns the reason, marked as a refusal.
-func (d *Denied) Error() string { return "authorization denied: " + d.Reason }
-
-// ClientReason returns the reason to send to the client.
-func (d *Denied) ClientReason() string { return d.Reason }
+// Denied is a refusal that is reported to the client; *Denied is an error. Its field Kind classifies
+// the refusal, and empty means Refused. Its field Reason is a sentence for the user. That is sent in
+// a close frame, so it must be at most MaxReason bytes of valid UTF-8. Deny ensures this.
+type Denied = authz.Denied
 
 // Deny returns a *Denied of kind Refused. The reason is sanitized for a close frame: valid UTF-8
 // without control characters, truncated to MaxReason bytes at a rune boundary.
-func Deny(reason string) error { return DenyAs(Refused, reason) }
+func Deny(reason string) error { return authz.Deny(reason) }
 
 // DenyAs is [Deny] for a refusal of another kind.
-func DenyAs(kind Kind, reason string) error { return &Denied{Kind: kind, Reason: fitReason(reason)} }
+func DenyAs(kind Kind, reason string) error { return authz.DenyAs(kind, reason) }
 
-func badToken(reason string) error { return DenyAs(BadToken, reason) }
+// CheckToken refuses a token that is missing or far too long, which no authorizer needs to examine.
+func CheckToken(token string) error { return authz.CheckToken(token) }
 
-func fitReason(s string) string {
-	if len(s) > 4*MaxReason { // avoid scanning a huge string below
-		s = s[:4*MaxReason]
-	}
-	s = strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return ' '
-		}
-		return r
-	}, strings.ToValidUTF8(s, "\uFFFD"))
-	return strings.TrimSpace(protocol.CutReason(strings.TrimSpace(s)))
+// RememberRefusals returns an authorizer that caches inner's refusals for ttl, by token and room.
+// Callers that arrive while inner is deciding the same request wait for the result. They share a
+// refusal; after any other result, each calls inner itself. A thousand tabs with the same expired
+// token thus cost one call per ttl, not a thousand every few seconds.
+//
+// Grants, authorizer errors and refusals of kind [Limited] are not cached. For a refused client, a
+// change such as new user rights takes effect up to ttl late; new jwtauth secrets or a new key set
+// take effect immediately. At most 10 000 refusals are cached, keyed by a hash of token and room.
+// If ttl is 0 or less, RememberRefusals returns inner.
+//
+// A refusal must therefore depend only on the token and the room. That holds for package jwtauth as
+// long as its keys do not change. For package webhook, forwarded headers count as part of the
+// token, but the client's id and address do not. Do not wrap a webhook that refuses a client by id
+// or address while admitting others with the same token.
+//
+// The authorizer is safe for concurrent use and starts no goroutines.
+func RememberRefusals(inner Authorizer, ttl time.Duration) Authorizer {
+	return authz.RememberRefusals(inner, ttl)
 }
 
 // Insecure gives any non-empty token read and write access to every room, except that
@@ -146,26 +123,10 @@ const InsecureReader = "reader"
 // Authorize grants access unless the token is empty.
 func (Insecure) Authorize(_ context.Context, info Info) (room.Grant, error) {
 	if info.Token == "" {
-		return room.Grant{}, badToken(reasonNoToken)
+		return room.Grant{}, CheckToken("")
 	}
 	if info.Token == InsecureReader {
 		return room.Grant{Permission: room.ReadOnly}, nil
 	}
 	return room.Grant{Permission: room.ReadWrite}, nil
-}
-
-const (
-	reasonNoToken   = "token is missing; send any token that this server accepts"
-	reasonLongToken = "token is too long; send one of at most 16 KiB"
-)
-
-// CheckToken refuses a token that is missing or far too long, which no authorizer needs to examine.
-func CheckToken(token string) error {
-	switch {
-	case token == "":
-		return badToken(reasonNoToken)
-	case len(token) > room.MaxToken:
-		return badToken(reasonLongToken)
-	}
-	return nil
 }

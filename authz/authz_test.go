@@ -67,3 +67,8 @@ func TestDeniedIsFoundInWrappedErrors(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestInsecureWithoutTokenIsBadToken(t *testing.T) {
+	_, err := authztest.Authorize(authz.Insecure{}, "r", "")
+	authztest.ExpectKind(t, "insecure", err, authz.BadToken)
+}

@@ -58,7 +58,8 @@ type Config struct {
 	GossipAdvertise string
 	// PeerListen is the TCP host:port of this node's death watch. Every node keeps a connection to
 	// every other node's death watch, because a closed connection proves a death sooner than a
-	// lease expires. Port 0 picks a free port. Default ":7947".
+	// lease expires. Port 0 picks a free port. Default ":7947", or, with a warning, a free port if
+	// that one is taken.
 	PeerListen string
 	// PeerAdvertise is the address, IP or IP:port, at which other nodes reach PeerListen. It must
 	// route to this node only. The IP defaults to the advertised gossip address, and the port to
@@ -67,6 +68,10 @@ type Config struct {
 	// GossipKeys encrypt the gossip. Each is 16, 24 or 32 bytes, base64-encoded. The first key
 	// encrypts and any of them decrypts. [Node.SetGossipKeys] changes them. Default: no encryption.
 	GossipKeys []string
+	// GossipKey, if set, counts as the first of GossipKeys.
+	//
+	// Deprecated: Use GossipKeys.
+	GossipKey string
 	// GossipInsecure confirms that GossipKeys is empty on purpose. Without it, unencrypted gossip
 	// on a non-loopback address logs a warning.
 	GossipInsecure bool
@@ -183,7 +188,6 @@ func (c Config) withDefaults() (Config, error) {
 	c.Prefix = cmp.Or(c.Prefix, "weft:")
 	c.endless = cmp.Or(c.endless, 30)
 	c.GossipListen = cmp.Or(c.GossipListen, ":7946")
-	c.PeerListen = cmp.Or(c.PeerListen, ":7947")
 	c.LeaseTTL = cmp.Or(c.LeaseTTL, 2*time.Second)
 	c.SaveInterval = cmp.Or(c.SaveInterval, 2*time.Second)
 	c.RoomIdleTimeout = cmp.Or(c.RoomIdleTimeout, time.Minute)

@@ -82,7 +82,10 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 	if err := i.versions.prepare(ctx); err != nil {
 		return nil, fitness.ExplainAt(ctx, c.Redis, err)
 	}
-	if i.deaths, err = peer.Listen(c.PeerListen, i.ID, i.Log, i.inbox.Serve); err != nil {
+	listen := func(address string) (*peer.DeathWatch, error) {
+		return peer.Listen(address, i.ID, i.Log, i.inbox.Serve)
+	}
+	if i.deaths, err = c.listenForPeers(listen); err != nil {
 		return nil, &hereError{err}
 	}
 	i.gossip, err = gossip.Join(ctx, gossip.Config{

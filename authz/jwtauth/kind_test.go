@@ -6,7 +6,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/authz/internal/authz"
 	"github.com/weftsync/weft/authz/internal/authztest"
 )
 
@@ -33,8 +33,6 @@ func TestKinds(t *testing.T) {
 		_, err := authztest.Authorize(j, "r", c.token)
 		authztest.ExpectKind(t, name, err, c.kind)
 	}
-	_, err := authztest.Authorize(authz.Insecure{}, "r", "")
-	authztest.ExpectKind(t, "insecure", err, authz.BadToken)
 	authztest.ExpectKind(t, "deny", authz.Deny("no"), authz.Refused)
 }
 

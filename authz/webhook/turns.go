@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/authz/internal/authz"
 )
 
 // turns shares a fixed number of slots fairly. Existing sessions have priority over new ones, but

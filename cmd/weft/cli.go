@@ -78,7 +78,7 @@ func (p *program) dispatch(ctx context.Context, args []string, commands []comman
 	}
 	help := false
 	switch args[0] {
-	case "help", "--help", "-h":
+	case "help", "h", "--help", "-h":
 		if help, args = true, args[1:]; len(args) == 0 {
 			return p.help(commands)
 		}

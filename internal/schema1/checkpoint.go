@@ -16,6 +16,8 @@ import (
 
 // Checkpoint is a room at one position in its partition's log.
 type Checkpoint struct {
+	// ID is drawn at random by every save.
+	ID string
 	// Applied is the id of the last entry that the room has applied.
 	Applied  string
 	Snapshot *room.Snapshot
@@ -26,6 +28,9 @@ type Checkpoint struct {
 
 // ErrLater means that a later release wrote the checkpoint. It uses the same keys.
 var ErrLater = errors.New("the checkpoint is not in schema 1")
+
+// ErrReplaced means that a save got in the way of a load, which may be tried again.
+var ErrReplaced = errors.New("a checkpoint was replaced while it was read")
 
 //go:embed load.lua
 var loadLua string
@@ -42,7 +47,7 @@ const (
 // Load reads a room's checkpoint, or returns nil if there is none. Before it reads a large
 // document, page by page, it calls large, which may block or be nil.
 //
-// The error is [ErrLater], a failure of Redis, or wraps [room.ErrBadSnapshot] and says what is
+// The error is [ErrLater], [ErrReplaced], a failure of Redis, or wraps [room.ErrBadSnapshot] and says what is
 // unreadable.
 func (r Reader) Load(ctx context.Context, partition int, id string, large func()) (*Checkpoint, error) {
 	c, err := r.load(ctx, partition, id, large)
@@ -75,7 +80,7 @@ func (r Reader) load(ctx context.Context, partition int, id string, large func()
 	case errTimestamp != nil || errCount != nil:
 		return nil, damaged("its timestamp or number of pages is not a whole number")
 	}
-	c := &Checkpoint{Applied: meta["applied"]}
+	c := &Checkpoint{ID: meta["id"], Applied: meta["applied"]}
 	if err := c.readSessions(meta["order"], sessions); err != nil {
 		return nil, err
 	}
@@ -110,7 +115,7 @@ func (r Reader) missing(ctx context.Context, key, id string, page int) error {
 	case err != nil && !errors.Is(err, redis.Nil):
 		return err
 	case now != id:
-		return errors.New("a checkpoint was replaced while it was read")
+		return ErrReplaced
 	}
 	return damaged("page %d is missing", page)
 }

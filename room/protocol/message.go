@@ -51,6 +51,10 @@ type List struct {
 	Patches []ComponentPatches
 	// Deltas is how many of the fields are buffer deltas.
 	Deltas int
+	// Growth is the most elements that the buffer deltas can add to stored arrays.
+	//
+	// Deprecated: Add up [Delta.Len] over the fields that are deltas.
+	Growth int
 }
 
 // RawOrNil returns the list as received, or nil if it has no patches.

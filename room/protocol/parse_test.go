@@ -62,7 +62,7 @@ func TestParseReconnect(t *testing.T) {
 func TestParseDelta(t *testing.T) {
 	m := parse(t, `{"documentPatches":[{"s/Stroke":{"points":{"runs":[[2,[7,"a",[1]]],[-1,[0]],[1.5,[9]],[4,[]]],"len":5,"__buf":1.0}}}],"type":"patch"}`)
 	f := m.Document.Patches[0][0].Fields[0]
-	if !f.IsDelta || f.Delta.Len != 5 || len(f.Delta.Runs) != 4 || m.Document.Deltas != 1 {
+	if !f.IsDelta || f.Delta.Len != 5 || len(f.Delta.Runs) != 4 || m.Document.Deltas != 1 || m.Document.Growth != 5 {
 		t.Fatalf("%+v", f)
 	}
 	if r := f.Delta.Runs[0]; r.Offset != 2 || len(r.Values) != 3 || string(r.Values[2]) != "[1]" {
@@ -172,7 +172,7 @@ func TestParserKeepsNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f := m.Document.Patches[0][0].Fields[0]; f.IsDelta || m.ID != nil || m.Document.Deltas != 0 || len(f.Delta.Runs) != 0 {
+	if f := m.Document.Patches[0][0].Fields[0]; f.IsDelta || m.ID != nil || m.Document.Deltas != 0 || m.Document.Growth != 0 || len(f.Delta.Runs) != 0 {
 		t.Errorf("%+v id %s", f, m.ID)
 	}
 }

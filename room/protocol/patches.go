@@ -12,7 +12,7 @@ func (p *Parser) readPresence(m *Message) error { return p.list(&m.Presence) }
 func (p *Parser) readCorrect(m *Message) error  { return p.list(&m.Correct) }
 
 func (l *List) reset() {
-	l.Raw, l.Patches, l.Deltas = nil, l.Patches[:0], 0
+	l.Raw, l.Patches, l.Deltas, l.Growth = nil, l.Patches[:0], 0, 0
 }
 
 // list reads a list of patches.
@@ -91,6 +91,7 @@ func (p *Parser) component(l *List, c *ComponentPatch) error {
 		}
 		if f.IsDelta {
 			l.Deltas++
+			l.Growth += f.Delta.Len
 		}
 		if string(name) == existsName {
 			c.Exists = Updates

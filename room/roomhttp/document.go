@@ -35,7 +35,7 @@ func (a *api) documentOperations() []operation {
 			does:   "Applies one change to a document and broadcasts it to the room. Once the request is answered, the change is on disk or in Redis.",
 			params: conditionHeaders,
 			takes:  types{"application/json": Change{}, jsonPatch: []Step{}},
-			status: http.StatusOK, gives: asJSON(Changed{}),
+			status: http.StatusOK, gives: asJSON(changed{}),
 			errors:      []int{http.StatusNotFound, http.StatusConflict, http.StatusInsufficientStorage},
 			conditional: true, keys: theRoom, do: a.patchDocument,
 		},
@@ -63,8 +63,13 @@ type Change struct {
 
 // Changed is the result of a change.
 type Changed struct {
-	Timestamp int64    `json:"timestamp" doc:"The document's timestamp after the change."`
-	Kept      []string `json:"kept,omitempty" doc:"Singletons that the change would have deleted. They are kept, because open pages would keep them: set their fields instead."`
+	Timestamp int64 `json:"timestamp" doc:"The document's timestamp after the change."`
+}
+
+// changed is the whole response. Kept is not in Changed, which programs may compare.
+type changed struct {
+	Changed
+	Kept []string `json:"kept,omitempty" doc:"Singletons that the change would have deleted. They are kept, because open pages would keep them: set their fields instead."`
 }
 
 // singleton is how the keys of singletons begin.
@@ -178,7 +183,7 @@ func (a *api) patchDocument(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(timestamp))
-	return x.send(http.StatusOK, Changed{timestamp, a.deletedSingletons(w.Patches)})
+	return x.send(http.StatusOK, changed{Changed{timestamp}, a.deletedSingletons(w.Patches)})
 }
 
 // readChange parses a [Change] without copying.

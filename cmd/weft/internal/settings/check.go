@@ -50,6 +50,14 @@ func (o *Server) check(t Table, unread bool) (problems []error) {
 		o.redis = "redis-url"
 	}
 	shared := t.find(o.redis).text != "" // whether or not it is valid
+	if peer := t.find("peer-listen"); shared && !peer.IsSet() {
+		_, second := o.clash(shared)
+		o.Cluster.PeerListen = "" // the cluster's own default, which gives way if it is taken
+		if second == peer.Name {
+			o.Cluster.PeerListen = ":0"
+			peer.warnings = append(peer.warnings, "another setting uses its default port, so this node takes a free one")
+		}
+	}
 	if first, second := o.clash(shared); first != "" {
 		add(t.find(second).Wrong("uses the same port as %s: each needs its own", first))
 	}

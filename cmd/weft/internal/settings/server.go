@@ -108,7 +108,7 @@ func (o *Server) Table() Table {
 			{Name: "gossip-advertise", Kind: Text(&shared.GossipAdvertise, "IP[:PORT]"), Only: InCluster, Field: "cluster.Config.GossipAdvertise",
 				Usage: "gossip address advertised to other nodes; defaults to the machine's private address"},
 			{Name: "peer-listen", Kind: Address(&shared.PeerListen), Default: ":7947", Only: InCluster, Field: "cluster.Config.PeerListen",
-				Usage: "TCP address where nodes exchange updates and detect immediately when one dies"},
+				Usage: "TCP address where nodes exchange updates and detect immediately when one dies; if this is not set and the default port is taken, the node takes a free one and warns"},
 			{Name: "peer-advertise", Kind: Text(&shared.PeerAdvertise, "IP[:PORT]"), Only: InCluster, Field: "cluster.Config.PeerAdvertise",
 				Usage: "peer-listen address advertised to other nodes; defaults to the gossip address with the port of peer-listen. An IP address that differs from the gossip address requires a gossip key"},
 			{Name: "gossip-key", Kind: Parsed(&shared.GossipKeys, "KEY", oneOrNone), Secret: true, Only: InCluster, Field: "cluster.Config.GossipKeys",

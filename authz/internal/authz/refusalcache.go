@@ -16,22 +16,7 @@ import (
 // maxRemembered bounds the number of cached refusals; the oldest are evicted first.
 const maxRemembered = 10_000
 
-// RememberRefusals returns an authorizer that caches inner's refusals for ttl, by token and room.
-// Callers that arrive while inner is deciding the same request wait for the result. They share a
-// refusal; after any other result, each calls inner itself. A thousand tabs with the same expired
-// token thus cost one call per ttl, not a thousand every few seconds.
-//
-// Grants, authorizer errors and refusals of kind [Limited] are not cached. For a refused client, a
-// change such as new user rights takes effect up to ttl late; new jwtauth secrets or a new key set
-// take effect immediately. At most 10 000 refusals are cached, keyed by a hash of token and room.
-// If ttl is 0 or less, RememberRefusals returns inner.
-//
-// A refusal must therefore depend only on the token and the room. That holds for package jwtauth as
-// long as its keys do not change. For package webhook, forwarded headers count as part of the
-// token, but the client's id and address do not. Do not wrap a webhook that refuses a client by id
-// or address while admitting others with the same token.
-//
-// The authorizer is safe for concurrent use and starts no goroutines.
+// RememberRefusals is documented in the public package.
 func RememberRefusals(inner Authorizer, ttl time.Duration) Authorizer {
 	if ttl <= 0 {
 		return inner

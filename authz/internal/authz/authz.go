@@ -1,0 +1,128 @@
+// Package authz holds the part of the public package authz that jwtauth and webhook need. They cannot
+// import the public package, because its deprecated names forward to them.
+package authz
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strings"
+	"unicode"
+
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// MaxReason is the maximum length in bytes of the reason in a WebSocket close frame.
+const MaxReason = protocol.MaxCloseReason
+
+// Info describes a session to an Authorizer.
+//
+// Because it contains the token, printing or logging it shows only the room and the client. The
+// request's URL also contains the token: do not log it.
+type Info struct {
+	// RoomID, ClientID and Token are as the client sent them. The calling server has only checked
+	// that they are not empty.
+	RoomID, ClientID, Token string
+	// SessionID is the session's id, even if the session does not exist yet.
+	SessionID string
+	// Refresh is true if an existing session has sent a new token.
+	Refresh bool
+	// Request is the HTTP request that opened the connection. It has no body to read. It is nil on
+	// a refresh, or if the socket was accepted without a request.
+	Request *http.Request
+	// Address is the client's address, as reported by trusted proxies. For IPv6 it is the /64
+	// shared by the client's home or machine. It is the zero value if unknown.
+	Address netip.Addr
+}
+
+// LogValue leaves the token and the request out.
+func (i Info) LogValue() slog.Value {
+	return slog.GroupValue(slog.String("room", i.RoomID), slog.String("client", i.ClientID))
+}
+
+// String leaves the token and the request out.
+func (i Info) String() string { return "room " + i.RoomID + ", client " + i.ClientID }
+
+// GoString leaves the token and the request out.
+func (i Info) GoString() string { return "authz.Info{" + i.String() + "}" }
+
+// Authorizer decides what a session may do.
+type Authorizer interface {
+	// Authorize is called when a session connects and at each refresh, concurrently for many
+	// sessions. It must return soon after ctx ends. A refusal is a *Denied anywhere in the error's
+	// chain; any other error means that no decision could be made. Either way the grant is ignored.
+	Authorize(ctx context.Context, info Info) (room.Grant, error)
+}
+
+// Kind classifies a refusal. Before the WebSocket is open it determines the HTTP status, from which
+// client code can tell whether a new token would help.
+type Kind string
+
+const (
+	// Refused: the client is not permitted. 403. The zero Kind means the same.
+	Refused Kind = "refused"
+	// BadToken: the token is missing, malformed, or not genuine. 401.
+	BadToken Kind = "bad_token"
+	// ExpiredToken: the token has expired. 401.
+	ExpiredToken Kind = "expired_token"
+	// WrongRoom: the token is valid, but for another room. 403.
+	WrongRoom Kind = "wrong_room"
+	// Limited: a client, address or session is over a limit; a retry may succeed. 429.
+	// [RememberRefusals] does not cache these refusals.
+	Limited Kind = "limited"
+)
+
+// Denied is a refusal that is reported to the client.
+type Denied struct {
+	// Kind classifies the refusal; empty means Refused.
+	Kind Kind
+	// Reason is a sentence for the user. It is sent in a close frame, so it must be at most
+	// MaxReason bytes of valid UTF-8. Deny ensures this.
+	Reason string
+}
+
+// Error returns the reason, marked as a refusal.
+func (d *Denied) Error() string { return "authorization denied: " + d.Reason }
+
+// ClientReason returns the reason to send to the client.
+func (d *Denied) ClientReason() string { return d.Reason }
+
+// Deny returns a *Denied of kind Refused. The reason is sanitized for a close frame: valid UTF-8
+// without control characters, truncated to MaxReason bytes at a rune boundary.
+func Deny(reason string) error { return DenyAs(Refused, reason) }
+
+// DenyAs is [Deny] for a refusal of another kind.
+func DenyAs(kind Kind, reason string) error { return &Denied{Kind: kind, Reason: fitReason(reason)} }
+
+func badToken(reason string) error { return DenyAs(BadToken, reason) }
+
+func fitReason(s string) string {
+	if len(s) > 4*MaxReason { // avoid scanning a huge string below
+		s = s[:4*MaxReason]
+	}
+	s = strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, strings.ToValidUTF8(s, "\uFFFD"))
+	return strings.TrimSpace(protocol.CutReason(strings.TrimSpace(s)))
+}
+
+const (
+	reasonNoToken   = "token is missing; send any token that this server accepts"
+	reasonLongToken = "token is too long; send one of at most 16 KiB"
+)
+
+// CheckToken refuses a token that is missing or far too long, which no authorizer needs to examine.
+func CheckToken(token string) error {
+	switch {
+	case token == "":
+		return badToken(reasonNoToken)
+	case len(token) > room.MaxToken:
+		return badToken(reasonLongToken)
+	}
+	return nil
+}

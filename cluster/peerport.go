@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"github.com/weftsync/weft/cluster/internal/peer"
+)
+
+const defaultPeerPort = "7947"
+
+// listenForPeers opens the peer port. Only the default gives way to a free port, which the other
+// nodes learn through the gossip.
+func (c Config) listenForPeers(listen func(address string) (*peer.DeathWatch, error)) (*peer.DeathWatch, error) {
+	if c.PeerListen != "" {
+		return listen(c.PeerListen)
+	}
+	if portOf(c.PeerAdvertise) != "" { // it would lead to another process
+		return listen(":" + defaultPeerPort)
+	}
+	// Nodes on one host often gossip on 7946, 7947 and so on, and may not have started yet.
+	forGossip := slices.ContainsFunc(append([]string{c.GossipListen}, c.Join...), func(address string) bool {
+		return portOf(address) == defaultPeerPort
+	})
+	if !forGossip {
+		if watch, err := listen(":" + defaultPeerPort); !errors.Is(err, syscall.EADDRINUSE) {
+			return watch, err
+		}
+	}
+	watch, err := listen(":0")
+	if err == nil {
+		c.Logger.Warn("the default peer port "+defaultPeerPort+" is taken, so this node uses a free one; set --peer-listen if a firewall needs a fixed port",
+			"listen", ":"+strconv.Itoa(int(watch.Port())))
+	}
+	return watch, err
+}
+
+// portOf returns the port of an address, or "" if it has none.
+func portOf(address string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return port
+}
