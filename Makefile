@@ -68,7 +68,7 @@ $(PLAYGROUND)/dist/index.html: $(WEB_FILES)
 	@touch $@
 
 .PHONY: test
-test: docker-deps test-go test-integration ## run every test (installs what they need)
+test: docker-deps test-compat test-go test-integration ## run every test (installs what they need)
 	@# The container tests mostly wait out faults, so run other tests alongside them.
 	$(MAKE) --no-print-directory --jobs=2 --output-sync=target --assume-old=test-deps --assume-old=docker-deps --assume-old=build test-docker chart-test test-release lint
 
@@ -133,7 +133,15 @@ bin/as-redis/redis-server:
 
 .PHONY: test-release
 test-release: playground ## check that a release is correct and reproducible
-	cd $(TOOLS) && nice go test -count=1 -timeout 20m ./...
+	cd $(TOOLS) && nice go test -count=1 -timeout 20m $$(go list ./... | grep -v /compat)
+
+.PHONY: test-compat
+test-compat: ## check the Go API, settings, commands, HTTP API and chart values against every release
+	cd $(TOOLS) && go test -count=1 ./compat
+
+.PHONY: record-release
+record-release: ## write the record that test-compat checks against (RELEASE=v1.2.3)
+	cd $(TOOLS)/compat && go run . $(RELEASE)
 
 .PHONY: test-deps
 test-deps: $(JUDGE)/node_modules/.package-lock.json $(EDITOR_TEST)/node_modules/.package-lock.json ## install what the integration tests need: npm packages, Chromium, Redis, Prometheus
