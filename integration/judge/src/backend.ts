@@ -3,6 +3,7 @@ import fs from 'node:fs'
 import path from 'node:path'
 import type { Patch } from './app'
 import type { Site } from './site'
+import { until } from './wait'
 
 export interface Snapshot {
   timestamp: number
@@ -54,6 +55,11 @@ export class Backend {
 
   async create(snapshot?: Snapshot) {
     await this.#write('PUT', '', snapshot)
+  }
+
+  /** Waits until the room does not exist. One that is empty exists until the server notices that its last visitor has left. */
+  async gone() {
+    await until('the room is gone', async () => (await this.#call('GET', '')).status === 404)
   }
 
   async delete() {

@@ -85,6 +85,7 @@ export class Story {
     if (this.random.oneIn(4) && mayFollow) {
       this.tell('somebody looks into the room before it exists, and a follower opens its change stream')
       await this.visit(this.backend.room, () => this.follow())
+      await this.backend.gone()
     }
     this.tell('the backend creates the room from the template')
     await this.backend.create({ timestamp: 1, state: template })
