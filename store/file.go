@@ -288,11 +288,12 @@ func (f *File) StoredSize(id string) int64 {
 // On error the old file is intact, with one exception: if only the folder sync failed, the new file
 // is in place but might not survive a power failure.
 func (f *File) Save(ctx context.Context, id string, s *room.Snapshot) (err error) {
-	defer func() { f.noteSaved(id, err) }()
 	if err := f.begin(ctx); err != nil {
+		f.noteSaved(id, err)
 		return err
 	}
 	defer f.running.Done()
+	defer func() { f.noteSaved(id, err) }() // before Close goes on
 	path := f.path(id)
 	if err := f.turns.take(ctx, id); err != nil {
 		return fmt.Errorf("%s is not saved: %w", path, err)
