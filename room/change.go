@@ -193,8 +193,8 @@ func (d *Document) valueIn(c *component, name []byte) value {
 
 // liveComponent returns the component with the given key, or nil if it does not exist.
 func (d *Document) liveComponent(key []byte) *component {
-	if at, known := d.index[string(key)]; known && d.at(at).kind == live {
-		return d.at(at)
+	if c := d.known(key); c != nil && c.kind == live {
+		return c
 	}
 	return nil
 }

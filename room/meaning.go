@@ -22,7 +22,10 @@ const versionName = `"_version"`
 
 var existsTrue = protocol.Field{Name: []byte(existsName), Value: []byte("true")}
 
-func isSingleton(key []byte) bool { return bytes.HasPrefix(key, []byte(`"SINGLETON/`)) }
+// singletonPrefix is how a singleton's key begins, as a canonical JSON string.
+const singletonPrefix = `"SINGLETON/`
+
+func isSingleton(key []byte) bool { return bytes.HasPrefix(key, []byte(singletonPrefix)) }
 
 func isVersion(f protocol.Field) bool { return string(f.Name) == versionName }
 

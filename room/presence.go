@@ -134,7 +134,7 @@ func (s *State) goodbye(c *client, x *session) {
 var deleted = []protocol.Field{{Name: []byte(existsName), Value: []byte("false")}}
 
 // shared reports whether key is a singleton, which all clients share.
-func shared(key string) bool { return strings.HasPrefix(key, `"SINGLETON/`) }
+func shared(key string) bool { return strings.HasPrefix(key, singletonPrefix) }
 
 // foreignPresence returns the other clients' components that l tries to change, without duplicates.
 func (s *State) foreignPresence(c *client, l *protocol.List) (list []*component) {
