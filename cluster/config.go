@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/badconfig"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/room"
@@ -168,7 +167,7 @@ type Config struct {
 	onLink func(*peer.Link)
 	// beforeApply breaks the engine, for tests.
 	beforeApply func(room.Event)
-	// stalledAfter is passed to [headroom.Config]; tests change it.
+	// stalledAfter is passed to [redishealth.HeadroomConfig]; tests change it.
 	stalledAfter time.Duration
 	// endless is the time limit for applying one item, in seconds; tests change it.
 	endless int
@@ -178,7 +177,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.NodeName == "" {
 		name, err := os.Hostname()
 		if err != nil {
-			return c, badconfig.Field("NodeName", "is not set, and the host has no name: %w", err)
+			return c, badField("NodeName", "is not set, and the host has no name: %w", err)
 		}
 		c.NodeName = name
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/room/journal"
 )
 
@@ -65,7 +65,7 @@ func (n *Node) Events(ctx context.Context, after string) ([]journal.Entry, error
 	}
 	entries, err := n.clients.Control.XRangeN(ctx, n.life.Load().Keys.Events(), from, "+", eventsAtOnce).Result()
 	if err != nil {
-		return nil, fitness.ExplainAt(ctx, n.config.Redis, err)
+		return nil, redishealth.ExplainAt(ctx, n.config.Redis, err)
 	}
 	events := make([]journal.Entry, 0, len(entries))
 	for _, entry := range entries {

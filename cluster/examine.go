@@ -10,14 +10,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/fitness"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
 // ErrUnfit is wrapped by errors about a Redis that responds but is unusable: it needs a different
 // password, version, certificate or setting, and retries fail until that is fixed. Transient errors
 // do not wrap it: Redis is unreachable, loading, full, or currently a replica.
-var ErrUnfit = fitness.ErrUnfit
+var ErrUnfit = redishealth.ErrUnfit
 
 // Remark is a finding about a Redis server that needs an operator's attention. Its text continues a
 // sentence whose subject is the server, and gives the remedy after the first colon.
@@ -58,11 +58,11 @@ func Examine(ctx context.Context, o *redis.UniversalOptions) (list []Examined, e
 		slices.SortFunc(list, func(a, b Examined) int { return strings.Compare(a.Address, b.Address) })
 	case *redis.Client:
 		var e Examined
-		e, err = examine(ctx, c, fitness.Describe(o), false)
+		e, err = examine(ctx, c, redishealth.Describe(o), false)
 		list = []Examined{e}
 	}
 	if err != nil {
-		return nil, fitness.ExplainAt(ctx, o, err)
+		return nil, redishealth.ExplainAt(ctx, o, err)
 	}
 	return list, nil
 }
@@ -71,10 +71,10 @@ func examine(ctx context.Context, c *redis.Client, where string, clustered bool)
 	e = Examined{Address: where}
 	text, _ := c.Info(ctx).Result() // managed servers may restrict INFO
 	e.Info = redisx.ParseInfo(text)
-	if fitness.IsReplica(e.Info) {
-		return e, fitness.ExplainReplica(where, nil)
+	if redishealth.IsReplica(e.Info) {
+		return e, redishealth.ExplainReplica(where, nil)
 	}
-	for _, r := range fitness.Remarks(e.Info, fitness.ConfigOf(ctx, c), clustered) {
+	for _, r := range redishealth.Remarks(e.Info, redishealth.ConfigOf(ctx, c), clustered) {
 		e.Remarks = append(e.Remarks, Remark(r))
 		if r.Unfit && r.About == "kind" { // a Sentinel does not know TIME
 			return e, nil

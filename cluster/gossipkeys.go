@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"github.com/weftsync/weft/cluster/internal/badconfig"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 )
 
@@ -14,11 +13,11 @@ import (
 func (n *Node) SetGossipKeys(texts []string) error {
 	keys, err := gossip.ParseKeys(texts)
 	if err != nil {
-		return badconfig.Field("GossipKeys", "%w", err)
+		return badField("GossipKeys", "%w", err)
 	}
 	ring := n.config.keyring
 	if (ring == nil) != (len(keys) == 0) {
-		return badconfig.Field("GossipKeys", "would change whether the gossip is encrypted, which needs a restart of all nodes")
+		return badField("GossipKeys", "would change whether the gossip is encrypted, which needs a restart of all nodes")
 	}
 	if ring == nil {
 		return nil

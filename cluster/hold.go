@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/journal"
@@ -45,7 +45,7 @@ func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) 
 	name := info.Name
 	write := redisx.Write{"SET", n.life.Load().Keys.RequestedState(name), string(s), "PX", stateRequestTTL.Milliseconds()}
 	if err := redisx.Anyway(ctx, n.clients.Control, write).Err(); err != nil {
-		return info, fitness.ExplainAt(ctx, n.config.Redis, err)
+		return info, redishealth.ExplainAt(ctx, n.config.Redis, err)
 	}
 	select {
 	case n.stateRequests <- struct{}{}: // the target may be this node

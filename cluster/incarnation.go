@@ -11,15 +11,14 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/cluster/internal/company"
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/edge"
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/owner"
 	"github.com/weftsync/weft/cluster/internal/peer"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
@@ -34,14 +33,14 @@ import (
 // delivery.Inbox, owner, edge, delivery.Outbox, lease. No lock is held while waiting for Redis or
 // another node, except locks meant for that purpose.
 type incarnation struct {
-	life.Life
+	nodeenv.Env
 	config   *Config
 	stats    *stats
 	store    *checkpoint.Store
 	deaths   *peer.DeathWatch
 	gossip   *gossip.Membership
 	versions *versions
-	company  *company.Company
+	audit    *gossip.Audit
 
 	edge      *edge.Edge
 	outbox    *delivery.Outbox
@@ -61,18 +60,18 @@ func newIncarnationID(name string) string {
 // that it belongs to this cluster, and calls waits until it has.
 func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, requested room.NodeState, waits func(error)) (_ *incarnation, err error) {
 	i := &incarnation{
-		Life:   life.Life{ID: newIncarnationID(c.NodeName), Start: time.Now(), Keys: schema.Keys{Prefix: c.Prefix}, Clients: clients, Spans: c.Spans, Ended: make(chan error, 1)},
+		Env:    nodeenv.Env{ID: newIncarnationID(c.NodeName), Start: time.Now(), Keys: schema.Keys{Prefix: c.Prefix}, Clients: clients, Spans: c.Spans, Ended: make(chan error, 1)},
 		config: c, stats: s,
 	}
 	i.Log = c.Logger.With("node", i.ID)
 	i.Ctx, i.cancel = context.WithCancel(context.Background())
-	i.Trouble = fitness.NewTrouble(i.Log)
+	i.Trouble = redishealth.NewTrouble(i.Log)
 	i.store = checkpoint.New(checkpoint.Config{Client: i.Storing, Prefix: c.Prefix, Escaped: c.escaped})
 	i.edge = newEdge(i)
 	i.outbox, i.inbox = newDelivery(i)
 	i.ownership = newOwnership(i)
 	i.Lease = newLease(i)
-	i.Headroom, i.versions, i.company = newHeadroom(i), newVersions(i), company.New(i.ID, i.Log)
+	i.Headroom, i.versions, i.audit = newHeadroom(i), newVersions(i), gossip.NewAudit(i.ID, i.Log)
 	i.hold(requested)
 	defer func() {
 		if err != nil {
@@ -80,7 +79,7 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 		}
 	}()
 	if err := i.versions.prepare(ctx); err != nil {
-		return nil, fitness.ExplainAt(ctx, c.Redis, err)
+		return nil, redishealth.ExplainAt(ctx, c.Redis, err)
 	}
 	listen := func(address string) (*peer.DeathWatch, error) {
 		return peer.Listen(address, i.ID, i.Log, i.inbox.Serve)
@@ -102,17 +101,17 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 		}
 	}
 	if err := cmp.Or(i.inbox.Open(ctx), i.Lease.Renew(ctx)); err != nil {
-		return nil, fmt.Errorf("take a lease: %w", fitness.ExplainAt(ctx, c.Redis, err))
+		return nil, fmt.Errorf("take a lease: %w", redishealth.ExplainAt(ctx, c.Redis, err))
 	}
 	i.Tasks.Go(func() { i.Lease.Run(i.Ctx) })
 	if err := i.gossip.Show(requested); err != nil {
 		return nil, fmt.Errorf("announce this node: %w", err)
 	}
 	if err := i.Lease.Others.Meet(ctx); err != nil {
-		return nil, fmt.Errorf("list the other nodes' leases: %w", fitness.ExplainAt(ctx, c.Redis, err))
+		return nil, fmt.Errorf("list the other nodes' leases: %w", redishealth.ExplainAt(ctx, c.Redis, err))
 	}
 	i.Tasks.Go(func() { i.Lease.Others.Run(i.Ctx, i.deaths.Dead()) })
-	i.Tasks.Go(func() { i.company.Run(i.Ctx, i.Lease.Others.Living, i.gossip.Members) })
+	i.Tasks.Go(func() { i.audit.Run(i.Ctx, i.Lease.Others.Living, i.gossip.Members) })
 	i.Tasks.Go(func() { i.Headroom.Run(i.Ctx) })
 	i.Tasks.Go(func() { i.versions.run(i.Ctx) })
 	i.inbox.Start()

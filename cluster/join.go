@@ -10,10 +10,10 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/migrate"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -54,7 +54,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 		n.time()
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	err = w.until(ctx, func() error { return fitness.ExplainAt(ctx, c.Redis, n.clients.Connect(ctx)) })
+	err = w.until(ctx, func() error { return redishealth.ExplainAt(ctx, c.Redis, n.clients.Connect(ctx)) })
 	if err == nil {
 		err = w.until(ctx, func() error { return n.settle(ctx, w.note) })
 	}
@@ -63,7 +63,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 		err = w.until(ctx, func() (err error) {
 			// Clear any state requested for an earlier process.
 			if err := n.clients.Control.Del(ctx, schema.Keys{Prefix: c.Prefix}.RequestedState(c.NodeName)).Err(); err != nil {
-				return fitness.ExplainAt(ctx, c.Redis, err)
+				return redishealth.ExplainAt(ctx, c.Redis, err)
 			}
 			i, err = begin(ctx, &n.config, n.clients, &n.stats, room.NodeActive, w.report)
 			return err
@@ -93,12 +93,12 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 func connect(ctx context.Context, c *Config, w *waiting) (redisx.Clients, error) {
 	first := redisx.NewClient(c.Redis, redisx.ClientControl, &redisx.OpenConns{})
 	defer first.Close() //nolint:errcheck // nothing is pending
-	var traits fitness.Traits
+	var traits redishealth.Traits
 	err := w.until(ctx, func() (err error) {
-		if err = fitness.Check(ctx, first, c.Prefix, c.Logger); err == nil {
-			traits, err = fitness.Survey(ctx, first, c.Prefix)
+		if err = redishealth.Check(ctx, first, c.Prefix, c.Logger); err == nil {
+			traits, err = redishealth.Survey(ctx, first, c.Prefix)
 		}
-		return fitness.ExplainAt(ctx, c.Redis, err)
+		return redishealth.ExplainAt(ctx, c.Redis, err)
 	})
 	if err != nil {
 		return redisx.Clients{}, err
@@ -115,19 +115,19 @@ func connect(ctx context.Context, c *Config, w *waiting) (redisx.Clients, error)
 func (n *Node) settle(ctx context.Context, progress func(error)) (err error) {
 	c := &n.config
 	if c.escaped, err = migrate.Escape(ctx, n.clients.Storing, c.Prefix); err != nil {
-		return fitness.ExplainAt(ctx, c.Redis, err)
+		return redishealth.ExplainAt(ctx, c.Redis, err)
 	}
 	err = migrate.Run(ctx, migrate.Config{Client: n.clients.Storing, Prefix: c.Prefix, Escaped: c.escaped, Limits: c.Limits, Log: c.Logger, OnProgress: progress})
 	if errors.Is(err, ErrMigrating) {
 		return err
 	}
 	if err == nil {
-		err = fitness.Agree(ctx, n.clients.Control, c.Prefix, ring.Parameters(format.Newest))
+		err = redishealth.Agree(ctx, n.clients.Control, c.Prefix, ring.Parameters(format.Newest))
 	}
 	if err == nil {
-		err = fitness.Identify(ctx, n.clients.Control, c.Prefix, c.ClusterID)
+		err = redishealth.Identify(ctx, n.clients.Control, c.Prefix, c.ClusterID)
 	}
-	return fitness.ExplainAt(ctx, c.Redis, err)
+	return redishealth.ExplainAt(ctx, c.Redis, err)
 }
 
 // hereError is a local error, such as a port in use, that retrying will not fix.

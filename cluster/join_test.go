@@ -19,7 +19,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/cluster/internal/fitness"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -54,7 +54,7 @@ func TestJoinWaits(t *testing.T) {
 
 func TestJoinFailsFast(t *testing.T) {
 	w := waiting{log: slog.New(slog.DiscardHandler)}
-	for _, mine := range []error{fitness.Unfit("wrong"), &hereError{errors.New("taken")}, fmt.Errorf("x: %w", fitness.Unfit("wrong"))} {
+	for _, mine := range []error{redishealth.Unfit("wrong"), &hereError{errors.New("taken")}, fmt.Errorf("x: %w", redishealth.Unfit("wrong"))} {
 		if err := w.until(t.Context(), func() error { return mine }); !errors.Is(err, mine) {
 			t.Error(err)
 		}

@@ -7,11 +7,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/migrate"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
 // ErrMigrating is wrapped by what [Join] reports to [Config.OnWait], every few seconds at least,
@@ -25,9 +25,9 @@ var ErrMigrating = migrate.ErrUnderWay
 func ExamineLayout(ctx context.Context, o *redis.UniversalOptions, prefix string) ([]Remark, error) {
 	client := redisx.NewClient(o, redisx.ClientWrite, &redisx.OpenConns{})
 	defer client.Close() //nolint:errcheck // it was only read
-	r, err := examineLayout(ctx, client, cmp.Or(prefix, checkpoint.DefaultPrefix))
+	r, err := examineLayout(ctx, client, cmp.Or(prefix, schema.DefaultPrefix))
 	if err != nil || r.Text == "" {
-		return nil, fitness.ExplainAt(ctx, o, err)
+		return nil, redishealth.ExplainAt(ctx, o, err)
 	}
 	r.About, r.Text = "layout", r.Text+"; see docs/upgrading.md"
 	return []Remark{r}, nil

@@ -8,10 +8,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
@@ -27,7 +27,7 @@ func Living(ctx context.Context, o *redis.UniversalOptions, prefix string) (name
 	for {
 		leases, err := lease.List(ctx, client, key)
 		if err != nil {
-			return nil, fitness.ExplainAt(ctx, o, err)
+			return nil, redishealth.ExplainAt(ctx, o, err)
 		}
 		names = nil
 		unsure := false

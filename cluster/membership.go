@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 )
 
 // belongInterval is how often belong polls the leases.
@@ -28,7 +28,7 @@ func (i *incarnation) belong(ctx context.Context, waits func(error)) error {
 	for began := time.Now(); ; {
 		leases, err := lease.List(ctx, i.Control, i.Keys.Leases())
 		if err != nil {
-			return fmt.Errorf("list the live nodes in this Redis: %w", fitness.ExplainAt(ctx, i.config.Redis, err))
+			return fmt.Errorf("list the live nodes in this Redis: %w", redishealth.ExplainAt(ctx, i.config.Redis, err))
 		}
 		known := len(leases) == 0
 		for _, m := range i.gossip.Members() {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/edge"
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/gossip"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
@@ -171,9 +171,9 @@ func (n *Node) Troubles() []string {
 	}
 	var refusing []string
 	if n.clients.TurnedAway() {
-		refusing = []string{"Redis " + fitness.AtMaxClients}
+		refusing = []string{"Redis " + redishealth.AtMaxClients}
 	}
-	return slices.Concat(refusing, i.Headroom.Full(), i.Headroom.Evicting(), stalled, i.ownership.Troubles(), i.company.Troubles())
+	return slices.Concat(refusing, i.Headroom.Full(), i.Headroom.Evicting(), stalled, i.ownership.Troubles(), i.audit.Troubles())
 }
 
 // Stalled explains why the node should get no new clients even though it is [Node.Ready]: no client
@@ -196,7 +196,7 @@ func (i *incarnation) stalled() (list []string, all bool) {
 		if s.Address != "" {
 			where = " at " + s.Address
 		}
-		list = append(list, "nothing has been appended to Redis"+where+" for "+s.For.Round(time.Second).String()+": "+fitness.Explain(s.Err, "its address", "").Error())
+		list = append(list, "nothing has been appended to Redis"+where+" for "+s.For.Round(time.Second).String()+": "+redishealth.Explain(s.Err, "its address", "").Error())
 	}
 	return list, all
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/fitness"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 )
 
 func TestParseRedisURL(t *testing.T) {
@@ -154,7 +154,7 @@ func TestDescribe(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := fitness.Describe(o); got != want {
+		if got := redishealth.Describe(o); got != want {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
 	}

@@ -7,9 +7,10 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/migrate"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
 )
 
@@ -18,9 +19,9 @@ import (
 // old. prefix is [Config.Prefix]. The error is a Redis error, [room.ErrBadSnapshot], or [ErrUnfit]
 // if Redis has yet to be migrated.
 func Saved(ctx context.Context, client redis.UniversalClient, prefix, roomID string) (*room.Snapshot, error) {
-	prefix = cmp.Or(prefix, checkpoint.DefaultPrefix)
+	prefix = cmp.Or(prefix, schema.DefaultPrefix)
 	if state, err := migrate.Look(ctx, client, prefix); err != nil || state != migrate.Current {
-		return nil, cmp.Or(err, fitness.Unfit("this Redis has the layout of release b0cd30d: start a node, which migrates it"))
+		return nil, cmp.Or(err, redishealth.Unfit("this Redis has the layout of release b0cd30d: start a node, which migrates it"))
 	}
 	escaped, err := migrate.Escaped(ctx, client, prefix)
 	if err != nil {

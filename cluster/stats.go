@@ -110,7 +110,7 @@ func (n *Node) register(reg prometheus.Registerer) error {
 		return float64(len(n.life.Load().Headroom.Full()))
 	})
 	gauge("strangers", "Nodes with a lease in this Redis that gossip has never seen: two clusters may share their rooms.", func() float64 {
-		return float64(n.life.Load().company.Strangers())
+		return float64(n.life.Load().audit.Strangers())
 	})
 	gauge("stopped_partitions", "Partitions stopped on this node because it cannot read some of their data in Redis.", func() float64 {
 		return float64(len(n.life.Load().ownership.Stopped()))

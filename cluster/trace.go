@@ -10,9 +10,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/trace"
 )
@@ -84,7 +84,7 @@ func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Fram
 	pipe.ZAdd(ctx, i.Keys.Tracing(), redis.Z{Score: float64(now + tracedFor.Milliseconds()), Member: id})
 	rooms := pipe.ZCard(ctx, i.Keys.Tracing())
 	if _, err := pipe.Exec(ctx); err != nil {
-		return nil, after, fitness.ExplainAt(ctx, n.config.Redis, err)
+		return nil, after, redishealth.ExplainAt(ctx, n.config.Redis, err)
 	}
 	if after == "" {
 		if rooms.Val() > trace.MaxRooms {
@@ -97,7 +97,7 @@ func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Fram
 		after = "0-0"
 		last, err := i.Control.XRevRangeN(ctx, i.Keys.Trace(id), "+", "-", 1).Result()
 		if err != nil {
-			return nil, "", fitness.ExplainAt(ctx, n.config.Redis, err)
+			return nil, "", redishealth.ExplainAt(ctx, n.config.Redis, err)
 		}
 		for _, entry := range last {
 			after = entry.ID
@@ -111,7 +111,7 @@ func (n *Node) Trace(ctx context.Context, id, after string) (frames []trace.Fram
 		frames, after = append(frames, some...), entry.ID
 	}
 	if err != nil {
-		err = fitness.ExplainAt(ctx, n.config.Redis, err)
+		err = redishealth.ExplainAt(ctx, n.config.Redis, err)
 	}
 	return frames, after, err
 }
@@ -125,11 +125,11 @@ func (n *Node) awaitTracers(ctx context.Context, id string, since int64) error {
 		i := n.life.Load()
 		missing, err := lease.List(ctx, i.Control, i.Keys.Leases())
 		if err != nil {
-			return fitness.ExplainAt(ctx, n.config.Redis, err)
+			return redishealth.ExplainAt(ctx, n.config.Redis, err)
 		}
 		noting, err := i.Control.ZRangeByScore(ctx, i.Keys.Traced(id), &redis.ZRangeBy{Min: strconv.FormatInt(since+tracedFor.Milliseconds(), 10), Max: "+inf"}).Result()
 		if err != nil {
-			return fitness.ExplainAt(ctx, n.config.Redis, err)
+			return redishealth.ExplainAt(ctx, n.config.Redis, err)
 		}
 		maps.DeleteFunc(missing, func(node string, _ float64) bool { return slices.Contains(noting, node) || i.Lease.Others.Dead(node) })
 		if len(missing) == 0 {

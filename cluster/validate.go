@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/badconfig"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/room"
 )
 
 // Validate returns a [room.ConfigError] for each invalid field, joined into one error, or nil.
@@ -25,7 +25,7 @@ func (c Config) Validate() error {
 	}
 	check := func(field string, problem error) {
 		if problem != nil {
-			add(badconfig.Field(field, "%w", problem))
+			add(badField(field, "%w", problem))
 		}
 	}
 	if c.Redis == nil {
@@ -130,4 +130,9 @@ func checkAdvertise(address string) error {
 		return errors.New("is not the IP address of one machine, such as 10.0.0.1 or 10.0.0.1:7946")
 	}
 	return nil
+}
+
+// badField returns an error about a field of Config. The problem follows the field's name.
+func badField(field, problem string, args ...any) *room.ConfigError {
+	return &room.ConfigError{Field: "cluster.Config." + field, Problem: fmt.Errorf(problem, args...)}
 }

@@ -11,10 +11,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -64,7 +63,7 @@ func (v *versions) prepare(ctx context.Context) error {
 	case cluster == 0:
 		cluster = format.Newest
 	case cluster < format.Oldest:
-		return fitness.Unfit("the cluster writes format version %d, and this build of Weft reads %s: upgrade to a release between the two first", cluster, format.Known())
+		return redishealth.Unfit("the cluster writes format version %d, and this build of Weft reads %s: upgrade to a release between the two first", cluster, format.Known())
 	case cluster > format.Newest:
 		if err := v.goBack(ctx, cluster); err != nil {
 			return err
@@ -109,11 +108,11 @@ func (v *versions) update(ctx context.Context) error {
 		return err
 	}
 	if cluster == 0 { // Redis lost it
-		return fitness.Agree(ctx, v.inc.Control, v.inc.Keys.Prefix, ring.Parameters(v.written()))
+		return redishealth.Agree(ctx, v.inc.Control, v.inc.Keys.Prefix, ring.Parameters(v.written()))
 	}
 	if cluster > format.Newest { // the cluster upgraded while this node was joining
 		err := v.goBack(ctx, cluster)
-		if waits := (*fitness.Error)(nil); errors.As(err, &waits) {
+		if waits := (*redishealth.Error)(nil); errors.As(err, &waits) {
 			if !v.behind {
 				v.inc.Log.Warn("this node joined while the others were raising the format version: " + err.Error())
 			}
@@ -186,7 +185,7 @@ func (v *versions) goBack(ctx context.Context, cluster int) error {
 		return err
 	}
 	if left > 0 || time.Duration(asked)*time.Millisecond < propagationDelay {
-		return fitness.Errorf("the cluster writes format version %d, and this build of Weft reads %s: the newer nodes are rewriting all data for this build, "+
+		return redishealth.Errorf("the cluster writes format version %d, and this build of Weft reads %s: the newer nodes are rewriting all data for this build, "+
 			"so keep at least one of them running until this one is ready (partitions left: %d of %d)", cluster, format.Known(), left, replog.Partitions)
 	}
 	return v.move(ctx, cluster, format.Newest)
@@ -200,7 +199,7 @@ func (v *versions) later(ctx context.Context, cluster int) (left int, err error)
 	for n := range cmds {
 		keys := []string{k.Base(n), k.Log(n)}
 		for version := format.Newest + 1; version <= cluster; version++ {
-			keys = append(keys, checkpoint.VersionKey(k.Prefix, n, version))
+			keys = append(keys, k.Version(n, version))
 		}
 		cmds[n] = schema.LaterScript.Eval(ctx, pipe, keys, strconv.Itoa(format.Newest))
 	}

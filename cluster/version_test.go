@@ -8,7 +8,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
@@ -29,7 +28,7 @@ func TestNodeWaitsForClusterDowngrade(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	left := checkpoint.VersionKey(k.Prefix, 7, format.Newest+1)
+	left := k.Version(7, format.Newest+1)
 	if err := db.SAdd(t.Context(), left, "a room").Err(); err != nil {
 		t.Fatal(err)
 	}

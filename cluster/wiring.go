@@ -7,9 +7,9 @@ import (
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/edge"
 	"github.com/weftsync/weft/cluster/internal/gossip"
-	"github.com/weftsync/weft/cluster/internal/headroom"
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/owner"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
@@ -17,7 +17,7 @@ import (
 
 func newEdge(i *incarnation) *edge.Edge {
 	c := i.config
-	return edge.New(&i.Life, edge.Config{
+	return edge.New(&i.Env, edge.Config{
 		FilterPatch: c.FilterPatch, Limits: c.Limits, AuthorizeTimeout: c.AuthorizeTimeout, DrainRate: c.DrainRate,
 		MaxSessionBytes: c.MaxSessionBytes, MaxBufferBytes: c.MaxBufferBytes, MaxLogBytes: c.MaxLogBytes, Budget: c.Budget,
 		Written: func() int { return i.versions.written() }, Owners: owners{i}, Tracer: c.tracer, Counts: &i.stats.edge,
@@ -30,7 +30,7 @@ func newEdge(i *incarnation) *edge.Edge {
 
 func newDelivery(i *incarnation) (*delivery.Outbox, *delivery.Inbox) {
 	c := i.config
-	return delivery.New(&i.Life, delivery.Config{
+	return delivery.New(&i.Env, delivery.Config{
 		LeaseTTL: c.LeaseTTL, MaxOutBytes: c.MaxOutBytes, Written: func() int { return i.versions.written() }, Members: i.members,
 		Edge: i.edge, Owners: owners{i}, Counts: &i.stats.delivery, NoLinks: c.noLinks, OnLink: c.onLink,
 	})
@@ -38,7 +38,7 @@ func newDelivery(i *incarnation) (*delivery.Outbox, *delivery.Inbox) {
 
 func newOwnership(i *incarnation) *owner.Ownership {
 	c := i.config
-	return owner.New(&i.Life, owner.Config{
+	return owner.New(&i.Env, owner.Config{
 		SaveInterval: c.SaveInterval, RoomIdleTimeout: c.RoomIdleTimeout, MaxLogBytes: c.MaxLogBytes, MaxDocumentBytes: c.Limits.MaxDocumentBytes,
 		OnSessionJoined: c.OnSessionJoined, OnSessionRemoved: c.OnSessionRemoved, OnDocumentPatch: c.OnDocumentPatch,
 		Webhooks: c.Webhooks, NoticeInterval: c.NoticeInterval, Budget: c.Budget, Journal: c.Journal, Counts: &i.stats.owner, Store: i.store,
@@ -55,8 +55,8 @@ func newLease(i *incarnation) *lease.Lease {
 	})
 }
 
-func newHeadroom(i *incarnation) *headroom.Headroom {
-	return headroom.New(headroom.Config{
+func newHeadroom(i *incarnation) *redishealth.Headroom {
+	return redishealth.NewHeadroom(redishealth.HeadroomConfig{
 		Appending: i.Appending, Control: i.Control, Keys: i.Keys, Logger: i.Log, Journal: i.config.Journal, StalledAfter: i.config.stalledAfter,
 		Nodes: func() int { return len(i.members()) }, MakeRoom: i.ownership.WakeAll, Restore: i.ownership.Restore, Succeeded: i.Succeeded,
 	})

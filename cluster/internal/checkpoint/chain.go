@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
 // Chain counts the writes of a partition's owner. Every write is a link, numbered from 1 in each
@@ -73,13 +75,7 @@ var (
 	ErrForgotten = errors.New("redis has lost earlier writes")
 )
 
-// FencedScript returns a script that only a partition's owner can run, with [Fence.Run]. The fence
-// uses KEYS[1] to KEYS[4] (the partition's own, meta, log and base) and ARGV[1] to ARGV[5] (epoch,
-// owner, and what Redis must have). A refused script fails before body runs, with an error that
-// [IsFenced] or [IsForgotten] recognizes.
-func FencedScript(body string) *redis.Script { return redis.NewScript(fenceLua + body) }
-
-// Run runs a [FencedScript], prepending the fence's keys and arguments. Writes on the same chain
+// Run runs a [schema.Fenced] script, prepending the fence's keys and arguments. Writes on the same chain
 // are serialized.
 func (f Fence) Run(ctx context.Context, c redis.Scripter, prefix string, script *redis.Script, keys []string, args ...any) *redis.Cmd {
 	f.Chain.writing.Lock()
@@ -88,7 +84,7 @@ func (f Fence) Run(ctx context.Context, c redis.Scripter, prefix string, script 
 	return f.runLocked(ctx, c, prefix, script, strconv.FormatUint(sure, 10), read, keys, args)
 }
 
-// Retake runs a [FencedScript] that resumes the chain after the owner has found that Redis lost
+// Retake runs a [schema.Fenced] script that resumes the chain after the owner has found that Redis lost
 // data. It does not restore that data.
 func (f Fence) Retake(ctx context.Context, c redis.Scripter, prefix string, script *redis.Script, keys []string, args ...any) *redis.Cmd {
 	f.Chain.writing.Lock()
@@ -99,7 +95,7 @@ func (f Fence) Retake(ctx context.Context, c redis.Scripter, prefix string, scri
 
 func (f Fence) runLocked(ctx context.Context, c redis.Scripter, prefix string, script *redis.Script, sure, read string, keys []string, args []any) *redis.Cmd {
 	link := f.Chain.Next()
-	keys = append(f.keys(prefix), keys...)
+	keys = append(schema.Keys{Prefix: prefix}.Fence(f.Partition), keys...)
 	args = append([]any{f.Epoch, f.Owner, sure, link, read}, args...)
 	cmd := script.Run(ctx, c, keys, args...)
 	if err := cmd.Err(); err == nil || errors.Is(err, redis.Nil) {
@@ -108,28 +104,20 @@ func (f Fence) runLocked(ctx context.Context, c redis.Scripter, prefix string, s
 	return cmd
 }
 
-func (f Fence) keys(prefix string) []string {
-	var keys []string
-	for _, name := range []string{"own", "meta", "log", "base"} {
-		keys = append(keys, PartitionKey(prefix, f.Partition, name))
-	}
-	return keys
-}
-
-// Look returns the keys and arguments for a read-only run of a [FencedScript]. The script is
+// Look returns the keys and arguments for a read-only run of a [schema.Fenced] script. The script is
 // refused if Redis has lost data or the partition has another owner.
 func (f Fence) Look(prefix string) (keys []string, args []any) {
 	sure, read := f.Chain.Due()
-	return f.keys(prefix), []any{f.Epoch, f.Owner, sure, "", read}
+	return schema.Keys{Prefix: prefix}.Fence(f.Partition), []any{f.Epoch, f.Owner, sure, "", read}
 }
 
-// IsFenced reports whether err is [ErrFenced] or comes from a [FencedScript] that was refused
+// IsFenced reports whether err is [ErrFenced] or comes from a [schema.Fenced] script that was refused
 // because the partition has another owner.
 func IsFenced(err error) bool {
 	return err != nil && (errors.Is(err, ErrFenced) || redis.HasErrorPrefix(err, "FENCED"))
 }
 
-// IsForgotten reports whether err is [ErrForgotten] or comes from a [FencedScript] that was refused
+// IsForgotten reports whether err is [ErrForgotten] or comes from a [schema.Fenced] script that was refused
 // because Redis has lost data.
 func IsForgotten(err error) bool {
 	return err != nil && (errors.Is(err, ErrForgotten) || redis.HasErrorPrefix(err, "FORGOT"))

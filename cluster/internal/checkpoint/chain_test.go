@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
 // linkChecker accepts every fenced script, and checks which link it requires.
@@ -27,7 +29,7 @@ func (c linkChecker) EvalSha(_ context.Context, _ string, _ []string, args ...an
 // A write that required an older link would succeed after Redis lost the one in between, and the
 // loss would never be noticed.
 func TestWriteRequiresTheLinkItWaitedFor(t *testing.T) {
-	f, script := Fence{Chain: &Chain{}}, FencedScript("")
+	f, script := Fence{Chain: &Chain{}}, schema.Fenced("")
 	var writes sync.WaitGroup
 	for range 20 {
 		writes.Go(func() { f.Run(t.Context(), linkChecker{t: t}, "weft", script, nil) })

@@ -12,15 +12,6 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-func TestOwnKey(t *testing.T) {
-	if got := OwnKey("weft:", 17); got != "weft:{p17}:own" {
-		t.Error(got)
-	}
-	if got := New(Config{}).key(3, "live"); got != "weft:{p3}:live" {
-		t.Error(got)
-	}
-}
-
 func TestIsFenced(t *testing.T) {
 	for err, want := range map[error]bool{
 		nil:                               false,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
 )
 
@@ -240,7 +241,7 @@ func testStoreLostTail(x *storeTest) {
 		if _, err := x.store.Save(x.ctx, x.fence, "r", s.checkpoint(), last); !IsForgotten(err) {
 			x.Errorf("save after Redis lost data: %v", err)
 		}
-		if err := x.fence.Retake(x.ctx, x.db, x.prefix, FencedScript("return 1"), nil).Err(); err != nil {
+		if err := x.fence.Retake(x.ctx, x.db, x.prefix, schema.Fenced("return 1"), nil).Err(); err != nil {
 			x.Error(err)
 		}
 		last = x.save("r", s.checkpoint(), last)

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
 func testStoreFence(x *storeTest) {
@@ -70,7 +72,7 @@ func testStoreFence(x *storeTest) {
 }
 
 func testStoreFencedScript(x *storeTest) {
-	script := FencedScript(`return redis.call('APPEND', KEYS[5], ARGV[6])`)
+	script := schema.Fenced(`return redis.call('APPEND', KEYS[5], ARGV[6])`)
 	fence := func(epoch uint64, owner string) Fence {
 		return Fence{Partition: 7, Epoch: epoch, Owner: owner, Chain: &Chain{}}
 	}

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"context"
 
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,17 +12,11 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
-
-// the script
-
-//go:embed scripts/load.lua
-var loadLua string
-
-var loadScript = redis.NewScript(loadLua)
 
 const (
 	// fewFields is the most page fields that are read in the same call as the metadata.
@@ -118,7 +111,7 @@ func (r *Store) read(ctx context.Context, partition int, roomID string) (*loadin
 		return nil, err
 	}
 	defer release()
-	reply, err := loadScript.Run(ctx, r.client, keys, fewFields).Slice()
+	reply, err := schema.LoadScript.Run(ctx, r.client, keys, fewFields).Slice()
 	if redis.HasErrorPrefix(err, "TRYAGAIN") {
 		return l.readApart(ctx, keys[0], keys[2])
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	_ "embed"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -14,30 +13,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
-
-// the script
-
-//go:embed scripts/save.lua
-var saveLua string
-
-//go:embed scripts/fields.lua
-var fieldsLua string
-
-var (
-	saveScript   = FencedScript(saveLua)
-	fieldsScript = redis.NewScript(fieldsLua)
-)
-
-// Scripts returns the scripts that a [Store] runs, by name.
-func Scripts() map[string]*redis.Script {
-	return map[string]*redis.Script{"save": saveScript, "fields": fieldsScript, "load": loadScript}
-}
 
 const (
 	// callBytes is roughly how much of a document one Redis call reads.
@@ -295,16 +275,16 @@ func (w *writing) ahead(ctx context.Context) error {
 func (w *writing) call(ctx context.Context, kind string, sessions int, lists ...[]any) (kept int, err error) {
 	r, n := w.redis, w.fence.Partition
 	keys := []string{
-		r.roomKey(n, roomkey.Checkpoint, w.room), r.roomKey(n, roomkey.Document, w.room), r.roomKey(n, roomkey.Sessions, w.room), r.key(n, "live"), r.key(n, "rooms"),
+		r.roomKey(n, roomkey.Checkpoint, w.room), r.roomKey(n, roomkey.Document, w.room), r.roomKey(n, roomkey.Sessions, w.room), r.keys.Live(n), r.keys.Rooms(n),
 	}
 	for version := format.Oldest + 1; version <= format.Newest; version++ {
-		keys = append(keys, VersionKey(r.prefix, n, version))
+		keys = append(keys, r.keys.Version(n, version))
 	}
 	args := []any{w.before, w.id, w.room, kind, sessions, w.format - format.Oldest}
 	for _, list := range lists {
 		args = append(append(args, len(list)), list...)
 	}
-	reply, err := w.fence.Run(ctx, r.client, r.prefix, saveScript, keys, args...).Result()
+	reply, err := w.fence.Run(ctx, r.client, r.keys.Prefix, schema.SaveScript, keys, args...).Result()
 	if IsFenced(err) {
 		return 0, ErrFenced
 	}
@@ -354,7 +334,7 @@ func (w *writing) sweep(ctx context.Context) {
 		}
 	}
 	for cursor := "0"; ; {
-		reply, err := fieldsScript.Run(ctx, r.client, []string{r.roomKey(n, roomkey.Document, w.room)}, cursor).StringSlice()
+		reply, err := schema.FieldsScript.Run(ctx, r.client, []string{r.roomKey(n, roomkey.Document, w.room)}, cursor).StringSlice()
 		if err != nil || len(reply) == 0 {
 			return
 		}

@@ -2,14 +2,12 @@ package checkpoint
 
 import (
 	"context"
-	_ "embed" // the scripts
 	"fmt"
 	"runtime"
-	"strconv"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/internal/roomkey"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
 )
 
@@ -24,32 +22,11 @@ type Config struct {
 	Escaped bool
 }
 
-// DefaultPrefix begins every key in Redis unless another prefix is configured.
-const DefaultPrefix = "weft:"
-
 // Store keeps the checkpoints of a cluster's rooms. Create one with [New]. It is safe for
 // concurrent use.
 //
 // Unlike the other stores, it is not a [room.Storage]. It stores a room as a [Checkpoint], which is
 // tied to a position in the partition's log, and only the partition's owner can write; see [Fence].
-//
-// # Keys
-//
-// All keys of a partition share the hash tag {p<N>}, so that one script can use them in Redis
-// Cluster. With the default prefix they are:
-//
-//	weft:{p7}:own       hash  the partition's epoch and owner, whether it is released, and the
-//	                          last link of the chain; see [Chain]
-//	weft:{p7}:live      set   rooms whose checkpoints have sessions
-//	weft:{p7}:rooms     zset  the ids for listings, which include every room with a checkpoint
-//	weft:{p7}:v2        set   rooms whose checkpoints are in format version 2; likewise for every
-//	                          version but the oldest, see [VersionKey]
-//	weft:{p7}:r:<room>  hash  the checkpoint: id, format, log position, timestamp and session
-//	                          order; d0, d1, … hold each page's version and number of parts,
-//	                          64 pages per field
-//	weft:{p7}:d:<room>  hash  the document: for each [room.Page], the fields <page>@<version>,
-//	                          <page>@<version>.1, … with up to 16 KiB of text each
-//	weft:{p7}:s:<room>  hash  the sessions, by id
 //
 // # Guarantees
 //
@@ -64,7 +41,7 @@ const DefaultPrefix = "weft:"
 // is based on. A call that reaches Redis late or twice is therefore harmless.
 type Store struct {
 	client  redis.UniversalClient
-	prefix  string
+	keys    schema.Keys
 	escaped bool
 	// These semaphores limit concurrent loads. Rooms that need more than one call neither block
 	// small rooms nor take every processor for parsing.
@@ -77,10 +54,10 @@ const loadsAtOnce = 16
 // New returns a store; it does not connect.
 func New(c Config) *Store {
 	if c.Prefix == "" {
-		c.Prefix = DefaultPrefix
+		c.Prefix = schema.DefaultPrefix
 	}
 	return &Store{
-		client: c.Client, prefix: c.Prefix, escaped: c.Escaped,
+		client: c.Client, keys: schema.Keys{Prefix: c.Prefix}, escaped: c.Escaped,
 		loads: make(chan struct{}, loadsAtOnce), large: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 	}
 }
@@ -128,37 +105,15 @@ func (s *Stored) Unsaved(d *room.Document, enough int) int {
 	return d.SizeAfter(s.timestamp, enough)
 }
 
-// PartitionKey returns the partition's key with the given name.
-func PartitionKey(prefix string, partition int, name string) string {
-	return prefix + "{p" + strconv.Itoa(partition) + "}:" + name
-}
-
-// OwnKey returns the key of the hash that records a partition's owner. Its fields are epoch, owner,
-// released (1 if the owner has given the partition up) and link; see [Chain].
-func OwnKey(prefix string, partition int) string { return PartitionKey(prefix, partition, "own") }
-
-// VersionKey returns the key of the set of a partition's rooms whose checkpoints have the given
-// format version. The oldest version has no such set.
-func VersionKey(prefix string, partition, version int) string {
-	return PartitionKey(prefix, partition, "v"+strconv.Itoa(version))
-}
-
-func (r *Store) key(partition int, name string) string {
-	return PartitionKey(r.prefix, partition, name)
-}
-
 func (r *Store) roomKey(partition int, kind, roomID string) string {
-	return r.key(partition, roomkey.Name(kind, roomID, r.escaped))
+	return r.keys.Room(partition, kind, roomID, r.escaped)
 }
 
 // Live returns the ids of the rooms whose checkpoints have sessions, in no particular order.
 func (r *Store) Live(ctx context.Context, partition int) ([]string, error) {
-	rooms, err := r.client.SMembers(ctx, r.key(partition, "live")).Result()
+	rooms, err := r.client.SMembers(ctx, r.keys.Live(partition)).Result()
 	if err != nil {
 		return nil, fmt.Errorf("the rooms of partition %d cannot be listed: %w", partition, err)
 	}
 	return rooms, nil
 }
-
-//go:embed scripts/fence.lua
-var fenceLua string

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
 )
 
@@ -248,7 +249,7 @@ func documents(t testing.TB, a, b *room.Snapshot) (textA, textB []byte, same boo
 }
 
 func (x *storeTest) key(name string) string {
-	return PartitionKey(x.prefix, x.fence.Partition, name)
+	return schema.Keys{Prefix: x.prefix}.Partition(x.fence.Partition, name)
 }
 
 // fieldsKept returns the number of page fields.

@@ -15,7 +15,7 @@ const maxForwardBacklog = 256 << 10
 // Appended forwards a batch that this node has appended to the partition's owner, with the ids of
 // its entry and the previous one. Without a link nothing is sent, since the owner can read the log.
 func (o *Outbox) Appended(owner string, partition int, id, before string, batch []byte) {
-	if o.life.Lease.Others.Dead(owner) {
+	if o.env.Lease.Others.Dead(owner) {
 		return
 	}
 	head := binary.AppendUvarint(format.Append(make([]byte, 0, 48), o.config.Written()), uint64(partition))

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/gossip"
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
@@ -68,7 +68,7 @@ type Counts struct {
 }
 
 // New returns a node's outbox and inbox, which are inactive until started.
-func New(l *life.Life, c Config) (*Outbox, *Inbox) {
-	s := &secret{life: l}
+func New(l *nodeenv.Env, c Config) (*Outbox, *Inbox) {
+	s := &secret{env: l}
 	return newOutbox(l, c, s), newInbox(l, c, s)
 }

@@ -40,7 +40,7 @@ func (o *Outbox) run(ctx context.Context) {
 		case <-o.kicked:
 		}
 		for {
-			if !o.life.Lease.Wait(ctx) {
+			if !o.env.Lease.Wait(ctx) {
 				return
 			}
 			round, full := o.emit(ctx)
@@ -58,7 +58,7 @@ func (o *Outbox) run(ctx context.Context) {
 				wait = pace.Backoff{}
 				continue
 			}
-			o.life.Trouble.Note("updates for other nodes cannot be stored", err)
+			o.env.Trouble.Note("updates for other nodes cannot be stored", err)
 			if !wait.Wait(ctx) {
 				return
 			}
@@ -80,7 +80,7 @@ func (o *Outbox) giveUp() {
 // emit sends the next entries of every queue that has any. It skips streams that were just found
 // full, and reports whether there were any.
 func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
-	pipe := o.life.Emitting.Pipeline()
+	pipe := o.env.Emitting.Pipeline()
 	o.mu.Lock()
 	for edge, q := range o.queues {
 		if q.linked || !o.readyLocked(q, true) {
@@ -91,7 +91,7 @@ func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
 			continue
 		}
 		enough := 0
-		if o.life.Lease.Others.Dead(edge) || !q.full.IsZero() && time.Since(q.full) > o.config.LeaseTTL {
+		if o.env.Lease.Others.Dead(edge) || !q.full.IsZero() && time.Since(q.full) > o.config.LeaseTTL {
 			enough = 1
 		}
 		force := 0
@@ -99,8 +99,8 @@ func (o *Outbox) emit(ctx context.Context) (round []emitting, full bool) {
 			force = 1
 		}
 		for _, e := range q.nextEmitted() {
-			round = append(round, emitting{edge: edge, number: e.number, cmd: o.script.Eval(ctx, pipe, []string{o.life.Keys.Out(edge), o.life.Keys.OutMeta(edge)},
-				o.life.ID, e.number, force, o.config.MaxOutBytes, e.data, enough, maxOutWhenFull, replog.RememberGone)})
+			round = append(round, emitting{edge: edge, number: e.number, cmd: o.script.Eval(ctx, pipe, []string{o.env.Keys.Out(edge), o.env.Keys.OutMeta(edge)},
+				o.env.ID, e.number, force, o.config.MaxOutBytes, e.data, enough, maxOutWhenFull, replog.RememberGone)})
 			force, enough = 0, 0 // the others are added only after their predecessors
 		}
 	}

@@ -18,7 +18,7 @@ func TestBacklogOfBrokenLinkIsEmittedTogether(t *testing.T) {
 	client := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
 	defer client.Close()
 	o, _, _ := offline(t)
-	o.life.Emitting = client
+	o.env.Emitting = client
 	const first, count, size, fitting = 50, 2 * maxEmitted, 10, 20
 	q := o.queueLocked("e")
 	for n := range uint64(count) {
@@ -44,7 +44,7 @@ func TestBacklogOfBrokenLinkIsEmittedTogether(t *testing.T) {
 	}
 	o.config.MaxOutBytes = count * size
 	emit(2)
-	stream, err := client.XRange(t.Context(), o.life.Keys.Out("e"), "-", "+").Result()
+	stream, err := client.XRange(t.Context(), o.env.Keys.Out("e"), "-", "+").Result()
 	if err != nil || len(stream) != count || q.next != count {
 		t.Fatalf("%d entries are in the stream, %d count as sent: %v", len(stream), q.next, err)
 	}

@@ -11,9 +11,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/interrupt"
 	"github.com/weftsync/weft/cluster/internal/lease"
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
@@ -24,13 +23,13 @@ import (
 // Inbox reads the edge's stream, which carries outputs from owners on other nodes. Each node
 // numbers its entries, so gaps are detected whatever their cause and duplicates are skipped.
 type Inbox struct {
-	life        *life.Life
+	env         *nodeenv.Env
 	config      Config
 	secret      *secret
-	interrupter *interrupt.Interrupter // wakes the reader at shutdown
-	links       sync.WaitGroup         // links being served
-	forgot      time.Time              // when dead nodes were last forgotten
-	much        chan struct{}          // signals that many bytes can be trimmed
+	interrupter *nodeenv.Interrupter // wakes the reader at shutdown
+	links       sync.WaitGroup       // links being served
+	forgot      time.Time            // when dead nodes were last forgotten
+	much        chan struct{}        // signals that many bytes can be trimmed
 
 	idReads atomic.Uint64    // reads that lastID has begun
 	idTurn  sync.Mutex       // held during one
@@ -53,15 +52,15 @@ type partial struct {
 // maxParted limits the size of an item sent in parts.
 const maxParted = 512 << 20
 
-func newInbox(l *life.Life, c Config, s *secret) *Inbox {
-	return &Inbox{life: l, config: c, secret: s, interrupter: interrupt.New(l, "in"), senders: map[string]*senderState{}, much: make(chan struct{}, 1)}
+func newInbox(l *nodeenv.Env, c Config, s *secret) *Inbox {
+	return &Inbox{env: l, config: c, secret: s, interrupter: nodeenv.NewInterrupter(l, "in"), senders: map[string]*senderState{}, much: make(chan struct{}, 1)}
 }
 
 // Open creates the stream. Both keys must exist before a script uses them, because a migrating
 // Redis Cluster slot cannot serve a missing key. Each command here uses a single key.
 func (x *Inbox) Open(ctx context.Context) error {
-	pipe := x.life.Control.Pipeline()
-	out, meta := x.life.Keys.Out(x.life.ID), x.life.Keys.OutMeta(x.life.ID)
+	pipe := x.env.Control.Pipeline()
+	out, meta := x.env.Keys.Out(x.env.ID), x.env.Keys.OutMeta(x.env.ID)
 	// The node renews this TTL. A node that never gets a lease, such as one that keeps restarting
 	// while Redis is slow, must not leave its stream behind forever.
 	schema.RingScript.Eval(ctx, pipe, []string{out}, replog.RememberGone)
@@ -75,8 +74,8 @@ func (x *Inbox) Open(ctx context.Context) error {
 
 // Start runs the inbox in the background until the incarnation ends; see [Inbox.Stop].
 func (x *Inbox) Start() {
-	x.life.Tasks.Go(func() { x.run(x.life.Ctx) })
-	x.life.Tasks.Go(func() { x.tidy(x.life.Ctx) })
+	x.env.Tasks.Go(func() { x.run(x.env.Ctx) })
+	x.env.Tasks.Go(func() { x.tidy(x.env.Ctx) })
 }
 
 // Stop interrupts the blocking Redis read and waits for incoming links to end. Call it after the
@@ -110,13 +109,13 @@ func (x *Inbox) tidy(ctx context.Context) {
 		if got == 0 && n%tidyAnyway != 0 {
 			continue
 		}
-		k := x.life.Keys
-		err := schema.TidyScript.Run(ctx, x.life.Control, []string{k.Out(x.life.ID), k.OutMeta(x.life.ID)}, next, got, replog.RememberGone).Err()
+		k := x.env.Keys
+		err := schema.TidyScript.Run(ctx, x.env.Control, []string{k.Out(x.env.ID), k.OutMeta(x.env.ID)}, next, got, replog.RememberGone).Err()
 		switch {
 		case err == nil:
 			x.trimmed(got)
 		case ctx.Err() == nil:
-			x.life.Trouble.Note("entries already read cannot be removed from this node's stream", err)
+			x.env.Trouble.Note("entries already read cannot be removed from this node's stream", err)
 		}
 	}
 }
@@ -154,13 +153,13 @@ func (x *Inbox) run(ctx context.Context) {
 			x.mu.Lock()
 			last := x.last
 			x.mu.Unlock()
-			found, err = x.interrupter.Read(ctx, x.life.Reading, allowed.Entries(), redisx.MaxBlock, []string{x.life.Keys.Out(x.life.ID)}, []string{last.String()})
+			found, err = x.interrupter.Read(ctx, x.env.Reading, allowed.Entries(), redisx.MaxBlock, []string{x.env.Keys.Out(x.env.ID)}, []string{last.String()})
 		}
 		if err != nil {
 			if ctx.Err() == nil {
 				sure = false
 				allowed.Failed()
-				x.life.Trouble.Note("updates from other nodes cannot be read", err)
+				x.env.Trouble.Note("updates from other nodes cannot be read", err)
 				wait.Wait(ctx)
 			}
 			continue
@@ -222,7 +221,7 @@ func (x *Inbox) lastID(ctx context.Context) (string, error) {
 	defer x.idTurn.Unlock()
 	if x.idReads.Load() == asked {
 		x.idReads.Add(1)
-		x.id = x.life.Control.HGet(context.WithoutCancel(ctx), x.life.Keys.OutMeta(x.life.ID), "id")
+		x.id = x.env.Control.HGet(context.WithoutCancel(ctx), x.env.Keys.OutMeta(x.env.ID), "id")
 	}
 	return x.id.Result()
 }
@@ -250,7 +249,7 @@ func (x *Inbox) take(owner string, number uint64, trimmed bool, data []byte) {
 	var duplicate, missed bool
 	defer func() { // after unlocking
 		if missed {
-			x.life.Log.Warn("updates from other nodes were lost; closing sockets so that clients reconnect for a diff", "peer", owner)
+			x.env.Log.Warn("updates from other nodes were lost; closing sockets so that clients reconnect for a diff", "peer", owner)
 		}
 	}()
 	h := x.senderState(owner)
@@ -333,7 +332,7 @@ func (x *Inbox) item(h *senderState, kind byte, data []byte) {
 
 // unreadable closes all sockets, since any of them may have missed an update.
 func (x *Inbox) unreadable(err error) {
-	x.life.Log.Error("an update from another node is unreadable; does that node run another version?", "error", err)
+	x.env.Log.Error("an update from another node is unreadable; does that node run another version?", "error", err)
 	x.config.Edge.Missed()
 }
 
@@ -373,12 +372,12 @@ func (x *Inbox) join(h *senderState, data []byte) {
 // resume rewinds to the start of the stream after a Redis outage. A different server may have taken
 // over, which has lost some entries and has new ones at positions already read.
 func (x *Inbox) resume(ctx context.Context) error {
-	gone, err := x.life.Control.HExists(ctx, x.life.Keys.OutMeta(x.life.ID), "gone").Result()
+	gone, err := x.env.Control.HExists(ctx, x.env.Keys.OutMeta(x.env.ID), "gone").Result()
 	if err != nil {
 		return err
 	}
 	if gone { // the stream was deleted at the same time
-		x.life.End(lease.ErrDeclaredDead)
+		x.env.End(lease.ErrDeclaredDead)
 		return lease.ErrDeclaredDead
 	}
 	x.mu.Lock()
@@ -396,14 +395,14 @@ func (x *Inbox) forget(ctx context.Context) {
 	var fields []string
 	x.mu.Lock()
 	for owner := range x.senders {
-		if x.life.Lease.Others.Tombstoned(owner) {
+		if x.env.Lease.Others.Tombstoned(owner) {
 			delete(x.senders, owner)
 			fields = append(fields, lastOf(owner))
 		}
 	}
 	x.mu.Unlock()
 	if len(fields) > 0 {
-		_ = x.life.Control.HDel(ctx, x.life.Keys.OutMeta(x.life.ID), fields...).Err() // they expire with this node anyway
+		_ = x.env.Control.HDel(ctx, x.env.Keys.OutMeta(x.env.ID), fields...).Err() // they expire with this node anyway
 	}
 }
 

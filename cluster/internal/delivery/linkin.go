@@ -66,7 +66,7 @@ func (x *Inbox) Serve(conn *rawtcp.Conn, in *bufio.Reader, line []byte) {
 		return
 	}
 	defer x.links.Done()
-	ctx, cancel := context.WithCancel(x.life.Ctx)
+	ctx, cancel := context.WithCancel(x.env.Ctx)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	l, owner, err := peer.Accept(ctx, conn, in, line, x.secret.read)
@@ -128,7 +128,7 @@ func (x *Inbox) Serve(conn *rawtcp.Conn, in *bufio.Reader, line []byte) {
 func (x *Inbox) enter() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.life.Ctx.Err() != nil {
+	if x.env.Ctx.Err() != nil {
 		return false
 	}
 	x.links.Add(1)
@@ -161,7 +161,7 @@ func (x *Inbox) barrier(ctx context.Context, entry []byte) bool {
 		if ctx.Err() != nil {
 			return false
 		}
-		x.life.Trouble.Note("cannot check for updates from other nodes", err)
+		x.env.Trouble.Note("cannot check for updates from other nodes", err)
 		pace.Sleep(ctx, pace.Retry, nil)
 	}
 	return true

@@ -58,7 +58,7 @@ func (o *Outbox) dial(ctx context.Context, edge string) (*peer.Link, uint64, err
 	if addr == "" {
 		return nil, 0, peer.ErrBroken
 	}
-	return peer.Dial(ctx, addr, o.life.ID, edge, o.secret.read)
+	return peer.Dial(ctx, addr, o.env.ID, edge, o.secret.read)
 }
 
 // sendTo sends entries over a link until it breaks.
@@ -101,7 +101,7 @@ func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, received
 		case <-q.gone:
 			return
 		case <-q.woken:
-			if !o.life.Lease.Wait(ctx) || !o.write(l, q) {
+			if !o.env.Lease.Wait(ctx) || !o.write(l, q) {
 				return
 			}
 		}
@@ -163,7 +163,7 @@ func (o *Outbox) writeNow(q *outQueue) {
 	defer q.writing.Unlock()
 	o.mu.Lock()
 	l := q.conn
-	if !q.brief() || !o.life.Lease.Valid() {
+	if !q.brief() || !o.env.Lease.Valid() {
 		o.mu.Unlock()
 		q.wake()
 		return

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/cluster/internal/life/lifetest"
+	"github.com/weftsync/weft/cluster/internal/nodeenv/envtest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
@@ -37,7 +37,7 @@ func (*owner) IsFenced() bool         { return false }
 // offline returns the outbox and inbox of a node that is not connected.
 func offline(t *testing.T) (*Outbox, *Inbox, *recorder) {
 	t.Helper()
-	l, _ := lifetest.Offline(t)
+	l, _ := envtest.Offline(t)
 	e := &recorder{from: map[int]string{}}
 	o, x := New(l, Config{
 		LeaseTTL: time.Second, MaxOutBytes: 1 << 20, Written: func() int { return format.Newest }, Edge: e, Owners: e, Counts: new(Counts), NoLinks: true,

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/redisx"
@@ -21,7 +21,7 @@ import (
 // round trip at a time for all streams. resend.go handles entries that Redis loses, and lanes.go
 // decides which items go next.
 type Outbox struct {
-	life   *life.Life
+	env    *nodeenv.Env
 	config Config
 	secret *secret
 	kicked chan struct{}
@@ -98,8 +98,8 @@ const (
 	maxDiffSessions = 1000
 )
 
-func newOutbox(l *life.Life, c Config, s *secret) *Outbox {
-	o := &Outbox{life: l, config: c, secret: s, kicked: make(chan struct{}, 1), queues: map[string]*outQueue{}, script: redisx.Pipelined{Script: schema.EmitScript}}
+func newOutbox(l *nodeenv.Env, c Config, s *secret) *Outbox {
+	o := &Outbox{env: l, config: c, secret: s, kicked: make(chan struct{}, 1), queues: map[string]*outQueue{}, script: redisx.Pipelined{Script: schema.EmitScript}}
 	o.space.L = &o.mu
 	return o
 }
@@ -116,7 +116,7 @@ func (o *Outbox) queue(edge string, kind byte, from Owner, data []byte) *outQueu
 	dropped := false
 	defer func() { // after unlocking
 		if dropped {
-			o.life.Log.Warn("a node is too slow to receive its updates; its sockets close, and their clients reconnect to catch up", "peer", edge)
+			o.env.Log.Warn("a node is too slow to receive its updates; its sockets close, and their clients reconnect to catch up", "peer", edge)
 		}
 	}()
 	o.mu.Lock()
@@ -191,8 +191,8 @@ func (o *Outbox) PutDiff(edge string, from Owner, room string, sessions []string
 
 // Start runs the outbox in the background until the incarnation ends.
 func (o *Outbox) Start() {
-	o.life.Tasks.Go(func() { o.run(o.life.Ctx) })
-	o.life.Tasks.Go(func() { o.watch(o.life.Ctx) })
+	o.env.Tasks.Go(func() { o.run(o.env.Ctx) })
+	o.env.Tasks.Go(func() { o.watch(o.env.Ctx) })
 }
 
 // Send queues an encoded bundle for an edge. It never blocks, so a slow edge cannot slow down the
@@ -256,7 +256,7 @@ func (o *Outbox) queueLocked(edge string) *outQueue {
 		q = newOutQueue()
 		o.queues[edge] = q
 		if !o.config.NoLinks {
-			o.life.Tasks.Go(func() { o.link(o.life.Ctx, edge, q) })
+			o.env.Tasks.Go(func() { o.link(o.env.Ctx, edge, q) })
 		}
 	}
 	return q

@@ -88,13 +88,13 @@ func TestLargeBundlesAreSplitAndYieldToSmallOnes(t *testing.T) {
 // A node that does not get its lease must leave nothing permanent in Redis.
 func TestStreamOfANodeWithoutALeaseExpires(t *testing.T) {
 	_, x, _ := offline(t)
-	x.life.Control = redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
-	t.Cleanup(func() { x.life.Control.Close() })
+	x.env.Control = redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
+	t.Cleanup(func() { x.env.Control.Close() })
 	if err := x.Open(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	for _, key := range []string{"weft:n:{test.1}:out", "weft:n:{test.1}:meta"} {
-		if ttl, err := x.life.Control.PTTL(t.Context(), key).Result(); err != nil || ttl <= 0 {
+		if ttl, err := x.env.Control.PTTL(t.Context(), key).Result(); err != nil || ttl <= 0 {
 			t.Errorf("%s stays for %v, %v", key, ttl, err)
 		}
 	}

@@ -73,7 +73,7 @@ func (o *Outbox) goBackLocked(edge string, number uint64) {
 func (o *Outbox) watch(ctx context.Context) {
 	for pace.Every(ctx, verifyInterval, nil) {
 		if err := o.look(ctx); err != nil && ctx.Err() == nil {
-			o.life.Trouble.Note("cannot check whether updates for other nodes are stored", err)
+			o.env.Trouble.Note("cannot check whether updates for other nodes are stored", err)
 		}
 	}
 }
@@ -91,9 +91,9 @@ func (o *Outbox) look(ctx context.Context) error {
 		return nil
 	}
 	began := time.Now()
-	pipe := o.life.Control.Pipeline()
+	pipe := o.env.Control.Pipeline()
 	for n := range list {
-		list[n].cmd = pipe.HMGet(ctx, o.life.Keys.OutMeta(list[n].edge), "gone", lastOf(o.life.ID))
+		list[n].cmd = pipe.HMGet(ctx, o.env.Keys.OutMeta(list[n].edge), "gone", lastOf(o.env.ID))
 	}
 	_, err := pipe.Exec(ctx) // each command has its own error; this is one of them
 	o.mu.Lock()
@@ -129,7 +129,7 @@ func (o *Outbox) retainedEdges() (list []looking) {
 	defer o.mu.Unlock()
 	for edge, q := range o.queues {
 		switch {
-		case o.life.Lease.Others.Tombstoned(edge):
+		case o.env.Lease.Others.Tombstoned(edge):
 			o.dropLocked(edge)
 		case q.next > 0 && !q.linked:
 			list = append(list, looking{edge: edge, number: q.entries[q.next-1].number})

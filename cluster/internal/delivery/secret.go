@@ -6,12 +6,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 )
 
 // secret seals the links. It is shared by all nodes that can read Redis.
 type secret struct {
-	life *life.Life
+	env *nodeenv.Env
 
 	sync.Mutex
 	text []byte
@@ -26,9 +26,9 @@ func (s *secret) read(ctx context.Context) ([]byte, error) {
 		return s.text, nil
 	}
 	mine := rand.Text() + rand.Text()
-	pipe := s.life.Control.Pipeline()
-	pipe.SetNX(ctx, s.life.Keys.Secret(), mine, 0)
-	text := pipe.Get(ctx, s.life.Keys.Secret())
+	pipe := s.env.Control.Pipeline()
+	pipe.SetNX(ctx, s.env.Keys.Secret(), mine, 0)
+	text := pipe.Get(ctx, s.env.Keys.Secret())
 	_, _ = pipe.Exec(ctx) // a full Redis may refuse the SetNX
 	if err := text.Err(); err != nil {
 		return nil, err

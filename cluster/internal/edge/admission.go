@@ -45,7 +45,7 @@ func (e *Edge) affordJoin(ctx context.Context, roomID string) error {
 	switch err := e.affordLoad(ctx, roomID, false); {
 	case err == nil:
 		return nil
-	case e.life.Ctx.Err() != nil:
+	case e.env.Ctx.Err() != nil:
 		return &notEntered{protocol.CloseRestart}
 	default:
 		return fmt.Errorf("join room %q: %w", roomID, err)
@@ -69,7 +69,7 @@ func (e *Edge) affordLoad(ctx context.Context, roomID string, urgent bool) error
 	for wait := (pace.Backoff{}); ctx.Err() == nil; wait.Wait(ctx) {
 		r, err := e.roundTrip(ctx, question, false)
 		switch {
-		case e.life.Ctx.Err() != nil:
+		case e.env.Ctx.Err() != nil:
 			return ErrLeft
 		case errors.Is(err, ErrNoAnswer): // ask again
 		case err != nil:
@@ -98,7 +98,7 @@ func (s *subscriber) affordMessage(size int) bool {
 	if size <= shortMessage || e.config.Budget == nil || p.unasked.Add(int64(size)) < askEvery {
 		return true
 	}
-	r, err := s.askBriefly(e.life.Ctx, replog.MemoryQuestion(s.room, 0))
+	r, err := s.askBriefly(e.env.Ctx, replog.MemoryQuestion(s.room, 0))
 	if err == nil && replog.Admission(r.Answer) == replog.MemoryFull {
 		return false
 	}

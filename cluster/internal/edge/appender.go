@@ -10,8 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/headroom"
 	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -117,7 +117,7 @@ type appending struct {
 	p        *partition
 	b        *replog.Batch
 	data     []byte
-	redis    *headroom.Server
+	redis    *redishealth.Server
 	full     bool            // Redis is full; append anyway
 	redialed redisx.Redialed // since the partition's last append
 	// unreported is the partition's count if the append succeeds.
@@ -171,7 +171,7 @@ func (p *partition) isShort(most int) bool {
 // long for this round. While Redis is full, urgent items still go through: deleting a room, which
 // frees space, and the other operations needed to repair a cluster.
 func (a *appender) takeOf(ctx context.Context, p *partition, most int, long bool) (x appending, later bool) {
-	server := a.edge.life.Headroom.Of(ctx, p.number)
+	server := a.edge.env.Headroom.Of(ctx, p.number)
 	full := server.Full()
 	p.sending.Lock()
 	defer p.sending.Unlock()
@@ -185,13 +185,13 @@ func (a *appender) takeOf(ctx context.Context, p *partition, most int, long bool
 		return x, false
 	}
 	data := replog.EncodeBatch(b, a.edge.config.Written())
-	return appending{p: p, b: b, data: data, redis: server, full: full, redialed: a.edge.life.Redialed(p.dials), unreported: p.unreported + len(data)}, false
+	return appending{p: p, b: b, data: data, redis: server, full: full, redialed: a.edge.env.Redialed(p.dials), unreported: p.unreported + len(data)}, false
 }
 
 // append appends a round. It reports false if Redis is failing and everything should be retried
 // later.
 func (a *appender) append(ctx context.Context, round []appending) bool {
-	pipe, dials := a.edge.life.Appending.Pipeline(), a.edge.life.Dials()
+	pipe, dials := a.edge.env.Appending.Pipeline(), a.edge.env.Dials()
 	for n := range round {
 		x := &round[n]
 		if begun := begins(x.b); len(begun) > 0 { // a separate command, in case the slot is migrating; see schema.Keys
@@ -246,7 +246,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		case again:
 			a.edge.putAgain(x.p, x.b)
 		case moving: // do not hold up other partitions
-			a.edge.life.Tasks.Go(func() { a.kickMoved(ctx, x.p) })
+			a.edge.env.Tasks.Go(func() { a.kickMoved(ctx, x.p) })
 		case !x.p.full:
 			if x.p.dirty = false; x.p.sender.Pending() {
 				a.edge.kickLocked(x.p)
@@ -258,7 +258,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 		}
 	}
 	if failure != nil {
-		a.edge.life.Trouble.Note("cannot append to the log in Redis", failure)
+		a.edge.env.Trouble.Note("cannot append to the log in Redis", failure)
 	}
 	return failure == nil
 }
@@ -276,7 +276,7 @@ func (a *appender) eval(ctx context.Context, pipe redis.Pipeliner, x *appending)
 		args, x.unreported = append(args, x.unreported, limit, x.full), 0
 	}
 	if large {
-		keys = append(keys, a.edge.life.Keys.Large(x.p.number, a.edge.life.ID, x.b.Items[0].Large))
+		keys = append(keys, a.edge.env.Keys.Large(x.p.number, a.edge.env.ID, x.b.Items[0].Large))
 		args = append(args, schema.LargeParts(x.b.Items[0].Length))
 	}
 	return a.script.Eval(ctx, pipe, keys, args...)
@@ -284,7 +284,7 @@ func (a *appender) eval(ctx context.Context, pipe redis.Pipeliner, x *appending)
 
 // enlist adds rooms to the set of all rooms.
 func (a *appender) enlist(ctx context.Context, pipe redis.Pipeliner, x *appending, rooms []redis.Z) {
-	key := a.edge.life.Keys.Rooms(x.p.number)
+	key := a.edge.env.Keys.Rooms(x.p.number)
 	if !x.full {
 		pipe.ZAdd(ctx, key, rooms...)
 		return

@@ -66,8 +66,8 @@ func (e *Edge) Missed() {
 		p.mu.Unlock()
 	}
 	rand.Shuffle(len(left), func(a, b int) { left[a], left[b] = left[b], left[a] })
-	e.life.Tasks.Go(func() {
-		closed, _ := room.CloseAtPace(e.life.Ctx, e.config.DrainRate, len(left), func(n int) { left[n].Close(closeMissed) })
+	e.env.Tasks.Go(func() {
+		closed, _ := room.CloseAtPace(e.env.Ctx, e.config.DrainRate, len(left), func(n int) { left[n].Close(closeMissed) })
 		for _, socket := range left[closed:] { // the node is shutting down
 			socket.Close(protocol.CloseRestart)
 		}
@@ -105,7 +105,7 @@ func (e *Edge) dismissLocked(s *subscriber, c protocol.Close) {
 func (e *Edge) ClosePaced(ctx context.Context, c protocol.Close) {
 	e.closed.Store(true)
 	if left := e.closeSlowly(ctx, c, func(*subscriber) bool { return true }); left > 0 {
-		e.life.Log.Warn("no time left to close sockets gradually; closing the rest at once", "sockets", left)
+		e.env.Log.Warn("no time left to close sockets gradually; closing the rest at once", "sockets", left)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastWords)
 	defer cancel()
@@ -167,7 +167,7 @@ func (e *Edge) closeSlowly(ctx context.Context, c protocol.Close, which func(*su
 func (e *Edge) Depart(ctx context.Context) error {
 	patient, enough := pace.MostOf(ctx)
 	defer enough()
-	if !e.life.Lease.Wait(patient) {
+	if !e.env.Lease.Wait(patient) {
 		return errDepart // Redis is unavailable
 	}
 	ctx, cancel := context.WithTimeout(ctx, departTimeout)
@@ -179,7 +179,7 @@ func (e *Edge) Depart(ctx context.Context) error {
 		known := p.sender.Number > 0 || !p.sender.Idle()
 		p.sending.Unlock()
 		if known {
-			e.Send(n, replog.Item{Kind: replog.ItemEdgeGone, Session: e.life.ID})
+			e.Send(n, replog.Item{Kind: replog.ItemEdgeGone, Session: e.env.ID})
 		}
 	}
 	for round := 0; ; round++ {
@@ -195,7 +195,7 @@ func (e *Edge) Depart(ctx context.Context) error {
 		if waiting == 0 {
 			return nil
 		}
-		if len(e.life.Headroom.Full()) > 0 {
+		if len(e.env.Headroom.Full()) > 0 {
 			return errDepart
 		}
 		if !pace.Sleep(ctx, departPoll, nil) {

@@ -65,7 +65,7 @@ func TestClosesAfterLostUpdatesArePaced(t *testing.T) {
 		t.Error("all sockets closed at once")
 	}
 	cancel()
-	e.life.Tasks.Wait()
+	e.env.Tasks.Wait()
 	if n := closed.Load(); n != sessions {
 		t.Errorf("%d sockets of %d closed in the end", n, sessions)
 	}

@@ -13,8 +13,8 @@ func (e *Edge) holdCountLocked(p *partition, r *localRoom, o *replog.Output) boo
 	d, held := r.counts.Hold(o.Frame, len(r.subscribers), time.Now())
 	if d > 0 {
 		roomID := o.Room
-		e.life.Tasks.Go(func() {
-			if pace.Sleep(e.life.Ctx, d, nil) {
+		e.env.Tasks.Go(func() {
+			if pace.Sleep(e.env.Ctx, d, nil) {
 				e.broadcastCount(p, roomID, r)
 			}
 		})

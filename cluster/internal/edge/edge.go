@@ -19,14 +19,14 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
 )
 
 // Edge is the edge of one incarnation. It is safe for concurrent use.
 type Edge struct {
-	life       *life.Life
+	env        *nodeenv.Env
 	config     Config
 	appender   *appender // the only one, except with Redis Cluster
 	partitions [replog.Partitions]partition
@@ -98,8 +98,8 @@ type localRoom struct {
 }
 
 // New returns an edge, which is inactive until [Edge.Start].
-func New(l *life.Life, c Config) *Edge {
-	e := &Edge{life: l, config: c, asks: map[uint64]question{}, appenders: map[string]*appender{}}
+func New(l *nodeenv.Env, c Config) *Edge {
+	e := &Edge{env: l, config: c, asks: map[uint64]question{}, appenders: map[string]*appender{}}
 	e.appender = newAppender(e)
 	e.space.L = new(sync.Mutex)
 	e.inbound = room.NewInbound(l.Ctx, room.InboundConfig{
@@ -113,8 +113,8 @@ func New(l *life.Life, c Config) *Edge {
 
 // Start runs the edge in the background until its incarnation ends.
 func (e *Edge) Start() {
-	e.life.Tasks.Go(func() { e.appender.run(e.life.Ctx) })
-	e.life.Tasks.Go(func() { e.tend(e.life.Ctx) })
+	e.env.Tasks.Go(func() { e.appender.run(e.env.Ctx) })
+	e.env.Tasks.Go(func() { e.tend(e.env.Ctx) })
 }
 
 // Sessions returns the number of sessions.
@@ -198,17 +198,17 @@ func (e *Edge) kickLocked(p *partition) {
 // appenderOf returns the appender for a partition. In a Redis Cluster each master has its own, so
 // that a slow or unavailable master does not block the others.
 func (e *Edge) appenderOf(p *partition) *appender {
-	if _, several := e.life.Appending.(*redis.ClusterClient); !several || e.life.Ctx.Err() != nil {
+	if _, several := e.env.Appending.(*redis.ClusterClient); !several || e.env.Ctx.Err() != nil {
 		return e.appender
 	}
-	address := e.life.Headroom.Of(e.life.Ctx, p.number).Address
+	address := e.env.Headroom.Of(e.env.Ctx, p.number).Address
 	e.masters.Lock()
 	defer e.masters.Unlock()
 	a := e.appenders[address]
 	if a == nil {
 		a = newAppender(e)
 		e.appenders[address] = a
-		e.life.Tasks.Go(func() { a.run(e.life.Ctx) })
+		e.env.Tasks.Go(func() { a.run(e.env.Ctx) })
 	}
 	return a
 }

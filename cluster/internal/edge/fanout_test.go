@@ -22,7 +22,7 @@ func (*slow) Close(protocol.Close) {}
 // edits for all rooms.
 func TestLargeFanoutDoesNotBlockSenders(t *testing.T) {
 	e, cancel := offline(t, nil)
-	defer e.life.Tasks.Wait()
+	defer e.env.Tasks.Wait()
 	defer cancel()
 	s := &slow{make(chan struct{}), make(chan struct{})}
 	partition := replog.PartitionOf("crowd")

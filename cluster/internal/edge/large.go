@@ -30,8 +30,8 @@ func (e *Edge) putLarge(s *subscriber, it *replog.Item) bool {
 	if e.spaceBeside(s.partition.number, s.left.Load) && e.putText(s.partition.number, it, s.left.Load) {
 		return true
 	}
-	if e.life.Ctx.Err() == nil {
-		_ = e.life.Storing.Unlink(e.life.Ctx, e.life.Keys.Large(s.partition.number, e.life.ID, it.Large)).Err() // it expires anyway
+	if e.env.Ctx.Err() == nil {
+		_ = e.env.Storing.Unlink(e.env.Ctx, e.env.Keys.Large(s.partition.number, e.env.ID, it.Large)).Err() // it expires anyway
 	}
 	return false
 }
@@ -40,8 +40,8 @@ func (e *Edge) putLarge(s *subscriber, it *replog.Item) bool {
 // soon save the rooms and remove them. It reports false if gone returns true or the node shuts down
 // first.
 func (e *Edge) spaceBeside(partition int, gone func() bool) bool {
-	for wait := (pace.Backoff{}); !gone() && e.life.Ctx.Err() == nil; wait.Wait(e.life.Ctx) {
-		beside, err := e.life.Control.HGet(e.life.Ctx, e.life.Keys.Meta(partition), "large").Int()
+	for wait := (pace.Backoff{}); !gone() && e.env.Ctx.Err() == nil; wait.Wait(e.env.Ctx) {
+		beside, err := e.env.Control.HGet(e.env.Ctx, e.env.Keys.Meta(partition), "large").Int()
 		if err != nil || beside*schema.LargePart < e.config.MaxLogBytes { // unset until the first message; putText handles other errors
 			return true
 		}
@@ -52,23 +52,23 @@ func (e *Edge) spaceBeside(partition int, gone func() bool) bool {
 // putText uploads the parts of an item's text that Redis does not have. It reports false if gone
 // returns true or the node shuts down first.
 func (e *Edge) putText(partition int, it *replog.Item, gone func() bool) bool {
-	key := e.life.Keys.Large(partition, e.life.ID, it.Large)
+	key := e.env.Keys.Large(partition, e.env.ID, it.Large)
 	began, wait := time.Now(), pace.Backoff{}
 	for at, all := 0, schema.LargeParts(len(it.Text)); at < all; {
-		if gone() || e.life.Ctx.Err() != nil {
+		if gone() || e.env.Ctx.Err() != nil {
 			return false
 		}
-		redis := e.life.Headroom.Of(e.life.Ctx, partition)
+		redis := e.env.Headroom.Of(e.env.Ctx, partition)
 		if redis.Full() {
-			wait.Wait(e.life.Ctx)
+			wait.Wait(e.env.Ctx)
 			continue
 		}
-		done, ok := redis.Putting.Take(e.life.Ctx, began, all-at)
+		done, ok := redis.Putting.Take(e.env.Ctx, began, all-at)
 		if !ok {
 			return false
 		}
 		part := it.Text[at*schema.LargePart : min((at+1)*schema.LargePart, len(it.Text))]
-		has, err := schema.PartScript.Run(e.life.Ctx, e.life.Storing, []string{key}, at, part, largeTTL.Milliseconds()).Int()
+		has, err := schema.PartScript.Run(e.env.Ctx, e.env.Storing, []string{key}, at, part, largeTTL.Milliseconds()).Int()
 		done()
 		switch {
 		case err == nil:
@@ -78,8 +78,8 @@ func (e *Edge) putText(partition int, it *replog.Item, gone func() bool) bool {
 		case redisx.IsFull(err):
 			redis.Refused()
 		default:
-			e.life.Trouble.Note("a large message cannot be stored", err)
-			wait.Wait(e.life.Ctx)
+			e.env.Trouble.Note("a large message cannot be stored", err)
+			wait.Wait(e.env.Ctx)
 		}
 	}
 	return true
@@ -92,7 +92,7 @@ func lacksText(err error) bool { return err != nil && strings.HasPrefix(err.Erro
 // The edge's other batches for the partition wait behind it. The caller holds p.sending.
 func (e *Edge) putAgain(p *partition, b *replog.Batch) {
 	p.dirty = true // suppress other kicks
-	e.life.Tasks.Go(func() {
+	e.env.Tasks.Go(func() {
 		e.putText(p.number, &b.Items[0], func() bool { return false })
 		p.sending.Lock()
 		defer p.sending.Unlock()

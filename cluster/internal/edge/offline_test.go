@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/cluster/internal/life/lifetest"
+	"github.com/weftsync/weft/cluster/internal/nodeenv/envtest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/trace"
@@ -16,7 +16,7 @@ import (
 // or on cancel.
 func offline(t *testing.T, change func(*Config)) (e *Edge, cancel context.CancelFunc) {
 	t.Helper()
-	l, cancel := lifetest.Offline(t)
+	l, cancel := envtest.Offline(t)
 	c := Config{
 		Limits: room.Limits{}.WithDefaults(), AuthorizeTimeout: time.Second, DrainRate: 1000,
 		MaxSessionBytes: 1 << 20, MaxBufferBytes: 64 << 20, MaxLogBytes: 32 << 20,

@@ -72,7 +72,7 @@ func (e *Edge) roundTrip(ctx context.Context, it replog.Item, reads bool) (*repl
 		return r, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
-	case <-e.life.Ctx.Done():
+	case <-e.env.Ctx.Done():
 		return nil, ErrNoAnswer
 	}
 }

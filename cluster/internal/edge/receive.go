@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -25,12 +25,12 @@ func (e *Edge) crowdedLocked(p *partition) {
 	}
 	queue := make(chan *replog.Bundle, crowdQueue)
 	p.crowd.Store(&queue)
-	e.life.Tasks.Go(func() {
+	e.env.Tasks.Go(func() {
 		for {
 			select {
 			case b := <-queue:
 				e.take(p, b)
-			case <-e.life.Ctx.Done():
+			case <-e.env.Ctx.Done():
 				return
 			}
 		}
@@ -47,7 +47,7 @@ func (e *Edge) Receive(b *replog.Bundle) {
 	}
 	select {
 	case *queue <- b:
-	case <-e.life.Ctx.Done():
+	case <-e.env.Ctx.Done():
 	}
 }
 
@@ -66,7 +66,7 @@ func (e *Edge) take(p *partition, b *replog.Bundle) {
 		e.giveUpReading(p.number)
 	}
 	if !e.confirmedLocked(p, b) {
-		e.life.End(ErrLost)
+		e.env.End(ErrLost)
 		return
 	}
 	for i := range b.Outputs {
@@ -184,9 +184,9 @@ func (e *Edge) broadcastLocked(r *localRoom, o *replog.Output) {
 		}
 	}
 	if sent > 0 && o.Except != "" && !o.Frame.Soft() {
-		inLog := e.life.Lease.Age(o.ID)
-		life.Observe(e.config.Counts.Broadcasts, inLog)
-		e.life.Record(span.Broadcast, o, inLog, 0)
+		inLog := e.env.Lease.Age(o.ID)
+		nodeenv.Observe(e.config.Counts.Broadcasts, inLog)
+		e.env.Record(span.Broadcast, o, inLog, 0)
 	}
 	e.config.Counts.Deliveries.Add(sent)
 }
@@ -254,7 +254,7 @@ func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
 		p.receiver.Forget(s.room)
 	}
 	e.count.Add(-1)
-	if e.life.Ctx.Err() == nil {
+	if e.env.Ctx.Err() == nil {
 		it := replog.Item{Kind: replog.ItemLeave, Room: s.room, Session: s.id, Client: s.client}
 		if why != room.CauseClosed {
 			it.Kind, it.Close.Reason = replog.ItemDisconnect, string(why)

@@ -30,7 +30,7 @@ func (e *Edge) retransmit(p *partition) {
 		p.full = false
 		e.kickLocked(p)
 	}
-	if p.owner != "" && e.life.Lease.Others.Dead(p.owner) {
+	if p.owner != "" && e.env.Lease.Others.Dead(p.owner) {
 		p.owner, p.asks = "", true
 	}
 	if p.asks {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/room"
@@ -206,7 +206,7 @@ func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	s.acked = m.Kind == protocol.Patch && (m.HasPatches() || len(m.Correct.Patches) > 0)
 	s.asks = m.Kind == protocol.Patch && (len(m.Correct.Patches) > 0 || m.CorrectAll)
 	if s.came = 0; !s.soft {
-		s.came = came.Sub(s.edge.life.Start)
+		s.came = came.Sub(s.edge.env.Start)
 	}
 	return true
 }
@@ -241,7 +241,7 @@ func (s *subscriber) Go(task func()) bool {
 	if s.left.Load() {
 		return false
 	}
-	s.edge.life.Tasks.Go(task)
+	s.edge.env.Tasks.Go(task)
 	return true
 }
 
@@ -281,10 +281,10 @@ func (s *subscriber) acknowledged(ack *replog.Output) {
 		return
 	}
 	acks := s.edge.config.Counts.AcksForwarded
-	if s.edge.OwnerOf(s.partition.number) == s.edge.life.ID {
+	if s.edge.OwnerOf(s.partition.number) == s.edge.env.ID {
 		acks = s.edge.config.Counts.AcksLocal
 	}
-	took := time.Since(s.edge.life.Start) - came
-	life.Observe(acks, took)
-	s.edge.life.RecordAck(ack, took)
+	took := time.Since(s.edge.env.Start) - came
+	nodeenv.Observe(acks, took)
+	s.edge.env.RecordAck(ack, took)
 }

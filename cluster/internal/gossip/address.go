@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/weftsync/weft/cluster/internal/badconfig"
+	"github.com/weftsync/weft/room"
 )
 
 // ListenAddress parses the gossip-listen setting. An empty host means all local addresses.
@@ -24,7 +24,7 @@ func ListenAddress(s string) (netip.AddrPort, error) {
 		err = fmt.Errorf("%q is not an IP address", host)
 	}
 	if err != nil {
-		return netip.AddrPort{}, badconfig.Field("GossipListen", "is not an address of this machine and a port, such as 10.0.0.1:7946 or :7946: %w", err)
+		return netip.AddrPort{}, badField("GossipListen", "is not an address of this machine and a port, such as 10.0.0.1:7946 or :7946: %w", err)
 	}
 	return netip.AddrPortFrom(ip.Unmap(), port), nil
 }
@@ -41,7 +41,7 @@ func advertiseAddress(ctx context.Context, s string, listen netip.AddrPort, name
 	}
 	at, err := advertised(s)
 	if err != nil {
-		err = badconfig.Field("GossipAdvertise", "is not the IP address at which the other nodes reach this one, with or without a port: %w", err)
+		err = badField("GossipAdvertise", "is not the IP address at which the other nodes reach this one, with or without a port: %w", err)
 	}
 	return at, err
 }
@@ -53,7 +53,7 @@ func peerAddress(s string, gossip netip.Addr, port uint16) (string, error) {
 	if s != "" {
 		set, err := advertised(s)
 		if err != nil {
-			return "", badconfig.Field("PeerAdvertise", "is not the IP address at which the other nodes reach this one, with or without a port: %w", err)
+			return "", badField("PeerAdvertise", "is not the IP address at which the other nodes reach this one, with or without a port: %w", err)
 		}
 		at = netip.AddrPortFrom(set.Addr(), cmp.Or(set.Port(), port))
 	}
@@ -184,11 +184,23 @@ func (m machine) advertised(join []netip.AddrPort) (netip.Addr, error) {
 	case len(v4) == 0 && len(v6) == 1:
 		return v6[0], nil
 	case len(v4)+len(v6) > 1:
-		return netip.Addr{}, badconfig.ForNow("GossipAdvertise", "is not set, and this machine has several addresses and no default route, so it cannot tell"+
+		return netip.Addr{}, badForNow("GossipAdvertise", "is not set, and this machine has several addresses and no default route, so it cannot tell"+
 			" which of %v the other nodes reach", append(v4, v6...))
 	case local:
 		return netip.AddrFrom4([4]byte{127, 0, 0, 1}), nil
 	}
-	return netip.Addr{}, badconfig.ForNow("GossipAdvertise", "is not set, and this machine has no address but loopback that the other nodes could reach:"+
+	return netip.Addr{}, badForNow("GossipAdvertise", "is not set, and this machine has no address but loopback that the other nodes could reach:"+
 		" set it to one, or listen on 127.0.0.1 if all nodes are on this machine")
+}
+
+// badField returns an error about a field of cluster.Config. The problem follows the field's name.
+func badField(field, problem string, args ...any) *room.ConfigError {
+	return &room.ConfigError{Field: "cluster.Config." + field, Problem: fmt.Errorf(problem, args...)}
+}
+
+// badForNow is like badField, for a value that may work later.
+func badForNow(field, problem string, args ...any) *room.ConfigError {
+	err := badField(field, problem, args...)
+	err.Temporary = true
+	return err
 }

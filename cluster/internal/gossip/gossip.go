@@ -19,7 +19,6 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/weftsync/weft/cluster/internal/badconfig"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/room"
 )
@@ -132,10 +131,10 @@ func Join(ctx context.Context, c Config) (*Membership, error) {
 		return nil, err
 	}
 	if c.Keyring == nil && m.peer != "" && !sameMachine(m.peer, advertise.Addr()) {
-		return nil, badconfig.Field("PeerAdvertise", "differs from the gossip IP address, %s: the other nodes connect there only if the gossip has a key", advertise.Addr())
+		return nil, badField("PeerAdvertise", "differs from the gossip IP address, %s: the other nodes connect there only if the gossip has a key", advertise.Addr())
 	}
 	if n := len(m.encode(Draining, room.NodeCordoned, math.MaxInt64)); n > memberlist.MetaMaxSize {
-		return nil, badconfig.Field("NodeName", "is too long: a node's gossip metadata is limited to %d bytes, and this has %d", memberlist.MetaMaxSize, n)
+		return nil, badField("NodeName", "is too long: a node's gossip metadata is limited to %d bytes, and this has %d", memberlist.MetaMaxSize, n)
 	}
 	m.memberlistLog = &logWriter{logger: c.Logger}
 	logger := log.New(m.memberlistLog, "", 0)
@@ -149,7 +148,7 @@ func Join(ctx context.Context, c Config) (*Membership, error) {
 	config := m.listConfig(listening, logger)
 	if m.list, err = memberlist.Create(config); err != nil {
 		m.cancel()
-		return nil, errors.Join(badconfig.ForNow("GossipListen", "cannot be used by the gossip: %w", err), config.Transport.Shutdown())
+		return nil, errors.Join(badForNow("GossipListen", "cannot be used by the gossip: %w", err), config.Transport.Shutdown())
 	}
 
 	outcome, reached := m.join(ctx)

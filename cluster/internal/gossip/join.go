@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/badconfig"
 	"github.com/weftsync/weft/cluster/internal/pace"
 )
 
@@ -52,7 +51,7 @@ func parseJoin(entries []string, lookup lookupFunc) (joinNames, error) {
 	for _, e := range entries {
 		host, port, err := joinAddress(e)
 		if err != nil {
-			return joinNames{}, badconfig.Field("Join", "%w", err)
+			return joinNames{}, badField("Join", "%w", err)
 		}
 		j.names = append(j.names, joinName{e, host, port})
 	}

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"github.com/weftsync/weft/cluster/internal/badconfig"
 )
 
 // transport wraps memberlist's transport. It closes outgoing connections when a context is done,
@@ -60,7 +59,7 @@ func bind(listen netip.AddrPort, logger *log.Logger) (*memberlist.NetTransport, 
 			break
 		}
 	}
-	return nil, badconfig.ForNow("GossipListen", "cannot be listened on (TCP and UDP): %w", err)
+	return nil, badForNow("GossipListen", "cannot be listened on (TCP and UDP): %w", err)
 }
 
 // logWriter receives memberlist's log. It logs warnings and errors as warnings, up to a rate limit:

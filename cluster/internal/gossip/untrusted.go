@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/memberlist"
 
-	"github.com/weftsync/weft/cluster/internal/guests"
+	"github.com/weftsync/weft/cluster/internal/peer"
 )
 
 // Anyone who can reach the port can talk to memberlist, which trusts the length that a message
@@ -47,7 +47,7 @@ var errStranger = errors.New("not a message from a Weft node")
 // start forwards incoming connections and packets until [transport.Shutdown].
 func (t *transport) start() {
 	t.streams, t.packets, t.ended = make(chan net.Conn), make(chan *memberlist.Packet), make(chan struct{})
-	callers := guests.New(maxStreams)
+	callers := peer.NewConnLimit(maxStreams)
 	t.passing.Go(func() {
 		for {
 			select {

@@ -1,51 +1,19 @@
 // Package hookqueue stores a cluster's webhooks in Redis, in one queue per partition. The
 // partition's owner fills the queue with a [Writer] and delivers its events.
-//
-//	{pN}:hooks            stream  events: e (JSON)
-//	{pN}:hooks:queued     zset    room → sequence of its last event, kept for a day
-//	{pN}:hooks:refused    zset    the same for events that are not in any log
-//	{pN}:hooks:refusals   hash    room → refused clients not yet reported
-//	{pN}:hooks:done       hash    endpoint → the event up to which it is done
-//	{pN}:hooks:parked:E   hash    event id → event parked for endpoint E (JSON)
-//	{pN}:hooks:waiting:E  zset    id of an event to retry → retry time, in ms
-//	{pN}:hooks:failed:E   zset    id of a failed event → expiry time
-//	hooks:off             hash    endpoint that wants no more events → fingerprint of its settings
-//	hooks:woken           set     partitions whose queue a node other than the owner has added to
 package hookqueue
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
-)
-
-//go:embed scripts/append.lua
-var appendLua string
-
-//go:embed scripts/refuse.lua
-var refuseLua string
-
-//go:embed scripts/reportrefused.lua
-var reportRefusedLua string
-
-//go:embed scripts/advance.lua
-var advanceLua string
-
-var (
-	appendScript        = checkpoint.FencedScript(appendLua)
-	refuseScript        = redis.NewScript(refuseLua)
-	reportRefusedScript = redis.NewScript(reportRefusedLua)
-	advanceScript       = redis.NewScript(advanceLua)
 )
 
 // Queue is the [webhook.Queue] of a partition.
@@ -63,7 +31,7 @@ func New(client redis.UniversalClient, prefix string, partition int) *Queue {
 }
 
 func (q *Queue) key(parts ...string) string {
-	return checkpoint.PartitionKey(q.prefix, q.partition, strings.Join(append([]string{"hooks"}, parts...), ":"))
+	return schema.Keys{Prefix: q.prefix}.Hooks(q.partition, parts...)
 }
 
 // maxRefusals limits the number of rooms with recorded refusals.
@@ -78,7 +46,7 @@ func (q *Queue) Refused(ctx context.Context, id string, r webhook.Refusals) (not
 	if err != nil {
 		return false, err
 	}
-	full, err := refuseScript.Run(ctx, q.client, []string{q.key("refusals")}, maxRefusals, id, count, text).Bool()
+	full, err := schema.HooksRefuseScript.Run(ctx, q.client, []string{q.key("refusals")}, maxRefusals, id, count, text).Bool()
 	if err == nil {
 		err = q.Wake(ctx)
 	}
@@ -88,23 +56,21 @@ func (q *Queue) Refused(ctx context.Context, id string, r webhook.Refusals) (not
 // ReportRefused appends an event for each room that refused clients, at most one per room per second.
 // It reports whether it must be called again. dropped is as for [Writer.Flush].
 func (q *Queue) ReportRefused(ctx context.Context) (again bool, dropped int, err error) {
-	n, err := reportRefusedScript.Run(ctx, q.client, []string{q.key(), q.key("queued"), q.key("refused"), q.key("refusals")}, MaxEvents).Int64Slice()
+	n, err := schema.HooksReportRefusedScript.Run(ctx, q.client, []string{q.key(), q.key("queued"), q.key("refused"), q.key("refusals")}, MaxEvents).Int64Slice()
 	if err != nil {
 		return true, 0, err
 	}
 	return n[0] > 0, int(n[1]), nil
 }
 
-func wokenKey(prefix string) string { return prefix + "hooks:woken" }
-
 // Wake implements [webhook.Queue].
 func (q *Queue) Wake(ctx context.Context) error {
-	return redisx.Anyway(ctx, q.client, redisx.Write{"SADD", wokenKey(q.prefix), q.partition}).Err()
+	return redisx.Anyway(ctx, q.client, redisx.Write{"SADD", schema.Keys{Prefix: q.prefix}.HooksWoken(), q.partition}).Err()
 }
 
 // Woken returns the partitions whose owners should check their queues. Owners then call [Rest].
 func Woken(ctx context.Context, client redis.UniversalClient, prefix string) (partitions []int, err error) {
-	err = client.SMembers(ctx, wokenKey(prefix)).ScanSlice(&partitions)
+	err = client.SMembers(ctx, schema.Keys{Prefix: prefix}.HooksWoken()).ScanSlice(&partitions)
 	return partitions, err
 }
 
@@ -114,22 +80,20 @@ func Rest(ctx context.Context, client redis.UniversalClient, prefix string, part
 	for i, n := range partitions {
 		members[i] = n
 	}
-	return client.SRem(ctx, wokenKey(prefix), members...).Err()
+	return client.SRem(ctx, schema.Keys{Prefix: prefix}.HooksWoken(), members...).Err()
 }
-
-func offKey(prefix string) string { return prefix + "hooks:off" }
 
 // SwitchOff implements [webhook.Queue]. It applies to all partitions.
 func (q *Queue) SwitchOff(ctx context.Context, endpoint, settings string) error {
 	if settings == "" {
-		return q.client.HDel(ctx, offKey(q.prefix), endpoint).Err()
+		return q.client.HDel(ctx, schema.Keys{Prefix: q.prefix}.HooksOff(), endpoint).Err()
 	}
-	return redisx.Anyway(ctx, q.client, redisx.Write{"HSET", offKey(q.prefix), endpoint, settings}).Err()
+	return redisx.Anyway(ctx, q.client, redisx.Write{"HSET", schema.Keys{Prefix: q.prefix}.HooksOff(), endpoint, settings}).Err()
 }
 
 // Off implements [webhook.Queue].
 func (q *Queue) Off(ctx context.Context) (map[string]string, error) {
-	return q.client.HGetAll(ctx, offKey(q.prefix)).Result()
+	return q.client.HGetAll(ctx, schema.Keys{Prefix: q.prefix}.HooksOff()).Result()
 }
 
 // start is the position before the first event.
@@ -209,7 +173,7 @@ func (q *Queue) Read(ctx context.Context, after webhook.Cursor, n int) (events [
 
 // Advance implements [webhook.Queue].
 func (q *Queue) Advance(ctx context.Context, endpoint string, upto webhook.Cursor) error {
-	return advanceScript.Run(ctx, q.client, []string{q.key(), q.key("done")}, endpoint, string(upto)).Err()
+	return schema.HooksAdvanceScript.Run(ctx, q.client, []string{q.key(), q.key("done")}, endpoint, string(upto)).Err()
 }
 
 // Park implements [webhook.Queue].

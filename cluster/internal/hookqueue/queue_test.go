@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/webhook"
 	"github.com/weftsync/weft/room/webhook/queuetest"
@@ -33,7 +34,7 @@ func newOwned(t *testing.T, db redis.UniversalClient) *owned {
 func (o *owned) claim(t *testing.T, epoch uint64) {
 	t.Helper()
 	o.fence = checkpoint.Fence{Partition: 7, Epoch: epoch, Owner: fmt.Sprint("n", epoch), Chain: &checkpoint.Chain{}}
-	if err := o.db.HSet(t.Context(), checkpoint.PartitionKey(o.prefix, 7, "own"), "epoch", epoch, "owner", o.fence.Owner, "released", 0, "link", 0).Err(); err != nil {
+	if err := o.db.HSet(t.Context(), schema.Keys{Prefix: o.prefix}.Partition(7, "own"), "epoch", epoch, "owner", o.fence.Owner, "released", 0, "link", 0).Err(); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room/webhook"
 )
 
@@ -82,7 +83,7 @@ func (w *Writer) Flush(ctx context.Context, f checkpoint.Fence, lasting time.Dur
 			}
 			args = append(args, e.Room, e.Sequence, text)
 		}
-		gone, err := f.Run(ctx, w.queue.client, w.queue.prefix, appendScript, []string{w.queue.key(), w.queue.key("queued")}, args...).Int()
+		gone, err := f.Run(ctx, w.queue.client, w.queue.prefix, schema.HooksAppendScript, []string{w.queue.key(), w.queue.key("queued")}, args...).Int()
 		if err != nil {
 			return dropped, err
 		}

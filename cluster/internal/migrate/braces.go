@@ -8,17 +8,14 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/internal/schema1"
 )
 
-// escapedKey, after the prefix, exists once room ids with braces are escaped in keys. They then stay
-// so, even if the data moves to a Redis that would not need it.
-const escapedKey = "escaped"
-
 // Escaped reports whether room ids with braces are escaped; see [roomkey].
 func Escaped(ctx context.Context, client redis.UniversalClient, prefix string) (bool, error) {
-	err := client.Get(ctx, prefix+escapedKey).Err()
+	err := client.Get(ctx, schema.Keys{Prefix: prefix}.Escaped()).Err()
 	if errors.Is(err, redis.Nil) {
 		return false, nil
 	}
@@ -52,7 +49,7 @@ func Escape(ctx context.Context, client redis.UniversalClient, prefix string) (b
 		return nil
 	})
 	if err == nil {
-		err = redisx.Anyway(ctx, client, redisx.Write{"SET", prefix + escapedKey, 1}).Err()
+		err = redisx.Anyway(ctx, client, redisx.Write{"SET", schema.Keys{Prefix: prefix}.Escaped(), 1}).Err()
 	}
 	return err == nil, err
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
 )
 
@@ -123,7 +124,7 @@ func (f *fixture) opensWhole() {
 		if !reflect.DeepEqual(f.decode(got), f.decode(f.Documents[id])) || len(c.Sessions) > 0 {
 			f.t.Fatalf("room %q has %d sessions and\n%.3000s\nwant\n%.3000s", id, len(c.Sessions), got, f.Documents[id])
 		}
-		f.must(f.Client.ZScore(ctx, checkpoint.PartitionKey(f.Prefix, n, "rooms"), id).Err())
+		f.must(f.Client.ZScore(ctx, schema.Keys{Prefix: f.Prefix}.Partition(n, "rooms"), id).Err())
 	}
 }
 

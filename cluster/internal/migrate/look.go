@@ -96,13 +96,13 @@ type Left struct {
 
 // Unreadable returns what a finished migration has left in the old layout.
 func Unreadable(ctx context.Context, client redis.UniversalClient, prefix string) (left Left, err error) {
-	members, err := client.SMembers(ctx, prefix+leftKey).Result()
+	members, err := client.SMembers(ctx, schema.Keys{Prefix: prefix}.Unmigrated()).Result()
 	if err != nil {
 		return left, err
 	}
 	for _, member := range members {
 		n, _ := strconv.Atoi(member)
-		key := schema.Keys{Prefix: prefix}.Partition(n, unreadableKey)
+		key := schema.Keys{Prefix: prefix}.Partition(n, schema.Unreadable)
 		pipe := client.Pipeline()
 		count, first := pipe.ZCard(ctx, key), pipe.ZRange(ctx, key, 0, 0)
 		if _, err := pipe.Exec(ctx); err != nil {

@@ -14,10 +14,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/cluster/internal/fitness"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/lease"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -44,7 +44,7 @@ var ErrUnderWay = errors.New("migrating the Redis of release b0cd30d")
 
 // Run brings Redis to the current layout, if it is not. After any error it can be called again, and
 // continues where it stopped. The error wraps [ErrUnderWay] if another node is doing the work, and
-// [fitness.ErrUnfit] if an operator has to act. Any other is the context's or comes from Redis.
+// [redishealth.ErrUnfit] if an operator has to act. Any other is the context's or comes from Redis.
 func Run(ctx context.Context, c Config) error {
 	m := &migration{
 		Config: c, token: "migration." + rand.Text(), keys: schema.Keys{Prefix: c.Prefix},
@@ -93,7 +93,7 @@ func (m *migration) all(ctx context.Context) error {
 			return err
 		}
 	}
-	if pending, err := beginScript.Run(ctx, m.Client, []string{m.keys.Cfg()}, mark).Bool(); err != nil || !pending {
+	if pending, err := schema.MigrateBeginScript.Run(ctx, m.Client, []string{m.keys.Cfg()}, mark).Bool(); err != nil || !pending {
 		return err
 	}
 	m.Log.Info(ErrUnderWay.Error() + "; it is safe to interrupt, and that release cannot use this Redis any more")
@@ -105,7 +105,7 @@ func (m *migration) all(ctx context.Context) error {
 		func() error { return eachPartition(ctx, m.checkDone) },
 		func() error { return m.refuseOldNodes(ctx) }, // one may have been paused
 		func() error {
-			return endScript.Run(ctx, m.Client, []string{m.keys.Cfg()}, ring.Parameters(format.Newest)).Err()
+			return schema.MigrateEndScript.Run(ctx, m.Client, []string{m.keys.Cfg()}, ring.Parameters(format.Newest)).Err()
 		},
 	} {
 		if err := step(); err != nil {
@@ -130,7 +130,7 @@ func (m *migration) refuseOldNodes(ctx context.Context) error {
 	if err != nil || len(nodes) == 0 {
 		return err
 	}
-	return fitness.Unfit("nodes of release b0cd30d are running under the prefix %q in Redis (%d, such as %q), and this release cannot share a cluster with them: "+
+	return redishealth.Unfit("nodes of release b0cd30d are running under the prefix %q in Redis (%d, such as %q), and this release cannot share a cluster with them: "+
 		"stop all of them, then start this node again, and it migrates their rooms; see docs/upgrading.md", m.Prefix, len(nodes), gossip.NameOf(nodes[0]))
 }
 
@@ -151,7 +151,7 @@ func (m *migration) retry(ctx context.Context) error {
 	}
 	return m.locked(ctx, func(ctx context.Context) error {
 		for _, n := range left.partitions {
-			err := m.convert(ctx, n, done, unreadableKey)
+			err := m.convert(ctx, n, done, schema.Unreadable)
 			if errors.Is(err, schema1.ErrBadLog) {
 				m.Log.Error("rooms of release b0cd30d stay closed", "error", err)
 			} else if err != nil {
@@ -205,7 +205,7 @@ func (m *migration) locked(ctx context.Context, work func(context.Context) error
 
 // lock holds the lock for the given time from now.
 func (m *migration) lock(ctx context.Context, d time.Duration) error {
-	other, err := lockScript.Run(ctx, m.Client, []string{m.Prefix + lockKey}, m.token, m.progress(), d.Milliseconds()).Text()
+	other, err := schema.MigrateLockScript.Run(ctx, m.Client, []string{m.keys.Migrating()}, m.token, m.progress(), d.Milliseconds()).Text()
 	if err == nil && other != "" {
 		err = fmt.Errorf("%w on another node: %s", ErrUnderWay, other)
 	}
@@ -220,11 +220,21 @@ func (m *migration) progress() string {
 func explain(err error) error {
 	switch {
 	case errors.Is(err, schema1.ErrBadLog):
-		return fitness.Unfit("the Redis of release b0cd30d cannot be migrated, and nothing was deleted: %v", err)
+		return redishealth.Unfit("the Redis of release b0cd30d cannot be migrated, and nothing was deleted: %v", err)
 	case checkpoint.IsFenced(err):
-		return fitness.Errorf("another node claimed a partition during its migration")
+		return redishealth.Errorf("another node claimed a partition during its migration")
 	case checkpoint.IsForgotten(err):
-		return fitness.Errorf("redis lost writes during the migration")
+		return redishealth.Errorf("redis lost writes during the migration")
 	}
 	return err
 }
+
+// The values of the field migration in a partition's own hash.
+const (
+	frozen = "frozen"
+	done   = "done"
+)
+
+// mark is the value of schema in cfg during a migration. Earlier releases quote it when they refuse
+// to start.
+const mark = "being migrated by a later release"

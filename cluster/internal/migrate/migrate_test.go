@@ -16,8 +16,9 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/cluster/internal/fitness"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room"
 )
 
@@ -31,7 +32,7 @@ func TestMigratesOnlyItsPrefix(t *testing.T) {
 	if !maps.Equal(before, neighbour.dump("wea:*")) {
 		t.Error("the keys under another prefix have changed")
 	}
-	if left := f.dump("*" + aside + "*"); len(left) > 0 {
+	if left := f.dump("*" + schema.Aside + "*"); len(left) > 0 {
 		t.Errorf("%d old keys are left", len(left))
 	}
 	if cfg := f.Client.HGetAll(t.Context(), f.Prefix+"cfg").Val(); cfg["schema"] != "" || cfg["version"] == "" {
@@ -71,7 +72,7 @@ func TestInterruptedAnywhere(t *testing.T) {
 		if n <= 5 { // the others have no rooms, and would only take time
 			return nil
 		}
-		return f.Client.HSet(ctx, checkpoint.OwnKey(f.Prefix, n), "migration", done).Err()
+		return f.Client.HSet(ctx, schema.Keys{Prefix: f.Prefix}.Own(n), "migration", done).Err()
 	}))
 	lost := errors.New("connection lost")
 	var left atomic.Int64
@@ -88,7 +89,7 @@ func TestInterruptedAnywhere(t *testing.T) {
 		if !errors.Is(err, lost) {
 			t.Fatal(err)
 		}
-		f.do("DEL", lockKey) // it expires
+		f.do("DEL", "migrating") // it expires
 		left.Store(attempts)
 		err = Run(t.Context(), c)
 	}
@@ -104,7 +105,7 @@ func TestStalledNodeOverwritesNothing(t *testing.T) {
 	stalled, resume, reported, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1), make(chan error, 1)
 	stall := sync.OnceFunc(func() { close(stalled) })
 	c := f.hooked(func(_ context.Context, cmd redis.Cmder) error {
-		if cmd.Args()[1] == checkpoint.Scripts()["save"].Hash() {
+		if cmd.Args()[1] == schema.SaveScript.Hash() {
 			stall()
 			<-resume
 		}
@@ -122,15 +123,15 @@ func TestStalledNodeOverwritesNothing(t *testing.T) {
 	if progress := <-reported; !errors.Is(progress, ErrUnderWay) || !strings.Contains(progress.Error(), "of 271 partitions") {
 		t.Errorf("progress: %v", progress)
 	}
-	f.do("PERSIST", lockKey)
+	f.do("PERSIST", "migrating")
 	if err := f.run(); !errors.Is(err, ErrUnderWay) || !strings.Contains(err.Error(), "on another node") {
 		t.Errorf("beside the first node: %v", err)
 	}
-	f.do("DEL", lockKey)
+	f.do("DEL", "migrating")
 	f.must(f.run())
 	before := f.dump("*{p*")
 	close(resume)
-	if err := <-ended; err == nil || errors.Is(err, fitness.ErrUnfit) {
+	if err := <-ended; err == nil || errors.Is(err, redishealth.ErrUnfit) {
 		t.Errorf("the stalled node: %v, want an error that is retried", err)
 	}
 	if !maps.Equal(before, f.dump("*{p*")) {
@@ -147,7 +148,7 @@ func TestOldNodesAreRefused(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- f.run() }()
 	clustertest.Eventually(t, "the refusal", func() bool { return f.Client.Incr(t.Context(), lease).Err() != nil || len(ended) > 0 })
-	if err := <-ended; !errors.Is(err, fitness.ErrUnfit) || !strings.Contains(err.Error(), `"old-7"`) || !strings.Contains(err.Error(), "stop all of them") {
+	if err := <-ended; !errors.Is(err, redishealth.ErrUnfit) || !strings.Contains(err.Error(), `"old-7"`) || !strings.Contains(err.Error(), "stop all of them") {
 		t.Errorf("beside an old node: %v", err)
 	}
 	after := f.dump("*")
@@ -186,7 +187,7 @@ func TestUnreadableRoomIsKept(t *testing.T) {
 	f.Documents[id] = want
 	f.must(f.run())
 	f.opensWhole()
-	if left := len(f.dump("*"+aside+"*")) + len(f.dump("weft:"+leftKey)); left > 0 {
+	if left := len(f.dump("*"+schema.Aside+"*")) + len(f.dump(schema.Keys{Prefix: "weft:"}.Unmigrated())); left > 0 {
 		t.Errorf("%d old keys are left", left)
 	}
 }
@@ -208,7 +209,7 @@ func TestUnreadableEntryStopsEverything(t *testing.T) {
 	f.do("XADD", log, "2-0", "p", "1-0", "b", batch(2, sends, id, "cut short")[:15])
 	f.do("XADD", log, "3-0", "p", "2-0", "b", batch(3, sends, id, `{"type":"patch","documentPatches":[{"a/N":{"_exists":true}}]}`))
 	before := f.dump("*")
-	if err := f.run(); !errors.Is(err, fitness.ErrUnfit) || !strings.Contains(err.Error(), "XDEL weft:"+log+" 2-0") {
+	if err := f.run(); !errors.Is(err, redishealth.ErrUnfit) || !strings.Contains(err.Error(), "XDEL weft:"+log+" 2-0") {
 		t.Errorf("error: %v", err)
 	}
 	if !maps.Equal(before, f.dump("*")) {

@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/internal/schema1"
 	"github.com/weftsync/weft/room"
@@ -53,7 +54,7 @@ func (m *migration) keysOf(n int, names ...string) (keys []string) {
 }
 
 func (m *migration) freeze(ctx context.Context, n int) error {
-	return freezeScript.Run(ctx, m.Client, m.keysOf(n, "own", "meta", "live", "tries", "log", "base", aside+"tries", aside+"log", aside+"base")).Err()
+	return schema.MigrateFreezeScript.Run(ctx, m.Client, m.keysOf(n, "own", "meta", "live", "tries", "log", "base", schema.Aside+"tries", schema.Aside+"log", schema.Aside+"base")).Err()
 }
 
 // list adds rooms to their partitions' sorted sets, which the current layout needs anyway. The ids
@@ -64,7 +65,7 @@ func (m *migration) list(ctx context.Context, rooms []schema1.Room) error {
 		n := replog.PartitionOf(r.ID)
 		pipe.ZAdd(ctx, m.keys.Rooms(n), redis.Z{Member: r.ID})
 		if r.Partition != n {
-			pipe.HSet(ctx, m.keys.Partition(n, elsewhereKey), r.ID, r.Partition)
+			pipe.HSet(ctx, m.keys.Partition(n, schema.Elsewhere), r.ID, r.Partition)
 		}
 	}
 	_, err := pipe.Exec(ctx)
@@ -90,7 +91,7 @@ type partition struct {
 // convert claims a partition that is at the given stage, converts the rooms in one of its sorted
 // sets, and releases it.
 func (m *migration) convert(ctx context.Context, n int, stage, set string) error {
-	claim, err := claimScript.Run(ctx, m.Client, []string{m.keys.Own(n)}, stage, m.token).StringSlice()
+	claim, err := schema.MigrateClaimScript.Run(ctx, m.Client, []string{m.keys.Own(n)}, stage, m.token).StringSlice()
 	if err != nil || claim[1] != stage {
 		return err // checkDone tells a finished partition from one that Redis has rolled back
 	}
@@ -98,7 +99,7 @@ func (m *migration) convert(ctx context.Context, n int, stage, set string) error
 	if p.fence.Epoch, err = strconv.ParseUint(claim[0], 10, 64); err != nil {
 		return err
 	}
-	if p.log, err = m.old.Log(ctx, n, aside); err != nil {
+	if p.log, err = m.old.Log(ctx, n, schema.Aside); err != nil {
 		return err
 	}
 	for ids := range slices.Chunk(p.log.Rooms(), idsAtOnce) {
@@ -113,15 +114,15 @@ func (m *migration) convert(ctx context.Context, n int, stage, set string) error
 	if err := p.convertRooms(ctx, m.keys.Partition(n, set)); err != nil {
 		return err
 	}
-	left, err := p.fence.Run(ctx, m.Client, m.Prefix, finishScript, m.keysOf(n, unreadableKey, elsewhereKey, aside+"tries", aside+"log", aside+"base")).Int()
+	left, err := p.fence.Run(ctx, m.Client, m.Prefix, schema.MigrateFinishScript, m.keysOf(n, schema.Unreadable, schema.Elsewhere, schema.Aside+"tries", schema.Aside+"log", schema.Aside+"base")).Int()
 	if err == nil && left == 0 {
-		err = m.Client.SRem(ctx, m.Prefix+leftKey, n).Err()
+		err = m.Client.SRem(ctx, m.keys.Unmigrated(), n).Err()
 	}
 	return err
 }
 
 func (p *partition) convertRooms(ctx context.Context, key string) error {
-	unreadable := p.keys.Partition(p.fence.Partition, unreadableKey)
+	unreadable := p.keys.Partition(p.fence.Partition, schema.Unreadable)
 	for from := "-"; ; {
 		ids, err := p.Client.ZRangeByLex(ctx, key, &redis.ZRangeBy{Min: from, Max: "+", Count: idsAtOnce}).Result()
 		if err != nil || len(ids) == 0 {
@@ -133,7 +134,7 @@ func (p *partition) convertRooms(ctx context.Context, key string) error {
 			case errors.Is(err, room.ErrBadSnapshot):
 				p.Log.Error("a room of release b0cd30d is unreadable; it stays closed, and its keys and log are kept; see docs/upgrading.md",
 					"room", id, "at", p.old.RoomKey(p.fence.Partition, roomkey.Checkpoint, id), "error", err)
-				if err := errors.Join(p.Client.SAdd(ctx, p.Prefix+leftKey, p.fence.Partition).Err(), p.Client.ZAdd(ctx, unreadable, redis.Z{Member: id}).Err()); err != nil {
+				if err := errors.Join(p.Client.SAdd(ctx, p.keys.Unmigrated(), p.fence.Partition).Err(), p.Client.ZAdd(ctx, unreadable, redis.Z{Member: id}).Err()); err != nil {
 					return err
 				}
 			case err != nil:
@@ -187,7 +188,7 @@ func (p *partition) load(ctx context.Context, id string, large func()) (*schema1
 	if c != nil || err != nil {
 		return c, err
 	}
-	n, err := p.Client.HGet(ctx, p.keys.Partition(p.fence.Partition, elsewhereKey), id).Int()
+	n, err := p.Client.HGet(ctx, p.keys.Partition(p.fence.Partition, schema.Elsewhere), id).Int()
 	switch {
 	case errors.Is(err, redis.Nil):
 		return nil, nil

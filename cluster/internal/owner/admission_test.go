@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room/budget"
 )
@@ -18,7 +18,7 @@ func budgeted(t *testing.T, test func(*testing.T, *partition)) {
 	base := offline(t)
 	base.config.Budget, base.config.MaxDocumentBytes = budget.New(testLimit), testLimit
 	synctest.Test(t, func(t *testing.T) {
-		o := New(&life.Life{Ctx: t.Context()}, base.config)
+		o := New(&nodeenv.Env{Ctx: t.Context()}, base.config)
 		o.owned[1] = newPartition(o, 1, claimed{})
 		defer o.owned[1].cancel()
 		test(t, o.owned[1])

@@ -70,7 +70,7 @@ func (r *readers) poll(ctx context.Context) {
 			continue
 		}
 		most := min(len(list), allowed.Entries())
-		found, err := r.life.Poll(ctx, allowed.Each(most), streams[:most], ids[:most])
+		found, err := r.env.Poll(ctx, allowed.Each(most), streams[:most], ids[:most])
 		if err != nil {
 			allowed.Failed() // the other readers report the error
 		} else {
@@ -101,7 +101,7 @@ func (r *readers) polled(all bool) (list []*partition, streams, ids []string) {
 		}
 		if !p.skipReading() {
 			list = append(list, p)
-			streams = append(streams, r.life.Keys.Log(p.number))
+			streams = append(streams, r.env.Keys.Log(p.number))
 			ids = append(ids, x.After.String())
 		}
 	}
@@ -119,7 +119,7 @@ func (r *readers) found(p *partition, stream redis.XStream) {
 	alone := false
 	for n := range entries {
 		edge := edgeOf(entries[n].Data)
-		alone = alone || edge != r.life.ID && !r.all.config.Inbox.LinkedFrom(edge)
+		alone = alone || edge != r.env.ID && !r.all.config.Inbox.LinkedFrom(edge)
 	}
 	r.mu.Lock()
 	if x := r.reading[p]; x != nil {

@@ -92,7 +92,7 @@ func (p *partition) process(entries []logEntry) {
 			p.latest.Store(int32(version))
 		}
 		if _, known := p.replica.Edges[b.Edge]; !known {
-			p.life.Lease.Others.Watch(b.Edge) // expelDeadEdges renews the watch
+			p.env.Lease.Others.Watch(b.Edge) // expelDeadEdges renews the watch
 		}
 		p.noteLarge(e.ID, &b)
 		awaited := p.replica.Await(&b)

@@ -56,7 +56,7 @@ func (p *partition) later(call func()) {
 	if !p.calling.Swap(true) {
 		p.tasks.Go(func() {
 			p.calling.Store(false) // calls added from now on may need another goroutine
-			p.callbacks.Run(p.life.Log)
+			p.callbacks.Run(p.env.Log)
 		})
 	}
 }

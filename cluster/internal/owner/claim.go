@@ -36,9 +36,9 @@ func (o *Ownership) chances(ctx context.Context, wanted, others []int) ([]chance
 	if len(wanted) == 0 {
 		return nil, nil
 	}
-	pipe := o.life.Control.Pipeline()
+	pipe := o.env.Control.Pipeline()
 	for _, n := range wanted {
-		pipe.HMGet(ctx, o.life.Keys.Own(n), "epoch", "owner", "released")
+		pipe.HMGet(ctx, o.env.Keys.Own(n), "epoch", "owner", "released")
 	}
 	cmds, err := pipe.Exec(ctx)
 	var chances []chance
@@ -51,7 +51,7 @@ func (o *Ownership) chances(ctx context.Context, wanted, others []int) ([]chance
 		owner, _ := values[1].(string)
 		released, _ := values[2].(string)
 		record := liveness.Record{Epoch: epoch, Owner: owner, Released: released == "1"}
-		if c := o.life.Lease.Others.Claim(record, at < mine); c.Allowed {
+		if c := o.env.Lease.Others.Claim(record, at < mine); c.Allowed {
 			chances = append(chances, chance{partition: wanted[at], seen: c.Epoch, taken: c.Takeover, since: c.Since})
 		}
 	}
@@ -63,13 +63,13 @@ func (o *Ownership) claim(ctx context.Context, chances []chance) error {
 	if len(chances) == 0 {
 		return nil
 	}
-	k := o.life.Keys
-	pipe := o.life.Control.Pipeline()
+	k := o.env.Keys
+	pipe := o.env.Control.Pipeline()
 	now := strconv.FormatInt(time.Now().UnixMicro(), 10)
 	evals := make([]*redis.Cmd, len(chances))
 	for at, c := range chances {
 		n := c.partition
-		evals[at] = schema.ClaimScript.Eval(ctx, pipe, []string{k.Own(n), k.Meta(n), k.Log(n), k.Base(n)}, c.seen, o.life.ID, now, c.taken)
+		evals[at] = schema.ClaimScript.Eval(ctx, pipe, []string{k.Own(n), k.Meta(n), k.Log(n), k.Base(n)}, c.seen, o.env.ID, now, c.taken)
 	}
 	_, _ = pipe.Exec(ctx) // each has its own error
 	var errs []error
@@ -155,5 +155,5 @@ func (o *Ownership) own(n int, c claimed) {
 		before.fence()
 	}
 	o.config.Counts.Claims.Add(1)
-	o.life.Tasks.Go(p.runSupervised)
+	o.env.Tasks.Go(p.runSupervised)
 }

@@ -61,7 +61,7 @@ func (p *partition) supervise(ended <-chan struct{}, trying func() (*replog.Tryi
 // leaveAlone abandons a partition whose goroutine is stuck on an item.
 func (p *partition) leaveAlone(x *replog.Trying) {
 	p.config.Counts.Endless.Add(1)
-	p.life.Log.Error("a message is keeping a CPU busy indefinitely; its partition continues without it, but this node should be restarted",
+	p.env.Log.Error("a message is keeping a CPU busy indefinitely; its partition continues without it, but this node should be restarted",
 		"room", x.Room, "session", x.Session, "failures", x.Tries+1)
 	partitionSource{p}.Note(x.At, x.Tries+1)
 	p.cancel()

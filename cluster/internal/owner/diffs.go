@@ -142,7 +142,7 @@ func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
 	}
 	frame := w.Diff.Frame()
 	<-p.all.builders
-	if !p.life.Lease.Wait(p.ctx) {
+	if !p.env.Lease.Wait(p.ctx) {
 		return true
 	}
 	var text []byte
@@ -154,7 +154,7 @@ func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
 		byEdge[who.edge] = append(byEdge[who.edge], who.to)
 	}
 	for edge, sessions := range byEdge {
-		if edge == p.life.ID {
+		if edge == p.env.ID {
 			p.config.Edge.Receive(delivery.DiffBundle(p.number, p.epoch, w.Room, sessions, frame))
 		} else {
 			p.config.Diffs.PutDiff(edge, p, w.Room, sessions, text)

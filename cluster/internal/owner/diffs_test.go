@@ -16,7 +16,7 @@ import (
 
 func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	o := offline(t)
-	outbox, _ := delivery.New(o.life, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
+	outbox, _ := delivery.New(o.env, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
 	o.config.Outbox, o.config.Diffs = outbox, outbox
 	giveLease(t, o)
 	o.builders = nil // no build can start
@@ -94,7 +94,7 @@ func (w watchedDiffs) DiffsBehind(edge string) bool {
 func TestPartitionsTakeTurnsToBuildDiffs(t *testing.T) {
 	const crowd = 200
 	o := offline(t)
-	outbox, _ := delivery.New(o.life, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
+	outbox, _ := delivery.New(o.env, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
 	var ahead atomic.Int64
 	var served atomic.Bool
 	o.config.Outbox, o.config.Diffs = outbox, watchedDiffs{outbox, func(edge string) {

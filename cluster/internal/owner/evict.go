@@ -10,11 +10,11 @@ import (
 // expelDeadEdges removes the sessions of nodes that were declared dead.
 func (p *partition) expelDeadEdges() {
 	for edge, mark := range p.replica.Edges {
-		if mark.Gone != 0 || edge == p.life.ID {
+		if mark.Gone != 0 || edge == p.env.ID {
 			continue
 		}
-		p.life.Lease.Others.Watch(edge)
-		if !p.life.Lease.Others.Tombstoned(edge) {
+		p.env.Lease.Others.Watch(edge)
+		if !p.env.Lease.Others.Tombstoned(edge) {
 			continue
 		}
 		const again = 10 * time.Second // the item may have been lost

@@ -12,14 +12,14 @@ type fanout struct {
 }
 
 func (p *partition) newFanout() fanout {
-	return fanout{replog.Fanout{Owner: p.life.ID, Partition: p.number, Epoch: p.epoch, Delivered: p.log.deliveredUpto}, p}
+	return fanout{replog.Fanout{Owner: p.env.ID, Partition: p.number, Epoch: p.epoch, Delivered: p.log.deliveredUpto}, p}
 }
 
 // emit sends the collected bundles, if the node is still allowed to. Large diffs are replaced by a
 // Hold, and follow when they have been built.
 func (t *fanout) emit() {
 	p, bundles := t.p, t.Take()
-	if len(bundles) == 0 || !p.life.Lease.Wait(p.ctx) || p.ctx.Err() != nil {
+	if len(bundles) == 0 || !p.env.Lease.Wait(p.ctx) || p.ctx.Err() != nil {
 		return
 	}
 	var diffs []replog.Output
@@ -34,7 +34,7 @@ func (t *fanout) emit() {
 				diffs = append(diffs, *o)
 				o.Diff, o.Hold = nil, true
 			}
-			p.life.RecordApplied(o)
+			p.env.RecordApplied(o)
 		}
 		p.send(b, p)
 	}
@@ -45,7 +45,7 @@ func (t *fanout) emit() {
 
 // send passes a bundle to its edge. The outbox drops it once from is fenced, unless from is nil.
 func (p *partition) send(b *replog.Bundle, from delivery.Owner) {
-	if b.Edge == p.life.ID {
+	if b.Edge == p.env.ID {
 		p.config.Edge.Receive(b)
 		return
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
@@ -43,11 +43,11 @@ func (o *Ownership) takeOffers(ctx context.Context) {
 	}
 	clear(o.offered)
 	o.mu.Unlock()
-	if !o.life.Lease.Valid() {
+	if !o.env.Lease.Valid() {
 		return
 	}
 	if err := o.claim(ctx, chances); err != nil && ctx.Err() == nil {
-		o.life.Trouble.Note("partitions cannot be claimed", err)
+		o.env.Trouble.Note("partitions cannot be claimed", err)
 	}
 }
 
@@ -55,7 +55,7 @@ func (o *Ownership) takeOffers(ctx context.Context) {
 func (o *Ownership) Alone() bool {
 	s := o.assignment()
 	for n := range replog.Partitions {
-		if owner := s.owner(n, 0); owner != "" && owner != o.life.ID {
+		if owner := s.owner(n, 0); owner != "" && owner != o.env.ID {
 			return false
 		}
 	}
@@ -75,7 +75,7 @@ func (o *Ownership) Drain(ctx context.Context) error {
 		if len(list) == 0 {
 			return nil
 		}
-		if !o.life.Lease.Wait(patient) {
+		if !o.env.Lease.Wait(patient) {
 			return fmt.Errorf("partitions not handed over because the lease is no longer valid: %d", len(list))
 		}
 		s := o.assignment() // successors may have gone since the last round
@@ -117,7 +117,7 @@ func (p *partition) handOver(to string) bool {
 		if p.ctx.Err() != nil {
 			return true
 		}
-		p.life.Trouble.Note("partitions cannot be handed over", err)
+		p.env.Trouble.Note("partitions cannot be handed over", err)
 		if !p.stopped {
 			p.all.readers.add(p, p.replica.Position)
 		}
@@ -129,7 +129,7 @@ func (p *partition) handOver(to string) bool {
 		pace.Sleep(p.ctx, takeTimeout, p.taken)
 	}
 	took := time.Since(began)
-	life.Observe(p.config.Counts.HandingOver, took)
+	nodeenv.Observe(p.config.Counts.HandingOver, took)
 	p.config.Counts.HandOvers.Add(1)
 	p.config.Counts.HandOverTime.Add(int64(took))
 	p.config.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: "handed over", Partitions: []int{p.number}, Seconds: took.Seconds()})
@@ -230,7 +230,7 @@ func (o *Ownership) Surplus() (n int) {
 		return 0
 	}
 	for _, p := range o.list() {
-		if to := s.owner(p.number, o.needs(p.number)); to != "" && to != o.life.ID {
+		if to := s.owner(p.number, o.needs(p.number)); to != "" && to != o.env.ID {
 			n++
 		}
 	}

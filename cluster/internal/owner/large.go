@@ -29,7 +29,7 @@ type largeText struct {
 func (p *partition) noteLarge(id replog.ID, b *replog.Batch) {
 	for n := range b.Items {
 		if it := &b.Items[n]; it.Large != 0 {
-			p.log.large = append(p.log.large, largeText{id, p.life.Keys.Large(p.number, b.Edge, it.Large), b.Edge, b.Number})
+			p.log.large = append(p.log.large, largeText{id, p.env.Keys.Large(p.number, b.Edge, it.Large), b.Edge, b.Number})
 		}
 	}
 }
@@ -64,17 +64,17 @@ func (p *partition) affordText(it *replog.Item) (*reservation, error) {
 // missing or the partition has ended.
 func (s partitionSource) Text(edge string, it *replog.Item) ([]byte, error) {
 	p := s.p
-	key := p.life.Keys.Large(p.number, edge, it.Large)
+	key := p.env.Keys.Large(p.number, edge, it.Large)
 	began, all := time.Now(), schema.LargeParts(it.Length)
 	var text []byte // allocated when the first part arrives
 	for at := range all {
 		err := s.retry("a large message cannot be read", func(ctx context.Context) error {
-			done, ok := p.life.Headroom.Of(ctx, p.number).Fetching.Take(ctx, began, all-at)
+			done, ok := p.env.Headroom.Of(ctx, p.number).Fetching.Take(ctx, began, all-at)
 			if !ok {
 				return ctx.Err()
 			}
 			defer done()
-			part, err := p.life.Storing.LIndex(ctx, key, int64(at)).Bytes()
+			part, err := p.env.Storing.LIndex(ctx, key, int64(at)).Bytes()
 			if errors.Is(err, redis.Nil) {
 				return errUnreadable
 			}
@@ -87,7 +87,7 @@ func (s partitionSource) Text(edge string, it *replog.Item) ([]byte, error) {
 		if err != nil {
 			if p.ctx.Err() == nil {
 				p.config.Counts.Unreadable.Add(1)
-				p.life.Log.Error("a large message that the log refers to is not in Redis; its sender is disconnected and will resend it", "room", it.Room, "session", it.Session)
+				p.env.Log.Error("a large message that the log refers to is not in Redis; its sender is disconnected and will resend it", "room", it.Room, "session", it.Session)
 			}
 			return nil, err
 		}

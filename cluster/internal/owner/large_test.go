@@ -15,7 +15,7 @@ import (
 // with the last entry that refers to it, even if the gap is never filled.
 func TestALargeMessageAfterAGapKeepsItsText(t *testing.T) {
 	o, r := owning(t)
-	ctx, k := t.Context(), o.life.Keys
+	ctx, k := t.Context(), o.env.Keys
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

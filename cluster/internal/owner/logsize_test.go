@@ -15,7 +15,7 @@ import (
 // The size of a log decides whether it is full, so neither a refusal nor a trim may let it drift.
 func TestLogSizeFollowsAppendsAndTrims(t *testing.T) {
 	o, r := owning(t)
-	ctx, k := t.Context(), o.life.Keys
+	ctx, k := t.Context(), o.env.Keys
 	batch := &replog.Batch{Edge: "e", Number: 1}
 	data := replog.EncodeBatch(batch, format.Newest)
 	add := func() (string, error) { // the second entry crosses the limit

@@ -9,13 +9,13 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/lease"
-	"github.com/weftsync/weft/cluster/internal/life/lifetest"
+	"github.com/weftsync/weft/cluster/internal/nodeenv/envtest"
 )
 
 // offline returns an Ownership with no partitions and an unreachable Redis.
 func offline(t *testing.T) *Ownership {
 	t.Helper()
-	l, _ := lifetest.Offline(t)
+	l, _ := envtest.Offline(t)
 	return New(l, Config{SaveInterval: time.Second, Counts: new(Counts), Written: func() int { return format.Newest }})
 }
 
@@ -26,8 +26,8 @@ func owning(t *testing.T) (*Ownership, *redis.Client) {
 	r := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
 	t.Cleanup(func() { _ = r.Close() })
 	o := offline(t)
-	o.life.Appending, o.life.Emitting = r, r
-	if err := r.HSet(t.Context(), o.life.Keys.Own(1), "epoch", 1, "owner", o.life.ID).Err(); err != nil {
+	o.env.Appending, o.env.Emitting = r, r
+	if err := r.HSet(t.Context(), o.env.Keys.Own(1), "epoch", 1, "owner", o.env.ID).Err(); err != nil {
 		t.Fatal(err)
 	}
 	return o, r
@@ -38,7 +38,7 @@ func giveLease(t *testing.T, o *Ownership) {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
 	defer client.Close()
-	l := o.life
+	l := o.env
 	l.Lease = lease.New(lease.Config{ID: l.ID, TTL: time.Hour, Control: client, Keys: l.Keys, Logger: l.Log, Trouble: l.Trouble, Owner: o})
 	if err := l.Lease.Renew(t.Context()); err != nil {
 		t.Fatal(err)

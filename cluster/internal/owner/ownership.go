@@ -13,7 +13,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
@@ -26,7 +26,7 @@ import (
 // assigns to it, and hands over those assigned to another node. The ring says who should own a
 // partition; Redis says who does.
 type Ownership struct {
-	life           *life.Life
+	env            *nodeenv.Env
 	config         Config
 	readers        *readers
 	unloaded       rate.Sometimes // throttles logging of load failures, since clients keep retrying
@@ -70,9 +70,9 @@ func enter(ctx context.Context, slots chan<- struct{}) bool {
 }
 
 // New returns an Ownership with no partitions, which is inactive until [Ownership.Start].
-func New(l *life.Life, c Config) *Ownership {
+func New(l *nodeenv.Env, c Config) *Ownership {
 	o := &Ownership{
-		life: l, config: c, unloaded: rate.Sometimes{First: 5, Interval: time.Second},
+		env: l, config: c, unloaded: rate.Sometimes{First: 5, Interval: time.Second},
 		woken: make(chan struct{}, 1), offers: make(chan struct{}, 1), verifyRequests: make(chan struct{}, 1), savers: make(chan struct{}, savesAtOnce),
 		builders:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		workers:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
@@ -88,7 +88,7 @@ func New(l *life.Life, c Config) *Ownership {
 // Start claims this node's partitions and runs in the background until the incarnation ends. ctx
 // applies only to the initial claims.
 func (o *Ownership) Start(ctx context.Context) {
-	l := o.life
+	l := o.env
 	o.readers.start(l.Ctx)
 	o.contend(ctx)
 	l.Tasks.Go(func() { o.run(l.Ctx) })
@@ -197,7 +197,7 @@ type assignment struct {
 // assignment returns the ring of the nodes that are ready and alive.
 func (o *Ownership) assignment() assignment {
 	for _, m := range o.config.Nodes.Gossiped() {
-		o.life.Lease.Others.WatchGossiped(m.Incarnation)
+		o.env.Lease.Others.WatchGossiped(m.Incarnation)
 	}
 	members := o.config.Nodes.Members()
 	peers := make(map[string]string, len(members))
@@ -205,7 +205,7 @@ func (o *Ownership) assignment() assignment {
 		peers[m.Incarnation] = m.Peer
 	}
 	o.config.Nodes.WatchPeers(peers)
-	living := slices.DeleteFunc(members, func(m gossip.Member) bool { return o.life.Lease.Others.Dead(m.Incarnation) })
+	living := slices.DeleteFunc(members, func(m gossip.Member) bool { return o.env.Lease.Others.Dead(m.Incarnation) })
 	s := assignment{newest: gossip.NewestOf(living)}
 	var names, held []string
 	for name, m := range s.newest {
@@ -261,7 +261,7 @@ func (o *Ownership) Assigned(n int) string {
 func (o *Ownership) contend(ctx context.Context) {
 	s := o.assignment()
 	o.assigned.Store(&s)
-	if !o.life.Lease.Valid() {
+	if !o.env.Lease.Valid() {
 		return
 	}
 	var wanted, others []int
@@ -272,11 +272,11 @@ func (o *Ownership) contend(ctx context.Context) {
 		should := s.owner(n, o.needsLocked(n))
 		p := o.owned[n]
 		switch {
-		case p == nil && !o.leaving && should == o.life.ID:
+		case p == nil && !o.leaving && should == o.env.ID:
 			wanted = append(wanted, n)
 		case p == nil && !o.leaving && o.rounds%strayRounds == 0:
 			others = append(others, n)
-		case p != nil && settled && o.requested != room.NodeCordoned && !s.lastResort && p.latest.Load() != 0 && should != "" && should != o.life.ID:
+		case p != nil && settled && o.requested != room.NodeCordoned && !s.lastResort && p.latest.Load() != 0 && should != "" && should != o.env.ID:
 			select {
 			case p.handOverTo <- should:
 			default: // already requested
@@ -286,6 +286,6 @@ func (o *Ownership) contend(ctx context.Context) {
 	o.mu.Unlock()
 	chances, err := o.chances(ctx, wanted, others)
 	if err = errors.Join(err, o.claim(ctx, chances)); err != nil && ctx.Err() == nil {
-		o.life.Trouble.Note("partitions cannot be claimed", err)
+		o.env.Trouble.Note("partitions cannot be claimed", err)
 	}
 }

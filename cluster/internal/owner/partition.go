@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/room"
@@ -21,7 +21,7 @@ import (
 // until it is handed over or another node claims it.
 type partition struct {
 	all      *Ownership
-	life     *life.Life
+	env      *nodeenv.Env
 	config   *Config
 	number   int
 	epoch    uint64
@@ -137,7 +137,7 @@ type claimed struct {
 
 func newPartition(o *Ownership, number int, c claimed) *partition {
 	p := &partition{
-		all: o, life: o.life, config: &o.config, number: number, epoch: c.epoch, log: &logState{begins: c.base.Position, deliveredUpto: c.deliveredUpto}, caughtUp: c.from != "", from: c.from, orphaned: c.orphaned, recent: c.recent,
+		all: o, env: o.env, config: &o.config, number: number, epoch: c.epoch, log: &logState{begins: c.base.Position, deliveredUpto: c.deliveredUpto}, caughtUp: c.from != "", from: c.from, orphaned: c.orphaned, recent: c.recent,
 		arrivals: make(chan arrival),
 		diffs:    wantedDiffs{turns: make(chan struct{}, 1)},
 		queue:    make(chan []logEntry, maxQueue), verifyRequested: make(chan struct{}, 1), woken: make(chan struct{}, 1),
@@ -158,7 +158,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 		p.cause = "claimed while unowned"
 	}
 	p.verified.Store(new(time.Now()))
-	p.ctx, p.cancel = context.WithCancel(o.life.Ctx)
+	p.ctx, p.cancel = context.WithCancel(o.env.Ctx)
 	p.loadCtx, p.cancelLoads = context.WithCancel(p.ctx)
 	p.replica = replog.NewReplica(c.base, partitionSource{p})
 	p.schedule = replog.SaveSchedule{Interval: o.config.SaveInterval, Unsaved: unsaved, Idle: p.idle}
@@ -187,7 +187,7 @@ func (p *partition) fence() {
 	if !p.fenced.Swap(true) && !p.handedOver.Load() {
 		p.config.Counts.Fenced.Add(1)
 		p.config.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: "lost", Partitions: []int{p.number}})
-		p.life.Log.Info("another node has taken over a partition", "partition", p.number, "epoch", p.epoch)
+		p.env.Log.Info("another node has taken over a partition", "partition", p.number, "epoch", p.epoch)
 	}
 	p.cancel()
 }
@@ -218,7 +218,7 @@ func (p *partition) run() {
 	p.hooks.start()
 	if err := p.load(); err != nil {
 		if p.ctx.Err() == nil {
-			p.life.Log.Error("a partition cannot be loaded; retrying", "partition", p.number, "error", err)
+			p.env.Log.Error("a partition cannot be loaded; retrying", "partition", p.number, "error", err)
 		}
 		return
 	}
@@ -231,7 +231,7 @@ func (p *partition) run() {
 		took := time.Since(began)
 		if !p.orphaned.IsZero() {
 			took = time.Since(p.orphaned)
-			life.Observe(p.config.Counts.TakingOver, took)
+			nodeenv.Observe(p.config.Counts.TakingOver, took)
 		}
 		p.config.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: p.cause, Partitions: []int{p.number}, Seconds: took.Seconds()})
 	}
@@ -319,17 +319,17 @@ func (p *partition) run() {
 }
 
 // redisFull reports whether the partition's Redis is full and needs the log's space back.
-func (p *partition) redisFull() bool { return p.life.Headroom.Of(p.ctx, p.number).Full() }
+func (p *partition) redisFull() bool { return p.env.Headroom.Of(p.ctx, p.number).Full() }
 
 // fenceOf returns the identity and chain under which the owner writes.
 func (p *partition) fenceOf() checkpoint.Fence {
-	return checkpoint.Fence{Partition: p.number, Epoch: p.epoch, Owner: p.life.ID, Chain: &p.chain}
+	return checkpoint.Fence{Partition: p.number, Epoch: p.epoch, Owner: p.env.ID, Chain: &p.chain}
 }
 
 // fencedRun runs a fenced script. If it is refused, the partition ends or checks what Redis has
 // lost.
 func (p *partition) fencedRun(ctx context.Context, script *redis.Script, keys []string, args ...any) error {
-	err := p.fenceOf().Run(ctx, p.life.Emitting, p.life.Keys.Prefix, script, keys, args...).Err()
+	err := p.fenceOf().Run(ctx, p.env.Emitting, p.env.Keys.Prefix, script, keys, args...).Err()
 	p.refused(err)
 	return err
 }

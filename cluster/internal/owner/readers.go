@@ -8,8 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"golang.org/x/time/rate"
 
-	"github.com/weftsync/weft/cluster/internal/interrupt"
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
@@ -22,7 +21,7 @@ import (
 // would take a connection for each. There, the two readers poll instead.
 type readers struct {
 	all       *Ownership
-	life      *life.Life
+	env       *nodeenv.Env
 	hot, cold *logReader
 	missing   chan struct{} // a forwarded entry arrived out of order
 
@@ -31,15 +30,15 @@ type readers struct {
 }
 
 func newReaders(o *Ownership) *readers {
-	r := &readers{all: o, life: o.life, reading: map[*partition]*replog.Cursor{}, missing: make(chan struct{}, 1)}
+	r := &readers{all: o, env: o.env, reading: map[*partition]*replog.Cursor{}, missing: make(chan struct{}, 1)}
 	r.hot, r.cold = newLogReader(r, replog.ReadHot, "hot"), newLogReader(r, replog.ReadCold, "cold")
 	return r
 }
 
 func (r *readers) start(ctx context.Context) {
-	r.life.Tasks.Go(func() { r.hot.run(ctx) })
-	r.life.Tasks.Go(func() { r.cold.run(ctx) })
-	r.life.Tasks.Go(func() { r.poll(ctx) })
+	r.env.Tasks.Go(func() { r.hot.run(ctx) })
+	r.env.Tasks.Go(func() { r.cold.run(ctx) })
+	r.env.Tasks.Go(func() { r.poll(ctx) })
 }
 
 // add starts feeding a partition the entries after a position.
@@ -73,8 +72,8 @@ func (r *readers) removeInterrupters() {
 type logReader struct {
 	readers     *readers
 	mode        replog.ReadMode
-	interrupter *interrupt.Interrupter // ends a blocking read
-	kicked      chan struct{}          // ends the pause between two polls
+	interrupter *nodeenv.Interrupter // ends a blocking read
+	kicked      chan struct{}        // ends the pause between two polls
 	pace        *rate.Limiter
 	allowed     redisx.Allowance
 }
@@ -88,7 +87,7 @@ const (
 
 func newLogReader(r *readers, mode replog.ReadMode, name string) *logReader {
 	return &logReader{
-		readers: r, mode: mode, interrupter: interrupt.New(r.life, name),
+		readers: r, mode: mode, interrupter: nodeenv.NewInterrupter(r.env, name),
 		kicked: make(chan struct{}, 1), pace: rate.NewLimiter(readsPerSecond, readsAtOnce),
 	}
 }
@@ -96,7 +95,7 @@ func newLogReader(r *readers, mode replog.ReadMode, name string) *logReader {
 // interrupt makes the reader recheck which logs to read.
 func (r *logReader) interrupt() {
 	pace.Wake(r.kicked)
-	if !r.readers.life.Sharded() {
+	if !r.readers.env.Sharded() {
 		r.interrupter.Interrupt()
 	}
 }
@@ -106,7 +105,7 @@ func (r *logReader) run(ctx context.Context) {
 	wait := pace.Backoff{}
 	for ctx.Err() == nil {
 		if err := r.read(ctx); err != nil && ctx.Err() == nil {
-			r.readers.life.Trouble.Note("the log cannot be read", err)
+			r.readers.env.Trouble.Note("the log cannot be read", err)
 			wait.Wait(ctx)
 			r.readers.all.requestVerify()
 			continue
@@ -121,7 +120,7 @@ func (r *logReader) read(ctx context.Context) error {
 		return err
 	}
 	r.interrupter.Reset()
-	l, block := r.readers.life, redisx.MaxBlock
+	l, block := r.readers.env, redisx.MaxBlock
 	list, streams, ids := r.todo()
 	if most := r.allowed.Entries(); most < redisx.MaxAllowed && len(list) > most {
 		// Read a random subset. Do not block, because the other logs may have entries.
@@ -178,7 +177,7 @@ func (r *logReader) todo() (list []*partition, streams, ids []string) {
 			continue
 		}
 		list = append(list, p)
-		streams = append(streams, r.readers.life.Keys.Log(p.number))
+		streams = append(streams, r.readers.env.Keys.Log(p.number))
 		ids = append(ids, x.After.String())
 	}
 	r.readers.mu.Unlock()

@@ -30,7 +30,7 @@ func (l *commandLog) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.P
 func TestAReaderComesBackToAPartitionThatWasFull(t *testing.T) {
 	o := offline(t)
 	var sent commandLog
-	o.life.Control.AddHook(&sent)
+	o.env.Control.AddHook(&sent)
 	p := newPartition(o, 7, claimed{epoch: 1})
 	o.readers.reading[p] = replog.NewCursor(replog.ID{}, p.enqueue, time.Now())
 	for n := range maxQueue {
@@ -47,7 +47,7 @@ func TestAReaderComesBackToAPartitionThatWasFull(t *testing.T) {
 	}
 	rings := 0
 	for _, keys := range sent.keys {
-		if slices.Contains(keys, any(o.life.Keys.Node(o.life.ID, "hot"))) {
+		if slices.Contains(keys, any(o.env.Keys.Node(o.env.ID, "hot"))) {
 			rings++
 		}
 	}

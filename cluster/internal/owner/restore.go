@@ -53,11 +53,11 @@ func answered(err error) bool {
 }
 
 func (o *Ownership) lookOnce(ctx context.Context, list []*partition) []error {
-	began, pipe := time.Now(), o.life.Control.Pipeline()
+	began, pipe := time.Now(), o.env.Control.Pipeline()
 	cmds := make([]*redis.Cmd, len(list))
 	o.looking.Lock()
 	for n, p := range list {
-		keys, args := p.fenceOf().Look(o.life.Keys.Prefix)
+		keys, args := p.fenceOf().Look(o.env.Keys.Prefix)
 		cmds[n] = o.lookScript.Eval(ctx, pipe, keys, args...)
 	}
 	o.looking.Unlock()
@@ -141,7 +141,7 @@ func (o *Ownership) watch(ctx context.Context) {
 			list = slices.DeleteFunc(list, (*partition).unused)
 		}
 		if err, _ := o.verify(ctx, list, false); err != nil && ctx.Err() == nil {
-			o.life.Trouble.Note("cannot determine what Redis has lost", err)
+			o.env.Trouble.Note("cannot determine what Redis has lost", err)
 		}
 	}
 }
@@ -166,7 +166,7 @@ func (p *partition) restore() {
 	p.cancelLoads()
 	p.loadCtx, p.cancelLoads = context.WithCancel(p.ctx)
 	p.config.Counts.Restored.Add(1)
-	p.life.Log.Warn("Redis has lost some of a partition's data; its owner is restoring it from memory", "partition", p.number)
+	p.env.Log.Warn("Redis has lost some of a partition's data; its owner is restoring it from memory", "partition", p.number)
 	_ = partitionSource{p}.retry("a partition cannot be restored", func(context.Context) error { return p.tryRestore() })
 }
 
@@ -215,7 +215,7 @@ func (p *partition) compare() {
 
 // retake resumes the chain and returns the log's base as stored in Redis.
 func (p *partition) retake() (base replog.PartitionCheckpoint, err error) {
-	values, err := p.fenceOf().Retake(p.ctx, p.life.Appending, p.life.Keys.Prefix, schema.RetakeScript, nil, p.replica.Position.String()).Slice()
+	values, err := p.fenceOf().Retake(p.ctx, p.env.Appending, p.env.Keys.Prefix, schema.RetakeScript, nil, p.replica.Position.String()).Slice()
 	if err != nil {
 		if checkpoint.IsFenced(err) {
 			p.fence()

@@ -1,7 +1,6 @@
 package owner
 
 import (
-	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
 )
 
@@ -20,9 +19,9 @@ func (p *partition) rewrite() {
 	p.rewriting = int(p.latest.Load()) > written || p.baseVersion > written
 	var absent []string
 	for version := written + 1; version <= format.Newest; version++ {
-		names, err := p.life.Control.SRandMemberN(p.ctx, checkpoint.VersionKey(p.life.Keys.Prefix, p.number, version), rewriteAtOnce).Result()
+		names, err := p.env.Control.SRandMemberN(p.ctx, p.env.Keys.Version(p.number, version), rewriteAtOnce).Result()
 		if err != nil {
-			p.life.Trouble.Note("cannot list the rooms to rewrite", err)
+			p.env.Trouble.Note("cannot list the rooms to rewrite", err)
 			return
 		}
 		for _, name := range names {

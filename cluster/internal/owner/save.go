@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/cluster/internal/life"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
@@ -113,7 +113,7 @@ func (p *partition) store(s *saved, builds []<-chan struct{}, order []string, tr
 	s.version = p.config.Written()
 	err := p.trim(s, trimBytes, large)
 	if err != nil && p.ctx.Err() == nil && !checkpoint.IsFenced(err) && !checkpoint.IsForgotten(err) {
-		p.life.Trouble.Note("a log cannot be trimmed", err)
+		p.env.Trouble.Note("a log cannot be trimmed", err)
 	}
 	s.trimmed, s.failed = err == nil, err != nil
 }
@@ -127,7 +127,7 @@ func (p *partition) storeRoom(s *saved, name string) bool {
 	c := s.Rooms[name]
 	last, _ := c.Stored.(*checkpoint.Stored)
 	turn := func() func() { // with large messages, so that appends never queue behind much
-		if done, ok := p.life.Headroom.Of(p.ctx, p.number).Putting.Take(p.ctx, began, schema.LargeParts(c.Snapshot.Size())); ok {
+		if done, ok := p.env.Headroom.Of(p.ctx, p.number).Putting.Take(p.ctx, began, schema.LargeParts(c.Snapshot.Size())); ok {
 			return done
 		}
 		return func() {} // the write fails too
@@ -138,7 +138,7 @@ func (p *partition) storeRoom(s *saved, name string) bool {
 	}, last)
 	switch {
 	case err == nil:
-		life.Observe(p.config.Counts.Saving, time.Since(began))
+		nodeenv.Observe(p.config.Counts.Saving, time.Since(began))
 		p.config.Counts.Saves.Add(1)
 		p.config.Counts.SaveTime.Add(int64(time.Since(began)))
 		p.config.Journal.Saved(name, time.Since(began), nil)
@@ -154,7 +154,7 @@ func (p *partition) storeRoom(s *saved, name string) bool {
 	case p.ctx.Err() == nil:
 		p.config.Counts.SaveFailures.Add(1)
 		p.config.Journal.Saved(name, time.Since(began), err)
-		p.life.Log.Warn("a room cannot be saved; its changes are in the log, and the save will be retried", "room", name, "error", err)
+		p.env.Log.Warn("a room cannot be saved; its changes are in the log, and the save will be retried", "room", name, "error", err)
 	}
 	return false
 }

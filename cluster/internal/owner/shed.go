@@ -139,7 +139,7 @@ func (p *partition) closeVictims() {
 	for _, v := range p.victims() {
 		if r := p.replica.Rooms[v.name]; r != nil && v.sessions > 0 && len(r.EdgeOf) > 0 && mayClose {
 			p.shedAt = time.Now()
-			p.life.Log.Warn("closing a large room's sessions to load other rooms; add nodes or raise the memory limit", "room", v.name, "count", len(r.EdgeOf))
+			p.env.Log.Warn("closing a large room's sessions to load other rooms; add nodes or raise the memory limit", "room", v.name, "count", len(r.EdgeOf))
 			for session := range r.EdgeOf {
 				p.config.Edge.Send(p.number, replog.Item{Kind: replog.ItemDisconnect, Room: v.name, Session: session, Close: protocol.CloseNoMemory})
 			}

@@ -28,7 +28,7 @@ func (s partitionSource) retry(what string, do func(context.Context) error) erro
 		if err == nil || errors.Is(err, errUnreadable) || errors.Is(err, errLoadCanceled) || s.p.ctx.Err() != nil {
 			return err
 		}
-		s.p.life.Trouble.Note(what, err)
+		s.p.env.Trouble.Note(what, err)
 		if !pace.Sleep(s.p.ctx, pace.Retry, nil) {
 			return s.p.ctx.Err()
 		}
@@ -51,7 +51,7 @@ func (s partitionSource) read(allowed *redisx.Allowance, after replog.ID, upto s
 	var list []redis.XMessage
 	err = s.retry("the log cannot be read", func(ctx context.Context) (err error) {
 		count := allowed.Entries()
-		list, err = s.p.life.Reading.XRangeN(ctx, s.p.life.Keys.Log(s.p.number), "("+after.String(), upto, int64(count)).Result()
+		list, err = s.p.env.Reading.XRangeN(ctx, s.p.env.Keys.Log(s.p.number), "("+after.String(), upto, int64(count)).Result()
 		if err != nil {
 			allowed.Failed()
 		}
@@ -65,7 +65,7 @@ func (s partitionSource) read(allowed *redisx.Allowance, after replog.ID, upto s
 // Base reads where the log begins.
 func (s partitionSource) Base() (base replog.PartitionCheckpoint) {
 	_ = s.retry("cannot find the start of the log", func(ctx context.Context) error {
-		values, err := s.p.life.Storing.HMGet(ctx, s.p.life.Keys.Base(s.p.number), "position", "edges", "voids").Result()
+		values, err := s.p.env.Storing.HMGet(ctx, s.p.env.Keys.Base(s.p.number), "position", "edges", "voids").Result()
 		if err == nil {
 			base, err = parseBase(values)
 		}
@@ -101,7 +101,7 @@ func (s partitionSource) Broke(at replog.Place, room, session string, tries int)
 		p.saved(<-p.saving)
 	}
 	p.config.Counts.Panics.Add(1)
-	p.life.Log.Error("a message caused a panic in the room's engine; rebuilding the room", "room", room, "session", session, "failures", tries)
+	p.env.Log.Error("a message caused a panic in the room's engine; rebuilding the room", "room", room, "session", session, "failures", tries)
 	s.Note(at, tries)
 }
 
@@ -146,7 +146,7 @@ func (s partitionSource) load(name string, afford func(stored int) error, failed
 		if p.ctx.Err() == nil && !errors.Is(err, errLoadCanceled) && !errors.As(err, new(*format.UnknownError)) {
 			failures := p.config.Counts.LoadFailures.Add(1)
 			p.all.unloaded.Do(func() {
-				p.life.Log.Error("the room cannot be loaded; it stays closed and its stored data is left untouched", "room", name, "error", err, "failures", failures)
+				p.env.Log.Error("the room cannot be loaded; it stays closed and its stored data is left untouched", "room", name, "error", err, "failures", failures)
 			})
 		}
 		return nil, err

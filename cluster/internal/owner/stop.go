@@ -48,7 +48,7 @@ func (o *Ownership) stop(n int, what string, err error) {
 	o.mu.Unlock()
 	if before == nil || before.text != x.text {
 		o.config.Counts.Unreadable.Add(1)
-		o.life.Log.Error("a partition has stopped; no data is lost, and its clients wait for a node that can read it", "partition", n, "error", x.text)
+		o.env.Log.Error("a partition has stopped; no data is lost, and its clients wait for a node that can read it", "partition", n, "error", x.text)
 	}
 	o.WakeUp()
 }
@@ -60,7 +60,7 @@ func (o *Ownership) reads(n int) {
 	delete(o.stopped, n)
 	o.mu.Unlock()
 	if before != nil {
-		o.life.Log.Info("a stopped partition has resumed", "partition", n)
+		o.env.Log.Info("a stopped partition has resumed", "partition", n)
 	}
 }
 

@@ -1,12 +1,12 @@
 package owner
 
-import "github.com/weftsync/weft/cluster/internal/life"
+import "github.com/weftsync/weft/cluster/internal/nodeenv"
 
 // noteLag measures how late entries were applied.
 func (p *partition) noteLag(entries []logEntry) {
 	if lag := p.config.Counts.Lag; lag != nil && p.loaded {
 		for n := range entries {
-			life.Observe(lag, p.life.Lease.Age(entries[n].ID))
+			nodeenv.Observe(lag, p.env.Lease.Age(entries[n].ID))
 		}
 	}
 }

@@ -32,7 +32,7 @@ func newHooks(p *partition) *hooks {
 	if p.config.Webhooks == nil {
 		return nil
 	}
-	queue := hookqueue.New(p.life.Storing, p.life.Keys.Prefix, p.number)
+	queue := hookqueue.New(p.env.Storing, p.env.Keys.Prefix, p.number)
 	return &hooks{
 		p: p, queue: queue, writer: hookqueue.NewWriter(queue, 0), put: make(chan struct{}, 1), sent: make(chan struct{}, 1),
 		refusals: true, // the previous owner may have left some unreported
@@ -82,7 +82,7 @@ func (h *hooks) flush(ctx context.Context) bool {
 	dropped, err := h.writer.Flush(ctx, h.p.fenceOf(), redisx.LastingAfter, h.most(ctx))
 	if dropped > 0 {
 		h.p.config.Webhooks.Dropped(int64(dropped))
-		h.p.life.Log.Error("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "partition", h.p.number, "dropped", dropped)
+		h.p.env.Log.Error("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "partition", h.p.number, "dropped", dropped)
 	}
 	h.p.refused(err)
 	pace.Wake(h.sent)
@@ -92,7 +92,7 @@ func (h *hooks) flush(ctx context.Context) bool {
 // most returns the queue's limit in bytes. The limit shrinks as Redis runs out of memory, so that
 // edits never wait for an application that is not accepting events.
 func (h *hooks) most(ctx context.Context) int64 {
-	redis := h.p.life.Headroom.Of(ctx, h.p.number)
+	redis := h.p.env.Headroom.Of(ctx, h.p.number)
 	most := int64(mostHooks)
 	if all := redis.Most(); all > 0 {
 		most = min(most, all/64)

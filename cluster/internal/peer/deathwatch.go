@@ -7,6 +7,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -17,9 +18,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/badconfig"
-	"github.com/weftsync/weft/cluster/internal/guests"
 	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/room"
 )
 
 // DeathWatch proves other nodes dead before their leases expire. Every node listens, and keeps a
@@ -50,7 +50,7 @@ type DeathWatch struct {
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 
-	guests   *guests.Guests
+	guests   *ConnLimit
 	patience time.Duration // the constant, except in tests
 
 	mu      sync.Mutex
@@ -87,7 +87,7 @@ func Listen(listen, self string, logger *slog.Logger, serve func(*rawtcp.Conn, *
 	}
 	greeting := hello + self + "\n"
 	if len(greeting) > maxLine || strings.ContainsAny(self, "\r\n") || self == "" {
-		return nil, badconfig.Field("NodeName", "is too long, or not one line")
+		return nil, &room.ConfigError{Field: "cluster.Config.NodeName", Problem: errors.New("is too long, or not one line")}
 	}
 	h := &DeathWatch{
 		self:     self,
@@ -96,7 +96,7 @@ func Listen(listen, self string, logger *slog.Logger, serve func(*rawtcp.Conn, *
 		serve:    serve,
 		proved:   make(chan string),
 		patience: patience,
-		guests:   guests.New(maxGuests),
+		guests:   NewConnLimit(maxGuests),
 		watched:  make(map[string]*watched),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
@@ -104,7 +104,7 @@ func Listen(listen, self string, logger *slog.Logger, serve func(*rawtcp.Conn, *
 	var err error
 	if h.listener, err = config.Listen(h.ctx, "tcp", listen); err != nil {
 		h.cancel()
-		return nil, badconfig.ForNow("PeerListen", "cannot be listened on (TCP): %w", err)
+		return nil, &room.ConfigError{Field: "cluster.Config.PeerListen", Problem: fmt.Errorf("cannot be listened on (TCP): %w", err), Temporary: true}
 	}
 	h.running.Go(h.accept)
 	return h, nil

@@ -2,16 +2,11 @@ package redisx
 
 import (
 	"context"
-	_ "embed" // for the script
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster/internal/schema"
 )
-
-//go:embed anyway.lua
-var anywayText string
-
-// AnywayScript is what [Anyway] runs.
-var AnywayScript = redis.NewScript(anywayText)
 
 // Write is a write command, its key, and its other arguments.
 type Write []any
@@ -27,7 +22,7 @@ func Anyway(ctx context.Context, c redis.Scripter, writes ...Write) *redis.Cmd {
 		args = append(append(args, w[0], len(w)-2), w[2:]...)
 	}
 	if pipe, ok := c.(redis.Pipeliner); ok {
-		return AnywayScript.Eval(ctx, pipe, keys, args...)
+		return schema.AnywayScript.Eval(ctx, pipe, keys, args...)
 	}
-	return AnywayScript.Run(ctx, c, keys, args...)
+	return schema.AnywayScript.Run(ctx, c, keys, args...)
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
 // IsCrossSlot reports whether a command was refused because its keys are in different slots.
@@ -25,7 +27,7 @@ func IsSharded(ctx context.Context, client redis.UniversalClient, prefix string)
 	if _, ok := client.(*redis.ClusterClient); ok {
 		return true, nil
 	}
-	one, other := prefix+"{p0}:probe", prefix+"{p1}:probe"
+	one, other := schema.Keys{Prefix: prefix}.Probe(0), schema.Keys{Prefix: prefix}.Probe(1)
 	if _, hasSlots := client.Do(ctx, "cluster", "keyslot", one).Val().(int64); hasSlots {
 		return true, nil
 	}

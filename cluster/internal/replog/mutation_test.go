@@ -14,7 +14,7 @@ import (
 // mutation breaks one guard of production. In a Go file, shipped and broken are expressions.
 type mutation struct{ name, file, shipped, broken string }
 
-const fenceLua = "checkpoint/scripts/fence.lua"
+const fenceLua = "schema/scripts/fence.lua"
 
 var mutations = []mutation{
 	{"duplicate batches", "replog/replica.go", "b.Number <= mark.Number", "false"},

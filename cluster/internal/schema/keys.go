@@ -2,9 +2,13 @@ package schema
 
 import (
 	"strconv"
+	"strings"
 
-	"github.com/weftsync/weft/cluster/internal/checkpoint"
+	"github.com/weftsync/weft/internal/roomkey"
 )
+
+// DefaultPrefix begins every key unless another prefix is configured.
+const DefaultPrefix = "weft:"
 
 // Keys builds the names of the Redis keys, all under one prefix. The keys of a partition share a
 // hash tag, as do the keys of a node, so that a script can use them together in a Redis Cluster.
@@ -12,10 +16,13 @@ import (
 // Meta and Base always exist.
 type Keys struct{ Prefix string }
 
-// Partition returns a partition's key, {pN}:what. Besides the keys below there are the room
-// checkpoints, r:… (see [checkpoint.Store]), and v2, the set of rooms whose checkpoints are in
-// version 2. Every version but the oldest has such a set.
-func (k Keys) Partition(n int, what string) string { return checkpoint.PartitionKey(k.Prefix, n, what) }
+// Partition returns a partition's key, {pN}:what.
+func (k Keys) Partition(n int, what string) string {
+	return k.Prefix + "{p" + strconv.Itoa(n) + "}:" + what
+}
+
+// Fence returns the keys that a [Fenced] script takes first.
+func (k Keys) Fence(n int) []string { return []string{k.Own(n), k.Meta(n), k.Log(n), k.Base(n)} }
 
 // Own is the ownership hash: epoch, owner, link (in the owner's chain of writes); after a release
 // also released, cut, next, recent.
@@ -36,6 +43,44 @@ func (k Keys) Base(n int) string { return k.Partition(n, "base") }
 // Rooms is a sorted set of the ids of all rooms that were joined or created, all with the same
 // score.
 func (k Keys) Rooms(n int) string { return k.Partition(n, "rooms") }
+
+// Live is the set of rooms whose checkpoints have sessions.
+func (k Keys) Live(n int) string { return k.Partition(n, "live") }
+
+// Version is the set of rooms whose checkpoints are in a format version. The oldest version has no
+// such set.
+func (k Keys) Version(n, version int) string { return k.Partition(n, "v"+strconv.Itoa(version)) }
+
+// Room is one of the three hashes of a room's checkpoint. See [roomkey] for kind and escaped.
+//
+//	r:<room>  id, format, log position, timestamp and session order; d0, d1, … hold each page's
+//	          version and number of parts, 64 pages per field
+//	d:<room>  for each page of the document, the fields <page>@<version>, <page>@<version>.1, …
+//	          with up to 16 KiB of text each
+//	s:<room>  the sessions, by id
+func (k Keys) Room(n int, kind, room string, escaped bool) string {
+	return k.Partition(n, roomkey.Name(kind, room, escaped))
+}
+
+// Hooks is a key of a partition's queue of webhooks:
+//
+//	hooks            stream  events: e (JSON)
+//	hooks:queued     zset    room → sequence of its last event, kept for a day
+//	hooks:refused    zset    the same for events that are not in any log
+//	hooks:refusals   hash    room → refused clients not yet reported
+//	hooks:done       hash    endpoint → the event up to which it is done
+//	hooks:parked:E   hash    event id → event parked for endpoint E (JSON)
+//	hooks:waiting:E  zset    id of an event to retry → retry time, in ms
+//	hooks:failed:E   zset    id of a failed event → expiry time
+func (k Keys) Hooks(n int, parts ...string) string {
+	return k.Partition(n, strings.Join(append([]string{"hooks"}, parts...), ":"))
+}
+
+// HooksOff is a hash: endpoint that wants no more events → fingerprint of its settings.
+func (k Keys) HooksOff() string { return k.Prefix + "hooks:off" }
+
+// HooksWoken is the set of partitions whose queue a node other than the owner has added to.
+func (k Keys) HooksWoken() string { return k.Prefix + "hooks:woken" }
 
 // Large is a list of the parts of an edge's message that is too large for the log. It is not a
 // string because Redis occasionally copies a growing string in full, which blocks all its clients.
@@ -106,3 +151,30 @@ func (k Keys) Trace(room string) string { return k.Prefix + "trace:" + room }
 
 // Traced is a sorted set: incarnation → when it stops recording the room's frames, in ms.
 func (k Keys) Traced(room string) string { return k.Prefix + "traced:" + room }
+
+// Escaped exists once room ids with braces are escaped in keys. They then stay so, even if the data
+// moves to a Redis that would not need it.
+func (k Keys) Escaped() string { return k.Prefix + "escaped" }
+
+// Permit is the key on which permit.lua tries each command.
+func (k Keys) Permit() string { return k.Prefix + "permit" }
+
+// Probe is never written. Reading those of two partitions shows whether Redis is sharded.
+func (k Keys) Probe(n int) string { return k.Partition(n, "probe") }
+
+// Migrating is a hash: the token and the progress of the node that is migrating from release b0cd30d.
+func (k Keys) Migrating() string { return k.Prefix + "migrating" }
+
+// Unmigrated is the set of partitions that may have rooms which the migration could not read.
+func (k Keys) Unmigrated() string { return k.Prefix + "unmigrated" }
+
+// The names that the migration adds to a partition; see [Keys.Partition].
+const (
+	// Aside precedes the names of the old log, base and tries.
+	Aside = "schema1:"
+	// Unreadable is a sorted set of the rooms that could not be converted.
+	Unreadable = Aside + "unreadable"
+	// Elsewhere is a hash: room → the other partition that has its checkpoint. A program that used
+	// store.Redis without a cluster chose the partitions itself.
+	Elsewhere = Aside + "elsewhere"
+)

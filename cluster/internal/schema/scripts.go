@@ -1,16 +1,13 @@
-// Package schema defines the cluster's Redis keys and the scripts that use them.
+// Package schema defines every key that a cluster has in Redis ([Keys]) and every script that it runs.
 package schema
 
 import (
 	"embed"
 
 	"github.com/redis/go-redis/v9"
-
-	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/cluster/internal/redisx"
 )
 
-//go:embed scripts/*.lua
+//go:embed scripts
 var scriptFiles embed.FS
 
 // The scripts. Each file documents its script's purpose, keys and arguments.
@@ -29,14 +26,32 @@ var (
 	AgreeScript     = plainScript("agree")
 	PermitScript    = plainScript("permit")
 	ReceiptScript   = plainScript("receipt")
+	AnywayScript    = plainScript("anyway")
+	LoadScript      = plainScript("load")
+	FieldsScript    = plainScript("fields")
 
-	// These write on behalf of an owner. Run them through a [checkpoint.Fence].
+	// These write on behalf of an owner. See [Fenced].
 	ReleaseScript = fencedScript("release")
 	TrimScript    = fencedScript("trim")
 	RetakeScript  = fencedScript("retake")
 	CheckedScript = fencedScript("checked")
 	BrokeScript   = fencedScript("broke")
 	LookScript    = fencedScript("look")
+	SaveScript    = fencedScript("save")
+
+	// The queues of webhooks.
+	HooksAppendScript        = fencedScript("hooks/append")
+	HooksRefuseScript        = plainScript("hooks/refuse")
+	HooksReportRefusedScript = plainScript("hooks/reportrefused")
+	HooksAdvanceScript       = plainScript("hooks/advance")
+
+	// The migration from release b0cd30d.
+	MigrateLockScript   = plainScript("migrate/lock")
+	MigrateBeginScript  = plainScript("migrate/begin")
+	MigrateFreezeScript = plainScript("migrate/freeze")
+	MigrateClaimScript  = plainScript("migrate/claim")
+	MigrateFinishScript = fencedScript("migrate/finish")
+	MigrateEndScript    = plainScript("migrate/end")
 )
 
 func scriptText(name string) string {
@@ -55,20 +70,16 @@ func plainScript(name string) *redis.Script {
 	return named(name, redis.NewScript(scriptText(name)))
 }
 
-func fencedScript(name string) *redis.Script {
-	return named(name, checkpoint.FencedScript(scriptText(name)))
-}
+func fencedScript(name string) *redis.Script { return named(name, Fenced(scriptText(name))) }
+
+// Fenced returns a script that only a partition's owner can run, through a checkpoint.Fence. The
+// fence uses KEYS[1] to KEYS[4] ([Keys.Fence]) and ARGV[1] to ARGV[5] (epoch, owner, and what Redis
+// must have). A refused script fails before body runs.
+func Fenced(body string) *redis.Script { return redis.NewScript(scriptText("fence") + body) }
 
 func named(name string, s *redis.Script) *redis.Script {
 	scriptNames[s.Hash()] = name + ".lua"
 	return s
-}
-
-func init() {
-	named("anyway", redisx.AnywayScript)
-	for name, s := range checkpoint.Scripts() {
-		named(name, s)
-	}
 }
 
 // CommandName returns the metric label for a command: the name of its script, or else of the

@@ -14,14 +14,13 @@ import (
 func TestPermitTriesEveryCommand(t *testing.T) {
 	called := regexp.MustCompile(`\bp?call\('([A-Za-z]+)'`)
 	permit := scriptText("permit")
-	files, err := filepath.Glob("../*/scripts/*.lua")
+	files, err := filepath.Glob("scripts/*.lua")
+	hooks, _ := filepath.Glob("scripts/hooks/*.lua")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}
-	for _, file := range files {
-		if strings.HasPrefix(file, "../migrate/") {
-			continue // a user who has nothing to migrate does not need these commands
-		}
+	// A user who has nothing to migrate does not need the commands of scripts/migrate.
+	for _, file := range append(files, hooks...) {
 		script, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -46,6 +45,19 @@ func TestCommandNames(t *testing.T) {
 		"xread":      {"xread", "count", 5, "streams", "block", "0"},
 	} {
 		if got := CommandName(redis.NewCmd(t.Context(), args...)); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
+// Released builds have stored data under these names.
+func TestKeysKeepTheirNames(t *testing.T) {
+	k := Keys{Prefix: DefaultPrefix}
+	for want, got := range map[string]string{
+		"weft:{p17}:own": k.Own(17), "weft:{p3}:live": k.Live(3), "weft:{p3}:v2": k.Version(3, 2),
+		"weft:{p3}:hooks": k.Hooks(3), "weft:{p3}:hooks:parked:e": k.Hooks(3, "parked", "e"),
+	} {
+		if got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

@@ -1,6 +1,4 @@
-// Package fitness checks whether a Redis is usable as configured, and turns its errors into
-// messages that say what to do.
-package fitness
+package redishealth
 
 import (
 	"context"
@@ -109,7 +107,7 @@ func secretOf(ctx context.Context, c *redis.Client) string {
 // permit tries the commands that a node uses. Otherwise a user without XADD, say, would leave the
 // node ready but unable to work.
 func permit(ctx context.Context, client redis.UniversalClient, prefix string) error {
-	return schema.PermitScript.Run(ctx, client, []string{prefix + "permit"}).Err()
+	return schema.PermitScript.Run(ctx, client, []string{schema.Keys{Prefix: prefix}.Permit()}).Err()
 }
 
 // Agree verifies that all nodes have this node's ring parameters. The first node stores them.

@@ -1,6 +1,6 @@
-// Package life holds the state that a node's components share during one incarnation: its id, Redis
+// Package nodeenv holds the state that a node's components share during one incarnation: its id, Redis
 // clients, lease, error reporting and lifetime. It depends on none of those components.
-package life
+package nodeenv
 
 import (
 	"context"
@@ -8,35 +8,34 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/fitness"
-	"github.com/weftsync/weft/cluster/internal/headroom"
 	"github.com/weftsync/weft/cluster/internal/lease"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/room/span"
 )
 
-// Life is one incarnation. Its fields are set before any component runs and never change.
-type Life struct {
+// Env is the environment of one incarnation. Its fields are set before any component runs and never change.
+type Env struct {
 	ID    string    // unique to this incarnation
 	Start time.Time // reference for its relative times
 	Log   *slog.Logger
 	Keys  schema.Keys
 	redisx.Clients
-	Trouble  *fitness.Trouble
+	Trouble  *redishealth.Trouble
 	Lease    *lease.Lease
-	Headroom *headroom.Headroom
+	Headroom *redishealth.Headroom
 	Spans    span.Recorder // nil if tracing is off
 
 	// Ctx is canceled when the incarnation ends. Tasks then stop and are awaited.
 	Ctx   context.Context
 	Tasks sync.WaitGroup
-	// Ended receives the first reason why the incarnation cannot continue; see [Life.End].
+	// Ended receives the first reason why the incarnation cannot continue; see [Env.End].
 	Ended chan error
 }
 
 // End reports that the incarnation cannot continue.
-func (l *Life) End(why error) {
+func (l *Env) End(why error) {
 	select {
 	case l.Ended <- why:
 	default:

@@ -1,4 +1,4 @@
-package life
+package nodeenv
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 // that measures it.
 
 // Record records one span of an edit. began and ended are durations before now.
-func (l *Life) Record(name span.Name, o *replog.Output, began, ended time.Duration) {
+func (l *Env) Record(name span.Name, o *replog.Output, began, ended time.Duration) {
 	if l.Spans == nil || !o.Edit {
 		return
 	}
@@ -25,7 +25,7 @@ func (l *Life) Record(name span.Name, o *replog.Output, began, ended time.Durati
 }
 
 // RecordAck records an edit that this node read and has now acknowledged.
-func (l *Life) RecordAck(ack *replog.Output, took time.Duration) {
+func (l *Env) RecordAck(ack *replog.Output, took time.Duration) {
 	if l.Spans != nil {
 		l.Record(span.Edit, ack, took, 0)
 		l.Record(span.Append, ack, took, l.Lease.Age(ack.ID))
@@ -33,7 +33,7 @@ func (l *Life) RecordAck(ack *replog.Output, took time.Duration) {
 }
 
 // RecordApplied records an edit that this node has just applied as the owner, given its output.
-func (l *Life) RecordApplied(o *replog.Output) {
+func (l *Env) RecordApplied(o *replog.Output) {
 	if l.Spans != nil && protocol.IsAck(o.Frame) { // each edit has one ack
 		l.Record(span.Apply, o, l.Lease.Age(o.ID), 0)
 	}

@@ -1,12 +1,4 @@
-// Package headroom tracks how much memory Redis has left. A full Redis refuses writes that need
-// memory. Logs are what fills it, and they shrink through checkpoints and trims, so a cluster that
-// could not write leases and checkpoints would never recover. Two rules prevent that:
-//
-//   - Appends stop while a reserve is still left, and whenever Redis refuses one. Sockets then
-//     wait, as they do for a full log, and owners checkpoint and trim at once.
-//   - Every other write can use a script whose first write needs no memory. Redis then accepts the
-//     rest of the script; see [redisx.Anyway].
-package headroom
+package redishealth
 
 import (
 	"context"
@@ -25,8 +17,8 @@ import (
 	"github.com/weftsync/weft/room/journal"
 )
 
-// Config configures a [Headroom]. All fields but StalledAfter are required.
-type Config struct {
+// HeadroomConfig configures a [Headroom]. All fields but StalledAfter are required.
+type HeadroomConfig struct {
 	Appending redis.UniversalClient // writes the logs
 	Control   redis.UniversalClient // polls Redis
 	Keys      schema.Keys
@@ -48,7 +40,7 @@ type Config struct {
 
 // Headroom watches each Redis to which this node appends. It is safe for concurrent use.
 type Headroom struct {
-	Config
+	HeadroomConfig
 	lookNow chan struct{}
 
 	mu      sync.Mutex         // acquired before any lock of a Server
@@ -66,12 +58,12 @@ const (
 
 func reserveOf(limit int64) int64 { return min(limit/reservePart, maxReserve) }
 
-// New returns a Headroom. Call Run to start polling.
-func New(c Config) *Headroom {
+// NewHeadroom returns a Headroom. Call Run to start polling.
+func NewHeadroom(c HeadroomConfig) *Headroom {
 	if c.StalledAfter == 0 {
 		c.StalledAfter = 30 * time.Second
 	}
-	return &Headroom{Config: c, lookNow: make(chan struct{}, 1), servers: map[string]*Server{}}
+	return &Headroom{HeadroomConfig: c, lookNow: make(chan struct{}, 1), servers: map[string]*Server{}}
 }
 
 // Of returns the server that holds a partition.

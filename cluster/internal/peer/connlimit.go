@@ -1,7 +1,4 @@
-// Package guests limits the connections to a port meant for other nodes. Anyone who can reach the
-// port can connect, so at the limit the address with the most connections loses its oldest. Real
-// nodes have only one or two each, and they reconnect.
-package guests
+package peer
 
 import (
 	"net"
@@ -9,9 +6,11 @@ import (
 	"sync"
 )
 
-// Guests tracks a port's incoming connections. The zero value is not usable; see [New]. It is safe
+// ConnLimit limits the connections to a port meant for other nodes. Anyone who can reach the port can
+// connect, so at the limit the address with the most connections loses its oldest. Real nodes have
+// only one or two each, and they reconnect. It is safe
 // for concurrent use.
-type Guests struct {
+type ConnLimit struct {
 	most int
 
 	mu   sync.Mutex
@@ -19,11 +18,11 @@ type Guests struct {
 	from map[string][]net.Conn // the oldest first
 }
 
-// New returns a Guests with the given connection limit.
-func New(most int) *Guests { return &Guests{most: most, from: map[string][]net.Conn{}} }
+// NewConnLimit returns a ConnLimit with the given connection limit.
+func NewConnLimit(most int) *ConnLimit { return &ConnLimit{most: most, from: map[string][]net.Conn{}} }
 
 // Add registers a connection. It may close another to make room.
-func (g *Guests) Add(conn net.Conn) {
+func (g *ConnLimit) Add(conn net.Conn) {
 	from, _, _ := net.SplitHostPort(conn.RemoteAddr().String()) // it is a TCP connection
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -43,21 +42,21 @@ func (g *Guests) Add(conn net.Conn) {
 }
 
 // Count returns the number of connections in total and from one address.
-func (g *Guests) Count(from string) (all, those int) {
+func (g *ConnLimit) Count(from string) (all, those int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.n, len(g.from[from])
 }
 
 // Remove unregisters a connection that has ended.
-func (g *Guests) Remove(conn net.Conn) {
+func (g *ConnLimit) Remove(conn net.Conn) {
 	from, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.removeLocked(from, conn)
 }
 
-func (g *Guests) removeLocked(from string, conn net.Conn) {
+func (g *ConnLimit) removeLocked(from string, conn net.Conn) {
 	at := slices.Index(g.from[from], conn)
 	if at < 0 {
 		return // already evicted

@@ -1,4 +1,4 @@
-package company
+package gossip
 
 import (
 	"log/slog"
@@ -6,27 +6,25 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/weftsync/weft/cluster/internal/gossip"
 )
 
 func TestCompany(t *testing.T) {
 	start := time.Now()
-	c := New("a.5", slog.New(slog.DiscardHandler))
-	in := func(id string, s gossip.State) gossip.Member {
-		return gossip.Member{Name: gossip.NameOf(id), Incarnation: id, State: s}
+	c := NewAudit("a.5", slog.New(slog.DiscardHandler))
+	in := func(id string, s State) Member {
+		return Member{Name: NameOf(id), Incarnation: id, State: s}
 	}
 	for n, step := range []struct {
 		after   time.Duration
 		living  []string
-		members []gossip.Member
+		members []Member
 		want    []string // substrings of the warnings
 	}{
-		{0, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Ready)}, nil},
-		{oddFor - 1, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Ready)}, nil},
-		{oddFor, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Ready)}, []string{"another node, a.4, has the same name as this one", "c.1 is live in this Redis"}},
-		{2 * oddFor, []string{"b.1", "c.1", "a.4"}, []gossip.Member{in("b.1", gossip.Ready), in("a.4", gossip.Draining)}, nil},
-		{3 * oddFor, []string{"b.1"}, []gossip.Member{in("b.1", gossip.Ready)}, nil},
+		{0, []string{"b.1", "c.1", "a.4"}, []Member{in("b.1", Ready), in("a.4", Ready)}, nil},
+		{oddFor - 1, []string{"b.1", "c.1", "a.4"}, []Member{in("b.1", Ready), in("a.4", Ready)}, nil},
+		{oddFor, []string{"b.1", "c.1", "a.4"}, []Member{in("b.1", Ready), in("a.4", Ready)}, []string{"another node, a.4, has the same name as this one", "c.1 is live in this Redis"}},
+		{2 * oddFor, []string{"b.1", "c.1", "a.4"}, []Member{in("b.1", Ready), in("a.4", Draining)}, nil},
+		{3 * oddFor, []string{"b.1"}, []Member{in("b.1", Ready)}, nil},
 	} {
 		reported := c.look(start.Add(step.after), step.living, step.members)
 		if !slices.EqualFunc(reported, step.want, strings.Contains) {
@@ -41,14 +39,14 @@ func TestCompany(t *testing.T) {
 // A network split, and nodes that start behind it, are not mistaken for another cluster.
 func TestSecondClusterVersusNetworkSplit(t *testing.T) {
 	now := time.Now()
-	in := func(ids ...string) (list []gossip.Member) {
+	in := func(ids ...string) (list []Member) {
 		for _, id := range ids {
-			list = append(list, gossip.Member{Name: gossip.NameOf(id), Incarnation: id, State: gossip.Ready})
+			list = append(list, Member{Name: NameOf(id), Incarnation: id, State: Ready})
 		}
 		return list
 	}
-	c := New("a.5", slog.New(slog.DiscardHandler))
-	look := func(living []string, members []gossip.Member) (reported []string) {
+	c := NewAudit("a.5", slog.New(slog.DiscardHandler))
+	look := func(living []string, members []Member) (reported []string) {
 		for range 7 {
 			reported = append(reported, c.look(now, living, members)...)
 			now = now.Add(time.Second)

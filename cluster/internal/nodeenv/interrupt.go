@@ -1,5 +1,4 @@
-// Package interrupt interrupts blocking reads of Redis streams.
-package interrupt
+package nodeenv
 
 import (
 	"context"
@@ -8,7 +7,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/life"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
@@ -20,7 +18,7 @@ import (
 // In a Redis Cluster, reads time out quickly instead and omit the extra stream, whose key may not
 // exist; see [schema.Keys].
 type Interrupter struct {
-	life    *life.Life
+	env     *Env
 	key     string
 	last    string      // id of the last signal seen
 	pending atomic.Bool // signaled since the reader last chose its streams
@@ -29,20 +27,20 @@ type Interrupter struct {
 // interruptTTL is how long an unread signal stays in Redis.
 const interruptTTL = 5 * time.Second
 
-// New returns an Interrupter for one reader. name must be unique within the incarnation.
-func New(l *life.Life, name string) *Interrupter {
-	return &Interrupter{life: l, key: l.Keys.Node(l.ID, name), last: "0-0"}
+// NewInterrupter returns an Interrupter for one reader. name must be unique within the incarnation.
+func NewInterrupter(l *Env, name string) *Interrupter {
+	return &Interrupter{env: l, key: l.Keys.Node(l.ID, name), last: "0-0"}
 }
 
 // Interrupt makes the current or next read return. If that fails, the read times out within a
 // second.
 func (b *Interrupter) Interrupt() {
-	if _, ok := b.life.Reading.(*redis.ClusterClient); ok || b.pending.Swap(true) {
+	if _, ok := b.env.Reading.(*redis.ClusterClient); ok || b.pending.Swap(true) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), redisx.ControlTimeout)
 	defer cancel()
-	pipe := b.life.Control.Pipeline()
+	pipe := b.env.Control.Pipeline()
 	schema.RingScript.Eval(ctx, pipe, []string{b.key}, interruptTTL.Milliseconds())
 	if _, err := pipe.Exec(ctx); err != nil {
 		b.pending.Store(false)
@@ -53,7 +51,7 @@ func (b *Interrupter) Interrupt() {
 func (b *Interrupter) Remove() {
 	ctx, cancel := context.WithTimeout(context.Background(), redisx.ControlTimeout)
 	defer cancel()
-	_ = b.life.Control.Del(ctx, b.key).Err()
+	_ = b.env.Control.Del(ctx, b.key).Err()
 }
 
 // Reset is called before the reader chooses its streams. Later signals interrupt the next read.

@@ -1,4 +1,4 @@
-package headroom
+package redishealth
 
 import (
 	"errors"
@@ -9,7 +9,7 @@ import (
 // A long run of failures is a stall, unless an append has succeeded since or the attempts have
 // stopped.
 func TestStalled(t *testing.T) {
-	h := New(Config{})
+	h := NewHeadroom(HeadroomConfig{})
 	a, b := &h.server("a").refusals, &h.server("b").refusals
 	now := time.Now()
 	fail := func(r *refusals, d time.Duration) {

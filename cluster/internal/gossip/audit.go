@@ -1,7 +1,4 @@
-// Package company compares two lists of a cluster's nodes. Redis says which nodes are alive. The
-// gossip only says how to reach them: without a key, anyone who can reach its port can claim
-// anything.
-package company
+package gossip
 
 import (
 	"context"
@@ -11,12 +8,11 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/weftsync/weft/cluster/internal/gossip"
 )
 
-// Company tracks anomalies among the other nodes. It is safe for concurrent use.
-type Company struct {
+// Audit compares two lists of the other nodes and reports where they differ. Redis says which nodes
+// are alive. The gossip only says how to reach them. It is safe for concurrent use.
+type Audit struct {
 	id  string // of this incarnation
 	log *slog.Logger
 
@@ -31,7 +27,7 @@ type oddity struct {
 }
 
 const (
-	companyInterval = time.Second
+	auditInterval = time.Second
 	// oddFor is how long an anomaly must last before it is reported. Nodes that start, stop or are
 	// briefly cut off also look odd.
 	oddFor = 5 * time.Second
@@ -41,15 +37,15 @@ const (
 	remembersKnown = 24 * time.Hour
 )
 
-// New returns a Company for incarnation id that reports its findings to log.
-func New(id string, log *slog.Logger) *Company {
-	return &Company{id: id, log: log, odd: map[string]oddity{}, known: map[string]time.Time{}}
+// NewAudit returns an Audit for incarnation id that reports its findings to log.
+func NewAudit(id string, log *slog.Logger) *Audit {
+	return &Audit{id: id, log: log, odd: map[string]oddity{}, known: map[string]time.Time{}}
 }
 
 // Run checks periodically until ctx is done. living lists the other nodes that hold a lease, and
 // members lists the nodes in the gossip.
-func (c *Company) Run(ctx context.Context, living func() []string, members func() []gossip.Member) {
-	tick := time.NewTicker(companyInterval)
+func (c *Audit) Run(ctx context.Context, living func() []string, members func() []Member) {
+	tick := time.NewTicker(auditInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -69,8 +65,8 @@ func (c *Company) Run(ctx context.Context, living func() []string, members func(
 // When two clusters share their rooms by mistake, none of the nodes missing from the gossip was
 // ever in it. That distinguishes the case from a network split. A node that starts behind a split
 // was never in the gossip either, but then known nodes are missing too.
-func (c *Company) look(now time.Time, living []string, members []gossip.Member) (reports []string) {
-	states := map[string]gossip.State{}
+func (c *Audit) look(now time.Time, living []string, members []Member) (reports []string) {
+	states := map[string]State{}
 	for _, m := range members {
 		states[m.Incarnation] = m.State
 	}
@@ -79,9 +75,9 @@ func (c *Company) look(now time.Time, living []string, members []gossip.Member) 
 	partitioned := false
 	for _, id := range living {
 		_, here := states[id]
-		_, known := c.known[gossip.NameOf(id)]
+		_, known := c.known[NameOf(id)]
 		if here {
-			c.known[gossip.NameOf(id)] = now
+			c.known[NameOf(id)] = now
 		}
 		partitioned = partitioned || known && !here
 	}
@@ -94,7 +90,7 @@ func (c *Company) look(now time.Time, living []string, members []gossip.Member) 
 			odd[fmt.Sprintf("node %s is live in this Redis but not in this node's gossip, which has lost contact with it or with other nodes: check that the nodes reach each other's gossip port by TCP and UDP", id)] = false
 		case !here:
 			odd[fmt.Sprintf("node %s is live in this Redis, under the same prefix, but not in this node's gossip: TWO CLUSTERS MAY SHARE THEIR ROOMS; if so, give one of them another --redis-prefix, and each a --cluster-id; if it belongs to this cluster, check that --join names a node of it, that all have the same gossip keys, and that they reach each other's gossip port by TCP and UDP", id)] = true
-		case state != gossip.Draining && gossip.NameOf(id) == gossip.NameOf(c.id):
+		case state != Draining && NameOf(id) == NameOf(c.id):
 			odd[fmt.Sprintf("another node, %s, has the same name as this one: give each its own --node-name, or only the one that started last owns rooms", id)] = false
 		}
 	}
@@ -115,7 +111,7 @@ func (c *Company) look(now time.Time, living []string, members []gossip.Member) 
 }
 
 // Troubles returns the reported anomalies that persist.
-func (c *Company) Troubles() (list []string) {
+func (c *Audit) Troubles() (list []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for what, x := range c.odd {
@@ -128,7 +124,7 @@ func (c *Company) Troubles() (list []string) {
 }
 
 // Strangers returns the number of nodes that seem to belong to another cluster.
-func (c *Company) Strangers() (n int) {
+func (c *Audit) Strangers() (n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, x := range c.odd {
