@@ -130,10 +130,12 @@ func (a *api) streamChanges(x *exchange, since int64, info room.Info) error {
 				return err
 			}
 		}
-		if http.NewResponseController(x.w).Flush() != nil {
-			return nil // the caller is gone
-		}
-		if s.synced { // the initial diff has been sent
+		// The headers wait for the initial diff. A change that the caller makes once it has them is then
+		// an event of its own, with its author.
+		if s.synced {
+			if http.NewResponseController(x.w).Flush() != nil {
+				return nil // the caller is gone
+			}
 			free()
 		}
 		if closed != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/store"
 )
 
 const changes = "/v1/rooms/r/changes"
@@ -269,4 +270,53 @@ func TestMetrics(t *testing.T) {
 	if _, err := New(Config{Host: x.host, Registerer: metrics}); err == nil {
 		t.Error("the same metrics are registered twice")
 	}
+}
+
+// lateHost applies a session's messages only after a while, as a cluster does.
+type lateHost struct {
+	room.Host
+	arrive chan struct{}
+}
+
+type lateSession struct {
+	room.Session
+	arrive chan struct{}
+}
+
+func (h lateHost) Connect(ctx context.Context, id string, o room.ConnectOptions) (room.Session, error) {
+	s, err := h.Host.Connect(ctx, id, o)
+	return lateSession{s, h.arrive}, err
+}
+
+func (s lateSession) Receive(text []byte) {
+	go func() {
+		<-s.arrive
+		s.Session.Receive(text)
+	}()
+}
+
+func TestStreamBeginsOnceItHasItsPlace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rooms := room.NewManager(room.Config{Storage: new(store.Memory)})
+		host := lateHost{rooms, make(chan struct{})}
+		handler, err := New(Config{Host: host})
+		if _, failed := rooms.Create(t.Context(), "r", nil); err != nil || failed != nil {
+			t.Fatal(err, failed)
+		}
+		r, w := httptest.NewRequestWithContext(t.Context(), "GET", "/v1/rooms/r/changes", nil), httptest.NewRecorder()
+		r.Header.Set("Accept", eventStream)
+		var serving sync.WaitGroup
+		serving.Go(func() { handler.ServeHTTP(w, r) })
+		if synctest.Wait(); w.Flushed {
+			t.Error("the response began before the room had answered")
+		}
+		close(host.arrive)
+		if synctest.Wait(); !w.Flushed || w.Code != 200 {
+			t.Errorf("the response has not begun: %d %s", w.Code, w.Body)
+		}
+		if err := rooms.CloseAll(t.Context(), protocol.CloseRestart); err != nil {
+			t.Error(err)
+		}
+		serving.Wait()
+	})
 }
