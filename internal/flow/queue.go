@@ -1,0 +1,117 @@
+package flow
+
+import (
+	"iter"
+	"slices"
+	"sort"
+)
+
+// Queue is a fair queue. Items with the same key form a line and keep their order. The lines are
+// served at about the same rate in bytes: next is the item that would be through first if all lines
+// were served at once. So small items overtake large ones, a long line delays only itself, and no
+// item starves. Items of equal size are served round-robin.
+//
+// A Queue is pure: it reads no clock, takes no lock, and the same calls give the same order. The
+// zero value is an empty queue.
+type Queue[K comparable, T any] struct {
+	// HeadStart is how many bytes of a new line go ahead of the lines that are already waiting.
+	HeadStart int
+
+	lines  map[K]*line[K, T]
+	order  []*line[K, T] // by due; no line is empty
+	served int64         // virtual time: the bytes served to a line that has always been waiting
+	items  int
+}
+
+type line[K comparable, T any] struct {
+	key   K
+	items []sized[T]
+	ahead int   // what is left of its head start
+	due   int64 // the virtual time at which its first item would be through
+}
+
+type sized[T any] struct {
+	item T
+	size int
+}
+
+// Len returns the number of items.
+func (q *Queue[K, T]) Len() int { return q.items }
+
+// Push adds an item of the given size to the end of its key's line.
+func (q *Queue[K, T]) Push(key K, size int, item T) {
+	q.items++
+	if l := q.lines[key]; l != nil {
+		l.items = append(l.items, sized[T]{item, size})
+		return
+	}
+	if q.lines == nil {
+		q.lines = map[K]*line[K, T]{}
+	}
+	l := &line[K, T]{key: key, items: []sized[T]{{item, size}}, ahead: q.HeadStart}
+	q.lines[key] = l
+	q.place(l)
+}
+
+// Pop offers each line's first item to accept, in the fair order, and takes the first that it
+// accepts. The lines that were passed over keep their places.
+func (q *Queue[K, T]) Pop(accept func(T) bool) (item T, ok bool) {
+	for at, l := range q.order {
+		if first := l.items[0]; accept(first.item) {
+			q.served += int64(max(1, first.size/len(q.order)))
+			l.ahead = max(0, l.ahead-first.size)
+			return q.take(at, 0), true
+		}
+	}
+	return item, false
+}
+
+// Remove takes the first wanted item, wherever it is in its line. It does not count as served.
+func (q *Queue[K, T]) Remove(wanted func(T) bool) (item T, ok bool) {
+	for at, l := range q.order {
+		for n := range l.items {
+			if wanted(l.items[n].item) {
+				return q.take(at, n), true
+			}
+		}
+	}
+	return item, false
+}
+
+// All yields the items line by line, starting with the one that is next.
+func (q *Queue[K, T]) All() iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for _, l := range q.order {
+			for _, x := range l.items {
+				if !yield(x.item) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// take removes item n of the line at q.order[at].
+func (q *Queue[K, T]) take(at, n int) T {
+	l := q.order[at]
+	item := l.items[n].item
+	q.items--
+	if n > 0 {
+		l.items = slices.Delete(l.items, n, n+1)
+		return item
+	}
+	l.items[0] = sized[T]{}
+	q.order = slices.Delete(q.order, at, at+1)
+	if l.items = l.items[1:]; len(l.items) > 0 {
+		q.place(l)
+	} else {
+		delete(q.lines, l.key)
+	}
+	return item
+}
+
+// place gives a line with a new first item its place in the order.
+func (q *Queue[K, T]) place(l *line[K, T]) {
+	l.due = q.served + int64(l.items[0].size-l.ahead)
+	q.order = slices.Insert(q.order, sort.Search(len(q.order), func(at int) bool { return q.order[at].due > l.due }), l)
+}
