@@ -1,38 +1,40 @@
 // Command weft is a server for multiplayer canvases. It serves browsers that run the canvas-store
-// client, mints tokens for testing, and load-tests any server that speaks the protocol. `weft
-// --help` lists the commands.
+// client, and has commands to operate, back up and test such a server. `weft --help` lists them.
 //
-// The entry point is [run], which is the whole program minus the process: it takes arguments and an
-// environment and returns an exit status.
-//
-//   - cli.go: command dispatch and one-line error reporting
-//   - output.go, table.go, style.go: what the commands print through
-//   - internal/settings: the settings and their sources
-//   - config.go: checking, printing and documenting the settings
-//   - serve.go, shutdown.go: server startup and shutdown
-//   - rooms.go: room hosting, with store.go for one node and node.go for a cluster
-//   - auth.go, log.go, otel.go: other server components, chosen by the settings
-//   - public.go, admin.go: the handlers of the two listeners
-//   - api.go, keys.go: where the HTTP API is served and who may use it
-//   - memory.go: garbage collector tuning
-//   - rotate.go: secret rotation at run time
-//   - remote.go, roomcommands.go, nodecommands.go: commands that call a running server
-//   - location.go: support for commands that also work without a server, as in transfer.go
-//   - token.go, canary.go, doctor.go, load.go, version.go: the other commands
+// internal/server is `weft serve`, internal/commands has the other commands, and internal/cli runs
+// the one that the arguments name. internal/settings defines the settings and their sources.
 package main
 
 import (
 	"os"
+	"runtime/debug"
 
 	// Where the system has no certificates, as in the container image, these
 	// are what an https JWKS or webhook URL is checked against.
 	_ "golang.org/x/crypto/x509roots/fallback"
+
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/commands"
+	"github.com/weftsync/weft/cmd/weft/internal/server"
 )
 
+// The Makefile sets these with -ldflags to the `git describe` version and the full commit hash.
+// They are empty in other builds, such as `go install`, where Go knows the module version.
+var version, commit string
+
+// gcPercent is the garbage allowed as a percentage of the live heap, unless GOGC is set. On a
+// server with idle sockets most of the heap stays live, so Go's default of 100 would double it. The
+// extra GC work is small, since a broadcast creates garbage only once regardless of the number of
+// recipients.
+const gcPercent = 50
+
 func main() {
-	tuneGC()
-	ctx, release := untilSignal(os.Exit)
-	status := run(ctx, os.Args, os.Environ(), os.Stdout, os.Stderr)
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent)
+	}
+	ctx, release := cli.UntilSignal(os.Exit)
+	p := cli.NewProgram(cli.Built(version, commit), os.Environ(), os.Stdout, os.Stderr)
+	status := p.Run(ctx, os.Args[1:], append([]cli.Command{server.Command(p)}, commands.All(p)...))
 	release()
 	os.Exit(status)
 }

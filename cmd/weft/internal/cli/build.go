@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"runtime"
+	"runtime/debug"
+)
+
+// Build identifies a build of weft.
+type Build struct {
+	Version, Commit string // Commit is empty if unknown
+	remark          string // about the commit
+}
+
+// Built describes this binary. What Go has recorded stands in for an empty version or commit.
+func Built(version, commit string) Build {
+	info, _ := debug.ReadBuildInfo()
+	return whatWasBuilt(version, commit, cmp.Or(info, &debug.BuildInfo{}))
+}
+
+func whatWasBuilt(version, commit string, info *debug.BuildInfo) Build {
+	b := Build{Version: cmp.Or(version, info.Main.Version, "(devel)"), Commit: commit}
+	if commit != "" {
+		return b
+	}
+	vcs := map[string]string{}
+	for _, s := range info.Settings {
+		vcs[s.Key] = s.Value
+	}
+	if b.Commit = vcs["vcs.revision"]; b.Commit == "" {
+		return b
+	}
+	if t := vcs["vcs.time"]; t != "" {
+		b.remark = " of " + t
+	}
+	if vcs["vcs.modified"] == "true" {
+		b.remark += ", changed"
+	}
+	return b
+}
+
+func (b Build) String() string {
+	line := "weft " + b.Version
+	if b.Commit != "" {
+		line += ", commit " + b.Commit + b.remark
+	}
+	return fmt.Sprintf("%s, %s %s/%s", line, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+const (
+	// sameSignal is how long after the first signal further ones count as duplicates. `timeout`
+	// forwards a signal both to its child and to the whole process group.
+	sameSignal = time.Second
+	// sameAgain is the equivalent window after the second signal, which comes from a person.
+	sameAgain = 50 * time.Millisecond
+)
+
+// UntilSignal returns a context that is canceled by the first SIGINT, SIGTERM or SIGHUP (unless
+// SIGHUP is ignored, as under nohup). A second signal reports what would be lost; see
+// [OnImpatience]. A third calls exit immediately with 128 plus the signal number, as a shell would
+// report it, such as 130 or 143. release restores default signal handling.
+func UntilSignal(exit func(code int)) (ctx context.Context, release func()) {
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(signals, syscall.SIGHUP)
+	}
+	notify := new(atomic.Pointer[func()])
+	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), impatience{}, notify))
+	released, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		count, last, same := 0, time.Time{}, time.Duration(0)
+		for {
+			select {
+			case s := <-signals:
+				if count > 0 && time.Since(last) < same {
+					continue
+				}
+				count, last, same = count+1, time.Now(), sameAgain
+				switch count {
+				case 1:
+					same = sameSignal
+					cancel()
+				case 2:
+					if f := notify.Load(); f != nil {
+						(*f)()
+						continue
+					}
+					fallthrough // there is nothing to lose
+				default:
+					number, _ := s.(syscall.Signal)
+					exit(128 + int(number))
+					return
+				}
+			case <-released:
+				return
+			}
+		}
+	}()
+	return ctx, func() {
+		signal.Stop(signals)
+		close(released)
+		<-ended
+		cancel()
+	}
+}
+
+type impatience struct{}
+
+// OnImpatience sets the function that a second signal calls. It should report what would be lost by
+// exiting now, and must not block. Without one, the second signal ends the process.
+func OnImpatience(ctx context.Context, notify func()) {
+	if p, ok := ctx.Value(impatience{}).(*atomic.Pointer[func()]); ok {
+		p.Store(&notify)
+	}
+}

@@ -1,0 +1,60 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/weftsync/weft/authz/jwtauth"
+	"github.com/weftsync/weft/cmd/weft/internal/canary"
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+)
+
+func (p program) canary() cli.Command {
+	var (
+		room, token, client string
+		timeout             time.Duration
+		every               bool
+		auth                settings.Auth
+	)
+	table := settings.Table{{Settings: []*settings.Setting{
+		{Name: "room", FlagOnly: true, Kind: settings.Filled(&room, "ID"), Default: "weft-canary", Usage: "room to join"},
+		{Name: "token", FlagOnly: true, Kind: settings.Text(&token, "TOKEN"), Secret: true, Usage: "token with write access to that room; by default one is signed with the server's secret"},
+		{Name: "client", FlagOnly: true, Kind: settings.Filled(&client, "ID"), Default: "weft-canary", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
+		{Name: "timeout", FlagOnly: true, Kind: settings.Duration(&timeout, time.Millisecond), Default: "10s", Usage: "timeout for the whole check"},
+		{Name: "every-address", FlagOnly: true, Kind: settings.Switch(&every), Default: "false", Usage: "join through every address that a URL's host resolves to, such as all pods behind a headless service; addresses where nothing listens are skipped. For ws:// and http:// only"},
+	}}, auth.MintGroup("the server's secret, which signs the token (HS256)")}
+	return cli.Command{Name: "canary", Args: "URL…", Usage: "join a room through each URL, edit through the first, and check that the others see the edit", Table: table, InFile: inServerFile(), Run: func(ctx context.Context, from settings.Sources) error {
+		urls, problems := table.Read(from)
+		if err := cmp.Or(problems...); err != nil {
+			return err
+		}
+		if token == "" {
+			var err error
+			if token, err = ownToken(table, &auth, jwtauth.MintConfig{Room: room, Client: client, Write: true, TTL: timeout + time.Minute}); err != nil {
+				return err
+			}
+		}
+		ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timeout after %s", settings.ShortDuration(timeout)))
+		defer cancel()
+		if every {
+			var err error
+			if urls, err = canary.EveryAddress(ctx, urls, p.Stdout); err != nil {
+				return misused(err)
+			}
+		}
+		err := canary.Run(ctx, canary.Config{URLs: urls, Room: room, Client: client, Token: token, Report: p.Stdout})
+		return misused(err)
+	}}
+}
+
+// misused distinguishes usage errors from server errors.
+func misused(err error) error {
+	if errors.Is(err, canary.ErrConfig) {
+		return settings.Misused("canary: %w: see weft canary --help", err)
+	}
+	return err
+}

@@ -1,0 +1,119 @@
+package commands
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weftsync/weft/authz/apikeys"
+	"github.com/weftsync/weft/authz/jwtauth"
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+)
+
+func (p program) token() cli.Command {
+	var (
+		auth     settings.Auth
+		roomID   string
+		client   string
+		metadata json.RawMessage
+		write    bool
+		ttl      time.Duration
+	)
+	table := settings.Table{{Settings: []*settings.Setting{
+		{Name: "room", FlagOnly: true, Kind: settings.Text(&roomID, "ID"), Usage: "room that the token is for"},
+		{Name: "client", FlagOnly: true, Kind: settings.Text(&client, "ID"), Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
+		{Name: "write", FlagOnly: true, Kind: settings.Switch(&write), Default: "false", Usage: "let the bearer change the room"},
+		{Name: "ttl", FlagOnly: true, Kind: settings.Duration(&ttl, time.Second), Default: "1h", Usage: "how long the token is valid"},
+		{Name: "metadata", FlagOnly: true, Kind: settings.JSON(&metadata), Usage: "metadata of the session, for the server's callbacks"},
+	}}, auth.MintGroup("the server's secret, which signs the token (HS256)")}
+	return cli.Command{Name: "token", Usage: "print a token for a room, signed with the server's secret", Table: table, InFile: inServerFile(), Run: func(_ context.Context, from settings.Sources) error {
+		if err := flagsOnly(table, from); err != nil {
+			return err
+		}
+		if roomID == "" {
+			return settings.Wrong("room", "a room is required: --room ID")
+		}
+		token, err := ownToken(table, &auth, jwtauth.MintConfig{Room: roomID, Client: client, Write: write, TTL: ttl, Metadata: metadata})
+		if errors.Is(err, errNoSecret) {
+			return settings.Wrong("auth-jwt-secret", "is not set: the server's secret signs the token (WEFT_AUTH_JWT_SECRET, --auth-jwt-secret, --auth-jwt-secret-file, or the file)")
+		}
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintln(p.Stdout, token)
+		return err
+	}}
+}
+
+var errNoSecret = settings.Wrong("token", "is not set, and there is no auth-jwt-secret or auth-jwt-secret-file to sign one with")
+
+// ownToken mints a token for a command that was not given one, using the configured claim names,
+// issuer and audience.
+func ownToken(table settings.Table, auth *settings.Auth, c jwtauth.MintConfig) (string, error) {
+	secret, err := auth.MintSecret(table)
+	if err != nil {
+		return "", err
+	}
+	if len(secret) == 0 {
+		return "", errNoSecret
+	}
+	c.Issuer, c.Audience, c.Claims = auth.JWT.Issuer, auth.JWT.Audience, auth.JWT.Claims
+	token, err := jwtauth.Mint(secret, c)
+	return token, table.Translate(err)
+}
+
+func (p program) keysNew() cli.Command {
+	var (
+		id            string
+		scopes, rooms []string
+		ttl           time.Duration
+	)
+	table := settings.Table{{Settings: []*settings.Setting{
+		{Name: "id", FlagOnly: true, Kind: settings.Text(&id, "NAME"), Usage: "name of the key in the log; defaults to key- followed by the time"},
+		{Name: "scopes", FlagOnly: true, Kind: settings.List(&scopes, "SCOPE,…"), Default: "rooms:read,rooms:write,sessions", Usage: "scopes to grant: " + strings.Join(apikeys.Scopes, ", ")},
+		{Name: "rooms", FlagOnly: true, Kind: settings.Patterns(&rooms, "GLOB,…"), Usage: "rooms that the key may access, such as team-*, where * does not match a slash; defaults to all"},
+		{Name: "ttl", FlagOnly: true, Kind: settings.Duration(&ttl, 0), Default: "0s", Usage: "how long the key is valid; 0s means forever"},
+	}}}
+	return cli.Command{Name: "keys new", Usage: "create a key for the HTTP API, and its entry for the server's api-keys-file", Table: table, Run: func(_ context.Context, from settings.Sources) error {
+		if err := flagsOnly(table, from); err != nil {
+			return err
+		}
+		now := time.Now().UTC()
+		if id == "" {
+			id = "key-" + now.Format("20060102-150405")
+		}
+		for _, s := range scopes {
+			if !slices.Contains(apikeys.Scopes, s) {
+				return settings.Wrong("scopes", "there is no %q, only %s", settings.Truncate(s, 50), strings.Join(apikeys.Scopes, ", "))
+			}
+		}
+		secret, hash := apikeys.New()
+		entry := struct {
+			ID      string     `yaml:"id"`
+			SHA256  string     `yaml:"sha256"`
+			Scopes  []string   `yaml:"scopes,flow"`
+			Rooms   []string   `yaml:"rooms,flow,omitempty"`
+			Expires *time.Time `yaml:"expires,omitempty"`
+		}{id, hash, scopes, rooms, nil}
+		if ttl > 0 {
+			end := now.Add(ttl).Truncate(time.Second)
+			entry.Expires = &end
+		}
+		text, err := yaml.Marshal([]any{entry})
+		if err == nil {
+			err = new(apikeys.Keys).Set(text)
+		}
+		if err != nil {
+			return settings.Misused("the key would be invalid: %w", err)
+		}
+		_, err = fmt.Fprintf(cli.Unescaped(p.Stdout), "# The key is shown only once. Do not put it in the file:\n# %s\n%s", secret, text)
+		return err
+	}}
+}

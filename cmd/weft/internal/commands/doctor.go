@@ -1,0 +1,202 @@
+package commands
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/authz/jwtauth"
+	"github.com/weftsync/weft/cluster"
+	client "github.com/weftsync/weft/cmd/weft/internal/api"
+	"github.com/weftsync/weft/cmd/weft/internal/canary"
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/doctor"
+	"github.com/weftsync/weft/cmd/weft/internal/server"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/room"
+)
+
+// doctorOptions are the settings of `weft doctor`. Server settings keep their names, so the
+// server's configuration can be checked without repeating it.
+type doctorOptions struct {
+	config doctor.Config
+	server target
+	auth   settings.Auth
+	format string
+
+	url, token, room, client string
+
+	redisFile, caFile, keyFile, peerListen string
+	cert                                   settings.RedisCert
+	connections                            int
+}
+
+// formats are the output formats for findings.
+var formats = map[string]doctor.Report{"json": doctor.JSON, "prometheus": doctor.Prometheus, "nagios": doctor.Nagios}
+
+func (o *doctorOptions) table() settings.Table {
+	c := &o.config
+	return settings.Table{{Settings: []*settings.Setting{
+		{Name: "format", FlagOnly: true, Kind: settings.Choice(&o.format, "text", "json", "prometheus", "nagios"), Default: "text",
+			Usage: "output format: text, json, prometheus for the node exporter's textfile collector, or nagios for a plugin"},
+		{Name: "timeout", FlagOnly: true, Kind: settings.Duration(&c.Timeout, time.Millisecond), Default: "10s", Usage: "timeout for all checks, not counting --hold"},
+		{Name: "url", FlagOnly: true, Secret: true, Kind: settings.Text(&o.url, "URL"), Usage: "URL that browsers connect to, such as wss://canvas.example.com; an idle socket is held open there to check whether a proxy closes it between two pings"},
+		{Name: "hold", FlagOnly: true, Kind: settings.Duration(&c.Hold, time.Millisecond), Default: "1m", Usage: "maximum time to hold the socket; two pings must arrive in that time"},
+		{Name: "room", FlagOnly: true, Kind: settings.Filled(&o.room, "ID"), Default: "weft-doctor", Usage: "room that the socket joins"},
+		{Name: "token", FlagOnly: true, Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token for that room; by default one is signed with the server's secret"},
+		{Name: "client", FlagOnly: true, Kind: settings.Filled(&o.client, "ID"), Default: "weft-doctor", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
+	}}, o.server.group(), {Heading: "Server settings", Settings: []*settings.Setting{
+		{Name: "redis-url", Kind: settings.Parsed(&c.Redis, "URL", redisOrNone), Secret: true, Usage: "Redis of the cluster"},
+		{Name: "redis-url-file", Kind: settings.Text(&o.redisFile, "FILE"), Usage: "file with the redis-url"},
+		{Name: "redis-ca-file", Kind: settings.Text(&o.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis"},
+		{Name: "redis-cert-file", Kind: settings.Text(&o.cert.CertFile, "FILE"), Usage: settings.RedisCertUsage},
+		{Name: "redis-key-file", Kind: settings.Text(&o.cert.KeyFile, "FILE"), Usage: settings.RedisKeyUsage},
+		{Name: "redis-prefix", Kind: settings.Filled(&c.Prefix, "TEXT"), Default: "weft:", Usage: "prefix of all keys in Redis"},
+		{Name: "join", Kind: settings.List(&c.Join, "HOST:PORT,…"), Usage: "gossip addresses of the nodes whose ports to check"},
+		{Name: "gossip-key", Kind: settings.Parsed(&c.GossipKeys, "KEY", func(text string) ([]string, error) { return settings.Lines([]byte(text)), nil }), Secret: true, Usage: "key that encrypts gossip"},
+		{Name: "gossip-key-file", Kind: settings.Text(&o.keyFile, "FILE"), Usage: "file with gossip keys, one per line"},
+		{Name: "peer-listen", Kind: settings.Address(&o.peerListen), Default: ":7947", Usage: "peer address of the nodes; only the port is used"},
+		{Name: "max-connections", Kind: settings.Count(&o.connections, 0), Default: "0", Usage: "maximum total sockets; each needs a file descriptor"},
+	}}, o.auth.MintGroup("the server's secret, which signs the token (HS256)")}
+}
+
+func redisOrNone(text string) (*redis.UniversalOptions, error) {
+	if text == "" {
+		return nil, nil
+	}
+	return cluster.ParseRedisURL(text)
+}
+
+func (p program) doctor() cli.Command {
+	o := &doctorOptions{}
+	table := o.table()
+	return cli.Command{Name: "doctor", Usage: "check Redis, ports, clocks, limits and the load balancer; exits with 1 on warnings and 2 on errors", Table: table, InFile: inServerFile(), Run: func(ctx context.Context, from settings.Sources) error {
+		err := flagsOnly(table, from)
+		if err == nil {
+			err = o.prepare(table)
+		}
+		if errors.Is(err, settings.ErrHelp) {
+			return err
+		}
+		if err != nil {
+			if o.format == "nagios" || slices.Contains(from.Args, "nagios") || slices.Contains(from.Args, "--format=nagios") {
+				fmt.Fprintf(p.Stdout, "WEFT UNKNOWN - %s\n", cli.OneLine(err))
+				return cli.ExitStatus(exitUnknown)
+			}
+			return err
+		}
+		redis.SetLogger(discardRedisLog{})
+		all := doctor.Run(ctx, o.config)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		report := formats[o.format]
+		if report == nil {
+			report = p.writeFindings
+		}
+		if err := report(p.Stdout, all); err != nil {
+			return err
+		}
+		if worst := doctor.Worst(all); worst != doctor.OK {
+			return cli.ExitStatus(worst)
+		}
+		return nil
+	}}
+}
+
+// exitUnknown is the UNKNOWN exit status of a Nagios plugin.
+const exitUnknown = 3
+
+// prepare builds o.config from the settings.
+func (o *doctorOptions) prepare(table settings.Table) (err error) {
+	c := &o.config
+	if c.Redis, err = withFiles(c.Redis, o.redisFile, o.caFile, o.cert); err != nil {
+		return err
+	}
+	if o.keyFile != "" {
+		c.GossipKeys, err = readInto(o.keyFile, func(text []byte) ([]string, error) { return settings.Lines(text), nil })
+		if err != nil {
+			return settings.Wrong("gossip-key-file", "the file %w", err)
+		}
+	}
+	_, c.PeerPort, _ = net.SplitHostPort(o.peerListen) // already validated
+	c.MaxFiles, c.MaxConnections = server.MaxFiles(), o.connections
+	if o.url != "" {
+		if o.token == "" {
+			o.token, err = ownToken(table, &o.auth, jwtauth.MintConfig{Room: o.room, Client: o.client, TTL: c.Hold + time.Minute})
+			if err != nil {
+				return err
+			}
+		}
+		c.Balancer = &canary.Config{URLs: []string{o.url}, Room: o.room, Client: o.client, Token: o.token}
+	}
+	c.Ready = o.ready
+	c.MayBeAway = !table[1].Settings[0].IsSet() // if unset, no server is expected to run here
+	return nil
+}
+
+// ready queries the server's /readyz, or the API on an address that serves nothing else, such as
+// --api-listen or a host name that the server does not know.
+func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, err error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(o.server.URL, "/")+"/readyz?verbose", nil)
+	if err != nil {
+		return false, nil, errors.New("the URL is invalid")
+	}
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return false, nil, errors.New("the server does not answer")
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusNotFound || response.StatusCode == http.StatusMisdirectedRequest {
+		return o.anyActive(ctx)
+	}
+	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
+		if line := lines.Text(); line != "ok" && !strings.HasSuffix(line, ": ok") {
+			notes = append(notes, line)
+		}
+	}
+	return response.StatusCode == http.StatusOK, notes, nil
+}
+
+// anyActive asks the API whether any node accepts new clients, and lists the nodes that do not.
+func (o *doctorOptions) anyActive(ctx context.Context) (ready bool, notes []string, err error) {
+	var nodes page[room.NodeInfo]
+	if _, err := o.server.JSON(ctx, client.Request{Method: http.MethodGet, Path: "/nodes"}, &nodes); err != nil {
+		return false, nil, err
+	}
+	for _, n := range nodes.Items {
+		if n.State == room.NodeActive {
+			ready = true
+		} else {
+			notes = append(notes, fmt.Sprintf("node %s is %s: run weft uncordon to return it to service", printable(n.Name), n.State))
+		}
+	}
+	return ready, notes, nil
+}
+
+// writeFindings prints the findings in human-readable form.
+func (p program) writeFindings(w io.Writer, all []doctor.Finding) error {
+	color := p.style(w)
+	rows := [][]cell{}
+	for _, f := range all {
+		about := f.Check
+		if f.At != "" {
+			about += " " + f.At
+		}
+		text := f.Text
+		if f.Todo != "" {
+			text += ": " + f.Todo
+		}
+		rows = append(rows, []cell{{text: f.Level.String(), color: [...]string{green, yellow, red}[f.Level]}, {text: about}, {text: text}})
+	}
+	return color.table(w, nil, rows)
+}

@@ -1,0 +1,276 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/cluster"
+	client "github.com/weftsync/weft/cmd/weft/internal/api"
+	"github.com/weftsync/weft/cmd/weft/internal/server"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/cmd/weft/internal/transfer"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/store"
+)
+
+// target is a running server that a command calls.
+type target struct{ client.Client }
+
+func (s *target) group() settings.Group {
+	return settings.Group{Heading: "Server", Settings: []*settings.Setting{
+		{Name: "api-url", Kind: settings.HTTPURL(&s.URL), Secret: true, Default: "http://127.0.0.1:9090",
+			Usage: "API URL of any node (each answers for all rooms): its admin address or its --api-listen"},
+		{Name: "api-key", Kind: settings.Text(&s.Key, "KEY"), Secret: true,
+			Usage: "API key, if the server requires one. Other users of the machine can see flags, so prefer the variable"},
+	}}
+}
+
+// place is where a command finds rooms: a running server or, if none is running, its storage.
+type place struct {
+	target
+	dataDir, redisFile, caFile string
+	redis                      *redis.UniversalOptions
+	cert                       settings.RedisCert
+	cluster                    cluster.Config
+	table                      settings.Table
+}
+
+// groups returns the settings that select the place. The direct storage settings are flags only, so
+// that a variable meant for the server cannot make a command bypass it.
+func (p *place) groups() settings.Table {
+	p.table = settings.Table{p.group(), {Heading: "Without a server", Settings: []*settings.Setting{
+		{Name: "data-dir", FlagOnly: true, Kind: settings.Text(&p.dataDir, "FOLDER"),
+			Usage: "data folder of one node, instead of a server"},
+		{Name: "redis-url", FlagOnly: true, Secret: true, Field: "cluster.Config.Redis", Kind: settings.Parsed(&p.redis, "URL", redisOrNone),
+			Usage: "Redis of a cluster, instead of a server. Other users of the machine can see flags, so prefer the file"},
+		{Name: "redis-url-file", FlagOnly: true, Kind: settings.Text(&p.redisFile, "FILE"), Usage: "file with the redis-url"},
+		{Name: "redis-ca-file", FlagOnly: true, Kind: settings.Text(&p.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis, instead of the system's"},
+		{Name: "redis-cert-file", FlagOnly: true, Kind: settings.Text(&p.cert.CertFile, "FILE"), Usage: settings.RedisCertUsage},
+		{Name: "redis-key-file", FlagOnly: true, Kind: settings.Text(&p.cert.KeyFile, "FILE"), Usage: settings.RedisKeyUsage},
+		{Name: "redis-prefix", FlagOnly: true, Kind: settings.Filled(&p.cluster.Prefix, "TEXT"), Default: "weft:", Field: "cluster.Config.Prefix", Usage: "prefix of the cluster's keys"},
+		{Name: "cluster-id", FlagOnly: true, Kind: settings.Text(&p.cluster.ClusterID, "TEXT"), Field: "cluster.Config.ClusterID", Usage: "the nodes' cluster-id, if they have one"},
+	}}}
+	return p.table
+}
+
+// check finds conflicting settings and reads the named files.
+func (p *place) check() error {
+	var named []string
+	for _, s := range p.table[0].Settings[:1] {
+		if strings.HasPrefix(s.From(), "--") {
+			named = append(named, s.Name)
+		}
+	}
+	for _, s := range p.table[1].Settings[:3] {
+		if s.IsSet() {
+			named = append(named, s.Name)
+		}
+	}
+	if len(named) > 1 {
+		return settings.Wrong(named[0], "cannot be set together with %s: choose one location for the rooms", named[1])
+	}
+	var err error
+	p.redis, err = withFiles(p.redis, p.redisFile, p.caFile, p.cert)
+	return err
+}
+
+// withFiles returns the Redis options after applying the optional URL file, CA file and
+// client certificate.
+func withFiles(o *redis.UniversalOptions, urlFile, caFile string, cert settings.RedisCert) (_ *redis.UniversalOptions, err error) {
+	if urlFile != "" {
+		if o, err = readInto(urlFile, settings.RedisURL); err != nil {
+			return nil, settings.Wrong("redis-url-file", "the file %w", err)
+		}
+	}
+	if err := cert.Apply(o); err != nil {
+		return nil, err
+	}
+	if caFile == "" || o == nil {
+		return o, nil
+	}
+	_, err = readInto(caFile, func(pem []byte) (any, error) { return nil, cluster.TrustOnly(o, pem) })
+	if err != nil {
+		return nil, settings.Wrong("redis-ca-file", "%w", err)
+	}
+	return o, nil
+}
+
+// readInto reads a small file.
+func readInto[T any](path string, use func([]byte) (T, error)) (v T, err error) {
+	text, err := settings.ReadFile(path, 1<<20)
+	if err != nil {
+		return v, err
+	}
+	return use(text)
+}
+
+// hopeless reports whether err makes it pointless to try other rooms.
+func hopeless(err error) bool {
+	return errors.Is(err, client.ErrUnreachable) || errors.Is(err, store.ErrFolderGone) || errors.Is(err, room.ErrClosed)
+}
+
+// rooms opens the place for writing or, in a dry run, for inspection. The caller must call close.
+func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
+	switch {
+	case p.dataDir != "" && dryRun:
+		return lookInto(p.dataDir)
+	case p.dataDir != "":
+		return openFolder(p.dataDir, stderr)
+	case p.redis != nil:
+		return p.joinAlone(ctx, stderr)
+	}
+	p.Outdated = sync.OnceFunc(func() {
+		fmt.Fprintln(stderr, "weft: the server runs an earlier version, which does not list deleted or unreadable rooms: "+
+			"if it has any, they are left out. To include them, stop it and export its storage")
+	})
+	return transfer.Destination{Rooms: &p.Client, Revocations: p.Revocations()}, func() error { return nil }, nil
+}
+
+// source opens the place for reading.
+func (p *place) source(ctx context.Context, stderr io.Writer) (from transfer.Source, close func() error, err error) {
+	if p.dataDir != "" {
+		return openSource(p.dataDir, stderr)
+	}
+	at, close, err := p.rooms(ctx, false, stderr)
+	return transfer.Source{Exporter: at.Rooms, Revocations: at.Revocations}, close, err
+}
+
+// openSource opens a folder read-only.
+func openSource(dir string, stderr io.Writer) (from transfer.Source, close func() error, err error) {
+	folder, err := store.OpenFolder(dir)
+	if err != nil {
+		return from, nil, inUse(err)
+	}
+	if folder.NotAllSaved() {
+		fmt.Fprintf(stderr, "weft: the last process to use %s did not shut down cleanly, so the last changes of some rooms may be missing\n", dir)
+	}
+	return transfer.FromFolder(folder), folder.Close, nil
+}
+
+// inUse adds advice to the error for a folder that another process is using.
+func inUse(err error) error {
+	if errors.Is(err, store.ErrInUse) {
+		return fmt.Errorf("%w: use that server's API (--api-url), or stop it first", err)
+	}
+	return err
+}
+
+// readOnly is a folder that rejects saves.
+type readOnly struct{ *store.Folder }
+
+func (r readOnly) Load(ctx context.Context, id string) (*room.Snapshot, error) {
+	return r.LoadStored(ctx, id)
+}
+
+func (readOnly) Save(context.Context, string, *room.Snapshot) error {
+	return errors.New("changes are not allowed")
+}
+
+// lookInto opens a folder to see which rooms it has. It need not exist.
+func lookInto(dir string) (to transfer.Destination, close func() error, err error) {
+	config, closeFolder := room.Config{IdleTimeout: forget, Limits: unlimited()}, func() error { return nil }
+	to.Revocations = revoke.New(nil)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		folder, err := store.OpenFolder(dir)
+		if err != nil {
+			return to, nil, inUse(err)
+		}
+		config.Storage, closeFolder = readOnly{folder}, folder.Close
+		to.Revocations = transfer.FromFolder(folder).Revocations
+	}
+	rooms := room.NewManager(config)
+	to.Rooms = rooms
+	return to, func() error {
+		return errors.Join(rooms.CloseAll(context.Background(), protocol.CloseNormal), closeFolder())
+	}, nil
+}
+
+// unlimited returns limits that admit any room that some server once accepted.
+func unlimited() room.Limits {
+	return room.Limits{Limits: protocol.Limits{MaxMessageBytes: math.MaxInt32, MaxBufferLength: math.MaxInt32}, MaxDocumentBytes: math.MaxInt32}
+}
+
+const (
+	// forget is how long a room stays in memory after it is written.
+	forget = time.Millisecond
+	// closeTimeout is the timeout for closing storage that was opened directly.
+	closeTimeout = 30 * time.Second
+)
+
+func openFolder(dir string, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
+	files, err := store.NewFile(dir)
+	if err != nil {
+		return to, nil, inUse(err)
+	}
+	for _, note := range files.Notes() {
+		fmt.Fprintf(stderr, "weft: %s\n", note)
+	}
+	rooms := room.NewManager(room.Config{Storage: files, IdleTimeout: forget, Limits: unlimited()})
+	return transfer.Destination{Rooms: rooms, Revocations: revoke.New(files)}, func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+		defer cancel()
+		err := rooms.CloseAll(ctx, protocol.CloseNormal)
+		if err != nil {
+			files.NotAllSaved()
+		}
+		return errors.Join(err, files.Close())
+	}, nil
+}
+
+// joinAlone makes this process the cluster's only node for the duration of the command, so that it
+// reads the data in Redis exactly as a node would.
+func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
+	redis.SetLogger(discardRedisLog{})
+	starting, onWait, cancel := server.JoinTimeout(ctx, closeTimeout, func(why error) {
+		if errors.Is(why, cluster.ErrMigrating) {
+			fmt.Fprintf(stderr, "weft: %s\n", why)
+		}
+	}, fmt.Errorf("timeout after %s", closeTimeout))
+	defer cancel()
+	names, err := cluster.Living(starting, p.redis, p.cluster.Prefix)
+	if err != nil {
+		return to, nil, err
+	}
+	if len(names) > 0 {
+		return to, nil, fmt.Errorf("this Redis is in use by running nodes, such as %s: use their API (--api-url), or stop them first", names[0])
+	}
+	remarks, err := cluster.ExamineLayout(starting, p.redis, p.cluster.Prefix)
+	if err != nil {
+		return to, nil, err
+	}
+	for _, r := range remarks {
+		if !r.Unfit { // Join fails with those
+			fmt.Fprintf(stderr, "weft: Redis %s\n", r.Text)
+		}
+	}
+	c := p.cluster
+	c.OnWait = onWait
+	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, "weft-command", "127.0.0.1:0", "127.0.0.1:0"
+	c.Limits, c.RoomIdleTimeout = unlimited(), forget
+	node, err := cluster.Join(starting, c)
+	if err != nil {
+		return to, nil, err
+	}
+	return transfer.Destination{Rooms: node, Revocations: revoke.New(node)}, func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+		defer cancel()
+		return node.Leave(ctx, protocol.CloseRestart)
+	}, nil
+}
+
+// discardRedisLog discards the Redis client's log messages. The returned errors cover them.
+type discardRedisLog struct{}
+
+func (discardRedisLog) Printf(context.Context, string, ...any) {}

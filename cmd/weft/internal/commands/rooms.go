@@ -1,0 +1,191 @@
+package commands
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	client "github.com/weftsync/weft/cmd/weft/internal/api"
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/room"
+)
+
+func (p program) rooms() cli.Command {
+	var (
+		r             remote
+		prefix, after string
+		limit         int
+	)
+	own := []*settings.Setting{
+		{Name: "prefix", FlagOnly: true, Kind: settings.Text(&prefix, "TEXT"), Usage: "only rooms whose ids have this prefix"},
+		{Name: "after", FlagOnly: true, Kind: settings.Text(&after, "ID"), Usage: "only rooms after this one"},
+		{Name: "limit", FlagOnly: true, Kind: settings.Count(&limit, 0), Default: "0", Usage: "maximum number to list; 0 for all"},
+	}
+	return p.remote("rooms", "", "list rooms", own, &r, func(ctx context.Context, _ []string) error {
+		query := url.Values{}
+		for name, value := range map[string]string{"prefix": prefix, "after": after} {
+			if value != "" {
+				query.Set(name, value)
+			}
+		}
+		rooms, err := listAll[json.RawMessage](ctx, &r, "/rooms", query, limit)
+		if err != nil {
+			return err
+		}
+		return printList(p, &r, rooms, []string{"ROOM", "SESSIONS", "KEYS", "BYTES", "CHANGED", "OWNER"}, rowOf(func(i room.Info) []cell {
+			return []cell{{text: printable(i.ID)}, number(i.Sessions), number(i.Keys), size(i.Bytes), {text: ago(i.LastChange)}, {text: i.Owner}}
+		}))
+	})
+}
+
+func (p program) room() cli.Command {
+	var r remote
+	return p.remote("room", "ROOM", "show the details of a room", nil, &r, func(ctx context.Context, args []string) error {
+		var i room.Info
+		if printed, err := p.call(ctx, &r, get(client.Path("rooms", args[0])), &i); err != nil || printed {
+			return err
+		}
+		changed := ago(i.LastChange)
+		if i.LastChange != nil {
+			changed += ", " + i.LastChange.Format(time.RFC3339)
+		}
+		return p.style(p.Stdout).table(p.Stdout, nil, [][]cell{
+			{{text: "room"}, {text: printable(i.ID)}},
+			{{text: "timestamp"}, {text: fmt.Sprint(i.Timestamp)}},
+			{{text: "keys"}, {text: number(i.Keys).text}},
+			{{text: "bytes"}, {text: size(i.Bytes).text}},
+			{{text: "sessions"}, {text: number(i.Sessions).text}},
+			{{text: "changed"}, {text: changed}},
+			{{text: "owner"}, {text: i.Owner}},
+		})
+	})
+}
+
+// session is a session as the API returns it.
+type session struct {
+	ID          string          `json:"id"`
+	ClientID    string          `json:"clientId"`
+	Permissions string          `json:"permissions"`
+	Metadata    json.RawMessage `json:"metadata"`
+	Node        string          `json:"node"`
+	ConnectedAt *time.Time      `json:"connectedAt"`
+}
+
+func (p program) sessions() cli.Command {
+	var r remote
+	return p.remote("sessions", "ROOM", "list the sessions in a room", nil, &r, func(ctx context.Context, args []string) error {
+		sessions, err := listAll[json.RawMessage](ctx, &r, client.Path("rooms", args[0], "sessions"), url.Values{}, 0)
+		if err != nil {
+			return err
+		}
+		return printList(p, &r, sessions, []string{"CLIENT", "PERMISSIONS", "CONNECTED", "NODE", "METADATA"}, rowOf(func(s session) []cell {
+			metadata := string(s.Metadata)
+			if metadata == "null" {
+				metadata = ""
+			}
+			return []cell{{text: printable(s.ClientID)}, {text: s.Permissions}, {text: ago(s.ConnectedAt)}, {text: s.Node}, {text: settings.Truncate(metadata, 200)}}
+		}))
+	})
+}
+
+func (p program) kick() cli.Command {
+	var (
+		r      remote
+		ban    time.Duration
+		reason string
+	)
+	own := []*settings.Setting{
+		{Name: "ban", FlagOnly: true, Kind: settings.Duration(&ban, 0), Default: "0s", Usage: "how long to ban the client, on all nodes; by default it can reconnect immediately"},
+		{Name: "reason", FlagOnly: true, Kind: settings.Text(&reason, "TEXT"), Usage: "reason sent to the client"},
+	}
+	return p.remote("kick", "ROOM CLIENT", "disconnect all of a client's sessions from a room", own, &r, func(ctx context.Context, args []string) error {
+		path := client.Path("rooms", args[0], "sessions")
+		all, err := listAll[session](ctx, &r, path, url.Values{}, 0)
+		if err != nil {
+			return err
+		}
+		query := url.Values{}
+		if ban > 0 {
+			query.Set("ban", ban.String())
+		}
+		if reason != "" {
+			query.Set("reason", reason)
+		}
+		gone := page[session]{Items: []session{}}
+		for _, s := range all.Items {
+			if s.ClientID != args[1] {
+				continue
+			}
+			_, err := r.JSON(ctx, client.Request{Method: http.MethodDelete, Path: path + client.Path(s.ID), Query: query}, nil)
+			var of *client.Problem
+			if err != nil && !(errors.As(err, &of) && of.Status == http.StatusNotFound && len(gone.Items) > 0) { // the ban already closed this session
+				return err
+			}
+			gone.Items = append(gone.Items, s)
+		}
+		if len(gone.Items) == 0 {
+			return fmt.Errorf("client %s is not in room %s: see weft sessions", printable(args[1]), printable(args[0]))
+		}
+		if r.asJSON {
+			text, err := json.Marshal(gone)
+			if err != nil {
+				return err
+			}
+			return p.writeBody(text)
+		}
+		until := "it can reconnect immediately"
+		if ban > 0 {
+			until = "it is banned for " + settings.ShortDuration(ban)
+		}
+		_, err = fmt.Fprintf(p.Stdout, "client %s was removed from room %s; %s\n", printable(args[1]), printable(args[0]), until)
+		return err
+	})
+}
+
+func (p program) patch() cli.Command {
+	var (
+		r    remote
+		file string
+	)
+	own := []*settings.Setting{
+		{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: `what to change: {"documentPatches":[…]}, a list of patches from key to fields, or a JSON Patch; - for standard input`},
+	}
+	return p.remote("patch", "ROOM", "change a room's document and broadcast the change to its clients", own, &r, func(ctx context.Context, args []string) error {
+		text, err := readInput(file)
+		if err != nil {
+			return err
+		}
+		body, kind := patchBody(text)
+		var answer struct {
+			Timestamp int64 `json:"timestamp"`
+		}
+		if printed, err := p.call(ctx, &r, client.Request{
+			Method: http.MethodPatch, Path: client.Path("rooms", args[0], "document"), Body: body,
+			Header: http.Header{"Content-Type": {kind}, "Idempotency-Key": {client.NewKey()}}, Again: true,
+		}, &answer); err != nil || printed {
+			return err
+		}
+		_, err = fmt.Fprintf(p.Stdout, "room %s is at timestamp %d\n", printable(args[0]), answer.Timestamp)
+		return err
+	})
+}
+
+// patchBody detects the format of a change and converts it to a request body for the API. The
+// server validates it.
+func patchBody(text []byte) (body []byte, contentType string) {
+	var steps []struct{ Op, Path *string }
+	text = bytes.TrimSpace(text)
+	switch {
+	case !bytes.HasPrefix(text, []byte("[")):
+		return text, "application/json"
+	case json.Unmarshal(text, &steps) == nil && len(steps) > 0 && steps[0].Op != nil && steps[0].Path != nil:
+		return text, "application/json-patch+json"
+	}
+	return append(append([]byte(`{"documentPatches":`), text...), '}'), "application/json"
+}

@@ -1,0 +1,307 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/cmd/weft/internal/transfer"
+	"github.com/weftsync/weft/internal/roomfile"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store"
+)
+
+func (p program) export() cli.Command {
+	var (
+		from   place
+		dir    string
+		asJSON bool
+	)
+	table := append(settings.Table{{Settings: []*settings.Setting{
+		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "output folder, created if missing, with one file per room in the format of `weft serve --data-dir`. Existing files of exported rooms are replaced"},
+		jsonSwitch(&asJSON, "print the result for each room as JSON"),
+	}}}, from.groups()...)
+	return cli.Command{Name: "export", Args: "[ROOM…]", Usage: "write rooms, with their bans, to files; if none are named, all rooms, deletions and revocations", Table: table, Run: func(ctx context.Context, sources settings.Sources) (err error) {
+		ids, problems := table.Read(sources)
+		if err := cmp.Or(cmp.Or(problems...), from.check()); err != nil {
+			return err
+		}
+		if dir == "" {
+			return settings.Wrong("dir", "an output folder is required: --dir FOLDER")
+		}
+		source, close, err := from.source(ctx, p.Stderr)
+		if err != nil {
+			return err
+		}
+		defer func() { err = also(err, close()) }()
+		to, err := store.NewFile(dir)
+		if err != nil {
+			return inUse(err)
+		}
+		t := p.newTally(asJSON, false)
+		job := t.job()
+		err = errors.Join(job.Export(ctx, source, ids, to), to.Close())
+		if err == nil && len(ids) == 0 {
+			err = job.Leftovers(ctx, dir)
+		}
+		return t.end(err)
+	}}
+}
+
+func (p program) imports() cli.Command {
+	var (
+		to       place
+		ifExists string
+		o        transfer.ImportOptions
+		asJSON   bool
+	)
+	table := append(settings.Table{{Settings: []*settings.Setting{
+		{Name: "if-exists", FlagOnly: true, Kind: settings.Choice(&ifExists, "skip", "fail", "restore"), Default: "fail",
+			Usage: "what to do with a room that already exists: skip it; leave it and report a failure; or restore its document from the file, as edits that all its clients see"},
+		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&o.DryRun), Default: "false", Usage: "change nothing, and report what would happen to each room"},
+		{Name: "verify", FlagOnly: true, Kind: settings.Switch(&o.Verify), Default: "false", Usage: "read back each room that is not skipped, and fail if its content differs from its file"},
+		{Name: "resume", FlagOnly: true, Kind: settings.Switch(&o.Resume), Default: "false",
+			Usage: "resume an interrupted import: rooms already imported from their files count as done, even if edited since. With --if-exists restore, every room that differs from its file is restored"},
+		jsonSwitch(&asJSON, "print the result for each room as JSON"),
+	}}}, to.groups()...)
+	return cli.Command{Name: "import", Args: "FOLDER|FILE…", Usage: "import an export, a data folder written by Weft or the published server, or files of single rooms", Table: table, Run: func(ctx context.Context, sources settings.Sources) (err error) {
+		paths, problems := table.Read(sources)
+		if err := cmp.Or(cmp.Or(problems...), to.check()); err != nil {
+			return err
+		}
+		if len(paths) == 0 {
+			return settings.Misused("a folder is required: weft import FOLDER, or weft import ROOM.json for one room")
+		}
+		o.IfExists = transfer.IfExists(ifExists)
+		var all []transfer.Source
+		for _, path := range paths {
+			from, closeSource, wrong := openImport(path, p.Stderr)
+			if wrong != nil {
+				return wrong
+			}
+			defer func() { err = also(err, closeSource()) }()
+			all = append(all, from)
+		}
+		rooms, close, err := to.rooms(ctx, o.DryRun, p.Stderr)
+		if err != nil {
+			return err
+		}
+		defer func() { err = also(err, close()) }()
+		t := p.newTally(asJSON, o.DryRun)
+		for _, from := range all {
+			if err := t.job().Import(ctx, from, rooms, o); err != nil {
+				return t.end(err)
+			}
+		}
+		return t.end(nil)
+	}}
+}
+
+// openImport opens a folder of rooms, or the file of one room.
+func openImport(path string, stderr io.Writer) (from transfer.Source, close func() error, err error) {
+	if info, err := os.Stat(path); err != nil || info.IsDir() {
+		return openSource(path, stderr)
+	}
+	file, err := store.OpenRoomFile(path)
+	if err != nil {
+		return from, nil, err
+	}
+	return transfer.FromFile(file), file.Close, nil
+}
+
+func (p program) restore() cli.Command {
+	var (
+		to     place
+		file   string
+		dryRun bool
+		asJSON bool
+	)
+	table := append(settings.Table{{Settings: []*settings.Setting{
+		{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: "document as weft export writes it; - for standard input"},
+		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&dryRun), Default: "false", Usage: "change nothing, and report how many components would be created, changed and deleted"},
+		jsonSwitch(&asJSON, "print the document's timestamp and the numbers of components as JSON"),
+	}}}, to.groups()...)
+	return cli.Command{Name: "restore", Args: "ROOM", Usage: "restore a room's document from a file, as edits that all clients see and that reconnecting clients do not undo", Table: table, Run: func(ctx context.Context, from settings.Sources) (err error) {
+		args, problems := table.Read(from)
+		if err := cmp.Or(cmp.Or(problems...), counted("restore", "ROOM", args), to.check()); err != nil {
+			return err
+		}
+		text, err := readInput(file)
+		if err != nil {
+			return err
+		}
+		s, err := readDocument(text)
+		if err != nil {
+			return fmt.Errorf("%s is not a valid room document: %w", inputName(file), withField(err))
+		}
+		at, close, err := to.rooms(ctx, dryRun, p.Stderr)
+		if err != nil {
+			return err
+		}
+		defer func() { err = also(err, close()) }()
+		result, done, err := transfer.Restore(ctx, at.Rooms, args[0], room.Restore{Document: s, DryRun: dryRun})
+		switch {
+		case err != nil:
+		case asJSON:
+			text, _ := json.Marshal(done) // numbers cannot fail
+			err = p.writeBody(text)
+		case dryRun:
+			_, err = fmt.Fprintf(p.Stdout, "nothing was changed; room %s would be %s; components: %d created, %d changed, %d deleted\n",
+				printable(args[0]), result, done.Created, done.Changed, done.Deleted)
+		default:
+			_, err = fmt.Fprintf(p.Stdout, "room %s is %s, at timestamp %d\n", printable(args[0]), result, done.Timestamp)
+		}
+		return err
+	}}
+}
+
+// readDocument parses a file to restore from. It rejects a file without a document, or that of a
+// deleted room, which would delete everything.
+func readDocument(text []byte) (*room.Snapshot, error) {
+	s, err := roomfile.Parse(text)
+	if err == nil && (s.Deleted() || s.OnlyBans()) {
+		return nil, errors.New("its room was deleted or never existed: use an earlier export")
+	}
+	return s, err
+}
+
+func (p program) undoRenames() cli.Command {
+	var table settings.Table
+	return cli.Command{Name: "undo-renames", Args: "FOLDER", Usage: "undo the renaming of files that took place when a data folder was first opened", Table: table, Run: func(_ context.Context, sources settings.Sources) error {
+		dirs, problems := table.Read(sources)
+		if err := cmp.Or(problems...); err != nil {
+			return err
+		}
+		if len(dirs) != 1 {
+			return settings.Misused("a folder is required: weft undo-renames FOLDER")
+		}
+		notes, err := store.UndoRenames(dirs[0])
+		for _, note := range notes {
+			fmt.Fprintln(p.Stdout, note)
+		}
+		return err
+	}}
+}
+
+func jsonSwitch(to *bool, usage string) *settings.Setting {
+	return &settings.Setting{Name: "json", FlagOnly: true, Kind: settings.Switch(to), Default: "false", Usage: usage}
+}
+
+// tally counts and reports the results of a transfer.
+type tally struct {
+	p        program
+	asJSON   bool
+	dryRun   bool
+	progress *progress
+	count    map[transfer.Result]int
+	rooms    []outcome
+
+	revocations int
+	revoked     transfer.Result // what was done with the revocations
+	errors      []string        // failures that are not about one of the rooms
+}
+
+// outcome is one room's result in the JSON output.
+type outcome struct {
+	Room   string          `json:"room"`
+	Result transfer.Result `json:"result"`
+	Error  string          `json:"error,omitempty"`
+}
+
+func (p program) newTally(asJSON, dryRun bool) *tally {
+	return &tally{p: p, asJSON: asJSON, dryRun: dryRun, progress: newProgress(p.Stderr), count: map[transfer.Result]int{}, rooms: []outcome{}}
+}
+
+func (t *tally) job() *transfer.Job {
+	return &transfer.Job{
+		Each: t.each, Trouble: t.trouble, Hopeless: hopeless,
+		Revocations: func(n int, result transfer.Result) { t.revocations, t.revoked = t.revocations+n, result },
+	}
+}
+
+func (t *tally) trouble(err error) {
+	t.progress.clear()
+	t.errors = append(t.errors, cli.OneLine(err))
+	fmt.Fprintf(t.p.Stderr, "weft: %s\n", cli.OneLine(err))
+}
+
+func (t *tally) each(id string, result transfer.Result, err error) {
+	t.count[result]++
+	one := outcome{Room: id, Result: result}
+	if err != nil {
+		t.progress.clear()
+		one.Error = cli.OneLine(withField(err))
+		fmt.Fprintf(t.p.Stderr, "weft: room %q: %s\n", settings.Truncate(id, cli.MaxErrorShown), one.Error)
+	}
+	if t.asJSON || t.dryRun {
+		t.rooms = append(t.rooms, one)
+	}
+	t.progress.say("%s", t.sum())
+}
+
+// sum summarizes the number of rooms per result.
+func (t *tally) sum() string {
+	var parts []string
+	for _, r := range []transfer.Result{transfer.Exported, transfer.Created, transfer.Restored, transfer.Deleted, transfer.Unchanged, transfer.Skipped, transfer.Failed} {
+		if n := t.count[r]; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, r))
+		}
+	}
+	if len(parts) == 0 {
+		return "no rooms"
+	}
+	return "rooms: " + strings.Join(parts, ", ")
+}
+
+// end prints the final report. It returns an error if anything failed or was not attempted.
+func (t *tally) end(err error) error {
+	t.progress.clear()
+	slices.SortFunc(t.rooms, func(a, b outcome) int { return strings.Compare(a.Room, b.Room) })
+	if t.asJSON {
+		e := json.NewEncoder(t.p.Stdout)
+		e.SetEscapeHTML(false)
+		e.SetIndent("", "  ")
+		if wrong := e.Encode(struct {
+			Rooms       []outcome `json:"rooms"`
+			Revocations int       `json:"revocations,omitempty"`
+			Errors      []string  `json:"errors,omitempty"`
+		}{t.rooms, t.revocations, t.errors}); wrong != nil {
+			return wrong
+		}
+	} else {
+		for _, r := range t.rooms {
+			fmt.Fprintf(t.p.Stdout, "%-10s%s\n", r.Result, printable(r.Room))
+		}
+		sum := t.sum()
+		if t.revocations > 0 {
+			sum += fmt.Sprintf("; revocations: %d %s", t.revocations, t.revoked)
+		}
+		if t.dryRun {
+			sum = "nothing was changed; " + strings.Replace(sum, "rooms:", "expected result:", 1)
+		}
+		fmt.Fprintln(t.p.Stdout, sum)
+	}
+	if err != nil {
+		return fmt.Errorf("not all rooms were processed: %w", err)
+	}
+	if t.count[transfer.Failed] > 0 || len(t.errors) > 0 {
+		return cli.ErrReported
+	}
+	return nil
+}
+
+// also combines two errors, the first of which may already have been reported.
+func also(err, second error) error {
+	if second != nil && errors.Is(err, cli.ErrReported) {
+		return second
+	}
+	return errors.Join(err, second)
+}

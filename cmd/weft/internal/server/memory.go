@@ -1,0 +1,179 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"math"
+	"os"
+	"path"
+	"runtime/debug"
+	"runtime/metrics"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weftsync/weft/room/budget"
+)
+
+const (
+	// kernelPerSocket is the approximate kernel memory used by a socket.
+	kernelPerSocket = 4 << 10
+	memoryLogEvery  = time.Minute
+)
+
+// memory holds the process's memory budget and manages the Go runtime's limit.
+type memory struct {
+	*budget.Budget
+	log  *slog.Logger
+	ours bool  // we manage Go's limit: GOMEMLIMIT is unset or overridden
+	set  int64 // the limit last set
+}
+
+// newMemory uses the configured limit, or else GOMEMLIMIT, or else three quarters of the machine's
+// or container's memory.
+func newMemory(set int, log *slog.Logger) *memory {
+	inherited := debug.SetMemoryLimit(-1) // only reads the limit
+	m := &memory{log: log, ours: set != 0 || inherited == math.MaxInt64}
+	if inherited == math.MaxInt64 {
+		inherited = 0
+	}
+	m.Budget = budget.New(cmp.Or(int64(set), inherited, machineMemory()/4*3))
+	m.leave(0)
+	return m
+}
+
+// leave sets Go's limit to leave the kernel enough memory for the given number of sockets.
+func (m *memory) leave(sockets int) {
+	if !m.ours || m.Budget == nil {
+		return
+	}
+	limit := max(m.Limit()/2, m.Limit()-int64(sockets)*kernelPerSocket)
+	if diff := limit - m.set; diff < -m.Limit()/100 || diff > m.Limit()/100 { // setting it briefly stops the world
+		m.set = limit
+		debug.SetMemoryLimit(limit)
+	}
+}
+
+// start keeps Go's limit up to date, releases memory after bursts, and logs memory use once a
+// minute. stop ends the loop and waits for it.
+func (m *memory) start(sockets func() int) (stop func()) {
+	if m.Budget == nil {
+		return func() {}
+	}
+	return background(func(ctx context.Context) {
+		tick := time.NewTicker(sampleEvery)
+		defer tick.Stop()
+		var burst bursts
+		for reportedAt := time.Now(); ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+			m.leave(sockets())
+			if burst.over(heapUse()) {
+				debug.FreeOSMemory()
+			}
+			if time.Since(reportedAt) >= memoryLogEvery {
+				reportedAt = time.Now()
+				m.report(sockets())
+			}
+		}
+	})
+}
+
+func (m *memory) report(sockets int) {
+	const mib = 1 << 20
+	args := []any{"limit_mib", m.Limit() / mib, "live_mib", m.Live() / mib}
+	for what := range budget.Kinds {
+		args = append(args, what.String()+"_mib", m.Used(what)/mib)
+	}
+	m.log.Info("memory in use", append(args, "sockets", sockets)...)
+}
+
+// Go collects garbage only when a program allocates, or after two minutes, and it keeps the freed
+// pages for the next burst. After thousands of clients have connected and gone idle, that is a
+// third of the process. So memory is returned to the system when a burst is over.
+const (
+	sampleEvery = time.Second
+	// idleAllocation is the most that an idle process allocates between two samples.
+	idleAllocation = 512 << 10
+	// Released pages cost page faults when they are needed again. So a burst is over only after
+	// idleSamples in a row, and releases are at least restSamples apart.
+	idleSamples, restSamples = 3, 60
+	// smallestBurst is how much must have been allocated for a release to be worthwhile.
+	smallestBurst = 32 << 20
+)
+
+// bursts detects the end of a burst of allocation.
+type bursts struct {
+	sampled, released uint64 // total bytes allocated at the last sample and at the last release
+	idle              int    // idle samples in a row
+	rest              int    // samples until the next release is allowed
+}
+
+// over takes a sample and reports whether to release memory now. A burst is at least as large as
+// the live heap, so the extra collection costs less than those that the burst itself has caused.
+func (b *bursts) over(allocated, live uint64) bool {
+	if b.idle++; allocated-b.sampled > idleAllocation {
+		b.idle = 0
+	}
+	b.sampled, b.rest = allocated, max(0, b.rest-1)
+	if b.idle < idleSamples || b.rest > 0 || allocated-b.released < max(smallestBurst, live) {
+		return false
+	}
+	b.released, b.rest = allocated, restSamples
+	return true
+}
+
+// heapUse returns the total bytes allocated so far, and those live at the last collection.
+func heapUse() (allocated, live uint64) {
+	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	metrics.Read(s)
+	return s[0].Value.Uint64(), s[1].Value.Uint64()
+}
+
+// machineMemory returns the bytes available to this process under its cgroups and the machine's
+// memory. It returns 0 if unknown, as on systems without /proc.
+func machineMemory() int64 { return memoryOf("/") }
+
+// memoryOf is machineMemory for a file system mounted at root.
+func memoryOf(root string) int64 {
+	least := int64(math.MaxInt64)
+	note := func(text string, unit int64) {
+		if n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil && n > 0 && n < math.MaxInt64/unit {
+			least = min(least, n*unit)
+		}
+	}
+	read := func(elements ...string) string {
+		content, _ := os.ReadFile(path.Join(append([]string{root}, elements...)...)) // a missing file sets no limit
+		return string(content)
+	}
+	for line := range strings.Lines(read("proc/meminfo")) {
+		if kib, ok := strings.CutPrefix(line, "MemTotal:"); ok {
+			note(strings.TrimSuffix(strings.TrimSpace(kib), " kB"), 1<<10)
+		}
+	}
+	for line := range strings.Lines(read("proc/self/cgroup")) {
+		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
+		controllers, group, _ := strings.Cut(rest, ":")
+		folder, file := "sys/fs/cgroup", "memory.max" // version 2
+		if controllers == "memory" {
+			folder, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
+		} else if controllers != "" {
+			continue
+		}
+		// A container sees its own cgroup at the root, whatever its name is on the host.
+		for dir := path.Clean("/" + group); ; dir = path.Dir(dir) {
+			note(read(folder, dir, file), 1)
+			if dir == "/" {
+				break
+			}
+		}
+	}
+	if least == math.MaxInt64 {
+		return 0
+	}
+	return least
+}

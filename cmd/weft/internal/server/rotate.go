@@ -1,0 +1,87 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"io/fs"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+)
+
+// rotateEvery is how often secret files are polled. Their content is compared, because Kubernetes
+// replaces a file by swapping a symlink to its folder, which neither modification times nor change
+// notifications detect reliably.
+const rotateEvery = 3 * time.Second
+
+// rotation reloads secrets when their files change.
+type rotation struct {
+	log   *slog.Logger
+	files []*rotating
+}
+
+type rotating struct {
+	*settings.File
+	use     func(content []byte) error
+	trouble string // the last error logged
+}
+
+// add registers use to be called with the file's content whenever it changes. A nil file is
+// ignored.
+func (r *rotation) add(file *settings.File, use func(content []byte) error) {
+	if file != nil {
+		r.files = append(r.files, &rotating{File: file, use: use})
+	}
+}
+
+// start begins polling the files. stop ends the loop and waits for it.
+func (r *rotation) start(every time.Duration) (stop func()) {
+	if len(r.files) == 0 {
+		return func() {}
+	}
+	return background(func(ctx context.Context) {
+		tick := time.NewTicker(every)
+		defer tick.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+			for _, f := range r.files {
+				f.look(r.log)
+			}
+		}
+	})
+}
+
+// look rereads the file. If it is unusable, look logs that once and the previous content stays in
+// use.
+func (f *rotating) look(log *slog.Logger) {
+	// A pipe, as from <(command), has already been consumed and could block the next read forever.
+	if info, err := os.Stat(f.Path); err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeDevice|fs.ModeSocket) != 0 {
+		return
+	}
+	content, err := f.Read()
+	if err == nil {
+		if bytes.Equal(content, f.Content) {
+			f.trouble = ""
+			return
+		}
+		err = f.use(content)
+	}
+	if err == nil {
+		f.Content, f.trouble = content, ""
+		log.Info("a secrets file has changed: its new content is now in use", "setting", f.Setting.Name)
+		for _, text := range f.Setting.Warnings() {
+			log.Warn(text)
+		}
+		return
+	}
+	if f.trouble != err.Error() {
+		f.trouble = err.Error()
+		log.Warn("a secrets file has changed and cannot be used: its previous content stays in use", "setting", f.Setting.Name, "error", f.Refuse(err))
+	}
+}

@@ -1,0 +1,219 @@
+// Package server is `weft serve`. serve.go starts and stops the parts, in order:
+//
+//   - listener.go, gate.go, headerlines.go: the HTTP ports and their limits
+//   - admin.go, api.go, hosts.go: health, metrics and the HTTP API, and who may use them
+//   - auth.go: the authorizer of clients
+//   - rooms.go, node.go, webhooks.go: the rooms, on one node or in a cluster, and their events
+//   - log.go, otel.go, memory.go, rotate.go, warnings.go: the log, OpenTelemetry, the memory limit,
+//     reloading secrets, and warnings about insecure settings
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os/signal"
+	"runtime"
+	"sync"
+	"syscall"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/cmd/weft/playground"
+	"github.com/weftsync/weft/room/journal"
+	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/wsconn"
+)
+
+// Command returns `weft serve`. When it returns, it has closed its sockets and saved its rooms.
+func Command(p *cli.Program) cli.Command {
+	o := new(settings.Server)
+	table := o.Table()
+	return cli.Command{Name: "serve", Usage: "serve rooms to browsers", Table: table, InFile: table, Logs: true, Run: func(ctx context.Context, from settings.Sources) error {
+		if err := cmp.Or(o.Read(table, from)...); err != nil {
+			return err
+		}
+		signal.Ignore(syscall.SIGPIPE) // losing the log's reader is no reason to exit
+		log, queue := newQueuedLogger(p.Stderr, o.LogLevel, o.LogFormat)
+		defer queue.close()
+		for _, v := range table.UnknownVariables(p.Env) {
+			log.Warn("an environment variable has the WEFT_ prefix but is not a setting"+v.Suggestion, "name", v.Name)
+		}
+		err := newServer(o, table, p.Build, log).serve(ctx, queue.dropped.Load)
+		if err == nil {
+			return nil
+		}
+		if err = table.Translate(err); errors.Is(err, settings.ErrWrong) {
+			return err
+		}
+		log.Error("weft is exiting because of an error", "error", err)
+		return cli.ErrReported
+	}}
+}
+
+// server is what the parts of a running server share.
+type server struct {
+	settings *settings.Server
+	table    settings.Table
+	build    cli.Build
+	log      *slog.Logger
+	metrics  *prometheus.Registry
+	health   health
+	files    rotation
+}
+
+func newServer(o *settings.Server, table settings.Table, b cli.Build, log *slog.Logger) *server {
+	return &server{settings: o, table: table, build: b, log: log, metrics: prometheus.NewRegistry(), files: rotation{log: log}}
+}
+
+// background runs work in a goroutine. stop cancels its context and waits for it.
+func background(work func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var task sync.WaitGroup
+	task.Go(func() { work(ctx) })
+	return func() {
+		cancel()
+		task.Wait()
+	}
+}
+
+// serve runs a server until ctx ends. It returns nil if every socket was closed and every room was
+// saved or handed over to another node.
+func (s *server) serve(ctx context.Context, dropped func() int64) error {
+	o, h, log, metrics := s.settings, &s.health, s.log, s.metrics
+	memory := newMemory(o.MemoryLimit, log)
+	o.Rooms.Budget, o.Cluster.Budget, o.Sockets.Budget = memory.Budget, memory.Budget, memory.Budget
+	metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collectors.NewBuildInfoCollector(), prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "weft_build_info", Help: "Always 1; the labels identify this build of weft.",
+		ConstLabels: prometheus.Labels{"version": s.build.Version, "commit": s.build.Commit, "goversion": runtime.Version()},
+	}, func() float64 { return 1 }), prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "weft_log_lines_dropped_total", Help: "Log lines dropped because the log was not read fast enough.",
+	}, func() float64 { return float64(dropped()) }))
+	o.Rooms.Journal = journal.New(nodeName(o))
+	o.Cluster.Journal, o.Sockets.Journal = o.Rooms.Journal, o.Rooms.Journal
+	telemetry := startTelemetry(ctx, nodeName(o), s.build.Version, metrics, log)
+	defer telemetry.end()
+	o.Rooms.Spans, o.Cluster.Spans = telemetry.spans, telemetry.spans
+	for _, text := range append(s.table.Warnings(), weaknesses(o)...) {
+		log.Warn(text)
+	}
+	backend := new(api)
+	admin, err := adminGate().counted("admin", metrics).listen(o.AdminListen, backend.beside(hostsOf(o.AdminListen, o.AdminHosts).only(adminHandler(h, metrics, o.Pprof)), o.APIListen), o.Sockets.HandshakeTimeout, log)
+	if err != nil {
+		return fmt.Errorf("admin-listen: %w", err)
+	}
+	defer admin.close()
+	apart, err := apiGate().counted("api", metrics).listen(o.APIListen, backend, o.Sockets.HandshakeTimeout, log)
+	if err != nil {
+		return fmt.Errorf("api-listen: %w", err)
+	}
+	defer apart.close()
+
+	auth, closeAuth, err := s.authorizer(ctx)
+	if err != nil {
+		return err
+	}
+	defer closeAuth()
+	watched, err := watchAuthorizer(auth, metrics)
+	if err != nil {
+		return err
+	}
+	h.mention("authorizer", watched.troubles)
+	rooms, err := s.openRooms(ctx)
+	if err != nil {
+		if ctx.Err() != nil {
+			log.Info("weft stopped before it was ready", "error", err)
+			return nil
+		}
+		return err
+	}
+	revoked := revocations(rooms)
+	backend.hooks = rooms.webhooks()
+	if err := backend.start(s, rooms.host(), revoked); err != nil {
+		return errors.Join(err, rooms.drop())
+	}
+	if o.Dev {
+		warnDev(o.Listen, log)
+	}
+	door := publicGate(o, memory, log).counted("client", metrics)
+	cli.OnImpatience(ctx, func() {
+		log.Warn("still shutting down; one more signal stops weft immediately", "unsaved", rooms.unsaved())
+	})
+	sockets, err := s.newSockets(rooms, revoked.Authorizer(watched))
+	if err != nil {
+		return errors.Join(err, rooms.drop())
+	}
+	door.sockets = sockets.Connections
+	defer background(func(ctx context.Context) {
+		revoked.Run(ctx, log, func() { sockets.CloseBearers(revoked.Holds, protocol.PolicyViolation("access was revoked")) })
+	})()
+
+	var page http.Handler
+	if o.Dev {
+		page = playground.Handler()
+	}
+	public, err := door.listen(o.Listen, publicHandler(sockets, page, log), o.Sockets.HandshakeTimeout, log)
+	if err != nil {
+		return errors.Join(fmt.Errorf("listen: %w", err), end(o, h, &listener{}, sockets, rooms))
+	}
+	defer public.close()
+
+	defer memory.start(sockets.Connections)()
+	defer s.files.start(rotateEvery)()
+	h.set(serving)
+	log.Info("ready", "url", clickable(public.address()), "listen", public.address(), "admin", admin.address(), "api", cmp.Or(apart.address(), admin.address()), "store", storeName(o))
+	select {
+	case <-ctx.Done():
+		log.Info("shutting down: closing sockets and saving rooms; a second signal reports what is not saved yet, a third stops weft immediately")
+	case <-public.ended:
+		err = public.err
+	case <-admin.ended:
+		err = admin.err
+	case <-apart.ended:
+		err = apart.err
+	}
+	if err = errors.Join(err, end(o, h, public, sockets, rooms)); err == nil {
+		log.Info("weft has shut down cleanly", "store", storeName(o))
+	}
+	return err
+}
+
+func (s *server) newSockets(rooms roomHost, auth authz.Authorizer) (*wsconn.Server, error) {
+	c := s.settings.Sockets
+	c.Rooms, c.Authorizer, c.Logger, c.Registerer = rooms, auth, s.log, s.metrics
+	if hooks := rooms.webhooks(); hooks != nil {
+		c.OnRefused = hooks.refused
+	}
+	return wsconn.NewServer(c)
+}
+
+// clickable returns the server's URL for a local browser, in a form that a terminal can open.
+func clickable(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return address
+	}
+	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
+		host = "localhost"
+	}
+	return "http://" + net.JoinHostPort(host, port) + "/"
+}
+
+// end shuts down a server whose client port is open. /readyz turns 503, the client port closes, and
+// [wsconn.Server.End] does the rest. weft_drain_sockets_remaining reports how many sockets are
+// left. The admin address keeps serving throughout. end does not wait for plain HTTP connections,
+// idle or not.
+func end(o *settings.Server, h *health, public *listener, sockets *wsconn.Server, rooms roomHost) error {
+	h.set(shuttingDown)
+	sockets.Refuse()
+	public.refuse()
+	return rooms.finish(sockets.End(wsconn.EndConfig{DrainTimeout: o.DrainTimeout, DrainRate: o.Cluster.DrainRate, SaveTimeout: o.ShutdownTimeout}))
+}

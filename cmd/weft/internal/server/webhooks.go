@@ -1,0 +1,135 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/room/webhook"
+	"github.com/weftsync/weft/wsconn"
+)
+
+// webhooks sends room events to endpoints.
+type webhooks struct {
+	sender  *webhook.Sender
+	queues  func() []webhook.Queue
+	refused func(wsconn.Refusals) // called for clients that were refused entry to a room
+}
+
+// desk returns the operator's interface to the webhooks.
+func (w *webhooks) desk() *webhook.Desk { return &webhook.Desk{Sender: w.sender, Queues: w.queues} }
+
+// localWebhooks are the webhooks of a single-node server.
+type localWebhooks struct {
+	webhooks
+	queue     *webhook.File
+	temporary string // folder to remove on exit; empty if the queue is persistent
+	stop      func() // ends delivery
+}
+
+// webhookFolder is inside the data folder, where no room file starts with a dot.
+const webhookFolder = ".weft.webhooks"
+
+// openWebhooks starts delivery. The queue is in the data folder, which this process must hold
+// exclusively. With the memory store, undelivered events are lost on exit, like the rooms.
+func (s *server) openWebhooks() (*localWebhooks, error) {
+	sender, err := s.newSender()
+	if err != nil {
+		return nil, err
+	}
+	w, dir := &localWebhooks{}, s.settings.DataDir
+	if s.settings.Store == settings.StoreMemory {
+		if dir, err = os.MkdirTemp("", "weft-webhooks-"); err != nil {
+			return nil, err
+		}
+		w.temporary = dir
+	}
+	if w.queue, err = webhook.OpenFile(filepath.Join(dir, webhookFolder), s.log, sender.Dropped); err != nil {
+		return nil, err
+	}
+	w.webhooks = webhooks{
+		sender: sender, queues: func() []webhook.Queue { return []webhook.Queue{w.queue} },
+		refused: func(r wsconn.Refusals) { w.queue.Refused(r.Room, refusalsOf(r)) },
+	}
+	w.stop = background(func(ctx context.Context) { sender.Deliver(ctx, w.queue, w.queue.Woken()) })
+	return w, nil
+}
+
+// newSender returns a sender for the configured endpoints that follows changes to them.
+func (s *server) newSender() (*webhook.Sender, error) {
+	o := s.settings
+	sender, err := webhook.NewSender(webhook.Config{AllowPrivate: o.Webhooks.AllowPrivate, Logger: s.log, Registerer: s.metrics})
+	if err != nil {
+		return nil, err
+	}
+	sender.SetEndpoints(o.Webhooks.Endpoints)
+	use := func(parse func([]byte) ([]webhook.Endpoint, error)) func([]byte) error {
+		return func(content []byte) error {
+			list, err := parse(content)
+			if err == nil {
+				sender.SetEndpoints(list)
+			}
+			return err
+		}
+	}
+	s.files.add(o.Webhooks.File, use(webhook.ParseEndpoints))
+	s.files.add(o.Webhooks.SecretFile, use(o.Webhooks.WithSecret))
+	return sender, nil
+}
+
+// sharedWebhooks returns the webhooks of a cluster node, which delivers them itself.
+func sharedWebhooks(sender *webhook.Sender, node *cluster.Node) (w *webhooks, end func()) {
+	refusals := make(chan wsconn.Refusals, 100)
+	end = background(func(ctx context.Context) {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case r := <-refusals:
+				if node.Refused(ctx, r.Room, refusalsOf(r)) != nil {
+					sender.Dropped(1)
+				}
+			}
+		}
+	})
+	refused := func(r wsconn.Refusals) {
+		select {
+		case refusals <- r:
+		default: // Redis is slow or unavailable
+			sender.Dropped(1)
+		}
+	}
+	return &webhooks{sender: sender, queues: node.WebhookQueues, refused: refused}, end
+}
+
+func refusalsOf(r wsconn.Refusals) webhook.Refusals {
+	return webhook.Refusals{Count: r.Count, Reason: r.Reason, Client: r.Client}
+}
+
+// lastWebhooks is how long shutdown waits to deliver its final events. The rest stay in the queue.
+const lastWebhooks = 2 * time.Second
+
+// close stops delivery. Call it after closing the rooms.
+func (w *localWebhooks) close() error {
+	late := time.NewTimer(lastWebhooks)
+	defer late.Stop()
+	look := time.NewTicker(10 * time.Millisecond)
+	defer look.Stop()
+	for waits := true; waits && !w.queue.Empty(); {
+		select {
+		case <-look.C:
+		case <-late.C:
+			waits = false
+		}
+	}
+	w.stop()
+	err := w.queue.Close()
+	if w.temporary != "" {
+		err = errors.Join(err, os.RemoveAll(w.temporary))
+	}
+	return err
+}
