@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -30,7 +30,7 @@ func TestConstantlyBusyRoom(t *testing.T) {
 				c.beforeApply = func(e room.Event) {
 					if isBomb(e) {
 						applied.Add(1)
-						pace.Sleep(ctx, 100*time.Millisecond, nil) // slower than the client
+						flow.Sleep(ctx, 100*time.Millisecond, nil) // slower than the client
 					}
 				}
 			})
@@ -45,7 +45,7 @@ func TestConstantlyBusyRoom(t *testing.T) {
 				for ; ctx.Err() == nil; sent++ {
 					w.say(`{"type":"patch","messageId":"m%d","documentPatches":[{"bomb":{"_exists":true,"text":"%070000d"}}]}`, sent, sent)
 					const ahead = 6
-					for sent >= ahead && !w.has(ack(sent-ahead)) && pace.Sleep(ctx, time.Millisecond, nil) {
+					for sent >= ahead && !w.has(ack(sent-ahead)) && flow.Sleep(ctx, time.Millisecond, nil) {
 					}
 				}
 			})

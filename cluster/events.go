@@ -8,8 +8,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/journal"
 )
 
@@ -25,7 +25,7 @@ const (
 // keepJournal flushes the node's journal to Redis until the node leaves.
 func (n *Node) keepJournal() {
 	var waiting []journal.Entry
-	for pace.Every(n.ctx, journalInterval, nil) {
+	for flow.Every(n.ctx, journalInterval, nil) {
 		waiting = n.writeEvents(n.ctx, append(waiting, n.config.Journal.Take(false)...))
 	}
 	if len(waiting) > 0 {

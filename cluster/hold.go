@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/gossip"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/journal"
 )
@@ -121,7 +121,7 @@ func (n *Node) obey() {
 			n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "state set to " + string(requested), Subject: i.ID})
 		}
 		h.show()
-		if !pace.Every(n.ctx, holdInterval, n.stateRequests) {
+		if !flow.Every(n.ctx, holdInterval, n.stateRequests) {
 			return
 		}
 	}
@@ -158,7 +158,7 @@ func newHold(ctx context.Context, i *incarnation, requested room.NodeState) *hol
 		// Hand over the partitions first, or clients that reconnect to other nodes would have to
 		// wait.
 		for i.ownership.Surplus() > 0 {
-			if !pace.Sleep(ctx, holdInterval, nil) {
+			if !flow.Sleep(ctx, holdInterval, nil) {
 				return
 			}
 		}

@@ -20,7 +20,7 @@ func TestLinksNoOpenTelemetry(t *testing.T) {
 
 // ladder orders the packages under internal. Each may import only those listed before it.
 var ladder = []string{
-	"badconfig", "format", "guests", "pace", "liveness", "replog", "ring", "gossip", "peer", "company", // no Redis dependency
+	"badconfig", "format", "guests", "liveness", "replog", "ring", "gossip", "peer", "company", // no Redis dependency
 	"redisx", "checkpoint", "schema", "hookqueue", "headroom", "fitness", "lease", "migrate", "life", "interrupt", "edge", "delivery", "owner",
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -66,6 +67,7 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 	i.Log = c.Logger.With("node", i.ID)
 	i.Ctx, i.cancel = context.WithCancel(context.Background())
 	i.Trouble = redishealth.NewTrouble(i.Log)
+	i.CPU = flow.NewCPU(flow.HalfOfProcessors())
 	i.store = checkpoint.New(checkpoint.Config{Client: i.Storing, Prefix: c.Prefix, Escaped: c.escaped})
 	i.edge = newEdge(i)
 	i.outbox, i.inbox = newDelivery(i)

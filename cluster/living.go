@@ -10,10 +10,10 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/lease"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Living lists the names of the live nodes in a Redis under a prefix ([Config.Prefix]), for callers
@@ -42,7 +42,7 @@ func Living(ctx context.Context, o *redis.UniversalOptions, prefix string) (name
 			slices.Sort(names)
 			return names, nil
 		}
-		if !pace.Sleep(ctx, livingInterval, nil) {
+		if !flow.Sleep(ctx, livingInterval, nil) {
 			return nil, ctx.Err()
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/lease"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // belongInterval is how often belong polls the leases.
@@ -42,7 +42,7 @@ func (i *incarnation) belong(ctx context.Context, waits func(error)) error {
 		if time.Since(began) > i.config.LeaseTTL {
 			waits(stranger)
 		}
-		if !pace.Sleep(ctx, belongInterval, i.gossip.Changed()) {
+		if !flow.Sleep(ctx, belongInterval, i.gossip.Changed()) {
 			return stranger
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/lease"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/trace"
 )
@@ -32,7 +32,7 @@ const (
 func (n *Node) keepTraces() {
 	for next := map[string]int(nil); ; {
 		next = n.showTraces(next)
-		if !pace.Every(n.ctx, traceInterval, nil) {
+		if !flow.Every(n.ctx, traceInterval, nil) {
 			return
 		}
 	}
@@ -135,7 +135,7 @@ func (n *Node) awaitTracers(ctx context.Context, id string, since int64) error {
 		if len(missing) == 0 {
 			return nil
 		}
-		if !pace.Sleep(ctx, obeyedPoll, nil) {
+		if !flow.Sleep(ctx, obeyedPoll, nil) {
 			return context.Cause(ctx)
 		}
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // versions negotiates the format version in which all nodes write shared data. The version is
@@ -95,7 +95,7 @@ func (v *versions) look(ctx context.Context) (cluster, asked int, err error) {
 
 // run follows the cluster's version until ctx ends.
 func (v *versions) run(ctx context.Context) {
-	for pace.Every(ctx, format.LookInterval, nil) {
+	for flow.Every(ctx, format.LookInterval, nil) {
 		if err := v.update(ctx); err != nil && ctx.Err() == nil {
 			v.inc.Trouble.Note("cannot determine which format version the cluster writes", err)
 		}

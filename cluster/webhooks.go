@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/hookqueue"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/webhook"
 )
 
@@ -17,7 +17,7 @@ const hooksInterval = 500 * time.Millisecond
 // lookAfterHooks checks the queues of this node's partitions when other nodes request it, until the
 // node leaves.
 func (n *Node) lookAfterHooks() {
-	for n.config.Webhooks != nil && pace.Every(n.ctx, hooksInterval, nil) {
+	for n.config.Webhooks != nil && flow.Every(n.ctx, hooksInterval, nil) {
 		i := n.life.Load()
 		woken, err := hookqueue.Woken(n.ctx, i.Storing, n.config.Prefix)
 		woken = slices.DeleteFunc(woken, func(p int) bool { return !i.ownership.Owns(p) })

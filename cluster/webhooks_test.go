@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/webhook"
@@ -190,7 +190,7 @@ func TestWebhooksOfOtherNodes(t *testing.T) {
 			if got == want {
 				return
 			}
-			if !pace.Sleep(ctx, time.Millisecond, nil) {
+			if !flow.Sleep(ctx, time.Millisecond, nil) {
 				t.Fatalf("the application received %q for %s, want %q", got, id, want)
 			}
 		}

@@ -6,7 +6,7 @@
 //
 //   - Goroutines that one function starts and awaits: errgroup.Group with SetLimit.
 //   - Heavy computation, such as parsing, applying or building something large: the host's [CPU].
-//     A room.Manager or a cluster node makes one and passes it to all its parts.
+//     A room.Manager or a cluster node (in nodeenv.Env) has one, which all its parts share.
 //   - At most n at once, in the order of arrival: a [Semaphore].
 //   - At most n at once, fairly among rooms or clients, or with slots kept free for some: a [Limit].
 //   - Long transfers that run piece by piece: [Pieces].

@@ -7,8 +7,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 const (
@@ -32,7 +32,7 @@ type emitting struct {
 // run emits until the context ends.
 func (o *Outbox) run(ctx context.Context) {
 	defer o.giveUp()
-	wait := pace.Backoff{}
+	wait := flow.Backoff{}
 	for {
 		select {
 		case <-ctx.Done():
@@ -48,14 +48,14 @@ func (o *Outbox) run(ctx context.Context) {
 				if !full {
 					break
 				}
-				if !pace.Sleep(ctx, fullPause, nil) {
+				if !flow.Sleep(ctx, fullPause, nil) {
 					return
 				}
 				continue
 			}
 			err := o.settle(round)
 			if err == nil {
-				wait = pace.Backoff{}
+				wait.Reset()
 				continue
 			}
 			o.env.Trouble.Note("updates for other nodes cannot be stored", err)

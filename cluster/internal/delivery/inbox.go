@@ -13,10 +13,10 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/pieces"
 )
 
@@ -140,7 +140,7 @@ func (x *Inbox) trimmed(got int) {
 
 // run reads until the context ends.
 func (x *Inbox) run(ctx context.Context) {
-	wait, allowed := pace.Backoff{}, redisx.Allowance{}
+	wait, allowed := flow.Backoff{}, redisx.Allowance{}
 	sure := true // the stream has not been rolled back since the last read
 	for ctx.Err() == nil {
 		var err error
@@ -164,7 +164,7 @@ func (x *Inbox) run(ctx context.Context) {
 			}
 			continue
 		}
-		wait = pace.Backoff{}
+		wait.Reset()
 		allowed.Took(found)
 		x.forget(ctx)
 		for _, stream := range found {
@@ -182,7 +182,7 @@ func (x *Inbox) delivered() {
 	much := x.got > min(x.config.MaxOutBytes/8, maxOutWhenFull/2)
 	x.mu.Unlock()
 	if much {
-		pace.Wake(x.much) // trim now to free space
+		flow.Wake(x.much) // trim now to free space
 	}
 }
 
@@ -207,7 +207,7 @@ func (x *Inbox) CaughtUp(ctx context.Context) error {
 		if !last.After(done) {
 			return nil
 		}
-		if !pace.Sleep(ctx, inboxPoll, nil) {
+		if !flow.Sleep(ctx, inboxPoll, nil) {
 			return ctx.Err()
 		}
 	}
@@ -271,7 +271,7 @@ func (x *Inbox) take(owner string, number uint64, trimmed bool, data []byte) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.last = number
-	pace.Wake(h.due)
+	flow.Wake(h.due)
 }
 
 // eachItem yields the items of an entry.

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/rawtcp"
 )
 
@@ -96,7 +96,7 @@ func (x *Inbox) Serve(conn *rawtcp.Conn, in *bufio.Reader, line []byte) {
 	defer cancel()
 	unconfirmed, many := 0, make(chan struct{}, 1)
 	confirming.Go(func() {
-		for pace.Until(ctx, due) && pace.Sleep(ctx, confirmPause, many) {
+		for flow.Until(ctx, due) && flow.Sleep(ctx, confirmPause, many) {
 			if l.Send(x.config.LeaseTTL, peer.Record{Kind: peer.Confirm, Number: h.number()}) != nil {
 				cancel()
 			}
@@ -114,7 +114,7 @@ func (x *Inbox) Serve(conn *rawtcp.Conn, in *bufio.Reader, line []byte) {
 			x.take(owner, r.Number, false, r.Data)
 			if unconfirmed += len(r.Data); unconfirmed >= confirmBytes {
 				unconfirmed = 0
-				pace.Wake(many)
+				flow.Wake(many)
 			}
 		case r.Kind == peer.Urgent:
 			if l.Send(x.config.LeaseTTL, peer.Record{Kind: peer.Confirm, Number: h.number()}) != nil {
@@ -162,7 +162,7 @@ func (x *Inbox) barrier(ctx context.Context, entry []byte) bool {
 			return false
 		}
 		x.env.Trouble.Note("cannot check for updates from other nodes", err)
-		pace.Sleep(ctx, pace.Retry, nil)
+		flow.Sleep(ctx, flow.Retry, nil)
 	}
 	return true
 }

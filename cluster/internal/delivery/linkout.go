@@ -2,12 +2,11 @@ package delivery
 
 import (
 	"context"
-	"math/rand/v2"
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/peer"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Entries go to an edge over a link, or through its Redis stream while there is none. Both routes
@@ -28,22 +27,21 @@ const (
 func (o *Outbox) link(ctx context.Context, edge string, q *outQueue) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	pause := pace.ShortestBackoff
+	pause := flow.Backoff{First: 10 * time.Millisecond, Longest: linkPause, Early: 0.5, Late: 0.5}
 	for {
 		began := time.Now()
 		if l, received, err := o.dial(ctx, edge); err == nil {
 			o.sendTo(ctx, l, q, received)
 			if time.Since(began) > linkPause {
-				pause = pace.ShortestBackoff
+				pause.Reset()
 			}
 		}
-		pause = min(2*pause, linkPause)
 		select {
 		case <-ctx.Done():
 			return
 		case <-q.gone:
 			return
-		case <-time.After(pause/2 + rand.N(pause)):
+		case <-time.After(pause.Next()):
 		}
 	}
 }
@@ -77,7 +75,7 @@ func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, received
 	defer o.broken(q)
 	tasks.Go(func() {
 		defer l.Close() // also ends a write that waits for space
-		for wait := o.patience(q); wait > 0 && pace.Sleep(ctx, wait, nil); {
+		for wait := o.patience(q); wait > 0 && flow.Sleep(ctx, wait, nil); {
 			wait = o.patience(q)
 		}
 	})

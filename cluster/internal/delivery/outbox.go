@@ -9,11 +9,11 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Outbox sends the outputs of this node's partitions to other edges, in order for each room. It
@@ -67,7 +67,7 @@ func newOutQueue() *outQueue {
 
 // wake wakes the link's goroutine.
 func (q *outQueue) wake() {
-	pace.Wake(q.woken)
+	flow.Wake(q.woken)
 }
 
 // outEntry is an entry for an edge. Each owner's node numbers its entries from 1.
@@ -272,7 +272,7 @@ func (o *Outbox) startLocked(q *outQueue) {
 }
 
 func (o *Outbox) kick() {
-	pace.Wake(o.kicked)
+	flow.Wake(o.kicked)
 }
 
 // Flushed returns a channel that is closed once every item now queued is in its stream, is

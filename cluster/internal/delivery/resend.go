@@ -7,8 +7,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Redis may lose an entry of an edge's stream before the edge reads it, and the stream itself would
@@ -71,7 +71,7 @@ func (o *Outbox) goBackLocked(edge string, number uint64) {
 
 // watch checks that Redis still has the entries written to the streams, until the context ends.
 func (o *Outbox) watch(ctx context.Context) {
-	for pace.Every(ctx, verifyInterval, nil) {
+	for flow.Every(ctx, verifyInterval, nil) {
 		if err := o.look(ctx); err != nil && ctx.Err() == nil {
 			o.env.Trouble.Note("cannot check whether updates for other nodes are stored", err)
 		}

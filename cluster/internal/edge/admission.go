@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -66,7 +66,7 @@ func (e *Edge) affordLoad(ctx context.Context, roomID string, urgent bool) error
 	}
 	question := replog.MemoryQuestion(roomID, budget.LoadedSize(stored, e.config.Limits.MaxDocumentBytes))
 	question.Urgent = urgent
-	for wait := (pace.Backoff{}); ctx.Err() == nil; wait.Wait(ctx) {
+	for wait := (flow.Backoff{}); ctx.Err() == nil; wait.Wait(ctx) {
 		r, err := e.roundTrip(ctx, question, false)
 		switch {
 		case e.env.Ctx.Err() != nil:

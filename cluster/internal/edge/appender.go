@@ -10,11 +10,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/trace"
 )
 
@@ -75,7 +75,7 @@ func (a *appender) kick(p *partition) {
 	a.mu.Lock()
 	a.list = append(a.list, p)
 	a.mu.Unlock()
-	pace.Wake(a.kicked)
+	flow.Wake(a.kicked)
 }
 
 const (
@@ -89,7 +89,7 @@ const (
 
 // run appends until the context ends.
 func (a *appender) run(ctx context.Context) {
-	wait := pace.Backoff{}
+	wait := flow.Backoff{}
 	for {
 		select {
 		case <-ctx.Done():
@@ -104,7 +104,7 @@ func (a *appender) run(ctx context.Context) {
 				break
 			}
 			if a.append(ctx, round) {
-				wait = pace.Backoff{}
+				wait.Reset()
 			} else if !wait.Wait(ctx) {
 				return
 			}
@@ -309,7 +309,7 @@ func begins(b *replog.Batch) (rooms []redis.Z) {
 // kickMoved retries a partition whose Redis Cluster slot is migrating. The partition stays dirty
 // until then, so nothing else kicks it.
 func (a *appender) kickMoved(ctx context.Context, p *partition) {
-	if pace.Sleep(ctx, movingPause, nil) {
+	if flow.Sleep(ctx, movingPause, nil) {
 		p.sending.Lock()
 		defer p.sending.Unlock()
 		a.kick(p)

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -109,7 +109,7 @@ func (e *Edge) ClosePaced(ctx context.Context, c protocol.Close) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lastWords)
 	defer cancel()
-	for e.count.Load() > 0 && pace.Sleep(ctx, departPoll, nil) {
+	for e.count.Load() > 0 && flow.Sleep(ctx, departPoll, nil) {
 	}
 	e.closeSockets(c)
 }
@@ -165,7 +165,7 @@ func (e *Edge) closeSlowly(ctx context.Context, c protocol.Close, which func(*su
 // and all earlier items are applied. It returns an error if they were not. If all nodes leave at
 // once, ownerless partitions are left to the next node that starts.
 func (e *Edge) Depart(ctx context.Context) error {
-	patient, enough := pace.MostOf(ctx)
+	patient, enough := flow.MostOf(ctx)
 	defer enough()
 	if !e.env.Lease.Wait(patient) {
 		return errDepart // Redis is unavailable
@@ -198,7 +198,7 @@ func (e *Edge) Depart(ctx context.Context) error {
 		if len(e.env.Headroom.Full()) > 0 {
 			return errDepart
 		}
-		if !pace.Sleep(ctx, departPoll, nil) {
+		if !flow.Sleep(ctx, departPoll, nil) {
 			return errDepart
 		}
 	}

@@ -3,8 +3,8 @@ package edge
 import (
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // holdCountLocked reports whether a broadcast is a client count that has been held back to be sent
@@ -14,7 +14,7 @@ func (e *Edge) holdCountLocked(p *partition, r *localRoom, o *replog.Output) boo
 	if d > 0 {
 		roomID := o.Room
 		e.env.Tasks.Go(func() {
-			if pace.Sleep(e.env.Ctx, d, nil) {
+			if flow.Sleep(e.env.Ctx, d, nil) {
 				e.broadcastCount(p, roomID, r)
 			}
 		})

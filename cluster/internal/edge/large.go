@@ -4,10 +4,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // A large message bypasses the log, where it would block all others. The edge uploads its text to a
@@ -40,7 +40,7 @@ func (e *Edge) putLarge(s *subscriber, it *replog.Item) bool {
 // soon save the rooms and remove them. It reports false if gone returns true or the node shuts down
 // first.
 func (e *Edge) spaceBeside(partition int, gone func() bool) bool {
-	for wait := (pace.Backoff{}); !gone() && e.env.Ctx.Err() == nil; wait.Wait(e.env.Ctx) {
+	for wait := (flow.Backoff{}); !gone() && e.env.Ctx.Err() == nil; wait.Wait(e.env.Ctx) {
 		beside, err := e.env.Control.HGet(e.env.Ctx, e.env.Keys.Meta(partition), "large").Int()
 		if err != nil || beside*schema.LargePart < e.config.MaxLogBytes { // unset until the first message; putText handles other errors
 			return true
@@ -53,7 +53,7 @@ func (e *Edge) spaceBeside(partition int, gone func() bool) bool {
 // returns true or the node shuts down first.
 func (e *Edge) putText(partition int, it *replog.Item, gone func() bool) bool {
 	key := e.env.Keys.Large(partition, e.env.ID, it.Large)
-	began, wait := time.Now(), pace.Backoff{}
+	began, wait := time.Now(), flow.Backoff{}
 	for at, all := 0, schema.LargeParts(len(it.Text)); at < all; {
 		if gone() || e.env.Ctx.Err() != nil {
 			return false
@@ -74,7 +74,7 @@ func (e *Edge) putText(partition int, it *replog.Item, gone func() bool) bool {
 		case err == nil:
 			at = min(has, all) // goes back if Redis has lost parts
 			redis.Spend(len(part))
-			wait = pace.Backoff{}
+			wait.Reset()
 		case redisx.IsFull(err):
 			redis.Refused()
 		default:

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 const (
@@ -16,7 +16,7 @@ const (
 // tend probes for overdue confirmations and retries appends that found the log full, until the
 // context ends.
 func (e *Edge) tend(ctx context.Context) {
-	for pace.Every(ctx, tendInterval, nil) {
+	for flow.Every(ctx, tendInterval, nil) {
 		for n := range e.partitions {
 			e.retransmit(&e.partitions[n])
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -95,7 +95,7 @@ func (e *events) NotifyLeave(n *memberlist.Node) {
 	delete(m.alive, n.Name)
 	m.mu.Unlock()
 	m.notify()
-	pace.Wake(m.lost)
+	flow.Wake(m.lost)
 }
 
 func (e *events) put(n *memberlist.Node) {
@@ -135,4 +135,4 @@ func sameMachine(address string, ip netip.Addr) bool {
 	return err == nil && at.Addr().Unmap() == ip.Unmap()
 }
 
-func (m *Membership) notify() { pace.Wake(m.signal) }
+func (m *Membership) notify() { flow.Wake(m.signal) }

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 const (
@@ -126,7 +126,7 @@ func (m *Membership) rejoin(reached bool) {
 		case <-m.ctx.Done():
 			return
 		case <-m.lost:
-			if wait = minWait; !pace.Sleep(m.ctx, jittered(minWait), nil) {
+			if wait = minWait; !flow.Sleep(m.ctx, jittered(minWait), nil) {
 				return
 			}
 		case <-time.After(jittered(wait)):

@@ -20,8 +20,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/liveness"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/journal"
 )
 
@@ -215,7 +215,7 @@ func clockOf(ctx context.Context, key string, sharded bool) *redis.TimeCmd {
 // Wait blocks until the lease is valid. It returns false if ctx is done first.
 func (l *Lease) Wait(ctx context.Context) bool {
 	for !l.Valid() {
-		if !pace.Sleep(ctx, leasePoll, nil) {
+		if !flow.Sleep(ctx, leasePoll, nil) {
 			return false
 		}
 	}

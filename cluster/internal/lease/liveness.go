@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/liveness"
-	"github.com/weftsync/weft/cluster/internal/pace"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/journal"
 )
 
@@ -128,7 +128,7 @@ func (l *Liveness) suspects() (any, absent bool) {
 
 // suspect brings the next check forward.
 func (l *Liveness) suspect() {
-	pace.Wake(l.suspected)
+	flow.Wake(l.suspected)
 }
 
 // blinded records that Redis could not be queried.

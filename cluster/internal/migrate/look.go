@@ -8,10 +8,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/schema1"
 )
 
@@ -72,7 +72,7 @@ func OldNodes(ctx context.Context, client redis.UniversalClient, prefix string) 
 		first, err := old.Renewals(ctx, node)
 		now := first
 		for err == nil && now != "" && now == first {
-			if !pace.Sleep(ctx, leasePoll, nil) {
+			if !flow.Sleep(ctx, leasePoll, nil) {
 				return nil, ctx.Err()
 			}
 			now, err = old.Renewals(ctx, node)

@@ -12,6 +12,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/span"
 )
 
@@ -25,6 +26,7 @@ type Env struct {
 	Trouble  *redishealth.Trouble
 	Lease    *lease.Lease
 	Headroom *redishealth.Headroom
+	CPU      *flow.CPU     // for all heavy computation
 	Spans    span.Recorder // nil if tracing is off
 
 	// Ctx is canceled when the incarnation ends. Tasks then stop and are awaited.

@@ -7,9 +7,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // After appending an entry, an edge forwards it to the partition's owner, over a link or directly
@@ -45,9 +45,9 @@ func (r *readers) receiveBatch(partition int, id, before string, data []byte) {
 		return
 	}
 	if x.Forwarded(replog.NewEntry(at, before, data), time.Now()) {
-		pace.Wake(r.missing)
+		flow.Wake(r.missing)
 		if x.Mode == replog.ReadCold {
-			pace.Wake(r.cold.kicked) // if it polls, it has not seen the missing entry
+			flow.Wake(r.cold.kicked) // if it polls, it has not seen the missing entry
 		}
 	}
 }
@@ -58,12 +58,12 @@ func (r *readers) poll(ctx context.Context) {
 	var allowed redisx.Allowance
 	next := time.Now()
 	for {
-		if !pace.Sleep(ctx, time.Until(next), r.missing) || time.Now().Before(next) && !pace.Sleep(ctx, missingPause, nil) {
+		if !flow.Sleep(ctx, time.Until(next), r.missing) || time.Now().Before(next) && !flow.Sleep(ctx, missingPause, nil) {
 			return
 		}
 		all := !time.Now().Before(next)
 		if all {
-			next = time.Now().Add(pace.Next(pollInterval, 0))
+			next = time.Now().Add(flow.Next(pollInterval, 0))
 		}
 		list, streams, ids := r.polled(all)
 		if len(list) == 0 {

@@ -3,8 +3,8 @@ package owner
 import (
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // A log item can do worse than make the engine panic. It can kill the process, and then the next
@@ -35,7 +35,7 @@ func (p *partition) runSupervised() {
 // and the partition is claimed again. trying returns the current item and the number of Redis calls
 // so far.
 func (p *partition) supervise(ended <-chan struct{}, trying func() (*replog.Trying, int64)) bool {
-	look := time.NewTimer(pace.Next(time.Second, 0))
+	look := time.NewTimer(flow.Next(time.Second, 0))
 	defer look.Stop()
 	var last *replog.Trying
 	var reads int64
@@ -44,7 +44,7 @@ func (p *partition) supervise(ended <-chan struct{}, trying func() (*replog.Tryi
 		case <-ended:
 			return true
 		case <-look.C:
-			look.Reset(pace.Next(time.Second, 0))
+			look.Reset(flow.Next(time.Second, 0))
 		}
 		now, n := trying()
 		if now == nil || now != last || n != reads { // waiting for Redis does not count

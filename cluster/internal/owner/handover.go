@@ -9,10 +9,10 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/journal"
 )
@@ -28,7 +28,7 @@ func (o *Ownership) Offer(n int, epoch uint64, from string) {
 	o.mu.Lock()
 	o.offered[n] = offer{epoch, from}
 	o.mu.Unlock()
-	pace.Wake(o.offers)
+	flow.Wake(o.offers)
 }
 
 // takeOffers claims the partitions released to this node. The ring assigns any that it fails to
@@ -68,7 +68,7 @@ func (o *Ownership) Drain(ctx context.Context) error {
 	o.mu.Lock()
 	o.leaving = true
 	o.mu.Unlock()
-	patient, cancel := pace.MostOf(ctx)
+	patient, cancel := flow.MostOf(ctx)
 	defer cancel()
 	for {
 		list := o.list()
@@ -126,7 +126,7 @@ func (p *partition) handOver(to string) bool {
 	p.all.gaveUp(p.number)
 	if to != "" {
 		p.config.Peers.Release(to, p.number, p.epoch)
-		pace.Sleep(p.ctx, takeTimeout, p.taken)
+		flow.Sleep(p.ctx, takeTimeout, p.taken)
 	}
 	took := time.Since(began)
 	nodeenv.Observe(p.config.Counts.HandingOver, took)
@@ -134,7 +134,7 @@ func (p *partition) handOver(to string) bool {
 	p.config.Counts.HandOverTime.Add(int64(took))
 	p.config.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: "handed over", Partitions: []int{p.number}, Seconds: took.Seconds()})
 	if to != "" {
-		pace.Sleep(p.ctx, min(took, maxRest), nil)
+		flow.Sleep(p.ctx, min(took, maxRest), nil)
 	}
 	return true
 }
@@ -166,7 +166,7 @@ func (p *partition) notifyTaken() {
 // Taken records that the new owner is serving a partition that this node handed over.
 func (o *Ownership) Taken(n int) {
 	if p := o.get(n); p != nil {
-		pace.Wake(p.taken)
+		flow.Wake(p.taken)
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/budget"
 )
 
@@ -59,7 +59,7 @@ func (l *loads) next() (w *waitingLoad, urgent bool) {
 // wake wakes the load whose turn it is.
 func (l *loads) wake() {
 	if w, _ := l.next(); w != nil {
-		pace.Wake(w.woken)
+		flow.Wake(w.woken)
 	}
 }
 
@@ -109,7 +109,7 @@ func (p *partition) affordLoad(ctx context.Context, room string, stored int) (*r
 	o, w := p.all, &waitingLoad{p, room, stored, make(chan struct{}, 1)}
 	defer o.enqueueLoad(w)()
 	bytes := budget.LoadedSize(stored, p.config.MaxDocumentBytes)
-	for ; ctx.Err() == nil; pace.Sleep(ctx, loadPoll, w.woken) {
+	for ; ctx.Err() == nil; flow.Sleep(ctx, loadPoll, w.woken) {
 		var r *reservation
 		switch next, urgent := o.loads.next(); {
 		case next != w:

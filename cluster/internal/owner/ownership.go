@@ -14,11 +14,11 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -114,7 +114,7 @@ func (o *Ownership) Partitions() int { return len(o.list()) }
 
 // WakeUp triggers a check of which partitions this node should own.
 func (o *Ownership) WakeUp() {
-	pace.Wake(o.woken)
+	flow.Wake(o.woken)
 }
 
 // WakeAll makes all partitions check for dead edges.

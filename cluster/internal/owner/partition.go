@@ -11,8 +11,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/journal"
 )
@@ -179,7 +179,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 // groups.
 func untilLook(every time.Duration, number int) time.Duration {
 	const groups = 8
-	return pace.Next(every, time.Duration(number%groups)*every/groups)
+	return flow.Next(every, time.Duration(number%groups)*every/groups)
 }
 
 // fence ends the partition without further output, because another node owns it.
@@ -197,12 +197,12 @@ func (p *partition) Place() (partition int, epoch uint64) { return p.number, p.e
 func (p *partition) IsFenced() bool                       { return p.fenced.Load() }
 
 func (p *partition) wake() {
-	pace.Wake(p.woken)
+	flow.Wake(p.woken)
 }
 
 // requestVerify makes the partition check whether Redis has lost writes.
 func (p *partition) requestVerify() {
-	pace.Wake(p.verifyRequested)
+	flow.Wake(p.verifyRequested)
 }
 
 // run is the partition's main loop.

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // readers reads the logs of the partitions that this node owns. Edges forward their entries to the
@@ -94,7 +94,7 @@ func newLogReader(r *readers, mode replog.ReadMode, name string) *logReader {
 
 // interrupt makes the reader recheck which logs to read.
 func (r *logReader) interrupt() {
-	pace.Wake(r.kicked)
+	flow.Wake(r.kicked)
 	if !r.readers.env.Sharded() {
 		r.interrupter.Interrupt()
 	}
@@ -102,7 +102,7 @@ func (r *logReader) interrupt() {
 
 // run reads until the context ends.
 func (r *logReader) run(ctx context.Context) {
-	wait := pace.Backoff{}
+	wait := flow.Backoff{}
 	for ctx.Err() == nil {
 		if err := r.read(ctx); err != nil && ctx.Err() == nil {
 			r.readers.env.Trouble.Note("the log cannot be read", err)
@@ -110,7 +110,7 @@ func (r *logReader) run(ctx context.Context) {
 			r.readers.all.requestVerify()
 			continue
 		}
-		wait = pace.Backoff{}
+		wait.Reset()
 	}
 }
 
@@ -146,7 +146,7 @@ func (r *logReader) read(ctx context.Context) error {
 	}
 	r.allowed.Took(found)
 	if sharded && block > 0 && len(found) == 0 {
-		pace.Sleep(ctx, r.pause(len(list)), r.kicked)
+		flow.Sleep(ctx, r.pause(len(list)), r.kicked)
 	}
 	return nil
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Redis can roll back to an earlier state, when a lagging replica is promoted or a power failure
@@ -135,7 +135,7 @@ func (p *partition) unused() bool { return !p.used.Load() && !p.unverified.Load(
 
 // watch verifies periodically, and immediately after an error, until the context ends.
 func (o *Ownership) watch(ctx context.Context) {
-	for round := 0; pace.Every(ctx, verifyInterval, o.verifyRequests); round++ {
+	for round := 0; flow.Every(ctx, verifyInterval, o.verifyRequests); round++ {
 		list := o.list()
 		if round%unusedRounds != 0 {
 			list = slices.DeleteFunc(list, (*partition).unused)
@@ -148,7 +148,7 @@ func (o *Ownership) watch(ctx context.Context) {
 
 // requestVerify triggers an immediate check.
 func (o *Ownership) requestVerify() {
-	pace.Wake(o.verifyRequests)
+	flow.Wake(o.verifyRequests)
 }
 
 // check removes the marks that append.lua left with entries after a possible loss; see

@@ -10,10 +10,10 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -29,7 +29,7 @@ func (s partitionSource) retry(what string, do func(context.Context) error) erro
 			return err
 		}
 		s.p.env.Trouble.Note(what, err)
-		if !pace.Sleep(s.p.ctx, pace.Retry, nil) {
+		if !flow.Sleep(s.p.ctx, flow.Retry, nil) {
 			return s.p.ctx.Err()
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/hookqueue"
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/webhook"
 )
 
@@ -48,7 +48,7 @@ func (h *hooks) keep(n *replog.Noticed) {
 		h.p.config.Webhooks.Dropped(int64(n.Notices[i].Unreported))
 		h.writer.Put(webhook.Event{Room: n.Room, Notice: n.Notices[i]})
 	}
-	pace.Wake(h.put)
+	flow.Wake(h.put)
 }
 
 // start starts the writer and the sender as tasks of the partition.
@@ -68,7 +68,7 @@ func (h *hooks) write() {
 			return
 		case <-h.put:
 		}
-		for !h.flush(h.p.ctx) && pace.Sleep(h.p.ctx, 100*time.Millisecond, nil) {
+		for !h.flush(h.p.ctx) && flow.Sleep(h.p.ctx, 100*time.Millisecond, nil) {
 		}
 	}
 }
@@ -85,7 +85,7 @@ func (h *hooks) flush(ctx context.Context) bool {
 		h.p.env.Log.Error("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "partition", h.p.number, "dropped", dropped)
 	}
 	h.p.refused(err)
-	pace.Wake(h.sent)
+	flow.Wake(h.sent)
 	return err == nil || redisx.IsFull(err)
 }
 
@@ -110,7 +110,7 @@ const mostHooks = 64 << 20
 func (h *hooks) again() {
 	if h != nil {
 		h.writer.Again()
-		pace.Wake(h.put)
+		flow.Wake(h.put)
 	}
 }
 
@@ -130,6 +130,6 @@ func (h *hooks) look(ctx context.Context) {
 	h.refusals = again
 	h.p.config.Webhooks.Dropped(int64(dropped))
 	if err == nil { // Redis errors are reported elsewhere
-		pace.Wake(h.sent)
+		flow.Wake(h.sent)
 	}
 }

@@ -11,9 +11,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/journal"
 )
 
@@ -98,7 +98,7 @@ func (h *Headroom) Run(ctx context.Context) {
 			h.MakeRoom()
 			interval = lookWhenFull
 		}
-		if !pace.Sleep(ctx, shortestInterval, nil) || !pace.Sleep(ctx, interval, h.lookNow) {
+		if !flow.Sleep(ctx, shortestInterval, nil) || !flow.Sleep(ctx, interval, h.lookNow) {
 			return
 		}
 	}

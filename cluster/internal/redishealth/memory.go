@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/pace"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/journal"
 )
 
@@ -16,7 +16,7 @@ import (
 type Server struct {
 	Address string // of a Redis Cluster master; otherwise empty
 	// Putting and Fetching schedule large writes and reads.
-	Putting, Fetching pace.Turns
+	Putting, Fetching flow.Pieces
 
 	h    *Headroom
 	full atomic.Bool
@@ -84,7 +84,7 @@ func (s *Server) Most() int64 {
 func (s *Server) Spend(bytes int) {
 	s.spent.Add(int64(bytes))
 	if s.left.Add(-int64(bytes)) < 0 {
-		pace.Wake(s.h.lookNow)
+		flow.Wake(s.h.lookNow)
 	}
 }
 
@@ -99,7 +99,7 @@ func (s *Server) Refused() {
 	s.left.Store(0)
 	s.refusals.note(time.Now(), errFull)
 	s.turn(true)
-	pace.Wake(s.h.lookNow)
+	flow.Wake(s.h.lookNow)
 }
 
 // Failed records that an append failed for another reason.
