@@ -3,6 +3,8 @@ package room
 import (
 	"testing"
 	"testing/synctest"
+
+	"github.com/weftsync/weft/internal/engine"
 )
 
 func TestDiffIsNotBuiltForASessionThatHasLeft(t *testing.T) {
@@ -11,7 +13,7 @@ func TestDiffIsNotBuiltForASessionThatHasLeft(t *testing.T) {
 		m.builders <- struct{}{}
 		left, built := make(chan struct{}), make(chan bool)
 		go func() {
-			frame, claim := m.frame("r", make(slots, 1), WholeDiff(newDocument().Snapshot()), left)
+			frame, claim := m.frame("r", make(slots, 1), engine.WholeDiff(new(Snapshot)), left)
 			claim.Free()
 			built <- !frame.IsZero()
 		}()

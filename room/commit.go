@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // ErrNotSaved means that a backend's change was applied, and clients may have seen it, but that it
@@ -66,7 +68,7 @@ func (r *Room) nextCommit() (c *commit, closed bool) {
 
 // commits reports whether an answer tells a backend that the room is as it wants it. That includes
 // two refusals, which are what a backend gets when it repeats a request whose save failed.
-func (a *Answer) commits(r *Request) bool {
+func commits(r *engine.Request, a *engine.Answer) bool {
 	err := a.Err()
 	return !r.Kind.Reads() && !r.DryRun && (err == nil || errors.Is(err, ErrExists) || errors.Is(err, ErrNoRoom))
 }

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/engine"
 )
 
 func writeKey(ctx context.Context, m *Manager, key string) (int64, error) {
@@ -25,14 +27,14 @@ func TestBackendChangesAreSavedBeforeTheAnswer(t *testing.T) {
 	}}
 	managed(t, Config{Storage: storage}, func(t *testing.T, m *Manager) {
 		ctx, empty := t.Context(), new(Snapshot)
-		keys := func(s *Snapshot) int { info, _ := StoredInfo(s, nil); return info.Keys }
+		keys := func(s *Snapshot) int { info, _ := engine.StoredInfo(s, nil); return info.Keys }
 		for _, step := range []struct {
 			name   string
 			do     func() error
 			again  error
 			stored func(*Snapshot) bool
 		}{
-			{"create", func() error { _, err := m.Create(ctx, "r", nil); return err }, ErrExists, func(s *Snapshot) bool { return s.record.Created }},
+			{"create", func() error { _, err := m.Create(ctx, "r", nil); return err }, ErrExists, func(s *Snapshot) bool { return recordOf(s).Created }},
 			{"write", func() error { _, err := writeKey(ctx, m, "a"); return err }, nil, func(s *Snapshot) bool { return keys(s) == 1 }},
 			{"restore", func() error { _, err := m.Restore(ctx, "r", Restore{Document: empty}); return err }, nil, func(s *Snapshot) bool { return keys(s) == 0 }},
 			{"ban", func() error { return m.Ban(ctx, "r", "c", time.Hour, "") }, nil, func(s *Snapshot) bool { return len(s.Bans()) == 1 }},

@@ -12,6 +12,7 @@ import (
 func TestClientCountsAreThrottled(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		const people = 1000
+		const crowd = 64 // the fewest clients whose counts are coalesced
 		var sessions []Session
 		var sockets []*fakeSocket
 		expectCount := func(want int, coalesced bool) {

@@ -1,13 +1,17 @@
 package room
 
 import (
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/trace"
 )
 
 // carryOut performs one effect. It updates the delivery counter once for all recipients, because
 // all rooms share the counter and CPUs contend for it.
-func (r *Room) carryOut(e *Effect) {
+func (r *Room) carryOut(e *engine.Effect) {
 	if e.Answer != nil {
 		r.answer = e.Answer
 		return
@@ -30,14 +34,14 @@ func (r *Room) carryOut(e *Effect) {
 
 // deliver passes one effect to a session's socket, or queues it behind a diff that is being built.
 // It returns the number of messages sent.
-func (r *Room) deliver(s *subscriber, e *Effect) int64 {
+func (r *Room) deliver(s *subscriber, e *engine.Effect) int64 {
 	switch {
 	case s.closed:
 	case e.Close != nil:
 		s.close(*e.Close)
 	case s.backlog.Building():
-		if !s.backlog.Keep(*e, e.held(), r.config.MaxWaitingBytes) ||
-			e.To != "" && !s.backlog.Charge(r.config.Budget, e.held()) {
+		if !s.backlog.Keep(*e, e.Held(), r.config.MaxWaitingBytes) ||
+			e.To != "" && !s.backlog.Charge(r.config.Budget, e.Held()) {
 			r.manager.stats.slow.Add(1)
 			s.close(protocol.CloseSlowConsumer)
 		}
@@ -63,7 +67,7 @@ func (s *subscriber) close(c protocol.Close) {
 }
 
 // build builds a diff without holding the room's lock, then sends it and the backlog.
-func (r *Room) build(s *subscriber, d *Diff, over <-chan struct{}) {
+func (r *Room) build(s *subscriber, d *engine.Diff, over <-chan struct{}) {
 	frame, claim := r.manager.frame(r.id, r.turns, d, over)
 	defer claim.Free() // the socket accounts for the frame by then
 
@@ -83,4 +87,29 @@ func (r *Room) build(s *subscriber, d *Diff, over <-chan struct{}) {
 		sent += r.deliver(s, &waiting[i])
 	}
 	r.manager.stats.deliveries.Add(sent)
+}
+
+// holdCount reports whether a broadcast is deferred.
+func (r *Room) holdCount(f protocol.Frame) bool {
+	if r.closed {
+		return false
+	}
+	d, held := r.counts.Hold(f, len(r.order), time.Now())
+	if d > 0 {
+		r.counting = r.manager.rearm(r.counting, d, r.broadcastCount)
+	}
+	return held
+}
+
+// broadcastCount broadcasts the current client count.
+func (r *Room) broadcastCount() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if f := r.counts.Take(len(r.order), time.Now()); !f.IsZero() && !r.closed {
+		sent := int64(0)
+		for _, s := range slices.Clone(r.order) {
+			sent += r.deliver(s, &engine.Effect{Frame: f})
+		}
+		r.manager.stats.deliveries.Add(sent)
+	}
 }

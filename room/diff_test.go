@@ -12,6 +12,9 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
+// smallDocument is the largest size for which the engine builds a diff inline.
+const smallDocument = 256 << 10
+
 // large returns a storage with a document too large for inline diffs.
 func large(t testing.TB) *fakeStorage {
 	t.Helper()
@@ -225,49 +228,14 @@ func TestRepeatedDiffRequestsDoNotBlockOthers(t *testing.T) {
 		receive(a, put)
 		wantSent(t, as, one, ack("1"))
 		release := hold(m) // blocks background builds
-		const times = 100
+		const times, inline = 100, 8
 		for range times {
 			receive(a, reconnectAt(0))
 		}
 		answer := []string{`{"type":"patch","clientId":"","documentPatches":[{"a":{"_exists":true}}],"timestamp":1}`, `{"type":"synced","timestamp":1}`}
-		wantSent(t, as, slices.Repeat(answer, mostAnswered)...)
+		wantSent(t, as, slices.Repeat(answer, inline)...)
 		release()
 		synctest.Wait()
-		wantSent(t, as, slices.Repeat(answer, times-mostAnswered)...)
+		wantSent(t, as, slices.Repeat(answer, times-inline)...)
 	})
-}
-
-// A diff's memory use depends on its own length, not the component's, since a client may request
-// many in a row.
-func TestSmallDiffOfALargeComponentIsSmall(t *testing.T) {
-	doc := newDocument()
-	var fields strings.Builder
-	for i := range 50_000 {
-		fmt.Fprintf(&fields, `,"f%d":0`, i)
-	}
-	edit(t, doc, `[{"a/B":{"_exists":true`+fields.String()+`}}]`)
-	edit(t, doc, `[{"a/B":{"f7":1}}]`)
-	all, last := &Diff{snapshot: doc.Snapshot(), missed: missed{since: 0}}, &Diff{snapshot: doc.Snapshot(), missed: missed{since: float64(doc.Timestamp() - 1)}}
-	for _, d := range []*Diff{all, last} {
-		if got, n := d.Size(), d.Frame().Len(); got < n/2 || got > 3*n+1000 {
-			t.Errorf("a diff of %d bytes is estimated at %d", n, got)
-		}
-	}
-}
-
-func TestDiffSizeWithUnevenPages(t *testing.T) {
-	doc := newDocument()
-	for i := range 200 * pageLen {
-		edit(t, doc, fmt.Sprintf(`[{"%d":{"_exists":true}}]`, i))
-	}
-	for _, value := range []string{`"long":"` + strings.Repeat("x", 50_000) + `"`, `"short":1`} {
-		since := float64(doc.Timestamp())
-		for i := range fewPages + 1 {
-			edit(t, doc, fmt.Sprintf(`[{"%d":{%s}}]`, i*pageLen, value))
-		}
-		d := &Diff{snapshot: doc.Snapshot(), missed: missed{since: since}}
-		if got, n := d.Size(), d.Frame().Len(); got < n/2 || got > 3*n {
-			t.Errorf("a diff of %d bytes is estimated at %d", n, got)
-		}
-	}
 }

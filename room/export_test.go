@@ -5,14 +5,17 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // An owner of an earlier release ignores Request.Whole.
 func TestExportFromAnEarlierOwner(t *testing.T) {
 	managed(t, Config{}, func(t *testing.T, m *Manager) {
 		ctx := t.Context()
-		earlier := func(ctx context.Context, id string, r *Request) (*Answer, error) {
-			return m.ask(ctx, id, &Request{Kind: r.Kind})
+		earlier := func(ctx context.Context, id string, r *engine.Request) (*engine.Answer, error) {
+			return m.ask(ctx, id, &engine.Request{Kind: r.Kind})
 		}
 		if _, err := m.Create(ctx, "r", nil); err != nil {
 			t.Fatal(err)
@@ -20,13 +23,13 @@ func TestExportFromAnEarlierOwner(t *testing.T) {
 		if err := m.Ban(ctx, "r", "c", time.Hour, ""); err != nil {
 			t.Fatal(err)
 		}
-		if s, err := Export(ctx, m, "r", earlier); err != nil || len(s.Bans()) != 1 || s.OnlyBans() {
+		if s, err := driver.Export(ctx, m, "r", earlier); err != nil || len(s.Bans()) != 1 || s.OnlyBans() {
 			t.Errorf("%+v, %v", s, err)
 		}
 		if err := m.Delete(ctx, "r", time.Hour); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Export(ctx, m, "r", earlier); !errors.Is(err, ErrUpgrading) {
+		if _, err := driver.Export(ctx, m, "r", earlier); !errors.Is(err, ErrUpgrading) {
 			t.Errorf("a deleted room: %v", err)
 		}
 	})
@@ -44,7 +47,7 @@ func TestMoveKeepsWhatWasSuperseded(t *testing.T) {
 		if err := errors.Join(created, restored, exported, imported, err); err != nil {
 			t.Fatal(err)
 		}
-		if got, want := moved.record.Superseded, file.record.Superseded; got != want || want == 0 {
+		if got, want := recordOf(moved).Superseded, recordOf(file).Superseded; got != want || want == 0 {
 			t.Errorf("superseded at %d, want %d", got, want)
 		}
 	})

@@ -2,6 +2,7 @@ package room
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"strings"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -137,7 +139,7 @@ func (f *fakeStorage) saved(room string) int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s := f.rooms[room]; s != nil {
-		return s.timestamp
+		return s.Timestamp()
 	}
 	return -1
 }
@@ -210,4 +212,9 @@ func receive(s Session, text string) { s.Receive([]byte(text)) }
 
 func ack(timestamp string) string {
 	return `{"type":"ack","messageId":"m","timestamp":` + timestamp + `}`
+}
+
+func recordOf(s *Snapshot) (r engine.Record) {
+	_ = json.Unmarshal(s.Record(), &r) // there may be none
+	return r
 }

@@ -1,35 +1,67 @@
 package room
 
 import (
-	"encoding/json"
-	"time"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 )
 
-// Permission says what a session may do to its room.
-type Permission string
+// Permission is a string that says what a session may do to its room.
+//
+//	Valid() bool // it is one of the two permissions
+type Permission = engine.Permission
 
 const (
 	// ReadOnly sessions see everything. Their changes are acknowledged but not applied, and they
 	// are sent the actual state of what they tried to change.
-	ReadOnly Permission = "readonly"
+	ReadOnly Permission = engine.ReadOnly
 	// ReadWrite sessions may change the document and announce presence.
-	ReadWrite Permission = "readwrite"
+	ReadWrite Permission = engine.ReadWrite
 )
 
-// Valid reports whether p is one of the two permissions.
-func (p Permission) Valid() bool { return p == ReadOnly || p == ReadWrite }
+// Grant is what an authorizer lets a session do, and for how long. Its fields are:
+//
+//	Permission Permission
+//	// Metadata is whatever the application wants to know about the session, as JSON.
+//	// Nil means none; on a refresh it means that the session keeps what it has.
+//	Metadata json.RawMessage
+//	// Expires is when the grant ends; zero means never. The socket handler closes the
+//	// socket some time after that, unless the client has sent a newer token.
+//	Expires time.Time
+//	// Subject and TokenID identify the token's holder and the token, for revocation.
+//	Subject, TokenID string
+type Grant = engine.Grant
 
-// Grant is what an authorizer lets a session do, and for how long.
-type Grant struct {
-	Permission Permission
-	// Metadata is whatever the application wants to know about the session,
-	// as JSON: a user id, a display name. Nil means none; on a refresh it
-	// means that the session keeps what it has.
-	Metadata json.RawMessage
-	// Expires is when the grant ends; zero means never. The socket handler closes the socket some
-	// time after that, unless the client has sent a newer token.
-	Expires time.Time
-	// Subject and TokenID identify the token's holder and the token, for revocation. They are empty
-	// if unknown, and stay on the node that holds the socket.
-	Subject, TokenID string
-}
+// TokenRefresh is a client's request to be reauthorized. Its fields are:
+//
+//	// Context ends when the manager or node closes or the authorization times out.
+//	// After that, the result is ignored.
+//	Context context.Context
+//	Room, Session, Client string
+//	Token string // what the client sent, perhaps empty; it must not be logged
+type TokenRefresh = driver.TokenRefresh
+
+// ErrUndecided is wrapped by an authorizer's error when it could not reach a decision, for example
+// because it is down. This is not a refusal: the session keeps its grant until it expires, and the
+// token is retried.
+var ErrUndecided = driver.ErrUndecided
+
+// MaxToken is the maximum size of a new token in bytes: 16 KiB.
+const MaxToken = driver.MaxToken
+
+// ClientReason returns the text to show a client for an authorizer's error: the result of a
+// ClientReason() string method on an error in the chain, or else a text that reveals nothing.
+func ClientReason(err error) string { return driver.ClientReason(err) }
+
+// PatchFilter vets a session's change to its room's document before anyone else sees it:
+//
+//	func(ctx context.Context, s SessionInfo, patches json.RawMessage) (json.RawMessage, error)
+//
+// patches is the list as the client sent it and is valid only during the call. The returned list is
+// applied in its place; it may be the same list, a different one, or empty. If the filter returns an
+// error, no patches are applied. The client gets an ack, followed by the actual state of every
+// component it tried to change, so that it displays that state.
+//
+// The filter blocks only that session's messages. The context ends after Config.AuthorizeTimeout.
+// The filter is not called for backend writes through [Host.Write]. Nor is it called for read-only
+// sessions, except during an outage in which a cluster cannot confirm the permission.
+type PatchFilter = driver.PatchFilter

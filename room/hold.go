@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/trace"
@@ -111,7 +112,7 @@ func (m *Manager) drain(ctx context.Context) {
 		}
 	}
 	rand.Shuffle(len(open), func(a, b int) { open[a], open[b] = open[b], open[a] })
-	_, _ = CloseAtPace(ctx, m.config.DrainRate, len(open), func(n int) { open[n]() })
+	_, _ = driver.CloseAtPace(ctx, m.config.DrainRate, len(open), func(n int) { open[n]() })
 	m.hold.mu.Lock()
 	defer m.hold.mu.Unlock()
 	if ctx.Err() == nil {

@@ -2,15 +2,11 @@ package room
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -85,18 +81,40 @@ type ListOptions struct {
 	Limit         int
 }
 
-// Info describes a room.
-type Info struct {
-	ID        string `json:"id"`
-	Timestamp int64  `json:"timestamp"` // document timestamp
-	Keys      int    `json:"keys"`      // components, excluding deleted ones
-	Bytes     int    `json:"bytes"`     // approximate document size
-	Sessions  int    `json:"sessions"`
-	// LastChange is when the document last changed, or nil if unknown.
-	LastChange *time.Time `json:"lastChange"`
-	// Owner names the node that owns the room. It is empty if there is no owner or only one node.
-	Owner string `json:"owner"`
-}
+// Reasons for which a room refuses a request or a client.
+var (
+	ErrNoRoom    = engine.ErrNoRoom    // there is no such room
+	ErrExists    = engine.ErrExists    // the room already exists
+	ErrDeleted   = engine.ErrDeleted   // the room was deleted, and refuses joins for a while
+	ErrBanned    = engine.ErrBanned    // the client is banned from the room
+	ErrChanged   = engine.ErrChanged   // the document has a different timestamp
+	ErrKeyReused = engine.ErrKeyReused // the idempotency key was used for another write
+	ErrManyKeys  = engine.ErrManyKeys  // the room cannot remember another idempotency key yet
+	ErrTooLarge  = engine.ErrTooLarge  // the change exceeds the room's size limit
+	ErrNoSpace   = engine.ErrNoSpace   // the space left in storage is reserved for client edits
+	ErrBadPatch  = engine.ErrBadPatch  // malformed patches; the error that wraps it gives the location
+)
+
+// ErrUpgrading means that nothing was done, because the request needs a newer release on all nodes.
+var ErrUpgrading = engine.ErrUpgrading
+
+// Info describes a room. Its fields are:
+//
+//	ID         string
+//	Timestamp  int64      // of the document
+//	Keys       int        // components, excluding deleted ones
+//	Bytes      int        // approximate document size
+//	Sessions   int        // excluding hidden ones
+//	LastChange *time.Time // when the document last changed; nil if unknown
+//	Owner      string     // the node that owns the room; empty if none, or if there is only one node
+type Info = engine.Info
+
+// Ban keeps a client out of a room. Its fields are:
+//
+//	Client string
+//	Until  int64 // a Clock time
+//	Reason string
+type Ban = engine.Ban
 
 // Write is a change to a document by a backend.
 type Write struct {
@@ -118,140 +136,4 @@ type Write struct {
 	// Body distinguishes a retry from a different write, which must not reuse the key. If empty, it
 	// is derived from the rest of the write.
 	Body string
-}
-
-// NewWrite returns the request for a write. The error wraps [ErrBadPatch] if the patches are
-// malformed or exceed the limits.
-func NewWrite(w Write, limits protocol.Limits) (*Request, error) {
-	if err := usertext.CheckUTF8(w.Patches); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadPatch, err)
-	}
-	if _, err := ParsePatches(w.Patches, limits); err != nil {
-		return nil, err
-	}
-	r := &Request{Kind: AskWrite, Client: w.Client, If: w.If, Keys: quotedKeys(w.Keys), Text: w.Patches}
-	if r.Client == "" {
-		r.Client = "server"
-	}
-	r.setKey(w.Key, w.Body)
-	return r, nil
-}
-
-// setKey gives a request an idempotency key, unless key is empty; see [Write].
-func (r *Request) setKey(key, body string) {
-	if key == "" {
-		return
-	}
-	r.Key, r.Body = digest(key), digest(body)
-	if body == "" {
-		condition := ""
-		if r.If != nil {
-			condition = fmt.Sprint(*r.If)
-		}
-		parts := []string{r.Client, condition, pieces.String(r.Text)}
-		if r.Kind != AskWrite { // whose digests are in rooms that earlier releases stored
-			parts = append(parts, string(r.Kind), fmt.Sprint(r.For))
-		}
-		r.Body = digest(parts...)
-	}
-}
-
-// digest returns a short hash of a list of strings.
-func digest(texts ...string) string {
-	h := sha256.New()
-	for _, t := range texts {
-		_, _ = fmt.Fprintf(h, "%d:%s", len(t), t)
-	}
-	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:12])
-}
-
-// NewSay returns a request to broadcast an event.
-func NewSay(event json.RawMessage) (*Request, error) {
-	if err := usertext.CheckUTF8(event); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadPatch, err)
-	}
-	if !json.Valid(event) {
-		return nil, fmt.Errorf("%w: this is not JSON", ErrBadPatch)
-	}
-	return &Request{Kind: AskSay, Text: event}, nil
-}
-
-// NewRead returns a request to read a document, or only the given keys.
-func NewRead(keys []string) *Request {
-	return &Request{Kind: AskRead, Keys: quotedKeys(keys)}
-}
-
-func quotedKeys(keys []string) (quoted []string) {
-	for _, key := range keys {
-		quoted = append(quoted, string(protocol.AppendQuoted(nil, key)))
-	}
-	return quoted
-}
-
-// NewCreate returns a request to create a room from s, or an empty room if s is nil.
-func NewCreate(s *Snapshot) (*Request, error) {
-	r := &Request{Kind: AskCreate}
-	if s == nil {
-		return r, nil
-	}
-	bare, err := s.WithRecord(nil)
-	if err == nil {
-		if s.record != nil { // this much of the record is about the document
-			bare.record = &Record{Superseded: s.record.Superseded}
-		}
-		r.Text, err = bare.MarshalJSON()
-	}
-	return r, err
-}
-
-// NewBan returns a request to ban a client or lift its ban.
-func NewBan(client string, d time.Duration, reason string) *Request {
-	return &Request{Kind: AskBan, Client: client, For: clockUnits(d), Reason: protocol.CutReason(reason)}
-}
-
-// NewDelete returns a request to delete a room.
-func NewDelete(closedFor time.Duration) *Request {
-	return &Request{Kind: AskDelete, For: clockUnits(closedFor)}
-}
-
-// clockUnits converts a duration to [Clock] units.
-func clockUnits(d time.Duration) int64 { return d.Microseconds() / 10 }
-
-// FromClock converts a [Clock] value to a time.
-func FromClock(c int64) time.Time { return time.UnixMicro(c * 10).UTC() }
-
-// info describes the room.
-func (s *State) info() Info {
-	i := s.doc.info()
-	i.Sessions = len(s.sessions) - s.hidden
-	return i
-}
-
-// StoredInfo describes a room that is not in memory, and reports whether it exists from a backend's
-// point of view.
-func StoredInfo(s *Snapshot, sessions []SessionState) (Info, bool) {
-	state := State{doc: &Document{timestamp: s.timestamp, changed: s.changed, record: s.record, pages: s.pages, size: s.size}}
-	i := state.doc.info()
-	for _, x := range sessions {
-		if !isHidden(x.ID) {
-			i.Sessions++
-		}
-	}
-	return i, state.exists() || i.Sessions > 0
-}
-
-func (d *Document) info() Info {
-	i := Info{Timestamp: d.timestamp, Bytes: d.size}
-	for _, p := range d.pages {
-		for _, c := range p.components {
-			if c.kind == live {
-				i.Keys++
-			}
-		}
-	}
-	if d.changed > 0 {
-		at := FromClock(d.changed)
-		i.LastChange = &at
-	}
-	return i
 }

@@ -2,41 +2,11 @@ package room
 
 import (
 	"bytes"
-	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 )
-
-// Short messages still get CPU time, however many long ones are waiting to be parsed.
-func TestLongMessagesTakeTurns(t *testing.T) {
-	managed(t, Config{}, func(t *testing.T, m *Manager) {
-		s, socket := connect(t, m, "r", "c", ReadWrite)
-		socket.take()
-		for range cap(m.inbound.parsing) {
-			m.inbound.parsing <- struct{}{}
-		}
-		m.tasks.Go(func() {
-			long, _ := connect(t, m, "other", "c", ReadWrite)
-			receive(long, fmt.Sprintf(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"t":%q}}]}`, strings.Repeat("x", 20<<10)))
-		})
-		synctest.Wait()
-		receive(s, `{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true}}]}`)
-		wantSent(t, socket, ack("1"))
-		if r := existing(t, m, "other"); r.Snapshot().Timestamp() != 0 {
-			t.Error("a message of 20 KiB did not wait for its turn")
-		}
-		for range cap(m.inbound.parsing) {
-			<-m.inbound.parsing
-		}
-		synctest.Wait()
-		if r := existing(t, m, "other"); r.Snapshot().Timestamp() != 1 {
-			t.Error("its turn never came")
-		}
-	})
-}
 
 // Clients that keep reconnecting with the same error do not flood the log.
 func TestClientErrorLogIsRateLimited(t *testing.T) {

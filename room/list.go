@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // Lister is a [Storage] that can list its rooms.
@@ -117,7 +119,7 @@ func (m *Manager) look(ctx context.Context, id string, changed time.Time) (Info,
 		}
 		known = seen{changed: changed}
 		if s != nil {
-			known.info, known.exists = StoredInfo(s, nil)
+			known.info, known.exists = engine.StoredInfo(s, nil)
 		}
 		known.info.ID = id
 		if time.Since(changed) > clockStep { // otherwise another save could have the same time

@@ -2,6 +2,7 @@ package room
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -26,7 +27,7 @@ func TestListReadsOnlyChangedRooms(t *testing.T) {
 	storage := &listing{&fakeStorage{rooms: map[string]*Snapshot{}, busy: map[string]bool{}}, map[string]time.Time{}}
 	managed(t, Config{Storage: storage}, func(t *testing.T, m *Manager) {
 		put := func(id string, timestamp int64) {
-			storage.rooms[id], storage.saved[id] = &Snapshot{timestamp: timestamp}, time.Now()
+			storage.rooms[id], storage.saved[id] = parseSnapshot(t, fmt.Sprintf(`{"timestamp":%d}`, timestamp)), time.Now()
 		}
 		expect := func(loads int, timestamps ...int64) {
 			t.Helper()

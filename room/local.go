@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -14,7 +15,7 @@ var _ Host = (*Manager)(nil)
 
 // ask sends a request to a room, loading the room if necessary. If the request may change the
 // room, ask returns only once the room is saved.
-func (m *Manager) ask(ctx context.Context, id string, r *Request) (*Answer, error) {
+func (m *Manager) ask(ctx context.Context, id string, r *engine.Request) (*engine.Answer, error) {
 	if storage, knows := m.config.Storage.(Spacious); knows && r.TakesSpace() && !storage.HasSpace(int64(len(r.Text))) {
 		return nil, ErrNoSpace
 	}
@@ -25,7 +26,7 @@ func (m *Manager) ask(ctx context.Context, id string, r *Request) (*Answer, erro
 		}
 		if a := room.ask(r); a != nil {
 			a.Info.ID = id
-			if a.commits(r) {
+			if commits(r, a) {
 				if err := room.commit(ctx); err != nil {
 					return nil, err
 				}
@@ -38,7 +39,7 @@ func (m *Manager) ask(ctx context.Context, id string, r *Request) (*Answer, erro
 }
 
 // ask returns nil if the room is closed.
-func (r *Room) ask(q *Request) (a *Answer) {
+func (r *Room) ask(q *engine.Request) (a *engine.Answer) {
 	r.callbacks.Wait(r.manager.ctx.Done())
 	r.mu.Lock()
 	defer r.unlock()
@@ -46,16 +47,16 @@ func (r *Room) ask(q *Request) (a *Answer) {
 		return nil
 	}
 	r.answer = nil
-	r.applyLocked(&Event{Kind: Asked, Request: q, Now: Clock(time.Now())})
+	r.applyLocked(&engine.Event{Kind: engine.Asked, Request: q, Now: Clock(time.Now())})
 	if r.answer == nil { // the engine panicked
-		return &Answer{Refused: roomFailed}
+		return &engine.Answer{Refused: engine.RoomFailed}
 	}
 	return r.answer
 }
 
 // Info implements [Host].
 func (m *Manager) Info(ctx context.Context, id string) (Info, error) {
-	a, err := m.ask(ctx, id, &Request{Kind: AskInfo})
+	a, err := m.ask(ctx, id, &engine.Request{Kind: engine.AskInfo})
 	if err != nil {
 		return Info{}, err
 	}
@@ -64,7 +65,7 @@ func (m *Manager) Info(ctx context.Context, id string) (Info, error) {
 
 // Document implements [Host].
 func (m *Manager) Document(ctx context.Context, id string, keys ...string) (*Snapshot, error) {
-	a, err := m.ask(ctx, id, NewRead(keys))
+	a, err := m.ask(ctx, id, engine.NewRead(keys))
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func (m *Manager) Document(ctx context.Context, id string, keys ...string) (*Sna
 // Write implements [Host]. Like Create, Delete and Ban, it returns once the change is saved, and
 // may return [ErrNotSaved].
 func (m *Manager) Write(ctx context.Context, id string, w Write) (timestamp int64, err error) {
-	r, err := NewWrite(w, m.config.Limits.Limits)
+	r, err := engine.NewWrite(engine.Write(w), m.config.Limits.Limits)
 	if err != nil {
 		return 0, err
 	}
@@ -87,7 +88,7 @@ func (m *Manager) Write(ctx context.Context, id string, w Write) (timestamp int6
 
 // Say implements [Host].
 func (m *Manager) Say(ctx context.Context, id string, event json.RawMessage) error {
-	q, err := NewSay(event)
+	q, err := engine.NewSay(event)
 	if err == nil {
 		_, err = m.ask(ctx, id, q)
 	}
@@ -96,7 +97,7 @@ func (m *Manager) Say(ctx context.Context, id string, event json.RawMessage) err
 
 // Create implements [Host].
 func (m *Manager) Create(ctx context.Context, id string, s *Snapshot) (Info, error) {
-	r, err := NewCreate(s)
+	r, err := engine.NewCreate(s)
 	if err != nil {
 		return Info{}, err
 	}
@@ -109,19 +110,19 @@ func (m *Manager) Create(ctx context.Context, id string, s *Snapshot) (Info, err
 
 // Delete implements [Host].
 func (m *Manager) Delete(ctx context.Context, id string, closedFor time.Duration) error {
-	_, err := m.ask(ctx, id, NewDelete(closedFor))
+	_, err := m.ask(ctx, id, engine.NewDelete(closedFor))
 	return err
 }
 
 // Ban implements [Host].
 func (m *Manager) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
-	_, err := m.ask(ctx, id, NewBan(client, d, reason))
+	_, err := m.ask(ctx, id, engine.NewBan(client, d, reason))
 	return err
 }
 
 // Bans implements [Host].
 func (m *Manager) Bans(ctx context.Context, id string) ([]Ban, error) {
-	a, err := m.ask(ctx, id, &Request{Kind: AskBans})
+	a, err := m.ask(ctx, id, &engine.Request{Kind: engine.AskBans})
 	if a == nil || err != nil && !errors.Is(err, ErrNoRoom) {
 		return nil, err
 	}

@@ -15,6 +15,8 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
@@ -93,8 +95,8 @@ func (c Config) withDefaults() Config {
 	c.SavesAtOnce = cmp.Or(c.SavesAtOnce, 2)
 	c.StorageTimeout = cmp.Or(c.StorageTimeout, 30*time.Second)
 	c.IdleTimeout = cmp.Or(c.IdleTimeout, time.Minute)
-	c.AuthorizeTimeout = cmp.Or(c.AuthorizeTimeout, defaultAuthorizeTimeout)
-	c.MaxWaitingBytes = cmp.Or(c.MaxWaitingBytes, DefaultMaxWaitingBytes)
+	c.AuthorizeTimeout = cmp.Or(c.AuthorizeTimeout, 10*time.Second)
+	c.MaxWaitingBytes = cmp.Or(c.MaxWaitingBytes, driver.DefaultMaxWaitingBytes)
 	c.DrainRate = cmp.Or(c.DrainRate, 1000)
 	c.NoticeInterval = cmp.Or(c.NoticeInterval, 5*time.Second)
 	c.Limits = c.Limits.WithDefaults()
@@ -104,11 +106,29 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
+// Limits bounds what one room may hold. The zero value means the defaults, which its method
+// WithDefaults fills in. Its fields are:
+//
+//	protocol.Limits
+//	// MaxDocumentBytes is the approximate limit on a document's memory use. A patch that
+//	// exceeds it closes its sender with 1008. Default 256 MiB.
+//	MaxDocumentBytes int
+//	// MaxPresenceBytes is the same for the presence of one client. Default 4 MiB.
+//	MaxPresenceBytes int
+//	// MaxSessions limits the number of sessions in a room. Default 10,000.
+//	MaxSessions int
+//	// TombstoneTTL is how long a deleted component's tombstone is still sent to clients new
+//	// to the room. By default that is forever. Set it only if no page starts with components
+//	// of its own (initialState): such a page keeps showing those whose deletion it is not sent.
+//	TombstoneTTL time.Duration
+//	FirstRules   bool // set only by a cluster that is being upgraded
+type Limits = engine.Limits
+
 // Manager holds the live rooms of one process. It loads each room once, however many callers
 // request it, and evicts it when idle. It is safe for concurrent use.
 type Manager struct {
 	config  Config
-	inbound *Inbound
+	inbound *driver.Inbound
 	stats   stats
 	// builders, savers and flushers limit concurrent large diff builds, background saves, and saves
 	// that a caller waits for.
@@ -160,15 +180,15 @@ func NewManager(c Config) *Manager {
 		early:    func(atMost time.Duration) time.Duration { return rand.N(atMost + 1) },
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.inbound = NewInbound(m.ctx, m.inboundConfig(c))
+	m.inbound = driver.NewInbound(m.ctx, m.inboundConfig(c))
 	if c.Notices != nil {
 		m.tasks.Go(m.goOn)
 	}
 	return m
 }
 
-func (m *Manager) inboundConfig(c Config) InboundConfig {
-	return InboundConfig{FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout, Logger: c.Logger, Violations: &m.stats.violations}
+func (m *Manager) inboundConfig(c Config) driver.InboundConfig {
+	return driver.InboundConfig{FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout, Logger: c.Logger, Violations: &m.stats.violations}
 }
 
 // sharesInbound reports whether a room with its own config can use the manager's Inbound.
@@ -208,7 +228,7 @@ func (m *Manager) load(id string, l *loading) {
 	defer close(l.done)
 	config, snapshot, claim, err := m.read(id, true)
 	defer claim.Free() // the budget accounts for the room by then
-	var state *State
+	var state *engine.State
 	if err == nil {
 		state = config.restore(id, snapshot) // outside the lock: slow for a large document
 	}

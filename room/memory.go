@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -29,7 +30,7 @@ func (w *waits) end() {
 //
 // Sizing a diff and waiting for a builder each take one of the room's turns. However many of a
 // room's sessions ask, only a few are then ahead of another room.
-func (m *Manager) frame(room string, turns slots, d *Diff, done <-chan struct{}) (f protocol.Frame, claim *budget.Claim) {
+func (m *Manager) frame(room string, turns slots, d *engine.Diff, done <-chan struct{}) (f protocol.Frame, claim *budget.Claim) {
 	claim = m.config.Budget.Claim(budget.Sending).For(room)
 	size := 0
 	if turns.with(done, func() { size = d.Size() }) && claim.Grow(done, size) {

@@ -133,10 +133,7 @@ func (s *sizedStorage) Save(context.Context, string, *Snapshot) error { return n
 func (s *sizedStorage) Load(context.Context, string) (*Snapshot, error) {
 	s.begun.Add(1)
 	<-s.loads
-	doc := newDocument()
-	doc.timestamp = 1
-	doc.insert(`"`+strings.Repeat("x", int(s.size))+`"`, 1)
-	return doc.Snapshot(), nil
+	return ParseSnapshot([]byte(`{"timestamp":1,"state":{"` + strings.Repeat("x", int(s.size)) + `":{}}}`))
 }
 
 func (s *sizedStorage) ListRooms(_ context.Context, _, after string, _ int) (list []Stored, err error) {

@@ -1,6 +1,10 @@
 package room
 
-import "time"
+import (
+	"time"
+
+	"github.com/weftsync/weft/internal/engine"
+)
 
 // NoticeLog stores the notices of a [Manager]'s rooms and outlives the process. A notice is
 // appended before any client sees its event. Document changes are the exception: they are reported
@@ -22,26 +26,27 @@ type NoticeLog interface {
 
 // restore builds the state of a loaded room. Sessions that were open when the previous process
 // ended are reported as having left.
-func (c *Config) restore(id string, s *Snapshot) *State {
-	state := NewState(s, c.Limits)
+func (c *Config) restore(id string, s *Snapshot) *engine.State {
 	if c.Notices == nil {
-		return state
+		return engine.NewState(s, c.Limits)
 	}
 	mark, sessions := c.Notices.Begin(id)
-	state.Notify(mark)
+	var open []engine.SessionState
 	for _, x := range sessions {
-		state.enter(x.ID, x.Client, Grant{Permission: x.Permission, Metadata: x.Metadata})
+		open = append(open, engine.SessionState{ID: x.ID, Client: x.Client, Grant: Grant{Permission: x.Permission, Metadata: x.Metadata}})
 	}
+	state := engine.RestoreState(s, open, c.Limits)
+	state.Notify(mark)
 	now := Clock(time.Now())
 	for _, x := range sessions {
-		c.notice(id, state, Event{Kind: Leave, Session: x.ID, Cause: CauseNodeDied, Now: now})
+		c.notice(id, state, engine.Event{Kind: engine.Leave, Session: x.ID, Cause: CauseNodeDied, Now: now})
 	}
-	c.notice(id, state, Event{Kind: Asked, Request: &Request{Kind: AskNotice}, Now: now})
+	c.notice(id, state, engine.Event{Kind: engine.Asked, Request: &engine.Request{Kind: engine.AskNotice}, Now: now})
 	return state
 }
 
 // notice applies an event, discards its effects and stores its notices.
-func (c *Config) notice(id string, s *State, e Event) {
+func (c *Config) notice(id string, s *engine.State, e engine.Event) {
 	s.Apply(e)
 	if n := s.Notices(); len(n) > 0 {
 		c.Notices.Append(id, s.Noticed(), n)
@@ -74,7 +79,7 @@ func (r *Room) notifyChangesLocked() {
 		return
 	}
 	r.notifiedAt = time.Now()
-	_, _ = r.tryApply(&Event{Kind: Asked, Request: &Request{Kind: AskNotice}, Now: Clock(r.notifiedAt)}) // cannot fail
+	_, _ = r.tryApply(&engine.Event{Kind: engine.Asked, Request: &engine.Request{Kind: engine.AskNotice}, Now: Clock(r.notifiedAt)}) // cannot fail
 }
 
 // flushChangesLocked reports pending changes immediately because the room is closing.

@@ -104,7 +104,7 @@ func TestLongTokenClosesTheSessionAtOnce(t *testing.T) {
 		}
 		receive(s, token(strings.Repeat("x", MaxToken+1)))
 		synctest.Wait()
-		wantClosed(t, socket, closeLongToken)
+		wantClosed(t, socket, protocol.PolicyViolation("token is too long; send one of at most 16 KiB"))
 		if len(a.asked) != 1 {
 			t.Errorf("asked %d times", len(a.asked))
 		}

@@ -2,8 +2,8 @@ package room
 
 import (
 	"context"
-	"errors"
-	"fmt"
+
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // Restorer is a [Host] that can put a room back to an earlier document. A [Manager] and a cluster node
@@ -13,9 +13,6 @@ type Restorer interface {
 	// meanwhile. It may return the errors of [Host.Write], and [ErrUpgrading].
 	Restore(ctx context.Context, room string, r Restore) (Restored, error)
 }
-
-// ErrUpgrading means that nothing was done, because the request needs a newer release on all nodes.
-var ErrUpgrading = errors.New("the cluster has nodes of an earlier release, or had some a few seconds ago")
 
 // Restore says what to put a room back to.
 type Restore struct {
@@ -28,37 +25,9 @@ type Restore struct {
 	Key, Body string
 }
 
-// Restored is the outcome of a restore. It counts components.
-type Restored struct {
-	Timestamp int64 `json:"timestamp"` // of the document afterwards
-	Created   int   `json:"created"`
-	Changed   int   `json:"changed"`
-	Deleted   int   `json:"deleted"`
-}
-
-// NewRestore returns the request for a restore.
-func NewRestore(r Restore) (*Request, error) {
-	if r.Document == nil {
-		return nil, fmt.Errorf("%w: there is no document", ErrBadSnapshot)
-	}
-	q := &Request{Kind: AskRestore, Client: r.Client, If: r.If, DryRun: r.DryRun, Text: r.Document.wrapLive(`{"timestamp":0,"state":`, "}")}
-	if !r.DryRun {
-		q.setKey(r.Key, r.Body)
-	}
-	return q, nil
-}
-
-// Outcome returns the outcome of a restore, from the answer to its request.
-func (a *Answer) Outcome() (Restored, error) {
-	if a.Restored == nil {
-		return Restored{}, ErrUpgrading // an earlier release does nothing with a request that it does not know
-	}
-	return *a.Restored, nil
-}
-
 // Restore implements [Restorer].
 func (m *Manager) Restore(ctx context.Context, id string, r Restore) (Restored, error) {
-	q, err := NewRestore(r)
+	q, err := engine.NewRestore(engine.Restore(r))
 	if err != nil {
 		return Restored{}, err
 	}
@@ -69,22 +38,8 @@ func (m *Manager) Restore(ctx context.Context, id string, r Restore) (Restored, 
 	return a.Outcome()
 }
 
-// restore carries out an [AskRestore].
-func (s *State) restore(a *Answer, r *Request, limits *Limits, now int64) {
-	to, err := ParseSnapshot(r.Text)
-	if err != nil {
-		a.Refused, a.Detail = "bad snapshot", err.Error()
-		return
-	}
-	patches, n := CountedDifference(s.doc.Snapshot(), to)
-	if !r.DryRun {
-		record := s.doc.record
-		s.doc.supersede()
-		if !s.edit(a, r.Client, patches, limits, now) {
-			s.doc.record = record
-			return
-		}
-	}
-	n.Timestamp = s.doc.timestamp
-	a.Restored = &n
-}
+// Restored is the outcome of a restore. Its fields are:
+//
+//	Timestamp                 int64 // of the document afterwards
+//	Created, Changed, Deleted int   // numbers of components
+type Restored = engine.Restored

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -42,47 +44,47 @@ type Socket interface {
 // sent just before receiving the close if other clients were also editing.
 type ClosesGently interface{ CloseGently(c protocol.Close) }
 
-// Room is one live room: a [State], its sessions' sockets, and the logic that saves it. It is safe
+// Room is one live room: its state, its sessions' sockets, and the logic that saves it. It is safe
 // for concurrent use.
 type Room struct {
 	id      string
 	config  Config
 	manager *Manager
-	inbound *Inbound
+	inbound *driver.Inbound
 	turns   slots // see [Manager.frame]
 
 	mu          sync.Mutex
-	state       *State
+	state       *engine.State
 	subscribers map[string]*subscriber
 	order       []*subscriber // in join order
 	closed      bool
 	idle        *time.Timer // runs while there is no session
 
-	counts   Counts
+	counts   driver.Counts
 	counting *time.Timer // runs while a count is pending
 
 	document, presence int // bytes last reported to the budget
 
 	saver       saver
-	callbacks   Callbacks
-	answer      *Answer     // answer to the current request
-	noticeTimer *time.Timer // fires the next document change notice; nil if none is pending
-	notifiedAt  time.Time   // time of the last document change notice
-	applied     time.Time   // when the last event was applied, if Spans is set
+	callbacks   driver.Callbacks
+	answer      *engine.Answer // answer to the current request
+	noticeTimer *time.Timer    // fires the next document change notice; nil if none is pending
+	notifiedAt  time.Time      // time of the last document change notice
+	applied     time.Time      // when the last event was applied, if Spans is set
 }
 
 // subscriber is a session's connection state in a room.
 type subscriber struct {
 	id      string
 	socket  Socket
-	backlog Backlog[Effect]
+	backlog driver.Backlog[engine.Effect]
 	closed  bool // the socket is closed; messages are dropped until it leaves
 	waits   waits
 	growth  budget.Growth
-	intake  Intake
+	intake  driver.Intake
 }
 
-func newRoom(m *Manager, id string, config Config, state *State) *Room {
+func newRoom(m *Manager, id string, config Config, state *engine.State) *Room {
 	r := &Room{
 		id: id, config: config, manager: m,
 		inbound:     m.inbound,
@@ -91,9 +93,9 @@ func newRoom(m *Manager, id string, config Config, state *State) *Room {
 		subscribers: map[string]*subscriber{},
 	}
 	if m.config.PerRoom != nil && !m.sharesInbound(config) {
-		r.inbound = NewInbound(m.ctx, m.inboundConfig(config))
+		r.inbound = driver.NewInbound(m.ctx, m.inboundConfig(config))
 	}
-	r.weigh(state.doc.memory, 0)
+	r.weigh(state.Memory())
 	r.saver.init(r)
 	r.idle = m.after(config.IdleTimeout, r.idled)
 	return r
@@ -128,19 +130,19 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	if r.closed {
 		return nil, ErrClosed
 	}
-	if r.manager.hold.refusing.Load() && !isHidden(s.id) {
+	if r.manager.hold.refusing.Load() && !engine.IsHidden(s.id) {
 		return nil, ErrDrained
 	}
 	if r.state.Sessions() >= r.config.Limits.MaxSessions {
 		return nil, ErrFull
 	}
 	now := Clock(time.Now())
-	if why := r.state.bars(o.Client, now); why != nil {
-		return nil, Barred(*why)
+	if why := r.state.Bars(o.Client, now); why != nil {
+		return nil, engine.Barred(*why)
 	}
 	r.subscribers[s.id] = s
 	r.order = append(r.order, s)
-	r.applyLocked(&Event{Kind: Join, Session: s.id, Client: o.Client, Grant: o.Grant, Now: now})
+	r.applyLocked(&engine.Event{Kind: engine.Join, Session: s.id, Client: o.Client, Grant: o.Grant, Now: now})
 	r.manager.stats.sessions.Add(1)
 	if r.config.OnSessionJoined != nil {
 		joined := SessionAdded{Room: r.id, Session: s.id, Client: o.Client, Present: len(r.order)}
@@ -157,14 +159,14 @@ func (r *Room) unlock() {
 
 // applyLocked applies an event and carries out its effects. A panic in the engine ends only the
 // session that caused it.
-func (r *Room) applyLocked(e *Event) {
-	before, record := r.state.doc.timestamp, r.state.doc.record
+func (r *Room) applyLocked(e *engine.Event) {
+	before := r.state.Version()
 	effects, err := r.tryApply(e)
 	if r.config.Spans != nil {
 		r.applied = time.Now()
 	}
 	if err != nil {
-		if r.state.doc.timestamp != before {
+		if r.state.Version() != before {
 			r.saver.changed() // changes applied before the panic are visible to others
 		}
 		r.panickedLocked(e.Session, err)
@@ -177,12 +179,9 @@ func (r *Room) applyLocked(e *Event) {
 		}
 		r.carryOut(&effects[i])
 	}
-	if r.state.doc.record != record {
+	if after := r.state.Version(); after != before {
 		r.saver.changed()
-	}
-	if after := r.state.doc.timestamp; after != before {
-		r.saver.changed()
-		if r.config.OnDocumentPatch != nil {
+		if after.Timestamp != before.Timestamp && r.config.OnDocumentPatch != nil {
 			r.reportPatchLocked(e)
 		}
 	}
@@ -192,7 +191,7 @@ func (r *Room) applyLocked(e *Event) {
 	r.notifyChangesLocked()
 }
 
-func (r *Room) reportPatchLocked(e *Event) {
+func (r *Room) reportPatchLocked(e *engine.Event) {
 	patch := r.state.Changed(r.id, *e, r.answer)
 	r.callbacks.Add(func() { r.config.OnDocumentPatch(patch) })
 }
@@ -209,7 +208,7 @@ func (r *Room) panickedLocked(session string, err error) {
 	}
 }
 
-func (r *Room) tryApply(e *Event) (effects []Effect, err error) {
+func (r *Room) tryApply(e *engine.Event) (effects []engine.Effect, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			// Omit the panic value: it may quote the document.
@@ -219,8 +218,8 @@ func (r *Room) tryApply(e *Event) (effects []Effect, err error) {
 	if hook := r.manager.beforeApply; hook != nil {
 		hook(e.Message)
 	}
-	effects = r.state.handle(e)
-	r.weigh(r.state.doc.memory, r.state.presenceSize)
+	effects = r.state.Handle(e)
+	r.weigh(r.state.Memory())
 	r.logNotices() // before any client sees the event
 	return effects, nil
 }
@@ -248,7 +247,7 @@ func (r *Room) leaveLocked(s *subscriber, why Cause) {
 	s.backlog.End()
 	s.waits.end()
 	r.manager.stats.sessions.Add(-1)
-	if effects, err := r.tryApply(&Event{Kind: Leave, Session: s.id, Cause: why, Now: Clock(time.Now())}); err == nil {
+	if effects, err := r.tryApply(&engine.Event{Kind: engine.Leave, Session: s.id, Cause: why, Now: Clock(time.Now())}); err == nil {
 		for i := range effects {
 			r.carryOut(&effects[i])
 		}
@@ -266,7 +265,7 @@ func (r *Room) leaveLocked(s *subscriber, why Cause) {
 func (r *Room) Snapshot() *Snapshot {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.state.doc.Snapshot()
+	return r.state.Document().Snapshot()
 }
 
 // SessionCount is the number of sessions.
@@ -325,7 +324,7 @@ func (r *Room) regrant(id string, change func(*Grant)) error {
 		return fmt.Errorf("%w: %s", ErrNoSession, id)
 	}
 	change(&grant)
-	r.applyLocked(&Event{Kind: Regrant, Session: id, Grant: grant})
+	r.applyLocked(&engine.Event{Kind: engine.Regrant, Session: id, Grant: grant})
 	return nil
 }
 

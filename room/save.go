@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // Storage persists rooms. Its methods are safe for concurrent use; calls for the same room are
@@ -25,9 +27,8 @@ type Storage interface {
 type saver struct {
 	room *Room
 	// busy is held during a save; it guards saved.
-	busy   chan struct{}
-	saved  int64
-	record *Record // the last record saved
+	busy  chan struct{}
+	saved engine.Version
 
 	// guarded by room.mu
 	timer  *time.Timer
@@ -51,7 +52,7 @@ const (
 )
 
 func (s *saver) init(r *Room) {
-	s.room, s.saved, s.record = r, r.state.doc.timestamp, r.state.doc.record
+	s.room, s.saved = r, r.state.Version()
 	s.busy = make(chan struct{}, 1)
 }
 
@@ -67,7 +68,7 @@ func (s *saver) changed() {
 func (s *saver) interval() time.Duration {
 	c := &s.room.config
 	wait := max(c.SaveInterval-s.room.manager.early(c.SaveInterval/4), savingShare*s.took)
-	return max(wait, saveTime(s.room.state.doc.Size()))
+	return max(wait, saveTime(s.room.state.Document().Size()))
 }
 
 // noteChange records the time of the oldest unsaved change. The caller holds the room's lock.
@@ -107,10 +108,7 @@ func (s *saver) rearm() {
 }
 
 // hasLocked reports whether the storage is up to date. The caller holds the room's lock.
-func (s *saver) hasLocked() bool {
-	doc := s.room.state.doc
-	return doc.timestamp == s.saved && doc.record == s.record
-}
+func (s *saver) hasLocked() bool { return s.room.state.Version() == s.saved }
 
 // save saves the room if it has changed since the last save. slots limits concurrent saves.
 func (s *saver) save(ctx context.Context, slots *saveSlots) error {
@@ -119,7 +117,7 @@ func (s *saver) save(ctx context.Context, slots *saveSlots) error {
 		return nil
 	}
 	r.mu.Lock()
-	has, size := s.hasLocked(), r.state.doc.Size()
+	has, size := s.hasLocked(), r.state.Document().Size()
 	r.mu.Unlock()
 	if has {
 		return nil
@@ -140,7 +138,7 @@ func (s *saver) save(ctx context.Context, slots *saveSlots) error {
 		r.mu.Unlock()
 		return nil
 	}
-	snapshot := r.state.doc.Snapshot()
+	snapshot, version := r.state.Document().Snapshot(), r.state.Version()
 	s.saving = true
 	r.mu.Unlock()
 
@@ -148,7 +146,7 @@ func (s *saver) save(ctx context.Context, slots *saveSlots) error {
 	defer cancel()
 	start := time.Now()
 	err = s.write(ctx, snapshot)
-	s.finished(snapshot, time.Since(start), err)
+	s.finished(version, time.Since(start), err)
 	return err
 }
 
@@ -163,12 +161,12 @@ func (s *saver) write(ctx context.Context, snapshot *Snapshot) (err error) {
 
 // finished records the result of a save before logging it, so Stats already reflects what the log
 // says.
-func (s *saver) finished(snapshot *Snapshot, took time.Duration, err error) {
+func (s *saver) finished(version engine.Version, took time.Duration, err error) {
 	r, log := s.room, s.room.config.Logger
 	r.manager.config.Journal.Saved(r.id, took, err)
 	last := s.trouble.Load()
 	if err == nil {
-		s.succeeded(snapshot, took)
+		s.succeeded(version, took)
 		if last != nil {
 			log.Info("the room was saved after earlier failures", "room", r.id, "failures", last.Failures)
 		}
@@ -184,12 +182,12 @@ func (s *saver) finished(snapshot *Snapshot, took time.Duration, err error) {
 	}
 }
 
-func (s *saver) succeeded(snapshot *Snapshot, took time.Duration) {
+func (s *saver) succeeded(version engine.Version, took time.Duration) {
 	r := s.room
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.saving, s.took = false, took
-	s.saved, s.record = snapshot.timestamp, snapshot.record
+	s.saved = version
 	s.trouble.Store(nil)
 	s.oldest.Store(nil)
 	if next := s.next; !next.IsZero() {

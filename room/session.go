@@ -2,11 +2,11 @@ package room
 
 import (
 	"crypto/rand"
-	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/trace"
 )
@@ -32,15 +32,11 @@ func NewSessionID() string {
 // NewHiddenSessionID is like NewSessionID, but for a session that clients do not count, such as a
 // program observing the room. The flag is part of the id, so it applies wherever the id is used. A
 // hidden read-only session receives membership updates as messages of type "sessions".
-func NewHiddenSessionID() string { return hiddenMark + NewSessionID() }
-
-const hiddenMark = "."
-
-func isHidden(session string) bool { return strings.HasPrefix(session, hiddenMark) }
+func NewHiddenSessionID() string { return engine.HiddenMark + NewSessionID() }
 
 // SessionBegan returns the start time encoded in a session id, or the zero time if there is none.
 func SessionBegan(id string) time.Time {
-	ms, _, ok := strings.Cut(strings.TrimPrefix(id, hiddenMark), "-")
+	ms, _, ok := strings.Cut(strings.TrimPrefix(id, engine.HiddenMark), "-")
 	n, err := strconv.ParseInt(ms, 36, 64)
 	if !ok || err != nil {
 		return time.Time{}
@@ -87,10 +83,10 @@ func (s *localSession) Handle(m *protocol.Message, came time.Time) bool {
 	if r.closed {
 		return true
 	}
-	before, held := r.state.doc.timestamp, r.document+r.presence
-	r.applyLocked(&Event{Kind: Received, Session: s.subscriber.id, Message: m, Now: Clock(time.Now())})
+	before, held := r.state.Version().Timestamp, r.document+r.presence
+	r.applyLocked(&engine.Event{Kind: engine.Received, Session: s.subscriber.id, Message: m, Now: Clock(time.Now())})
 	if m.IsEdit() {
-		changed := r.state.doc.timestamp != before
+		changed := r.state.Version().Timestamp != before
 		r.config.Timings.patched(time.Since(came), changed && len(r.order) > 1)
 		if changed && r.config.Spans != nil {
 			r.recordLocked(s.subscriber.id, came)
@@ -107,7 +103,7 @@ func (s *localSession) Regrant(g Grant) bool {
 	if !s.hereLocked() {
 		return false
 	}
-	s.room.applyLocked(&Event{Kind: Regrant, Session: s.subscriber.id, Grant: g})
+	s.room.applyLocked(&engine.Event{Kind: engine.Regrant, Session: s.subscriber.id, Grant: g})
 	return s.hereLocked()
 }
 
@@ -147,12 +143,20 @@ type SessionRemoved struct {
 	Remaining int // sessions
 }
 
-// DocumentPatch is a change that has been applied to a document.
-type DocumentPatch struct {
-	Room      string
-	Session   string // empty for a backend write
-	Client    string
-	Timestamp int64
-	// Patches is the JSON list of patches, as received.
-	Patches json.RawMessage
-}
+// SessionInfo describes a session. Its fields are:
+//
+//	Room, ID, Client string
+//	Permission       Permission
+//	Metadata         json.RawMessage
+//	Node             string // the node that holds the socket; empty if there is only one
+//
+// Its method Hidden reports whether clients neither see nor count the session; see [NewHiddenSessionID].
+type SessionInfo = engine.SessionInfo
+
+// DocumentPatch is a change that has been applied to a document. Its fields are:
+//
+//	Room, Client string
+//	Session      string // empty for a backend write
+//	Timestamp    int64
+//	Patches      json.RawMessage // the list of patches, as received
+type DocumentPatch = engine.DocumentPatch

@@ -2,264 +2,69 @@ package room
 
 import (
 	"encoding/json"
-	"io"
-	"iter"
-	"strconv"
+	"time"
 
-	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/engine"
 )
 
-// Snapshot is a document at one point in time. It is immutable, shares memory with the document it
-// came from, and is safe for concurrent use.
-//
-// It uses the published server's JSON format:
+// Snapshot is a document at one point in time. It is immutable and safe for concurrent use. The zero
+// Snapshot is an empty document. It uses the published server's JSON format, tombstones included:
 //
 //	{"timestamp":n,"state":{key:data},"timestamps":{key:{field:n}}}
 //
-// Tombstones are included. Up to three more members follow: "forgotten":[[n,n],…] if there are
-// [Forgotten] ranges, "written":[[n,n],…] if there are many tombstones (see [Written]), and
-// "record":{…} if the room has a [Record]. The zero Snapshot is an empty document.
-type Snapshot struct {
-	timestamp int64
-	forgotten []Forgotten
-	epoch     uint64 // latest epoch that created anything in pages
-	pages     []*page
-	size      int
-	memory    int
+// The members "forgotten", "written" and "record" may follow. To read or store a document, use:
+//
+//	Timestamp() int64                       // the document's timestamp
+//	Len() int                               // the number of keys, tombstones included
+//	Size() int                              // the approximate length of the JSON, in bytes
+//	MarshalJSON() ([]byte, error)           // the JSON in a single buffer
+//	WriteTo(io.Writer) (int64, error)       // the JSON, without holding all of it in memory
+//	UnmarshalJSON([]byte) error             // see ParseSnapshot
+//	Pages(after int64) iter.Seq2[int, Page] // the pages changed after a timestamp; -1 yields all
+//	WithoutTombstones() *Snapshot           // for a room that no client has seen
+//	Deleted() bool                          // the room was deleted and not recreated
+//
+// [engine.Snapshot] describes the methods for backups and for storage by pages.
+type Snapshot = engine.Snapshot
 
-	written       []Written
-	writtenBefore int64
-	changed       int64
-	record        *Record
-	noticed       NoticeMark
-}
+// ErrBadSnapshot is wrapped by the errors of [ParseSnapshot].
+var ErrBadSnapshot = engine.ErrBadSnapshot
 
-// Timestamp is the document's timestamp.
-func (s *Snapshot) Timestamp() int64 { return s.timestamp }
+// ParseSnapshot parses a snapshot's JSON, in UTF-8 or UTF-16, with or without a byte order mark. It
+// does not retain data, and it ignores unknown members. If data has other bytes, the timestamp is
+// missing or a value has the wrong type, the error wraps [ErrBadSnapshot] and includes the line and
+// the byte offset.
+func ParseSnapshot(data []byte) (*Snapshot, error) { return engine.ParseSnapshot(data) }
 
-// Len is the number of keys, tombstones included.
-func (s *Snapshot) Len() int {
-	if len(s.pages) == 0 {
-		return 0
-	}
-	last := len(s.pages) - 1
-	return last*pageLen + len(s.pages[last].components)
-}
+// Difference returns a list of patches, for [Write], that turns the document from into the document
+// to. The patches are new edits, so connected clients follow them and reconnecting clients do not
+// undo them. Anything missing in to is deleted, except singletons and their fields, which a page
+// cannot lose. The list is [] if there is nothing to change.
+func Difference(from, to *Snapshot) json.RawMessage { return engine.Difference(from, to) }
 
-// Size returns the approximate length of the JSON, in bytes.
-func (s *Snapshot) Size() int { return s.size }
+// Page is a part of a snapshot: up to 16 keys that stay together for the life of the room, so that a
+// change can be saved without the rest.
+//
+//	AppendJSON(b []byte) []byte // appends {"state":{…},"timestamps":{…}}
+type Page = engine.Page
 
-// Document returns a new document initialized from the snapshot.
-func (s *Snapshot) Document() *Document {
-	d := newDocument()
-	d.timestamp, d.forgotten, d.epoch = s.timestamp, s.forgotten, s.epoch+1
-	d.size, d.memory = s.size, s.memory
-	d.written, d.writtenBefore = s.written, s.writtenBefore
-	d.changed, d.record, d.noticed = s.changed, s.record, s.noticed
-	d.pages = append(d.pages, s.pages...)
-	d.index = s.positions()
-	return d
-}
+// PageParser assembles a snapshot from its pages. The zero value is ready for the first page.
+//
+//	Parse(data []byte) error // parses the next page
+//	Snapshot(timestamp int64, forgotten ...Forgotten) (s *Snapshot, samePages bool)
+//
+// Unless samePages is true, all pages must be saved again.
+type PageParser = engine.PageParser
 
-// positions maps each key to its position.
-func (s *Snapshot) positions() map[string]uint32 {
-	at := make(map[string]uint32, s.Len())
-	for i, c := range s.components() {
-		at[c.key] = uint32(i)
-	}
-	return at
-}
+// Forgotten is a range of timestamps, strictly between its fields After and Before, that a room may
+// have issued and then lost, for example in a crash.
+type Forgotten = engine.Forgotten
 
-func (s *Snapshot) components() iter.Seq2[int, *component] {
-	return func(yield func(int, *component) bool) {
-		for i, p := range s.pages {
-			for j, c := range p.components {
-				if !yield(i*pageLen+j, c) {
-					return
-				}
-			}
-		}
-	}
-}
+// Written records that everything up to the timestamp Upto was written before the [Clock] time Before.
+type Written = engine.Written
 
-// WithoutTombstones returns the document without its deleted components, for a room that no client
-// has seen.
-func (s *Snapshot) WithoutTombstones() *Snapshot {
-	t := *s
-	t.pages, t.size, t.memory = nil, 0, 0
-	for _, c := range s.components() {
-		if c.kind == live {
-			t.add(c)
-		}
-	}
-	return &t
-}
+// Clock converts t to the form in which rooms store times: units of 10 µs since 1970.
+func Clock(t time.Time) int64 { return engine.Clock(t) }
 
-// add adds a component to a snapshot under construction.
-func (s *Snapshot) add(c *component) {
-	if s.Len()%pageLen == 0 {
-		s.pages = append(s.pages, &page{epoch: s.epoch})
-	}
-	p := s.pages[len(s.pages)-1]
-	p.components = append(p.components, c)
-	for fields := range c.all() {
-		for i := range fields {
-			p.latest = max(p.latest, fields[i].timestamp)
-		}
-	}
-	s.size += c.textSize()
-	s.memory += c.memory()
-}
-
-// Page is a part of a snapshot: up to 16 keys that stay together for the life
-// of the room, so that a change can be saved without the rest.
-type Page struct{ p *page }
-
-// AppendJSON appends the page as {"state":{…},"timestamps":{…}}.
-func (p Page) AppendJSON(b []byte) []byte {
-	size := 0
-	for _, c := range p.p.components {
-		size += c.textSize()
-	}
-	b = pieces.Grow(b, size+size/8+64) // headroom avoids a copy for the last few bytes
-	b = append(b, `{"state":{`...)
-	b, _ = appendStates(b, p.p.components, true)
-	b = append(b, `},"timestamps":{`...)
-	b, _ = appendAllTimestamps(b, p.p.components, true)
-	return append(b, '}', '}')
-}
-
-// Pages yields the number and the content of every page that changed after the
-// timestamp; -1 yields all.
-func (s *Snapshot) Pages(after int64) iter.Seq2[int, Page] {
-	return func(yield func(int, Page) bool) {
-		for i, p := range s.pages {
-			if p.latest > after && !yield(i, Page{p}) {
-				return
-			}
-		}
-	}
-}
-
-// WriteTo writes the JSON one component at a time, so the full text of a large document is never
-// held in memory.
-func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
-	out := &counter{w: w}
-	b := make([]byte, 0, 64<<10)
-	b = append(b, `{"timestamp":`...)
-	b = strconv.AppendInt(b, s.timestamp, 10)
-	b = append(b, `,"state":{`...)
-	b = s.writePages(out, b, appendStates)
-	b = append(b, `},"timestamps":{`...)
-	b = s.writePages(out, b, appendAllTimestamps)
-	b = s.appendWritten(s.appendForgotten(append(b, '}')))
-	if s.record != nil {
-		if record, _ := json.Marshal(s.record); len(record) > len("{}") { // strings and numbers cannot fail
-			b = append(append(b, `,"record":`...), record...)
-		}
-	}
-	out.write(append(b, '}'))
-	return out.n, out.err
-}
-
-type appendComponents func(b []byte, list []*component, first bool) ([]byte, bool)
-
-func (s *Snapshot) writePages(out *counter, b []byte, each appendComponents) []byte {
-	first := true
-	for _, p := range s.pages {
-		for i := range p.components { // a page with a few long strings can be as large as a whole document
-			b, first = each(b, p.components[i:i+1], first)
-			if len(b) >= 48<<10 {
-				out.write(b)
-				b = b[:0]
-			}
-		}
-	}
-	return b
-}
-
-func appendStates(b []byte, list []*component, first bool) ([]byte, bool) {
-	for _, c := range list {
-		if c.kind != absent {
-			b = append(append(comma(b, first), c.key...), ':')
-			b, first = c.appendState(b), false
-		}
-	}
-	return b, first
-}
-
-func appendAllTimestamps(b []byte, list []*component, first bool) ([]byte, bool) {
-	for _, c := range list {
-		if c.hasTimestamps() {
-			b = append(append(comma(b, first), c.key...), ':')
-			b, first = c.appendTimestamps(b), false
-		}
-	}
-	return b, first
-}
-
-// MarshalJSON returns the JSON in a single buffer.
-func (s *Snapshot) MarshalJSON() ([]byte, error) {
-	w := appender{b: make([]byte, 0, s.size+64)}
-	_, err := s.WriteTo(&w)
-	return w.b, err
-}
-
-// UnmarshalJSON parses data into s; see [ParseSnapshot].
-func (s *Snapshot) UnmarshalJSON(data []byte) error {
-	parsed, err := ParseSnapshot(data)
-	if err == nil {
-		*s = *parsed
-	}
-	return err
-}
-
-type appender struct{ b []byte }
-
-func (a *appender) Write(p []byte) (int, error) {
-	a.b = pieces.Append(a.b, p)
-	return len(p), nil
-}
-
-// counter writes until the first error.
-type counter struct {
-	w   io.Writer
-	n   int64
-	err error
-}
-
-func (c *counter) write(b []byte) {
-	if c.err == nil {
-		var n int
-		n, c.err = c.w.Write(b)
-		c.n += int64(n)
-	}
-}
-
-// pagesAfter yields the pages written to after since. It yields none if since is NaN.
-func pagesAfter(pages []*page, since float64) iter.Seq[*page] {
-	return func(yield func(*page) bool) {
-		for _, p := range pages {
-			if float64(p.latest) > since && !yield(p) {
-				return
-			}
-		}
-	}
-}
-
-// appendDiff appends an object with what a client has missed. It reports whether the object is
-// non-empty.
-func appendDiff(b []byte, pages []*page, m missed) (_ []byte, some bool) {
-	b = append(b, '{')
-	for p := range pagesAfter(pages, m.since) {
-		for _, c := range p.components {
-			if c.expired(m.expired) {
-				continue
-			}
-			var added bool
-			b, added = c.appendDiff(b, m.since, !some, c.kind == live && m.updated[c.key])
-			some = some || added
-		}
-	}
-	return append(b, '}'), some
-}
+// FromClock converts a [Clock] value to a time.
+func FromClock(c int64) time.Time { return engine.FromClock(c) }

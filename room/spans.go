@@ -10,7 +10,7 @@ import (
 // edit was read.
 func (r *Room) recordLocked(session string, came time.Time) {
 	now := time.Now()
-	s := span.Span{Trace: span.Of(r.id, r.state.doc.timestamp, uint64(came.UnixNano())), Room: r.id, Session: session}
+	s := span.Span{Trace: span.Of(r.id, r.state.Version().Timestamp, uint64(came.UnixNano())), Room: r.id, Session: session}
 	record := func(name span.Name, began, ended time.Time) {
 		s.Name, s.Began, s.Ended = name, began, ended
 		r.config.Spans.Record(s)

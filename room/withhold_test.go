@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 )
@@ -18,14 +17,6 @@ const (
 
 func patchWith(members ...string) string {
 	return `{"type":"patch","messageId":"m",` + strings.Join(members, ",") + `}`
-}
-
-func stateWith(permissions map[string]Permission) *State {
-	s := NewState(nil, Limits{})
-	for id, p := range permissions {
-		s.Apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: p}})
-	}
-	return s
 }
 
 // In each story, the deletion must come with the last message and no earlier.
@@ -64,66 +55,5 @@ func TestDeletionWaitsForRelease(t *testing.T) {
 				})
 			})
 		}
-	}
-}
-
-func TestOnlyDeletionsWait(t *testing.T) {
-	s := stateWith(map[string]Permission{"w": ReadWrite, "r": ReadOnly})
-	const block, text = `"documentPatches":[{"n/block":{"_exists":true,"x":1}}]`, `"documentPatches":[{"n/text":{"_exists":true,"x":2}}]`
-	says(t, s, "w", patchWith(block))
-	if got := says(t, s, "r", patchWith(drawn, selected)); !strings.Contains(got, block) {
-		t.Errorf("while it was held: %s", got)
-	}
-	says(t, s, "w", patchWith(text))
-	if got := says(t, s, "r", patchWith(released)); !strings.Contains(got, text) {
-		t.Errorf("what was created in the meantime: %s", got)
-	}
-}
-
-func TestWithheldDeletionsSurviveACheckpoint(t *testing.T) {
-	s := stateWith(map[string]Permission{"r": ReadOnly})
-	says(t, s, "r", patchWith(drawn, selected))
-	_, size := s.Memory()
-	s = RestoreState(s.doc.Snapshot(), s.Checkpoint(), Limits{})
-	if _, restored := s.Memory(); restored != size {
-		t.Errorf("the holds took %d bytes and now take %d", size, restored)
-	}
-	if got := says(t, s, "r", patchWith(`"documentPatches":[{"n/block":{"x":1}}]`)); strings.Contains(got, "n/block") {
-		t.Errorf("while it was held: %s", got)
-	}
-	if got := says(t, s, "r", patchWith(released)); !strings.Contains(got, erased) {
-		t.Errorf("after the release: %s", got)
-	}
-}
-
-func TestHoldsAreBounded(t *testing.T) {
-	s := NewState(nil, Limits{})
-	var keys []string
-	for i := range 200 {
-		keys = append(keys, fmt.Sprintf(`"%d/%s":{"_exists":true}`, i, strings.Repeat("k", 30<<10)))
-	}
-	many := patchWith(`"ephemeralPatches":[{` + strings.Join(keys, ",") + `,"n/` + strings.Repeat("k", 40<<10) + `":{"_exists":true}}]`)
-	ids := []string{"a", "b", "c", "d", "e", "modest"}
-	for _, id := range ids {
-		s.Apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: ReadOnly}})
-	}
-	for _, id := range ids[:5] {
-		says(t, s, id, many)
-		if got := says(t, s, id, patchWith(drawn)); strings.Contains(got, "n/block") {
-			t.Errorf("%s holds more than is recorded, and received %s", id, got)
-		}
-	}
-	says(t, s, "modest", patchWith(drawn, selected))
-	if got := says(t, s, "modest", patchWith(released)); !strings.Contains(got, erased) {
-		t.Errorf("beside the others, a modest session received %s", got)
-	}
-	if _, size := s.Memory(); size < maxHolds || size > maxRoomHolds+len(ids)*leastHolds {
-		t.Errorf("the holds take %d bytes", size)
-	}
-	for _, id := range ids {
-		s.Apply(Event{Kind: Leave, Session: id})
-	}
-	if _, size := s.Memory(); size != 0 {
-		t.Errorf("%d bytes are left", size)
 	}
 }

@@ -1,0 +1,108 @@
+package driver
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// PatchFilter vets a change before anyone else sees it. Its alias in package room states the contract.
+type PatchFilter func(ctx context.Context, s engine.SessionInfo, patches json.RawMessage) (json.RawMessage, error)
+
+// vet returns the message to apply in place of a patch or reconnect.
+//
+// The room ignores a reader's patches anyway. They are stripped here if they are too long to be
+// worth forwarding, or if there is a filter: the session might be a writer by the time they reach
+// the room, and they would be applied unfiltered.
+func (in *Inbound) vet(s InboundSession, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
+	_, remote := s.(RemoteSession)
+	filtered := in.config.FilterPatch != nil && len(m.Document.Patches) > 0
+	if (filtered || remote && len(text) >= longMessage) && in.isReader(s) {
+		m.Presence.Raw = engine.KeysOnly(&m.Presence)
+		text = engine.Rewrite(m, &protocol.List{Raw: []byte("[]")})
+		m, err := in.parse(parser, text)
+		return text, m, err
+	}
+	if filtered {
+		return in.filter(s, parser, text, m)
+	}
+	return text, m, nil
+}
+
+// isReader reports whether a session is known to be read-only. Stripping the edit of a session that
+// has just become a writer would lose it.
+func (in *Inbound) isReader(s InboundSession) bool {
+	info, err := s.Info()
+	if remote, ok := s.(RemoteSession); ok && err == nil && info.Permission != engine.ReadWrite {
+		if err = remote.SyncGrant(in.ctx); err == nil {
+			info, err = s.Info()
+		}
+	}
+	return err == nil && info.Permission != engine.ReadWrite
+}
+
+// filter runs a message through the filter and returns the message to apply.
+func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
+	info, err := s.Info()
+	if err != nil { // the session has left
+		return text, m, nil
+	}
+	patches, err := in.askFilter(info, m.Document.Raw)
+	if err == nil && bytes.Equal(patches, m.Document.Raw) {
+		return text, m, nil
+	}
+	instead := &protocol.List{Raw: []byte("[]")}
+	if err == nil && len(patches) > 0 {
+		var checked *protocol.Message
+		if checked, err = engine.ParsePatches(patches, in.config.Limits); err == nil {
+			instead = &checked.Document
+		}
+	}
+	if err != nil {
+		in.config.Logger.Info("a change was refused by the filter", "room", info.Room, "session", info.ID, "client", info.Client)
+	}
+	text = engine.Rewrite(m, instead)
+	m, err = in.parse(parser, text)
+	return text, m, err
+}
+
+// askFilter calls the filter and recovers if it panics.
+func (in *Inbound) askFilter(info engine.SessionInfo, patches []byte) (_ json.RawMessage, err error) {
+	ctx, cancel := context.WithTimeout(in.ctx, in.config.AuthorizeTimeout)
+	defer cancel()
+	defer func() {
+		if p := recover(); p != nil {
+			// Omit the panic value: it may quote the document.
+			in.config.Logger.Error("the filter panicked", "room", info.Room, "session", info.ID, "panic", fmt.Sprintf("%T", p))
+			err = fmt.Errorf("the filter panicked: %T", p)
+		}
+	}()
+	return in.config.FilterPatch(ctx, info, patches)
+}
+
+// recorrect returns the message to handle in place of m, for a session that is owed a correction.
+func (in *Inbound) recorrect(x *Intake, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
+	if owed := x.owed; owed.DueWith(m) {
+		x.owed = nil
+		if longer := owed.Ask(text, m); longer != nil {
+			m, err := in.parse(parser, longer)
+			return longer, m, err
+		}
+	}
+	return text, m, nil
+}
+
+// noteOwed keeps what the answer to a reconnect corrects.
+func (x *Intake) noteOwed(s InboundSession, m *protocol.Message) {
+	reader := false
+	if len(m.Document.Patches) > 0 {
+		info, err := s.Info()
+		reader = err == nil && info.Permission != engine.ReadWrite
+	}
+	x.owed = cmp.Or(engine.NewOwed(m, reader), x.owed)
+}

@@ -1,0 +1,67 @@
+package driver
+
+import (
+	"context"
+	"math"
+	"time"
+)
+
+const (
+	// paceStep is how often a paced drain closes sockets. Sockets due within one step close
+	// together.
+	paceStep = 10 * time.Millisecond
+	// paceCatchUp is the pause between steps when a drain is behind schedule.
+	paceCatchUp = 2 * time.Millisecond
+	// paceShare is the fraction of the remaining time within which all sockets should be closed.
+	// The rest allows for delays and for clients to leave cleanly.
+	paceShare = 0.8
+)
+
+// CloseAtPace calls closeNth with 0, 1 … n-1, at rate calls per second. If the context's deadline
+// requires it, the pace increases so that the last call comes after four fifths of the remaining
+// time. The calls are spread evenly, in steps of 10 ms, because clients reconnect after a fixed
+// delay: sockets that close together reconnect together.
+//
+// If rate is below 1, the deadline alone sets the pace; with no deadline either, everything is
+// closed at once. A drain that falls behind catches up at no more than five times its pace.
+//
+// It returns the number of calls made: n, or fewer along with the context's error.
+func CloseAtPace(ctx context.Context, rate, n int, closeNth func(i int)) (closed int, err error) {
+	deadline, limited := ctx.Deadline()
+	pace := max(0, float64(rate)) // calls per second; never decreases
+	due := 1.0                    // calls that are due but not yet made
+	if rate < 1 && !limited {
+		pace, due = math.MaxInt32, float64(n)
+	}
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for last := time.Now(); ; {
+		if err := ctx.Err(); err != nil && closed < n {
+			return closed, err
+		}
+		if limited {
+			left := max(time.Until(deadline), time.Millisecond).Seconds()
+			pace = max(pace, float64(n-closed)/(paceShare*left))
+		}
+		batch := math.Ceil(pace * paceStep.Seconds())
+		for end := min(closed+int(batch), n); due >= 1 && closed < end; due-- {
+			closeNth(closed)
+			closed++
+		}
+		if closed == n {
+			return n, nil
+		}
+		wait := max(paceStep, time.Duration((1-due)/pace*float64(time.Second)))
+		if due >= 1+batch/2 {
+			wait = paceCatchUp
+		}
+		timer.Reset(wait)
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+		now := time.Now()
+		due = min(due+now.Sub(last).Seconds()*pace, float64(n-closed))
+		last = now
+	}
+}

@@ -1,0 +1,108 @@
+package engine
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+// With a TTL, a new client does not receive old tombstones. A returning client does, no matter how
+// long it was away.
+func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
+	const ttl = 30 * 24 * time.Hour
+	at := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
+	later := func(d time.Duration) { at += inClock(d) }
+	limits := Limits{TombstoneTTL: ttl}
+	s := NewState(nil, limits)
+	for session, p := range map[string]Permission{"a": ReadWrite, "reader": ReadOnly} {
+		s.Apply(Event{Kind: Join, Session: session, Client: session, Grant: Grant{Permission: p}})
+	}
+	edit := func(patch string) { saysAt(t, s, "a", `{"type":"patch","documentPatches":[`+patch+`]}`, at) }
+	var create, remove []string
+	for i := range fewTombstones {
+		create = append(create, fmt.Sprintf(`"old%d":{"_exists":true,"x":1}`, i))
+		remove = append(remove, fmt.Sprintf(`"old%d":{"_exists":false}`, i))
+	}
+	edit(`{"stays":{"_exists":true},"young":{"_exists":true},` + strings.Join(create, ",") + `}`)
+	later(time.Hour)
+	edit(`{` + strings.Join(remove, ",") + `}`) // timestamp 2
+	check := func(when string, newcomer, returning int) {
+		t.Helper()
+		snapshot := parseSnapshot(t, snapshotText(t, s.doc.Snapshot()))
+		for name, s := range map[string]*State{"": s, ", from a file": RestoreState(snapshot, s.Checkpoint(), limits)} {
+			if name != "" && !reflect.DeepEqual(snapshot.Written(), s.doc.Snapshot().Written()) {
+				t.Errorf("%s%s it was written %v, want %v", when, name, s.doc.Snapshot().Written(), snapshot.Written())
+			}
+			for _, session := range []string{"a", "reader"} {
+				for since, want := range map[int]int{0: newcomer, 1: returning} {
+					if got := strings.Count(saysAt(t, s, session, reconnectAt(since), at), `"_exists":false`); got != want {
+						t.Errorf("%s%s %s, last connected at %d, received %d deletions, want %d", when, name, session, since, got, want)
+					}
+				}
+			}
+		}
+	}
+	check("at once", fewTombstones, fewTombstones)
+	for range 10 {
+		later(ttl / 11)
+		edit(`{"stays":{"x":1}}`)
+	}
+	check("a little before the time", fewTombstones, fewTombstones)
+	edit(`{"young":{"_exists":false}}`)
+	later(ttl / 5)
+	check("after the time", 1, fewTombstones+1)
+	later(100 * ttl)
+	check("much later", 0, fewTombstones+1)
+	if n := len(s.doc.written); n > agingSteps+2 {
+		t.Errorf("%d notes", n)
+	}
+	edit(`{"old1":{"_exists":true}}`)
+	if got := saysAt(t, s, "a", reconnectAt(0), at); !strings.Contains(got, `"old1":{"_exists":true}`) {
+		t.Errorf("the recreated component was not sent: %s", got)
+	}
+}
+
+// A page with an initial state joins at timestamp 0, and only tombstones tell it what is gone.
+func TestAllTombstonesAreSentByDefault(t *testing.T) {
+	at := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
+	s := NewState(nil, Limits{})
+	s.Apply(Event{Kind: Join, Session: "a", Client: "a", Grant: Grant{Permission: ReadWrite}})
+	saysAt(t, s, "a", `{"type":"patch","documentPatches":[{"template/block":{"_exists":false}}]}`, at)
+	const day = 24 * time.Hour
+	if got := saysAt(t, s, "a", reconnectAt(0), at+inClock(3650*day)); !strings.Contains(got, "template/block") {
+		t.Errorf("after ten years a new client received %s", got)
+	}
+	s = RestoreState(s.doc.Snapshot(), s.Checkpoint(), Limits{TombstoneTTL: 30 * day})
+	if got := saysAt(t, s, "a", reconnectAt(0), at+inClock(33*day)); strings.Contains(got, "template/block") {
+		t.Errorf("with a TTL that was set later, a new client received %s", got)
+	}
+}
+
+// When in doubt, a tombstone counts as young: the room has no write times, the clock is unknown or
+// goes backwards, or the TTL changes.
+func TestAgeIsNotGuessed(t *testing.T) {
+	const ttl = time.Hour
+	d := parseSnapshot(t, `{"timestamp":7,"state":{},"timestamps":{}}`).Document()
+	now := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
+	if d.old(0, ttl) != 0 || d.old(now, ttl) != 0 || d.old(now+inClock(ttl)-1, ttl) != 0 {
+		t.Error("a new timestamp counts as old")
+	}
+	if got := d.old(now+inClock(ttl), ttl); got != 7 {
+		t.Errorf("after the time, %d is old", got)
+	}
+	for i := range int64(1000) {
+		d.age(now+i*i, time.Millisecond)
+		d.count()
+	}
+	if d.age(now-inClock(ttl), ttl); len(d.written) > maxWritten {
+		t.Errorf("%d notes", len(d.written))
+	}
+	d.timestamp = now + inClock(100*ttl) // resumed from a clock that was ahead
+	if got := d.Snapshot().Written(); got != nil {
+		t.Errorf("%v", got)
+	}
+	d.age(now+inClock(50*ttl), ttl)
+	parseSnapshot(t, snapshotText(t, d.Snapshot()))
+}

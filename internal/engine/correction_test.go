@@ -1,0 +1,102 @@
+package engine
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// A read-only client whose small messages trigger large corrections gets reduced ones, and must
+// eventually reconnect. It never shows incorrect state for long.
+func TestCorrectionsAreNotAmplified(t *testing.T) {
+	long := strings.Repeat("x", 200_000)
+	whole := `{"k":{"_exists":true,"x":1,"long":"` + long + `"}`
+	for name, c := range map[string]struct{ edit, truth string }{
+		"another field": {`{"k":{"x":2}}`, `{"k":{"x":1}}`},
+		"a long field":  {`{"k":{"long":2}}`, `{"k":{"long":"` + long + `"}}`},
+		"all":           {`{"k":{"_exists":false}}`, whole},
+		"all by parts":  {`{"k":{"x":2}},{"k":{"_exists":false,"x":2}},{"k":{"long":2}}`, whole},
+		"by parts":      {`{"k":{"x":2}},{"k":{"new":2,"x":2}},{"gone":{"x":1}}`, `{"k":{"x":1},"gone":{"_exists":false}}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := NewState(nil, Limits{})
+			s.Apply(Event{Kind: Join, Session: "w", Client: "w", Grant: Grant{Permission: ReadWrite}})
+			says(t, s, "w", `{"type":"patch","documentPatches":[{"k":{"_exists":true,"x":1,"long":"`+long+`"}}]}`)
+			question := fmt.Sprintf(`{"type":"patch","documentPatches":[%s]}`, c.edit)
+			comes, sent, received := 0, 0, 0
+			for range 200 {
+				if _, _, in := s.Session("r"); !in {
+					s.Apply(Event{Kind: Join, Session: "r", Client: "r", Grant: Grant{Permission: ReadOnly}})
+					comes++
+				}
+				answer := says(t, s, "r", question)
+				sent, received = sent+len(question), received+len(answer)
+				switch {
+				case strings.HasPrefix(answer, "close 1013"):
+					s.Apply(Event{Kind: Leave, Session: "r"})
+				case !strings.Contains(answer, `"ack"`):
+					t.Fatalf("received %.300s", answer)
+				case !strings.Contains(answer, c.truth) && !strings.Contains(answer, whole):
+					t.Fatalf("received %.300s", answer)
+				}
+			}
+			if most := plainAnswer*sent + comes*(mostAnswers+2*len(long)); received > most {
+				t.Errorf("received %d bytes for %d in %d sessions", received, sent, comes)
+			}
+		})
+	}
+}
+
+// The cost of each requested field depends on its name, not on the length of its key.
+func TestCorrectionForManyFieldsOfLongKey(t *testing.T) {
+	d := newDocument()
+	var fields []string
+	for i := range 3000 {
+		fields = append(fields, fmt.Sprintf(`"f%d":1`, i))
+	}
+	patch := `[{"` + strings.Repeat("k", 200<<10) + `":{` + strings.Join(fields, ",") + `}}]`
+	edit(t, d, strings.Replace(patch, `:{`, `:{"_exists":true,`, 1))
+	asked := parsed(t, `{"type":"patch","documentPatches":`+patch+`}`)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	named := d.named(&asked.Document, false)
+	runtime.ReadMemStats(&after)
+	if len(named) != 1 || len(named[0].fields) != 3000 {
+		t.Fatalf("%d components were sent", len(named))
+	}
+	if took := after.TotalAlloc - before.TotalAlloc; took > 16*uint64(len(patch)) {
+		t.Errorf("a request of %d bytes uses %d", len(patch), took)
+	}
+}
+
+func TestIgnoredPresenceIsCorrected(t *testing.T) {
+	const actual = `"ephemeralPatches":[{"n/held":{"_exists":true,"by":"a"}}]`
+	for _, p := range []Permission{ReadWrite, ReadOnly} {
+		s := stateWith(map[string]Permission{"a": ReadWrite, "b": p})
+		says(t, s, "a", patchWith(actual))
+		for _, write := range []string{selected, released, `"ephemeralPatches":[{"n/held":{"by":"b"}},{"n/held":{"by":"c"}}]`} {
+			want := `{"type":"ack","messageId":"m","timestamp":0}` + "\n" + `{"type":"patch","clientId":"",` + actual + `}`
+			if got := says(t, s, "b", patchWith(write)); got != want {
+				t.Errorf("%s sent %s and received\n%s", p, write, got)
+			}
+		}
+		says(t, s, "a", patchWith(released))
+		if got := says(t, s, "b", patchWith(selected)); strings.Contains(got, "n/held") {
+			t.Errorf("%s took a free key and received %s", p, got)
+		}
+	}
+}
+
+func TestPresenceCorrectionsAreNotAmplified(t *testing.T) {
+	s := stateWith(map[string]Permission{"a": ReadWrite, "b": ReadWrite})
+	says(t, s, "a", patchWith(`"ephemeralPatches":[{"n/held":{"_exists":true,"by":"`+strings.Repeat("a", 500_000)+`"}}]`))
+	for received := 0; received < 2*mostAnswers; {
+		got := says(t, s, "b", patchWith(released))
+		if strings.Contains(got, "close 1013") {
+			return
+		}
+		received += max(len(got), 100_000)
+	}
+	t.Error("the session was never closed")
+}

@@ -1,0 +1,204 @@
+package engine
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// now is a Clock value far beyond any timestamp a test room reaches.
+const now = 1_000_000
+
+// forgetful returns a room at timestamp 3 that has lost 4 and 5.
+func forgetful(t testing.TB) *State {
+	s := NewState(parseSnapshot(t, `{"timestamp":3,"state":{"k/C":{"_exists":true,"x":1,"y":3}},"timestamps":{"k/C":{"_exists":1,"x":1,"y":3}}}`), Limits{})
+	for _, id := range []string{"a", "b", "c", "d", "e"} {
+		s.Apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: ReadWrite}})
+	}
+	s.Apply(Event{Kind: Join, Session: "reader", Client: "reader", Grant: Grant{Permission: ReadOnly}})
+	return s
+}
+
+func parseSnapshot(t testing.TB, text string) *Snapshot {
+	t.Helper()
+	s, err := ParseSnapshot([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// says sends a message and returns what the session receives.
+func says(t *testing.T, s *State, session, text string) string {
+	t.Helper()
+	return saysAt(t, s, session, text, now)
+}
+
+func saysAt(t *testing.T, s *State, session, text string, at int64) string {
+	t.Helper()
+	var received []string
+	for _, e := range effectsOf(s.Apply(Event{Kind: Received, Session: session, Message: parsed(t, text), Now: at})) {
+		if own, ok := strings.CutPrefix(e, session+"||"); ok {
+			received = append(received, own)
+		}
+	}
+	return strings.Join(received, "\n")
+}
+
+func reconnectAt(last any) string {
+	return fmt.Sprintf(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":%v}`, last)
+}
+
+// A room that is behind a client never reissues a timestamp. A client that later reconnects with a
+// forgotten timestamp is asked for the lost changes and receives everything written since.
+func TestForgottenTimestampsAreNotReused(t *testing.T) {
+	s := forgetful(t)
+	check := func(s *State, session, text, want string) {
+		t.Helper()
+		if got := says(t, s, session, text); got != want {
+			t.Errorf("%s sent %s and got\n%s\nwant\n%s", session, text, got, want)
+		}
+	}
+	check(s, "c", reconnectAt(3), `{"type":"synced","timestamp":3}`)
+	check(s, "a", reconnectAt(5), `{"type":"resync","since":3}`+"\n"+`{"type":"synced","timestamp":3}`)
+	check(s, "a", reconnectAt(1_500_000), `{"type":"resync","since":3}`+"\n"+`{"type":"synced","timestamp":3}`)
+	check(s, "b", reconnectAt(4), `{"type":"resync","since":3}`+"\n"+`{"type":"synced","timestamp":3}`)
+	check(s, "c", reconnectAt(3), `{"type":"synced","timestamp":3}`)
+	check(s, "a", `{"type":"patch","messageId":"healed","documentPatches":[{"k/C":{"x":5}}]}`, `{"type":"ack","messageId":"healed","timestamp":1000000}`)
+	check(s, "a", `{"type":"patch","messageId":"new","documentPatches":[{"k/C":{"y":6}}]}`, `{"type":"ack","messageId":"new","timestamp":1000001}`)
+	for name, s := range map[string]*State{
+		"later":            s,
+		"after it is kept": RestoreState(parseSnapshot(t, snapshotText(t, s.doc.Snapshot())), s.Checkpoint(), Limits{}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			all := `{"type":"patch","clientId":"","documentPatches":[{"k/C":{"x":5,"y":6}}],"timestamp":1000001}`
+			synced := "\n" + `{"type":"synced","timestamp":1000001}`
+			check(s, "b", reconnectAt(5), `{"type":"resync","since":3}`+"\n"+all+synced)
+			check(s, "d", reconnectAt(4), `{"type":"resync","since":3}`+"\n"+all+synced)
+			whole := `{"type":"patch","clientId":"","documentPatches":[{"k/C":{"_exists":true,"x":5,"y":6}}],"timestamp":1000001}`
+			check(s, "reader", reconnectAt(5), `{"type":"resync","since":3}`+"\n"+whole+synced)
+			check(s, "c", reconnectAt(3), all+synced)
+			check(s, "e", reconnectAt(1000000), `{"type":"patch","clientId":"","documentPatches":[{"k/C":{"y":6}}],"timestamp":1000001}`+synced)
+			check(s, "e", reconnectAt(1000001), synced[1:])
+		})
+	}
+}
+
+// The patches of the client that reveals the loss are ordered after the forgotten range.
+func TestReconnectPatchesAfterDataLoss(t *testing.T) {
+	s := forgetful(t)
+	got := says(t, s, "a", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":5,"documentPatches":[{"k/C":{"x":7}}]}`)
+	want := `{"type":"resync","since":3}` + "\n" +
+		`{"type":"patch","clientId":"","documentPatches":[{"k/C":{"x":7}}],"timestamp":1000000}` + "\n" + `{"type":"synced","timestamp":1000000}`
+	if got != want {
+		t.Errorf("\n got %s\nwant %s", got, want)
+	}
+}
+
+// A timestamp that no room could have issued does not advance the counter and gets the usual
+// response.
+func TestTimestampsNeverIssued(t *testing.T) {
+	for _, c := range []struct {
+		last any
+		now  int64
+	}{{3.5, now}, {now, now}, {"1e300", now}, {"9007199254740993", now}, {5, 0}, {5, 5}, {5, 4}, {5, maxTimestamp}} {
+		s := forgetful(t)
+		got := saysAt(t, s, "a", reconnectAt(c.last), c.now)
+		if want := `{"type":"resync","since":3}` + "\n" + `{"type":"synced","timestamp":3}`; got != want {
+			t.Errorf("%v at %d gets\n%s\nwant\n%s", c.last, c.now, got, want)
+		}
+		if len(s.doc.forgotten) != 0 {
+			t.Errorf("%v at %d: %v", c.last, c.now, s.doc.forgotten)
+		}
+	}
+}
+
+// A client that repeatedly claims the room has lost changes cannot push out a real forgotten range:
+// the two ranges with the smallest gap are merged instead.
+func TestForgottenRangesAreBounded(t *testing.T) {
+	s := forgetful(t)
+	says(t, s, "a", reconnectAt(5))
+	edit := func(times int) {
+		for range times {
+			says(t, s, "a", `{"type":"patch","documentPatches":[{}]}`)
+		}
+	}
+	edit(3)
+	crash := Forgotten{3, now}
+	for i := range int64(3 * maxForgotten) {
+		s.doc.forget(now*(i+2) - 5)
+		s.doc.forget(now * (i + 2)) // no change in between, so the same range
+		s.doc.forget(7)
+		if next := s.doc.next(); next != now*(i+2) {
+			t.Fatalf("after %d ranges the next timestamp is %d", i, next)
+		}
+		edit(1)
+	}
+	list := s.doc.forgotten
+	if last := list[len(list)-1].Before; len(list) != maxForgotten || list[0] != crash || list[1] != (Forgotten{now + 2, 2 * now}) || last != (3*maxForgotten+1)*now {
+		t.Errorf("%d: %v", len(list), list)
+	}
+	for n := range len(list) - 1 {
+		if list[n].Before > list[n+1].After {
+			t.Errorf("%v comes before %v", list[n], list[n+1])
+		}
+	}
+	older := s.doc.Snapshot()
+	text := snapshotText(t, older)
+	s.doc.forget(5 * maxForgotten * now)
+	s.doc.forget(6 * maxForgotten * now)
+	if snapshotText(t, older) != text {
+		t.Error("a snapshot has changed")
+	}
+}
+
+// Reading changes nothing. A read-only client or a backend that reports a timestamp the room has
+// not issued gets the whole document, and the next change's timestamp is unaffected.
+func TestReadersCannotForceTimestampJump(t *testing.T) {
+	s := forgetful(t)
+	backend := HiddenMark + "session"
+	s.Apply(Event{Kind: Join, Session: backend, Client: "backend", Grant: Grant{Permission: ReadOnly}})
+	before := snapshotText(t, s.doc.Snapshot())
+	whole := `{"type":"patch","clientId":"","documentPatches":[{"k/C":{"_exists":true,"x":1,"y":3}}],"timestamp":3}` + "\n" + `{"type":"synced","timestamp":3}`
+	asked := `{"type":"resync","since":3}` + "\n"
+	for _, c := range []struct {
+		session string
+		last    int
+		want    string
+	}{{"reader", 5, asked + whole}, {"reader", 4, asked + whole}, {backend, 5, asked + whole}, {"reader", 5000, asked + whole}, {"reader", 3, `{"type":"synced","timestamp":3}`}} {
+		if got := says(t, s, c.session, reconnectAt(c.last)); got != c.want {
+			t.Errorf("%s, who has %d, gets\n%s\nwant\n%s", c.session, c.last, got, c.want)
+		}
+	}
+	if after := snapshotText(t, s.doc.Snapshot()); after != before {
+		t.Errorf("the room was %s and is %s", before, after)
+	}
+	if got, want := says(t, s, "a", `{"type":"patch","messageId":"m","documentPatches":[{"k/C":{"y":6}}]}`), `{"type":"ack","messageId":"m","timestamp":4}`; got != want {
+		t.Errorf("the next edit is answered by %s", got)
+	}
+}
+
+// The published server reads a snapshot with forgotten ranges like any other, using its three
+// standard members.
+func TestForgottenRangesInSnapshot(t *testing.T) {
+	s := forgetful(t)
+	before := snapshotText(t, s.doc.Snapshot())
+	says(t, s, "a", reconnectAt(5))
+	want := before[:len(before)-1] + `,"forgotten":[[3,1000000]]}`
+	text := snapshotText(t, s.doc.Snapshot())
+	if text != want {
+		t.Errorf("\n got %s\nwant %s", text, want)
+	}
+	if again := snapshotText(t, parseSnapshot(t, text)); again != text {
+		t.Errorf("it is read as %s", again)
+	}
+	if !json.Valid([]byte(text)) {
+		t.Error("invalid JSON")
+	}
+	for _, bad := range []string{`7`, `[7]`, `[[1]]`, `[[1,2,3]]`, `[[2,2]]`, `[["a",2]]`, `[[1,2]`} {
+		if _, err := ParseSnapshot([]byte(`{"timestamp":3,"forgotten":` + bad + `}`)); err == nil {
+			t.Errorf("%s was accepted", bad)
+		}
+	}
+}

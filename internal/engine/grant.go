@@ -1,0 +1,35 @@
+package engine
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// Permission says what a session may do to its room.
+type Permission string
+
+const (
+	// ReadOnly sessions see everything. Their changes are acknowledged but not applied, and they
+	// are sent the actual state of what they tried to change.
+	ReadOnly Permission = "readonly"
+	// ReadWrite sessions may change the document and announce presence.
+	ReadWrite Permission = "readwrite"
+)
+
+// Valid reports whether p is one of the two permissions.
+func (p Permission) Valid() bool { return p == ReadOnly || p == ReadWrite }
+
+// Grant is what an authorizer lets a session do, and for how long.
+type Grant struct {
+	Permission Permission
+	// Metadata is whatever the application wants to know about the session,
+	// as JSON: a user id, a display name. Nil means none; on a refresh it
+	// means that the session keeps what it has.
+	Metadata json.RawMessage
+	// Expires is when the grant ends; zero means never. The socket handler closes the socket some
+	// time after that, unless the client has sent a newer token.
+	Expires time.Time
+	// Subject and TokenID identify the token's holder and the token, for revocation. They are empty
+	// if unknown, and stay on the node that holds the socket.
+	Subject, TokenID string
+}

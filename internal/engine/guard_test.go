@@ -1,0 +1,59 @@
+package engine
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+)
+
+// An earlier release does nothing with a guarded request, and forgets its keys with the room.
+func TestGuardsUnderTheFirstRules(t *testing.T) {
+	s := tell(t, `{"a":{"_exists":true}}`)
+	s.limits.FirstRules = true
+	refused := func(r *Request) {
+		t.Helper()
+		before := snapshotText(t, s.state.doc.Snapshot())
+		a := s.apply(Event{Kind: Asked, Request: r})
+		if _, err := GuardedOutcome(a, a.Err()); !errors.Is(err, ErrUpgrading) || snapshotText(t, s.state.doc.Snapshot()) != before {
+			t.Errorf("%s: %v", r.Kind, err)
+		}
+	}
+	refused(NewGuardedDelete(time.Hour, Guard{Key: "d"}))
+	s.ask(&Request{Kind: AskWrite, Key: "w", Text: []byte("[]")})
+	s.ask(NewDelete(time.Hour))
+	if keys := s.state.doc.noted().Writes; keys != nil {
+		t.Errorf("the deleted room has the keys %v", keys)
+	}
+	refused(&Request{Kind: AskGuardedCreate, Key: "c"})
+}
+
+func TestKeysOutliveCheckpointsAndDeletions(t *testing.T) {
+	s := tell(t, `{"a":{"_exists":true}}`)
+	s.handsOver = true
+	remove, create := NewGuardedDelete(time.Hour, Guard{Key: "d"}), &Request{Kind: AskGuardedCreate, Key: "c"}
+	s.ask(remove)
+	first := s.ask(create).Info
+	s.write(`{"b":{"_exists":true}}`)
+	s.ask(remove)
+	if again := s.ask(create).Info; again.Timestamp != first.Timestamp || again.Keys != 0 || !again.LastChange.Equal(*first.LastChange) {
+		t.Errorf("%+v, want %+v", again, first)
+	}
+	s.has(`{"b":{}}`)
+}
+
+func TestOnlyARealDeletionIsNoticed(t *testing.T) {
+	s := tell(t, `{"a":{"_exists":true}}`)
+	s.state.Notify(NoticeMark{})
+	deletes := func(g Guard, want bool) {
+		t.Helper()
+		s.apply(Event{Kind: Asked, Request: NewGuardedDelete(0, g)})
+		if got := slices.ContainsFunc(s.state.Notices(), func(n Notice) bool { return n.Kind == RoomDeleted }); got != want {
+			t.Errorf("%+v: noticed is %v", g, got)
+		}
+	}
+	deletes(Guard{If: new(int64)}, false)
+	deletes(Guard{Key: "k"}, true)
+	s.ask(&Request{Kind: AskCreate})
+	deletes(Guard{Key: "k"}, false)
+}

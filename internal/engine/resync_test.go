@@ -1,0 +1,165 @@
+package engine
+
+import (
+	"fmt"
+	"testing"
+)
+
+// crashed returns a room that has lost everything after its first change.
+func crashed(t *testing.T, patch string) *story {
+	s := tell(t, patch)
+	s.handsOver = true
+	s.crash()
+	return s
+}
+
+func TestAnswerNeverOverridesLaterWork(t *testing.T) {
+	s := crashed(t, `{"plan":{"_exists":true,"x":0,"text":"draft"},"old":{"_exists":true},"kept":{"_exists":true,"n":0}}`)
+	s.returns("ada", 1, ``)
+	s.edits("ada", `{"plan":{"text":"final"},"old":{"_exists":false},"kept":{"n":1}}`)
+	s.returns("bob", 5, ``)
+	s.hears("bob", `"resync","since":1`)
+	s.answers("bob", `{"plan":{"_exists":true,"x":1,"text":"draft"},"old":{"_exists":true},"kept":{"_exists":false},"lost":{"_exists":true,"n":2}}`)
+	s.has(`{"plan":{"x":1,"text":"final"},"kept":{"n":1},"lost":{"n":2}}`)
+	s.hears("", `[{"plan":{"x":1},"lost":{"_exists":true,"n":2}}]`)
+	s.hears("bob", `[{"plan":{"x":1,"text":"final"},"old":{"_exists":false},"kept":{"_exists":true,"n":1}}]`)
+}
+
+func TestWhoSawMoreWinsInAnyOrder(t *testing.T) {
+	saw := map[int64]string{
+		2:   `{"a":{"x":1,"y":1},"b":{"_exists":false},"c":{"_exists":true,"n":1}}`,
+		3:   `{"a":{"x":2,"y":1},"b":{"_exists":false},"c":{"_exists":true,"n":2}}`,
+		1e9: `{"a":{"x":0,"y":3},"b":{"_exists":true,"n":0},"c":{"_exists":false}}`, // x and b are as they were
+	}
+	for _, order := range [][]int64{{2, 3, 1e9}, {2, 1e9, 3}, {3, 2, 1e9}, {3, 1e9, 2}, {1e9, 2, 3}, {1e9, 3, 2}} {
+		t.Run(fmt.Sprint(order), func(t *testing.T) {
+			s := crashed(t, `{"a":{"_exists":true,"x":0,"y":0},"b":{"_exists":true,"n":0}}`)
+			for _, last := range order {
+				s.returns(fmt.Sprint("page", last), last, ``)
+				s.answers(fmt.Sprint("page", last), saw[last])
+			}
+			s.has(`{"a":{"x":0,"y":3},"b":{"n":0}}`)
+		})
+	}
+}
+
+// The second page has seen a later timestamp, but not what the first crash lost.
+func TestAnswersFromTwoCrashesBothCount(t *testing.T) {
+	s := crashed(t, `{"a":{"_exists":true,"x":0,"y":0}}`)
+	second := s.now + 1
+	s.crash()
+	s.returns("bob", second, ``)
+	s.answers("bob", `{"a":{"y":2}}`)
+	s.returns("ada", 2, ``)
+	s.answers("ada", `{"a":{"x":1}}`)
+	s.has(`{"a":{"x":1,"y":2}}`)
+}
+
+func TestOfflineEditsOfLostWorkAreRealEdits(t *testing.T) {
+	s := crashed(t, `{"pen":{"_exists":true,"points":[1]}}`)
+	s.returns("ada", 3, `{"pen":{"points":{"__buf":1,"len":3,"runs":[[2,[3]]]}},"lost":{"x":7}}`)
+	s.answers("ada", `{"pen":{"points":[1,2,3]},"lost":{"_exists":true,"x":7,"y":0}}`)
+	s.returns("bob", 4, ``)
+	s.answers("bob", `{"pen":{"points":[1,2]},"lost":{"_exists":true,"x":0,"y":5}}`)
+	s.has(`{"pen":{"points":[1,2,3]},"lost":{"x":7,"y":5}}`)
+}
+
+func TestAnswerBringsNothingBackAfterRestoreOrDeletion(t *testing.T) {
+	for name, replace := range map[string]func(*story){
+		"restore": func(s *story) { s.restore(`{"a":{"x":0}}`) },
+		"delete": func(s *story) {
+			s.ask(NewDelete(0))
+			s.ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":0,"state":{"a":{"x":0}}}`)})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := crashed(t, `{"a":{"_exists":true,"x":0}}`)
+			replace(s)
+			s.returns("ada", 3, ``)
+			s.answers("ada", `{"a":{"x":1},"lost":{"_exists":true}}`)
+			s.has(`{"a":{"x":0}}`)
+			s.hears("ada", `"lost":{"_exists":false}`)
+			s.hears("ada", `"x":0`)
+		})
+	}
+}
+
+func TestAnswerKeepsWhatPagesCannotHold(t *testing.T) {
+	s := crashed(t, `{"link":{"_exists":true,"id":1285704473650888701},"box":{"_exists":true,"_version":null,"w":5}}`)
+	s.returns("ada", 3, ``)
+	s.answers("ada", `{"link":{"_exists":true,"id":1285704473650888700},"box":{"_exists":true,"_version":"renamed"}}`)
+	s.nobodyHears("documentPatches")
+}
+
+func TestImportedRoomIsFilledAndSkipsAhead(t *testing.T) {
+	s := &story{T: t, state: NewState(nil, Limits{}), now: 1e14, limits: Limits{}.WithDefaults()}
+	s.ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":4,"state":{"a":{"x":0}}}`)})
+	s.write(`{"new":{"_exists":true}}`)
+	s.returns("ada", 5, ``)
+	s.hears("ada", `"resync","since":4`)
+	s.hears("ada", `"new"`)
+}
+
+func TestFirstRulesTakeAnAnswerForAnEdit(t *testing.T) {
+	s := crashed(t, `{"a":{"_exists":true,"x":0}}`)
+	s.limits.FirstRules = true
+	s.write(`{"a":{"x":2}}`)
+	s.returns("ada", 3, ``)
+	s.answers("ada", `{"a":{"x":1}}`)
+	s.has(`{"a":{"x":1}}`)
+	if _, err := s.ask(&Request{Kind: AskRestore, Text: []byte(`{"timestamp":0,"state":{}}`)}).Outcome(); err != ErrUpgrading { //nolint:errorlint // it is not wrapped
+		t.Error(err)
+	}
+	s.has(`{"a":{"x":1}}`)
+}
+
+func TestPageThatBringsAComponentBackGetsIt(t *testing.T) {
+	s := crashed(t, `{"a":{"_exists":true}}`)
+	s.returns("bob", 2, ``)
+	s.answers("bob", `{"a":{"_exists":false}}`)
+	s.returns("ada", 3, ``)
+	s.hears("ada", `"a":{"_exists":false}`)
+	s.answers("ada", `{"a":{"_exists":true,"x":1}}`)
+	s.hears("ada", `"a":{"_exists":true,"x":1}`)
+}
+
+func TestAnswerCompletesASingletonThatWasEditedOffline(t *testing.T) {
+	s := crashed(t, `{"a":{"_exists":true}}`)
+	s.returns("ada", 2, `{"SINGLETON/s":{"x":1}}`)
+	s.answers("ada", `{"SINGLETON/s":{"_exists":true,"x":1,"y":2}}`)
+	s.hears("", `{"SINGLETON/s":{"_exists":true,"y":2,"x":1}}`)
+}
+
+func TestFilledValueKeepsItsVersion(t *testing.T) {
+	s := crashed(t, `{"box":{"_exists":true,"_version":null,"width":17,"text":""}}`)
+	s.returns("ada", 2, ``)
+	s.answers("ada", `{"box":{"_version":"mm","width":170}}`)
+	s.has(`{"box":{"_version":"mm","width":170,"text":""}}`)
+}
+
+func TestSingletonIsFilledEvenAfterARestore(t *testing.T) {
+	s := crashed(t, `{"a":{"_exists":true}}`)
+	s.restore(`{}`)
+	s.write(`{"SINGLETON/s":{"x":1}}`)
+	s.returns("ada", 2, ``)
+	s.answers("ada", `{"SINGLETON/s":{"_exists":true,"x":0,"y":2}}`)
+	s.has(`{"SINGLETON/s":{"x":1,"y":2}}`)
+}
+
+func TestAnswerDeletesNoSingleton(t *testing.T) {
+	s := crashed(t, `{"SINGLETON/s":{"_exists":true,"x":1}}`)
+	s.returns("ada", 2, ``)
+	s.answers("ada", `{"SINGLETON/s":{"_exists":false}}`)
+	s.hears("ada", `{"SINGLETON/s":{"_exists":true,"x":1}}`)
+}
+
+func TestRestoreDoesNotKeepALostSingletonOut(t *testing.T) {
+	s := tell(t, `{"SINGLETON/s":{"_exists":true,"x":1}}`)
+	s.ask(NewDelete(0))
+	s.ask(&Request{Kind: AskCreate})
+	s.crash()
+	s.restore(`{"a":{}}`)
+	s.returns("ada", 3, ``)
+	s.answers("ada", `{"SINGLETON/s":{"_exists":true,"x":2}}`)
+	s.has(`{"a":{},"SINGLETON/s":{"x":2}}`)
+}

@@ -1,0 +1,135 @@
+package engine
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// story drives a State one step at a time. After every step the state goes through a checkpoint, if
+// handsOver is set.
+type story struct {
+	*testing.T
+	state     *State
+	now       int64
+	heard     []string
+	handsOver bool
+	limits    Limits
+}
+
+// tell starts a story in a room whose first change is patch.
+func tell(t *testing.T, patch string) *story {
+	s := &story{T: t, state: NewState(nil, Limits{}), now: 1e14, limits: Limits{}.WithDefaults()}
+	s.ask(&Request{Kind: AskCreate})
+	s.write(patch)
+	return s
+}
+
+func (s *story) apply(e Event) (a *Answer) {
+	s.now += 10
+	e.Now, e.Limits, s.heard = s.now, &s.limits, nil
+	for _, effect := range s.state.Apply(e) {
+		if effect.Answer != nil {
+			a = effect.Answer
+		} else {
+			s.heard = append(s.heard, effectsOf([]Effect{effect})...)
+		}
+	}
+	if s.handsOver {
+		snapshot, err := ParseSnapshot([]byte(snapshotText(s, s.state.doc.Snapshot())))
+		if err != nil {
+			s.Fatal(err)
+		}
+		s.state = RestoreState(snapshot, s.state.Checkpoint(), Limits{})
+	}
+	return a
+}
+
+func (s *story) ask(r *Request) *Answer {
+	s.Helper()
+	a := s.apply(Event{Kind: Asked, Request: r})
+	if a.Err() != nil {
+		s.Fatal(a.Err())
+	}
+	return a
+}
+
+func (s *story) write(patches string) {
+	s.Helper()
+	s.ask(&Request{Kind: AskWrite, Text: []byte("[" + patches + "]")})
+}
+
+func (s *story) restore(state string) {
+	s.Helper()
+	s.ask(&Request{Kind: AskRestore, Text: []byte(`{"timestamp":0,"state":` + state + `}`)})
+}
+
+// crash makes the room skip the timestamps that it may have lost.
+func (s *story) crash() {
+	s.now += 10 * clockSecond
+	s.state.Forget(s.now)
+}
+
+func (s *story) says(page, format string, args ...any) {
+	s.Helper()
+	m, err := protocol.NewParser(protocol.Limits{}).Parse(fmt.Appendf(nil, format, args...))
+	if err != nil {
+		s.Fatal(err)
+	}
+	s.apply(Event{Kind: Received, Session: page, Message: m})
+}
+
+// returns connects a page that has seen last, with its offline edits.
+func (s *story) returns(page string, last int64, offline string) {
+	s.Helper()
+	s.apply(Event{Kind: Join, Session: page, Client: page, Grant: Grant{Permission: ReadWrite}})
+	s.says(page, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":%d,"documentPatches":[%s]}`, last, offline)
+}
+
+func (s *story) edits(page, patch string) {
+	s.Helper()
+	s.says(page, `{"type":"patch","messageId":"%s-1","documentPatches":[%s]}`, page, patch)
+}
+
+func (s *story) answers(page, patch string) {
+	s.Helper()
+	s.says(page, `{"type":"patch","messageId":"%s-resync-12","documentPatches":[%s]}`, page, patch)
+}
+
+// hears checks that the last step sent text to a page, or to all if to is empty.
+func (s *story) hears(to, text string) {
+	s.Helper()
+	for _, effect := range s.heard {
+		if strings.HasPrefix(effect, to+"|") && strings.Contains(effect, text) {
+			return
+		}
+	}
+	s.Errorf("%q was not sent %s, but:\n%s", to, text, strings.Join(s.heard, "\n"))
+}
+
+func (s *story) nobodyHears(text string) {
+	s.Helper()
+	if all := strings.Join(s.heard, "\n"); strings.Contains(all, text) {
+		s.Errorf("%s was sent:\n%s", text, all)
+	}
+}
+
+// has checks the live components, without their _exists.
+func (s *story) has(state string) {
+	s.Helper()
+	var got, want map[string]map[string]any
+	text := s.state.doc.Snapshot().wrapLive("", "")
+	if json.Unmarshal(text, &got) != nil || json.Unmarshal([]byte(state), &want) != nil {
+		s.Fatal("not JSON")
+	}
+	for _, c := range got {
+		delete(c, "_exists")
+	}
+	if !reflect.DeepEqual(got, want) {
+		s.Errorf("the room has %s, want %s", text, state)
+	}
+}

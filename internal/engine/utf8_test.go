@@ -1,0 +1,26 @@
+package engine
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// A browser closes a socket that delivers other bytes than UTF-8, and its client then reconnects
+// for ever. These are all the ways in which a storage or a backend can give text to a room.
+func TestTextThatIsNotUTF8EntersNoRoom(t *testing.T) {
+	const state = "{\"a\":{\"_exists\":true,\"text\":\"Caf\xe9\"}}"
+	if _, err := ParseSnapshot([]byte(`{"timestamp":1,"state":` + state + `}`)); !errors.Is(err, ErrBadSnapshot) {
+		t.Errorf("snapshot: %v", err)
+	}
+	if err := new(PageParser).Parse([]byte(`{"state":` + state + `}`)); !errors.Is(err, ErrBadSnapshot) {
+		t.Errorf("page: %v", err)
+	}
+	if _, err := NewWrite(Write{Patches: []byte("[" + state + "]")}, protocol.Limits{}); !errors.Is(err, ErrBadPatch) {
+		t.Errorf("write: %v", err)
+	}
+	if _, err := NewSay([]byte(state)); !errors.Is(err, ErrBadPatch) {
+		t.Errorf("event: %v", err)
+	}
+}

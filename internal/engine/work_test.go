@@ -1,0 +1,50 @@
+package engine
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// The second delta is costly only if a string is stored, so the engine finds out partway through.
+func TestTooMuchWorkIsRolledBack(t *testing.T) {
+	const (
+		deltas = `{"k":{"a":{"__buf":1,"len":1,"runs":[]},"b":{"__buf":1,"len":160,"runs":[]}}}`
+		fit    = maxSteps - 2*stepsPerDelta - 160/unitsPerStep
+	)
+	for _, list := range []string{"documentPatches", "ephemeralPatches"} {
+		s := NewState(nil, Limits{MaxDocumentBytes: 1 << 30})
+		s.Apply(Event{Kind: Join, Session: "s", Client: "c", Grant: Grant{Permission: ReadWrite}})
+		// The runs are added to the first field after parsing, which would take seconds.
+		send := func(patches string, runs int) *protocol.Close {
+			m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(patch(list, patches)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			l := &m.Document
+			if len(l.Patches) == 0 {
+				l = &m.Presence
+			}
+			l.Patches[0][0].Fields[0].Delta.Runs = make([]protocol.Run, runs)
+			l.Raw = append(bytes.Repeat([]byte(" "), runs*len("[0,[]],")), l.Raw...)
+			return s.Apply(Event{Kind: Received, Session: "s", Message: m})[0].Close
+		}
+		send(`{"k":{"_exists":true,"b":"`+strings.Repeat("x", 160)+`"}}`, 0)
+		d := s.doc
+		if d.Len() == 0 {
+			d = s.clients["c"].presence
+		}
+		before, timestamp := d.at(0).appendState(nil), d.timestamp
+		if why := send(deltas, fit+1); why == nil || *why != closeTooMuchWork {
+			t.Fatalf("%s, one step too many: closed with %v", list, why)
+		}
+		if after := d.at(0).appendState(nil); !bytes.Equal(after, before) || d.timestamp != timestamp {
+			t.Errorf("%s: the refused message left %s at %d", list, after, d.timestamp)
+		}
+		if why := send(deltas, fit); why != nil {
+			t.Errorf("%s, exactly at the limit: closed with %v", list, why)
+		}
+	}
+}
