@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // A message breaks the engine just after a trim, before the owner learns of the trim. Changes made
@@ -29,7 +29,7 @@ func TestBrokenRoomRecoversAfterLogTrim(t *testing.T) {
 	})
 	var broken sync.Once
 	n := startNode(t, r.Addr, func(c *Config) {
-		c.beforeApply = func(e room.Event) {
+		c.beforeApply = func(e engine.Event) {
 			if !isBomb(e) {
 				return
 			}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room"
 )
 
 // A room that always has another long message waiting does not hold up its partition's upkeep.
@@ -27,7 +27,7 @@ func TestConstantlyBusyRoom(t *testing.T) {
 				if upkeep == "trim" {
 					c.MaxLogBytes = 8 << 20
 				}
-				c.beforeApply = func(e room.Event) {
+				c.beforeApply = func(e engine.Event) {
 					if isBomb(e) {
 						applied.Add(1)
 						flow.Sleep(ctx, 100*time.Millisecond, nil) // slower than the client

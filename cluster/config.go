@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/journal"
@@ -166,7 +167,7 @@ type Config struct {
 	// onLink is called for each link used to send to another node, for tests.
 	onLink func(*peer.Link)
 	// beforeApply breaks the engine, for tests.
-	beforeApply func(room.Event)
+	beforeApply func(engine.Event)
 	// stalledAfter is passed to [redishealth.HeadroomConfig]; tests change it.
 	stalledAfter time.Duration
 	// endless is the time limit for applying one item, in seconds; tests change it.

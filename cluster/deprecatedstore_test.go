@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store"
 )
@@ -34,7 +35,7 @@ func TestDeprecatedRedisStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := &store.Checkpoint{Applied: "9-1", Snapshot: large, Homes: map[string]string{"s2": "node"}, Sessions: []room.SessionState{
+	want := &store.Checkpoint{Applied: "9-1", Snapshot: large, Homes: map[string]string{"s2": "node"}, Sessions: []engine.SessionState{
 		{ID: "s2", Client: "ann", Grant: room.Grant{Permission: room.ReadWrite, Metadata: json.RawMessage(`1`)}, Presence: json.RawMessage(`{}`)},
 		{ID: "s1", Client: "bob", Grant: room.Grant{Permission: room.ReadOnly}},
 	}}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/budget"
 )
 
@@ -18,7 +18,7 @@ func TestLargeMessagesAreFetchedWithinTheBudget(t *testing.T) {
 	release := sync.OnceFunc(func() { close(end) })
 	n := startNode(t, clustertest.StartForgetfulRedis(t).Addr, func(c *Config) {
 		c.Budget = b
-		c.beforeApply = func(e room.Event) {
+		c.beforeApply = func(e engine.Event) {
 			if isBomb(e) {
 				<-end
 			}

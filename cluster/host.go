@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -27,15 +28,15 @@ var (
 const longRequest = 16 << 10
 
 // request sends a request to a room. Idempotent requests are retried if the answer is lost.
-func (n *Node) request(ctx context.Context, id string, q *room.Request) (*room.Answer, error) {
+func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engine.Answer, error) {
 	if q.TakesSpace() && n.life.Load().Headroom.Of(ctx, replog.PartitionOf(id)).Scarce(int64(len(q.Text))) {
 		return nil, room.ErrNoSpace
 	}
-	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Kind.Unguarded() == room.AskCreate || q.Kind == room.AskBan}
+	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Kind.Unguarded() == engine.AskCreate || q.Kind == engine.AskBan}
 	it.Urgent = !q.Kind.Adds() && it.Size() < longRequest
-	again := q.Kind.Reads() && q.Kind != room.AskSay || q.Kind == room.AskBan || q.Key != "" || q.DryRun
+	again := q.Kind.Reads() && q.Kind != engine.AskSay || q.Kind == engine.AskBan || q.Key != "" || q.DryRun
 	for asked := false; ; {
-		r, err := n.life.Load().edge.Question(ctx, it, q.Kind == room.AskRead)
+		r, err := n.life.Load().edge.Question(ctx, it, q.Kind == engine.AskRead)
 		switch {
 		case errors.Is(err, ErrNoAnswer) && again:
 			asked = true
@@ -48,9 +49,9 @@ func (n *Node) request(ctx context.Context, id string, q *room.Request) (*room.A
 			return nil, errNotAnswered
 		case r.Document != nil:
 			s, err := room.ParseSnapshot(r.Document)
-			return &room.Answer{Snapshot: s}, err
+			return &engine.Answer{Snapshot: s}, err
 		}
-		a := new(room.Answer)
+		a := new(engine.Answer)
 		if err := json.Unmarshal(r.Answer, a); err != nil {
 			return nil, err
 		}
@@ -80,7 +81,7 @@ func (n *Node) Info(ctx context.Context, id string) (room.Info, error) {
 
 // infos describes the given rooms in order, omitting any that do not exist. It loads no rooms.
 func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
-	answers := make([]*room.Answer, len(ids)) // set for rooms in memory
+	answers := make([]*engine.Answer, len(ids)) // set for rooms in memory
 	g, asking := errgroup.WithContext(ctx)
 	g.SetLimit(infosAtOnce)
 	for at, id := range ids {
@@ -89,7 +90,7 @@ func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
 			if err != nil || !r.Found {
 				return err
 			}
-			answers[at] = new(room.Answer)
+			answers[at] = new(engine.Answer)
 			return json.Unmarshal(r.Answer, answers[at])
 		})
 	}
@@ -125,7 +126,7 @@ const infosAtOnce = 100
 
 // Document implements [room.Host].
 func (n *Node) Document(ctx context.Context, id string, keys ...string) (*room.Snapshot, error) {
-	a, err := n.request(ctx, id, room.NewRead(keys))
+	a, err := n.request(ctx, id, engine.NewRead(keys))
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +136,7 @@ func (n *Node) Document(ctx context.Context, id string, keys ...string) (*room.S
 // Write implements [room.Host]. After [ErrNoAnswer], the change may have been applied or may be
 // applied later. A write with a key is retried.
 func (n *Node) Write(ctx context.Context, id string, w room.Write) (timestamp int64, err error) {
-	q, err := room.NewWrite(w, n.config.Limits.Limits)
+	q, err := engine.NewWrite(engine.Write(w), n.config.Limits.Limits)
 	if err != nil {
 		return 0, err
 	}
@@ -148,7 +149,7 @@ func (n *Node) Write(ctx context.Context, id string, w room.Write) (timestamp in
 
 // Say implements [room.Host].
 func (n *Node) Say(ctx context.Context, id string, event json.RawMessage) error {
-	q, err := room.NewSay(event)
+	q, err := engine.NewSay(event)
 	if err == nil {
 		_, err = n.request(ctx, id, q)
 	}
@@ -157,7 +158,7 @@ func (n *Node) Say(ctx context.Context, id string, event json.RawMessage) error 
 
 // Create implements [room.Host].
 func (n *Node) Create(ctx context.Context, id string, s *room.Snapshot) (room.Info, error) {
-	q, err := room.NewCreate(s)
+	q, err := engine.NewCreate(s)
 	if err != nil {
 		return room.Info{}, err
 	}
@@ -170,34 +171,34 @@ func (n *Node) Create(ctx context.Context, id string, s *room.Snapshot) (room.In
 
 // Delete implements [room.Host].
 func (n *Node) Delete(ctx context.Context, id string, closedFor time.Duration) error {
-	_, err := n.request(ctx, id, room.NewDelete(closedFor))
+	_, err := n.request(ctx, id, engine.NewDelete(closedFor))
 	return err
 }
 
 // CreateGuarded implements [room.Guarder].
 func (n *Node) CreateGuarded(ctx context.Context, id string, s *room.Snapshot, g room.Guard) (room.Info, error) {
-	q, err := room.NewGuardedCreate(s, g)
+	q, err := engine.NewGuardedCreate(s, engine.Guard(g))
 	if err != nil {
 		return room.Info{}, err
 	}
-	return room.GuardedOutcome(n.request(ctx, id, q))
+	return engine.GuardedOutcome(n.request(ctx, id, q))
 }
 
 // DeleteGuarded implements [room.Guarder].
 func (n *Node) DeleteGuarded(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
-	_, err := room.GuardedOutcome(n.request(ctx, id, room.NewGuardedDelete(closedFor, g)))
+	_, err := engine.GuardedOutcome(n.request(ctx, id, engine.NewGuardedDelete(closedFor, engine.Guard(g))))
 	return err
 }
 
 // Ban implements [room.Host].
 func (n *Node) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
-	_, err := n.request(ctx, id, room.NewBan(client, d, reason))
+	_, err := n.request(ctx, id, engine.NewBan(client, d, reason))
 	return err
 }
 
 // Bans implements [room.Host].
 func (n *Node) Bans(ctx context.Context, id string) ([]room.Ban, error) {
-	a, err := n.request(ctx, id, &room.Request{Kind: room.AskBans})
+	a, err := n.request(ctx, id, &engine.Request{Kind: engine.AskBans})
 	if err != nil && !errors.Is(err, room.ErrNoRoom) {
 		return nil, err
 	}

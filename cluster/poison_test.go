@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
-func isBomb(e room.Event) bool {
-	return e.Kind == room.Received && strings.Contains(string(e.Message.Document.Raw), "bomb")
+func isBomb(e engine.Event) bool {
+	return e.Kind == engine.Received && strings.Contains(string(e.Message.Document.Raw), "bomb")
 }
 
 // mortal starts a node that crashes on a "bomb" message. The context ends when it does.
@@ -21,7 +22,7 @@ func mortal(t *testing.T, redisAddr, name string) (*Node, context.Context) {
 	self := make(chan *Node, 1)
 	n := startNode(t, redisAddr, func(c *Config) {
 		c.NodeName = name
-		c.beforeApply = func(e room.Event) {
+		c.beforeApply = func(e engine.Event) {
 			if !isBomb(e) {
 				return
 			}
@@ -82,7 +83,7 @@ func testAMessageWithoutEnd(t *testing.T, send func(*witness)) {
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, func(c *Config) {
 		c.endless = 1
-		c.beforeApply = func(e room.Event) {
+		c.beforeApply = func(e engine.Event) {
 			if isBomb(e) {
 				<-t.Context().Done()
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -53,7 +54,7 @@ func TestLongReadOnlyPatchesStayOutOfRedis(t *testing.T) {
 	}
 
 	// After a token refresh, the edge learns the new permission only from the owner.
-	reader.session.(room.InboundSession).Regrant(room.Grant{Permission: room.ReadWrite})
+	reader.session.(driver.InboundSession).Regrant(room.Grant{Permission: room.ReadWrite})
 	reader.session.Receive(patch("second"))
 	viewer.gets(`"x":"xxx`)
 }
@@ -66,7 +67,7 @@ func TestNewWriterCannotSlipPastTheFilter(t *testing.T) {
 		}
 	})
 	reader, viewer := connectAs(t, n, "r", "reader", room.ReadOnly), connectAs(t, n, "r", "viewer", room.ReadOnly)
-	reader.session.(room.InboundSession).Regrant(room.Grant{Permission: room.ReadWrite})
+	reader.session.(driver.InboundSession).Regrant(room.Grant{Permission: room.ReadWrite})
 	reader.session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"by":"client"}}]}`))
 	if viewer.gets(`"by"`) != viewer.index(`"filter"`) {
 		t.Error("the viewer received the unfiltered patch")

@@ -7,6 +7,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 )
 
@@ -21,7 +22,7 @@ func (n *Node) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string,
 
 // Export implements [room.Exporter].
 func (n *Node) Export(ctx context.Context, id string) (*room.Snapshot, error) {
-	return room.Export(ctx, n, id, n.request)
+	return driver.Export(ctx, n, id, n.request)
 }
 
 // roomIDs yields, in order, the ids of all rooms ever joined, created or banned from. Each partition has its own

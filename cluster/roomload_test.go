@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -126,8 +126,8 @@ func TestBusyLargeRoomDoesNotBlockOthers(t *testing.T) {
 	r := clustertest.StartForgetfulRedis(t)
 	begun, end := make(chan struct{}), make(chan struct{})
 	n := startNode(t, r.Addr, func(c *Config) {
-		c.beforeApply = func(e room.Event) {
-			if isBomb(e) || e.Kind == room.Asked && e.Request.Kind == room.AskDelete {
+		c.beforeApply = func(e engine.Event) {
+			if isBomb(e) || e.Kind == engine.Asked && e.Request.Kind == engine.AskDelete {
 				begun <- struct{}{}
 				<-end
 			}

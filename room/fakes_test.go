@@ -218,3 +218,12 @@ func recordOf(s *Snapshot) (r engine.Record) {
 	_ = json.Unmarshal(s.Record(), &r) // there may be none
 	return r
 }
+
+func parseSnapshot(t testing.TB, text string) *Snapshot {
+	t.Helper()
+	s, err := ParseSnapshot([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/schema1"
 	"github.com/weftsync/weft/room"
 )
@@ -51,7 +52,7 @@ type Checkpoint struct {
 	Snapshot *room.Snapshot
 	// Sessions have distinct ids. They are saved in order, with only ID, Client, Presence and the
 	// grant's Permission and Metadata.
-	Sessions []room.SessionState
+	Sessions []engine.SessionState
 	// Homes maps a session's id to the node that holds its socket.
 	Homes map[string]string
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine"
 )
 
 func listed(t *testing.T, f *File, prefix string) map[string]time.Time {
@@ -61,7 +61,7 @@ func TestFileListsExistingFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if info, _ := room.StoredInfo(s, nil); info.LastChange == nil || !info.LastChange.Equal(at) {
+	if info, _ := engine.StoredInfo(s, nil); info.LastChange == nil || !info.LastChange.Equal(at) {
 		t.Errorf("the room says that it was changed %v", info.LastChange)
 	}
 

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -36,7 +37,7 @@ func TestSavesWithoutAFreeDescriptor(t *testing.T) {
 	}
 	f.disk = scarce.with(&f.spare)
 	for range 3 {
-		if err := f.Save(t.Context(), "r", room.NewState(nil, room.Limits{}).Document().Snapshot()); err != nil {
+		if err := f.Save(t.Context(), "r", engine.NewState(nil, room.Limits{}).Document().Snapshot()); err != nil {
 			t.Fatal(err)
 		}
 		if f.spare.file == nil {

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -20,14 +20,14 @@ func (s *Server) Refuse() {
 }
 
 // Drain starts a drain and closes the sockets in random order, rate per second, or faster if needed
-// to finish within four fifths of the time until the context's deadline; see [room.CloseAtPace]. It
+// to finish within four fifths of the time until the context's deadline; see [driver.CloseAtPace]. It
 // returns once the last close has been started; [Server.Shutdown] waits for the closes to complete.
 // Any error is the context's and means that some sockets are still open.
 func (s *Server) Drain(ctx context.Context, rate int, why protocol.Close) error {
 	s.Refuse()
 	open := s.open()
 	rand.Shuffle(len(open), func(a, b int) { open[a], open[b] = open[b], open[a] })
-	_, err := room.CloseAtPace(ctx, rate, len(open), func(i int) { open[i].closeGently(why, closedDrained) })
+	_, err := driver.CloseAtPace(ctx, rate, len(open), func(i int) { open[i].closeGently(why, closedDrained) })
 	return err
 }
 

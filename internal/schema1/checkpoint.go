@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
@@ -21,7 +22,7 @@ type Checkpoint struct {
 	// Applied is the id of the last entry that the room has applied.
 	Applied  string
 	Snapshot *room.Snapshot
-	Sessions []room.SessionState
+	Sessions []engine.SessionState
 	// Homes maps a session's id to the node that held its socket.
 	Homes map[string]string
 }
@@ -139,7 +140,7 @@ func (c *Checkpoint) readSessions(order string, sessions map[string]string) erro
 	for ids := (decoder{rest: order}); ids.rest != ""; {
 		id := ids.text()
 		d := decoder{rest: sessions[id]}
-		x := room.SessionState{ID: id, Client: d.text(), Grant: d.grant(), Presence: d.optional()}
+		x := engine.SessionState{ID: id, Client: d.text(), Grant: d.grant(), Presence: d.optional()}
 		c.Homes[id] = d.text()
 		if ids.failed || !d.done() || x.Presence != nil && !json.Valid(x.Presence) {
 			return damaged("session %d is malformed or missing", len(c.Sessions))

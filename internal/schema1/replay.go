@@ -9,7 +9,7 @@ import (
 )
 
 // Replay returns a room's document at the end of the log. c is the room's checkpoint, or nil if it
-// has none. The entries are applied by the rules of the release that wrote them: [room.State]
+// has none. The entries are applied by the rules of the release that wrote them: [engine.State]
 // refuses or changes some messages that were acknowledged then.
 //
 // The log does not record the nodes' limits, so they must be given. refused counts the sessions

@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 )
 
@@ -52,8 +53,8 @@ type File struct {
 	unsynced  bool
 	places    map[int64]place // event number to the position of the following event
 
-	failed, lost rate.Sometimes // rate limits for logging disk failures
-	unlogged     room.Callbacks // log calls for keep to make, since callers hold a room's lock
+	failed, lost rate.Sometimes   // rate limits for logging disk failures
+	unlogged     driver.Callbacks // log calls for keep to make, since callers hold a room's lock
 }
 
 // roomRecord is a room's notice mark and sessions.

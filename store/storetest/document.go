@@ -8,20 +8,22 @@ import (
 	"testing"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // document is a room that one client edits.
 type document struct {
-	state  *room.State
+	state  *engine.State
 	parser *protocol.Parser
 }
 
 // newDocument starts from a snapshot, or empty if s is nil.
 func newDocument(s *room.Snapshot) *document {
-	d := &document{state: room.NewState(s, room.Limits{}), parser: protocol.NewParser(protocol.Limits{})}
-	d.state.Apply(room.Event{Kind: room.Join, Session: "s", Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})
+	d := &document{state: engine.NewState(s, room.Limits{}), parser: protocol.NewParser(protocol.Limits{})}
+	d.state.Apply(engine.Event{Kind: engine.Join, Session: "s", Client: "c", Grant: room.Grant{Permission: room.ReadWrite}})
 	return d
 }
 
@@ -33,7 +35,7 @@ func (d *document) edit(t *testing.T, patch string) {
 		t.Fatalf("the patch %s is no patch: %v", patch, err)
 	}
 	before := d.state.Document().Timestamp()
-	d.state.Apply(room.Event{Kind: room.Received, Session: "s", Message: m})
+	d.state.Apply(engine.Event{Kind: engine.Received, Session: "s", Message: m})
 	if d.state.Document().Timestamp() != before+1 {
 		t.Fatalf("the patch %s was not applied", patch)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -23,7 +24,7 @@ func appendJSON(b []byte, text json.RawMessage) []byte {
 }
 
 // encodeSession leaves out the session's id, which is the field's name.
-func encodeSession(x *room.SessionState, edge string, version int) []byte {
+func encodeSession(x *engine.SessionState, edge string, version int) []byte {
 	b := appendText(nil, x.Client)
 	b = appendText(b, x.Grant.Permission)
 	b = appendJSON(b, x.Grant.Metadata)
@@ -62,7 +63,7 @@ const (
 )
 
 // decodeSession reverses encodeSession; ok is false if text is malformed.
-func decodeSession(id string, text []byte) (x room.SessionState, edge string, ok bool) {
+func decodeSession(id string, text []byte) (x engine.SessionState, edge string, ok bool) {
 	r := textReader{rest: text}
 	x.ID = id
 	x.Client = r.text()
@@ -87,7 +88,7 @@ func decodeSession(id string, text []byte) (x room.SessionState, edge string, ok
 	return x, edge, !r.bad && len(r.rest) == 0 && (x.Presence == nil || json.Valid(x.Presence))
 }
 
-func encodeOrder(sessions []room.SessionState) []byte {
+func encodeOrder(sessions []engine.SessionState) []byte {
 	b := []byte{}
 	for i := range sessions {
 		b = appendText(b, sessions[i].ID)

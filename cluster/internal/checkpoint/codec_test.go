@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -25,7 +26,7 @@ func TestIsFenced(t *testing.T) {
 	}
 }
 
-var codedSessions = []room.SessionState{
+var codedSessions = []engine.SessionState{
 	{},
 	{Client: "a", Grant: room.Grant{Permission: room.ReadWrite, Metadata: json.RawMessage(`{"n":1}`)}, Presence: json.RawMessage(`{"k":{"x":1}}`)},
 	{Client: "twin", Keys: []string{`"k"`, "\"\xff\""}, Presence: json.RawMessage(`{"k":{"x":1}}`)},
@@ -51,7 +52,7 @@ func TestSessionCodec(t *testing.T) {
 			t.Error("trailing text after a session was ignored")
 		}
 	}
-	bad := room.SessionState{Presence: json.RawMessage(`{"a":`)}
+	bad := engine.SessionState{Presence: json.RawMessage(`{"a":`)}
 	if _, _, ok := decodeSession("", encodeSession(&bad, "", format.Newest)); ok {
 		t.Error("accepted presence that is not JSON")
 	}
@@ -77,9 +78,9 @@ func FuzzDecodeSession(f *testing.F) {
 
 func TestOrderCodec(t *testing.T) {
 	for _, ids := range [][]string{nil, {""}, {"b", "a", "\xff,\n"}} {
-		var sessions []room.SessionState
+		var sessions []engine.SessionState
 		for _, id := range ids {
-			sessions = append(sessions, room.SessionState{ID: id})
+			sessions = append(sessions, engine.SessionState{ID: id})
 		}
 		got, ok := decodeOrder(encodeOrder(sessions))
 		if !ok || !reflect.DeepEqual(got, ids) {

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -46,7 +47,7 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 			x.claim(x.fence.Epoch+1, "n.2")
 			var c *Checkpoint
 			c, last = x.load(name)
-			s.State = room.RestoreState(c.Snapshot, c.Sessions, room.Limits{})
+			s.State = engine.RestoreState(c.Snapshot, c.Sessions, room.Limits{})
 		}
 		// Only one page changes, so the others are not rewritten under the same name.
 		s.patch(`{"key3/Shape":{"x":-1}}`)

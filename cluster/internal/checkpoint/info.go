@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
@@ -16,8 +17,8 @@ import (
 // encodeInfo summarizes a room for readers that do not load its checkpoint: component count, size
 // in bytes, time of the last change, and session count. It returns "" if the room does not exist
 // from a backend's point of view.
-func encodeInfo(s *room.Snapshot, sessions []room.SessionState) string {
-	info, exists := room.StoredInfo(s, sessions)
+func encodeInfo(s *room.Snapshot, sessions []engine.SessionState) string {
+	info, exists := engine.StoredInfo(s, sessions)
 	if !exists {
 		return ""
 	}

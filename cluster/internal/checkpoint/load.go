@@ -13,6 +13,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
@@ -189,7 +190,7 @@ func (l *loading) readSessions(c *Checkpoint, s *Stored) error {
 	s.order = hashOf(order)
 	s.sessions = make(map[string]uint64, len(ids))
 	c.EdgeOf = make(map[string]string, len(ids))
-	c.Sessions = make([]room.SessionState, 0, len(ids))
+	c.Sessions = make([]engine.SessionState, 0, len(ids))
 	for _, id := range ids {
 		text := []byte(l.sessions[id])
 		x, edge, ok := decodeSession(id, text)

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -115,7 +116,7 @@ func testStoreMovedPages(x *storeTest) {
 	x.save("r", &Checkpoint{Applied: "1-1", Snapshot: snapshot}, nil)
 	c, last := x.load("r")
 	s := newRoomState(x)
-	s.State = room.RestoreState(c.Snapshot, nil, room.Limits{})
+	s.State = engine.RestoreState(c.Snapshot, nil, room.Limits{})
 	for i := range 600 { // covers whichever key has moved
 		s.patch(fmt.Sprintf(`{"k%d":{"x":2}}`, i))
 		last = x.save("r", s.checkpoint(), last)
@@ -200,7 +201,7 @@ func testStoreSizeOfDeletedRoom(x *storeTest) {
 	s := newRoomState(x)
 	s.fill(0, 2000, "1")
 	s.leave("writer")
-	s.Apply(room.Event{Kind: room.Asked, Request: &room.Request{Kind: room.AskDelete}})
+	s.Apply(engine.Event{Kind: engine.Asked, Request: &engine.Request{Kind: engine.AskDelete}})
 	x.save("r", s.checkpoint(), nil)
 	if size, err := x.store.Size(x.ctx, 7, "r"); err != nil || size != s.Document().Size() {
 		x.Errorf("size %d, %v; want %d", size, err, s.Document().Size())

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -19,25 +20,25 @@ import (
 // roomState is a room that advances one applied entry at a time.
 type roomState struct {
 	t testing.TB
-	*room.State
+	*engine.State
 	applied int
 	edges   map[string]string
 }
 
 func newRoomState(t testing.TB) *roomState {
-	return &roomState{t: t, State: room.NewState(nil, room.Limits{}), edges: map[string]string{}}
+	return &roomState{t: t, State: engine.NewState(nil, room.Limits{}), edges: map[string]string{}}
 }
 
 func (s *roomState) join(id, client string, metadata json.RawMessage) {
 	s.applied++
 	s.edges[id] = "edge-of-" + client
-	s.Apply(room.Event{Kind: room.Join, Session: id, Client: client, Grant: room.Grant{Permission: room.ReadWrite, Metadata: metadata}})
+	s.Apply(engine.Event{Kind: engine.Join, Session: id, Client: client, Grant: room.Grant{Permission: room.ReadWrite, Metadata: metadata}})
 }
 
 func (s *roomState) leave(id string) {
 	s.applied++
 	delete(s.edges, id)
-	s.Apply(room.Event{Kind: room.Leave, Session: id})
+	s.Apply(engine.Event{Kind: engine.Leave, Session: id})
 }
 
 func (s *roomState) receive(id, text string) {
@@ -47,7 +48,7 @@ func (s *roomState) receive(id, text string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.Apply(room.Event{Kind: room.Received, Session: id, Message: m})
+	s.Apply(engine.Event{Kind: engine.Received, Session: id, Message: m})
 }
 
 // patch changes the document as the session "writer".
@@ -125,7 +126,7 @@ func (x *storeTest) randomRoom(id string, dice *rand.Rand) {
 			if got := x.oneOf(id, possible); got != nil {
 				var c *Checkpoint
 				c, last = x.load(id)
-				s.State, s.edges, older = room.RestoreState(c.Snapshot, c.Sessions, room.Limits{}), c.EdgeOf, last
+				s.State, s.edges, older = engine.RestoreState(c.Snapshot, c.Sessions, room.Limits{}), c.EdgeOf, last
 				possible = []*Checkpoint{got}
 			}
 		default:

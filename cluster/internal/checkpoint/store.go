@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -70,7 +71,7 @@ type Checkpoint struct {
 	Snapshot *room.Snapshot
 	// Sessions are loaded in the same order, with every field but Grant.Expires. Their IDs must be
 	// unique.
-	Sessions []room.SessionState
+	Sessions []engine.SessionState
 	// EdgeOf maps a session id to the incarnation of the edge that holds the session. Entries for
 	// unknown sessions and empty incarnations are not stored.
 	EdgeOf map[string]string
@@ -98,7 +99,7 @@ type Stored struct {
 
 // Unsaved estimates how many bytes of d Save would write. A nil s means that nothing is stored.
 // Counting stops once the result exceeds enough.
-func (s *Stored) Unsaved(d *room.Document, enough int) int {
+func (s *Stored) Unsaved(d *engine.Document, enough int) int {
 	if s == nil || s.pages == nil || d.Timestamp() < s.timestamp {
 		return d.Size()
 	}

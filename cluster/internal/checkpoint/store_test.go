@@ -18,6 +18,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -269,7 +270,7 @@ func testStoreRoundTrip(x *storeTest) {
 	if rooms, err := x.store.Live(x.ctx, 7); err != nil || len(rooms) > 0 {
 		x.Errorf("live rooms = %q, %v", rooms, err)
 	}
-	c := &Checkpoint{Applied: "0-0", Sessions: []room.SessionState{{ID: "s", Grant: room.Grant{Permission: room.ReadOnly}}}}
+	c := &Checkpoint{Applied: "0-0", Sessions: []engine.SessionState{{ID: "s", Grant: room.Grant{Permission: room.ReadOnly}}}}
 	seen := x.save("r", c, nil)
 	x.want("r", c)
 	if c, _ := x.load("r"); c.Snapshot == nil || c.EdgeOf == nil {
@@ -315,7 +316,7 @@ func testStoreRoundTrip(x *storeTest) {
 	x.save("r", c, stored)
 	x.want("r", c)
 
-	c.Sessions = []room.SessionState{{ID: "twice"}, {ID: "twice"}}
+	c.Sessions = []engine.SessionState{{ID: "twice"}, {ID: "twice"}}
 	if _, err := x.store.Save(x.ctx, x.fence, "r", c, nil); err == nil {
 		x.Error("accepted a duplicate session")
 	}
@@ -392,7 +393,7 @@ func testStoreWritesWhatChanged(x *storeTest) {
 
 	// Another process continues from the checkpoint.
 	c, stored := x.load("big")
-	s.State = room.RestoreState(c.Snapshot, c.Sessions, room.Limits{})
+	s.State = engine.RestoreState(c.Snapshot, c.Sessions, room.Limits{})
 	last = stored
 	s.patch(`{"key50000/Shape":{"x":-1}}`)
 	step("a key, after loading", 1, onePage+1000)

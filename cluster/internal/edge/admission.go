@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
@@ -34,8 +35,8 @@ func needsAdmission(it *replog.Item) bool {
 	case it.Kind == replog.ItemLook: // loads no room
 		return false
 	case it.Kind == replog.ItemRequest && it.Urgent: // short, so cheap to parse
-		q, err := room.ParseRequest(it.Text)
-		return err != nil || q.Kind.Unguarded() != room.AskDelete && q.Kind != room.AskBan
+		q, err := engine.ParseRequest(it.Text)
+		return err != nil || q.Kind.Unguarded() != engine.AskDelete && q.Kind != engine.AskBan
 	}
 	return it.Kind != replog.ItemDisconnect && it.Kind != replog.ItemRegrant
 }

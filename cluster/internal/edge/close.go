@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -67,7 +68,7 @@ func (e *Edge) Missed() {
 	}
 	rand.Shuffle(len(left), func(a, b int) { left[a], left[b] = left[b], left[a] })
 	e.env.Tasks.Go(func() {
-		closed, _ := room.CloseAtPace(e.env.Ctx, e.config.DrainRate, len(left), func(n int) { left[n].Close(closeMissed) })
+		closed, _ := driver.CloseAtPace(e.env.Ctx, e.config.DrainRate, len(left), func(n int) { left[n].Close(closeMissed) })
 		for _, socket := range left[closed:] { // the node is shutting down
 			socket.Close(protocol.CloseRestart)
 		}
@@ -150,7 +151,7 @@ func (e *Edge) closeSlowly(ctx context.Context, c protocol.Close, which func(*su
 		p.mu.Unlock()
 	}
 	rand.Shuffle(len(list), func(a, b int) { list[a], list[b] = list[b], list[a] })
-	closed, _ := room.CloseAtPace(ctx, e.config.DrainRate, len(list), func(n int) {
+	closed, _ := driver.CloseAtPace(ctx, e.config.DrainRate, len(list), func(n int) {
 		s := list[n]
 		s.partition.mu.Lock()
 		defer s.partition.mu.Unlock()

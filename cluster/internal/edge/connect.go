@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -106,7 +107,7 @@ func (s *subscriber) giveUp(why error) error {
 func refusal(roomID string, c protocol.Close) error {
 	switch {
 	case c.Code == protocol.CodePolicy:
-		return fmt.Errorf("join room %q: %w", roomID, room.Barred(c))
+		return fmt.Errorf("join room %q: %w", roomID, engine.Barred(c))
 	case c == protocol.CloseRoomFull:
 		return fmt.Errorf("join room %q: %w", roomID, room.ErrFull)
 	case c.Code == protocol.CodeInternal:

@@ -21,7 +21,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/driver"
 )
 
 // Edge is the edge of one incarnation. It is safe for concurrent use.
@@ -30,7 +30,7 @@ type Edge struct {
 	config     Config
 	appender   *appender // the only one, except with Redis Cluster
 	partitions [replog.Partitions]partition
-	inbound    *room.Inbound
+	inbound    *driver.Inbound
 	closed     atomic.Bool
 	refusing   atomic.Bool // refuses new sockets but keeps running
 
@@ -94,7 +94,7 @@ type partition struct {
 type localRoom struct {
 	subscribers []*subscriber // in join order
 	byID        map[string]*subscriber
-	counts      room.Counts
+	counts      driver.Counts
 }
 
 // New returns an edge, which is inactive until [Edge.Start].
@@ -102,7 +102,7 @@ func New(l *nodeenv.Env, c Config) *Edge {
 	e := &Edge{env: l, config: c, asks: map[uint64]question{}, appenders: map[string]*appender{}}
 	e.appender = newAppender(e)
 	e.space.L = new(sync.Mutex)
-	e.inbound = room.NewInbound(l.Ctx, room.InboundConfig{
+	e.inbound = driver.NewInbound(l.Ctx, driver.InboundConfig{
 		FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout, Logger: l.Log, Violations: &c.Counts.Violations,
 	})
 	for n := range e.partitions {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -32,7 +34,7 @@ type subscriber struct {
 	joined bool // the session now receives the room's outputs
 	grant  room.Grant
 	// backlog holds later frames while the owner builds a large diff for the session.
-	backlog room.Backlog[held]
+	backlog driver.Backlog[held]
 	awaited uint8 // one bit for each kind of diff that has a place in the backlog
 	// diffsDone is closed when no diff is awaited any more. It is nil unless the reader waits for that.
 	diffsDone chan struct{}
@@ -41,7 +43,7 @@ type subscriber struct {
 	// start of the incarnation. Presence-only messages are not measured and have 0.
 	unacked []time.Duration
 
-	intake room.Intake
+	intake driver.Intake
 	// the message being processed
 	soft  bool // it contains only presence
 	acked bool // it will be acknowledged
@@ -54,14 +56,14 @@ type held struct {
 	frame protocol.Frame // zero for a place
 	reply bool
 	diff  bool
-	kind  room.DiffKind
+	kind  engine.DiffKind
 }
 
 func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) *subscriber {
 	return &subscriber{
 		edge: e, partition: p, id: cmp.Or(o.ID, room.NewSessionID()), room: roomID, client: o.Client,
 		entered: make(chan error, 1), socket: o.Socket, grant: o.Grant,
-		intake: room.Intake{Refresher: room.Refresher{Authorize: o.OnTokenRefresh}},
+		intake: driver.Intake{Refresher: driver.Refresher{Authorize: o.OnTokenRefresh}},
 	}
 }
 
@@ -99,7 +101,7 @@ func (s *subscriber) pass(h held) {
 	case f.IsZero():
 	case !s.backlog.Building():
 		s.send(f)
-	case !s.backlog.Keep(h, size, room.DefaultMaxWaitingBytes),
+	case !s.backlog.Keep(h, size, driver.DefaultMaxWaitingBytes),
 		h.reply && !s.backlog.Charge(s.edge.config.Budget, f.Len()):
 		s.edge.config.Counts.Slow.Add(1)
 		s.edge.closeSubscriberLocked(s, protocol.CloseSlowConsumer)
@@ -113,19 +115,19 @@ func (s *subscriber) send(f protocol.Frame) {
 
 // hold reserves a place for a large diff; later frames queue behind it. A session that asks again
 // before it has its answer is closed. The partition must be locked.
-func (s *subscriber) hold(kind room.DiffKind) {
+func (s *subscriber) hold(kind engine.DiffKind) {
 	if s.awaited&(1<<kind) != 0 {
 		s.edge.closeSubscriberLocked(s, closeMissed)
 		return
 	}
 	s.awaited |= 1 << kind
 	s.backlog.Begin()
-	s.backlog.Keep(held{kind: kind}, 0, room.DefaultMaxWaitingBytes)
+	s.backlog.Keep(held{kind: kind}, 0, driver.DefaultMaxWaitingBytes)
 }
 
 // built puts a diff in its place, and sends the backlog up to the first diff that is still missing.
 // The partition must be locked.
-func (s *subscriber) built(kind room.DiffKind, diff protocol.Frame) {
+func (s *subscriber) built(kind engine.DiffKind, diff protocol.Frame) {
 	if s.awaited&(1<<kind) == 0 {
 		return // the previous owner already sent it, or started to
 	}
@@ -195,7 +197,7 @@ func (s *subscriber) Receive(text []byte) {
 	}
 }
 
-// The methods of a [room.InboundSession].
+// The methods of a [driver.InboundSession].
 
 // Describe identifies the session.
 func (s *subscriber) Describe() (roomID, session, client string) { return s.room, s.id, s.client }
@@ -211,7 +213,7 @@ func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	return true
 }
 
-// SyncGrant implements [room.RemoteSession]. It asks to change the grant of no session, which does
+// SyncGrant implements [driver.RemoteSession]. It asks to change the grant of no session, which does
 // nothing, but is answered after all earlier changes.
 func (s *subscriber) SyncGrant(ctx context.Context) error {
 	_, err := s.askBriefly(ctx, replog.Item{Kind: replog.ItemRegrant, Room: s.room, Client: s.client})

@@ -7,6 +7,8 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -36,7 +38,7 @@ func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 }
 
 func TestDiffsMayArriveInAnyOrder(t *testing.T) {
-	for _, order := range [][]room.DiffKind{{0, 1, 2}, {2, 1, 0}, {1, 1, 0, 0, 2}} {
+	for _, order := range [][]engine.DiffKind{{0, 1, 2}, {2, 1, 0}, {1, 1, 0, 0, 2}} {
 		e, _ := offline(t, nil)
 		var socket clustertest.RecordingSocket
 		s, err := e.admit("r", room.ConnectOptions{Socket: &socket, Grant: writer})
@@ -45,12 +47,12 @@ func TestDiffsMayArriveInAnyOrder(t *testing.T) {
 		}
 		s.partition.mu.Lock()
 		e.deliverTo(s, &replog.Output{Joined: true})
-		for kind := range room.DiffKind(3) {
+		for kind := range engine.DiffKind(3) {
 			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.id, kind), Hold: true})
 			e.deliverLocked(s.partition, &replog.Output{Room: "r", Frame: protocol.NewFrame([]byte{"abc"[kind]})})
 		}
 		for _, kind := range order {
-			text := append(make([]byte, room.DefaultMaxWaitingBytes), "ABC"[kind])
+			text := append(make([]byte, driver.DefaultMaxWaitingBytes), "ABC"[kind])
 			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.id, kind), Late: true, Frame: protocol.NewFrame(text)})
 		}
 		s.partition.mu.Unlock()
@@ -74,7 +76,7 @@ func TestSecondCorrectionWaitsForTheFirst(t *testing.T) {
 		deliver := func(o replog.Output) {
 			s.partition.mu.Lock()
 			defer s.partition.mu.Unlock()
-			o.To = replog.DiffFor(s.id, room.DiffCorrection)
+			o.To = replog.DiffFor(s.id, engine.DiffCorrection)
 			e.deliverTo(s, &o)
 		}
 		deliver(replog.Output{Joined: true})

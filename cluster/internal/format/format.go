@@ -11,7 +11,7 @@
 //
 //   - Its batches are applied without [room.Limits.FirstRules], and may ask for a restore or
 //     have a [room.Guard].
-//   - A session in a checkpoint may have a [room.LaterState].
+//   - A session in a checkpoint may have a [engine.LaterState].
 package format
 
 import (

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // callBack reports a room event to the application, unless the previous owner already did.
@@ -37,7 +37,7 @@ func (p *partition) requestNotices() {
 			continue
 		}
 		p.noticeRequestedAt[name] = time.Now()
-		request := room.Request{Kind: room.AskNotice}
+		request := engine.Request{Kind: engine.AskNotice}
 		p.config.Edge.Send(p.number, replog.Item{Kind: replog.ItemRequest, Room: name, Text: request.Encode()})
 	}
 }

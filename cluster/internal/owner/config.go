@@ -25,6 +25,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/journal"
@@ -55,8 +56,8 @@ type Config struct {
 	Inbox   Inbox
 	Nodes   Nodes
 
-	BeforeApply func(room.Event) // breaks the engine, for tests
-	Endless     int              // time limit for applying one item, in seconds
+	BeforeApply func(engine.Event) // breaks the engine, for tests
+	Endless     int                // time limit for applying one item, in seconds
 }
 
 // Edge is this node's edge.

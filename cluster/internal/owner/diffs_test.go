@@ -10,6 +10,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -72,7 +73,7 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	pending("after both have left", 0)
 	p.diffs.building.Wait()
 
-	whole := room.WholeDiff(p.replica.Rooms["r"].State.Document().Snapshot())
+	whole := engine.WholeDiff(p.replica.Rooms["r"].State.Document().Snapshot())
 	p.want(&replog.Output{Edge: "e", Room: "r", To: replog.DocumentFor(1), Diff: whole})
 	leave("b")
 	pending("after a request, which has no session", 1)
@@ -112,7 +113,7 @@ func TestPartitionsTakeTurnsToBuildDiffs(t *testing.T) {
 		p := newPartition(o, number, claimed{})
 		t.Cleanup(p.cancel)
 		for n := range diffs {
-			whole := room.WholeDiff(p.replica.NewRoom("r", nil).State.Document().Snapshot())
+			whole := engine.WholeDiff(p.replica.NewRoom("r", nil).State.Document().Snapshot())
 			p.want(&replog.Output{Edge: edge, Room: fmt.Sprint(n), To: replog.DocumentFor(n + 1), Diff: whole})
 		}
 		time.Sleep(100 * time.Millisecond) // lets them queue

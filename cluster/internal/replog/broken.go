@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -134,7 +134,7 @@ func (f *Replica) skip(id ID, b *Batch, it *Item, name string) (out []Output) {
 		return out
 	}
 	r.forget(it.Session)
-	return append(out, r.event(f, id, room.Event{Kind: room.Leave, Session: it.Session})...)
+	return append(out, r.event(f, id, engine.Event{Kind: engine.Leave, Session: it.Session})...)
 }
 
 func (p Place) String() string {

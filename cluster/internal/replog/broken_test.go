@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -71,9 +72,9 @@ func outputTexts(outputs []Output) (sent []string) {
 
 // breaks returns a hook that makes the engine panic on a message containing "bomb", the given
 // number of times.
-func breaks(times int) func(room.Event) {
-	return func(e room.Event) {
-		if e.Kind == room.Received && strings.Contains(string(e.Message.Document.Raw), "bomb") && times > 0 {
+func breaks(times int) func(engine.Event) {
+	return func(e engine.Event) {
+		if e.Kind == engine.Received && strings.Contains(string(e.Message.Document.Raw), "bomb") && times > 0 {
 			times--
 			panic("the engine broke")
 		}
@@ -261,8 +262,8 @@ func TestItemsThatCrashTheProcessAreCounted(t *testing.T) {
 	for deaths := range maxTries + 1 {
 		f := NewReplica(PartitionCheckpoint{}, log)
 		f.Careful, f.Tries, f.Suspect = true, maps.Clone(tries), suspect
-		f.BeforeApply = func(e room.Event) {
-			if e.Kind == room.Received && strings.Contains(string(e.Message.Document.Raw), "bomb") {
+		f.BeforeApply = func(e engine.Event) {
+			if e.Kind == engine.Received && strings.Contains(string(e.Message.Document.Raw), "bomb") {
 				runtime.Goexit() // nothing can recover from this, either
 			}
 		}

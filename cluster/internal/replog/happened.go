@@ -3,6 +3,7 @@ package replog
 import (
 	"slices"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -23,7 +24,7 @@ type Noticed struct {
 
 // report passes an applied event to f.OnEvent. client is the session's client, if the room knew the
 // session before the event.
-func (r *RoomReplica) report(f *Replica, id ID, e room.Event, client string, known, changed bool) {
+func (r *RoomReplica) report(f *Replica, id ID, e engine.Event, client string, known, changed bool) {
 	if changed {
 		if p := r.State.Changed(r.name, e, r.answer); p.Patches != nil {
 			f.OnEvent(id, Happened{Changed: &p})

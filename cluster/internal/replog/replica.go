@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/span"
@@ -48,7 +49,7 @@ type Replica struct {
 	Trying      atomic.Pointer[Trying]  // nil when idle
 	only        string                  // if set, all other rooms are skipped
 	except      map[string]*RoomReplica // rooms to skip; see Adopt
-	BeforeApply func(room.Event)        // tests break the engine here
+	BeforeApply func(engine.Event)      // tests break the engine here
 	// Admit answers a [MemoryQuestion]. If it is nil, everything is admitted.
 	Admit func(room string, bytes int) Admission
 	// Grew, if not nil, is told by how many bytes a session's message changed its room's memory.
@@ -94,7 +95,7 @@ const RememberGone = 3600_000
 type RoomCheckpoint struct {
 	Applied  ID
 	Snapshot *room.Snapshot
-	Sessions []room.SessionState
+	Sessions []engine.SessionState
 	EdgeOf   map[string]string // session → edge
 	Sent     Sent
 	Stored   any // storage state for the next save
@@ -108,7 +109,7 @@ type Output struct {
 	To     string // a session; empty: all of the room's sessions at the edge
 	Except string // a session that does not get it
 	Frame  protocol.Frame
-	Diff   *room.Diff
+	Diff   *engine.Diff
 	Close  *protocol.Close
 	Grant  *room.Grant // what the session may do from here on
 	Reply  *Reply      // answers a question from the edge; not for a session
@@ -138,7 +139,7 @@ type Reply struct {
 	Ask      uint64
 	Found    bool // the session exists, or the room is in memory
 	Sessions []room.SessionInfo
-	Answer   []byte // a [room.Answer], or a list of the sessions' edges, as JSON
+	Answer   []byte // a [engine.Answer], or a list of the sessions' edges, as JSON
 	Document []byte // the document read, as JSON; sent separately
 }
 
@@ -160,19 +161,19 @@ const askMark = "?"
 
 // DiffFor returns the recipient name for a session's large diff and for the Hold that announces it.
 // The name includes the kind, because diffs are built and sent in any order.
-func DiffFor(session string, kind room.DiffKind) string { return diffMarks[kind] + session }
+func DiffFor(session string, kind engine.DiffKind) string { return diffMarks[kind] + session }
 
 // SessionOf is the inverse of [DiffFor]. It returns any other name unchanged.
-func SessionOf(to string) (session string, kind room.DiffKind) {
+func SessionOf(to string) (session string, kind engine.DiffKind) {
 	for kind, mark := range diffMarks {
 		if session, ok := strings.CutPrefix(to, mark); ok && mark != "" {
-			return session, room.DiffKind(kind)
+			return session, engine.DiffKind(kind)
 		}
 	}
-	return to, room.DiffDocument
+	return to, engine.DiffDocument
 }
 
-var diffMarks = [...]string{room.DiffPresence: askMark + "p", room.DiffCorrection: askMark + "c"}
+var diffMarks = [...]string{engine.DiffPresence: askMark + "p", engine.DiffCorrection: askMark + "c"}
 
 // PartitionCheckpoint is a partition's state, excluding its rooms, at the position to which the log
 // has been trimmed.

@@ -3,17 +3,17 @@ package replog
 import (
 	"encoding/json"
 
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // request executes a request that does not come from a session.
 func (r *RoomReplica) request(f *Replica, id ID, b *Batch, it *Item) []Output {
-	q := &room.Request{Kind: room.AskInfo}
+	q := &engine.Request{Kind: engine.AskInfo}
 	if it.Kind == ItemRequest {
 		text, ok := f.textOf(b.Edge, it)
 		if ok {
 			var err error
-			q, err = room.ParseRequest(text)
+			q, err = engine.ParseRequest(text)
 			ok = err == nil
 		}
 		if !ok {
@@ -21,7 +21,7 @@ func (r *RoomReplica) request(f *Replica, id ID, b *Batch, it *Item) []Output {
 		}
 	}
 	before := r.applied
-	out := r.event(f, id, room.Event{Kind: room.Asked, Request: q, Limits: &b.limits})
+	out := r.event(f, id, engine.Event{Kind: engine.Asked, Request: q, Limits: &b.limits})
 	if q.Kind.Reads() {
 		r.applied = before // there is nothing to save
 	}
@@ -29,7 +29,7 @@ func (r *RoomReplica) request(f *Replica, id ID, b *Batch, it *Item) []Output {
 	r.answer = nil
 	if a.Snapshot != nil {
 		return append(out, Output{
-			ID: id, Edge: b.Edge, Room: r.name, To: DocumentFor(it.Ask), Diff: room.WholeDiff(a.Snapshot), timestamp: r.timestamp(),
+			ID: id, Edge: b.Edge, Room: r.name, To: DocumentFor(it.Ask), Diff: engine.WholeDiff(a.Snapshot), timestamp: r.timestamp(),
 		})
 	}
 	text, err := json.Marshal(a)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -14,14 +15,14 @@ import (
 // RoomReplica is one room of a [Replica].
 type RoomReplica struct {
 	name    string
-	State   *room.State
+	State   *engine.State
 	applied ID                // the last entry that changed it
 	Saved   ID                // the last entry in its checkpoint
 	Stored  any               // storage state for the next save
 	EdgeOf  map[string]string // session → edge
 	edges   roomEdges
 	sent    Sent
-	answer  *room.Answer // to the last request
+	answer  *engine.Answer // to the last request
 	// Outdated means that the room is stored in a format version that should no longer be in Redis.
 	Outdated bool
 	// Oldest is the time of the oldest document change that is not in the checkpoint, in log
@@ -35,7 +36,7 @@ func newRoomReplica(name string, c *RoomCheckpoint) *RoomReplica {
 		c = &RoomCheckpoint{}
 	}
 	r := &RoomReplica{
-		name: name, State: room.RestoreState(c.Snapshot, c.Sessions, room.Limits{}),
+		name: name, State: engine.RestoreState(c.Snapshot, c.Sessions, room.Limits{}),
 		applied: c.Applied, Saved: c.Applied, Stored: c.Stored,
 		EdgeOf: map[string]string{}, sent: Sent{},
 	}
@@ -111,7 +112,7 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 	if it.Kind == ItemRequest || it.Kind == ItemLook {
 		return r.request(f, id, b, it)
 	}
-	e := room.Event{Session: it.Session, Client: it.Client, Grant: it.Grant, Limits: &b.limits}
+	e := engine.Event{Session: it.Session, Client: it.Client, Grant: it.Grant, Limits: &b.limits}
 	_, grant, known := r.State.Session(it.Session)
 	switch it.Kind {
 	case ItemJoin:
@@ -124,7 +125,7 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 			return nil
 		}
 		r.forget(it.Session)
-		e.Kind = room.Leave
+		e.Kind = engine.Leave
 		return r.event(f, id, e)
 	case ItemRegrant, ItemDisconnect:
 		var out []Output
@@ -136,14 +137,14 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 			return out
 		case it.Kind == ItemDisconnect && it.Close.Code == 0: // its socket has closed
 			r.forget(it.Session)
-			return append(out, r.event(f, id, room.Event{Kind: room.Leave, Session: it.Session, Cause: room.Cause(it.Close.Reason)})...)
+			return append(out, r.event(f, id, engine.Event{Kind: engine.Leave, Session: it.Session, Cause: room.Cause(it.Close.Reason)})...)
 		case it.Kind == ItemDisconnect:
 			return append(out, r.expel(f, id, it.Session, it.Close, room.CauseKicked)...)
 		}
 		if it.Grant.Permission == "" {
 			e.Grant.Permission = grant.Permission
 		}
-		e.Kind = room.Regrant
+		e.Kind = engine.Regrant
 		out = append(out, r.event(f, id, e)...)
 		_, grant, _ = r.State.Session(it.Session)
 		return append(out, Output{ID: id, Edge: r.EdgeOf[it.Session], Room: r.name, To: it.Session, Grant: &grant, timestamp: r.timestamp()})
@@ -163,7 +164,7 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 		if violation, ok := errors.AsType[*protocol.Violation](err); ok {
 			return r.expel(f, id, it.Session, violation.Close(), room.CauseRefused)
 		}
-		e.Kind, e.Message = room.Received, m
+		e.Kind, e.Message = engine.Received, m
 		held := r.memory()
 		out := r.event(f, id, e)
 		if grown := r.memory() - held; grown != 0 && f.Grew != nil {
@@ -178,8 +179,8 @@ func (r *RoomReplica) memory() int {
 	return document + presence
 }
 
-func (r *RoomReplica) join(f *Replica, id ID, edge string, e room.Event) []Output {
-	e.Kind = room.Join
+func (r *RoomReplica) join(f *Replica, id ID, edge string, e engine.Event) []Output {
+	e.Kind = engine.Join
 	r.EdgeOf[e.Session] = edge
 	r.edges.join(edge)
 	out := r.event(f, id, e)
@@ -221,7 +222,7 @@ func (r *RoomReplica) edgesOf(sessions []room.SessionInfo) []byte {
 }
 
 // event applies one event and addresses its effects.
-func (r *RoomReplica) event(f *Replica, id ID, e room.Event) []Output {
+func (r *RoomReplica) event(f *Replica, id ID, e engine.Event) []Output {
 	r.applied, e.Now = id, id.clock()
 	if f.BeforeApply != nil {
 		f.BeforeApply(e)
@@ -233,7 +234,7 @@ func (r *RoomReplica) event(f *Replica, id ID, e room.Event) []Output {
 	if timestamp != before {
 		r.Oldest, r.next = cmp.Or(r.Oldest, id.MS), cmp.Or(r.next, id.MS)
 	}
-	edit := e.Kind == room.Received && e.Message.IsEdit() && timestamp != before
+	edit := e.Kind == engine.Received && e.Message.IsEdit() && timestamp != before
 	out := make([]Output, 0, max(0, len(effects)+len(r.edges)-1)) // usually one effect is a broadcast
 	if timestamp > before+1 {
 		for _, at := range r.edges {
@@ -271,7 +272,7 @@ func (r *RoomReplica) event(f *Replica, id ID, e room.Event) []Output {
 	for _, session := range closed {
 		r.forget(session)
 		if _, _, known := r.State.Session(session); known {
-			out = append(out, r.event(f, id, room.Event{Kind: room.Leave, Session: session})...)
+			out = append(out, r.event(f, id, engine.Event{Kind: engine.Leave, Session: session})...)
 		}
 	}
 	return out
@@ -281,7 +282,7 @@ func (r *RoomReplica) event(f *Replica, id ID, e room.Event) []Output {
 func (r *RoomReplica) expel(f *Replica, id ID, session string, why protocol.Close, cause room.Cause) []Output {
 	out := []Output{r.close(id, r.EdgeOf[session], session, &why)}
 	r.forget(session)
-	return append(out, r.event(f, id, room.Event{Kind: room.Leave, Session: session, Cause: cause})...)
+	return append(out, r.event(f, id, engine.Event{Kind: engine.Leave, Session: session, Cause: cause})...)
 }
 
 // edgeGone expels all sessions of an edge.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/redisx"
-	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // simOwner stands for package owner: it connects an owner's machines to the world.
@@ -52,7 +52,7 @@ func (w *world) startOwner(n *node, epoch uint64, delivered ID) {
 	if w.chance(50) {
 		f.longText = w.rng.IntN(200)
 	}
-	f.BeforeApply = func(room.Event) { // first try only: an item that fails twice is lost, even if acknowledged
+	f.BeforeApply = func(engine.Event) { // first try only: an item that fails twice is lost, even if acknowledged
 		x := f.Trying.Load()
 		for work := range f.works() {
 			x = cmp.Or(x, work.Trying())

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -14,9 +15,9 @@ type rawJSON = json.RawMessage
 // actual room. If no client saw which frame got a timestamp, only the keys of the candidate frames
 // are excluded from the comparison.
 func (c *roomCheck) replay(final Final, pending []*frame) {
-	state := room.NewState(nil, room.Limits{})
-	state.Apply(room.Event{
-		Kind: room.Join, Session: "s", Client: "c",
+	state := engine.NewState(nil, room.Limits{})
+	state.Apply(engine.Event{
+		Kind: engine.Join, Session: "s", Client: "c",
 		Grant: room.Grant{Permission: room.ReadWrite},
 	})
 	parser := protocol.NewParser(protocol.Limits{})
@@ -26,7 +27,7 @@ func (c *roomCheck) replay(final Final, pending []*frame) {
 			c.violated(RuleReplay, "timestamp %d: %v", t, err)
 			return
 		}
-		state.Apply(room.Event{Kind: room.Received, Session: "s", Message: message})
+		state.Apply(engine.Event{Kind: engine.Received, Session: "s", Message: message})
 	}
 	var snapshot struct {
 		State Patch `json:"state"`

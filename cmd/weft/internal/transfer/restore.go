@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -13,7 +14,7 @@ import (
 func Restore(ctx context.Context, to Rooms, id string, r room.Restore) (Result, room.Restored, error) {
 	done, err := restore(ctx, to, id, r)
 	if errors.Is(err, room.ErrNoRoom) {
-		info, _ := room.StoredInfo(r.Document, nil)
+		info, _ := engine.StoredInfo(r.Document, nil)
 		if err = nil; !r.DryRun {
 			info, err = to.Create(ctx, id, r.Document)
 		}
@@ -51,7 +52,7 @@ func restoreByWrite(ctx context.Context, to Rooms, id string, r room.Restore) (r
 		if err != nil {
 			return room.Restored{}, err
 		}
-		patches, done := room.CountedDifference(is, r.Document)
+		patches, done := engine.CountedDifference(is, r.Document)
 		at := is.Timestamp()
 		if done.Timestamp = at; r.DryRun || string(patches) == "[]" {
 			return done, nil
