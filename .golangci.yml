@@ -1,4 +1,4 @@
-# Configures `make lint` for every Go module in the repository. integration/tools/go.mod pins the version.
+# Configures `make lint` for every Go module in the repository. integration/install.sh pins the version.
 version: "2"
 run:
   allow-serial-runners: true # wait for a run in another checkout

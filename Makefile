@@ -1,4 +1,4 @@
-# Weft. `make run` serves the playground, `make test` runs every test.
+# Weft. `make run` serves the playground, `make test` runs the tests.
 # `make help` lists the rest.
 
 SHELL := /bin/bash
@@ -22,8 +22,9 @@ DOCKER_TESTS := integration/docker
 CHART_TESTS := integration/chart
 KUBE_TESTS := integration/kube
 NPM_CI     := npm ci --no-audit --no-fund --loglevel=error
-# Skip the modules under KUBE_TESTS: they have almost no code and take minutes to build third-party programs.
-GO_MODULES  = $(filter-out $(KUBE_TESTS)/%/,$(dir $(shell git ls-files go.mod '*/go.mod' 2>/dev/null)))
+NPM_PACKAGES := $(addsuffix /node_modules/.package-lock.json,$(NODE_TESTS) $(JUDGE) $(EDITOR_TEST))
+INSTALL    := $(CURDIR)/integration/install.sh
+GO_MODULES  = $(dir $(shell git ls-files go.mod '*/go.mod' 2>/dev/null))
 GO_FILES    = $(shell git ls-files '*.go' '*.lua' go.mod go.sum 2>/dev/null)
 WEB_FILES   = $(shell git ls-files '$(PLAYGROUND)' 2>/dev/null | grep -v /dist/)
 
@@ -36,6 +37,15 @@ SOURCE_DATE_EPOCH := $(word 3,$(CHECKOUT))
 GO_BUILD           = CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 BINARY_NEEDS       = $(GO_FILES) $(PLAYGROUND)/dist/index.html $(OUT)/version
 IMAGE_ARCH         = $(shell go env GOARCH)
+
+# These tests run in `make test-long`, and all others of their modules in `make test`.
+ATTACKS    := '^Test(Attacks|Memory|Unauthenticated)'
+FAULTS     := '^Test(Faults|Crowd|Herd|Drain|SharedRooms)'
+ODD_VALUES := '^TestOddValues'
+
+INTEGRATION_TEST = cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m
+DOCKER_TEST      = cd $(DOCKER_TESTS) && WEFT_BIN=$(abspath $(BIN)) $(INSTALL) docker redis-server haproxy -- ./with-docker.sh go test -count=1
+CHART_TEST       = cd $(CHART_TESTS) && $(INSTALL) helm helm-docs -- go test -count=1 -timeout 60m
 
 .PHONY: help
 help: ## list the targets
@@ -64,13 +74,17 @@ $(OUT)/version: ALWAYS
 playground: $(PLAYGROUND)/dist/index.html ## build the playground's page (Node, npm)
 
 $(PLAYGROUND)/dist/index.html: $(WEB_FILES)
+	TEST_LEFT_OUT= $(INSTALL) node npm
 	cd $(PLAYGROUND) && $(NPM_CI) && npm run --silent build
 	@touch $@
 
 .PHONY: test
-test: docker-deps test-compat test-go test-integration ## run every test (installs what they need)
-	@# The container tests mostly wait out faults, so run other tests alongside them.
-	$(MAKE) --no-print-directory --jobs=2 --output-sync=target --assume-old=test-deps --assume-old=docker-deps --assume-old=build test-docker chart-test test-release lint
+test: ## run the linters and the tests, and say what was left out (installs what they need)
+	@integration/stages.sh 'build npm-packages' 'test-go test-integration test-docker' 'lint test-compat chart-test'
+
+.PHONY: test-long
+test-long: ## run what CI adds to `make test`: every fault, the attacks, Valkey, the release, Kubernetes (needs root)
+	@integration/stages.sh 'build npm-packages' 'test-faults test-attacks test-valkey test-benchmarks kube-test' 'test-simulator test-release chart-test-odd'
 
 .PHONY: check
 check: lint-go ## run the Go linters and the short Go tests (needs only Go)
@@ -78,79 +92,75 @@ check: lint-go ## run the Go linters and the short Go tests (needs only Go)
 	go test -short -p $$(( 2 * $$(getconf _NPROCESSORS_ONLN) )) ./...
 
 .PHONY: lint
-lint: lint-go lint-judge lint-editor ## run every linter
-
-.PHONY: lint-judge
-lint-judge: $(JUDGE)/node_modules/.package-lock.json
+lint: lint-go npm-packages ## run every linter
 	cd $(JUDGE) && npm run --silent lint
-
-$(JUDGE)/node_modules/.package-lock.json: $(JUDGE)/package-lock.json
-	cd $(JUDGE) && $(NPM_CI)
-
-.PHONY: lint-editor
-lint-editor: $(EDITOR_TEST)/node_modules/.package-lock.json
 	cd $(EDITOR_TEST) && npm run --silent lint
 
-$(EDITOR_TEST)/node_modules/.package-lock.json: $(EDITOR_TEST)/package-lock.json
-	cd $(EDITOR_TEST) && $(NPM_CI)
+.PHONY: npm-packages
+npm-packages: $(NPM_PACKAGES)
+
+%/node_modules/.package-lock.json: %/package-lock.json
+	cd $* && $(NPM_CI)
 
 .PHONY: lint-go
-lint-go: bin/golangci-lint ## run gofmt and golangci-lint (with go vet) on every Go module; see .golangci.yml
+lint-go: ## run gofmt and golangci-lint (with go vet) on every Go module; see .golangci.yml
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not formatted:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
 	status=0; for module in $(GO_MODULES); do \
-	  (cd $$module && nice $(abspath bin/golangci-lint) run --config $(abspath .golangci.yml) --timeout 15m ./...) || status=1; \
+	  (cd $$module && $(INSTALL) golangci-lint -- golangci-lint run --config $(abspath .golangci.yml) ./...) || status=1; \
 	done; exit $$status
-
-bin/golangci-lint: $(TOOLS)/go.mod
-	cd $(TOOLS) && nice go build -o $(abspath $@) github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
 .PHONY: vulncheck
 vulncheck: ## run govulncheck on every Go module (needs network access)
 	cd $(TOOLS) && go build -o $(abspath bin/govulncheck) golang.org/x/vuln/cmd/govulncheck
 	for module in $(GO_MODULES); do (cd $$module && $(abspath bin/govulncheck) ./...); done
 
-.PHONY: docker-deps
-docker-deps: ## install Docker, redis-server and haproxy if missing
-	./$(DOCKER_TESTS)/deps.sh
-
 .PHONY: test-go
-test-go: ## run the Go tests (cluster tests use redis-server) and every benchmark once
-	CGO_ENABLED=1 go test -race -shuffle=on -timeout 20m ./...
-	go test -run TestSimulation -timeout 10m ./cluster/internal/replog
+test-go: ## run the Go tests with the race detector (cluster tests use redis-server)
+	$(INSTALL) gcc redis-server
+	$$(type -P gcc >/dev/null && echo env CGO_ENABLED=1 go test -race || echo go test) -shuffle=on -timeout 30m ./...
 	cd $(KUBE_TESTS) && go test ./images ./withkube
-	go test -run '^$$' -bench . -benchtime 1x -timeout 10m ./... > /dev/null
+
+.PHONY: test-simulator
+test-simulator: ## run the cluster's simulator at full length, and its mutants
+	go test -run TestSimulation -timeout 60m ./cluster/internal/replog
+
+.PHONY: test-benchmarks
+test-benchmarks: ## run every Go benchmark once
+	$(INSTALL) redis-server -- go test -run '^$$' -bench . -benchtime 1x -timeout 10m \
+	  $(sort $(dir $(addprefix ./,$(shell git grep -l '^func Benchmark' -- '*_test.go' ':!integration'))))
 
 # The tests start whatever is called redis-server. The simulator (replog) starts none.
 .PHONY: test-valkey
-test-valkey: bin/as-redis/redis-server ## run the cluster's Go tests against Valkey (installs it with micromamba if missing)
-	$< --version
-	PATH="$(abspath $(<D)):$$PATH" go test -count=1 -parallel 4 -timeout 15m $$(go list ./cluster/... | grep -v /replog)
-
-bin/as-redis/redis-server:
-	command -v valkey-server || test -x bin/valkey/bin/valkey-server || micromamba create -q -y -p $(abspath bin/valkey) -c conda-forge valkey-server
-	mkdir -p $(@D)
-	ln -sf "$$(command -v valkey-server || echo $(abspath bin/valkey/bin/valkey-server))" $@
+test-valkey: ## run the cluster's Go tests against Valkey
+	mkdir -p bin/as-redis
+	$(INSTALL) valkey-server -- $(SHELL) -ec 'ln -sf "$$(type -P valkey-server)" bin/as-redis/redis-server; \
+	  PATH="$(abspath bin/as-redis):$$PATH"; redis-server --version; \
+	  go test -count=1 -parallel 4 -timeout 15m $$(go list ./cluster/... | grep -v /replog)'
 
 .PHONY: test-release
 test-release: playground ## check that a release is correct and reproducible
-	cd $(TOOLS) && nice go test -count=1 -timeout 20m $$(go list ./... | grep -v /compat)
+	cd $(TOOLS) && go test -count=1 -timeout 60m $$(go list ./... | grep -v /compat)
 
 .PHONY: test-compat
 test-compat: ## check the Go API, settings, commands, HTTP API and chart values against every release
-	cd $(TOOLS) && go test -count=1 ./compat
+	cd $(TOOLS) && go test -count=1 -timeout 60m ./compat
 
 .PHONY: record-release
 record-release: ## write the record that test-compat checks against (RELEASE=v1.2.3)
 	cd $(TOOLS)/compat && go run . $(RELEASE)
 
 .PHONY: test-deps
-test-deps: $(JUDGE)/node_modules/.package-lock.json $(EDITOR_TEST)/node_modules/.package-lock.json ## install what the integration tests need: npm packages, Chromium, Redis, Prometheus
-	./integration/deps.sh
-	cd $(NODE_TESTS) && $(NPM_CI)
+test-deps: npm-packages ## install what the integration tests need: npm packages, Chromium, Redis, Prometheus
+	$(INSTALL) chromium redis-server prometheus
 
 .PHONY: test-integration
 test-integration: test-deps build ## test against the published client and server, and in a browser
-	cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m ./...
+	$(INTEGRATION_TEST) -skip $(ATTACKS) ./...
+
+.PHONY: test-attacks
+test-attacks: build ## run the resource attacks briefly, and report their times in bin/attack-report.md
+	$(INSTALL) redis-server
+	$(INTEGRATION_TEST) -run $(ATTACKS) ./...
 
 .PHONY: judge
 judge: build $(JUDGE)/node_modules/.package-lock.json ## play 200 random stories with whole clients, on one node and on a cluster (needs redis-server)
@@ -158,37 +168,47 @@ judge: build $(JUDGE)/node_modules/.package-lock.json ## play 200 random stories
 
 .PHONY: attacks
 attacks: build ## run the resource attacks at full size with exact time bounds (needs redis-server, a quiet machine); see bin/attack-report.md
-	cd integration && WEFT_ATTACKS=strict WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m -v -run '^Test(Memory|Attacks)' .
+	export WEFT_ATTACKS=strict; $(INTEGRATION_TEST) -v -run $(ATTACKS) .
 
 .PHONY: pictures
 pictures: test-deps build ## retake the README's screenshots of the admin page (needs redis-server)
-	cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -run '^TestAdminPage$$' .
+	$(INTEGRATION_TEST) -run '^TestAdminPage$$' .
 	cp integration/screenshots/admin-killed.png $(ADMIN_PAGE)/picture.png
 	cp integration/screenshots/admin-390-dark.png $(ADMIN_PAGE)/phone.png
 
 .PHONY: test-docker
-test-docker: test-deps docker-deps build ## test with Redis, several nodes and a load balancer in containers
-	cd $(DOCKER_TESTS) && WEFT_BIN=$(abspath $(BIN)) ./with-docker.sh go test -count=1 -timeout 20m ./...
+test-docker: npm-packages build ## test with Redis, several nodes and a load balancer in containers
+	$(DOCKER_TEST) -timeout 20m -skip $(FAULTS) ./...
+
+.PHONY: test-faults
+test-faults: npm-packages build ## test a cluster under every fault, and with crowds of clients (needs Docker)
+	$(DOCKER_TEST) -timeout 30m -run $(FAULTS) ./...
+
+.PHONY: chaos
+chaos: npm-packages build ## enforce the container tests' time bounds, run the faults at full load and length, and print the measurements
+	export WEFT_CHAOS=long; $(DOCKER_TEST) -timeout 20m -skip '^TestFaults$$' .
+	export WEFT_CHAOS=long; $(DOCKER_TEST) -timeout 60m -v -run '^TestFaults$$' .
 
 .PHONY: chart-test
 chart-test: ## test the Helm chart, rendered over a matrix of values (no cluster)
-	cd $(CHART_TESTS) && nice go test -count=1 -timeout 15m ./...
+	$(CHART_TEST) -skip $(ODD_VALUES) ./...
+
+.PHONY: chart-test-odd
+chart-test-odd: ## render the chart with ten plausible mistakes in each value
+	$(CHART_TEST) -run $(ODD_VALUES) ./...
 
 .PHONY: chart-docs
 chart-docs: ## generate the chart's README from its template and values.yaml
-	cd $(CHART_TESTS) && go test -count=1 -run TestReadmeIsCurrent . -update
+	$(CHART_TEST) -run TestReadmeIsCurrent . -update
 
-.PHONY: chaos
-chaos: test-deps docker-deps build ## run test-docker's faults at full load and length, and print the measurements (25 min)
-	cd $(DOCKER_TESTS) && WEFT_CHAOS=long WEFT_BIN=$(abspath $(BIN)) ./with-docker.sh go test -count=1 -timeout 60m -v -run '^TestFaults$$' .
+KUBE_COMMAND = go test -count=1 -timeout 45m -v -run '^TestKubernetes$$' .
 
 .PHONY: kube-test
-kube-test: bin/ca-certificates.crt ## test the chart in a local Kubernetes with 200 clients (needs root); see bin/kube-report.md
-	./$(KUBE_TESTS)/deps.sh
-	cd $(NODE_TESTS) && $(NPM_CI)
-	cd $(KUBE_TESTS) && go build -o $(abspath bin/withkube) ./withkube
-	cd $(KUBE_TESTS) && WEFT_KUBE_REPORT=$(abspath bin/kube-report.md) $(abspath bin/withkube) \
-	  go test -count=1 -timeout 45m -v -run '^TestKubernetes$$' .
+kube-test: bin/ca-certificates.crt npm-packages ## test the chart in a local Kubernetes with 200 clients (needs root); see bin/kube-report.md
+	cd $(KUBE_TESTS) && go build -o $(abspath bin)/ ./withkube ./pause
+	cd $(KUBE_TESTS) && WEFT_KUBE_REPORT=$(abspath bin/kube-report.md) $(INSTALL) \
+	  kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl helm coredns \
+	  etcd containerd cni-plugins iptables ip redis-server -- $(abspath bin/withkube) $(KUBE_COMMAND)
 
 .PHONY: fuzz
 fuzz: ## fuzz every target for FUZZTIME (default 30s)
@@ -216,7 +236,7 @@ bench-cluster: build ## benchmark three nodes that share a Redis (BENCH='--round
 
 .PHONY: image
 image: bin/linux-$(IMAGE_ARCH)/weft bin/ca-certificates.crt ## build the container image weft:VERSION and weft:latest, also as bin/weft-image.tar
-	./$(DOCKER_TESTS)/deps.sh docker
+	$(INSTALL) docker
 	VERSION='$(VERSION)' COMMIT='$(COMMIT)' SOURCE_DATE_EPOCH='$(SOURCE_DATE_EPOCH)' ARCH='$(IMAGE_ARCH)' \
 	  ./$(DOCKER_TESTS)/with-docker.sh ./$(DOCKER_TESTS)/image.sh
 

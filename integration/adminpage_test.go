@@ -15,6 +15,8 @@ func TestAdminPage(t *testing.T) {
 	if *subjectFlag != "weft" {
 		t.Fatal("only weft has an admin page: leave this test out with -run")
 	}
+	local.Need(t, "redis-server")
+	browser := chromium(t)
 	cluster, err := local.Start(t.Context(), local.Config{Weft: need(t, weftBinary), Dir: t.TempDir(), Args: []string{"--dev"}, Log: t.Output()})
 	if err != nil {
 		t.Fatal(err)
@@ -34,5 +36,5 @@ func TestAdminPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runNode(t, 4*time.Minute, []string{"CHROMIUM=" + need(t, chromium), "WEFT_NODES=" + string(text)}, "--test", "--test-force-exit", "--test-reporter", "spec", "admin.test.mjs")
+	runNode(t, 4*time.Minute, []string{"CHROMIUM=" + browser, "WEFT_NODES=" + string(text)}, "--test", "--test-force-exit", "--test-reporter", "spec", "admin.test.mjs")
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weftsync/weft/integration/local"
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // attacked is the room that most attacks use.
@@ -34,6 +35,7 @@ type attacker struct {
 func (a *attacker) startCluster(args ...string) {
 	t := a.t
 	t.Helper()
+	local.Need(t, "redis-server")
 	c, err := local.Start(t.Context(), local.Config{
 		Weft: need(t, weftBinary), Dir: t.TempDir(), Nodes: 2, Args: append(args, "--auth-jwt-secret", secret),
 	})
@@ -50,7 +52,7 @@ func (a *attacker) startCluster(args ...string) {
 	for _, node := range c.Nodes {
 		a.all = append(a.all, &server{Process: node.Process, addr: node.Addr, admin: "http://" + node.Admin})
 	}
-	waitFor(t, "both nodes to own partitions", func() bool {
+	poll.Until(t, "both nodes to own partitions", func() bool {
 		const owned = "weft_cluster_owned_partitions"
 		x, y := a.all[0].metric(t, owned), a.all[1].metric(t, owned)
 		return x+y == partitions && min(x, y) > partitions/4

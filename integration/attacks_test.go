@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // TestAttacks sends input that is cheap for the client and could be costly for the server. Memory
@@ -245,7 +246,7 @@ func tinyEditsToLargeRooms(t *testing.T, a *attacker) {
 	}
 	sustain(func() {
 		value, began := edit(small), time.Now()
-		waitFor(t, "the small room to be saved", func() bool {
+		poll.Until(t, "the small room to be saved", func() bool {
 			if time.Since(edited) >= 500*time.Millisecond {
 				edited = time.Now()
 				for _, c := range large {
@@ -271,7 +272,7 @@ func manyTombstones(t *testing.T, a *attacker) {
 		}
 	}
 	size := 0
-	waitFor(t, "a join without the expired tombstones", func() bool {
+	poll.Until(t, "a join without the expired tombstones", func() bool {
 		size = a.joinSize()
 		return size < 1<<10
 	})

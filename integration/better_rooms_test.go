@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // On the published server two concurrent first joins create two rooms, and one of them is lost.
@@ -160,7 +162,7 @@ func TestBetterFailedSaveIsShownAndRepaired(t *testing.T) {
 	s := startWeft(t, dir)
 	c := join(t, s, "r", "c")
 	c.mustPatch(t, "before", `[{"a/A":{"_exists":true,"n":1}}]`)
-	waitFor(t, "the first save", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":1`)) })
+	poll.Until(t, "the first save", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":1`)) })
 	if n := s.metric(t, "weft_room_save_failures_total"); n != 0 {
 		t.Errorf("%v saves failed before anything was wrong", n)
 	}
@@ -173,7 +175,7 @@ func TestBetterFailedSaveIsShownAndRepaired(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.mustPatch(t, "during", `[{"a/A":{"n":2}}]`)
-	waitFor(t, "/readyz to show the failure", func() bool {
+	poll.Until(t, "/readyz to show the failure", func() bool {
 		code, text, err := get(s.admin + "/readyz")
 		return err == nil && code == 503 && strings.Contains(text, "not saved") && strings.Contains(text, `"r"`)
 	})
@@ -195,13 +197,13 @@ func TestBetterFailedSaveIsShownAndRepaired(t *testing.T) {
 	if err := os.Rename(dir+".aside", dir); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the save to be retried", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":3`)) })
+	poll.Until(t, "the save to be retried", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":3`)) })
 	awaitReady(t, s)
 	if n := s.metric(t, "weft_rooms_unsaved"); n != 0 {
 		t.Errorf("weft_rooms_unsaved is %v although all is saved", n)
 	}
 	c.mustPatch(t, "after", `[{"a/A":{"n":4}}]`)
-	waitFor(t, "saves to resume", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":4`)) })
+	poll.Until(t, "saves to resume", func() bool { return bytes.Contains(roomFile(t, dir, "r"), []byte(`"n":4`)) })
 }
 
 // Weft opens the published server's data folder unchanged, and vice versa.

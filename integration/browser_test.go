@@ -13,7 +13,7 @@ func TestBrowser(t *testing.T) {
 		t.Fatal("only weft has a playground: leave this test out with -run")
 	}
 	need(t, weftBinary)
-	runNode(t, 4*time.Minute, []string{"CHROMIUM=" + need(t, chromium)}, "--test", "--test-force-exit", "--test-reporter", "spec", "browser.test.mjs")
+	runNode(t, 4*time.Minute, []string{"CHROMIUM=" + chromium(t)}, "--test", "--test-force-exit", "--test-reporter", "spec", "browser.test.mjs")
 }
 
 // TestDraft runs node/draft.test.mjs: concurrent typing in one note loses no characters.

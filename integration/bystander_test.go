@@ -35,7 +35,7 @@ const (
 // bystander edits another room and polls /readyz and /metrics until stopped. Every edit must be
 // acked, and nearly all promptly.
 func bystander(t *testing.T, s *server) (stop func()) {
-	return bystanderWithin(t, s, bound(targetP99, mostWait), patience)
+	return bystanderWithin(t, s, bound(targetP99, stalled), patience)
 }
 
 // bystanderWithin is bystander with the given bounds on its acks.
@@ -137,7 +137,7 @@ func writeReport() error {
 	}
 	columns := []string{testName, verdict, peakRSS, ackCount, ackP99, ackWorst, readyWorst, metricsWorst, ownRoomWorst, remarks}
 	text := fmt.Appendf(nil, "# Attacks\n\n%s In a cluster, each node has its own figure.\n\n| %s |\n|%s\n",
-		bound("Full size, exact time bounds.", "Short run, loose time bounds; `make attacks` enforces the exact ones."),
+		bound("Full size, exact time bounds.", "Short run, which fails only on a stall; `make attacks` enforces the time bounds."),
 		strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
 	for _, row := range report.rows {
 		for _, column := range columns {

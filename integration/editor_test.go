@@ -22,6 +22,8 @@ func TestEditor(t *testing.T) {
 	if *subjectFlag != "weft" {
 		t.Fatal("only weft has a cluster: leave this test out with -run")
 	}
+	local.Need(t, "redis-server")
+	browser := chromium(t)
 	build := exec.CommandContext(t.Context(), "npm", "run", "--silent", "build")
 	build.Dir = "editor"
 	if out, err := build.CombinedOutput(); err != nil {
@@ -49,7 +51,7 @@ func TestEditor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runNode(t, 8*time.Minute, []string{"CHROMIUM=" + need(t, chromium), "WEFT_SETUP=" + string(setup)},
+	runNode(t, 8*time.Minute, []string{"CHROMIUM=" + browser, "WEFT_SETUP=" + string(setup)},
 		"--test", "--test-force-exit", "--test-reporter", "spec", "../editor/dist/editor.test.js")
 }
 

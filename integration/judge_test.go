@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/integration/local"
 )
 
 // TestJudge runs judge/: seeded stories of whole published clients and a backend, held against a
@@ -13,8 +15,9 @@ import (
 func TestJudge(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("it takes most of a minute and needs redis-server")
+		t.Skip("it takes most of a minute")
 	}
+	local.Need(t, "redis-server")
 	build := exec.CommandContext(t.Context(), "npm", "run", "--silent", "build")
 	build.Dir = "judge"
 	if out, err := build.CombinedOutput(); err != nil {

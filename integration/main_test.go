@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/integration/local"
 	"github.com/weftsync/weft/internal/program"
 )
 
@@ -50,19 +52,13 @@ var (
 		}
 		return path, nil
 	})
-
-	chromium = sync.OnceValues(func() (string, error) {
-		for _, name := range []string{os.Getenv("CHROMIUM"), "chromium", "chromium-browser", "google-chrome"} {
-			if name == "" {
-				continue
-			}
-			if path, err := exec.LookPath(name); err == nil {
-				return path, nil
-			}
-		}
-		return "", errors.New("no Chromium was found: run `make test-deps`, or name one in CHROMIUM")
-	})
 )
+
+// chromium returns the browser's path. CHROMIUM may name one.
+func chromium(t testing.TB) string {
+	t.Helper()
+	return local.Need(t, cmp.Or(os.Getenv("CHROMIUM"), "chromium"), "chromium-browser", "google-chrome")
+}
 
 // need returns a tool's path, or fails the test with installation instructions.
 func need(t testing.TB, tool func() (string, error)) string {

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/weftsync/weft/integration/local"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -49,10 +51,7 @@ func roomInfo(t *testing.T, s *server, room string) (info struct {
 // backends then ask for all of them at once, through another node.
 func TestMemoryClusterWithMoreRoomsThanFit(t *testing.T) {
 	const limit, rooms, roomMiB = 192 << 20, 18, 16
-	redis, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed")
-	}
+	redis := local.Need(t, "redis-server")
 	at, seed := freeAddr(t), freeAddr(t)
 	_, port, _ := strings.Cut(at, ":")
 	launch(t, "redis", exec.Command(redis, "--bind", "127.0.0.1", "--port", port, "--dir", t.TempDir(), "--save", ""), "")
@@ -63,11 +62,11 @@ func TestMemoryClusterWithMoreRoomsThanFit(t *testing.T) {
 		return s
 	}
 	heir, doomed, edge := start("heir", seed, limit), start("doomed", freeAddr(t), 6*limit), start("edge", freeAddr(t), limit)
-	waitFor(t, "the edge to be cordoned, so that it inherits nothing", func() bool {
+	poll.Until(t, "the edge to be cordoned, so that it inherits nothing", func() bool {
 		answer, err := http.Post(edge.admin+"/v1/nodes/edge/cordon", "", nil)
 		return err == nil && answer.Body.Close() == nil && answer.StatusCode < http.StatusMultipleChoices
 	})
-	waitFor(t, "the partitions to spread", func() bool { return doomed.metric(t, "weft_cluster_owned_partitions") > partitions/4 })
+	poll.Until(t, "the partitions to spread", func() bool { return doomed.metric(t, "weft_cluster_owned_partitions") > partitions/4 })
 
 	clients, acked := map[string]*wsClient{}, map[string]float64{}
 	text := strings.Repeat("x", 64<<10)
@@ -99,14 +98,14 @@ func TestMemoryClusterWithMoreRoomsThanFit(t *testing.T) {
 	for _, c := range clients {
 		c.send(`{"type":"patch","messageId":"last","documentPatches":[{"k/A":{"n":1}}]}`)
 	}
-	waitFor(t, "the takeover", func() bool {
+	poll.Until(t, "the takeover", func() bool {
 		return heir.metric(t, "weft_cluster_owned_partitions")+edge.metric(t, "weft_cluster_owned_partitions") == partitions
 	})
 	stop := sync.OnceFunc(bystander(t, heir))
 	defer stop()
 	for waiting := slices.Collect(maps.Values(clients)); len(waiting) > 0; {
 		before := len(waiting)
-		waitFor(t, "another room to acknowledge its last edit", func() bool {
+		poll.Until(t, "another room to acknowledge its last edit", func() bool {
 			waiting = slices.DeleteFunc(waiting, func(c *wsClient) bool {
 				frames, _ := c.take()
 				return slices.ContainsFunc(frames, func(f frame) bool { return f.value["messageId"] == "last" })

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
 )
 
@@ -28,9 +29,6 @@ const (
 	mostMemory = 1536 << 20
 	// strangersMemory bounds its memory for connections without a grant.
 	strangersMemory = 128 << 20
-	// mostWait bounds the latency of nearly all of a bystander's edits. The target is a quarter of
-	// a second; the rest is slack for a busy machine.
-	mostWait = 2 * time.Second
 	// attackFor is the duration of an attack.
 	attackFor = 12 * time.Second
 )
@@ -116,7 +114,7 @@ func TestMemorySlowReadersOfLargeRoom(t *testing.T) {
 	dir := t.TempDir()
 	largeRoom(t, dir, "large", 240)
 	s := startWeft(t, dir, "--memory-limit", memoryLimit)
-	stop := bystanderWithin(t, s, bound(50*time.Millisecond, mostWait), patience)
+	stop := bystanderWithin(t, s, bound(50*time.Millisecond, stalled), patience)
 	crowd(20, func(i int, until time.Time) {
 		c := connect(t, s.url("large", fmt.Sprint("reader", i), token("large", false, time.Hour)), until,
 			canvas.Hello)
@@ -289,7 +287,7 @@ func TestUnauthenticatedClientsCannotExhaustDescriptors(t *testing.T) {
 	}
 	c := join(t, s, "r", "c")
 	c.mustPatch(t, "m", `[{"k/A":{"_exists":true,"n":1}}]`)
-	waitFor(t, "the room to be saved", func() bool { return roomFile(t, dir, "r") != nil })
+	poll.Until(t, "the room to be saved", func() bool { return roomFile(t, dir, "r") != nil })
 	if !strings.Contains(s.Log.String(), "max-connections") {
 		t.Errorf("no warning that the socket limit cannot be reached: %s", s.Log)
 	}

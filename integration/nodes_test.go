@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // sharedRedis is a Redis URL. If it is set, tests run against three nodes that share this Redis
@@ -63,7 +64,7 @@ func startNodes(t testing.TB, data string, args ...string) *nodes {
 		awaitReady(t, s)
 	}
 	// The first node may have claimed all partitions before it discovered the others.
-	waitFor(t, "every node to own its part", func() bool {
+	poll.Until(t, "every node to own its part", func() bool {
 		sum := 0.0
 		for _, s := range n.all {
 			owned := s.metric(t, "weft_cluster_owned_partitions")

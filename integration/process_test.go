@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 func TestRefusalsSayWhy(t *testing.T) {
@@ -139,7 +140,7 @@ func TestOnlyThirdSignalExitsImmediately(t *testing.T) {
 	}
 	began := time.Now()
 	var last time.Time
-	waitFor(t, "weft to say what is not saved", func() bool {
+	poll.Until(t, "weft to say what is not saved", func() bool {
 		said := strings.Contains(s.Log.String(), "still shutting down")
 		if !said && time.Since(last) > 600*time.Millisecond { // one signal too many ends weft before it logs
 			signal()
@@ -150,7 +151,7 @@ func TestOnlyThirdSignalExitsImmediately(t *testing.T) {
 	if took := time.Since(began); took < time.Second || !strings.Contains(s.Log.String(), "lost") {
 		t.Errorf("after %v it says:\n%s", took, s.Log)
 	}
-	waitFor(t, "weft to end", func() bool {
+	poll.Until(t, "weft to end", func() bool {
 		signal()
 		select {
 		case <-s.Exited():

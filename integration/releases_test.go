@@ -16,7 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/integration/local"
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // What a release stored opens whole. See testdata/releases/README.md.
@@ -77,15 +79,15 @@ func serveUndone(t *testing.T, archive string) *server {
 }
 
 func serveRedis(t *testing.T, dump string) *server {
-	redis, err := exec.LookPath("redis-server")
-	if err != nil || testing.Short() {
+	if testing.Short() {
 		t.Skip("it needs redis-server and some seconds")
 	}
+	redis := local.Need(t, "redis-server")
 	dir, at := t.TempDir(), freeAddr(t)
 	mustRun(t, "cp", dump, filepath.Join(dir, "dump.rdb"))
 	_, port, _ := strings.Cut(at, ":")
 	db := launch(t, "redis", exec.Command(redis, "--bind", "127.0.0.1", "--port", port, "--dir", dir, "--save", ""), "")
-	waitFor(t, "Redis to load its data", func() bool { return strings.Contains(db.Log.String(), "Ready to accept") })
+	poll.Until(t, "Redis to load its data", func() bool { return strings.Contains(db.Log.String(), "Ready to accept") })
 	s := launchWeftIn(t, "--redis-url", "redis://"+at, "--node-name", "checker", "--gossip-listen", freeAddr(t), "--peer-listen", "127.0.0.1:0")
 	awaitReady(t, s)
 	return s

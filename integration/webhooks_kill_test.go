@@ -12,6 +12,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/weftsync/weft/integration/local"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // changeReceiver is a webhook receiver that checks that each room's document changes are consecutive.
@@ -50,10 +53,7 @@ func (l *changeReceiver) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 // change in order, and no spurious ones.
 func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 	t.Parallel()
-	redis, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed")
-	}
+	redis := local.Need(t, "redis-server")
 	l := &changeReceiver{upto: map[string]int{}, seen: map[string]bool{}}
 	app := httptest.NewServer(l)
 	t.Cleanup(app.Close)
@@ -103,7 +103,7 @@ func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 		for range times {
 			written++
 			for room := range rooms {
-				waitFor(t, "a change to be accepted", func() bool {
+				poll.Until(t, "a change to be accepted", func() bool {
 					code, text := ask(s, "PATCH", fmt.Sprintf("room%d/document", room), fmt.Sprint(written), `{"documentPatches":[{"a":{"_exists":true}}]}`)
 					var answer struct{ Timestamp int }
 					if code != http.StatusOK || json.Unmarshal([]byte(text), &answer) != nil || answer.Timestamp <= last[room] {
@@ -132,7 +132,7 @@ func TestWebhooksOutliveNodesAndRedis(t *testing.T) {
 		}
 		all[(n+1)%2] = startNode((n + 1) % 2)
 	}
-	waitFor(t, "the application to receive all changes", func() bool {
+	poll.Until(t, "the application to receive all changes", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		for room := range rooms {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
 )
 
@@ -28,7 +29,7 @@ func TestWebhookExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(app.Kill)
-	waitFor(t, "the application to answer", func() bool {
+	poll.Until(t, "the application to answer", func() bool {
 		code, _, err := get("http://" + address)
 		return err == nil && code == 401
 	})
@@ -37,7 +38,7 @@ func TestWebhookExample(t *testing.T) {
 	c := join(t, s, "sketch", "ada")
 	c.mustPatch(t, "m", `[{}]`)
 	const want = "room.created sketch\nroom.occupied sketch\nsession.joined sketch\ndocument.changed sketch\n"
-	waitFor(t, "the application to receive the events", func() bool { return strings.Count(app.Log.String(), "\n") >= 4 })
+	poll.Until(t, "the application to receive the events", func() bool { return strings.Count(app.Log.String(), "\n") >= 4 })
 	if app.Log.String() != want {
 		t.Errorf("the application received\n%s", app.Log.String())
 	}

@@ -18,28 +18,25 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    # As root on a Debian, where .ci/run installs what it needs; privileged, to run a Docker daemon.
+    # As root on a Debian with micromamba, where .ci/run installs what it needs; privileged, to run a Docker daemon.
     container:
-      image: golang:1.26-trixie
-      options: --privileged
+      image: mambaorg/micromamba:2
+      options: --privileged --user root
     steps:
+      - run: apt-get update -qq && apt-get install -y -qq git
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the version is the last tag's, and a fault test builds the last release
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/cache@v4
+      - uses: actions/setup-go@v6
         with:
-          path: |
-            ~/.cache/go-build
-            ~/.cache/golangci-lint
-            /go/pkg/mod
-          key: go-${{ hashFiles('**/go.sum') }}-${{ github.run_id }}
-          restore-keys: |
-            go-${{ hashFiles('**/go.sum') }}-
-            go-
+          go-version-file: go.mod
+          check-latest: true
+          cache-dependency-path: '**/go.sum'
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
       - run: .ci/run
-        env:
-          CI: 'true'
 
   vulnerabilities:
     runs-on: ubuntu-24.04

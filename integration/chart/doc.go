@@ -1,5 +1,5 @@
-// Package chart tests the Helm chart in helm/weft without a cluster. It uses Helm's own packages,
-// so it behaves like `helm lint`, `helm template` and `helm install --dry-run=client`.
+// Package chart tests the Helm chart in helm/weft without a cluster. It runs the programs helm and
+// helm-docs, which `make chart-test` provides.
 //
 // matrix_test.go renders the chart over a matrix of values, and rules_test.go checks every
 // rendering against the chart's rules. decode, a separate module, decodes every object strictly

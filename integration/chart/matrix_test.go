@@ -5,12 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"testing"
-
-	"helm.sh/helm/v4/pkg/action"
-	"helm.sh/helm/v4/pkg/chart/v2/lint/support"
 )
 
 // The matrix combines every storage option, load balancer and authorizer, with all optional
@@ -95,7 +91,7 @@ func TestMatrix(t *testing.T) {
 		t.Errorf("the matrix has the kinds %v, want %v", got, want)
 	}
 	for _, version := range []string{"go.mod", "oldest.mod"} {
-		if got, err := decode(t, version, stream.Bytes()); err != nil {
+		if got, err := decode(version, stream.Bytes()); err != nil {
 			t.Errorf("%s: %v", version, err)
 		} else if n := bytes.Count(got, []byte("\n")); n != bytes.Count(stream.Bytes(), []byte("---\n")) {
 			t.Errorf("%s: %d objects were decoded", version, n)
@@ -113,7 +109,7 @@ func TestDecodeIsStrict(t *testing.T) {
 		"{apiVersion: v1, kind: Pod}",
 	} {
 		for _, version := range []string{"go.mod", "oldest.mod"} {
-			if _, err := decode(t, version, []byte(text)); err == nil {
+			if _, err := decode(version, []byte(text)); err == nil {
 				t.Errorf("%s: decoded %s", version, text)
 			}
 		}
@@ -122,37 +118,20 @@ func TestDecodeIsStrict(t *testing.T) {
 
 // decode decodes a stream of objects with the API types pinned by one of the module files in
 // decode/.
-func decode(t *testing.T, version string, stream []byte) ([]byte, error) {
-	t.Helper()
-	program := filepath.Join(t.TempDir(), "decode")
-	build := exec.Command("go", "build", "-modfile", version, "-o", program, ".")
-	build.Dir = "decode"
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building decode by %s: %v\n%s", version, err, out)
-	}
-	run := exec.Command(program)
+func decode(version string, stream []byte) ([]byte, error) {
+	run := exec.Command("go", "run", "-modfile", version, ".")
+	run.Dir = "decode"
 	run.Stdin = bytes.NewReader(stream)
-	var failed bytes.Buffer
-	run.Stderr = &failed
-	out, err := run.Output()
-	if err != nil {
-		return out, fmt.Errorf("%w\n%s", err, failed.Bytes())
-	}
-	return out, nil
+	return output(run)
 }
 
-// TestLint is `helm lint --strict` over the values that come with the chart.
+// TestLint is `helm lint --strict` over the values that come with the chart. They must also render
+// for the oldest supported Kubernetes.
 func TestLint(t *testing.T) {
 	for name, v := range ciValues(t) {
-		lint := action.NewLint()
-		lint.Strict, lint.Namespace = true, namespace
-		result := lint.Run([]string{chartDir}, v)
-		if len(result.Errors) > 0 {
-			t.Errorf("%s: %v", name, result.Errors)
-		}
-		for _, message := range result.Messages {
-			if message.Severity > support.InfoSev {
-				t.Errorf("%s: %s", name, message)
+		for _, args := range [][]string{{"lint", "--strict"}, {"template", releaseName}} {
+			if _, err := helm(v, append(args, chartDir, "--kube-version=1.30.0")...); err != nil {
+				t.Errorf("helm %s with %s: %v", args[0], name, err)
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func TestOddValues(t *testing.T) {
 			}
 		}
 	}
-	if out, err := decode(t, "go.mod", stream.Bytes()); err != nil || len(out) == 0 {
+	if out, err := decode("go.mod", stream.Bytes()); err != nil || len(out) == 0 {
 		t.Error(err)
 	}
 }

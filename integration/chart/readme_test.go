@@ -24,8 +24,7 @@ func TestReadmeIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	run := exec.Command("go", "tool", "helm-docs", "--chart-search-root", dir, "--sort-values-order", "file", "--log-level", "warning")
-	run.Dir = "helmdocs"
+	run := exec.Command("helm-docs", "--chart-search-root", dir, "--sort-values-order", "file", "--log-level", "warning")
 	if out, err := run.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

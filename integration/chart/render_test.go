@@ -2,19 +2,15 @@ package chart
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
-	"io"
-	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"helm.sh/helm/v4/pkg/action"
-	"helm.sh/helm/v4/pkg/chart/common"
-	"helm.sh/helm/v4/pkg/chart/v2/loader"
-	releases "helm.sh/helm/v4/pkg/release/v1"
 	core "k8s.io/api/core/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
@@ -70,25 +66,46 @@ type object struct {
 
 func (o object) String() string { return o.Kind + " " + o.Metadata.Name }
 
-// install renders the chart as `helm install --dry-run=client` does.
+// helm runs a Helm command with the values, and without access to a cluster.
+func helm(v values, args ...string) ([]byte, error) {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return nil, err
+	}
+	run := exec.Command("helm", append(args, "--namespace", namespace, "--values", "-")...)
+	// Helm runs thousands of times, too briefly to need a garbage collector.
+	run.Env = append(os.Environ(), "KUBECONFIG="+os.DevNull, "GOGC=off")
+	run.Stdin = bytes.NewReader(text)
+	return output(run)
+}
+
+// output returns what a command prints, and an error with all its output if it fails.
+func output(run *exec.Cmd) ([]byte, error) {
+	var said bytes.Buffer
+	run.Stderr = &said
+	out, err := run.Output()
+	if err != nil {
+		return out, fmt.Errorf("%w\n%s%s", err, out, said.Bytes())
+	}
+	return out, nil
+}
+
+// install renders the chart with `helm install --dry-run=client`.
 func install(v values) (rendering, error) { return installChart(releaseName, chartDir, v) }
 
 func installChart(release, dir string, v values) (rendering, error) {
-	loaded, err := loader.Load(dir)
+	out, err := helm(v, "install", release, dir, "--dry-run=client", "--output=json")
 	if err != nil {
 		return rendering{}, err
 	}
-	config := action.NewConfiguration()
-	config.SetLogger(slog.NewTextHandler(io.Discard, nil))
-	install := action.NewInstall(config)
-	install.DryRunStrategy = action.DryRunClient
-	install.ReleaseName, install.Namespace = release, namespace
-	install.KubeVersion = &common.KubeVersion{Version: "v1.30.0", Major: "1", Minor: "30"}
-	made, err := install.Run(loaded, v)
-	if err != nil {
+	var r struct {
+		Info     struct{ Notes string }
+		Manifest string
+		Hooks    []struct{ Manifest string }
+	}
+	if err := json.Unmarshal(out, &r); err != nil {
 		return rendering{}, err
 	}
-	r := made.(*releases.Release)
 	texts := []string{r.Manifest}
 	for _, hook := range r.Hooks {
 		texts = append(texts, hook.Manifest)

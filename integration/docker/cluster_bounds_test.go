@@ -5,10 +5,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // Every queue is bounded, and hitting a bound loses no edits: reading stops, or sockets close and
@@ -34,35 +36,27 @@ func TestClusterReadingStopsWhileRedisIsDown(t *testing.T) {
 	p.enter(0)
 	server.Pause(t)
 	const edits = 200
-	var mu sync.Mutex
-	received := 0
+	var received atomic.Int64
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		long := strings.Repeat("x", 1000)
 		for i := range edits {
 			p.say(fmt.Sprintf(`{"type":"patch","messageId":"m%d","documentPatches":[{"k%d":{"_exists":true,"x":%q}}]}`, i, i, long))
-			mu.Lock()
-			received++
-			mu.Unlock()
+			received.Add(1)
 		}
 	}()
-	waitFor(t, "reading to stop", func() bool {
-		mu.Lock()
-		before := received
-		mu.Unlock()
-		time.Sleep(300 * time.Millisecond)
-		mu.Lock()
-		defer mu.Unlock()
-		return received == before && received > 0
+	poll.Until(t, "the session to reach its bound, and the lease to lapse", func() bool {
+		s := a.Stats()
+		return s.BufferedBytes > 90<<10 && !s.LeaseValid
 	})
-	if got := a.Stats().BufferedBytes; got > 110<<10 || received == edits {
-		t.Errorf("%d bytes are queued, of %d messages", got, received)
+	time.Sleep(3 * time.Second) // the outage goes on until the append in flight has timed out
+	if got := a.Stats().BufferedBytes; got > 110<<10 || received.Load() == edits {
+		t.Errorf("%d bytes are queued, of %d messages", got, received.Load())
 	}
 	if n := p.count(`"ack"`); n > 0 {
 		t.Errorf("%d acks without Redis", n)
 	}
-	time.Sleep(3 * time.Second) // outlast the lease and in-flight calls
 	server.Unpause(t)
 	<-done
 	p.gets(fmt.Sprintf(`"ack","messageId":"m%d"`, edits-1))
@@ -141,7 +135,7 @@ func testUnreadStream(c *nodes) {
 		writer.say(fmt.Sprintf(`{"type":"patch","messageId":"m%d","documentPatches":[{"k%d":{"_exists":true,"x":%q}}]}`, i, i, long))
 	}
 	writer.gets(`"messageId":"m2999"`) // unaffected by the stalled node
-	waitFor(c, "all outputs to be in the stream or trimmed", func() bool {
+	poll.Until(c, "all outputs to be in the stream or trimmed", func() bool {
 		meta, err := c.db.HMGet(c.Context(), c.key("n:{%s}:meta", b.Stats().Node), "put").Result()
 		put, _ := strconv.Atoi(fmt.Sprint(meta[0]))
 		return err == nil && put > 3_000_000

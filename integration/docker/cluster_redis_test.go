@@ -3,14 +3,17 @@ package docker
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -58,8 +61,11 @@ func TestClusterLostTailOfIdleRoom(t *testing.T) {
 	for i := range 5 {
 		p.drawn(fmt.Sprint("k", i))
 	}
-	time.Sleep(3500 * time.Millisecond) // until readers consider it quiet
-	number := partitionOf(roomID)
+	number, readers := partitionOf(roomID), c.watchReads(a)
+	poll.Until(t, "the log to count as idle", func() bool {
+		hot, cold := readers.mention(c.key("{p%d}:log", number))
+		return cold && !hot
+	})
 	entries, err := c.db.XRange(t.Context(), c.key("{p%d}:log", number), "-", "+").Result()
 	if err != nil || len(entries) < 5 {
 		t.Fatalf("%d entries, %v", len(entries), err)
@@ -75,7 +81,7 @@ func TestClusterLostTailOfIdleRoom(t *testing.T) {
 	if _, err := pipe.Exec(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the owner to restore the lost data", func() bool {
+	poll.Until(t, "the owner to restore the lost data", func() bool {
 		n, err := c.db.HGet(t.Context(), c.key("{p%d}:r:%s", number, roomID), "timestamp").Result()
 		return err == nil && n == "5"
 	})
@@ -124,7 +130,7 @@ func TestClusterNodeIsIsolated(t *testing.T) {
 	}
 	wire.Heal()
 	pb.isClosed(1012)
-	waitFor(t, "the node to start a new incarnation", func() bool { return b.Stats().Node != before && b.Ready() })
+	poll.Until(t, "the node to start a new incarnation", func() bool { return b.Stats().Node != before && b.Ready() })
 	c.settle(a, b)
 	pb = c.visit(b, roomID, "pb")
 	pb.enter(1)
@@ -140,22 +146,26 @@ func TestClusterLeaveWhileRejoining(t *testing.T) {
 	c := newNodes(t, server)
 	wire := startPipe(t, server.addr(redisPort))
 	c.url = "redis://" + wire.listener.Addr().String()
-	a := c.join("a", nil)
+	var failed atomic.Bool
+	a := c.join("a", func(config *cluster.Config) {
+		config.Logger = slog.New(slog.NewTextHandler(testLog{t}, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+			switch text := a.Value.String(); {
+			case strings.HasPrefix(text, "the node is rejoining"):
+				wire.Sever() // before its first attempt
+			case strings.HasPrefix(text, "the node cannot rejoin"):
+				failed.Store(true)
+			}
+			return a
+		}}))
+	})
 	p := c.visit(a, "room", "p")
 	p.enter(0)
 	if err := c.db.ZAdd(t.Context(), c.key("leases"), redis.Z{Score: 1, Member: "!" + a.Stats().Node}).Err(); err != nil {
 		t.Fatal(err)
 	}
 	p.isClosed(1012)
-	wire.Sever()
-	time.Sleep(200 * time.Millisecond) // any stage will do
-	began := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	_ = a.Leave(ctx, protocol.CloseRestart)         // cannot reach Redis
-	if d := time.Since(began); d > 25*time.Second { // the timeout plus some slack
-		t.Errorf("took %v", d)
-	}
+	poll.Until(t, "an attempt to rejoin to fail", failed.Load)
+	leavesAnyway(t, a)
 	if _, err := a.Connect(t.Context(), "room", room.ConnectOptions{Client: "x", Socket: p}); err == nil {
 		t.Error("the node accepts sessions after leaving")
 	}
@@ -178,14 +188,20 @@ func TestClusterLeaveWithHungAuthorizer(t *testing.T) {
 	p.enter(0)
 	p.say(`{"type":"auth-refresh","token":"t"}`)
 	<-entered
+	leavesAnyway(t, a)
+}
+
+// leavesAnyway checks that Leave returns once its context has ended, although it cannot finish.
+func leavesAnyway(t *testing.T, n *cluster.Node) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
 	left := make(chan error, 1)
-	go func() { left <- a.Leave(ctx, protocol.CloseRestart) }()
+	go func() { left <- n.Leave(ctx, protocol.CloseRestart) }()
 	select {
 	case err := <-left:
 		t.Log(err)
-	case <-time.After(10 * time.Second):
+	case <-time.After(patience):
 		t.Error("it has not left")
 	}
 }
@@ -211,7 +227,7 @@ func TestClusterLeavesNothingBehind(t *testing.T) {
 		c.gossip = nil
 	}
 	left := 0
-	waitFor(t, "goroutines to end", func() bool {
+	poll.Until(t, "goroutines to end", func() bool {
 		left = runtime.NumGoroutine() - goroutines
 		return left <= 5 // allow for the test's own connection
 	})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -104,7 +105,7 @@ func testClusterOrder(c *nodes) {
 		p.gets(fmt.Sprintf(`"ack","messageId":"k%d-%d"`, k, each-1))
 	}
 	for k, p := range list {
-		waitFor(c, "all timestamps", func() bool { return p.count(`"documentPatches"`)+p.count(`"ack"`) == 3*each })
+		poll.Until(c, "all timestamps", func() bool { return p.count(`"documentPatches"`)+p.count(`"ack"`) == 3*each })
 		next := int64(1)
 		for _, f := range p.all() {
 			var m struct {
@@ -175,7 +176,7 @@ func testClusterSessions(c *nodes) {
 	if err := d.SetMetadata(c.Context(), roomID, bob.session.ID(), json.RawMessage(`{"name":"Bob"}`)); err != nil {
 		c.Fatal(err)
 	}
-	waitFor(c, "bob's node to know", func() bool {
+	poll.Until(c, "bob's node to know", func() bool {
 		info, err := bob.session.Info()
 		return err == nil && string(info.Metadata) == `{"name":"Bob"}` && info.Permission == room.ReadWrite
 	})
@@ -233,7 +234,7 @@ func testClusterTokenRefresh(c *nodes) {
 	}
 	good, bad, panics := join("good"), join("bad"), join("panics")
 	good.say(`{"type":"auth-refresh","token":"secret-good"}`)
-	waitFor(c, "the grant", func() bool {
+	poll.Until(c, "the grant", func() bool {
 		info, err := good.session.Info()
 		return err == nil && info.Permission == room.ReadWrite && string(info.Metadata) == `{"fresh":true}`
 	})
@@ -246,7 +247,7 @@ func testClusterTokenRefresh(c *nodes) {
 	slow.say(`{"type":"auth-refresh","token":"secret-slow"}`)
 	slow.say(`{"type":"patch","messageId":"meanwhile","documentPatches":[{}]}`)
 	slow.gets(`"ack","messageId":"meanwhile"`)
-	waitFor(c, "the undecided authorization to be retried", func() bool { return asked.Load() > 1 })
+	poll.Until(c, "the undecided authorization to be retried", func() bool { return asked.Load() > 1 })
 	slow.isOpen() // until its grant expires
 	good.isOpen()
 	// Only the authorizer sees tokens.
@@ -286,10 +287,10 @@ func testClusterIdleRooms(c *nodes) {
 	p := c.visit(b, roomID, "p")
 	p.enter(0)
 	p.drawn("k")
-	waitFor(c, "the room to be counted", func() bool { return a.Stats().Rooms+b.Stats().Rooms == 1 })
+	poll.Until(c, "the room to be counted", func() bool { return a.Stats().Rooms+b.Stats().Rooms == 1 })
 	p.session.Leave()
-	waitFor(c, "the room to leave memory", func() bool { return a.Stats().Rooms+b.Stats().Rooms == 0 })
-	waitFor(c, "its log to be trimmed", func() bool {
+	poll.Until(c, "the room to leave memory", func() bool { return a.Stats().Rooms+b.Stats().Rooms == 0 })
+	poll.Until(c, "its log to be trimmed", func() bool {
 		n, err := c.db.XLen(c.Context(), c.key("{p%d}:log", partitionOf(roomID))).Result()
 		return err == nil && n == 0
 	})
@@ -314,7 +315,7 @@ func testClusterOddNames(c *nodes) {
 			c.Errorf("%q: %v, %v", id, list, err)
 		}
 	}
-	time.Sleep(time.Second) // some saves
+	poll.Until(c, "every room to be saved", func() bool { return a.Stats().OldestChange.IsZero() && b.Stats().OldestChange.IsZero() })
 	if err := c.leave(a); err != nil {
 		c.Error(err)
 	}
@@ -332,7 +333,7 @@ func testClusterSameName(c *nodes) {
 	b := c.join("same", nil)
 	pb := c.visit(b, "room", "pb")
 	pb.enter(0)
-	waitFor(c, "one of them to own everything", func() bool {
+	poll.Until(c, "one of them to own everything", func() bool {
 		return a.Stats().OwnedPartitions+b.Stats().OwnedPartitions == 271 && (a.Stats().OwnedPartitions == 0 || b.Stats().OwnedPartitions == 0)
 	})
 	pa.drawn("k")
@@ -363,7 +364,7 @@ func testClusterUnreadableCheckpoint(c *nodes) {
 	p.enter(0)
 	p.drawn("k")
 	p.session.Leave()
-	waitFor(c, "the room to leave memory", func() bool { return a.Stats().Rooms+b.Stats().Rooms == 0 && a.Stats().Saves > 0 })
+	poll.Until(c, "the room to leave memory", func() bool { return a.Stats().Rooms+b.Stats().Rooms == 0 && a.Stats().Saves > 0 })
 	key := c.key("{p%d}:r:%s", partitionOf(roomID), roomID)
 	pages, err := c.db.HGet(c.Context(), key, "pages").Result()
 	if err != nil {
@@ -410,7 +411,7 @@ func testClusterAllAtOnce(c *nodes) {
 	p.enter(0)
 	p.gets(`"k0":`)
 	p.gets(`"k1":`)
-	waitFor(c, "the departed sessions to be removed", func() bool {
+	poll.Until(c, "the departed sessions to be removed", func() bool {
 		list, err := d.Sessions(c.Context(), roomID)
 		return err == nil && len(list) == 1
 	})

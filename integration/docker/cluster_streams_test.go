@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // Nodes communicate through Redis streams, which are bounded and may be read late.
@@ -61,7 +61,7 @@ func testOwnerChangesWhileTheStreamWaits(c *nodes) {
 	}
 	left := make(chan error, 1)
 	go func() { left <- c.leave(a) }()
-	waitFor(c, "b to own everything", func() bool { return b.Stats().OwnedPartitions == 271 })
+	poll.Until(c, "b to own everything", func() bool { return b.Stats().OwnedPartitions == 271 })
 	thirds := make(chan *person, 1)
 	go func() {
 		if third, err := c.tryToVisit(b, roomID, "third"); err != nil {
@@ -71,7 +71,7 @@ func testOwnerChangesWhileTheStreamWaits(c *nodes) {
 			thirds <- third
 		}
 	}()
-	time.Sleep(200 * time.Millisecond) // it may have joined or be waiting; either is fine
+	poll.Until(c, "b to admit its third session", func() bool { return b.Stats().Sessions == 3 })
 	close(let)
 	third := <-thirds
 	if third == nil {
@@ -131,6 +131,8 @@ func emptyBatch(version byte, edge string, more ...string) string {
 // the owner queues.
 func testSlowRoom(c *nodes) {
 	a := c.join("a", nil)
+	readers := c.watchReads(a)
+	reading := func(argument string) bool { hot, cold := readers.mention(argument); return hot || cold }
 	writer := c.visit(a, "slow", "writer")
 	writer.enter(0)
 	let := make(chan struct{})
@@ -152,13 +154,16 @@ func testSlowRoom(c *nodes) {
 	if err != nil {
 		c.Fatal(err)
 	}
-	for range 40 {
+	for range 400 { // the owner queues 256 reads
 		id, err := c.db.Do(c.Context(), "XADD", log, "*", "p", last, "b", emptyBatch(1, a.Stats().Node)).Text()
 		if err != nil {
 			c.Fatal(err)
 		}
 		last = id
-		time.Sleep(5 * time.Millisecond) // so that the owner reads each separately
+		poll.Until(c, "the entry to be read, or reading to pause", func() bool { return reading(id) || !reading(log) })
+	}
+	if reading(last) {
+		c.Error("the owner's queue never filled")
 	}
 	if err := c.db.HSet(c.Context(), c.key("{p%d}:meta", partitionOf("slow")), "last", last).Err(); err != nil {
 		c.Fatal(err)

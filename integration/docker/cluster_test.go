@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -80,7 +81,7 @@ func (c *nodes) settle(list ...*cluster.Node) {
 	c.Helper()
 	var before string
 	since := time.Now()
-	waitFor(c, "the nodes to share the partitions", func() bool {
+	poll.Until(c, "the nodes to share the partitions", func() bool {
 		sum, none, now := 0, false, ""
 		for _, n := range list {
 			owned := n.Stats().OwnedPartitions
@@ -212,25 +213,23 @@ func (p *person) why() *protocol.Close {
 // gets waits for a frame that contains text.
 func (p *person) gets(text string) {
 	p.Helper()
-	deadline := time.Now().Add(patience)
-	for p.count(text) == 0 {
-		if time.Now().After(deadline) {
-			p.Fatalf("no frame with %s within %v; closed: %v; there are %.2000q", text, patience, p.why(), p.all())
-		}
-		time.Sleep(time.Millisecond)
+	p.await("a frame with "+text, func() bool { return p.count(text) > 0 })
+}
+
+// await is poll.Until with the socket's frames in its error.
+func (p *person) await(what string, holds func() bool) {
+	p.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	if poll.Wait(ctx, holds) != nil {
+		p.Fatalf("waited %v for %s; closed: %v; there are %.2000q", patience, what, p.why(), p.all())
 	}
 }
 
 // isClosed waits until the socket is closed with a code.
 func (p *person) isClosed(code uint16) {
 	p.Helper()
-	deadline := time.Now().Add(patience)
-	for p.why() == nil {
-		if time.Now().After(deadline) {
-			p.Fatalf("not closed within %v; there are %.2000q", patience, p.all())
-		}
-		time.Sleep(time.Millisecond)
-	}
+	p.await("a close", func() bool { return p.why() != nil })
 	if c := p.why(); c.Code != code {
 		p.Fatalf("closed with %d %q, want %d", c.Code, c.Reason, code)
 	}

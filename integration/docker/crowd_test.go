@@ -58,9 +58,7 @@ func (c *crowd) goesOn(t *testing.T) (s crowdStats) {
 	if s.Resyncs > 0 {
 		t.Errorf("a room was behind one of its clients %d times", s.Resyncs)
 	}
-	if s.Longest > float64(longestOffline.Milliseconds()) {
-		t.Errorf("somebody was offline for %.0f ms, want at most %v", s.Longest, longestOffline)
-	}
+	expectWithin(t, "the longest time offline", time.Duration(s.Longest*float64(time.Millisecond)), longestOffline)
 	return s
 }
 

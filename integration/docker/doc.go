@@ -5,13 +5,13 @@
 // tests need a Docker daemon; `make test-docker` in the repository root installs and starts one if
 // it has permission. A missing dependency fails the tests; nothing is skipped.
 //
-//	make test-docker                                        everything
+//	make test-docker test-faults                            everything
 //	./with-docker.sh go test -run TestRedis ./...           some tests, with a temporary daemon
 //	WEFT_BIN=/path/to/weft ./with-docker.sh go test ./...   use this binary instead of building ../../cmd/weft
 //
 // Where to look:
 //
-//   - deps.sh, with-docker.sh: the Debian packages, and a daemon for the duration of a command
+//   - with-docker.sh: a daemon for the duration of a command
 //   - main_test.go: the connection to the daemon, and cleanup after killed runs
 //   - image_test.go: images built from the host's programs when there is no registry
 //   - container_test.go: starting, stopping, killing and pausing containers, each with a stable

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/integration/docker/faults"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
 )
 
@@ -90,7 +91,7 @@ func (c *faultCluster) startAll(t *testing.T) *faultCluster {
 	for _, n := range c.nodes {
 		c.awaitReady(t, n)
 	}
-	waitFor(t, "every node to own its part", func() bool { return c.isSpread(c.nodes) })
+	poll.Until(t, "every node to own its part", func() bool { return c.isSpread(c.nodes) })
 	return c
 }
 
@@ -98,7 +99,7 @@ func (c *faultCluster) startAll(t *testing.T) *faultCluster {
 func (c *faultCluster) awaitRest(t *testing.T) {
 	t.Helper()
 	claims, since := 0, time.Now()
-	waitFor(t, "the partitions to stop moving", func() bool {
+	poll.Until(t, "the partitions to stop moving", func() bool {
 		if n := len(c.ownership.Claims()); n != claims {
 			claims, since = n, time.Now()
 		}
@@ -297,7 +298,7 @@ func (c *faultCluster) ownerOf(t *testing.T, room string) *faultNode {
 	t.Helper()
 	partition := faults.PartitionOf(room)
 	var found *faultNode
-	waitFor(t, room+" to have an owner", func() bool {
+	poll.Until(t, room+" to have an owner", func() bool {
 		name := c.ownership.Owner(partition).Node()
 		i := slices.IndexFunc(c.nodes, func(n *faultNode) bool { return n.Name == name })
 		if i >= 0 {
@@ -325,7 +326,7 @@ func (c *faultCluster) partitionsOf(n *faultNode) []int {
 func (c *faultCluster) takeover(t *testing.T, n *faultNode, partitions []int, from time.Duration) time.Duration {
 	t.Helper()
 	var last time.Duration
-	waitFor(t, "others to own what "+n.Name+" did", func() bool {
+	poll.Until(t, "others to own what "+n.Name+" did", func() bool {
 		last = 0
 		for _, p := range partitions {
 			claim := c.ownership.Owner(p)

@@ -30,6 +30,15 @@ func chaos(t testing.TB) bool {
 	}
 }
 
+// expectWithin logs a duration. Its limit is enforced only in a long run.
+func expectWithin(t testing.TB, what string, d, limit time.Duration) {
+	t.Helper()
+	t.Logf("%s: %v", what, round(d))
+	if d > limit && chaos(t) {
+		t.Errorf("%s: %v, want at most %v", what, d, limit)
+	}
+}
+
 // report holds measurements and their limits.
 type report struct {
 	mu   sync.Mutex

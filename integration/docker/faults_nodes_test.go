@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/docker/faults"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // times picks a fault's repeat count for a short or a long run.
@@ -106,7 +107,7 @@ func faultRollingRestart(t *testing.T, r *report) {
 			}
 			ends = append(ends, c.load.Since()-from)
 			c.restart(t, n, from)
-			waitFor(t, "every node to own its part", func() bool { return c.isSpread(c.nodes) })
+			poll.Until(t, "every node to own its part", func() bool { return c.isSpread(c.nodes) })
 			down = append(down, faults.Window{Node: n.Name, From: from, To: c.load.Since()})
 			c.pass(t, time.Second)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/integration/docker/faults"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // Redis is killed and restarts from its append-only file.
@@ -90,7 +91,7 @@ func faultDemoted(t *testing.T, r *report) {
 	if err := old.Do(t.Context(), "failover").Err(); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the failover to finish", func() bool {
+	poll.Until(t, "the failover to finish", func() bool {
 		info, err := old.InfoMap(t.Context(), "replication").Result()
 		return err == nil && info["Replication"]["role"] == "slave" && info["Replication"]["master_failover_state"] == "no-failover"
 	})
@@ -165,7 +166,7 @@ func faultIsolatedFromGossip(t *testing.T, r *report) {
 	n := c.ownerOf(t, faults.RoomName("", 0))
 	from := c.load.Since()
 	c.gossip.Sever(n.Name)
-	waitFor(t, "the others to miss "+n.Name, func() bool { return c.members(t, 1, 2, n) })
+	poll.Until(t, "the others to miss "+n.Name, func() bool { return c.members(t, 1, 2, n) })
 	r.note(t, "until the nodes had missed each other", c.load.Since()-from)
 	c.pass(t, lasts(t, 3*time.Second, 60*time.Second-(c.load.Since()-from)))
 	to := c.load.Since()
@@ -177,7 +178,7 @@ func faultIsolatedFromGossip(t *testing.T, r *report) {
 	}
 	r.none(t, "claims from one side of the cut to the other", forced)
 	c.gossip.Heal(n.Name)
-	waitFor(t, "the nodes to find each other", func() bool { return c.members(t, clusterSize, clusterSize, n) })
+	poll.Until(t, "the nodes to find each other", func() bool { return c.members(t, clusterSize, clusterSize, n) })
 	r.within(t, "until the nodes had found each other", c.load.Since()-to, 20*time.Second)
 	run := c.finish(t, r)
 	w := faults.WaitsDuring(run.Recordings, []faults.Window{{From: from, To: to, Node: "nobody"}})
@@ -194,7 +195,7 @@ func faultNodesApart(t *testing.T, r *report) {
 	c.begin(t, c.usualLoad(t))
 	emitted := func() int { return c.metric(t, "weft_cluster_emitted_total") }
 	var before int
-	waitFor(t, "all outputs to go over links", func() bool {
+	poll.Until(t, "all outputs to go over links", func() bool {
 		before = emitted()
 		c.pass(t, 500*time.Millisecond)
 		return emitted() == before
@@ -206,7 +207,7 @@ func faultNodesApart(t *testing.T, r *report) {
 	for _, n := range c.nodes {
 		c.gossip.Sever(n.Name)
 	}
-	waitFor(t, "outputs to go through Redis", func() bool { return emitted() > before })
+	poll.Until(t, "outputs to go through Redis", func() bool { return emitted() > before })
 	c.pass(t, lasts(t, 3*time.Second, 30*time.Second))
 	cut := faults.Window{From: from, To: c.load.Since(), Node: "nobody"}
 	w := faults.WaitsDuring(c.finish(t, r).Recordings, []faults.Window{cut})
@@ -322,10 +323,10 @@ func faultRedisFull(t *testing.T, r *report) {
 			}
 		}
 		limit(1)
-		waitFor(t, "the nodes to notice", full)
+		poll.Until(t, "the nodes to notice", full)
 		c.pass(t, lasts(t, 4*time.Second, 20*time.Second))
 		for _, n := range c.nodes {
-			waitFor(t, n.Name+" to have a lease", func() bool {
+			poll.Until(t, n.Name+" to have a lease", func() bool {
 				valid, err := n.Metric(t.Context(), "weft_cluster_lease_valid")
 				return err == nil && valid == 1
 			})
@@ -333,7 +334,7 @@ func faultRedisFull(t *testing.T, r *report) {
 		limit(3 * c.usedMemory(t))
 		space := c.load.Since()
 		had := c.metric(t, "weft_cluster_applied_total")
-		waitFor(t, "any progress", func() bool { return c.metric(t, "weft_cluster_applied_total") > had })
+		poll.Until(t, "any progress", func() bool { return c.metric(t, "weft_cluster_applied_total") > had })
 		r.within(t, "until edits went on after Redis had space", c.load.Since()-space, 5*time.Second)
 	}
 	limit(0)

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/integration/docker/faults"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // Redis Cluster slots migrate between masters one at a time, the way redis-cli moves them.
@@ -25,7 +26,7 @@ func faultReshard(t *testing.T, r *report) {
 	masters := nodes.masters(t)
 	from := c.load.Since()
 	for i := range times(t, 1, 6) { // redis-cli moves a master's lowest slots first
-		waitFor(t, "the Redis nodes to agree on their slots", func() bool {
+		poll.Until(t, "the Redis nodes to agree on their slots", func() bool {
 			return exec.CommandContext(t.Context(), "redis-cli", "--cluster", "check", masters[0].addr).Run() == nil
 		})
 		redisCLI(t, "--cluster", "reshard", masters[0].addr, "--cluster-yes", "--cluster-slots", fmt.Sprint(slots),
@@ -243,7 +244,7 @@ func (c *faultCluster) failover(t *testing.T, r *report, master *redisProcess, o
 	t.Helper()
 	from := c.load.Since()
 	master.kill()
-	waitFor(t, "another master", over)
+	poll.Until(t, "another master", over)
 	back := c.load.Since()
 	r.note(t, "until there was another master", back-from)
 	ctx, cancel := context.WithTimeout(t.Context(), settling)

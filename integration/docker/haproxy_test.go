@@ -12,6 +12,7 @@ import (
 	"github.com/testcontainers/testcontainers-go/wait"
 
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // balancer is an HAProxy container in front of several Weft nodes.
@@ -93,7 +94,7 @@ func (b *balancer) URL() string { return "ws://" + b.addr(weftPort) + "/" }
 // awaitNodes waits until the balancer considers n nodes ready.
 func (b *balancer) awaitNodes(t testing.TB, n int) {
 	t.Helper()
-	waitFor(t, fmt.Sprintf("the load balancer to have %d nodes", n), func() bool {
+	poll.Until(t, fmt.Sprintf("the load balancer to have %d nodes", n), func() bool {
 		code, body, err := get("http://" + b.addr(weftPort) + "/balancer/nodes")
 		return err == nil && code == http.StatusOK && body == strconv.Itoa(n)
 	})

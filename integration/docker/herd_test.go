@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // A herd of published clients with expired tokens retries forever; see ../node/herd.mjs. Its cost
@@ -32,9 +34,10 @@ func measureHerd(t *testing.T, url string, count func() float64) (perSecond floa
 	herd := startClients(t, 2*time.Minute, "../node/herd.mjs", "WEFT_URL="+url, fmt.Sprint("HERD_CLIENTS=", herdClients))
 	var began, ended herdStats
 	at := func(when time.Duration, s *herdStats) float64 {
-		for herd.stats(t, s); s.Seconds < when.Seconds(); herd.stats(t, s) {
-			time.Sleep(100 * time.Millisecond) // poll interval
-		}
+		poll.Within(t, 2*time.Minute, "the herd to go on trying", func() bool {
+			herd.stats(t, s)
+			return s.Seconds >= when.Seconds()
+		})
 		return count()
 	}
 	before := at(herdFrom, &began)

@@ -179,15 +179,3 @@ func freePort(t testing.TB) int {
 	}
 	return int(at.Port())
 }
-
-// waitFor polls until the condition holds, and fails the test if it never does.
-func waitFor(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for pause := time.Millisecond; !holds(); pause = min(2*pause, 50*time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited %v for %s", patience, what)
-		}
-		time.Sleep(pause)
-	}
-}

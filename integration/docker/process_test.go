@@ -14,6 +14,7 @@ import (
 
 	"github.com/weftsync/weft/integration/docker/faults"
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // These tests cover how a cluster node shuts down, and what it reports while Redis is down.
@@ -53,7 +54,7 @@ func startMembers(t testing.TB, r *redisServer, n int, flags ...string) []*membe
 	for _, m := range all {
 		m.awaitReady(t)
 	}
-	waitFor(t, "every node to own its part", func() bool {
+	poll.Until(t, "every node to own its part", func() bool {
 		owned, sum := owners(t, r), 0
 		for _, m := range all {
 			if owned[m.name] < faults.Partitions/(2*n) {
@@ -104,11 +105,7 @@ func (m *member) endsInOrder(t testing.TB, signaled time.Time) {
 	if code, _ := m.end(t); code != 0 {
 		t.Errorf("%s ended with %d", m.name, code)
 	}
-	took := time.Since(signaled)
-	t.Logf("%s was gone after %v", m.name, took.Round(time.Millisecond))
-	if took > drainLimit {
-		t.Errorf("%s took %v", m.name, took)
-	}
+	expectWithin(t, "the shutdown of "+m.name, time.Since(signaled), drainLimit)
 }
 
 // ready returns a node's readiness. It also checks liveness, which must always pass.
@@ -163,7 +160,7 @@ func (e *observer) has(text string) bool {
 
 func (e *observer) receives(t testing.TB, text string) {
 	t.Helper()
-	waitFor(t, fmt.Sprintf("%s to hear %s", e.name, text), func() bool { return e.has(text) })
+	poll.Until(t, fmt.Sprintf("%s to hear %s", e.name, text), func() bool { return e.has(text) })
 }
 
 func ackOf(id string) string { return fmt.Sprintf(`{"type":"ack","messageId":%q`, id) }
@@ -263,7 +260,7 @@ func TestSimultaneousShutdownsAreGraceful(t *testing.T) {
 	again := startMembers(t, r, 1)[0]
 	for i := range 12 {
 		e := listenTo(t, again, fmt.Sprintf("room-%d", i), "late")
-		waitFor(t, "the stopped nodes' sessions to be removed", func() bool {
+		poll.Until(t, "the stopped nodes' sessions to be removed", func() bool {
 			return e.has(`{"type":"clientCount","count":1}`)
 		})
 	}
@@ -288,7 +285,7 @@ func TestNodeWithoutRedis(t *testing.T) {
 
 			away.how(r)
 			e.says(t, "during")
-			waitFor(t, "the node to be not ready", func() bool {
+			poll.Until(t, "the node to be not ready", func() bool {
 				code, text := m.ready(t)
 				return code == http.StatusServiceUnavailable && strings.Contains(text, "Redis")
 			})
@@ -309,8 +306,9 @@ func TestNodeWithoutRedis(t *testing.T) {
 			signaled := m.signalled(t)
 			e.expectRestartClose(t)
 			code, output := m.end(t)
-			if took := time.Since(signaled); code != 1 || took > drainLimit {
-				t.Errorf("status %d after %v", code, took)
+			expectWithin(t, "the shutdown", time.Since(signaled), drainLimit)
+			if code != 1 {
+				t.Errorf("status %d, want 1", code)
 			}
 			if !strings.Contains(output, "the other nodes will") {
 				t.Errorf("the log does not report the unfinished work:\n%s", output)
@@ -336,7 +334,7 @@ func TestThirdSignalExitsImmediately(t *testing.T) {
 		t.Fatalf("the node has ended although Redis is silent: this test proves nothing\n%s", m.Log)
 	default:
 	}
-	waitFor(t, "the node to end", func() bool {
+	poll.Until(t, "the node to end", func() bool {
 		_ = m.Signal(syscall.SIGTERM) // it may have exited
 		select {
 		case <-m.Exited():
@@ -352,7 +350,7 @@ func TestThirdSignalExitsImmediately(t *testing.T) {
 	r.Unpause(t)
 }
 
-// Redis stalls briefly, so that most handovers fail on the first attempt.
+// Redis stalls during a shutdown, until a command has failed.
 func TestGracefulShutdownWhileRedisStalls(t *testing.T) {
 	t.Parallel()
 	r := startRedis(t)
@@ -361,7 +359,7 @@ func TestGracefulShutdownWhileRedisStalls(t *testing.T) {
 	r.Pause(t)
 	signaled := m.signalled(t)
 	e.expectRestartClose(t)
-	waitFor(t, "the first try to have failed", func() bool { return time.Since(signaled) > 2*time.Second })
+	poll.Until(t, "a command to fail", func() bool { return strings.Contains(m.Log.String(), "Redis error") })
 	r.Unpause(t)
 	m.endsInOrder(t, signaled)
 	if owned := owners(t, r); len(owned) > 0 {

@@ -8,6 +8,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/testcontainers/testcontainers-go"
 	"github.com/testcontainers/testcontainers-go/wait"
+
+	"github.com/weftsync/weft/internal/poll"
 )
 
 const redisPort = 6379
@@ -30,7 +32,7 @@ func startRedis(t testing.TB, args ...string) *redisServer {
 func startReplica(t testing.TB, of *redisServer, args ...string) *redisServer {
 	t.Helper()
 	r := startRedisOn(t, of.network, of.name+"-replica", append([]string{"--replicaof", of.name, "6379"}, args...)...)
-	waitFor(t, "the replica to catch up", func() bool {
+	poll.Until(t, "the replica to catch up", func() bool {
 		up, err := r.client.InfoMap(t.Context(), "replication").Result()
 		return err == nil && up["Replication"]["master_link_status"] == "up"
 	})
@@ -81,7 +83,7 @@ func (r *redisServer) Promote(t testing.TB) {
 
 func (r *redisServer) awaitReady(t testing.TB) {
 	t.Helper()
-	waitFor(t, r.name+" to answer", func() bool { return r.client.Ping(t.Context()).Err() == nil })
+	poll.Until(t, r.name+" to answer", func() bool { return r.client.Ping(t.Context()).Err() == nil })
 }
 
 func TestRedisKeepsItsDataOverKillAndRestart(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
 
 	"github.com/redis/go-redis/v9"
@@ -49,7 +50,7 @@ func (p *redisProcess) start(t testing.TB) {
 		t.Fatal(err)
 	}
 	client := p.client(t)
-	waitFor(t, "redis at "+p.addr+" to answer", func() bool { return client.Ping(t.Context()).Err() == nil })
+	poll.Until(t, "redis at "+p.addr+" to answer", func() bool { return client.Ping(t.Context()).Err() == nil })
 }
 
 // kill simulates a crash.
@@ -98,7 +99,7 @@ func startRedisCluster(t testing.TB, deadAfter time.Duration) *redisNodes {
 	redisCLI(t, append(create, "--cluster-replicas", "1", "--cluster-yes")...)
 	c.client = redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.addrs(), ClusterStateReloadInterval: 100 * time.Millisecond})
 	t.Cleanup(func() { c.client.Close() })
-	waitFor(t, "the Redis Cluster to have replicas", func() bool {
+	poll.Until(t, "the Redis Cluster to have replicas", func() bool {
 		replicas := 0
 		for _, p := range c.all {
 			if p.follows(t) {
@@ -186,7 +187,7 @@ func startSentinels(t testing.TB) (url string, master *redisProcess, client *red
 		}
 		addrs = append(addrs, newRedisProcess(t, freePort(t), config, "--sentinel").addr)
 	}
-	waitFor(t, "the Sentinels to know each other and the replica", func() bool {
+	poll.Until(t, "the Sentinels to know each other and the replica", func() bool {
 		for _, addr := range addrs {
 			s := redis.NewSentinelClient(&redis.Options{Addr: addr})
 			main, err := s.Master(t.Context(), "main").Result()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/integration/docker/faults"
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
 )
 
@@ -78,14 +79,14 @@ func upgradeAndRollBack(t *testing.T, r *report, older, newer build) {
 				}
 				n.SetBinary(build.path)
 				c.restart(t, n, from)
-				waitFor(t, "every node to own its part", func() bool { return c.isSpread(c.nodes) })
+				poll.Until(t, "every node to own its part", func() bool { return c.isSpread(c.nodes) })
 				down = append(down, faults.Window{Node: n.Name, From: from, To: c.load.Since()})
 				c.pass(t, time.Second)
 			}
-			waitFor(t, fmt.Sprintf("all nodes to write version %d", build.version), func() bool {
+			poll.Until(t, fmt.Sprintf("all nodes to write version %d", build.version), func() bool {
 				return c.metric(t, "weft_cluster_format_version") == build.version*len(c.nodes)
 			})
-			waitFor(t, fmt.Sprintf("checkpoints and logs in version %d", build.version), func() bool {
+			poll.Until(t, fmt.Sprintf("checkpoints and logs in version %d", build.version), func() bool {
 				return writtenIn(t, c.client, build.version)
 			})
 			visitIdleRooms()
@@ -145,7 +146,7 @@ func TestNewerNodeTakesOverStoppedPartition(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The partition may still be moving between nodes, so any node may report it.
-	waitFor(t, "a node to say that the partition has stopped", func() bool {
+	poll.Until(t, "a node to say that the partition has stopped", func() bool {
 		for _, n := range c.nodes {
 			_, text, err := get("http://" + n.Admin + "/readyz?verbose")
 			if err != nil {
@@ -174,5 +175,5 @@ func TestNewerNodeTakesOverStoppedPartition(t *testing.T) {
 	if err := conn.ReadUntil(ctx, `"messageId":"during"`); err != nil {
 		t.Error(err)
 	}
-	waitFor(t, "no partition to be stopped", func() bool { return c.metric(t, "weft_cluster_stopped_partitions") == 0 })
+	poll.Until(t, "no partition to be stopped", func() bool { return c.metric(t, "weft_cluster_stopped_partitions") == 0 })
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weftsync/weft/authz/jwtauth"
 	"github.com/weftsync/weft/internal/canvas"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
 )
 
@@ -59,7 +60,7 @@ func planWeft(t testing.TB, name string, network *testcontainers.DockerNetwork, 
 func (w *weftServer) Restart(t testing.TB) {
 	t.Helper()
 	w.Start(t)
-	waitFor(t, w.name+" to be ready", func() bool {
+	poll.Until(t, w.name+" to be ready", func() bool {
 		code, _, err := get("http://" + w.addr(adminPort) + "/readyz")
 		return err == nil && code == http.StatusOK
 	})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/kube/images"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 const (
@@ -131,7 +132,7 @@ func pods(t testing.TB, selector string) []pod {
 func awaitPods(t testing.TB, selector string, n int) []pod {
 	t.Helper()
 	var all []pod
-	waitFor(t, fmt.Sprintf("%d pods of %s to be ready and alone", n, selector), func() bool {
+	poll.Within(t, patience, fmt.Sprintf("%d pods of %s to be ready and alone", n, selector), func() bool {
 		all = pods(t, selector)
 		ready := 0
 		for _, p := range all {
@@ -205,19 +206,7 @@ func get(t testing.TB, url string) string {
 	return string(body)
 }
 
-// waitFor waits until something holds; the test fails if it never does.
-func waitFor(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !holds() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited %v for %s", patience, what)
-		}
-		pass(t, 300*time.Millisecond)
-	}
-}
-
-// pass sleeps, during a fault or between polls.
+// pass lets a fault last.
 func pass(t testing.TB, d time.Duration) {
 	t.Helper()
 	select {

@@ -4,8 +4,7 @@
 // the cluster on the host.
 //
 //   - withkube/ creates the cluster, runs the tests and tears it down; see its package comment
-//   - kubernetes/ and tools/ are modules that pin its components; images/ builds images without a
-//     daemon
+//   - images/ builds images without a daemon; pause/ is the first process of every pod
 //   - kube_test.go has the sequence of events and the assertions
 //   - cluster_test.go talks to the cluster; clients_test.go drives the clients; report_test.go
 //     reports the measurements

@@ -11,6 +11,8 @@ import (
 	"text/template"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/weftsync/weft/integration/local"
 )
 
 const (
@@ -127,7 +129,7 @@ func TestAlertsFire(t *testing.T) {
 	}
 	tests = append(tests, caseOf("nothing", rules, trouble{}))
 	file := writeYAML(t, filepath.Join(dir, "tests.yaml"), map[string]any{"rule_files": []string{"rules.yaml"}, "evaluation_interval": "1m", "tests": tests})
-	if out, err := exec.CommandContext(t.Context(), tool(t, "promtool"), "test", "rules", file).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), local.Need(t, "promtool"), "test", "rules", file).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
@@ -153,14 +155,4 @@ func caseOf(firing string, rules []rule, bad trouble) map[string]any {
 		expected = append(expected, x)
 	}
 	return map[string]any{"name": firing, "interval": "1m", "input_series": series, "alert_rule_test": expected}
-}
-
-// tool is the path of a program that comes with Prometheus.
-func tool(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Fatalf("%s is not installed: run `make test-deps`", name)
-	}
-	return path
 }

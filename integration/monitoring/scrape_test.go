@@ -17,20 +17,12 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/integration/local"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
 )
 
 // patience bounds every wait. It is long because the machine may be busy.
 const patience = 90 * time.Second
-
-func waitFor(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !is(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
 
 // run runs a program until the test ends.
 func run(t *testing.T, name string, args ...string) {
@@ -65,7 +57,7 @@ func startPrometheus(t *testing.T, nodes ...*local.Node) *prometheus {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run(t, tool(t, "prometheus"), "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", addr, "--log.level", "error")
+	run(t, local.Need(t, "prometheus"), "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", addr, "--log.level", "error")
 	return &prometheus{addr}
 }
 
@@ -158,6 +150,8 @@ func panels(t *testing.T) []panel {
 
 // Every dashboard query returns data for an active cluster, and real faults fire the alerts.
 func TestDashboardAndFaults(t *testing.T) {
+	local.Need(t, "prometheus")
+	local.Need(t, "redis-server")
 	stored := filepath.Join(t.TempDir(), "rooms")
 	bin, err := program.Weft(t.TempDir())
 	if err != nil {
@@ -186,7 +180,7 @@ func TestDashboardAndFaults(t *testing.T) {
 			t.Errorf("%s has no query", panel.Title)
 		}
 		for _, q := range panel.Targets {
-			waitFor(t, fmt.Sprintf("%s: %s", panel.Title, q.Expr), func() bool {
+			poll.Within(t, patience, fmt.Sprintf("%s: %s", panel.Title, q.Expr), func() bool {
 				found, number := p.finds(t, q.Expr)
 				return number || found && n >= 6 // later panels show events that may not have occurred
 			})
@@ -195,11 +189,11 @@ func TestDashboardAndFaults(t *testing.T) {
 
 	fires := func(name string) {
 		t.Helper()
-		waitFor(t, name, func() bool { return p.fires(t, name) })
+		poll.Within(t, patience, name, func() bool { return p.fires(t, name) })
 	}
 	awaitResolved := func(name string) {
 		t.Helper()
-		waitFor(t, name+" to be over", func() bool { return !p.fires(t, name) })
+		poll.Within(t, patience, name+" to be over", func() bool { return !p.fires(t, name) })
 	}
 	awaitResolved("WeftPartitionsUnowned") // partitions start out unowned
 	for _, name := range []string{"WeftRedisFull", "WeftLeaseLost", "WeftNodeDown", "WeftRoomsUnsaved"} {

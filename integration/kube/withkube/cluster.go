@@ -45,9 +45,8 @@ var systemManifest string
 
 // cluster is a single-node Kubernetes.
 type cluster struct {
-	programs programs
-	machine  *machine
-	running  []*process // in start order
+	machine *machine
+	running []*process // in start order
 }
 
 // start starts the components in order and returns once pods can run and resolve each other's
@@ -94,8 +93,8 @@ func (c *cluster) writeConfigs() error {
 	return nil
 }
 
-func (c *cluster) launch(name, program string, args ...string) (*process, error) {
-	p, err := startProcess(name, program, args...)
+func (c *cluster) launch(program string, args ...string) (*process, error) {
+	p, err := startProcess(program, args...)
 	if err == nil {
 		c.running = append(c.running, p)
 	}
@@ -103,7 +102,7 @@ func (c *cluster) launch(name, program string, args ...string) (*process, error)
 }
 
 func (c *cluster) startRuntime(ctx context.Context) error {
-	runtime, err := c.launch("containerd", "containerd", "--config", stateDir+"/containerd.toml")
+	runtime, err := c.launch("containerd", "--config", stateDir+"/containerd.toml")
 	if err != nil {
 		return err
 	}
@@ -112,9 +111,17 @@ func (c *cluster) startRuntime(ctx context.Context) error {
 
 // importImages gives the runtime the images that the cluster itself needs.
 func (c *cluster) importImages(ctx context.Context) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	coredns, err := exec.LookPath("coredns")
+	if err != nil {
+		return err
+	}
 	for _, part := range []struct{ image, file, target string }{
-		{pauseImage, c.programs.pause + "/pause", "/pause"},
-		{dnsImage, c.programs.tools + "/coredns", "/coredns"},
+		{pauseImage, filepath.Join(filepath.Dir(self), "pause"), "/pause"},
+		{dnsImage, coredns, "/coredns"},
 	} {
 		image := images.New(part.image, images.Config{Entrypoint: []string{part.target}})
 		if err := image.Add(part.file, part.target, 0, 0); err != nil {
@@ -132,7 +139,7 @@ func (c *cluster) importImages(ctx context.Context) error {
 }
 
 func (c *cluster) startControl(ctx context.Context) error {
-	etcd, err := c.launch("etcd", "etcd", "--data-dir", stateDir+"/etcd", "--unsafe-no-fsync",
+	etcd, err := c.launch("etcd", "--data-dir", stateDir+"/etcd", "--unsafe-no-fsync",
 		"--listen-client-urls", "http://127.0.0.1:2379", "--advertise-client-urls", "http://127.0.0.1:2379",
 		"--listen-peer-urls", "http://127.0.0.1:2380")
 	if err != nil {
@@ -142,7 +149,7 @@ func (c *cluster) startControl(ctx context.Context) error {
 		return err
 	}
 	keys := stateDir + "/keys/"
-	api, err := c.launch("kube-apiserver", c.programs.kubernetes+"/kube-apiserver",
+	api, err := c.launch("kube-apiserver",
 		"--etcd-servers=http://127.0.0.1:2379",
 		"--bind-address="+nodeIP, "--advertise-address="+nodeIP, "--secure-port=6443", "--cert-dir="+stateDir+"/apiserver",
 		"--service-cluster-ip-range="+services,
@@ -157,18 +164,18 @@ func (c *cluster) startControl(ctx context.Context) error {
 	if err := api.await(ctx, 2*time.Minute, func(ctx context.Context) error { return c.kubectl(ctx, "get", "--raw", "/readyz") }); err != nil {
 		return err
 	}
-	if _, err := c.launch("kube-controller-manager", c.programs.kubernetes+"/kube-controller-manager",
+	if _, err := c.launch("kube-controller-manager",
 		"--kubeconfig="+kubeconfig, "--bind-address=127.0.0.1", "--leader-elect=false",
 		"--service-account-private-key-file="+keys+"accounts.key", "--root-ca-file="+stateDir+"/apiserver/apiserver.crt"); err != nil {
 		return err
 	}
-	_, err = c.launch("kube-scheduler", c.programs.kubernetes+"/kube-scheduler",
+	_, err = c.launch("kube-scheduler",
 		"--kubeconfig="+kubeconfig, "--bind-address=127.0.0.1", "--leader-elect=false")
 	return err
 }
 
 func (c *cluster) startNode(ctx context.Context) error {
-	if _, err := c.launch("kube-proxy", c.programs.kubernetes+"/kube-proxy",
+	if _, err := c.launch("kube-proxy",
 		"--kubeconfig="+kubeconfig, "--hostname-override="+nodeName, "--proxy-mode=iptables", "--cluster-cidr="+podRange,
 		"--healthz-bind-address="+nodeIP+":10256", "--metrics-bind-address=127.0.0.1:10249",
 		// Leave the kernel settings alone.
@@ -176,7 +183,7 @@ func (c *cluster) startNode(ctx context.Context) error {
 		"--iptables-localhost-nodeports=false"); err != nil {
 		return err
 	}
-	kubelet, err := c.launch("kubelet", c.programs.kubernetes+"/kubelet",
+	kubelet, err := c.launch("kubelet",
 		"--kubeconfig="+kubeconfig, "--config="+stateDir+"/kubelet.yaml", "--root-dir="+stateDir+"/kubelet",
 		"--hostname-override="+nodeName, "--node-ip="+nodeIP)
 	if err != nil {
@@ -235,7 +242,7 @@ func noContainers(ctx context.Context) error {
 }
 
 func (c *cluster) kubectl(ctx context.Context, args ...string) error {
-	return output(exec.CommandContext(ctx, c.programs.kubernetes+"/kubectl", append([]string{"--kubeconfig=" + kubeconfig}, args...)...))
+	return output(exec.CommandContext(ctx, "kubectl", append([]string{"--kubeconfig=" + kubeconfig}, args...)...))
 }
 
 func ctr(ctx context.Context, in *bytes.Buffer, args ...string) error {

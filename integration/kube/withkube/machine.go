@@ -49,7 +49,7 @@ func takeMachine() (*machine, error) {
 	m := &machine{Settings: map[string]string{}}
 	for _, program := range []string{"etcd", "containerd", "ctr", "runc", "iptables", "ip", "mount"} {
 		if _, err := exec.LookPath(program); err != nil {
-			return nil, fmt.Errorf("%w: run deps.sh", err)
+			return nil, fmt.Errorf("%w: run `make kube-test`", err)
 		}
 	}
 	for _, dir := range []string{"/usr/lib/cni", "/opt/cni/bin"} {
@@ -58,7 +58,7 @@ func takeMachine() (*machine, error) {
 		}
 	}
 	if m.plugins == "" {
-		return nil, errors.New("the network plugins are not installed: run deps.sh")
+		return nil, errors.New("the network plugins are not installed: run `make kube-test`")
 	}
 	var err error
 	if m.lock, err = os.OpenFile(lockFile, os.O_CREATE|os.O_RDWR, 0o600); err != nil {

@@ -3,11 +3,11 @@
 //
 //	withkube COMMAND…
 //
-// The command finds helm and kubectl in its PATH and the cluster in KUBECONFIG. WEFT_KUBE_IMPORT
-// names a program that imports an image in `docker save` format from standard input.
+// The command finds the cluster in KUBECONFIG. WEFT_KUBE_IMPORT names a program that imports an
+// image in `docker save` format from standard input.
 //
-// Kubernetes, helm and CoreDNS are built from their Go modules; etcd, containerd, runc and the
-// network plugins come from Debian. They run as root, listen on host-local addresses, and keep all
+// The components come from the PATH, where `make kube-test` provides them, and ../pause must have
+// been built next to this program. They run as root, listen on host-local addresses, and keep all
 // state under one directory. When the command exits or a signal arrives, withkube stops everything,
 // removes containers, networks and firewall rules, and restores the kernel settings. If a run is
 // killed, the next run cleans up after it.
@@ -27,10 +27,9 @@ import (
 )
 
 func main() {
-	only := flag.Bool("build", false, "only build and cache the programs")
 	limit := flag.Duration("limit", 50*time.Minute, "end the command after this time")
 	flag.Parse()
-	code, err := run(*only, *limit, flag.Args())
+	code, err := run(*limit, flag.Args())
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "withkube:", err)
 		code = max(code, 1)
@@ -38,13 +37,9 @@ func main() {
 	os.Exit(code)
 }
 
-func run(only bool, limit time.Duration, command []string) (code int, err error) {
+func run(limit time.Duration, command []string) (code int, err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	programs, err := build(ctx)
-	if err != nil || only {
-		return 0, err
-	}
 	if len(command) == 0 {
 		return 2, errors.New("which command?")
 	}
@@ -56,7 +51,7 @@ func run(only bool, limit time.Duration, command []string) (code int, err error)
 		return 1, err
 	}
 	defer func() { err = errors.Join(err, machine.giveBack()) }()
-	c := &cluster{programs: programs, machine: machine}
+	c := &cluster{machine: machine}
 	defer func() { err = errors.Join(err, c.stop()) }()
 	begin := time.Now()
 	if err := c.start(ctx); err != nil {
@@ -79,7 +74,6 @@ func (c *cluster) run(ctx context.Context, limit time.Duration, command []string
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(),
 		"KUBECONFIG="+kubeconfig,
-		"PATH="+c.programs.path()+":"+os.Getenv("PATH"),
 		"WEFT_KUBE_IMPORT="+importer)
 	// Use a separate process group, so that the command's children are terminated with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM, Setpgid: true}

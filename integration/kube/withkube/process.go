@@ -19,12 +19,12 @@ type process struct {
 }
 
 // startProcess starts a component that cannot outlive this process.
-func startProcess(name, program string, args ...string) (*process, error) {
+func startProcess(name string, args ...string) (*process, error) {
 	log, err := os.Create(filepath.Join(logDir, name+".log"))
 	if err != nil {
 		return nil, err
 	}
-	p := &process{name: name, cmd: exec.Command(program, args...), end: make(chan struct{})}
+	p := &process{name: name, cmd: exec.Command(name, args...), end: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	p.cmd.Dir = stateDir
 	// Use a separate process group, so that Ctrl-C does not stop the component before its
