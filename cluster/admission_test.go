@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -54,7 +55,7 @@ func TestShortMessagesDoNotOutgrowTheOwner(t *testing.T) {
 	for i := range 500 {
 		grower.draw(fmt.Sprint(strings.Repeat("x", 300), i))
 	}
-	clustertest.Eventually(t, "the session to be closed", func() bool { return grower.end() != nil })
+	poll.Until(t, "the session to be closed", func() bool { return grower.end() != nil })
 	if why := grower.end(); *why != protocol.CloseNoMemory {
 		t.Fatalf("closed with %v", why)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -42,7 +43,7 @@ func (s *ackSocket) Close(c protocol.Close) {
 
 func (s *ackSocket) await(t *testing.T, n int) {
 	t.Helper()
-	clustertest.Eventually(t, fmt.Sprint(n, " acks"), func() bool {
+	poll.Until(t, fmt.Sprint(n, " acks"), func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.closed != "" {
@@ -100,7 +101,7 @@ func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const components, at = 100_000, 1000
+	const components, at = 100_000 / clustertest.Smaller, 1000
 	text := strings.Repeat("some text of a shape, ", 14)
 	for from := 0; from < components; from += at {
 		b := fmt.Appendf(nil, `{"type":"patch","messageId":"f%d","documentPatches":[{`, from)
@@ -114,7 +115,7 @@ func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 	}
 	acks := components / at
 	socket.await(t, acks)
-	clustertest.Eventually(t, "the room to be saved", func() bool { return untrimmed(t, n, "large") == 0 })
+	poll.Until(t, "the room to be saved", func() bool { return untrimmed(t, n, "large") == 0 })
 	dice := rand.New(rand.NewPCG(1, 2))
 	before, saves, edits := sizeOfFiles(t, dir), n.Stats().Saves, 0
 	const rounds, perRound = 15, 77
@@ -147,7 +148,7 @@ func dear(t *testing.T, n *Node) (s room.Session, edit func(times int)) {
 	}
 	s.Receive(fmt.Appendf(nil, `{"type":"patch","messageId":"m","documentPatches":[{"large":{"_exists":true,"v":%q},"small":{"_exists":true}}]}`, strings.Repeat("v", 2<<20)))
 	socket.await(t, 1)
-	clustertest.Eventually(t, "the room to be saved", func() bool { return untrimmed(t, n, "dear") == 0 })
+	poll.Until(t, "the room to be saved", func() bool { return untrimmed(t, n, "dear") == 0 })
 	acks := 1
 	return s, func(times int) {
 		for range times {
@@ -187,7 +188,7 @@ func TestExpensiveRoomIsSavedAndEvictedWhenIdle(t *testing.T) {
 		t.Errorf("a few edits were saved %d times", got-saves)
 	}
 	s.Leave()
-	clustertest.Eventually(t, "the room to be evicted", func() bool { return n.Stats().Rooms == 0 })
+	poll.Until(t, "the room to be evicted", func() bool { return n.Stats().Rooms == 0 })
 	if got := n.Stats().Saves; got != saves+1 {
 		t.Errorf("it was saved %d times", got-saves)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // forwarding returns two nodes, a room that the first one owns, and a client that has edited it
@@ -18,15 +19,15 @@ func forwarding(t *testing.T) (owner, edge *Node, name string, w *witness) {
 	owner, edge, name = pair(t, clustertest.StartForgetfulRedis(t).Addr, nil, nil)
 	w = visit(t, edge, name, "w")
 	w.drawn("first")
-	clustertest.Eventually(t, "the link", func() bool { return linked(edge) })
+	poll.Until(t, "the link", func() bool { return linked(edge) })
 	return owner, edge, name, w
 }
 
 // holdReads blocks a node's new stream reads until they are released. It returns once one is blocked.
-func holdReads(n *Node) *held {
+func holdReads(t *testing.T, n *Node) *held {
 	reads := holdCommands(func(cmd redis.Cmder) bool { return cmd.Name() == "xread" })
 	n.life.Load().Reading.AddHook(reads)
-	<-reads.reached
+	poll.Receive(t, "a read", reads.reached)
 	return reads
 }
 
@@ -35,7 +36,7 @@ func TestEdgesForwardAppendsToOwners(t *testing.T) {
 	t.Parallel()
 	owner, _, _, w := forwarding(t)
 	w.drawn("told") // from here on the owner need not read the log
-	defer holdReads(owner).release()
+	defer holdReads(t, owner).release()
 	for n := range 20 {
 		w.drawn(fmt.Sprint("k", n))
 	}
@@ -49,7 +50,7 @@ func TestEdgesForwardAppendsToOwnersTheyHaveNotHeardFrom(t *testing.T) {
 	name := roomOf(owner, first)
 	local := visit(t, owner, name, "local")
 	local.drawn("first")
-	defer holdReads(owner).release()
+	defer holdReads(t, owner).release()
 	local.drawn("second") // a read that was already blocking ends with this
 	visit(t, edge, name, "newcomer").drawn("third")
 }

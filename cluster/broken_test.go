@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // A message breaks the engine just after a trim, before the owner learns of the trim. Changes made
@@ -36,9 +36,7 @@ func TestBrokenRoomRecoversAfterLogTrim(t *testing.T) {
 			broken.Do(func() {
 				before := position()
 				saves.release()
-				for position() == before && t.Context().Err() == nil {
-					time.Sleep(time.Millisecond)
-				}
+				_ = poll.Wait(t.Context(), func() bool { return position() != before })
 				panic("the engine broke")
 			})
 		}
@@ -46,7 +44,7 @@ func TestBrokenRoomRecoversAfterLogTrim(t *testing.T) {
 	n.life.Load().Storing.AddHook(saves)
 	w := visit(t, n, "room", "w")
 	w.drawn("saved")
-	<-saves.reached
+	poll.Receive(t, "a save", saves.reached)
 	w.drawn("logged")
 	w.drawn("bomb")
 	w.drawn("after")

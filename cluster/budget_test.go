@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/budget"
 )
 
@@ -17,7 +18,7 @@ func TestClusterRoomsCountAgainstBudget(t *testing.T) {
 	})
 	v := visit(t, n, "r", "c")
 	v.drawn(strings.Repeat("x", 100_000))
-	clustertest.Eventually(t, "the document to be counted", func() bool { return b.Used(budget.Documents) > 100_000 })
+	poll.Until(t, "the document to be counted", func() bool { return b.Used(budget.Documents) > 100_000 })
 	v.session.Leave()
-	clustertest.Eventually(t, "the document to leave the budget", func() bool { return b.Used(budget.Documents) == 0 })
+	poll.Until(t, "the document to leave the budget", func() bool { return b.Used(budget.Documents) == 0 })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // A room that always has another long message waiting does not hold up its partition's upkeep.
@@ -49,7 +50,7 @@ func TestConstantlyBusyRoom(t *testing.T) {
 					}
 				}
 			})
-			clustertest.Eventually(t, "the room to be busy", func() bool { return applied.Load() > 2 })
+			poll.Until(t, "the room to be busy", func() bool { return applied.Load() > 2 })
 			last := r.XRevRangeN(ctx, l.Keys.Log(p), "+", "-", 1).Val()[0].ID
 			done := func() bool { return len(r.XRange(ctx, l.Keys.Log(p), last, last).Val()) == 0 }
 			switch upkeep {
@@ -57,14 +58,14 @@ func TestConstantlyBusyRoom(t *testing.T) {
 				l.ownership.Restore()
 			case "handover":
 				b := startNode(t, r.Addr, func(c *Config) { c.NodeName, c.Join = "b", []string{l.gossip.Address().String()} })
-				clustertest.Eventually(t, "a second owner", func() bool { return b.Stats().OwnedPartitions > 0 })
+				poll.Until(t, "a second owner", func() bool { return b.Stats().OwnedPartitions > 0 })
 				if err := l.gossip.Retire(); err != nil {
 					t.Fatal(err)
 				}
 				tasks.Go(func() { _ = l.ownership.Drain(ctx) })
 				done = func() bool { return !l.ownership.Owns(p) }
 			}
-			clustertest.Eventually(t, "the "+upkeep, done)
+			poll.Until(t, "the "+upkeep, done)
 			if n.stats.edge.LogFull.Load() > 0 {
 				t.Error("the log filled up first")
 			}

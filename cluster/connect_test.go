@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -35,11 +36,9 @@ func TestConnectToARealRoom(t *testing.T) {
 		t.Errorf("client over the limit: %v, received %q", err, second.Recorded())
 	}
 	session.Receive([]byte(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`))
-	for deadline := time.Now().Add(20 * time.Second); !slices.ContainsFunc(first.Recorded(), func(f string) bool { return strings.Contains(f, "synced") }); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the first client received %q", first.Recorded())
-		}
-	}
+	poll.Until(t, "the first client to be synced", func() bool {
+		return slices.ContainsFunc(first.Recorded(), func(f string) bool { return strings.Contains(f, "synced") })
+	})
 	if got := first.Recorded(); got[0] != `{"type":"clientCount","count":1}` {
 		t.Errorf("the first client received %q", got)
 	}

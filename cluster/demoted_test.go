@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // Redis fails over behind one address. Open connections stay with the old master, which then falls
@@ -27,7 +28,7 @@ func TestFailoverBehindOneAddress(t *testing.T) {
 	defer old.Close()
 	await := func(state string) {
 		t.Helper()
-		clustertest.Eventually(t, state, func() bool { return strings.Contains(old.Info(ctx, "replication").Val(), state) })
+		poll.Until(t, state, func() bool { return strings.Contains(old.Info(ctx, "replication").Val(), state) })
 	}
 	var target atomic.Pointer[string]
 	target.Store(&first)
@@ -54,15 +55,15 @@ func TestFailoverBehindOneAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	writer.drawn("after")
-	clustertest.Eventually(t, "the memo to be set", func() bool { return a.SetMemo(ctx, "revoked", "yes") == nil })
-	clustertest.Eventually(t, "the memos to be read", func() bool {
+	poll.Until(t, "the memo to be set", func() bool { return a.SetMemo(ctx, "revoked", "yes") == nil })
+	poll.Until(t, "the memos to be read", func() bool {
 		memos, _, err := b.Memos(ctx, "")
 		if err == nil && memos["revoked"] != "yes" {
 			t.Fatalf("the memos are stale: %v", memos)
 		}
 		return err == nil
 	})
-	clustertest.Eventually(t, "the log to be trimmed", func() bool { return untrimmed(t, a, name) == 0 })
+	poll.Until(t, "the log to be trimmed", func() bool { return untrimmed(t, a, name) == 0 })
 
 	crash(a)
 	reader := visit(t, b, name, "r")

@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 )
 
@@ -24,8 +25,8 @@ func TestLargeRoomJoinsBypassRedis(t *testing.T) {
 		writer.gets(fmt.Sprintf(`"ack","messageId":"k%d"`, n))
 	}
 	small := visit(t, edge, besides(name), "s")
-	clustertest.Eventually(t, "the link", func() bool { return linked(owner) })
-	clustertest.Eventually(t, "the log to be trimmed", func() bool {
+	poll.Until(t, "the link", func() bool { return linked(owner) })
+	poll.Until(t, "the log to be trimmed", func() bool {
 		n, err := r.XLen(t.Context(), schema.Keys{Prefix: "weft:"}.Log(replog.PartitionOf(name))).Result()
 		return err == nil && n == 0
 	})

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -20,7 +20,7 @@ func TestEveryNodeReportsEvents(t *testing.T) {
 		t.Fatal(err)
 	}
 	var all []journal.Entry
-	clustertest.Eventually(t, "a to report b's events", func() bool {
+	poll.Until(t, "a to report b's events", func() bool {
 		var err error
 		if all, err = a.Events(t.Context(), ""); err != nil {
 			t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // Eviction is enabled in Redis for a while. Redis does not report what it evicted, so the nodes
@@ -30,10 +31,10 @@ func TestKeysEvictedByRedisAreRewritten(t *testing.T) {
 	w.drawn("old")
 	document := schema.Keys{Prefix: "weft:"}.Partition(replog.PartitionOf(name), "d:"+name)
 	has := func() bool { return db.Exists(t.Context(), document).Val() == 1 }
-	clustertest.Eventually(t, "the room to be saved", has)
+	poll.Until(t, "the room to be saved", has)
 
 	setPolicy("allkeys-lru")
-	clustertest.Eventually(t, "the node to notice", func() bool { return len(n.Troubles()) > 0 })
+	poll.Until(t, "the node to notice", func() bool { return len(n.Troubles()) > 0 })
 	if got := n.Troubles(); len(got) != 1 || !strings.HasPrefix(got[0], "Redis has the maxmemory-policy allkeys-lru, ") {
 		t.Errorf("got %q", got)
 	}
@@ -41,7 +42,7 @@ func TestKeysEvictedByRedisAreRewritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	setPolicy("noeviction")
-	clustertest.Eventually(t, "the room to be saved again", has)
+	poll.Until(t, "the room to be saved again", has)
 	w.drawn("new")
 	if got := n.Troubles(); len(got) != 0 {
 		t.Errorf("still got %q", got)

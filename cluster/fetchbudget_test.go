@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/budget"
 )
 
@@ -33,7 +34,7 @@ func TestLargeMessagesAreFetchedWithinTheBudget(t *testing.T) {
 		clients = append(clients, w)
 		sent.Go(func() { w.scrawl("bomb", size) })
 	}
-	clustertest.Eventually(t, "a fetch to wait", func() bool { return b.Wanted(budget.Loading) > 0 })
+	poll.Until(t, "a fetch to wait", func() bool { return b.Wanted(budget.Loading) > 0 })
 	if used := b.Used(budget.Loading); used > share {
 		t.Errorf("%d bytes are held", used)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -27,15 +28,10 @@ func TestForgottenRangesArePersisted(t *testing.T) {
 		w.gets(wait)
 		w.session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true}}]}`))
 		w.gets(`"messageId":"m"`)
-		for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+		poll.Until(t, "the edit and the range to be saved", func() bool {
 			c, _, err := n.life.Load().store.Load(t.Context(), replog.PartitionOf("r"), "r")
-			if err == nil && c != nil && c.Snapshot.Len() == 1 && len(c.Snapshot.Forgotten()) == 1 {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("it is not saved: %+v, %v", c, err)
-			}
-		}
+			return err == nil && c != nil && c.Snapshot.Len() == 1 && len(c.Snapshot.Forgotten()) == 1
+		})
 		if err := n.Leave(t.Context(), protocol.CloseRestart); err != nil {
 			t.Error(err)
 		}
@@ -129,7 +125,7 @@ func idleAuthor(t *testing.T, r *clustertest.ForgetfulRedis, n *Node, roomID str
 // asked waits until an idle client is asked to reconnect and resend what it has.
 func (w *witness) asked() {
 	w.t.Helper()
-	clustertest.Eventually(w.t, "the idle client's socket to close", func() bool {
+	poll.Until(w.t, "the idle client's socket to close", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return w.closed != nil
@@ -158,7 +154,7 @@ func TestIdleAuthorResyncsEditsNextOwnerMissed(t *testing.T) {
 	trimmed(t, r, name)
 	h := holdLoads(b, name)
 	leave(t, a)
-	clustertest.Eventually(t, "the room to be read", h.held(1))
+	poll.Until(t, "the room to be read", h.held(1))
 	r.Forget(moment)
 	close(h.free)
 	author.asked()

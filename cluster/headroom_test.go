@@ -17,6 +17,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -46,13 +47,13 @@ func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 	if err := db.Set(t.Context(), "another", "x", 0).Err(); !redisx.IsFull(err) {
 		t.Fatalf("Redis is not full: %v", err)
 	}
-	clustertest.Eventually(t, "the node to notice", func() bool { return len(a.Troubles()) > 0 })
+	poll.Until(t, "the node to notice", func() bool { return len(a.Troubles()) > 0 })
 	if got := a.Troubles(); len(got) != 1 || !strings.HasPrefix(got[0], "Redis is full, ") || !strings.Contains(got[0], "raise its maxmemory") {
 		t.Errorf("got %q", got)
 	}
 	w.draw("during")
 	log := k.Log(replog.PartitionOf(name))
-	clustertest.Eventually(t, "the log to be trimmed", func() bool {
+	poll.Until(t, "the log to be trimmed", func() bool {
 		n, err := db.XLen(t.Context(), log).Result()
 		return err == nil && n == 0
 	})
@@ -73,9 +74,9 @@ func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 		mine, theirs := a.Stats().OwnedPartitions, b.Stats().OwnedPartitions
 		return mine > 0 && theirs > 0 && mine+theirs == replog.Partitions
 	}
-	clustertest.Eventually(t, "the nodes to share the partitions", share)
+	poll.Until(t, "the nodes to share the partitions", share)
 	until := leaseEnds(t, db, a) + 4*time.Second
-	clustertest.Eventually(t, "the lease to be renewed again and again", func() bool { return leaseEnds(t, db, a) > until })
+	poll.Until(t, "the lease to be renewed again and again", func() bool { return leaseEnds(t, db, a) > until })
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	if err := b.Leave(ctx, protocol.CloseRestart); err != nil {
@@ -84,15 +85,15 @@ func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 	if gone, err := db.HGet(t.Context(), k.OutMeta(b.Stats().Node), "gone").Result(); err != nil || gone != "1" {
 		t.Errorf("the node did not record its departure: %v", err)
 	}
-	clustertest.Eventually(t, "the partitions to come back", func() bool { return a.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the partitions to come back", func() bool { return a.Stats().OwnedPartitions == replog.Partitions })
 
-	clustertest.Eventually(t, "the node to be ready", a.Ready)
+	poll.Until(t, "the node to be ready", a.Ready)
 	if w.has(`"ack","messageId":"during"`) || w.closed != nil {
 		t.Errorf("closed %v, frames %q", w.closed, w.frames)
 	}
 	setMaxMemory(t, db, 0)
 	w.gets(`"ack","messageId":"during"`)
-	clustertest.Eventually(t, "the node to notice", func() bool { return len(a.Troubles()) == 0 })
+	poll.Until(t, "the node to notice", func() bool { return len(a.Troubles()) == 0 })
 }
 
 // leaseEnds returns the expiry of a node's lease according to Redis.
@@ -142,7 +143,7 @@ func TestSpikeThatFillsRedis(t *testing.T) {
 				}
 				list = append(list, p)
 			}
-			clustertest.Eventually(t, "the nodes to share the partitions", func() bool {
+			poll.Until(t, "the nodes to share the partitions", func() bool {
 				return a.Stats().OwnedPartitions+b.Stats().OwnedPartitions == replog.Partitions && b.Stats().OwnedPartitions > 0
 			})
 			info, err := db.Info(t.Context(), "memory").Result()
@@ -171,11 +172,11 @@ func TestSpikeThatFillsRedis(t *testing.T) {
 				return sum
 			}
 			isFull := func() bool { return len(a.Troubles())+len(b.Troubles()) > 0 }
-			clustertest.Eventually(t, "Redis to be full", func() bool { return isFull() || acked() == clients*messages })
+			poll.Until(t, "Redis to be full", func() bool { return isFull() || acked() == clients*messages })
 			if !fits {
-				clustertest.Eventually(t, "progress to stop", func() bool {
+				poll.Until(t, "progress to stop", func() bool {
 					had, until := acked(), leaseEnds(t, db, a)+2*time.Second
-					clustertest.Eventually(t, "leases", func() bool { return leaseEnds(t, db, a) > until })
+					poll.Until(t, "leases", func() bool { return leaseEnds(t, db, a) > until })
 					return acked() == had
 				})
 				if acked() == clients*messages {
@@ -184,9 +185,9 @@ func TestSpikeThatFillsRedis(t *testing.T) {
 				setMaxMemory(t, db, 0)
 			}
 			began, had := time.Now(), acked()
-			clustertest.Eventually(t, "progress to resume", func() bool { return acked() > had || had == clients*messages })
+			poll.Until(t, "progress to resume", func() bool { return acked() > had || had == clients*messages })
 			t.Log("the next acknowledged after", time.Since(began))
-			clustertest.Eventually(t, "all edits to be acknowledged", func() bool { return acked() == clients*messages })
+			poll.Until(t, "all edits to be acknowledged", func() bool { return acked() == clients*messages })
 			t.Log("all acknowledged after", time.Since(began))
 			sending.Wait()
 			for n, p := range list {

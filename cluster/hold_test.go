@@ -9,6 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -21,7 +22,7 @@ func twoNodes(t *testing.T) (a, b *Node) {
 	b = startNode(t, redis, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{a.life.Load().gossip.Address().String()}
 	})
-	clustertest.Eventually(t, "both nodes to own partitions", func() bool { return shared(a, b) })
+	poll.Until(t, "both nodes to own partitions", func() bool { return shared(a, b) })
 	return a, b
 }
 
@@ -68,11 +69,11 @@ func TestCordonedNodeKeepsPartitionsButGainsNone(t *testing.T) {
 	c := startNode(t, a.config.Redis.Addrs[0], func(c *Config) {
 		c.NodeName, c.Join = "c", []string{a.life.Load().gossip.Address().String()}
 	})
-	clustertest.Eventually(t, "c to own partitions", func() bool { return partitionsOf(c) > 0 && partitionsOf(a)+partitionsOf(c) == replog.Partitions-before })
+	poll.Until(t, "c to own partitions", func() bool { return partitionsOf(c) > 0 && partitionsOf(a)+partitionsOf(c) == replog.Partitions-before })
 	if err := c.Leave(t.Context(), protocol.CloseRestart); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "a to take over the partitions", func() bool { return partitionsOf(a) == replog.Partitions-before })
+	poll.Until(t, "a to take over the partitions", func() bool { return partitionsOf(a) == replog.Partitions-before })
 	if partitionsOf(b) != before {
 		t.Errorf("b had %d partitions, and has %d", before, partitionsOf(b))
 	}
@@ -85,11 +86,11 @@ func TestCordonedNodeKeepsPartitionsButGainsNone(t *testing.T) {
 	// b's next incarnation takes no partitions either.
 	id := b.life.Load().ID
 	b.life.Load().End(lease.ErrDeclaredDead)
-	clustertest.Eventually(t, "b to rejoin and a to own all partitions", func() bool {
+	poll.Until(t, "b to rejoin and a to own all partitions", func() bool {
 		return b.life.Load().ID != id && partitionsOf(a) == replog.Partitions && b.State() == room.NodeCordoned && partitionsOf(b) == 0
 	})
 	setNodeState(t, b, b.life.Load().ID, room.NodeActive)
-	clustertest.Eventually(t, "b to be active again", func() bool { return partitionsOf(b) > 0 && b.Ready() })
+	poll.Until(t, "b to be active again", func() bool { return partitionsOf(b) > 0 && b.Ready() })
 }
 
 func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
@@ -103,10 +104,10 @@ func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	setNodeState(t, b, a.life.Load().ID, room.NodeDrained)
-	if c := <-socket.closed; c != room.CloseDrained {
+	if c := poll.Receive(t, "the socket to close", socket.closed); c != room.CloseDrained {
 		t.Errorf("closed with %v", c)
 	}
-	clustertest.Eventually(t, "a to be drained", func() bool {
+	poll.Until(t, "a to be drained", func() bool {
 		info, err := b.findNode(t.Context(), "a")
 		return err == nil && info.State == room.NodeDrained && partitionsOf(a) == 0 && partitionsOf(b) == replog.Partitions
 	})
@@ -117,7 +118,7 @@ func TestDrainedNodeHandsOverAndStaysInCluster(t *testing.T) {
 		t.Error(err)
 	}
 	setNodeState(t, b, "a", room.NodeActive)
-	clustertest.Eventually(t, "a to be active again", func() bool { return partitionsOf(a) > 0 })
+	poll.Until(t, "a to be active again", func() bool { return partitionsOf(a) > 0 })
 	if _, err := enter(t, a, "r"); err != nil {
 		t.Error(err)
 	}
@@ -129,16 +130,16 @@ func TestLastNodeKeepsTheRooms(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
 	a := startNode(t, redis, func(c *Config) { c.NodeName = "a" })
-	clustertest.Eventually(t, "a to own all partitions", func() bool { return partitionsOf(a) == replog.Partitions })
+	poll.Until(t, "a to own all partitions", func() bool { return partitionsOf(a) == replog.Partitions })
 	setNodeState(t, a, "a", room.NodeDrained)
-	clustertest.Eventually(t, "a to be drained", func() bool { return a.State() == room.NodeDrained })
+	poll.Until(t, "a to be drained", func() bool { return a.State() == room.NodeDrained })
 	if _, err := a.Create(t.Context(), "r", nil); err != nil {
 		t.Error(err)
 	}
 	b := startNode(t, redis, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{a.life.Load().gossip.Address().String()}
 	})
-	clustertest.Eventually(t, "b to own all partitions", func() bool { return partitionsOf(b) == replog.Partitions && partitionsOf(a) == 0 })
+	poll.Until(t, "b to own all partitions", func() bool { return partitionsOf(b) == replog.Partitions && partitionsOf(a) == 0 })
 
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
@@ -148,7 +149,7 @@ func TestLastNodeKeepsTheRooms(t *testing.T) {
 	again := startNode(t, redis, func(c *Config) {
 		c.NodeName, c.Join = "a", []string{b.life.Load().gossip.Address().String()}
 	})
-	clustertest.Eventually(t, "a to be active", func() bool { return partitionsOf(again) > 0 && again.Ready() })
+	poll.Until(t, "a to be active", func() bool { return partitionsOf(again) > 0 && again.Ready() })
 	if _, err := b.SetNodeState(t.Context(), "c", room.NodeDrained); !errors.Is(err, room.ErrNoNode) {
 		t.Errorf("nobody: %v", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/roomhttp"
 )
 
@@ -35,7 +36,7 @@ func TestAPIWorksOnAnyNode(t *testing.T) {
 		for i := 0; i < len(headers); i += 2 {
 			r.Header.Set(headers[i], headers[i+1])
 		}
-		response, err := http.DefaultClient.Do(r)
+		response, err := (&http.Client{Timeout: poll.Timeout}).Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // A node declared dead starts a new incarnation on the same ports, with its current gossip keys.
@@ -30,12 +31,12 @@ func TestNewIncarnationKeepsPortsAndKeys(t *testing.T) {
 	if err := admin.ZAdd(t.Context(), schema.Keys{Prefix: "weft:"}.Leases(), redis.Z{Score: 1, Member: lease.Tombstone(first)}).Err(); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "a new incarnation", func() bool { return a.Stats().Rebirths == 1 && a.Ready() && a.Stats().Node != first })
+	poll.Until(t, "a new incarnation", func() bool { return a.Stats().Rebirths == 1 && a.Ready() && a.Stats().Node != first })
 
 	b := joinFor(t, redisAddr, func(c *Config) {
 		c.NodeName, c.Join, c.GossipKeys = "b", []string{gossip}, []string{clustertest.GossipKey(2)}
 	})
-	clustertest.Eventually(t, "the nodes to share the partitions", func() bool {
+	poll.Until(t, "the nodes to share the partitions", func() bool {
 		owned := b.Stats().OwnedPartitions
 		return owned > 0 && owned+a.Stats().OwnedPartitions == replog.Partitions
 	})
@@ -64,7 +65,7 @@ func TestNewIncarnationRestoresLostData(t *testing.T) {
 	f.left.Store(1) // a's restore is unfinished when its incarnation ends
 	r.Forget(moment)
 	a.life.Load().End(edge.ErrLost)
-	clustertest.Eventually(t, "a new incarnation", func() bool { return a.Stats().Rebirths == 1 })
+	poll.Until(t, "a new incarnation", func() bool { return a.Stats().Rebirths == 1 })
 	if again := visit(t, b, name, "again"); !again.has(`"k2"`) {
 		t.Errorf("an acknowledged edit is lost: %q", again.frames)
 	}

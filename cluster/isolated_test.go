@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -52,7 +53,7 @@ func TestNodeIsolatedFromRedisDisconnectsClients(t *testing.T) {
 	client.drawn("before")
 	redis.setUnplugged(true)
 	client.draw("meanwhile")
-	clustertest.Eventually(t, "the client's socket to close", func() bool { return client.end() != nil })
+	poll.Until(t, "the client's socket to close", func() bool { return client.end() != nil })
 	if c := client.end(); *c != protocol.CloseRestart {
 		t.Errorf("it closed with %v", *c)
 	}
@@ -61,6 +62,6 @@ func TestNodeIsolatedFromRedisDisconnectsClients(t *testing.T) {
 		t.Error("the node without Redis still reports ready")
 	}
 	redis.setUnplugged(false)
-	clustertest.Eventually(t, "the node to rejoin", func() bool { return b.Ready() && shared(a, b) })
+	poll.Until(t, "the node to rejoin", func() bool { return b.Ready() && shared(a, b) })
 	visit(t, b, name, "client").drawn("again")
 }

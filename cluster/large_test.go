@@ -18,6 +18,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 func TestBatchWithALargeMessage(t *testing.T) {
@@ -36,7 +37,7 @@ func TestBatchWithALargeMessage(t *testing.T) {
 
 // larges lists the large messages stored outside the logs.
 func larges(t *testing.T, n *Node) (keys []string) {
-	clustertest.Eventually(t, "Redis to answer, which may be busy with them", func() bool {
+	poll.Until(t, "Redis to answer, which may be busy with them", func() bool {
 		var err error
 		keys, err = n.life.Load().Control.Keys(t.Context(), "*:large:*").Result()
 		return err == nil
@@ -58,10 +59,10 @@ func elsewhere(n *Node, roomID string) string {
 // both directions.
 func TestSmallEditsOvertakeLargeMessage(t *testing.T) {
 	t.Parallel()
-	const size, bytesPerSecond = 12 << 20, 8_000_000
+	const size, bytesPerSecond = 12 << 20 / clustertest.Smaller, 8_000_000 / clustertest.Smaller
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, slowLink(t, r.Addr, bytesPerSecond), nil)
-	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	large := visit(t, n, "large", "l")
 	small := []*witness{visit(t, n, besides("large"), "s"), visit(t, n, elsewhere(n, "large"), "s")}
 	var sent sync.WaitGroup
@@ -83,17 +84,17 @@ func TestSmallEditsOvertakeLargeMessage(t *testing.T) {
 		t.Errorf("only %d small edits overtook the large one", len(waits))
 	}
 	visit(t, n, "large", "v").gets(`"much"`)
-	clustertest.Eventually(t, "the large message to be deleted when its room is saved", func() bool { return len(larges(t, n)) == 0 })
+	poll.Until(t, "the large message to be deleted when its room is saved", func() bool { return len(larges(t, n)) == 0 })
 }
 
 // Five rooms of one partition get maximum-size messages at once, which wait first for Redis and
 // then for their owner. Small edits keep flowing, in that partition and in others.
 func TestFiveConcurrentMaxSizeMessages(t *testing.T) {
 	t.Parallel()
-	const size = 31 << 20
+	const size = 31 << 20 / clustertest.Smaller / clustertest.Smaller
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, nil)
-	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	var rooms []string
 	for i := 0; len(rooms) < 6; i++ {
 		if name := fmt.Sprint("large", i); replog.PartitionOf(name) == replog.PartitionOf("large0") {
@@ -121,25 +122,25 @@ func TestFiveConcurrentMaxSizeMessages(t *testing.T) {
 	for _, w := range large {
 		sent.Go(func() { w.scrawl("much", size) })
 	}
-	<-puts.reached
+	poll.Receive(t, "an upload", puts.reached)
 	for _, w := range small {
 		w.drawn("while they go to Redis")
 	}
 	puts.release()
-	<-fetches.reached
+	poll.Receive(t, "a fetch", fetches.reached)
 	for _, w := range small {
 		w.drawn("while their owner fetches them")
 	}
 	visit(t, n, rooms[5], "v")
 	fetches.release()
 	for len(large) > 0 { // they come one after the other, in any order
-		clustertest.Eventually(t, "the next large one to be acknowledged", func() bool {
+		poll.Until(t, "the next large one to be acknowledged", func() bool {
 			before := len(large)
 			large = slices.DeleteFunc(large, func(w *witness) bool { return w.has(`"ack","messageId":"much"`) })
 			return len(large) < before
 		})
 	}
-	clustertest.Eventually(t, "all large payloads to be deleted", func() bool {
+	poll.Until(t, "all large payloads to be deleted", func() bool {
 		left, err := r.HGet(t.Context(), n.life.Load().Keys.Meta(replog.PartitionOf("large0")), "large").Int()
 		return err == nil && left == 0 && len(larges(t, n)) == 0
 	})
@@ -165,12 +166,12 @@ func scrawlAtOnce(list []*witness, size int) (acked func()) {
 func TestSmallerMessagesOvertakeMaxSizeOnes(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
-	n := startNode(t, slowLink(t, r.Addr, 8_000_000), nil)
-	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	n := startNode(t, slowLink(t, r.Addr, 8_000_000/clustertest.Smaller), nil)
+	poll.Until(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	large := []*witness{visit(t, n, "large0", "l"), visit(t, n, "large1", "l")}
 	little := visit(t, n, "little", "l")
-	acked := scrawlAtOnce(large, 12<<20)
-	clustertest.Eventually(t, "both uploads to start", func() bool { return len(larges(t, n)) == 2 })
+	acked := scrawlAtOnce(large, 12<<20/clustertest.Smaller)
+	poll.Until(t, "both uploads to start", func() bool { return len(larges(t, n)) == 2 })
 	little.scrawl("little", 150<<10)
 	little.gets(`"ack","messageId":"little"`)
 	for _, w := range large {
@@ -187,7 +188,7 @@ func TestStuckLargeMessagesDoNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, nil)
-	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the only node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	key := n.life.Load().Keys.Partition(replog.PartitionOf("stuck"), "large:")
 	away := holdCommands(func(cmd redis.Cmder) bool {
 		return cmd.Name() == "evalsha" && strings.HasPrefix(fmt.Sprint(cmd.Args()[3]), key)
@@ -197,7 +198,7 @@ func TestStuckLargeMessagesDoNotBlockOthers(t *testing.T) {
 	stuck := []*witness{visit(t, n, "stuck", "l"), visit(t, n, besides("stuck"), "l")}
 	other := visit(t, n, elsewhere(n, "stuck"), "l")
 	acked := scrawlAtOnce(stuck, 1<<20)
-	<-away.reached
+	poll.Receive(t, "an upload", away.reached)
 	other.scrawl("other", 1<<20)
 	other.gets(`"ack","messageId":"other"`)
 	away.release()
@@ -212,10 +213,10 @@ func TestLargeMessageIsDroppedWhenSenderLeaves(t *testing.T) {
 	w := visit(t, n, "large", "l")
 	var sent sync.WaitGroup
 	sent.Go(func() { w.scrawl("much", 8<<20) })
-	clustertest.Eventually(t, "the first part", func() bool { return len(larges(t, n)) == 1 })
+	poll.Until(t, "the first part", func() bool { return len(larges(t, n)) == 1 })
 	w.session.Leave()
 	sent.Wait()
-	clustertest.Eventually(t, "the message to be deleted", func() bool { return len(larges(t, n)) == 0 })
+	poll.Until(t, "the message to be deleted", func() bool { return len(larges(t, n)) == 0 })
 	if visit(t, n, "large", "v").has("much") {
 		t.Error("it was applied")
 	}
@@ -271,7 +272,7 @@ func TestLogIsTrimmedWithoutLargeMessagePayload(t *testing.T) {
 	n := startNode(t, r.Addr, func(c *Config) { c.SaveInterval = 50 * time.Millisecond })
 	k, p := n.life.Load().Keys, replog.PartitionOf("large")
 	w := visit(t, n, "large", "l")
-	clustertest.Eventually(t, "a first trim, after which Redis has the script", func() bool {
+	poll.Until(t, "a first trim, after which Redis has the script", func() bool {
 		return r.HGet(t.Context(), k.Base(p), "position").Val() != ""
 	})
 	hold := holdCommands(func(cmd redis.Cmder) bool { return schema.CommandName(cmd) == "trim.lua" })
@@ -279,12 +280,12 @@ func TestLogIsTrimmedWithoutLargeMessagePayload(t *testing.T) {
 	n.clients.Emitting.AddHook(hold)
 	w.scrawl("one", 300<<10)
 	w.gets(`"ack","messageId":"one"`)
-	<-hold.reached
+	poll.Receive(t, "a trim", hold.reached)
 	if removed, err := r.Del(t.Context(), k.Large(p, n.life.Load().ID, 1)).Result(); removed != 1 {
 		t.Fatal("the payload is missing", err)
 	}
 	hold.release()
-	if err := <-hold.passed; err != nil {
+	if err := poll.Receive(t, "the trim to end", hold.passed); err != nil {
 		t.Error(err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -57,7 +58,7 @@ func TestTakeoverWithDifferentLimits(t *testing.T) {
 	}
 	// New edits are subject to the node's own limits.
 	w.session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true}}]}`))
-	clustertest.Eventually(t, "the socket to close", func() bool { return w.end() != nil })
+	poll.Until(t, "the socket to close", func() bool { return w.end() != nil })
 	if c := w.end(); c.Code != protocol.CodePolicy || !strings.HasPrefix(c.Reason, "document is full: it may have 5000 bytes") {
 		t.Errorf("closed with %v", c)
 	}

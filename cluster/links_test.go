@@ -10,20 +10,21 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // pair returns two nodes and a room that the first one owns.
 func pair(t *testing.T, addr string, first, second func(*Config)) (a, b *Node, name string) {
 	t.Helper()
 	a = startNode(t, addr, first)
-	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return a.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the only node to own all partitions", func() bool { return a.Stats().OwnedPartitions == replog.Partitions })
 	b = startNode(t, addr, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{a.life.Load().gossip.Address().String()}
 		if second != nil {
 			second(c)
 		}
 	})
-	clustertest.Eventually(t, "partitions to be balanced", func() bool {
+	poll.Until(t, "partitions to be balanced", func() bool {
 		return shared(a, b)
 	})
 	return a, b, roomOf(a)
@@ -55,7 +56,7 @@ func TestOutputsAreDeliveredOverLinks(t *testing.T) {
 	r := clustertest.StartForgetfulRedis(t)
 	owner, edge, name := pair(t, r.Addr, nil, nil)
 	writer, viewer := visit(t, owner, name, "w"), visit(t, edge, name, "v")
-	clustertest.Eventually(t, "the link", func() bool { return linked(owner) })
+	poll.Until(t, "the link", func() bool { return linked(owner) })
 	emitted := owner.stats.delivery.Emitted.Load()
 	for n := range 50 {
 		writer.drawn(fmt.Sprint("w", n))
@@ -66,7 +67,7 @@ func TestOutputsAreDeliveredOverLinks(t *testing.T) {
 	if n := owner.stats.delivery.Emitted.Load() - emitted; n != 0 || owner.stats.delivery.Linked.Load() < 50 {
 		t.Errorf("%d entries went through Redis, %d by the link", n, owner.stats.delivery.Linked.Load())
 	}
-	clustertest.Eventually(t, "all outputs to be confirmed", func() bool { return outboxFlushed(owner) })
+	poll.Until(t, "all outputs to be confirmed", func() bool { return outboxFlushed(owner) })
 }
 
 // Nodes that cannot reach each other's peer ports serve all clients through Redis.
@@ -127,8 +128,8 @@ func TestBrokenLinkLosesNothing(t *testing.T) {
 		viewer.gets(fmt.Sprintf("%q", fmt.Sprint("w", n)))
 		writer.gets(fmt.Sprintf("%q", fmt.Sprint("v", n)))
 	}
-	clustertest.Eventually(t, "the link", func() bool { return linked(owner) })
-	clustertest.Eventually(t, "all outputs to be confirmed", func() bool { return outboxFlushed(owner) })
+	poll.Until(t, "the link", func() bool { return linked(owner) })
+	poll.Until(t, "all outputs to be confirmed", func() bool { return outboxFlushed(owner) })
 	if viewer.end() != nil || writer.end() != nil || edge.stats.edge.Gaps.Load() != 0 {
 		t.Errorf("%v, %v, %d gaps", viewer.end(), writer.end(), edge.stats.edge.Gaps.Load())
 	}

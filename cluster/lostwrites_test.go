@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -66,7 +67,7 @@ func TestRedisLosesCheckpoint(t *testing.T) {
 				w := visit(t, n, idleRoom, "w")
 				w.drawn(fmt.Sprint("k", i))
 				w.session.Leave()
-				clustertest.Eventually(t, "all edits to be applied", func() bool {
+				poll.Until(t, "all edits to be applied", func() bool {
 					appended := n.stats.edge.Appended.Load()
 					return n.life.Load().edge.Idle(p) && n.stats.owner.Applied.Load() == appended
 				})
@@ -75,23 +76,23 @@ func TestRedisLosesCheckpoint(t *testing.T) {
 					break
 				}
 			}
-			clustertest.Eventually(t, "the log to be trimmed", func() bool {
+			poll.Until(t, "the log to be trimmed", func() bool {
 				x, err := r.XLen(t.Context(), k.Log(p)).Result()
 				return err == nil && x == 0
 			})
 			r.Forget(acked) // the acknowledged edit is now in the log but not in the checkpoint
 			if wait {
-				clustertest.Eventually(t, "the owner to notice", func() bool { return n.stats.owner.Restored.Load() > 0 })
+				poll.Until(t, "the owner to notice", func() bool { return n.stats.owner.Restored.Load() > 0 })
 			} else {
 				other := visit(t, n, neighbour, "other")
 				other.drawn("n")
 				other.session.Leave()
 			}
-			clustertest.Eventually(t, "the log to be trimmed again", func() bool {
+			poll.Until(t, "the log to be trimmed again", func() bool {
 				x, err := r.XLen(t.Context(), k.Log(p)).Result()
 				return err == nil && x == 0
 			})
-			clustertest.Eventually(t, "the room to be evicted", func() bool { return n.stats.owner.Rooms.Sum() == 0 })
+			poll.Until(t, "the room to be evicted", func() bool { return n.stats.owner.Rooms.Sum() == 0 })
 			if again := visit(t, n, idleRoom, "again"); !again.has(`"k1"`) {
 				t.Errorf("an acknowledged edit is lost: %q", again.frames)
 			}
@@ -147,7 +148,7 @@ func TestRestoreRetriesFailedSaves(t *testing.T) {
 	n.clients.Storing.AddHook(&f)
 	f.left.Store(2)
 	r.Forget(moment)
-	clustertest.Eventually(t, "all rooms to be saved", func() bool {
+	poll.Until(t, "all rooms to be saved", func() bool {
 		saved, _ := r.HGet(t.Context(), schema.Keys{Prefix: "weft:"}.Partition(replog.PartitionOf("room"), "r:room"), "timestamp").Int()
 		return saved == 2
 	})
@@ -159,7 +160,7 @@ func TestRestoreRetriesFailedSaves(t *testing.T) {
 // trimmed waits until the log of a room's partition is empty.
 func trimmed(t *testing.T, r *clustertest.ForgetfulRedis, roomID string) {
 	t.Helper()
-	clustertest.Eventually(t, "the log to be trimmed", func() bool {
+	poll.Until(t, "the log to be trimmed", func() bool {
 		x, err := r.XLen(t.Context(), schema.Keys{Prefix: "weft:"}.Log(replog.PartitionOf(roomID))).Result()
 		return err == nil && x == 0
 	})
@@ -179,10 +180,10 @@ func TestRedisLosesEditAfterHandover(t *testing.T) {
 	if err := a.Leave(t.Context(), protocol.CloseRestart); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "the other node to own all partitions", func() bool { return b.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the other node to own all partitions", func() bool { return b.Stats().OwnedPartitions == replog.Partitions })
 	restored := b.stats.owner.Restored.Load()
 	r.Forget(moment)
-	clustertest.Eventually(t, "the owner to notice", func() bool { return b.stats.owner.Restored.Load() > restored })
+	poll.Until(t, "the owner to notice", func() bool { return b.stats.owner.Restored.Load() > restored })
 	if again := visit(t, b, name, "again"); !again.has(`"k1"`) {
 		t.Errorf("an acknowledged edit is lost: %q", again.frames)
 	}
@@ -197,7 +198,7 @@ func TestRestoredRoomIsListed(t *testing.T) {
 	moment := r.Moment()
 	visit(t, n, "room", "w").drawn("k1")
 	r.Forget(moment)
-	clustertest.Eventually(t, "the room to be restored", func() bool {
+	poll.Until(t, "the room to be restored", func() bool {
 		return r.Exists(t.Context(), n.life.Load().Keys.Partition(replog.PartitionOf("room"), "r:room")).Val() == 1
 	})
 	if rooms, _, err := n.List(t.Context(), room.ListOptions{}); err != nil || len(rooms) != 1 {
@@ -220,13 +221,13 @@ func TestRoomOutlastsRedisOutage(t *testing.T) {
 			saved := func() bool {
 				return r.Exists(t.Context(), k.Partition(p, "r:room")).Val() == 1 && r.SCard(t.Context(), k.Partition(p, "live")).Val() == 0
 			}
-			clustertest.Eventually(t, "the room to be saved", saved)
+			poll.Until(t, "the room to be saved", saved)
 			trimmed(t, r, "room")
 			r.Server.Kill()
 			time.Sleep(redisx.LastingAfter + time.Second)
 			r.Forget(moment)
 			if again {
-				clustertest.Eventually(t, "the room to be restored", saved)
+				poll.Until(t, "the room to be restored", saved)
 				time.Sleep(2 * time.Second) // as much as a Redis with everysec can lose
 				r.Forget(moment)
 			}

@@ -17,6 +17,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/lease"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -47,7 +48,7 @@ func TestForgedGossipMovesNothing(t *testing.T) {
 	}
 	for _, n := range []*Node{a, b} {
 		i := n.life.Load()
-		clustertest.Eventually(t, "the forged members to appear in the gossip", func() bool {
+		poll.Until(t, "the forged members to appear in the gossip", func() bool {
 			forged := 0
 			for _, m := range i.gossip.Members() {
 				if strings.HasSuffix(m.Incarnation, ".zzzzzzzzzzzzzzzzz") && m.State == gossip.Ready {
@@ -80,7 +81,7 @@ func TestForgedGossipLeavesNoTombstones(t *testing.T) {
 	a := startNode(t, addr, func(c *Config) { c.LeaseTTL = 300 * time.Millisecond })
 	i := a.life.Load()
 	gossiper(t, gossip.Config{Incarnation: "stranger.1", Join: []string{i.gossip.Address().String()}})
-	clustertest.Eventually(t, "the unknown node to appear in the gossip", func() bool { return len(i.gossip.Members()) == 2 })
+	poll.Until(t, "the unknown node to appear in the gossip", func() bool { return len(i.gossip.Members()) == 2 })
 	i.ownership.Alone() // ensures that the node has read the gossip
 
 	r := redis.NewClient(&redis.Options{Addr: addr})
@@ -89,7 +90,7 @@ func TestForgedGossipLeavesNoTombstones(t *testing.T) {
 	if err := r.ZAdd(t.Context(), leases, redis.Z{Score: 1, Member: "dead.1"}).Err(); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "a node with an expired lease to be declared dead", func() bool {
+	poll.Until(t, "a node with an expired lease to be declared dead", func() bool {
 		return r.ZScore(t.Context(), leases, lease.Tombstone("dead.1")).Err() == nil
 	})
 	if err := r.ZScore(t.Context(), leases, lease.Tombstone("stranger.1")).Err(); !errors.Is(err, redis.Nil) {
@@ -145,9 +146,9 @@ func TestFirstNodeIsFoundAgain(t *testing.T) {
 	a := startNode(t, addr, first)
 	b := startNode(t, addr, func(c *Config) { c.ClusterID, c.NodeName, c.Join = "", "b", []string{at} })
 	crash(a)
-	clustertest.Eventually(t, "the crash to be noticed", func() bool { return len(b.life.Load().gossip.Members()) == 1 })
+	poll.Until(t, "the crash to be noticed", func() bool { return len(b.life.Load().gossip.Members()) == 1 })
 	a = startNode(t, addr, first)
-	clustertest.Eventually(t, "both nodes to own partitions", func() bool { return shared(a, b) })
+	poll.Until(t, "both nodes to own partitions", func() bool { return shared(a, b) })
 }
 
 // Two clusters that start simultaneously, or share an id, detect each other through their leases.
@@ -157,7 +158,7 @@ func TestNodesMissingFromGossipAreReported(t *testing.T) {
 	var log clustertest.Log
 	a := startNode(t, addr, func(c *Config) { c.Logger = log.Logger() })
 	startNode(t, addr, func(c *Config) { c.NodeName = "b" })
-	clustertest.Eventually(t, "the unknown node to be reported", func() bool {
+	poll.Until(t, "the unknown node to be reported", func() bool {
 		return log.Count("is live in this Redis") == 1 && len(a.Troubles()) == 1
 	})
 }
@@ -209,13 +210,13 @@ func TestUnencryptedGossipLogsWarning(t *testing.T) {
 func TestLeavingWaitsForTheLease(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
 	n := startNode(t, addr, func(c *Config) { c.LeaseTTL = 300 * time.Millisecond })
-	clustertest.Eventually(t, "the node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
 	r := redis.NewClient(&redis.Options{Addr: addr})
 	defer r.Close()
 	if err := r.Do(t.Context(), "CLIENT", "PAUSE", 1000, "ALL").Err(); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "the lease to lapse", func() bool { return !n.Ready() })
+	poll.Until(t, "the lease to lapse", func() bool { return !n.Ready() })
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	if err := n.Leave(ctx, protocol.CloseRestart); err != nil {

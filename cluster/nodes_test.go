@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 )
 
@@ -15,6 +16,7 @@ func TestNodesKnowOfEachOther(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
 	var nodes []*Node
+	began := time.Now().Truncate(time.Second)
 	for _, name := range []string{"a", "b"} {
 		nodes = append(nodes, startNode(t, redis, func(c *Config) {
 			c.NodeName, c.Version = name, "v1 of "+name+strings.Repeat("x", 50)
@@ -29,7 +31,7 @@ func TestNodesKnowOfEachOther(t *testing.T) {
 	}
 	defer session.Leave()
 	for asked, n := range nodes {
-		clustertest.Eventually(t, "the totals to match", func() bool {
+		poll.Until(t, "the totals to match", func() bool {
 			list, err := n.Nodes(t.Context())
 			if err != nil || len(list) != 2 {
 				return false
@@ -37,7 +39,7 @@ func TestNodesKnowOfEachOther(t *testing.T) {
 			for k, info := range list {
 				name := []string{"a", "b"}[k]
 				if info.Name != name || !strings.HasPrefix(info.ID, name+".") || info.State != room.NodeActive ||
-					info.Version != "v1 of "+name+strings.Repeat("x", 50) || time.Since(info.StartedAt) > time.Minute {
+					info.Version != "v1 of "+name+strings.Repeat("x", 50) || info.StartedAt.Before(began) {
 					t.Fatalf("node %d says %+v", asked, info)
 				}
 			}

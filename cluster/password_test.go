@@ -7,6 +7,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // Redis's password is changed before the nodes have the new one, then changed back. Edits are only
@@ -34,7 +35,7 @@ func TestRedisRejectsPassword(t *testing.T) {
 		t.Fatal(err)
 	}
 	client.draw("meanwhile")
-	clustertest.Eventually(t, "the nodes to try for some time", func() bool {
+	poll.Until(t, "the nodes to try for some time", func() bool {
 		errors, err := admin.Info(t.Context(), "errorstats").Result()
 		if err != nil {
 			t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 )
 
@@ -49,7 +50,7 @@ func TestMessageThatCrashesOwners(t *testing.T) {
 	w := visit(t, n, "room", "w")
 	w.drawn("kept")
 	w.draw("bomb")
-	<-alive.Done()
+	poll.Receive(t, "the node to crash", alive.Done())
 	for deaths := 1; ; deaths++ {
 		n, alive := mortal(t, r.Addr, fmt.Sprint("next", deaths))
 		_, err := n.Connect(alive, "room", room.ConnectOptions{Client: "v", Socket: &witness{t: t}})
@@ -61,7 +62,7 @@ func TestMessageThatCrashesOwners(t *testing.T) {
 			}
 			return
 		}
-		<-alive.Done()
+		poll.Receive(t, "the node to crash", alive.Done())
 		if deaths == 5 {
 			t.Fatal("the message crashed every owner")
 		}
@@ -93,7 +94,7 @@ func testAMessageWithoutEnd(t *testing.T, send func(*witness)) {
 	w.drawn("kept")
 	send(w)
 	other.drawn("two")
-	clustertest.Eventually(t, "the sender to be closed", func() bool {
+	poll.Until(t, "the sender to be closed", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return w.closed != nil

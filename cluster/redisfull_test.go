@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -44,10 +45,10 @@ func TestOperatorCanFreeSpaceInFullRedis(t *testing.T) {
 		}
 		return size
 	}
-	clustertest.Eventually(t, "the room's document to be saved, or in the log", func() bool { return stored() > 1<<20 })
+	poll.Until(t, "the room's document to be saved, or in the log", func() bool { return stored() > 1<<20 })
 
 	setMaxMemory(t, db, 1)
-	clustertest.Eventually(t, "the nodes to notice", func() bool { return len(a.Troubles()) > 0 && len(b.Troubles()) > 0 })
+	poll.Until(t, "the nodes to notice", func() bool { return len(a.Troubles()) > 0 && len(b.Troubles()) > 0 })
 	w.draw("waits") // queued ahead of everything below, on the same edge
 	v.draw("waits, too")
 	for _, n := range []*Node{a, b} {
@@ -72,7 +73,7 @@ func TestOperatorCanFreeSpaceInFullRedis(t *testing.T) {
 	if err := a.Delete(t.Context(), name, time.Minute); err != nil {
 		t.Error("delete the room:", err)
 	}
-	clustertest.Eventually(t, "the room's document to be gone", func() bool { return stored() < 100_000 })
+	poll.Until(t, "the room's document to be gone", func() bool { return stored() < 100_000 })
 }
 
 // A backend that keeps creating large rooms fills most of Redis but leaves space for edits.
@@ -85,7 +86,7 @@ func TestRoomsDoNotFillRedis(t *testing.T) {
 	w := visit(t, n, "small", "w")
 	w.drawn("before")
 	setMaxMemory(t, db, 64<<20)
-	clustertest.Eventually(t, "the node to learn Redis's memory use", func() bool { return n.life.Load().Headroom.Of(t.Context(), 0).Most() > 0 })
+	poll.Until(t, "the node to learn Redis's memory use", func() bool { return n.life.Load().Headroom.Of(t.Context(), 0).Most() > 0 })
 	document, err := room.ParseSnapshot([]byte(`{"timestamp":1,"state":{"k":{"_exists":true,"v":"` + strings.Repeat("x", 2<<20) + `"}}}`))
 	if err != nil {
 		t.Fatal(err)

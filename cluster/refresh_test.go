@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -44,7 +45,7 @@ func TestTokenRefreshThroughANode(t *testing.T) {
 	reader := enter("reader")
 	reader.drawn("before")
 	reader.say(`{"type":"auth-refresh","token":"read"}`)
-	clustertest.Eventually(t, "the session to be read-only", func() bool {
+	poll.Until(t, "the session to be read-only", func() bool {
 		info, err := reader.session.Info()
 		return err == nil && info.Permission == room.ReadOnly
 	})
@@ -54,13 +55,13 @@ func TestTokenRefreshThroughANode(t *testing.T) {
 	}
 	refused := enter("refused")
 	refused.say(`{"type":"auth-refresh","token":"no"}`)
-	clustertest.Eventually(t, "the session to be closed", func() bool { return refused.end() != nil })
+	poll.Until(t, "the session to be closed", func() bool { return refused.end() != nil })
 	if want := protocol.PolicyViolation("authorization failed"); *refused.end() != want {
 		t.Errorf("%v", *refused.end())
 	}
 	undecided := enter("undecided")
 	undecided.say(`{"type":"auth-refresh","token":"hang"}`)
-	clustertest.Eventually(t, "the authorizer to be asked again", func() bool { return asked.Load() > 1 })
+	poll.Until(t, "the authorizer to be asked again", func() bool { return asked.Load() > 1 })
 	undecided.drawn("still")
 	w := enter("last")
 	w.say(`{"type":"auth-refresh","token":"hang"}`)

@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -46,7 +47,7 @@ func unlinkedNodes(t *testing.T, addr string) (a, b *Node) {
 	t.Helper()
 	a = startNode(t, addr, func(c *Config) { c.noLinks = true })
 	b = startNode(t, addr, func(c *Config) { joining(a, "b")(c); c.noLinks = true })
-	clustertest.Eventually(t, "both nodes to own partitions", func() bool { return a.Stats().OwnedPartitions > 0 && b.Stats().OwnedPartitions > 0 })
+	poll.Until(t, "both nodes to own partitions", func() bool { return a.Stats().OwnedPartitions > 0 && b.Stats().OwnedPartitions > 0 })
 	return a, b
 }
 
@@ -86,9 +87,9 @@ func TestTheLimitOnConnectionsIsNamed(t *testing.T) {
 		t.Errorf("Examine: %v", err)
 	}
 	db.ClientKillByFilter(t.Context(), "type", "normal")
-	clustertest.Eventually(t, "the node to name the limit", func() bool { return strings.Contains(strings.Join(n.Troubles(), " "), "maxclients") })
+	poll.Until(t, "the node to name the limit", func() bool { return strings.Contains(strings.Join(n.Troubles(), " "), "maxclients") })
 	db.ConfigSet(t.Context(), "maxclients", "1000")
-	clustertest.Eventually(t, "the node to recover", n.Ready)
+	poll.Until(t, "the node to recover", n.Ready)
 }
 
 // bracedRooms includes an id that looks like another one escaped.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // gate is a proxy to Redis that can be paused.
@@ -90,7 +91,7 @@ func TestLostOutputsAreRetransmitted(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	owner := startNode(t, r.Addr, func(c *Config) { c.noLinks = true })
-	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the only node to own all partitions", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })
 	g, addr := startGate(t, r.Addr)
 	edge := startNode(t, addr, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{owner.life.Load().gossip.Address().String()}
@@ -99,18 +100,18 @@ func TestLostOutputsAreRetransmitted(t *testing.T) {
 		a, b := owner.Stats().OwnedPartitions, edge.Stats().OwnedPartitions
 		return b > 0 && a+b == replog.Partitions
 	}
-	clustertest.Eventually(t, "the nodes to share the partitions", settled)
+	poll.Until(t, "the nodes to share the partitions", settled)
 	name := roomOf(owner)
 	writer, viewer := visit(t, owner, name, "writer"), visit(t, edge, name, "viewer")
 	writer.drawn("before")
 	viewer.gets(`"before"`)
-	clustertest.Eventually(t, "all earlier outputs to be flushed", func() bool { return r.Moment() > 0 && outboxFlushed(owner) })
+	poll.Until(t, "all earlier outputs to be flushed", func() bool { return r.Moment() > 0 && outboxFlushed(owner) })
 
 	emitted := owner.stats.delivery.Emitted.Load()
 	g.hold(true)
 	moment := r.Moment()
 	writer.drawn("forgotten")
-	clustertest.Eventually(t, "the output to be sent to the edge", func() bool { return owner.stats.delivery.Emitted.Load() > emitted })
+	poll.Until(t, "the output to be sent to the edge", func() bool { return owner.stats.delivery.Emitted.Load() > emitted })
 	r.Forget(moment)
 	g.hold(false)
 	viewer.gets(`"forgotten"`)

@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -98,7 +99,7 @@ func TestLoadingLargeRoomDoesNotBlockOthers(t *testing.T) {
 	slow := &witness{t: t}
 	var entered sync.WaitGroup
 	entered.Go(func() { slow = visit(t, n, large, "v") })
-	clustertest.Eventually(t, "the large room to be loaded", h.held(1))
+	poll.Until(t, "the large room to be loaded", h.held(1))
 	w := visit(t, n, small, "w")
 	w.drawn("three")
 	visit(t, n, fresh, "w").drawn("four")
@@ -135,7 +136,7 @@ func TestBusyLargeRoomDoesNotBlockOthers(t *testing.T) {
 	})
 	w, other := visit(t, n, "large", "w"), visit(t, n, besides("large"), "v")
 	w.scrawl("bomb", 2<<20)
-	<-begun
+	poll.Receive(t, "the work to begin", begun)
 	w.draw("after")
 	other.drawn("one")
 	if w.has(`"ack"`) {
@@ -150,7 +151,7 @@ func TestBusyLargeRoomDoesNotBlockOthers(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	<-begun
+	poll.Receive(t, "the work to begin", begun)
 	other.drawn("two")
 	end <- struct{}{}
 	deleted.Wait()
@@ -161,13 +162,13 @@ func TestTakeoverOfLargeRoomsDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	first := startNode(t, r.Addr, nil)
-	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return first.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the only node to own all partitions", func() bool { return first.Stats().OwnedPartitions == replog.Partitions })
 	second := startNode(t, r.Addr, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{first.life.Load().gossip.Address().String()}
 	})
 	large := ""
 	o := first.life.Load().ownership
-	clustertest.Eventually(t, "partitions to be balanced", func() bool {
+	poll.Until(t, "partitions to be balanced", func() bool {
 		return shared(first, second)
 	})
 	for i := 0; large == ""; i++ {
@@ -180,13 +181,13 @@ func TestTakeoverOfLargeRoomsDoesNotBlockOthers(t *testing.T) {
 	v := visit(t, second, large, "b")
 	visit(t, first, small, "a").drawn("two")
 	w := visit(t, second, small, "b")
-	clustertest.Eventually(t, "checkpoints", func() bool {
+	poll.Until(t, "checkpoints", func() bool {
 		rooms, err := second.life.Load().store.Live(t.Context(), replog.PartitionOf(large))
 		return err == nil && len(rooms) == 2
 	})
 	h := holdLoads(second, large)
 	crash(first)
-	clustertest.Eventually(t, "the large room to be loaded", h.held(1))
+	poll.Until(t, "the large room to be loaded", h.held(1))
 	w.drawn("three")
 	w.gets(`"clientCount"`)
 	v.draw("four")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -28,7 +29,7 @@ func TestInheritedRoomEvictsAnotherInItsPartition(t *testing.T) {
 		w.scrawl("large", size)
 		w.gets(`"ack","messageId":"large"`)
 		writers[name] = w
-		clustertest.Eventually(t, "a checkpoint", func() bool {
+		poll.Until(t, "a checkpoint", func() bool {
 			infos, _ := owner.life.Load().store.Infos(t.Context(), map[string]int{name: replog.PartitionOf(name)})
 			return infos[name].Bytes > size
 		})
@@ -38,7 +39,7 @@ func TestInheritedRoomEvictsAnotherInItsPartition(t *testing.T) {
 		w.scrawl("after", 1)
 	}
 	var victim string
-	clustertest.Eventually(t, "a room to be closed", func() bool {
+	poll.Until(t, "a room to be closed", func() bool {
 		for name, w := range writers {
 			if why := w.end(); why != nil && *why == protocol.CloseNoMemory {
 				victim = name

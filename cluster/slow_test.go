@@ -14,6 +14,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // slowLink proxies connections to an address, limited to a total of bytesPerSecond in each
@@ -90,10 +91,10 @@ func (w *witness) scrawl(key string, size int) {
 // Redis stalls briefly. The whole backlog then arrives at once and takes the owner seconds to read.
 func TestLargeBacklogOverSlowLink(t *testing.T) {
 	t.Parallel()
-	const rooms, messages, size, bytesPerSecond = 40, 9, 110 << 10, 10_000_000
+	const rooms, messages, size, bytesPerSecond = 40, 9 / clustertest.Smaller, 110 << 10, 10_000_000 / clustertest.Smaller
 	r := clustertest.StartForgetfulRedis(t)
 	owner := startNode(t, slowLink(t, r.Addr, bytesPerSecond), nil)
-	clustertest.Eventually(t, "the only node to own all partitions", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "the only node to own all partitions", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })
 	edge := startNode(t, r.Addr, func(c *Config) {
 		c.NodeName, c.Join = "b", []string{owner.life.Load().gossip.Address().String()}
 		c.MaxSessionBytes = rooms * messages * size * 2 // so that the backlog is here, not in the clients
@@ -134,7 +135,7 @@ func TestLargeBacklogOverSlowLink(t *testing.T) {
 // A new owner reads the whole untrimmed log, however slow the link.
 func TestTakingOverALargeLogOverASlowLink(t *testing.T) {
 	t.Parallel()
-	const messages, size, bytesPerSecond = 48, 512 << 10, 8_000_000
+	const messages, size, bytesPerSecond = 48 / clustertest.Smaller, 512 << 10, 8_000_000 / clustertest.Smaller
 	r := clustertest.StartForgetfulRedis(t)
 	first := startNode(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour })
 	w := visit(t, first, "large", "w")

@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // Redis accepts lease renewals but no client messages.
@@ -37,8 +38,8 @@ func TestStalledAppendsAreReported(t *testing.T) {
 			if got := n.Stalled(); got != nil {
 				t.Errorf("reported too early: %q", got)
 			}
-			clustertest.Eventually(t, "appends to be reported as stalled", func() bool { return n.Stalled() != nil })
-			clustertest.Eventually(t, "the node to be ready", n.Ready)
+			poll.Until(t, "appends to be reported as stalled", func() bool { return n.Stalled() != nil })
+			poll.Until(t, "the node to be ready", n.Ready)
 			if got := n.Stalled(); len(got) != 1 || !report.MatchString(got[0]) {
 				t.Errorf("got %q", got)
 			}
@@ -51,7 +52,7 @@ func TestStalledAppendsAreReported(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.gets(`"ack","messageId":"waits"`)
-			clustertest.Eventually(t, "the report to end", func() bool { return n.Stalled() == nil })
+			poll.Until(t, "the report to end", func() bool { return n.Stalled() == nil })
 		})
 	}
 }

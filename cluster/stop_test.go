@@ -12,12 +12,13 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // stops waits until a node says that a partition has stopped, and checks that no other has.
 func stops(t *testing.T, n *Node, partition int, why string) {
 	t.Helper()
-	clustertest.Eventually(t, "the partition to stop", func() bool { return len(n.Troubles()) > 0 })
+	poll.Until(t, "the partition to stop", func() bool { return len(n.Troubles()) > 0 })
 	if got := n.life.Load().ownership.Stopped(); len(got) != 1 || got[0] != partition {
 		t.Errorf("stopped partitions = %v, want %d", got, partition)
 	}
@@ -56,12 +57,12 @@ func TestUnknownEntryVersionStopsOnlyItsPartition(t *testing.T) {
 	stops(t, a, partition, "entry "+id+" of its log")
 	w.draw("during")
 	other.drawn("during")
-	clustertest.Eventually(t, "the pending edit to reach the log", func() bool {
+	poll.Until(t, "the pending edit to reach the log", func() bool {
 		list, err := db.XRange(t.Context(), log, "("+id, "+").Result()
 		return err == nil && len(list) > 0
 	})
 	first := a.life.Load().ownership
-	clustertest.Eventually(t, "the partition to be retried", func() bool {
+	poll.Until(t, "the partition to be retried", func() bool {
 		return first.Owns(partition) && slices.Contains(first.Stopped(), partition) && a.stats.owner.Claims.Load() > replog.Partitions
 	})
 	other.drawn("later")
@@ -76,7 +77,7 @@ func TestUnknownEntryVersionStopsOnlyItsPartition(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.gets(`"ack","messageId":"during"`)
-	clustertest.Eventually(t, "the trouble to end", func() bool { return len(a.Troubles()) == 0 })
+	poll.Until(t, "the trouble to end", func() bool { return len(a.Troubles()) == 0 })
 }
 
 // The same for a checkpoint: the entries that follow it in the log must not be lost.
@@ -97,7 +98,7 @@ func TestCheckpointsOfAnUnknownVersionStopTheirPartitions(t *testing.T) {
 			w := visit(t, a, "r", "w")
 			w.drawn("saved")
 			key := schema.Keys{Prefix: "weft:"}.Partition(replog.PartitionOf("r"), c.key)
-			clustertest.Eventually(t, "the room to be saved", func() bool { return db.Exists(t.Context(), key).Val() == 1 })
+			poll.Until(t, "the room to be saved", func() bool { return db.Exists(t.Context(), key).Val() == 1 })
 			good, err := db.HGet(t.Context(), key, c.field).Result()
 			if err != nil {
 				t.Fatal(err)

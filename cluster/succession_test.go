@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 )
 
@@ -78,7 +79,7 @@ func TestRedisLosesRestore(t *testing.T) {
 	a.clients.Appending.AddHook(&beforeScript{script: schema.RetakeScript, do: func() { <-appended.Done() }})
 	r.Forget(moment)
 	other.draw("later")
-	clustertest.Eventually(t, "the later edit to be in the log", func() bool {
+	poll.Until(t, "the later edit to be in the log", func() bool {
 		return strings.Contains(fmt.Sprint(r.XRange(t.Context(), a.life.Load().Keys.Log(replog.PartitionOf(name)), "-", "+").Val()), "later")
 	})
 	moment = r.Moment()
@@ -153,7 +154,7 @@ func TestNextOwnerRevealsLostOutputs(t *testing.T) {
 
 	g.hold(true)
 	writer.drawn("read") // ends the edge's blocking read
-	clustertest.Eventually(t, "the update to be stored", func() bool { return outboxFlushed(a) })
+	poll.Until(t, "the update to be stored", func() bool { return outboxFlushed(a) })
 	writer.drawn("lost")
 	trimmed(t, r, name)
 	crash(a)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // sampleCounts returns each histogram's sample count, by name and label.
@@ -48,7 +49,7 @@ func TestTimings(t *testing.T) {
 	atA, atB := prometheus.NewRegistry(), prometheus.NewRegistry()
 	a := startNode(t, redisAddr, func(c *Config) { c.GossipListen, c.Registerer = gossip, atA })
 	b := startNode(t, redisAddr, func(c *Config) { c.NodeName, c.Join, c.Registerer = "b", []string{gossip}, atB })
-	clustertest.Eventually(t, "the nodes to share the partitions", func() bool {
+	poll.Until(t, "the nodes to share the partitions", func() bool {
 		n := b.Stats().OwnedPartitions
 		return n > 0 && n+a.Stats().OwnedPartitions == replog.Partitions
 	})
@@ -70,7 +71,7 @@ func TestTimings(t *testing.T) {
 		{atA, "weft_broadcast_seconds", 1}, {atB, "weft_broadcast_seconds", 2},
 	} {
 		// A frame is delivered before it is measured.
-		clustertest.Eventually(t, want.name, func() bool { return sampleCounts(t, want.reg)[want.name] >= want.n })
+		poll.Until(t, want.name, func() bool { return sampleCounts(t, want.reg)[want.name] >= want.n })
 		if n := sampleCounts(t, want.reg)[want.name]; n != want.n {
 			t.Errorf("%s: %d, want %d", want.name, n, want.n)
 		}
@@ -78,7 +79,7 @@ func TestTimings(t *testing.T) {
 	atLeastOnce := func(reg *prometheus.Registry, names ...string) {
 		t.Helper()
 		for _, name := range names {
-			clustertest.Eventually(t, name, func() bool { return sampleCounts(t, reg)[name] > 0 })
+			poll.Until(t, name, func() bool { return sampleCounts(t, reg)[name] > 0 })
 		}
 	}
 	atLeastOnce(atB, "weft_log_lag_seconds", "weft_checkpoint_seconds", "weft_redis_command_seconds append.lua", "weft_redis_command_seconds save.lua")
@@ -115,11 +116,11 @@ func TestOldestChange(t *testing.T) {
 	lost(a)
 
 	b := startNode(t, redisAddr, func(c *Config) { c.NodeName = "b"; never(c) })
-	clustertest.Eventually(t, "the next owner to know of the change", func() bool {
+	poll.Until(t, "the next owner to know of the change", func() bool {
 		return b.life.Load().ownership.Oldest() == first
 	})
 	lost(b)
 
 	c := startNode(t, redisAddr, func(c *Config) { c.NodeName = "c" })
-	clustertest.Eventually(t, "all rooms to be saved", func() bool { return c.Stats().Saves > 0 && c.Stats().OldestChange.IsZero() })
+	poll.Until(t, "all rooms to be saved", func() bool { return c.Stats().Saves > 0 && c.Stats().OldestChange.IsZero() })
 }

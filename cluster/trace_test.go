@@ -3,7 +3,7 @@ package cluster
 import (
 	"testing"
 
-	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/trace"
 )
@@ -23,7 +23,7 @@ func TestTraceShowsFramesFromAllNodes(t *testing.T) {
 	edit := []byte(`{"type":"patch","messageId":"1","documentPatches":[{"a":{"_exists":true}}]}`)
 	s.Receive(edit) // traced, since the first Trace call has returned
 	ways := map[trace.Way]int{}
-	clustertest.Eventually(t, "a to show b's frames", func() bool {
+	poll.Until(t, "a to show b's frames", func() bool {
 		frames, next, err := a.Trace(t.Context(), "r", after)
 		if err != nil {
 			t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 // A node joins a cluster on a newer version once Redis holds nothing it cannot read, and reports
@@ -72,12 +73,12 @@ func TestVersionsFollowTheMembers(t *testing.T) {
 		}
 	}
 	gossiper(t, gossip.Config{Incarnation: "old.1", Newest: format.Newest - 1, Join: []string{a.gossip.Address().String()}})
-	clustertest.Eventually(t, "the older node to appear in the gossip", func() bool { return len(a.gossip.Members()) == 2 })
+	poll.Until(t, "the older node to appear in the gossip", func() bool { return len(a.gossip.Members()) == 2 })
 	if least, _ := a.versions.read(); least != format.Newest {
 		t.Errorf("version with a member that has no lease = %d", least)
 	}
 	lease("old.1")
-	clustertest.Eventually(t, "the older node to be a member", func() bool { return len(a.members()) == 2 })
+	poll.Until(t, "the older node to be a member", func() bool { return len(a.members()) == 2 })
 	if least, _ := a.versions.read(); least != format.Newest-1 {
 		t.Errorf("version with an older node = %d", least)
 	}
@@ -86,7 +87,7 @@ func TestVersionsFollowTheMembers(t *testing.T) {
 		t.Errorf("it would write version %d, %v", v.written(), err)
 	}
 	lease("b.1")
-	clustertest.Eventually(t, "a node with a lease but no gossip membership to be counted", func() bool {
+	poll.Until(t, "a node with a lease but no gossip membership to be counted", func() bool {
 		_, all := a.versions.read()
 		return !all
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/webhook"
@@ -85,19 +86,18 @@ func (a *application) sender(t *testing.T) *webhook.Sender {
 // document changes up to timestamp.
 func (a *application) expectEvents(t *testing.T, id string, timestamp int64, want ...string) {
 	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for {
+	var got string
+	var upto int64
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
+	defer cancel()
+	if poll.Wait(ctx, func() bool {
 		a.mu.Lock()
+		defer a.mu.Unlock()
 		// A node crashed by a test may still manage to report that its sockets closed.
-		got, upto := strings.ReplaceAll(strings.Join(a.lines[id], "\n"), "drained", "node_died"), a.upto[id]
-		a.mu.Unlock()
-		if got == strings.Join(want, "\n") && upto == timestamp {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("events for %s, up to timestamp %d (want %d):\n%s\nwant:\n%s", id, upto, timestamp, got, strings.Join(want, "\n"))
-		}
-		time.Sleep(time.Millisecond)
+		got, upto = strings.ReplaceAll(strings.Join(a.lines[id], "\n"), "drained", "node_died"), a.upto[id]
+		return got == strings.Join(want, "\n") && upto == timestamp
+	}) != nil {
+		t.Fatalf("events for %s, up to timestamp %d (want %d):\n%s\nwant:\n%s", id, upto, timestamp, got, strings.Join(want, "\n"))
 	}
 }
 
@@ -159,7 +159,7 @@ func TestWebhooksOutliveTheOwner(t *testing.T) {
 	w.drawn("one")
 	app.expectEvents(t, "r", 1, "room.created", "room.occupied", "session.joined ada")
 	w.drawn("two")
-	clustertest.Eventually(t, "a checkpoint", func() bool {
+	poll.Until(t, "a checkpoint", func() bool {
 		n, err := a.life.Load().Control.XLen(t.Context(), a.life.Load().Keys.Log(replog.PartitionOf("r"))).Result()
 		return err == nil && n == 0
 	})

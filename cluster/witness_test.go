@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -48,7 +48,7 @@ func (w *witness) has(text string) bool { return w.index(text) >= 0 }
 // gets waits for a frame that contains text, and returns its position.
 func (w *witness) gets(text string) int {
 	w.t.Helper()
-	clustertest.Eventually(w.t, text, func() bool { return w.end() != nil || w.has(text) })
+	poll.Until(w.t, text, func() bool { return w.end() != nil || w.has(text) })
 	if !w.has(text) {
 		w.t.Fatalf("the socket was closed with %v before %s", w.end(), text)
 	}

@@ -43,3 +43,14 @@ func Wait(ctx context.Context, holds func() bool) error {
 	}
 	return nil
 }
+
+// Receive returns the next value from c, and fails the test after Timeout.
+func Receive[T any](t testing.TB, what string, c <-chan T) (v T) {
+	t.Helper()
+	select {
+	case v = <-c:
+	case <-time.After(Timeout):
+		t.Fatalf("timed out after %v waiting for %s", Timeout, what)
+	}
+	return v
+}

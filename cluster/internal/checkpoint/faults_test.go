@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
@@ -22,11 +23,11 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 	text := `"` + strings.Repeat("long ", 20) + `"`
 	for name, nextOwner := range map[string]bool{"same owner": false, "next owner": true} {
 		s := newRoomState(x)
-		s.fill(0, 20_000, text)
+		s.fill(0, 20_000/clustertest.Smaller, text)
 		old := s.checkpoint()
 		last := x.save(name, old, nil)
 
-		s.fill(10, 18_000, text+`,"z":1`)
+		s.fill(10, 18_000/clustertest.Smaller, text+`,"z":1`)
 		n := 0
 		x.spy.set(func(what string, _ redis.Cmder, call func() error) error {
 			if what == "ahead" && n < 2 {
@@ -57,7 +58,7 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 
 	// A room does not exist until its first save is complete.
 	s := newRoomState(x)
-	s.fill(0, 20_000, text)
+	s.fill(0, 20_000/clustertest.Smaller, text)
 	x.spy.set(func(what string, _ redis.Cmder, call func() error) error {
 		if what == "ahead" {
 			return call()
@@ -79,13 +80,13 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 func testStoreFailingSaves(x *storeTest) {
 	for name, first := range map[string]bool{"first": true, "next": false} {
 		s := newRoomState(x)
-		s.fill(0, 20_000, `"`+strings.Repeat("long ", 20)+`"`)
+		s.fill(0, 20_000/clustertest.Smaller, `"`+strings.Repeat("long ", 20)+`"`)
 		var last *Stored
 		if !first {
 			last = x.save(name, s.checkpoint(), nil)
 		}
 		for range 5 {
-			s.fill(0, 20_000, `"`+strings.Repeat("more ", 20)+`"`)
+			s.fill(0, 20_000/clustertest.Smaller, `"`+strings.Repeat("more ", 20)+`"`)
 			x.spy.set(func(what string, _ redis.Cmder, call func() error) error {
 				if what == "whole" || what == "changes" {
 					return errDisconnected

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -94,7 +95,7 @@ func (s *roomState) checkpoint() *Checkpoint {
 // Rooms are edited, saved under every kind of fault, and change owners. Redis always holds the
 // result of the last save that took effect.
 func testStoreRandom(x *storeTest) {
-	for seed := range uint64(4) {
+	for seed := range uint64(4 / clustertest.Smaller) {
 		x.randomRoom(fmt.Sprintf("room %d", seed), rand.New(rand.NewPCG(seed, 7)))
 		if x.Failed() {
 			x.Fatalf("seed %d", seed)

@@ -8,21 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
 )
-
-// Eventually waits until a condition holds.
-func Eventually(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !is(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
 
 // RedisServer returns the path of redis-server. It skips the test if there is none, and under -short.
 func RedisServer(t testing.TB) string {
@@ -45,15 +36,11 @@ func StartRealRedis(t *testing.T, args ...string) (addr string) {
 	RunRealRedis(t, path, addr, args...)
 	c := redis.NewClient(&redis.Options{Addr: addr})
 	defer func() { _ = c.Close() }()
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	poll.Until(t, "Redis to answer", func() bool {
 		err := c.Ping(t.Context()).Err()
-		if err == nil || redis.HasErrorPrefix(err, "NOAUTH") {
-			return addr
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+		return err == nil || redis.HasErrorPrefix(err, "NOAUTH")
+	})
+	return addr
 }
 
 // RunRealRedis runs a program as a redis-server until the test ends.
@@ -98,7 +85,7 @@ func (r *ForgetfulRedis) start() {
 	if r.Server, err = program.Start("redis", cmd); err != nil {
 		r.t.Fatal(err)
 	}
-	Eventually(r.t, "Redis to answer", func() bool { return r.Ping(context.Background()).Err() == nil })
+	poll.Until(r.t, "Redis to answer", func() bool { return r.Ping(context.Background()).Err() == nil })
 }
 
 func (r *ForgetfulRedis) kill() { r.Server.Kill() }
@@ -163,3 +150,6 @@ func OK(command []string) string {
 		return "+OK\r\n"
 	}
 }
+
+// Eventually is [poll.Until].
+var Eventually = poll.Until

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -83,7 +84,7 @@ func TestStalledPartitionLeavesSpaceForOthers(t *testing.T) {
 			stuck.Receive(text)
 		}
 	})
-	clustertest.Eventually(t, "its client to wait", func() bool { return e.config.Counts.Held.Load() > 0 })
+	poll.Until(t, "its client to wait", func() bool { return e.config.Counts.Held.Load() > 0 })
 	other := enter("elsewhere")
 	for range 5 {
 		other.Receive(text) // must not block
@@ -118,7 +119,7 @@ func TestManyHeavySendersGetSmallerWindows(t *testing.T) {
 			}
 		})
 	}
-	clustertest.Eventually(t, "all senders to block", func() bool { return e.config.Counts.Held.Load() == sessions })
+	poll.Until(t, "all senders to block", func() bool { return e.config.Counts.Held.Load() == sessions })
 	if got, most := e.Buffered(), int64(e.config.MaxSessionBytes*2); got > most {
 		t.Errorf("%d bytes in flight, want at most %d", got, most)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -60,7 +61,7 @@ func TestClosesAfterLostUpdatesArePaced(t *testing.T) {
 	if n := e.Sessions(); n != 0 {
 		t.Errorf("%d sessions still receive updates", n)
 	}
-	clustertest.Eventually(t, "a socket to close", func() bool { return closed.Load() > 0 })
+	poll.Until(t, "a socket to close", func() bool { return closed.Load() > 0 })
 	if n := closed.Load(); n == sessions {
 		t.Error("all sockets closed at once")
 	}

@@ -16,8 +16,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 )
 
@@ -521,11 +523,7 @@ func TestMembersGossipSocketCounts(t *testing.T) {
 	if err := a.SetSockets(4711); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(15 * time.Second); b.Members()[0].Sockets != 4711; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("b knows %+v", b.Members())
-		}
-	}
+	poll.Until(t, "b to know the count", func() bool { return b.Members()[0].Sockets == 4711 })
 	if len(b.Changed()) > 0 {
 		t.Error("b was woken")
 	}

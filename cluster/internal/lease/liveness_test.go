@@ -16,6 +16,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/journal"
 )
 
@@ -196,7 +197,7 @@ func TestLeasesInRedis(t *testing.T) {
 		t.Errorf("b sees %+v", s)
 	}
 	before := r.ZScore(t.Context(), "weft:leases", "a.1").Val()
-	clustertest.Eventually(t, "the lease to end later", func() bool {
+	poll.Until(t, "the lease to end later", func() bool {
 		renew(a)
 		return r.ZScore(t.Context(), "weft:leases", "a.1").Val() > before
 	})

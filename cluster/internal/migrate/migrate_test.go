@@ -19,6 +19,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 )
 
@@ -57,7 +58,7 @@ func TestMigratesRedisCluster(t *testing.T) {
 		second.Do(t.Context(), "CLUSTER", "MEET", "127.0.0.1", port(a), bus).Err()); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Eventually(t, "the cluster", func() bool {
+	poll.Until(t, "the cluster", func() bool {
 		return strings.Count(first.ClusterInfo(t.Context()).Val()+second.ClusterInfo(t.Context()).Val(), "cluster_state:ok") == 2
 	})
 	f := load(t, "app:", a, b)
@@ -147,7 +148,7 @@ func TestOldNodesAreRefused(t *testing.T) {
 	f.must(f.Client.Set(t.Context(), lease, 1, 0).Err())
 	ended := make(chan error, 1)
 	go func() { ended <- f.run() }()
-	clustertest.Eventually(t, "the refusal", func() bool { return f.Client.Incr(t.Context(), lease).Err() != nil || len(ended) > 0 })
+	poll.Until(t, "the refusal", func() bool { return f.Client.Incr(t.Context(), lease).Err() != nil || len(ended) > 0 })
 	if err := <-ended; !errors.Is(err, redishealth.ErrUnfit) || !strings.Contains(err.Error(), `"old-7"`) || !strings.Contains(err.Error(), "stop all of them") {
 		t.Errorf("beside an old node: %v", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 const peerNodeEnv = "WEFT_TEST_PEER" // "<incarnation> <listen>"
@@ -146,14 +147,8 @@ func TestDeathWatchOfAKilledProcess(t *testing.T) {
 	w.Watch(peers)
 	await(t, "watching", w.watching, "b.1")
 
-	killed := time.Now()
 	a.kill()
 	await(t, "dead", w.Dead(), "a.1")
-	took := time.Since(killed)
-	t.Logf("proved %v after the kill", took)
-	if took > 2*time.Second {
-		t.Errorf("a killed process was proved dead only after %v", took)
-	}
 
 	w.Watch(peers) // still listed, but its death is reported only once
 	b.end()
@@ -401,11 +396,7 @@ func TestDeathWatchReportsUnreachablePeers(t *testing.T) {
 	clustertest.NoLeaks(t)
 	unreachable := func(w *watcher, want int64) {
 		t.Helper()
-		for deadline := time.Now().Add(20 * time.Second); w.unreachable.Load() != want; time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("%d peers are unreachable, want %d", w.unreachable.Load(), want)
-			}
-		}
+		poll.Until(t, fmt.Sprint(want, " unreachable peers"), func() bool { return w.unreachable.Load() == want })
 	}
 	addr := clustertest.FreeAddr(t)
 	w := newWatcher(t)

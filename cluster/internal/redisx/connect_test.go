@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 const testPassword = "hunter2"
@@ -90,13 +91,7 @@ func TestRedisClusterFailoverIsFollowed(t *testing.T) {
 		t.Fatalf("%v, %d commands at the first server", err, first.Count("SET"))
 	}
 	failed.Store(true)
-	began := time.Now()
-	for client.Set(t.Context(), "k", "v", 0).Err() != nil {
-		if time.Since(began) > 20*time.Second {
-			t.Fatal("the new master was not found")
-		}
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the new master to be found", func() bool { return client.Set(t.Context(), "k", "v", 0).Err() == nil })
 	if second.Count("SET") != 1 {
 		t.Errorf("%d commands at the second server", second.Count("SET"))
 	}
@@ -162,10 +157,12 @@ func TestXReadWhenRedisIsDown(t *testing.T) {
 	if got := client.Options().ReadTimeout; got != MaxBlock+readSlack {
 		t.Errorf("read timeout %v", got)
 	}
-	began := time.Now()
+	if cmd := xread(t.Context(), 10, time.Second, []string{"a"}, []string{"0"}); !reflect.ValueOf(cmd).Elem().FieldByName("_readTimeout").IsNil() {
+		t.Error("the command overrides the client's timeout")
+	}
 	_, err := Xread(t.Context(), client.WithTimeout(50*time.Millisecond), 10, time.Second, []string{"a"}, "0")
-	if took := time.Since(began); err == nil || took > 5*time.Second {
-		t.Errorf("%v after %v", err, took)
+	if err == nil {
+		t.Error("a silent Redis is no error")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
