@@ -28,14 +28,15 @@ const (
 // ReceiveBatch accepts a batch that an edge has appended to a partition's log, with the ids of its entry
 // and the previous one.
 func (o *Ownership) ReceiveBatch(partition int, id, before string, batch []byte) {
-	o.readers.receiveBatch(partition, id, before, batch)
+	if p := o.get(partition); p != nil {
+		o.readers.receiveBatch(p.queue, id, before, batch)
+	}
 }
 
 // receiveBatch handles a forwarded entry.
-func (r *readers) receiveBatch(partition int, id, before string, data []byte) {
-	p := r.all.get(partition)
+func (r *readers) receiveBatch(p *entryQueue, id, before string, data []byte) {
 	at, err := replog.ParseID(id)
-	if p == nil || err != nil {
+	if err != nil {
 		return
 	}
 	r.mu.Lock()
@@ -88,7 +89,7 @@ func (r *readers) poll(ctx context.Context) {
 
 // polled lists the partitions to poll, in no particular order: all of them, or only those with a
 // gap. Partitions that have been quiet for a while move to the cold reader.
-func (r *readers) polled(all bool) (list []*partition, streams, ids []string) {
+func (r *readers) polled(all bool) (list []*entryQueue, streams, ids []string) {
 	cooled, now := false, time.Now()
 	r.mu.Lock()
 	for p, x := range r.reading {
@@ -114,12 +115,12 @@ func (r *readers) polled(all bool) (list []*partition, streams, ids []string) {
 
 // found handles polled entries that should have been forwarded. If their edge has no link, the log
 // switches to blocking reads.
-func (r *readers) found(p *partition, stream redis.XStream) {
+func (r *readers) found(p *entryQueue, stream redis.XStream) {
 	entries := logEntries(stream.Messages)
 	alone := false
 	for n := range entries {
 		edge := edgeOf(entries[n].Data)
-		alone = alone || edge != r.env.ID && !r.all.config.Inbox.LinkedFrom(edge)
+		alone = alone || edge != r.env.ID && !r.inbox.LinkedFrom(edge)
 	}
 	r.mu.Lock()
 	if x := r.reading[p]; x != nil {

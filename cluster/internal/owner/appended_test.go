@@ -13,16 +13,15 @@ import (
 // lost.
 func TestForwardedEntriesComeInTheOrderOfTheLog(t *testing.T) {
 	o := offline(t)
-	p := newPartition(o, 7, claimed{epoch: 1})
-	o.owned[7] = p
+	p := newEntryQueue(7, nil)
 	x := replog.NewCursor(replog.ID{MS: 1}, p.enqueue, time.Now())
 	o.readers.reading[p] = x
 	forward := func(n uint64) {
-		o.readers.receiveBatch(7, replog.ID{MS: n, Seq: 0}.String(), replog.ID{MS: n - 1, Seq: 0}.String(), []byte{byte(n)})
+		o.readers.receiveBatch(p, replog.ID{MS: n, Seq: 0}.String(), replog.ID{MS: n - 1, Seq: 0}.String(), []byte{byte(n)})
 	}
 	got := func() (ids []uint64) {
-		for len(p.queue) > 0 {
-			for _, e := range p.drain(<-p.queue) {
+		for len(p.entries) > 0 {
+			for _, e := range p.drain(<-p.entries) {
 				ids = append(ids, e.ID.MS)
 			}
 		}
@@ -62,7 +61,7 @@ func TestForwardedEntriesComeInTheOrderOfTheLog(t *testing.T) {
 // An idle log moves to the cold reader.
 func TestALogThatCoolsIsReadAgain(t *testing.T) {
 	o := offline(t)
-	p := newPartition(o, 7, claimed{epoch: 1})
+	p := newEntryQueue(7, nil)
 	x := replog.NewCursor(replog.ID{}, p.enqueue, time.Now())
 	x.Mode = replog.ReadPolled
 	o.readers.reading[p] = x

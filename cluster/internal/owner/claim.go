@@ -11,6 +11,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/liveness"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 )
@@ -90,6 +91,38 @@ func (o *Ownership) claim(ctx context.Context, chances []chance) error {
 	return errors.Join(errs...)
 }
 
+// claimed is the result of a claim.
+type claimed struct {
+	epoch uint64
+	base  replog.PartitionCheckpoint
+	// version is the format version of base. If this build cannot read it, unknown is set and base
+	// is empty.
+	version       int
+	unknown       *format.UnknownError
+	deliveredUpto replog.ID // the previous owner has sent all outputs up to here
+	failures      replog.Failures
+	// from is the previous owner, if it sent the release to this node. All its other messages came
+	// before that by the same route.
+	from string
+	// orphaned is when the previous owner died, or zero if it did not.
+	orphaned time.Time
+	recent   []string // rooms that the previous owner had used just before it released the partition
+}
+
+// note records how the partition came to this node, which started to load it at began.
+func (c *claimed) note(t *tenure, began time.Time) {
+	switch {
+	case !c.orphaned.IsZero():
+		took := time.Since(c.orphaned)
+		nodeenv.Observe(t.config.Counts.TakingOver, took)
+		t.note("taken over from a dead node", took)
+	case c.from != "":
+		t.note("received from another node", time.Since(began))
+	default:
+		t.note("claimed while unowned", time.Since(began))
+	}
+}
+
 func parseClaimed(cmd *redis.Cmd) (c claimed, err error) {
 	values, err := cmd.Slice()
 	if err != nil {
@@ -113,7 +146,7 @@ func parseClaimed(cmd *redis.Cmd) (c claimed, err error) {
 	for r := (replog.Reader{Data: []byte(text(3))}); len(r.Data) > 0 && r.Err == nil; {
 		c.recent = append(c.recent, string(r.Text()))
 	}
-	c.tries = map[replog.Place]int{}
+	c.failures.Tries = map[replog.Place]int{}
 	list, _ := values[2].([]any)
 	for n := 0; n+1 < len(list); n += 2 {
 		field, _ := list[n].(string)
@@ -129,12 +162,12 @@ func parseClaimed(cmd *redis.Cmd) (c claimed, err error) {
 		case "voids":
 			c.base.Voids, err = replog.ParseVoids(value)
 		case "deaths":
-			c.deaths, err = strconv.Atoi(value)
+			c.failures.Deaths, err = strconv.Atoi(value)
 		case "suspect":
-			c.suspect, err = replog.ParseID(value)
+			c.failures.Suspect, err = replog.ParseID(value)
 		default:
 			if at, ok := replog.ParsePlace(field); ok {
-				c.tries[at], err = strconv.Atoi(value)
+				c.failures.Tries[at], err = strconv.Atoi(value)
 			}
 		}
 		if err != nil {
@@ -155,5 +188,8 @@ func (o *Ownership) own(n int, c claimed) {
 		before.fence()
 	}
 	o.config.Counts.Claims.Add(1)
-	o.env.Tasks.Go(p.runSupervised)
+	o.env.Tasks.Go(func() {
+		go p.run(c)
+		p.watchdog.supervise(p.finished, func() (*replog.Trying, int64) { return p.replica.Trying(), p.calls.Load() })
+	})
 }

@@ -3,17 +3,19 @@
 // partitions over.
 //
 // [Ownership] decides which partitions the node owns. Each runs as one goroutine with a
-// [replog.Replica] (partition.go) until another node owns it. The path of a log entry: an edge
-// forwards it (appended.go) or readers.go reads it, partition.go applies it, and fanout.go collects
-// the outputs into one [replog.Bundle] per edge.
+// [replog.Replica] until another node owns it. Start with partition.go, which has the loop and passes
+// each event to a part. The parts share a tenure, which has the fence and the phase.
 //
-// Persistence: save.go checkpoints rooms and trims the log, source.go reads both back, bring.go
-// loads a room while the others continue, and restore.go rewrites data that Redis has lost.
-// rewrite.go lets a cluster downgrade to an earlier version, and stop.go handles data that this
-// node cannot read. admission.go, loads.go and shed.go keep loads within the memory budget.
+//   - An entry is forwarded by an edge (appended.go) or read (readers), and waits in the entryQueue.
+//     Its outputs leave through the emitter, and its events through the reporter.
+//   - The loader brings a room from the source while the others continue, and residents evicts it.
+//   - The saver checkpoints rooms and trims the log (logState). The restorer rewrites what Redis has
+//     lost, which the verifier finds out.
+//   - handover gives the partition to another node.
+//   - admission keeps it within the memory budget, together with the node's line of loads.
+//   - The watchdog and stop.go handle items that hang and data that this node cannot read.
 //
-// Lock order: readers.mu before Ownership.mu, and Ownership.looking before the locks of the
-// partitions' chains. A partition's own state needs no lock, because only its goroutine uses it.
+// Lock order: readers.mu before Ownership.mu, and verifier.mu before the locks of the chains.
 package owner
 
 import (

@@ -14,7 +14,9 @@ import (
 // wantedDiffs holds a partition's pending large diffs, which are built off its goroutine. Sessions
 // that request the same diff before its build starts share it.
 type wantedDiffs struct {
-	building sync.WaitGroup
+	*tenure
+	replica  *replog.Replica
+	builders chan struct{}
 	over     []<-chan struct{} // diffs that may not be sent yet; owned by the partition's goroutine
 	// turns limits the diffs that are being sized or wait for a builder, so that only a few are
 	// ahead of another partition's.
@@ -38,12 +40,11 @@ type waiter struct{ edge, to string }
 // want schedules a diff for a session, in place of a pending one of the same kind. The edge has
 // no use for the earlier one: either it closes the session for asking twice, or the earlier request
 // is a replay that the previous owner has answered.
-func (p *partition) want(o *replog.Output) {
-	if p.hasLeft(o.Room, o.To) {
+func (d *wantedDiffs) want(o *replog.Output) {
+	if d.hasLeft(o.Room, o.To) {
 		return
 	}
 	who := waiter{o.Edge, o.To}
-	d := &p.diffs
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.pruneLocked(func(w *wantedDiff) {
@@ -53,38 +54,36 @@ func (p *partition) want(o *replog.Output) {
 	})
 	for _, w := range d.wanted {
 		if w.Room == o.Room && w.Diff.Same(o.Diff) && // a build waits for its edge if that is slow
-			(w.Edge == o.Edge || !p.config.Diffs.DiffsBehind(w.Edge)) {
+			(w.Edge == o.Edge || !d.config.Diffs.DiffsBehind(w.Edge)) {
 			w.waiters[who] = true
 			return
 		}
 	}
-	ctx, cancel := context.WithCancel(p.ctx)
+	ctx, cancel := context.WithCancel(d.ctx)
 	w := &wantedDiff{Output: *o, waiters: map[waiter]bool{who: true}, cancel: cancel, over: make(chan struct{})}
 	d.wanted = append(d.wanted, w)
 	d.over = append(slices.DeleteFunc(d.over, isOver), w.over)
-	d.building.Add(1)
-	p.tasks.Go(func() {
-		defer d.building.Done()
+	d.tasks.Go(func() {
 		defer close(w.over)
 		defer cancel()
-		for !p.build(ctx, w) {
+		for !d.build(ctx, w) {
 		}
 	})
 }
 
-// dropAbandonedDiffs drops the pending diffs whose sessions have all left.
-func (p *partition) dropAbandonedDiffs() {
-	p.diffs.mu.Lock()
-	defer p.diffs.mu.Unlock()
-	p.diffs.pruneLocked(func(w *wantedDiff) {
-		maps.DeleteFunc(w.waiters, func(who waiter, _ bool) bool { return p.hasLeft(w.Room, who.to) })
+// dropAbandoned drops the pending diffs whose sessions have all left.
+func (d *wantedDiffs) dropAbandoned() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.pruneLocked(func(w *wantedDiff) {
+		maps.DeleteFunc(w.waiters, func(who waiter, _ bool) bool { return d.hasLeft(w.Room, who.to) })
 	})
 }
 
 // hasLeft reports whether a diff's recipient is a session that is known to have left. That cannot
 // be known while the room is being worked on.
-func (p *partition) hasLeft(room, to string) bool {
-	r := p.replica.Rooms[room]
+func (d *wantedDiffs) hasLeft(room, to string) bool {
+	r := d.replica.Rooms[room]
 	session, _ := replog.SessionOf(to)
 	return r != nil && r.EdgeOf[session] == "" && replog.AskOf(to) == 0
 }
@@ -111,11 +110,10 @@ func isOver(build <-chan struct{}) bool {
 
 // build builds and sends a diff as soon as there is space for it. It reports false if other diffs
 // took the space first.
-func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
-	p.config.Diffs.AwaitDiffs(ctx, w.Edge)
-	claim := p.config.Budget.Claim(budget.Sending).For(w.Room)
+func (d *wantedDiffs) build(ctx context.Context, w *wantedDiff) bool {
+	d.config.Diffs.AwaitDiffs(ctx, w.Edge)
+	claim := d.config.Budget.Claim(budget.Sending).For(w.Room)
 	defer claim.Free() // by then the sockets have accounted for the frame
-	d := &p.diffs
 	if ctx.Err() != nil || !enter(ctx, d.turns) {
 		return true
 	}
@@ -124,25 +122,25 @@ func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
 	if !claim.Grow(ctx.Done(), size) || !enter(ctx, d.turns) {
 		return true
 	}
-	entered := enter(ctx, p.all.builders)
+	entered := enter(ctx, d.builders)
 	<-d.turns
 	if !entered {
 		return true
 	}
-	if p.config.Diffs.DiffsBehind(w.Edge) {
-		<-p.all.builders
+	if d.config.Diffs.DiffsBehind(w.Edge) {
+		<-d.builders
 		return ctx.Err() != nil
 	}
 	d.mu.Lock()
 	d.wanted = slices.DeleteFunc(d.wanted, func(x *wantedDiff) bool { return x == w })
 	d.mu.Unlock()
 	if ctx.Err() != nil { // dropped just as its turn came
-		<-p.all.builders
+		<-d.builders
 		return true
 	}
 	frame := w.Diff.Frame()
-	<-p.all.builders
-	if !p.env.Lease.Wait(p.ctx) {
+	<-d.builders
+	if !d.env.Lease.Wait(d.ctx) {
 		return true
 	}
 	var text []byte
@@ -154,10 +152,10 @@ func (p *partition) build(ctx context.Context, w *wantedDiff) bool {
 		byEdge[who.edge] = append(byEdge[who.edge], who.to)
 	}
 	for edge, sessions := range byEdge {
-		if edge == p.env.ID {
-			p.config.Edge.Receive(delivery.DiffBundle(p.number, p.epoch, w.Room, sessions, frame))
+		if edge == d.env.ID {
+			d.config.Edge.Receive(delivery.DiffBundle(d.number, d.epoch, w.Room, sessions, frame))
 		} else {
-			p.config.Diffs.PutDiff(edge, p, w.Room, sessions, text)
+			d.config.Diffs.PutDiff(edge, d.tenure, w.Room, sessions, text)
 		}
 	}
 	return true

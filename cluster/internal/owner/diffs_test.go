@@ -40,7 +40,7 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 		outputs, _ := p.replica.Apply(entry(kind, session, text))
 		for _, out := range outputs {
 			if out.Diff != nil {
-				p.want(&out)
+				p.out.diffs.want(&out)
 			}
 		}
 	}
@@ -53,7 +53,7 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	}
 	pending := func(when string, want int) {
 		t.Helper()
-		if got := len(p.diffs.wanted); got != want {
+		if got := len(p.out.diffs.wanted); got != want {
 			t.Fatalf("%s: %d diffs are pending, want %d", when, got, want)
 		}
 	}
@@ -71,10 +71,10 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	pending("while one session remains", 1)
 	leave("b")
 	pending("after both have left", 0)
-	p.diffs.building.Wait()
+	p.tasks.Wait()
 
 	whole := engine.WholeDiff(p.replica.Rooms["r"].State.Document().Snapshot())
-	p.want(&replog.Output{Edge: "e", Room: "r", To: replog.DocumentFor(1), Diff: whole})
+	p.out.diffs.want(&replog.Output{Edge: "e", Room: "r", To: replog.DocumentFor(1), Diff: whole})
 	leave("b")
 	pending("after a request, which has no session", 1)
 }
@@ -114,7 +114,7 @@ func TestPartitionsTakeTurnsToBuildDiffs(t *testing.T) {
 		t.Cleanup(p.cancel)
 		for n := range diffs {
 			whole := engine.WholeDiff(p.replica.NewRoom("r", nil).State.Document().Snapshot())
-			p.want(&replog.Output{Edge: edge, Room: fmt.Sprint(n), To: replog.DocumentFor(n + 1), Diff: whole})
+			p.out.diffs.want(&replog.Output{Edge: edge, Room: fmt.Sprint(n), To: replog.DocumentFor(n + 1), Diff: whole})
 		}
 		time.Sleep(100 * time.Millisecond) // lets them queue
 		return p

@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -14,6 +15,9 @@ import (
 )
 
 const (
+	// loadingShare limits the large rooms that are being loaded to 1/loadingShare of the budget, or
+	// to one room.
+	loadingShare = 4
 	// loadPatience is how long the line may stand still before its loads go ahead regardless. Rooms
 	// cannot be evicted while their saves fail.
 	loadPatience = 30 * time.Second
@@ -23,17 +27,37 @@ const (
 
 var errLoadCanceled = errors.New("the load is no longer needed")
 
-// loads is the state of a node's loads of large rooms.
+// loads is the line in which a node's large rooms wait for memory, and chooses the victims that make
+// space for them; see admission. It is safe for concurrent use.
 type loads struct {
-	reserved atomic.Int64 // bytes of memory for the loads in progress
-	short    time.Time    // since when memory has been short; only the first in line uses it
+	config   *Config
+	demands  func() []*demand // of all partitions
+	draining atomic.Bool      // a drain has a deadline, so it cannot wait even for a line that moves
+	reserved atomic.Int64     // bytes of memory for the loads in progress
+	victims  atomic.Pointer[map[*demand][]largeRoom]
+	short    time.Time // since when memory has been short; only the first in line uses it
 
 	mu   sync.Mutex
 	line []*waitingLoad // one per awaited room at most; copied on removal
 }
 
+// demand is what a partition publishes to the line.
+type demand struct {
+	woken   chan<- struct{} // it has victims
+	large   atomic.Pointer[[]largeRoom]
+	awaited atomic.Pointer[[]string] // the rooms that clients are waiting for
+	urgent  atomic.Bool              // see noteUrgency
+}
+
+// largeRoom is a room that could be evicted to make space.
+type largeRoom struct {
+	partition       *demand
+	name            string
+	bytes, sessions int
+}
+
 type waitingLoad struct {
-	partition *partition
+	partition *demand
 	room      string
 	stored    int
 	woken     chan struct{}
@@ -63,28 +87,25 @@ func (l *loads) wake() {
 	}
 }
 
-// noteUrgency publishes whether the partition's loads must not wait for memory, because its other
-// rooms would suffer: it is blocked until they finish, it cannot restore without them, or they keep
-// a log that is filling up from being trimmed.
-func (p *partition) noteUrgency(blocked bool) {
-	urgent := blocked || len(p.replica.Awaited) > 0 && (p.restoring() || p.logHalfFull())
-	if was := p.urgent.Swap(urgent); urgent && !was {
-		p.all.loads.wake()
+// reserve reserves memory for a load, or says why not. With force, it needs no free memory, but
+// still takes turns with other loads.
+func (l *loads) reserve(bytes int, force bool) (*reservation, replog.Admission) {
+	b, n := l.config.Budget, int64(bytes)
+	if !force && !b.Fits(bytes) {
+		return nil, replog.MemoryFull
 	}
+	if all := l.reserved.Add(n); all > n && (all > b.Limit()/loadingShare || !b.Fits(int(all))) {
+		l.reserved.Add(-n)
+		return nil, replog.MemoryBusy
+	}
+	return newReservation(func() {
+		l.reserved.Add(-n)
+		l.wake()
+	}), replog.Admitted
 }
 
-// logHalfFull leaves out large messages, as the log's limit does.
-func (p *partition) logHalfFull() bool {
-	bytes := 0
-	for _, e := range p.log.entries {
-		bytes += e.size
-	}
-	return bytes > p.config.MaxLogBytes/2
-}
-
-// enqueueLoad puts a load in line and returns a function that removes it.
-func (o *Ownership) enqueueLoad(w *waitingLoad) (remove func()) {
-	l := &o.loads
+// enqueue puts a load in line and returns a function that removes it.
+func (l *loads) enqueue(w *waitingLoad) (remove func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.line = append(l.line, w)
@@ -93,30 +114,30 @@ func (o *Ownership) enqueueLoad(w *waitingLoad) (remove func()) {
 		l.line = slices.DeleteFunc(slices.Clone(l.line), func(x *waitingLoad) bool { return x == w })
 		if len(l.line) == 0 {
 			l.short = time.Time{}
-			o.victims.Store(nil)
+			l.victims.Store(nil)
 		}
 		l.mu.Unlock()
 		l.wake()
 	}
 }
 
-// affordLoad waits in line for memory to load a room of the given stored size, and has other rooms
+// afford waits in line for memory to load a room of the given stored size, and has other rooms
 // evicted if necessary. It fails only if the context ends.
-func (p *partition) affordLoad(ctx context.Context, room string, stored int) (*reservation, error) {
-	if p.config.Budget == nil || stored <= budget.SmallRoom {
+func (l *loads) afford(ctx context.Context, d *demand, room string, stored int) (*reservation, error) {
+	if l.config.Budget == nil || stored <= budget.SmallRoom {
 		return nil, nil
 	}
-	o, w := p.all, &waitingLoad{p, room, stored, make(chan struct{}, 1)}
-	defer o.enqueueLoad(w)()
-	bytes := budget.LoadedSize(stored, p.config.MaxDocumentBytes)
+	w := &waitingLoad{d, room, stored, make(chan struct{}, 1)}
+	defer l.enqueue(w)()
+	bytes := budget.LoadedSize(stored, l.config.MaxDocumentBytes)
 	for ; ctx.Err() == nil; flow.Sleep(ctx, loadPoll, w.woken) {
 		var r *reservation
-		switch next, urgent := o.loads.next(); {
+		switch next, urgent := l.next(); {
 		case next != w:
 		case urgent:
-			r, _ = o.reserve(bytes, true)
+			r, _ = l.reserve(bytes, true)
 		default:
-			r = o.tryFirstLoad(bytes)
+			r = l.tryFirst(bytes)
 		}
 		if r != nil {
 			return r, nil
@@ -125,24 +146,21 @@ func (p *partition) affordLoad(ctx context.Context, room string, stored int) (*r
 	return nil, errLoadCanceled
 }
 
-// tryFirstLoad reserves memory for the first in line, or returns nil if it has to keep waiting.
-func (o *Ownership) tryFirstLoad(bytes int) *reservation {
-	l := &o.loads
-	r, answer := o.reserve(bytes, false)
+// tryFirst reserves memory for the first in line, or returns nil if it has to keep waiting.
+func (l *loads) tryFirst(bytes int) *reservation {
+	r, answer := l.reserve(bytes, false)
 	switch {
 	case r != nil:
-		o.mu.Lock()
-		if !o.leaving { // a drain has a deadline, so it cannot wait even for a line that moves
+		if !l.draining.Load() {
 			l.short = time.Time{}
 		}
-		o.mu.Unlock()
 	case answer == replog.MemoryBusy || l.reserved.Load() > 0: // their real size is not known yet
 	case l.short.IsZero():
-		o.config.Budget.Collect() // it may only be garbage
+		l.config.Budget.Collect() // it may only be garbage
 		l.short = time.Now()
 	case time.Since(l.short) < budget.Patience:
-	case !o.makeSpace(bytes) || time.Since(l.short) >= loadPatience:
-		r, _ = o.reserve(bytes, true)
+	case !l.makeSpace(bytes) || time.Since(l.short) >= loadPatience:
+		r, _ = l.reserve(bytes, true)
 	}
 	return r
 }
@@ -152,9 +170,80 @@ func (o *Ownership) tryFirstLoad(bytes int) *reservation {
 func (l *loads) behindFirst() (all, demanded int64) {
 	for _, w := range l.waiting()[1:] {
 		all += int64(w.stored)
-		if names := w.partition.demanded.Load(); names != nil && slices.Contains(*names, w.room) {
+		if names := w.partition.awaited.Load(); names != nil && slices.Contains(*names, w.room) {
 			demanded += int64(w.stored)
 		}
 	}
 	return all, demanded
+}
+
+// candidates lists the possible victims: first those without sessions, then the largest.
+func (l *loads) candidates() (rooms []largeRoom) {
+	for _, d := range l.demands() {
+		if list := d.large.Load(); list != nil {
+			rooms = append(rooms, *list...)
+		}
+	}
+	slices.SortFunc(rooms, func(a, b largeRoom) int {
+		return cmp.Or(min(a.sessions, 1)-min(b.sessions, 1), b.bytes-a.bytes, cmp.Compare(a.name, b.name))
+	})
+	return rooms
+}
+
+// chooseVictims picks from rooms for the first load in line, which takes the given bytes. An
+// eviction takes seconds, so it provides for the rest of the line too. But it closes no sessions
+// for background loads, which can take turns in the same memory.
+func (l *loads) chooseVictims(rooms []largeRoom, bytes int) []largeRoom {
+	lacks := l.config.Budget.Lacks(bytes)
+	if lacks == 0 {
+		return nil
+	}
+	all, demanded := l.behindFirst()
+	for n, r := range rooms {
+		if lacks+all <= 0 || r.sessions > 0 && lacks+demanded <= 0 {
+			return rooms[:n]
+		}
+		lacks -= int64(r.bytes)
+	}
+	return rooms
+}
+
+// makeSpace updates the victims. It reports false if there is no room to pick from.
+func (l *loads) makeSpace(bytes int) bool {
+	rooms := l.candidates() // before the budget is read, or an eviction could be missing from both
+	chosen := l.chooseVictims(rooms, bytes)
+	closes := func(r largeRoom) bool {
+		was := l.victim(r.partition, r.name)
+		return r.sessions > 0 && (was == nil || was.sessions == 0)
+	}
+	if slices.ContainsFunc(chosen, closes) {
+		l.config.Budget.Collect() // the last measurement may include rooms that are gone
+		chosen = l.chooseVictims(rooms, bytes)
+	}
+	victims := map[*demand][]largeRoom{}
+	for _, r := range chosen {
+		victims[r.partition] = append(victims[r.partition], r)
+	}
+	l.victims.Store(&victims)
+	for d := range victims {
+		flow.Wake(d.woken)
+	}
+	return len(rooms) > 0
+}
+
+func (l *loads) victimsOf(d *demand) []largeRoom {
+	if all := l.victims.Load(); all != nil {
+		return (*all)[d]
+	}
+	return nil
+}
+
+// victim returns a room as it was when it was chosen, or nil if it is not a victim.
+func (l *loads) victim(d *demand, name string) *largeRoom {
+	for _, v := range l.victimsOf(d) {
+		if v.name == name {
+			return &v
+		}
+	}
+	return nil
 }

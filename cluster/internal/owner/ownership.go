@@ -14,10 +14,8 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
-	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/ring"
-	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
@@ -29,26 +27,20 @@ type Ownership struct {
 	env            *nodeenv.Env
 	config         Config
 	readers        *readers
-	unloaded       rate.Sometimes // throttles logging of load failures, since clients keep retrying
+	verifier       *verifier
+	unloaded       rate.Sometimes // see source
 	woken          chan struct{}
 	offers         chan struct{} // signals new offers
 	verifyRequests chan struct{} // Redis may have lost writes
-	// These semaphores limit concurrent room saves, large diff builds, and work on rooms.
-	savers, builders, workers chan struct{}
-	heavy                     heavyTurns
-	// handing limits concurrent handovers. A partition is paused during its handover, and the pause
-	// grows with the number in progress.
-	handing  handOverTurns
-	loads    loads                                      // see loads.go
-	assigned atomic.Pointer[assignment]                 // as of the last round of contend
-	victims  atomic.Pointer[map[*partition][]largeRoom] // see shed.go
-
-	looking    sync.Mutex
-	lookScript redisx.Pipelined
+	savers         *flow.Semaphore
+	builders       chan struct{}
+	handing        handOverTurns
+	loads          loads
+	assigned       atomic.Pointer[assignment] // as of the last round of contend
 
 	mu        sync.Mutex
 	owned     map[int]*partition
-	stopped   map[int]*stopped
+	stopped   map[int]*stoppage
 	offered   map[int]offer
 	leaving   bool
 	requested room.NodeState // see SetState
@@ -73,15 +65,19 @@ func enter(ctx context.Context, slots chan<- struct{}) bool {
 func New(l *nodeenv.Env, c Config) *Ownership {
 	o := &Ownership{
 		env: l, config: c, unloaded: rate.Sometimes{First: 5, Interval: time.Second},
-		woken: make(chan struct{}, 1), offers: make(chan struct{}, 1), verifyRequests: make(chan struct{}, 1), savers: make(chan struct{}, savesAtOnce),
-		builders:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		workers:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		heavy:      make(heavyTurns, max(1, runtime.GOMAXPROCS(0)/2)),
-		handing:    newHandOverTurns(),
-		lookScript: redisx.Pipelined{Script: schema.LookScript},
-		requested:  room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stopped{}, offered: map[int]offer{},
+		woken: make(chan struct{}, 1), offers: make(chan struct{}, 1), verifyRequests: make(chan struct{}, 1), savers: flow.NewSemaphore(savesAtOnce),
+		builders:  make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		handing:   newHandOverTurns(),
+		verifier:  newVerifier(l),
+		requested: room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stoppage{}, offered: map[int]offer{},
 	}
-	o.readers = newReaders(o)
+	o.readers = newReaders(l, c.Inbox, o.requestVerify)
+	o.loads.config, o.loads.demands = &o.config, func() (list []*demand) {
+		for _, p := range o.list() {
+			list = append(list, &p.memory.demand)
+		}
+		return list
+	}
 	return o
 }
 
@@ -92,7 +88,6 @@ func (o *Ownership) Start(ctx context.Context) {
 	o.readers.start(l.Ctx)
 	o.contend(ctx)
 	l.Tasks.Go(func() { o.run(l.Ctx) })
-	l.Tasks.Go(func() { o.handing.run(l.Ctx) })
 	l.Tasks.Go(func() { o.watch(l.Ctx) })
 }
 
@@ -276,11 +271,8 @@ func (o *Ownership) contend(ctx context.Context) {
 			wanted = append(wanted, n)
 		case p == nil && !o.leaving && o.rounds%strayRounds == 0:
 			others = append(others, n)
-		case p != nil && settled && o.requested != room.NodeCordoned && !s.lastResort && p.latest.Load() != 0 && should != "" && should != o.env.ID:
-			select {
-			case p.handOverTo <- should:
-			default: // already requested
-			}
+		case p != nil && settled && o.requested != room.NodeCordoned && !s.lastResort && p.log.latest.Load() != 0 && should != "" && should != o.env.ID:
+			p.handover.request(should)
 		}
 	}
 	o.mu.Unlock()

@@ -2,344 +2,377 @@ package owner
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
+	"errors"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
-	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/journal"
 )
 
 // partition is an owned partition. One goroutine applies its log to the replica, from the claim
-// until it is handed over or another node claims it.
+// until it is handed over or another node claims it. That goroutine passes each event to the parts
+// below, whose methods only it may call unless they say otherwise.
 type partition struct {
+	*tenure
 	all      *Ownership
-	env      *nodeenv.Env
-	config   *Config
-	number   int
-	epoch    uint64
-	log      *logState
 	replica  *replog.Replica
-	cause    string        // how it came to this node, for the journal
-	caughtUp bool          // this node has received everything that the previous owner sent it
-	from     string        // the previous owner, if it is waiting for this node to serve the rooms
-	taken    chan struct{} // the new owner serves the rooms
-	orphaned time.Time     // see claimed
-	recent   []string      // see claimed
-	loaded   bool          // the log as of the claim has been applied
-	oldest   atomic.Uint64 // time of the oldest change not in a checkpoint, in log ms; 0: none
-	chain    checkpoint.Chain
-	used     atomic.Bool               // its log has had an entry, under this owner or an earlier one
-	verified atomic.Pointer[time.Time] // when Redis last had all that the owner wrote and read
-
-	ctx         context.Context
-	cancel      context.CancelFunc
-	loadCtx     context.Context // ends at the next restore, which starts the loads again
-	cancelLoads context.CancelFunc
-	fenced      atomic.Bool // another node owns it; send nothing more
-	handedOver  atomic.Bool // handover in progress, so refused writes are expected
-	tasks       sync.WaitGroup
-
-	arrivals chan arrival // results for awaited rooms
-	stopped  bool         // found unreadable data; see type stopped
-	latest   atomic.Int32 // highest version among the log's entries; 0 while loading
-	unknown  *format.UnknownError
-	// rewriting is set while data in a later format version than the current one is being
-	// rewritten.
-	rewriting   bool
-	baseVersion int // format version of the log's base
-
-	lateTrim, lateHandOver postponed // see busy.go
-	paused                 bool      // no entries are taken, so that the awaited rooms can finish
-
-	restores  int       // number of restores
-	compared  replog.ID // the latest loss checked with the edges; see compare
-	unchecked replog.ID // the entry up to which marks have yet to be removed; see check
-	weighed   weighed
-	admitted  map[string]*reservation // rooms admitted by the current entry
-	growth    map[string]*growth      // by session, while memory is full
-
-	largeRooms atomic.Pointer[[]largeRoom] // see shed.go
-	demanded   atomic.Pointer[[]string]    // awaited rooms that clients are waiting for
-	urgent     atomic.Bool                 // see noteUrgency
-	shedAt     time.Time                   // when a victim's sessions were last closed
-
-	deaths   int          // see claimed; 0: this owner has survived the log
-	replayed replog.ID    // the last entry in the log at the claim
-	reads    atomic.Int64 // Redis calls attempted by partitionSource
-
-	diffs             wantedDiffs
-	queued            atomic.Int64 // bytes in queue
-	passed            atomic.Bool  // readers are waiting for space in queue
-	unverified        atomic.Bool  // reads are paused: the lease lapsed, so another node may own it
-	queue             chan []logEntry
-	verifyRequested   chan struct{} // Redis may have lost writes
-	forceRestore      atomic.Bool   // restore even if Redis has the end of the chain
-	woken             chan struct{} // something needs checking
-	handOverTo        chan string   // the incarnation to hand over to; "": any node
-	saving            chan saved    // result of the save in progress; nil: none
-	look              *time.Timer   // next check whether a save is due
-	schedule          replog.SaveSchedule
-	callbacks         room.Callbacks
-	calling           atomic.Bool          // a goroutine is about to run callbacks
-	hooks             *hooks               // nil: there are no webhooks
-	noticeRequestedAt map[string]time.Time // when each room was last asked for a change notice
-	lastUse           map[string]time.Time
-	expelled          map[string]time.Time // when each dead edge was expelled
-	finished          chan struct{}
-}
-
-// logState is the owner's log bookkeeping outside the replica.
-type logState struct {
-	begins        replog.ID // the last entry that was trimmed, as far as the owner knows
-	last          string    // id of the last entry that was read; empty: not known
-	deliveredUpto replog.ID // the previous owner has sent all outputs up to here
-	entries       []entrySize
-	since         time.Time   // approximate time of entries[0]
-	until         time.Time   // approximate time of the last of them
-	large         []largeText // the entries' large messages
-}
-
-// entrySize is an entry that has not been trimmed.
-type entrySize struct {
-	id      replog.ID
-	size    int
-	large   int // bytes stored beside the log
-	version int // format version
-}
-
-// claimed is the result of a claim.
-type claimed struct {
-	epoch uint64
-	base  replog.PartitionCheckpoint
-	// version is the format version of base. If this build cannot read it, unknown is set and base
-	// is empty.
-	version       int
-	unknown       *format.UnknownError
-	deliveredUpto replog.ID
-	tries         map[replog.Place]int
-	deaths        int       // consecutive owners that died before applying the whole log
-	suspect       replog.ID // the entry that the last of them was about to apply, if recorded
-	// from is the previous owner, if it sent the release to this node. All its other messages came
-	// before that by the same route.
-	from string
-	// orphaned is when the previous owner died, or zero if it did not.
-	orphaned time.Time
-	recent   []string // rooms that the previous owner had used just before it released the partition
+	source   *source
+	queue    *entryQueue
+	log      *logState
+	events   *reporter
+	out      *emitter
+	rooms    *residents
+	edges    *expeller
+	memory   *admission
+	watchdog *watchdog
+	loader   *loader
+	saver    *saver
+	restorer *restorer
+	handover *handover
+	finished chan struct{}
 }
 
 func newPartition(o *Ownership, number int, c claimed) *partition {
-	p := &partition{
-		all: o, env: o.env, config: &o.config, number: number, epoch: c.epoch, log: &logState{begins: c.base.Position, deliveredUpto: c.deliveredUpto}, caughtUp: c.from != "", from: c.from, orphaned: c.orphaned, recent: c.recent,
-		arrivals: make(chan arrival),
-		diffs:    wantedDiffs{turns: make(chan struct{}, 1)},
-		queue:    make(chan []logEntry, maxQueue), verifyRequested: make(chan struct{}, 1), woken: make(chan struct{}, 1),
-		handOverTo: make(chan string, 1), taken: make(chan struct{}, 1), lastUse: map[string]time.Time{}, noticeRequestedAt: map[string]time.Time{}, expelled: map[string]time.Time{},
-		look:     time.NewTimer(untilLook(o.config.SaveInterval, number)),
-		finished: make(chan struct{}), baseVersion: c.version, unknown: c.unknown,
-	}
-	if c.base.Position != (replog.ID{}) {
-		p.log.last = c.base.Position.String() // the next entry follows this one
-		p.used.Store(true)
-	}
-	switch {
-	case !c.orphaned.IsZero():
-		p.cause = "taken over from a dead node"
-	case c.from != "":
-		p.cause = "received from another node"
-	default:
-		p.cause = "claimed while unowned"
-	}
-	p.verified.Store(new(time.Now()))
-	p.ctx, p.cancel = context.WithCancel(o.env.Ctx)
-	p.loadCtx, p.cancelLoads = context.WithCancel(p.ctx)
-	p.replica = replog.NewReplica(c.base, partitionSource{p})
-	p.schedule = replog.SaveSchedule{Interval: o.config.SaveInterval, Unsaved: unsaved, Idle: p.idle}
-	p.compared = c.base.Lost
-	p.replica.Tries = c.tries
-	p.deaths, p.replica.Careful, p.replica.Suspect = c.deaths, c.deaths >= carefulAfter, c.suspect
-	p.replica.Admit, p.admitted = p.admit, map[string]*reservation{}
-	p.replica.Grew = p.grew
-	p.replica.BeforeApply = o.config.BeforeApply
-	if c := &o.config; c.OnSessionJoined != nil || c.OnSessionRemoved != nil || c.OnDocumentPatch != nil || c.Webhooks != nil {
-		p.replica.OnEvent, p.replica.Notify = p.callBack, c.Webhooks != nil
-	}
-	p.hooks = newHooks(p)
+	t := newTenure(o.env, &o.config, o.verifier, number, c.epoch)
+	p := &partition{tenure: t, all: o, finished: make(chan struct{})}
+	p.queue = newEntryQueue(number, o.readers.wake)
+	p.log = newLogState(t, c.base.Position, c.version)
+	p.events = newReporter(t, c.deliveredUpto)
+	p.source = &source{tenure: t, log: p.log, unloaded: &o.unloaded, awaitSave: func() { p.saver.await() }}
+	p.replica = replog.NewReplica(c.base, p.source, replog.ReplicaConfig{
+		OnEvent: p.events.onEvent(), Notify: o.config.Webhooks != nil, Failures: c.failures, BeforeApply: o.config.BeforeApply,
+		Admit: func(room string, bytes int) replog.Admission { return p.memory.admit(room, bytes) },
+		Grew:  func(room, session string, bytes int) { p.memory.grew(room, session, bytes) },
+	})
+	p.out = newEmitter(t, p.replica, p.events, c.deliveredUpto, o.builders)
+	p.rooms = newResidents(t, p.replica)
+	p.edges = &expeller{tenure: t, replica: p.replica, expelled: map[string]time.Time{}}
+	p.memory = newAdmission(t, p.replica, &o.loads, p.rooms, &p.log.Backlog)
+	p.watchdog = &watchdog{tenure: t, deaths: c.failures.Deaths, abandon: func() { o.readers.remove(p.queue); o.ended(p) }}
+	p.loader = newLoader(p.source, p.replica, p.out, p.rooms, p.memory, p.watchdog)
+	p.saver = newSaver(t, p.replica, p.log, p.rooms, o.savers, p.out.barrier, p.memory.hasVictims)
+	p.restorer = &restorer{tenure: t, replica: p.replica, log: p.log, out: p.out, loader: p.loader, saver: p.saver}
+	p.handover = newHandover(t, p.replica, p.saver, o.handing, c.from)
 	return p
 }
 
-// untilLook returns the delay until a partition's next save check. Partitions are staggered in
-// groups.
-func untilLook(every time.Duration, number int) time.Duration {
-	const groups = 8
-	return flow.Next(every, time.Duration(number%groups)*every/groups)
-}
-
-// fence ends the partition without further output, because another node owns it.
-func (p *partition) fence() {
-	if !p.fenced.Swap(true) && !p.handedOver.Load() {
-		p.config.Counts.Fenced.Add(1)
-		p.config.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: "lost", Partitions: []int{p.number}})
-		p.env.Log.Info("another node has taken over a partition", "partition", p.number, "epoch", p.epoch)
-	}
-	p.cancel()
-}
-
-// Place and IsFenced implement [delivery.Owner].
-func (p *partition) Place() (partition int, epoch uint64) { return p.number, p.epoch }
-func (p *partition) IsFenced() bool                       { return p.fenced.Load() }
-
-func (p *partition) wake() {
-	flow.Wake(p.woken)
-}
-
-// requestVerify makes the partition check whether Redis has lost writes.
-func (p *partition) requestVerify() {
-	flow.Wake(p.verifyRequested)
-}
-
-// run is the partition's main loop.
-func (p *partition) run() {
+// run runs the partition until it ends.
+func (p *partition) run(c claimed) {
 	defer close(p.finished)
 	defer p.all.ended(p)
-	defer p.farewell()
+	defer p.out.farewell()
 	defer p.tasks.Wait()
 	defer p.cancel()
-	defer p.look.Stop()
-	defer p.keep(weighed{})
+	defer p.saver.look.Stop()
+	defer p.memory.keep(weighed{})
+	defer p.all.readers.remove(p.queue)
+	p.events.hooks.start()
+	if err := p.load(c); err == nil {
+		p.serve()
+	} else if p.ctx.Err() == nil {
+		p.env.Log.Error("a partition cannot be loaded; retrying", "partition", p.number, "error", err)
+	}
+}
+
+// load takes the partition from its claim to serving, or to stopped.
+func (p *partition) load(c claimed) error {
 	began := time.Now()
-	p.hooks.start()
-	if err := p.load(); err != nil {
-		if p.ctx.Err() == nil {
-			p.env.Log.Error("a partition cannot be loaded; retrying", "partition", p.number, "error", err)
-		}
-		return
+	if c.unknown != nil {
+		p.stop("the start position of its log", c.unknown)
+	} else if err := p.replay(c.from != ""); err != nil {
+		return err
 	}
-	p.fetchRecent()
-	p.fetchUnreported()
-	if !p.stopped {
-		p.all.readers.add(p, p.replica.Position)
+	if p.phase() != stopped {
+		p.loader.fetch(c.recent)
+		if p.config.Webhooks != nil { // rooms that are not in use may have unreported changes
+			p.loader.fetch(p.source.Live())
+		}
+		p.all.readers.add(p.queue, p.replica.Position)
 		p.all.reads(p.number)
-		p.loaded = true
-		took := time.Since(began)
-		if !p.orphaned.IsZero() {
-			took = time.Since(p.orphaned)
-			nodeenv.Observe(p.config.Counts.TakingOver, took)
-		}
-		p.config.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: p.cause, Partitions: []int{p.number}, Seconds: took.Seconds()})
+		p.enter(serving)
+		c.note(p.tenure, began)
 	}
-	p.noteLatest()
-	p.weigh()
-	defer p.all.readers.remove(p)
-	p.replayed = p.replica.Position
-	p.survived()
-	p.notifyTaken()
-	p.expelDeadEdges()
-	var to string            // handover target
-	asked := false           // a handover was requested
-	var turn <-chan struct{} // nil until ready to hand over
+	p.log.noteLatest()
+	p.memory.weigh()
+	p.watchdog.replayed = p.replica.Position
+	p.watchdog.survived(p.replica)
+	p.handover.notifyTaken()
+	p.edges.expel()
+	return nil
+}
+
+// replay applies the log up to its current end.
+func (p *partition) replay(caughtUp bool) error {
+	if !caughtUp {
+		if err := p.retry("cannot determine what the previous owner sent", p.config.Inbox.CaughtUp); err != nil {
+			return err
+		}
+	}
+	p.enter(replaying)
+	began, count := time.Now(), 0
+	err := p.source.read(p.replica.Position, replog.ID{}, func(entries []logEntry) bool {
+		count += len(entries)
+		p.config.Outbox.AwaitSpace(p.ctx) // a replay may resend a lot at once
+		p.process(entries)
+		return p.phase() != stopped
+	})
+	if err != nil {
+		return err
+	}
+	p.config.Counts.Replayed.Add(int64(count))
+	p.config.Counts.ReplayTime.Add(int64(time.Since(began)))
+	return p.ctx.Err()
+}
+
+// serve is the partition's loop.
+func (p *partition) serve() {
 	for {
-		p.compare()
-		queue := p.queue
-		if p.pursueTrim(); p.paused {
+		p.restorer.compare()
+		queue := p.queue.entries
+		if p.saver.pursueTrim() {
 			queue = nil
 		}
 		select {
 		case <-p.ctx.Done():
 			return
 		case entries := <-queue:
-			p.process(p.drain(entries))
-		case a := <-p.arrivals:
+			p.process(p.queue.drain(entries))
+		case a := <-p.loader.arrivals:
 			p.arrive(a)
-			p.survived()
-			p.notifyTaken()
-		case <-p.verifyRequested:
-			if p.process(p.drain(nil)); p.forceRestore.Swap(false) || p.forgotten() {
-				p.restore()
-			}
+			p.watchdog.survived(p.replica)
+			p.handover.notifyTaken()
+		case <-p.doubted:
+			p.process(p.queue.drain(nil))
+			p.restorer.verify()
 		case <-p.woken:
-			p.expelDeadEdges()
-			p.shed()
-			if p.rewriting {
-				p.rewrite()
-			}
-			if p.redisFull() {
-				p.save(true)
-			}
-		case <-p.look.C:
-			if p.stopped && !p.restoring() {
+			p.attend()
+		case <-p.saver.look.C:
+			if p.phase() == stopped && !p.replica.Restoring() {
 				return // it will be claimed again
 			}
-			p.look.Reset(untilLook(p.config.SaveInterval, p.number))
-			p.expelDeadEdges()
-			p.check()
-			p.requestNotices()
-			p.evict()
-			p.weigh()
-			p.noteUrgency(false)
-			p.noteOldest()
-			p.rewrite()
-			p.save(p.redisFull())
-		case s := <-p.saving:
-			p.saved(s)
-			if asked && !(to == "" && p.save(true)) {
-				turn = p.all.handing.next
-			}
-		case to = <-p.handOverTo:
-			if !p.mayHandOver(to) {
-				break // this ends soon, and the request will be repeated
-			}
-			first := !asked
-			asked = true
-			switch {
-			case to == "" && (p.saving != nil || p.save(true)):
-				// No node is there to replay the log, so save everything for a future owner.
-			case first && p.logBytes() > handOverLog && p.save(true):
-				// Spare the successor a long replay. A repeated request does not wait for this
-				// save.
-			default:
-				turn = p.all.handing.next
-			}
-		case <-turn:
-			over := p.handOver(to)
-			asked, turn, p.lateHandOver = false, nil, postponed{}
-			p.all.handing.done <- struct{}{}
-			if over {
+			p.tidy()
+		case s := <-p.saver.done:
+			p.saver.finish(s)
+			p.handover.saved()
+		case to := <-p.handover.requests:
+			p.handover.consider(to, p.log.Bytes())
+		case endTurn := <-p.handover.turn:
+			over := p.handOver()
+			if endTurn(); over {
 				return
 			}
 		}
 	}
 }
 
-// redisFull reports whether the partition's Redis is full and needs the log's space back.
-func (p *partition) redisFull() bool { return p.env.Headroom.Of(p.ctx, p.number).Full() }
-
-// fenceOf returns the identity and chain under which the owner writes.
-func (p *partition) fenceOf() checkpoint.Fence {
-	return checkpoint.Fence{Partition: p.number, Epoch: p.epoch, Owner: p.env.ID, Chain: &p.chain}
+// process applies entries and sends their outputs to the edges.
+func (p *partition) process(entries []logEntry) {
+	left := false // a session may have left
+	p.events.callbacks.Wait(p.ctx.Done())
+	for n := range entries {
+		e := &entries[n]
+		b, ok := p.prepare(e)
+		if !ok {
+			break
+		}
+		left = p.apply(e, &b) || left
+	}
+	p.out.emit()
+	if left {
+		p.out.diffs.dropAbandoned()
+	}
+	if lag := p.config.Counts.Lag; lag != nil && p.phase() == serving {
+		for n := range entries {
+			nodeenv.Observe(lag, p.env.Lease.Age(entries[n].ID))
+		}
+	}
 }
 
-// fencedRun runs a fenced script. If it is refused, the partition ends or checks what Redis has
-// lost.
-func (p *partition) fencedRun(ctx context.Context, script *redis.Script, keys []string, args ...any) error {
-	err := p.fenceOf().Run(ctx, p.env.Emitting, p.env.Keys.Prefix, script, keys, args...).Err()
-	p.refused(err)
-	return err
+// prepare decodes an entry and does what must precede it. It reports false if the partition has
+// stopped.
+func (p *partition) prepare(e *logEntry) (b replog.Batch, ok bool) {
+	for p.replica.Waiting > maxWaiting && p.ctx.Err() == nil {
+		p.out.emit()
+		p.arriveNext(p.ctx)
+	}
+	if p.phase() == stopped {
+		return b, false
+	}
+	b, err := e.Batch()
+	if err != nil {
+		p.out.emit()
+		p.stop("entry "+e.ID.String()+" of its log", err)
+		return b, false
+	}
+	if !e.Follows(p.log.last) {
+		p.out.emit()
+		p.restorer.restore()
+	}
+	if e.Lossy {
+		p.out.emit()
+		p.restorer.checkUpto(e.ID)
+	}
+	return b, true
 }
 
-// refused reacts to a write that the fence rejected.
-func (p *partition) refused(err error) {
+// apply applies an entry and collects its outputs. It reports whether a session may have left.
+func (p *partition) apply(e *logEntry, b *replog.Batch) (left bool) {
+	now := time.Now()
+	p.log.add(e, b, now)
+	p.edges.meet(b.Edge)
+	awaited := p.replica.Await(b)
+	endTurn := func() {}
+	if len(e.Data) > heavyEntry && len(b.Items) > 0 && p.phase() == serving { // all of the partition's rooms wait for a replay
+		endTurn = heavyTurn(p.ctx, p.env.CPU, flow.Job{Key: b.Items[0].Room, Size: len(e.Data)})
+	}
+	outputs, verdict := p.replica.Apply(e.ID, b)
+	endTurn()
+	p.chain.Read(p.log.last)
+	for k := range b.Items {
+		kind := b.Items[k].Kind
+		left = left || kind == replog.ItemLeave || kind == replog.ItemDisconnect || kind == replog.ItemEdgeGone
+		if name := b.Items[k].Room; name != "" && kind != replog.ItemLook { // refused joins must not delay eviction
+			p.rooms.use(name, now)
+			p.rooms.noteChange(name)
+		}
+	}
+	p.config.Counts.Applied.Add(1)
+	if verdict == replog.Duplicate {
+		p.config.Counts.Duplicates.Add(1)
+	}
+	p.out.AddEntry(p.replica, e.ID, b.Edge, outputs, verdict)
+	p.loader.bring(awaited)
+	p.loader.fetchAdmitted()
+	return left
+}
+
+const (
+	// heavyEntry is the size in bytes above which an entry takes turns with the node's other heavy work.
+	heavyEntry = 2 << 10
+	// longestTurn ends a turn whose holder is stuck, or waits for Redis.
+	longestTurn = 20 * time.Millisecond
+)
+
+// heavyTurn waits until the job may run, or ctx is done. The caller must call end.
+func heavyTurn(ctx context.Context, cpu *flow.CPU, job flow.Job) (end func()) {
+	if cpu.Acquire(ctx, job) != nil {
+		return func() {}
+	}
+	return flow.Lapse(longestTurn, func() { cpu.Release(job) })
+}
+
+// arrive handles what a room has been waiting for, and sends the resulting outputs.
+func (p *partition) arrive(a arrival) {
+	defer func() { a.memory.free() }() // unless the loader has taken it over
 	switch {
-	case checkpoint.IsFenced(err):
-		p.fence()
-	case checkpoint.IsForgotten(err):
-		p.requestVerify()
+	case p.loader.stale(&a):
+		return
+	case a.forgotten:
+		p.restorer.restore()
+		return
+	case errors.As(a.err, new(*format.UnknownError)):
+		p.stop("the checkpoint of a room", a.err) // the room stays awaited
+		return
+	}
+	p.loader.install(&a)
+	if p.phase() == serving {
+		p.out.Add(p.replica.Compare(a.room))
+	}
+	p.out.emit()
+	p.out.diffs.dropAbandoned()
+	p.saver.arrived()
+}
+
+// arriveNext blocks the partition until the next arrival, and handles it.
+func (p *partition) arriveNext(ctx context.Context) {
+	p.memory.noteUrgency(true)
+	defer p.memory.noteUrgency(false)
+	select {
+	case a := <-p.loader.arrivals:
+		p.arrive(a)
+	case <-ctx.Done():
+	}
+}
+
+// attend does what other goroutines wake the partition for.
+func (p *partition) attend() {
+	p.edges.expel()
+	if p.memory.hasVictims() {
+		if p.memory.closeVictims() {
+			p.saver.start(true)
+		}
+		p.rooms.evict()
+		p.memory.weigh()
+	}
+	if p.saver.rewriting {
+		p.saver.rewrite(p.loader.fetch)
+	}
+	if p.redisFull() {
+		p.saver.start(true)
+	}
+}
+
+// tidy does the work that is due once per save interval.
+func (p *partition) tidy() {
+	p.saver.look.Reset(p.saver.untilLook())
+	p.edges.expel()
+	p.restorer.check()
+	p.events.requestNotices(p.replica.Rooms)
+	p.rooms.evict()
+	p.memory.weigh()
+	p.memory.noteUrgency(false)
+	p.rooms.noteOldest()
+	p.saver.rewrite(p.loader.fetch)
+	p.saver.start(p.redisFull())
+}
+
+// stop stops the partition because of unreadable data.
+func (p *partition) stop(what string, err error) {
+	p.enter(stopped)
+	p.all.readers.remove(p.queue)
+	p.saver.look.Reset(tryAgain)
+	p.all.stop(p.number, what, err)
+}
+
+// handOver applies what has been read and gives the partition away. It reports false if this node
+// still owns it.
+func (p *partition) handOver() bool {
+	defer p.handover.reset()
+	began := time.Now()
+	p.all.readers.remove(p.queue)
+	for len(p.queue.entries) > 0 {
+		p.process(p.queue.drain(nil))
+	}
+	p.finishAwaited()
+	err := p.handover.release(p.out.barrier(), p.restorer.check, p.rooms.usedJustNow)
+	if err == nil {
+		p.all.gaveUp(p.number)
+		p.handover.complete(began)
+		return true
+	}
+	if checkpoint.IsForgotten(err) {
+		p.restorer.restore()
+	}
+	if p.ctx.Err() != nil {
+		return true
+	}
+	p.env.Trouble.Note("partitions cannot be handed over", err)
+	if p.phase() != stopped {
+		p.all.readers.add(p.queue, p.replica.Position)
+	}
+	return false
+}
+
+// finishAwaited waits for the awaited rooms for as long as they make progress. With a limit on the
+// total time, a room with a long backlog would make every attempt fail.
+func (p *partition) finishAwaited() {
+	for stalled := false; len(p.replica.Awaited) > 0 && p.phase() != stopped && !stalled; {
+		ctx, cancel := context.WithTimeout(p.ctx, handOverTimeout)
+		p.arriveNext(ctx)
+		stalled = ctx.Err() != nil
+		cancel()
 	}
 }

@@ -20,17 +20,18 @@ import (
 // for the rest. If Redis is sharded, a command cannot span partitions, and blocking on each log
 // would take a connection for each. There, the two readers poll instead.
 type readers struct {
-	all       *Ownership
+	inbox     Inbox
+	failed    func() // a read has failed, so Redis may have lost writes
 	env       *nodeenv.Env
 	hot, cold *logReader
 	missing   chan struct{} // a forwarded entry arrived out of order
 
 	mu      sync.Mutex
-	reading map[*partition]*replog.Cursor
+	reading map[*entryQueue]*replog.Cursor
 }
 
-func newReaders(o *Ownership) *readers {
-	r := &readers{all: o, env: o.env, reading: map[*partition]*replog.Cursor{}, missing: make(chan struct{}, 1)}
+func newReaders(env *nodeenv.Env, inbox Inbox, failed func()) *readers {
+	r := &readers{env: env, inbox: inbox, failed: failed, reading: map[*entryQueue]*replog.Cursor{}, missing: make(chan struct{}, 1)}
 	r.hot, r.cold = newLogReader(r, replog.ReadHot, "hot"), newLogReader(r, replog.ReadCold, "cold")
 	return r
 }
@@ -42,7 +43,7 @@ func (r *readers) start(ctx context.Context) {
 }
 
 // add starts feeding a partition the entries after a position.
-func (r *readers) add(p *partition, after replog.ID) {
+func (r *readers) add(p *entryQueue, after replog.ID) {
 	r.mu.Lock()
 	r.reading[p] = replog.NewCursor(after, p.enqueue, time.Now())
 	r.mu.Unlock()
@@ -50,7 +51,7 @@ func (r *readers) add(p *partition, after replog.ID) {
 }
 
 // remove stops feeding p at once. Results of reads in flight are not passed to it.
-func (r *readers) remove(p *partition) {
+func (r *readers) remove(p *entryQueue) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.reading, p)
@@ -107,7 +108,7 @@ func (r *logReader) run(ctx context.Context) {
 		if err := r.read(ctx); err != nil && ctx.Err() == nil {
 			r.readers.env.Trouble.Note("the log cannot be read", err)
 			wait.Wait(ctx)
-			r.readers.all.requestVerify()
+			r.readers.failed()
 			continue
 		}
 		wait.Reset()
@@ -166,7 +167,7 @@ func (r *logReader) pause(logs int) time.Duration {
 }
 
 // todo lists this reader's partitions in no particular order, except those under backpressure.
-func (r *logReader) todo() (list []*partition, streams, ids []string) {
+func (r *logReader) todo() (list []*entryQueue, streams, ids []string) {
 	cooled, now := false, time.Now()
 	r.readers.mu.Lock()
 	for p, x := range r.readers.reading {
@@ -188,8 +189,8 @@ func (r *logReader) todo() (list []*partition, streams, ids []string) {
 }
 
 // give passes the entries read to their partitions.
-func (r *logReader) give(list []*partition, streams []string, found []redis.XStream) {
-	byStream := make(map[string]*partition, len(found))
+func (r *logReader) give(list []*entryQueue, streams []string, found []redis.XStream) {
+	byStream := make(map[string]*entryQueue, len(found))
 	for n, name := range streams {
 		byStream[name] = list[n]
 	}

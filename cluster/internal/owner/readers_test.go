@@ -31,7 +31,7 @@ func TestAReaderComesBackToAPartitionThatWasFull(t *testing.T) {
 	o := offline(t)
 	var sent commandLog
 	o.env.Control.AddHook(&sent)
-	p := newPartition(o, 7, claimed{epoch: 1})
+	p := newEntryQueue(7, o.readers.wake)
 	o.readers.reading[p] = replog.NewCursor(replog.ID{}, p.enqueue, time.Now())
 	for n := range maxQueue {
 		if list, _, _ := o.readers.hot.todo(); len(list) != 1 {
@@ -42,7 +42,7 @@ func TestAReaderComesBackToAPartitionThatWasFull(t *testing.T) {
 	if list, _, _ := o.readers.hot.todo(); len(list) != 0 {
 		t.Fatal("it is read although its queue is full")
 	}
-	if got := len(p.drain(<-p.queue)); got != maxQueue {
+	if got := len(p.drain(<-p.entries)); got != maxQueue {
 		t.Fatalf("%d entries of %d", got, maxQueue)
 	}
 	rings := 0

@@ -5,67 +5,72 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/room"
 )
 
-// partitionSource gives the replica access to Redis.
-type partitionSource struct{ p *partition }
-
-// retry calls do until Redis answers or the partition ends.
-func (s partitionSource) retry(what string, do func(context.Context) error) error {
-	for {
-		s.p.reads.Add(1)
-		err := do(s.p.ctx)
-		if err == nil || errors.Is(err, errUnreadable) || errors.Is(err, errLoadCanceled) || s.p.ctx.Err() != nil {
-			return err
-		}
-		s.p.env.Trouble.Note(what, err)
-		if !flow.Sleep(s.p.ctx, flow.Retry, nil) {
-			return s.p.ctx.Err()
-		}
-	}
+// source reads a partition's log, checkpoints and large messages, for the replica and the loader.
+// Every read is retried until Redis answers or the tenure ends. Any goroutine may call load and Text.
+type source struct {
+	*tenure
+	log       *logState
+	awaitSave func()
+	unloaded  *rate.Sometimes // throttles logging of load failures, since clients keep retrying
 }
 
-var errUnreadable = errors.New("unreadable checkpoint")
-
-func (s partitionSource) Live() (rooms []string) {
+func (s *source) Live() (rooms []string) {
 	_ = s.retry("rooms cannot be listed", func(ctx context.Context) (err error) {
-		rooms, err = s.p.config.Store.Live(ctx, s.p.number)
+		rooms, err = s.config.Store.Live(ctx, s.number)
 		return err
 	})
 	slices.Sort(rooms)
 	return rooms
 }
 
-// read returns the next log entries and whether there may be more.
-func (s partitionSource) read(allowed *redisx.Allowance, after replog.ID, upto string) (entries []logEntry, more bool, err error) {
-	var list []redis.XMessage
-	err = s.retry("the log cannot be read", func(ctx context.Context) (err error) {
-		count := allowed.Entries()
-		list, err = s.p.env.Reading.XRangeN(ctx, s.p.env.Keys.Log(s.p.number), "("+after.String(), upto, int64(count)).Result()
-		if err != nil {
-			allowed.Failed()
+// read passes the log's entries after a position to yield, some at a time, until that returns false.
+// It ends at upto, or at the end of the log if upto is zero.
+func (s *source) read(after, upto replog.ID, yield func([]logEntry) bool) error {
+	var allowed redisx.Allowance
+	end := "+"
+	if upto != (replog.ID{}) {
+		end = upto.String()
+	}
+	for more := true; more; {
+		var list []redis.XMessage
+		err := s.retry("the log cannot be read", func(ctx context.Context) (err error) {
+			count := allowed.Entries()
+			list, err = s.env.Reading.XRangeN(ctx, s.env.Keys.Log(s.number), "("+after.String(), end, int64(count)).Result()
+			if err != nil {
+				allowed.Failed()
+			}
+			more = len(list) == count
+			return err
+		})
+		if err != nil || len(list) == 0 {
+			return err
 		}
-		more = len(list) == count
-		return err
-	})
-	allowed.Took([]redis.XStream{{Messages: list}})
-	return logEntries(list), more, err
+		allowed.Took([]redis.XStream{{Messages: list}})
+		entries := logEntries(list)
+		after = entries[len(entries)-1].ID
+		more = yield(entries) && more && after != upto
+	}
+	return nil
 }
 
 // Base reads where the log begins.
-func (s partitionSource) Base() (base replog.PartitionCheckpoint) {
+func (s *source) Base() (base replog.PartitionCheckpoint) {
 	_ = s.retry("cannot find the start of the log", func(ctx context.Context) error {
-		values, err := s.p.env.Storing.HMGet(ctx, s.p.env.Keys.Base(s.p.number), "position", "edges", "voids").Result()
+		values, err := s.env.Storing.HMGet(ctx, s.env.Keys.Base(s.number), "position", "edges", "voids").Result()
 		if err == nil {
 			base, err = parseBase(values)
 		}
@@ -74,66 +79,67 @@ func (s partitionSource) Base() (base replog.PartitionCheckpoint) {
 	return base
 }
 
-func (s partitionSource) History(base, upto replog.ID, yield func(replog.ID, *replog.Batch)) {
-	var allowed redisx.Allowance
-	for after, more := base, true; more && upto.After(after); {
-		var entries []logEntry
-		var err error
-		if entries, more, err = s.read(&allowed, after, upto.String()); err != nil {
-			return
+// parseBase decodes a log's base from its Redis fields: position, edges and voids.
+func parseBase(values []any) (base replog.PartitionCheckpoint, err error) {
+	if len(values) != 3 {
+		return base, replog.ErrEncoding
+	}
+	position, _ := values[0].(string)
+	edges, _ := values[1].(string)
+	if position != "" {
+		if base.Position, err = replog.ParseID(position); err != nil {
+			return base, fmt.Errorf("find the start of the log: %w", err)
 		}
+	}
+	voids, _ := values[2].(string)
+	if base.Voids, err = replog.ParseVoids(voids); err != nil {
+		return base, err
+	}
+	_, err = base.Parse([]byte(edges))
+	return base, err
+}
+
+func (s *source) History(base, upto replog.ID, yield func(replog.ID, *replog.Batch)) {
+	if !upto.After(base) {
+		return
+	}
+	_ = s.read(base, upto, func(entries []logEntry) bool { // fails only if the tenure has ended
 		for _, e := range entries {
-			after = e.ID
 			if b, err := e.Batch(); err == nil {
-				s.p.noteLarge(e.ID, &b)
+				s.log.noteLarge(e.ID, &b)
 				yield(e.ID, &b)
 			}
 		}
-	}
+		return true
+	})
 }
 
 // Broke waits for any save in progress: the log must not be trimmed while a room is rebuilt from
 // it, and data that Redis has lost must be restored first. A trim with an unknown outcome cannot
 // take effect afterwards, because the note is a later link in the chain.
-func (s partitionSource) Broke(at replog.Place, room, session string, tries int) {
-	p := s.p
-	if p.saving != nil {
-		p.saved(<-p.saving)
-	}
-	p.config.Counts.Panics.Add(1)
-	p.env.Log.Error("a message caused a panic in the room's engine; rebuilding the room", "room", room, "session", session, "failures", tries)
+func (s *source) Broke(at replog.Place, room, session string, tries int) {
+	s.awaitSave()
+	s.config.Counts.Panics.Add(1)
+	s.env.Log.Error("a message caused a panic in the room's engine; rebuilding the room", "room", room, "session", session, "failures", tries)
 	s.Note(at, tries)
 }
 
-func (s partitionSource) Note(at replog.Place, tries int) { s.note(at.String(), tries) }
-
-func (s partitionSource) Begin(id replog.ID) { s.note("suspect", id.String()) }
-
-// note stores a count or an id in the base hash; 0 removes it.
-func (s partitionSource) note(what string, n any) {
-	_ = s.retry("cannot record that a message failed", func(ctx context.Context) error {
-		err := s.p.fencedRun(ctx, schema.BrokeScript, nil, what, n)
-		if checkpoint.IsFenced(err) || checkpoint.IsForgotten(err) {
-			return fmt.Errorf("%w: %w", errUnreadable, err) // retrying would not help
-		}
-		return err
-	})
-}
+func (s *source) Note(at replog.Place, tries int) { s.recordFailure(at.String(), tries) }
+func (s *source) Begin(id replog.ID)              { s.recordFailure("suspect", id.String()) }
 
 // Load reads a room's checkpoint. It retries on Redis errors, so an error means that the checkpoint
 // is unreadable. It does not wait for memory: the replica calls it to replace a broken room.
-func (s partitionSource) Load(name string) (*replog.RoomCheckpoint, error) {
+func (s *source) Load(name string) (*replog.RoomCheckpoint, error) {
 	return s.load(name, nil, func() {})
 }
 
 // load is like Load; for afford, see [checkpoint.Store.LoadAfter]. It calls failed after each
 // attempt that fails.
-func (s partitionSource) load(name string, afford func(stored int) error, failed func()) (*replog.RoomCheckpoint, error) {
-	p := s.p
+func (s *source) load(name string, afford func(stored int) error, failed func()) (*replog.RoomCheckpoint, error) {
 	var c *checkpoint.Checkpoint
 	var stored *checkpoint.Stored
 	err := s.retry("a room cannot be loaded", func(ctx context.Context) (err error) {
-		c, stored, err = p.config.Store.LoadAfter(ctx, p.number, name, afford)
+		c, stored, err = s.config.Store.LoadAfter(ctx, s.number, name, afford)
 		if err != nil {
 			failed()
 		}
@@ -143,15 +149,15 @@ func (s partitionSource) load(name string, afford func(stored int) error, failed
 		return err
 	})
 	if err != nil {
-		if p.ctx.Err() == nil && !errors.Is(err, errLoadCanceled) && !errors.As(err, new(*format.UnknownError)) {
-			failures := p.config.Counts.LoadFailures.Add(1)
-			p.all.unloaded.Do(func() {
-				p.env.Log.Error("the room cannot be loaded; it stays closed and its stored data is left untouched", "room", name, "error", err, "failures", failures)
+		if s.ctx.Err() == nil && !errors.Is(err, errLoadCanceled) && !errors.As(err, new(*format.UnknownError)) {
+			failures := s.config.Counts.LoadFailures.Add(1)
+			s.unloaded.Do(func() {
+				s.env.Log.Error("the room cannot be loaded; it stays closed and its stored data is left untouched", "room", name, "error", err, "failures", failures)
 			})
 		}
 		return nil, err
 	}
-	p.config.Counts.Loads.Add(1)
+	s.config.Counts.Loads.Add(1)
 	if c == nil {
 		return nil, nil
 	}
@@ -164,4 +170,38 @@ func (s partitionSource) load(name string, afford func(stored int) error, failed
 		return nil, err
 	}
 	return &replog.RoomCheckpoint{Applied: applied, Sent: sent, Snapshot: c.Snapshot, Sessions: c.Sessions, EdgeOf: c.EdgeOf, Stored: stored}, nil
+}
+
+// Text fetches the text of a large item, retrying on Redis errors. An error means that the text is
+// missing or the partition has ended.
+func (s *source) Text(edge string, it *replog.Item) ([]byte, error) {
+	key := s.env.Keys.Large(s.number, edge, it.Large)
+	began, all := time.Now(), schema.LargeParts(it.Length)
+	var text []byte // allocated when the first part arrives
+	for at := range all {
+		err := s.retry("a large message cannot be read", func(ctx context.Context) error {
+			done, ok := s.env.Headroom.Of(ctx, s.number).Fetching.Take(ctx, began, all-at)
+			if !ok {
+				return ctx.Err()
+			}
+			defer done()
+			part, err := s.env.Storing.LIndex(ctx, key, int64(at)).Bytes()
+			if errors.Is(err, redis.Nil) {
+				return errUnreadable
+			}
+			if text == nil {
+				text = pieces.Make(it.Length)
+			}
+			text = append(text, part...)
+			return err
+		})
+		if err != nil {
+			if s.ctx.Err() == nil {
+				s.config.Counts.Unreadable.Add(1)
+				s.env.Log.Error("a large message that the log refers to is not in Redis; its sender is disconnected and will resend it", "room", it.Room, "session", it.Session)
+			}
+			return nil, err
+		}
+	}
+	return text, nil
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 )
 
-// stopped records why a partition has stopped: it has data that this node cannot read, such as a
+// stoppage records why a partition has stopped: it has data that this node cannot read, such as a
 // later version. Skipping the data would lose acknowledged edits, so nothing more is applied, saved
 // or trimmed, and the partition's clients wait. The partition moves to a node that can read it. If
 // there is none, this node retries.
-type stopped struct {
+type stoppage struct {
 	version int // version of the unreadable data
 	text    string
 	left    time.Time // when it went to another node; zero: it is still here
@@ -29,16 +29,8 @@ const (
 	mostStopped = 10
 )
 
-// stop stops the partition because of unreadable data.
-func (p *partition) stop(what string, err error) {
-	p.stopped = true
-	p.all.readers.remove(p)
-	p.look.Reset(tryAgain)
-	p.all.stop(p.number, what, err)
-}
-
 func (o *Ownership) stop(n int, what string, err error) {
-	x := &stopped{text: fmt.Sprintf("%s cannot be read: %v", what, err)}
+	x := &stoppage{text: fmt.Sprintf("%s cannot be read: %v", what, err)}
 	if unknown := (*format.UnknownError)(nil); errors.As(err, &unknown) {
 		x.version = unknown.Version
 	}
@@ -89,7 +81,7 @@ func (o *Ownership) needsLocked(n int) int {
 		delete(o.stopped, n)
 	}
 	if p := o.owned[n]; p != nil {
-		return int(p.latest.Load())
+		return int(p.log.latest.Load())
 	}
 	return 0
 }

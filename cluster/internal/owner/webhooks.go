@@ -17,7 +17,7 @@ import (
 // queue. A new owner replays the log and produces the same notices, and the queue accepts only
 // those that it lacks.
 type hooks struct {
-	p      *partition
+	*tenure
 	queue  *hookqueue.Queue
 	writer *hookqueue.Writer
 	put    chan struct{} // there is something to write
@@ -28,13 +28,13 @@ type hooks struct {
 }
 
 // newHooks returns nil if webhooks are not configured.
-func newHooks(p *partition) *hooks {
-	if p.config.Webhooks == nil {
+func newHooks(t *tenure) *hooks {
+	if t.config.Webhooks == nil {
 		return nil
 	}
-	queue := hookqueue.New(p.env.Storing, p.env.Keys.Prefix, p.number)
+	queue := hookqueue.New(t.env.Storing, t.env.Keys.Prefix, t.number)
 	return &hooks{
-		p: p, queue: queue, writer: hookqueue.NewWriter(queue, 0), put: make(chan struct{}, 1), sent: make(chan struct{}, 1),
+		tenure: t, queue: queue, writer: hookqueue.NewWriter(queue, 0), put: make(chan struct{}, 1), sent: make(chan struct{}, 1),
 		refusals: true, // the previous owner may have left some unreported
 	}
 }
@@ -45,7 +45,7 @@ func (h *hooks) keep(n *replog.Noticed) {
 		return
 	}
 	for i := range n.Notices {
-		h.p.config.Webhooks.Dropped(int64(n.Notices[i].Unreported))
+		h.config.Webhooks.Dropped(int64(n.Notices[i].Unreported))
 		h.writer.Put(webhook.Event{Room: n.Room, Notice: n.Notices[i]})
 	}
 	flow.Wake(h.put)
@@ -56,19 +56,19 @@ func (h *hooks) start() {
 	if h == nil {
 		return
 	}
-	h.p.tasks.Go(h.write)
-	h.p.tasks.Go(func() { h.p.config.Webhooks.Deliver(h.p.ctx, h.queue, h.sent) })
+	h.tasks.Go(h.write)
+	h.tasks.Go(func() { h.config.Webhooks.Deliver(h.ctx, h.queue, h.sent) })
 }
 
 // write flushes buffered events until the partition ends.
 func (h *hooks) write() {
 	for {
 		select {
-		case <-h.p.ctx.Done():
+		case <-h.ctx.Done():
 			return
 		case <-h.put:
 		}
-		for !h.flush(h.p.ctx) && flow.Sleep(h.p.ctx, 100*time.Millisecond, nil) {
+		for !h.flush(h.ctx) && flow.Sleep(h.ctx, 100*time.Millisecond, nil) {
 		}
 	}
 }
@@ -79,12 +79,12 @@ func (h *hooks) flush(ctx context.Context) bool {
 	if h == nil || !h.writer.Behind() {
 		return true
 	}
-	dropped, err := h.writer.Flush(ctx, h.p.fenceOf(), redisx.LastingAfter, h.most(ctx))
+	dropped, err := h.writer.Flush(ctx, h.fenceOf(), redisx.LastingAfter, h.most(ctx))
 	if dropped > 0 {
-		h.p.config.Webhooks.Dropped(int64(dropped))
-		h.p.env.Log.Error("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "partition", h.p.number, "dropped", dropped)
+		h.config.Webhooks.Dropped(int64(dropped))
+		h.env.Log.Error("the oldest webhooks are dropped: an endpoint has not accepted them and the queue is full", "partition", h.number, "dropped", dropped)
 	}
-	h.p.refused(err)
+	h.refused(err)
 	flow.Wake(h.sent)
 	return err == nil || redisx.IsFull(err)
 }
@@ -92,7 +92,7 @@ func (h *hooks) flush(ctx context.Context) bool {
 // most returns the queue's limit in bytes. The limit shrinks as Redis runs out of memory, so that
 // edits never wait for an application that is not accepting events.
 func (h *hooks) most(ctx context.Context) int64 {
-	redis := h.p.env.Headroom.Of(ctx, h.p.number)
+	redis := h.env.Headroom.Of(ctx, h.number)
 	most := int64(mostHooks)
 	if all := redis.Most(); all > 0 {
 		most = min(most, all/64)
@@ -118,8 +118,8 @@ func (h *hooks) again() {
 // refusals in the partitions' queues.
 func (o *Ownership) LookForRefusals(ctx context.Context, partitions []int) {
 	for _, p := range o.list() {
-		if p.hooks.refusals || slices.Contains(partitions, p.number) {
-			p.hooks.look(ctx)
+		if p.events.hooks.refusals || slices.Contains(partitions, p.number) {
+			p.events.hooks.look(ctx)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func (o *Ownership) LookForRefusals(ctx context.Context, partitions []int) {
 func (h *hooks) look(ctx context.Context) {
 	again, dropped, err := h.queue.ReportRefused(ctx)
 	h.refusals = again
-	h.p.config.Webhooks.Dropped(int64(dropped))
+	h.config.Webhooks.Dropped(int64(dropped))
 	if err == nil { // Redis errors are reported elsewhere
 		flow.Wake(h.sent)
 	}

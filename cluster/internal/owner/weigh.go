@@ -10,17 +10,17 @@ import (
 type weighed struct{ documents, presence int }
 
 // weigh reports the rooms' current size to the budget.
-func (p *partition) weigh() {
-	documents, presence := p.replica.Memory()
-	p.keep(weighed{documents, presence})
-	p.listLarge()
+func (a *admission) weigh() {
+	documents, presence := a.replica.Memory()
+	a.keep(weighed{documents, presence})
+	a.listLarge()
 }
 
-func (p *partition) keep(now weighed) {
-	b := p.config.Budget
-	b.Keep(budget.Documents, now.documents-p.weighed.documents)
-	b.Keep(budget.Presence, now.presence-p.weighed.presence)
-	p.weighed = now
+func (a *admission) keep(now weighed) {
+	b := a.config.Budget
+	b.Keep(budget.Documents, now.documents-a.weighed.documents)
+	b.Keep(budget.Presence, now.presence-a.weighed.presence)
+	a.weighed = now
 }
 
 // growth is what a session has added while memory is full.
@@ -31,22 +31,22 @@ type growth struct {
 
 // grew closes a session whose messages keep adding to an owner that has no memory left. It does so
 // through the log, so memory is never an input of the replica.
-func (p *partition) grew(room, session string, bytes int) {
-	b := p.config.Budget
+func (a *admission) grew(room, session string, bytes int) {
+	b := a.config.Budget
 	if !b.Full() {
-		p.growth = nil
+		a.growth = nil
 		return
 	}
-	g := p.growth[session]
+	g := a.growth[session]
 	if g == nil {
-		if p.growth == nil {
-			p.growth = map[string]*growth{}
+		if a.growth == nil {
+			a.growth = map[string]*growth{}
 		}
 		g = &growth{}
-		p.growth[session] = g
+		a.growth[session] = g
 	}
 	if b.Grew(&g.bytes, bytes) && !g.closed {
 		g.closed = true
-		p.config.Edge.Send(p.number, replog.Item{Kind: replog.ItemDisconnect, Room: room, Session: session, Close: protocol.CloseNoMemory})
+		a.config.Edge.Send(a.number, replog.Item{Kind: replog.ItemDisconnect, Room: room, Session: session, Close: protocol.CloseNoMemory})
 	}
 }

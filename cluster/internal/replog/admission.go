@@ -25,8 +25,8 @@ func MemoryQuestion(room string, bytes int) Item {
 // admission answers a MemoryQuestion.
 func (f *Replica) admission(it *Item) *Reply {
 	r := &Reply{Ask: it.Ask}
-	if bytes, err := strconv.Atoi(it.Session); err == nil && f.Admit != nil {
-		r.Answer = []byte(f.Admit(it.Room, bytes))
+	if bytes, err := strconv.Atoi(it.Session); err == nil && f.config.Admit != nil {
+		r.Answer = []byte(f.config.Admit(it.Room, bytes))
 	}
 	return r
 }

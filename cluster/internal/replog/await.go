@@ -178,9 +178,9 @@ func (f *Replica) Adopt(base PartitionCheckpoint) []string {
 	if f.Position == (ID{}) && len(f.voids) > 0 {
 		f.Position = ID{}.Next() // before any entry, but something to trim to, which stores the voids
 	}
-	f.Forgotten = f.Position
+	f.forgotten = f.Position
 	f.lose(f.Position) // affects rooms that are not in memory
-	then := NewReplica(base, f.source)
+	then := NewReplica(base, f.source, ReplicaConfig{})
 	then.except = f.Rooms
 	f.source.History(base.Position, f.Position, func(id ID, b *Batch) {
 		then.Await(b)
@@ -212,16 +212,22 @@ func (f *Replica) Adopt(base PartitionCheckpoint) []string {
 	return slices.Sorted(maps.Keys(f.Awaited))
 }
 
-// Fetch marks rooms that have no waiting items yet as awaited, and returns their names.
-func (f *Replica) Fetch(names []string) []string {
-	if len(names) == 0 {
-		return nil
-	}
-	before := f.checkpoint()
+// Restoring reports whether Redis has lost data that is not yet saved again; see [Replica.Adopt].
+func (f *Replica) Restoring() bool { return f.forgotten != (ID{}) }
+
+// Fetch marks those of the rooms as awaited that are neither that nor in memory, and returns them.
+func (f *Replica) Fetch(names []string) (absent []string) {
+	var before PartitionCheckpoint
 	for _, name := range names {
-		f.Awaited[name] = &awaitedRoom{before: before}
+		if f.Rooms[name] != nil || f.Awaited[name] != nil {
+			continue
+		}
+		if absent == nil {
+			before = f.checkpoint()
+		}
+		f.Awaited[name], absent = &awaitedRoom{before: before}, append(absent, name)
 	}
-	return names
+	return absent
 }
 
 // Demanded returns the awaited rooms for which a join or a message is waiting.

@@ -16,7 +16,7 @@ import (
 // the end, its count is removed before any output is sent, because a replay may fail just as often.
 //
 // An item can also kill the process, by a stack overflow or by exhausting memory, and then the
-// failure cannot be counted. So an owner whose predecessors died one after another uses a Careful
+// failure cannot be counted. So an owner whose predecessors died one after another uses a careful
 // replica, which records each log entry before applying it. If that owner dies too, its successor
 // knows the last entry, and counts a try for each of its items in advance.
 
@@ -34,24 +34,41 @@ type Trying struct {
 	Room, Session string
 }
 
-// maxTries is how many times an item may break the engine before it is skipped.
-const maxTries = 2
+// Failures is what the owners of a partition have recorded about items that broke the engine.
+type Failures struct {
+	Tries   map[Place]int
+	Deaths  int // consecutive owners that died before they had applied the whole log
+	Suspect ID  // the entry that the last of them was about to apply, if it was careful
+}
+
+const (
+	// maxTries is how many times an item may break the engine before it is skipped.
+	maxTries = 2
+	// carefulAfter is how many deaths make a replica careful. That costs one Redis call per entry.
+	carefulAfter = 2
+)
+
+// Survived tells the replica that it has applied all that its predecessors died of.
+func (f *Replica) Survived() { f.careful = false }
+
+// Trying returns the item being applied, or nil. Any goroutine may call it.
+func (f *Replica) Trying() *Trying { return f.trying.Load() }
 
 // tryItem applies an item to a room, and retries or skips it if it breaks the engine.
 func (f *Replica) tryItem(at Place, b *Batch, it *Item, name string) []Output {
-	counted := f.Careful && at.ID == f.Suspect
-	for f.Tries[at] < maxTries {
-		if f.Careful && at.ID != f.begun {
+	counted := f.careful && at.ID == f.config.Failures.Suspect
+	for f.tries[at] < maxTries {
+		if f.careful && at.ID != f.begun {
 			f.source.Begin(at.ID)
 			f.begun = at.ID
 		}
 		if counted {
-			f.source.Note(at, f.Tries[at]+1)
+			f.source.Note(at, f.tries[at]+1)
 		}
 		out, ok := f.try(at, b, it, name)
 		if ok {
-			if counted || f.Tries[at] > 0 {
-				delete(f.Tries, at)
+			if counted || f.tries[at] > 0 {
+				delete(f.tries, at)
 				f.source.Note(at, 0)
 			}
 			return out
@@ -64,8 +81,8 @@ func (f *Replica) tryItem(at Place, b *Batch, it *Item, name string) []Output {
 // try reports false if the engine panicked. The panic value is discarded because it may quote the
 // document.
 func (f *Replica) try(at Place, b *Batch, it *Item, name string) (out []Output, ok bool) {
-	f.Trying.Store(&Trying{at, f.Tries[at], name, it.Session})
-	defer f.Trying.Store(nil)
+	f.trying.Store(&Trying{at, f.tries[at], name, it.Session})
+	defer f.trying.Store(nil)
 	defer func() {
 		if recover() != nil {
 			out, ok = nil, false
@@ -76,16 +93,16 @@ func (f *Replica) try(at Place, b *Batch, it *Item, name string) (out []Output, 
 
 // broke counts a failed try of an item and rebuilds its room.
 func (f *Replica) broke(at Place, name string, it *Item) {
-	f.Tries[at]++
-	f.source.Broke(at, name, it.Session, f.Tries[at])
+	f.tries[at]++
+	f.source.Broke(at, name, it.Session, f.tries[at])
 	f.rebuild(name, at)
 }
 
 // rebuild recomputes a room as it was just before the given place.
 func (f *Replica) rebuild(name string, before Place) {
-	again := NewReplica(f.source.Base(), f.source)
-	again.only, again.Tries, again.BeforeApply = name, f.Tries, f.BeforeApply
-	again.Notify = f.Notify // so that the room tracks which notices it has sent
+	// With Notify, the room tracks which notices it has sent.
+	again := NewReplica(f.source.Base(), f.source, ReplicaConfig{Notify: f.config.Notify, BeforeApply: f.config.BeforeApply})
+	again.only, again.tries = name, f.tries
 	f.source.History(again.Position, before.ID, func(id ID, b *Batch) {
 		if id == before.ID {
 			part := *b

@@ -2,7 +2,6 @@ package replog
 
 import (
 	"fmt"
-	"maps"
 	"reflect"
 	"runtime"
 	"slices"
@@ -102,23 +101,21 @@ var roomWriter = room.Grant{Permission: room.ReadWrite}
 // An item that breaks the engine once is applied as if nothing had happened.
 func TestBrokenOnce(t *testing.T) {
 	log := bombLog()
-	want := log.play(NewReplica(PartitionCheckpoint{}, log))
-	f := NewReplica(PartitionCheckpoint{}, log)
-	f.BeforeApply = breaks(1)
+	want := log.play(NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{}))
+	f := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{BeforeApply: breaks(1)})
 	if got := log.play(f); !reflect.DeepEqual(got, want) {
 		t.Errorf("\n got %s\nwant %s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 	if len(log.broken) != 2 || log.broken[0] != "1-3/1 r a 1" || log.broken[1] != "1-3/1 noted 0" {
 		t.Error(log.broken)
 	}
-	if len(f.Tries) != 0 {
-		t.Errorf("what was applied is still counted: %v", f.Tries)
+	if len(f.tries) != 0 {
+		t.Errorf("what was applied is still counted: %v", f.tries)
 	}
 
 	// The item has been acknowledged. If it also fails once at the next owner, that must not count
 	// as the second failure.
-	next := NewReplica(PartitionCheckpoint{}, log)
-	next.Tries, next.BeforeApply = f.Tries, breaks(1)
+	next := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{Failures: Failures{Tries: f.tries}, BeforeApply: breaks(1)})
 	if got := log.play(next); !reflect.DeepEqual(got, want) {
 		t.Errorf("the next owner sent\n%s\nwant %s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
@@ -128,12 +125,10 @@ func TestBrokenOnce(t *testing.T) {
 // item.
 func TestBrokenFirst(t *testing.T) {
 	log := bombLog()
-	whole := NewReplica(PartitionCheckpoint{}, log)
-	whole.BeforeApply = breaks(1000)
+	whole := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{BeforeApply: breaks(1000)})
 	want := log.play(whole)
 
-	f := NewReplica(PartitionCheckpoint{}, log)
-	f.BeforeApply = breaks(1000)
+	f := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{BeforeApply: breaks(1000)})
 	var sent []string
 	log.History(ID{}, ID{2, 0}, func(id ID, b *Batch) {
 		if id == (ID{1, 3}) {
@@ -161,8 +156,7 @@ func TestBrokenFirst(t *testing.T) {
 // An item that breaks the engine twice closes its sender's session and affects no other.
 func TestBrokenTwice(t *testing.T) {
 	log := bombLog()
-	f := NewReplica(PartitionCheckpoint{}, log)
-	f.BeforeApply = breaks(1000)
+	f := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{BeforeApply: breaks(1000)})
 	sent := strings.Join(log.play(f), "\n")
 	if strings.Count(sent, "closed 1011") != 1 || !strings.Contains(sent, "e1 r/a closed 1011") {
 		t.Errorf("sent:\n%s", sent)
@@ -182,8 +176,7 @@ func TestBrokenTwice(t *testing.T) {
 
 	// The next owner knows of both tries and makes no third.
 	log.broken = nil
-	next := NewReplica(PartitionCheckpoint{}, log)
-	next.Tries, next.BeforeApply = f.Tries, breaks(1000)
+	next := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{Failures: Failures{Tries: f.tries}, BeforeApply: breaks(1000)})
 	if again := strings.Join(log.play(next), "\n"); again != sent || len(log.broken) != 0 {
 		t.Errorf("the next owner tried %v and sent\n%s", log.broken, again)
 	}
@@ -213,7 +206,7 @@ func TestQuestions(t *testing.T) {
 		{Kind: ItemDisconnect, Room: "r", Session: "a", Close: protocol.CloseNormal, Ask: 5},
 		{Kind: ItemSessions, Room: "nowhere", Ask: 6},
 	}})
-	f := NewReplica(PartitionCheckpoint{}, log)
+	f := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{})
 	replies := map[uint64]*Reply{}
 	var grants []room.Grant
 	closed := ""
@@ -260,9 +253,8 @@ func TestItemsThatCrashTheProcessAreCounted(t *testing.T) {
 	tries := map[Place]int{}
 	suspect := ID{}
 	for deaths := range maxTries + 1 {
-		f := NewReplica(PartitionCheckpoint{}, log)
-		f.Careful, f.Tries, f.Suspect = true, maps.Clone(tries), suspect
-		f.BeforeApply = func(e engine.Event) {
+		f := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{Failures: Failures{tries, carefulAfter, suspect}})
+		f.config.BeforeApply = func(e engine.Event) {
 			if e.Kind == engine.Received && strings.Contains(string(e.Message.Document.Raw), "bomb") {
 				runtime.Goexit() // nothing can recover from this, either
 			}
@@ -293,8 +285,7 @@ func TestItemsThatCrashTheProcessAreCounted(t *testing.T) {
 		at, _ := ParsePlace(place)
 		tries[at] = n
 	}
-	f := NewReplica(PartitionCheckpoint{}, log)
-	f.Careful, f.Tries, f.Suspect, f.BeforeApply = true, tries, suspect, breaks(1)
+	f := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{Failures: Failures{tries, carefulAfter, suspect}, BeforeApply: breaks(1)})
 	if sent := strings.Join(log.play(f), "\n"); strings.Count(sent, "closed 1011") != 1 {
 		t.Errorf("sent:\n%s", sent)
 	}

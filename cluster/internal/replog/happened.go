@@ -22,22 +22,22 @@ type Noticed struct {
 	Notices []room.Notice
 }
 
-// report passes an applied event to f.OnEvent. client is the session's client, if the room knew the
+// report passes an applied event to OnEvent. client is the session's client, if the room knew the
 // session before the event.
 func (r *RoomReplica) report(f *Replica, id ID, e engine.Event, client string, known, changed bool) {
 	if changed {
 		if p := r.State.Changed(r.name, e, r.answer); p.Patches != nil {
-			f.OnEvent(id, Happened{Changed: &p})
+			f.config.OnEvent(id, Happened{Changed: &p})
 		}
 	}
-	if notices := r.State.Notices(); f.Notify && len(notices) > 0 {
-		f.OnEvent(id, Happened{Noticed: &Noticed{r.name, slices.Clone(notices)}})
+	if notices := r.State.Notices(); f.config.Notify && len(notices) > 0 {
+		f.config.OnEvent(id, Happened{Noticed: &Noticed{r.name, slices.Clone(notices)}})
 	}
 	_, _, is := r.State.Session(e.Session)
 	switch {
 	case known && !is:
-		f.OnEvent(id, Happened{Removed: &room.SessionRemoved{Room: r.name, Session: e.Session, Client: client, Remaining: r.State.Sessions()}})
+		f.config.OnEvent(id, Happened{Removed: &room.SessionRemoved{Room: r.name, Session: e.Session, Client: client, Remaining: r.State.Sessions()}})
 	case !known && is:
-		f.OnEvent(id, Happened{Joined: &room.SessionAdded{Room: r.name, Session: e.Session, Client: e.Client, Present: r.State.Sessions()}})
+		f.config.OnEvent(id, Happened{Joined: &room.SessionAdded{Room: r.name, Session: e.Session, Client: e.Client, Present: r.State.Sessions()}})
 	}
 }

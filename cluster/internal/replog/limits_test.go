@@ -43,7 +43,7 @@ func limitsLog() *memoryLog {
 // The result is the same for a node that takes over at any position, from any checkpoints.
 func TestLimitsAreThoseOfTheEdge(t *testing.T) {
 	log := limitsLog()
-	want := log.play(NewReplica(PartitionCheckpoint{}, log))
+	want := log.play(NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{}))
 	text := strings.Join(want, "\n")
 	for _, id := range []string{"first", "second", "third", "presence", "buffer", "last", "presence2"} {
 		if !strings.Contains(text, `{"type":"ack","messageId":"`+id+`"`) {
@@ -59,7 +59,7 @@ func TestLimitsAreThoseOfTheEdge(t *testing.T) {
 		t.Errorf("%d sessions are closed:\n%s", n, text)
 	}
 	for upto := range log.entries {
-		first := NewReplica(PartitionCheckpoint{}, log)
+		first := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{})
 		var sent []string
 		log.History(ID{}, ID{1, uint64(upto) + 1}, func(id ID, b *Batch) {
 			outputs, _ := first.Apply(id, b)
@@ -77,7 +77,7 @@ func TestLimitsAreThoseOfTheEdge(t *testing.T) {
 			}
 			restored.rooms[name] = c
 		}
-		sent = append(sent, restored.play(NewReplica(first.checkpoint(), restored))...)
+		sent = append(sent, restored.play(NewReplica(first.checkpoint(), restored, ReplicaConfig{}))...)
 		if !reflect.DeepEqual(sent, want) {
 			t.Errorf("from a checkpoint after entry %d the outputs are\n%s\nwant\n%s", upto+1, strings.Join(sent, "\n"), strings.Join(want, "\n"))
 		}

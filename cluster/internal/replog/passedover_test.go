@@ -26,7 +26,7 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 		{Edge: "e1", Number: 3, Items: []Item{patchItem("a", "two"), patchItem("a", "three")}},
 		{Edge: "e2", Number: 2, Items: []Item{says("b", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":4}`)}},
 	}}
-	sent := log.play(NewReplica(PartitionCheckpoint{}, log))
+	sent := log.play(NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{}))
 	text := strings.Join(sent, "\n")
 	for _, want := range []string{
 		`e1 r/a {"type":"resync","since":1}` + "\n" + `e1 r/a {"type":"synced","timestamp":1}`,
@@ -43,14 +43,14 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 	}
 
 	// A new owner starts from a checkpoint taken before the skip.
-	first := NewReplica(PartitionCheckpoint{}, log)
+	first := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{})
 	var before []string
 	log.History(ID{}, ID{1, 3}, func(id ID, b *Batch) {
 		outputs, _ := first.Apply(id, b)
 		before = append(before, outputTexts(outputs)...)
 	})
 	next := &memoryLog{entries: log.entries, rooms: map[string]*RoomCheckpoint{"r": first.Rooms["r"].Checkpoint()}}
-	after := next.play(NewReplica(first.checkpoint(), next))
+	after := next.play(NewReplica(first.checkpoint(), next, ReplicaConfig{}))
 	if again := slices.Concat(before, after); !reflect.DeepEqual(again, sent) {
 		t.Errorf("from a checkpoint the outputs are\n%s\nwant\n%s", strings.Join(again, "\n"), text)
 	}
@@ -59,7 +59,7 @@ func TestForgottenTimestampsAreNoGap(t *testing.T) {
 	for _, edge := range []string{"e1", "e2"} {
 		var whole, holed Receiver
 		wholeMissing, holedMissing := 0, 0
-		f := NewReplica(PartitionCheckpoint{}, log)
+		f := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{})
 		log.History(ID{}, ID{2, 0}, func(id ID, b *Batch) {
 			outputs, _ := f.Apply(id, b)
 			x, y := Bundle{Edge: edge, Epoch: 1, Upto: id}, Bundle{Edge: edge, Epoch: 1, Upto: id}
@@ -120,7 +120,7 @@ func TestRoomsPassOverWhatRedisMayHaveLost(t *testing.T) {
 		{Edge: "e", Number: 2, Items: []Item{edit("a", "a2")}, Lossy: true},
 		{Edge: "e", Number: 3, Items: []Item{edit("a", "a3"), edit("b", "b2"), join("c"), edit("c", "c1")}},
 	}}
-	sent := log.play(NewReplica(PartitionCheckpoint{}, log))
+	sent := log.play(NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{}))
 	text := strings.Join(sent, "\n")
 	for key, timestamp := range map[string]int{"a1": 1, "b1": 1, "a2": 100, "a3": 101, "b2": 100, "c1": 100} { // the log's millisecond is 1
 		if want := fmt.Sprintf(`"ack","messageId":%q,"timestamp":%d}`, key, timestamp); !strings.Contains(text, want) {
@@ -128,7 +128,7 @@ func TestRoomsPassOverWhatRedisMayHaveLost(t *testing.T) {
 		}
 	}
 	for upto := range log.entries {
-		first := NewReplica(PartitionCheckpoint{}, log)
+		first := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{})
 		var again []string
 		log.History(ID{}, ID{1, uint64(upto)}, func(id ID, b *Batch) {
 			outputs, _ := first.Apply(id, b)
@@ -138,7 +138,7 @@ func TestRoomsPassOverWhatRedisMayHaveLost(t *testing.T) {
 		for name, r := range first.Rooms {
 			next.rooms[name] = r.Checkpoint()
 		}
-		if again = append(again, next.play(NewReplica(first.checkpoint(), next))...); !reflect.DeepEqual(again, sent) {
+		if again = append(again, next.play(NewReplica(first.checkpoint(), next, ReplicaConfig{}))...); !reflect.DeepEqual(again, sent) {
 			t.Errorf("from a checkpoint after %d entries the outputs are\n%s\nwant\n%s", upto, strings.Join(again, "\n"), text)
 		}
 	}
@@ -159,7 +159,7 @@ func TestRoomsPassOverWhatAPreviousOwnerKnew(t *testing.T) {
 		{Edge: "f", Number: 2, Items: []Item{patchItem("b", "other")}},
 	}
 	timestamps := func(lose int) map[string]string { // by key
-		f := NewReplica(PartitionCheckpoint{}, &memoryLog{rooms: map[string]*RoomCheckpoint{}})
+		f := NewReplica(PartitionCheckpoint{}, &memoryLog{rooms: map[string]*RoomCheckpoint{}}, ReplicaConfig{})
 		found := map[string]string{}
 		for n, b := range all {
 			b.limits = room.Limits{}.WithDefaults()
@@ -191,7 +191,7 @@ func TestRoomsPassOverWhatAPreviousOwnerKnew(t *testing.T) {
 // Clients may be ahead of the room.
 func TestRoomsPassOverWhatNobodyKnows(t *testing.T) {
 	log := &memoryLog{rooms: map[string]*RoomCheckpoint{}}
-	f := NewReplica(PartitionCheckpoint{Position: ID{MS: 5}, Edges: map[string]edgeMark{"e": {Number: 7}}}, log)
+	f := NewReplica(PartitionCheckpoint{Position: ID{MS: 5}, Edges: map[string]edgeMark{"e": {Number: 7}}}, log, ReplicaConfig{})
 	f.Adopt(PartitionCheckpoint{})
 	b := &Batch{Edge: "e", Number: 8, Items: []Item{{Kind: ItemJoin, Room: "r", Session: "a", Client: "a", Grant: roomWriter}, patchItem("a", "one")}}
 	b.limits = room.Limits{}.WithDefaults()

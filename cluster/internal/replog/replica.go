@@ -20,40 +20,47 @@ import (
 //
 // Rooms do not wait for each other. Items for a room that is being loaded are applied once it is in
 // memory.
+//
+// Other packages may read the exported fields, but change them only through methods.
 type Replica struct {
 	Rooms    map[string]*RoomReplica
 	Awaited  map[string]*awaitedRoom
 	Waiting  int // bytes of items queued for awaited rooms
 	Edges    map[string]edgeMark
 	Position ID // the last entry applied
-	origin   ID // the initial position
 	Lost     ID // the last entry before which Redis may have lost others; zero: it never has
-	// Forgotten is the position up to which Redis has lost data that is not yet restored; zero:
-	// none.
-	Forgotten ID
-	voids     []Void // not reached yet
+
+	config    ReplicaConfig
 	source    source
 	parser    *protocol.Parser
-	longText  int // see [Replica.isWork]
+	longText  int    // see [Replica.isWork]
+	origin    ID     // the initial position
+	forgotten ID     // Redis has lost data up to here that is not yet restored; zero: none
+	compared  ID     // the latest loss checked with the edges
+	voids     []Void // not reached yet
 
-	// OnEvent, if not nil, is called with events of interest to the application.
+	// Items that broke the engine; see broken.go.
+	tries   map[Place]int
+	careful bool                    // record each entry before applying it
+	begun   ID                      // the last entry recorded by this replica
+	trying  atomic.Pointer[Trying]  // nil when idle
+	only    string                  // if set, all other rooms are skipped
+	except  map[string]*RoomReplica // rooms to skip; see Adopt
+}
+
+// ReplicaConfig connects a [Replica] to its owner. Every field may be zero.
+type ReplicaConfig struct {
+	// OnEvent is called with events of interest to the application.
 	OnEvent func(ID, Happened)
 	// Notify makes the rooms produce notices, which are passed to OnEvent.
 	Notify bool
-
-	// Items that broke the engine; see broken.go.
-	Tries       map[Place]int
-	Careful     bool                    // record each entry before applying it
-	Suspect     ID                      // the last entry recorded by a careful predecessor
-	begun       ID                      // the last entry recorded by this replica
-	Trying      atomic.Pointer[Trying]  // nil when idle
-	only        string                  // if set, all other rooms are skipped
-	except      map[string]*RoomReplica // rooms to skip; see Adopt
-	BeforeApply func(engine.Event)      // tests break the engine here
 	// Admit answers a [MemoryQuestion]. If it is nil, everything is admitted.
 	Admit func(room string, bytes int) Admission
-	// Grew, if not nil, is told by how many bytes a session's message changed its room's memory.
+	// Grew is told by how many bytes a session's message changed its room's memory.
 	Grew func(room, session string, bytes int)
+	// Failures is what earlier owners have recorded.
+	Failures    Failures
+	BeforeApply func(engine.Event) // tests break the engine here
 }
 
 // source provides everything a replica needs other than the next log entry.
@@ -189,16 +196,16 @@ type PartitionCheckpoint struct {
 var noLimits = protocol.Limits{MaxBufferLength: min(math.MaxInt, 1<<53-1)}
 
 // NewReplica returns the replica of a partition as of a checkpoint.
-func NewReplica(base PartitionCheckpoint, s source) *Replica {
-	edges := maps.Clone(base.Edges)
-	if edges == nil {
-		edges = map[string]edgeMark{}
+func NewReplica(base PartitionCheckpoint, s source, c ReplicaConfig) *Replica {
+	f := &Replica{
+		config: c, source: s, parser: protocol.NewParser(noLimits), longText: longText,
+		Rooms: map[string]*RoomReplica{}, Awaited: map[string]*awaitedRoom{}, Edges: map[string]edgeMark{},
+		Position: base.Position, origin: base.Position, Lost: base.Lost, compared: base.Lost, voids: base.Voids,
+		tries: map[Place]int{}, careful: c.Failures.Deaths >= carefulAfter,
 	}
-	return &Replica{
-		source: s, parser: protocol.NewParser(noLimits), longText: longText,
-		Rooms: map[string]*RoomReplica{}, Awaited: map[string]*awaitedRoom{}, Edges: edges, Position: base.Position, origin: base.Position, Lost: base.Lost,
-		Tries: map[Place]int{}, voids: base.Voids,
-	}
+	maps.Copy(f.Edges, base.Edges)
+	maps.Copy(f.tries, c.Failures.Tries)
+	return f
 }
 
 // checkpoint returns the partition's current state, excluding its rooms.
@@ -320,7 +327,7 @@ func (f *Replica) edgeGone(at Place, b *Batch, it *Item) (out []Output) {
 // may be called from any goroutine.
 func (f *Replica) NewRoom(name string, c *RoomCheckpoint) *RoomReplica {
 	r := newRoomReplica(name, c)
-	if f.Notify {
+	if f.config.Notify {
 		mark := room.NoticeMark{}
 		if c != nil {
 			mark = c.Snapshot.Noticed()

@@ -14,17 +14,16 @@ import (
 
 // RoomReplica is one room of a [Replica].
 type RoomReplica struct {
-	name    string
-	State   *engine.State
-	applied ID                // the last entry that changed it
-	Saved   ID                // the last entry in its checkpoint
-	Stored  any               // storage state for the next save
-	EdgeOf  map[string]string // session → edge
-	edges   roomEdges
-	sent    Sent
-	answer  *engine.Answer // to the last request
-	// Outdated means that the room is stored in a format version that should no longer be in Redis.
-	Outdated bool
+	name     string
+	State    *engine.State
+	applied  ID                // the last entry that changed it
+	Saved    ID                // the last entry in its checkpoint
+	Stored   any               // storage state for the next save
+	EdgeOf   map[string]string // session → edge
+	edges    roomEdges
+	sent     Sent
+	answer   *engine.Answer // to the last request
+	outdated bool           // see [Replica.Outdate]
 	// Oldest is the time of the oldest document change that is not in the checkpoint, in log
 	// milliseconds, or 0 if there is none. next is the same for the latest checkpoint taken, which
 	// may not be stored yet.
@@ -63,7 +62,7 @@ func (r *RoomReplica) Checkpoint() *RoomCheckpoint {
 
 // Stores records that the latest checkpoint, which covers the log up to applied, has been stored.
 func (r *RoomReplica) Stores(stored any, applied ID) {
-	r.Stored, r.Outdated = stored, false
+	r.Stored, r.outdated = stored, false
 	if applied.After(r.Saved) {
 		r.Saved = applied
 	}
@@ -72,7 +71,7 @@ func (r *RoomReplica) Stores(stored any, applied ID) {
 
 // Dirty reports whether the room needs saving: it has changed since its checkpoint, or the
 // checkpoint is outdated.
-func (r *RoomReplica) Dirty() bool { return r.Outdated || r.applied.After(r.Saved) }
+func (r *RoomReplica) Dirty() bool { return r.outdated || r.applied.After(r.Saved) }
 
 // passOver makes the room's timestamps continue from the clock if Redis may have lost entries since
 // the room last changed. Otherwise clients that saw the lost changes would mistake new changes for
@@ -96,6 +95,19 @@ func (f *Replica) Compare(name string) (out []Output) {
 		out = append(out, Output{ID: f.Position, Edge: at.edge, Room: name, Late: true, passed: true, passedFrom: r.timestamp(), timestamp: r.timestamp()})
 	}
 	return out
+}
+
+// CompareAll calls [Replica.Compare] for all rooms in memory, once after each possible loss. If it
+// was due, the caller must load the other rooms that have sessions, and compare each as it arrives.
+func (f *Replica) CompareAll() (out []Output, due bool) {
+	if !f.Lost.After(f.compared) {
+		return nil, false
+	}
+	f.compared = f.Lost
+	for _, name := range slices.Sorted(maps.Keys(f.Rooms)) {
+		out = append(out, f.Compare(name)...)
+	}
+	return out, true
 }
 
 // item applies an item to the room.
@@ -167,8 +179,8 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 		e.Kind, e.Message = engine.Received, m
 		held := r.memory()
 		out := r.event(f, id, e)
-		if grown := r.memory() - held; grown != 0 && f.Grew != nil {
-			f.Grew(r.name, it.Session, grown)
+		if grown := r.memory() - held; grown != 0 && f.config.Grew != nil {
+			f.config.Grew(r.name, it.Session, grown)
 		}
 		return out
 	}
@@ -224,8 +236,8 @@ func (r *RoomReplica) edgesOf(sessions []room.SessionInfo) []byte {
 // event applies one event and addresses its effects.
 func (r *RoomReplica) event(f *Replica, id ID, e engine.Event) []Output {
 	r.applied, e.Now = id, id.clock()
-	if f.BeforeApply != nil {
-		f.BeforeApply(e)
+	if f.config.BeforeApply != nil {
+		f.config.BeforeApply(e)
 	}
 	before := r.timestamp()
 	client, _, known := r.State.Session(e.Session)
@@ -266,7 +278,7 @@ func (r *RoomReplica) event(f *Replica, id ID, e engine.Event) []Output {
 			out = append(out, o)
 		}
 	}
-	if f.OnEvent != nil {
+	if f.config.OnEvent != nil {
 		r.report(f, id, e, client, known, timestamp != before)
 	}
 	for _, session := range closed {

@@ -23,7 +23,7 @@ func (f *Replica) Changed() (names []string) {
 
 // MaySave reports whether the log may be trimmed to its settled position. It may not while an item
 // that Redis has lost is waiting for its room.
-func (f *Replica) MaySave() bool { return !f.Forgotten.After(f.Settled().Position) }
+func (f *Replica) MaySave() bool { return !f.forgotten.After(f.Settled().Position) }
 
 // Save starts saving some or all of the changed rooms.
 func (f *Replica) Save(names []string) *Saving {
@@ -36,7 +36,7 @@ func (f *Replica) Save(names []string) *Saving {
 	for range f.works() {
 		s.whole = false // the room may have unsaved changes
 	}
-	for at := range f.Tries {
+	for at := range f.tries {
 		if !at.ID.After(s.Base.Position) {
 			s.Tries = append(s.Tries, at)
 		}
@@ -63,8 +63,26 @@ func (f *Replica) Stored(s *Saving, name string, stored any) {
 // data that Redis had lost.
 func (f *Replica) Trimmed(s *Saving) (restored bool) {
 	for _, at := range s.Tries {
-		delete(f.Tries, at)
+		delete(f.tries, at)
 	}
-	restored, f.Forgotten = f.Forgotten != (ID{}), ID{}
+	restored, f.forgotten = f.Restoring(), ID{}
 	return restored
+}
+
+// Outdate makes a room in memory count as changed, because it is stored in a format version that
+// should no longer be in Redis.
+func (f *Replica) Outdate(name string) {
+	if r := f.Rooms[name]; r != nil {
+		r.outdated = true
+	}
+}
+
+// Evict unloads a room unless it has unsaved or unreported changes, or waiting items. It reports
+// whether it did.
+func (f *Replica) Evict(name string) bool {
+	if r := f.Rooms[name]; r.Dirty() || r.State.Unreported() || f.Awaited[name] != nil {
+		return false
+	}
+	delete(f.Rooms, name)
+	return true
 }

@@ -44,27 +44,6 @@ func saveBackoff(interval time.Duration, failures int) time.Duration {
 	return min(min(interval, firstSaveBackoff)<<min(failures-1, 16), longestSaveBackoff)
 }
 
-// Backlog is the untrimmed part of a log.
-type Backlog struct {
-	Begins  ID // the last entry that was trimmed
-	Bytes   int
-	Entries int
-	Since   time.Time // approximate time of its first entry
-	Until   time.Time // approximate time of its last entry
-	Limit   int       // the size at which appends are refused
-}
-
-func (b Backlog) budget(now time.Time) int { return saveBudget(b.Bytes, now.Sub(b.Since), b.Limit) }
-
-// busy reports whether the log is short and still growing, so that a later save is worth more.
-func (b Backlog) busy(now time.Time, interval time.Duration) bool {
-	return b.Entries >= busyEntries && b.Bytes < busyLog && !b.MustTrim(now) &&
-		now.Sub(b.Until) < interval/4 && now.Sub(b.Since).Round(interval) < busyIntervals*interval
-}
-
-// MustTrim reports whether the log is so long or old that it is trimmed regardless of cost.
-func (b Backlog) MustTrim(now time.Time) bool { return b.Bytes > 0 && b.budget(now) == math.MaxInt }
-
 // SaveSchedule decides when an owner saves which rooms.
 type SaveSchedule struct {
 	Interval time.Duration // between checks whether a save is due
@@ -75,11 +54,14 @@ type SaveSchedule struct {
 
 	next     time.Time // earliest time for the next save
 	failures int       // consecutive failed saves
+	late     Postponed // a trim
+	paused   bool
 }
 
 // SaveRequest is the situation in which an owner considers a save.
 type SaveRequest struct {
-	Log     Backlog
+	Log     *Backlog
+	Blocked bool // no save can start now
 	AtOnce  bool // regardless of cost
 	Rewrite bool // even if the log has no new entries
 }
@@ -87,8 +69,14 @@ type SaveRequest struct {
 // Plan reports whether to start a save, and of which rooms: all changed rooms if the log justifies
 // the cost, and otherwise the idle ones. A save of no rooms only trims the log.
 func (s *SaveSchedule) Plan(f *Replica, r SaveRequest, now time.Time) (rooms []string, due bool) {
-	restore := f.Forgotten != (ID{})
-	if s.BackingOff(now) || !f.MaySave() || !restore && !r.Rewrite && f.Settled().Position == r.Log.Begins {
+	restore, awaited := f.Restoring(), len(f.Awaited) > 0
+	if awaited && (restore || r.AtOnce || r.Log.mustTrim(now)) {
+		s.late.Begin(f, now)
+	}
+	if r.Blocked || awaited && s.paused { // a save that cannot trim would only end the pause
+		return nil, false
+	}
+	if s.backingOff(now) || !f.MaySave() || !restore && !r.Rewrite && f.Settled().Position == r.Log.begins {
 		return nil, false
 	}
 	changed := f.Changed()
@@ -118,8 +106,8 @@ func (s *SaveSchedule) Cost(r *RoomReplica, enough int) int {
 	return perSave + perSavedSession*len(r.EdgeOf) + s.Unsaved(r, enough)
 }
 
-// BackingOff reports whether it is too early to retry a failed save.
-func (s *SaveSchedule) BackingOff(now time.Time) bool { return now.Before(s.next) }
+// backingOff reports whether it is too early to retry a failed save.
+func (s *SaveSchedule) backingOff(now time.Time) bool { return now.Before(s.next) }
 
 // Failed records a failed save and returns the delay before the next.
 func (s *SaveSchedule) Failed(now time.Time) time.Duration {
@@ -129,8 +117,53 @@ func (s *SaveSchedule) Failed(now time.Time) time.Duration {
 	return wait
 }
 
-// Succeeded records a save that did not fail.
-func (s *SaveSchedule) Succeeded() { s.failures = 0 }
+// Succeeded records a save that did not fail, and whether it trimmed the log.
+func (s *SaveSchedule) Succeeded(trimmed bool) {
+	if s.failures = 0; trimmed {
+		s.late = Postponed{}
+	}
+}
 
 // Resume ends the current backoff.
 func (s *SaveSchedule) Resume() { s.next = time.Time{} }
+
+// Pursue follows up on a trim that awaited rooms have held up. It says to save at once when none is
+// awaited, or to take no entries while the trim is overdue. It never pauses during a save, which may
+// wait for a callback that needs a later entry.
+func (s *SaveSchedule) Pursue(f *Replica, saving bool, now time.Time) (save, pause bool) {
+	switch {
+	case s.late.since.IsZero() || saving || s.backingOff(now):
+	case len(f.Awaited) == 0:
+		s.late, save = Postponed{}, true
+	default:
+		pause = s.late.Overdue(f, now)
+	}
+	s.paused = pause
+	return save, pause
+}
+
+// Postponed records when awaited rooms first held up a job. The zero value means they have not.
+//
+// Trims, restores and handovers need a moment at which no room is awaited. If long messages keep
+// overlapping, that moment never comes, and the partition has to stop taking entries to bring it
+// about. That delays all its rooms, so it is the last resort.
+type Postponed struct {
+	since    time.Time
+	position ID
+}
+
+// busyPatience is the least time for which a job waits before the partition pauses for it.
+const busyPatience = time.Second
+
+// Begin records that the job is held up, unless it already was.
+func (x *Postponed) Begin(f *Replica, now time.Time) {
+	if x.since.IsZero() {
+		*x = Postponed{now, f.Position}
+	}
+}
+
+// Overdue reports whether newer entries keep holding up the job. A load or a single slow message
+// ends by itself, and a pause would only make other rooms wait for it.
+func (x *Postponed) Overdue(f *Replica, now time.Time) bool {
+	return !x.since.IsZero() && now.Sub(x.since) >= busyPatience && f.CaughtUpTo(x.position)
+}

@@ -35,19 +35,19 @@ func TestBusyLogIsSavedLessOften(t *testing.T) {
 		due    bool
 	}{
 		"edited all the time":     {func(*SaveRequest) {}, false},
-		"for two intervals":       {func(r *SaveRequest) { r.Log.Since = now.Add(-2 * interval) }, false},
-		"for almost three":        {func(r *SaveRequest) { r.Log.Since = now.Add(-3*interval + time.Millisecond) }, true},
-		"the edits have stopped":  {func(r *SaveRequest) { r.Log.Until = now.Add(-interval / 2) }, true},
-		"a few edits, just now":   {func(r *SaveRequest) { r.Log.Entries = 3 }, true},
-		"long edits":              {func(r *SaveRequest) { r.Log.Bytes = busyLog }, true},
-		"a log with a low limit":  {func(r *SaveRequest) { r.Log.Limit = 16 << 10 }, true},
+		"for two intervals":       {func(r *SaveRequest) { r.Log.since = now.Add(-2 * interval) }, false},
+		"for almost three":        {func(r *SaveRequest) { r.Log.since = now.Add(-3*interval + time.Millisecond) }, true},
+		"the edits have stopped":  {func(r *SaveRequest) { r.Log.until = now.Add(-interval / 2) }, true},
+		"a few edits, just now":   {func(r *SaveRequest) { r.Log.entries = make([]entrySize, 3) }, true},
+		"long edits":              {func(r *SaveRequest) { r.Log.bytes = busyLog }, true},
+		"a log with a low limit":  {func(r *SaveRequest) { r.Log.limit = 16 << 10 }, true},
 		"a save that cannot wait": {func(r *SaveRequest) { r.AtOnce = true }, true},
 		"a rewrite":               {func(r *SaveRequest) { r.Rewrite = true }, true},
 	} {
-		r := SaveRequest{Log: Backlog{Bytes: 12 << 10, Entries: 60, Since: now.Add(-interval), Until: now, Limit: 32 << 20}}
+		r := SaveRequest{Log: &Backlog{bytes: 12 << 10, entries: make([]entrySize, 60), since: now.Add(-interval), until: now, limit: 32 << 20}}
 		c.change(&r)
 		s := SaveSchedule{Interval: interval}
-		if _, due := s.Plan(NewReplica(PartitionCheckpoint{Position: ID{MS: 1}}, nil), r, now); due != c.due {
+		if _, due := s.Plan(NewReplica(PartitionCheckpoint{Position: ID{MS: 1}}, nil, ReplicaConfig{}), r, now); due != c.due {
 			t.Errorf("%s: due is %v", name, due)
 		}
 	}

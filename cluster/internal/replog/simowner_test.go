@@ -25,7 +25,6 @@ type simOwner struct {
 	expelled  map[string]bool
 	replayTo  ID // the end of the log at the claim
 	unchecked ID // marks of possible losses have yet to be removed up to here
-	compared  ID // the latest loss checked with the edges
 
 	cursor    *Cursor
 	allowance redisx.Allowance
@@ -34,14 +33,13 @@ type simOwner struct {
 	queue     []Entry  // to be applied
 	last      string   // the last entry that was applied; empty: not known
 
-	schedule  SaveSchedule
-	nextSave  time.Time
-	backlog   Backlog
-	untrimmed []Entry
-	saving    *Saving   // in progress, or nil
-	stored    int       // rooms that it has stored
-	barrier   int       // bundles that must be emitted first
-	failedAt  time.Time // of the last save, if it failed
+	schedule SaveSchedule
+	nextSave time.Time
+	backlog  Backlog
+	saving   *Saving   // in progress, or nil
+	stored   int       // rooms that it has stored
+	barrier  int       // bundles that must be emitted first
+	failedAt time.Time // of the last save, if it failed
 }
 
 // startOwner starts running the partition on a node that has claimed it.
@@ -52,8 +50,8 @@ func (w *world) startOwner(n *node, epoch uint64, delivered ID) {
 	if w.chance(50) {
 		f.longText = w.rng.IntN(200)
 	}
-	f.BeforeApply = func(engine.Event) { // first try only: an item that fails twice is lost, even if acknowledged
-		x := f.Trying.Load()
+	f.config.BeforeApply = func(engine.Event) { // first try only: an item that fails twice is lost, even if acknowledged
+		x := f.trying.Load()
 		for work := range f.works() {
 			x = cmp.Or(x, work.Trying())
 		}
@@ -63,8 +61,8 @@ func (w *world) startOwner(n *node, epoch uint64, delivered ID) {
 		}
 	}
 	o := &simOwner{
-		replayTo: w.last, compared: f.Lost,
-		replica: f, last: idText(f.Position), backlog: Backlog{Begins: f.Position, Limit: w.logLimit},
+		replayTo: w.last,
+		replica:  f, last: idText(f.Position), backlog: NewBacklog(f.Position, w.logLimit),
 		loading: map[string]*RoomCheckpoint{}, lastUse: map[string]time.Time{}, expelled: map[string]bool{},
 		fanout: Fanout{Owner: n.id, Epoch: epoch, Delivered: delivered},
 		fence:  checkpoint.Fence{Epoch: epoch, Owner: n.id, Chain: &checkpoint.Chain{}},
@@ -143,7 +141,11 @@ func (w *world) readLog(n *node) {
 // applyNext lets an owner apply the next entry in its queue.
 func (w *world) applyNext(n *node) {
 	o := n.own
-	if len(o.queue) == 0 || !w.leased(n) {
+	save, pause := o.schedule.Pursue(o.replica, o.saving != nil, w.now)
+	if save {
+		w.planSave(n, true)
+	}
+	if pause || len(o.queue) == 0 || !w.leased(n) {
 		return
 	}
 	e := o.queue[0]
@@ -170,10 +172,7 @@ func (w *world) applyNext(n *node) {
 	w.note("%s applies %s: %s/%d, verdict %v", n.id, e.ID, b.Edge, b.Number, v)
 	o.last = e.ID.String()
 	o.fence.Chain.Read(o.last)
-	if len(o.untrimmed) == 0 {
-		o.backlog.Since = w.now
-	}
-	o.untrimmed, o.backlog.Until = append(o.untrimmed, e), w.now
+	o.backlog.Add(&e, &b, w.now)
 	for i := range b.Items {
 		o.lastUse[b.Items[i].Room] = w.now
 	}
@@ -239,15 +238,13 @@ func (o *simOwner) replayed() bool { return !o.replayTo.After(o.replica.Position
 
 // compare makes the edges check all rooms after each possible loss.
 func (o *simOwner) compare() {
-	f := o.replica
-	if !o.replayed() || !f.Lost.After(o.compared) {
+	if !o.replayed() {
 		return
 	}
-	o.compared = f.Lost
-	for _, name := range slices.Sorted(maps.Keys(f.Rooms)) {
-		o.send(f.Compare(name))
+	if outputs, due := o.replica.CompareAll(); due {
+		o.send(outputs)
+		o.replica.Fetch(o.replica.source.Live())
 	}
-	f.Fetch(slices.DeleteFunc(f.source.Live(), func(name string) bool { return f.Rooms[name] != nil || f.Awaited[name] != nil }))
 }
 
 func (w *world) finishLoads(n *node) {

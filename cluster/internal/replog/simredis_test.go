@@ -141,9 +141,7 @@ func (w *world) fence(n *node) {
 }
 
 func (w *world) newReplica() *Replica {
-	f := NewReplica(w.base, simSource{w, nil})
-	maps.Copy(f.Tries, w.tries)
-	return f
+	return NewReplica(w.base, simSource{w, nil}, ReplicaConfig{Failures: Failures{Tries: w.tries}})
 }
 
 // simSource reads the world as an owner does, or directly if n is nil.

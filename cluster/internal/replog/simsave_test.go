@@ -13,21 +13,17 @@ import (
 // planSave starts a save if the owner's schedule says so.
 func (w *world) planSave(n *node, atOnce bool) {
 	o := n.own
-	if o.saving != nil {
-		return
-	}
-	o.backlog.Bytes, o.backlog.Entries = bytesOf(o.untrimmed), len(o.untrimmed)
-	names, due := o.schedule.Plan(o.replica, SaveRequest{Log: o.backlog, AtOnce: atOnce}, w.now)
+	names, due := o.schedule.Plan(o.replica, SaveRequest{Log: &o.backlog, Blocked: o.saving != nil, AtOnce: atOnce}, w.now)
 	if !due {
 		return
 	}
 	if w.now.Sub(o.failedAt) < simSaveInterval {
 		violated("%s retries a failed save at once", n.id)
 	}
-	optional := !atOnce && o.replica.Forgotten == (ID{}) && o.backlog.Bytes < w.logLimit/10 && !w.resting
+	optional := !atOnce && !o.replica.Restoring() && o.backlog.Bytes() < w.logLimit/10 && !w.resting
 	inUse := slices.ContainsFunc(names, func(name string) bool { return !o.schedule.Idle(name) })
-	if optional && inUse && w.pageBytes > 20*o.backlog.Bytes+4<<10 {
-		violated("%s saves %d bytes for %d bytes of log", n.id, w.pageBytes, o.backlog.Bytes)
+	if optional && inUse && w.pageBytes > 20*o.backlog.Bytes()+4<<10 {
+		violated("%s saves %d bytes for %d bytes of log", n.id, w.pageBytes, o.backlog.Bytes())
 	}
 	o.saving, o.stored, o.barrier = o.replica.Save(names), 0, o.emitted+len(o.pending)
 }
@@ -51,14 +47,14 @@ func (w *world) continueSave(n *node) {
 	} else if s.MayTrim(o.stored) {
 		w.note("%s trims to %s", n.id, s.Base.Position)
 		if written = w.write(n, func() { w.trim(s.Base) }, schema.LookScript); written {
-			o.backlog.Begins, o.backlog.Since, o.untrimmed = s.Base.Position, w.now, entriesAfter(o.untrimmed, s.Base.Position)
+			o.backlog.Trim(s.Base.Position, w.now)
 			if o.replica.Trimmed(s) && o.last == "" {
 				o.fence.Chain.Read(s.Base.Position.String())
 			}
 		}
 	}
 	if written {
-		o.schedule.Succeeded()
+		o.schedule.Succeeded(s.MayTrim(o.stored))
 	} else {
 		o.failedAt, o.nextSave = w.now, w.now.Add(o.schedule.Failed(w.now))
 	}
@@ -80,10 +76,8 @@ func (w *world) evict(n *node) {
 	f := n.own.replica
 	for _, name := range slices.Sorted(maps.Keys(f.Rooms)) {
 		r := f.Rooms[name]
-		if !r.Dirty() && n.own.schedule.Idle(name) && f.Awaited[name] == nil &&
-			(w.soleCopy != n || w.knownTo(w.simRedis, name, f.Position) == fmt.Sprint(document(f, name), r.EdgeOf)) {
+		if n.own.schedule.Idle(name) && (w.soleCopy != n || w.knownTo(w.simRedis, name, f.Position) == fmt.Sprint(document(f, name), r.EdgeOf)) && f.Evict(name) {
 			w.note("%s evicts %s", n.id, name)
-			delete(f.Rooms, name)
 		}
 	}
 }
@@ -100,7 +94,7 @@ func (w *world) verify(n *node) bool {
 		w.refused(n, err)
 		return false
 	}
-	if w.soleCopy == n && o.replica.Forgotten == (ID{}) && !w.mayReceiveLostEntry(o) {
+	if w.soleCopy == n && !o.replica.Restoring() && !w.mayReceiveLostEntry(o) {
 		w.soleCopy = nil
 	}
 	return true
@@ -137,9 +131,7 @@ func (w *world) restore(n *node) {
 	}
 	w.note("%s restores", n.id)
 	o.saving = nil
-	for _, name := range slices.Sorted(maps.Keys(f.Awaited)) {
-		o.send(f.Worked(name))
-	}
+	o.send(f.FinishWork())
 	f.Adopt(w.base)
 	for _, r := range f.Awaited { // these may lack data from before this node was the owner
 		w.mayResync = w.mayResync || slices.ContainsFunc(r.items, func(x awaitingItem) bool { return x.batch.lost == f.Position })

@@ -2,6 +2,7 @@ package replog
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"sync"
 )
@@ -47,17 +48,19 @@ func (f *Replica) isWork(r *RoomReplica, it *Item) bool {
 // which is always the case if the entry has broken the engine before or the replica is careful.
 func (f *Replica) begin(name string, entry []awaitingItem) *Work {
 	r := f.Rooms[name]
-	if r == nil || !entry[0].at.ID.After(r.Saved) || f.Careful ||
+	if r == nil || !entry[0].at.ID.After(r.Saved) || f.careful ||
 		!slices.ContainsFunc(entry, func(x awaitingItem) bool { return f.isWork(r, x.item) }) ||
-		slices.ContainsFunc(entry, func(x awaitingItem) bool { return f.Tries[x.at] > 0 }) {
+		slices.ContainsFunc(entry, func(x awaitingItem) bool { return f.tries[x.at] > 0 }) {
 		return nil
 	}
-	w := &Work{name: name, items: entry, room: r, alone: NewReplica(PartitionCheckpoint{}, f.source)}
+	w := &Work{name: name, items: entry, room: r}
 	w.document, w.presence = r.State.Memory()
-	w.alone.Rooms[name], w.alone.Notify, w.alone.BeforeApply = r, f.Notify, f.BeforeApply
-	if f.OnEvent != nil {
-		w.alone.OnEvent = func(id ID, h Happened) { w.events = append(w.events, pendingEvent{id, h}) }
+	c := ReplicaConfig{Notify: f.config.Notify, BeforeApply: f.config.BeforeApply}
+	if f.config.OnEvent != nil {
+		c.OnEvent = func(id ID, h Happened) { w.events = append(w.events, pendingEvent{id, h}) }
 	}
+	w.alone = NewReplica(PartitionCheckpoint{}, f.source, c)
+	w.alone.Rooms[name] = r
 	delete(f.Rooms, name)
 	f.Awaited[name].work = w
 	return w
@@ -78,7 +81,7 @@ func (w *Work) Do() {
 }
 
 // Trying returns the item being applied, or nil.
-func (w *Work) Trying() *Trying { return w.alone.Trying.Load() }
+func (w *Work) Trying() *Trying { return w.alone.trying.Load() }
 
 // Worked takes a room back from its Work, doing the work first if necessary, and returns the
 // outputs. The caller must then call [Replica.Proceed]. Worked does nothing if the room has no
@@ -95,7 +98,7 @@ func (f *Replica) Worked(name string) []Output {
 		store()
 	}
 	for _, t := range w.events {
-		f.OnEvent(t.id, t.Happened)
+		f.config.OnEvent(t.id, t.Happened)
 	}
 	for range w.done {
 		f.next(r)
@@ -105,6 +108,14 @@ func (f *Replica) Worked(name string) []Output {
 		f.broke(r.items[0].at, name, r.items[0].item)
 	}
 	return append(w.out, f.proceed(name, left)...)
+}
+
+// FinishWork calls [Replica.Worked] for every room, as is needed before [Replica.Adopt].
+func (f *Replica) FinishWork() (out []Output) {
+	for _, name := range slices.Sorted(maps.Keys(f.Awaited)) {
+		out = append(out, f.Worked(name)...)
+	}
+	return out
 }
 
 // works yields all work in progress.

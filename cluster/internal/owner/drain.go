@@ -1,0 +1,113 @@
+package owner
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/room"
+)
+
+// offer is a partition that its owner has released to this node.
+type offer struct {
+	epoch uint64
+	from  string
+}
+
+// Offer records that a partition's owner has released it to this node.
+func (o *Ownership) Offer(n int, epoch uint64, from string) {
+	o.mu.Lock()
+	o.offered[n] = offer{epoch, from}
+	o.mu.Unlock()
+	flow.Wake(o.offers)
+}
+
+// takeOffers claims the partitions released to this node. The ring assigns any that it fails to
+// get.
+func (o *Ownership) takeOffers(ctx context.Context) {
+	var chances []chance
+	o.mu.Lock()
+	for n, x := range o.offered {
+		if o.owned[n] == nil && !o.leaving && o.requested == room.NodeActive {
+			chances = append(chances, chance{partition: n, seen: strconv.FormatUint(x.epoch, 10), from: x.from})
+		}
+	}
+	clear(o.offered)
+	o.mu.Unlock()
+	if !o.env.Lease.Valid() {
+		return
+	}
+	if err := o.claim(ctx, chances); err != nil && ctx.Err() == nil {
+		o.env.Trouble.Note("partitions cannot be claimed", err)
+	}
+}
+
+// Taken records that the new owner is serving a partition that this node handed over.
+func (o *Ownership) Taken(n int) {
+	if p := o.get(n); p != nil {
+		flow.Wake(p.handover.taken)
+	}
+}
+
+// Alone reports whether there is no node to hand over to.
+func (o *Ownership) Alone() bool {
+	s := o.assignment()
+	for n := range replog.Partitions {
+		if owner := s.owner(n, 0); owner != "" && owner != o.env.ID {
+			return false
+		}
+	}
+	return true
+}
+
+// Surplus counts the partitions that another node should own.
+func (o *Ownership) Surplus() (n int) {
+	s := o.assignment()
+	if s.lastResort {
+		return 0
+	}
+	for _, p := range o.list() {
+		if to := s.owner(p.number, o.needs(p.number)); to != "" && to != o.env.ID {
+			n++
+		}
+	}
+	return n
+}
+
+// Drain hands over all partitions and stops claiming. If the lease is not valid, Drain waits for
+// it, but leaves time to close the sockets. It returns an error if some partitions are still owned.
+func (o *Ownership) Drain(ctx context.Context) error {
+	o.mu.Lock()
+	o.leaving = true
+	o.mu.Unlock()
+	o.loads.draining.Store(true)
+	patient, cancel := flow.MostOf(ctx)
+	defer cancel()
+	for {
+		list := o.list()
+		if len(list) == 0 {
+			return nil
+		}
+		if !o.env.Lease.Wait(patient) {
+			return fmt.Errorf("partitions not handed over because the lease is no longer valid: %d", len(list))
+		}
+		s := o.assignment() // successors may have gone since the last round
+		for _, p := range list {
+			p.handover.request(s.owner(p.number, o.needs(p.number)))
+		}
+		again := time.After(contendInterval) // retry failed handovers
+		for waiting := true; waiting && len(list) > 0; {
+			select {
+			case <-list[0].finished:
+				list = list[1:]
+			case <-again:
+				waiting = false
+			case <-ctx.Done():
+				return fmt.Errorf("partitions not handed over in time: %d", len(o.list()))
+			}
+		}
+	}
+}

@@ -1,0 +1,191 @@
+package owner
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
+)
+
+// loader brings what awaited rooms need, so that they delay no other room: a checkpoint, the text of
+// a large message, or a goroutine for slow work. Each awaited room has one job at a time. Its result
+// comes back through arrivals, and the room proceeds when that is installed. The caller emits the
+// outputs.
+type loader struct {
+	*source
+	replica  *replog.Replica
+	out      *emitter
+	rooms    *residents
+	memory   *admission
+	watchdog *watchdog
+	arrivals chan arrival
+
+	round    context.Context // of the jobs whose results count
+	endRound context.CancelFunc
+}
+
+// arrival is a result that a room has been waiting for.
+type arrival struct {
+	room  string
+	round context.Context
+	// If worked is set, the work on the room is done. If item is set, the result is the item's text
+	// or an error. Otherwise it is the room loaded from its checkpoint, or an error.
+	worked    bool
+	replica   *replog.RoomReplica
+	item      *replog.Item
+	text      []byte
+	memory    *reservation // reserved for text or replica
+	err       error
+	forgotten bool // Redis has lost writes to the partition, perhaps to this room
+}
+
+// maxWaiting is how many bytes may be queued for a partition's awaited rooms. Beyond that the whole
+// partition waits.
+const maxWaiting = 8 << 20
+
+func newLoader(s *source, f *replog.Replica, out *emitter, rooms *residents, memory *admission, w *watchdog) *loader {
+	l := &loader{source: s, replica: f, out: out, rooms: rooms, memory: memory, watchdog: w, arrivals: make(chan arrival)}
+	l.round, l.endRound = context.WithCancel(s.ctx)
+	return l
+}
+
+// restart makes the jobs in progress stale. The caller must bring their rooms again.
+func (l *loader) restart() {
+	l.endRound()
+	l.round, l.endRound = context.WithCancel(l.ctx)
+}
+
+func (l *loader) stale(a *arrival) bool { return a.round != l.round }
+
+// bring starts the jobs for newly awaited rooms.
+func (l *loader) bring(names []string) {
+	for _, name := range names {
+		if l.replica.Rooms[name] != nil {
+			l.proceed(name, nil)
+		} else {
+			l.get(arrival{room: name, memory: l.memory.admitted[name]}, l.loadRoom)
+		}
+	}
+}
+
+// fetch loads rooms that no item is waiting for.
+func (l *loader) fetch(names []string) { l.bring(l.replica.Fetch(names)) }
+
+// fetchAdmitted loads the admitted rooms. It does not wait for the joins, which may never come.
+func (l *loader) fetchAdmitted() {
+	if admitted := l.memory.admitted; len(admitted) > 0 {
+		l.fetch(slices.Collect(maps.Keys(admitted)))
+		clear(admitted)
+	}
+}
+
+// loadRoom is the job for a room that is not in memory. One without a checkpoint starts empty.
+func (l *loader) loadRoom(a *arrival) {
+	afford := func(stored int) (err error) {
+		if a.memory == nil {
+			a.memory, err = l.memory.affordLoad(a.round, a.room, stored)
+		}
+		return err
+	}
+	failed := func() { // other loads can use the memory until Redis is back
+		a.memory.free()
+		a.memory = nil
+	}
+	var c *replog.RoomCheckpoint
+	if c, a.err = l.load(a.room, afford, failed); a.err == nil {
+		a.replica = l.replica.NewRoom(a.room, c)
+	}
+}
+
+// get runs a read off the partition's goroutine. The result is valid only if Redis has lost no
+// writes, so get checks that after the read.
+func (l *loader) get(a arrival, do func(*arrival)) {
+	a.round = l.round
+	l.tasks.Go(func() {
+		do(&a)
+		a.forgotten = l.forgotten()
+		l.bringIn(a)
+	})
+}
+
+// bringIn passes an arrival to the partition's goroutine.
+func (l *loader) bringIn(a arrival) {
+	select {
+	case l.arrivals <- a:
+	case <-l.ctx.Done():
+		a.memory.free()
+	}
+}
+
+// work runs w once the node has CPU for it.
+func (l *loader) work(room string, w *replog.Work, memory *reservation) {
+	memory.keep()
+	a := arrival{room: room, worked: true, round: l.round}
+	l.tasks.Go(func() {
+		job := flow.Work(room, flow.LongWork) // even a short text can take long
+		if l.env.CPU.Acquire(l.ctx, job) != nil {
+			memory.free()
+			return
+		}
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			w.Do()
+		}()
+		ended := l.watchdog.supervise(done, func() (*replog.Trying, int64) { return w.Trying(), 0 })
+		l.env.CPU.Release(job)
+		memory.free()
+		if ended {
+			l.bringIn(a)
+		}
+	})
+}
+
+// proceed resumes a room that is in memory. It takes over the memory of a text that was just
+// fetched, if any, and frees it once the text is applied.
+func (l *loader) proceed(name string, memory *reservation) {
+	outputs, need := l.replica.Proceed(name)
+	l.rooms.noteChange(name)
+	l.out.Add(outputs)
+	switch {
+	case need == nil:
+	case need.Work != nil:
+		l.work(name, need.Work, memory)
+		return
+	default:
+		l.get(arrival{room: name, item: need.Fetch}, func(a *arrival) {
+			if a.memory, a.err = l.memory.affordText(need.Fetch); a.err == nil {
+				a.text, a.err = l.Text(need.Edge, need.Fetch)
+			}
+		})
+	}
+	memory.free()
+}
+
+// install gives a room its result and lets it proceed. It may take over the arrival's memory.
+func (l *loader) install(a *arrival) {
+	l.rooms.use(a.room, time.Now())
+	switch {
+	case a.worked:
+		l.out.Add(l.replica.Worked(a.room))
+		l.memory.weigh()
+		l.out.diffs.dropAbandoned() // before more work takes the room away again
+		l.memory.closeVictims()     // likewise
+		l.proceed(a.room, nil)
+	case a.item != nil:
+		a.item.Text, a.item.Lost = a.text, a.err != nil
+		l.proceed(a.room, a.memory)
+		a.memory = nil
+	default:
+		l.out.Add(l.replica.Arrived(a.room, a.replica, a.err))
+		if a.memory != nil {
+			l.memory.weigh() // its actual size replaces the reservation
+		}
+		if a.err == nil {
+			l.proceed(a.room, nil)
+		}
+	}
+}

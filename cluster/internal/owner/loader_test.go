@@ -1,0 +1,44 @@
+package owner
+
+import (
+	"cmp"
+	"io"
+	"testing"
+
+	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/room/budget"
+)
+
+func testLoader(x *tenure) *loader {
+	s := &source{tenure: x, log: newLogState(x, replog.ID{}, format.Newest)}
+	f := replog.NewReplica(replog.PartitionCheckpoint{}, s, replog.ReplicaConfig{})
+	a := testAdmission(x, f)
+	return newLoader(s, f, newEmitter(x, f, newReporter(x, replog.ID{}), replog.ID{}, nil), a.rooms, a, &watchdog{tenure: x})
+}
+
+func TestItemsWaitForTheirRoom(t *testing.T) {
+	x, _ := owning(t)
+	x.config.Store = fakeStore{load: func(func(int) error) error { return nil }}
+	l := testLoader(x)
+	await(l.replica, join("r"))
+	l.bring([]string{"r"})
+	a := <-l.arrivals
+	if l.stale(&a) || a.forgotten || a.err != nil || l.replica.Rooms["r"] != nil {
+		t.Fatalf("before it is installed: %+v", a)
+	}
+	if l.install(&a); len(l.replica.Awaited) > 0 || len(l.replica.Rooms["r"].EdgeOf) != 1 || len(l.out.Take()) != 1 {
+		t.Error("the join was not applied and answered")
+	}
+}
+
+func TestFailingLoadHoldsNoMemory(t *testing.T) {
+	l := testLoader(offlineTenure(t))
+	l.config.Budget = budget.New(1 << 40)
+	l.config.Store = fakeStore{load: func(afford func(int) error) error { return cmp.Or(afford(2<<20), io.EOF) }}
+	l.fetch([]string{"r"})
+	clustertest.Eventually(t, "the memory to be free between attempts", func() bool {
+		return l.calls.Load() > 1 && l.memory.loads.reserved.Load() == 0
+	})
+}

@@ -1,0 +1,129 @@
+package owner
+
+import (
+	"cmp"
+	"maps"
+	"sync/atomic"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/replog"
+)
+
+// residents tracks a partition's rooms in memory: when each was last used, and the oldest change that
+// is not saved. It is the only part that evicts them.
+type residents struct {
+	*tenure
+	replica *replog.Replica
+	lastUse map[string]time.Time
+	oldest  atomic.Uint64 // in log milliseconds; 0: none. Any goroutine may read it.
+}
+
+func newResidents(t *tenure, f *replog.Replica) *residents {
+	return &residents{tenure: t, replica: f, lastUse: map[string]time.Time{}}
+}
+
+func (r *residents) use(name string, now time.Time) { r.lastUse[name] = now }
+
+// idle reports whether a room could be evicted once it is saved.
+func (r *residents) idle(name string) bool { return r.idleAt(name, time.Now()) }
+
+// idleAt reports whether a room was already idle at the given time.
+func (r *residents) idleAt(name string, at time.Time) bool {
+	timeout := r.config.RoomIdleTimeout
+	if r.config.Budget.Excess() > 0 {
+		timeout = 0
+	}
+	return len(r.replica.Rooms[name].EdgeOf) == 0 && at.Sub(r.lastUse[name]) > max(timeout, redisx.LastingAfter)
+}
+
+// evict unloads idle rooms that have no sessions and no unsaved changes. Time counts only up to the
+// last successful check: a Redis that is down may come back without its last writes.
+func (r *residents) evict() {
+	verified := *r.verified.Load()
+	for name := range r.replica.Rooms {
+		if r.idleAt(name, verified) {
+			r.replica.Evict(name)
+		}
+	}
+	maps.DeleteFunc(r.lastUse, func(name string, _ time.Time) bool { return r.replica.Rooms[name] == nil })
+	r.config.Counts.Rooms.Set(r.number, len(r.replica.Rooms))
+}
+
+// usedJustNow returns the rooms with changes that Redis could still lose. If their entries have
+// been trimmed, the next owner would otherwise not load them, and could not restore them.
+func (r *residents) usedJustNow() (names []byte) {
+	for name, at := range r.lastUse {
+		if time.Since(at) < redisx.LastingAfter && len(names) < maxJustUsed {
+			names = replog.AppendText(names, name)
+		}
+	}
+	return names
+}
+
+// maxJustUsed is the approximate limit on the room names in a release, in bytes.
+const maxJustUsed = 64 << 10
+
+// noteChange updates oldest after a room may have changed.
+func (r *residents) noteChange(name string) {
+	if x, oldest := r.replica.Rooms[name], r.oldest.Load(); x != nil && earlier(oldest, x.Oldest) != oldest {
+		r.oldest.Store(x.Oldest)
+	}
+}
+
+// noteOldest recomputes oldest from all rooms.
+func (r *residents) noteOldest() {
+	oldest := uint64(0)
+	for _, x := range r.replica.Rooms {
+		oldest = earlier(oldest, x.Oldest)
+	}
+	r.oldest.Store(oldest)
+}
+
+// earlier returns the earlier of two times, where 0 is none.
+func earlier(a, b uint64) uint64 { return cmp.Or(min(a, b), a, b) }
+
+// Oldest returns the time of the oldest change to this node's rooms that is not in a checkpoint, in
+// log milliseconds, or 0 if there is none.
+func (o *Ownership) Oldest() (oldest uint64) {
+	for _, p := range o.list() {
+		oldest = earlier(oldest, p.rooms.oldest.Load())
+	}
+	return oldest
+}
+
+// expeller removes the sessions of dead nodes from a partition's rooms. It does so through the log.
+type expeller struct {
+	*tenure
+	replica  *replog.Replica
+	expelled map[string]time.Time // when each dead edge was expelled
+}
+
+// meet starts watching an edge before its first entry is applied. expel renews the watch.
+func (x *expeller) meet(edge string) {
+	if _, known := x.replica.Edges[edge]; !known {
+		x.env.Lease.Others.Watch(edge)
+	}
+}
+
+func (x *expeller) expel() {
+	for edge, mark := range x.replica.Edges {
+		if mark.Gone != 0 || edge == x.env.ID {
+			continue
+		}
+		x.env.Lease.Others.Watch(edge)
+		if !x.env.Lease.Others.Tombstoned(edge) {
+			continue
+		}
+		const again = 10 * time.Second // the item may have been lost
+		if since, notified := x.expelled[edge]; notified && time.Since(since) < again {
+			continue
+		}
+		x.expelled[edge] = time.Now()
+		x.config.Edge.Send(x.number, replog.Item{Kind: replog.ItemEdgeGone, Session: edge})
+	}
+	maps.DeleteFunc(x.expelled, func(edge string, _ time.Time) bool {
+		mark, known := x.replica.Edges[edge]
+		return !known || mark.Gone != 0
+	})
+}

@@ -1,0 +1,241 @@
+package owner
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/checkpoint"
+	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
+)
+
+// saver checkpoints a partition's rooms and trims its log, one save at a time and off the partition's
+// goroutine. The order is fixed: outputs, then checkpoints, then the trim, which happens only if every
+// changed room was stored. The result comes back through done, and must be passed to finish.
+type saver struct {
+	*tenure
+	replica *replog.Replica
+	log     *logState
+	rooms   *residents
+	slots   *flow.Semaphore // shared by the node's savers
+	barrier func() barrier
+	pressed func() bool // a load is waiting for memory that a save would free
+
+	schedule replog.SaveSchedule
+	look     *time.Timer // the next check whether a save is due
+	done     chan saved  // nil if no save is in progress
+	// rewriting is set while data in a later format version than the current one is being rewritten.
+	rewriting bool
+}
+
+// saved is the result of saving a partition.
+type saved struct {
+	*replog.Saving
+	stored  map[string]any // storage state for the next save, by saved room
+	trimmed bool
+	failed  bool // for a reason other than losing ownership
+	version int  // format version in which the log's base was written
+}
+
+// savesAtOnce is how many rooms of a node are saved at the same time.
+const savesAtOnce = 8
+
+func newSaver(t *tenure, f *replog.Replica, log *logState, rooms *residents, slots *flow.Semaphore, b func() barrier, pressed func() bool) *saver {
+	s := &saver{tenure: t, replica: f, log: log, rooms: rooms, slots: slots, barrier: b, pressed: pressed}
+	s.schedule = replog.SaveSchedule{Interval: t.config.SaveInterval, Unsaved: unsaved, Idle: rooms.idle}
+	s.look = time.NewTimer(s.untilLook())
+	return s
+}
+
+// unsaved estimates the bytes in a room's changed pages. It stops counting above enough.
+func unsaved(r *replog.RoomReplica, enough int) int {
+	last, _ := r.Stored.(*checkpoint.Stored)
+	return last.Unsaved(r.State.Document(), enough)
+}
+
+// untilLook returns the delay until the next check. Partitions are staggered in groups.
+func (s *saver) untilLook() time.Duration {
+	const groups = 8
+	every := s.config.SaveInterval
+	return flow.Next(every, time.Duration(s.number%groups)*every/groups)
+}
+
+func (s *saver) busy() bool { return s.done != nil }
+
+// start starts to save the changed rooms, if that is due or atOnce is set. Otherwise it saves only
+// idle rooms. It reports whether it started a save.
+func (s *saver) start(atOnce bool) bool {
+	restore := s.replica.Restoring()
+	changed, due := s.schedule.Plan(s.replica, replog.SaveRequest{
+		Log: &s.log.Backlog, AtOnce: atOnce, Blocked: s.busy() || s.phase() == stopped && !restore,
+		Rewrite: s.rewriting || s.pressed(), // the waiting load holds the base back
+	}, time.Now())
+	if !due {
+		return false
+	}
+	if restore || s.redisFull() { // cheapest first, which frees space for the others
+		costs := map[string]int{}
+		for _, name := range changed {
+			costs[name] = s.schedule.Cost(s.replica.Rooms[name], math.MaxInt)
+		}
+		slices.SortFunc(changed, func(a, b string) int { return cmp.Compare(costs[a], costs[b]) })
+	}
+	x := saved{Saving: s.replica.Save(changed), stored: map[string]any{}}
+	sent, trim, done := s.barrier(), s.log.trimmer(x.Saving, restore), make(chan saved, 1)
+	s.done = done
+	s.tasks.Go(func() {
+		x.failed = sent(s.ctx) != nil || !s.store(&x, changed, trim)
+		done <- x
+	})
+	return true
+}
+
+// store writes the checkpoints in the given order and, if they cover all changed rooms, trims the
+// log. It reports whether it succeeded.
+func (s *saver) store(x *saved, order []string, trim func(version int) error) bool {
+	for _, name := range order {
+		if !s.storeRoom(x, name) {
+			return false
+		}
+	}
+	if !x.MayTrim(len(x.stored)) {
+		return true
+	}
+	x.version = s.config.Written()
+	err := trim(x.version)
+	if !answered(err) && s.ctx.Err() == nil {
+		s.env.Trouble.Note("a log cannot be trimmed", err)
+	}
+	x.trimmed = err == nil
+	return x.trimmed
+}
+
+func (s *saver) storeRoom(x *saved, name string) bool {
+	if s.slots.Acquire(s.ctx) != nil {
+		return false
+	}
+	defer s.slots.Release()
+	began := time.Now()
+	c := x.Rooms[name]
+	last, _ := c.Stored.(*checkpoint.Stored)
+	turn := func() func() { // with large messages, so that appends never queue behind much
+		if done, ok := s.env.Headroom.Of(s.ctx, s.number).Putting.Take(s.ctx, began, schema.LargeParts(c.Snapshot.Size())); ok {
+			return done
+		}
+		return func() {} // the write fails too
+	}
+	stored, err := s.config.Store.Save(s.ctx, s.fenceOf(), name, &checkpoint.Checkpoint{
+		Applied: c.Applied.String(), Snapshot: c.Snapshot, Sessions: c.Sessions, EdgeOf: c.EdgeOf,
+		Sent: c.Sent.Encode(), Format: s.config.Written(), Turn: turn,
+	}, last)
+	switch {
+	case err == nil:
+		nodeenv.Observe(s.config.Counts.Saving, time.Since(began))
+		s.config.Counts.Saves.Add(1)
+		s.config.Counts.SaveTime.Add(int64(time.Since(began)))
+		s.config.Journal.Saved(name, time.Since(began), nil)
+		x.stored[name] = stored
+		return true
+	case checkpoint.IsFenced(err):
+		if s.phase() != releasing {
+			s.config.Counts.StaleSaves.Add(1)
+		}
+		s.fence()
+	case checkpoint.IsForgotten(err):
+		s.refused(err)
+	case s.ctx.Err() == nil:
+		s.config.Counts.SaveFailures.Add(1)
+		s.config.Journal.Saved(name, time.Since(began), err)
+		s.env.Log.Warn("a room cannot be saved; its changes are in the log, and the save will be retried", "room", name, "error", err)
+	}
+	return false
+}
+
+// finish records the result of a save.
+func (s *saver) finish(x saved) {
+	s.done = nil
+	if x.failed {
+		s.look.Reset(s.schedule.Failed(time.Now()))
+	} else {
+		s.schedule.Succeeded(x.trimmed)
+	}
+	for name, stored := range x.stored {
+		s.replica.Stored(x.Saving, name, stored)
+		if s.replica.Restoring() {
+			s.rooms.use(name, time.Now()) // Redis may lose this save too, and has no log entries to make up for it
+		}
+	}
+	s.rooms.noteOldest()
+	if s.rewriting && !x.failed {
+		s.wake() // for the next rooms
+	}
+	if !x.trimmed {
+		return
+	}
+	s.log.trimmed(x.Base.Position, x.version)
+	if s.replica.Trimmed(x.Saving) && s.log.last == "" {
+		s.chain.Read(x.Base.Position.String())
+	}
+}
+
+// await finishes the save in progress, if there is one.
+func (s *saver) await() {
+	if s.busy() {
+		s.finish(<-s.done)
+	}
+}
+
+// arrived resumes a restore or a rewrite that may have been waiting for a room.
+func (s *saver) arrived() {
+	if s.replica.Restoring() {
+		s.start(true)
+	}
+	if s.rewriting && len(s.replica.Awaited) == 0 {
+		s.wake()
+	}
+}
+
+// pursueTrim starts a postponed save if it can, and reports whether the partition must take no
+// entries for now; see [replog.SaveSchedule.Pursue].
+func (s *saver) pursueTrim() (pause bool) {
+	save, pause := s.schedule.Pursue(s.replica, s.busy(), time.Now())
+	if save {
+		s.start(true)
+	}
+	return pause
+}
+
+// rewriteAtOnce is how many rooms a partition rewrites at a time.
+const rewriteAtOnce = 16
+
+// rewrite converts, a few rooms at a time, any of the partition's data that is in a later version
+// than the nodes now write. A node that cannot read the later version can then join, which allows a
+// downgrade. fetch loads the rooms that are not in memory.
+func (s *saver) rewrite(fetch func(rooms []string)) {
+	written := s.config.Written()
+	s.rewriting = false
+	if written == format.Newest || s.phase() == stopped || s.replica.Restoring() {
+		return
+	}
+	s.rewriting = int(s.log.latest.Load()) > written || s.log.baseVersion > written
+	for version := written + 1; version <= format.Newest; version++ {
+		names, err := s.env.Control.SRandMemberN(s.ctx, s.env.Keys.Version(s.number, version), rewriteAtOnce).Result()
+		if err != nil {
+			s.env.Trouble.Note("cannot list the rooms to rewrite", err)
+			return
+		}
+		for _, name := range names {
+			s.rewriting = true
+			s.replica.Outdate(name)
+		}
+		fetch(names)
+	}
+	if s.rewriting {
+		s.start(true)
+	}
+}

@@ -1,0 +1,148 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster/internal/checkpoint"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
+	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/room/journal"
+)
+
+// phase is what a partition is doing. It only moves down this list, except that a failed release
+// returns to the phase before it.
+type phase int32
+
+const (
+	catchingUp phase = iota // receiving what the previous owner has sent to this node
+	replaying               // applying the log as of the claim
+	serving                 // applying entries as they come
+	stopped                 // it has data that this node cannot read; see stoppage
+	releasing               // giving it to another node, so refused writes are expected
+)
+
+// tenure is this node's hold on a partition in one epoch, and is shared by the partition's parts. It
+// knows none of them. Their writes pass its fence, and their tasks end with its context. Any
+// goroutine may use it.
+type tenure struct {
+	env      *nodeenv.Env
+	config   *Config
+	verifier *verifier
+	number   int
+	epoch    uint64
+	ctx      context.Context
+	cancel   context.CancelFunc
+	tasks    sync.WaitGroup
+	woken    chan struct{} // something needs checking
+	doubted  chan struct{} // Redis may have lost writes
+
+	chain    checkpoint.Chain
+	current  atomic.Int32              // the phase; only the partition's goroutine changes it
+	fenced   atomic.Bool               // another node owns it; send nothing more
+	calls    atomic.Int64              // attempts made by retry
+	verified atomic.Pointer[time.Time] // when Redis last had all that the owner wrote and read
+}
+
+func newTenure(env *nodeenv.Env, c *Config, v *verifier, number int, epoch uint64) *tenure {
+	t := &tenure{env: env, config: c, verifier: v, number: number, epoch: epoch, woken: make(chan struct{}, 1), doubted: make(chan struct{}, 1)}
+	t.ctx, t.cancel = context.WithCancel(env.Ctx)
+	t.verified.Store(new(time.Now()))
+	return t
+}
+
+func (t *tenure) phase() phase     { return phase(t.current.Load()) }
+func (t *tenure) enter(next phase) { t.current.Store(int32(next)) }
+func (t *tenure) wake()            { flow.Wake(t.woken) }
+
+// Place and IsFenced implement [delivery.Owner].
+func (t *tenure) Place() (partition int, epoch uint64) { return t.number, t.epoch }
+func (t *tenure) IsFenced() bool                       { return t.fenced.Load() }
+
+// note records a change of ownership in the journal.
+func (t *tenure) note(cause string, took time.Duration) {
+	t.config.Journal.Note(journal.Entry{Kind: journal.Ownership, Cause: cause, Partitions: []int{t.number}, Seconds: took.Seconds()})
+}
+
+// fence ends the partition without further output, because another node owns it.
+func (t *tenure) fence() {
+	if !t.fenced.Swap(true) && t.phase() != releasing {
+		t.config.Counts.Fenced.Add(1)
+		t.note("lost", 0)
+		t.env.Log.Info("another node has taken over a partition", "partition", t.number, "epoch", t.epoch)
+	}
+	t.cancel()
+}
+
+// redisFull reports whether the partition's Redis is full and needs the log's space back.
+func (t *tenure) redisFull() bool { return t.env.Headroom.Of(t.ctx, t.number).Full() }
+
+// fenceOf returns the identity and chain under which the owner writes.
+func (t *tenure) fenceOf() checkpoint.Fence {
+	return checkpoint.Fence{Partition: t.number, Epoch: t.epoch, Owner: t.env.ID, Chain: &t.chain}
+}
+
+// fencedRun runs a fenced script. If it is refused, the partition ends or checks what Redis has
+// lost.
+func (t *tenure) fencedRun(ctx context.Context, script *redis.Script, keys []string, args ...any) error {
+	err := t.fenceOf().Run(ctx, t.env.Emitting, t.env.Keys.Prefix, script, keys, args...).Err()
+	t.refused(err)
+	return err
+}
+
+// refused reacts to a write that the fence rejected.
+func (t *tenure) refused(err error) {
+	switch {
+	case checkpoint.IsFenced(err):
+		t.fence()
+	case checkpoint.IsForgotten(err):
+		flow.Wake(t.doubted)
+	}
+}
+
+// errUnreadable means that Redis has answered with data that is damaged or missing.
+var errUnreadable = errors.New("unreadable checkpoint")
+
+// retry calls do until Redis answers or the partition ends.
+func (t *tenure) retry(what string, do func(context.Context) error) error {
+	for {
+		t.calls.Add(1)
+		err := do(t.ctx)
+		if err == nil || errors.Is(err, errUnreadable) || errors.Is(err, errLoadCanceled) || t.ctx.Err() != nil {
+			return err
+		}
+		t.env.Trouble.Note(what, err)
+		if !flow.Sleep(t.ctx, flow.Retry, nil) {
+			return t.ctx.Err()
+		}
+	}
+}
+
+// forgotten reports whether Redis has lost anything that the owner wrote or read.
+func (t *tenure) forgotten() (is bool) {
+	_ = t.retry("cannot determine what Redis has lost", func(ctx context.Context) error {
+		err := t.verifier.look(ctx, []*tenure{t})[0]
+		is = checkpoint.IsForgotten(err)
+		if answered(err) {
+			return nil
+		}
+		return err
+	})
+	return is
+}
+
+// recordFailure stores a field of [replog.Failures] for the next owner; 0 removes it.
+func (t *tenure) recordFailure(field string, value any) {
+	_ = t.retry("cannot record that a message failed", func(ctx context.Context) error {
+		if err := t.fencedRun(ctx, schema.BrokeScript, nil, field, value); !answered(err) {
+			return err
+		}
+		return nil
+	})
+}

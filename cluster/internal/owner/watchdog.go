@@ -1,0 +1,67 @@
+package owner
+
+import (
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
+)
+
+// watchdog handles log items that do worse than make the engine panic. One can kill the process, and
+// then the next owner's, or hang the goroutine that applies it. Both count as failed tries; see
+// replog/broken.go.
+type watchdog struct {
+	*tenure
+	abandon  func()    // takes a stuck partition out of service; called from any goroutine
+	deaths   int       // of the owners before this one; 0 once this one has survived the log
+	replayed replog.ID // the last entry in the log at the claim
+}
+
+// survived resets the death count once the owner has applied everything that was in the log at the
+// claim.
+func (w *watchdog) survived(f *replog.Replica) {
+	if w.deaths == 0 || w.phase() == stopped || w.replayed.After(f.Settled().Position) {
+		return
+	}
+	w.deaths = 0
+	f.Survived()
+	w.tasks.Go(func() { w.recordFailure("deaths", 0) })
+}
+
+// supervise waits for a goroutine that applies items to end. It returns false if the goroutine
+// spends too long on one item. A goroutine cannot be killed, so it is abandoned with its replica
+// and the partition is claimed again. trying returns the current item and the number of Redis calls
+// so far. Any goroutine may call supervise.
+func (w *watchdog) supervise(ended <-chan struct{}, trying func() (*replog.Trying, int64)) bool {
+	look := time.NewTimer(flow.Next(time.Second, 0))
+	defer look.Stop()
+	var last *replog.Trying
+	var reads int64
+	for looks := 0; ; { // count ticks, not time: a long process pause is only one tick
+		select {
+		case <-ended:
+			return true
+		case <-look.C:
+			look.Reset(flow.Next(time.Second, 0))
+		}
+		now, n := trying()
+		if now == nil || now != last || n != reads { // waiting for Redis does not count
+			last, reads, looks = now, n, 0
+			continue
+		}
+		if looks++; looks >= w.config.Endless {
+			w.leaveAlone(now)
+			return false
+		}
+	}
+}
+
+// leaveAlone abandons a partition whose goroutine is stuck on an item.
+func (w *watchdog) leaveAlone(x *replog.Trying) {
+	w.config.Counts.Endless.Add(1)
+	w.env.Log.Error("a message is keeping a CPU busy indefinitely; its partition continues without it, but this node should be restarted",
+		"room", x.Room, "session", x.Session, "failures", x.Tries+1)
+	w.recordFailure(x.At.String(), x.Tries+1)
+	w.cancel()
+	w.abandon()
+}

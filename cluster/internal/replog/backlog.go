@@ -1,0 +1,88 @@
+package replog
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/format"
+)
+
+// Backlog is the part of a log that an owner has applied and not yet trimmed.
+type Backlog struct {
+	begins  ID // the last entry that was trimmed
+	entries []entrySize
+	bytes   int       // including large messages
+	since   time.Time // approximate time of the first entry
+	until   time.Time // approximate time of the last entry
+	limit   int
+}
+
+type entrySize struct {
+	id          ID
+	size, large int // bytes in the log, and beside it
+	version     int
+}
+
+// NewBacklog returns the backlog of a log that is trimmed up to begins, and that refuses appends
+// once it has limit bytes.
+func NewBacklog(begins ID, limit int) Backlog { return Backlog{begins: begins, limit: limit} }
+
+// Add appends an entry, whose content is batch.
+func (b *Backlog) Add(e *Entry, batch *Batch, now time.Time) {
+	if b.until = now; len(b.entries) == 0 {
+		b.since = now
+	}
+	x := entrySize{id: e.ID, size: len(e.Data), version: int(e.Data[0])}
+	for i := range batch.Items {
+		x.large += batch.Items[i].Length
+	}
+	b.entries, b.bytes = append(b.entries, x), b.bytes+x.size+x.large
+}
+
+// Trim removes the entries up to a position.
+func (b *Backlog) Trim(upto ID, now time.Time) {
+	for len(b.entries) > 0 && !b.entries[0].id.After(upto) {
+		b.bytes -= b.entries[0].size + b.entries[0].large
+		b.entries = b.entries[1:]
+	}
+	b.entries = slices.Concat(b.entries) // frees the old array
+	b.begins, b.since = upto, now        // really slightly earlier
+}
+
+// Bytes returns the backlog's size, including large messages.
+func (b *Backlog) Bytes() int { return b.bytes }
+
+// Logged returns the bytes that the entries up to a position take in the log itself, which are
+// those that count towards its limit.
+func (b *Backlog) Logged(upto ID) (n int) {
+	for _, e := range b.entries {
+		if !e.id.After(upto) {
+			n += e.size
+		}
+	}
+	return n
+}
+
+// HalfFull reports whether the log has passed half of its limit.
+func (b *Backlog) HalfFull() bool { return b.Logged(ID{MS: math.MaxUint64}) > b.limit/2 }
+
+// Version returns the highest format version among the entries.
+func (b *Backlog) Version() int {
+	version := format.Oldest
+	for _, e := range b.entries {
+		version = max(version, e.version)
+	}
+	return version
+}
+
+func (b *Backlog) budget(now time.Time) int { return saveBudget(b.bytes, now.Sub(b.since), b.limit) }
+
+// busy reports whether the log is short and still growing, so that a later save is worth more.
+func (b *Backlog) busy(now time.Time, interval time.Duration) bool {
+	return len(b.entries) >= busyEntries && b.bytes < busyLog && !b.mustTrim(now) &&
+		now.Sub(b.until) < interval/4 && now.Sub(b.since).Round(interval) < busyIntervals*interval
+}
+
+// mustTrim reports whether the log is so long or old that it is trimmed regardless of cost.
+func (b *Backlog) mustTrim(now time.Time) bool { return b.bytes > 0 && b.budget(now) == math.MaxInt }
