@@ -68,7 +68,7 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 	i.Ctx, i.cancel = context.WithCancel(context.Background())
 	i.Trouble = redishealth.NewTrouble(i.Log)
 	i.CPU = flow.NewCPU(flow.HalfOfProcessors())
-	i.store = checkpoint.New(checkpoint.Config{Client: i.Storing, Prefix: c.Prefix, Escaped: c.escaped})
+	i.store = checkpoint.New(checkpoint.Config{Client: i.Storing, Prefix: c.Prefix, Escaped: c.escaped, CPU: i.CPU})
 	i.edge = newEdge(i)
 	i.outbox, i.inbox = newDelivery(i)
 	i.ownership = newOwnership(i)

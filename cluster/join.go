@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"regexp"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/journal"
 )
@@ -146,16 +146,14 @@ type waiting struct {
 	reportedAt time.Time
 }
 
-const (
-	firstWait   = 100 * time.Millisecond
-	longestWait = 2 * time.Second
-	reportAgain = 10 * time.Second // before the same message is logged again
-)
+const reportAgain = 10 * time.Second // before the same message is logged again
 
 // until calls attempt until it succeeds, fails for good, or the context ends.
 func (w *waiting) until(ctx context.Context, attempt func() error) error {
 	w.last = nil
-	for wait := firstWait; ; wait = min(2*wait, longestWait) {
+	// The jitter spreads out nodes that started together.
+	wait := flow.Backoff{First: 100 * time.Millisecond, Longest: 2 * time.Second, Early: 0.5, Late: 0.5}
+	for {
 		err := attempt()
 		if err == nil || errors.Is(err, ErrUnfit) || errors.As(err, new(*hereError)) {
 			return err
@@ -165,10 +163,7 @@ func (w *waiting) until(ctx context.Context, attempt func() error) error {
 		}
 		if ctx.Err() == nil { // otherwise err may just be the context's error
 			w.report(err)
-			select {
-			case <-ctx.Done():
-			case <-time.After(wait/2 + rand.N(wait)): // jitter spreads out nodes that started together
-			}
+			wait.Wait(ctx)
 		}
 		if ctx.Err() != nil {
 			return &waitError{w.last, ctx.Err(), context.Cause(ctx)}

@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
@@ -67,7 +68,8 @@ func (n *Node) live() {
 		n.config.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "rejoined", Subject: i.ID})
 		i.abandon()
 		var said time.Time
-		for wait := 50 * time.Millisecond; ; wait = min(2*wait, 2*time.Second) {
+		wait := flow.Backoff{First: 50 * time.Millisecond, Longest: 2 * time.Second}
+		for {
 			again, err := begin(n.ctx, &n.config, n.clients, &n.stats, n.requested(), nil)
 			if err == nil {
 				n.life.Store(again)
@@ -77,10 +79,8 @@ func (n *Node) live() {
 				said = time.Now()
 				n.config.Logger.Error("the node cannot rejoin the cluster; retrying", "error", err)
 			}
-			select {
-			case <-n.ctx.Done():
+			if !wait.Wait(n.ctx) {
 				return
-			case <-time.After(wait):
 			}
 		}
 	}

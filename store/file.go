@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/room"
 )
@@ -86,7 +87,7 @@ type File struct {
 
 	notes []string // see Notes
 
-	turns   turns
+	writes  *flow.Limit    // one at a time for each room, in order
 	running sync.WaitGroup // loads, saves and lists
 	rooms   roomList
 	beside  memos
@@ -129,6 +130,7 @@ func NewFile(dir string) (*File, error) {
 }
 
 func (f *File) open() (err error) {
+	f.writes = &flow.Limit{Admit: func(r flow.Running) bool { return r.OfKey == 0 }}
 	if err := makeFolder(f.dir); err != nil {
 		return fmt.Errorf("the data folder %q cannot be created: %w", f.dir, err)
 	}
@@ -295,10 +297,10 @@ func (f *File) Save(ctx context.Context, id string, s *room.Snapshot) (err error
 	defer f.running.Done()
 	defer func() { f.noteSaved(id, err) }() // before Close goes on
 	path := f.path(id)
-	if err := f.turns.take(ctx, id); err != nil {
+	if err := f.writes.Acquire(ctx, flow.Job{Key: id}); err != nil {
 		return fmt.Errorf("%s is not saved: %w", path, err)
 	}
-	defer f.turns.pass(id)
+	defer f.writes.Release(flow.Job{Key: id})
 	if err := f.checkFolder(); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -55,10 +56,10 @@ func (f *File) resume(ctx context.Context, id string, s *room.Snapshot, text []b
 	if s = s.Forget(clock); !ahead && !lacksName(id, text) {
 		return s
 	}
-	if f.turns.take(ctx, id) != nil {
+	if f.writes.Acquire(ctx, flow.Job{Key: id}) != nil {
 		return s
 	}
-	defer f.turns.pass(id)
+	defer f.writes.Release(flow.Job{Key: id})
 	if f.lastWritten(id) == last && f.write(ctx, id, s) == nil {
 		_ = f.syncFolder()
 	}

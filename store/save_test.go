@@ -280,8 +280,8 @@ func TestSavesOfARoomAreInOrder(t *testing.T) {
 				t.Errorf("save %d: %v", i, err)
 			}
 		}
-		if len(f.turns.waiting) != 0 {
-			t.Errorf("wait queues are left: %v", f.turns.waiting)
+		if running, waiting := f.writes.Jobs(); running != 0 || waiting != 0 {
+			t.Errorf("%d saves still run and %d wait", running, waiting)
 		}
 		if err := f.Close(); err != nil {
 			t.Error(err)
@@ -348,30 +348,4 @@ func TestCloseWaitsForSaves(t *testing.T) {
 		all.Wait()
 		wantListing(t, f.dir, map[string]string{"room.json": text(1)})
 	})
-}
-
-// TestTurnsRace cancels contexts just as their turn comes.
-func TestTurnsRace(t *testing.T) {
-	var line turns
-	holders := 0 // guarded by the turn
-	var all sync.WaitGroup
-	for range 200 {
-		ctx, cancel := context.WithCancel(t.Context())
-		all.Go(func() {
-			if err := line.take(ctx, "room"); err != nil {
-				return
-			}
-			holders++
-			if holders != 1 {
-				t.Errorf("%d callers hold the turn", holders)
-			}
-			holders--
-			line.pass("room")
-		})
-		all.Go(cancel)
-	}
-	all.Wait()
-	if len(line.waiting) != 0 {
-		t.Errorf("the turn was lost: %v", line.waiting)
-	}
 }

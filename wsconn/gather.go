@@ -2,13 +2,14 @@ package wsconn
 
 import (
 	"bytes"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // gatherer flushes sockets whose gathering time has elapsed. Deadlines are rounded up to slots of a
@@ -32,7 +33,8 @@ type gatherer struct {
 	ready *[]flush           // due, and waiting for a writer; nil if there are none
 	// spareWriters is how many more writers may start. Without a limit, writes would starve the
 	// readers on a saturated machine. A socket that has to wait gathers more per write, which is what
-	// lets the server catch up.
+	// lets the server catch up. This is not the host's [flow.CPU], because small edits must never
+	// wait behind heavy work: TestAttacks measures their latency, and `make bench` their throughput.
 	spareWriters int
 }
 
@@ -50,7 +52,7 @@ const slotsPerDelay = 4
 func newGatherer(s *Server, longest time.Duration) *gatherer {
 	return &gatherer{
 		server: s, longest: longest, slot: max(1, longest/slotsPerDelay), slots: map[int64]*[]flush{},
-		spareWriters: max(1, runtime.GOMAXPROCS(0)/2),
+		spareWriters: flow.HalfOfProcessors(),
 	}
 }
 

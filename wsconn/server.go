@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
@@ -128,7 +128,7 @@ type Server struct {
 	config      Config
 	metrics     *metrics
 	gatherer    *gatherer
-	largeWrites chan struct{} // a semaphore; see writeInTurn
+	largeWrites *flow.Semaphore // see writeInTurn
 	entrance    *entrance
 	refused     refusalNotices
 	arrivals    *rate.Limiter // nil: no limit
@@ -188,7 +188,7 @@ func NewServer(c Config) (*Server, error) {
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.gatherer = newGatherer(s, s.config.GatherDelay)
-	s.largeWrites = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
+	s.largeWrites = flow.NewSemaphore(flow.HalfOfProcessors())
 	s.pinger.Go(s.ping)
 	return s, nil
 }

@@ -1,6 +1,7 @@
 package wsconn
 
 import (
+	"context"
 	"sync"
 )
 
@@ -234,13 +235,14 @@ func (c *conn) writeAll(data []byte) error {
 }
 
 // writeInTurn writes what the kernel accepts at once, and returns how much that was. Sockets with
-// large frames take turns, on half of the processors. If they occupied all of them, Go would poll
-// the network only every 10 ms, and an edit would wait that long at every hop. A turn never blocks,
-// so a slow peer delays no one.
+// large frames take turns, on half of the processors, or edits would queue behind them: `make chaos`
+// measures that while ten clients join a large room. A turn never blocks, so a slow peer delays no
+// one. The turns are not the host's [flow.CPU], where each of a frame's many pieces would wait for a
+// far longer job.
 func (c *conn) writeInTurn(piece []byte) int {
-	c.server.largeWrites <- struct{}{}
+	_ = c.server.largeWrites.Acquire(context.Background()) // cannot fail
 	n := c.net.WriteNow(piece)
-	<-c.server.largeWrites
+	c.server.largeWrites.Release()
 	if n > 0 {
 		c.wrote(n)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weftsync/weft/authz/internal/authz"
 	"github.com/weftsync/weft/authz/internal/call"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -68,7 +69,7 @@ type Authorizer struct {
 	client  *http.Client
 	timeout time.Duration
 	headers []string
-	turns   *turns
+	limit   *flow.Limit
 }
 
 // Validate returns a [room.ConfigError] if the configuration is invalid. It does not contact the
@@ -107,7 +108,7 @@ func New(cfg Config) (*Authorizer, error) {
 	if slots <= 0 {
 		slots = defaultWebhookInFlight
 	}
-	w.turns = newTurns(slots)
+	w.limit = newLimit(slots)
 	w.client = call.NewClient(cfg.Transport, slots)
 	for _, name := range cfg.ForwardHeaders {
 		w.headers = append(w.headers, http.CanonicalHeaderKey(strings.TrimSpace(name)))
@@ -149,10 +150,11 @@ func (w *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
-	if err := w.turns.take(ctx, info); err != nil {
+	job := jobOf(info)
+	if err := w.limit.Acquire(ctx, job); err != nil {
 		return room.Grant{}, fmt.Errorf("authz: webhook %s: too many calls in progress: %w", w.url.Place, err)
 	}
-	defer w.turns.pass(info)
+	defer w.limit.Release(job)
 	question, err := w.question(info).encode() // only now, since many calls may be queued
 	if err != nil {
 		return room.Grant{}, errors.New("authz: webhook request cannot be encoded")
@@ -246,10 +248,8 @@ func (w *Authorizer) post(ctx context.Context, question []byte) (status int, ans
 		if try == 2 || ctx.Err() != nil || !broken && status < 500 {
 			return status, answer, err
 		}
-		select {
-		case <-ctx.Done():
+		if !flow.Sleep(ctx, webhookRetryDelay, nil) {
 			return status, answer, err
-		case <-time.After(webhookRetryDelay):
 		}
 	}
 }

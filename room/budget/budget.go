@@ -17,10 +17,12 @@
 package budget
 
 import (
-	"slices"
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // What is the purpose for which memory is held.
@@ -117,9 +119,10 @@ func (b *Budget) Wanted(what What) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	wanted := p.over(0)
-	for _, w := range p.waiting {
-		if time.Since(w.since) >= Patience {
-			wanted = max(wanted, p.over(p.waiting[0].bytes))
+	var next *waiter
+	for w := range p.waiting.All() {
+		if next = cmp.Or(next, w); time.Since(w.since) >= Patience {
+			wanted = max(wanted, p.over(next.bytes))
 			break
 		}
 	}
@@ -135,9 +138,8 @@ type pool struct {
 
 	mu      sync.Mutex
 	used    int64
-	claims  []*Claim  // holding or waiting, oldest first; only if grows
-	waiting []*waiter // sorted by turn
-	turn    int64     // virtual time: bytes granted to a room that was always waiting
+	claims  []*Claim // holding or waiting, oldest first; only if grows
+	waiting flow.Queue[line, *waiter]
 	frames  map[*byte]*held
 }
 
@@ -145,26 +147,14 @@ type waiter struct {
 	claim   *Claim
 	bytes   int64
 	since   time.Time
-	turn    int64
 	granted chan struct{}
 }
 
-// enqueueLocked queues w fairly. Its turn is the point at which it would be fully served, after the
-// earlier waiters of its room, if all rooms got bytes at the same rate. A small request therefore
-// does not wait behind many large ones for another room, and no waiter starves.
-func (p *pool) enqueueLocked(w *waiter) {
-	w.turn = p.turn
-	for _, x := range p.waiting {
-		if x.claim.room == w.claim.room {
-			w.turn = max(w.turn, x.turn)
-		}
-	}
-	w.turn += w.bytes
-	i := len(p.waiting)
-	for i > 0 && p.waiting[i-1].turn > w.turn {
-		i--
-	}
-	p.waiting = slices.Insert(p.waiting, i, w)
+// line is where a request waits. Rooms get bytes at the same rate, so a small request does not wait
+// behind many large ones for another room. Nor is it held up by a large one for its own.
+type line struct {
+	room  string
+	small bool
 }
 
 // small returns the size up to which a request does not wait behind larger ones. Such requests may
@@ -190,17 +180,21 @@ func (p *pool) may(c *Claim, n int64, behind bool) bool {
 
 // letLocked grants the available memory to the waiters, in order.
 func (p *pool) letLocked() {
-	kept := p.waiting[:0]
-	for _, w := range p.waiting {
-		if !p.may(w.claim, w.bytes, len(kept) > 0) {
-			kept = append(kept, w)
-			continue
+	for {
+		behind := false
+		w, ok := p.waiting.Pop(func(w *waiter) bool {
+			may := p.may(w.claim, w.bytes, behind)
+			behind = true
+			return may
+		})
+		if !ok && p.grows { // the oldest claim may be anywhere in its line
+			w, ok = p.waiting.Remove(func(w *waiter) bool { return w.claim == p.claims[0] })
 		}
-		p.turn += w.bytes / int64(len(p.waiting))
+		if !ok {
+			return
+		}
 		p.used += w.bytes
 		w.claim.bytes += w.bytes
 		close(w.granted)
 	}
-	clear(p.waiting[len(kept):])
-	p.waiting = kept
 }

@@ -43,14 +43,14 @@ func (c *Claim) Grow(done <-chan struct{}, n int) bool {
 	if p.grows && c.bytes == 0 {
 		p.claims = append(p.claims, c)
 	}
-	if p.may(c, int64(n), len(p.waiting) > 0) {
+	if p.may(c, int64(n), p.waiting.Len() > 0) {
 		p.used += int64(n)
 		c.bytes += int64(n)
 		p.mu.Unlock()
 		return true
 	}
 	w := &waiter{claim: c, bytes: int64(n), since: time.Now(), granted: make(chan struct{})}
-	p.enqueueLocked(w)
+	p.waiting.Push(line{c.room, w.bytes <= p.small()}, n, w)
 	p.mu.Unlock()
 	select {
 	case <-w.granted:
@@ -59,9 +59,7 @@ func (c *Claim) Grow(done <-chan struct{}, n int) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if i := slices.Index(p.waiting, w); i >= 0 {
-		p.waiting = slices.Delete(p.waiting, i, i+1)
-	} else { // granted just as done was closed
+	if _, waited := p.waiting.Remove(func(x *waiter) bool { return x == w }); !waited { // granted just as done was closed
 		p.used -= w.bytes
 		c.bytes -= w.bytes
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -60,7 +61,7 @@ func (f *follower) Send(frame protocol.Frame) {
 		f.queue = append(f.queue, frame)
 		f.bytes += frame.Len()
 	}
-	f.notify()
+	flow.Wake(f.wake)
 }
 
 // Close marks the session as closed. Queued frames can still be read.
@@ -70,14 +71,7 @@ func (f *follower) Close(c protocol.Close) {
 	if f.closed == nil {
 		f.closed = &c
 	}
-	f.notify()
-}
-
-func (f *follower) notify() {
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
+	flow.Wake(f.wake)
 }
 
 // take returns the queued frames and, if no more will follow, the reason the session was closed.

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -330,7 +331,7 @@ func (q *File) writeLocked() {
 	if cap(q.unwritten) > 64<<10 {
 		q.unwritten = nil
 	}
-	wake(q.woken)
+	flow.Wake(q.woken)
 }
 
 // Empty reports whether all endpoints are done with the queue, apart from parked events.

@@ -11,6 +11,8 @@ import (
 	"os"
 	"slices"
 	"strconv"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Serve implements [Queue].
@@ -56,7 +58,7 @@ func (q *File) Off(context.Context) (map[string]string, error) { return q.ledger
 
 // Wake implements [Queue].
 func (q *File) Wake(context.Context) error {
-	wake(q.woken)
+	flow.Wake(q.woken)
 	return nil
 }
 

@@ -14,6 +14,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Config says how events are sent.
@@ -41,6 +43,8 @@ const (
 	// postsAtOnce limits how many events, from different rooms, are sent to an endpoint
 	// concurrently.
 	postsAtOnce = 16
+	// queuePause is the delay after the queue has failed.
+	queuePause = 5 * time.Second
 )
 
 // Sender delivers queued events to a set of endpoints. It is safe for concurrent use.
@@ -58,9 +62,9 @@ type Sender struct {
 type target struct {
 	Endpoint
 	name         string
-	settings     string        // fingerprint of all endpoints' settings
-	reconfigured bool          // the settings changed while this process was running
-	slots        chan struct{} // semaphore for concurrent requests
+	settings     string          // fingerprint of all endpoints' settings
+	reconfigured bool            // the settings changed while this process was running
+	slots        *flow.Semaphore // for concurrent requests
 
 	mu         sync.Mutex
 	gone       bool      // it responded with 410
@@ -95,7 +99,7 @@ func (s *Sender) SetEndpoints(list []Endpoint) {
 	settings, reconfigured := settingsOf(list), s.targets != nil
 	s.targets = make([]*target, len(list))
 	for i, e := range list {
-		s.targets[i] = &target{Endpoint: e, name: e.Name(), settings: settings, reconfigured: reconfigured, slots: make(chan struct{}, postsAtOnce), untaken: rate.Sometimes{Interval: 5 * time.Minute}}
+		s.targets[i] = &target{Endpoint: e, name: e.Name(), settings: settings, reconfigured: reconfigured, slots: flow.NewSemaphore(postsAtOnce), untaken: rate.Sometimes{Interval: 5 * time.Minute}}
 	}
 	close(s.changed)
 	s.changed = make(chan struct{})
@@ -105,13 +109,6 @@ func (s *Sender) SetEndpoints(list []Endpoint) {
 func settingsOf(list []Endpoint) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", list))
 	return hex.EncodeToString(sum[:16])
-}
-
-func wake(woken chan<- struct{}) {
-	select {
-	case woken <- struct{}{}:
-	default:
-	}
 }
 
 func (s *Sender) now() ([]*target, <-chan struct{}) {
@@ -142,7 +139,7 @@ func (s *Sender) deliverTo(ctx context.Context, q Queue, woken <-chan struct{}, 
 	}
 	if err != nil {
 		s.trouble(ctx, err)
-		pause(ctx, changed)
+		flow.Sleep(ctx, queuePause, changed)
 		return
 	}
 	within, stop := context.WithCancel(ctx)
@@ -163,7 +160,7 @@ func (s *Sender) deliverTo(ctx context.Context, q Queue, woken <-chan struct{}, 
 			return
 		case <-woken:
 			for _, l := range all {
-				wake(l.woken)
+				flow.Wake(l.woken)
 			}
 		}
 	}
@@ -192,26 +189,13 @@ func (s *Sender) trouble(ctx context.Context, err error) {
 	}
 }
 
-// pause waits before a retry.
-func pause(ctx context.Context, changed <-chan struct{}) {
-	t := time.NewTimer(5 * time.Second)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-changed:
-	case <-ctx.Done():
-	}
-}
-
 // send makes one delivery attempt, within the endpoint's concurrency limit and after any pause
 // that it has asked for.
 func (s *Sender) send(ctx context.Context, q Queue, t *target, event *Event) error {
-	select {
-	case t.slots <- struct{}{}:
-		defer func() { <-t.slots }()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := t.slots.Acquire(ctx); err != nil {
+		return err
 	}
+	defer t.slots.Release()
 	if !t.rested(ctx) {
 		return ctx.Err()
 	}

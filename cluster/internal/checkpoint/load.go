@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
@@ -81,22 +82,12 @@ func (r *Store) LoadAfter(ctx context.Context, partition int, roomID string, aff
 	return nil, nil, fmt.Errorf("room %q cannot be loaded: %w", roomID, err)
 }
 
-// turn acquires a slot in the semaphore bound.
-func turn(ctx context.Context, bound chan struct{}) (release func(), err error) {
-	select {
-	case bound <- struct{}{}:
-		return func() { <-bound }, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
 func bad(reason string) error { return fmt.Errorf("%w: %s", room.ErrBadSnapshot, reason) }
 
 // loading is a room's data in Redis at one moment.
 type loading struct {
-	client         redis.UniversalClient
-	large          chan struct{}
+	*Store
+	room           string
 	afford         func(stored int) error
 	key            string // of the pages
 	meta, sessions map[string]string
@@ -105,13 +96,12 @@ type loading struct {
 
 // read returns nil if there is no such room.
 func (r *Store) read(ctx context.Context, partition int, roomID string) (*loading, error) {
-	l := &loading{client: r.client, large: r.large, key: r.roomKey(partition, roomkey.Document, roomID)}
+	l := &loading{Store: r, room: roomID, key: r.roomKey(partition, roomkey.Document, roomID)}
 	keys := []string{r.roomKey(partition, roomkey.Checkpoint, roomID), l.key, r.roomKey(partition, roomkey.Sessions, roomID)}
-	release, err := turn(ctx, r.loads)
-	if err != nil {
+	if err := r.loads.Acquire(ctx); err != nil {
 		return nil, err
 	}
-	defer release()
+	defer r.loads.Release()
 	reply, err := schema.LoadScript.Run(ctx, r.client, keys, fewFields).Slice()
 	if redis.HasErrorPrefix(err, "TRYAGAIN") {
 		return l.readApart(ctx, keys[0], keys[2])
@@ -220,14 +210,22 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 		fields = slices.AppendSeq(fields, partFields(i, p))
 	}
 	s.fields = len(fields)
+	var parser room.PageParser
+	parse := parser.Parse
 	if len(fields) > fewFields {
-		release, err := l.largeTurn(ctx)
-		if err != nil {
+		if err := l.largeTurn(ctx); err != nil {
 			return err
 		}
-		defer release()
+		defer l.large.Release()
+		parse = func(page []byte) error {
+			job := flow.Work(l.room, len(page))
+			if err := l.cpu.Acquire(ctx, job); err != nil {
+				return err
+			}
+			defer l.cpu.Release(job)
+			return parser.Parse(page)
+		}
 	}
-	var parser room.PageParser
 	var page []byte
 	at, parts, size, read := 0, 0, 0, 0
 	for rest, n := fields, fewFields; len(rest) > 0; {
@@ -242,7 +240,7 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 			if parts++; parts < s.pages[at].parts {
 				continue
 			}
-			if err := parser.Parse(page); err != nil {
+			if err := parse(page); err != nil {
 				return fmt.Errorf("page %d: %w", at, err)
 			}
 			page, at, parts = page[:0], at+1, 0
@@ -272,13 +270,13 @@ func (l *loading) readPages(ctx context.Context, c *Checkpoint, s *Stored) error
 }
 
 // largeTurn waits for memory and then for a slot to read a document with many parts.
-func (l *loading) largeTurn(ctx context.Context) (release func(), err error) {
+func (l *loading) largeTurn(ctx context.Context) error {
 	if l.afford != nil {
 		if err := l.afford(storedSize(l.meta["size"])); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return turn(ctx, l.large)
+	return l.large.Acquire(ctx)
 }
 
 // withRecord adds the state that the room keeps besides its document.

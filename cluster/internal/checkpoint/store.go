@@ -3,17 +3,19 @@ package checkpoint
 import (
 	"context"
 	"fmt"
-	"runtime"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
 // Config says where a [Store] keeps its rooms.
 type Config struct {
+	// CPU limits the parsing of large rooms. If it is nil, the store has a limit of its own.
+	CPU *flow.CPU
 	// Client is used for all calls and is never closed. It may retry: every call is idempotent.
 	Client redis.UniversalClient
 	// Prefix starts every key. It must not contain braces, which Redis Cluster treats as a hash
@@ -44,22 +46,30 @@ type Store struct {
 	client  redis.UniversalClient
 	keys    schema.Keys
 	escaped bool
-	// These semaphores limit concurrent loads. Rooms that need more than one call neither block
-	// small rooms nor take every processor for parsing.
-	loads, large chan struct{}
+	cpu     *flow.CPU
+	// Rooms that need more than one call to load do not block small rooms.
+	loads, large *flow.Semaphore
 }
 
-// loadsAtOnce is how many loads may be in their first (or only) call at a time.
-const loadsAtOnce = 16
+const (
+	// loadsAtOnce is how many loads may be in their first (or only) call at a time.
+	loadsAtOnce = 16
+	// largeLoadsAtOnce is how many may be in further calls. It is one less than the connections that
+	// a node has for checkpoints by default.
+	largeLoadsAtOnce = 3
+)
 
 // New returns a store; it does not connect.
 func New(c Config) *Store {
 	if c.Prefix == "" {
 		c.Prefix = schema.DefaultPrefix
 	}
+	if c.CPU == nil {
+		c.CPU = flow.NewCPU(flow.HalfOfProcessors())
+	}
 	return &Store{
 		client: c.Client, keys: schema.Keys{Prefix: c.Prefix}, escaped: c.Escaped,
-		loads: make(chan struct{}, loadsAtOnce), large: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		cpu: c.CPU, loads: flow.NewSemaphore(loadsAtOnce), large: flow.NewSemaphore(largeLoadsAtOnce),
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -116,33 +118,29 @@ func (j joinNames) lookupOne(ctx context.Context, host string) ([]netip.Addr, er
 // find each other on their own. It searches more often at first if no node has been reached, and
 // after a member is lost: a node that restarts at once may have nobody to join and must be found.
 func (m *Membership) rejoin(reached bool) {
-	minWait := m.config.Rejoin / 20
-	wait := m.config.Rejoin
-	if !reached {
-		wait = minWait
+	// The jitter keeps nodes that started together from staying in step.
+	wait := flow.Backoff{First: m.config.Rejoin / 20, Longest: m.config.Rejoin, Early: 0.25, Late: 0.25}
+	const quickRounds = 5 // until the wait is the longest
+	round := 1
+	if reached {
+		round += quickRounds
 	}
-	for {
+	for ; ; round++ {
 		select {
 		case <-m.ctx.Done():
 			return
 		case <-m.lost:
-			if wait = minWait; !flow.Sleep(m.ctx, jittered(minWait), nil) {
+			if round = 1; !flow.Sleep(m.ctx, wait.Delay(round), nil) {
 				return
 			}
-		case <-time.After(jittered(wait)):
+		case <-time.After(wait.Delay(round)):
 		}
 		outcome, others := m.join(m.ctx)
 		reached = reached || others
-		if !reached || wait == m.config.Rejoin { // a restarting node is not worth logging
+		if !reached || round > quickRounds { // a restarting node is not worth logging
 			m.report(outcome)
 		}
-		wait = min(2*wait, m.config.Rejoin)
 	}
-}
-
-// jittered varies d by up to a quarter, so that nodes started together do not stay in step.
-func jittered(d time.Duration) time.Duration {
-	return time.Duration(float64(d) * (0.75 + rand.Float64()/2))
 }
 
 // join tries the join addresses that do not belong to members. It returns each address's error or
@@ -154,22 +152,20 @@ func (m *Membership) join(ctx context.Context) (outcome map[string]error, others
 	found = found[:min(len(found), joinPerRound)]
 
 	var mu sync.Mutex
-	var all sync.WaitGroup
-	turn := make(chan struct{}, joinAtOnce)
+	var all errgroup.Group
+	all.SetLimit(joinAtOnce)
 	for _, to := range found {
-		all.Go(func() {
-			turn <- struct{}{}
-			defer func() { <-turn }()
-			if ctx.Err() != nil {
-				return
+		all.Go(func() error {
+			if ctx.Err() == nil {
+				_, err := m.list.Join([]string{to.String()})
+				mu.Lock()
+				outcome[to.String()] = err
+				mu.Unlock()
 			}
-			_, err := m.list.Join([]string{to.String()})
-			mu.Lock()
-			outcome[to.String()] = err
-			mu.Unlock()
+			return nil
 		})
 	}
-	all.Wait()
+	_ = all.Wait() // the errors are in outcome
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return outcome, len(m.alive) > 1

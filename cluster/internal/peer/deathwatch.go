@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/rawtcp"
 	"github.com/weftsync/weft/room"
 )
@@ -257,8 +257,9 @@ func (h *DeathWatch) untilDead(ctx context.Context, w *watched) bool {
 	var known evidence
 	r := reach{deathWatch: h, peer: w, failing: time.Now()}
 	defer r.end()
-	quick, pause := fastRetries, firstPause
-	for {
+	fast := flow.Backoff{First: firstPause, Longest: fastRetryDelay}
+	slow := flow.Backoff{First: 2 * fastRetryDelay, Longest: longestPause, Early: 0.5}
+	for failures := 1; ; failures++ {
 		start := time.Now()
 		outcome := h.attempt(ctx, w, r.reached)
 		switch {
@@ -269,19 +270,14 @@ func (h *DeathWatch) untilDead(ctx context.Context, w *watched) bool {
 		case outcome != lost:
 			r.failed()
 		case time.Since(start) > timeout:
-			quick, pause = fastRetries, firstPause // only after a connection that lasted
+			failures = 1 // only after a connection that lasted
 		}
-		wait := pause
-		if quick--; quick >= 0 {
-			pause = min(2*pause, fastRetryDelay)
-		} else {
-			pause = min(2*pause, longestPause)
-			wait = pause/2 + rand.N(pause/2)
+		wait := fast.Delay(failures)
+		if failures > fastRetries {
+			wait = slow.Delay(failures - fastRetries)
 		}
-		select {
-		case <-ctx.Done():
+		if !flow.Sleep(ctx, wait, nil) {
 			return false
-		case <-time.After(wait):
 		}
 	}
 }

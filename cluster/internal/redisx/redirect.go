@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // redirects keeps a Redis Cluster client working while slots migrate and masters die. The library
@@ -29,7 +31,7 @@ func (r redirects) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		once := sentOnce{cmd}
 		err := next(ctx, once)
-		for wait := shortestSplit; IsMoving(err) && wait < longestSplit && pause(ctx, wait); wait *= 2 {
+		for try := 1; IsMoving(err) && pause(ctx, try); try++ {
 			err = next(ctx, once)
 		}
 		r.observe(err)
@@ -44,9 +46,9 @@ func (r redirects) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 			list[n] = sentOnce{cmd}
 		}
 		err := next(ctx, list)
-		for wait := shortestSplit; r.patient && err != nil && wait < longestSplit; wait *= 2 {
+		for try := 1; r.patient && err != nil; try++ {
 			list = slices.DeleteFunc(list, func(cmd redis.Cmder) bool { return !IsMoving(cmd.Err()) })
-			if len(list) == 0 || !pause(ctx, wait) {
+			if len(list) == 0 || !pause(ctx, try) {
 				break
 			}
 			_ = next(ctx, list)
@@ -86,12 +88,8 @@ type sentOnce struct{ redis.Cmder }
 
 func (sentOnce) NoRetry() bool { return true }
 
-// pause sleeps for d. It returns false if ctx is done first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
+// pause waits after a refused try. It returns false if it is time to give up.
+func pause(ctx context.Context, try int) bool {
+	wait := flow.Backoff{First: shortestSplit, Longest: longestSplit}.Delay(try)
+	return wait < longestSplit && flow.Sleep(ctx, wait, nil)
 }

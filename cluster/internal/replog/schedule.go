@@ -3,6 +3,8 @@ package replog
 import (
 	"math"
 	"time"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Between checkpoints the log is the record. A checkpoint may write whole pages for a few bytes of
@@ -41,7 +43,7 @@ func saveBudget(log int, age time.Duration, bound int) int {
 
 // saveBackoff returns the delay before retrying a save. failures must be at least 1.
 func saveBackoff(interval time.Duration, failures int) time.Duration {
-	return min(min(interval, firstSaveBackoff)<<min(failures-1, 16), longestSaveBackoff)
+	return flow.Backoff{First: min(interval, firstSaveBackoff), Longest: longestSaveBackoff}.Delay(failures)
 }
 
 // SaveSchedule decides when an owner saves which rooms.

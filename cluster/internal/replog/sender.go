@@ -3,6 +3,7 @@ package replog
 import (
 	"slices"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -20,7 +21,8 @@ type Sender struct {
 	edge    string
 	limits  room.Limits
 	Waiting []Item
-	turns   turns    // items that did not fit in one batch
+	// lines has the items that did not fit in one batch. No client waits for another's whole backlog.
+	lines   flow.Queue[lineName, Item]
 	last    []Item   // this edge's ItemEdgeGone; anything after it would be skipped
 	Batches []*Batch // unconfirmed, in order
 	Next    int      // index in Batches of the next one to append
@@ -33,7 +35,7 @@ type Sender struct {
 
 // NewSender returns a sender whose batches carry the edge's limits; see [Batch].
 func NewSender(edge string, limits room.Limits) *Sender {
-	return &Sender{edge: edge, limits: room.Limits{
+	return &Sender{edge: edge, lines: flow.Queue[lineName, Item]{HeadStart: headStart}, limits: room.Limits{
 		MaxDocumentBytes: limits.MaxDocumentBytes, MaxPresenceBytes: limits.MaxPresenceBytes, MaxSessions: limits.MaxSessions,
 		TombstoneTTL: limits.TombstoneTTL,
 	}}
@@ -79,7 +81,7 @@ func (s *Sender) Short(most int) bool {
 	if s.Next < len(s.Batches) {
 		return isShort(s.Batches[s.Next].Items, most)
 	}
-	return s.turns.items == 0 && isShort(s.Waiting, most)
+	return s.lines.Len() == 0 && isShort(s.Waiting, most)
 }
 
 func isShort(items []Item, most int) bool {
@@ -97,15 +99,18 @@ func (s *Sender) TakeUrgent() *Batch {
 	if s.under || slices.ContainsFunc(s.Batches[s.Next:], func(b *Batch) bool { return slices.ContainsFunc(b.Items, is) }) {
 		return s.Take(maxBatch, true)
 	}
-	s.takeTurns()
-	l, n := s.turns.find(is)
-	if l == nil {
-		return nil
+	s.lineUp()
+	for it := range s.lines.All() {
+		if !it.Urgent {
+			continue
+		}
+		if s.Next == len(s.Batches) { // the urgent item jumps the queue
+			s.lines.Remove(is)
+			s.makeBatch([]Item{it})
+		}
+		return s.Take(maxBatch, true)
 	}
-	if s.Next == len(s.Batches) { // the urgent item jumps the queue
-		s.makeBatch([]Item{s.turns.takeOut(l, n)})
-	}
-	return s.Take(maxBatch, true)
+	return nil
 }
 
 // maxBatch is the maximum size of a batch in bytes, unless a single item is larger.
@@ -113,26 +118,18 @@ const maxBatch = 128 << 10
 
 // gather takes waiting items for a batch, all of them if they fit.
 func (s *Sender) gather(most int, long bool) []Item {
-	if len(s.Waiting) == 0 && s.turns.items == 0 {
+	if len(s.Waiting) == 0 && s.lines.Len() == 0 {
 		s.Waiting, s.last = s.last, nil
 	}
-	if items := s.Waiting; s.turns.items == 0 && isShort(items, most) && (len(items) == 1 || !slices.ContainsFunc(items, isBeside)) {
+	if items := s.Waiting; s.lines.Len() == 0 && isShort(items, most) && (len(items) == 1 || !slices.ContainsFunc(items, isBeside)) {
 		s.Waiting = nil
 		return items
 	}
-	s.takeTurns()
-	return s.turns.take(most, long)
+	s.lineUp()
+	return s.takeFairly(most, long)
 }
 
 func isBeside(it Item) bool { return it.Large != 0 }
-
-// takeTurns moves all waiting items to s.turns.
-func (s *Sender) takeTurns() {
-	for _, it := range s.Waiting {
-		s.turns.add(it)
-	}
-	s.Waiting = nil
-}
 
 // makeBatch makes a batch from dequeued items.
 func (s *Sender) makeBatch(items []Item) {
@@ -142,7 +139,7 @@ func (s *Sender) makeBatch(items []Item) {
 }
 
 // waits reports whether any item is not yet in a batch.
-func (s *Sender) waits() bool { return len(s.Waiting) > 0 || s.turns.items > 0 || len(s.last) > 0 }
+func (s *Sender) waits() bool { return len(s.Waiting) > 0 || s.lines.Len() > 0 || len(s.last) > 0 }
 
 // Appended records that a batch is in the log.
 func (s *Sender) Appended(b *Batch) {

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // maxJoins limits concurrent joins. Further joins are counted as skipped, since the server is then
@@ -16,7 +18,7 @@ const maxJoins = 4
 func joins(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, p plan) {
 	var wait sync.WaitGroup
 	defer wait.Wait()
-	under := make(chan struct{}, maxJoins)
+	under := flow.NewSemaphore(maxJoins)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for i := 0; ; i++ {
@@ -30,14 +32,12 @@ func joins(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, p pla
 		case <-ctx.Done():
 			return
 		}
-		select {
-		case under <- struct{}{}:
-		default:
+		if !under.TryAcquire() {
 			rec.fail("join skipped")
 			continue
 		}
 		wait.Go(func() {
-			defer func() { <-under }()
+			defer under.Release()
 			join(ctx, cfg, rec, rx, roomID(cfg, i%cfg.Rooms), i, rec.inWindow(at))
 		})
 	}

@@ -17,20 +17,21 @@ import (
 // Existing sessions go first, and a flood from one address does not starve another.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := newTurns(1)
-		if err := turns.take(t.Context(), authz.Info{}); err != nil {
+		limit := newLimit(1)
+		if err := limit.Acquire(t.Context(), jobOf(authz.Info{})); err != nil {
 			t.Fatal(err)
 		}
 		var mu sync.Mutex
 		var came []string
 		wait := func(ctx context.Context, name string, info authz.Info) {
 			go func() {
-				if err := turns.take(ctx, info); err != nil {
+				if err := limit.Acquire(ctx, jobOf(info)); err != nil {
 					return
 				}
 				mu.Lock()
 				came = append(came, name)
 				mu.Unlock()
+				limit.Release(jobOf(info))
 			}()
 			synctest.Wait()
 		}
@@ -49,18 +50,14 @@ func TestTurns(t *testing.T) {
 		wait(t.Context(), "by proxy", behind("192.0.2.1"))
 		wait(t.Context(), "refresh", authz.Info{Refresh: true})
 		leave()
-		for i := range 7 {
-			synctest.Wait()
-			turns.pass(authz.Info{Refresh: i == 1}) // the second was a refresh
-		}
+		synctest.Wait()
+		limit.Release(jobOf(authz.Info{}))
 		synctest.Wait()
 		if want := []string{"refresh", "crowd 1", "another", "by proxy", "crowd 2", "crowd 3"}; !slices.Equal(came, want) {
 			t.Errorf("order = %q, want %q", came, want)
 		}
-		for _, c := range []crowd{turns.arrivals, turns.renewals} {
-			if c.taken != 0 || len(c.waiting) != 0 || len(c.order) != 0 {
-				t.Errorf("%d slots are taken, %d addresses wait", c.taken, len(c.waiting))
-			}
+		if running, waiting := limit.Jobs(); running != 0 || waiting != 0 {
+			t.Errorf("%d slots are taken, %d calls wait", running, waiting)
 		}
 	})
 }
@@ -68,23 +65,23 @@ func TestTurns(t *testing.T) {
 // However many calls of one class there are, the other class gets a slot.
 func TestTurnsReserveSlotsForOthers(t *testing.T) {
 	for _, many := range []authz.Info{{}, {Refresh: true}} {
-		turns := newTurns(8)
+		limit := newLimit(8)
 		for range 7 {
-			if err := turns.take(t.Context(), many); err != nil {
+			if err := limit.Acquire(t.Context(), jobOf(many)); err != nil {
 				t.Fatal(err)
 			}
 		}
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
-		if err := turns.take(ended, many); !errors.Is(err, context.Canceled) {
+		if err := limit.Acquire(ended, jobOf(many)); !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-		if err := turns.take(ctx, many); !errors.Is(err, context.DeadlineExceeded) {
+		if err := limit.Acquire(ctx, jobOf(many)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("the last slot is taken, too: %v", err)
 		}
 		cancel()
-		if err := turns.take(t.Context(), authz.Info{Refresh: !many.Refresh}); err != nil {
+		if err := limit.Acquire(t.Context(), jobOf(authz.Info{Refresh: !many.Refresh})); err != nil {
 			t.Error(err)
 		}
 	}
@@ -94,11 +91,11 @@ func TestTurnsReserveSlotsForOthers(t *testing.T) {
 func TestTurnsReserveSlotsForOtherAddresses(t *testing.T) {
 	for _, refresh := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			turns := newTurns(32)
+			limit := newLimit(32)
 			take := func(address byte, refresh bool) bool {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
-				return turns.take(ctx, authz.Info{Refresh: refresh, Address: netip.AddrFrom4([4]byte{192, 0, 2, address})}) == nil
+				return limit.Acquire(ctx, jobOf(authz.Info{Refresh: refresh, Address: netip.AddrFrom4([4]byte{192, 0, 2, address})})) == nil
 			}
 			for take(1, refresh) {
 			}
