@@ -47,10 +47,7 @@ func (n *Node) SetNodeState(ctx context.Context, node string, s room.NodeState) 
 	if err := redisx.Anyway(ctx, n.clients.Control, write).Err(); err != nil {
 		return info, redishealth.ExplainAt(ctx, n.config.Redis, err)
 	}
-	select {
-	case n.stateRequests <- struct{}{}: // the target may be this node
-	default:
-	}
+	flow.Wake(n.stateRequests) // the target may be this node
 	late := time.NewTimer(obeyedAfter)
 	defer late.Stop()
 	for {

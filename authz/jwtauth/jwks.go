@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/authz/internal/call"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 const (
@@ -191,10 +192,7 @@ func (s *keySet) requestLocked() (*reading, error) {
 	case time.Since(s.asked) >= jwksCooldown:
 		s.asked = time.Now()
 		s.waiting = &reading{done: make(chan struct{})}
-		select {
-		case s.ask <- struct{}{}:
-		default: // already signaled; the goroutine will pick up s.waiting
-		}
+		flow.Wake(s.ask) // if a signal is pending, the goroutine will pick up s.waiting
 		return s.waiting, nil
 	case s.running != nil:
 		return s.running, nil

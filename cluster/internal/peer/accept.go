@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/rawtcp"
 )
 
@@ -26,10 +27,8 @@ func (h *DeathWatch) accept() {
 		if err != nil {
 			// Out of file descriptors, for example. Connections wait in the kernel's queue.
 			h.logger.Warn("cannot accept another node's watch connection; retrying", "error", err)
-			select {
-			case <-h.ctx.Done():
+			if !flow.Sleep(h.ctx, timeout, nil) {
 				return
-			case <-time.After(timeout):
 			}
 			continue
 		}

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Client talks to one node, which answers for all rooms in its cluster.
@@ -88,10 +90,8 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		if err == nil || pause == 0 || !r.Again || try == mostTries {
 			return response, err
 		}
-		select {
-		case <-ctx.Done():
+		if !flow.Sleep(ctx, min(pause, maxPause), nil) {
 			return nil, context.Cause(ctx)
-		case <-time.After(min(pause, maxPause)):
 		}
 	}
 }

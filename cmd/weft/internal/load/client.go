@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/gobwas/ws"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // client is one connection.
@@ -174,10 +176,7 @@ func (c *client) message(op ws.OpCode, payload []byte, whole bool) {
 	case kindAck:
 		tag, ok := ackTag(payload)
 		if !ok {
-			select {
-			case c.acked <- struct{}{}:
-			default:
-			}
+			flow.Wake(c.acked)
 		} else if c.rec.inWindow(tag) {
 			c.tally.acks++
 			record(c.scratch.ack, c.now-tag)

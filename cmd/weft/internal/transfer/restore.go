@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
 
@@ -61,10 +62,8 @@ func restoreByWrite(ctx context.Context, to Rooms, id string, r room.Restore) (r
 		if !errors.Is(err, room.ErrChanged) {
 			return done, err
 		}
-		select {
-		case <-ctx.Done():
+		if !flow.Sleep(ctx, min(time.Duration(try)*time.Millisecond, tryAgain), nil) {
 			return room.Restored{}, context.Cause(ctx)
-		case <-time.After(min(time.Duration(try)*time.Millisecond, tryAgain)):
 		}
 	}
 	return room.Restored{}, errors.New("the room was edited during every attempt to write it: try again when it is quieter, or upgrade the server")
