@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
@@ -26,6 +26,8 @@ var (
 
 // longRequest is the size at which a request of any kind has to wait for space in Redis.
 const longRequest = 16 << 10
+
+func (n *Node) host() driver.Host { return driver.Host{Ask: n.request, Limits: n.config.Limits.Limits} }
 
 // request sends a request to a room. Idempotent requests are retried if the answer is lost.
 func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engine.Answer, error) {
@@ -126,83 +128,48 @@ const infosAtOnce = 100
 
 // Document implements [room.Host].
 func (n *Node) Document(ctx context.Context, id string, keys ...string) (*room.Snapshot, error) {
-	a, err := n.request(ctx, id, engine.NewRead(keys))
-	if err != nil {
-		return nil, err
-	}
-	return a.Snapshot, nil
+	return n.host().Document(ctx, id, keys)
 }
 
 // Write implements [room.Host]. After [ErrNoAnswer], the change may have been applied or may be
 // applied later. A write with a key is retried.
 func (n *Node) Write(ctx context.Context, id string, w room.Write) (timestamp int64, err error) {
-	q, err := engine.NewWrite(engine.Write(w), n.config.Limits.Limits)
-	if err != nil {
-		return 0, err
-	}
-	a, err := n.request(ctx, id, q)
-	if err != nil {
-		return 0, err
-	}
-	return a.Info.Timestamp, nil
+	return n.host().Write(ctx, id, engine.Write(w))
 }
 
 // Say implements [room.Host].
 func (n *Node) Say(ctx context.Context, id string, event json.RawMessage) error {
-	q, err := engine.NewSay(event)
-	if err == nil {
-		_, err = n.request(ctx, id, q)
-	}
-	return err
+	return n.host().Say(ctx, id, event)
 }
 
 // Create implements [room.Host].
 func (n *Node) Create(ctx context.Context, id string, s *room.Snapshot) (room.Info, error) {
-	q, err := engine.NewCreate(s)
-	if err != nil {
-		return room.Info{}, err
-	}
-	a, err := n.request(ctx, id, q)
-	if err != nil {
-		return room.Info{}, err
-	}
-	return a.Info, nil
+	return n.host().Create(ctx, id, s)
 }
 
 // Delete implements [room.Host].
 func (n *Node) Delete(ctx context.Context, id string, closedFor time.Duration) error {
-	_, err := n.request(ctx, id, engine.NewDelete(closedFor))
-	return err
+	return n.host().Delete(ctx, id, closedFor)
 }
 
 // CreateGuarded implements [room.Guarder].
 func (n *Node) CreateGuarded(ctx context.Context, id string, s *room.Snapshot, g room.Guard) (room.Info, error) {
-	q, err := engine.NewGuardedCreate(s, engine.Guard(g))
-	if err != nil {
-		return room.Info{}, err
-	}
-	return engine.GuardedOutcome(n.request(ctx, id, q))
+	return n.host().CreateGuarded(ctx, id, s, engine.Guard(g))
 }
 
 // DeleteGuarded implements [room.Guarder].
 func (n *Node) DeleteGuarded(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
-	_, err := engine.GuardedOutcome(n.request(ctx, id, engine.NewGuardedDelete(closedFor, engine.Guard(g))))
-	return err
+	return n.host().DeleteGuarded(ctx, id, closedFor, engine.Guard(g))
 }
 
 // Ban implements [room.Host].
 func (n *Node) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
-	_, err := n.request(ctx, id, engine.NewBan(client, d, reason))
-	return err
+	return n.host().Ban(ctx, id, client, d, reason)
 }
 
 // Bans implements [room.Host].
 func (n *Node) Bans(ctx context.Context, id string) ([]room.Ban, error) {
-	a, err := n.request(ctx, id, &engine.Request{Kind: engine.AskBans})
-	if err != nil && !errors.Is(err, room.ErrNoRoom) {
-		return nil, err
-	}
-	return a.Bans, nil
+	return n.host().Bans(ctx, id)
 }
 
 // Flush implements [room.Host]. Everything acknowledged is already in Redis.
@@ -210,7 +177,7 @@ func (n *Node) Flush(context.Context, string) error { return nil }
 
 // List implements [room.Host].
 func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info, more bool, err error) {
-	limit := cmp.Or(o.Limit, 100)
+	limit := driver.PageSize(o.Limit)
 	ids := newRoomIDs(n.life.Load(), o.Prefix, o.After, limit)
 	for {
 		some, err := ids.next(ctx, limit+1-len(rooms))
@@ -229,4 +196,10 @@ func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info,
 			return rooms, false, nil
 		}
 	}
+}
+
+// Restore implements [room.Restorer]. After [ErrNoAnswer], the restore may have been applied or may be
+// applied later. One with a key is retried.
+func (n *Node) Restore(ctx context.Context, id string, r room.Restore) (room.Restored, error) {
+	return n.host().Restore(ctx, id, engine.Restore(r))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/journal"
@@ -110,9 +111,10 @@ func (n *Node) Sessions(ctx context.Context, roomID string) ([]room.SessionInfo,
 		return nil, err
 	}
 	var edges []string // older owners do not send these
-	if json.Unmarshal(r.Answer, &edges) == nil && len(edges) == len(r.Sessions) {
-		for i, edge := range edges {
-			r.Sessions[i].Node = gossip.NameOf(edge)
+	known := json.Unmarshal(r.Answer, &edges) == nil && len(edges) == len(r.Sessions)
+	for i := range r.Sessions {
+		if r.Sessions[i].Room = roomID; known {
+			r.Sessions[i].Node = gossip.NameOf(edges[i])
 		}
 	}
 	return r.Sessions, nil
@@ -122,29 +124,26 @@ func (n *Node) Sessions(ctx context.Context, roomID string) ([]room.SessionInfo,
 // effect. The error is [room.ErrNoSession], a context error, [ErrLeft], [ErrOverloaded] or
 // [ErrNoAnswer].
 func (n *Node) SetPermission(ctx context.Context, roomID, session string, p room.Permission) error {
-	return n.change(ctx, replog.Item{Kind: replog.ItemRegrant, Room: roomID, Session: session, Grant: room.Grant{Permission: p}})
+	return n.change(ctx, replog.Item{Kind: replog.ItemRegrant, Room: roomID, Session: session, Grant: driver.PermissionChange(p)})
 }
 
 // SetMetadata replaces a session's metadata; nil clears it. Otherwise it behaves like
 // [Node.SetPermission].
 func (n *Node) SetMetadata(ctx context.Context, roomID, session string, metadata json.RawMessage) error {
-	if metadata == nil {
-		metadata = json.RawMessage{}
-	}
-	return n.change(ctx, replog.Item{Kind: replog.ItemRegrant, Room: roomID, Session: session, Grant: room.Grant{Metadata: metadata}})
+	return n.change(ctx, replog.Item{Kind: replog.ItemRegrant, Room: roomID, Session: session, Grant: driver.MetadataChange(metadata)})
 }
 
 // Disconnect removes a session on any node and closes its socket. Otherwise it behaves like
 // [Node.SetPermission].
 // The client reconnects at once; to keep it out, use [Node.Ban].
 func (n *Node) Disconnect(ctx context.Context, roomID, session string, c protocol.Close) error {
-	return n.change(ctx, replog.Item{Kind: replog.ItemDisconnect, Room: roomID, Session: session, Close: c})
+	return n.change(ctx, replog.Item{Kind: replog.ItemDisconnect, Room: roomID, Session: session, Close: driver.Kick(c)})
 }
 
 func (n *Node) change(ctx context.Context, it replog.Item) error {
 	r, err := n.life.Load().edge.Ask(ctx, it)
 	if err == nil && !r.Found {
-		err = room.ErrNoSession
+		err = driver.NoSession(it.Session)
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/redis/go-redis/v9"
@@ -15,14 +14,14 @@ var _ room.Exporter = (*Node)(nil)
 
 // ExportIDs implements [room.Exporter].
 func (n *Node) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
-	limit := cmp.Or(o.Limit, 100)
+	limit := driver.PageSize(o.Limit)
 	ids, err = newRoomIDs(n.life.Load(), o.Prefix, o.After, limit).next(ctx, limit+1)
 	return ids[:min(len(ids), limit)], len(ids) > limit, err
 }
 
 // Export implements [room.Exporter].
 func (n *Node) Export(ctx context.Context, id string) (*room.Snapshot, error) {
-	return driver.Export(ctx, n, id, n.request)
+	return n.host().Export(ctx, id)
 }
 
 // roomIDs yields, in order, the ids of all rooms ever joined, created or banned from. Each partition has its own

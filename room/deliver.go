@@ -6,7 +6,6 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // carryOut performs one effect. It updates the delivery counter once for all recipients, because
@@ -29,7 +28,7 @@ func (r *Room) carryOut(e *engine.Effect) {
 			}
 		}
 	}
-	r.manager.stats.deliveries.Add(sent)
+	r.manager.stats.Deliveries.Add(sent)
 }
 
 // deliver passes one effect to a session's socket, or queues it behind a diff that is being built.
@@ -38,55 +37,59 @@ func (r *Room) deliver(s *subscriber, e *engine.Effect) int64 {
 	switch {
 	case s.closed:
 	case e.Close != nil:
-		s.close(*e.Close)
-	case s.backlog.Building():
-		if !s.backlog.Keep(*e, e.Held(), r.config.MaxWaitingBytes) ||
-			e.To != "" && !s.backlog.Charge(r.config.Budget, e.Held()) {
-			r.manager.stats.slow.Add(1)
-			s.close(protocol.CloseSlowConsumer)
+		r.closeLocked(s, *e.Close)
+	case s.Backlog.Building():
+		size, own := e.Held(), 0
+		if e.To != "" {
+			own = size
+		}
+		if !s.Queue(*e, size, own) {
+			r.closeLocked(s, protocol.CloseSlowConsumer)
 		}
 	case e.Diff != nil:
-		s.backlog.Begin()
-		over := s.waits.begin()
-		d := e.Diff // the state reuses e for the next event
-		r.manager.tasks.Go(func() { r.build(s, d, over) })
+		s.Backlog.Begin()
+		r.diffs.Want(r.manager.ctx, r.id, e.Diff, s)
 	default:
-		r.manager.tracer.Note(r.id, s.id, trace.Out, e.Frame.Text())
-		s.socket.Send(e.Frame)
+		s.Send(e.Frame)
 		return 1
 	}
 	return 0
 }
 
-// close closes the socket and discards the backlog.
-func (s *subscriber) close(c protocol.Close) {
+// closeLocked closes a session's socket. Its messages are dropped until it leaves.
+func (r *Room) closeLocked(s *subscriber, c protocol.Close) {
 	s.closed = true
-	s.backlog.End()
-	s.waits.end()
-	s.socket.Close(c)
+	r.dropBacklog(s)
+	s.Socket.Close(c)
 }
 
-// build builds a diff without holding the room's lock, then sends it and the backlog.
-func (r *Room) build(s *subscriber, d *engine.Diff, over <-chan struct{}) {
-	frame, claim := r.manager.frame(r.id, r.turns, d, over)
-	defer claim.Free() // the socket accounts for the frame by then
+// dropBacklog discards what a session is waiting for.
+func (r *Room) dropBacklog(s *subscriber) {
+	if s.Backlog.Building() {
+		s.Backlog.End()
+		r.diffs.Cancel(r.id, s)
+	}
+}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	waiting := s.backlog.End()
-	if r.subscribers[s.id] != s || s.closed {
-		return
-	}
+// sendDiff sends a diff that has been built, and what has waited behind it. It locks the room for one
+// session at a time, so that a crowd does not block the others.
+func (r *Room) sendDiff(_ string, to []*subscriber, f protocol.Frame) {
 	sent := int64(0)
-	if !frame.IsZero() {
-		r.manager.tracer.Note(r.id, s.id, trace.Out, frame.Text())
-		s.socket.Send(frame)
-		sent++
+	for _, s := range to {
+		r.mu.Lock()
+		if s.Backlog.Building() { // otherwise it has been closed
+			waiting := s.Backlog.End()
+			if !f.IsZero() {
+				s.Send(f)
+				sent++
+			}
+			for i := range waiting {
+				sent += r.deliver(s, &waiting[i])
+			}
+		}
+		r.mu.Unlock()
 	}
-	for i := range waiting {
-		sent += r.deliver(s, &waiting[i])
-	}
-	r.manager.stats.deliveries.Add(sent)
+	r.manager.stats.Deliveries.Add(sent)
 }
 
 // holdCount reports whether a broadcast is deferred.
@@ -110,6 +113,6 @@ func (r *Room) broadcastCount() {
 		for _, s := range slices.Clone(r.order) {
 			sent += r.deliver(s, &engine.Effect{Frame: f})
 		}
-		r.manager.stats.deliveries.Add(sent)
+		r.manager.stats.Deliveries.Add(sent)
 	}
 }

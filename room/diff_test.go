@@ -3,12 +3,15 @@ package room
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -27,15 +30,8 @@ func large(t testing.TB) *fakeStorage {
 
 // hold keeps large diffs from being built until the returned function is called.
 func hold(m *Manager) (release func()) {
-	n := cap(m.builders)
-	for range n {
-		m.builders <- struct{}{}
-	}
-	return sync.OnceFunc(func() {
-		for range n {
-			<-m.builders
-		}
-	})
+	_ = m.cpu.Acquire(context.Background(), flow.Job{})
+	return sync.OnceFunc(func() { m.cpu.Release(flow.Job{}) })
 }
 
 const reconnect = `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`
@@ -237,5 +233,71 @@ func TestRepeatedDiffRequestsDoNotBlockOthers(t *testing.T) {
 		release()
 		synctest.Wait()
 		wantSent(t, as, slices.Repeat(answer, times-inline)...)
+	})
+}
+
+// However many sessions of one room wait for their diffs, a join in another room is served early.
+func TestDiffsAreBuiltInTurnsByRoom(t *testing.T) {
+	managed(t, Config{}, func(t *testing.T, m *Manager) {
+		for _, room := range []string{"crowded", "other"} {
+			writer, _ := connect(t, m, room, "writer", ReadWrite)
+			receive(writer, fmt.Sprintf(`{"type":"patch","messageId":"m","documentPatches":[{"k":{"_exists":true,"t":%q}}]}`, strings.Repeat("x", smallDocument)))
+		}
+		release := hold(m)
+		var built, ahead atomic.Int64
+		join := func(room string, n int) {
+			s, socket := connect(t, m, room, fmt.Sprint(n), ReadOnly)
+			socket.onSend = func(text string) {
+				if len(text) > smallDocument {
+					if n := built.Add(1); room == "other" {
+						ahead.Store(n - 1)
+					}
+				}
+			}
+			receive(s, fmt.Sprintf(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0.%03d}`, n)) // no two share a diff
+			synctest.Wait()
+		}
+		const crowd = 100
+		for i := range crowd {
+			join("crowded", i)
+		}
+		join("other", 0)
+		release()
+		synctest.Wait()
+		if built.Load() != int64(crowd+1) || ahead.Load() > int64(crowd/2) {
+			t.Errorf("%d of %d diffs were sent before the other room's", ahead.Load(), built.Load())
+		}
+	})
+}
+
+// frameSocket records where the large frames that it is sent are in memory.
+type frameSocket struct{ sent map[*byte]int }
+
+func (frameSocket) Close(protocol.Close) {}
+func (s frameSocket) Send(f protocol.Frame) {
+	if text := f.Text(); len(text) > smallDocument {
+		s.sent[&text[0]]++ // the room is locked
+	}
+}
+
+func TestLargeDiffIsBuiltOnceForManyJoiners(t *testing.T) {
+	managed(t, Config{Storage: large(t)}, func(t *testing.T, m *Manager) {
+		const joiners = 50
+		socket, release := frameSocket{map[*byte]int{}}, hold(m)
+		for n := range joiners + 1 {
+			s, err := m.Connect(t.Context(), "r", ConnectOptions{Socket: socket, Client: fmt.Sprint(n), Grant: Grant{Permission: ReadWrite}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			receive(s, reconnect)
+			if n == 1 {
+				s.Leave() // the others still get it
+			}
+		}
+		release()
+		synctest.Wait()
+		if got := slices.Collect(maps.Values(socket.sent)); !slices.Equal(got, []int{joiners}) {
+			t.Errorf("the frames were sent %v times, want one frame %d times", got, joiners)
+		}
 	})
 }

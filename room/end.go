@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -20,9 +21,6 @@ const (
 	lateness = time.Second
 	// shutPatience is how long saving waits for rooms that are busy with a message.
 	shutPatience = time.Second
-	// firstAgain and longestAgain bound the backoff between save attempts at shutdown.
-	firstAgain   = 50 * time.Millisecond
-	longestAgain = time.Second
 )
 
 // CloseAll closes every socket with c and then saves all rooms in parallel. A failed save does not
@@ -102,12 +100,8 @@ func (r *Room) flushUntil(ctx context.Context) error {
 	if _, ends := ctx.Deadline(); !ends {
 		return err
 	}
-	for wait := firstAgain; err != nil && ctx.Err() == nil; wait = min(2*wait, longestAgain) {
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(wait):
-		}
+	backoff := flow.Backoff{First: 50 * time.Millisecond, Longest: time.Second}
+	for err != nil && backoff.Wait(ctx) {
 		if again := r.Flush(ctx); again == nil || ctx.Err() == nil { // do not replace the real error with a timeout
 			err = again
 		}

@@ -33,7 +33,7 @@ func TestCloseAllRetries(t *testing.T) {
 		if err := m.CloseAll(ctx, protocol.CloseRestart); err != nil || storage.saved("r") != 1 {
 			t.Errorf("saved %d, %v", storage.saved("r"), err)
 		}
-		if took := time.Until(free); took < -longestAgain || len(m.Unsaved()) != 0 {
+		if took := time.Until(free); took < -time.Second || len(m.Unsaved()) != 0 {
 			t.Errorf("%v after the disk was free; unsaved: %q", -took, m.Unsaved())
 		}
 	})

@@ -1,7 +1,6 @@
 package room
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/weftsync/weft/internal/driver"
@@ -29,7 +28,7 @@ var _ Exporter = (*Manager)(nil)
 
 // ExportIDs implements [Exporter].
 func (m *Manager) ExportIDs(ctx context.Context, o ListOptions) (ids []string, more bool, err error) {
-	limit := cmp.Or(o.Limit, 100)
+	limit := driver.PageSize(o.Limit)
 	ids, _, more, err = m.candidates(ctx, o.Prefix, o.After, limit+1)
 	return ids[:min(len(ids), limit)], more, err
 }
@@ -44,5 +43,5 @@ func (m *Manager) Unlisted(ctx context.Context) ([]string, error) {
 
 // Export implements [Exporter].
 func (m *Manager) Export(ctx context.Context, id string) (*Snapshot, error) {
-	return driver.Export(ctx, m, id, m.ask)
+	return m.host().Export(ctx, id)
 }

@@ -23,13 +23,13 @@ func TestExportFromAnEarlierOwner(t *testing.T) {
 		if err := m.Ban(ctx, "r", "c", time.Hour, ""); err != nil {
 			t.Fatal(err)
 		}
-		if s, err := driver.Export(ctx, m, "r", earlier); err != nil || len(s.Bans()) != 1 || s.OnlyBans() {
+		if s, err := (driver.Host{Ask: earlier}).Export(ctx, "r"); err != nil || len(s.Bans()) != 1 || s.OnlyBans() {
 			t.Errorf("%+v, %v", s, err)
 		}
 		if err := m.Delete(ctx, "r", time.Hour); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := driver.Export(ctx, m, "r", earlier); !errors.Is(err, ErrUpgrading) {
+		if _, err := (driver.Host{Ask: earlier}).Export(ctx, "r"); !errors.Is(err, ErrUpgrading) {
 			t.Errorf("a deleted room: %v", err)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -176,6 +177,7 @@ func managed(t *testing.T, c Config, test func(t *testing.T, m *Manager)) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewManager(c)
 		m.early = func(time.Duration) time.Duration { return 0 }
+		m.cpu = &flow.CPU{Admit: func(r flow.Running) bool { return r.All == 0 }}      // for diffs only; see hold
 		defer func() { _ = m.CloseAll(context.Background(), protocol.CloseRestart) }() // many tests have broken the storage
 		test(t, m)
 	})

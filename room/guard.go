@@ -28,15 +28,10 @@ type Guard struct {
 
 // CreateGuarded implements [Guarder].
 func (m *Manager) CreateGuarded(ctx context.Context, id string, s *Snapshot, g Guard) (Info, error) {
-	r, err := engine.NewGuardedCreate(s, engine.Guard(g))
-	if err != nil {
-		return Info{}, err
-	}
-	return engine.GuardedOutcome(m.ask(ctx, id, r))
+	return m.host().CreateGuarded(ctx, id, s, engine.Guard(g))
 }
 
 // DeleteGuarded implements [Guarder].
 func (m *Manager) DeleteGuarded(ctx context.Context, id string, closedFor time.Duration, g Guard) error {
-	_, err := engine.GuardedOutcome(m.ask(ctx, id, engine.NewGuardedDelete(closedFor, engine.Guard(g))))
-	return err
+	return m.host().DeleteGuarded(ctx, id, closedFor, engine.Guard(g))
 }

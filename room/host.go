@@ -44,14 +44,14 @@ type Host interface {
 	// Delete deletes a room and closes its sessions. No client can join until closedFor has passed
 	// or the room is recreated. Delete may return [ErrNoRoom].
 	Delete(ctx context.Context, room string, closedFor time.Duration) error
-	// Sessions lists a room's sessions.
+	// Sessions lists a room's sessions, hidden ones included. The order depends on the host.
 	Sessions(ctx context.Context, room string) ([]SessionInfo, error)
-	// SetPermission changes what a session may do. Like the next two methods, it may return
-	// [ErrNoSession].
+	// SetPermission changes what a session may do; an empty permission means [ReadOnly]. Like the
+	// next two methods, it may return [ErrNoSession].
 	SetPermission(ctx context.Context, room, session string, p Permission) error
 	// SetMetadata replaces a session's metadata; nil clears it.
 	SetMetadata(ctx context.Context, room, session string, metadata json.RawMessage) error
-	// Disconnect closes a session's socket, and removes the session.
+	// Disconnect closes a session's socket, and removes the session. A zero code means 1000.
 	// The client reconnects at once; to keep it out, use [Host.Ban].
 	Disconnect(ctx context.Context, room, session string, c protocol.Close) error
 	// Ban closes a client's sessions and keeps it out of the room for d, on every node. A zero

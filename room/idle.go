@@ -55,7 +55,7 @@ func (r *Room) disconnectAll(c protocol.Close) {
 	r.mu.Lock()
 	defer r.unlock()
 	for _, s := range slices.Clone(r.order) {
-		s.socket.Close(c)
+		s.Socket.Close(c)
 		r.leaveLocked(s, CauseOf(c))
 	}
 }

@@ -1,13 +1,13 @@
 package room
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 )
 
@@ -27,7 +27,7 @@ type Stored struct {
 // List implements [Host]. A room that is not in memory is read from storage but not kept loaded.
 // Later calls reread it only if it has been saved since.
 func (m *Manager) List(ctx context.Context, o ListOptions) (rooms []Info, more bool, err error) {
-	o.Limit = cmp.Or(o.Limit, 100)
+	o.Limit = driver.PageSize(o.Limit)
 	after := o.After
 	for {
 		ids, changed, full, err := m.candidates(ctx, o.Prefix, after, o.Limit+1)

@@ -3,15 +3,16 @@ package room
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 var _ Host = (*Manager)(nil)
+
+func (m *Manager) host() driver.Host { return driver.Host{Ask: m.ask, Limits: m.config.Limits.Limits} }
 
 // ask sends a request to a room, loading the room if necessary. If the request may change the
 // room, ask returns only once the room is saved.
@@ -65,68 +66,38 @@ func (m *Manager) Info(ctx context.Context, id string) (Info, error) {
 
 // Document implements [Host].
 func (m *Manager) Document(ctx context.Context, id string, keys ...string) (*Snapshot, error) {
-	a, err := m.ask(ctx, id, engine.NewRead(keys))
-	if err != nil {
-		return nil, err
-	}
-	return a.Snapshot, nil
+	return m.host().Document(ctx, id, keys)
 }
 
 // Write implements [Host]. Like Create, Delete and Ban, it returns once the change is saved, and
 // may return [ErrNotSaved].
 func (m *Manager) Write(ctx context.Context, id string, w Write) (timestamp int64, err error) {
-	r, err := engine.NewWrite(engine.Write(w), m.config.Limits.Limits)
-	if err != nil {
-		return 0, err
-	}
-	a, err := m.ask(ctx, id, r)
-	if err != nil {
-		return 0, err
-	}
-	return a.Info.Timestamp, nil
+	return m.host().Write(ctx, id, engine.Write(w))
 }
 
 // Say implements [Host].
 func (m *Manager) Say(ctx context.Context, id string, event json.RawMessage) error {
-	q, err := engine.NewSay(event)
-	if err == nil {
-		_, err = m.ask(ctx, id, q)
-	}
-	return err
+	return m.host().Say(ctx, id, event)
 }
 
 // Create implements [Host].
 func (m *Manager) Create(ctx context.Context, id string, s *Snapshot) (Info, error) {
-	r, err := engine.NewCreate(s)
-	if err != nil {
-		return Info{}, err
-	}
-	a, err := m.ask(ctx, id, r)
-	if err != nil {
-		return Info{}, err
-	}
-	return a.Info, nil
+	return m.host().Create(ctx, id, s)
 }
 
 // Delete implements [Host].
 func (m *Manager) Delete(ctx context.Context, id string, closedFor time.Duration) error {
-	_, err := m.ask(ctx, id, engine.NewDelete(closedFor))
-	return err
+	return m.host().Delete(ctx, id, closedFor)
 }
 
 // Ban implements [Host].
 func (m *Manager) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
-	_, err := m.ask(ctx, id, engine.NewBan(client, d, reason))
-	return err
+	return m.host().Ban(ctx, id, client, d, reason)
 }
 
 // Bans implements [Host].
 func (m *Manager) Bans(ctx context.Context, id string) ([]Ban, error) {
-	a, err := m.ask(ctx, id, &engine.Request{Kind: engine.AskBans})
-	if a == nil || err != nil && !errors.Is(err, ErrNoRoom) {
-		return nil, err
-	}
-	return a.Bans, nil
+	return m.host().Bans(ctx, id)
 }
 
 // Sessions implements [Host]. Sessions are listed in the order they joined.
@@ -156,7 +127,7 @@ func (m *Manager) Disconnect(_ context.Context, id, session string, c protocol.C
 func (m *Manager) session(id, session string, do func(*Room) error) error {
 	r, ok := m.Existing(id)
 	if !ok {
-		return fmt.Errorf("%w: %s", ErrNoSession, session)
+		return driver.NoSession(session)
 	}
 	return do(r)
 }

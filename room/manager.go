@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
@@ -69,7 +69,8 @@ type Config struct {
 	// OnSessionJoined and OnSessionRemoved, if set, are called after a session joins or leaves.
 	OnSessionJoined  func(SessionAdded)
 	OnSessionRemoved func(SessionRemoved)
-	// OnDocumentPatch, if set, is called after a document has changed.
+	// OnDocumentPatch, if set, is called after a document has changed, also by the creation or
+	// deletion of its room.
 	OnDocumentPatch func(DocumentPatch)
 	// OnTokenRefresh, if set, authorizes a session whose client sends a new token. Returning an
 	// error refuses the token and closes the session; if the error has a ClientReason() string
@@ -130,14 +131,12 @@ type Manager struct {
 	config  Config
 	inbound *driver.Inbound
 	stats   stats
-	// builders, savers and flushers limit concurrent large diff builds, background saves, and saves
-	// that a caller waits for.
-	builders slots
-	savers   saveSlots
-	flushers saveSlots
-	hold     holding
-	tracer   trace.Tracer
-	unloaded rate.Sometimes // rate-limits logging of load failures, since clients keep retrying
+	cpu     *flow.CPU
+	// savers and flushers limit background saves, and saves that a caller waits for.
+	savers, flushers *flow.Limit
+	hold             holding
+	tracer           trace.Tracer
+	unloaded         rate.Sometimes // rate-limits logging of load failures, since clients keep retrying
 
 	ctx    context.Context // ends when the manager has closed
 	cancel context.CancelFunc
@@ -173,9 +172,9 @@ func NewManager(c Config) *Manager {
 	m := &Manager{
 		config:   c,
 		rooms:    map[string]*loading{},
-		builders: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		savers:   saveSlots{most: c.SavesAtOnce},
-		flushers: saveSlots{most: flushesAtOnce},
+		cpu:      flow.NewCPU(flow.HalfOfProcessors()),
+		savers:   saveSlots(c.SavesAtOnce),
+		flushers: saveSlots(flushesAtOnce),
 		unloaded: rate.Sometimes{First: 5, Interval: time.Second},
 		early:    func(atMost time.Duration) time.Duration { return rand.N(atMost + 1) },
 	}
@@ -188,7 +187,10 @@ func NewManager(c Config) *Manager {
 }
 
 func (m *Manager) inboundConfig(c Config) driver.InboundConfig {
-	return driver.InboundConfig{FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout, Logger: c.Logger, Violations: &m.stats.violations}
+	return driver.InboundConfig{
+		FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout,
+		Logger: c.Logger, Violations: &m.stats.Violations, CPU: m.cpu,
+	}
 }
 
 // sharesInbound reports whether a room with its own config can use the manager's Inbound.

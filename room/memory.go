@@ -4,68 +4,20 @@ import (
 	"context"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// waits cancels the wait for memory when a diff is no longer needed. It is guarded by the room's
-// lock.
-type waits struct{ over chan struct{} }
-
-func (w *waits) begin() <-chan struct{} {
-	w.over = make(chan struct{})
-	return w.over
-}
-
-func (w *waits) end() {
-	if w.over != nil {
-		close(w.over)
-		w.over = nil
-	}
-}
-
-// frame builds a diff once memory and a builder slot are available. It returns the zero Frame if
-// done is closed first. The caller must free the claim once the frame is accounted for elsewhere.
-//
-// Sizing a diff and waiting for a builder each take one of the room's turns. However many of a
-// room's sessions ask, only a few are then ahead of another room.
-func (m *Manager) frame(room string, turns slots, d *engine.Diff, done <-chan struct{}) (f protocol.Frame, claim *budget.Claim) {
-	claim = m.config.Budget.Claim(budget.Sending).For(room)
-	size := 0
-	if turns.with(done, func() { size = d.Size() }) && claim.Grow(done, size) {
-		turns.with(done, func() { m.builders.with(done, func() { f = d.Frame() }) })
-	}
-	return f, claim
-}
-
-// slots limits how many goroutines do something at once.
-type slots chan struct{}
-
-// with runs work in a slot. It returns false if done is closed before one is free.
-func (s slots) with(done <-chan struct{}, work func()) bool {
-	select {
-	case s <- struct{}{}:
-	case <-done:
-		return false
-	}
-	defer func() { <-s }()
-	work()
-	return true
-}
-
 // weigh reports changes in document and presence size to the budget. The caller holds the room's
 // lock.
 func (r *Room) weigh(document, presence int) {
-	r.config.Budget.Keep(budget.Documents, document-r.document)
-	r.config.Budget.Keep(budget.Presence, presence-r.presence)
-	r.document, r.presence = document, presence
+	r.weight.Set(r.config.Budget, document, presence)
 }
 
 // grewLocked closes a session whose messages keep adding to a process that has no memory left.
 func (r *Room) grewLocked(s *subscriber, bytes int) {
 	if bytes != 0 && r.config.Budget.Grew(&s.growth, bytes) && !s.closed {
-		s.close(protocol.CloseNoMemory)
+		r.closeLocked(s, protocol.CloseNoMemory)
 		r.leaveLocked(s, CauseLimit)
 	}
 }

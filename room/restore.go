@@ -27,15 +27,7 @@ type Restore struct {
 
 // Restore implements [Restorer].
 func (m *Manager) Restore(ctx context.Context, id string, r Restore) (Restored, error) {
-	q, err := engine.NewRestore(engine.Restore(r))
-	if err != nil {
-		return Restored{}, err
-	}
-	a, err := m.ask(ctx, id, q)
-	if err != nil {
-		return Restored{}, err
-	}
-	return a.Outcome()
+	return m.host().Restore(ctx, id, engine.Restore(r))
 }
 
 // Restored is the outcome of a restore. Its fields are:

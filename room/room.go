@@ -24,7 +24,7 @@ var (
 	// ErrFull means that the room has reached its session limit.
 	ErrFull = errors.New("room is full")
 	// ErrNoSession means that the session is not in the room.
-	ErrNoSession = errors.New("no such session")
+	ErrNoSession = driver.ErrNoSession
 )
 
 // Socket is where a session's messages go. Its methods are called with the room
@@ -51,7 +51,8 @@ type Room struct {
 	config  Config
 	manager *Manager
 	inbound *driver.Inbound
-	turns   slots // see [Manager.frame]
+	sending driver.Sending
+	diffs   driver.Diffs[*subscriber]
 
 	mu          sync.Mutex
 	state       *engine.State
@@ -63,7 +64,7 @@ type Room struct {
 	counts   driver.Counts
 	counting *time.Timer // runs while a count is pending
 
-	document, presence int // bytes last reported to the budget
+	weight driver.Weight
 
 	saver       saver
 	callbacks   driver.Callbacks
@@ -75,23 +76,20 @@ type Room struct {
 
 // subscriber is a session's connection state in a room.
 type subscriber struct {
-	id      string
-	socket  Socket
-	backlog driver.Backlog[engine.Effect]
-	closed  bool // the socket is closed; messages are dropped until it leaves
-	waits   waits
-	growth  budget.Growth
-	intake  driver.Intake
+	driver.Subscriber[engine.Effect]
+	closed bool // the socket is closed; messages are dropped until it leaves
+	growth budget.Growth
 }
 
 func newRoom(m *Manager, id string, config Config, state *engine.State) *Room {
 	r := &Room{
 		id: id, config: config, manager: m,
 		inbound:     m.inbound,
-		turns:       make(slots, cap(m.builders)),
+		sending:     driver.Sending{Tracer: &m.tracer, Traffic: &m.stats.Traffic, Budget: config.Budget, MaxWaitingBytes: config.MaxWaitingBytes},
 		state:       state,
 		subscribers: map[string]*subscriber{},
 	}
+	r.diffs = driver.Diffs[*subscriber]{Budget: config.Budget, CPU: m.cpu, Go: m.tasks.Go, Send: r.sendDiff}
 	if m.config.PerRoom != nil && !m.sharesInbound(config) {
 		r.inbound = driver.NewInbound(m.ctx, m.inboundConfig(config))
 	}
@@ -120,17 +118,18 @@ type ConnectOptions struct {
 // Connect adds a session. It may return [ErrClosed], [ErrDrained], [ErrFull], [ErrDeleted] or
 // [ErrBanned].
 func (r *Room) Connect(o ConnectOptions) (Session, error) {
-	s := &subscriber{id: cmp.Or(o.ID, NewSessionID()), socket: o.Socket}
-	s.intake.Authorize = o.OnTokenRefresh
+	s := new(subscriber)
+	s.Room, s.Session, s.Socket, s.Sending = r.id, cmp.Or(o.ID, NewSessionID()), o.Socket, &r.sending
+	s.Intake.Authorize = o.OnTokenRefresh
 	if o.OnTokenRefresh == nil {
-		s.intake.Authorize = r.config.OnTokenRefresh
+		s.Intake.Authorize = r.config.OnTokenRefresh
 	}
 	r.mu.Lock()
 	defer r.unlock()
 	if r.closed {
 		return nil, ErrClosed
 	}
-	if r.manager.hold.refusing.Load() && !engine.IsHidden(s.id) {
+	if r.manager.hold.refusing.Load() && !engine.IsHidden(s.Session) {
 		return nil, ErrDrained
 	}
 	if r.state.Sessions() >= r.config.Limits.MaxSessions {
@@ -140,12 +139,12 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	if why := r.state.Bars(o.Client, now); why != nil {
 		return nil, engine.Barred(*why)
 	}
-	r.subscribers[s.id] = s
+	r.subscribers[s.Session] = s
 	r.order = append(r.order, s)
-	r.applyLocked(&engine.Event{Kind: engine.Join, Session: s.id, Client: o.Client, Grant: o.Grant, Now: now})
+	r.applyLocked(&engine.Event{Kind: engine.Join, Session: s.Session, Client: o.Client, Grant: o.Grant, Now: now})
 	r.manager.stats.sessions.Add(1)
 	if r.config.OnSessionJoined != nil {
-		joined := SessionAdded{Room: r.id, Session: s.id, Client: o.Client, Present: len(r.order)}
+		joined := SessionAdded{Room: r.id, Session: s.Session, Client: o.Client, Present: len(r.order)}
 		r.callbacks.Add(func() { r.config.OnSessionJoined(joined) })
 	}
 	return &localSession{r, s}, nil
@@ -203,7 +202,7 @@ func (r *Room) panickedLocked(session string, err error) {
 		r.config.Logger.Error("a message caused a panic in the room's engine; its sender is disconnected", "room", r.id, "session", session, "panic", err)
 	})
 	if s := r.subscribers[session]; s != nil {
-		s.socket.Close(protocol.CloseInternal)
+		s.Socket.Close(protocol.CloseInternal)
 		r.leaveLocked(s, CauseClosed)
 	}
 }
@@ -238,16 +237,15 @@ func (r *Room) leave(s *subscriber, why Cause) {
 }
 
 func (r *Room) leaveLocked(s *subscriber, why Cause) {
-	if r.subscribers[s.id] != s {
+	if r.subscribers[s.Session] != s {
 		return
 	}
-	client, _, _ := r.state.Session(s.id)
-	delete(r.subscribers, s.id)
+	client, _, _ := r.state.Session(s.Session)
+	delete(r.subscribers, s.Session)
 	r.order = slices.DeleteFunc(r.order, func(x *subscriber) bool { return x == s })
-	s.backlog.End()
-	s.waits.end()
+	r.dropBacklog(s)
 	r.manager.stats.sessions.Add(-1)
-	if effects, err := r.tryApply(&engine.Event{Kind: engine.Leave, Session: s.id, Cause: why, Now: Clock(time.Now())}); err == nil {
+	if effects, err := r.tryApply(&engine.Event{Kind: engine.Leave, Session: s.Session, Cause: why, Now: Clock(time.Now())}); err == nil {
 		for i := range effects {
 			r.carryOut(&effects[i])
 		}
@@ -256,7 +254,7 @@ func (r *Room) leaveLocked(s *subscriber, why Cause) {
 		r.idle = r.manager.rearm(r.idle, r.stays(), r.idled)
 	}
 	if r.config.OnSessionRemoved != nil {
-		removed := SessionRemoved{Room: r.id, Session: s.id, Client: client, Remaining: len(r.order)}
+		removed := SessionRemoved{Room: r.id, Session: s.Session, Client: client, Remaining: len(r.order)}
 		r.callbacks.Add(func() { r.config.OnSessionRemoved(removed) })
 	}
 }
@@ -281,7 +279,7 @@ func (r *Room) Sessions() []SessionInfo {
 	defer r.mu.Unlock()
 	list := make([]SessionInfo, 0, len(r.order))
 	for _, s := range r.order {
-		info, _ := r.infoLocked(s.id)
+		info, _ := r.infoLocked(s.Session)
 		list = append(list, info)
 	}
 	return list
@@ -297,7 +295,7 @@ func (r *Room) Session(id string) (SessionInfo, error) {
 func (r *Room) infoLocked(id string) (SessionInfo, error) {
 	client, grant, ok := r.state.Session(id)
 	if !ok {
-		return SessionInfo{}, fmt.Errorf("%w: %s", ErrNoSession, id)
+		return SessionInfo{}, driver.NoSession(id)
 	}
 	return SessionInfo{Room: r.id, ID: id, Client: client, Permission: grant.Permission, Metadata: grant.Metadata}, nil
 }
@@ -305,33 +303,30 @@ func (r *Room) infoLocked(id string) (SessionInfo, error) {
 // SetPermission changes what a session may do, starting with its next message. It may return
 // [ErrNoSession].
 func (r *Room) SetPermission(id string, p Permission) error {
-	return r.regrant(id, func(g *Grant) { g.Permission = p })
+	return r.regrant(id, driver.PermissionChange(p))
 }
 
 // SetMetadata replaces a session's metadata; nil clears it. It may return [ErrNoSession].
 func (r *Room) SetMetadata(id string, metadata json.RawMessage) error {
-	if metadata == nil {
-		metadata = json.RawMessage{}
-	}
-	return r.regrant(id, func(g *Grant) { g.Metadata = metadata })
+	return r.regrant(id, driver.MetadataChange(metadata))
 }
 
-func (r *Room) regrant(id string, change func(*Grant)) error {
+func (r *Room) regrant(id string, change Grant) error {
 	r.mu.Lock()
 	defer r.unlock()
 	_, grant, ok := r.state.Session(id)
 	if !ok {
-		return fmt.Errorf("%w: %s", ErrNoSession, id)
+		return driver.NoSession(id)
 	}
-	change(&grant)
-	r.applyLocked(&engine.Event{Kind: engine.Regrant, Session: id, Grant: grant})
+	change.Permission = cmp.Or(change.Permission, grant.Permission)
+	r.applyLocked(&engine.Event{Kind: engine.Regrant, Session: id, Grant: change})
 	return nil
 }
 
 // Disconnect closes a session's socket and removes the session. It may return [ErrNoSession].
 // The client reconnects at once; to keep it out, use [Manager.Ban].
 func (r *Room) Disconnect(id string, c protocol.Close) error {
-	return r.expel(id, c, CauseKicked)
+	return r.expel(id, driver.Kick(c), CauseKicked)
 }
 
 func (r *Room) expel(id string, c protocol.Close, why Cause) error {
@@ -339,9 +334,9 @@ func (r *Room) expel(id string, c protocol.Close, why Cause) error {
 	defer r.unlock()
 	s := r.subscribers[id]
 	if s == nil {
-		return fmt.Errorf("%w: %s", ErrNoSession, id)
+		return driver.NoSession(id)
 	}
-	s.socket.Close(c)
+	s.Socket.Close(c)
 	r.leaveLocked(s, why)
 	return nil
 }
@@ -358,7 +353,7 @@ func (r *Room) shut(c protocol.Close) {
 	r.manager.stop(r.idle)
 	r.manager.stop(r.counting)
 	for _, s := range r.order {
-		s.close(c) // close all first, so no client sees the others leave
+		r.closeLocked(s, c) // close all first, so no client sees the others leave
 	}
 	r.flushChangesLocked()
 	for _, s := range slices.Clone(r.order) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // Storage persists rooms. Its methods are safe for concurrent use; calls for the same room are
@@ -27,7 +28,7 @@ type Storage interface {
 type saver struct {
 	room *Room
 	// busy is held during a save; it guards saved.
-	busy  chan struct{}
+	busy  *flow.Semaphore
 	saved engine.Version
 
 	// guarded by room.mu
@@ -43,17 +44,15 @@ type saver struct {
 	oldest  atomic.Pointer[time.Time]   // time of the oldest unsaved change, or nil; set with room.mu held
 }
 
-const (
-	// savingShare bounds the share of time a room spends saving: after a save, it waits this
-	// multiple of the save's duration.
-	savingShare  = 4
-	firstRetry   = time.Second
-	longestRetry = 30 * time.Second
-)
+// savingShare bounds the share of time a room spends saving: after a save, it waits this multiple of
+// the save's duration.
+const savingShare = 4
+
+var saveAgain = flow.Backoff{First: time.Second, Longest: 30 * time.Second}
 
 func (s *saver) init(r *Room) {
 	s.room, s.saved = r, r.state.Version()
-	s.busy = make(chan struct{}, 1)
+	s.busy = flow.NewSemaphore(1)
 }
 
 // changed schedules a save. The caller holds the room's lock.
@@ -93,7 +92,7 @@ func (s *saver) due() {
 	if closed {
 		return
 	}
-	_ = s.save(r.manager.ctx, &r.manager.savers) // errors are logged and retried
+	_ = s.save(r.manager.ctx, r.manager.savers) // errors are logged and retried
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s.queued = false
@@ -111,7 +110,7 @@ func (s *saver) rearm() {
 func (s *saver) hasLocked() bool { return s.room.state.Version() == s.saved }
 
 // save saves the room if it has changed since the last save. slots limits concurrent saves.
-func (s *saver) save(ctx context.Context, slots *saveSlots) error {
+func (s *saver) save(ctx context.Context, slots *flow.Limit) error {
 	r := s.room
 	if r.config.Storage == nil {
 		return nil
@@ -122,17 +121,15 @@ func (s *saver) save(ctx context.Context, slots *saveSlots) error {
 	if has {
 		return nil
 	}
-	free, err := slots.take(ctx, size)
-	if err != nil {
+	job := saveJob(r.id, size)
+	if err := slots.Acquire(ctx, job); err != nil {
 		return err
 	}
-	defer free()
-	select {
-	case s.busy <- struct{}{}:
-		defer func() { <-s.busy }()
-	case <-ctx.Done():
-		return ctx.Err()
+	defer slots.Release(job)
+	if err := s.busy.Acquire(ctx); err != nil {
+		return err
 	}
+	defer s.busy.Release()
 	r.mu.Lock()
 	if s.hasLocked() {
 		r.mu.Unlock()
@@ -145,7 +142,7 @@ func (s *saver) save(ctx context.Context, slots *saveSlots) error {
 	ctx, cancel := context.WithTimeout(ctx, r.config.StorageTimeout)
 	defer cancel()
 	start := time.Now()
-	err = s.write(ctx, snapshot)
+	err := s.write(ctx, snapshot)
 	s.finished(version, time.Since(start), err)
 	return err
 }
@@ -204,9 +201,9 @@ func (s *saver) failed(now *UnsavedRoom, took time.Duration) (closed bool) {
 	defer r.mu.Unlock()
 	s.saving, s.took, s.next = false, took, time.Time{}
 	s.trouble.Store(now)
-	r.manager.saveFailed(r, now.Err)
+	r.manager.stats.saveFailures.Add(1)
 	if s.timer == nil && !r.closed {
-		s.timer = r.manager.after(min(firstRetry<<min(now.Failures-1, 10), longestRetry), s.due)
+		s.timer = r.manager.after(saveAgain.Delay(now.Failures), s.due)
 	}
 	return r.closed
 }
@@ -214,7 +211,7 @@ func (s *saver) failed(now *UnsavedRoom, took time.Duration) (closed bool) {
 // Flush saves the room now if it has changed. If it returns nil, every change acknowledged before
 // the call is saved.
 func (r *Room) Flush(ctx context.Context) error {
-	if err := r.saver.save(ctx, &r.manager.flushers); err != nil {
+	if err := r.saver.save(ctx, r.manager.flushers); err != nil {
 		return fmt.Errorf("save room %q: %w", r.id, err)
 	}
 	return nil
@@ -225,11 +222,9 @@ func (r *Room) savedLocked() bool {
 	if r.config.Storage == nil {
 		return true
 	}
-	select {
-	case r.saver.busy <- struct{}{}:
-		defer func() { <-r.saver.busy }()
-		return r.saver.hasLocked()
-	default:
+	if !r.saver.busy.TryAcquire() {
 		return false // being saved
 	}
+	defer r.saver.busy.Release()
+	return r.saver.hasLocked()
 }

@@ -2,7 +2,9 @@ package room
 
 import (
 	"context"
+	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,12 +14,13 @@ import (
 // roughly first-come, first-served order.
 func TestEmptyRoomsDoNotStarveSaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		slots := &saveSlots{most: 4}
+		slots := saveSlots(4)
+		var rooms atomic.Int64
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		save := func(size int) {
-			if free, err := slots.take(ctx, size); err == nil {
+			if job := saveJob(fmt.Sprint(rooms.Add(1)), size); slots.Acquire(ctx, job) == nil {
 				time.Sleep(time.Millisecond)
-				free()
+				slots.Release(job)
 			}
 		}
 		var makers sync.WaitGroup

@@ -8,7 +8,6 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // Session is one client's connection to a room, as seen by the socket handler. It is safe for
@@ -53,46 +52,45 @@ type localSession struct {
 	subscriber *subscriber
 }
 
-func (s *localSession) ID() string                 { return s.subscriber.id }
+func (s *localSession) ID() string                 { return s.subscriber.Session }
 func (s *localSession) Leave()                     { s.room.leave(s.subscriber, CauseClosed) }
 func (s *localSession) LeaveFor(why Cause)         { s.room.leave(s.subscriber, why) }
-func (s *localSession) Info() (SessionInfo, error) { return s.room.Session(s.subscriber.id) }
+func (s *localSession) Info() (SessionInfo, error) { return s.room.Session(s.subscriber.Session) }
 
 func (s *localSession) Receive(text []byte) {
-	s.room.manager.tracer.Note(s.room.id, s.subscriber.id, trace.In, text)
-	s.room.inbound.Receive(s, &s.subscriber.intake, text)
+	s.subscriber.Receive(s.room.inbound, s, text)
 }
 
-// The following methods implement [InboundSession].
+// The following methods implement [driver.InboundSession].
 
 // Describe returns the room, session and client ids. client is empty once the session has left.
 func (s *localSession) Describe() (roomID, session, client string) {
 	s.room.mu.Lock()
 	defer s.room.mu.Unlock()
-	client, _, _ = s.room.state.Session(s.subscriber.id)
-	return s.room.id, s.subscriber.id, client
+	client, _, _ = s.room.state.Session(s.subscriber.Session)
+	return s.room.id, s.subscriber.Session, client
 }
 
 // Handle applies a message.
 func (s *localSession) Handle(m *protocol.Message, came time.Time) bool {
 	r := s.room
-	r.manager.stats.received.Add(1)
+	r.manager.stats.Received.Add(1)
 	r.callbacks.Wait(r.manager.ctx.Done())
 	r.mu.Lock()
 	defer r.unlock()
 	if r.closed {
 		return true
 	}
-	before, held := r.state.Version().Timestamp, r.document+r.presence
-	r.applyLocked(&engine.Event{Kind: engine.Received, Session: s.subscriber.id, Message: m, Now: Clock(time.Now())})
+	before, held := r.state.Version().Timestamp, r.weight.Total()
+	r.applyLocked(&engine.Event{Kind: engine.Received, Session: s.subscriber.Session, Message: m, Now: Clock(time.Now())})
 	if m.IsEdit() {
 		changed := r.state.Version().Timestamp != before
 		r.config.Timings.patched(time.Since(came), changed && len(r.order) > 1)
 		if changed && r.config.Spans != nil {
-			r.recordLocked(s.subscriber.id, came)
+			r.recordLocked(s.subscriber.Session, came)
 		}
 	}
-	r.grewLocked(s.subscriber, r.document+r.presence-held)
+	r.grewLocked(s.subscriber, r.weight.Total()-held)
 	return true
 }
 
@@ -103,13 +101,13 @@ func (s *localSession) Regrant(g Grant) bool {
 	if !s.hereLocked() {
 		return false
 	}
-	s.room.applyLocked(&engine.Event{Kind: engine.Regrant, Session: s.subscriber.id, Grant: g})
+	s.room.applyLocked(&engine.Event{Kind: engine.Regrant, Session: s.subscriber.Session, Grant: g})
 	return s.hereLocked()
 }
 
 // Refuse closes the session's socket, unless the session has left.
 func (s *localSession) Refuse(c protocol.Close) {
-	_ = s.room.expel(s.subscriber.id, c, CauseOf(c)) // it may have left
+	_ = s.room.expel(s.subscriber.Session, c, CauseOf(c)) // it may have left
 }
 
 // Go runs task as a manager task, unless the session has left.
@@ -124,7 +122,7 @@ func (s *localSession) Go(task func()) bool {
 }
 
 func (s *localSession) hereLocked() bool {
-	return !s.room.closed && s.room.subscribers[s.subscriber.id] == s.subscriber
+	return !s.room.closed && s.room.subscribers[s.subscriber.Session] == s.subscriber
 }
 
 // SessionAdded describes a session that has joined a room.

@@ -3,12 +3,14 @@ package room
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/weftsync/weft/internal/driver"
 )
 
 // stats counts what a manager's rooms do.
 type stats struct {
-	sessions, received, deliveries, violations, slow, panics atomic.Int64
-	loads, loadFailures, saves, saveFailures, saveNanos      atomic.Int64
+	driver.Traffic
+	sessions, panics, loads, loadFailures, saves, saveFailures, saveNanos atomic.Int64
 }
 
 // Stats holds a manager's current gauges and its totals since it started.
@@ -41,8 +43,8 @@ type UnsavedRoom struct {
 func (m *Manager) Stats() Stats {
 	s := &m.stats
 	out := Stats{
-		Sessions: s.sessions.Load(), Received: s.received.Load(), Deliveries: s.deliveries.Load(),
-		Violations: s.violations.Load(), Slow: s.slow.Load(), Panics: s.panics.Load(),
+		Sessions: s.sessions.Load(), Received: s.Received.Load(), Deliveries: s.Deliveries.Load(),
+		Violations: s.Violations.Load(), Slow: s.Slow.Load(), Panics: s.panics.Load(),
 		Loads: s.loads.Load(), LoadFailures: s.loadFailures.Load(),
 		Saves: s.saves.Load(), SaveFailures: s.saveFailures.Load(), SaveTime: time.Duration(s.saveNanos.Load()),
 	}
@@ -65,5 +67,3 @@ func (m *Manager) saved(r *Room, took time.Duration) {
 	m.stats.saves.Add(1)
 	m.stats.saveNanos.Add(int64(took))
 }
-
-func (m *Manager) saveFailed(*Room, error) { m.stats.saveFailures.Add(1) }

@@ -2,6 +2,9 @@
 // cluster.Node. A job that both do belongs here, so that they cannot come to differ. Package hosttest
 // checks the result from outside.
 //
-// [Inbound] parses and vets what sessions send. [Backlog] and [Counts] hold back what they are sent.
-// [Callbacks] calls the application, and [CloseAtPace] drains sockets.
+//   - [Host] turns a backend's calls into requests.
+//   - [Subscriber] is a session with its socket. [Inbound] parses and vets what it sends.
+//   - [Diffs] builds large diffs, while later messages wait in a [Backlog].
+//   - [Counts] coalesces client counts, and [CloseAtPace] drains sockets.
+//   - [Weight] reports memory to the budget, and [Callbacks] calls the application.
 package driver

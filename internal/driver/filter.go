@@ -25,7 +25,7 @@ func (in *Inbound) vet(s InboundSession, parser *protocol.Parser, text []byte, m
 	if (filtered || remote && len(text) >= longMessage) && in.isReader(s) {
 		m.Presence.Raw = engine.KeysOnly(&m.Presence)
 		text = engine.Rewrite(m, &protocol.List{Raw: []byte("[]")})
-		m, err := in.parse(parser, text)
+		m, err := in.parse(s, parser, text)
 		return text, m, err
 	}
 	if filtered {
@@ -67,7 +67,7 @@ func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte
 		in.config.Logger.Info("a change was refused by the filter", "room", info.Room, "session", info.ID, "client", info.Client)
 	}
 	text = engine.Rewrite(m, instead)
-	m, err = in.parse(parser, text)
+	m, err = in.parse(s, parser, text)
 	return text, m, err
 }
 
@@ -86,11 +86,11 @@ func (in *Inbound) askFilter(info engine.SessionInfo, patches []byte) (_ json.Ra
 }
 
 // recorrect returns the message to handle in place of m, for a session that is owed a correction.
-func (in *Inbound) recorrect(x *Intake, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
+func (in *Inbound) recorrect(s InboundSession, x *Intake, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
 	if owed := x.owed; owed.DueWith(m) {
 		x.owed = nil
 		if longer := owed.Ask(text, m); longer != nil {
-			m, err := in.parse(parser, longer)
+			m, err := in.parse(s, parser, longer)
 			return longer, m, err
 		}
 	}

@@ -1,21 +1,116 @@
 package driver
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/room/protocol"
 )
 
-// Export implements room.Exporter for a host that sends requests to its rooms with ask.
+// Host has those methods of room.Host, Guarder, Restorer and Exporter that are one request to a room.
+// The interfaces state their contracts.
+type Host struct {
+	// Ask sends a request to a room. If the room refuses it, Ask returns both the answer and its Err.
+	Ask    func(ctx context.Context, room string, r *engine.Request) (*engine.Answer, error)
+	Limits protocol.Limits
+}
+
+// ask sends a request, unless making it failed with err. After an error the answer is empty.
+func (h Host) ask(ctx context.Context, room string, r *engine.Request, err error) (*engine.Answer, error) {
+	var a *engine.Answer
+	if err == nil {
+		a, err = h.Ask(ctx, room, r)
+	}
+	if err != nil {
+		return new(engine.Answer), err
+	}
+	return a, nil
+}
+
+// Document reads a document.
+func (h Host) Document(ctx context.Context, room string, keys []string) (*engine.Snapshot, error) {
+	a, err := h.ask(ctx, room, engine.NewRead(keys), nil)
+	return a.Snapshot, err
+}
+
+// Write changes a document.
+func (h Host) Write(ctx context.Context, room string, w engine.Write) (timestamp int64, err error) {
+	r, err := engine.NewWrite(w, h.Limits)
+	a, err := h.ask(ctx, room, r, err)
+	return a.Info.Timestamp, err
+}
+
+// Say broadcasts an event.
+func (h Host) Say(ctx context.Context, room string, event json.RawMessage) error {
+	r, err := engine.NewSay(event)
+	_, err = h.ask(ctx, room, r, err)
+	return err
+}
+
+// Create creates a room.
+func (h Host) Create(ctx context.Context, room string, s *engine.Snapshot) (engine.Info, error) {
+	r, err := engine.NewCreate(s)
+	a, err := h.ask(ctx, room, r, err)
+	return a.Info, err
+}
+
+// Delete deletes a room.
+func (h Host) Delete(ctx context.Context, room string, closedFor time.Duration) error {
+	_, err := h.Ask(ctx, room, engine.NewDelete(closedFor))
+	return err
+}
+
+// CreateGuarded is Create with a guard.
+func (h Host) CreateGuarded(ctx context.Context, room string, s *engine.Snapshot, g engine.Guard) (engine.Info, error) {
+	r, err := engine.NewGuardedCreate(s, g)
+	if err != nil {
+		return engine.Info{}, err
+	}
+	return engine.GuardedOutcome(h.Ask(ctx, room, r))
+}
+
+// DeleteGuarded is Delete with a guard.
+func (h Host) DeleteGuarded(ctx context.Context, room string, closedFor time.Duration, g engine.Guard) error {
+	_, err := engine.GuardedOutcome(h.Ask(ctx, room, engine.NewGuardedDelete(closedFor, g)))
+	return err
+}
+
+// Restore puts a room back to an earlier document.
+func (h Host) Restore(ctx context.Context, room string, to engine.Restore) (engine.Restored, error) {
+	r, err := engine.NewRestore(to)
+	a, err := h.ask(ctx, room, r, err)
+	if err != nil {
+		return engine.Restored{}, err
+	}
+	return a.Outcome()
+}
+
+// Ban bans a client or lifts its ban.
+func (h Host) Ban(ctx context.Context, room, client string, d time.Duration, reason string) error {
+	_, err := h.Ask(ctx, room, engine.NewBan(client, d, reason))
+	return err
+}
+
+// Bans lists a room's bans. A room that does not exist can have some.
+func (h Host) Bans(ctx context.Context, room string) ([]engine.Ban, error) {
+	a, err := h.Ask(ctx, room, &engine.Request{Kind: engine.AskBans})
+	if a == nil || err != nil && !errors.Is(err, engine.ErrNoRoom) {
+		return nil, err
+	}
+	return a.Bans, nil
+}
+
+// Export reads all that is stored for a room.
 //
-// In a cluster that is being upgraded, the room's owner may not know [Request.Whole]. It then
+// In a cluster that is being upgraded, the room's owner may not know [engine.Request.Whole]. It then
 // answers as to any read: with no record, or with a refusal that has no detail.
-func Export(ctx context.Context, h interface {
-	Bans(context.Context, string) ([]engine.Ban, error)
-}, id string, ask func(context.Context, string, *engine.Request) (*engine.Answer, error)) (*engine.Snapshot, error) {
-	a, err := ask(ctx, id, &engine.Request{Kind: engine.AskRead, Whole: true})
+func (h Host) Export(ctx context.Context, room string) (*engine.Snapshot, error) {
+	a, err := h.Ask(ctx, room, &engine.Request{Kind: engine.AskRead, Whole: true})
 	if errors.Is(err, engine.ErrNoRoom) && a.Detail == "" {
 		return nil, fmt.Errorf("%w, and those cannot export a deleted room", engine.ErrUpgrading)
 	}
@@ -25,7 +120,35 @@ func Export(ctx context.Context, h interface {
 	if a.Snapshot.Record() != nil {
 		return a.Snapshot.WithBans(a.Snapshot.Bans()), nil
 	}
-	bans, err := h.Bans(ctx, id)
-	s, _ := a.Snapshot.WithRecord([]byte(`{"created":true}`)) // valid
+	bans, err := h.Bans(ctx, room)
+	s, _ := a.Snapshot.WithRecord([]byte(`{"created":true}`)) // the text is valid
 	return s.WithBans(bans), err
 }
+
+// The rest is about the arguments of methods that the drivers carry out in different ways.
+
+// PageSize returns the number of rooms that the Limit of a room.ListOptions stands for.
+func PageSize(limit int) int { return cmp.Or(max(0, limit), 100) }
+
+// PermissionChange returns the change to a grant that sets a permission. In a change, an empty
+// field keeps its value.
+func PermissionChange(p engine.Permission) engine.Grant {
+	return engine.Grant{Permission: cmp.Or(p, engine.ReadOnly)}
+}
+
+// MetadataChange returns the change to a grant that replaces or clears the metadata.
+func MetadataChange(metadata json.RawMessage) engine.Grant {
+	return engine.Grant{Metadata: append(json.RawMessage{}, metadata...)}
+}
+
+// Kick returns what a disconnected session's socket is closed with.
+func Kick(c protocol.Close) protocol.Close {
+	c.Code = cmp.Or(c.Code, protocol.CodeNormal)
+	return c
+}
+
+// ErrNoSession means that the session is not in the room.
+var ErrNoSession = errors.New("no such session")
+
+// NoSession returns [ErrNoSession] for a session.
+func NoSession(id string) error { return fmt.Errorf("%w: %s", ErrNoSession, id) }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -24,7 +23,6 @@ type Inbound struct {
 	ctx     context.Context
 	config  InboundConfig
 	parsers sync.Pool
-	parsing chan struct{} // limits concurrent parsing of long messages, to leave CPU for short ones
 	// misfits and refusals rate-limit the logging of malformed messages and refused tokens, because
 	// clients reconnect and send them again.
 	misfits, refusals rate.Sometimes
@@ -38,6 +36,8 @@ type InboundConfig struct {
 	Violations       *atomic.Int64 // counts malformed messages
 	// FilterPatch is as in room.Config. It may be nil.
 	FilterPatch PatchFilter
+	// CPU limits the parsing of long messages. If it is nil, the Inbound has one of its own.
+	CPU *flow.CPU
 }
 
 // InboundSession is a session as an [Inbound] sees it.
@@ -67,21 +67,32 @@ type RemoteSession interface {
 
 // NewInbound returns an Inbound whose authorizations are canceled when ctx ends.
 func NewInbound(ctx context.Context, c InboundConfig) *Inbound {
-	in := &Inbound{ctx: ctx, config: c, parsing: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+	if c.CPU == nil {
+		c.CPU = flow.NewCPU(flow.HalfOfProcessors())
+	}
+	in := &Inbound{ctx: ctx, config: c}
 	in.misfits, in.refusals = rate.Sometimes{First: 5, Interval: time.Second}, rate.Sometimes{First: 5, Interval: time.Second}
 	in.parsers.New = func() any { return protocol.NewParser(c.Limits) }
 	return in
 }
 
-// longMessage is the length at which a message must wait for a parsing slot.
+// longMessage is the length at which a message must wait for the CPU.
 const longMessage = 16 << 10
 
-func (in *Inbound) parse(p *protocol.Parser, text []byte) (*protocol.Message, error) {
+func (in *Inbound) parse(s InboundSession, p *protocol.Parser, text []byte) (*protocol.Message, error) {
 	if len(text) >= longMessage {
-		in.parsing <- struct{}{}
-		defer func() { <-in.parsing }()
+		defer in.turn(s, len(text))()
 	}
 	return p.Parse(text)
+}
+
+// turn waits until a session's long message may use the CPU. It does not give up: the message must
+// be handled even during a shutdown.
+func (in *Inbound) turn(s InboundSession, size int) (end func()) {
+	room, _, _ := s.Describe()
+	job := flow.Work(room, size)
+	_ = in.config.CPU.Acquire(context.Background(), job)
+	return func() { in.config.CPU.Release(job) }
 }
 
 // closeUnsure is sent before the ack, so the client sends its message again.
@@ -99,8 +110,7 @@ func (in *Inbound) skim(s InboundSession, parser *protocol.Parser, text []byte) 
 		s.Refuse(closeUnsure)
 		return nil
 	}
-	in.parsing <- struct{}{}
-	defer func() { <-in.parsing }()
+	defer in.turn(s, len(text))()
 	return parser.Skim(text)
 }
 
@@ -119,9 +129,9 @@ func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []by
 	if len(text) > protocol.LongestParsed {
 		text = in.skim(s, parser, text)
 	}
-	m, err := in.parse(parser, text)
+	m, err := in.parse(s, parser, text)
 	if err == nil && x.owed != nil {
-		text, m, err = in.recorrect(x, parser, text, m)
+		text, m, err = in.recorrect(s, x, parser, text, m)
 	}
 	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {
 		text, m, err = in.vet(s, parser, text, m)
@@ -180,10 +190,8 @@ type Refresher struct {
 // token is retried.
 var ErrUndecided = errors.New("the authorizer could not decide")
 
-const (
-	firstAsk   = time.Second // delay before retrying an undecided token
-	longestAsk = 30 * time.Second
-)
+// askAgain spaces the retries of an undecided token.
+var askAgain = flow.Backoff{First: time.Second, Longest: 30 * time.Second, Early: 0.5}
 
 // MaxToken is the maximum size of a new token in bytes. A token may be held while it waits, and a
 // message could carry megabytes.
@@ -227,10 +235,9 @@ func (r *Refresher) later(in *Inbound, s InboundSession, token string) {
 	if r.next != nil {
 		return
 	}
-	wait := min(firstAsk<<min(r.tries, 10), longestAsk)
 	r.tries++
 	var timer *time.Timer
-	timer = time.AfterFunc(wait/2+rand.N(wait/2), func() {
+	timer = time.AfterFunc(askAgain.Delay(int(r.tries)), func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.again == timer && !r.running {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -22,15 +23,24 @@ func (s *countingSession) Handle(*protocol.Message, time.Time) bool {
 	return true
 }
 
+func (*countingSession) Describe() (room, session, client string) { return "r", "s", "c" }
+
+// heldCPU returns a CPU that runs one job at a time, and none until release is called.
+func heldCPU(t *testing.T) (cpu *flow.CPU, release func()) {
+	cpu = &flow.CPU{Admit: func(r flow.Running) bool { return r.All == 0 }}
+	if err := cpu.Acquire(t.Context(), flow.Job{}); err != nil {
+		t.Fatal(err)
+	}
+	return cpu, func() { cpu.Release(flow.Job{}) }
+}
+
 // Short messages still get CPU time, however many long ones are waiting to be parsed.
 func TestLongMessagesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		in := NewInbound(t.Context(), InboundConfig{})
+		cpu, release := heldCPU(t)
+		in := NewInbound(t.Context(), InboundConfig{CPU: cpu})
 		receive := func(s InboundSession, size int) {
 			in.Receive(s, new(Intake), fmt.Appendf(nil, `{"type":"patch","messageId":"m","documentPatches":[{"k":{"t":%q}}]}`, strings.Repeat("x", size)))
-		}
-		for range cap(in.parsing) {
-			in.parsing <- struct{}{}
 		}
 		var long, short countingSession
 		go receive(&long, 20<<10)
@@ -38,9 +48,7 @@ func TestLongMessagesTakeTurns(t *testing.T) {
 		if receive(&short, 1); short.handled.Load() != 1 || long.handled.Load() != 0 {
 			t.Error("only the message of 20 KiB should wait for its turn")
 		}
-		for range cap(in.parsing) {
-			<-in.parsing
-		}
+		release()
 		synctest.Wait()
 		if long.handled.Load() != 1 {
 			t.Error("its turn never came")

@@ -4,6 +4,8 @@ import (
 	"context"
 	"math"
 	"time"
+
+	"github.com/weftsync/weft/internal/flow"
 )
 
 const (
@@ -33,8 +35,6 @@ func CloseAtPace(ctx context.Context, rate, n int, closeNth func(i int)) (closed
 	if rate < 1 && !limited {
 		pace, due = math.MaxInt32, float64(n)
 	}
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for last := time.Now(); ; {
 		if err := ctx.Err(); err != nil && closed < n {
 			return closed, err
@@ -55,11 +55,7 @@ func CloseAtPace(ctx context.Context, rate, n int, closeNth func(i int)) (closed
 		if due >= 1+batch/2 {
 			wait = paceCatchUp
 		}
-		timer.Reset(wait)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-		}
+		flow.Sleep(ctx, wait, nil)
 		now := time.Now()
 		due = min(due+now.Sub(last).Seconds()*pace, float64(n-closed))
 		last = now

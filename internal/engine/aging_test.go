@@ -106,3 +106,12 @@ func TestAgeIsNotGuessed(t *testing.T) {
 	d.age(now+inClock(50*ttl), ttl)
 	parseSnapshot(t, snapshotText(t, d.Snapshot()))
 }
+
+// A new client is spared old tombstones. One that needs them must not be given its diff.
+func TestDiffsWithOtherTombstonesAreNotShared(t *testing.T) {
+	s := new(Snapshot)
+	spared, whole := &Diff{snapshot: s, missed: missed{expired: 1}}, &Diff{snapshot: s}
+	if spared.Same(whole) || !whole.Same(&Diff{snapshot: s}) {
+		t.Error("only diffs that leave out the same tombstones are the same")
+	}
+}

@@ -175,6 +175,9 @@ func (d *Diff) Size() int {
 	return max(1, d.changed()+len(d.presence))
 }
 
+// Bound is like Size, but takes no time and may overestimate by far.
+func (d *Diff) Bound() int { return d.snapshot.size + len(d.presence) }
+
 // fewPages is the most pages a document may have for its diffs always to be sized field by field.
 const fewPages = 8
 
@@ -204,7 +207,8 @@ func (d *Diff) Same(other *Diff) bool {
 		return d == other
 	}
 	return d.snapshot == other.snapshot && d.whole ||
-		!d.whole && d.snapshot.timestamp == other.snapshot.timestamp && d.since == other.since && bytes.Equal(d.presence, other.presence)
+		!d.whole && d.snapshot.timestamp == other.snapshot.timestamp && d.since == other.since && d.expired == other.expired &&
+			bytes.Equal(d.presence, other.presence)
 }
 
 var nobody = []byte(`""`) // the clientId of the server's own messages

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -276,11 +277,19 @@ func (s *State) Bars(client string, now int64) *protocol.Close {
 // request, answer is its answer.
 func (s *State) Changed(room string, e Event, answer *Answer) DocumentPatch {
 	p := DocumentPatch{Room: room, Session: e.Session, Timestamp: s.doc.timestamp}
-	if e.Request != nil {
-		p.Client, p.Patches = e.Request.Client, answer.Patches
-	} else {
+	if e.Request == nil {
 		p.Client, _, _ = s.Session(e.Session)
 		p.Patches = slices.Clone(e.Message.Document.Raw)
+		return p
+	}
+	p.Client, p.Patches = cmp.Or(e.Request.Client, "server"), answer.Patches
+	if p.Patches == nil { // the room was created or deleted
+		m := missed{since: noTimestamp}
+		if e.Request.Kind.Unguarded() == AskDelete {
+			m.since = float64(s.doc.timestamp - 1)
+		}
+		patch, _ := appendDiff([]byte("["), s.doc.pages, m)
+		p.Patches = append(patch, ']')
 	}
 	return p
 }

@@ -4,27 +4,32 @@ package roomfile
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/weftsync/weft/internal/usertext"
 	"github.com/weftsync/weft/room"
 )
 
 // Parse parses a room's file, which must have the member "state". Errors wrap [room.ErrBadSnapshot].
-func Parse(data []byte) (*room.Snapshot, error) { return parse(data, false) }
+func Parse(data []byte) (*room.Snapshot, error) { return parse(data) }
 
 // ParseStored is like [Parse], but reads a file with nothing but a timestamp as an empty room: no
 // content is lost when that file is replaced.
-func ParseStored(data []byte) (*room.Snapshot, error) { return parse(data, true) }
+func ParseStored(data []byte) (*room.Snapshot, error) {
+	return parse(data, "timestamp", "timestamps", "forgotten", "written", "record", "file")
+}
 
-func parse(data []byte, mayBeBare bool) (*room.Snapshot, error) {
-	if text, err := usertext.Decode(data); err == nil && lacksState(text, mayBeBare) {
+func parse(data []byte, bare ...string) (*room.Snapshot, error) {
+	if text, err := usertext.Decode(data); err == nil && LacksState(text, bare...) {
 		return nil, fmt.Errorf(`%w: there is no member "state", which holds a room's document`, room.ErrBadSnapshot)
 	}
 	return room.ParseSnapshot(data)
 }
 
-// lacksState reports whether text is a well-formed object without the member "state".
-func lacksState(text []byte, mayBeBare bool) bool {
+// LacksState reports whether text is a well-formed object without the member "state". If bare lists
+// any members, an object that has no others needs no state.
+func LacksState(text []byte, bare ...string) bool {
+	mayBeBare := len(bare) > 0
 	d := usertext.NewJSONDecoder(text)
 	if first, err := d.ReadToken(); err != nil || first.Kind() != '{' {
 		return false
@@ -34,13 +39,10 @@ func lacksState(text []byte, mayBeBare bool) bool {
 		if err != nil {
 			return false
 		}
-		switch name.String() {
-		case "state":
+		if name.String() == "state" {
 			return false
-		case "timestamp", "timestamps", "forgotten", "written", "record", "file":
-		default:
-			mayBeBare = false
 		}
+		mayBeBare = mayBeBare && slices.Contains(bare, name.String())
 		if d.SkipValue() != nil {
 			return false
 		}

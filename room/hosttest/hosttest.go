@@ -39,18 +39,22 @@ func Run(t *testing.T, start func(t *testing.T, app *App) []room.Host) {
 		{"creating and deleting with a guard", testGuards},
 		{"banning", testBan},
 		{"sessions", testSessions},
+		{"every member of a session", testSessionMembers},
+		{"every member of a room", testRoomMembers},
+		{"zero and negative arguments", testZeroArguments},
 		{"sessions that nobody sees", testHidden},
 		{"an onlooker", testOnlooker},
 		{"listing", testList},
 		{"a filter", testFilter},
 		{"callbacks", testCallbacks},
+		{"callbacks for creating and deleting", testCreateAndDeleteCallbacks},
 		{"events of the application", testSay},
 	}
 	for n, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()
-			test.test(&x{T: t, ctx: ctx, hosts: hosts, app: app, room: fmt.Sprintf("host test %d", n)})
+			test.test(&x{T: t, ctx: ctx, hosts: hosts, app: app, room: fmt.Sprintf("host test %02d", n)})
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/room"
 )
 
@@ -72,7 +73,7 @@ func readRestore(text []byte, r *room.Restore) error {
 	err := members(text, func(name string, value jsontext.Value) (err error) {
 		switch name {
 		case "document":
-			r.Document, err = readDocument(value, name+"/state", false)
+			r.Document, err = readDocument(value, name+"/state")
 			return err
 		case "dryRun":
 			if json.Unmarshal(value, &r.DryRun) != nil {
@@ -89,24 +90,20 @@ func readRestore(text []byte, r *room.Restore) error {
 	return err
 }
 
-// readDocument parses a [Snapshot]. state is the place of its state in the body. If mayBeBare is
-// set, a document with nothing but a timestamp is an empty one.
-func readDocument(text []byte, state string, mayBeBare bool) (*room.Snapshot, error) {
+// readDocument parses a [Snapshot]. state is the place of its state in the body. bare is as in
+// [roomfile.LacksState].
+func readDocument(text []byte, state string, bare ...string) (*room.Snapshot, error) {
 	s, err := room.ParseSnapshot(text)
 	if err != nil {
 		return nil, problem(http.StatusBadRequest, "document: %s", err.Error())
 	}
-	hasState := false
-	err = members(text, func(name string, value jsontext.Value) error {
+	if roomfile.LacksState(text, bare...) {
+		return nil, problem(http.StatusBadRequest, `document has no state; an empty one is {"timestamp":0,"state":{}}`)
+	}
+	return s, members(text, func(name string, value jsontext.Value) error {
 		if name != "state" {
-			mayBeBare = mayBeBare && name == "timestamp"
 			return nil
 		}
-		hasState = true
 		return checkExists(value, state, inState)
 	})
-	if err == nil && !hasState && !mayBeBare {
-		err = problem(http.StatusBadRequest, `document has no state; an empty one is {"timestamp":0,"state":{}}`)
-	}
-	return s, err
 }

@@ -182,7 +182,7 @@ func (a *api) createRoom(x *exchange) error {
 	}
 	var snapshot *room.Snapshot
 	if len(text) > 0 {
-		if snapshot, err = readDocument(text, "state", true); err != nil {
+		if snapshot, err = readDocument(text, "state", "timestamp"); err != nil {
 			return err
 		}
 	}

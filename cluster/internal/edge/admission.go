@@ -99,7 +99,7 @@ func (s *subscriber) affordMessage(size int) bool {
 	if size <= shortMessage || e.config.Budget == nil || p.unasked.Add(int64(size)) < askEvery {
 		return true
 	}
-	r, err := s.askBriefly(e.env.Ctx, replog.MemoryQuestion(s.room, 0))
+	r, err := s.askBriefly(e.env.Ctx, replog.MemoryQuestion(s.Room, 0))
 	if err == nil && replog.Admission(r.Answer) == replog.MemoryFull {
 		return false
 	}

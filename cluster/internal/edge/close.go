@@ -9,6 +9,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -58,7 +59,7 @@ func (e *Edge) Missed() {
 			for _, s := range slices.Clone(r.subscribers) {
 				if s.joined {
 					e.removeLocked(s, room.CauseLimit)
-					left = append(left, s.socket)
+					left = append(left, s.Socket)
 				} else {
 					e.closeSubscriberLocked(s, closeMissed)
 				}
@@ -93,7 +94,7 @@ func (e *Edge) CloseAll(c protocol.Close) {
 // the session stays until the client answers the close, so that messages it has just sent still
 // count.
 func (e *Edge) dismissLocked(s *subscriber, c protocol.Close) {
-	if socket, ok := s.socket.(room.ClosesGently); ok && s.joined {
+	if socket, ok := s.Socket.(room.ClosesGently); ok && s.joined {
 		socket.CloseGently(c)
 		return
 	}
@@ -125,10 +126,8 @@ func (e *Edge) Refuse(are bool) { e.refusing.Store(are) }
 // CloseVisible closes the sockets of all but hidden sessions, at Config.DrainRate per second, until
 // the context ends.
 func (e *Edge) CloseVisible(ctx context.Context, c protocol.Close) {
-	e.closeSlowly(ctx, c, func(s *subscriber) bool { return !isHidden(s.id) })
+	e.closeSlowly(ctx, c, func(s *subscriber) bool { return !engine.IsHidden(s.Session) })
 }
-
-func isHidden(session string) bool { return room.SessionInfo{ID: session}.Hidden() }
 
 // closeSlowly closes the selected sockets at the drain rate and returns how many are left when the
 // context ends.

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/trace"
@@ -45,8 +46,8 @@ type Owners interface {
 
 // Counts holds counters since process start.
 type Counts struct {
-	Received, Deliveries, Violations, Held, Slow atomic.Int64
+	driver.Traffic
 	Appended, AppendErrors, LogFull, Retransmits atomic.Int64
-	StaleBundles, Gaps, Rebalanced               atomic.Int64
+	Held, StaleBundles, Gaps, Rebalanced         atomic.Int64
 	AcksLocal, AcksForwarded, Broadcasts         room.Observer // nil: not measured
 }

@@ -44,13 +44,13 @@ func (e *Edge) admit(roomID string, o room.ConnectOptions) (*subscriber, error) 
 		return nil, ErrOverloaded
 	}
 	s := newSubscriber(e, p, roomID, o)
-	it := replog.Item{Kind: replog.ItemJoin, Room: roomID, Session: s.id, Client: o.Client, Grant: o.Grant, Begins: true}
+	it := replog.Item{Kind: replog.ItemJoin, Room: roomID, Session: s.Session, Client: o.Client, Grant: o.Grant, Begins: true}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if e.closed.Load() {
 		return nil, ErrLeft
 	}
-	if e.refusing.Load() && !isHidden(s.id) {
+	if e.refusing.Load() && !engine.IsHidden(s.Session) {
 		return nil, room.ErrDrained
 	}
 	r := p.rooms[roomID]
@@ -65,7 +65,7 @@ func (e *Edge) admit(roomID string, o room.ConnectOptions) (*subscriber, error) 
 	if r.subscribers = append(r.subscribers, s); len(r.subscribers) == crowdFrom {
 		e.crowdedLocked(p)
 	}
-	r.byID[s.id] = s
+	r.byID[s.Session] = s
 	e.count.Add(1)
 	e.send(p, s, it)
 	return s, nil
@@ -84,9 +84,9 @@ func (s *subscriber) enterLocked() {
 func (s *subscriber) endLocked(c protocol.Close) {
 	switch {
 	case s.joined:
-		s.socket.Close(c)
+		s.Socket.Close(c)
 	case !s.left.Load():
-		s.entered <- refusal(s.room, c)
+		s.entered <- refusal(s.Room, c)
 	}
 }
 
@@ -100,7 +100,7 @@ func (s *subscriber) giveUp(why error) error {
 	default:
 	}
 	s.edge.removeLocked(s, room.CauseClosed)
-	return fmt.Errorf("join room %q: %w", s.room, why)
+	return fmt.Errorf("join room %q: %w", s.Room, why)
 }
 
 // refusal returns the error for a session that was not admitted to its room.

@@ -23,7 +23,7 @@ func TestConnectWaitsForTheRoom(t *testing.T) {
 		for n := range outputs {
 			outputs[n].ID, outputs[n].Room = replog.ID{MS: at, Seq: 0}, "r"
 			if outputs[n].Edge != "all" {
-				outputs[n].To = s.id
+				outputs[n].To = s.Session
 			}
 		}
 		e.Receive(&replog.Bundle{Owner: "o.1", Partition: replog.PartitionOf("r"), Epoch: 1, Upto: replog.ID{MS: at, Seq: 0}, Outputs: outputs})

@@ -31,6 +31,7 @@ type Edge struct {
 	appender   *appender // the only one, except with Redis Cluster
 	partitions [replog.Partitions]partition
 	inbound    *driver.Inbound
+	sending    driver.Sending
 	closed     atomic.Bool
 	refusing   atomic.Bool // refuses new sockets but keeps running
 
@@ -102,8 +103,10 @@ func New(l *nodeenv.Env, c Config) *Edge {
 	e := &Edge{env: l, config: c, asks: map[uint64]question{}, appenders: map[string]*appender{}}
 	e.appender = newAppender(e)
 	e.space.L = new(sync.Mutex)
+	e.sending = driver.Sending{Tracer: c.Tracer, Traffic: &c.Counts.Traffic, Budget: c.Budget, MaxWaitingBytes: driver.DefaultMaxWaitingBytes}
 	e.inbound = driver.NewInbound(l.Ctx, driver.InboundConfig{
 		FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout, Logger: l.Log, Violations: &c.Counts.Violations,
+		CPU: l.CPU,
 	})
 	for n := range e.partitions {
 		e.partitions[n] = partition{number: n, keys: [2]string{l.Keys.Log(n), l.Keys.Meta(n)}, sender: replog.NewSender(l.ID, c.Limits)}

@@ -32,7 +32,7 @@ func TestLargeFanoutDoesNotBlockSenders(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		enter.Outputs = append(enter.Outputs, replog.Output{ID: replog.ID{MS: 1}, Room: "crowd", To: x.id, Joined: true})
+		enter.Outputs = append(enter.Outputs, replog.Output{ID: replog.ID{MS: 1}, Room: "crowd", To: x.Session, Joined: true})
 	}
 	e.Receive(&enter)
 	e.Receive(&replog.Bundle{Owner: "n", Partition: partition, Epoch: 1, Outputs: []replog.Output{

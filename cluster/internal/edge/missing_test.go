@@ -23,9 +23,9 @@ func TestSlowEdgeMissesLargeUpdate(t *testing.T) {
 		if p.rooms == nil {
 			p.rooms = map[string]*localRoom{}
 		}
-		p.rooms[name] = &localRoom{subscribers: []*subscriber{x}, byID: map[string]*subscriber{x.id: x}}
+		p.rooms[name] = &localRoom{subscribers: []*subscriber{x}, byID: map[string]*subscriber{x.Session: x}}
 		p.mu.Unlock()
-		enter.Outputs = append(enter.Outputs, replog.Output{ID: replog.ID{MS: 1}, Room: name, To: x.id, Joined: true})
+		enter.Outputs = append(enter.Outputs, replog.Output{ID: replog.ID{MS: 1}, Room: name, To: x.Session, Joined: true})
 	}
 	missing.Outputs = []replog.Output{{ID: replog.ID{MS: 2}, Room: "large", Frame: protocol.NewFrame(make([]byte, 1<<20))}}
 	for _, b := range []*replog.Bundle{&enter, missing.Missing()} {

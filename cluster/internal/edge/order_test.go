@@ -29,7 +29,7 @@ func TestClientsItemsStayInOrderAcrossSessions(t *testing.T) {
 	old.Regrant(writer)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // queue the question without waiting for an answer
-	_, _ = e.Ask(ctx, replog.Item{Kind: replog.ItemRegrant, Room: "r", Session: old.id})
+	_, _ = e.Ask(ctx, replog.Item{Kind: replog.ItemRegrant, Room: "r", Session: old.Session})
 	old.Leave()
 	edit("c", 1)
 	other := edit("other", 1)
@@ -42,7 +42,7 @@ func TestClientsItemsStayInOrderAcrossSessions(t *testing.T) {
 		logged = append(logged, b.Items...)
 		sender.Appended(b)
 	}
-	isOther := func(it replog.Item) bool { return it.Session == other.id }
+	isOther := func(it replog.Item) bool { return it.Session == other.Session }
 	if isOther(logged[len(logged)-1]) {
 		t.Error("another client waited for the whole backlog")
 	}

@@ -178,7 +178,7 @@ func (e *Edge) deliverLocked(p *partition, o *replog.Output) {
 func (e *Edge) broadcastLocked(r *localRoom, o *replog.Output) {
 	sent := int64(0)
 	for n := len(r.subscribers) - 1; n >= 0; n-- { // delivery may close a subscriber and remove it from the list
-		if s := r.subscribers[n]; s.joined && s.id != o.Except {
+		if s := r.subscribers[n]; s.joined && s.Session != o.Except {
 			s.deliver(o.Frame, false)
 			sent++
 		}
@@ -222,7 +222,7 @@ func (e *Edge) deliverTo(s *subscriber, o *replog.Output) {
 func (e *Edge) closeBuildingLocked(p *partition) {
 	for _, r := range p.rooms {
 		for _, s := range slices.Clone(r.subscribers) {
-			if s.backlog.Building() {
+			if s.Backlog.Building() {
 				e.closeSubscriberLocked(s, protocol.CloseRestart)
 			}
 		}
@@ -240,22 +240,22 @@ func (e *Edge) removeLocked(s *subscriber, why room.Cause) {
 	if s.left.Swap(true) {
 		return
 	}
-	s.backlog.End()
+	s.Backlog.End()
 	s.wakeLocked()
 	p := s.partition
-	r := p.rooms[s.room]
-	delete(r.byID, s.id)
+	r := p.rooms[s.Room]
+	delete(r.byID, s.Session)
 	r.subscribers = slices.DeleteFunc(r.subscribers, func(x *subscriber) bool { return x == s })
 	if len(r.subscribers) == 0 {
-		delete(p.rooms, s.room)
+		delete(p.rooms, s.Room)
 		p.populated.Add(-1)
 	}
 	if !slices.ContainsFunc(r.subscribers, func(x *subscriber) bool { return x.joined }) {
-		p.receiver.Forget(s.room)
+		p.receiver.Forget(s.Room)
 	}
 	e.count.Add(-1)
 	if e.env.Ctx.Err() == nil {
-		it := replog.Item{Kind: replog.ItemLeave, Room: s.room, Session: s.id, Client: s.client}
+		it := replog.Item{Kind: replog.ItemLeave, Room: s.Room, Session: s.Session, Client: s.client}
 		if why != room.CauseClosed {
 			it.Kind, it.Close.Reason = replog.ItemDisconnect, string(why)
 		}

@@ -3,10 +3,10 @@ package edge
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
@@ -14,16 +14,15 @@ import (
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
-	"github.com/weftsync/weft/room/trace"
 )
 
 // subscriber is a session at its edge.
 type subscriber struct {
+	// Its backlog holds later frames while the owner builds a large diff for the session.
+	driver.Subscriber[held]
 	edge      *Edge
 	partition *partition
-	id, room  string
 	client    string
-	socket    room.Socket
 
 	// entered receives one value: nil when the session has joined, or the reason it could not.
 	entered chan error
@@ -31,10 +30,8 @@ type subscriber struct {
 	left    atomic.Bool
 
 	// guarded by partition.mu
-	joined bool // the session now receives the room's outputs
-	grant  room.Grant
-	// backlog holds later frames while the owner builds a large diff for the session.
-	backlog driver.Backlog[held]
+	joined  bool // the session now receives the room's outputs
+	grant   room.Grant
 	awaited uint8 // one bit for each kind of diff that has a place in the backlog
 	// diffsDone is closed when no diff is awaited any more. It is nil unless the reader waits for that.
 	diffsDone chan struct{}
@@ -43,7 +40,6 @@ type subscriber struct {
 	// start of the incarnation. Presence-only messages are not measured and have 0.
 	unacked []time.Duration
 
-	intake driver.Intake
 	// the message being processed
 	soft  bool // it contains only presence
 	acked bool // it will be acknowledged
@@ -60,23 +56,24 @@ type held struct {
 }
 
 func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) *subscriber {
-	return &subscriber{
-		edge: e, partition: p, id: cmp.Or(o.ID, room.NewSessionID()), room: roomID, client: o.Client,
-		entered: make(chan error, 1), socket: o.Socket, grant: o.Grant,
-		intake: driver.Intake{Refresher: driver.Refresher{Authorize: o.OnTokenRefresh}},
-	}
+	s := &subscriber{edge: e, partition: p, client: o.Client, entered: make(chan error, 1), grant: o.Grant}
+	s.Room, s.Session, s.Socket, s.Sending = roomID, cmp.Or(o.ID, room.NewSessionID()), o.Socket, &e.sending
+	s.Intake.Authorize = o.OnTokenRefresh
+	return s
 }
 
-func (s *subscriber) ID() string { return s.id }
+func (s *subscriber) ID() string { return s.Session }
 
 // Info describes the session; the error is [room.ErrNoSession].
 func (s *subscriber) Info() (room.SessionInfo, error) {
 	s.partition.mu.Lock()
 	defer s.partition.mu.Unlock()
 	if s.left.Load() {
-		return room.SessionInfo{}, fmt.Errorf("%w: %s", room.ErrNoSession, s.id)
+		return room.SessionInfo{}, driver.NoSession(s.Session)
 	}
-	return room.SessionInfo{Room: s.room, ID: s.id, Client: s.client, Permission: s.grant.Permission, Metadata: s.grant.Metadata}, nil
+	return room.SessionInfo{
+		Room: s.Room, ID: s.Session, Client: s.client, Permission: s.grant.Permission, Metadata: s.grant.Metadata, Node: gossip.NameOf(s.edge.env.ID),
+	}, nil
 }
 
 func (s *subscriber) Leave() { s.LeaveFor(room.CauseClosed) }
@@ -93,24 +90,20 @@ func (s *subscriber) LeaveFor(why room.Cause) {
 func (s *subscriber) deliver(f protocol.Frame, reply bool) { s.pass(held{frame: f, reply: reply}) }
 
 func (s *subscriber) pass(h held) {
-	f, size := h.frame, h.frame.Len()
+	f, size, own := h.frame, h.frame.Len(), 0
+	if h.reply {
+		own = size
+	}
 	if h.diff && s.edge.config.Budget.Excess() == 0 {
 		size = 0 // a whole document may have overtaken the presence that goes before it
 	}
 	switch {
 	case f.IsZero():
-	case !s.backlog.Building():
-		s.send(f)
-	case !s.backlog.Keep(h, size, driver.DefaultMaxWaitingBytes),
-		h.reply && !s.backlog.Charge(s.edge.config.Budget, f.Len()):
-		s.edge.config.Counts.Slow.Add(1)
+	case !s.Backlog.Building():
+		s.Send(f)
+	case !s.Queue(h, size, own):
 		s.edge.closeSubscriberLocked(s, protocol.CloseSlowConsumer)
 	}
-}
-
-func (s *subscriber) send(f protocol.Frame) {
-	s.edge.config.Tracer.Note(s.room, s.id, trace.Out, f.Text())
-	s.socket.Send(f)
 }
 
 // hold reserves a place for a large diff; later frames queue behind it. A session that asks again
@@ -121,8 +114,8 @@ func (s *subscriber) hold(kind engine.DiffKind) {
 		return
 	}
 	s.awaited |= 1 << kind
-	s.backlog.Begin()
-	s.backlog.Keep(held{kind: kind}, 0, driver.DefaultMaxWaitingBytes)
+	s.Backlog.Begin()
+	s.Queue(held{kind: kind}, 0, 0)
 }
 
 // built puts a diff in its place, and sends the backlog up to the first diff that is still missing.
@@ -132,7 +125,7 @@ func (s *subscriber) built(kind engine.DiffKind, diff protocol.Frame) {
 		return // the previous owner already sent it, or started to
 	}
 	s.awaited = 0
-	for _, h := range s.backlog.End() {
+	for _, h := range s.Backlog.End() {
 		switch {
 		case s.left.Load():
 			return
@@ -183,8 +176,7 @@ func (s *subscriber) wakeLocked() {
 // Receive validates a message and forwards it to the room's owner. It blocks while too many bytes
 // are in flight.
 func (s *subscriber) Receive(text []byte) {
-	s.edge.config.Tracer.Note(s.room, s.id, trace.In, text)
-	if text = s.edge.inbound.Receive(s, &s.intake, text); text != nil {
+	if text = s.Subscriber.Receive(s.edge.inbound, s, text); text != nil {
 		if s.asks {
 			s.awaitDiffs()
 		}
@@ -193,14 +185,14 @@ func (s *subscriber) Receive(text []byte) {
 			return
 		}
 		s.edge.config.Counts.Received.Add(1)
-		s.submit(replog.Item{Kind: replog.ItemMessage, Room: s.room, Session: s.id, Client: s.client, Text: text, Soft: s.soft})
+		s.submit(replog.Item{Kind: replog.ItemMessage, Room: s.Room, Session: s.Session, Client: s.client, Text: text, Soft: s.soft})
 	}
 }
 
 // The methods of a [driver.InboundSession].
 
 // Describe identifies the session.
-func (s *subscriber) Describe() (roomID, session, client string) { return s.room, s.id, s.client }
+func (s *subscriber) Describe() (roomID, session, client string) { return s.Room, s.Session, s.client }
 
 // Handle accepts every message, since only the owner knows whether it fits in the room.
 func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
@@ -216,13 +208,13 @@ func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 // SyncGrant implements [driver.RemoteSession]. It asks to change the grant of no session, which does
 // nothing, but is answered after all earlier changes.
 func (s *subscriber) SyncGrant(ctx context.Context) error {
-	_, err := s.askBriefly(ctx, replog.Item{Kind: replog.ItemRegrant, Room: s.room, Client: s.client})
+	_, err := s.askBriefly(ctx, replog.Item{Kind: replog.ItemRegrant, Room: s.Room, Client: s.client})
 	return err
 }
 
 // Regrant forwards a grant to the room's owner.
 func (s *subscriber) Regrant(g room.Grant) bool {
-	s.submit(replog.Item{Kind: replog.ItemRegrant, Room: s.room, Session: s.id, Client: s.client, Grant: g})
+	s.submit(replog.Item{Kind: replog.ItemRegrant, Room: s.Room, Session: s.Session, Client: s.client, Grant: g})
 	return !s.left.Load()
 }
 

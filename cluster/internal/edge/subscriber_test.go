@@ -26,7 +26,7 @@ func TestRepliesBehindADiffAreInTheBudget(t *testing.T) {
 	e.deliverTo(s, &replog.Output{Joined: true})
 	e.deliverTo(s, &replog.Output{Hold: true})
 	frame := protocol.NewFrame(make([]byte, 400_000))
-	for _, to := range []string{s.id, "", "", s.id} {
+	for _, to := range []string{s.Session, "", "", s.Session} {
 		if s.left.Load() {
 			t.Fatal("closed before the second reply")
 		}
@@ -48,12 +48,12 @@ func TestDiffsMayArriveInAnyOrder(t *testing.T) {
 		s.partition.mu.Lock()
 		e.deliverTo(s, &replog.Output{Joined: true})
 		for kind := range engine.DiffKind(3) {
-			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.id, kind), Hold: true})
+			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.Session, kind), Hold: true})
 			e.deliverLocked(s.partition, &replog.Output{Room: "r", Frame: protocol.NewFrame([]byte{"abc"[kind]})})
 		}
 		for _, kind := range order {
 			text := append(make([]byte, driver.DefaultMaxWaitingBytes), "ABC"[kind])
-			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.id, kind), Late: true, Frame: protocol.NewFrame(text)})
+			e.deliverLocked(s.partition, &replog.Output{Room: "r", To: replog.DiffFor(s.Session, kind), Late: true, Frame: protocol.NewFrame(text)})
 		}
 		s.partition.mu.Unlock()
 		got := ""
@@ -76,7 +76,7 @@ func TestSecondCorrectionWaitsForTheFirst(t *testing.T) {
 		deliver := func(o replog.Output) {
 			s.partition.mu.Lock()
 			defer s.partition.mu.Unlock()
-			o.To = replog.DiffFor(s.id, engine.DiffCorrection)
+			o.To = replog.DiffFor(s.Session, engine.DiffCorrection)
 			e.deliverTo(s, &o)
 		}
 		deliver(replog.Output{Joined: true})
