@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wsconn"
 )
@@ -39,7 +40,7 @@ func TestClientGoneWhileAuthorizing(t *testing.T) {
 	conn := call(t, listen(t, server))
 	next(t, auth.asked)
 	conn.Close()
-	until(t, "the connection has ended", func() bool { return server.Connections() == 0 })
+	poll.Until(t, "the connection has ended", func() bool { return server.Connections() == 0 })
 	if s := manager.Stats(); s.Sessions+s.Received+s.Loads != 0 {
 		t.Errorf("stats are %+v", s)
 	}
@@ -63,7 +64,7 @@ func TestClientGoneWhileJoining(t *testing.T) {
 	close(load)
 	g := next(t, rooms.guests)
 	next(t, g.left)
-	until(t, "the connection has ended", func() bool { return server.Connections() == 0 })
+	poll.Until(t, "the connection has ended", func() bool { return server.Connections() == 0 })
 	if len(g.got) > 0 {
 		t.Errorf("the session got %s", <-g.got)
 	}
@@ -79,13 +80,13 @@ func TestClientGoneWhileItsMessageIsHandled(t *testing.T) {
 	for range cap(g.got) + 2 { // the room blocks on the second to last
 		client.send("m")
 	}
-	until(t, "the room to be busy", func() bool { return len(g.got) == cap(g.got) })
+	poll.Until(t, "the room to be busy", func() bool { return len(g.got) == cap(g.got) })
 	client.Conn.Close()
 	next(t, g.left)
-	for open := true; open; open = server.Connections() > 0 {
-		select {
-		case <-g.got:
-		case <-time.After(time.Millisecond):
+	poll.Until(t, "the connection to end", func() bool {
+		for len(g.got) > 0 {
+			<-g.got
 		}
-	}
+		return server.Connections() == 0
+	})
 }

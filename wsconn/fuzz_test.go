@@ -11,6 +11,7 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
 )
@@ -55,7 +56,7 @@ func FuzzRead(f *testing.F) {
 		}
 		g.Socket.Send(protocol.Synced(1))
 		client.Conn.Close()
-		until(t, "the connection has ended", func() bool { return server.Connections() == 0 })
+		poll.Until(t, "the connection has ended", func() bool { return server.Connections() == 0 })
 		next(t, g.left)
 		total := 0
 		for len(g.got) > 0 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -100,14 +101,14 @@ func TestAcceptedSocketsUseTheBudget(t *testing.T) {
 		defer close(done)
 		writer.OnMessage(text)
 	}()
-	until(t, "the message's wait to be overdue", func() bool { return b.Wanted(budget.Handling) > 0 })
+	poll.Until(t, "the message's wait to be overdue", func() bool { return b.Wanted(budget.Handling) > 0 })
 	all.Free()
 	<-done
 	if n := b.Used(budget.Sending); n < 1<<20 {
 		t.Errorf("%d bytes are counted while a socket is slow", n)
 	}
 	close(p.block)
-	until(t, "all to be sent", func() bool { return b.Used(budget.Sending) == 0 })
+	poll.Until(t, "all to be sent", func() bool { return b.Used(budget.Sending) == 0 })
 	if n := b.Used(budget.Handling); n != 0 {
 		t.Errorf("%d bytes leaked", n)
 	}
@@ -132,7 +133,7 @@ func TestWaitingMessageIsRefusedWhenMemoryRunsOut(t *testing.T) {
 	all := b.Claim(budget.Handling)
 	all.Grow(nil, 32<<20)
 	go c.OnMessage([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true,"t":"` + strings.Repeat("x", 1<<20) + `"}}]}`))
-	until(t, "the message to wait", func() bool { return b.Wanted(budget.Handling) > 0 })
+	poll.Until(t, "the message to wait", func() bool { return b.Wanted(budget.Handling) > 0 })
 	held := make([]byte, 64<<20)
 	runtime.GC()
 	b.Look()
@@ -180,7 +181,7 @@ func TestMessageTooExpensiveToParse(t *testing.T) {
 		return []byte(`{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true,"v":` + value + `}}]}`)
 	}
 	c.OnMessage(edit(`"` + strings.Repeat("x", length) + `"`))
-	until(t, "the text to be taken", func() bool { return b.Used(budget.Documents) > length })
+	poll.Until(t, "the text to be taken", func() bool { return b.Used(budget.Documents) > length })
 	c.OnMessage(edit(`[` + strings.Repeat("1,", length/2) + `1]`))
 	if got := next(t, p.closed); !strings.HasPrefix(got, "1009 ") {
 		t.Errorf("closed with %s", got)

@@ -16,6 +16,7 @@ import (
 	"github.com/gobwas/ws"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wsconn"
 )
@@ -97,7 +98,7 @@ func TestTooManyConnectionsAtOnce(t *testing.T) {
 	for range 2 {
 		next(t, rooms.guests)
 	}
-	until(t, "two connections", func() bool { return server.Connections() == 2 })
+	poll.Until(t, "two connections", func() bool { return server.Connections() == 2 })
 	n := 0
 	refused.Range(func(any, any) bool { n++; return true })
 	if n != 2 {

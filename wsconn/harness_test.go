@@ -138,16 +138,6 @@ func next[T any](t testing.TB, c <-chan T) T {
 	}
 }
 
-// until waits for a condition, with a timeout.
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for: %s", what)
-		}
-	}
-}
-
 func brief(s string) string { return fmt.Sprintf("%.60q (%d bytes)", s, len(s)) }
 
 // client is a WebSocket client that a test drives by hand.

@@ -8,6 +8,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wsconn"
 )
@@ -69,7 +70,7 @@ func TestMetrics(t *testing.T) {
 	const text = `{"type":"patch","messageId":"m","documentPatches":[{}]}`
 	a.send(text)
 	a.expect(`{"type":"ack","messageId":"m","timestamp":1}`)
-	until(t, "frames counted", func() bool { // by the socket and by the room, which counts after sending
+	poll.Until(t, "frames counted", func() bool { // by the socket and by the room, which counts after sending
 		return value(t, reg, "weft_sent_bytes_total") == 2*34+46 && value(t, reg, "weft_room_deliveries_total") == 3
 	})
 	for name, want := range map[string]float64{
@@ -89,7 +90,7 @@ func TestMetrics(t *testing.T) {
 		}
 	}
 	a.Conn.Close()
-	until(t, "one connection", func() bool { return value(t, reg, "weft_connections") == 1 })
+	poll.Until(t, "one connection", func() bool { return value(t, reg, "weft_connections") == 1 })
 	expectCloses(t, reg, map[string]float64{"gone": 1})
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/gobwas/ws/wsutil"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
 )
@@ -169,7 +170,7 @@ func TestWrittenFramesAreReleased(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	until(t, "the frame is collected", func() bool { runtime.GC(); return memory.Value() == nil })
+	poll.Until(t, "the frame is collected", func() bool { runtime.GC(); return memory.Value() == nil })
 	g.send("still here")
 	client.expect("still here")
 }

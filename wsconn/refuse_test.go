@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
@@ -289,7 +290,7 @@ func TestTooManyConnections(t *testing.T) {
 	get(t, url+"/?"+who, upgradeRequest("").Header).expect(t, 503, "overloaded", "server has reached its connection limit")
 	expectRefusals(t, reg, map[string]float64{"overloaded": 1})
 	first.Conn.Close()
-	until(t, "one connection", func() bool { return server.Connections() == 1 })
+	poll.Until(t, "one connection", func() bool { return server.Connections() == 1 })
 	dial(t, url+"/?"+who)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/gobwas/ws"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
@@ -157,7 +158,7 @@ func TestStress(t *testing.T) {
 			}
 		})
 	}
-	until(t, "a thousand edits", func() bool { return acked.Load() > 1000 })
+	poll.Until(t, "a thousand edits", func() bool { return acked.Load() > 1000 })
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	if err := server.Shutdown(ctx, protocol.CloseRestart); err != nil {

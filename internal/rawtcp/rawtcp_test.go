@@ -5,7 +5,8 @@ import (
 	"io"
 	"net"
 	"testing"
-	"time"
+
+	"github.com/weftsync/weft/internal/poll"
 )
 
 func connected(t *testing.T) (Conn, net.Conn) {
@@ -37,17 +38,13 @@ func TestSilentConnection(t *testing.T) {
 	if _, err := far.Write([]byte("a")); err != nil {
 		t.Fatal(err)
 	}
-	for c.Silent() { // the data is in flight
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the data", func() bool { return !c.Silent() })
 	b := make([]byte, 2)
 	if n, err := c.Read(b); n != 1 || err != nil || !c.Silent() {
 		t.Errorf("%d bytes: %v", n, err)
 	}
 	far.Close()
-	for c.Silent() {
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the end", func() bool { return !c.Silent() })
 	if n, err := c.Read(b); n != 0 || !errors.Is(err, io.EOF) {
 		t.Errorf("%d bytes after the end: %v", n, err)
 	}
@@ -59,16 +56,12 @@ func TestConnectionClosedByPeer(t *testing.T) {
 	if _, err := far.Write([]byte("last words")); err != nil {
 		t.Fatal(err)
 	}
-	for c.Silent() {
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the data", func() bool { return !c.Silent() })
 	if c.Gone() {
 		t.Error("an open connection is reported as gone")
 	}
 	far.Close()
-	for !c.Gone() {
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the end", c.Gone)
 	if b, err := io.ReadAll(&c); string(b) != "last words" || err != nil {
 		t.Errorf("%q, %v", b, err)
 	}

@@ -206,6 +206,7 @@ func TestWebhooksAreScopedToKey(t *testing.T) {
 
 // Server-wide events name only the key's rooms.
 func TestEventsAreScopedToKey(t *testing.T) {
+	t.Parallel()
 	notes := journal.New("n1")
 	rooms := room.NewManager(room.Config{Journal: notes})
 	defer func() { _ = rooms.CloseAll(context.Background(), protocol.CloseRestart) }()

@@ -163,9 +163,7 @@ func New(c Config) (http.Handler, error) {
 		})
 	}
 	a.mux.HandleFunc("/", nothing)
-	if err := a.serveSpec(described); err != nil {
-		return nil, fmt.Errorf("roomhttp: %w", err)
-	}
+	a.serveSpec(described)
 	return http.HandlerFunc(a.route), nil
 }
 

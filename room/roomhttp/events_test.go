@@ -26,6 +26,7 @@ func (e *events) event() (got journal.Entry) {
 }
 
 func TestSingleNodeEvents(t *testing.T) {
+	t.Parallel()
 	x := start(t)
 	s := x.follow("/v1/events")
 	first := s.event()

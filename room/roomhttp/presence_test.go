@@ -5,6 +5,7 @@ import (
 )
 
 func TestPresence(t *testing.T) {
+	t.Parallel()
 	x := start(t)
 	const path, body = "/v1/rooms/r/presence/ro%2Fbot", `{"ephemeralPatches":[{"r/Cursor":{"_exists":true,"x":1}}]}`
 	const none, bad = `{"title":"Not Found","status":404,"detail":"*"}`, `{"title":"Bad Request","status":400,"detail":"*"}`

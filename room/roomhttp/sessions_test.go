@@ -4,11 +4,12 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -56,22 +57,13 @@ func (c *client) Close(why protocol.Close) { c.note(func() { c.closed = why.Reas
 // receives waits for a frame that contains text, and discards it and all earlier frames.
 func (c *client) receives(text string) {
 	c.x.Helper()
-	for deadline := time.After(20 * time.Second); ; {
+	poll.Until(c.x, text, func() bool {
 		c.mu.Lock()
-		for i, f := range c.frames {
-			if strings.Contains(f, text) {
-				c.frames = c.frames[i+1:]
-				c.mu.Unlock()
-				return
-			}
-		}
-		c.mu.Unlock()
-		select {
-		case <-c.news:
-		case <-deadline:
-			c.x.Fatalf("no %s", text)
-		}
-	}
+		defer c.mu.Unlock()
+		i := slices.IndexFunc(c.frames, func(f string) bool { return strings.Contains(f, text) })
+		c.frames = c.frames[i+1:]
+		return i >= 0
+	})
 }
 
 func (c *client) isClosed(reason string) {

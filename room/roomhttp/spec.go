@@ -5,12 +5,14 @@ import (
 	_ "embed"
 	"encoding/json"
 	"html/template"
+	"maps"
 	"net/http"
 	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -97,30 +99,30 @@ func header(name, doc string) *huma.Param {
 var docsPage string
 
 // serveSpec serves the spec as JSON and as HTML. Neither needs a key: the spec holds no secrets,
-// and a browser could not send one.
-func (a *api) serveSpec(described []*huma.Operation) error {
+// and a browser could not send one. Each is rendered when it is first requested, since that costs
+// far more than the rest of [New].
+func (a *api) serveSpec(described []*huma.Operation) {
 	a.describeWebhooks()
 	for _, s := range a.spec.Components.Schemas.Map() {
 		s.AdditionalProperties = nil // huma forbids extra properties, but a later version may add some
 	}
-	spec, err := json.Marshal(a.spec)
-	if err != nil {
-		return err
+	serve := func(path string, header http.Header, render func() ([]byte, error)) {
+		render = sync.OnceValues(render)
+		a.mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
+			body, err := render()
+			if err != nil {
+				http.Error(w, err.Error(), http.StatusInternalServerError)
+				return
+			}
+			maps.Copy(w.Header(), header.Clone())
+			_, _ = w.Write(body)
+		})
 	}
-	page, err := a.docs(described)
-	if err != nil {
-		return err
-	}
-	a.mux.HandleFunc("GET /v1/openapi.json", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(spec)
-	})
-	a.mux.HandleFunc("GET /v1/docs", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'")
-		_, _ = w.Write(page)
-	})
-	return nil
+	serve("/v1/openapi.json", http.Header{"Content-Type": {"application/json"}}, func() ([]byte, error) { return json.Marshal(a.spec) })
+	serve("/v1/docs", http.Header{
+		"Content-Type":            {"text/html; charset=utf-8"},
+		"Content-Security-Policy": {"default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"},
+	}, func() ([]byte, error) { return a.docs(described) })
 }
 
 // docs renders the spec as a self-contained page.

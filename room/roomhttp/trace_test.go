@@ -10,6 +10,7 @@ import (
 )
 
 func TestTraceShowsFramesWithoutTheirContent(t *testing.T) {
+	t.Parallel()
 	x := start(t)
 	c := x.connect("r", "ada")
 	other := x.connect("other", "bob")

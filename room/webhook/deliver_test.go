@@ -68,12 +68,24 @@ func (r *receiver) RoundTrip(q *http.Request) (*http.Response, error) {
 func (r *receiver) of(room string) (list []try) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	member := fmt.Sprintf(`"room":%q`, room)
 	for _, t := range r.tries {
-		if strings.Contains(t.body, fmt.Sprintf(`"room":%q`, room)) || room == "" {
+		if room == "" || strings.Contains(t.body, member) {
 			list = append(list, t)
 		}
 	}
 	return list
+}
+
+// taken returns the number of different events that were accepted.
+func (r *receiver) taken() int {
+	ids := map[string]bool{}
+	for _, t := range r.of("") {
+		if t.took {
+			ids[t.id] = true
+		}
+	}
+	return len(ids)
 }
 
 // sending delivers q to r until stop is called.
@@ -392,7 +404,7 @@ func TestEveryEventArrives(t *testing.T) {
 				}
 				return 200, nil
 			}
-			dir, appended := t.TempDir(), map[string]int{}
+			dir, appended, all := t.TempDir(), map[string]int{}, 0
 			for range 6 {
 				trouble = roll(10) // while no sender is running
 				q := openQueue(t, dir)
@@ -400,6 +412,7 @@ func TestEveryEventArrives(t *testing.T) {
 				for range 20 + roll(100) {
 					id := fmt.Sprint("room", roll(5))
 					appended[id]++
+					all++
 					happen(q, id, appended[id])
 					time.Sleep(time.Duration(roll(200)) * time.Millisecond)
 				}
@@ -412,7 +425,9 @@ func TestEveryEventArrives(t *testing.T) {
 			trouble = 0
 			q := openQueue(t, dir)
 			_, stop := sending(t, q, r)
-			time.Sleep(24 * time.Hour)
+			for late := time.Now().Add(24 * time.Hour); r.taken() < all && time.Now().Before(late); {
+				time.Sleep(time.Minute)
+			}
 			stop()
 			closeQueue(t, q)
 

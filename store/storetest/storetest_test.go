@@ -229,6 +229,7 @@ func TestSuiteFindsFaults(t *testing.T) {
 	}
 	for fault, subtest := range faults {
 		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 			defer cancel()
 			c := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestSuiteFindsFaults$/^"+subtest+"$", "-test.v")

@@ -27,6 +27,14 @@ func UntilSignal(exit func(code int)) (ctx context.Context, release func()) {
 	if !signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(signals, syscall.SIGHUP)
 	}
+	ctx, stop := countSignals(signals, exit)
+	return ctx, func() {
+		signal.Stop(signals)
+		stop()
+	}
+}
+
+func countSignals(signals <-chan os.Signal, exit func(code int)) (_ context.Context, stop func()) {
 	notify := new(atomic.Pointer[func()])
 	ctx, cancel := context.WithCancel(context.WithValue(context.Background(), impatience{}, notify))
 	released, ended := make(chan struct{}), make(chan struct{})
@@ -61,7 +69,6 @@ func UntilSignal(exit func(code int)) (ctx context.Context, release func()) {
 		}
 	}()
 	return ctx, func() {
-		signal.Stop(signals)
 		close(released)
 		<-ended
 		cancel()

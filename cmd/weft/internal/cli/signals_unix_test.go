@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weftsync/weft/internal/poll"
@@ -15,49 +16,44 @@ import (
 // A signal may be delivered twice at once, and a second one only asks for status. Only the third
 // exits with unsaved data.
 func TestSignals(t *testing.T) {
-	send := func(s syscall.Signal) {
-		t.Helper()
+	for last, want := range map[syscall.Signal]int{syscall.SIGINT: 130, syscall.SIGTERM: 143, syscall.SIGHUP: 129} {
+		synctest.Test(t, func(t *testing.T) {
+			signals, asked, exited := make(chan os.Signal), 0, 0
+			ctx, stop := countSignals(signals, func(code int) { exited = code })
+			defer stop()
+			OnImpatience(ctx, func() { asked++ })
+			for i, step := range []struct {
+				after         time.Duration
+				signal        syscall.Signal
+				asked, exited int
+			}{
+				{0, last, 0, 0},
+				{sameSignal - 1, syscall.SIGTERM, 0, 0},
+				{1, syscall.SIGTERM, 1, 0},
+				{sameAgain - 1, last, 1, 0},
+				{1, last, 1, want},
+			} {
+				time.Sleep(step.after)
+				signals <- step.signal
+				synctest.Wait()
+				if ctx.Err() == nil || asked != step.asked || exited != step.exited {
+					t.Errorf("%v, step %d: context %v, asked %d times, exit status %d", last, i, ctx.Err(), asked, exited)
+				}
+			}
+		})
+	}
+}
+
+func TestSignalEndsTheContext(t *testing.T) {
+	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
+		if signal.Ignored(s) { // as SIGHUP is under nohup
+			continue
+		}
+		ctx, release := UntilSignal(func(code int) { t.Errorf("exits with %d", code) })
 		if err := syscall.Kill(os.Getpid(), s); err != nil {
 			t.Fatal(err)
 		}
-	}
-	for _, last := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
-		if signal.Ignored(last) { // as SIGHUP is under nohup
-			continue
-		}
-		exits, asked := make(chan int, 1), make(chan struct{}, 1)
-		ctx, release := UntilSignal(func(code int) { exits <- code })
-		OnImpatience(ctx, func() { asked <- struct{}{} })
-		began := time.Now()
-		send(last)
-		select {
-		case <-ctx.Done():
-		case <-time.After(poll.Timeout):
-			t.Fatal("the first signal does not end the context")
-		}
-		for answered := false; !answered; { // immediate repeats do not count
-			send(syscall.SIGTERM)
-			select {
-			case <-asked:
-				answered = true
-			case code := <-exits:
-				t.Fatalf("a signal after %v exits with %d", time.Since(began), code)
-			case <-time.After(20 * time.Millisecond):
-			}
-		}
-		if took := time.Since(began); took < sameSignal {
-			t.Errorf("a second signal counts after %v", took)
-		}
-		for ended := false; !ended; {
-			send(last)
-			select {
-			case code := <-exits:
-				if ended = true; code != 128+int(last) {
-					t.Errorf("the third signal, %v, exits with %d", last, code)
-				}
-			case <-time.After(20 * time.Millisecond):
-			}
-		}
+		poll.Until(t, s.String()+" to end the context", func() bool { return ctx.Err() != nil })
 		release()
 	}
 }

@@ -159,6 +159,15 @@ func (s *Server) Dial(t *testing.T, room, token string) *canvas.Conn {
 	return conn
 }
 
+// Join is [Server.Dial] for a client that has received the room's document.
+func (s *Server) Join(t *testing.T, room string) *canvas.Conn {
+	t.Helper()
+	conn := s.Dial(t, room, Mint(t, room))
+	Send(t, conn, canvas.Hello)
+	AwaitText(t, conn, `"synced"`)
+	return conn
+}
+
 // IsRefused tries to connect to room r, and expects the status 403.
 func (s *Server) IsRefused(t *testing.T, token string) {
 	t.Helper()

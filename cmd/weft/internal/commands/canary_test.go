@@ -52,6 +52,7 @@ func TestCanaryFails(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for seconds")
 	}
+	t.Parallel()
 	s, other := weft.Start(t, clitest.WithSecret, "--store", "memory"), weft.Start(t, clitest.WithSecret, "--store", "memory")
 	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Weft-Reason", "draining")

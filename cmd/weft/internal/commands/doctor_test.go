@@ -104,6 +104,7 @@ func TestDoctorAsksTheAPI(t *testing.T) {
 
 // Holding a socket detects a load balancer that closes idle connections.
 func TestDoctorHoldsASocket(t *testing.T) {
+	t.Parallel()
 	s := weft.Start(t, clitest.WithSecret, "--ping-interval", "200ms")
 	hold := func(code int, url, want string, more ...string) {
 		t.Helper()

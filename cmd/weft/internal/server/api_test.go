@@ -191,6 +191,7 @@ func TestAPIWithAnyHostName(t *testing.T) {
 
 // A revoked client is disconnected and cannot reconnect, even after a restart.
 func TestRevokedClients(t *testing.T) {
+	t.Parallel()
 	data := t.TempDir()
 	serve := func() *clitest.Server {
 		return weft.Start(t, nil, "--auth-jwt-secret", clitest.Secret, "--data-dir", data)

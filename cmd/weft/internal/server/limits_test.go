@@ -61,6 +61,7 @@ func TestIdleKeepAliveIsClosed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for seconds")
 	}
+	t.Parallel()
 	const upgrade = "Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
 	s, dev := weft.Start(t, clitest.WithSecret), weft.Start(t, nil, "--dev")
 	for _, c := range []struct {

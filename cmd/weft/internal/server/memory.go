@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/budget"
 )
 
@@ -62,15 +63,8 @@ func (m *memory) start(sockets func() int) (stop func()) {
 		return func() {}
 	}
 	return background(func(ctx context.Context) {
-		tick := time.NewTicker(sampleEvery)
-		defer tick.Stop()
 		var burst bursts
-		for reportedAt := time.Now(); ; {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
+		for reportedAt := time.Now(); flow.Sleep(ctx, sampleEvery, nil); {
 			m.leave(sockets())
 			if burst.over(heapUse()) {
 				debug.FreeOSMemory()

@@ -27,7 +27,7 @@ func series(t *testing.T, s *clitest.Server) (names []string) {
 // drawTogether connects two clients to a room and sends a message from one to the other.
 func drawTogether(t *testing.T, s *clitest.Server, room string) {
 	t.Helper()
-	a, b := s.Dial(t, room, clitest.Mint(t, room)), s.Dial(t, room, clitest.Mint(t, room))
+	a, b := s.Join(t, room), s.Join(t, room)
 	clitest.Send(t, a, `{"type":"patch","messageId":"m","documentPatches":[{"k/A":{"_exists":true,"n":42}}]}`)
 	clitest.AwaitText(t, a, `"ack"`)
 	clitest.AwaitText(t, b, `"k/A"`)
@@ -68,9 +68,6 @@ func checkMetrics(t *testing.T, s *clitest.Server) (names []string) {
 var ofClusters = []string{`weft_ack_seconds_count{path="forwarded"}`, "weft_log_lag_seconds_count", "weft_takeover_seconds_count", "weft_handoff_seconds_count", "weft_redis_command_seconds_count"}
 
 func TestSingleNodeMetrics(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for seconds")
-	}
 	names := checkMetrics(t, weft.Start(t, clitest.WithSecret))
 	for _, name := range names {
 		if strings.HasPrefix(name, "weft_cluster") || slices.ContainsFunc(ofClusters, func(x string) bool { return strings.HasPrefix(name, x) }) {
@@ -87,5 +84,4 @@ func TestClusterMetrics(t *testing.T) {
 			t.Errorf("missing %s", want)
 		}
 	}
-	s.End(t) // while Redis is still running
 }

@@ -170,7 +170,7 @@ func TestStartJoinsOnceRedisIsUp(t *testing.T) {
 	}
 	cordonAndBack(t, admin)
 	s.Listen = public
-	clitest.AwaitText(t, s.Dial(t, "r", clitest.Mint(t, "r")), `"clientCount"`)
+	s.Join(t, "r").CloseNow() // so that shutdown does not wait for it
 	if code := s.End(t); code != cli.ExitOK {
 		t.Errorf("status %d:\n%s", code, s.Log)
 	}

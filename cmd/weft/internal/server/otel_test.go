@@ -130,7 +130,7 @@ func (c *collector) edits(t *testing.T) map[string][]string {
 // editTogether makes the given number of edits on one node while a client watches on another.
 func editTogether(t *testing.T, at, other *clitest.Server, room string, times int) {
 	t.Helper()
-	a, b := at.Dial(t, room, clitest.Mint(t, room)), other.Dial(t, room, clitest.Mint(t, room))
+	a, b := at.Join(t, room), other.Join(t, room)
 	for n := range times {
 		clitest.Send(t, a, fmt.Sprintf(`{"type":"patch","messageId":"m%d","documentPatches":[{"k/A":{"_exists":true,"n":%d}}]}`, n, n))
 		clitest.AwaitText(t, a, fmt.Sprintf(`"m%d"`, n))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/flow"
 )
 
 // rotateEvery is how often secret files are polled. Their content is compared, because Kubernetes
@@ -42,14 +43,7 @@ func (r *rotation) start(every time.Duration) (stop func()) {
 		return func() {}
 	}
 	return background(func(ctx context.Context) {
-		tick := time.NewTicker(every)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
+		for flow.Sleep(ctx, every, nil) {
 			for _, f := range r.files {
 				f.look(r.log)
 			}

@@ -133,6 +133,7 @@ func TestAddressInUse(t *testing.T) {
 
 // Save failures show in /readyz while weft runs, and in its exit status.
 func TestRoomsThatCannotBeSaved(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	s := weft.Start(t, clitest.WithSecret, "--data-dir", dir, "--save-interval", "10ms", "--shutdown-timeout", "1s")
 	conn := s.Dial(t, "a room", clitest.Mint(t, "a room"))

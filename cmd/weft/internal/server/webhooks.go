@@ -115,16 +115,8 @@ const lastWebhooks = 2 * time.Second
 
 // close stops delivery. Call it after closing the rooms.
 func (w *localWebhooks) close() error {
-	late := time.NewTimer(lastWebhooks)
-	defer late.Stop()
-	look := time.NewTicker(10 * time.Millisecond)
-	defer look.Stop()
-	for waits := true; waits && !w.queue.Empty(); {
-		select {
-		case <-look.C:
-		case <-late.C:
-			waits = false
-		}
+	for late := time.Now().Add(lastWebhooks); !w.queue.Empty() && time.Now().Before(late); {
+		time.Sleep(10 * time.Millisecond)
 	}
 	w.stop()
 	err := w.queue.Close()

@@ -174,6 +174,7 @@ func TestKilledServerLosesNoWebhook(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for seconds")
 	}
+	t.Parallel()
 	a := newApplication(t)
 	dir := t.TempDir()
 	args := clitest.Serve(append(a.flags(t), "--dev", "--data-dir", dir, "--save-interval", "50ms", "--room-idle-timeout", "200ms")...)

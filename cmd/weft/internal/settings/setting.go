@@ -162,9 +162,11 @@ func (t Table) All() []*Setting {
 
 // find returns the named setting, or nil.
 func (t Table) find(name string) *Setting {
-	for _, s := range t.All() {
-		if s.Name == name {
-			return s
+	for _, g := range t {
+		for _, s := range g.Settings {
+			if s.Name == name {
+				return s
+			}
 		}
 	}
 	return nil

@@ -38,12 +38,8 @@ func restore(ctx context.Context, to Rooms, id string, r room.Restore) (room.Res
 	return done, err
 }
 
-// mostTries limits how often restoreByWrite starts over because of concurrent edits. tryAgain is the
-// longest delay between attempts.
-const (
-	mostTries = 100
-	tryAgain  = 100 * time.Millisecond
-)
+// mostTries limits how often restoreByWrite starts over because of concurrent edits.
+const mostTries = 100
 
 // restoreByWrite restores a room on a server of an earlier version: it reads the document, and writes
 // the difference unless the document has changed meanwhile.
@@ -62,7 +58,7 @@ func restoreByWrite(ctx context.Context, to Rooms, id string, r room.Restore) (r
 		if !errors.Is(err, room.ErrChanged) {
 			return done, err
 		}
-		if !flow.Sleep(ctx, min(time.Duration(try)*time.Millisecond, tryAgain), nil) {
+		if !flow.Sleep(ctx, time.Duration(try)*time.Millisecond, nil) {
 			return room.Restored{}, context.Cause(ctx)
 		}
 	}
