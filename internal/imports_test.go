@@ -1,0 +1,93 @@
+package internal
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const module = "github.com/weftsync/weft/"
+
+// layers lists every package, from the bottom up. A package may import only those of earlier lines.
+// A name that ends in a slash is the folder of the names that follow it on its line.
+var layers = []string{
+	"internal/ canvas flow histogram jsonequal jsonid pieces poll program rawtcp roomkey usertext",
+	"internal/yamlfile room/ budget journal protocol span trace",
+	"internal/engine",
+	"internal/driver",
+	"room",
+	"internal/ roomfile schema1 room/ hosttest webhook",
+	"store store/storetest room/ roomhttp webhook/queuetest",
+
+	"authz/internal/ authz call",
+	"authz/ apikeys jwtauth webhook internal/authztest",
+	"authz",
+	"authz/revoke wsconn",
+
+	"cluster/internal/ clustertest format liveness peer schema",
+	"cluster/internal/ checkpoint gossip redisx replog",
+	"cluster/internal/ hookqueue lease ring",
+	"cluster/internal/ redishealth",
+	"cluster/internal/ migrate nodeenv",
+	"cluster/internal/ delivery edge nodeenv/envtest",
+	"cluster/internal/ owner",
+	"cluster",
+
+	"cmd/weft/ adminpage playground cmd/weft/internal/ api canary load settings transfer",
+	"cmd/weft/internal/ cli doctor",
+	"cmd/weft/internal/ clitest server",
+	"cmd/weft/internal/ commands",
+	"cmd/weft",
+}
+
+// apart lists what a package must not depend on, even through others, although the layers allow it.
+var apart = map[string][]string{
+	"room":                    {"net"},
+	"wsconn":                  {module + "store", "github.com/redis/", "go.opentelemetry.io/"},
+	"cluster":                 {module + "store", module + "authz", module + "wsconn", "go.opentelemetry.io/"},
+	"cluster/internal/gossip": {"github.com/redis/"},
+	"cluster/internal/replog": {"net", "github.com/redis/"},
+	"cluster/internal/ring":   {"github.com/redis/"},
+	"cluster/internal/owner":  {module + "cluster/internal/edge"},
+}
+
+func TestImports(t *testing.T) {
+	layerOf := map[string]int{}
+	for n, line := range layers {
+		folder := ""
+		for name := range strings.FieldsSeq(line) {
+			if strings.HasSuffix(name, "/") {
+				folder = name
+			} else {
+				layerOf[module+folder+name] = n
+			}
+		}
+	}
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-f", `{{if .GoFiles}}{{.ImportPath}} {{join .Deps " "}}{{end}}`, module+"...").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := 0
+	for line := range strings.Lines(string(out)) {
+		fields := strings.Fields(line)
+		name := strings.TrimPrefix(fields[0], module)
+		layer, listed := layerOf[fields[0]]
+		if !listed {
+			t.Errorf("%s has no layer: add it to the list in this file", name)
+			continue
+		}
+		found++
+		for _, dep := range fields[1:] {
+			if under, ours := layerOf[dep]; ours && under >= layer {
+				t.Errorf("%s depends on %s, which is not in a lower layer", name, dep)
+			}
+			if slices.ContainsFunc(apart[name], func(x string) bool { return dep == x || strings.HasSuffix(x, "/") && strings.HasPrefix(dep, x) }) {
+				t.Errorf("%s must not depend on %s", name, dep)
+			}
+		}
+	}
+	if found != len(layerOf) {
+		t.Errorf("the layers list %d packages, but only %d of them exist", len(layerOf), found)
+	}
+}
