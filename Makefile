@@ -118,6 +118,7 @@ vulncheck: ## run govulncheck on every Go module (needs network access)
 test-go: ## run the Go tests with the race detector (cluster tests use redis-server)
 	$(INSTALL) gcc redis-server
 	$$(type -P gcc >/dev/null && echo env CGO_ENABLED=1 go test -race || echo go test) -shuffle=on -timeout 30m ./...
+	go test -shuffle=on ./internal/engine # its long tests skip under the race detector
 	cd $(KUBE_TESTS) && go test ./images ./withkube
 
 .PHONY: test-simulator

@@ -105,7 +105,7 @@ func connect(ctx context.Context, c *Config, w *waiting) (redisx.Clients, error)
 	}
 	clients := redisx.NewClients(c.Redis, cmp.Or(c.MaxRedisConnections, redisx.ConnsFor(traits.MaxClients)))
 	if traits.Sharded {
-		c.Logger.Info("Redis is sharded; reading each log with a command of its own")
+		c.Logger.Info("Redis is sharded; reading each log with a separate command")
 		clients.SetSharded()
 	}
 	return clients, nil

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -83,9 +84,13 @@ func TestCloseAllDoesNotWaitForever(t *testing.T) {
 	if got := m.Stats().Rooms; got != 2 { // Stats does not block either
 		t.Errorf("%d rooms", got)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), shutPatience+3*time.Second)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if err := m.CloseAll(ctx, protocol.CloseRestart); !errors.Is(err, ErrStillSaving) || storage.saved("r") != 1 {
+	closed := make(chan error, 1)
+	go func() { closed <- m.CloseAll(ctx, protocol.CloseRestart) }()
+	poll.Until(t, "the idle room to be saved", func() bool { return storage.saved("r") > 0 })
+	cancel()
+	if err := <-closed; !errors.Is(err, ErrStillSaving) || storage.saved("r") != 1 {
 		t.Errorf("saved %d, %v", storage.saved("r"), err)
 	}
 	close(release)

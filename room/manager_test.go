@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -197,9 +197,7 @@ func TestConnectRacesWithEviction(t *testing.T) {
 	for w := range workers {
 		if w == workers/2 { // busy workers may never leave a room empty
 			all.Wait()
-			for deadline := time.Now().Add(time.Minute); len(m.RoomIDs()) > 0 && time.Now().Before(deadline); {
-				runtime.Gosched()
-			}
+			poll.Until(t, "the rooms to be evicted", func() bool { return len(m.RoomIDs()) == 0 })
 		}
 		all.Go(func() {
 			for i := range rounds {

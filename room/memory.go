@@ -73,7 +73,7 @@ var ErrNoMemory error = noMemory{}
 
 type noMemory struct{}
 
-func (noMemory) Error() string { return "there is no memory left for a room as large as this" }
+func (noMemory) Error() string { return "there is not enough memory left for a room of this size" }
 
 // CloseSocket returns the close that a socket handler sends to the client.
 func (noMemory) CloseSocket() protocol.Close { return protocol.CloseNoMemory }

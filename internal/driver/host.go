@@ -112,7 +112,7 @@ func (h Host) Bans(ctx context.Context, room string) ([]engine.Ban, error) {
 func (h Host) Export(ctx context.Context, room string) (*engine.Snapshot, error) {
 	a, err := h.Ask(ctx, room, &engine.Request{Kind: engine.AskRead, Whole: true})
 	if errors.Is(err, engine.ErrNoRoom) && a.Detail == "" {
-		return nil, fmt.Errorf("%w, and those cannot export a deleted room", engine.ErrUpgrading)
+		return nil, fmt.Errorf("%w, and such nodes cannot export a deleted room", engine.ErrUpgrading)
 	}
 	if err != nil {
 		return nil, err

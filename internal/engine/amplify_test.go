@@ -3,6 +3,8 @@ package engine
 import (
 	"fmt"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -42,6 +44,14 @@ func newSent(t testing.TB) *sent {
 	}
 }
 
+// onlyComputes skips a long test of one goroutine under the race detector, which makes it ten times
+// slower and can find nothing in it. `make test` also runs this package without the detector.
+func onlyComputes(t testing.TB) {
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		t.Skip("runs only without the race detector")
+	}
+}
+
 func heap() int {
 	var m runtime.MemStats
 	runtime.GC()
@@ -49,12 +59,11 @@ func heap() int {
 	return int(m.HeapAlloc)
 }
 
-// message sends a message, and checks what the others receive and how long it takes. It reports
-// whether the sender stays connected; if not, the sender rejoins.
+// message sends a message, and checks what the others receive. It reports whether
+// the sender stays connected; if not, the sender rejoins.
 func (x *sent) message(session, text string) bool {
 	x.t.Helper()
 	x.bytes += len(text)
-	begin := time.Now()
 	m, err := x.p.Parse([]byte(text))
 	if err != nil || m.Kind == protocol.Ignored || m.Kind == protocol.AuthRefresh {
 		return err == nil
@@ -65,12 +74,6 @@ func (x *sent) message(session, text string) bool {
 		if e.To == "" && e.Frame.Len() > mostFor*len(text) {
 			x.t.Fatalf("%d bytes were broadcast as %d: %.300s", len(text), e.Frame.Len(), text)
 		}
-	}
-	// The room is locked during this time. The guarantee is two seconds per megabyte, the actual
-	// time is a tenth of a second, and a naive implementation takes minutes. So this bound also
-	// holds on a busy machine.
-	if took := time.Since(begin); took > 10*time.Second {
-		x.t.Fatalf("%d bytes took %v: %.300s", len(text), took, text)
 	}
 	if !stays {
 		x.s.Apply(Event{Kind: Leave, Session: session})
@@ -142,6 +145,7 @@ func patch(list, patches string) string { return `{"type":"patch","` + list + `"
 
 // Small messages that used to be amplified. Each is sent repeatedly.
 func TestSmallMessagesAreNotAmplified(t *testing.T) {
+	onlyComputes(t)
 	for _, list := range lists {
 		for name, next := range map[string]func(i int) string{
 			"long deltas": each(`{"k#":{"_exists":true,"f":{"__buf":1,"len":1000000,"runs":[]}}}`),
@@ -191,6 +195,7 @@ func TestSmallMessagesAreNotAmplified(t *testing.T) {
 // Accounted memory matches heap use within a factor of two, whatever the room holds or has
 // released.
 func TestAccountingMatchesMemoryUse(t *testing.T) {
+	onlyComputes(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -245,9 +250,9 @@ func TestAccountingMatchesMemoryUse(t *testing.T) {
 	}
 }
 
-// Any one-megabyte message locks the room only briefly. Each of these used to take minutes, or
-// would in a naive implementation.
-func TestMessageTimeIsProportionalToLength(t *testing.T) {
+// costlyMessages tries messages of one megabyte that would lock a room for minutes if each part
+// copied the long value that it changes.
+func costlyMessages(try func(name, before, message string)) {
 	text := `"` + strings.Repeat("x", 1<<20) + `"`
 	for name, c := range map[string]struct{ before, head, part, tail string }{
 		"runs in one chunk":          {`"f":[` + text + `,0]`, `{"k":{"f":{"__buf":1,"len":2,"runs":[`, `[1,[1]]`, `]}}}`},
@@ -257,15 +262,43 @@ func TestMessageTimeIsProportionalToLength(t *testing.T) {
 		"truncated and grown":        {`"f":[` + text + strings.Repeat(",0", 1000) + `]`, ``, `{"k":{"f":{"__buf":1,"len":1,"runs":[]}}},{"k":{"f":{"__buf":1,"len":900,"runs":[]}}}`, ``},
 		"deleted and recreated":      {`"f":` + text, ``, `{"k":{"_exists":false}},{"k":{"_exists":true}}`, ``},
 	} {
-		t.Run(name, func(t *testing.T) {
-			x := newSent(t)
-			x.message("a", `{"type":"patch","documentPatches":[{"k":{"_exists":true,`+c.before+`}}]}`)
-			parts := strings.TrimSuffix(strings.Repeat(c.part+",", (1<<20)/(len(c.part)+1)), ",")
-			if !x.message("a", `{"type":"patch","documentPatches":[`+c.head+parts+c.tail+`]}`) {
-				t.Error("it was refused")
+		parts := strings.TrimSuffix(strings.Repeat(c.part+",", (1<<20)/(len(c.part)+1)), ",")
+		try(name, patch("documentPatches", `{"k":{"_exists":true,`+c.before+`}}`), patch("documentPatches", c.head+parts+c.tail))
+	}
+}
+
+// They allocate up to 120 times their length. A copy for each part would be over 5,000 times.
+func TestMessageCostIsProportionalToLength(t *testing.T) {
+	onlyComputes(t)
+	costlyMessages(func(name, before, message string) {
+		x := newSent(t)
+		x.message("a", before)
+		var from, to runtime.MemStats
+		runtime.ReadMemStats(&from)
+		stays := x.message("a", message)
+		runtime.ReadMemStats(&to)
+		if n := to.TotalAlloc - from.TotalAlloc; !stays || n > 500*uint64(len(message)) {
+			t.Errorf("%s: accepted: %v; %d bytes allocated for a message of %d", name, stays, n, len(message))
+		}
+	})
+}
+
+// A room is locked while it applies a message. The guarantee is two seconds per megabyte.
+func BenchmarkCostlyMessages(b *testing.B) {
+	costlyMessages(func(name, before, message string) {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				b.StopTimer()
+				x := newSent(b)
+				x.message("a", before)
+				b.StartTimer()
+				x.message("a", message)
+			}
+			if each := b.Elapsed() / time.Duration(b.N); each > 10*time.Second { // leaves room for a busy machine
+				b.Errorf("a megabyte took %v", each)
 			}
 		})
-	}
+	})
 }
 
 // megabyte builds a message that repeats the same patches, with either the same keys and fields or
@@ -290,6 +323,7 @@ func (d *dice) megabyte(list string) string {
 // FuzzAmplify sends arbitrary messages and checks the time taken, bytes stored and bytes sent
 // against the input size.
 func FuzzAmplify(f *testing.F) {
+	onlyComputes(f)
 	for seed := range uint64(10) {
 		f.Add(seeded(seed, 400).b)
 	}

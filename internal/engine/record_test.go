@@ -9,6 +9,7 @@ import (
 
 // A key that may still be retried is not evicted. New keys are refused instead.
 func TestManyWritesWithKeys(t *testing.T) {
+	onlyComputes(t)
 	s := NewState(nil, Limits{})
 	now := int64(1_000_000)
 	ask := func(r *Request) (int64, error) {

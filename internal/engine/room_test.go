@@ -25,6 +25,7 @@ func TestDocumentStaysWithinItsLimit(t *testing.T) {
 // The limit bounds memory only if a short value does not retain a long, since removed value from
 // the same message.
 func TestShortValuesDoNotRetainLongOnes(t *testing.T) {
+	onlyComputes(t)
 	doc := newDocument()
 	long := strings.Repeat("x", 256<<10)
 	for i := range 100 {

@@ -211,6 +211,7 @@ func compareEffects(t testing.TB, what string, got []string, want []said) {
 }
 
 func TestStateFollowsProtocol(t *testing.T) {
+	onlyComputes(t)
 	compared, seeds := 0, 40
 	if testing.Short() {
 		seeds = 8

@@ -10,6 +10,7 @@ import (
 
 // The second delta is costly only if a string is stored, so the engine finds out partway through.
 func TestTooMuchWorkIsRolledBack(t *testing.T) {
+	onlyComputes(t)
 	const (
 		deltas = `{"k":{"a":{"__buf":1,"len":1,"runs":[]},"b":{"__buf":1,"len":160,"runs":[]}}}`
 		fit    = maxSteps - 2*stepsPerDelta - 160/unitsPerStep

@@ -123,7 +123,7 @@ func (r Reader) readLog(ctx context.Context, stem string) (*Log, error) {
 			}
 			position, _ = parseID(e.ID)
 			if batch, _ := e.Values["b"].(string); !l.add(position, batch, senders, tries.Val()) {
-				return nil, fmt.Errorf("%w: entry %s of the stream %slog is malformed: restore it from a backup, or give up its edits with XDEL %[3]slog %[2]s", ErrBadLog, e.ID, stem)
+				return nil, fmt.Errorf("%w: entry %s of the stream %slog is malformed: restore it from a backup, or discard its edits with XDEL %[3]slog %[2]s", ErrBadLog, e.ID, stem)
 			}
 		}
 		if len(entries) < entriesAtOnce {

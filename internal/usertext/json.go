@@ -66,7 +66,7 @@ func commonSlip(text []byte, at int) string {
 	case begins("//", "/*", "#"):
 		return "a comment"
 	case begins("'", "“", "„"):
-		return "other quotes than straight double ones"
+		return "single or curly quotes instead of straight double quotes"
 	case begins("NaN", "Infinity"):
 		return "a number that is not finite"
 	}

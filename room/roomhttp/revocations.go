@@ -27,7 +27,7 @@ func (a *api) revocationOperations() []operation {
 		return nil
 	}
 	whose := []*huma.Param{
-		query("jti", "string", "Of this token."), query("subject", "string", "Of this subject."), query("clientId", "string", "Of this client."),
+		query("jti", "string", "The id of the revoked token."), query("subject", "string", "The revoked subject."), query("clientId", "string", "The revoked client."),
 	}
 	return []operation{
 		{

@@ -22,12 +22,11 @@ type client struct {
 	mu     sync.Mutex
 	frames []string
 	closed string // close code and reason
-	news   chan struct{}
 }
 
 func (x *x) join(id, name string) *client {
 	x.Helper()
-	c := &client{x: x, news: make(chan struct{}, 1)}
+	c := &client{x: x}
 	s, err := x.host.Connect(x.Context(), id, room.ConnectOptions{
 		Socket: c, Client: name, Grant: room.Grant{Permission: room.ReadWrite, Metadata: json.RawMessage(`{"sub":"` + name + `"}`)},
 	})
@@ -43,10 +42,6 @@ func (c *client) note(what func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	what()
-	select {
-	case c.news <- struct{}{}:
-	default:
-	}
 }
 
 func (c *client) Send(f protocol.Frame) {

@@ -387,75 +387,80 @@ func TestEveryEventArrives(t *testing.T) {
 		seeds = 1
 	}
 	for seed := range seeds {
-		synctest.Test(t, func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(seed, 2))
-			var mu sync.Mutex
-			roll := func(n int) int {
-				mu.Lock()
-				defer mu.Unlock()
-				return rng.IntN(n)
-			}
-			trouble := 0
-			r := &receiver{}
-			r.answer = func(string, string) (int, error) {
-				time.Sleep(time.Duration(roll(300)) * time.Millisecond)
-				if roll(10) < trouble {
-					return 503, nil
-				}
-				return 200, nil
-			}
-			dir, appended, all := t.TempDir(), map[string]int{}, 0
-			for range 6 {
-				trouble = roll(10) // while no sender is running
-				q := openQueue(t, dir)
-				s, stop := sending(t, q, r)
-				for range 20 + roll(100) {
-					id := fmt.Sprint("room", roll(5))
-					appended[id]++
-					all++
-					happen(q, id, appended[id])
-					time.Sleep(time.Duration(roll(200)) * time.Millisecond)
-				}
-				if roll(3) == 0 {
-					s.SetEndpoints([]Endpoint{s.targets[0].Endpoint})
-				}
-				stop()
-				closeQueue(t, q)
-			}
-			trouble = 0
-			q := openQueue(t, dir)
-			_, stop := sending(t, q, r)
-			for late := time.Now().Add(24 * time.Hour); r.taken() < all && time.Now().Before(late); {
-				time.Sleep(time.Minute)
-			}
-			stop()
-			closeQueue(t, q)
-
-			for id, n := range appended {
-				first, bodies, got := map[string]int{}, map[string]string{}, 0
-				for at, x := range r.of(id) {
-					if bodies[x.id] != "" && bodies[x.id] != x.body {
-						t.Fatalf("seed %d: the body of %s changed: %s, then %s", seed, x.id, bodies[x.id], x.body)
-					}
-					bodies[x.id] = x.body
-					if _, known := first[x.id]; !known {
-						first[x.id] = at
-						got++
-						if !strings.Contains(x.body, fmt.Sprintf(`"to":%d}`, got)) {
-							t.Fatalf("seed %d: %s was first delivered as number %d", seed, x.body, got)
-						}
-					}
-				}
-				taken := map[string]bool{}
-				for _, x := range r.of(id) {
-					if x.took {
-						taken[x.id] = true
-					}
-				}
-				if len(taken) != n {
-					t.Errorf("seed %d: %d of %d events of %s have arrived", seed, len(taken), n, id)
-				}
-			}
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel() // it mostly waits for the disk
+			synctest.Test(t, func(t *testing.T) { everyEventArrives(t, seed) })
 		})
+	}
+}
+
+func everyEventArrives(t *testing.T, seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, 2))
+	var mu sync.Mutex
+	roll := func(n int) int {
+		mu.Lock()
+		defer mu.Unlock()
+		return rng.IntN(n)
+	}
+	trouble := 0
+	r := &receiver{}
+	r.answer = func(string, string) (int, error) {
+		time.Sleep(time.Duration(roll(300)) * time.Millisecond)
+		if roll(10) < trouble {
+			return 503, nil
+		}
+		return 200, nil
+	}
+	dir, appended, all := t.TempDir(), map[string]int{}, 0
+	for range 6 {
+		trouble = roll(10) // while no sender is running
+		q := openQueue(t, dir)
+		s, stop := sending(t, q, r)
+		for range 20 + roll(100) {
+			id := fmt.Sprint("room", roll(5))
+			appended[id]++
+			all++
+			happen(q, id, appended[id])
+			time.Sleep(time.Duration(roll(200)) * time.Millisecond)
+		}
+		if roll(3) == 0 {
+			s.SetEndpoints([]Endpoint{s.targets[0].Endpoint})
+		}
+		stop()
+		closeQueue(t, q)
+	}
+	trouble = 0
+	q := openQueue(t, dir)
+	_, stop := sending(t, q, r)
+	for late := time.Now().Add(24 * time.Hour); r.taken() < all && time.Now().Before(late); {
+		time.Sleep(time.Minute)
+	}
+	stop()
+	closeQueue(t, q)
+
+	for id, n := range appended {
+		first, bodies, got := map[string]int{}, map[string]string{}, 0
+		for at, x := range r.of(id) {
+			if bodies[x.id] != "" && bodies[x.id] != x.body {
+				t.Fatalf("the body of %s changed: %s, then %s", x.id, bodies[x.id], x.body)
+			}
+			bodies[x.id] = x.body
+			if _, known := first[x.id]; !known {
+				first[x.id] = at
+				got++
+				if !strings.Contains(x.body, fmt.Sprintf(`"to":%d}`, got)) {
+					t.Fatalf("%s was first delivered as number %d", x.body, got)
+				}
+			}
+		}
+		taken := map[string]bool{}
+		for _, x := range r.of(id) {
+			if x.took {
+				taken[x.id] = true
+			}
+		}
+		if len(taken) != n {
+			t.Errorf("%d of %d events of %s have arrived", len(taken), n, id)
+		}
 	}
 }

@@ -29,7 +29,7 @@ func ParseEndpoints(text []byte) (list []Endpoint, err error) {
 		}
 		name := e.Name()
 		if first, twice := lines[name]; twice {
-			return nil, fmt.Errorf("has two endpoints that differ at most by credentials and query, in line %d and line %d: %s", first, entry.Line, name)
+			return nil, fmt.Errorf("has two endpoints with the same URL, apart from credentials and query, in line %d and line %d: %s", first, entry.Line, name)
 		}
 		lines[name], list = entry.Line, append(list, e)
 	}

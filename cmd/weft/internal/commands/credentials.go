@@ -91,7 +91,7 @@ func (p program) keysNew() cli.Command {
 		}
 		for _, s := range scopes {
 			if !slices.Contains(apikeys.Scopes, s) {
-				return settings.Wrong("scopes", "there is no %q, only %s", settings.Truncate(s, 50), strings.Join(apikeys.Scopes, ", "))
+				return settings.Wrong("scopes", "unknown scope %q; the scopes are %s", settings.Truncate(s, 50), strings.Join(apikeys.Scopes, ", "))
 			}
 		}
 		secret, hash := apikeys.New()

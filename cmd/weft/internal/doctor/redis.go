@@ -105,7 +105,7 @@ func memory(s cluster.Examined) (f Finding, known bool) {
 	}
 	free := max(0, most-used)
 	f = Finding{Check: "redis memory", At: s.Address, Metric: "redis_memory_free_bytes", Value: float64(free),
-		Text: fmt.Sprintf("%s of %s are used, which is %s", humanize.IBytes(uint64(used)), humanize.IBytes(uint64(most)), limit)}
+		Text: fmt.Sprintf("%s of %s used; the limit is %s", humanize.IBytes(uint64(used)), humanize.IBytes(uint64(most)), limit)}
 	reserve := min(most/8, 256<<20)
 	switch {
 	case free <= reserve:
@@ -125,7 +125,7 @@ func connections(s cluster.Examined) (f Finding, known bool) {
 	}
 	free := max(0, most-open+1) // one is the doctor's
 	f = Finding{Check: "redis connections", At: s.Address, Metric: "redis_connections_free", Value: float64(free),
-		Text: fmt.Sprintf("%d of %d are in use, which is maxclients", open, most)}
+		Text: fmt.Sprintf("%d of %d in use; the limit is maxclients", open, most)}
 	if free < cluster.MinRedisConnections {
 		f.Level, f.Todo = Warning, fmt.Sprintf("another node needs %d: raise the limit or choose a larger plan, close other clients, or lower redis-max-connections", cluster.MinRedisConnections)
 	}

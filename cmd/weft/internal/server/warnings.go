@@ -41,7 +41,7 @@ func warnDev(address string, log *slog.Logger) {
 		log.Warn(text)
 		return
 	}
-	log.Warn(text+", and so may everyone who can reach this address: set --listen 127.0.0.1:8080 to keep it to this machine", "listen", address)
+	log.Warn(text+", and so may everyone who can reach this address: set --listen 127.0.0.1:8080 to allow only this machine", "listen", address)
 }
 
 // isLoopback reports whether only this machine can reach an address.

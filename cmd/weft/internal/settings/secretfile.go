@@ -30,10 +30,10 @@ var lineFiles = []string{secretFileName, "gossip-key-file", "redis-url-file", "w
 
 // emptyMeans says, by setting and field, what an empty list in a YAML file means.
 var emptyMeans = map[string]map[string]string{
-	"api-keys-file": {"rooms": "no room here, though all rooms in the webhooks file; leave it out for all rooms"},
+	"api-keys-file": {"rooms": "no rooms (unlike in the webhooks file); leave it out to allow all rooms"},
 	"webhooks-file": {
-		"rooms":  "all rooms here, though no room in the API keys file; leave it out for all rooms, or remove the endpoint for none",
-		"events": "all events; leave it out for all events, or remove the endpoint for none",
+		"rooms":  "all rooms (unlike in the API keys file); leave it out if you want all rooms, or remove the endpoint if you want none",
+		"events": "all events; leave it out if you want all events, or remove the endpoint if you want none",
 	},
 }
 

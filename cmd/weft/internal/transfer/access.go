@@ -91,7 +91,7 @@ func importRevocations(ctx context.Context, from, to Revocations, o ImportOption
 		return len(lacks), err
 	}
 	if held, err = to.All(ctx); err == nil && len(missing(wanted, held, time.Now().Add(slack))) > 0 {
-		err = errors.New("those read back differ from the folder's")
+		err = errors.New("the revocations that were read back differ from those in the folder")
 	}
 	return len(lacks), err
 }
