@@ -57,7 +57,7 @@ func (q *Queue[K, T]) Push(key K, size int, item T) {
 // accepts. The lines that were passed over keep their places.
 func (q *Queue[K, T]) Pop(accept func(T) bool) (item T, ok bool) {
 	for at, l := range q.order {
-		if first := l.items[0]; accept(first.item) {
+		if first := &l.items[0]; accept(first.item) {
 			q.served += int64(max(1, first.size/len(q.order)))
 			l.ahead = max(0, l.ahead-first.size)
 			return q.take(at, 0), true

@@ -12,8 +12,9 @@ func lineOf(it *Item) lineName {
 	return lineName{room: it.Room, session: it.Session}
 }
 
-// headStart is how many bytes of a client that has been quiet go ahead of all others.
-const headStart = 1 << 10
+// smallItem is the size in bytes of an ordinary edit, at most. A client that has been quiet may send
+// that much ahead of all others.
+const smallItem = 1 << 10
 
 // lineUp moves all waiting items to their lines.
 func (s *Sender) lineUp() {
@@ -39,7 +40,8 @@ func (s *Sender) takeFairly(most int, long bool) (batch []Item) {
 			break
 		}
 		batch, size = append(batch, it), size+it.logged()
-		full = isBeside(it) || size > most
+		// The last few bytes are not worth a search through all lines.
+		full = isBeside(it) || most-size < min(it.logged(), smallItem)
 	}
 	return batch
 }

@@ -35,7 +35,7 @@ type Sender struct {
 
 // NewSender returns a sender whose batches carry the edge's limits; see [Batch].
 func NewSender(edge string, limits room.Limits) *Sender {
-	return &Sender{edge: edge, lines: flow.Queue[lineName, Item]{HeadStart: headStart}, limits: room.Limits{
+	return &Sender{edge: edge, lines: flow.Queue[lineName, Item]{HeadStart: smallItem}, limits: room.Limits{
 		MaxDocumentBytes: limits.MaxDocumentBytes, MaxPresenceBytes: limits.MaxPresenceBytes, MaxSessions: limits.MaxSessions,
 		TombstoneTTL: limits.TombstoneTTL,
 	}}
