@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -27,7 +28,7 @@ type admission struct {
 
 	admitted map[string]*reservation // by the current entry
 	shedAt   time.Time               // when a victim's sessions were last closed
-	weighed  weighed
+	weight   driver.Weight
 	growth   map[string]*growth // by session, while memory is full
 	demand   demand
 }

@@ -5,12 +5,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -20,7 +21,7 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	outbox, _ := delivery.New(o.env, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
 	o.config.Outbox, o.config.Diffs = outbox, outbox
 	giveLease(t, o)
-	o.builders = nil // no build can start
+	o.env.CPU = &flow.CPU{Admit: func(flow.Running) bool { return false }} // no build can start
 	p := newPartition(o, 0, claimed{})
 	defer p.tasks.Wait()
 	defer p.cancel()
@@ -53,7 +54,7 @@ func TestDiffsThatNobodyAwaitsAreDropped(t *testing.T) {
 	}
 	pending := func(when string, want int) {
 		t.Helper()
-		if got := len(p.out.diffs.wanted); got != want {
+		if got := p.out.diffs.builder.Len(); got != want {
 			t.Fatalf("%s: %d diffs are pending, want %d", when, got, want)
 		}
 	}
@@ -92,7 +93,7 @@ func (w watchedDiffs) DiffsBehind(edge string) bool {
 	return false
 }
 
-func TestPartitionsTakeTurnsToBuildDiffs(t *testing.T) {
+func TestRoomsTakeTurnsToBuildDiffs(t *testing.T) {
 	const crowd = 200
 	o := offline(t)
 	outbox, _ := delivery.New(o.env, delivery.Config{Counts: new(delivery.Counts), NoLinks: true})
@@ -103,27 +104,32 @@ func TestPartitionsTakeTurnsToBuildDiffs(t *testing.T) {
 			served.Store(true)
 		} else if !served.Load() {
 			ahead.Add(1)
-			time.Sleep(10 * time.Millisecond)
 		}
 	}}
 	giveLease(t, o)
-	o.builders = make(chan struct{}, 1)
-	o.builders <- struct{}{}
+	cpu := &flow.CPU{Admit: func(r flow.Running) bool { return r.All == 0 }}
+	o.env.CPU = cpu
+	_ = cpu.Acquire(t.Context(), flow.Job{})
+	asked := 0
 	ask := func(number int, edge string, diffs uint64) *partition {
 		p := newPartition(o, number, claimed{})
 		t.Cleanup(p.cancel)
 		for n := range diffs {
 			whole := engine.WholeDiff(p.replica.NewRoom("r", nil).State.Document().Snapshot())
-			p.out.diffs.want(&replog.Output{Edge: edge, Room: fmt.Sprint(n), To: replog.DocumentFor(n + 1), Diff: whole})
+			p.out.diffs.want(&replog.Output{Edge: edge, Room: edge, To: replog.DocumentFor(n + 1), Diff: whole})
 		}
-		time.Sleep(100 * time.Millisecond) // lets them queue
+		asked += int(diffs)
+		poll.Until(t, "the diffs to queue", func() bool {
+			_, waiting := cpu.Jobs()
+			return waiting == asked
+		})
 		return p
 	}
 	crowded, other := ask(0, "crowded", crowd), ask(1, "other", 1)
-	<-o.builders
+	cpu.Release(flow.Job{})
 	crowded.tasks.Wait()
 	other.tasks.Wait()
 	if n := ahead.Load(); n > crowd/2 {
-		t.Errorf("%d diffs of one partition were built before the other's", n)
+		t.Errorf("%d diffs of one room were built before the other's", n)
 	}
 }

@@ -19,11 +19,11 @@ type emitter struct {
 	diffs   *wantedDiffs
 }
 
-func newEmitter(t *tenure, f *replog.Replica, events *reporter, delivered replog.ID, builders chan struct{}) *emitter {
+func newEmitter(t *tenure, f *replog.Replica, events *reporter, delivered replog.ID) *emitter {
 	return &emitter{
 		tenure: t, replica: f, events: events,
 		Fanout: replog.Fanout{Owner: t.env.ID, Partition: t.number, Epoch: t.epoch, Delivered: delivered},
-		diffs:  &wantedDiffs{tenure: t, replica: f, builders: builders, turns: make(chan struct{}, 1)},
+		diffs:  newWantedDiffs(t, f),
 	}
 }
 

@@ -15,7 +15,7 @@ func testLoader(x *tenure) *loader {
 	s := &source{tenure: x, log: newLogState(x, replog.ID{}, format.Newest)}
 	f := replog.NewReplica(replog.PartitionCheckpoint{}, s, replog.ReplicaConfig{})
 	a := testAdmission(x, f)
-	return newLoader(s, f, newEmitter(x, f, newReporter(x, replog.ID{}), replog.ID{}, nil), a.rooms, a, &watchdog{tenure: x})
+	return newLoader(s, f, newEmitter(x, f, newReporter(x, replog.ID{}), replog.ID{}), a.rooms, a, &watchdog{tenure: x})
 }
 
 func TestItemsWaitForTheirRoom(t *testing.T) {

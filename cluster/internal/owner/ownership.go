@@ -3,7 +3,6 @@ package owner
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -33,7 +32,6 @@ type Ownership struct {
 	offers         chan struct{} // signals new offers
 	verifyRequests chan struct{} // Redis may have lost writes
 	savers         *flow.Semaphore
-	builders       chan struct{}
 	handing        handOverTurns
 	loads          loads
 	assigned       atomic.Pointer[assignment] // as of the last round of contend
@@ -51,22 +49,11 @@ type Ownership struct {
 	since     time.Time // when the ring last changed
 }
 
-// enter takes one of the slots. It returns false if ctx is done first.
-func enter(ctx context.Context, slots chan<- struct{}) bool {
-	select {
-	case slots <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // New returns an Ownership with no partitions, which is inactive until [Ownership.Start].
 func New(l *nodeenv.Env, c Config) *Ownership {
 	o := &Ownership{
 		env: l, config: c, unloaded: rate.Sometimes{First: 5, Interval: time.Second},
 		woken: make(chan struct{}, 1), offers: make(chan struct{}, 1), verifyRequests: make(chan struct{}, 1), savers: flow.NewSemaphore(savesAtOnce),
-		builders:  make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		handing:   newHandOverTurns(),
 		verifier:  newVerifier(l),
 		requested: room.NodeActive, owned: map[int]*partition{}, stopped: map[int]*stoppage{}, offered: map[int]offer{},

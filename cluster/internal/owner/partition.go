@@ -47,7 +47,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 		Admit: func(room string, bytes int) replog.Admission { return p.memory.admit(room, bytes) },
 		Grew:  func(room, session string, bytes int) { p.memory.grew(room, session, bytes) },
 	})
-	p.out = newEmitter(t, p.replica, p.events, c.deliveredUpto, o.builders)
+	p.out = newEmitter(t, p.replica, p.events, c.deliveredUpto)
 	p.rooms = newResidents(t, p.replica)
 	p.edges = &expeller{tenure: t, replica: p.replica, expelled: map[string]time.Time{}}
 	p.memory = newAdmission(t, p.replica, &o.loads, p.rooms, &p.log.Backlog)
@@ -67,7 +67,7 @@ func (p *partition) run(c claimed) {
 	defer p.tasks.Wait()
 	defer p.cancel()
 	defer p.saver.look.Stop()
-	defer p.memory.keep(weighed{})
+	defer p.memory.weight.Set(p.config.Budget, 0, 0)
 	defer p.all.readers.remove(p.queue)
 	p.events.hooks.start()
 	if err := p.load(c); err == nil {

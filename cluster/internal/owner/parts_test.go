@@ -17,7 +17,7 @@ func TestOnlyAnUnexpectedFenceIsCountedAndTold(t *testing.T) {
 		x, f, edge := offlineTenure(t), emptyReplica(), &fakeEdge{}
 		x.config.Edge = edge
 		f.Apply(replog.ID{MS: 1}, &replog.Batch{Edge: x.env.ID, Number: 1})
-		out := newEmitter(x, f, nil, replog.ID{}, nil)
+		out := newEmitter(x, f, nil, replog.ID{})
 		x.enter(now)
 		out.farewell() // not fenced yet
 		x.refused(checkpoint.ErrFenced)

@@ -6,21 +6,11 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// weighed is the size of a partition's rooms as last reported to the budget, in bytes.
-type weighed struct{ documents, presence int }
-
 // weigh reports the rooms' current size to the budget.
 func (a *admission) weigh() {
 	documents, presence := a.replica.Memory()
-	a.keep(weighed{documents, presence})
+	a.weight.Set(a.config.Budget, documents, presence)
 	a.listLarge()
-}
-
-func (a *admission) keep(now weighed) {
-	b := a.config.Budget
-	b.Keep(budget.Documents, now.documents-a.weighed.documents)
-	b.Keep(budget.Presence, now.presence-a.weighed.presence)
-	a.weighed = now
 }
 
 // growth is what a session has added while memory is full.
