@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/constant"
@@ -55,11 +56,11 @@ func loadPackages(source string) (public []*types.Package, _ types.Importer, err
 // Unlike the compiler's export data, this text can be reviewed and does not depend on the Go version.
 // And within one package, apidiff follows a type that has moved and left an alias.
 func declarations(public []*types.Package) string {
-	p := printer{packages: map[string]*types.Package{}, imports: map[string]string{}, seen: map[string]bool{}}
+	p := printer{packages: map[string]*types.Package{}, imports: map[string]string{}, seen: map[string]bool{}, aliases: map[types.Object]types.Object{}}
 	for _, pkg := range public {
 		for _, name := range pkg.Scope().Names() {
 			if token.IsExported(name) {
-				p.name(pkg.Scope().Lookup(name))
+				p.name(p.resolve(pkg.Scope().Lookup(name)))
 			}
 		}
 	}
@@ -79,10 +80,25 @@ type printer struct {
 	imports  map[string]string         // paths by name
 	seen     map[string]bool
 	queue    []types.Object
+	aliases  map[types.Object]types.Object // of internal types
+}
+
+// resolve returns the internal type of which o is the first public alias, or else o. That type goes by
+// the alias's name, so that a field that embeds it keeps its name when the type moves.
+func (p *printer) resolve(o types.Object) types.Object {
+	if alias, ok := o.Type().(*types.Alias); ok && alias.Obj() == o {
+		if t, ok := alias.Rhs().(*types.Named); ok && t.TypeArgs() == nil && t.Obj().Pkg() != nil &&
+			isInternal(t.Obj().Pkg().Path()) && p.aliases[t.Obj()] == nil {
+			p.aliases[t.Obj()] = o
+			return t.Obj()
+		}
+	}
+	return o
 }
 
 // name returns what an object is called in the file, and makes sure that it is declared or imported.
-func (p *printer) name(o types.Object) string {
+func (p *printer) name(declared types.Object) string {
+	o := cmp.Or(p.aliases[declared], declared)
 	path, ours := strings.CutPrefix(o.Pkg().Path(), module)
 	if !ours {
 		name := o.Pkg().Name()
@@ -97,7 +113,7 @@ func (p *printer) name(o types.Object) string {
 		name = strings.ToUpper(name[:1]) + name[1:]
 	}
 	if !p.seen[name] {
-		p.seen[name], p.queue = true, append(p.queue, o)
+		p.seen[name], p.queue = true, append(p.queue, declared)
 	}
 	return name
 }
