@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -59,21 +60,21 @@ func testCallbacks(x *x) {
 	_, two := x.connect("two", room.ReadWrite)
 	two.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"a":{"_exists":true}}]}`))
 	two.Leave()
-	x.until(func() bool { return len(x.app.of(x.room)) >= 4 }) // two has left
+	_ = poll.Wait(x.ctx, func() bool { return len(x.app.of(x.room)) >= 4 }) // two has left
 	x.write(`[{"a":{"n":1}}]`)
 	one.Leave()
 	want := []string{
 		"one joined, 1 present", "two joined, 2 present", `two made 1: [{"a":{"_exists":true}}]`, "two left, 1 remain",
 		`server made 2: [{"a":{"n":1}}]`, "one left, 0 remain",
 	}
-	x.until(func() bool { return len(x.app.of(x.room)) >= len(want) })
+	_ = poll.Wait(x.ctx, func() bool { return len(x.app.of(x.room)) >= len(want) })
 	x.same(x.app.of(x.room), want)
 }
 
 func testCreateAndDeleteCallbacks(x *x) {
 	x.create(example)
 	x.must(x.host().Delete(x.ctx, x.room, time.Hour))
-	x.until(func() bool { return len(x.app.of(x.room)) >= 2 })
+	_ = poll.Wait(x.ctx, func() bool { return len(x.app.of(x.room)) >= 2 })
 	events := strings.Join(x.app.of(x.room), "\n")
 	x.is(regexp.MustCompile(`\d{12,}`).ReplaceAllString(events, "N"),
 		`server made 7: [{"a/B":{"_exists":true,"x":1},"c/D":{"_exists":false}}]`+"\n"+`server made N: [{"a/B":{"_exists":false}}]`)

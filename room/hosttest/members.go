@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -33,12 +33,6 @@ func (x *x) filled(v any, node string) {
 	}
 }
 
-// until waits for a condition, or for the end of the test's time.
-func (x *x) until(is func() bool) {
-	for !is() && flow.Sleep(x.ctx, time.Millisecond, nil) {
-	}
-}
-
 // describes checks that every host lists the session as want, and that the session agrees.
 func (x *x) describes(s room.Session, want room.SessionInfo) {
 	x.Helper()
@@ -48,7 +42,7 @@ func (x *x) describes(s room.Session, want room.SessionInfo) {
 		x.same(list, []room.SessionInfo{want})
 	}
 	var got room.SessionInfo
-	x.until(func() bool { // the session's own node may learn of a change last
+	_ = poll.Wait(x.ctx, func() bool { // the session's own node may learn of a change last
 		got, _ = s.Info()
 		return reflect.DeepEqual(got, want)
 	})
