@@ -24,7 +24,7 @@ import (
 //
 // It is raised once all members have supported a newer version for a while. It is lowered when a
 // joining node does not support it: that node requests a downgrade and waits until the others have
-// rewritten everything; see internal/owner/rewrite.go. A cluster can thus be upgraded and rolled
+// rewritten everything; see internal/owner/saver.go. A cluster can thus be upgraded and rolled
 // back one node at a time.
 type versions struct {
 	inc     *incarnation
