@@ -135,6 +135,26 @@ func TestGrowingClaimsDoNotDeadlock(t *testing.T) {
 	})
 }
 
+// A claim that becomes the oldest is granted even if it waits behind another of its room.
+func TestOldestClaimOvertakesItsLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := budget.New(80 * mib)
+		first, second, third := b.Claim(budget.Reading), b.Claim(budget.Reading), b.Claim(budget.Reading)
+		for _, c := range []*budget.Claim{first, second, third} {
+			c.Grow(nil, 3*mib)
+		}
+		ahead := grow(third, nil, 8*mib)
+		waits(t, ahead)
+		behind := grow(second, nil, 8*mib)
+		waits(t, behind)
+		first.Free()
+		<-behind
+		waits(t, ahead)
+		second.Free()
+		<-ahead
+	})
+}
+
 func TestCanceledWaiterHoldsNothingExtra(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := budget.New(80 * mib)
