@@ -136,6 +136,10 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 		return err
 	}
 	revoked := revocations(rooms)
+	// Read them before any client can connect. After a failure, Run tries again and reports it.
+	reading, cancel := context.WithTimeout(ctx, o.Sockets.HandshakeTimeout)
+	_, _ = revoked.All(reading)
+	cancel()
 	backend.hooks = rooms.webhooks()
 	if err := backend.start(s, rooms.host(), revoked); err != nil {
 		return errors.Join(err, rooms.drop())
