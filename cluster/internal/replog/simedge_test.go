@@ -115,6 +115,7 @@ func (w *world) receive(n *node) {
 	if n.paused || e.read == len(w.streams) {
 		return
 	}
+	w.missEditsBeforeJoin(n)
 	b := w.streams[e.read]
 	duplicate, missed := Sequence(e.last[b.from], b.number, e.trimmed)
 	w.note("%s receives bundle %d from %s, up to %s", n.id, b.number, b.from, b.Upto)

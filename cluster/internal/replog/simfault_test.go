@@ -122,6 +122,37 @@ func (w *world) loseBundles(n *node) {
 	}
 }
 
+// missEditsBeforeJoin makes an edge skip its next bundles unawares, if they are several edits of a room
+// and the answer to a join follows. That answer then reveals the gap. Chance alone would hardly ever
+// get here.
+func (w *world) missEditsBeforeJoin(n *node) {
+	e, first := n.edge, w.streams[n.edge.read]
+	if w.resting || len(first.Outputs) == 0 {
+		return
+	}
+	name, number := first.Outputs[0].Room, e.last[first.from]
+	has, known := e.receiver.rooms[name]
+	other := func(x Output) bool {
+		return x.Room != name || !x.Edit || x.Close != nil || x.timestamp <= has.timestamp
+	}
+	for i, b := range w.streams[e.read:] {
+		if b.Edge != n.id {
+			continue
+		}
+		if !known || b.from != first.from || b.Epoch != first.Epoch || b.number != number+1 || b.Expected > 0 || len(b.Outputs) == 0 {
+			return
+		}
+		if x := b.Outputs[0]; x.Joined && x.Room == name && x.timestamp > has.timestamp+1 {
+			w.note("%s misses bundles up to %d", n.id, number)
+			e.read, e.last[b.from] = e.read+i, number
+			return
+		}
+		if number++; slices.ContainsFunc(b.Outputs, other) {
+			return
+		}
+	}
+}
+
 // rollBack makes Redis lose any suffix of its commands, provided that the loss is recoverable:
 // there is an owner, and Redis keeps whatever that owner does not have in memory.
 func (w *world) rollBack() {
