@@ -39,13 +39,7 @@ func (r *Room) deliver(s *subscriber, e *engine.Effect) int64 {
 	case e.Close != nil:
 		r.closeLocked(s, *e.Close)
 	case s.Backlog.Building():
-		size, own := e.Held(), 0
-		if e.To != "" {
-			own = size
-		}
-		if !s.Queue(*e, size, own) {
-			r.closeLocked(s, protocol.CloseSlowConsumer)
-		}
+		r.queue(s, e)
 	case e.Diff != nil:
 		s.Backlog.Begin()
 		r.diffs.Want(r.manager.ctx, r.id, e.Diff, s)
@@ -54,6 +48,18 @@ func (r *Room) deliver(s *subscriber, e *engine.Effect) int64 {
 		return 1
 	}
 	return 0
+}
+
+// queue puts an effect behind a session's diff. It is apart from deliver to keep the copy of e off
+// the stack of every message; see [engine.State.Handle].
+func (r *Room) queue(s *subscriber, e *engine.Effect) {
+	size, own := e.Held(), 0
+	if e.To != "" {
+		own = size
+	}
+	if !s.Queue(*e, size, own) {
+		r.closeLocked(s, protocol.CloseSlowConsumer)
+	}
 }
 
 // closeLocked closes a session's socket. Its messages are dropped until it leaves.

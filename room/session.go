@@ -8,6 +8,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/room/trace"
 )
 
 // Session is one client's connection to a room, as seen by the socket handler. It is safe for
@@ -58,7 +59,8 @@ func (s *localSession) LeaveFor(why Cause)         { s.room.leave(s.subscriber, 
 func (s *localSession) Info() (SessionInfo, error) { return s.room.Session(s.subscriber.Session) }
 
 func (s *localSession) Receive(text []byte) {
-	s.subscriber.Receive(s.room.inbound, s, text)
+	s.room.manager.tracer.Note(s.room.id, s.subscriber.Session, trace.In, text)
+	s.room.inbound.Receive(s, &s.subscriber.Intake, text)
 }
 
 // The following methods implement [driver.InboundSession].

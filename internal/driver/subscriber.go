@@ -35,12 +35,6 @@ type Sending struct {
 // Traffic counts what happens to a host's sessions; see room.Stats.
 type Traffic struct{ Received, Deliveries, Violations, Slow atomic.Int64 }
 
-// Receive is [Inbound.Receive] for the subscriber, which the driver presents as session.
-func (s *Subscriber[T]) Receive(in *Inbound, session InboundSession, text []byte) (taken []byte) {
-	s.Sending.Tracer.Note(s.Room, s.Session, trace.In, text)
-	return in.Receive(session, &s.Intake, text)
-}
-
 // Send passes a frame to the socket. The caller counts deliveries, once for all recipients.
 func (s *Subscriber[T]) Send(f protocol.Frame) {
 	s.Sending.Tracer.Note(s.Room, s.Session, trace.Out, f.Text())

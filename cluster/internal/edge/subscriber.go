@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/room/trace"
 )
 
 // subscriber is a session at its edge.
@@ -176,7 +177,8 @@ func (s *subscriber) wakeLocked() {
 // Receive validates a message and forwards it to the room's owner. It blocks while too many bytes
 // are in flight.
 func (s *subscriber) Receive(text []byte) {
-	if text = s.Subscriber.Receive(s.edge.inbound, s, text); text != nil {
+	s.edge.config.Tracer.Note(s.Room, s.Session, trace.In, text)
+	if text = s.edge.inbound.Receive(s, &s.Intake, text); text != nil {
 		if s.asks {
 			s.awaitDiffs()
 		}
