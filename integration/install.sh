@@ -75,6 +75,18 @@ from_debian() (
   apt-get install -y -qq --no-install-recommends $debian >/dev/null
 )
 
+from_conda() {
+  type -P micromamba >/dev/null || return
+  echo "Installing $conda $version from conda-forge" >&2
+  micromamba create -q -y -p "$prefix" --override-channels -c conda-forge "$conda=$version" >/dev/null
+}
+
+from_go() {
+  [ -n "$module" ] || return
+  echo "Building $wanted, which takes some minutes" >&2
+  GOBIN=$prefix/bin go install "$module@v$version"
+}
+
 provide() {
   if [ -n "$debian" ]; then
     advice="sudo apt-get install $debian"
@@ -86,9 +98,7 @@ provide() {
   if [ ! -x "$prefix/bin/$1" ]; then
     rm -f "$bin/tools/$1" # of an earlier version
     if fits "$1"; then return; fi
-    echo "Installing $conda $version into $prefix" >&2
-    { type -P micromamba && micromamba create -q -y -p "$prefix" --override-channels -c conda-forge "$conda=$version"; } >/dev/null ||
-      { [ -n "$module" ] && GOBIN=$prefix/bin go install "$module@v$version"; } || return
+    from_conda || from_go || return
   fi
   [ "$bin/tools/$1" -ef "$prefix/bin/$1" ] || { mkdir -p "$bin/tools" && ln -sf "$prefix/bin/$1" "$bin/tools/"; }
 }

@@ -148,22 +148,26 @@ func testSlowRoom(c *nodes) {
 	writer.mu.Unlock()
 	other := c.visit(a, "slow", "other") // its clientCount blocks the owner
 	<-blocked
-	// Append each as a separate entry. The node appends nothing meanwhile.
+	// The node appends nothing meanwhile. Entries from an edge without a link go to the hot reader.
 	log := c.key("{p%d}:log", partitionOf("slow"))
 	last, err := c.db.HGet(c.Context(), c.key("{p%d}:meta", partitionOf("slow")), "last").Result()
 	if err != nil {
 		c.Fatal(err)
 	}
+	reads := 0
 	for range 400 { // the owner queues 256 reads
-		id, err := c.db.Do(c.Context(), "XADD", log, "*", "p", last, "b", emptyBatch(1, a.Stats().Node)).Text()
+		id, err := c.db.Do(c.Context(), "XADD", log, "*", "p", last, "b", emptyBatch(1, "unlinked.1")).Text()
 		if err != nil {
 			c.Fatal(err)
 		}
 		last = id
-		poll.Until(c, "the entry to be read, or reading to pause", func() bool { return reading(id) || !reading(log) })
+		poll.Until(c, "the entry to be read, or reading to pause", func() bool { return reading(id) || reads > 0 && !reading(log) })
+		if reading(id) {
+			reads++
+		}
 	}
-	if reading(last) {
-		c.Error("the owner's queue never filled")
+	if reads < 200 || reading(last) {
+		c.Errorf("the owner's queue is not full after %d reads", reads)
 	}
 	if err := c.db.HSet(c.Context(), c.key("{p%d}:meta", partitionOf("slow")), "last", last).Err(); err != nil {
 		c.Fatal(err)
