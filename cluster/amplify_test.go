@@ -72,6 +72,14 @@ func joinFor(t *testing.T, addr string, change func(*Config)) *Node {
 	return n
 }
 
+// awaitSaveCheck returns once the owner of a node's only room has considered saving it, and has
+// finished if it did.
+func awaitSaveCheck(t *testing.T, n *Node) {
+	t.Helper()
+	before := n.stats.owner.SaveChecks.Load()
+	poll.Until(t, "two checks for a save", func() bool { return n.stats.owner.SaveChecks.Load() >= before+2 })
+}
+
 // sizeOfFiles returns the total size of the append-only files in dir.
 func sizeOfFiles(t *testing.T, dir string) (n int64) {
 	t.Helper()
@@ -127,9 +135,8 @@ func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 			acks++
 			socket.await(t, acks)
 		}
-		time.Sleep(60 * time.Millisecond) // give a save time to start
+		awaitSaveCheck(t, n)
 	}
-	time.Sleep(200 * time.Millisecond)
 	wrote := sizeOfFiles(t, dir) - before
 	t.Logf("%d edits of %d bytes: %d bytes of AOF, %.1f times as many, %d saves", rounds*perRound, edits, wrote, float64(wrote)/float64(edits), n.Stats().Saves-saves)
 	if wrote > 20*int64(edits) {
@@ -183,7 +190,7 @@ func TestExpensiveRoomIsSavedAndEvictedWhenIdle(t *testing.T) {
 	s, edit := dear(t, n)
 	edit(3)
 	saves := n.Stats().Saves
-	time.Sleep(200 * time.Millisecond) // give saves time to start
+	awaitSaveCheck(t, n)
 	if got := n.Stats().Saves; got != saves {
 		t.Errorf("a few edits were saved %d times", got-saves)
 	}

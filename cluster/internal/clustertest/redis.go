@@ -150,6 +150,3 @@ func OK(command []string) string {
 		return "+OK\r\n"
 	}
 }
-
-// Eventually is [poll.Until].
-var Eventually = poll.Until

@@ -121,6 +121,7 @@ type Counts struct {
 	Claims, Takeovers, HandOvers, Fenced, Restored                 atomic.Int64
 	HandOverTime, Replayed, ReplayTime                             atomic.Int64
 	Loads, LoadFailures, Saves, SaveFailures, SaveTime, StaleSaves atomic.Int64
+	SaveChecks                                                     atomic.Int64 // by partitions that had rooms and were not saving
 	Rooms                                                          RoomCounts
 	Lag, Saving, TakingOver, HandingOver                           room.Observer // nil: not measured
 }

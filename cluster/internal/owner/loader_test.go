@@ -5,9 +5,9 @@ import (
 	"io"
 	"testing"
 
-	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room/budget"
 )
 
@@ -38,7 +38,7 @@ func TestFailingLoadHoldsNoMemory(t *testing.T) {
 	l.config.Budget = budget.New(1 << 40)
 	l.config.Store = fakeStore{load: func(afford func(int) error) error { return cmp.Or(afford(2<<20), io.EOF) }}
 	l.fetch([]string{"r"})
-	clustertest.Eventually(t, "the memory to be free between attempts", func() bool {
+	poll.Until(t, "the memory to be free between attempts", func() bool {
 		return l.calls.Load() > 1 && l.memory.loads.reserved.Load() == 0
 	})
 }

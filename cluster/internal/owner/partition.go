@@ -318,6 +318,9 @@ func (p *partition) attend() {
 // tidy does the work that is due once per save interval.
 func (p *partition) tidy() {
 	p.saver.look.Reset(p.saver.untilLook())
+	if len(p.replica.Rooms) > 0 && !p.saver.busy() {
+		p.config.Counts.SaveChecks.Add(1)
+	}
 	p.edges.expel()
 	p.restorer.check()
 	p.events.requestNotices(p.replica.Rooms)

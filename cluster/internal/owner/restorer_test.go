@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/poll"
 )
 
 func testRestorer(x *tenure) *restorer {
@@ -41,7 +41,7 @@ func TestRestoreCancelsWaitingLoads(t *testing.T) {
 	line := r.loader.memory.loads
 	line.enqueue(&waitingLoad{partition: new(demand)}) // never moves
 	r.loader.fetch([]string{"r"})
-	clustertest.Eventually(t, "the load to wait", func() bool { return len(line.waiting()) == 2 })
+	poll.Until(t, "the load to wait", func() bool { return len(line.waiting()) == 2 })
 	r.tasks.Go(r.restore)
-	clustertest.Eventually(t, "the load to leave", func() bool { return len(line.waiting()) == 1 })
+	poll.Until(t, "the load to leave", func() bool { return len(line.waiting()) == 1 })
 }
