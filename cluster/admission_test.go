@@ -146,7 +146,7 @@ func TestJoinsLoadOnlyTheRoomsThatFit(t *testing.T) {
 			_, err := n.Connect(t.Context(), name, room.ConnectOptions{Client: "c", Socket: discardSocket{}, Grant: room.Grant{Permission: room.ReadOnly}})
 			if err == nil {
 				joined <- name
-			} else if !strings.Contains(err.Error(), "no memory left") {
+			} else if !errors.Is(err, room.ErrNoMemory) {
 				t.Error(err)
 			}
 		})
