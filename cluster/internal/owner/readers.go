@@ -138,7 +138,7 @@ func (r *logReader) read(ctx context.Context) error {
 	r.give(list, streams, found) // some shards may have answered
 	switch {
 	case !sharded && redisx.IsCrossSlot(err):
-		l.Log.Info("Redis has become sharded; reading each log with a command of its own")
+		l.Log.Info("Redis has become sharded; reading each log with a separate command")
 		l.SetSharded()
 		return nil
 	case err != nil:
