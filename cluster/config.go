@@ -170,6 +170,8 @@ type Config struct {
 	beforeApply func(engine.Event)
 	// stalledAfter is passed to [redishealth.HeadroomConfig]; tests change it.
 	stalledAfter time.Duration
+	// recentFor lets tests take their time over a handover of a room that was just used.
+	recentFor time.Duration
 	// endless is the time limit for applying one item, in seconds; tests change it.
 	endless int
 }

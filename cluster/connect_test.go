@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/poll"
@@ -47,7 +46,7 @@ func TestConnectToARealRoom(t *testing.T) {
 	if err != nil {
 		t.Error("after the first has left: ", err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	if err := node.Leave(ctx, protocol.CloseRestart); err != nil {
 		t.Error(err)

@@ -149,7 +149,7 @@ func TestIdleAuthorResyncsLostEdits(t *testing.T) {
 func TestIdleAuthorResyncsEditsNextOwnerMissed(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
-	a, b, name := pair(t, r.Addr, nil, nil)
+	a, b, name := pair(t, r.Addr, keepsRooms, nil)
 	author, moment := idleAuthor(t, r, b, name)
 	trimmed(t, r, name)
 	h := holdLoads(b, name)

@@ -64,7 +64,7 @@ func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 	// A second node joins, takes its share and leaves.
 	config := joinConfig(addr)
 	config.NodeName, config.ClusterID, config.Join = "b", a.config.ClusterID, []string{gossip}
-	joining, joined := context.WithTimeout(t.Context(), 20*time.Second)
+	joining, joined := context.WithTimeout(t.Context(), poll.Timeout)
 	defer joined()
 	b, err := Join(joining, config)
 	if err != nil {
@@ -77,7 +77,7 @@ func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 	poll.Until(t, "the nodes to share the partitions", share)
 	until := leaseEnds(t, db, a) + 4*time.Second
 	poll.Until(t, "the lease to be renewed again and again", func() bool { return leaseEnds(t, db, a) > until })
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	if err := b.Leave(ctx, protocol.CloseRestart); err != nil {
 		t.Error(err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/lease"
@@ -141,7 +140,7 @@ func TestLastNodeKeepsTheRooms(t *testing.T) {
 	})
 	poll.Until(t, "b to own all partitions", func() bool { return partitionsOf(b) == replog.Partitions && partitionsOf(a) == 0 })
 
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	if err := a.Leave(ctx, protocol.CloseRestart); err != nil {
 		t.Error(err)

@@ -166,12 +166,15 @@ func trimmed(t *testing.T, r *clustertest.ForgetfulRedis, roomID string) {
 	})
 }
 
+// keepsRooms makes a room count as just used, however long a test takes.
+func keepsRooms(c *Config) { c.RoomIdleTimeout, c.recentFor = time.Hour, time.Hour }
+
 // A room is saved, its entries are trimmed and its partition is handed over. Then Redis loses all
 // of that.
 func TestRedisLosesEditAfterHandover(t *testing.T) {
 	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
-	a, b, name := pair(t, r.Addr, nil, nil)
+	a, b, name := pair(t, r.Addr, keepsRooms, keepsRooms)
 	w := visit(t, b, name, "w")
 	moment := r.Moment()
 	w.drawn("k1")
@@ -181,6 +184,7 @@ func TestRedisLosesEditAfterHandover(t *testing.T) {
 		t.Fatal(err)
 	}
 	poll.Until(t, "the other node to own all partitions", func() bool { return b.Stats().OwnedPartitions == replog.Partitions })
+	poll.Until(t, "it to load the room", func() bool { return b.Stats().Rooms == 1 })
 	restored := b.stats.owner.Restored.Load()
 	r.Forget(moment)
 	poll.Until(t, "the owner to notice", func() bool { return b.stats.owner.Restored.Load() > restored })

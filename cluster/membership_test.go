@@ -217,7 +217,7 @@ func TestLeavingWaitsForTheLease(t *testing.T) {
 		t.Fatal(err)
 	}
 	poll.Until(t, "the lease to lapse", func() bool { return !n.Ready() })
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	if err := n.Leave(ctx, protocol.CloseRestart); err != nil {
 		t.Error(err)

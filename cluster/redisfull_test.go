@@ -52,7 +52,7 @@ func TestOperatorCanFreeSpaceInFullRedis(t *testing.T) {
 	w.draw("waits") // queued ahead of everything below, on the same edge
 	v.draw("waits, too")
 	for _, n := range []*Node{a, b} {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 		defer cancel()
 		did := func(what string, err error) {
 			t.Helper()
@@ -91,7 +91,7 @@ func TestRoomsDoNotFillRedis(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	made := 0
 	for ; err == nil && made < 64; made++ {

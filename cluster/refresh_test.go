@@ -65,7 +65,7 @@ func TestTokenRefreshThroughANode(t *testing.T) {
 	undecided.drawn("still")
 	w := enter("last")
 	w.say(`{"type":"auth-refresh","token":"hang"}`)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 	defer cancel()
 	if err := n.Leave(ctx, protocol.CloseRestart); err != nil {
 		t.Error(err)

@@ -43,7 +43,7 @@ func newOwnership(i *incarnation) *owner.Ownership {
 		OnSessionJoined: c.OnSessionJoined, OnSessionRemoved: c.OnSessionRemoved, OnDocumentPatch: c.OnDocumentPatch,
 		Webhooks: c.Webhooks, NoticeInterval: c.NoticeInterval, Budget: c.Budget, Journal: c.Journal, Counts: &i.stats.owner, Store: i.store,
 		Written: func() int { return i.versions.written() }, Edge: i.edge, Outbox: i.outbox, Diffs: i.outbox, Peers: i.outbox, Inbox: i.inbox, Nodes: nodes{i},
-		BeforeApply: c.beforeApply, Endless: c.endless,
+		BeforeApply: c.beforeApply, Endless: c.endless, RecentFor: c.recentFor,
 	})
 }
 

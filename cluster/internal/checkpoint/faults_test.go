@@ -23,11 +23,11 @@ func testStoreCrashBeforeCompletion(x *storeTest) {
 	text := `"` + strings.Repeat("long ", 20) + `"`
 	for name, nextOwner := range map[string]bool{"same owner": false, "next owner": true} {
 		s := newRoomState(x)
-		s.fill(0, 20_000/clustertest.Smaller, text)
+		s.fill(0, 20_000, text)
 		old := s.checkpoint()
 		last := x.save(name, old, nil)
 
-		s.fill(10, 18_000/clustertest.Smaller, text+`,"z":1`)
+		s.fill(10, 18_000, text+`,"z":1`)
 		n := 0
 		x.spy.set(func(what string, _ redis.Cmder, call func() error) error {
 			if what == "ahead" && n < 2 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -164,7 +165,8 @@ func TestOldNodesAreRefused(t *testing.T) {
 func TestUnreadableRoomIsKept(t *testing.T) {
 	f := load(t, "weft:", startRedis(t))
 	const partition = 1
-	id := f.Client.SRandMember(t.Context(), "weft:{p1}:live").Val()
+	live := f.Client.SMembers(t.Context(), "weft:{p1}:live").Val()
+	id := slices.Min(slices.DeleteFunc(live, func(id string) bool { return !f.Client.HExists(t.Context(), "weft:{p1}:r:"+id, "p0").Val() }))
 	page := "0@" + f.Client.HGet(t.Context(), "weft:{p1}:r:"+id, "p0").Val()
 	good, want := f.do("HGET", "{p1}:d:"+id, page).Val(), f.Documents[id]
 	f.do("HSET", "{p1}:d:"+id, page, `{"state":{"secret`)

@@ -59,6 +59,7 @@ type Config struct {
 	Nodes   Nodes
 
 	BeforeApply func(engine.Event) // breaks the engine, for tests
+	RecentFor   time.Duration      // how long a release names a room that was used, for tests
 	Endless     int                // time limit for applying one item, in seconds
 }
 

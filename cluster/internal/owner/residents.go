@@ -54,7 +54,7 @@ func (r *residents) evict() {
 // been trimmed, the next owner would otherwise not load them, and could not restore them.
 func (r *residents) usedJustNow() (names []byte) {
 	for name, at := range r.lastUse {
-		if time.Since(at) < redisx.LastingAfter && len(names) < maxJustUsed {
+		if time.Since(at) < max(redisx.LastingAfter, r.config.RecentFor) && len(names) < maxJustUsed {
 			names = replog.AppendText(names, name)
 		}
 	}
