@@ -2,6 +2,7 @@ package kube
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -106,14 +107,17 @@ func TestKubernetes(t *testing.T) {
 	})
 }
 
-// redisAway returns the length of the Redis outage and the disruption allowed. In a long run it
-// lasts ten minutes. Afterwards half a million updates arrive at once at the single process that
-// runs all clients. It may answer pings late while it reads them, so some sockets close.
+// redisAway returns the length of the Redis outage and the disruption allowed. Afterwards all updates
+// arrive at once at the single process that runs all clients. On a busy machine, or after ten minutes
+// and half a million updates, it answers pings late while it reads them, so some sockets close.
 func redisAway() (time.Duration, limits) {
-	if os.Getenv("WEFT_KUBE") == "long" {
+	switch os.Getenv("WEFT_KUBE") {
+	case "long":
 		return 10 * time.Minute, limits{reconnects: mostReconnects, offline: 30 * time.Second}
+	case "strict":
+		return 2 * time.Minute, stays
 	}
-	return 2 * time.Minute, stays
+	return 2 * time.Minute, limits{reconnects: mostReconnects}
 }
 
 // limits bounds the client disruption that a step may cause.
@@ -244,7 +248,7 @@ func (k *kubeTest) address(t *testing.T) string {
 func (k *kubeTest) redisAway(t *testing.T, away time.Duration) {
 	t.Helper()
 	set := strings.TrimSpace(kubectl(t, "get", "statefulset", "--selector", redisPods, "--output", "name"))
-	begin := time.Now()
+	begin, before := time.Now(), closes(t, pods(t, weftPods))
 	kubectl(t, "scale", set, "--replicas=0")
 	awaitPods(t, redisPods, 0)
 	poll.Within(t, patience, "no pod to be ready without Redis", func() bool {
@@ -257,13 +261,20 @@ func (k *kubeTest) redisAway(t *testing.T, away time.Duration) {
 	})
 	k.report.note("Without Redis, the Service was empty after %v.", time.Since(begin).Round(time.Second))
 	pass(t, away-min(away, time.Since(begin)))
+	if closed := closes(t, pods(t, weftPods)); !maps.Equal(closed, before) {
+		t.Errorf("sockets closed while Redis was away: %v, and before it %v", closed, before)
+	}
 	back := time.Now()
 	kubectl(t, "scale", set, "--replicas=1")
 	awaitPods(t, redisPods, 1)
 	all := awaitPods(t, weftPods, 3)
 	k.report.note("All were ready %v after Redis was to come back.", time.Since(back).Round(time.Second))
 	k.crowd.say(t, "mark")
-	if closed := closes(t, all); len(closed) > 0 {
-		k.report.note("Sockets that these pods had closed by then, by reason: %v.", closed)
+	for reason, n := range closes(t, all) {
+		if n -= before[reason]; n > 0 && reason == "ping_timeout" {
+			k.report.note("When Redis was back, %v sockets closed because their clients answered a ping late.", n)
+		} else if n > 0 {
+			t.Errorf("when Redis was back, %v sockets closed with the reason %s", n, reason)
+		}
 	}
 }
