@@ -160,7 +160,6 @@ func TestWrittenFramesAreReleased(t *testing.T) {
 	large := protocol.NewFrame(make([]byte, 1<<20))
 	memory := weak.Make(&large.Wire()[0])
 	g.Socket.Send(large)
-	large = protocol.Frame{}
 	for range 5 {
 		g.send("behind")
 	}

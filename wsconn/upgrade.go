@@ -190,7 +190,7 @@ func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request
 	s.arriving++
 	s.mu.Unlock()
 	s.asks.Go(func() {
-		<-result //nolint:errcheck // nobody waits for it any more
+		<-result // nobody waits for it any more
 		s.arrived()
 	})
 	if !granted.Load() {

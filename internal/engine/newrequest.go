@@ -12,27 +12,29 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Write, Restore and Guard are converted from the types of package room, which documents their fields.
-type (
-	Write struct {
-		Patches   json.RawMessage
-		Client    string
-		If        *int64
-		Keys      []string
-		Key, Body string
-	}
-	Restore struct {
-		Document  *Snapshot
-		DryRun    bool
-		Client    string
-		If        *int64
-		Key, Body string
-	}
-	Guard struct {
-		If        *int64
-		Key, Body string
-	}
-)
+// Write is converted from room.Write, which documents the fields.
+type Write struct {
+	Patches   json.RawMessage
+	Client    string
+	If        *int64
+	Keys      []string
+	Key, Body string
+}
+
+// Restore is converted from room.Restore.
+type Restore struct {
+	Document  *Snapshot
+	DryRun    bool
+	Client    string
+	If        *int64
+	Key, Body string
+}
+
+// Guard is converted from room.Guard.
+type Guard struct {
+	If        *int64
+	Key, Body string
+}
 
 // NewWrite returns the request for a write. The error wraps [ErrBadPatch] if the patches are
 // malformed or exceed the limits.

@@ -289,7 +289,8 @@ func (s *State) Changed(room string, e Event, answer *Answer) DocumentPatch {
 			m.since = float64(s.doc.timestamp - 1)
 		}
 		patch, _ := appendDiff([]byte("["), s.doc.pages, m)
-		p.Patches = append(patch, ']')
+		patch = append(patch, ']')
+		p.Patches = patch
 	}
 	return p
 }

@@ -42,7 +42,7 @@ func Hold(ctx context.Context, c Config) (between time.Duration, err error) {
 		case at := <-pings:
 			if !first.IsZero() {
 				stop()
-				<-ended //nolint:errcheck // it was stopped
+				<-ended // it was stopped
 				return at.Sub(first), nil
 			}
 			first = at

@@ -26,7 +26,9 @@ var ErrReported = errors.New("reported")
 // ExitStatus is an error that exits with a specific status and prints nothing more.
 type ExitStatus int
 
-func (ExitStatus) Error() string        { return ErrReported.Error() }
+func (ExitStatus) Error() string { return ErrReported.Error() }
+
+// Is makes every ExitStatus an [ErrReported].
 func (ExitStatus) Is(target error) bool { return target == ErrReported }
 
 // Program is one run of weft.
