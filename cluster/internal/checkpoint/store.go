@@ -55,7 +55,8 @@ const (
 	// loadsAtOnce is how many loads may be in their first (or only) call at a time.
 	loadsAtOnce = 16
 	// largeLoadsAtOnce is how many may be in further calls. It is one less than the connections that
-	// a node has for checkpoints by default.
+	// a node has for checkpoints by default. A node with few processors runs fewer, or small rooms wait
+	// longer after a takeover; see "beside large rooms" in make bench-cluster.
 	largeLoadsAtOnce = 3
 )
 
@@ -69,7 +70,7 @@ func New(c Config) *Store {
 	}
 	return &Store{
 		client: c.Client, keys: schema.Keys{Prefix: c.Prefix}, escaped: c.Escaped,
-		cpu: c.CPU, loads: flow.NewSemaphore(loadsAtOnce), large: flow.NewSemaphore(largeLoadsAtOnce),
+		cpu: c.CPU, loads: flow.NewSemaphore(loadsAtOnce), large: flow.NewSemaphore(min(largeLoadsAtOnce, flow.HalfOfProcessors())),
 	}
 }
 
