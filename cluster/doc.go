@@ -11,11 +11,10 @@
 //   - delivery sends the bundles to other nodes over a link (peer) or a Redis stream. Their edges
 //     pass them to the sockets.
 //
-// All three build on life, which holds an incarnation's id, its Redis clients (redisx; schema has
-// the keys and scripts), whether it may act as an owner (lease), whether Redis has space
-// (headroom), and what Redis errors mean (fitness). Ownership is decided by the ring of nodes that
-// are in the gossip and hold a lease. company compares those two sets, and guests limits unknown
-// connections on the ports between nodes. checkpoint and hookqueue hold what an owner stores
+// All three build on nodeenv, which holds an incarnation's id, its Redis clients (redisx; schema has
+// the keys and scripts), whether it may act as an owner (lease), and whether Redis has space and what
+// its errors mean (redishealth). Ownership is decided by the ring of nodes that
+// are in the gossip and hold a lease. checkpoint and hookqueue hold what an owner stores
 // besides the log. The decision logic is in replog and liveness, which use no I/O or clocks and are
 // tested by a simulator.
 //
