@@ -42,6 +42,7 @@ func measureHerd(t *testing.T, url string, count func() float64) (perSecond floa
 	}
 	before := at(herdFrom, &began)
 	after := at(herdUntil, &ended)
+	herd.stats(t, &ended) // the period must include all that was counted, however long counting took
 	if ended.Opened > 0 {
 		t.Errorf("%d sockets opened for a token that has expired", ended.Opened)
 	}

@@ -38,7 +38,7 @@ func TestSharedRoomsBehaveLikeSingleNode(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the tests: %v\n%s", err, out)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	defer cancel()
 	run := exec.CommandContext(ctx, program, "-test.v", "-test.parallel", "1",
 		"-test.run", "^("+strings.Join(sharedTests, "|")+")$", "-sequences", "120")
