@@ -80,6 +80,19 @@ type Config struct {
 	// has no addresses, or finds no other node, starts alone.
 	Join []string
 
+	// Storage, if set, keeps the rooms outside Redis, which then holds only those in use and may be
+	// lost. All nodes must use the same one. With an [archive.Archive], a replaced owner can never
+	// overwrite a newer document. Any other storage is written just after the owner has confirmed that
+	// it still is one, so a node that is paused in between can. Such a storage also keeps no history and
+	// no memos, and [Node.List] needs it to be a [room.Lister].
+	//
+	// [archive.Archive]: https://pkg.go.dev/github.com/weftsync/weft/store/archive#Archive
+	Storage room.Storage
+	// ArchiveInterval is how soon after a change a room is in Storage. Default 10s.
+	ArchiveInterval time.Duration
+	// ColdAfter is how long after its last use a room leaves Redis, if there is a Storage. Default 10m.
+	ColdAfter time.Duration
+
 	// LeaseTTL is how long a silent node keeps ownership of its rooms. Default 2s.
 	LeaseTTL time.Duration
 	// SaveInterval is how often changed rooms are considered for a checkpoint. A checkpoint is
@@ -193,6 +206,8 @@ func (c Config) withDefaults() (Config, error) {
 	c.LeaseTTL = cmp.Or(c.LeaseTTL, 2*time.Second)
 	c.SaveInterval = cmp.Or(c.SaveInterval, 2*time.Second)
 	c.RoomIdleTimeout = cmp.Or(c.RoomIdleTimeout, time.Minute)
+	c.ArchiveInterval = cmp.Or(c.ArchiveInterval, 10*time.Second)
+	c.ColdAfter = cmp.Or(c.ColdAfter, 10*time.Minute)
 	c.DrainRate = cmp.Or(c.DrainRate, 1000)
 	c.NoticeInterval = cmp.Or(c.NoticeInterval, 5*time.Second)
 	c.AuthorizeTimeout = cmp.Or(c.AuthorizeTimeout, 10*time.Second)
