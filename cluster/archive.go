@@ -2,26 +2,241 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weftsync/weft/cluster/internal/archiver"
+	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/gossip"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
+	"github.com/weftsync/weft/cluster/internal/redishealth"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive"
 )
 
-// ArchiveStatus implements [room.Archiver].
-func (n *Node) ArchiveStatus() (room.ArchiveStatus, bool) { return room.ArchiveStatus{}, false }
+var (
+	_ room.Archiver = (*Node)(nil)
+	_ room.Eraser   = (*Node)(nil)
+)
 
-// Erase implements [room.Eraser].
-func (n *Node) Erase(context.Context, string, time.Duration, room.Guard) error {
-	return errors.ErrUnsupported
+// attach makes sure that the archive and Redis belong together, and marks the archive as in use.
+func (n *Node) attach(ctx context.Context) error {
+	c := &n.config
+	if err := archiver.Admit(ctx, &nodeenv.Env{Clients: n.clients, Keys: schema.Keys{Prefix: c.Prefix}}, c.archive); err != nil {
+		return redishealth.ExplainAt(ctx, c.Redis, err)
+	}
+	err := c.archive.Attach(ctx, c.ClusterID)
+	if errors.Is(err, archive.ErrUnfit) {
+		return &hereError{err}
+	}
+	return err
 }
+
+// ArchiveStatus implements [room.Archiver].
+func (n *Node) ArchiveStatus() (room.ArchiveStatus, bool) {
+	if a := n.life.Load().archiver; a != nil {
+		return a.Status(), true
+	}
+	return room.ArchiveStatus{}, false
+}
+
+// notRead is the error for a request that needed the archive, and has changed nothing.
+func notRead(err error) error {
+	if errors.Is(err, room.ErrNotListed) {
+		return err
+	}
+	return &room.NotAsked{Why: fmt.Errorf("the archive cannot be read: %v", err)} //nolint:errorlint // its time-out is not the caller's
+}
+
+// askCold answers a read of a room that is only in the archive, without bringing it into Redis. It
+// returns nil and no error for any other room.
+func (n *Node) askCold(ctx context.Context, id string, q *engine.Request) (*engine.Answer, error) {
+	i := n.life.Load()
+	if i.archiver == nil {
+		return nil, nil
+	}
+	if positions, err := i.store.Positions(ctx, replog.PartitionOf(id), []string{id}); err != nil || positions[0] != "" {
+		return nil, nil //nolint:nilerr // the log waits for Redis
+	}
+	// Its owner has it without a checkpoint if Redis has just lost that.
+	if r, err := i.edge.Ask(ctx, replog.Item{Kind: replog.ItemLook, Room: id}); err != nil || r.Found {
+		return nil, err
+	}
+	if q.Kind == engine.AskArchive {
+		return new(engine.Answer), nil
+	}
+	cold, err := i.archiver.Fetch(ctx, id, nil)
+	if err != nil {
+		return nil, notRead(err)
+	}
+	var s *room.Snapshot
+	if cold != nil {
+		s = cold.Snapshot
+	}
+	effects := engine.NewState(s, n.config.Limits).Apply(engine.Event{Kind: engine.Asked, Request: q, Now: room.Clock(n.Now())})
+	a := effects[len(effects)-1].Answer
+	return a, a.Err()
+}
+
+// listTimeout is how long the archive may take to list or describe a page of rooms.
+const listTimeout = 10 * time.Second
+
+// addCold adds to infos those of the given rooms that exist in the archive.
+func (n *Node) addCold(ctx context.Context, infos map[string]room.Info, ids []string) error {
+	if n.config.archive == nil || len(ids) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	summaries, err := n.config.archive.Summaries(ctx, ids)
+	if err != nil {
+		return notRead(err)
+	}
+	for id, s := range summaries {
+		if s.Exists {
+			infos[id] = s.Info
+		}
+	}
+	return nil
+}
+
+// recoverRoom gives a room the changes of s that Redis has lost.
+func (i *incarnation) recoverRoom(ctx context.Context, id string, s *room.Snapshot) error {
+	if i.versions.written() < format.Cold {
+		return room.ErrUpgrading
+	}
+	q, err := engine.NewRecover(s)
+	if err != nil {
+		return err
+	}
+	r, err := i.edge.Question(ctx, replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: true}, false)
+	if err != nil {
+		return err
+	}
+	var a engine.Answer
+	if !r.Found || json.Unmarshal(r.Answer, &a) != nil {
+		return errNotAnswered
+	}
+	return a.Err()
+}
+
+// finishArchiving leaves nothing unarchived, unless a node stays that will see to it. Nodes that stop
+// together have all announced that by the time the last one gets here.
+func (i *incarnation) finishArchiving(ctx context.Context) error {
+	if slices.ContainsFunc(i.members(), func(m gossip.Member) bool {
+		return m.Incarnation != i.ID && m.State == gossip.Ready && !i.Lease.Others.Dead(m.Incarnation)
+	}) {
+		return nil
+	}
+	if err := i.ownership.Finish(ctx); err != nil {
+		return err
+	}
+	_, err := i.archiver.CopyMemos(ctx, "")
+	return err
+}
+
+// awaitArchived returns once the archive has a room's given timestamp, or a later one.
+func (n *Node) awaitArchived(ctx context.Context, id string, timestamp int64) error {
+	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); timestamp > 0; wait.Wait(ctx) {
+		summaries, err := n.config.archive.Summaries(ctx, []string{id})
+		if err != nil || summaries[id].Info.Timestamp >= timestamp {
+			return err
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Erase implements [room.Eraser]. It removes the content from Redis and from [Config.Storage]. It may
+// return [room.ErrUpgrading].
+func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
+	timestamp, err := n.host().Erase(ctx, id, closedFor, engine.Guard(g))
+	if err != nil {
+		return err
+	}
+	if err := n.awaitTrim(ctx, replog.PartitionOf(id)); err != nil {
+		return fmt.Errorf("the room is deleted, but Redis may still have its content: %w", err)
+	}
+	if n.config.archive == nil {
+		return nil
+	}
+	if err = n.awaitArchived(ctx, id, timestamp); err == nil {
+		err = n.config.archive.Sweep(ctx, id)
+	}
+	if err != nil {
+		return fmt.Errorf("the room is deleted, but the archive may still have its content: %w", err)
+	}
+	return nil
+}
+
+// awaitTrim returns once the entries that a log has now are gone.
+func (n *Node) awaitTrim(ctx context.Context, partition int) error {
+	i := n.life.Load()
+	entries, err := i.Control.XRevRangeN(ctx, i.Keys.Log(partition), "+", "-", 1).Result()
+	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); err == nil && len(entries) > 0; {
+		wait.Wait(ctx)
+		entries, err = i.Control.XRangeN(ctx, i.Keys.Log(partition), entries[0].ID, entries[0].ID, 1).Result()
+	}
+	return err
+}
+
+var errNoArchive = fmt.Errorf("this node has no archive: %w", errors.ErrUnsupported)
 
 // Warm brings a page of the archive's rooms back to Redis, and stops rooms from going cold on all nodes.
 // Call it with after = "", and then with each next, until that is empty. Nodes without the archive, and
-// those of earlier releases, can then join.
+// those of earlier releases, can then join. It returns [room.ErrNoSpace] if Redis is too small.
 func (n *Node) Warm(ctx context.Context, after string) (rooms int, next string, err error) {
-	return 0, "", errors.ErrUnsupported
+	const page, atOnce = 100, 8
+	i := n.life.Load()
+	if i.archiver == nil {
+		return 0, "", errNoArchive
+	}
+	if after == "" {
+		if err := i.archiver.StopCooling(ctx); err != nil {
+			return 0, "", err
+		}
+	}
+	ids, err := n.config.archive.IDs(ctx, room.ListOptions{After: after, Limit: page})
+	if err != nil {
+		return 0, "", notRead(err)
+	}
+	g, warming := errgroup.WithContext(ctx)
+	g.SetLimit(atOnce)
+	for _, id := range ids {
+		g.Go(func() error {
+			if i.Headroom.Of(warming, replog.PartitionOf(id)).Scarce(0) {
+				return room.ErrNoSpace
+			}
+			if _, err := n.request(warming, id, &engine.Request{Kind: engine.AskInfo}); err != nil && !errors.Is(err, room.ErrNoRoom) {
+				return fmt.Errorf("room %q: %w", id, err)
+			}
+			return nil
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return 0, "", err
+	}
+	if len(ids) == page {
+		return page, ids[page-1], nil
+	}
+	return len(ids), "", i.archiver.AllWarm(ctx)
 }
 
 // Cool lets rooms go cold again after [Node.Warm].
-func (n *Node) Cool(ctx context.Context) error { return errors.ErrUnsupported }
+func (n *Node) Cool(ctx context.Context) error {
+	if a := n.life.Load().archiver; a != nil {
+		return a.ResumeCooling(ctx)
+	}
+	return errNoArchive
+}

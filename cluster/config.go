@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/peer"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/internal/engine"
@@ -170,6 +171,7 @@ type Config struct {
 	// Spans, if set, records the timing of this node's part in each edit.
 	Spans span.Recorder
 
+	archive archiver.Store      // for Storage
 	keyring *memberlist.Keyring // built from GossipKeys; nil if the gossip is unencrypted
 	tracer  *trace.Tracer       // one per node
 	escaped bool                // room ids with braces are escaped in keys; found out when joining
@@ -216,6 +218,9 @@ func (c Config) withDefaults() (Config, error) {
 	c.MaxLogBytes = cmp.Or(c.MaxLogBytes, 32<<20)
 	c.MaxOutBytes = cmp.Or(c.MaxOutBytes, 64<<20)
 	c.Limits = c.Limits.WithDefaults()
+	if c.archive = archiver.StoreOf(c.Storage); c.archive != nil {
+		c.RoomIdleTimeout = min(c.RoomIdleTimeout, c.ColdAfter)
+	}
 	c.tracer = new(trace.Tracer)
 	if c.Journal == nil {
 		c.Journal = journal.New(c.NodeName)

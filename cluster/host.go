@@ -34,6 +34,11 @@ func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engi
 	if q.TakesSpace() && n.life.Load().Headroom.Of(ctx, replog.PartitionOf(id)).Scarce(int64(len(q.Text))) {
 		return nil, room.ErrNoSpace
 	}
+	if q.Kind == engine.AskRead || q.Kind == engine.AskBans || q.Kind == engine.AskArchive {
+		if a, err := n.askCold(ctx, id, q); a != nil || err != nil {
+			return a, err
+		}
+	}
 	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Kind.Unguarded() == engine.AskCreate || q.Kind == engine.AskBan}
 	it.Urgent = !q.Kind.Adds() && it.Size() < longRequest
 	again := q.Kind.Reads() && q.Kind != engine.AskSay || q.Kind == engine.AskBan || q.Key != "" || q.DryRun
@@ -47,6 +52,8 @@ func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engi
 			return nil, fmt.Errorf("%w; then: %v", ErrNoAnswer, err) //nolint:errorlint // that alone would say that nothing has changed
 		case err != nil:
 			return nil, err
+		case !r.Found && string(r.Answer) == replog.NotLoaded && !asked:
+			return nil, &room.NotAsked{Why: errNotAnswered}
 		case !r.Found:
 			return nil, errNotAnswered
 		case r.Document != nil:
@@ -105,7 +112,10 @@ func (n *Node) infos(ctx context.Context, ids []string) ([]room.Info, error) {
 			stored[id] = replog.PartitionOf(id)
 		}
 	}
-	checkpoints, err := n.life.Load().store.Infos(ctx, stored)
+	checkpoints, absent, err := n.life.Load().store.Infos(ctx, stored)
+	if err == nil {
+		err = n.addCold(ctx, checkpoints, absent)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -178,9 +188,8 @@ func (n *Node) Flush(context.Context, string) error { return nil }
 // List implements [room.Host].
 func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info, more bool, err error) {
 	limit := driver.PageSize(o.Limit)
-	ids := newRoomIDs(n.life.Load(), o.Prefix, o.After, limit)
 	for {
-		some, err := ids.next(ctx, limit+1-len(rooms))
+		some, err := n.roomIDs(ctx, room.ListOptions{Prefix: o.Prefix, After: o.After, Limit: limit + 1})
 		if err != nil {
 			return nil, false, err
 		}
@@ -192,9 +201,10 @@ func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info,
 		if len(rooms) > limit {
 			return rooms[:limit], true, nil
 		}
-		if len(some) == 0 {
+		if len(some) <= limit {
 			return rooms, false, nil
 		}
+		o.After = some[limit]
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/edge"
@@ -47,6 +48,7 @@ type incarnation struct {
 	outbox    *delivery.Outbox
 	inbox     *delivery.Inbox
 	ownership *owner.Ownership
+	archiver  *archiver.Archiver // nil if there is no archive
 
 	cancel context.CancelFunc
 }
@@ -71,6 +73,7 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 	i.store = checkpoint.New(checkpoint.Config{Client: i.Storing, Prefix: c.Prefix, Escaped: c.escaped, CPU: i.CPU})
 	i.edge = newEdge(i)
 	i.outbox, i.inbox = newDelivery(i)
+	i.archiver = newArchiver(i)
 	i.ownership = newOwnership(i)
 	i.Lease = newLease(i)
 	i.Headroom, i.versions, i.audit = newHeadroom(i), newVersions(i), gossip.NewAudit(i.ID, i.Log)
@@ -106,6 +109,10 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 		return nil, fmt.Errorf("take a lease: %w", redishealth.ExplainAt(ctx, c.Redis, err))
 	}
 	i.Tasks.Go(func() { i.Lease.Run(i.Ctx) })
+	if err := archiver.Admit(ctx, &i.Env, c.archive); err != nil {
+		i.removeFromRedis(ctx)
+		return nil, redishealth.ExplainAt(ctx, c.Redis, err)
+	}
 	if err := i.gossip.Show(requested); err != nil {
 		return nil, fmt.Errorf("announce this node: %w", err)
 	}
@@ -116,6 +123,9 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 	i.Tasks.Go(func() { i.audit.Run(i.Ctx, i.Lease.Others.Living, i.gossip.Members) })
 	i.Tasks.Go(func() { i.Headroom.Run(i.Ctx) })
 	i.Tasks.Go(func() { i.versions.run(i.Ctx) })
+	if i.archiver != nil {
+		i.Tasks.Go(func() { i.archiver.Run(i.Ctx, func() bool { return i.ownership.Owns(0) }) })
+	}
 	i.inbox.Start()
 	i.outbox.Start()
 	i.edge.Start()
@@ -191,6 +201,9 @@ func (i *incarnation) leave(ctx context.Context, c protocol.Close) error {
 	}
 	if alone {
 		err = i.ownership.Drain(ctx)
+	}
+	if i.archiver != nil && err == nil {
+		err = i.finishArchiving(ctx)
 	}
 	i.removeFromRedis(ctx)
 	if err := i.gossip.Leave(ctx); err != nil {

@@ -58,6 +58,9 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 	if err == nil {
 		err = w.until(ctx, func() error { return n.settle(ctx, w.note) })
 	}
+	if err == nil && c.archive != nil {
+		err = w.until(ctx, func() error { return n.attach(ctx) })
+	}
 	var i *incarnation
 	if err == nil {
 		err = w.until(ctx, func() (err error) {

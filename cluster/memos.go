@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/schema"
 )
 
 // Now returns the time on Redis's clock, which all nodes share regardless of their local clocks.
@@ -18,31 +19,35 @@ func (n *Node) Now() time.Time { return time.UnixMicro(n.life.Load().Lease.Now()
 // version is then an unseen or earlier one.
 func (n *Node) Memos(ctx context.Context, known string) (memos map[string]string, version string, err error) {
 	i := n.life.Load()
-	version, err = i.Control.HGet(ctx, i.Keys.Memos(), memosVersion).Result()
+	version, err = i.Control.HGet(ctx, i.Keys.Memos(), schema.MemosVersion).Result()
 	if err != nil && err != redis.Nil { //nolint:errorlint // it is never wrapped
 		return nil, "", err
 	}
 	if version == "" {
 		version = noMemos
 	}
-	if version == known {
+	if version == known && (version != noMemos || i.archiver == nil) {
 		return nil, version, nil
 	}
 	if memos, err = i.Control.HGetAll(ctx, i.Keys.Memos()).Result(); err != nil {
 		return nil, "", err
 	}
-	if version = memos[memosVersion]; version == "" {
+	if i.archiver != nil && memos[schema.MemosMerged] == "" {
+		if err := i.archiver.MergeMemos(ctx); err != nil {
+			return nil, "", err
+		}
+		return n.Memos(ctx, known)
+	}
+	delete(memos, schema.MemosMerged)
+	if version = memos[schema.MemosVersion]; version == "" {
 		version = noMemos
 	}
-	delete(memos, memosVersion)
+	delete(memos, schema.MemosVersion)
 	return memos, version, nil
 }
 
-const (
-	// memosVersion is the hash field that changes on every write. No memo has this name.
-	memosVersion = "version"
-	noMemos      = "none"
-)
+// noMemos is the version until a memo is set.
+const noMemos = "none"
 
 // SetMemo shares a string with all nodes, even if Redis is full. An empty text deletes the memo.
 // After an error the write may or may not have happened.
@@ -52,5 +57,9 @@ func (n *Node) SetMemo(ctx context.Context, name, text string) error {
 	if text == "" {
 		set = redisx.Write{"HDEL", i.Keys.Memos(), name}
 	}
-	return redisx.Anyway(ctx, i.Control, set, redisx.Write{"HSET", i.Keys.Memos(), memosVersion, rand.Text()}).Err()
+	err := redisx.Anyway(ctx, i.Control, set, redisx.Write{"HSET", i.Keys.Memos(), schema.MemosVersion, rand.Text()}).Err()
+	if err == nil && i.archiver != nil {
+		i.archiver.SetMemo(ctx, name, text)
+	}
+	return err
 }

@@ -172,6 +172,9 @@ func (n *Node) Troubles() []string {
 	if n.clients.TurnedAway() {
 		refusing = []string{"Redis " + redishealth.AtMaxClients}
 	}
+	if i.archiver.Warmed() {
+		refusing = append(refusing, "unused rooms stay in Redis, because of `weft archive warm`; `weft archive warm --undo` lets them leave again")
+	}
 	return slices.Concat(refusing, i.Headroom.Full(), i.Headroom.Evicting(), stalled, i.ownership.Troubles(), i.audit.Troubles())
 }
 

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 
 	"github.com/redis/go-redis/v9"
 
@@ -15,13 +16,32 @@ var _ room.Exporter = (*Node)(nil)
 // ExportIDs implements [room.Exporter].
 func (n *Node) ExportIDs(ctx context.Context, o room.ListOptions) (ids []string, more bool, err error) {
 	limit := driver.PageSize(o.Limit)
-	ids, err = newRoomIDs(n.life.Load(), o.Prefix, o.After, limit).next(ctx, limit+1)
+	ids, err = n.roomIDs(ctx, room.ListOptions{Prefix: o.Prefix, After: o.After, Limit: limit + 1})
 	return ids[:min(len(ids), limit)], len(ids) > limit, err
 }
 
 // Export implements [room.Exporter].
 func (n *Node) Export(ctx context.Context, id string) (*room.Snapshot, error) {
 	return n.host().Export(ctx, id)
+}
+
+// roomIDs returns the first o.Limit ids in Redis or in the archive. A room is in the archive before it
+// leaves Redis, so Redis is read first.
+func (n *Node) roomIDs(ctx context.Context, o room.ListOptions) ([]string, error) {
+	ids, err := newRoomIDs(n.life.Load(), o.Prefix, o.After, o.Limit).next(ctx, o.Limit)
+	if err != nil || n.config.archive == nil {
+		return ids, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	archived, err := n.config.archive.IDs(ctx, o)
+	if err != nil {
+		return nil, notRead(err)
+	}
+	ids = append(ids, archived...)
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	return ids[:min(len(ids), o.Limit)], nil
 }
 
 // roomIDs yields, in order, the ids of all rooms ever joined, created or banned from. Each partition has its own

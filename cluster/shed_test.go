@@ -30,7 +30,7 @@ func TestInheritedRoomEvictsAnotherInItsPartition(t *testing.T) {
 		w.gets(`"ack","messageId":"large"`)
 		writers[name] = w
 		poll.Until(t, "a checkpoint", func() bool {
-			infos, _ := owner.life.Load().store.Infos(t.Context(), map[string]int{name: replog.PartitionOf(name)})
+			infos, _, _ := owner.life.Load().store.Infos(t.Context(), map[string]int{name: replog.PartitionOf(name)})
 			return infos[name].Bytes > size
 		})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/edge"
 	"github.com/weftsync/weft/cluster/internal/lease"
@@ -19,6 +20,7 @@ type stats struct {
 	edge     edge.Counts
 	delivery delivery.Counts
 	owner    owner.Counts
+	archive  archiver.Counts
 	leases   lease.Counts
 	rebirths atomic.Int64
 	times    []prometheus.Collector // read-only after startup

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/time/rate"
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
@@ -30,8 +31,9 @@ type versions struct {
 	inc     *incarnation
 	current atomic.Int64
 
-	able   time.Time // when all members began to support a newer version; zero if they do not
-	behind bool      // already logged that this build cannot read the cluster's version
+	able     time.Time      // when all members began to support a newer version; zero if they do not
+	behind   bool           // already logged that this build cannot read the cluster's version
+	refusing rate.Sometimes // limits the warning about a downgrade that cold rooms prevent
 }
 
 const (
@@ -45,7 +47,7 @@ const (
 )
 
 func newVersions(i *incarnation) *versions {
-	v := &versions{inc: i}
+	v := &versions{inc: i, refusing: rate.Sometimes{Interval: time.Minute}}
 	v.current.Store(format.Newest)
 	return v
 }
@@ -122,7 +124,15 @@ func (v *versions) update(ctx context.Context) error {
 	}
 	v.behind = false
 	least, all := v.read()
-	v.turn(max(format.Oldest, min(cluster, asked, least))) // without a gossip key, anyone can understate a member's version
+	floor := format.Oldest
+	if v.inc.archiver.Cold() {
+		if floor = min(cluster, format.Cold); asked < floor {
+			v.refusing.Do(func() {
+				v.inc.Log.Warn("a node of an earlier release is waiting to join, but it would take rooms that are only in the archive for empty ones; run `weft archive warm` first")
+			})
+		}
+	}
+	v.turn(max(floor, min(cluster, asked, least))) // without a gossip key, anyone can understate a member's version
 	switch {
 	case least <= cluster || !all || asked < format.Newest:
 		v.able = time.Time{}

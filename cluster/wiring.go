@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/edge"
 	"github.com/weftsync/weft/cluster/internal/gossip"
@@ -36,6 +37,14 @@ func newDelivery(i *incarnation) (*delivery.Outbox, *delivery.Inbox) {
 	})
 }
 
+func newArchiver(i *incarnation) *archiver.Archiver {
+	c := i.config
+	return archiver.New(&i.Env, archiver.Config{
+		Store: c.archive, Interval: c.ArchiveInterval, ColdAfter: c.ColdAfter, Checkpoints: i.store, Budget: c.Budget,
+		MaxDocumentBytes: c.Limits.MaxDocumentBytes, Counts: &i.stats.archive, Written: func() int { return i.versions.written() }, Recover: i.recoverRoom,
+	})
+}
+
 func newOwnership(i *incarnation) *owner.Ownership {
 	c := i.config
 	return owner.New(&i.Env, owner.Config{
@@ -43,7 +52,7 @@ func newOwnership(i *incarnation) *owner.Ownership {
 		OnSessionJoined: c.OnSessionJoined, OnSessionRemoved: c.OnSessionRemoved, OnDocumentPatch: c.OnDocumentPatch,
 		Webhooks: c.Webhooks, NoticeInterval: c.NoticeInterval, Budget: c.Budget, Journal: c.Journal, Counts: &i.stats.owner, Store: i.store,
 		Written: func() int { return i.versions.written() }, Edge: i.edge, Outbox: i.outbox, Diffs: i.outbox, Peers: i.outbox, Inbox: i.inbox, Nodes: nodes{i},
-		BeforeApply: c.beforeApply, Endless: c.endless, RecentFor: c.recentFor,
+		Archiver: i.archiver, BeforeApply: c.beforeApply, Endless: c.endless, RecentFor: c.recentFor,
 	})
 }
 

@@ -18,7 +18,8 @@ var layers = []string{
 	"internal/driver",
 	"room",
 	"internal/ roomfile schema1 room/ hosttest webhook",
-	"store store/storetest room/ roomhttp webhook/queuetest",
+	"store/archive",
+	"store store/storetest store/archive/archivetest room/ roomhttp webhook/queuetest",
 
 	"authz/internal/ authz call",
 	"authz/ apikeys jwtauth webhook internal/authztest",
@@ -30,7 +31,7 @@ var layers = []string{
 	"cluster/internal/ hookqueue lease ring",
 	"cluster/internal/ redishealth",
 	"cluster/internal/ migrate nodeenv",
-	"cluster/internal/ delivery edge nodeenv/envtest",
+	"cluster/internal/ archiver delivery edge nodeenv/envtest",
 	"cluster/internal/ owner",
 	"cluster",
 

@@ -1,5 +1,11 @@
 package engine
 
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
 // Change is one step of a document's history.
 type Change struct {
 	Before, Timestamp int64 // of the document before and after
@@ -51,4 +57,25 @@ func (s *State) Mark() Mark { return Mark{s.doc.timestamp, s.doc.record} }
 func NewRecover(s *Snapshot) (*Request, error) {
 	text, err := s.MarshalJSON()
 	return &Request{Kind: AskRecover, Text: text}, err
+}
+
+// Follows reports whether the document has had the given timestamp, as opposed to having lost it or not
+// having reached it.
+func (s *Snapshot) Follows(timestamp int64) bool {
+	return timestamp <= s.timestamp && !slices.ContainsFunc(s.forgotten, func(f Forgotten) bool { return f.After < timestamp && timestamp < f.Before })
+}
+
+// WithoutNotices returns a copy of s without its [NoticeMark], which means nothing outside a checkpoint.
+func (s *Snapshot) WithoutNotices() *Snapshot {
+	t := *s
+	t.noticed = NoticeMark{}
+	return &t
+}
+
+// SameAs reports whether two snapshots of one room have the same timestamp and record.
+func (s *Snapshot) SameAs(other *Snapshot) bool {
+	text := func(s *Snapshot) []byte {
+		return s.withRecord(*cmp.Or(s.record, new(Record))).WithoutNotices().Record()
+	}
+	return s.timestamp == other.timestamp && bytes.Equal(text(s), text(other))
 }

@@ -72,7 +72,9 @@ func (k RequestKind) Adds() bool {
 }
 
 // Reads reports whether a request changes nothing.
-func (k RequestKind) Reads() bool { return k == AskInfo || k == AskRead || k == AskBans || k == AskSay }
+func (k RequestKind) Reads() bool {
+	return k == AskInfo || k == AskRead || k == AskBans || k == AskSay || k == AskArchive
+}
 
 // Answer is a room's response to a request.
 type Answer struct {

@@ -15,6 +15,7 @@ const (
 	Checkpoint = "r"
 	Document   = "d"
 	Sessions   = "s"
+	Tail       = "t"
 )
 
 // Name returns what follows the partition's tag in a key: r:id or, if the id is escaped, R:id with

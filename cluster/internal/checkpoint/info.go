@@ -44,23 +44,28 @@ func decodeInfo(text string) (info room.Info, ok bool) {
 
 // Infos returns the summaries from the rooms' checkpoints, by room id. rooms maps ids to
 // partitions. Rooms that do not exist are omitted. A checkpoint without a summary, such as one that
-// could not be migrated, gets an empty one: its room must not seem to be missing.
-func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]room.Info, error) {
+// could not be migrated, gets an empty one: its room must not seem to be missing. absent lists the
+// rooms that have no checkpoint.
+func (r *Store) Infos(ctx context.Context, rooms map[string]int) (infos map[string]room.Info, absent []string, err error) {
 	pipe := r.client.Pipeline()
 	cmds := map[string]*redis.SliceCmd{}
 	for id, partition := range rooms {
 		cmds[id] = pipe.HMGet(ctx, r.roomKey(partition, roomkey.Checkpoint, id), "info", "timestamp", "id")
 	}
 	if len(cmds) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	if _, err := pipe.Exec(ctx); err != nil {
-		return nil, fmt.Errorf("room metadata cannot be read: %w", err)
+		return nil, nil, fmt.Errorf("room metadata cannot be read: %w", err)
 	}
-	infos := map[string]room.Info{}
+	infos = map[string]room.Info{}
 	for id, cmd := range cmds {
 		text, summarized := cmd.Val()[0].(string)
-		if !summarized && cmp.Or(cmd.Val()...) != nil {
+		if cmp.Or(cmd.Val()...) == nil {
+			absent = append(absent, id)
+			continue
+		}
+		if !summarized {
 			infos[id] = room.Info{ID: id}
 			continue
 		}
@@ -71,7 +76,24 @@ func (r *Store) Infos(ctx context.Context, rooms map[string]int) (map[string]roo
 			infos[id] = info
 		}
 	}
-	return infos, nil
+	return infos, absent, nil
+}
+
+// Positions returns [Checkpoint.Applied] for each room, or "" for one without a checkpoint.
+func (r *Store) Positions(ctx context.Context, partition int, rooms []string) ([]string, error) {
+	pipe := r.client.Pipeline()
+	cmds := make([]*redis.SliceCmd, len(rooms))
+	for i, id := range rooms {
+		cmds[i] = pipe.HMGet(ctx, r.roomKey(partition, roomkey.Checkpoint, id), "applied")
+	}
+	if _, err := pipe.Exec(ctx); err != nil {
+		return nil, fmt.Errorf("room metadata cannot be read: %w", err)
+	}
+	positions := make([]string, len(rooms))
+	for i, cmd := range cmds {
+		positions[i], _ = cmd.Val()[0].(string)
+	}
+	return positions, nil
 }
 
 // Size returns a room's stored size as [Store.LoadAfter] sees it, or 0 if it has no checkpoint.

@@ -75,7 +75,7 @@ func (r *Store) save(ctx context.Context, f Fence, roomID string, c *Checkpoint,
 		last = &Stored{}
 	}
 	w := &writing{redis: r, fence: f, room: roomID, before: last.id, had: last.fields, turn: c.Turn}
-	if c.isNothing() {
+	if c.isNothing() && !c.EvenIfEmpty {
 		return w.nothing(ctx)
 	}
 	next := &Stored{id: strconv.FormatUint(rand.Uint64(), 36), format: cmp.Or(c.Format, format.Newest), timestamp: snapshot.Timestamp()}

@@ -9,6 +9,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
 )
 
@@ -91,6 +92,8 @@ type Checkpoint struct {
 	// Format is the format version that Save writes. It defaults to the newest that this build
 	// knows. Load does not set it.
 	Format int
+	// EvenIfEmpty stores a room that has nothing to store. Otherwise its checkpoint is removed.
+	EvenIfEmpty bool
 	// Turn, if not nil, is called before each call that writes ahead, and its result after it. It
 	// lets a large save take turns with other bulk traffic.
 	Turn func() (done func())
@@ -108,6 +111,14 @@ type Stored struct {
 	sessions  map[string]uint64
 }
 
+// ID identifies the checkpoint in Redis. It is empty if s is nil.
+func (s *Stored) ID() string {
+	if s == nil {
+		return ""
+	}
+	return s.id
+}
+
 // Unsaved estimates how many bytes of d Save would write. A nil s means that nothing is stored.
 // Counting stops once the result exceeds enough.
 func (s *Stored) Unsaved(d *engine.Document, enough int) int {
@@ -119,6 +130,19 @@ func (s *Stored) Unsaved(d *engine.Document, enough int) int {
 
 func (r *Store) roomKey(partition int, kind, roomID string) string {
 	return r.keys.Room(partition, kind, roomID, r.escaped)
+}
+
+// RoomKeys returns all keys of a room: checkpoint, document, sessions and tail.
+func (r *Store) RoomKeys(partition int, roomID string) (keys []string) {
+	for _, kind := range [...]string{roomkey.Checkpoint, roomkey.Document, roomkey.Sessions, roomkey.Tail} {
+		keys = append(keys, r.roomKey(partition, kind, roomID))
+	}
+	return keys
+}
+
+// TailKey returns the key of a room's unarchived changes.
+func (r *Store) TailKey(partition int, roomID string) string {
+	return r.roomKey(partition, roomkey.Tail, roomID)
 }
 
 // Live returns the ids of the rooms whose checkpoints have sessions, in no particular order.

@@ -12,6 +12,7 @@
 //   - Its batches are applied without [room.Limits.FirstRules], and may ask for a restore or
 //     have a [room.Guard].
 //   - A session in a checkpoint may have a [engine.LaterState].
+//   - Rooms may have left Redis for the archive; see [Cold].
 package format
 
 import (
@@ -26,6 +27,9 @@ import (
 // Oldest is the oldest version that this build reads. A checkpoint may be as old as its cluster, so
 // Oldest can rise only after the old checkpoints have been rewritten.
 const Oldest = 1
+
+// Cold is the first version in which a room without a checkpoint may be in the archive.
+const Cold = 2
 
 // LookInterval is how often a node checks which version to write.
 const LookInterval = time.Second

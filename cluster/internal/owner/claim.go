@@ -70,7 +70,7 @@ func (o *Ownership) claim(ctx context.Context, chances []chance) error {
 	evals := make([]*redis.Cmd, len(chances))
 	for at, c := range chances {
 		n := c.partition
-		evals[at] = schema.ClaimScript.Eval(ctx, pipe, []string{k.Own(n), k.Meta(n), k.Log(n), k.Base(n)}, c.seen, o.env.ID, now, c.taken)
+		evals[at] = schema.ClaimScript.Eval(ctx, pipe, []string{k.Own(n), k.Meta(n), k.Log(n), k.Base(n)}, c.seen, o.env.ID, now, c.taken, o.config.Archiver != nil)
 	}
 	_, _ = pipe.Exec(ctx) // each has its own error
 	var errs []error
@@ -84,7 +84,7 @@ func (o *Ownership) claim(ctx context.Context, chances []chance) error {
 			if c.taken {
 				o.config.Counts.Takeovers.Add(1)
 			}
-			got.from, got.orphaned = c.from, c.since
+			got.from, got.orphaned, got.previous = c.from, c.since, c.seen
 			o.own(c.partition, got)
 		}
 	}
@@ -93,8 +93,9 @@ func (o *Ownership) claim(ctx context.Context, chances []chance) error {
 
 // claimed is the result of a claim.
 type claimed struct {
-	epoch uint64
-	base  replog.PartitionCheckpoint
+	previous string // the epoch before this claim
+	epoch    uint64
+	base     replog.PartitionCheckpoint
 	// version is the format version of base. If this build cannot read it, unknown is set and base
 	// is empty.
 	version       int

@@ -11,6 +11,7 @@
 //   - The loader brings a room from the source while the others continue, and residents evicts it.
 //   - The saver checkpoints rooms and trims the log (logState). The restorer rewrites what Redis has
 //     lost, which the verifier finds out.
+//   - With an archive, the tenure has an archiver.Partition, which the loader, the saver and residents call.
 //   - handover gives the partition to another node.
 //   - admission keeps it within the memory budget, together with the node's line of loads.
 //   - The watchdog and stop.go handle items that hang and data that this node cannot read.
@@ -23,6 +24,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/delivery"
 	"github.com/weftsync/weft/cluster/internal/gossip"
@@ -57,6 +59,8 @@ type Config struct {
 	Peers   Peers
 	Inbox   Inbox
 	Nodes   Nodes
+	// Archiver is nil if there is no archive.
+	Archiver *archiver.Archiver
 
 	BeforeApply func(engine.Event) // breaks the engine, for tests
 	RecentFor   time.Duration      // how long a release names a room that was used, for tests

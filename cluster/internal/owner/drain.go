@@ -1,10 +1,14 @@
 package owner
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
@@ -110,4 +114,49 @@ func (o *Ownership) Drain(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// Finish archives what other owners have left, for a node that is the last to leave. It follows Drain.
+// It claims the unowned partitions that have log entries or rooms that are due, and releases them again.
+func (o *Ownership) Finish(ctx context.Context) error {
+	const again = 20 * time.Millisecond
+	for {
+		left, err := o.unfinished(ctx)
+		var chances []chance
+		if err == nil {
+			chances, err = o.chances(ctx, left, nil)
+		}
+		if err = errors.Join(err, o.claim(ctx, chances)); err == nil && len(chances) == 0 {
+			return nil // the nodes that own the others will do the same
+		}
+		for list := o.list(); len(list) > 0 || err != nil; list, err = o.list(), nil {
+			for _, p := range list {
+				if p.archive.Hurry() && p.phase() >= serving {
+					p.handover.request("")
+				}
+			}
+			if !flow.Sleep(ctx, again, nil) {
+				return fmt.Errorf("partitions with changes that are in Redis but not in the archive: %d: %w",
+					len(list), cmp.Or(err, o.config.Archiver.Status().Err, ctx.Err()))
+			}
+		}
+	}
+}
+
+// unfinished lists the partitions that have log entries, or rooms that are due to be archived.
+func (o *Ownership) unfinished(ctx context.Context) (list []int, err error) {
+	pipe := o.env.Control.Pipeline()
+	var entries, due [replog.Partitions]*redis.IntCmd
+	for n := range replog.Partitions {
+		entries[n], due[n] = pipe.XLen(ctx, o.env.Keys.Log(n)), pipe.ZCard(ctx, o.env.Keys.Due(n))
+	}
+	if _, err := pipe.Exec(ctx); err != nil {
+		return nil, err
+	}
+	for n := range replog.Partitions {
+		if entries[n].Val()+due[n].Val() > 0 {
+			list = append(list, n)
+		}
+	}
+	return list, nil
 }

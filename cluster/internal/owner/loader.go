@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
 )
@@ -29,8 +30,9 @@ type loader struct {
 
 // arrival is a result that a room has been waiting for.
 type arrival struct {
-	room  string
-	round context.Context
+	room   string
+	round  context.Context
+	before replog.PartitionCheckpoint // the partition before the room was awaited
 	// If worked is set, the work on the room is done. If item is set, the result is the item's text
 	// or an error. Otherwise it is the room loaded from its checkpoint, or an error.
 	worked    bool
@@ -66,7 +68,7 @@ func (l *loader) bring(names []string) {
 		if l.replica.Rooms[name] != nil {
 			l.proceed(name, nil)
 		} else {
-			l.get(arrival{room: name, memory: l.memory.admitted[name]}, l.loadRoom)
+			l.get(arrival{room: name, memory: l.memory.admitted[name], before: l.replica.Before(name)}, l.loadRoom)
 		}
 	}
 }
@@ -82,7 +84,8 @@ func (l *loader) fetchAdmitted() {
 	}
 }
 
-// loadRoom is the job for a room that is not in memory. One without a checkpoint starts empty.
+// loadRoom is the job for a room that is not in memory. One without a checkpoint comes from the
+// archive, or starts empty.
 func (l *loader) loadRoom(a *arrival) {
 	afford := func(stored int) (err error) {
 		if a.memory == nil {
@@ -94,8 +97,15 @@ func (l *loader) loadRoom(a *arrival) {
 		a.memory.free()
 		a.memory = nil
 	}
+	thaw := func() (*checkpoint.Checkpoint, *checkpoint.Stored, error) {
+		c, stored, err := l.archive.Thaw(a.round, a.room, a.before, afford)
+		if a.round.Err() != nil || checkpoint.IsForgotten(err) {
+			err = errLoadCanceled // a restore brings the room again
+		}
+		return c, stored, err
+	}
 	var c *replog.RoomCheckpoint
-	if c, a.err = l.load(a.room, afford, failed); a.err == nil {
+	if c, a.err = l.load(a.room, afford, failed, thaw); a.err == nil {
 		a.replica = l.replica.NewRoom(a.room, c)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
@@ -37,6 +38,7 @@ type partition struct {
 
 func newPartition(o *Ownership, number int, c claimed) *partition {
 	t := newTenure(o.env, &o.config, o.verifier, number, c.epoch)
+	t.archive = o.config.Archiver.Partition(archiver.Owner{Fence: t.fenceOf(), Previous: c.previous, Confirm: t.confirm, Refused: t.refused, Wake: t.wake})
 	p := &partition{tenure: t, all: o, finished: make(chan struct{})}
 	p.queue = newEntryQueue(number, o.readers.wake)
 	p.log = newLogState(t, c.base.Position, c.version)
@@ -44,6 +46,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p.source = &source{tenure: t, log: p.log, unloaded: &o.unloaded, awaitSave: func() { p.saver.await() }}
 	p.replica = replog.NewReplica(c.base, p.source, replog.ReplicaConfig{
 		OnEvent: p.events.onEvent(), Notify: o.config.Webhooks != nil, Failures: c.failures, BeforeApply: o.config.BeforeApply,
+		OnRecorded: p.recorded, Record: t.archive != nil,
 		Admit: func(room string, bytes int) replog.Admission { return p.memory.admit(room, bytes) },
 		Grew:  func(room, session string, bytes int) { p.memory.grew(room, session, bytes) },
 	})
@@ -51,6 +54,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p.rooms = newResidents(t, p.replica)
 	p.edges = &expeller{tenure: t, replica: p.replica, expelled: map[string]time.Time{}}
 	p.memory = newAdmission(t, p.replica, &o.loads, p.rooms, &p.log.Backlog)
+	p.rooms.pressed = p.memory.hasVictims
 	p.watchdog = &watchdog{tenure: t, deaths: c.failures.Deaths, abandon: func() { o.readers.remove(p.queue); o.ended(p) }}
 	p.loader = newLoader(p.source, p.replica, p.out, p.rooms, p.memory, p.watchdog)
 	p.saver = newSaver(t, p.replica, p.log, p.rooms, o.savers, p.out.barrier, p.memory.hasVictims)
@@ -64,12 +68,17 @@ func (p *partition) run(c claimed) {
 	defer close(p.finished)
 	defer p.all.ended(p)
 	defer p.out.farewell()
+	defer p.archive.Close()
 	defer p.tasks.Wait()
 	defer p.cancel()
 	defer p.saver.look.Stop()
 	defer p.memory.weight.Set(p.config.Budget, 0, 0)
 	defer p.all.readers.remove(p.queue)
 	p.events.hooks.start()
+	if p.archive != nil && c.unknown == nil {
+		p.archive.Lost(c.base.Lost, false)
+		p.tasks.Go(func() { p.archive.Run(p.ctx) })
+	}
 	if err := p.load(c); err == nil {
 		p.serve()
 	} else if p.ctx.Err() == nil {
@@ -278,6 +287,9 @@ func (p *partition) arrive(a arrival) {
 		return
 	}
 	p.loader.install(&a)
+	if errors.Is(a.err, archiver.ErrNotFetched) {
+		p.saver.trimPast(p.replica.Position) // or the next owner would apply what was refused
+	}
 	if p.phase() == serving {
 		p.out.Add(p.replica.Compare(a.room))
 	}
@@ -310,8 +322,16 @@ func (p *partition) attend() {
 	if p.saver.rewriting {
 		p.saver.rewrite(p.loader.fetch)
 	}
-	if p.redisFull() {
-		p.saver.start(true)
+	if pressing := p.saver.pressing(); pressing || p.archive != nil {
+		p.saver.start(pressing)
+	}
+}
+
+// recorded passes a change on to the archive.
+func (p *partition) recorded(id replog.ID, r *replog.Recorded) {
+	p.archive.Changed(id, r)
+	if r.Erased {
+		p.saver.trimPast(id)
 	}
 }
 
@@ -329,7 +349,8 @@ func (p *partition) tidy() {
 	p.memory.noteUrgency(false)
 	p.rooms.noteOldest()
 	p.saver.rewrite(p.loader.fetch)
-	p.saver.start(p.redisFull())
+	p.saver.start(p.saver.pressing())
+	p.archive.Lost(p.replica.Lost, false)
 }
 
 // stop stops the partition because of unreadable data.

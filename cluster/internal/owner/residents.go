@@ -16,11 +16,12 @@ type residents struct {
 	*tenure
 	replica *replog.Replica
 	lastUse map[string]time.Time
+	pressed func() bool   // a load is waiting for memory
 	oldest  atomic.Uint64 // in log milliseconds; 0: none. Any goroutine may read it.
 }
 
 func newResidents(t *tenure, f *replog.Replica) *residents {
-	return &residents{tenure: t, replica: f, lastUse: map[string]time.Time{}}
+	return &residents{tenure: t, replica: f, lastUse: map[string]time.Time{}, pressed: func() bool { return false }}
 }
 
 func (r *residents) use(name string, now time.Time) { r.lastUse[name] = now }
@@ -42,10 +43,11 @@ func (r *residents) idleAt(name string, at time.Time) bool {
 func (r *residents) evict() {
 	verified := *r.verified.Load()
 	for name := range r.replica.Rooms {
-		if r.idleAt(name, verified) {
+		if r.idleAt(name, verified) && (!r.archive.Holds(name) || r.config.Budget.Excess() > 0 || r.pressed()) {
 			r.replica.Evict(name)
 		}
 	}
+	r.archive.Evicted(func(name string) bool { return r.replica.Rooms[name] != nil || r.replica.Awaited[name] != nil })
 	maps.DeleteFunc(r.lastUse, func(name string, _ time.Time) bool { return r.replica.Rooms[name] == nil })
 	r.config.Counts.Rooms.Set(r.number, len(r.replica.Rooms))
 }

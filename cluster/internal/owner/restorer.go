@@ -61,6 +61,7 @@ func (r *restorer) try(ctx context.Context) error {
 	r.checkUpto(r.replica.Position) // Redis may have marks again that were removed
 	r.out.events.hooks.again()
 	names := r.replica.Adopt(base)
+	r.archive.Lost(r.replica.Lost, true)
 	r.log.last = "" // accept any predecessor for the next entry
 	r.saver.schedule.Resume()
 	r.loader.memory.noteUrgency(false)

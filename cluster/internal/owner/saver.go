@@ -29,6 +29,7 @@ type saver struct {
 	schedule replog.SaveSchedule
 	look     *time.Timer // the next check whether a save is due
 	done     chan saved  // nil if no save is in progress
+	unwanted replog.ID   // the log is trimmed past this entry as soon as possible
 	// rewriting is set while data in a later format version than the current one is being rewritten.
 	rewriting bool
 }
@@ -47,7 +48,9 @@ const savesAtOnce = 8
 
 func newSaver(t *tenure, f *replog.Replica, log *logState, rooms *residents, slots *flow.Semaphore, b func() barrier, pressed func() bool) *saver {
 	s := &saver{tenure: t, replica: f, log: log, rooms: rooms, slots: slots, barrier: b, pressed: pressed}
-	s.schedule = replog.SaveSchedule{Interval: t.config.SaveInterval, Unsaved: unsaved, Idle: rooms.idle}
+	s.schedule = replog.SaveSchedule{Interval: t.config.SaveInterval, Unsaved: unsaved, Idle: func(name string) bool {
+		return rooms.idle(name) || t.archive.Wants(name)
+	}}
 	s.look = time.NewTimer(s.untilLook())
 	return s
 }
@@ -64,6 +67,15 @@ func (s *saver) untilLook() time.Duration {
 	every := s.config.SaveInterval
 	return flow.Next(every, time.Duration(s.number%groups)*every/groups)
 }
+
+// trimPast has an entry removed from the log soon.
+func (s *saver) trimPast(id replog.ID) {
+	s.unwanted = id
+	s.wake()
+}
+
+// pressing reports whether the log must be trimmed, whatever it costs.
+func (s *saver) pressing() bool { return s.unwanted != (replog.ID{}) || s.redisFull() }
 
 func (s *saver) busy() bool { return s.done != nil }
 
@@ -129,10 +141,14 @@ func (s *saver) storeRoom(x *saved, name string) bool {
 		}
 		return func() {} // the write fails too
 	}
-	stored, err := s.config.Store.Save(s.ctx, s.fenceOf(), name, &checkpoint.Checkpoint{
-		Applied: c.Applied.String(), Snapshot: c.Snapshot, Sessions: c.Sessions, EdgeOf: c.EdgeOf,
-		Sent: c.Sent.Encode(), Format: s.config.Written(), Turn: turn,
-	}, last)
+	var stored *checkpoint.Stored
+	err := s.archive.Flush(s.ctx, name)
+	if err == nil {
+		stored, err = s.config.Store.Save(s.ctx, s.fenceOf(), name, &checkpoint.Checkpoint{
+			Applied: c.Applied.String(), Snapshot: c.Snapshot, Sessions: c.Sessions, EdgeOf: c.EdgeOf,
+			Sent: c.Sent.Encode(), Format: s.config.Written(), Turn: turn, EvenIfEmpty: s.archive != nil,
+		}, last)
+	}
 	switch {
 	case err == nil:
 		nodeenv.Observe(s.config.Counts.Saving, time.Since(began))
@@ -140,6 +156,7 @@ func (s *saver) storeRoom(x *saved, name string) bool {
 		s.config.Counts.SaveTime.Add(int64(time.Since(began)))
 		s.config.Journal.Saved(name, time.Since(began), nil)
 		x.stored[name] = stored
+		s.archive.Stored(name, c)
 		return true
 	case checkpoint.IsFenced(err):
 		if s.phase() != releasing {
@@ -178,6 +195,9 @@ func (s *saver) finish(x saved) {
 		return
 	}
 	s.log.trimmed(x.Base.Position, x.version)
+	if !s.unwanted.After(x.Base.Position) {
+		s.unwanted = replog.ID{}
+	}
 	if s.replica.Trimmed(x.Saving) && s.log.last == "" {
 		s.chain.Read(x.Base.Position.String())
 	}
@@ -229,6 +249,7 @@ func (s *saver) rewrite(fetch func(rooms []string)) {
 			s.env.Trouble.Note("cannot list the rooms to rewrite", err)
 			return
 		}
+		names = slices.DeleteFunc(names, func(name string) bool { return name == "" }) // see [schema.Keys.Version]
 		for _, name := range names {
 			s.rewriting = true
 			s.replica.Outdate(name)

@@ -130,16 +130,22 @@ func (s *source) Begin(id replog.ID)              { s.recordFailure("suspect", i
 // Load reads a room's checkpoint. It retries on Redis errors, so an error means that the checkpoint
 // is unreadable. It does not wait for memory: the replica calls it to replace a broken room.
 func (s *source) Load(name string) (*replog.RoomCheckpoint, error) {
-	return s.load(name, nil, func() {})
+	return s.load(name, nil, func() {}, func() (*checkpoint.Checkpoint, *checkpoint.Stored, error) {
+		return nil, nil, fmt.Errorf("%w: Redis has lost it", errUnreadable) // the room has had one
+	})
 }
 
 // load is like Load; for afford, see [checkpoint.Store.LoadAfter]. It calls failed after each
-// attempt that fails.
-func (s *source) load(name string, afford func(stored int) error, failed func()) (*replog.RoomCheckpoint, error) {
+// attempt that fails, and thaw if there is an archive but no checkpoint.
+func (s *source) load(name string, afford func(stored int) error, failed func(), thaw func() (*checkpoint.Checkpoint, *checkpoint.Stored, error)) (*replog.RoomCheckpoint, error) {
 	var c *checkpoint.Checkpoint
 	var stored *checkpoint.Stored
+	s.archive.Enter(name)
 	err := s.retry("a room cannot be loaded", func(ctx context.Context) (err error) {
 		c, stored, err = s.config.Store.LoadAfter(ctx, s.number, name, afford)
+		if c == nil && err == nil && s.archive != nil {
+			c, stored, err = thaw()
+		}
 		if err != nil {
 			failed()
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -35,6 +36,7 @@ type tenure struct {
 	env      *nodeenv.Env
 	config   *Config
 	verifier *verifier
+	archive  *archiver.Partition // nil if there is no archive
 	number   int
 	epoch    uint64
 	ctx      context.Context
@@ -114,7 +116,7 @@ func (t *tenure) retry(what string, do func(context.Context) error) error {
 	for {
 		t.calls.Add(1)
 		err := do(t.ctx)
-		if err == nil || errors.Is(err, errUnreadable) || errors.Is(err, errLoadCanceled) || t.ctx.Err() != nil {
+		if err == nil || errors.Is(err, errUnreadable) || errors.Is(err, errLoadCanceled) || errors.Is(err, archiver.ErrNotFetched) || t.ctx.Err() != nil {
 			return err
 		}
 		t.env.Trouble.Note(what, err)
@@ -135,6 +137,13 @@ func (t *tenure) forgotten() (is bool) {
 		return err
 	})
 	return is
+}
+
+// confirm returns an error unless this node still owns the partition, and Redis has lost none of it.
+func (t *tenure) confirm(ctx context.Context) error {
+	err := t.verifier.look(ctx, []*tenure{t})[0]
+	t.refused(err)
+	return err
 }
 
 // recordFailure stores a field of [replog.Failures] for the next owner; 0 removes it.

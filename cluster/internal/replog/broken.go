@@ -101,7 +101,7 @@ func (f *Replica) broke(at Place, name string, it *Item) {
 // rebuild recomputes a room as it was just before the given place.
 func (f *Replica) rebuild(name string, before Place) {
 	// With Notify, the room tracks which notices it has sent.
-	again := NewReplica(f.source.Base(), f.source, ReplicaConfig{Notify: f.config.Notify, BeforeApply: f.config.BeforeApply})
+	again := NewReplica(f.source.Base(), f.source, ReplicaConfig{Notify: f.config.Notify, Record: f.config.Record, BeforeApply: f.config.BeforeApply})
 	again.only, again.tries = name, f.tries
 	f.source.History(again.Position, before.ID, func(id ID, b *Batch) {
 		if id == before.ID {

@@ -16,6 +16,24 @@ type Happened struct {
 	Changed *room.DocumentPatch
 }
 
+// Recorded is what an entry means for a room's copy in the archive.
+type Recorded struct {
+	Room    string
+	Changed bool // its document or its record
+	Changes []room.Change
+	Urgent  bool // someone waits until the room is archived
+	Erased  bool // the log must be trimmed, since it has the room's content
+}
+
+// record reports an applied event that concerns the archive. was is the room's mark before it.
+func (r *RoomReplica) record(f *Replica, id ID, e *engine.Event, was engine.Mark) {
+	changed, erased := r.State.Mark() != was, e.Request != nil && e.Request.Kind == engine.AskErase
+	urgent := erased || e.Request != nil && (e.Request.Kind == engine.AskArchive || e.Request.Kind == engine.AskRecover)
+	if erased || f.config.Record && (changed || urgent) {
+		f.config.OnRecorded(id, &Recorded{Room: r.name, Changed: changed, Changes: slices.Clone(r.State.Changes()), Urgent: urgent, Erased: erased})
+	}
+}
+
 // Noticed holds a room's notices for a backend.
 type Noticed struct {
 	Room    string

@@ -54,6 +54,9 @@ type ReplicaConfig struct {
 	OnEvent func(ID, Happened)
 	// Notify makes the rooms produce notices, which are passed to OnEvent.
 	Notify bool
+	// OnRecorded is called when a room is erased and, if Record is set, whenever one changes.
+	OnRecorded func(ID, *Recorded)
+	Record     bool
 	// Admit answers a [MemoryQuestion]. If it is nil, everything is admitted.
 	Admit func(room string, bytes int) Admission
 	// Grew is told by how many bytes a session's message changed its room's memory.
@@ -284,13 +287,16 @@ func (f *Replica) item(id ID, b *Batch, it *Item, name string) []Output {
 	return r.noteSent(r.item(f, id, b, it))
 }
 
+// NotLoaded is the Answer of a [Reply] that is not Found because the room cannot be loaded.
+const NotLoaded = "null"
+
 // refuse answers an item whose room cannot be loaded.
 func (f *Replica) refuse(id ID, b *Batch, it *Item) []Output {
 	switch {
 	case it.Kind == ItemEdgeGone:
 		return nil // there is nobody to notify
 	case it.Ask != 0:
-		return []Output{{ID: id, Edge: b.Edge, Room: it.Room, Reply: &Reply{Ask: it.Ask}}}
+		return []Output{{ID: id, Edge: b.Edge, Room: it.Room, Reply: &Reply{Ask: it.Ask, Answer: []byte(NotLoaded)}}}
 	}
 	why := protocol.Close{Code: protocol.CodeInternal, Reason: "room cannot be loaded"}
 	return []Output{{ID: id, Edge: b.Edge, Room: it.Room, To: it.Session, Close: &why}}
@@ -333,6 +339,9 @@ func (f *Replica) NewRoom(name string, c *RoomCheckpoint) *RoomReplica {
 			mark = c.Snapshot.Noticed()
 		}
 		r.State.Notify(mark)
+	}
+	if f.config.Record {
+		r.State.KeepChanges()
 	}
 	return r
 }

@@ -241,7 +241,11 @@ func (r *RoomReplica) event(f *Replica, id ID, e engine.Event) []Output {
 	}
 	before := r.timestamp()
 	client, _, known := r.State.Session(e.Session)
+	mark := r.State.Mark()
 	effects := r.State.Apply(e)
+	if f.config.OnRecorded != nil {
+		r.record(f, id, &e, mark)
+	}
 	timestamp := r.timestamp()
 	if timestamp != before {
 		r.Oldest, r.next = cmp.Or(r.Oldest, id.MS), cmp.Or(r.next, id.MS)

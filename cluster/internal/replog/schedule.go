@@ -51,7 +51,7 @@ type SaveSchedule struct {
 	Interval time.Duration // between checks whether a save is due
 	// Unsaved estimates the bytes in a room's changed pages. It may stop counting above enough.
 	Unsaved func(r *RoomReplica, enough int) int
-	// Idle reports whether a room could be evicted once it is saved.
+	// Idle reports whether a room is saved whatever it costs: it could then be evicted, or archived.
 	Idle func(room string) bool
 
 	next     time.Time // earliest time for the next save

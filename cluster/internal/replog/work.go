@@ -21,13 +21,8 @@ type Work struct {
 
 	document, presence int // the room's size before the work, in bytes
 
-	events []pendingEvent
+	events []func() // deferred calls to the owner
 	out    []Output
-}
-
-type pendingEvent struct {
-	id ID
-	Happened
 }
 
 const (
@@ -55,9 +50,12 @@ func (f *Replica) begin(name string, entry []awaitingItem) *Work {
 	}
 	w := &Work{name: name, items: entry, room: r}
 	w.document, w.presence = r.State.Memory()
-	c := ReplicaConfig{Notify: f.config.Notify, BeforeApply: f.config.BeforeApply}
+	c := ReplicaConfig{Notify: f.config.Notify, Record: f.config.Record, BeforeApply: f.config.BeforeApply}
 	if f.config.OnEvent != nil {
-		c.OnEvent = func(id ID, h Happened) { w.events = append(w.events, pendingEvent{id, h}) }
+		c.OnEvent = func(id ID, h Happened) { w.events = append(w.events, func() { f.config.OnEvent(id, h) }) }
+	}
+	if f.config.OnRecorded != nil {
+		c.OnRecorded = func(id ID, x *Recorded) { w.events = append(w.events, func() { f.config.OnRecorded(id, x) }) }
 	}
 	w.alone = NewReplica(PartitionCheckpoint{}, f.source, c)
 	w.alone.Rooms[name] = r
@@ -97,8 +95,8 @@ func (f *Replica) Worked(name string) []Output {
 	for _, store := range w.stores {
 		store()
 	}
-	for _, t := range w.events {
-		f.config.OnEvent(t.id, t.Happened)
+	for _, report := range w.events {
+		report()
 	}
 	for range w.done {
 		f.next(r)

@@ -37,7 +37,8 @@ func (k Keys) Meta(n int) string { return k.Partition(n, "meta") }
 
 // Base is a hash describing the start of the log: position, edges, voids. It also holds place → an
 // item's failed tries; deaths: how many owners have died since one survived the log; suspect: the
-// entry that the last of them was about to apply; restoring: where an unfinished restore began.
+// entry that the last of them was about to apply; restoring: where an unfinished restore began; born,
+// archiver and compared: see archive/adopt.lua.
 func (k Keys) Base(n int) string { return k.Partition(n, "base") }
 
 // Rooms is a sorted set of the ids of all rooms that were joined or created, all with the same
@@ -48,19 +49,27 @@ func (k Keys) Rooms(n int) string { return k.Partition(n, "rooms") }
 func (k Keys) Live(n int) string { return k.Partition(n, "live") }
 
 // Version is the set of rooms whose checkpoints are in a format version. The oldest version has no
-// such set.
+// such set. The empty name in it stands for the rooms that have gone cold.
 func (k Keys) Version(n, version int) string { return k.Partition(n, "v"+strconv.Itoa(version)) }
 
-// Room is one of the three hashes of a room's checkpoint. See [roomkey] for kind and escaped.
+// Room is one of the three hashes of a room's checkpoint, or its tail. See [roomkey] for kind and escaped.
 //
 //	r:<room>  id, format, log position, timestamp and session order; d0, d1, … hold each page's
 //	          version and number of parts, 64 pages per field
 //	d:<room>  for each page of the document, the fields <page>@<version>, <page>@<version>.1, …
 //	          with up to 16 KiB of text each
 //	s:<room>  the sessions, by id
+//	t:<room>  a string of changes that the checkpoint covers and the archive lacks
 func (k Keys) Room(n int, kind, room string, escaped bool) string {
 	return k.Partition(n, roomkey.Name(kind, room, escaped))
 }
+
+// Due is a sorted set: room that the archive may lack → the time of its oldest unarchived change in ms,
+// or 0 if it only has to be compared with the archive.
+func (k Keys) Due(n int) string { return k.Partition(n, "due") }
+
+// Archive is a hash about the cluster's archive; see package archiver.
+func (k Keys) Archive() string { return k.Prefix + "archive" }
 
 // Hooks is a key of a partition's queue of webhooks:
 //
@@ -127,6 +136,9 @@ func (k Keys) Lower() string { return k.Prefix + "lower" }
 // Memos is a hash of short texts shared by all nodes, by name. Its version field changes with every
 // update.
 func (k Keys) Memos() string { return k.Prefix + "memos" }
+
+// The fields of Memos that are no memos. MemosMerged exists once those of the archive have been added.
+const MemosVersion, MemosMerged = "version", "merged"
 
 // Receipts are two hashes of what the API answered to requests that had an
 // idempotency key; see receipt.lua.

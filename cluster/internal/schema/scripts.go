@@ -45,6 +45,11 @@ var (
 	HooksReportRefusedScript = plainScript("hooks/reportrefused")
 	HooksAdvanceScript       = plainScript("hooks/advance")
 
+	// The archive.
+	ArchiveAdoptScript = fencedScript("archive/adopt")
+	ArchiveDueScript   = fencedScript("archive/due")
+	ArchiveCoolScript  = fencedScript("archive/cool")
+
 	// The migration from release b0cd30d.
 	MigrateLockScript   = plainScript("migrate/lock")
 	MigrateBeginScript  = plainScript("migrate/begin")

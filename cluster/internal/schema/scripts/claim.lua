@@ -1,6 +1,7 @@
 -- Makes a node the owner of a partition, if the epoch is still the one that the node saw.
 -- KEYS: own, meta, log, base.
--- ARGV: the epoch seen, incarnation, time in µs, 1 if the previous owner is dead.
+-- ARGV: the epoch seen, incarnation, time in µs, 1 if the previous owner is dead, 1 if the node has
+-- an archive.
 -- Returns the new epoch, the position up to which the previous owner sent all outputs (if it
 -- released), the fields and values of base, and the rooms in use just before the release. Returns
 -- nil if the epoch has changed.
@@ -23,7 +24,8 @@ end
 if redis.call('XLEN', KEYS[3]) == 0 then
   redis.call('XDEL', KEYS[3], redis.call('XADD', KEYS[3], '*', 'p', '', 'b', ''))
 end
-if redis.call('HLEN', KEYS[4]) == 0 then
+local fresh = redis.call('HLEN', KEYS[4]) == 0
+if fresh then
   redis.call('HSET', KEYS[4], 'edges', '')
 end
 if ARGV[4] == '1' and redis.call('XLEN', KEYS[3]) > 0 then
@@ -33,6 +35,9 @@ end
 -- first write on; see replog.Void.
 local base = redis.call('HMGET', KEYS[4], 'restoring', 'voids')
 local lost = base[1] or string.match(redis.call('HGET', KEYS[2], 'unchecked') or '', '%S+')
+if fresh and ARGV[5] == '1' then
+  lost = '0-0' -- an earlier Redis may have had these rooms
+end
 if lost then
   local time = redis.call('TIME')
   local after = time[1] * 1000 + math.floor(time[2] / 1000) + 2 -- any timestamp that it issued

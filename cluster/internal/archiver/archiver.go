@@ -1,0 +1,129 @@
+// Package archiver writes a cluster's rooms to the archive, removes unused ones from Redis, and brings
+// them back. Each owned partition has a [Partition]. Three rules hold:
+//
+//  1. The archive receives only states that Redis has accepted as checkpoints (write.go).
+//  2. An owner applies nothing to a room until Redis has a checkpoint for it (thaw.go).
+//  3. A checkpoint leaves Redis only when the archive holds the same document (cool.go).
+//
+// So a room without a checkpoint has all its acknowledged edits in the archive, unless Redis has lost
+// data. Changes that a checkpoint covers and the archive lacks are in the room's tail (tail.go).
+package archiver
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/weftsync/weft/cluster/internal/checkpoint"
+	"github.com/weftsync/weft/cluster/internal/nodeenv"
+	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/budget"
+)
+
+// Config holds what an [Archiver] needs in addition to its incarnation.
+type Config struct {
+	Store               Store
+	Interval, ColdAfter time.Duration
+	Checkpoints         *checkpoint.Store
+	Budget              *budget.Budget
+	MaxDocumentBytes    int
+	Counts              *Counts
+	// Written returns the format version that this node writes.
+	Written func() int
+	// Recover gives a room the changes of s that it has lost, through the log.
+	Recover func(ctx context.Context, id string, s *room.Snapshot) error
+}
+
+// Counts holds counters since process start.
+type Counts struct{ Writes, Failures, Cooled, Fetched atomic.Int64 }
+
+// Archiver is what the partitions of a node share.
+type Archiver struct {
+	env    *nodeenv.Env
+	config Config
+
+	writing    *flow.Semaphore // rooms with new changes
+	background *flow.Semaphore // rooms that are copied or go cold
+	pace       *rate.Limiter   // of the same
+	held       atomic.Int64    // bytes of changes in memory
+
+	failure atomic.Pointer[error] // of the last call to the store; nil if it succeeded
+	silent  atomic.Bool           // a read has timed out, and none has been answered since
+	warned  rate.Sometimes
+	permit  permit
+
+	mu         sync.Mutex
+	partitions map[*Partition]bool
+}
+
+const (
+	writesAtOnce     = 64
+	backgroundAtOnce = 8
+	// backgroundRate is how many rooms a node copies or removes per second.
+	backgroundRate = 100
+	// maxHeld bounds a node's unarchived changes in memory, and maxHeldByRoom those of one room. What is
+	// dropped may still be in the tail. Otherwise the history gets a gap.
+	maxHeld, maxHeldByRoom = 128 << 20, 32 << 20
+)
+
+// New returns an archiver, or nil if there is no store. A nil Archiver makes nil Partitions.
+func New(env *nodeenv.Env, c Config) *Archiver {
+	if c.Store == nil {
+		return nil
+	}
+	return &Archiver{
+		env: env, config: c, writing: flow.NewSemaphore(writesAtOnce), background: flow.NewSemaphore(backgroundAtOnce),
+		pace: rate.NewLimiter(backgroundRate, backgroundAtOnce), warned: rate.Sometimes{First: 3, Interval: 10 * time.Second},
+		partitions: map[*Partition]bool{},
+	}
+}
+
+// Status describes the work that is left.
+func (a *Archiver) Status() room.ArchiveStatus {
+	c := a.config.Counts
+	s := room.ArchiveStatus{Writes: c.Writes.Load(), Failures: c.Failures.Load(), Cooled: c.Cooled.Load(), Fetched: c.Fetched.Load()}
+	if err := a.failure.Load(); err != nil {
+		s.Err = *err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for p := range a.partitions {
+		p.addTo(&s)
+	}
+	return s
+}
+
+// note records the outcome of work on a room, and returns err.
+func (a *Archiver) note(ctx context.Context, what, id string, err error) error {
+	switch {
+	case err == nil:
+		a.failure.Store(nil)
+	case ctx.Err() == nil && !checkpoint.IsFenced(err) && !checkpoint.IsForgotten(err):
+		a.failure.Store(&err)
+		failures := a.config.Counts.Failures.Add(1)
+		a.warned.Do(func() { a.env.Log.Warn(what, "room", id, "error", err, "failures", failures) })
+	}
+	return err
+}
+
+// inBackground runs work that nobody waits for, at a bounded rate.
+func (a *Archiver) inBackground(ctx context.Context, work func() error) error {
+	if err := a.background.Acquire(ctx); err != nil {
+		return err
+	}
+	defer a.background.Release()
+	if err := a.pace.Wait(ctx); err != nil {
+		return err
+	}
+	return work()
+}
+
+// timeFor returns how long the archive may take to read or write a document of the given size.
+func timeFor(least time.Duration, bytes int) time.Duration {
+	const bytesPerSecond = 2 << 20
+	return least + time.Duration(bytes/bytesPerSecond)*time.Second
+}

@@ -1,0 +1,92 @@
+package archiver
+
+import (
+	"context"
+	"crypto/rand"
+	"maps"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/redisx"
+	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/flow"
+)
+
+// tendEvery is how often the archive is given time for its own upkeep.
+const tendEvery = 5 * time.Minute
+
+// tend finds out when a failing archive answers again and, on one node, copies the memos to it.
+func (a *Archiver) tend(ctx context.Context, leads func() bool) {
+	copied, tended := "", time.Now()
+	for flow.Every(ctx, time.Second, nil) {
+		ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+		if s := a.Status(); a.silent.Load() || s.Err != nil && s.Pending+s.Copying == 0 {
+			if _, err := a.config.Store.Summaries(ctx, []string{"weft"}); err == nil { // any room would do
+				a.silent.Store(false)
+				a.failure.Store(nil)
+			}
+		}
+		if !leads() {
+			copied = ""
+		} else if version, err := a.CopyMemos(ctx, copied); err == nil {
+			copied = version
+		}
+		cancel()
+		if leads() && time.Since(tended) >= tendEvery {
+			tended = time.Now()
+			ctx, cancel := context.WithTimeout(a.env.Ctx, writeTimeout)
+			if err := a.config.Store.Tend(ctx, tended); err != nil && a.env.Ctx.Err() == nil {
+				a.env.Log.Warn("the archive's upkeep is not finished; it will be retried", "error", err)
+			}
+			cancel()
+		}
+	}
+}
+
+// CopyMemos makes the archive's memos equal to those in Redis, unless they still have the known
+// version. It returns their version.
+func (a *Archiver) CopyMemos(ctx context.Context, known string) (string, error) {
+	key := a.env.Keys.Memos()
+	if version := a.env.Control.HGet(ctx, key, schema.MemosVersion).Val(); version == known && known != "" {
+		return known, nil
+	}
+	memos, err := a.env.Control.HGetAll(ctx, key).Result()
+	if err != nil {
+		return "", err
+	}
+	if memos[schema.MemosMerged] == "" {
+		return "", a.MergeMemos(ctx)
+	}
+	version := memos[schema.MemosVersion]
+	delete(memos, schema.MemosVersion)
+	delete(memos, schema.MemosMerged)
+	return version, a.config.Store.UpdateMemos(ctx, func(archived map[string]string) {
+		clear(archived)
+		maps.Copy(archived, memos)
+	})
+}
+
+// MergeMemos adds the archive's memos to a Redis that has yet to get them, such as an emptied one.
+func (a *Archiver) MergeMemos(ctx context.Context) error {
+	memos, err := a.config.Store.Memos(ctx)
+	if err != nil {
+		return err
+	}
+	key := a.env.Keys.Memos()
+	writes := []redisx.Write{{"HSET", key, schema.MemosMerged, 1, schema.MemosVersion, rand.Text()}}
+	for name, text := range memos {
+		writes = append(writes, redisx.Write{"HSETNX", key, name, text})
+	}
+	return redisx.Anyway(ctx, a.env.Control, writes...).Err()
+}
+
+// SetMemo writes a memo to the archive ahead of the next copy, if the archive answers soon.
+func (a *Archiver) SetMemo(ctx context.Context, name, text string) {
+	const patience = time.Second
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	_ = a.config.Store.UpdateMemos(ctx, func(memos map[string]string) { // CopyMemos makes up for an error
+		if memos[name] = text; text == "" {
+			delete(memos, name)
+		}
+	})
+}

@@ -1,0 +1,187 @@
+package archiver
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive"
+)
+
+// Store is what a cluster uses of an [archive.Archive], which documents the methods.
+type Store interface {
+	ID() string
+	Attach(ctx context.Context, clusterID string) error
+	Fetch(ctx context.Context, id string, afford func(bytes int) error) (*archive.Room, error)
+	Summaries(ctx context.Context, ids []string) (map[string]archive.Summary, error)
+	IDs(ctx context.Context, o room.ListOptions) ([]string, error)
+	Sweep(ctx context.Context, id string) error
+	Tend(ctx context.Context, now time.Time) error
+	Memos(ctx context.Context) (map[string]string, error)
+	UpdateMemos(ctx context.Context, change func(map[string]string)) error
+	writer(id string) writer
+}
+
+type writer func(context.Context, archive.Update) error
+
+// StoreOf returns the store for a storage, or nil if there is none.
+func StoreOf(s room.Storage) Store {
+	switch s := s.(type) {
+	case nil:
+		return nil
+	case *archive.Archive:
+		return fenced{s}
+	}
+	return &plain{storage: s, busy: map[string]chan struct{}{}}
+}
+
+type fenced struct{ *archive.Archive }
+
+func (f fenced) writer(id string) writer { return f.Writer(id).Write }
+
+// plain is a storage that cannot compare and swap. It keeps only documents.
+type plain struct {
+	storage room.Storage
+
+	mu   sync.Mutex
+	busy map[string]chan struct{} // rooms with a call in progress; closed when it ends
+}
+
+func (*plain) ID() string                                                 { return "storage" }
+func (*plain) Attach(context.Context, string) error                       { return nil }
+func (*plain) Sweep(context.Context, string) error                        { return nil }
+func (*plain) Tend(context.Context, time.Time) error                      { return nil }
+func (*plain) Memos(context.Context) (map[string]string, error)           { return nil, nil }
+func (*plain) UpdateMemos(context.Context, func(map[string]string)) error { return nil }
+
+// call keeps the promise of [room.Storage] that calls for one room come one at a time.
+func (p *plain) call(ctx context.Context, id string, do func() error) (err error) {
+	done := make(chan struct{})
+	for {
+		p.mu.Lock()
+		other := p.busy[id]
+		if other == nil {
+			p.busy[id] = done
+		}
+		p.mu.Unlock()
+		if other == nil {
+			break
+		}
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	defer func() {
+		if v := recover(); v != nil {
+			err = fmt.Errorf("storage panicked: %T", v)
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.busy, id)
+		close(done)
+	}()
+	return do()
+}
+
+func (p *plain) Fetch(ctx context.Context, id string, afford func(int) error) (r *archive.Room, err error) {
+	if sizer, ok := p.storage.(room.Sizer); ok && afford != nil {
+		if err := afford(int(sizer.StoredSize(id))); err != nil {
+			return nil, err
+		}
+	}
+	err = p.call(ctx, id, func() error {
+		s, err := p.storage.Load(ctx, id)
+		if s != nil && err == nil {
+			r = &archive.Room{Snapshot: s}
+		}
+		return err
+	})
+	return r, err
+}
+
+func (p *plain) Summaries(ctx context.Context, ids []string) (map[string]archive.Summary, error) {
+	const atOnce = 4 // each reads a whole document
+	var mu sync.Mutex
+	all := map[string]archive.Summary{}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(atOnce)
+	for _, id := range ids {
+		g.Go(func() error {
+			r, err := p.Fetch(ctx, id, nil)
+			if r != nil {
+				info, exists := engine.StoredInfo(r.Snapshot, nil)
+				mu.Lock()
+				defer mu.Unlock()
+				all[id] = archive.Summary{Info: info, Exists: exists}
+			}
+			return err
+		})
+	}
+	return all, g.Wait()
+}
+
+func (p *plain) IDs(ctx context.Context, o room.ListOptions) (ids []string, err error) {
+	lister, ok := p.storage.(room.Lister)
+	if !ok {
+		return nil, room.ErrNotListed
+	}
+	list, err := lister.ListRooms(ctx, o.Prefix, o.After, o.Limit)
+	for _, r := range list {
+		ids = append(ids, r.ID)
+	}
+	return ids, err
+}
+
+func (p *plain) writer(id string) writer {
+	var last *room.Snapshot // what the storage is known to hold
+	return func(ctx context.Context, u archive.Update) error {
+		had := last
+		last = nil
+		if had == nil || u.Final {
+			r, err := p.Fetch(ctx, id, nil)
+			switch {
+			case err != nil:
+				return err
+			case r == nil:
+				had = new(room.Snapshot)
+			case !u.Snapshot.Follows(r.Snapshot.Timestamp()) && r.Snapshot.Timestamp() != u.Recovered:
+				return &archive.AheadError{Room: r}
+			default:
+				had = r.Snapshot
+			}
+		}
+		if had.SameAs(u.Snapshot) {
+			return nil
+		}
+		if err := u.Confirm(ctx); err != nil {
+			return err
+		}
+		s := u.Snapshot.WithoutNotices()
+		if err := p.call(ctx, id, func() error { return p.storage.Save(ctx, id, s) }); err != nil {
+			return err
+		}
+		if u.Final {
+			return p.verify(ctx, id, s)
+		}
+		last = s
+		return nil
+	}
+}
+
+// verify reads a room back.
+func (p *plain) verify(ctx context.Context, id string, want *room.Snapshot) error {
+	r, err := p.Fetch(ctx, id, nil)
+	if err == nil && (r == nil || !r.Snapshot.SameAs(want) || !bytes.Equal(room.Difference(r.Snapshot, want), room.Difference(want, want))) {
+		err = errors.New("the storage returns another document than it was given")
+	}
+	return err
+}

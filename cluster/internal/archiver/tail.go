@@ -1,0 +1,170 @@
+package archiver
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/room"
+)
+
+// tail holds a room's unarchived changes. A replay skips what a checkpoint covers, so they are copied
+// to Redis before each checkpoint, for the next owner. That copy may have duplicates and holes: the
+// archive uses the changes that lead from one state to the next, and otherwise records a gap.
+type tail struct {
+	changes []room.Change // in order
+	bytes   int
+	flushed int  // how many of them Redis has
+	erased  bool // Redis has changes that must be removed
+}
+
+const (
+	// maxTail is the size at which the tail in Redis is emptied.
+	maxTail = 4 << 20
+	// tailCall is how many bytes one call adds. A change of over maxTailChange is left out.
+	tailCall, maxTailChange = 64 << 10, 512 << 10
+)
+
+func sizeOf(c *room.Change) int {
+	const itself = 112
+	return itself + len(c.Patches)
+}
+
+func (t *tail) add(a *Archiver, c room.Change) {
+	t.changes = append(t.changes, c)
+	t.bytes += sizeOf(&c)
+	if a.held.Add(int64(sizeOf(&c))) > maxHeld || t.bytes > maxHeldByRoom {
+		t.drop(a, len(t.changes))
+	}
+}
+
+// drop forgets the first n changes.
+func (t *tail) drop(a *Archiver, n int) {
+	bytes := 0
+	for i := range n {
+		bytes += sizeOf(&t.changes[i])
+	}
+	a.held.Add(int64(-bytes))
+	t.changes, t.bytes, t.flushed = append([]room.Change(nil), t.changes[n:]...), t.bytes-bytes, max(0, t.flushed-n)
+}
+
+func (t *tail) erase(a *Archiver) {
+	t.drop(a, len(t.changes))
+	t.erased = true
+}
+
+// upto returns how many changes have at most the given timestamp.
+func (t *tail) upto(timestamp int64) int {
+	n := slices.IndexFunc(t.changes, func(c room.Change) bool { return c.Timestamp > timestamp })
+	if n < 0 {
+		return len(t.changes)
+	}
+	return n
+}
+
+// Flush makes sure that the next owner would archive a room's changes. The owner calls it before each
+// checkpoint of the room.
+func (p *Partition) Flush(ctx context.Context, name string) error {
+	if p == nil {
+		return nil
+	}
+	p.mu.Lock()
+	r := p.rooms[name]
+	p.mu.Unlock()
+	if r == nil {
+		return nil
+	}
+	r.redis.Lock()
+	defer r.redis.Unlock()
+	p.mu.Lock()
+	since, changed, changes, erased := r.since, r.changed, r.changes[r.flushed:], r.erased
+	due := since != 0 && changed.After(r.marked)
+	r.erased = false
+	p.mu.Unlock()
+	if !due && !erased {
+		return nil
+	}
+	err := p.mark(ctx, name, since, erased, changes)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err != nil {
+		r.erased = r.erased || erased
+		return err
+	}
+	if r.marked = changed; len(changes) > 0 {
+		r.flushed = r.upto(changes[len(changes)-1].Timestamp)
+	}
+	return nil
+}
+
+// mark writes whether a room is due, and adds to its tail or replaces it. The caller holds the room's
+// redis lock.
+func (p *Partition) mark(ctx context.Context, name string, since uint64, replace bool, changes []room.Change) error {
+	keys, most := []string{p.env.Keys.Due(p.number), p.config.Checkpoints.TailKey(p.number, name)}, maxTail
+	if p.env.Headroom.Of(ctx, p.number).Full() { // history must not keep the logs from being trimmed
+		replace, changes = true, nil
+	}
+	if replace {
+		most = 0
+	}
+	for {
+		var text []byte
+		for ; len(changes) > 0 && len(text) < tailCall; changes = changes[1:] {
+			if len(changes[0].Patches) <= maxTailChange {
+				text = appendChange(text, &changes[0])
+			}
+		}
+		if err := p.run(ctx, schema.ArchiveDueScript, keys, name, since, most, text).Err(); err != nil || len(changes) == 0 {
+			return err
+		}
+		most = maxTail
+	}
+}
+
+// changesAfter returns a room's changes after a timestamp. It reads Redis only if earlier ones are not
+// in memory, as after a takeover.
+func (p *Partition) changesAfter(ctx context.Context, name string, r *tracked, after int64) ([]room.Change, error) {
+	p.mu.Lock()
+	changes := slices.Clip(r.changes)
+	p.mu.Unlock()
+	if len(changes) > 0 && changes[0].Before <= after {
+		return changes, nil
+	}
+	text, err := p.env.Storing.Get(ctx, p.config.Checkpoints.TailKey(p.number, name)).Bytes()
+	if err != nil && !errors.Is(err, redis.Nil) {
+		return nil, err
+	}
+	return append(parseChanges(text), changes...), nil
+}
+
+func appendChange(b []byte, c *room.Change) []byte {
+	for _, n := range [...]int64{c.Before, c.Timestamp, c.Time} {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	for _, text := range [...]string{string(c.Kind), c.Client, c.Subject} {
+		b = replog.AppendText(b, text)
+	}
+	return append(binary.AppendUvarint(b, uint64(len(c.Patches))), c.Patches...)
+}
+
+// parseChanges reads changes up to the first damaged one.
+func parseChanges(text []byte) (list []room.Change) {
+	for r := (replog.Reader{Data: text}); len(r.Data) > 0; {
+		c := room.Change{
+			Before: int64(r.Uint()), Timestamp: int64(r.Uint()), Time: int64(r.Uint()),
+			Kind: room.ChangeKind(r.Text()), Client: string(r.Text()), Subject: string(r.Text()),
+		}
+		if patches := r.Text(); len(patches) > 0 {
+			c.Patches = patches
+		}
+		if r.Err == nil {
+			list = append(list, c)
+		}
+	}
+	return list
+}

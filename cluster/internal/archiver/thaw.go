@@ -1,0 +1,98 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/checkpoint"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive"
+)
+
+// fetchTimeout is how long a small room may take to read. Its log is not trimmed meanwhile.
+const fetchTimeout = 5 * time.Second
+
+// ErrNotFetched is wrapped by the errors of reading a room from the archive.
+var ErrNotFetched = errors.New("the room cannot be read from the archive")
+
+var errSilent = errors.New("the archive does not answer")
+
+// Enter keeps a room in Redis until it is [Partition.Evicted]. The owner calls it before it reads the
+// room's checkpoint.
+func (p *Partition) Enter(name string) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	r := p.trackLocked(name)
+	r.resident = true
+	p.mu.Unlock()
+	r.redis.Lock() // a removal that has begun ends first
+	defer r.redis.Unlock()
+}
+
+// Thaw gives a room that has no checkpoint one, from the archive or empty. before is the partition
+// before the first item that waits for the room. An error that does not wrap [ErrNotFetched] is from
+// afford or from Redis.
+func (p *Partition) Thaw(ctx context.Context, name string, before replog.PartitionCheckpoint, afford func(int) error) (*checkpoint.Checkpoint, *checkpoint.Stored, error) {
+	cold, err := p.Fetch(ctx, name, afford)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !flow.Until(ctx, p.adopted) {
+		return nil, nil, ctx.Err()
+	}
+	p.mu.Lock()
+	r, born := p.trackLocked(name), p.born
+	p.mu.Unlock()
+	var was *replog.Archived
+	if cold != nil {
+		p.config.Counts.Fetched.Add(1)
+		position, _ := replog.ParseID(cold.Place.Position) // zero if a single node wrote it
+		was = &replog.Archived{Snapshot: cold.Snapshot, Position: position, SameLog: cold.Place.Born == born}
+	}
+	now := max(room.Clock(time.Now()), p.env.Lease.Now()/10)
+	snapshot, applied := replog.Thawed(was, before, now)
+	c := &checkpoint.Checkpoint{Applied: applied.String(), Snapshot: snapshot, Format: p.config.Written(), EvenIfEmpty: true}
+	r.redis.Lock()
+	defer r.redis.Unlock()
+	if err := ctx.Err(); err != nil { // a later load may have finished
+		return nil, nil, err
+	}
+	stored, err := p.config.Checkpoints.Save(ctx, p.owner.Fence, name, c, nil)
+	p.owner.Refused(err)
+	return c, stored, err
+}
+
+// Fetch reads a room from the archive, or returns nil if it has none. Once a read has timed out, the
+// others fail at once until the archive answers again: partitions are neither trimmed nor handed over
+// while rooms keep waiting.
+func (a *Archiver) Fetch(ctx context.Context, name string, afford func(int) error) (*archive.Room, error) {
+	if a.silent.Load() {
+		return nil, fmt.Errorf("%w: %w", ErrNotFetched, errSilent)
+	}
+	reading, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timer := time.AfterFunc(fetchTimeout, func() { cancel(errSilent) })
+	defer timer.Stop()
+	var unaffordable error
+	r, err := a.config.Store.Fetch(reading, name, func(bytes int) error {
+		if timer.Stop(); afford != nil {
+			unaffordable = afford(bytes)
+		}
+		timer.Reset(timeFor(fetchTimeout, bytes))
+		return unaffordable
+	})
+	switch {
+	case err == nil || unaffordable != nil || ctx.Err() != nil:
+		return r, err
+	case reading.Err() != nil:
+		err = errSilent
+		a.silent.Store(true)
+	}
+	return nil, fmt.Errorf("%w: %w", ErrNotFetched, a.note(ctx, "a room cannot be read from the archive; it stays closed", name, err))
+}

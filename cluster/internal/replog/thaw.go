@@ -1,0 +1,37 @@
+package replog
+
+import "github.com/weftsync/weft/room"
+
+// Archived is a room as the archive has it.
+type Archived struct {
+	Snapshot *room.Snapshot
+	Position ID   // of the checkpoint that it was made from
+	SameLog  bool // Position is in this log, and not in one of an earlier Redis
+}
+
+// Thawed returns the checkpoint for a room that has none: the document and the position. was is nil if
+// the archive lacks the room too. before is the partition before the first item that waits for the
+// room, and now is a [room.Clock] value.
+//
+// The position is at least that of before, so that no replay applies items that this owner has refused.
+// That hides earlier losses from [RoomReplica.passOver], so they are accounted for here.
+func Thawed(was *Archived, before PartitionCheckpoint, now int64) (*room.Snapshot, ID) {
+	if was == nil {
+		return new(room.Snapshot).Forget(before.Lost.clock()), before.Position
+	}
+	s, applied := was.Snapshot, before.Position
+	if was.SameLog && was.Position.After(applied) { // Redis has rolled back
+		applied = was.Position
+	}
+	if !was.SameLog || before.Lost.After(was.Position) {
+		const margin = 1 << 20 // more changes than a room makes between two writes to the archive
+		if now = max(now, before.Lost.clock()); now <= s.Timestamp()+1 {
+			now = s.Timestamp() + margin // the clocks are behind those that the room has had
+		}
+		s = s.Forget(now)
+	}
+	return s, applied
+}
+
+// Before returns the partition before the first item that waits for an awaited room.
+func (f *Replica) Before(name string) PartitionCheckpoint { return f.Awaited[name].before }
