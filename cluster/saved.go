@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/migrate"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
@@ -17,7 +18,7 @@ import (
 // Saved reads a room from a Redis that no node is using, or returns nil if the room does not exist.
 // The last node to leave saves all rooms; while nodes are running, the result may be a few seconds
 // old. prefix is [Config.Prefix]. The error is a Redis error, [room.ErrBadSnapshot], or [ErrUnfit]
-// if Redis has yet to be migrated.
+// if Redis has yet to be migrated, or lacks a room that may be in the cluster's archive.
 func Saved(ctx context.Context, client redis.UniversalClient, prefix, roomID string) (*room.Snapshot, error) {
 	prefix = cmp.Or(prefix, schema.DefaultPrefix)
 	if state, err := migrate.Look(ctx, client, prefix); err != nil || state != migrate.Current {
@@ -29,8 +30,15 @@ func Saved(ctx context.Context, client redis.UniversalClient, prefix, roomID str
 	}
 	store := checkpoint.New(checkpoint.Config{Client: client, Prefix: prefix, Escaped: escaped})
 	c, _, err := store.Load(ctx, replog.PartitionOf(roomID), roomID)
-	if err != nil || c == nil {
+	if err != nil {
 		return nil, err
 	}
-	return c.Snapshot, nil
+	if c != nil {
+		return c.Snapshot, nil
+	}
+	cold, err := archiver.MayBeCold(ctx, client, schema.Keys{Prefix: prefix})
+	if cold {
+		err = redishealth.Unfit("room %q is not in Redis, but it may be in this cluster's archive: set --archive-url", roomID)
+	}
+	return nil, err
 }

@@ -53,6 +53,8 @@ func (c Config) Validate() error {
 	}
 	check("SaveInterval", notNegative(c.SaveInterval))
 	check("RoomIdleTimeout", notNegative(c.RoomIdleTimeout))
+	check("ArchiveInterval", notNegative(c.ArchiveInterval))
+	check("ColdAfter", notNegative(c.ColdAfter))
 	check("AuthorizeTimeout", notNegative(c.AuthorizeTimeout))
 	check("DrainRate", notNegative(c.DrainRate))
 	check("MaxSessionBytes", notNegative(c.MaxSessionBytes))

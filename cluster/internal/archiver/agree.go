@@ -15,6 +15,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -57,6 +58,11 @@ func (a *Archiver) Cold() bool { return a != nil && a.permit.cold.Load() }
 
 // Warmed reports whether an operator has stopped rooms from going cold.
 func (a *Archiver) Warmed() bool { return a != nil && a.permit.warm.Load() }
+
+// MayBeCold reports whether a room that Redis lacks may be in the archive.
+func MayBeCold(ctx context.Context, client redis.Cmdable, k schema.Keys) (bool, error) {
+	return client.HExists(ctx, k.Archive(), fieldCold).Result()
+}
 
 // Admit returns an error that wraps [redishealth.ErrUnfit] if a node with this store, which may be nil,
 // does not belong in the cluster. The node must call it after it has taken its lease.

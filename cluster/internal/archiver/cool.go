@@ -6,7 +6,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -98,7 +97,7 @@ func (p *Partition) cool(ctx context.Context, name string) error {
 		if removed && c.stored != nil {
 			p.config.Counts.Cooled.Add(1)
 		}
-		if err == nil || checkpoint.IsFenced(err) || checkpoint.IsForgotten(err) || redis.HasErrorPrefix(err, "TRYAGAIN") || !flow.Sleep(ctx, flow.Retry, nil) {
+		if _, answered := errors.AsType[redis.Error](err); err == nil || answered || !flow.Sleep(ctx, flow.Retry, nil) {
 			return err
 		}
 	}

@@ -65,6 +65,7 @@ type tracked struct {
 	wanted  replog.ID // the write waits for a checkpoint at this position; zero: it does not
 	next    time.Time // when to write
 	urgent  bool      // someone waits for the next write
+	failing bool      // the last write has failed
 	retry   flow.Backoff
 
 	snapshot  *room.Snapshot // of the checkpoint; nil if it has to be read from Redis
@@ -121,6 +122,7 @@ func (p *Partition) keep(ctx context.Context) {
 	every := min(max(p.config.ColdAfter/4, time.Second), time.Minute)
 	var copies copier
 	var cold cooler
+	retry := flow.Backoff{First: 100 * time.Millisecond, Longest: every}
 	for adopt := true; ; {
 		wait := flow.Next(every, every*time.Duration(p.number)/replog.Partitions)
 		if adopt {
@@ -130,7 +132,9 @@ func (p *Partition) keep(ctx context.Context) {
 		}
 		if !adopt {
 			if copies.run(ctx, p) != nil {
-				wait = min(wait, p.config.Interval)
+				wait = min(wait, retry.Next())
+			} else {
+				retry.Reset()
 			}
 			cold.run(ctx, p)
 		}
@@ -296,7 +300,11 @@ func (p *Partition) Lost(at replog.ID, again bool) {
 	defer p.mu.Unlock()
 	if again {
 		for _, r := range p.rooms {
-			r.marked, r.flushed = replog.ID{}, 0
+			// The owner saves the rooms that it has in memory again. The others are what Redis has now.
+			r.marked, r.flushed, r.stored, r.snapshot = replog.ID{}, 0, replog.ID{}, nil
+			if !r.resident {
+				r.changed, r.wanted = replog.ID{}, replog.ID{}
+			}
 		}
 	}
 	if again || at != p.lost {

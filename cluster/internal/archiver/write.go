@@ -52,7 +52,7 @@ func (p *Partition) takeDue() (names []string, wait time.Duration) {
 		if r.since == 0 || r.working {
 			continue
 		}
-		if left := r.next.Sub(now); left > 0 && (!p.hurry || p.failure.Load() != nil && left <= p.config.Interval/2) {
+		if left := r.next.Sub(now); left > 0 && (!p.hurry || r.failing) {
 			wait = min(wait, left)
 			continue
 		}
@@ -88,7 +88,7 @@ func (p *Partition) update(ctx context.Context, name string) (err error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err == nil {
+	if r.failing = err != nil; err == nil {
 		r.retry.Reset()
 	} else {
 		r.next = time.Now().Add(r.retry.Next())
@@ -234,6 +234,9 @@ func (c *copier) run(ctx context.Context, p *Partition) (err error) {
 		}
 		name := next.Val()[0]
 		err = p.inBackground(ctx, func() error {
+			if p.Holds(name) {
+				return errBusy // it is written when its time comes
+			}
 			if _, err := p.begin(name); err != nil {
 				return err
 			}

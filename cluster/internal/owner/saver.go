@@ -197,6 +197,8 @@ func (s *saver) finish(x saved) {
 	s.log.trimmed(x.Base.Position, x.version)
 	if !s.unwanted.After(x.Base.Position) {
 		s.unwanted = replog.ID{}
+	} else {
+		s.wake()
 	}
 	if s.replica.Trimmed(x.Saving) && s.log.last == "" {
 		s.chain.Read(x.Base.Position.String())
