@@ -19,7 +19,8 @@ var layers = []string{
 	"room",
 	"internal/ roomfile schema1 room/ hosttest webhook",
 	"store/archive",
-	"store store/storetest store/archive/archivetest room/ roomhttp webhook/queuetest",
+	"store store/storetest store/archive/archivetest store/archive/folder room/ roomhttp webhook/queuetest",
+	"store/archive/location",
 
 	"authz/internal/ authz call",
 	"authz/ apikeys jwtauth webhook internal/authztest",

@@ -1,0 +1,152 @@
+package folder
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path"
+	"time"
+
+	"github.com/weftsync/weft/store/archive"
+)
+
+const (
+	// No key contains a plus sign.
+	tempFolder = "+temp"
+	lockFolder = "+locks"
+
+	// Keys share this many lock files. All processes must agree on the number.
+	lockCount = 256
+	// A temporary file of this age was left by a crash.
+	leftoverAge = time.Hour
+
+	folderMode = 0o700
+	fileMode   = 0o600
+)
+
+// Put implements [archive.Backend].
+func (b *Backend) Put(ctx context.Context, key string, body []byte, was archive.Tag) (archive.Tag, error) {
+	err := b.at(ctx, key, func(root *os.Root) error {
+		b.tidy(root)
+		temp := path.Join(tempFolder, rand.Text())
+		err := write(root, temp, body)
+		if err == nil {
+			err = locked(ctx, root, key, func() error { return swap(root, temp, key, was) })
+		}
+		if err != nil {
+			_ = root.Remove(temp) // or tidy does
+			return err
+		}
+		// The folders above a new object may be new too, and whoever made them may not have flushed them yet.
+		for dir := path.Dir(key); ; dir = path.Dir(dir) {
+			if err := flush(root.Open(dir)); err != nil || was != "" || dir == "." {
+				return err
+			}
+		}
+	})
+	if err != nil {
+		return "", err
+	}
+	return tagOf(body), nil
+}
+
+// swap renames temp to key if that has the tag was. The caller holds the key's lock.
+func swap(root *os.Root, temp, key string, was archive.Tag) error {
+	switch tag, err := storedTag(root, key); {
+	case err != nil:
+		return err
+	case tag != was:
+		return archive.ErrConflict
+	}
+	if err := root.MkdirAll(path.Dir(key), folderMode); err != nil {
+		return err
+	}
+	return root.Rename(temp, key)
+}
+
+// Delete implements [archive.Backend]. Empty folders stay, since another process may be about to use them.
+func (b *Backend) Delete(ctx context.Context, key string) error {
+	return b.at(ctx, key, func(root *os.Root) error {
+		if info, err := root.Lstat(key); absent(err) || err == nil && info.IsDir() {
+			return nil
+		}
+		if err := locked(ctx, root, key, func() error { return root.Remove(key) }); err != nil && !absent(err) {
+			return err
+		}
+		return flush(root.Open(path.Dir(key)))
+	})
+}
+
+// locked calls do while no other goroutine or process changes the key.
+func locked(ctx context.Context, root *os.Root, key string, do func() error) error {
+	name := fmt.Sprintf("%s/%02x", lockFolder, crc32.ChecksumIEEE([]byte(key))%lockCount)
+	file, err := openOrCreate(root, name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }() // releases the lock
+	// A blocking flock could not be canceled.
+	for wait := 100 * time.Microsecond; ; wait = min(2*wait, 20*time.Millisecond) {
+		if got, err := tryLock(file); err != nil {
+			return fmt.Errorf("lock %s: %w: the archive needs a file system that supports flock", name, err)
+		} else if got {
+			return do()
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return fmt.Errorf("another writer holds %s: %w", name, ctx.Err())
+		}
+	}
+}
+
+// openOrCreate opens a file for writing. It creates the file and its folder if they are missing.
+func openOrCreate(root *os.Root, name string) (*os.File, error) {
+	file, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE, fileMode)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return file, err
+	}
+	if err := root.MkdirAll(path.Dir(name), folderMode); err != nil {
+		return nil, err
+	}
+	return root.OpenFile(name, os.O_WRONLY|os.O_CREATE, fileMode)
+}
+
+// write stores a new file durably.
+func write(root *os.Root, name string, body []byte) error {
+	file, err := openOrCreate(root, name)
+	if err != nil {
+		return err
+	}
+	if _, err := file.Write(body); err != nil {
+		return errors.Join(err, file.Close())
+	}
+	return flush(file, nil)
+}
+
+// flush syncs and closes the result of opening a file or folder.
+func flush(file *os.File, err error) error {
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Close())
+}
+
+// tidy now and then removes what crashes have left, which may hold content that has since been erased.
+// What it fails to remove, it tries again the next time.
+func (b *Backend) tidy(root *os.Root) {
+	now, last := time.Now(), b.tidied.Load()
+	if now.Sub(time.Unix(last, 0)) < leftoverAge || !b.tidied.CompareAndSwap(last, now.Unix()) {
+		return
+	}
+	entries, _ := fs.ReadDir(root.FS(), tempFolder)
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil && now.Sub(info.ModTime()) > leftoverAge {
+			_ = root.Remove(path.Join(tempFolder, entry.Name()))
+		}
+	}
+}

@@ -1,0 +1,82 @@
+// Package location opens the backend that a URL names:
+//
+//	s3://bucket/prefix?endpoint=https://host&region=name&path-style=true
+//	postgres://user:password@host/database
+//	file:///folder
+//
+// It links all three backends. A program that needs only one imports that package instead.
+package location
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"path"
+	"strings"
+
+	"github.com/weftsync/weft/store/archive"
+	"github.com/weftsync/weft/store/archive/folder"
+)
+
+// Check reports what is wrong with a URL, without any I/O. No error of this package contains a password.
+func Check(url string) error {
+	_, err := parse(url)
+	return err
+}
+
+// Open returns the backend at a URL, a name for it that has no password, and a function that releases
+// it. If the folder or table is missing, the error wraps [archive.ErrUnfit].
+func Open(ctx context.Context, url string) (b archive.Backend, name string, closeBackend func(), err error) {
+	return open(ctx, url, false)
+}
+
+// Create is like [Open], but first creates the folder or table if it is missing. It never creates a
+// bucket or a database, and leaves the marker to [archive.Init].
+func Create(ctx context.Context, url string) (b archive.Backend, name string, closeBackend func(), err error) {
+	return open(ctx, url, true)
+}
+
+func open(ctx context.Context, url string, create bool) (archive.Backend, string, func(), error) {
+	p, err := parse(url)
+	if err != nil {
+		return nil, "", nil, err
+	}
+	b, closeBackend, err := p.open(ctx, create)
+	if err != nil {
+		return nil, p.name, nil, err
+	}
+	return b, p.name, closeBackend, nil
+}
+
+// place is a URL that has been checked.
+type place struct {
+	name string
+	open func(ctx context.Context, create bool) (archive.Backend, func(), error)
+}
+
+func parse(url string) (place, error) {
+	switch scheme, _, _ := strings.Cut(url, "://"); scheme {
+	case "file":
+		return parseFolder(url)
+	}
+	return place{}, errors.New("the URL must look like s3://bucket/prefix, postgres://user@host/database or file:///folder")
+}
+
+func parseFolder(text string) (place, error) {
+	u, err := url.Parse(text)
+	switch {
+	case err != nil || strings.ContainsAny(text, "?#"):
+		return place{}, errors.New("a file URL takes only a path: write ? as %3F, # as %23 and % as %25")
+	case u.User != nil || u.Host != "" || u.Path == "":
+		return place{}, errors.New("a file URL needs three slashes and an absolute path, as in file:///var/lib/weft/archive")
+	}
+	dir := path.Clean(u.Path)
+	return place{"file://" + dir, func(_ context.Context, create bool) (archive.Backend, func(), error) {
+		open := folder.Open
+		if create {
+			open = folder.Create
+		}
+		b, err := open(dir)
+		return b, func() {}, err
+	}}, nil
+}
