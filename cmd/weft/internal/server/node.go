@@ -14,6 +14,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -34,25 +35,32 @@ type clusterNode interface {
 // joinCluster joins the configured cluster. It returns a settings error if Redis responds but needs
 // an operator's attention. It waits out transient problems until the start timeout, and /readyz
 // reports them meanwhile.
-func (s *server) joinCluster(ctx context.Context) (*sharedRooms, error) {
+func (s *server) joinCluster(ctx context.Context) (_ *sharedRooms, err error) {
 	o := s.settings
 	redis.SetLogger(redisLog{s.log}) // process-wide
-	ctx, onWait, cancel := JoinTimeout(ctx, o.StartTimeout, s.health.wait, fmt.Errorf("start-timeout of %s exceeded", settings.ShortDuration(o.StartTimeout)))
+	ctx, onWait, cancel := JoinTimeout(ctx, o.StartTimeout, s.health.wait, s.startedTooLate())
 	defer cancel()
 	config := o.Cluster
 	config.Logger, config.Registerer, config.OnWait = s.log, s.metrics, onWait
 	config.Version = s.build.Version
+	if o.Archived() {
+		if config.Storage, err = s.openArchive(ctx); err != nil {
+			return nil, err
+		}
+	}
 	var logins *cluster.Credentials
 	if o.RedisURLFile != nil {
 		logins = cluster.NewCredentials(config.Redis)
 	}
 	if o.Webhooks.Wanted() {
-		var err error
 		if config.Webhooks, err = s.newSender(); err != nil {
 			return nil, err
 		}
 	}
 	node, err := cluster.Join(ctx, config)
+	if errors.Is(err, archive.ErrUnfit) {
+		return nil, o.Archive.Wrong(err)
+	}
 	if errors.Is(err, cluster.ErrUnfit) {
 		return nil, settings.Wrong(o.RedisSetting(), "%w", err)
 	}
@@ -82,6 +90,10 @@ func (s *server) joinCluster(ctx context.Context) (*sharedRooms, error) {
 		shared.hooks, shared.ended = sharedWebhooks(config.Webhooks, node)
 	}
 	return shared, nil
+}
+
+func (s *server) startedTooLate() error {
+	return fmt.Errorf("start-timeout of %s exceeded", settings.ShortDuration(s.settings.StartTimeout))
 }
 
 // JoinTimeout returns a context for [cluster.Join] that ends with cause after the timeout, and the

@@ -4,6 +4,7 @@
 //   - admin.go, api.go, hosts.go: health, metrics and the HTTP API, and who may use them
 //   - auth.go: the authorizer of clients
 //   - rooms.go, node.go, webhooks.go: the rooms, on one node or in a cluster, and their events
+//   - archive.go: the archive, and what operators learn about it
 //   - log.go, otel.go, memory.go, rotate.go, warnings.go: the log, OpenTelemetry, the memory limit,
 //     reloading secrets, and warnings about insecure settings
 package server
@@ -68,10 +69,12 @@ type server struct {
 	metrics  *prometheus.Registry
 	health   health
 	files    rotation
+
+	closeArchive func() // closes the connections to the archive, if any
 }
 
 func newServer(o *settings.Server, table settings.Table, b cli.Build, log *slog.Logger) *server {
-	return &server{settings: o, table: table, build: b, log: log, metrics: prometheus.NewRegistry(), files: rotation{log: log}}
+	return &server{settings: o, table: table, build: b, log: log, metrics: prometheus.NewRegistry(), files: rotation{log: log}, closeArchive: func() {}}
 }
 
 // background runs work in a goroutine. stop cancels its context and waits for it.
@@ -127,6 +130,7 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 		return err
 	}
 	h.mention("authorizer", watched.troubles)
+	defer func() { s.closeArchive() }()
 	rooms, err := s.openRooms(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -135,6 +139,7 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 		}
 		return err
 	}
+	s.watchArchive(rooms.host())
 	revoked := revocations(rooms)
 	// Read them before any client can connect. After a failure, Run tries again and reports it.
 	reading, cancel := context.WithTimeout(ctx, o.Sockets.HandshakeTimeout)

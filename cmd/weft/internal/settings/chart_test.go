@@ -36,7 +36,7 @@ func TestChartKnowsWhereSettingsApply(t *testing.T) {
 	for mode, name := range map[Mode]string{InCluster: "cluster", ByJWT: "jwt", ByWebhook: "webhook"} {
 		var want []string
 		for _, s := range new(Server).Table().All() {
-			if _, ours := refused[s.Name]; s.Only == mode && (!ours || mode != InCluster) {
+			if _, ours := refused[s.Name]; (s.Only == mode || mode == InCluster && s.Only == InClusterOrWithArchive) && (!ours || mode != InCluster) {
 				want = append(want, s.Name)
 			}
 		}

@@ -64,11 +64,22 @@ func (o *Server) check(t Table, unread bool) (problems []error) {
 	if keys := t.find("api-keys-file"); keys.IsSet() && o.AdminListen == "" && o.APIListen == "" {
 		add(keys.Wrong("has no effect without an address for the HTTP API: set api-listen"))
 	}
+	archived := o.Archive.Given()
+	if archived && o.Store == StoreMemory && !shared {
+		add(t.find("store").Wrong("cannot be memory with archive-url, because rooms are then stored in the archive"))
+	}
+	if save := t.find("save-interval"); save.IsSet() && archived && !shared {
+		save.warnings = append(save.warnings, "has no effect on one node with archive-url: set archive-interval")
+	}
 	for _, s := range t.All() {
+		if s.IsSet() && (s.Only == WithArchive || s.Only == InClusterWithArchive) && !archived {
+			add(s.Wrong("has no effect without archive-url"))
+			continue
+		}
 		if s.IsSet() && s.Only == OneNode && shared {
 			add(s.Wrong("has no effect with redis-url, because rooms are then stored in Redis"))
 		}
-		if s.IsSet() && s.Only == InCluster && !shared {
+		if s.IsSet() && !shared && (s.Only == InCluster || s.Only == InClusterWithArchive || s.Only == InClusterOrWithArchive && !archived) {
 			add(s.Wrong("has no effect without redis-url, the Redis through which nodes share rooms"))
 		}
 	}

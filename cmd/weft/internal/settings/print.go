@@ -105,7 +105,10 @@ func cell(text string) string {
 
 // String describes, for the documentation, when a setting applies.
 func (m Mode) String() string {
-	return [...]string{Always: "", OneNode: "one node only", InCluster: "in a cluster only", ByJWT: "with a JWT only", ByWebhook: "with a webhook only"}[m]
+	return [...]string{
+		Always: "", OneNode: "one node only", InCluster: "in a cluster only", ByJWT: "with a JWT only", ByWebhook: "with a webhook only",
+		WithArchive: "with an archive only", InClusterWithArchive: "in a cluster with an archive only", InClusterOrWithArchive: "in a cluster or with an archive only",
+	}[m]
 }
 
 // WriteYAML writes the settings in effect, with their sources, as a file that can be read back.
@@ -191,6 +194,12 @@ func (o *Server) hasEffect(s *Setting, t Table) bool {
 		return !o.Shared()
 	case InCluster:
 		return o.Shared()
+	case WithArchive:
+		return o.Archived()
+	case InClusterWithArchive:
+		return o.Shared() && o.Archived()
+	case InClusterOrWithArchive:
+		return o.Shared() || o.Archived()
 	case ByJWT, ByWebhook:
 		return !o.Dev && s.Only == t.chosenMode()
 	}

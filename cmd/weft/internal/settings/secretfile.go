@@ -26,7 +26,7 @@ type File struct {
 const maxSecretFile = 1 << 20
 
 // lineFiles are the settings whose files hold one secret per line.
-var lineFiles = []string{secretFileName, "gossip-key-file", "redis-url-file", "webhook-secret-file"}
+var lineFiles = []string{secretFileName, "gossip-key-file", "redis-url-file", "archive-url-file", "webhook-secret-file"}
 
 // emptyMeans says, by setting and field, what an empty list in a YAML file means.
 var emptyMeans = map[string]map[string]string{
@@ -84,14 +84,23 @@ func Secrets(content []byte) (secrets [][]byte) {
 
 // RedisURL parses a file that holds a Redis URL.
 func RedisURL(content []byte) (*redis.UniversalOptions, error) {
-	if _, err := checkLines(content); err != nil {
+	line, err := onlyLine(content)
+	if err != nil {
 		return nil, err
+	}
+	return cluster.ParseRedisURL(line)
+}
+
+// onlyLine parses a file that holds one value.
+func onlyLine(content []byte) (string, error) {
+	if _, err := checkLines(content); err != nil {
+		return "", err
 	}
 	lines := Lines(content)
 	if len(lines) > 1 {
-		return nil, errors.New("has more than one line besides comments, which begin with # and a space")
+		return "", errors.New("has more than one line besides comments, which begin with # and a space")
 	}
-	return cluster.ParseRedisURL(tidy(strings.Join(lines, "")))
+	return tidy(strings.Join(lines, "")), nil
 }
 
 func atLeastOne[T any](lines []T) error {
@@ -133,6 +142,9 @@ func (o *Server) readFiles(t Table) (problems []error) {
 		o.Cluster.Redis, err = RedisURL(content)
 		return err
 	})
+	if err := o.Archive.ReadFile(); err != nil {
+		problems = append(problems, err)
+	}
 	o.APIKeysFile = read("api-keys-file", o.files.apiKeys, new(apikeys.Keys).Set)
 	read("redis-ca-file", o.files.redisCA, func(content []byte) error {
 		if o.Cluster.Redis == nil {

@@ -20,6 +20,7 @@ type Server struct {
 	DeletedRoomTTL time.Duration
 
 	Store, DataDir string
+	Archive        Archive
 	Rooms          room.Config    // for a single node
 	Cluster        cluster.Config // Redis is nil on a single node
 	Sockets        wsconn.Config
@@ -84,6 +85,13 @@ func (o *Server) Table() Table {
 			{Name: "room-idle-timeout", Kind: Duration(&o.Rooms.IdleTimeout, shortest), Default: "1m",
 				Usage: "how long a room without clients stays in memory"},
 		}},
+		{"Archive", append(o.Archive.Settings("archive-url", "keep rooms in this archive, which `weft archive init` creates: "+ArchiveURLs+
+			". One node then needs no data folder, and a cluster keeps in Redis only the rooms in use"),
+			&Setting{Name: "archive-interval", Kind: Duration(&shared.ArchiveInterval, shortest), Default: "10s", Only: WithArchive,
+				Usage: "how soon after a change a room is in the archive; on one node, it takes the place of save-interval"},
+			&Setting{Name: "cold-after", Kind: Duration(&shared.ColdAfter, shortest), Default: "10m", Only: InClusterWithArchive,
+				Usage: "how long after its last use a room leaves Redis, and is only in the archive"},
+		)},
 		{"Cluster", []*Setting{
 			{Name: "redis-url", Kind: Parsed(&shared.Redis, "URL", parseRedisURL), Secret: true, Field: "cluster.Config.Redis",
 				Usage: "share rooms with other nodes through this Redis, which also stores them: redis://user:password@host:6379/0, rediss:// with TLS (valkey:// and valkeys:// are the same), redis://host1,host2,host3 for a Redis Cluster (one host is enough with ?cluster=true), redis+sentinel://host1,host2/mymaster through Sentinels, unix:///run/redis.sock"},
@@ -188,8 +196,8 @@ func (o *Server) Table() Table {
 				Usage: "maximum age of a socket, give or take a tenth; it is then closed and its client reconnects through the load balancer; 0 means unlimited"},
 		}},
 		{"Startup and shutdown", []*Setting{
-			{Name: "start-timeout", Kind: Duration(&o.StartTimeout, shortest), Default: "1m", Only: InCluster,
-				Usage: "how long a starting node waits for Redis before it gives up"},
+			{Name: "start-timeout", Kind: Duration(&o.StartTimeout, shortest), Default: "1m", Only: InClusterOrWithArchive,
+				Usage: "how long a starting node waits for Redis and the archive before it gives up"},
 			{Name: "drain-timeout", Kind: Duration(&o.DrainTimeout, shortest), Default: "45s",
 				Usage: "time allowed at shutdown to hand rooms over to other nodes and close sockets gradually; --shutdown-timeout is added to it"},
 			{Name: "drain-rate", Kind: Count(&o.Cluster.DrainRate, 1), Default: "1000",
@@ -224,12 +232,18 @@ func oneOrNone(text string) ([]string, error) {
 // Shared reports whether rooms are shared with other nodes.
 func (o *Server) Shared() bool { return o.Cluster.Redis != nil }
 
+// Archived reports whether rooms are kept in an archive.
+func (o *Server) Archived() bool { return o.Archive.URL != "" }
+
 // finish copies settings that several configs need.
 func (o *Server) finish() {
 	o.Rooms.AuthorizeTimeout = o.Sockets.HandshakeTimeout
 	o.Rooms.MaxWaitingBytes = o.Sockets.MaxQueueBytes
 	o.Cluster.AuthorizeTimeout = o.Sockets.HandshakeTimeout
 	o.Cluster.SaveInterval = o.Rooms.SaveInterval
+	if o.Archived() {
+		o.Rooms.SaveInterval = o.Cluster.ArchiveInterval
+	}
 	o.Cluster.RoomIdleTimeout = o.Rooms.IdleTimeout
 	o.Cluster.Limits = o.Rooms.Limits
 	o.Cluster.NoticeInterval = o.Rooms.NoticeInterval

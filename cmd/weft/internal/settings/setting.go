@@ -50,6 +50,9 @@ const (
 	InCluster      // with Redis
 	ByJWT          // with JWT authorization
 	ByWebhook      // with webhook authorization
+	WithArchive
+	InClusterWithArchive
+	InClusterOrWithArchive
 )
 
 // Env is the name of the setting's environment variable.

@@ -1,0 +1,121 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive"
+	"github.com/weftsync/weft/store/archive/location"
+)
+
+// openArchive opens the configured archive, and in development mode first creates it. It waits for
+// one that does not answer until ctx ends.
+func (s *server) openArchive(ctx context.Context) (a *archive.Archive, err error) {
+	o := s.settings
+	s.files.add(o.Archive.File, func(content []byte) error {
+		url, err := settings.ArchiveURL(content)
+		if err == nil && url != o.Archive.URL {
+			err = errors.New("has another URL, which requires a restart of this node")
+		}
+		return err
+	})
+	c := archive.Config{Logger: s.log}
+	err = s.awaitArchive(ctx, func(ctx context.Context) (err error) {
+		if c.Backend == nil {
+			backend, name, closeIt, err := location.Open(ctx, o.Archive.URL)
+			if err != nil {
+				return err
+			}
+			c.Backend, c.Location, s.closeArchive = backend, name, closeIt
+		}
+		if o.Dev {
+			if _, err := archive.Init(ctx, c); err != nil {
+				return err
+			}
+		}
+		a, err = archive.Open(ctx, c)
+		return err
+	})
+	return a, err
+}
+
+// archiveAttempt bounds one attempt to reach the archive at startup.
+const archiveAttempt = 15 * time.Second
+
+// awaitArchive repeats try until it succeeds, the archive needs an operator, or ctx ends. /readyz
+// reports the wait.
+func (s *server) awaitArchive(ctx context.Context, try func(context.Context) error) error {
+	waitingFor := errors.New("waiting for the archive")
+	s.health.wait(waitingFor)
+	var last error
+	for wait := (flow.Backoff{First: 100 * time.Millisecond, Longest: 2 * time.Second}); ctx.Err() == nil; wait.Wait(ctx) {
+		attempt, cancel := context.WithTimeout(ctx, archiveAttempt)
+		err := try(attempt)
+		cancel()
+		switch {
+		case err == nil:
+			return nil
+		case errors.Is(err, archive.ErrUnfit):
+			return s.settings.Archive.Wrong(err)
+		case last == nil && ctx.Err() == nil:
+			s.log.Warn("waiting for the archive", "error", err)
+		}
+		if last == nil || ctx.Err() == nil {
+			last = err
+			s.health.wait(fmt.Errorf("%w: %w", waitingFor, err))
+		}
+	}
+	if last != nil {
+		waitingFor = fmt.Errorf("%w: %w", waitingFor, last)
+	}
+	return fmt.Errorf("%w while %w", context.Cause(ctx), waitingFor)
+}
+
+// watchArchive adds the metrics and the troubles of a host that has an archive.
+func (s *server) watchArchive(host room.Host) {
+	archiver, ok := host.(room.Archiver)
+	if !ok || !s.settings.Archived() {
+		return
+	}
+	status := func() room.ArchiveStatus {
+		now, _ := archiver.ArchiveStatus()
+		return now
+	}
+	gauge := func(name, help string, value func() float64) {
+		s.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
+	}
+	counter := func(name, help string, value func() int64) {
+		s.metrics.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))
+	}
+	gauge("weft_archive_lag_seconds", "Age of the oldest change in this node's rooms that is not in the archive.", func() float64 { return status().Lag.Seconds() })
+	gauge("weft_archive_pending_rooms", "Rooms of this node with changes that are not in the archive.", func() float64 { return float64(status().Pending) })
+	gauge("weft_archive_copying_rooms", "Rooms of this node that have yet to be compared with the archive, as after switching it on.", func() float64 { return float64(status().Copying) })
+	counter("weft_archive_writes_total", "Rooms written to the archive.", func() int64 { return status().Writes })
+	counter("weft_archive_failures_total", "Failed attempts to use the archive.", func() int64 { return status().Failures })
+	counter("weft_archive_cooled_total", "Unused rooms that left Redis.", func() int64 { return status().Cooled })
+	counter("weft_archive_fetched_total", "Rooms loaded from the archive.", func() int64 { return status().Fetched })
+	s.health.mention("archive", func() []string { return archiveLines(status(), s.settings.Cluster.ArchiveInterval) })
+}
+
+// archiveLines returns one line if the archive fails or is behind. That is no reason to send clients
+// elsewhere: rooms in use go on, and other nodes have the same archive.
+func archiveLines(s room.ArchiveStatus, interval time.Duration) []string {
+	behind := fmt.Sprintf("%s behind (rooms that wait: %d)", settings.ShortDuration(s.Lag.Round(time.Second)), s.Pending)
+	switch {
+	case s.Err != nil && s.Pending > 0:
+		return []string{"archive: failing, and " + behind + ": " + cli.OneLine(s.Err)}
+	case s.Err != nil:
+		return []string{"archive: failing: " + cli.OneLine(s.Err)}
+	case s.Lag > max(3*interval, 30*time.Second):
+		return []string{"archive: " + behind}
+	}
+	return nil
+}

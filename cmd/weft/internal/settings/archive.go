@@ -1,0 +1,85 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/weftsync/weft/store/archive/location"
+)
+
+// ArchiveURLs lists the forms of an archive's URL, for a setting's usage.
+const ArchiveURLs = "s3://bucket/prefix?endpoint=…&region=…&path-style=true with the usual AWS credentials, postgres://user:password@host/database, or file:///folder"
+
+// Archive is the place of an archive, given as a URL or as a file that holds one.
+type Archive struct {
+	URL  string // a secret; empty without an archive
+	File *File  // nil unless URL is from a file
+
+	path         string
+	direct, file *Setting
+}
+
+// Settings returns the setting with the given name, and its twin that names a file.
+func (a *Archive) Settings(name, usage string) []*Setting {
+	a.direct = &Setting{Name: name, Secret: true, Usage: usage, Kind: tidied(&a.URL, "URL", func(text string) (string, error) {
+		if text == "" {
+			return "", nil
+		}
+		return text, checkArchiveURL(text)
+	})}
+	a.file = &Setting{Name: name + "-file", Kind: Text(&a.path, "FILE"),
+		Usage: "file with the " + name + " setting, to keep a password out of flags and variables. Read only at startup"}
+	return []*Setting{a.direct, a.file}
+}
+
+// Flags is like Settings, but ignores variables and the config file.
+func (a *Archive) Flags(name, usage string) []*Setting {
+	both := a.Settings(name, usage)
+	a.direct.FlagOnly, a.file.FlagOnly = true, true
+	return both
+}
+
+// Given reports whether either setting has a value, even a wrong one.
+func (a *Archive) Given() bool { return a.direct.text != "" || a.path != "" }
+
+// ReadFile sets URL from the file, if one is named. Call it after reading the settings.
+func (a *Archive) ReadFile() (err error) {
+	if a.path == "" {
+		return nil
+	}
+	a.File = &File{Setting: a.file, Path: a.path}
+	if a.File.Content, err = a.File.Read(); err == nil {
+		a.URL, err = ArchiveURL(a.File.Content)
+	}
+	if err != nil {
+		return a.File.Refuse(err)
+	}
+	return nil
+}
+
+// Wrong returns err as an error of the setting that names the archive.
+func (a *Archive) Wrong(err error) error {
+	if a.path != "" {
+		return Wrong(a.file.Name, "%w", err)
+	}
+	return Wrong(a.direct.Name, "%w", err)
+}
+
+// ArchiveURL parses a file that holds the URL of an archive.
+func ArchiveURL(content []byte) (string, error) {
+	url, err := onlyLine(content)
+	switch {
+	case err != nil:
+		return "", err
+	case url == "":
+		return "", errors.New("is empty or has only blank lines and comments")
+	}
+	return url, checkArchiveURL(url)
+}
+
+func checkArchiveURL(url string) error {
+	if err := location.Check(url); err != nil {
+		return fmt.Errorf("cannot be used: %w", err)
+	}
+	return nil
+}
