@@ -27,10 +27,13 @@ func (s *server) openArchive(ctx context.Context) (a *archive.Archive, err error
 		}
 		return err
 	})
-	c := archive.Config{Logger: s.log}
+	c, open := archive.Config{Logger: s.log}, location.Open
+	if o.Dev {
+		open = location.Create
+	}
 	err = s.awaitArchive(ctx, func(ctx context.Context) (err error) {
 		if c.Backend == nil {
-			backend, name, closeIt, err := location.Open(ctx, o.Archive.URL)
+			backend, name, closeIt, err := open(ctx, o.Archive.URL)
 			if err != nil {
 				return err
 			}
