@@ -20,11 +20,26 @@ type Host struct {
 	Limits protocol.Limits
 }
 
+type subjectKey struct{}
+
+// WithSubject returns a context whose requests the history attributes to subject.
+func WithSubject(ctx context.Context, subject string) context.Context {
+	return context.WithValue(ctx, subjectKey{}, subject)
+}
+
+// send sends a request on behalf of the context's subject.
+func (h Host) send(ctx context.Context, room string, r *engine.Request) (*engine.Answer, error) {
+	if !r.Kind.Reads() {
+		r.Subject, _ = ctx.Value(subjectKey{}).(string)
+	}
+	return h.Ask(ctx, room, r)
+}
+
 // ask sends a request, unless making it failed with err. After an error the answer is empty.
 func (h Host) ask(ctx context.Context, room string, r *engine.Request, err error) (*engine.Answer, error) {
 	var a *engine.Answer
 	if err == nil {
-		a, err = h.Ask(ctx, room, r)
+		a, err = h.send(ctx, room, r)
 	}
 	if err != nil {
 		return new(engine.Answer), err
@@ -61,7 +76,7 @@ func (h Host) Create(ctx context.Context, room string, s *engine.Snapshot) (engi
 
 // Delete deletes a room.
 func (h Host) Delete(ctx context.Context, room string, closedFor time.Duration) error {
-	_, err := h.Ask(ctx, room, engine.NewDelete(closedFor))
+	_, err := h.send(ctx, room, engine.NewDelete(closedFor))
 	return err
 }
 
@@ -71,12 +86,12 @@ func (h Host) CreateGuarded(ctx context.Context, room string, s *engine.Snapshot
 	if err != nil {
 		return engine.Info{}, err
 	}
-	return engine.GuardedOutcome(h.Ask(ctx, room, r))
+	return engine.GuardedOutcome(h.send(ctx, room, r))
 }
 
 // DeleteGuarded is Delete with a guard.
 func (h Host) DeleteGuarded(ctx context.Context, room string, closedFor time.Duration, g engine.Guard) error {
-	_, err := engine.GuardedOutcome(h.Ask(ctx, room, engine.NewGuardedDelete(closedFor, g)))
+	_, err := engine.GuardedOutcome(h.send(ctx, room, engine.NewGuardedDelete(closedFor, g)))
 	return err
 }
 
@@ -92,13 +107,13 @@ func (h Host) Restore(ctx context.Context, room string, to engine.Restore) (engi
 
 // Ban bans a client or lifts its ban.
 func (h Host) Ban(ctx context.Context, room, client string, d time.Duration, reason string) error {
-	_, err := h.Ask(ctx, room, engine.NewBan(client, d, reason))
+	_, err := h.send(ctx, room, engine.NewBan(client, d, reason))
 	return err
 }
 
 // Bans lists a room's bans. A room that does not exist can have some.
 func (h Host) Bans(ctx context.Context, room string) ([]engine.Ban, error) {
-	a, err := h.Ask(ctx, room, &engine.Request{Kind: engine.AskBans})
+	a, err := h.send(ctx, room, &engine.Request{Kind: engine.AskBans})
 	if a == nil || err != nil && !errors.Is(err, engine.ErrNoRoom) {
 		return nil, err
 	}
@@ -110,7 +125,7 @@ func (h Host) Bans(ctx context.Context, room string) ([]engine.Ban, error) {
 // In a cluster that is being upgraded, the room's owner may not know [engine.Request.Whole]. It then
 // answers as to any read: with no record, or with a refusal that has no detail.
 func (h Host) Export(ctx context.Context, room string) (*engine.Snapshot, error) {
-	a, err := h.Ask(ctx, room, &engine.Request{Kind: engine.AskRead, Whole: true})
+	a, err := h.send(ctx, room, &engine.Request{Kind: engine.AskRead, Whole: true})
 	if errors.Is(err, engine.ErrNoRoom) && a.Detail == "" {
 		return nil, fmt.Errorf("%w, and such nodes cannot export a deleted room", engine.ErrUpgrading)
 	}
@@ -157,6 +172,6 @@ func NoSession(id string) error { return fmt.Errorf("%w: %s", ErrNoSession, id) 
 func (h Host) Erase(ctx context.Context, room string, closedFor time.Duration, g engine.Guard) (timestamp int64, err error) {
 	r := engine.NewGuardedDelete(closedFor, g)
 	r.Kind = engine.AskErase
-	info, err := engine.GuardedOutcome(h.Ask(ctx, room, r))
+	info, err := engine.GuardedOutcome(h.send(ctx, room, r))
 	return info.Timestamp, err
 }

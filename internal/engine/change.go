@@ -63,10 +63,18 @@ func (s *State) tryPatches(id string, c *client, m *protocol.Message, limits *Li
 // see [Document.apply].
 func (s *State) applyDocument(l *protocol.List, limits *Limits, now int64) bool {
 	s.doc.age(now, limits.TombstoneTTL)
+	before := s.doc.timestamp
 	s.doc.count()
 	s.doc.updatedDead = false
+	if s.history != nil {
+		clear(s.history.dropped)
+		s.doc.dropped = s.history.dropped
+	}
 	if !s.doc.applyAll(l, s.doc.timestamp) {
 		return false
+	}
+	if s.history != nil {
+		s.history.applied(s.doc, before, l)
 	}
 	if s.doc.updatedDead {
 		s.doc.omitDeadUpdates(l)
@@ -89,6 +97,7 @@ type before struct{ doc, presence *Snapshot }
 
 func (s *State) goBack(c *client, to *before) {
 	s.doc.restore(to.doc)
+	s.history.undo(to.doc.timestamp)
 	if to.presence != nil {
 		s.presenceSize += to.presence.memory - c.presence.memory
 		c.presence.restore(to.presence)

@@ -40,6 +40,8 @@ type LaterState struct {
 	// Whole lists the keys that the session is sent whole after its next patch, as canonical JSON
 	// strings; see [session.sendWholeLater].
 	Whole []string `json:"whole,omitempty"`
+	// Void holds hashes of the keys that are dropped from the session's next patch; see [State.dropErased].
+	Void []uint64 `json:"void,omitempty"`
 }
 
 // Checkpoint returns the sessions and their presence. Together with a document snapshot, they make

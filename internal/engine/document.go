@@ -37,6 +37,8 @@ type Document struct {
 	owner         *owner
 
 	updatedDead bool // the last change had an update to a deleted component
+	// dropped, unless it is nil, collects the updates that have no effect.
+	dropped map[*protocol.ComponentPatch]bool
 
 	marked bool    // may be rolled back
 	steps  int     // work since mark; see charge
@@ -115,6 +117,9 @@ func (d *Document) apply(patch protocol.ComponentPatches, timestamp int64) bool 
 		}
 		if was != live && p.Exists != protocol.Creates {
 			d.updatedDead = d.updatedDead || was == tombstone
+			if d.dropped != nil {
+				d.dropped[p] = true
+			}
 			continue // drop an update to a missing component
 		}
 		c := d.writable(at, known, p.Key, timestamp)

@@ -47,6 +47,7 @@ type filler struct {
 	ages  map[int64]int64 // At → Saw
 
 	superseded bool // the room has been restored or deleted since
+	erased     bool // or erased, so that it takes nothing at all
 	// What clients have confirmed that saw at least as much of the same loss.
 	outranked, allConfirmed bool
 	confirmed               map[uint32]bool
@@ -68,7 +69,7 @@ func newFiller(d *Document, r *Resync) *filler {
 	since, _ := d.agrees(float64(r.Saw))
 	record := d.noted()
 	f := &filler{doc: d, saw: r.Saw, since: min(int64(since), r.Saw-1), own: map[uint64]bool{}, ages: map[int64]int64{}, confirmed: map[uint32]bool{}}
-	f.superseded = r.Saw < record.Superseded
+	f.superseded, f.erased = r.Saw < record.Superseded, r.Saw < record.Erased
 	for _, h := range r.Own {
 		f.own[h] = true
 	}
@@ -126,6 +127,10 @@ func (f *filler) consider(p *protocol.ComponentPatch) {
 	alive := c != nil && c.kind == live
 	p.Fields = slices.DeleteFunc(p.Fields, isDelta) // unacknowledged edits, which also come by themselves
 	switch {
+	case f.erased:
+		if alive || !singleton {
+			f.wrong = append(f.wrong, mistake{key: p.Key, whole: true})
+		}
 	case alive && singleton && p.Exists == protocol.Creates && f.doc.valueIn(c, existsTrue.Name).isZero():
 		f.complete(c, p)
 	case alive && p.Exists != protocol.Deletes:

@@ -2,7 +2,7 @@ package engine
 
 // guarded maps each guarded kind of request to what it does. They are kinds of their own because an
 // earlier release would ignore the guard of a kind that it knows, and carry the request out.
-var guarded = map[RequestKind]RequestKind{AskGuardedCreate: AskCreate, AskGuardedDelete: AskDelete}
+var guarded = map[RequestKind]RequestKind{AskGuardedCreate: AskCreate, AskGuardedDelete: AskDelete, AskErase: AskDelete}
 
 // Unguarded returns the kind that has the same effect, without a [Guard].
 func (k RequestKind) Unguarded() RequestKind {

@@ -3,7 +3,11 @@ package engine
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"slices"
+
+	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/room/protocol"
 )
 
 // Change is one step of a document's history.
@@ -37,11 +41,135 @@ const (
 )
 
 // KeepChanges makes the room record its changes from the next event on.
-func (s *State) KeepChanges() {}
+func (s *State) KeepChanges() {
+	if s.history == nil {
+		s.history = &history{dropped: map[*protocol.ComponentPatch]bool{}}
+	}
+}
 
 // Changes returns the changes of the last Apply, in order. The caller may keep their Patches, but not
 // the slice.
-func (s *State) Changes() []Change { return nil }
+func (s *State) Changes() []Change {
+	if s.history == nil {
+		return nil
+	}
+	return s.history.changes
+}
+
+// history collects the changes of one event. It is nil in a room that keeps none.
+type history struct {
+	changes []Change
+	next    Change                            // what the next step is attributed to
+	dropped map[*protocol.ComponentPatch]bool // the updates of the current step that had no effect
+}
+
+// begin starts on an event.
+func (h *history) begin(e *Event, x *session) {
+	clear(h.changes)
+	h.changes, h.next = h.changes[:0], Change{Kind: ChangeEdit, Time: e.Now}
+	switch {
+	case e.Kind == Asked:
+		h.next.Client, h.next.Subject = cmp.Or(e.Request.Client, "server"), e.Request.Subject
+	case e.Kind == Received && x != nil:
+		if x.subject == nil {
+			subject, _ := SubjectIn(x.grant.Metadata)
+			x.subject = &subject
+		}
+		h.next.Client, h.next.Subject = x.client.id, *x.subject
+	}
+}
+
+// SubjectIn returns the user that a session's metadata names, if it names one.
+func SubjectIn(metadata []byte) (subject string, ok bool) {
+	var has struct{ Subject, Sub json.RawMessage }
+	_ = json.Unmarshal(metadata, &has) // metadata may have any shape
+	if subject, ok = jsonid.Text(has.Subject); ok {
+		return subject, true
+	}
+	return jsonid.Text(has.Sub)
+}
+
+// as sets the kind of the event's further steps.
+func (h *history) as(kind ChangeKind) {
+	if h != nil {
+		h.next.Kind = kind
+	}
+}
+
+// add records a step. It keeps patches.
+func (h *history) add(before, timestamp int64, patches []byte) {
+	if h != nil {
+		c := h.next
+		c.Before, c.Timestamp, c.Patches = before, timestamp, patches
+		h.changes = append(h.changes, c)
+	}
+}
+
+// undo forgets the steps that led beyond timestamp.
+func (h *history) undo(timestamp int64) {
+	if h != nil {
+		h.changes = slices.DeleteFunc(h.changes, func(c Change) bool { return c.Timestamp > timestamp })
+	}
+}
+
+// applied records a list that d has just applied, without the updates that it dropped.
+func (h *history) applied(d *Document, before int64, l *protocol.List) {
+	if len(h.dropped) == 0 {
+		h.add(before, d.timestamp, bytes.Clone(l.Raw))
+		return
+	}
+	kept := make([]protocol.ComponentPatches, len(l.Patches))
+	for i, patch := range l.Patches {
+		for k := range patch {
+			if !h.dropped[&patch[k]] {
+				kept[i] = append(kept[i], patch[k])
+			}
+		}
+	}
+	h.add(before, d.timestamp, encodePatches(kept))
+}
+
+// rewrote adds to the latest step what [Document.rewriteWhole] has done. Only a deletion gives a
+// timestamp to a field without a value, so a component that has such a field is deleted first.
+func (h *history) rewrote(d *Document, keys []string) {
+	if h == nil || len(keys) == 0 {
+		return
+	}
+	var deletes, creates protocol.ComponentPatches
+	for _, key := range keys {
+		c := d.liveComponent([]byte(key))
+		if c == nil {
+			continue
+		}
+		whole := protocol.ComponentPatch{Key: []byte(key), Fields: c.asFields()}
+		if creates = append(creates, whole); len(whole.Fields) < c.len() {
+			gone := protocol.ComponentPatch{Key: whole.Key}
+			for i := range c.len() {
+				gone.Fields = append(gone.Fields, protocol.Field{Name: []byte(c.field(i).name), Value: []byte("false")})
+			}
+			deletes = append(deletes, gone)
+		}
+	}
+	more := slices.DeleteFunc([]protocol.ComponentPatches{deletes, creates}, func(p protocol.ComponentPatches) bool { return p == nil })
+	if last := &h.changes[len(h.changes)-1]; len(more) > 0 {
+		last.Patches = slices.Concat(last.Patches[:len(last.Patches)-1], []byte(","), encodePatches(more)[1:])
+	}
+}
+
+// deleted records the deletion of a room that had the components of was.
+func (h *history) deleted(d *Document, was *Snapshot) {
+	if h == nil {
+		return
+	}
+	b := []byte("[{")
+	for at, c := range was.components() {
+		if c.kind == live {
+			b = d.at(uint32(at)).appendState(append(append(comma(b, len(b) == 2), c.key...), ':'))
+		}
+	}
+	h.as(ChangeDelete)
+	h.add(was.timestamp, d.timestamp, append(b, "}]"...))
+}
 
 // Mark identifies what a room stores apart from its sessions. Two marks of one room are equal unless
 // the document or the record has changed between them.

@@ -88,7 +88,7 @@ func with(set map[string]bool, key []byte) map[string]bool {
 // revive makes an update create its singleton. dead is its tombstone, or nil.
 func (d *Document) revive(p *protocol.ComponentPatch, dead *component, fromPage bool) {
 	p.Exists, p.Fields = protocol.Creates, slices.DeleteFunc(p.Fields, isExists)
-	if dead == nil && fromPage {
+	if (dead == nil || d.erased(dead)) && fromPage {
 		return // the page has it from its initial state; with _exists, other pages would migrate it again
 	}
 	p.Fields = append(p.Fields, existsTrue)

@@ -11,6 +11,9 @@ func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits
 			s.takeAnswer(id, x, m, limits, now)
 			return
 		}
+		if x.later.Void != nil {
+			s.dropVoid(x, m, now)
+		}
 		s.prepare(x, m, now)
 		if keys := x.later.Whole; len(keys) > 0 {
 			x.later.Whole = nil
@@ -78,6 +81,7 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 			if lost || m.LastTimestamp > float64(before) {
 				x.later.Resync = &Resync{Saw: int64(min(m.LastTimestamp, float64(s.doc.next())))}
 			}
+			s.dropErased(x, m)
 			s.prepare(x, m, now)
 		}
 		updated = s.doc.updatedOffline(&m.Document, since)

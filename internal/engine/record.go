@@ -23,6 +23,8 @@ type Record struct {
 	// Superseded is the timestamp before which no lost change is taken back, because the room has been
 	// restored or deleted since.
 	Superseded int64 `json:"superseded,omitempty"`
+	// Erased is the timestamp of the latest erasure, or 0.
+	Erased int64 `json:"erased,omitempty"`
 }
 
 // Ban keeps a client out of a room.

@@ -20,6 +20,8 @@ type Request struct {
 	Kind RequestKind `json:"kind"`
 	// Client is the client that a write is attributed to, or the client to ban.
 	Client string `json:"client,omitempty"`
+	// Subject is who makes the request, for the history.
+	Subject string `json:"subject,omitempty"`
 	// If is the timestamp the document must have for a write; nil means any.
 	If *int64 `json:"if,omitempty"`
 	// Key and Body identify a retried write; see [Write].
@@ -115,7 +117,7 @@ var (
 
 var refusals = map[string]error{
 	"no room": ErrNoRoom, "exists": ErrExists, "changed": ErrChanged, "key reused": ErrKeyReused, "too large": ErrTooLarge, "too many keys": ErrManyKeys,
-	"bad patch": ErrBadPatch, "bad snapshot": ErrBadSnapshot,
+	"bad patch": ErrBadPatch, "bad snapshot": ErrBadSnapshot, "upgrading": ErrUpgrading,
 }
 
 // Err returns why the request was refused, or nil if it was not.
@@ -166,6 +168,11 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 	}
 	a.Guarded = kind != r.Kind
 	switch exists := s.exists(); {
+	case limits.FirstRules && (kind == AskErase || kind == AskRecover || kind == AskArchive):
+		a.Refused = "upgrading"
+	case kind == AskArchive:
+	case kind == AskRecover:
+		s.recover(a, r, limits, now)
 	case (exists || !limits.FirstRules) && s.repeats(a, r, now):
 	case kind == AskCreate && exists:
 		a.Refused = "exists"
@@ -175,6 +182,8 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 		s.ban(r, now)
 	case kind == AskRead && r.Whole:
 		s.export(a, now)
+	case r.Kind == AskErase && (exists || s.doc.timestamp > 0):
+		s.guard(a, r, now, func() { s.erase(nil, now+r.For, now) })
 	case !exists:
 		a.Refused = "no room"
 	case kind == AskWrite:
@@ -202,8 +211,9 @@ func (s *State) delete(r *Request, limits *Limits, now int64) {
 	if !limits.FirstRules {
 		s.doc.supersede()
 	}
+	was := s.doc.Snapshot()
 	s.doc.count()
-	for at, c := range s.doc.Snapshot().components() {
+	for at, c := range was.components() {
 		if c.kind == live {
 			dead := s.doc.writable(uint32(at), true, []byte(c.key), s.doc.timestamp)
 			dead.delete(s.doc, deleted, s.doc.timestamp)
@@ -212,14 +222,20 @@ func (s *State) delete(r *Request, limits *Limits, now int64) {
 			}
 		}
 	}
-	s.doc.changed = now
+	s.history.deleted(s.doc, was)
 	record := s.doc.noted()
-	record.Created, record.Deleted = false, max(1, now+r.For)
 	if limits.FirstRules {
 		record.Writes = nil
 	}
-	s.doc.note(record)
 	s.ending = s.notifies
+	s.end(record, now+r.For, now)
+}
+
+// end gives the room a record that says it is deleted, and closes its sessions.
+func (s *State) end(record Record, closedUntil, now int64) {
+	record.Created, record.Deleted = false, max(1, closedUntil)
+	s.doc.note(record)
+	s.doc.changed = now
 	s.closeAll(func(string) bool { return true }, protocol.CloseRoomDeleted)
 }
 

@@ -32,6 +32,7 @@ func (s *State) restore(a *Answer, r *Request, limits *Limits, now int64) {
 	if !r.DryRun {
 		record := s.doc.record
 		s.doc.supersede()
+		s.history.as(ChangeRestore)
 		if !s.edit(a, r.Client, patches, limits, now) {
 			s.doc.record = record
 			return

@@ -74,9 +74,11 @@ func (s *State) takeAnswer(id string, x *session, m *protocol.Message, limits *L
 		}
 		return !part.HasPatches() || s.change(id, x, &part, limits, now)
 	}
+	s.history.as(ChangeResent)
 	open := apply(f.fill, m.Presence)
 	if open {
 		f.record()
+		s.history.as(ChangeEdit)
 		open = apply(f.edits, protocol.List{})
 	}
 	m.Document.Raw = encodePatches(applied) // for [State.Changed]

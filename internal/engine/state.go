@@ -68,6 +68,7 @@ type State struct {
 	greets       *Diff              // greeting cached at the last join; nil if stale
 
 	crossable crossable
+	history   *history
 
 	notifies bool // notices are enabled
 	notices  []Notice
@@ -77,6 +78,8 @@ type State struct {
 type session struct {
 	client *client
 	grant  granted
+	// subject caches the user that the grant's metadata names, for the history.
+	subject *string
 	// keys holds the presence keys this session has announced. It is tracked only while the client
 	// has several sessions; nil means all keys.
 	keys map[string]bool
@@ -161,6 +164,9 @@ func (s *State) Handle(e *Event) []Effect {
 func (s *State) apply(e *Event) []Effect {
 	clear(s.effects)
 	s.effects = s.effects[:0]
+	if s.history != nil {
+		s.history.begin(e, s.sessions[e.Session])
+	}
 	limits := &s.limits
 	if e.Limits != nil {
 		limits = e.Limits
@@ -183,7 +189,7 @@ func (s *State) apply(e *Event) []Effect {
 	case Regrant:
 		x.grant.Permission = e.Grant.Permission
 		if e.Grant.Metadata != nil {
-			x.grant.Metadata = e.Grant.Metadata
+			x.grant.Metadata, x.subject = e.Grant.Metadata, nil
 			if len(e.Grant.Metadata) == 0 {
 				x.grant.Metadata = nil
 			}

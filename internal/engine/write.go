@@ -32,12 +32,13 @@ func (s *State) edit(a *Answer, client string, patches []byte, limits *Limits, n
 	taken := s.applyDocument(&m.Document, limits, now)
 	if undo != nil {
 		if why := s.judge(nil, undo, taken, limits); why != nil {
-			s.doc.restore(undo.doc)
+			s.goBack(nil, undo)
 			a.Refused, a.Detail = "too large", why.Reason
 			return false
 		}
 	}
 	a.Patches = s.doc.rewriteWhole(m.Document.Raw, whole)
+	s.history.rewrote(s.doc, whole)
 	s.announce(client, a.Patches)
 	s.watch(&m.Document, now)
 	return true
@@ -63,6 +64,7 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 			return
 		}
 	}
+	s.history.as(ChangeImport)
 	hadLife := !limits.FirstRules && (snapshot.timestamp > 0 || snapshot.Len() > 0)
 	switch {
 	case snapshot.memory > limits.MaxDocumentBytes:
@@ -76,6 +78,9 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 		}
 		s.doc.complete()
 		s.doc.changed, s.doc.noticed = now, was.noticed
+		if s.doc.timestamp > 0 {
+			s.history.add(0, s.doc.timestamp, nil)
+		}
 		if was.passes() { // an earlier room with this id may have been lost
 			s.doc.forget(was.next())
 		}

@@ -1,0 +1,112 @@
+package engine
+
+import "github.com/weftsync/weft/room/protocol"
+
+// recover carries out an [AskRecover]. It applies no limit, because the room has accepted it all before.
+func (s *State) recover(a *Answer, r *Request, limits *Limits, now int64) {
+	lost, err := ParseSnapshot(r.Text)
+	if err != nil {
+		a.Refused, a.Detail = "bad snapshot", err.Error()
+		return
+	}
+	theirs := lost.Document()
+	if lost.timestamp >= s.doc.next() {
+		s.doc.forget(max(now, theirs.next()))
+	}
+	switch {
+	case lost.Erased() > s.doc.noted().Erased:
+		s.erase(lost, lost.ClosedUntil(), now)
+		if !lost.Deleted() { // it was created anew
+			var patch protocol.ComponentPatches
+			for _, c := range lost.components() {
+				if c.kind == live {
+					patch = append(patch, theirs.asEntry(c))
+				}
+			}
+			s.resend(patch, limits, now)
+		}
+	case !s.doc.Snapshot().Follows(lost.timestamp):
+		s.refill(theirs, limits, now)
+	case theirs.noted().Created && s.doc.timestamp == 0 && !s.doc.noted().Created:
+		record := s.doc.noted()
+		record.Created = true
+		s.doc.note(record)
+	}
+	for _, b := range lost.Bans() {
+		record := s.doc.noted()
+		if _, banned := record.ban(b.Client, now); !banned && b.Until > now {
+			s.ban(&Request{Client: b.Client, For: b.Until - now, Reason: b.Reason}, now)
+		}
+	}
+}
+
+// refill takes a lost document as it would the answer of a client that has seen it.
+func (s *State) refill(lost *Document, limits *Limits, now int64) {
+	f := newFiller(s.doc, &Resync{Saw: lost.timestamp})
+	if f.superseded {
+		return
+	}
+	for _, c := range lost.Snapshot().components() {
+		if c.kind != absent {
+			p := lost.asEntry(c)
+			f.consider(&p)
+		}
+	}
+	theirs := lost.noted()
+	deletes := theirs.Deleted != 0 && !f.editedSince()
+	if f.fill != nil || s.doc.timestamp < lost.timestamp {
+		s.resend(f.fill, limits, now)
+	}
+	f.record()
+	if f.edits != nil {
+		s.resend(f.edits, limits, now)
+	}
+	if record := s.doc.noted(); theirs.Superseded > record.Superseded {
+		record.Superseded = theirs.Superseded
+		s.doc.note(record)
+	}
+	if deletes {
+		s.delete(&Request{For: theirs.Deleted - now}, limits, now)
+	}
+}
+
+// editedSince reports whether the room has anything more recent than what the answer has seen.
+func (f *filler) editedSince() bool {
+	for p := range pagesAfter(f.doc.pages, float64(f.saw)) {
+		for _, c := range p.components {
+			for i := range c.len() {
+				at := c.field(i).timestamp
+				if saw, filled := f.ages[at]; filled {
+					at = saw
+				}
+				if at > f.saw {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// asEntry returns the entry with which a page would send a component or a tombstone.
+func (d *Document) asEntry(c *component) protocol.ComponentPatch {
+	key := []byte(c.key)
+	switch {
+	case c.kind != live:
+		return protocol.ComponentPatch{Key: key, Exists: protocol.Deletes, Fields: deleted}
+	case isSingleton(key) && d.valueIn(c, existsTrue.Name).isZero(): // see [Document.revive]
+		return protocol.ComponentPatch{Key: key, Fields: c.asFields()[1:]}
+	}
+	return protocol.ComponentPatch{Key: key, Exists: protocol.Creates, Fields: c.asFields()}
+}
+
+// resend applies and broadcasts a patch that has no deltas.
+func (s *State) resend(patch protocol.ComponentPatches, limits *Limits, now int64) {
+	l := protocol.List{Patches: []protocol.ComponentPatches{patch}}
+	l.Raw = encodePatches(l.Patches)
+	s.doc.keepSingletons(&l, true)
+	s.history.as(ChangeResent)
+	s.applyDocument(&l, limits, now)
+	s.announce("", l.Raw)
+	s.watch(&l, now)
+}
