@@ -16,6 +16,8 @@ import (
 
 	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/folder"
+	"github.com/weftsync/weft/store/archive/postgres"
+	"github.com/weftsync/weft/store/archive/s3"
 )
 
 // Check reports what is wrong with a URL, without any I/O. No error of this package contains a password.
@@ -58,6 +60,10 @@ func parse(url string) (place, error) {
 	switch scheme, _, _ := strings.Cut(url, "://"); scheme {
 	case "file":
 		return parseFolder(url)
+	case "s3":
+		return parseBucket(url)
+	case "postgres", "postgresql":
+		return parseDatabase(url)
 	}
 	return place{}, errors.New("the URL must look like s3://bucket/prefix, postgres://user@host/database or file:///folder")
 }
@@ -79,4 +85,24 @@ func parseFolder(text string) (place, error) {
 		b, err := open(dir)
 		return b, func() {}, err
 	}}, nil
+}
+
+func parseBucket(url string) (place, error) {
+	l, err := s3.Parse(url)
+	return place{l.String(), func(ctx context.Context, _ bool) (archive.Backend, func(), error) {
+		b, err := s3.Open(ctx, l)
+		return b, b.Close, err
+	}}, err
+}
+
+func parseDatabase(url string) (place, error) {
+	l, err := postgres.Parse(url)
+	return place{l.String(), func(ctx context.Context, create bool) (archive.Backend, func(), error) {
+		open := postgres.Open
+		if create {
+			open = postgres.Create
+		}
+		b, err := open(ctx, l)
+		return b, b.Close, err
+	}}, err
 }
