@@ -2,6 +2,7 @@ package room
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
@@ -41,4 +42,70 @@ type ArchiveStatus struct {
 	Err     error         // why the last attempt failed; nil if it did not
 	// Counts since the process started. Cooled and Fetched are rooms that left Redis and came back.
 	Writes, Failures, Cooled, Fetched int64
+}
+
+// Archive is a [Storage] that also keeps the changes of its rooms. Package archive has one.
+type Archive interface {
+	Storage
+	Lister
+	// LoadAfforded is Load. Before it reads a document it calls afford, whose error ends the call.
+	LoadAfforded(ctx context.Context, room string, afford func(bytes int) error) (*Snapshot, error)
+	// SaveProgress is Save with the changes that led to the snapshot. If the archive has changes that the
+	// snapshot lacks, it saves nothing and returns what it has.
+	SaveProgress(ctx context.Context, room string, p Progress) (ahead *Snapshot, err error)
+	// Describe describes those of the given rooms that exist, without reading their documents.
+	Describe(ctx context.Context, rooms []string) (map[string]Info, error)
+}
+
+// Progress is what has become of a room since it was last saved.
+type Progress struct {
+	Snapshot *Snapshot
+	Changes  []Change // in order; the earliest may be missing
+	// Recovered is the timestamp of the last snapshot that was ahead, whose changes Snapshot includes.
+	Recovered int64
+}
+
+// Purger is a [Storage] that may have earlier copies of a room.
+type Purger interface {
+	// Purge removes them. It is called once an erased room has been saved.
+	Purge(ctx context.Context, room string) error
+}
+
+var (
+	_ Eraser   = (*Manager)(nil)
+	_ Archiver = (*Manager)(nil)
+)
+
+// Erase implements [Eraser]. It saves the erased room, and then has a [Purger] remove earlier copies.
+func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration, g Guard) error {
+	if _, err := m.host().Erase(ctx, id, closedFor, engine.Guard(g)); err != nil {
+		return err
+	}
+	r, err := m.Room(ctx, id) // it may have a storage of its own
+	if err == nil {
+		if storage, ok := r.config.Storage.(Purger); ok {
+			err = storage.Purge(ctx, id)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("the room is deleted, but its storage may still have its content: %w", err)
+	}
+	return nil
+}
+
+// ArchiveStatus implements [Archiver], for a manager whose storage is an [Archive].
+func (m *Manager) ArchiveStatus() (s ArchiveStatus, ok bool) {
+	if _, ok := m.config.Storage.(Archive); !ok {
+		return s, false
+	}
+	s.Writes, s.Failures = m.stats.saves.Load(), m.stats.saveFailures.Load()+m.stats.loadFailures.Load()
+	for _, r := range m.live() {
+		if at := r.saver.oldest.Load(); at != nil {
+			s.Lag, s.Pending = max(s.Lag, time.Since(*at)), s.Pending+1
+		}
+		if u := r.saver.trouble.Load(); u != nil {
+			s.Err = u.Err
+		}
+	}
+	return s, true
 }

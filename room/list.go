@@ -34,8 +34,12 @@ func (m *Manager) List(ctx context.Context, o ListOptions) (rooms []Info, more b
 		if err != nil {
 			return nil, false, err
 		}
+		look, err := m.looker(ctx, ids, changed)
+		if err != nil {
+			return nil, false, err
+		}
 		for _, id := range ids {
-			info, err := m.look(ctx, id, changed[id])
+			info, err := look(id)
 			if errors.Is(err, ErrNoRoom) || errors.Is(err, ErrBadSnapshot) {
 				continue
 			}
@@ -55,6 +59,34 @@ func (m *Manager) List(ctx context.Context, o ListOptions) (rooms []Info, more b
 		}
 		after = ids[len(ids)-1]
 	}
+}
+
+// looker returns a function that describes one of the given rooms. An archive is asked about them all
+// at once.
+func (m *Manager) looker(ctx context.Context, ids []string, changed map[string]time.Time) (func(id string) (Info, error), error) {
+	archive, ok := m.config.Storage.(Archive)
+	if !ok {
+		return func(id string) (Info, error) { return m.look(ctx, id, changed[id]) }, nil
+	}
+	loaded := map[string]bool{}
+	for _, id := range ids {
+		_, loaded[id] = m.Existing(id)
+	}
+	limited, cancel := context.WithTimeout(ctx, m.config.StorageTimeout)
+	defer cancel()
+	stored, err := archive.Describe(limited, slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return loaded[id] }))
+	if err != nil {
+		return nil, &NotAsked{err}
+	}
+	return func(id string) (Info, error) {
+		if loaded[id] {
+			return m.Info(ctx, id)
+		}
+		if info, exists := stored[id]; exists {
+			return info, nil
+		}
+		return Info{}, ErrNoRoom
+	}, nil
 }
 
 // candidates returns the ids of the next rooms, in memory or stored, and when the stored ones were

@@ -276,7 +276,15 @@ func (m *Manager) read(id string, stays bool) (config Config, s *Snapshot, claim
 	}
 	ctx, cancel := context.WithTimeout(m.ctx, config.StorageTimeout)
 	defer cancel()
-	s, err = config.Storage.Load(ctx, id)
+	if archive, ok := config.Storage.(Archive); ok {
+		s, err = archive.LoadAfforded(ctx, id, func(size int) (err error) {
+			claim.Free() // of an earlier try
+			claim, err = config.afford(ctx, id, size, stays)
+			return err
+		})
+	} else {
+		s, err = config.Storage.Load(ctx, id)
+	}
 	return config, s, claim, err
 }
 

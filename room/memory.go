@@ -31,8 +31,8 @@ func (r *Room) stays() time.Duration {
 	return r.config.IdleTimeout
 }
 
-// Sizer is a [Storage] that can report a room's size without reading it. With any other storage,
-// rooms are loaded regardless of available memory.
+// Sizer is a [Storage] that can report a room's size without reading it. With any other storage
+// but an [Archive], rooms are loaded regardless of available memory.
 type Sizer interface {
 	// StoredSize estimates how many bytes Load reads for a room.
 	StoredSize(room string) int64
@@ -52,8 +52,12 @@ func (c *Config) affordLoad(ctx context.Context, id string, stays bool) (*budget
 	if !knows || c.Budget == nil {
 		return nil, nil
 	}
-	size := int(storage.StoredSize(id))
-	if size <= budget.SmallRoom {
+	return c.afford(ctx, id, int(storage.StoredSize(id)), stays)
+}
+
+// afford is affordLoad for a room of a known size.
+func (c *Config) afford(ctx context.Context, id string, size int, stays bool) (*budget.Claim, error) {
+	if c.Budget == nil || size <= budget.SmallRoom {
 		return nil, nil
 	}
 	becomes := budget.LoadedSize(size, c.Limits.MaxDocumentBytes)

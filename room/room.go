@@ -179,6 +179,7 @@ func (r *Room) applyLocked(e *engine.Event) {
 		r.carryOut(&effects[i])
 	}
 	if after := r.state.Version(); after != before {
+		r.saver.keepChanges()
 		r.saver.changed()
 		if after.Timestamp != before.Timestamp && r.config.OnDocumentPatch != nil {
 			r.reportPatchLocked(e)

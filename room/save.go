@@ -11,7 +11,8 @@ import (
 )
 
 // Storage persists rooms. Its methods are safe for concurrent use; calls for the same room are
-// serialized. Only a [Manager] uses a Storage: a cluster stores its rooms in Redis.
+// serialized. A [Manager] keeps its rooms in it. A cluster keeps them in Redis, and writes them behind
+// to a Storage if it has one.
 type Storage interface {
 	// Load returns a room's snapshot, or nil and no error if there is none. A
 	// snapshot that cannot be read is an error: the room must not start empty.
@@ -27,9 +28,10 @@ type Storage interface {
 // backoff.
 type saver struct {
 	room *Room
-	// busy is held during a save; it guards saved.
-	busy  *flow.Semaphore
-	saved engine.Version
+	// busy is held during a save; it guards saved and recovered.
+	busy      *flow.Semaphore
+	saved     engine.Version
+	recovered int64 // see [Progress]
 
 	// guarded by room.mu
 	timer  *time.Timer
@@ -39,6 +41,9 @@ type saver struct {
 	next   time.Time     // time of the first change during the running save; zero if none
 	// running is the last commit to have begun, and waiting the one that follows it. Both may be nil.
 	running, waiting *commit
+	// changes wait for an [Archive]. The list is only appended to, or replaced.
+	changes     []Change
+	changeBytes int64
 
 	trouble atomic.Pointer[UnsavedRoom] // nil unless the last save failed; set with room.mu held
 	oldest  atomic.Pointer[time.Time]   // time of the oldest unsaved change, or nil; set with room.mu held
@@ -53,6 +58,9 @@ var saveAgain = flow.Backoff{First: time.Second, Longest: 30 * time.Second}
 func (s *saver) init(r *Room) {
 	s.room, s.saved = r, r.state.Version()
 	s.busy = flow.NewSemaphore(1)
+	if _, ok := r.config.Storage.(Archive); ok {
+		r.state.KeepChanges()
+	}
 }
 
 // changed schedules a save. The caller holds the room's lock.
@@ -135,25 +143,32 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit) error {
 		r.mu.Unlock()
 		return nil
 	}
-	snapshot, version := r.state.Document().Snapshot(), r.state.Version()
 	s.saving = true
 	r.mu.Unlock()
 
 	ctx, cancel := context.WithTimeout(ctx, r.config.StorageTimeout)
 	defer cancel()
 	start := time.Now()
-	err := s.write(ctx, snapshot)
+	version, err := s.write(ctx)
 	s.finished(version, time.Since(start), err)
 	return err
 }
 
-func (s *saver) write(ctx context.Context, snapshot *Snapshot) (err error) {
+// write saves the room as it is now, and returns that version.
+func (s *saver) write(ctx context.Context) (version engine.Version, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("storage panicked: %T", p)
 		}
 	}()
-	return s.room.config.Storage.Save(ctx, s.room.id, snapshot)
+	r := s.room
+	if to, ok := r.config.Storage.(Archive); ok {
+		return s.archive(ctx, to)
+	}
+	r.mu.Lock()
+	snapshot, version := r.state.Document().Snapshot(), r.state.Version()
+	r.mu.Unlock()
+	return version, r.config.Storage.Save(ctx, r.id, snapshot)
 }
 
 // finished records the result of a save before logging it, so Stats already reflects what the log
@@ -185,9 +200,10 @@ func (s *saver) succeeded(version engine.Version, took time.Duration) {
 	defer r.mu.Unlock()
 	s.saving, s.took = false, took
 	s.saved = version
+	s.dropChanges(version.Timestamp)
 	s.trouble.Store(nil)
 	s.oldest.Store(nil)
-	if next := s.next; !next.IsZero() {
+	if next := s.next; !next.IsZero() && !s.hasLocked() {
 		s.oldest.Store(&next)
 	}
 	s.next = time.Time{}

@@ -11,6 +11,7 @@ import (
 type stats struct {
 	driver.Traffic
 	sessions, panics, loads, loadFailures, saves, saveFailures, saveNanos atomic.Int64
+	changeBytes                                                           atomic.Int64 // of the changes that wait for an archive
 }
 
 // Stats holds a manager's current gauges and its totals since it started.

@@ -190,5 +190,5 @@ func nothing(w http.ResponseWriter, _ *http.Request) {
 func (a *api) operations() []operation {
 	return slices.Concat(a.roomOperations(), a.exportOperations(), a.documentOperations(), a.changeOperations(),
 		a.sessionOperations(), a.banOperations(), a.presenceOperations(), a.sayOperations(), a.nodeOperations(), a.eventOperations(), a.traceOperations(),
-		a.revocationOperations(), a.webhookOperations(), a.partitionOperations(), a.meOperations())
+		a.revocationOperations(), a.webhookOperations(), a.partitionOperations(), a.archiveOperations(), a.meOperations())
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
@@ -213,12 +213,8 @@ type subjects map[string]*string
 
 // subjectIn returns the subject that a session's metadata names, or nil.
 func subjectIn(metadata []byte) *string {
-	var has struct{ Subject, Sub stdjson.RawMessage }
-	_ = stdjson.Unmarshal(metadata, &has) // metadata may have any shape
-	for _, raw := range [][]byte{has.Subject, has.Sub} {
-		if id, ok := jsonid.Text(raw); ok {
-			return &id
-		}
+	if id, ok := engine.SubjectIn(metadata); ok {
+		return &id
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -108,7 +109,7 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 	}
 	a.metrics.requests.WithLabelValues(o.id, strconv.Itoa(noted.answered())).Inc()
 	if o.writes() && x.caller != nil {
-		a.config.Logger.Info("API write request", "operation", o.id, "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
+		a.config.Logger.Info("API write request", "operation", x.name(), "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
 	}
 }
 
@@ -117,10 +118,21 @@ func (a *api) guard(x *exchange) (err error) {
 	if x.conditions, err = readConditions(x.op, x.r.Header); err != nil {
 		return err
 	}
+	if x.op.writes() {
+		x.r = x.r.WithContext(driver.WithSubject(x.r.Context(), x.caller.ID()))
+	}
 	if x.op.writes() && x.op.keys == theAPI && x.header(idempotencyKey) != "" {
 		return a.once(x)
 	}
 	return x.op.do(x)
+}
+
+// name is the operation's name in the audit line, where an erasure must stand out from a deletion.
+func (x *exchange) name() string {
+	if x.erases() {
+		return "eraseRoom"
+	}
+	return x.op.id
 }
 
 // about returns the session, client, node or revocation named in the path, if any.

@@ -97,17 +97,22 @@ func problemOf(err error) (p *Problem) {
 // trouble returns the response for a failure that is not the caller's fault. It says whether the
 // request may have taken effect.
 func (x *exchange) trouble(err error) *Problem {
-	const away = "the room cannot be reached now (see the node's log); "
+	away := "the room cannot be reached now (see the node's log); "
+	if x.room == "" {
+		away = "the server's storage or another node cannot be reached now (see the node's log); "
+	}
 	switch {
+	case x.erases() && !errors.As(err, new(*room.NotAsked)):
+		return problem(http.StatusServiceUnavailable, "the room may be deleted, but is not known to be erased (see the node's log); send this again")
 	case errors.Is(err, room.ErrNotSaved):
 		return problem(http.StatusInternalServerError, "the change was applied but could not be saved, so a crash would lose it (see the node's log); "+
 			"the node keeps trying. To learn when it is saved, send this again; a document change needs the same Idempotency-Key")
 	case x.r.Method == http.MethodGet || x.r.Method == http.MethodHead:
-		return problem(http.StatusServiceUnavailable, away+"try again")
+		return problem(http.StatusServiceUnavailable, "%stry again", away)
 	case x.op.keys == theRoom && x.header(idempotencyKey) != "":
-		return problem(http.StatusServiceUnavailable, away+"send this again with the same Idempotency-Key, and it is applied only once")
+		return problem(http.StatusServiceUnavailable, "%ssend this again with the same Idempotency-Key, and it is applied only once", away)
 	case errors.As(err, new(*room.NotAsked)):
-		return problem(http.StatusServiceUnavailable, away+"nothing has changed, so try again")
+		return problem(http.StatusServiceUnavailable, "%snothing has changed, so try again", away)
 	case x.room == "":
 		return problem(http.StatusGatewayTimeout, "it is not known whether this was done (see the node's log); it is safe to send it again")
 	}

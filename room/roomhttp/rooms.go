@@ -45,9 +45,12 @@ func (a *api) roomOperations() []operation {
 		},
 		{
 			method: "DELETE", path: "/v1/rooms/{room}", id: "deleteRoom", scope: RoomsWrite,
-			does:   "Deletes a room. Its clients are disconnected, and nobody can join it for a day, or until it is recreated.",
-			params: append([]*huma.Param{query("closedFor", "string", "How long nobody can join it, such as 1h, instead of a day.")}, conditionHeaders...),
-			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
+			does: "Deletes a room. Its clients are disconnected, and nobody can join it for a day, or until it is recreated.",
+			params: append([]*huma.Param{
+				query("closedFor", "string", "How long nobody can join it, such as 1h, instead of a day."),
+				query("erase", "boolean", "Also removes its content and history for good, even if it is already deleted. No returning page brings them back."),
+			}, conditionHeaders...),
+			status: http.StatusNoContent, errors: []int{http.StatusNotFound, http.StatusNotImplemented},
 			conditional: true, keys: theRoom, do: a.deleteRoom,
 		},
 		{
@@ -224,17 +227,31 @@ func (a *api) createOnce(x *exchange, id string, s *room.Snapshot, g room.Guard)
 	return info, err
 }
 
+// erases reports whether the request is for an erasure.
+func (x *exchange) erases() bool { return x.op.id == "deleteRoom" && x.values.Get("erase") == "true" }
+
 func (a *api) deleteRoom(x *exchange) error {
 	closedFor, err := x.duration("closedFor", a.config.DeletedRoomTTL, 0, math.MaxInt64)
 	if err != nil {
 		return err
 	}
+	if erase := x.query("erase"); len(erase) > 1 || len(erase) == 1 && erase[0] != "true" && erase[0] != "false" {
+		return problem(http.StatusBadRequest, "erase must be true or false")
+	}
+	what := x.text("closedFor")
+	if x.erases() {
+		what += " erase"
+	}
 	var g room.Guard
-	g.Key, g.Body = x.idempotency([]byte(x.text("closedFor")))
+	g.Key, g.Body = x.idempotency([]byte(what))
 	err = a.conditionally(x, func(must *int64) error {
 		g.If = must
 		host, ok := a.config.Host.(room.Guarder)
-		switch {
+		switch eraser, erases := a.config.Host.(room.Eraser); {
+		case x.erases() && erases:
+			return eraser.Erase(x.r.Context(), x.room, closedFor, g)
+		case x.erases():
+			return problem(http.StatusNotImplemented, "this server cannot erase a room; nothing has changed")
 		case g == room.Guard{}:
 			return a.config.Host.Delete(x.r.Context(), x.room, closedFor)
 		case !ok:

@@ -1,0 +1,111 @@
+package roomhttp
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/weftsync/weft/room"
+)
+
+func (a *api) archiveOperations() []operation {
+	return []operation{
+		{
+			method: "GET", path: "/v1/archive", id: "getArchive", scope: Nodes,
+			does:   "Says how far the rooms of the node that answers are archived.",
+			status: http.StatusOK, gives: asJSON(Archive{}), errors: []int{http.StatusNotImplemented},
+			do: a.getArchive,
+		},
+		{
+			method: "POST", path: "/v1/archive/warm", id: "warmArchive", scope: Nodes,
+			does: "Stops rooms from going cold, and brings a page of the archive's rooms back to Redis. Repeat it until `next` is null. " +
+				"The cluster can then do without the archive.",
+			params: []*huma.Param{query("after", "string", "Only rooms after this one: `next` from the previous page.")},
+			status: http.StatusOK, gives: asJSON(Warmed{}), errors: []int{http.StatusNotImplemented, http.StatusInsufficientStorage},
+			do: a.warmArchive,
+		},
+		{
+			method: "DELETE", path: "/v1/archive/warm", id: "coolArchive", scope: Nodes,
+			does:   "Lets unused rooms go cold again.",
+			status: http.StatusNoContent, errors: []int{http.StatusNotImplemented},
+			do: a.coolArchive,
+		},
+	}
+}
+
+// Archive says how far a node's rooms are archived.
+type Archive struct {
+	LagSeconds float64 `json:"lagSeconds" doc:"The age of the oldest change that is not archived."`
+	Pending    int     `json:"pending" doc:"Rooms with such changes."`
+	Copying    int     `json:"copying" doc:"Rooms that have yet to be compared with the archive, as after switching it on."`
+	Error      *string `json:"error" doc:"Why the last attempt failed; null if it did not."`
+	Writes     int64   `json:"writes" doc:"Since the node started, like the other counts."`
+	Failures   int64   `json:"failures"`
+	Cooled     int64   `json:"cooled" doc:"Rooms that left Redis."`
+	Fetched    int64   `json:"fetched" doc:"Rooms that came back to Redis."`
+}
+
+// Warmed is the result of warming a page of rooms.
+type Warmed struct {
+	Rooms int     `json:"rooms" doc:"The rooms on this page."`
+	Next  *string `json:"next" doc:"Pass this as the after parameter to go on; null if all rooms are in Redis."`
+}
+
+// warmer is a host whose rooms can go cold. Its errors wrap [errors.ErrUnsupported] if it has no archive.
+type warmer interface {
+	Warm(ctx context.Context, after string) (rooms int, next string, err error)
+	Cool(ctx context.Context) error
+}
+
+func (a *api) getArchive(x *exchange) error {
+	var s room.ArchiveStatus
+	host, ok := a.config.Host.(room.Archiver)
+	if ok {
+		s, ok = host.ArchiveStatus()
+	}
+	if !ok {
+		return problem(http.StatusNotImplemented, "this node has no archive; start it with --archive-url")
+	}
+	shown := Archive{
+		LagSeconds: s.Lag.Seconds(), Pending: s.Pending, Copying: s.Copying,
+		Writes: s.Writes, Failures: s.Failures, Cooled: s.Cooled, Fetched: s.Fetched,
+	}
+	if s.Err != nil {
+		shown.Error = new(s.Err.Error())
+	}
+	return x.send(http.StatusOK, shown)
+}
+
+// withWarmer calls do, unless the host has no cold rooms.
+func (a *api) withWarmer(do func(warmer) error) error {
+	if host, ok := a.config.Host.(warmer); ok {
+		if err := do(host); !errors.Is(err, errors.ErrUnsupported) {
+			return err
+		}
+	}
+	return problem(http.StatusNotImplemented, "no room is cold here: that needs a cluster whose nodes have --archive-url")
+}
+
+func (a *api) warmArchive(x *exchange) error {
+	return a.withWarmer(func(host warmer) error {
+		rooms, next, err := host.Warm(x.r.Context(), x.text("after"))
+		if err != nil {
+			return err
+		}
+		page := Warmed{Rooms: rooms}
+		if next != "" {
+			page.Next = &next
+		}
+		return x.send(http.StatusOK, page)
+	})
+}
+
+func (a *api) coolArchive(x *exchange) error {
+	err := a.withWarmer(func(host warmer) error { return host.Cool(x.r.Context()) })
+	if err == nil {
+		x.w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
