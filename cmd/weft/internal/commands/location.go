@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/store"
+	"github.com/weftsync/weft/store/archive"
 )
 
 // target is a running server that a command calls.
@@ -44,6 +46,7 @@ type place struct {
 	redis                      *redis.UniversalOptions
 	cert                       settings.RedisCert
 	cluster                    cluster.Config
+	archive                    settings.Archive
 	table                      settings.Table
 }
 
@@ -62,6 +65,8 @@ func (p *place) groups() settings.Table {
 		{Name: "redis-prefix", FlagOnly: true, Kind: settings.Filled(&p.cluster.Prefix, "TEXT"), Default: "weft:", Field: "cluster.Config.Prefix", Usage: "prefix of the cluster's keys"},
 		{Name: "cluster-id", FlagOnly: true, Kind: settings.Text(&p.cluster.ClusterID, "TEXT"), Field: "cluster.Config.ClusterID", Usage: "the nodes' cluster-id, if they have one"},
 	}}}
+	p.table[1].Settings = append(p.table[1].Settings, p.archive.Flags("archive-url",
+		"archive of one node, instead of a server; with redis-url, that of the cluster. An export may read it alone while nodes run, and then lacks their latest changes")...)
 	return p.table
 }
 
@@ -78,12 +83,15 @@ func (p *place) check() error {
 			named = append(named, s.Name)
 		}
 	}
+	if p.archive.Given() && p.redis == nil && p.redisFile == "" {
+		named = append(named, "archive-url")
+	}
 	if len(named) > 1 {
 		return settings.Wrong(named[0], "cannot be set together with %s: choose one location for the rooms", named[1])
 	}
 	var err error
 	p.redis, err = withFiles(p.redis, p.redisFile, p.caFile, p.cert)
-	return err
+	return cmp.Or(err, p.archive.ReadFile())
 }
 
 // withFiles returns the Redis options after applying the optional URL file, CA file and
@@ -128,6 +136,8 @@ func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (to tr
 		return lookInto(p.dataDir)
 	case p.dataDir != "":
 		return openFolder(p.dataDir, stderr)
+	case p.archive.URL != "":
+		return p.withArchive(ctx, dryRun, stderr)
 	case p.redis != nil:
 		return p.joinAlone(ctx, stderr)
 	}
@@ -142,6 +152,13 @@ func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (to tr
 func (p *place) source(ctx context.Context, stderr io.Writer) (from transfer.Source, close func() error, err error) {
 	if p.dataDir != "" {
 		return openSource(p.dataDir, stderr)
+	}
+	if p.archive.URL != "" && p.redis == nil {
+		a, closeArchive, err := openArchive(ctx, p.archive.URL)
+		if err != nil {
+			return from, nil, err
+		}
+		return transfer.FromArchive(a), func() error { closeArchive(); return nil }, nil
 	}
 	at, close, err := p.rooms(ctx, false, stderr)
 	return transfer.Source{Exporter: at.Rooms, Revocations: at.Revocations}, close, err
@@ -167,11 +184,13 @@ func inUse(err error) error {
 	return err
 }
 
-// readOnly is a folder that rejects saves.
-type readOnly struct{ *store.Folder }
+// readOnly is a storage that rejects saves.
+type readOnly struct {
+	load func(ctx context.Context, id string) (*room.Snapshot, error)
+}
 
 func (r readOnly) Load(ctx context.Context, id string) (*room.Snapshot, error) {
-	return r.LoadStored(ctx, id)
+	return r.load(ctx, id)
 }
 
 func (readOnly) Save(context.Context, string, *room.Snapshot) error {
@@ -187,7 +206,7 @@ func lookInto(dir string) (to transfer.Destination, close func() error, err erro
 		if err != nil {
 			return to, nil, inUse(err)
 		}
-		config.Storage, closeFolder = readOnly{folder}, folder.Close
+		config.Storage, closeFolder = readOnly{folder.LoadStored}, folder.Close
 		to.Revocations = transfer.FromFolder(folder).Revocations
 	}
 	rooms := room.NewManager(config)
@@ -207,6 +226,10 @@ const (
 	forget = time.Millisecond
 	// closeTimeout is the timeout for closing storage that was opened directly.
 	closeTimeout = 30 * time.Second
+	// archiveTimeout is the time for writing a cluster's rooms to its archive after a command.
+	archiveTimeout = 30 * time.Minute
+	// commandNode is the name under which a command acts as a node.
+	commandNode = "weft-command"
 )
 
 func openFolder(dir string, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
@@ -226,6 +249,48 @@ func openFolder(dir string, stderr io.Writer) (to transfer.Destination, close fu
 			files.NotAllSaved()
 		}
 		return errors.Join(err, files.Close())
+	}, nil
+}
+
+// withArchive opens the rooms of a cluster that has an archive, or of a single node's archive.
+func (p *place) withArchive(ctx context.Context, dryRun bool, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
+	a, closeArchive, err := openArchive(ctx, p.archive.URL)
+	if err != nil {
+		return to, nil, err
+	}
+	var closeRooms func() error
+	switch {
+	case p.redis != nil:
+		p.cluster.Storage = a
+		to, closeRooms, err = p.joinAlone(ctx, stderr)
+	case dryRun:
+		rooms := room.NewManager(room.Config{Storage: readOnly{a.Load}, IdleTimeout: forget, Limits: unlimited()})
+		to = transfer.Destination{Rooms: rooms, Revocations: transfer.FromArchive(a).Revocations}
+		closeRooms = func() error { return rooms.CloseAll(context.Background(), protocol.CloseNormal) }
+	default:
+		to, closeRooms, err = openAlone(ctx, a)
+	}
+	if err != nil {
+		closeArchive()
+		return to, nil, err
+	}
+	return to, func() error {
+		defer closeArchive()
+		return closeRooms()
+	}, nil
+}
+
+// openAlone makes this process the archive's only node for the duration of the command.
+func openAlone(ctx context.Context, a *archive.Archive) (to transfer.Destination, close func() error, err error) {
+	single, err := a.Single(ctx, archive.SingleConfig{Name: commandNode})
+	if err != nil {
+		return to, nil, err
+	}
+	rooms := room.NewManager(room.Config{Storage: single, IdleTimeout: forget, Limits: unlimited()})
+	return transfer.Destination{Rooms: rooms, Revocations: revoke.New(single)}, func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+		defer cancel()
+		return errors.Join(rooms.CloseAll(ctx, protocol.CloseNormal), single.Close(ctx))
 	}, nil
 }
 
@@ -257,14 +322,18 @@ func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (to transfer.De
 	}
 	c := p.cluster
 	c.OnWait = onWait
-	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, "weft-command", "127.0.0.1:0", "127.0.0.1:0"
+	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, commandNode, "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits, c.RoomIdleTimeout = unlimited(), forget
 	node, err := cluster.Join(starting, c)
 	if err != nil {
 		return to, nil, err
 	}
 	return transfer.Destination{Rooms: node, Revocations: revoke.New(node)}, func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+		timeout := closeTimeout
+		if c.Storage != nil {
+			timeout = archiveTimeout
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		return node.Leave(ctx, protocol.CloseRestart)
 	}, nil

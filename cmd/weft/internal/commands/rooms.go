@@ -176,6 +176,28 @@ func (p program) patch() cli.Command {
 	})
 }
 
+func (p program) delete() cli.Command {
+	var (
+		r     remote
+		erase bool
+	)
+	own := []*settings.Setting{
+		{Name: "erase", FlagOnly: true, Kind: settings.Switch(&erase), Default: "false",
+			Usage: "also remove the room's content and history from Redis and the archive, for good; it works on a deleted room too"},
+	}
+	return p.remote("delete", "ROOM", "delete a room and disconnect its clients", own, &r, func(ctx context.Context, args []string) error {
+		request, done := client.Request{Method: http.MethodDelete, Path: client.Path("rooms", args[0])}, "deleted"
+		if erase {
+			request.Query, request.Again, done = url.Values{"erase": {"true"}}, true, "erased"
+		}
+		if printed, err := p.call(ctx, &r, request, nil); err != nil || printed {
+			return err
+		}
+		_, err := fmt.Fprintf(p.Stdout, "room %s is %s\n", printable(args[0]), done)
+		return err
+	})
+}
+
 // patchBody detects the format of a change and converts it to a request body for the API. The
 // server validates it.
 func patchBody(text []byte) (body []byte, contentType string) {

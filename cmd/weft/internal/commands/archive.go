@@ -1,0 +1,250 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	client "github.com/weftsync/weft/cmd/weft/internal/api"
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/store/archive"
+	"github.com/weftsync/weft/store/archive/location"
+)
+
+// opener is [location.Open] or [location.Create].
+type opener func(ctx context.Context, url string) (archive.Backend, string, func(), error)
+
+// reach connects to an archive's backend. The caller must call close.
+func reach(ctx context.Context, open opener, url string) (c archive.Config, close func(), err error) {
+	c.Backend, c.Location, close, err = open(ctx, url)
+	return c, close, err
+}
+
+// openArchive opens an archive that exists. The caller must call close.
+func openArchive(ctx context.Context, url string) (a *archive.Archive, close func(), err error) {
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+	defer cancel()
+	c, close, err := reach(ctx, location.Open, url)
+	if err != nil {
+		return nil, nil, err
+	}
+	if a, err = archive.Open(ctx, c); err != nil {
+		close()
+		return nil, nil, err
+	}
+	return a, close, nil
+}
+
+// onArchive builds a command that works directly on the archive that the server's settings name.
+func onArchive(name, usage string, own []*settings.Setting, do func(ctx context.Context, url string) error) cli.Command {
+	var at settings.Archive
+	table := settings.Table{{Settings: append(own, at.Settings("archive-url", "the archive: "+settings.ArchiveURLs)...)}}
+	return cli.Command{Name: name, Usage: usage, Table: table, InFile: inServerFile(), Run: func(ctx context.Context, from settings.Sources) error {
+		if err := cmp.Or(flagsOnly(table, from), at.ReadFile()); err != nil {
+			return err
+		}
+		if at.URL == "" {
+			return settings.Wrong("archive-url", "an archive is required: --archive-url URL, or --archive-url-file FILE")
+		}
+		return do(ctx, at.URL)
+	}}
+}
+
+func (p program) archiveInit() cli.Command {
+	var release bool
+	own := []*settings.Setting{{Name: "release", FlagOnly: true, Kind: settings.Switch(&release), Default: "false",
+		Usage: "also forget which cluster or node uses the archive, so that another may. Stop the former first"}}
+	return onArchive("archive init", "make a location an archive; it may be repeated, and then changes nothing", own, func(ctx context.Context, url string) error {
+		ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+		defer cancel()
+		c, close, err := reach(ctx, location.Create, url)
+		if err != nil {
+			return err
+		}
+		defer close()
+		created, err := archive.Init(ctx, c)
+		if err != nil {
+			return err
+		}
+		text := "%s is already an archive\n"
+		if created {
+			text = "%s is now an archive\n"
+		} else if release {
+			if err := archive.Release(ctx, c); err != nil {
+				return err
+			}
+			text = "%s is released: any cluster or node may use it\n"
+		}
+		_, err = fmt.Fprintf(p.Stdout, text, c.Location)
+		return err
+	})
+}
+
+func (p program) archiveVerify() cli.Command {
+	return onArchive("archive verify", "read everything in the archive, and name what is damaged", nil, func(ctx context.Context, url string) error {
+		a, close, err := openArchive(ctx, url)
+		if err != nil {
+			return err
+		}
+		defer close()
+		w := p.newWalk("verified")
+		return w.end(a.Verify(ctx, w.each))
+	})
+}
+
+func (p program) archiveCopy() cli.Command {
+	var to settings.Archive
+	own := to.Flags("to", "where the copy is kept, in the form of archive-url: an empty location, or an earlier copy, which gets only what has changed")
+	return onArchive("archive copy", "copy the archive, as a backup or to move it; nodes may be running", own, func(ctx context.Context, url string) error {
+		if err := to.ReadFile(); err != nil {
+			return err
+		}
+		if to.URL == "" {
+			return settings.Wrong("to", "a location for the copy is required: --to URL, or --to-file FILE")
+		}
+		if to.URL == url {
+			return settings.Wrong("to", "names the archive itself: choose another location for the copy")
+		}
+		a, close, err := openArchive(ctx, url)
+		if err != nil {
+			return err
+		}
+		defer close()
+		c, closeCopy, err := reach(ctx, location.Create, to.URL)
+		if err != nil {
+			return err
+		}
+		defer closeCopy()
+		w := p.newWalk("copied")
+		return w.end(a.Copy(ctx, c, w.each))
+	})
+}
+
+// walk reports on work that visits every room of an archive.
+type walk struct {
+	p      program
+	verb   string
+	status *status
+	last   archive.Progress
+	failed int
+}
+
+func (p program) newWalk(verb string) *walk {
+	return &walk{p: p, verb: verb, status: newStatus(p.Stderr)}
+}
+
+func (w *walk) each(now archive.Progress) {
+	w.last = now
+	if now.Err != nil {
+		w.failed++
+		w.status.clear()
+		about := ""
+		if now.Room != "" {
+			about = fmt.Sprintf("room %q: ", settings.Truncate(now.Room, cli.MaxErrorShown))
+		}
+		fmt.Fprintf(w.p.Stderr, "weft: %s%s\n", about, cli.OneLine(now.Err))
+	}
+	w.status.say(w.sum())
+}
+
+func (w *walk) sum() string {
+	text := fmt.Sprintf("rooms: %d; objects: %d %s (%s)", w.last.Rooms, w.last.Objects, w.verb, humanize.IBytes(uint64(max(0, w.last.Bytes))))
+	if w.last.Skipped > 0 {
+		text += fmt.Sprintf("; already there: %d", w.last.Skipped)
+	}
+	if w.failed > 0 {
+		text += fmt.Sprintf("; failures: %d", w.failed)
+	}
+	return text
+}
+
+// end prints the sum. It returns an error if anything failed or was not attempted.
+func (w *walk) end(err error) error {
+	w.status.clear()
+	_, wrong := fmt.Fprintln(w.p.Stdout, w.sum())
+	if err = cmp.Or(err, wrong); err == nil && w.failed > 0 {
+		return cli.ErrReported
+	}
+	return err
+}
+
+// status shows progress on a terminal, and elsewhere, as in the log of a job, prints it now and then.
+type status struct {
+	*progress
+	log    io.Writer // nil on a terminal
+	logged time.Time
+}
+
+const statusEvery = 5 * time.Second
+
+func newStatus(w io.Writer) *status {
+	s := &status{progress: newProgress(w), logged: time.Now()}
+	if !isTerminal(w) {
+		s.log = w
+	}
+	return s
+}
+
+func (s *status) say(text string) {
+	s.progress.say("%s", text)
+	if s.log != nil && time.Since(s.logged) >= statusEvery {
+		s.logged = time.Now()
+		fmt.Fprintf(s.log, "so far, %s\n", text)
+	}
+}
+
+func (p program) archiveWarm() cli.Command {
+	var (
+		at   target
+		undo bool
+	)
+	table := settings.Table{{Settings: []*settings.Setting{
+		{Name: "undo", FlagOnly: true, Kind: settings.Switch(&undo), Default: "false", Usage: "let unused rooms leave Redis again"},
+	}}, at.group()}
+	return cli.Command{Name: "archive warm", Usage: "bring all of a running cluster's rooms back to Redis and keep them there, before a rollback or to stop using the archive", Table: table, Run: func(ctx context.Context, from settings.Sources) error {
+		if err := flagsOnly(table, from); err != nil {
+			return err
+		}
+		if undo {
+			_, err := at.JSON(ctx, client.Request{Method: http.MethodDelete, Path: "/archive/warm", Again: true}, nil)
+			if err == nil {
+				_, err = fmt.Fprintln(p.Stdout, "unused rooms leave Redis again")
+			}
+			return err
+		}
+		rooms, err := warm(ctx, &at.Client, newStatus(p.Stderr))
+		if err != nil {
+			return fmt.Errorf("not all rooms are in Redis: %w", err)
+		}
+		_, err = fmt.Fprintf(p.Stdout, "all rooms are in Redis (%d), and stay there\n"+
+			"You can now restart the nodes one by one without --archive-url, or with an earlier release. To let unused rooms leave Redis again, run weft archive warm --undo.\n", rooms)
+		return err
+	}}
+}
+
+// warm brings the rooms back page by page, and counts them.
+func warm(ctx context.Context, c *client.Client, s *status) (rooms int, err error) {
+	defer s.clear()
+	query := url.Values{}
+	for {
+		var page struct {
+			Rooms int    `json:"rooms"`
+			Next  string `json:"next"`
+		}
+		if _, err := c.JSON(ctx, client.Request{Method: http.MethodPost, Path: "/archive/warm", Query: query, Again: true}, &page); err != nil {
+			return rooms, err
+		}
+		if rooms += page.Rooms; page.Next == "" {
+			return rooms, nil
+		}
+		query.Set("after", page.Next)
+		s.say(fmt.Sprintf("rooms in Redis: %d", rooms))
+	}
+}

@@ -1,0 +1,122 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"syscall"
+
+	"github.com/weftsync/weft/authz/revoke"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/cmd/weft/internal/transfer"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store"
+)
+
+// takenOver names the memo with the fingerprint of the data folder that was last taken over. It keeps a
+// later start from reading every room again, and from renewing revocations that were lifted since.
+const takenOver = "data-folder"
+
+// takeOverFolder copies to the archive what the data folder has and the archive lacks, so that no
+// room is served empty. It changes nothing in the folder, which need not exist.
+func (s *server) takeOverFolder(ctx context.Context, to room.Storage, memos revoke.Memos) error {
+	dir := s.settings.DataDir
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil
+	}
+	folder, err := store.OpenFolder(dir)
+	if errors.Is(err, store.ErrInUse) {
+		return err
+	} else if err != nil {
+		return settings.Wrong("data-dir", "%w", err)
+	}
+	defer folder.Close() //nolint:errcheck // it was only read
+	fingerprint, err := fingerprintOf(dir)
+	if err != nil {
+		return settings.Wrong("data-dir", "the folder %q cannot be read: %w", dir, err)
+	}
+	known, _, err := memos.Memos(ctx, "")
+	if err != nil || known[takenOver] == fingerprint {
+		return err
+	}
+
+	var (
+		done, copied int
+		failed       error
+		diverged     []string
+	)
+	job := transfer.Job{
+		Each: func(id string, result transfer.Result, err error) {
+			done++
+			s.health.wait(fmt.Errorf("copying the data folder to the archive: %d rooms are done", done))
+			switch {
+			case errors.Is(err, transfer.ErrDiverged):
+				diverged = append(diverged, id)
+			case err != nil:
+				s.log.Error("a room of the data folder cannot be copied to the archive", "room", id, "error", err)
+				failed = cmp.Or(failed, fmt.Errorf("room %q: %w", id, err))
+			case result != transfer.Unchanged:
+				copied++
+			}
+		},
+		Revocations: func(n int, _ transfer.Result) { copied += n },
+		Trouble:     func(err error) { failed = cmp.Or(failed, err) },
+		Hopeless:    func(error) bool { return false },
+	}
+	if err := cmp.Or(job.TakeOver(ctx, transfer.FromFolder(folder), to, revoke.New(memos)), failed); err != nil {
+		return fmt.Errorf("the data folder %q cannot be copied to the archive; if a file is at fault, repair it or move it away: %w", dir, err)
+	}
+	if len(diverged) > 0 {
+		return s.divergedError(diverged)
+	}
+	if done == 0 && copied == 0 {
+		return nil
+	}
+	s.log.Info("the archive now has everything in the data folder, whose files are no longer updated or erased and can be removed", "rooms", done)
+	return memos.SetMemo(ctx, takenOver, fingerprint)
+}
+
+func (s *server) divergedError(rooms []string) error {
+	o := s.settings
+	archive := `--archive-url "$URL"`
+	switch {
+	case o.Archive.File != nil:
+		archive = "--archive-url-file " + shellWord(o.Archive.File.Path)
+	case strings.HasPrefix(o.Archive.URL, "file:"): // it has no password
+		archive = "--archive-url " + shellWord(o.Archive.URL)
+	}
+	return settings.Wrong("data-dir", "%w, in %d of the rooms, such as %q. All other rooms are in the archive. To keep the archive's rooms, move the folder away. "+
+		"To make every room that the folder has match its file instead, run: weft import %s %s --if-exists restore",
+		transfer.ErrDiverged, len(rooms), rooms[:min(len(rooms), maxUnsavedListed)], shellWord(o.DataDir), archive)
+}
+
+func shellWord(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
+
+// fingerprintOf returns a text that changes when a folder's rooms or revocations do.
+func fingerprintOf(dir string) (string, error) {
+	sum := sha256.New()
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil && e != nil && e.IsDir() && name != ".": // such as lost+found
+			return fs.SkipDir
+		case err != nil:
+			return err
+		case e.IsDir() && name != "." && strings.HasPrefix(e.Name(), "."):
+			return fs.SkipDir
+		case path.Ext(name) != ".json" && name != ".weft.memos":
+			return nil
+		}
+		info, err := e.Info()
+		if err == nil {
+			fmt.Fprintf(sum, "%q %d %d\n", name, info.Size(), info.ModTime().UnixNano())
+		}
+		return err
+	})
+	return fmt.Sprintf("%x", sum.Sum(nil)), err
+}

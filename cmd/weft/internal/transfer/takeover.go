@@ -1,0 +1,61 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/room"
+)
+
+// ErrDiverged is the error for a room that was edited both in a folder and elsewhere.
+var ErrDiverged = errors.New("the folder and the archive each have changes that the other lacks")
+
+// TakeOver gives a storage that no room is using all that a source has and it lacks. Unlike an import,
+// it stores each room as it is, so the room's clients continue where they were. It never replaces a
+// state that the source's does not continue: such a room fails with [ErrDiverged].
+func (j *Job) TakeOver(ctx context.Context, from Source, to room.Storage, revocations Revocations) error {
+	j.revocations(Created, func() (int, error) { return importRevocations(ctx, from.Revocations, revocations, ImportOptions{}) })
+	return j.run(ctx, allIDs(ctx, from), func(ctx context.Context, id string) (Result, error) {
+		file, err := from.Export(ctx, id)
+		if err != nil {
+			return "", err
+		}
+		held, err := to.Load(ctx, id)
+		switch {
+		case err != nil:
+			return "", err
+		case held == nil:
+			return Created, to.Save(ctx, id, file)
+		case held.Timestamp() > file.Timestamp() && held.Continues(file):
+			return Unchanged, nil
+		case file.Timestamp() > held.Timestamp() && file.Follows(held.Timestamp()) && file.Continues(held):
+			return Restored, to.Save(ctx, id, withBansOf(file, held))
+		case !sameContent(held, file):
+			return "", ErrDiverged
+		case held.Timestamp() == file.Timestamp() && file.ClosedUntil() > held.ClosedUntil():
+			return Restored, to.Save(ctx, id, withBansOf(file, held))
+		}
+		if more := withBansOf(held, file); more != held {
+			return Restored, to.Save(ctx, id, more)
+		}
+		return Unchanged, nil
+	})
+}
+
+// withBansOf adds to s the bans of other that are in effect. It returns s itself if it lacks none.
+func withBansOf(s, other *room.Snapshot) *room.Snapshot {
+	lacks := missing(ends(other.Bans()), ends(s.Bans()), time.Now())
+	if len(lacks) == 0 {
+		return s
+	}
+	lacked := func(b room.Ban) bool { return !lacks[b.Client].IsZero() }
+	bans := slices.DeleteFunc(s.Bans(), lacked)
+	for _, b := range other.Bans() {
+		if lacked(b) {
+			bans = append(bans, b)
+		}
+	}
+	return s.WithBans(bans)
+}
