@@ -35,7 +35,7 @@ func (s *server) openRooms(ctx context.Context) (roomHost, error) {
 	if s.settings.Shared() {
 		return s.joinCluster(ctx)
 	}
-	return s.newLocalRooms()
+	return s.newLocalRooms(ctx)
 }
 
 // localRooms are rooms hosted by this process alone.
@@ -44,16 +44,20 @@ type localRooms struct {
 	storage openStorage
 	hooks   *localWebhooks // nil without webhooks
 	log     *slog.Logger
+	unwatch func() // stops watching the storage's fence
 }
 
-func (s *server) newLocalRooms() (*localRooms, error) {
+func (s *server) newLocalRooms(ctx context.Context) (*localRooms, error) {
 	o := s.settings
-	storage, err := s.openStore()
+	storage, err := s.openStore(ctx)
 	if err != nil {
 		return nil, err
 	}
 	config := o.Rooms
 	config.Storage, config.Logger, config.DrainRate = storage.Storage, s.log, o.Cluster.DrainRate
+	if o.Archived() {
+		config.SavesAtOnce = archiveSavesAtOnce
+	}
 	if config.Timings, err = wsconn.NewRoomTimings(s.metrics); err != nil {
 		return nil, errors.Join(err, storage.close())
 	}
@@ -65,9 +69,13 @@ func (s *server) newLocalRooms() (*localRooms, error) {
 		config.Notices = hooks.queue
 	}
 	rooms := room.NewManager(config)
-	unsaved := func() []string { return unsavedLines(rooms.Stats().Unsaved) }
-	s.health.watch(func() []string { return append(heldLines(rooms.State()), unsaved()...) })
-	l := &localRooms{rooms, storage, hooks, s.log}
+	s.health.watch(func() []string {
+		if o.Archived() { // a failing archive is reported, but rooms in use go on
+			return append(heldLines(rooms.State()), storage.fence.lines()...)
+		}
+		return append(heldLines(rooms.State()), unsavedLines(rooms.Stats().Unsaved)...)
+	})
+	l := &localRooms{rooms, storage, hooks, s.log, storage.fence.enforce(rooms, s.log)}
 	if err := wsconn.RegisterRooms(s.metrics, rooms.Stats); err != nil {
 		return nil, errors.Join(err, l.drop())
 	}
@@ -82,6 +90,14 @@ func heldLines(s room.NodeState) []string {
 	return []string{"this node is " + string(s) + "; run weft uncordon to return it to service"}
 }
 
+// CloseAll is that of the manager, except that a fenced node does not retry its saves.
+func (l *localRooms) CloseAll(ctx context.Context, c protocol.Close) error {
+	if l.storage.fence.lines() != nil {
+		ctx = context.WithoutCancel(ctx)
+	}
+	return l.Manager.CloseAll(ctx, c)
+}
+
 // finish closes the storage. It returns an error if rooms were not saved, and logs which ones.
 func (l *localRooms) finish(err error) error {
 	if files, ok := l.storage.Storage.(*store.File); ok && err != nil {
@@ -94,6 +110,7 @@ func (l *localRooms) finish(err error) error {
 }
 
 func (l *localRooms) close() error {
+	l.unwatch()
 	if l.hooks == nil {
 		return l.storage.close()
 	}
@@ -130,6 +147,9 @@ func storeName(o *settings.Server) string {
 	if o.Shared() {
 		return "redis"
 	}
+	if o.Archived() {
+		return "archive"
+	}
 	return o.Store
 }
 
@@ -161,11 +181,15 @@ func errorList(err error) []error {
 type openStorage struct {
 	room.Storage
 	closer io.Closer
+	fence  *fence // nil without an archive
 }
 
 // openStore opens the configured storage. Failures are settings errors, except when another process
 // holds the folder, since that process may exit.
-func (s *server) openStore() (openStorage, error) {
+func (s *server) openStore(ctx context.Context) (openStorage, error) {
+	if s.settings.Archived() {
+		return s.openSingle(ctx)
+	}
 	if s.settings.Store == settings.StoreMemory {
 		return openStorage{Storage: &store.Memory{}}, nil
 	}
@@ -179,7 +203,7 @@ func (s *server) openStore() (openStorage, error) {
 	for _, note := range files.Notes() {
 		s.log.Warn(note)
 	}
-	return openStorage{files, files}, nil
+	return openStorage{Storage: files, closer: files}, nil
 }
 
 func (s openStorage) close() error {

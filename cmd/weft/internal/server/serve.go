@@ -4,7 +4,7 @@
 //   - admin.go, api.go, hosts.go: health, metrics and the HTTP API, and who may use them
 //   - auth.go: the authorizer of clients
 //   - rooms.go, node.go, webhooks.go: the rooms, on one node or in a cluster, and their events
-//   - archive.go: the archive, and what operators learn about it
+//   - archive.go, single.go, takeover.go: the archive, and how one node uses it instead of a data folder
 //   - log.go, otel.go, memory.go, rotate.go, warnings.go: the log, OpenTelemetry, the memory limit,
 //     reloading secrets, and warnings about insecure settings
 package server

@@ -10,6 +10,7 @@ import (
 	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/room/webhook"
+	"github.com/weftsync/weft/store"
 	"github.com/weftsync/weft/wsconn"
 )
 
@@ -27,29 +28,36 @@ func (w *webhooks) desk() *webhook.Desk { return &webhook.Desk{Sender: w.sender,
 type localWebhooks struct {
 	webhooks
 	queue     *webhook.File
-	temporary string // folder to remove on exit; empty if the queue is persistent
-	stop      func() // ends delivery
+	temporary string      // folder to remove on exit; empty if the queue is persistent
+	folder    *store.File // holds the data folder for the queue if the rooms are in an archive
+	stop      func()      // ends delivery
 }
 
 // webhookFolder is inside the data folder, where no room file starts with a dot.
 const webhookFolder = ".weft.webhooks"
 
 // openWebhooks starts delivery. The queue is in the data folder, which this process must hold
-// exclusively. With the memory store, undelivered events are lost on exit, like the rooms.
+// exclusively. With the memory store, undelivered events are lost on exit, like the rooms. So they
+// are with an archive if the data folder cannot be written.
 func (s *server) openWebhooks() (*localWebhooks, error) {
 	sender, err := s.newSender()
 	if err != nil {
 		return nil, err
 	}
 	w, dir := &localWebhooks{}, s.settings.DataDir
-	if s.settings.Store == settings.StoreMemory {
+	if s.settings.Archived() {
+		if w.folder, err = store.NewFile(dir); err != nil {
+			s.log.Warn("webhook events wait in a temporary folder, and are lost if they are not delivered before weft exits", "error", err)
+		}
+	}
+	if s.settings.Store == settings.StoreMemory || err != nil {
 		if dir, err = os.MkdirTemp("", "weft-webhooks-"); err != nil {
 			return nil, err
 		}
 		w.temporary = dir
 	}
 	if w.queue, err = webhook.OpenFile(filepath.Join(dir, webhookFolder), s.log, sender.Dropped); err != nil {
-		return nil, err
+		return nil, errors.Join(err, w.release())
 	}
 	w.webhooks = webhooks{
 		sender: sender, queues: func() []webhook.Queue { return []webhook.Queue{w.queue} },
@@ -119,9 +127,13 @@ func (w *localWebhooks) close() error {
 		time.Sleep(10 * time.Millisecond)
 	}
 	w.stop()
-	err := w.queue.Close()
-	if w.temporary != "" {
-		err = errors.Join(err, os.RemoveAll(w.temporary))
+	return errors.Join(w.queue.Close(), w.release())
+}
+
+// release gives up the queue's folder.
+func (w *localWebhooks) release() error {
+	if w.folder != nil {
+		return w.folder.Close()
 	}
-	return err
+	return os.RemoveAll(w.temporary) // no error if it is empty
 }
