@@ -290,7 +290,11 @@ func openAlone(ctx context.Context, a *archive.Archive) (to transfer.Destination
 	return transfer.Destination{Rooms: rooms, Revocations: revoke.New(single)}, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
-		return errors.Join(rooms.CloseAll(ctx, protocol.CloseNormal), single.Close(ctx))
+		err := rooms.CloseAll(ctx, protocol.CloseNormal)
+		if err != nil {
+			single.NotAllSaved()
+		}
+		return errors.Join(err, single.Close(ctx))
 	}, nil
 }
 

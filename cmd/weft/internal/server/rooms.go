@@ -100,8 +100,8 @@ func (l *localRooms) CloseAll(ctx context.Context, c protocol.Close) error {
 
 // finish closes the storage. It returns an error if rooms were not saved, and logs which ones.
 func (l *localRooms) finish(err error) error {
-	if files, ok := l.storage.Storage.(*store.File); ok && err != nil {
-		files.NotAllSaved()
+	if kept, ok := l.storage.Storage.(interface{ NotAllSaved() }); ok && err != nil {
+		kept.NotAllSaved()
 	}
 	if errors.Is(err, room.ErrStillSaving) {
 		return err // the storage is still in use
