@@ -78,7 +78,7 @@ func (s *server) takeOverFolder(ctx context.Context, to room.Storage, memos revo
 	if done == 0 && copied == 0 {
 		return nil
 	}
-	s.log.Info("the archive now has everything in the data folder, whose files are no longer updated or erased and can be removed", "rooms", done)
+	s.log.Info("the archive now has everything in the data folder, whose files are no longer updated or erased and can be removed", "count", done)
 	return memos.SetMemo(ctx, takenOver, fingerprint)
 }
 

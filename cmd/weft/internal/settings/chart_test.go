@@ -36,10 +36,13 @@ func TestChartKnowsWhereSettingsApply(t *testing.T) {
 	for mode, name := range map[Mode]string{InCluster: "cluster", ByJWT: "jwt", ByWebhook: "webhook"} {
 		var want []string
 		for _, s := range new(Server).Table().All() {
-			if _, ours := refused[s.Name]; (s.Only == mode || mode == InCluster && s.Only == InClusterOrWithArchive) && (!ours || mode != InCluster) {
+			applies := s.Only == mode || mode == InCluster && (s.Only == InClusterOrWithArchive || s.Only == InClusterWithArchive)
+			if _, ours := refused[s.Name]; applies && (!ours || mode != InCluster) {
 				want = append(want, s.Name)
 			}
 		}
+		slices.Sort(want)
+		slices.Sort(only[name])
 		if !slices.Equal(only[name], want) {
 			t.Errorf("%s: the chart lists\n%v, want\n%v", name, only[name], want)
 		}
