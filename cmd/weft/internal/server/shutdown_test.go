@@ -74,7 +74,7 @@ func endOn(t *testing.T, storage *fakeStorage, edit bool) (socket *fakeSocket, l
 		}
 		session.Receive([]byte(`{"type":"patch","messageId":"m","documentPatches":[{"k/A":{"_exists":true}}]}`))
 	}
-	local := &localRooms{rooms, openStorage{storage, storage}, nil, logger}
+	local := &localRooms{Manager: rooms, storage: openStorage{Storage: storage, closer: storage}, log: logger, unwatch: func() {}}
 	err = end(&settings.Server{ShutdownTimeout: time.Minute, DrainTimeout: time.Minute, Cluster: cluster.Config{DrainRate: 1000}}, new(health), &listener{}, sockets, local)
 	return socket, lines.String(), err
 }
