@@ -12,7 +12,7 @@ export PATH=$bin/tools:$PATH:/usr/sbin:/sbin
 # describe PROGRAM sets its Debian packages or its conda-forge package, and the oldest version that will do. An exact
 # version is for programs whose output changes between versions. A Go module is the last resort.
 describe() {
-  debian='' conda='' module='' least='' exact='' ask=--version
+  debian='' conda='' module='' least='' exact='' ask=--version digits='[0-9]+\.[0-9]+\.[0-9]+'
   case $1 in
   chromium | containerd | git | haproxy | iptables | make | npm | prometheus) debian=$1 ;;
   cni-plugins) debian=containernetworking-plugins ;;
@@ -21,6 +21,7 @@ describe() {
   gcc) debian='gcc libc6-dev' ;;
   ip) debian=iproute2 ;;
   node) debian=nodejs least=20.19 ;;
+  postgres) debian=postgresql ;;
   redis-server) debian='redis-server redis-tools' least=6.2 ;;
   coredns) conda=coredns least=1.8.4 ;;
   golangci-lint) conda=golangci-lint exact=2.12.2 module=github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
@@ -29,6 +30,8 @@ describe() {
   kubectl) conda=kubernetes-client least=1.34 ask='version --client' ;;
   kube*) conda=kubernetes-server least=1.34 ;;
   valkey-server) conda=valkey-server least=9.1 ;;
+  versitygw) module=github.com/versity/versitygw/cmd/versitygw exact=1.8.0 ;;
+  weed) conda=seaweedfs exact=4.18 ask=version digits='[0-9]+\.[0-9]+' ;;
   *) echo "install.sh does not know $1" >&2 && exit 2 ;;
   esac
   version=$exact$least
@@ -41,6 +44,7 @@ present() {
   cni-plugins) [ -e /usr/lib/cni/ptp ] || [ -e /opt/cni/bin/ptp ] ;;
   containerd) type -P containerd ctr runc ;;
   docker) type -P docker dockerd || docker version ;;
+  postgres) type -P initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' ;;
   prometheus) type -P prometheus promtool ;;
   redis-server) type -P redis-server redis-cli ;;
   *) type -P "$1" ;;
@@ -52,7 +56,7 @@ fits() {
   [ -n "$version" ] || return 0
   local found
   # shellcheck disable=SC2086 # ask has several words
-  found=$("$1" $ask 2>&1 | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | sed -n 1p)
+  found=$("$1" $ask 2>&1 | grep -oE "$digits" | sed -n 1p)
   if [ -n "$exact" ]; then [ "$found" = "$exact" ]; else printf '%s\n' "$least" "$found" | sort -CV; fi && return
   echo "$(type -P "$1") has version ${found:-unknown} and is not used: the tests need $wanted." >&2
   return 1
@@ -76,7 +80,7 @@ from_debian() (
 )
 
 from_conda() {
-  type -P micromamba >/dev/null || return
+  [ -n "$conda" ] && type -P micromamba >/dev/null || return
   echo "Installing $conda $version from conda-forge" >&2
   micromamba create -q -y -p "$prefix" --override-channels -c conda-forge "$conda=$version" >/dev/null
 }
@@ -94,7 +98,8 @@ provide() {
     return
   fi
   advice="put it in the PATH, or install micromamba, which fetches $conda from conda-forge"
-  local prefix=$bin/packages/$conda-$version
+  [ -n "$conda" ] || advice="put it in the PATH, or let Go download $module"
+  local prefix=$bin/packages/${conda:-$1}-$version
   if [ ! -x "$prefix/bin/$1" ]; then
     rm -f "$bin/tools/$1" # of an earlier version
     if fits "$1"; then return; fi

@@ -24,7 +24,10 @@ type object struct {
 }
 
 // Get implements [archive.Backend].
-func (m *Memory) Get(_ context.Context, key string, most int64) ([]byte, archive.Tag, error) {
+func (m *Memory) Get(ctx context.Context, key string, most int64) ([]byte, archive.Tag, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, "", err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch o, ok := m.objects[key]; {
@@ -38,7 +41,10 @@ func (m *Memory) Get(_ context.Context, key string, most int64) ([]byte, archive
 }
 
 // Put implements [archive.Backend].
-func (m *Memory) Put(_ context.Context, key string, body []byte, was archive.Tag) (archive.Tag, error) {
+func (m *Memory) Put(ctx context.Context, key string, body []byte, was archive.Tag) (archive.Tag, error) {
+	if err := ctx.Err(); err != nil {
+		return "", err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.objects[key].tag != was {
@@ -56,7 +62,10 @@ func (m *Memory) Put(_ context.Context, key string, body []byte, was archive.Tag
 }
 
 // List implements [archive.Backend].
-func (m *Memory) List(_ context.Context, prefix, after string, limit int) (keys []string, err error) {
+func (m *Memory) List(ctx context.Context, prefix, after string, limit int) (keys []string, err error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	at, _ := slices.BinarySearch(m.keys, max(prefix, after+"\x00"))
@@ -67,7 +76,10 @@ func (m *Memory) List(_ context.Context, prefix, after string, limit int) (keys 
 }
 
 // Delete implements [archive.Backend].
-func (m *Memory) Delete(_ context.Context, key string) error {
+func (m *Memory) Delete(ctx context.Context, key string) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if at, found := slices.BinarySearch(m.keys, key); found {

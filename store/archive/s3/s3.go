@@ -73,11 +73,11 @@ func (b *Backend) Put(ctx context.Context, key string, body []byte, was archive.
 	known := b.quote.Load()
 	quote := *cmp.Or(known, new(`"`))
 	tag, err := b.put(ctx, key, body, new(quote+string(was)+quote))
-	if known == nil && errors.Is(err, archive.ErrConflict) {
+	if known == nil && errors.Is(err, archive.ErrConflict) && status(err) == http.StatusPreconditionFailed {
 		// Some stores match only an ETag without quotes. Others might ignore such a condition, so it is
 		// sent only to a store that has refused the right tag.
 		out, headErr := b.client.HeadObject(ctx, &sdk.HeadObjectInput{Bucket: b.bucket, Key: new(b.prefix + key)})
-		if headErr != nil || status(err) != http.StatusPreconditionFailed {
+		if headErr != nil {
 			return "", err
 		}
 		if now, _ := tagOf(out.ETag); now == was {

@@ -1,0 +1,276 @@
+// Package archivetest has the tests that every [archive.Backend] must pass, and backends for other tests.
+package archivetest
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weftsync/weft/store/archive"
+)
+
+// Run tests a backend. It calls open in each subtest, which must return a backend without any objects.
+func Run(t *testing.T, open func(t *testing.T) archive.Backend) {
+	for _, test := range []struct {
+		name string
+		run  func(suite)
+	}{
+		{"Contents", suite.contents},
+		{"Conditions", suite.conditions},
+		{"Races", suite.races},
+		{"WholeReads", suite.wholeReads},
+		{"Order", suite.order},
+		{"Paging", suite.paging},
+		{"LongKeys", suite.longKeys},
+		{"SizeLimit", suite.sizeLimit},
+		{"Cancellation", suite.cancellation},
+	} {
+		t.Run(test.name, func(t *testing.T) { test.run(suite{t, open(t)}) })
+	}
+}
+
+type suite struct {
+	*testing.T
+	b archive.Backend
+}
+
+func (s suite) put(key, body string, was archive.Tag) archive.Tag {
+	s.Helper()
+	tag, err := s.b.Put(s.Context(), key, []byte(body), was)
+	if err != nil || tag == "" {
+		s.Fatalf("Put(%q) with the tag %q returned the tag %q and the error %v", key, was, tag, err)
+	}
+	return tag
+}
+
+func (s suite) refuses(key string, was archive.Tag, why string) {
+	s.Helper()
+	if _, err := s.b.Put(s.Context(), key, []byte("refused"), was); !errors.Is(err, archive.ErrConflict) {
+		s.Fatalf("Put(%q) %s returned %v, want ErrConflict", key, why, err)
+	}
+}
+
+func (s suite) has(key, body string, tag archive.Tag) {
+	s.Helper()
+	got, gotTag, err := s.b.Get(s.Context(), key, math.MaxInt64)
+	if err != nil || string(got) != body || gotTag != tag {
+		s.Fatalf("Get(%q) returned %.40q, the tag %q and the error %v, want %.40q and %q", key, got, gotTag, err, body, tag)
+	}
+}
+
+func (s suite) lacks(key string) {
+	s.Helper()
+	if _, _, err := s.b.Get(s.Context(), key, math.MaxInt64); !errors.Is(err, archive.ErrNotFound) {
+		s.Fatalf("Get(%q) returned %v, want ErrNotFound", key, err)
+	}
+}
+
+func (s suite) remove(key string) {
+	s.Helper()
+	if err := s.b.Delete(s.Context(), key); err != nil {
+		s.Fatalf("Delete(%q): %v", key, err)
+	}
+}
+
+// lists compares one page with what it must be if all, which is sorted, are the backend's keys.
+func (s suite) lists(all []string, prefix, after string, limit int) {
+	s.Helper()
+	var want []string
+	for _, key := range all {
+		if strings.HasPrefix(key, prefix) && key > after && len(want) < limit {
+			want = append(want, key)
+		}
+	}
+	if got, err := s.b.List(s.Context(), prefix, after, limit); err != nil || !slices.Equal(got, want) {
+		s.Fatalf("List(%q, %q, %d) returned the error %v and %d keys %q, want %d keys %q",
+			prefix, after, limit, err, len(got), got[:min(len(got), 20)], len(want), want[:min(len(want), 20)])
+	}
+}
+
+func (s suite) contents() {
+	s.lists(nil, "", "", 10)
+	large := make([]byte, 3<<20)
+	_, _ = rand.Read(large) // never fails
+	for key, body := range map[string]string{"empty": "", "a/b/binary": "\x00\xff\r\n", "a/large": string(large)} {
+		s.lacks(key)
+		s.remove(key)
+		s.has(key, body, s.put(key, body, ""))
+		s.remove(key)
+		s.lacks(key)
+	}
+	s.lists(nil, "", "", 10)
+}
+
+func (s suite) conditions() {
+	const key = "heads/a.h"
+	first := s.put(key, "one", "")
+	s.refuses(key, "", "without a tag on an existing object")
+	s.refuses(key, s.put("heads/b.h", "other", ""), "with another object's tag")
+	s.has(key, "one", first)
+	second := s.put(key, "two", first)
+	if second == first {
+		s.Fatalf("two contents have the tag %q", first)
+	}
+	s.refuses(key, first, "with an earlier tag")
+	s.has(key, "two", second)
+	s.remove(key)
+	s.refuses(key, second, "with the tag of a deleted object")
+	s.lacks(key)
+	third := s.put(key, "new", "")
+	s.refuses(key, first, "with a tag from before a delete")
+	s.has(key, "new", third)
+}
+
+// races has 8 writers create an object, then replace it.
+func (s suite) races() {
+	var was archive.Tag
+	for round := range 6 {
+		key := fmt.Sprintf("race/%d/object", round/3)
+		if round%3 == 0 {
+			was = ""
+		}
+		var (
+			tags    [8]archive.Tag
+			errs    [8]error
+			writers sync.WaitGroup
+		)
+		start := make(chan struct{})
+		for n := range tags {
+			writers.Go(func() {
+				<-start
+				tags[n], errs[n] = s.b.Put(s.Context(), key, fmt.Append(nil, round, n), was)
+			})
+		}
+		close(start)
+		writers.Wait()
+		winner := slices.Index(errs[:], nil)
+		for n, err := range errs {
+			if n != winner && !errors.Is(err, archive.ErrConflict) || winner < 0 {
+				s.Fatalf("round %d: want one success and otherwise ErrConflict, got %v", round, errs)
+			}
+		}
+		was = tags[winner]
+		s.has(key, fmt.Sprint(round, winner), was)
+	}
+}
+
+// wholeReads reads an object while it is replaced.
+func (s suite) wholeReads() {
+	const key, size = "object", 64 << 10
+	tag := s.put(key, strings.Repeat("a", size), "")
+	bodies := map[archive.Tag]byte{tag: 'a'}
+	seen := map[archive.Tag]byte{}
+	for letter := byte('b'); letter <= 'k'; letter++ {
+		var reader errgroup.Group
+		reader.Go(func() error {
+			body, tag, err := s.b.Get(s.Context(), key, size)
+			if err != nil {
+				return err
+			}
+			if len(body) != size || bytes.Count(body, body[:1]) != size {
+				return errors.New("the body is not one that was written")
+			}
+			seen[tag] = body[0]
+			return nil
+		})
+		next, err := s.b.Put(s.Context(), key, bytes.Repeat([]byte{letter}, size), tag)
+		if err := errors.Join(err, reader.Wait()); err != nil {
+			s.Fatal(err)
+		}
+		tag, bodies[next] = next, letter
+		for tag, letter := range seen {
+			if bodies[tag] != letter {
+				s.Fatalf("Get returned the body %q with the tag of %q", letter, bodies[tag])
+			}
+		}
+	}
+}
+
+// order has keys that a walk through folders, or a language's collation, would sort differently.
+func (s suite) order() {
+	all := []string{"a-b/1", "a.h", "a/1", "a/2.h", "a/2/x", "a0", "a_b", "aab", "b/c/d", "z"}
+	for _, key := range slices.Backward(all) {
+		s.put(key, key, "")
+	}
+	for _, prefix := range []string{"", "a", "a/", "a/2", "a_", "a.h", "b/c/", "c/"} {
+		for _, after := range append([]string{"", "a", "a/", "a/15", "b/", "zz"}, all...) {
+			s.lists(all, prefix, after, 2)
+		}
+		s.lists(all, prefix, "", 100)
+	}
+}
+
+func (s suite) paging() {
+	all := []string{"archive", "data/0/0"}
+	for n := range 1010 {
+		all = append(all, fmt.Sprintf("heads/%04d.h", n))
+	}
+	all = append(all, "later")
+	var writers errgroup.Group
+	writers.SetLimit(16)
+	for _, key := range all {
+		writers.Go(func() error {
+			_, err := s.b.Put(s.Context(), key, []byte(key), "")
+			return err
+		})
+	}
+	if err := writers.Wait(); err != nil {
+		s.Fatal(err)
+	}
+	s.lists(all, "", "", math.MaxInt)
+	s.lists(all, "heads/", "", 1001)
+	s.lists(all, "heads/", "heads/0002.h", 1005)
+	s.lists(all, "heads/", "heads/0999.h", 1000)
+	s.lists(all, "heads/", "heads/1009.h", 1000)
+	s.lists(all, "heads/01", "data/", 1000)
+	s.lists(all, "heads/", "", 0)
+}
+
+func (s suite) longKeys() {
+	stem := strings.Repeat(strings.Repeat("k", 255)+"/", 3) + strings.Repeat("k", 131)
+	all := []string{stem + "1", stem + "2", strings.Repeat("z", 255)}
+	for _, key := range all {
+		s.has(key, "new"+key, s.put(key, "new"+key, s.put(key, "old", "")))
+	}
+	s.lists(all, "", "", 10)
+	s.lists(all, stem, all[0], 10)
+	s.remove(all[0])
+	s.lists(all[1:], "", "", 10)
+}
+
+func (s suite) sizeLimit() {
+	const size = 100_000
+	s.put("object", strings.Repeat("x", size), "")
+	if body, _, err := s.b.Get(s.Context(), "object", size); err != nil || len(body) != size {
+		s.Errorf("Get with the exact size returned %d bytes and the error %v", len(body), err)
+	}
+	for _, most := range []int64{0, size - 1} {
+		if _, _, err := s.b.Get(s.Context(), "object", most); !errors.Is(err, archive.ErrTooLarge) {
+			s.Errorf("Get of at most %d bytes returned %v, want ErrTooLarge", most, err)
+		}
+	}
+}
+
+func (s suite) cancellation() {
+	tag := s.put("object", "kept", "")
+	ctx, cancel := context.WithCancel(s.Context())
+	cancel()
+	_, _, get := s.b.Get(ctx, "missing", 10)
+	_, put := s.b.Put(ctx, "object", []byte("changed"), tag)
+	_, list := s.b.List(ctx, "", "", 10)
+	for name, err := range map[string]error{"Get": get, "Put": put, "List": list, "Delete": s.b.Delete(ctx, "object")} {
+		if !errors.Is(err, context.Canceled) {
+			s.Errorf("%s with a canceled context returned %v", name, err)
+		}
+	}
+	s.has("object", "kept", tag)
+}

@@ -1,0 +1,122 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weftsync/weft/internal/storeserver"
+	"github.com/weftsync/weft/store/archive"
+	"github.com/weftsync/weft/store/archive/archivetest"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func says(t *testing.T, err error, want string, unfit bool) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), storeserver.PostgresPassword) ||
+		errors.Is(err, archive.ErrUnfit) != unfit || errors.Is(err, archive.ErrNotFound) {
+		t.Errorf("got %v, want an error with %q (unfit: %v)", err, want, unfit)
+	}
+}
+
+func try(t *testing.T, open func(context.Context, Location) (*Backend, error), url string) (*Backend, error) {
+	l, err := Parse(url)
+	if err != nil {
+		return nil, err
+	}
+	b, err := open(t.Context(), l)
+	if err == nil {
+		t.Cleanup(b.Close)
+	}
+	return b, err
+}
+
+func TestPostgres(t *testing.T) {
+	server := storeserver.Postgres(t)
+	url := server.URL("postgres")
+	empty := func(t *testing.T) { must(t, server.Exec(t.Context(), "DROP TABLE IF EXISTS weft_objects")) }
+	fresh := func(t *testing.T, url string) *Backend {
+		empty(t)
+		b, err := try(t, Create, url)
+		must(t, err)
+		return b
+	}
+	archivetest.Run(t, func(t *testing.T) archive.Backend { return fresh(t, url) })
+
+	t.Run("MissingTable", func(t *testing.T) {
+		b := fresh(t, url)
+		empty(t)
+		_, open := try(t, Open, url)
+		_, _, get := b.Get(t.Context(), "a", 1)
+		_, put := b.Put(t.Context(), "a", nil, "")
+		_, list := b.List(t.Context(), "", "", 1)
+		for _, err := range []error{open, get, put, list, b.Delete(t.Context(), "a")} {
+			says(t, err, "weft archive init", true)
+		}
+	})
+	t.Run("ConcurrentCreation", func(t *testing.T) {
+		empty(t)
+		var group errgroup.Group
+		for range 4 {
+			group.Go(func() error { _, err := try(t, Create, url); return err })
+		}
+		must(t, group.Wait())
+	})
+	t.Run("Rights", func(t *testing.T) {
+		must(t, server.Exec(t.Context(), "CREATE USER limited PASSWORD '"+storeserver.PostgresPassword+"'; REVOKE CREATE ON SCHEMA public FROM PUBLIC"))
+		limited := strings.Replace(url, "weft:", "limited:", 1)
+		empty(t)
+		_, err := try(t, Create, limited)
+		says(t, err, createTable, false)
+		fresh(t, url)
+		_, err = try(t, Open, limited)
+		says(t, err, "grant the user", true)
+		must(t, server.Exec(t.Context(), "GRANT SELECT, INSERT, UPDATE, DELETE ON weft_objects TO limited"))
+		_, err = try(t, Create, limited)
+		must(t, err)
+	})
+	t.Run("Schema", func(t *testing.T) {
+		fresh(t, url)
+		must(t, server.Exec(t.Context(), "CREATE SCHEMA other"))
+		_, err := try(t, Open, url+"&search_path=other")
+		says(t, err, "weft archive init", true)
+		_, err = try(t, Create, url+"&search_path=other")
+		must(t, err)
+	})
+	t.Run("WrongURL", func(t *testing.T) {
+		for url, want := range map[string]string{
+			server.URL("other"):                          "check the database's name",
+			strings.Replace(url, "@", "7@", 1):           "check the user, the password",
+			strings.Replace(url, "disable", "please", 1): "sslmode",
+		} {
+			_, err := try(t, Open, url)
+			says(t, err, want, true)
+		}
+	})
+	t.Run("PoolSize", func(t *testing.T) {
+		for url, want := range map[string]int32{url: connections, url + "&pool_max_conns=3": 3} {
+			if got := fresh(t, url).pool.Stat().MaxConns(); got != want {
+				t.Errorf("at most %d connections, want %d", got, want)
+			}
+		}
+	})
+	t.Run("Outage", func(t *testing.T) {
+		server.Stop(time.Minute)
+		b, err := try(t, Open, url)
+		must(t, err)
+		_, _, err = b.Get(t.Context(), "a", 1)
+		says(t, err, server.Addr, false)
+		_, err = try(t, Create, url)
+		says(t, err, server.Addr, false)
+	})
+}
