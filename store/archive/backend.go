@@ -6,9 +6,9 @@ import (
 )
 
 // Backend stores named objects. The packages folder, s3 and postgres each have one, and archivetest
-// tests any. A key consists of lower-case letters, digits and "._-/". It has at most 900 bytes, and at
-// most 255 between slashes. No part between slashes is empty, "." or "..", and no key is a folder of
-// another. The methods are safe for concurrent use, also by several processes.
+// tests any. A key consists of lower-case letters, digits and "._-/". It has at most 900 bytes, at most
+// 255 between slashes, and at most 220 after the last. No part is empty, "." or "..", and no key is a
+// folder of another. The methods are safe for concurrent use, also by several processes.
 type Backend interface {
 	// Get returns an object and its tag. The error wraps [ErrNotFound] only if the location exists and
 	// lacks the key, and [ErrTooLarge] if the object has more than most bytes.

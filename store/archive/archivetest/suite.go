@@ -237,7 +237,7 @@ func (s suite) paging() {
 
 func (s suite) longKeys() {
 	stem := strings.Repeat(strings.Repeat("k", 255)+"/", 3) + strings.Repeat("k", 131)
-	all := []string{stem + "1", stem + "2", strings.Repeat("z", 255)}
+	all := []string{stem + "1", stem + "2", strings.Repeat("z", 220)}
 	for _, key := range all {
 		s.has(key, "new"+key, s.put(key, "new"+key, s.put(key, "old", "")))
 	}
