@@ -65,6 +65,7 @@ func (s *State) dropErased(x *session, m *protocol.Message) {
 	}
 	slices.Sort(x.later.Void)
 	m.Correct.Patches = append(m.Correct.Patches, dropped)
+	x.sendWholeLater(keysOf(dropped))
 }
 
 // dropVoid takes out of a patch what [State.dropErased] took out of the reconnect before it.

@@ -49,6 +49,7 @@ func Run(t *testing.T, start func(t *testing.T, app *App) []room.Host) {
 		{"callbacks", testCallbacks},
 		{"callbacks for creating and deleting", testCreateAndDeleteCallbacks},
 		{"events of the application", testSay},
+		{"erasing", testErase},
 	}
 	for n, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -59,6 +59,10 @@ var rights = map[string]struct {
 	"exportRoom": {RoomsRead, aboutRoom},
 	"ban":        {Sessions, aboutRoom},
 
+	"getArchive":  {Nodes, false},
+	"warmArchive": {Nodes, false},
+	"coolArchive": {Nodes, false},
+
 	"listWebhooks":       {Webhooks, false},
 	"listFailedWebhooks": {Webhooks, false}, // only for the key's rooms
 	"replayWebhooks":     {Webhooks, false}, // likewise

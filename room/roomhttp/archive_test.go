@@ -1,0 +1,71 @@
+package roomhttp
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weftsync/weft/room"
+)
+
+// archived is a host with two pages of cold rooms.
+type archived struct {
+	room.Host
+	err error
+}
+
+func (h archived) ArchiveStatus() (room.ArchiveStatus, bool) {
+	return room.ArchiveStatus{Lag: 1500 * time.Millisecond, Pending: 2, Writes: 3, Err: h.err}, true
+}
+
+func (h archived) Warm(_ context.Context, after string) (rooms int, next string, err error) {
+	if after == "" {
+		return 100, "a/b", h.err
+	}
+	return 1, "", h.err
+}
+
+func (h archived) Cool(context.Context) error { return h.err }
+
+func (h archived) List(context.Context, room.ListOptions) ([]room.Info, bool, error) {
+	return nil, false, h.err
+}
+
+func TestArchiveRoutes(t *testing.T) {
+	x := serve(t, archived{})
+	x.get("/v1/archive").is(200, `{"lagSeconds":1.5,"pending":2,"copying":0,"error":null,"writes":3,"failures":0,"cooled":0,"fetched":0}`)
+	x.do("POST", "/v1/archive/warm", "").is(200, `{"rooms":100,"next":"a/b"}`)
+	x.do("POST", "/v1/archive/warm?after=a%2Fb", "").is(200, `{"rooms":1,"next":null}`)
+	x.do("DELETE", "/v1/archive/warm", "").is(204, "")
+
+	down := serve(t, archived{err: &room.NotAsked{Why: errAway}})
+	for _, a := range []*answer{down.get("/v1/rooms"), down.do("POST", "/v1/archive/warm", "")} {
+		a.is(503, `{"title":"*","status":503,"detail":"*"}`)
+	}
+	one, without := start(t), serve(t, archived{err: errors.ErrUnsupported})
+	for _, a := range []*answer{one.get("/v1/archive"), one.do("POST", "/v1/archive/warm", ""), without.do("DELETE", "/v1/archive/warm", "")} {
+		if a.status != 501 || !strings.Contains(a.body, "--archive-url") {
+			t.Errorf("%d with %s", a.status, a.body)
+		}
+	}
+}
+
+func TestErase(t *testing.T) {
+	var log strings.Builder
+	x := start(t, func(c *Config) { c.Logger = textLog(&log) })
+	x.create("r")
+	x.do("DELETE", "/v1/rooms/r?erase=yes", "").is(400, `{"title":"*","status":400,"detail":"erase must be true or false"}`)
+	x.do("DELETE", "/v1/rooms/r", "", idempotencyKey, "k").is(204, "")
+	x.do("DELETE", "/v1/rooms/r?erase=true", "", idempotencyKey, "k").is(422, `{"title":"*","status":422,"detail":"*"}`)
+	x.do("DELETE", "/v1/rooms/r?erase=true", "").is(204, "")
+	if s, err := x.host.(room.Exporter).Export(t.Context(), "r"); err != nil || s.Erased() == 0 {
+		t.Errorf("the room is not erased: %v", err)
+	}
+	x.server.Close() // the line is written after the response
+	if want := `operation=eraseRoom room=r by="" status=204`; !strings.Contains(log.String(), want) {
+		t.Errorf("the log lacks %s:\n%s", want, &log)
+	}
+	serve(t, archived{}).do("DELETE", "/v1/rooms/r?erase=true", "").is(501, `{"title":"*","status":501,"detail":"*"}`)
+}
