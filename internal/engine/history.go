@@ -126,6 +126,7 @@ func (h *history) applied(d *Document, before int64, l *protocol.List) {
 			}
 		}
 	}
+	clear(h.dropped) // it retains the message
 	h.add(before, d.timestamp, encodePatches(kept))
 }
 

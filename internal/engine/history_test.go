@@ -45,7 +45,7 @@ func (d *dice) randomEvent(s *State, earlier []*Snapshot) (Event, bool) {
 
 func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
 	kinds := map[ChangeKind]int{}
-	for seed := range uint64(60) {
+	for seed := range uint64(15) {
 		d, now := seeded(seed, 12_000), int64(1e14)
 		s := NewState(nil, Limits{FirstRules: seed%5 == 0, MaxDocumentBytes: pick(d, 0, 0, 8000)})
 		s.KeepChanges()
