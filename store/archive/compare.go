@@ -50,7 +50,7 @@ func textSum(s *room.Snapshot) []byte {
 
 // ahead reports whether the head has something that a state of the room lacks.
 func (h *head) ahead(s *room.Snapshot, at Place) bool {
-	return !s.Follows(h.Timestamp) ||
+	return !s.Follows(h.Timestamp) || s.Erased() < h.Erased ||
 		s.Timestamp() == h.Timestamp && at.Born == h.Born && later(h.Position, at.Position) && recordSum(s) != h.Record
 }
 

@@ -48,6 +48,9 @@ func newDraft(was *head, u Update, m mode, changes []room.Change, lost *Room) *d
 	s := u.Snapshot
 	d := &draft{head: *was, erases: s.Erased() > was.Erased}
 	d.Snapshots, d.Segments, d.Pins, d.inline = slices.Clone(d.Snapshots), slices.Clone(d.Segments), slices.Clone(d.Pins), slices.Clip(d.inline)
+	if was.Timestamp == 0 && was.Keys == 0 { // a document with timestamp 0 is imported without a change
+		d.Snapshots = nil
+	}
 	d.describe(s, u.Place)
 	now, from := cmp.Or(d.Changed, d.Saved), s.Timestamp()
 	if d.erases {

@@ -135,14 +135,14 @@ func (w *Writer) attempt(ctx context.Context, u Update, m mode) (err error) {
 		}
 		was = new(head)
 	case m == replace:
-		if s.Timestamp() < was.Erased {
+		if s.Erased() < was.Erased {
 			return errors.New("the room was erased after this snapshot was taken")
 		}
 	case was.ahead(s, u.Place):
 		if lost, err = w.readAhead(ctx, was); err != nil {
 			return err
 		}
-		if u.Recovered == 0 || u.Recovered != was.Timestamp {
+		if u.Recovered == 0 || u.Recovered != was.Timestamp || s.Erased() < was.Erased {
 			return &AheadError{Room: lost}
 		}
 	case m == extend && was.Timestamp == s.Timestamp() && was.Record == recordSum(s) && (!u.Final || was.final()):
