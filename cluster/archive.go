@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weftsync/weft/cluster/internal/archiver"
@@ -15,6 +17,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
+	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
@@ -39,6 +42,15 @@ func (n *Node) attach(ctx context.Context) error {
 		return &hereError{err}
 	}
 	return err
+}
+
+// UsesArchive reports whether the cluster in a Redis under a prefix ([Config.Prefix]) has a
+// [Config.Storage], which may then have rooms that Redis lacks. It is false again after [Node.Warm].
+func UsesArchive(ctx context.Context, o *redis.UniversalOptions, prefix string) (bool, error) {
+	client := redisx.NewClient(o, redisx.ClientControl, &redisx.OpenConns{})
+	defer client.Close() //nolint:errcheck // it was only read
+	uses, err := archiver.InUse(ctx, client, schema.Keys{Prefix: cmp.Or(prefix, schema.DefaultPrefix)})
+	return uses, redishealth.ExplainAt(ctx, o, err)
 }
 
 // ArchiveStatus implements [room.Archiver].

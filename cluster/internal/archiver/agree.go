@@ -64,6 +64,11 @@ func MayBeCold(ctx context.Context, client redis.Cmdable, k schema.Keys) (bool, 
 	return client.HExists(ctx, k.Archive(), fieldCold).Result()
 }
 
+// InUse reports whether a node has used an archive with this Redis, and its rooms were not warmed since.
+func InUse(ctx context.Context, client redis.Cmdable, k schema.Keys) (bool, error) {
+	return client.HExists(ctx, k.Archive(), fieldID).Result()
+}
+
 // Admit returns an error that wraps [redishealth.ErrUnfit] if a node with this store, which may be nil,
 // does not belong in the cluster. The node must call it after it has taken its lease.
 func Admit(ctx context.Context, env *nodeenv.Env, s Store) error {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/cluster"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/clitest"
 	"github.com/weftsync/weft/internal/poll"
@@ -244,10 +245,18 @@ func TestClusterWithArchive(t *testing.T) {
 	redis = []string{"--redis-url", clitest.StartRedis(t)}
 	both = slices.Concat(redis, []string{"--archive-url", url})
 	exportsFilledSite(t, both...)
-	contains(t, fails(t, append([]string{"export", "--dir", t.TempDir()}, redis...)...), "--archive-url")
-
 	s := weft.Launch(t, clitest.WithSecret, clitest.Node(both...)...).Ready(t)
 	shows(t, s, "/metrics", "weft_archive_lag_seconds")
+	options, err := cluster.ParseRedisURL(redis[1])
+	must(t, err)
+	poll.Until(t, "Redis to know of the archive", func() bool {
+		uses, _ := cluster.UsesArchive(t.Context(), options, "")
+		return uses
+	})
+	stops(t, s)
+	contains(t, fails(t, append([]string{"export", "--dir", t.TempDir()}, redis...)...), "--archive-url")
+
+	s = weft.Launch(t, clitest.WithSecret, clitest.Node(both...)...).Ready(t)
 	contains(t, asks(t, "http://"+s.Admin, 0, "archive", "warm", "--undo"), "leave Redis again")
 	contains(t, asks(t, "http://"+s.Admin, 0, "archive", "warm"), "all rooms are in Redis (4)")
 	stops(t, s)

@@ -325,6 +325,11 @@ func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (to transfer.De
 		}
 	}
 	c := p.cluster
+	if c.Storage == nil {
+		if uses, err := cluster.UsesArchive(starting, p.redis, c.Prefix); err != nil || uses {
+			return to, nil, cmp.Or(err, errors.New("this cluster has an archive, and some rooms may be only there: add --archive-url, or use a running node's API (--api-url)"))
+		}
+	}
 	c.OnWait = onWait
 	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, commandNode, "127.0.0.1:0", "127.0.0.1:0"
 	c.Limits, c.RoomIdleTimeout = unlimited(), forget
