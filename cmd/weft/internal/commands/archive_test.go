@@ -105,6 +105,7 @@ func TestOneNodeNeedsOnlyTheArchive(t *testing.T) {
 	s := weft.Launch(t, clitest.WithSecret, flags...).Ready(t)
 	note(t, s, "kept", "good")
 	note(t, s, "gone", "secret")
+	contains(t, fails(t, "import", filledFolder(t), "--archive-url", url), "in use by the node")
 	shows(t, s, "/metrics", "weft_archive_lag_seconds", "weft_archive_writes_total")
 	shows(t, s, "/readyz?verbose", "archive: ok")
 	contains(t, asks(t, "http://"+s.Admin, 0, "delete", "gone"), "room gone is deleted")

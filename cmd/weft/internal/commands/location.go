@@ -258,8 +258,12 @@ func (p *place) withArchive(ctx context.Context, dryRun bool, stderr io.Writer) 
 	if err != nil {
 		return to, nil, err
 	}
+	if p.redis != nil || !dryRun {
+		err = unheld(ctx, a)
+	}
 	var closeRooms func() error
 	switch {
+	case err != nil:
 	case p.redis != nil:
 		p.cluster.Storage = a
 		to, closeRooms, err = p.joinAlone(ctx, stderr)
@@ -278,6 +282,16 @@ func (p *place) withArchive(ctx context.Context, dryRun bool, stderr io.Writer) 
 		defer closeArchive()
 		return closeRooms()
 	}, nil
+}
+
+// unheld returns an error if the command would fence a node that may be running.
+func unheld(ctx context.Context, a *archive.Archive) error {
+	name, held, err := a.Holder(ctx)
+	if err != nil || !held || name == commandNode { // an interrupted command may be repeated
+		return err
+	}
+	return fmt.Errorf("this archive is in use by the node %q: use its API (--api-url), or stop it first; "+
+		"if it did not stop cleanly, run `weft archive init --release`", name)
 }
 
 // openAlone makes this process the archive's only node for the duration of the command.
