@@ -33,6 +33,7 @@ func Run(t *testing.T, open func(t *testing.T) archive.Backend) {
 		{"LongKeys", suite.longKeys},
 		{"SizeLimit", suite.sizeLimit},
 		{"Cancellation", suite.cancellation},
+		{"Archive", suite.holdsAnArchive},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(suite{t, open(t)}) })
 	}
@@ -273,4 +274,25 @@ func (s suite) cancellation() {
 		}
 	}
 	s.has("object", "kept", tag)
+}
+
+// holdsAnArchive does what a node does when it starts.
+func (s suite) holdsAnArchive() {
+	ctx, c := s.Context(), archive.Config{Backend: s.b, Location: "the backend"}
+	if _, err := archive.Open(ctx, c); !errors.Is(err, archive.ErrUnfit) {
+		s.Fatalf("Open without a marker returned %v, want ErrUnfit", err)
+	}
+	if created, err := archive.Init(ctx, c); err != nil || !created {
+		s.Fatalf("Init returned %v, %v", created, err)
+	}
+	a, err := archive.Open(ctx, c)
+	if err != nil {
+		s.Fatal(err)
+	}
+	if err := a.Attach(ctx, "test"); err != nil {
+		s.Fatal(err)
+	}
+	if r, err := a.Fetch(ctx, strings.Repeat("r", 512), nil); r != nil || err != nil {
+		s.Errorf("Fetch of a missing room returned %v, %v", r, err)
+	}
 }
