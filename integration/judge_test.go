@@ -23,5 +23,6 @@ func TestJudge(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("cannot build the judge; run `make test-deps`: %v\n%s", err, out)
 	}
-	runNode(t, 15*time.Minute, []string{"JUDGE_SEEDS=" + cmp.Or(os.Getenv("JUDGE_SEEDS"), "8")}, "../judge/dist/main.js")
+	env := []string{"JUDGE_SEEDS=" + cmp.Or(os.Getenv("JUDGE_SEEDS"), "8"), "JUDGE_MODE=" + cmp.Or(os.Getenv("JUDGE_MODE"), "single,cluster")}
+	runNode(t, 15*time.Minute, env, "../judge/dist/main.js")
 }

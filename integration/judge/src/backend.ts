@@ -66,6 +66,10 @@ export class Backend {
     await this.#must('DELETE', '')
   }
 
+  async ban(clientId: string) {
+    await this.#must('PUT', `/bans/${clientId}`, { ttl: '1h', reason: 'banned by the judge' })
+  }
+
   async createFrom(other: Backend) {
     await other.#must('POST', '/copy', { to: this.room })
     this.wrote = true

@@ -1,9 +1,11 @@
 // The events that concern the whole site, and so every story that runs on it.
 import fs from 'node:fs'
 import path from 'node:path'
+import { shutOut } from './barriers'
 import type { Copy } from './model'
 import type { Page } from './page'
 import type { Mode, Site } from './site'
+import { editEverywhere, takeSimpleStep } from './steps'
 import type { Story } from './story'
 
 interface Outage {
@@ -34,8 +36,8 @@ export class Batch {
 
   /** Makes the present the earliest moment that a crash may go back to. One node has just loaded it from its disk. */
   async store() {
-    if (this.site.mode === 'cluster') {
-      await this.site.settle()
+    if (this.site.mode !== 'single') {
+      await (this.site.mode === 'archive' ? this.site.archived() : this.site.settle())
       await this.site.saveRedis()
     }
     await this.each((story) => story.stored())
@@ -103,7 +105,7 @@ const backUp: Event = async (batch) => {
   await batch.site.command('export', '--dir', folder)
   batch.backup = { folder, copies: new Map(batch.stories.map((story) => [story, story.model.room])) }
   // An export of edits that Redis then loses is a history of its own; see docs/guarantees.md.
-  if (batch.site.mode === 'cluster') await batch.store()
+  if (batch.site.mode !== 'single') await batch.store()
 }
 
 /** Returns an event that replaces the store by an empty one, which `recover` fills from the latest export. */
@@ -130,11 +132,73 @@ const importBackup = loseStore('imported', async (site, folder) => {
 
 const serveBackup = loseStore('served as the data folder', (site, folder) => fs.cpSync(folder, site.store, { recursive: true }))
 
+async function emptyRedis(site: Site) {
+  await site.killRedis()
+  site.store = site.newFolder()
+}
+
+/** Returns an event before which clients are shut out, and after which they must still be. */
+function keepingBarriers(event: Event): Event {
+  return async (batch) => {
+    const checks = new Map<Story, () => Promise<void>>()
+    await batch.each(async (story) => checks.set(story, await shutOut(story)))
+    await event(batch)
+    await batch.each((story) => checks.get(story)!())
+  }
+}
+
+/** The most steps between the last moment that is known to be archived and the loss of Redis. */
+const mostUnarchived = 30
+
+const loseRedis = keepingBarriers(async (batch) => {
+  await batch.store()
+  await batch.tell('the archive has everything up to here')
+  await batch.each(async (story) => {
+    for (let n = story.random.below(mostUnarchived); n >= 0; n--) await takeSimpleStep(story)
+  })
+  await batch.tell('kill -9 of every node while the pages edit, and Redis is replaced by an empty one')
+  batch.site.freeze()
+  await batch.each(editEverywhere)
+  await batch.interrupt({ down: killAll, repair: emptyRedis, expect: findMoment })
+})
+
+const stopAndLoseRedis = keepingBarriers(
+  outage('every node is stopped, and Redis is replaced by an empty one', { down: (site) => site.stop('SIGTERM'), repair: emptyRedis }),
+)
+
+const loseRedisAlone = survivable('Redis is replaced by an empty one under running nodes', emptyRedis)
+
+const crashBehindArchive = keepingBarriers(async (batch) => {
+  await batch.site.archived()
+  await batch.tell('kill -9 of every process: Redis loses writes that the archive has')
+  await batch.interrupt({
+    down: killAll,
+    expect: async (story) => {
+      await story.site.archived()
+      await story.awaitRecovery()
+    },
+  })
+})
+
+const goCold = keepingBarriers(async (batch) => {
+  await batch.tell('everybody leaves, and the room leaves Redis')
+  const online = new Map<Story, Page[]>()
+  await batch.each(async (story) => online.set(story, await story.disconnect()))
+  await batch.site.cold()
+  await batch.each((story) => story.check())
+  await batch.store()
+  await batch.each((story) => story.bringBackMost(online.get(story)!))
+})
+
 /** The events by name. */
-export const events = { restart, crash, crashAndClockStep, killNodes, killNode, rollBackRedis, backUp, importBackup, serveBackup }
+export const events = {
+  ...{ restart, crash, crashAndClockStep, killNodes, killNode, rollBackRedis, backUp, importBackup, serveBackup },
+  ...{ loseRedis, stopAndLoseRedis, loseRedisAlone, crashBehindArchive, goCold },
+}
 
 /** What every story goes through, in a random order, after a first restart and export. */
 export const programme: Record<Mode, (keyof typeof events)[]> = {
   single: ['restart', 'crash', 'crash', 'crashAndClockStep', 'backUp', 'importBackup', 'serveBackup'],
   cluster: ['crash', 'crash', 'killNodes', 'killNode', 'rollBackRedis', 'backUp', 'importBackup'],
+  archive: ['loseRedis', 'loseRedis', 'stopAndLoseRedis', 'loseRedisAlone', 'crashBehindArchive', 'goCold', 'killNode', 'rollBackRedis'],
 }

@@ -33,7 +33,7 @@ const binary = process.env.WEFT_BIN || fail('WEFT_BIN must name the weft binary'
 const first = count('JUDGE_SEED', 0)
 const seeds = count('JUDGE_SEEDS', batchSize) || fail('JUDGE_SEEDS must be at least 1')
 const traced = count('JUDGE_TRACE', 0) > 0
-const modes = names<Mode>('JUDGE_MODE', ['single', 'cluster'], ['single', 'cluster'])
+const modes = names<Mode>('JUDGE_MODE', ['single', 'cluster', 'archive'], ['single', 'cluster', 'archive'])
 const without = names('JUDGE_WITHOUT', Object.keys({ ...steps, ...events }), [])
 
 async function play(batch: Batch, number: number) {

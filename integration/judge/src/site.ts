@@ -1,4 +1,4 @@
-// The server under test: one node with a data folder, or two nodes with a Redis of their own. All on loopback.
+// The server under test: one node with a data folder, or two nodes with a Redis of their own and perhaps an archive in a folder. All on loopback.
 import { execFile, spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
 import { createHmac, randomInt } from 'node:crypto'
@@ -9,10 +9,11 @@ import net from 'node:net'
 import os from 'node:os'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
+import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { patience, until } from './wait'
 
-export type Mode = 'single' | 'cluster'
+export type Mode = 'single' | 'cluster' | 'archive'
 
 const secret = 'the-judge-signs-its-tokens-with-this-text'
 const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('WEFT_'))), WEFT_AUTH_JWT_SECRET: secret }
@@ -64,6 +65,7 @@ export class Site {
   /** The end of what the processes have logged. */
   log = ''
   readonly #root = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-judge-'))
+  readonly #archiveURL = pathToFileURL(this.newFolder()).href
   #redisPort = 0
   #redis?: ChildProcess
 
@@ -83,6 +85,7 @@ export class Site {
     while (this.nodes.length < (this.mode === 'single' ? 1 : 2)) {
       this.nodes.push({ ports: { listen: await freePort(), admin: await freePort(), gossip: await freePort(), peer: await freePort() } })
     }
+    if (this.mode === 'archive') await promisify(execFile)(this.binary, ['archive', 'init', '--archive-url', this.#archiveURL], { env })
     await this.start()
   }
 
@@ -111,7 +114,7 @@ export class Site {
 
   /** Starts whatever is not running, and waits until the site serves every room. */
   async start() {
-    if (this.mode === 'cluster' && !this.#redis) {
+    if (this.mode !== 'single' && !this.#redis) {
       // Redis writes to its disk only in saveRedis, so that a kill rolls it back to a known moment.
       this.#redis = this.#spawn('redis-server', ['--bind', '127.0.0.1', '--port', `${this.#redisPort}`, '--dir', this.store, '--save', '', '--loglevel', 'warning'])
       await until('Redis answers', async () => (await this.#askRedis('PING').catch(() => '')) === '+PONG')
@@ -131,12 +134,18 @@ export class Site {
       ...addresses,
       ...['--redis-url', `redis://${loopback(this.#redisPort)}`, '--node-name', `node-${i}`, '--cluster-id', 'judge', '--peer-listen', loopback(peer)],
       ...['--gossip-listen', loopback(gossip), '--gossip-advertise', loopback(gossip), '--join', this.nodes.map((node) => loopback(node.ports.gossip)).join()],
+      ...(this.mode === 'archive' ? ['--archive-url', this.#archiveURL, '--archive-interval', '2s', '--cold-after', '1s', '--room-idle-timeout', '1s'] : []),
     ]
   }
 
   async stop(signal: NodeJS.Signals, nodes = this.nodes) {
     await Promise.all(nodes.map((node) => end(node.process, signal)))
     for (const node of nodes) node.process = undefined
+  }
+
+  /** Halts the nodes, so that what is sent to them stays unanswered until they are killed. */
+  freeze() {
+    for (const node of this.nodes) node.process?.kill('SIGSTOP')
   }
 
   async killRedis() {
@@ -155,6 +164,27 @@ export class Site {
         return owned[0] === firstShare && owned[1] === partitions - firstShare
       },
     )
+  }
+
+  /** Waits until the nodes report that the archive has everything. */
+  async archived() {
+    await this.settle()
+    for (const i of this.nodes.keys()) {
+      let left: string[] = []
+      await until(
+        () => `node ${i} has archived every room (now: ${left.join()})`,
+        async () => {
+          left = (await this.call(i, 'GET', '/metrics')).text.match(/^weft_archive_(pending|copying)_rooms .*/gm) ?? []
+          return left.length === 2 && left.every((line) => line.endsWith(' 0'))
+        },
+      )
+    }
+  }
+
+  /** Waits until Redis has no room left. */
+  async cold() {
+    let keys = ''
+    await until(() => `every room has left Redis (now: ${keys})`, async () => (keys = await this.#askRedis('KEYS weft:*:r:*')) === '*0', 3 * patience)
   }
 
   async saveRedis() {

@@ -227,6 +227,18 @@ export const steps: Record<string, [number, Step]> = {
   newPage: [4, newPage],
 }
 
+/** The steps that change the document at most once, so that it has no state between two checks. */
+const simpleSteps = ['edit', 'editAndMissTheAck', 'add', 'remove', 'undo', 'goOffline', 'patch', 'jsonPatch', 'restore']
+
+export function takeSimpleStep(story: Story) {
+  return takeStep(story, Object.keys(steps).filter((name) => !simpleSteps.includes(name)))
+}
+
+/** Makes every connected page edit, and waits for nothing. */
+export function editEverywhere(story: Story) {
+  for (const page of story.pages) if (page.online) editOn(story, page)
+}
+
 /** Takes a random step, other than those named, and checks the story. */
 export async function takeStep(story: Story, without: string[]) {
   const [name, [, step]] = story.random.pick(Object.entries(steps).flatMap((entry) => Array.from({ length: entry[1][0] }, () => entry)))!

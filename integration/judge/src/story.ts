@@ -39,6 +39,8 @@ export class Story {
   /** The room as each page saw it last. */
   readonly #held = new Map<Page, Copy>()
   #serial = 10
+  /** The highest timestamp that the room has had, and the one that it has now. */
+  #timestamps = { highest: 0, current: 0 }
 
   constructor(
     readonly site: Site,
@@ -169,6 +171,7 @@ export class Story {
     const snapshot = await this.backend.document()
     const document = viewOf(snapshot.state)
     this.model.judge(document)
+    if (this.site.mode === 'archive') this.#checkTimestamps(edits.map(({ timestamp }) => timestamp), snapshot.timestamp)
     const changed = snapshot.timestamp !== this.moments.at(-1)?.snapshot.timestamp
     this.moments.push({ snapshot, copy: this.model.room })
     // No client would resend a backend's change, so one node has it on disk before it answers.
@@ -180,6 +183,16 @@ export class Story {
     }
     const behind = () => (this.#follower.following ? difference('the follower', viewOf(this.#follower.state), document) : '')
     await until(() => `the follower catches up\n${behind()}`, () => !behind())
+  }
+
+  /** Throws unless every timestamp since the last check is above all earlier ones, also those that the store has lost. */
+  #checkTimestamps(acknowledged: number[], current: number) {
+    let { highest } = this.#timestamps
+    for (const timestamp of current === this.#timestamps.current || acknowledged.includes(current) ? acknowledged : [...acknowledged, current]) {
+      if (timestamp <= highest) throw new Error(`timestamp ${timestamp} was issued after ${highest}`)
+      highest = timestamp
+    }
+    this.#timestamps = { highest, current }
   }
 
   /** Opens a new page in a room, and closes it after `meanwhile`. */
@@ -208,6 +221,20 @@ export class Story {
     if (!moment) throw new Error(`the room is back in a state that it has not had since it was last stored: timestamp ${timestamp}, ${JSON.stringify(state)}`)
     this.tell(`the room is back at timestamp ${timestamp}, from ${this.now.snapshot.timestamp}`)
     this.model.goBack(moment.copy)
+    this.#timestamps.current = timestamp
+  }
+
+  /** Waits until a room that Redis has rolled back has taken what it lacks from the archive. */
+  async awaitRecovery() {
+    let lacking = ''
+    await until(
+      () => `the room has what the archive had\n${lacking}`,
+      async () => {
+        const { timestamp, state } = await this.backend.document()
+        this.#timestamps.current = timestamp
+        return !(lacking = difference('the room', viewOf(state), viewOf(this.now.snapshot.state)))
+      },
+    )
   }
 
   /** Notes that the store has the room as it is now. */
