@@ -164,7 +164,7 @@ test-attacks: build ## run the resource attacks briefly, and report their times 
 	$(INTEGRATION_TEST) -run $(ATTACKS) ./...
 
 .PHONY: judge
-judge: build $(JUDGE)/node_modules/.package-lock.json ## play 200 random stories with whole clients, on one node and on a cluster (needs redis-server)
+judge: build $(JUDGE)/node_modules/.package-lock.json ## play 200 random stories with whole clients, on one node and on clusters (needs redis-server)
 	cd $(JUDGE) && npm run --silent build && JUDGE_SEEDS=$${JUDGE_SEEDS:-200} WEFT_BIN=$${WEFT_BIN:-$(abspath $(BIN))} node dist/main.js
 
 .PHONY: attacks
@@ -234,6 +234,10 @@ cluster: build ## run Redis, three nodes and a load balancer locally, with the p
 .PHONY: bench-cluster
 bench-cluster: build ## benchmark three nodes that share a Redis (BENCH='--rounds 1' for options)
 	cd integration && go run ./benchcluster --weft $(abspath $(BIN)) $(BENCH)
+
+.PHONY: bench-archive
+bench-archive: build ## benchmark a cluster with and without an archive (BENCH='--help' for options)
+	cd integration && go run ./bencharchive --weft $(abspath $(BIN)) $(BENCH)
 
 .PHONY: image
 image: bin/linux-$(IMAGE_ARCH)/weft bin/ca-certificates.crt ## build the container image weft:VERSION and weft:latest, also as bin/weft-image.tar

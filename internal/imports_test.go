@@ -36,6 +36,8 @@ var layers = []string{
 	"cluster/internal/ owner",
 	"cluster",
 
+	"internal/s3test",
+
 	"cmd/weft/ adminpage playground cmd/weft/internal/ api canary load settings transfer",
 	"cmd/weft/internal/ cli doctor",
 	"cmd/weft/internal/ clitest server",
