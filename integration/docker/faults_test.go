@@ -42,6 +42,9 @@ func TestFaults(t *testing.T) {
 			{"redis cluster, a master stalls", faultMasterStands},
 			{"redis cluster, master killed", faultShard},
 			{"sentinels, master killed", faultSentinel},
+			{"archive slow", faultArchiveSlow},
+			{"archive down", faultArchiveDown},
+			{"archive loses replies", faultArchiveLosesReplies},
 		} {
 			t.Run(fault.name, func(t *testing.T) {
 				if !chaos(t) {
