@@ -83,8 +83,8 @@ test: ## run the linters and the tests, and say what was left out (installs what
 	@integration/stages.sh 'build npm-packages' 'test-go test-integration test-docker' 'lint test-compat chart-test'
 
 .PHONY: test-long
-test-long: ## run what CI adds to `make test`: every fault, the attacks, Valkey, the release, Kubernetes (needs root)
-	@integration/stages.sh 'build npm-packages' 'test-faults test-attacks test-valkey test-benchmarks kube-test' 'test-simulator test-release chart-test-odd'
+test-long: ## run what CI adds to `make test`: every fault, the attacks, Valkey, SeaweedFS, the release, Kubernetes (needs root)
+	@integration/stages.sh 'build npm-packages' 'test-faults test-attacks test-valkey test-seaweedfs test-benchmarks kube-test' 'test-simulator test-release chart-test-odd'
 
 .PHONY: check
 check: lint-go ## run the Go linters and the short Go tests (needs only Go)
@@ -115,8 +115,8 @@ vulncheck: ## run govulncheck on every Go module (needs network access)
 	for module in $(GO_MODULES); do (cd $$module && $(abspath bin/govulncheck) ./...); done
 
 .PHONY: test-go
-test-go: ## run the Go tests with the race detector (cluster tests use redis-server)
-	$(INSTALL) gcc redis-server
+test-go: ## run the Go tests with the race detector (some use redis-server, Postgres and versitygw)
+	$(INSTALL) gcc redis-server postgres versitygw
 	$$(type -P gcc >/dev/null && echo env CGO_ENABLED=1 go test -race || echo go test) -shuffle=on -timeout 30m ./...
 	go test -shuffle=on ./internal/engine # its long tests skip under the race detector
 	cd $(KUBE_TESTS) && go test ./images ./withkube
@@ -137,6 +137,10 @@ test-valkey: ## run the cluster's Go tests against Valkey
 	$(INSTALL) valkey-server -- $(SHELL) -ec 'ln -sf "$$(type -P valkey-server)" bin/as-redis/redis-server; \
 	  PATH="$(abspath bin/as-redis):$$PATH"; redis-server --version; \
 	  go test -count=1 -parallel 4 -timeout 15m $$(go list ./cluster/... | grep -v /replog)'
+
+.PHONY: test-seaweedfs
+test-seaweedfs: ## run the archive's S3 tests against SeaweedFS
+	$(INSTALL) weed -- go test -count=1 -run '^TestSeaweedFS$$' ./store/archive/s3 -seaweedfs
 
 .PHONY: test-release
 test-release: playground ## check that a release is correct and reproducible

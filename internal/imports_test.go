@@ -13,13 +13,13 @@ const module = "github.com/weftsync/weft/"
 // A name that ends in a slash is the folder of the names that follow it on its line.
 var layers = []string{
 	"internal/ canvas flow histogram jsonequal jsonid pieces poll program rawtcp roomkey usertext",
-	"internal/yamlfile room/ budget journal protocol span trace",
+	"internal/ storeserver yamlfile room/ budget journal protocol span trace",
 	"internal/engine",
 	"internal/driver",
 	"room",
 	"internal/ roomfile schema1 room/ hosttest webhook",
 	"store/archive",
-	"store store/storetest store/archive/archivetest store/archive/folder room/ roomhttp webhook/queuetest",
+	"store store/storetest store/archive/archivetest store/archive/folder store/archive/postgres store/archive/s3 room/ roomhttp webhook/queuetest",
 	"store/archive/location",
 
 	"authz/internal/ authz call",
