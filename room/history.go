@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/room/protocol"
 )
 
 // Bounds on the changes that wait for an [Archive], in bytes: of one room, and of all. A room that
@@ -80,4 +81,14 @@ func (r *Room) recover(later *Snapshot) error {
 	r.mu.Unlock()
 	r.manager.tasks.Go(func() { r.callbacks.Run(r.config.Logger) }) // a callback may wait for this save
 	return err
+}
+
+// notFetched is the error for a room that its archive did not supply.
+type notFetched struct{ error }
+
+func (e notFetched) Unwrap() error { return e.error }
+
+// CloseSocket returns the close that a socket handler sends to the client.
+func (notFetched) CloseSocket() protocol.Close {
+	return protocol.Close{Code: protocol.CodeTryLater, Reason: "room cannot be loaded now; come back later"}
 }

@@ -282,6 +282,9 @@ func (m *Manager) read(id string, stays bool) (config Config, s *Snapshot, claim
 			claim, err = config.afford(ctx, id, size, stays)
 			return err
 		})
+		if err != nil && !errors.Is(err, ErrNoMemory) {
+			err = notFetched{err}
+		}
 	} else {
 		s, err = config.Storage.Load(ctx, id)
 	}

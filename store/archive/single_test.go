@@ -209,6 +209,10 @@ func TestSingleWhileTheArchiveIsDown(t *testing.T) {
 	if !errors.As(err, new(*room.NotAsked)) {
 		t.Errorf("a room that is not loaded: %v", err)
 	}
+	var refusal interface{ CloseSocket() protocol.Close }
+	if _, err := n.Connect(t.Context(), "other", room.ConnectOptions{}); !errors.As(err, &refusal) || refusal.CloseSocket().Code != protocol.CodeTryLater {
+		t.Errorf("a page is refused with %v", err)
+	}
 	_ = n.Flush(t.Context(), "r") // see the status
 	if s, ok := n.ArchiveStatus(); !ok || s.Pending != 1 || !errors.Is(s.Err, errFlaky) {
 		t.Errorf("%+v", s)
