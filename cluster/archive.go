@@ -173,11 +173,20 @@ func (n *Node) awaitArchived(ctx context.Context, id string, timestamp int64) er
 // Erase implements [room.Eraser]. It removes the content from Redis and from [Config.Storage]. It may
 // return [room.ErrUpgrading].
 func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
-	timestamp, err := n.host().Erase(ctx, id, closedFor, engine.Guard(g))
+	var at time.Time // of the erasure's log entry
+	host := n.host()
+	host.Ask = func(ctx context.Context, id string, q *engine.Request) (*engine.Answer, error) {
+		a, err := n.request(ctx, id, q)
+		if err == nil && a.Info.LastChange != nil {
+			at = *a.Info.LastChange
+		}
+		return a, err
+	}
+	timestamp, err := host.Erase(ctx, id, closedFor, engine.Guard(g))
 	if err != nil {
 		return err
 	}
-	if err := n.awaitTrim(ctx, replog.PartitionOf(id)); err != nil {
+	if err := n.awaitTrim(ctx, replog.PartitionOf(id), at); err != nil {
 		return fmt.Errorf("the room is deleted, but Redis may still have its content: %w", err)
 	}
 	if n.config.archive == nil {
@@ -192,15 +201,19 @@ func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g 
 	return nil
 }
 
-// awaitTrim returns once the entries that a log has now are gone.
-func (n *Node) awaitTrim(ctx context.Context, partition int) error {
+// awaitTrim returns once a log is trimmed up to the given time.
+func (n *Node) awaitTrim(ctx context.Context, partition int, upto time.Time) error {
 	i := n.life.Load()
-	entries, err := i.Control.XRevRangeN(ctx, i.Keys.Log(partition), "+", "-", 1).Result()
-	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); err == nil && len(entries) > 0; {
-		wait.Wait(ctx)
-		entries, err = i.Control.XRangeN(ctx, i.Keys.Log(partition), entries[0].ID, entries[0].ID, 1).Result()
+	for wait := (flow.Backoff{First: 5 * time.Millisecond, Longest: time.Second}); ; wait.Wait(ctx) {
+		fields, err := i.Control.HMGet(ctx, i.Keys.Base(partition), "position").Result()
+		if err != nil {
+			return err
+		}
+		text, _ := fields[0].(string)
+		if position, _ := replog.ParseID(text); int64(position.MS) >= upto.UnixMilli() {
+			return nil
+		}
 	}
-	return err
 }
 
 var errNoArchive = fmt.Errorf("this node has no archive: %w", errors.ErrUnsupported)

@@ -105,6 +105,11 @@ func begin(ctx context.Context, c *Config, clients redisx.Clients, s *stats, req
 			return nil, err
 		}
 	}
+	if waits != nil && i.archiver != nil { // Redis may have rolled back while no node ran
+		if err := i.archiver.MergeMemos(ctx); err != nil {
+			return nil, fmt.Errorf("read the revocations from the archive: %w", err)
+		}
+	}
 	if err := cmp.Or(i.inbox.Open(ctx), i.Lease.Renew(ctx)); err != nil {
 		return nil, fmt.Errorf("take a lease: %w", redishealth.ExplainAt(ctx, c.Redis, err))
 	}

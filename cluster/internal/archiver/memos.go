@@ -65,7 +65,7 @@ func (a *Archiver) CopyMemos(ctx context.Context, known string) (string, error) 
 	})
 }
 
-// MergeMemos adds the archive's memos to a Redis that has yet to get them, such as an emptied one.
+// MergeMemos adds those of the archive's memos that Redis lacks.
 func (a *Archiver) MergeMemos(ctx context.Context) error {
 	memos, err := a.config.Store.Memos(ctx)
 	if err != nil {
