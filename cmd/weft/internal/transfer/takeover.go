@@ -28,9 +28,9 @@ func (j *Job) TakeOver(ctx context.Context, from Source, to room.Storage, revoca
 			return "", err
 		case held == nil:
 			return Created, to.Save(ctx, id, file)
-		case held.Timestamp() > file.Timestamp() && held.Continues(file):
+		case follows(held, file):
 			return Unchanged, nil
-		case file.Timestamp() > held.Timestamp() && file.Follows(held.Timestamp()) && file.Continues(held):
+		case follows(file, held):
 			return Restored, to.Save(ctx, id, withBansOf(file, held))
 		case !sameContent(held, file):
 			return "", ErrDiverged
@@ -58,4 +58,9 @@ func withBansOf(s, other *room.Snapshot) *room.Snapshot {
 		}
 	}
 	return s.WithBans(bans)
+}
+
+// follows reports whether s is a later state of the room than earlier, and has all of its changes.
+func follows(s, earlier *room.Snapshot) bool {
+	return s.Timestamp() > earlier.Timestamp() && s.Follows(earlier.Timestamp()) && s.Continues(earlier)
 }
