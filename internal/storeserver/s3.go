@@ -73,8 +73,14 @@ func Seaweed(t testing.TB) S3 {
 	cmd := exec.CommandContext(context.Background(), path, "-logtostderr", "server", "-dir="+dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
 		"-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.minFreeSpace=10MiB", "-filer.localSocket=filer.sock",
 		"-s3", "-s3.config="+config, "-s3.port="+port, "-s3.port.iceberg=0", "-s3.localSocket=s3.sock")
-	for _, name := range strings.Fields("master.port master.port.grpc volume.port volume.port.grpc filer.port filer.port.grpc s3.port.grpc") {
-		cmd.Args = append(cmd.Args, "-"+name+"="+freePort(t))
+	for _, part := range []string{"master", "volume", "filer", "s3"} {
+		grpc := freePort(t)
+		cmd.Args = append(cmd.Args, "-"+part+".port.grpc="+grpc)
+		if part != "s3" {
+			cmd.Args = append(cmd.Args, "-"+part+".port="+freePort(t))
+		}
+		// No flag moves this socket. It is missing if the server failed to start.
+		t.Cleanup(func() { _ = os.Remove("/tmp/seaweedfs-" + part + "-grpc-" + grpc + ".sock") })
 	}
 	cmd.Dir = dir
 	return startS3(t, port, cmd)
