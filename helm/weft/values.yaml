@@ -1,7 +1,8 @@
 # -- Number of nodes. Ignored with `autoscaling`; `mode: file` always runs one.
 replicaCount: 3
 
-# -- `cluster`: a Deployment whose nodes share rooms through Redis. `file`: one node that keeps rooms on a volume.
+# -- `cluster`: a Deployment whose nodes share rooms through Redis. `file`: one node that keeps rooms on a volume,
+# or in the `archive`.
 mode: cluster
 
 image:
@@ -30,7 +31,7 @@ serviceAccount:
   create: true
   # -- Service account name; defaults to the full name if the account is created, otherwise `default`.
   name: ""
-  # -- Service account annotations.
+  # -- Service account annotations, such as `eks.amazonaws.com/role-arn` for the archive's credentials.
   annotations: {}
 
 # -- Labels of every object.
@@ -89,6 +90,32 @@ redis:
       requests:
         cpu: 50m
         memory: 64Mi
+
+# The bucket, database or folder that keeps the documents: set url or existingSecret.
+archive:
+  # -- Where the archive is, such as `s3://bucket/prefix?region=eu-west-1`; see [The archive](#the-archive). A URL with
+  # a password belongs in a Secret.
+  url: ""
+  # -- Secret that holds the URL instead.
+  existingSecret: ""
+  # -- Key within that Secret.
+  urlKey: archive-url
+  # -- Secret whose keys become environment variables, such as `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, or
+  # `PGPASSWORD`.
+  credentialsSecret: ""
+  webIdentity:
+    # -- Role to assume with a token of the service account, in a cluster that does not inject one by itself.
+    roleArn: ""
+    # -- Audience of that token.
+    audience: sts.amazonaws.com
+  # -- The revision of the release that runs `weft archive init`: 1 is the install, and 0 is none.
+  initAtRevision: 1
+  # -- How soon after a change a room is in the archive; empty for Weft's default, 10s.
+  interval: ""
+  # -- How long after its last use a room leaves Redis (`mode: cluster`); empty for Weft's default, 10m.
+  coldAfter: ""
+  # -- The NetworkPolicy's egress rules for the archive; empty for its port, anywhere.
+  egress: []
 
 # Gossip encryption (`mode: cluster`).
 gossip:
@@ -224,7 +251,7 @@ serviceMonitor:
   interval: ""
 
 prometheusRule:
-  # -- Create a PrometheusRule with twelve alerts on the metrics that `serviceMonitor` scrapes.
+  # -- Create a PrometheusRule with thirteen alerts on the metrics that `serviceMonitor` scrapes.
   enabled: false
   # -- Labels that Prometheus selects on.
   labels: {}
@@ -240,6 +267,8 @@ dashboard:
 
 # The volume of `mode: file`.
 persistence:
+  # -- Give the node a volume. With an archive it needs none.
+  enabled: true
   # -- Size of the volume.
   size: 8Gi
   # -- Storage class of the volume; empty for the cluster's default.

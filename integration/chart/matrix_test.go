@@ -84,7 +84,7 @@ func TestMatrix(t *testing.T) {
 		})
 	}
 	want := []string{
-		"ConfigMap", "Deployment", "HTTPRoute", "HorizontalPodAutoscaler", "Ingress", "NetworkPolicy", "Pod", "PodDisruptionBudget",
+		"ConfigMap", "Deployment", "HTTPRoute", "HorizontalPodAutoscaler", "Ingress", "Job", "NetworkPolicy", "Pod", "PodDisruptionBudget",
 		"PrometheusRule", "Secret", "Service", "ServiceAccount", "ServiceMonitor", "StatefulSet",
 	}
 	if got := slices.Sorted(maps.Keys(kinds)); !slices.Equal(got, want) {

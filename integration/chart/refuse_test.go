@@ -46,6 +46,14 @@ func TestInvalidValuesAreExplained(t *testing.T) {
 		"lease in file mode":         {"{mode: file, extraArgs: [--lease-ttl=5s]}", "lease-ttl has no effect"},
 		"a volume twice":             {"{extraVolumes: [{name: config, emptyDir: {}}]}", "config is already one of the chart's volumes"},
 		"a container twice":          {"{extraContainers: [{name: weft, image: a}]}", "weft is the server's container"},
+		"two archives":               {"{archive: {url: 's3://a', existingSecret: b}}", "Weft uses only one archive"},
+		"the archive's password":     {"{archive: {url: 'postgres://weft:secret@db/rooms'}}", "set archive.existingSecret"},
+		"a password as a parameter":  {"{archive: {url: 'postgres://db/rooms?password=secret'}}", "set archive.existingSecret"},
+		"the archive as a setting":   {"{settings: {archive-url: 's3://a'}}", "set archive.url"},
+		"the archive twice":          {"{archive: {existingSecret: a}, extraArgs: [--archive-url=s3://a]}", "archive-url is also set by another chart value"},
+		"cold without an archive":    {"{archive: {coldAfter: 1h}}", "archive.coldAfter has no effect without an archive"},
+		"a folder without a volume":  {"{archive: {url: 'file:///archive'}}", "a folder must be on a volume"},
+		"nowhere to keep rooms":      {"{mode: file, persistence: {enabled: false}}", "all rooms would be lost with the pod"},
 		"invalid start timeout":      {"{settings: {start-timeout: soon}}", `"soon" is not a duration`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -76,6 +84,8 @@ func TestSchemaRefuses(t *testing.T) {
 		"{auth: {webhookUrl: 'https://me:secret@app/x'}}": "/auth/webhookUrl",
 		"{redis: {url: 'redis://x'}}":                     "'url'",
 		"{redis: {embedded: {persistence: {size: big}}}}": "/redis/embedded/persistence/size",
+		"{archive: {url: canvas/rooms}}":                  "/archive/url",
+		"{archive: {interval: 10}}":                       "/archive/interval",
 		"{settings: {saveInterval: 1s}}":                  "'saveInterval'",
 		"{settings: {save-interval: {seconds: 1}}}":       "/settings/save-interval",
 		"{settings: [dev]}":                               "/settings",

@@ -11,6 +11,7 @@ import (
 
 	apps "k8s.io/api/apps/v1"
 	autoscaling "k8s.io/api/autoscaling/v2"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
@@ -54,6 +55,10 @@ func podsOf(t *testing.T, r rendering) map[string]core.PodTemplateSpec {
 			t.Errorf("the StatefulSet %s must have one replica", s.Name)
 		}
 		checkMounts(t, s.Spec.Template.Spec, s.Spec.VolumeClaimTemplates)
+	}
+	for _, j := range all[batch.Job](t, r, "Job") {
+		add(j.Spec.Template)
+		checkMounts(t, j.Spec.Template.Spec, nil)
 	}
 	for _, p := range all[core.Pod](t, r, "Pod") {
 		add(core.PodTemplateSpec{ObjectMeta: p.ObjectMeta, Spec: p.Spec})

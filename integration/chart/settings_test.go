@@ -83,13 +83,14 @@ func buildWeft(t *testing.T) string {
 
 // samples holds Secret contents by key prefix.
 var samples = map[string]string{
-	"jwt-secret": "0123456789abcdef0123456789abcdef\nfedcba9876543210fedcba9876543210\n",
-	"gossip-key": "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n",
-	"redis-url":  "rediss://weft:password@redis.example.com:6379/0",
-	"url":        "rediss://weft:password@redis.example.com:6379/0",
-	"ca.crt":     certificate,
-	"api-keys":   "- {id: backend, sha256: " + strings.Repeat("5f", 32) + ", scopes: [rooms:read]}\n",
-	"webhooks":   "- {url: 'https://app.example.com/hook', secret: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3}\n",
+	"jwt-secret":  "0123456789abcdef0123456789abcdef\nfedcba9876543210fedcba9876543210\n",
+	"gossip-key":  "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n",
+	"redis-url":   "rediss://weft:password@redis.example.com:6379/0",
+	"url":         "rediss://weft:password@redis.example.com:6379/0",
+	"archive-url": "postgres://weft:password@db.example.com/rooms\n",
+	"ca.crt":      certificate,
+	"api-keys":    "- {id: backend, sha256: " + strings.Repeat("5f", 32) + ", scopes: [rooms:read]}\n",
+	"webhooks":    "- {url: 'https://app.example.com/hook', secret: whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3}\n",
 }
 
 // mount lays out a pod's volumes under root, as the kubelet would.

@@ -1,6 +1,6 @@
-// Command cluster runs Redis, three Weft nodes and a load balancer locally, and prints the
-// playground's URL. A process that exits, or is killed as an experiment, is restarted after a few
-// seconds. An interrupt stops everything.
+// Command cluster runs Redis, three Weft nodes with a folder archive, and a load balancer locally, and
+// prints the playground's URL. A process that exits, or is killed as an experiment, is restarted
+// after a few seconds. An interrupt stops everything.
 //
 //	make cluster
 //	go run ./cluster --weft ../bin/weft --listen 127.0.0.1:8080
@@ -11,8 +11,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net/url"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
@@ -48,6 +50,11 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(c.Dir) }() // the OS removes any leftovers
+	archive := filepath.Join(c.Dir, "archive")
+	if err := os.Mkdir(archive, 0o700); err != nil {
+		return err
+	}
+	c.Args = append(c.Args, "--archive-url", (&url.URL{Scheme: "file", Path: archive}).String()) // --dev creates the marker
 	x, err := local.Start(ctx, c)
 	if ctx.Err() != nil {
 		return nil
@@ -60,6 +67,7 @@ func run(ctx context.Context, args []string) error {
 	for _, n := range x.Nodes {
 		fmt.Printf("  http://%s  # %s\n", n.Admin, n.Name)
 	}
+	fmt.Printf("\nThe archive: %s (removed at the end)\n", archive)
 	fmt.Println("\nKill any of these and watch:")
 	var supervisors sync.WaitGroup
 	for _, p := range x.Programs() {

@@ -157,7 +157,7 @@ func TestDashboardAndFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster, err := local.Start(t.Context(), local.Config{Weft: bin, Dir: t.TempDir(), Nodes: 2, Args: []string{"--dev"}})
+	cluster, err := local.Start(t.Context(), local.Config{Weft: bin, Dir: t.TempDir(), Nodes: 2, Args: []string{"--dev", "--archive-url", "file://" + t.TempDir()}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -56,6 +56,14 @@
   annotations:
     summary: 'An edit was acknowledged two hours ago, and its room has not been saved since.'
     runbook_url: '{{ .runbook }}#weftcheckpointslate'
+- alert: WeftArchiveBehind
+  expr: max by (namespace, pod) (weft_archive_lag_seconds{ {{ .ours }} }) > 300
+  for: 2m
+  labels:
+    severity: critical
+  annotations:
+    summary: 'Changes have not reached the archive for five minutes, and rooms that are only there may not open.'
+    runbook_url: '{{ .runbook }}#weftarchivebehind'
 - alert: WeftAcksSlow
   expr: histogram_quantile(0.99, sum by (namespace, le) (rate(weft_ack_seconds_bucket{ {{ .ours }} }[5m]))) > 1
   for: 5m

@@ -30,6 +30,10 @@ redis-url-file: set redis.existingSecret and redis.urlKey
 redis-ca-file: set redis.existingSecret and redis.caKey
 redis-cert-file: set redis.existingSecret and redis.certKey
 redis-key-file: set redis.existingSecret and redis.privateKeyKey
+archive-url: set archive.url, or, if it holds a password, put it in a Secret and set archive.existingSecret
+archive-url-file: set archive.existingSecret and archive.urlKey
+archive-interval: set archive.interval
+cold-after: set archive.coldAfter
 api-keys-file: set api.existingSecret and api.key
 webhook-url: a URL that may hold a secret does not belong in a ConfigMap; list it in a Secret and set webhooks.existingSecret
 webhooks-file: set webhooks.existingSecret and webhooks.key
@@ -76,13 +80,14 @@ webhook: [auth-webhook-headers]
 {{- fail (printf "extraEnv, extraArgs: %s is set by the chart: %s." . (get $reserved . | default "move it to settings")) }}
 {{- end }}
 {{- include "weft.checkAuth" . }}
+{{- include "weft.checkArchive" . }}
 {{- include "weft.checkTwice" . }}
 {{- if include "weft.clustered" . }}
 {{- include "weft.checkRedis" . }}
 {{- else if $v.autoscaling.enabled }}
 {{- fail "autoscaling.enabled: file mode runs a single node, because its files cannot be shared. Set mode: cluster, or disable autoscaling." }}
 {{- else }}
-{{- $shared := concat (list "redis-url" "redis-url-file") (get (fromYaml (include "weft.settingsOnlyFor" .)) "cluster") }}
+{{- $shared := concat (list "redis-url" "redis-url-file" "cold-after") (get (fromYaml (include "weft.settingsOnlyFor" .)) "cluster") }}
 {{- with include "weft.setOutside" (dict "root" . "settings" $shared) }}
 {{- fail (printf "extraEnv, extraArgs: %s has no effect in file mode, where rooms are on a volume, not in Redis. Remove it, or set mode: cluster." .) }}
 {{- end }}
@@ -97,7 +102,7 @@ webhook: [auth-webhook-headers]
 {{- fail "httpRoute.parentRefs: an HTTPRoute without a Gateway does nothing. List at least one: [{name: my-gateway}]." }}
 {{- end }}
 {{- range $v.extraVolumes }}
-{{- if has .name (list "config" "auth" "redis" "gossip" "api" "webhooks" "data") }}
+{{- if has .name (list "config" "auth" "redis" "gossip" "api" "webhooks" "data" "archive-url" "archive-token") }}
 {{- fail (printf "extraVolumes: %s is already one of the chart's volumes. Choose a different name." .name) }}
 {{- end }}
 {{- end }}

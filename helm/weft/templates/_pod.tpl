@@ -6,6 +6,7 @@
 {{- define "weft.settings" -}}
 {{- $idle := list }}
 {{- if not (include "weft.clustered" .) }}{{ $idle = get (fromYaml (include "weft.settingsOnlyFor" .)) "cluster" }}{{ end }}
+{{- if include "weft.archived" . }}{{ $idle = without $idle "start-timeout" }}{{ end }}
 {{- range $name, $value := .Values.settings }}
 {{- if has $name $idle }}
 {{- else if kindIs "slice" $value }}
@@ -167,6 +168,16 @@
   value: {{ . | quote }}
 {{- end }}
 {{- include "weft.claimEnv" . }}
+{{- include "weft.archiveEnv" . }}
+{{- $archive := fromYaml (include "weft.archive" .) }}
+{{- with $archive.interval }}
+- name: WEFT_ARCHIVE_INTERVAL
+  value: {{ . | quote }}
+{{- end }}
+{{- if and $archive.coldAfter (include "weft.clustered" .) }}
+- name: WEFT_COLD_AFTER
+  value: {{ $archive.coldAfter | quote }}
+{{- end }}
 {{- end }}
 
 {{/* User-supplied variables. Values that YAML parses as numbers or booleans become strings. */}}
@@ -221,9 +232,9 @@ spec:
         {{- with include "weft.extraEnv" $v.extraEnv | trim }}
         {{- . | nindent 8 }}
         {{- end }}
-      {{- with $v.extraEnvFrom }}
+      {{- with include "weft.envFrom" . | trim }}
       envFrom:
-        {{- toYaml . | nindent 8 }}
+        {{- . | nindent 8 }}
       {{- end }}
       ports:
         - name: client
@@ -288,6 +299,9 @@ spec:
         - name: data
           mountPath: /data
         {{- end }}
+        {{- with include "weft.archiveMounts" . | trim }}
+        {{- . | nindent 8 }}
+        {{- end }}
         {{- with $v.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -300,6 +314,13 @@ spec:
         name: {{ include "weft.fullname" . | quote }}
     {{- range $secrets }}
     {{- include "weft.secretVolume" . | nindent 4 }}
+    {{- end }}
+    {{- if not (or (include "weft.clustered" .) (include "weft.persistent" .)) }}
+    - name: data
+      emptyDir: {}
+    {{- end }}
+    {{- with include "weft.archiveVolumes" . | trim }}
+    {{- . | nindent 4 }}
     {{- end }}
     {{- with $v.extraVolumes }}
     {{- toYaml . | nindent 4 }}

@@ -7,7 +7,7 @@
 {{- end }}
 {{- if include "weft.embeddedRedis" . }}
 - The embedded Redis is not for production: it is one pod
-  {{- if not $v.redis.embedded.persistence.enabled }}, and all rooms are lost with it{{ end }}, and it has no password:
+  {{- if not (or $v.redis.embedded.persistence.enabled (include "weft.archived" .)) }}, and all rooms are lost with it{{ end }}, and it has no password:
   {{- if $v.networkPolicy.enabled }} only the NetworkPolicy protects the rooms, if the cluster enforces it.
   {{- else }} every pod in this cluster can read and change all rooms.
   {{- end }}

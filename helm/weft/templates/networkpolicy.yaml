@@ -82,6 +82,10 @@ spec:
         - port: 443
           protocol: TCP
     {{- end }}
+    {{- with include "weft.archiveEgress" . | trim }}
+    # The archive.
+    {{- . | nindent 4 }}
+    {{- end }}
     {{- with $p.extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -14,6 +14,7 @@ spec:
       {{- include "weft.selectorLabels" $self | nindent 6 }}
   template:
     {{- include "weft.podTemplate" . | trim | nindent 4 }}
+  {{- if include "weft.persistent" . }}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -28,4 +29,5 @@ spec:
         resources:
           requests:
             storage: {{ .Values.persistence.size | quote }}
+  {{- end }}
 {{- end }}

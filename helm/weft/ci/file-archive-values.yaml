@@ -1,0 +1,11 @@
+mode: file
+auth:
+  existingSecret: weft-auth
+archive:
+  existingSecret: weft-archive
+  credentialsSecret: weft-archive-credentials
+  coldAfter: 1h # no effect with one node
+persistence:
+  enabled: false
+settings:
+  start-timeout: 2m
