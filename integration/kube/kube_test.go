@@ -101,6 +101,7 @@ func TestKubernetes(t *testing.T) {
 		result := check(t, load, target)
 		k.report.note("Recorded: %d frames acknowledged, %d of them lost, %d violations of any rule.", result.Acked, result.Of(faults.RuleAcked), len(result.Violations))
 	})
+	k.step(t, "an archive is added, and Redis's volume deleted", nothing, func() { k.survivesRedis(t, target) })
 	k.step(t, "helm uninstall", nothing, func() {
 		helm(t, "uninstall", release, "--wait", "--timeout", "4m")
 		awaitPods(t, weftPods, 0)
