@@ -47,7 +47,7 @@ func onArchive(name, usage string, own []*settings.Setting, do func(ctx context.
 	var at settings.Archive
 	table := settings.Table{{Settings: append(own, at.Settings("archive-url", "the archive: "+settings.ArchiveURLs)...)}}
 	return cli.Command{Name: name, Usage: usage, Table: table, InFile: inServerFile(), Run: func(ctx context.Context, from settings.Sources) error {
-		if err := cmp.Or(flagsOnly(table, from), at.ReadFile()); err != nil {
+		if err := cmp.Or(flagsOnly(table, from), at.ReadFile(table)); err != nil {
 			return err
 		}
 		if at.URL == "" {
@@ -103,7 +103,7 @@ func (p program) archiveCopy() cli.Command {
 	var to settings.Archive
 	own := to.Flags("to", "where the copy is kept, in the form of archive-url: an empty location, or an earlier copy, which gets only what has changed")
 	return onArchive("archive copy", "copy the archive, as a backup or to move it; nodes may be running", own, func(ctx context.Context, url string) error {
-		if err := to.ReadFile(); err != nil {
+		if err := to.ReadFile(settings.Table{{Settings: own}}); err != nil {
 			return err
 		}
 		if to.URL == "" {

@@ -83,7 +83,7 @@ func (p *place) check() error {
 			named = append(named, s.Name)
 		}
 	}
-	if p.archive.Given() && p.redis == nil && p.redisFile == "" {
+	if p.archive.Given(p.table) && p.redis == nil && p.redisFile == "" {
 		named = append(named, "archive-url")
 	}
 	if len(named) > 1 {
@@ -91,7 +91,7 @@ func (p *place) check() error {
 	}
 	var err error
 	p.redis, err = withFiles(p.redis, p.redisFile, p.caFile, p.cert)
-	return cmp.Or(err, p.archive.ReadFile())
+	return cmp.Or(err, p.archive.ReadFile(p.table))
 }
 
 // withFiles returns the Redis options after applying the optional URL file, CA file and

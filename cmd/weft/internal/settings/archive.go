@@ -15,39 +15,39 @@ type Archive struct {
 	URL  string // a secret; empty without an archive
 	File *File  // nil unless URL is from a file
 
-	path         string
-	direct, file *Setting
+	name, path string // of the setting and of the file
 }
 
 // Settings returns the setting with the given name, and its twin that names a file.
 func (a *Archive) Settings(name, usage string) []*Setting {
-	a.direct = &Setting{Name: name, Secret: true, Usage: usage, Kind: tidied(&a.URL, "URL", func(text string) (string, error) {
+	a.name = name
+	direct := &Setting{Name: name, Secret: true, Usage: usage, Kind: tidied(&a.URL, "URL", func(text string) (string, error) {
 		if text == "" {
 			return "", nil
 		}
 		return text, checkArchiveURL(text)
 	})}
-	a.file = &Setting{Name: name + "-file", Kind: Text(&a.path, "FILE"),
+	file := &Setting{Name: name + "-file", Kind: Text(&a.path, "FILE"),
 		Usage: "file with the " + name + " setting, to keep a password out of flags and variables. Read only at startup"}
-	return []*Setting{a.direct, a.file}
+	return []*Setting{direct, file}
 }
 
 // Flags is like Settings, but ignores variables and the config file.
 func (a *Archive) Flags(name, usage string) []*Setting {
 	both := a.Settings(name, usage)
-	a.direct.FlagOnly, a.file.FlagOnly = true, true
+	both[0].FlagOnly, both[1].FlagOnly = true, true
 	return both
 }
 
-// Given reports whether either setting has a value, even a wrong one.
-func (a *Archive) Given() bool { return a.direct.text != "" || a.path != "" }
+// Given reports whether either setting in t has a value, even a wrong one.
+func (a *Archive) Given(t Table) bool { return t.find(a.name).text != "" || a.path != "" }
 
-// ReadFile sets URL from the file, if one is named. Call it after reading the settings.
-func (a *Archive) ReadFile() (err error) {
+// ReadFile sets URL from the file, if one is named. Call it after reading t.
+func (a *Archive) ReadFile(t Table) (err error) {
 	if a.path == "" {
 		return nil
 	}
-	a.File = &File{Setting: a.file, Path: a.path}
+	a.File = &File{Setting: t.find(a.name + "-file"), Path: a.path}
 	if a.File.Content, err = a.File.Read(); err == nil {
 		a.URL, err = ArchiveURL(a.File.Content)
 	}
@@ -60,9 +60,9 @@ func (a *Archive) ReadFile() (err error) {
 // Wrong returns err as an error of the setting that names the archive.
 func (a *Archive) Wrong(err error) error {
 	if a.path != "" {
-		return Wrong(a.file.Name, "%w", err)
+		return Wrong(a.name+"-file", "%w", err)
 	}
-	return Wrong(a.direct.Name, "%w", err)
+	return Wrong(a.name, "%w", err)
 }
 
 // ArchiveURL parses a file that holds the URL of an archive.

@@ -64,7 +64,7 @@ func (o *Server) check(t Table, unread bool) (problems []error) {
 	if keys := t.find("api-keys-file"); keys.IsSet() && o.AdminListen == "" && o.APIListen == "" {
 		add(keys.Wrong("has no effect without an address for the HTTP API: set api-listen"))
 	}
-	archived := o.Archive.Given()
+	archived := o.Archive.Given(t)
 	if archived && o.Store == StoreMemory && !shared {
 		add(t.find("store").Wrong("cannot be memory with archive-url, because rooms are then stored in the archive"))
 	}

@@ -142,7 +142,7 @@ func (o *Server) readFiles(t Table) (problems []error) {
 		o.Cluster.Redis, err = RedisURL(content)
 		return err
 	})
-	if err := o.Archive.ReadFile(); err != nil {
+	if err := o.Archive.ReadFile(t); err != nil {
 		problems = append(problems, err)
 	}
 	o.APIKeysFile = read("api-keys-file", o.files.apiKeys, new(apikeys.Keys).Set)
