@@ -54,6 +54,9 @@ var samples = map[string][2]string{
 }
 
 func sample(s *Setting) [2]string {
+	if s.Name == "archive-url" {
+		return [2]string{"file:///eleven", "file:///twelve"}
+	}
 	if s.Name == "redis-url" {
 		return [2]string{"redis://eleven", "redis+sentinel://twelve/m"}
 	}
