@@ -128,7 +128,12 @@ func (s *site) call(ctx context.Context, node int, method, path string, body []b
 func (s *site) join(ctx context.Context, node int, room, client string) (conn *canvas.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if conn, err = canvas.Dial(ctx, canvas.URL("ws://"+s.node(node).Addr, room, client, "any")); err != nil {
+	// A busy node refuses, and a client then tries again.
+	_ = poll.Wait(ctx, func() bool { // err says why it failed
+		conn, err = canvas.Dial(ctx, canvas.URL("ws://"+s.node(node).Addr, room, client, "any"))
+		return err == nil
+	})
+	if err != nil {
 		return nil, fmt.Errorf("joining %s: %w", room, err)
 	}
 	if err = conn.Send(ctx, canvas.Hello); err == nil {
