@@ -115,7 +115,9 @@ func (s suite) conditions() {
 	const key = "heads/a.h"
 	first := s.put(key, "one", "")
 	s.refuses(key, "", "without a tag on an existing object")
-	s.refuses(key, s.put("heads/b.h", "other", ""), "with another object's tag")
+	other := s.put("heads/b.h", "other", "")
+	s.refuses(key, other, "with another object's tag")
+	s.refuses("heads/b.h", "", "without a tag on another existing object")
 	s.has(key, "one", first)
 	second := s.put(key, "two", first)
 	if second == first {
