@@ -91,15 +91,18 @@ func (s *site) edits(ctx context.Context) ([]figure, error) {
 		_ = clients.Wait() // an early error has ended ctx, and is its cause
 	}()
 	c := &crowd{began: time.Now()}
+	var conns []*canvas.Conn
 	for n := range editedRooms * clientsPerRoom {
-		client := fmt.Sprint("c", n)
-		conn, err := s.join(ctx, n, roomName(n/clientsPerRoom), client)
+		conn, err := s.join(ctx, n, roomName(n/clientsPerRoom), fmt.Sprint("c", n))
 		if err != nil {
 			return nil, err
 		}
 		defer conn.CloseNow()
-		clients.Go(func() error { return c.send(ctx, conn, client) })
+		conns = append(conns, conn)
 		clients.Go(func() error { return c.receive(ctx, conn) })
+	}
+	for n, conn := range conns {
+		clients.Go(func() error { return c.send(ctx, conn, fmt.Sprint("c", n)) })
 	}
 	pass := func(d time.Duration) {
 		select {
