@@ -342,9 +342,10 @@ func TestArchiveOutage(t *testing.T) {
 			}
 			hot.drawn("still/N")
 			trimmed(t, s.redis, "cold")
-			if status, _ := n.ArchiveStatus(); status.Pending != 1 || status.Lag <= 0 || status.Err == nil {
-				t.Errorf("the status is %+v", status)
-			}
+			poll.Until(t, "the status to show the outage", func() bool {
+				status, _ := n.ArchiveStatus()
+				return status.Pending == 1 && status.Lag > 0 && status.Err != nil
+			})
 			crash(n)
 			s.intercept(nil)
 			v := visit(t, s.node("b"), "cold", "v")

@@ -36,7 +36,7 @@ func Saved(ctx context.Context, client redis.UniversalClient, prefix, roomID str
 	if c != nil {
 		return c.Snapshot, nil
 	}
-	cold, err := archiver.MayBeCold(ctx, client, schema.Keys{Prefix: prefix})
+	cold, err := archiver.InUse(ctx, client, schema.Keys{Prefix: prefix})
 	if cold {
 		err = redishealth.Unfit("room %q is not in Redis, but it may be in this cluster's archive: set --archive-url", roomID)
 	}

@@ -59,11 +59,6 @@ func (a *Archiver) Cold() bool { return a != nil && a.permit.cold.Load() }
 // Warmed reports whether an operator has stopped rooms from going cold.
 func (a *Archiver) Warmed() bool { return a != nil && a.permit.warm.Load() }
 
-// MayBeCold reports whether a room that Redis lacks may be in the archive.
-func MayBeCold(ctx context.Context, client redis.Cmdable, k schema.Keys) (bool, error) {
-	return client.HExists(ctx, k.Archive(), fieldCold).Result()
-}
-
 // InUse reports whether a node has used an archive with this Redis, and its rooms were not warmed since.
 func InUse(ctx context.Context, client redis.Cmdable, k schema.Keys) (bool, error) {
 	return client.HExists(ctx, k.Archive(), fieldID).Result()

@@ -88,6 +88,8 @@ func (a *Archiver) Status() room.ArchiveStatus {
 	s := room.ArchiveStatus{Writes: c.Writes.Load(), Failures: c.Failures.Load(), Cooled: c.Cooled.Load(), Fetched: c.Fetched.Load()}
 	if err := a.failure.Load(); err != nil {
 		s.Err = *err
+	} else if a.silent.Load() {
+		s.Err = errSilent
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -97,12 +99,9 @@ func (a *Archiver) Status() room.ArchiveStatus {
 	return s
 }
 
-// note records the outcome of work on a room, and returns err.
+// note records an error of work on a room, if there is one, and returns it.
 func (a *Archiver) note(ctx context.Context, what, id string, err error) error {
-	switch {
-	case err == nil:
-		a.failure.Store(nil)
-	case ctx.Err() == nil && !checkpoint.IsFenced(err) && !checkpoint.IsForgotten(err):
+	if err != nil && ctx.Err() == nil && !checkpoint.IsFenced(err) && !checkpoint.IsForgotten(err) {
 		a.failure.Store(&err)
 		failures := a.config.Counts.Failures.Add(1)
 		a.warned.Do(func() { a.env.Log.Warn(what, "room", id, "error", err, "failures", failures) })

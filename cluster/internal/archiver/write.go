@@ -148,6 +148,7 @@ func (p *Partition) put(ctx context.Context, name string, r *tracked, c *state, 
 	if !is {
 		if err == nil {
 			r.recovered = 0
+			p.failure.Store(nil)
 			p.config.Counts.Writes.Add(1)
 		}
 		return err
