@@ -2,8 +2,8 @@ package archiver
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
+	"math/rand/v2"
 	"strconv"
 	"sync"
 	"time"
@@ -64,6 +64,7 @@ type tracked struct {
 	stored  replog.ID // the position of the checkpoint
 	wanted  replog.ID // the write waits for a checkpoint at this position; zero: it does not
 	next    time.Time // when to write
+	spread  bool      // a write has been brought forward at random
 	urgent  bool      // someone waits for the next write
 	failing bool      // the last write has failed
 	retry   flow.Backoff
@@ -79,7 +80,7 @@ func (a *Archiver) Partition(o Owner) *Partition {
 		return nil
 	}
 	return &Partition{
-		Archiver: a, owner: o, number: o.Fence.Partition, born: rand.Text(), rooms: map[string]*tracked{},
+		Archiver: a, owner: o, number: o.Fence.Partition, born: strconv.FormatUint(rand.Uint64(), 36), rooms: map[string]*tracked{},
 		woken: make(chan struct{}, 1), readopt: make(chan struct{}, 1), adopted: make(chan struct{}),
 	}
 }
@@ -206,6 +207,9 @@ func (p *Partition) dueLocked(r *tracked, since uint64) {
 	if r.since == 0 || since < r.since {
 		// The write begins a little early, so that it ends within the interval.
 		wait := p.config.Interval - p.config.Interval/20 - p.env.Lease.Age(replog.ID{MS: since})
+		if !r.spread { // once is enough to keep rooms that began together apart
+			wait, r.spread = wait-rand.N(p.config.Interval/2+1), true
+		}
 		r.since, r.next = since, time.Now().Add(min(wait, p.config.Interval))
 		flow.Wake(p.woken)
 	}
