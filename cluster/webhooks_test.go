@@ -197,10 +197,13 @@ func TestWebhooksOfOtherNodes(t *testing.T) {
 	}
 	desk := webhook.Desk{Sender: sender}
 	for n, id := range []string{"r", "other", "third", "fourth"} { // some are b's
-		for i := range 4 {
-			if err := nodes[i%2].Refused(t.Context(), id, webhook.Refusals{Count: 1, Client: "dan"}); err != nil {
-				t.Error(err)
-			}
+		// Only one refusal: the owner might report two separately, the second a second later.
+		other := nodes[0]
+		if other.life.Load().ownership.Owns(replog.PartitionOf(id)) {
+			other = nodes[1]
+		}
+		if err := other.Refused(t.Context(), id, webhook.Refusals{Count: 1, Client: "dan"}); err != nil {
+			t.Error(err)
 		}
 		await(id, "session.refused dan")
 		desk.Queues = nodes[n%2].WebhookQueues
