@@ -8,6 +8,8 @@ SHELL := /bin/bash
 # Tests and linters compile as the release does, so that each package is compiled once for all of them.
 export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+# The linter caches findings with their paths, so a cache shared with another checkout reports excluded ones.
+export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
 
 BIN        := bin/weft
 DIST       := dist
