@@ -37,16 +37,11 @@ type permit struct {
 	cold  atomic.Bool // rooms may be cold
 	warm  atomic.Bool
 
-	// These belong to the goroutine that calls renew.
-	flagged time.Time // since when the field cold has been seen
-	agreed  bool      // all nodes had the archive after that
+	agreed bool // all nodes had the archive after the field cold was set; belongs to the caller of renew
 }
 
 // permitLasts is how long a node removes rooms after it last read that it may.
 const permitLasts = 3 * time.Second
-
-// leasesKnown is how long it takes until a node knows of every lease.
-const leasesKnown = 3 * time.Second
 
 func (p *permit) valid() bool {
 	until := p.until.Load()
@@ -101,8 +96,14 @@ func (a *Archiver) renew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	id, living := a.config.Store.ID(), append(a.env.Lease.Others.Living(), a.env.ID)
+	id, living := a.config.Store.ID(), a.env.Lease.Others.Living()
 	warm, cold := fields[fieldWarm] != "", fields[fieldCold] != ""
+	if !p.agreed {
+		if living, err = a.env.Lease.Others.Holders(ctx); err != nil {
+			return err
+		}
+	}
+	living = append(living, a.env.ID)
 	all := a.config.Written() >= format.Cold && !slices.ContainsFunc(living, func(node string) bool { return fields[fieldNode+node] != id })
 	var writes []redisx.Write
 	if fields[fieldNode+a.env.ID] != id {
@@ -118,12 +119,10 @@ func (a *Archiver) renew(ctx context.Context) error {
 	}
 	switch {
 	case warm:
-		p.flagged, p.agreed = time.Time{}, false
+		p.agreed = false
 	case !cold && (all || p.agreed): // Redis may have lost it
 		writes = append(writes, redisx.Write{"HSET", key, fieldCold, 1})
-	case cold && p.flagged.IsZero():
-		p.flagged = began
-	case cold && all && began.Sub(p.flagged) >= leasesKnown:
+	case cold && all:
 		p.agreed = true
 	}
 	p.warm.Store(warm)

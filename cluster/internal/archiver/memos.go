@@ -19,7 +19,7 @@ func (a *Archiver) tend(ctx context.Context, leads func() bool) {
 	copied, tended := "", time.Now()
 	for flow.Every(ctx, time.Second, nil) {
 		ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
-		if s := a.Status(); a.silent.Load() || s.Err != nil && s.Pending+s.Copying == 0 {
+		if a.silent.Load() || a.failure.Load() != nil && a.idle() {
 			if _, err := a.config.Store.Summaries(ctx, []string{"weft"}); err == nil { // any room would do
 				a.silent.Store(false)
 				a.failure.Store(nil)
@@ -40,6 +40,11 @@ func (a *Archiver) tend(ctx context.Context, leads func() bool) {
 			cancel()
 		}
 	}
+}
+
+func (a *Archiver) idle() bool {
+	s := a.Status()
+	return s.Pending+s.Copying == 0
 }
 
 // CopyMemos makes the archive's memos equal to those in Redis, unless they still have the known

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -50,20 +51,20 @@ func (l *Liveness) watch(incarnation string, named bool) {
 // Meet loads the nodes that have a lease, so that a node that has just joined the gossip knows
 // which members to trust.
 func (l *Liveness) Meet(ctx context.Context) error {
-	ids, err := l.Control.ZRange(ctx, l.Keys.Leases(), 0, -1).Result()
-	if err != nil {
-		return err
-	}
+	ids, err := l.Holders(ctx)
 	for _, id := range ids {
-		if id == l.ID || strings.HasPrefix(id, tombstone) {
-			continue
-		}
 		l.Watch(id)
 		l.mu.Lock()
 		l.judge.Met(id)
 		l.mu.Unlock()
 	}
-	return nil
+	return err
+}
+
+// Holders asks Redis which other nodes have a lease. [Liveness.Living] learns that only later.
+func (l *Liveness) Holders(ctx context.Context) ([]string, error) {
+	ids, err := l.Control.ZRange(ctx, l.Keys.Leases(), 0, -1).Result()
+	return slices.DeleteFunc(ids, func(id string) bool { return id == l.ID || strings.HasPrefix(id, tombstone) }), err
 }
 
 // Leased reports whether a node has ever been seen with a lease in Redis.
