@@ -118,7 +118,7 @@ func run(ctx context.Context, args []string) error {
 func measure(ctx context.Context, o options, p part, archived bool) ([]figure, error) {
 	s := &site{options: o}
 	defer s.close()
-	if err := s.start(ctx, archived); err != nil {
+	if err := s.start(ctx, archived, !p.timed); err != nil {
 		return nil, err
 	}
 	return p.do(s, ctx)

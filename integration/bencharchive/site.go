@@ -34,7 +34,7 @@ type site struct {
 }
 
 // start starts the cluster, and waits until every node has its share of the partitions.
-func (s *site) start(ctx context.Context, archived bool) (err error) {
+func (s *site) start(ctx context.Context, archived, cools bool) (err error) {
 	if s.dir, err = os.MkdirTemp("", "weft-bench-archive-"); err != nil {
 		return err
 	}
@@ -51,7 +51,10 @@ func (s *site) start(ctx context.Context, archived bool) (err error) {
 		if out, err := create.CombinedOutput(); err != nil {
 			return fmt.Errorf("weft archive init: %w: %s", err, out)
 		}
-		c.Args = append(c.Args, "--archive-url", s.s3.ArchiveURL(), "--archive-interval", s.interval.String(), "--cold-after", "2s")
+		c.Args = append(c.Args, "--archive-url", s.s3.ArchiveURL(), "--archive-interval", s.interval.String())
+		if cools { // every partition then looks for unused rooms each second, instead of each minute
+			c.Args = append(c.Args, "--cold-after", "2s")
+		}
 	}
 	if s.cluster, err = local.Start(ctx, c); err != nil {
 		return err
