@@ -42,6 +42,8 @@ type LaterState struct {
 	Whole []string `json:"whole,omitempty"`
 	// Void holds hashes of the keys that are dropped from the session's next patch; see [State.dropErased].
 	Void []uint64 `json:"void,omitempty"`
+	// Predates means that the session's page was last here before the room was erased.
+	Predates bool `json:"predates,omitempty"`
 }
 
 // Checkpoint returns the sessions and their presence. Together with a document snapshot, they make

@@ -46,17 +46,29 @@ func (d *Document) erased(c *component) bool {
 	return c != nil && d.record != nil && d.record.Erased != 0 && c.expired(d.record.Erased)
 }
 
-// dropErased takes out of a reconnect what may be from before an erasure: everything if the page was
-// last here before it, and otherwise the components that are still erased. The page sends the same
-// edits once more with its next patch, so their keys are noted.
+// predates reports whether a page that reconnects with timestamp last was last here before the latest erasure.
+func (d *Document) predates(last float64) bool { return last > 0 && last < float64(d.noted().Erased) }
+
+// writesErased reports whether l creates or updates a component that is still erased. Singletons do not
+// count, because a page never removes them.
+func (d *Document) writesErased(l *protocol.List) bool {
+	return d.noted().Erased != 0 && slices.ContainsFunc(l.Patches, func(patch protocol.ComponentPatches) bool {
+		return slices.ContainsFunc(patch, func(p protocol.ComponentPatch) bool {
+			return p.Exists != protocol.Deletes && !isSingleton(p.Key) && d.erased(d.known(p.Key))
+		})
+	})
+}
+
+// dropErased takes out of a reconnect what may be from before an erasure. That is everything if the page
+// was last here before it. Another page may have no timestamp yet, or may have lost its socket while it
+// was being corrected: if it writes erased components, it loses those and the erased singletons. The
+// page sends the same edits once more with its next patch, so their keys are noted.
 func (s *State) dropErased(x *session, m *protocol.Message) {
 	x.later.Void = nil
-	erasure := s.doc.noted().Erased
-	if erasure == 0 {
+	if !x.later.Predates && !s.doc.writesErased(&m.Document) {
 		return
 	}
-	earlier := m.LastTimestamp > 0 && m.LastTimestamp < float64(erasure)
-	dropped := takeOut(&m.Document, func(key []byte) bool { return earlier || !isSingleton(key) && s.doc.erased(s.doc.known(key)) })
+	dropped := takeOut(&m.Document, func(key []byte) bool { return x.later.Predates || s.doc.erased(s.doc.known(key)) })
 	if dropped == nil {
 		return
 	}
@@ -68,13 +80,16 @@ func (s *State) dropErased(x *session, m *protocol.Message) {
 	x.sendWholeLater(keysOf(dropped))
 }
 
-// dropVoid takes out of a patch what [State.dropErased] took out of the reconnect before it.
+// dropVoid takes out of a patch what [State.dropErased] took out of the reconnect before it. A page
+// from before the erasure also has edits that it had yet to send, and can undo. So a patch of its that
+// writes an erased component is dropped whole.
 func (s *State) dropVoid(x *session, m *protocol.Message, now int64) {
 	void := x.later.Void
+	all := len(void) == maxOwn || x.later.Predates && s.doc.writesErased(&m.Document)
 	x.later.Void = nil
 	dropped := takeOut(&m.Document, func(key []byte) bool {
 		_, found := slices.BinarySearch(void, hashOf(key, nil))
-		return found || len(void) == maxOwn
+		return found || all
 	})
 	if dropped != nil {
 		s.askWhole(m, dropped, now)

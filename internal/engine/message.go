@@ -11,7 +11,7 @@ func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits
 			s.takeAnswer(id, x, m, limits, now)
 			return
 		}
-		if x.later.Void != nil {
+		if x.later.Void != nil || x.later.Predates {
 			s.dropVoid(x, m, now)
 		}
 		s.prepare(x, m, now)
@@ -74,6 +74,7 @@ func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Li
 	}
 	before, writes := s.doc.timestamp, x.grant.Permission == ReadWrite
 	since, lost := s.agree(m.LastTimestamp, writes, now)
+	x.later.Predates = s.doc.predates(m.LastTimestamp)
 	var updated map[string]bool
 	if writes {
 		if !limits.FirstRules {

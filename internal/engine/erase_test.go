@@ -1,0 +1,80 @@
+package engine
+
+import "testing"
+
+// erasedRoom tells of a room that was erased at a later timestamp than 1.
+func erasedRoom(t *testing.T) *story {
+	s := tell(t, `{"a":{"_exists":true,"x":"secret"},"SINGLETON/s":{"_exists":true,"x":"secret"}}`)
+	s.handsOver = true
+	s.ask(&Request{Kind: AskErase})
+	return s
+}
+
+func TestErasureHoldsAfterThePageHasReconnected(t *testing.T) {
+	const content = `{"a":{"_exists":true,"x":"secret"},"new":{"_exists":true,"x":"secret"},"SINGLETON/s":{"x":"secret"}}`
+	for name, try := range map[string]func(*story){
+		"edits that it had yet to send": func(s *story) {
+			s.returns("ada", 1, ``)
+			s.edits("ada", `{"a":{"x":"secret"},"new":{"_exists":true,"x":"secret"}}`)
+			s.hears("ada", `"new":{"_exists":false}`)
+		},
+		"undo": func(s *story) {
+			s.returns("ada", 1, ``)
+			s.edits("ada", `{"b":{"_exists":false}}`)
+			s.edits("ada", content)
+			s.hears("ada", `"a":{"_exists":false}`)
+		},
+		"a reader who may write later": func(s *story) {
+			s.apply(Event{Kind: Join, Session: "ada", Client: "ada", Grant: Grant{Permission: ReadOnly}})
+			s.says("ada", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":1}`)
+			s.apply(Event{Kind: Regrant, Session: "ada", Grant: Grant{Permission: ReadWrite}})
+			s.edits("ada", content)
+		},
+		"a socket lost in the middle of the correction": func(s *story) {
+			s.returns("ada", s.state.doc.timestamp, `{"a":{"_exists":true,"x":"secret"},"SINGLETON/s":{"x":"secret"}}`)
+		},
+		"a loss since": func(s *story) {
+			s.crash()
+			s.returns("ada", 1, content)
+			s.edits("ada", content)
+			s.returns("bob", 9, ``)
+			s.answers("bob", content)
+			s.hears("bob", `"new":{"_exists":false}`)
+		},
+		"a room that was created anew": func(s *story) {
+			s.ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":0,"state":{}}`)})
+			s.returns("ada", 1, content)
+			s.edits("ada", content)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := erasedRoom(t)
+			try(s)
+			s.keepsNo("secret")
+			s.edits("ada", `{"c":{"_exists":true},"a":{"_exists":false}}`)
+			s.has(`{"c":{}}`)
+		})
+	}
+}
+
+func TestOfflineEditsAfterAnErasureAreKept(t *testing.T) {
+	s := erasedRoom(t)
+	s.returns("ada", s.state.doc.timestamp, `{"b":{"_exists":true},"SINGLETON/s":{"y":1}}`)
+	s.has(`{"b":{},"SINGLETON/s":{"y":1}}`)
+}
+
+func TestResumeSkipsWhatMayHaveBeenIssued(t *testing.T) {
+	plain := &Snapshot{timestamp: 500}
+	for name, c := range map[string]struct {
+		from      *Snapshot
+		now, want int64
+	}{
+		"a clock that is ahead":            {plain, 900, 900},
+		"a clock behind the timestamp":     {plain, 100, 500 + resumeMargin},
+		"a clock behind a forgotten range": {plain.Forget(2000), 900, 2000 + resumeMargin},
+	} {
+		if got := c.from.Resume(c.now).Document().next(); got != c.want {
+			t.Errorf("%s: the next timestamp is %d, want %d", name, got, c.want)
+		}
+	}
+}
