@@ -25,6 +25,7 @@ import (
 type Backend struct {
 	dir    string
 	tidied atomic.Int64 // when leftovers were last removed, in Unix seconds
+	kept   atomic.Pointer[listing]
 }
 
 // Open returns the backend for a folder. If that does not exist, the error wraps [archive.ErrUnfit].

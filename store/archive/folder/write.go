@@ -16,8 +16,9 @@ import (
 
 const (
 	// No key contains a plus sign.
-	tempFolder = "+temp"
-	lockFolder = "+locks"
+	tempFolder  = "+temp"
+	lockFolder  = "+locks"
+	stampFolder = "+stamps"
 
 	// Keys share this many lock files. All processes must agree on the number.
 	lockCount = 256
@@ -33,7 +34,13 @@ func (b *Backend) Put(ctx context.Context, key string, body []byte, was archive.
 	err := b.at(ctx, key, func(root *os.Root) error {
 		b.tidy(root)
 		temp := path.Join(tempFolder, rand.Text())
+		if was == "" {
+			temp += creates(topOf(key))
+		}
 		err := write(root, temp, body)
+		if err == nil && was == "" {
+			err = restamp(root, key)
+		}
 		if err == nil {
 			err = locked(ctx, root, key, func() error { return swap(root, temp, key, was) })
 		}
@@ -77,7 +84,7 @@ func (b *Backend) Delete(ctx context.Context, key string) error {
 		if err := locked(ctx, root, key, func() error { return root.Remove(key) }); err != nil && !absent(err) {
 			return err
 		}
-		return flush(root.Open(path.Dir(key)))
+		return errors.Join(restamp(root, key), flush(root.Open(path.Dir(key))))
 	})
 }
 

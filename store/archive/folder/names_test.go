@@ -1,0 +1,80 @@
+package folder
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+// filled returns a backend with the key heads/a, and n keys that sort before it.
+func filled(t testing.TB, n int) *Backend {
+	b, err := Create(t.TempDir())
+	if err == nil {
+		_, err = b.Put(t.Context(), "heads/a", nil, "")
+	}
+	for i := 0; i < n && err == nil; i++ {
+		err = os.WriteFile(filepath.Join(b.dir, fmt.Sprintf("heads/%06d", i)), nil, fileMode)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func TestKeptNamesFollowOtherProcesses(t *testing.T) {
+	b := filled(t, manyNames)
+	lists := func(want ...string) {
+		t.Helper()
+		if got, err := b.List(t.Context(), "heads/", "heads/9", 10); err != nil || !slices.Equal(got, want) {
+			t.Fatalf("listed %q, %v; want %q", got, err, want)
+		}
+	}
+	other, err := Open(b.dir)
+	must(t, err)
+	lists("heads/a")
+	kept := b.kept.Load()
+	_, err = other.Put(t.Context(), "heads/a", []byte("edited"), tagOf(nil))
+	must(t, err)
+	_, err = other.Put(t.Context(), "data/a", nil, "")
+	must(t, err)
+	if lists("heads/a"); kept == nil || b.kept.Load() != kept {
+		t.Error("the names were read again, although none has changed")
+	}
+
+	_, err = other.Put(t.Context(), "heads/b/c", nil, "")
+	must(t, err)
+	lists("heads/a", "heads/b/c")
+	must(t, other.Delete(t.Context(), "heads/a"))
+	lists("heads/b/c")
+
+	// A writer stalls between changing the stamp and renaming its file.
+	must(t, other.in(t.Context(), func(root *os.Root) error {
+		temp := path.Join(tempFolder, "x"+creates("heads"))
+		must(t, write(root, temp, nil))
+		must(t, restamp(root, "heads/d"))
+		lists("heads/b/c")
+		return swap(root, temp, "heads/d", "")
+	}))
+	lists("heads/b/c", "heads/d")
+}
+
+func BenchmarkPage(b *testing.B) {
+	for _, n := range []int{2000, 20_000} {
+		backend := filled(b, n)
+		for _, kept := range []bool{true, false} {
+			b.Run(fmt.Sprintf("keys=%d/kept=%t", n, kept), func(b *testing.B) {
+				for b.Loop() {
+					if !kept {
+						backend.kept.Store(nil)
+					}
+					if keys, err := backend.List(b.Context(), "heads/", "heads/001000", 100); err != nil || len(keys) != 100 {
+						b.Fatal(len(keys), err)
+					}
+				}
+			})
+		}
+	}
+}
