@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weftsync/weft/cluster/internal/archiver"
+	"github.com/weftsync/weft/cluster/internal/edge"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
@@ -130,15 +130,8 @@ func (i *incarnation) recoverRoom(ctx context.Context, id string, s *room.Snapsh
 	if err != nil {
 		return err
 	}
-	r, err := i.edge.Question(ctx, replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: true}, false)
-	if err != nil {
-		return err
-	}
-	var a engine.Answer
-	if !r.Found || json.Unmarshal(r.Answer, &a) != nil {
-		return errNotAnswered
-	}
-	return a.Err()
+	_, err = ask(ctx, func() *edge.Edge { return i.edge }, id, q)
+	return err
 }
 
 // finishArchiving leaves nothing unarchived, unless a node stays that will see to it. Nodes that stop
@@ -173,18 +166,13 @@ func (n *Node) awaitArchived(ctx context.Context, id string, timestamp int64) er
 // Erase implements [room.Eraser]. It removes the content from Redis and from [Config.Storage]. It may
 // return [room.ErrUpgrading].
 func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g room.Guard) error {
-	var at time.Time // of the erasure's log entry
-	host := n.host()
-	host.Ask = func(ctx context.Context, id string, q *engine.Request) (*engine.Answer, error) {
-		a, err := n.request(ctx, id, q)
-		if err == nil && a.Info.LastChange != nil {
-			at = *a.Info.LastChange
-		}
-		return a, err
-	}
-	timestamp, err := host.Erase(ctx, id, closedFor, engine.Guard(g))
+	info, err := n.host().Erase(ctx, id, closedFor, engine.Guard(g))
 	if err != nil {
 		return err
+	}
+	var at time.Time // of the erasure's log entry
+	if info.LastChange != nil {
+		at = *info.LastChange
 	}
 	if err := n.awaitTrim(ctx, replog.PartitionOf(id), at); err != nil {
 		return fmt.Errorf("the room is deleted, but Redis may still have its content: %w", err)
@@ -192,7 +180,7 @@ func (n *Node) Erase(ctx context.Context, id string, closedFor time.Duration, g 
 	if n.config.archive == nil {
 		return nil
 	}
-	if err = n.awaitArchived(ctx, id, timestamp); err == nil {
+	if err = n.awaitArchived(ctx, id, info.Timestamp); err == nil {
 		err = n.config.archive.Sweep(ctx, id)
 	}
 	if err != nil {

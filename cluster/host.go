@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/cluster/internal/edge"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/driver"
@@ -29,7 +30,7 @@ const longRequest = 16 << 10
 
 func (n *Node) host() driver.Host { return driver.Host{Ask: n.request, Limits: n.config.Limits.Limits} }
 
-// request sends a request to a room. Idempotent requests are retried if the answer is lost.
+// request sends a request to a room.
 func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engine.Answer, error) {
 	if q.TakesSpace() && n.life.Load().Headroom.Of(ctx, replog.PartitionOf(id)).Scarce(int64(len(q.Text))) {
 		return nil, room.ErrNoSpace
@@ -39,11 +40,22 @@ func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engi
 			return a, err
 		}
 	}
-	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Kind.Unguarded() == engine.AskCreate || q.Kind == engine.AskBan}
-	it.Urgent = !q.Kind.Adds() && it.Size() < longRequest
+	a, err := ask(ctx, func() *edge.Edge { return n.life.Load().edge }, id, q)
+	if a != nil {
+		a.Info.ID, a.Info.Owner = id, n.ownerOf(id)
+	}
+	return a, err
+}
+
+// ask sends a request through the log. Idempotent requests are retried if the answer is lost, by the
+// edge that via then returns.
+func ask(ctx context.Context, via func() *edge.Edge, id string, q *engine.Request) (*engine.Answer, error) {
+	begins := q.Kind.Unguarded() == engine.AskCreate || q.Kind == engine.AskBan || q.Kind == engine.AskRecover
+	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: begins}
+	it.Urgent = !q.Kind.Adds() && q.Kind != engine.AskRecover && it.Size() < longRequest
 	again := q.Kind.Reads() && q.Kind != engine.AskSay || q.Kind == engine.AskBan || q.Key != "" || q.DryRun
 	for asked := false; ; {
-		r, err := n.life.Load().edge.Question(ctx, it, q.Kind == engine.AskRead)
+		r, err := via().Question(ctx, it, q.Kind == engine.AskRead)
 		switch {
 		case errors.Is(err, ErrNoAnswer) && again:
 			asked = true
@@ -64,7 +76,6 @@ func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engi
 		if err := json.Unmarshal(r.Answer, a); err != nil {
 			return nil, err
 		}
-		a.Info.ID, a.Info.Owner = id, n.ownerOf(id)
 		return a, a.Err()
 	}
 }

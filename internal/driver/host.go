@@ -168,10 +168,9 @@ var ErrNoSession = errors.New("no such session")
 // NoSession returns [ErrNoSession] for a session.
 func NoSession(id string) error { return fmt.Errorf("%w: %s", ErrNoSession, id) }
 
-// Erase asks a room to erase itself, and returns its timestamp afterwards.
-func (h Host) Erase(ctx context.Context, room string, closedFor time.Duration, g engine.Guard) (timestamp int64, err error) {
+// Erase asks a room to erase itself, and describes it afterwards.
+func (h Host) Erase(ctx context.Context, room string, closedFor time.Duration, g engine.Guard) (engine.Info, error) {
 	r := engine.NewGuardedDelete(closedFor, g)
 	r.Kind = engine.AskErase
-	info, err := engine.GuardedOutcome(h.send(ctx, room, r))
-	return info.Timestamp, err
+	return engine.GuardedOutcome(h.send(ctx, room, r))
 }

@@ -40,6 +40,21 @@ func (s *Snapshot) Forget(now int64) *Snapshot {
 	return &t
 }
 
+// resumeMargin is how far a room skips if the clock is behind it: more changes than can have been lost.
+const resumeMargin = 60 * clockSecond
+
+// Resume is [Snapshot.Forget] for a clock that may be behind those that the room has had.
+func (s *Snapshot) Resume(now int64) *Snapshot {
+	reached := s.timestamp
+	for _, f := range s.forgotten {
+		reached = max(reached, f.Before)
+	}
+	if now <= reached+1 {
+		now = reached + resumeMargin
+	}
+	return s.Forget(now)
+}
+
 // forgetting returns list with the range from the room's current timestamp to now added.
 func forgetting(list []Forgotten, timestamp, now int64) []Forgotten {
 	if now <= timestamp+1 || now > maxTimestamp/2 {

@@ -77,8 +77,6 @@ const (
 	keepWriter = time.Minute
 	// firstBorn begins the Born of an archive in which no room can have been lost yet.
 	firstBorn = "first-"
-	// clockMargin is how far a room skips if the clock is behind it: more changes than a crash can lose.
-	clockMargin = 6_000_000
 )
 
 // Single takes the archive over for one node, which fences the node that had it. The error wraps
@@ -217,14 +215,7 @@ func (s *Single) LoadAfforded(ctx context.Context, id string, afford func(bytes 
 	case r.Place.Born == s.holder.Born:
 		return r.Snapshot, nil
 	}
-	reached, clock := r.Snapshot.Timestamp(), room.Clock(time.Now())
-	for _, f := range r.Snapshot.Forgotten() {
-		reached = max(reached, f.Before)
-	}
-	if clock <= reached+1 {
-		clock = reached + clockMargin
-	}
-	return r.Snapshot.Forget(clock), nil
+	return r.Snapshot.Resume(room.Clock(time.Now())), nil
 }
 
 // Save implements [room.Storage]. It replaces whatever the archive has, and records no changes.

@@ -24,11 +24,7 @@ func Thawed(was *Archived, before PartitionCheckpoint, now int64) (*room.Snapsho
 		applied = was.Position
 	}
 	if !was.SameLog || before.Lost.After(was.Position) {
-		const margin = 1 << 20 // more changes than a room makes between two writes to the archive
-		if now = max(now, before.Lost.clock()); now <= s.Timestamp()+1 {
-			now = s.Timestamp() + margin // the clocks are behind those that the room has had
-		}
-		s = s.Forget(now)
+		s = s.Resume(max(now, before.Lost.clock()))
 	}
 	return s, applied
 }
