@@ -96,7 +96,7 @@ func warnPersistence(aof string, config func(name string) (string, bool)) string
 		case !known:
 			return "keeps no append-only file, so that a crash can lose acknowledged work" + advice
 		case snapshots == "":
-			return "keeps nothing on disk, so it loses every room when it stops" + advice
+			return "keeps nothing on disk, so it loses all its data when it stops" + advice
 		}
 		return "keeps snapshots only, so that a crash loses all acknowledged work since the last one" + advice
 	}

@@ -45,6 +45,7 @@ func (c conflict) Unwrap() []error { return []error{archive.ErrConflict, c.reply
 // explain says what to do about an error.
 func (b *Backend) explain(err error) error {
 	dns, _ := errors.AsType[*net.DNSError](err)
+	dial, _ := errors.AsType[*net.OpError](err)
 	switch code, status := code(err), status(err); {
 	case code == "NoSuchBucket":
 		return fmt.Errorf("%w: the bucket %s does not exist: check its name and the endpoint, or create it and run `weft archive init`",
@@ -60,6 +61,8 @@ func (b *Backend) explain(err error) error {
 		return fmt.Errorf("%w: check the region in the URL: %w", archive.ErrUnfit, err)
 	case status == http.StatusNotFound || dns != nil && dns.IsNotFound:
 		return fmt.Errorf("check the endpoint in the URL, and whether the store needs path-style=true: %w", err)
+	case dial != nil && dial.Op == "dial": // the SDK's words around it add nothing
+		return fmt.Errorf("the store cannot be reached: %w", dial)
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -220,7 +221,9 @@ func (p program) archiveWarm() cli.Command {
 			return err
 		}
 		rooms, err := warm(ctx, &at.Client, newStatus(p.Stderr))
-		if err != nil {
+		if refused, ok := errors.AsType[*client.Problem](err); ok && refused.Status == http.StatusNotImplemented {
+			return err
+		} else if err != nil {
 			return fmt.Errorf("not all rooms are in Redis: %w", err)
 		}
 		_, err = fmt.Fprintf(p.Stdout, "all rooms are in Redis (%d), and stay there\n"+

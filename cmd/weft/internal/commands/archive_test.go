@@ -229,7 +229,7 @@ func TestFailingArchiveIsReported(t *testing.T) {
 		_, body, _ := clitest.Get(t, s.Admin, "/readyz?verbose")
 		return strings.HasPrefix(body, "ok\n") && strings.Contains(body, "archive: failing")
 	})
-	contains(t, fails(t, "doctor", "--api-url", "http://"+s.Admin), "archive: failing")
+	contains(t, fails(t, "doctor", "--format", "nagios", "--api-url", "http://"+s.Admin), "WARNING archiving: failing")
 	if code := s.End(t); code != cli.ExitFailed {
 		t.Errorf("status %d:\n%s", code, s.Log)
 	}

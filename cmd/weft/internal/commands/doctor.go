@@ -23,21 +23,26 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/server"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/roomhttp"
+	"github.com/weftsync/weft/store/archive"
+	"github.com/weftsync/weft/store/archive/location"
 )
 
 // doctorOptions are the settings of `weft doctor`. Server settings keep their names, so the
 // server's configuration can be checked without repeating it.
 type doctorOptions struct {
-	config doctor.Config
-	server target
-	auth   settings.Auth
-	format string
+	config  doctor.Config
+	server  target
+	auth    settings.Auth
+	archive settings.Archive
+	format  string
 
 	url, token, room, client string
 
 	redisFile, caFile, keyFile, peerListen string
 	cert                                   settings.RedisCert
 	connections                            int
+	archiveInterval                        time.Duration
 }
 
 // formats are the output formats for findings.
@@ -54,7 +59,7 @@ func (o *doctorOptions) table() settings.Table {
 		{Name: "room", FlagOnly: true, Kind: settings.Filled(&o.room, "ID"), Default: "weft-doctor", Usage: "room that the socket joins"},
 		{Name: "token", FlagOnly: true, Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token for that room; by default one is signed with the server's secret"},
 		{Name: "client", FlagOnly: true, Kind: settings.Filled(&o.client, "ID"), Default: "weft-doctor", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
-	}}, o.server.group(), {Heading: "Server settings", Settings: []*settings.Setting{
+	}}, o.server.group(), {Heading: "Server settings", Settings: append([]*settings.Setting{
 		{Name: "redis-url", Kind: settings.Parsed(&c.Redis, "URL", redisOrNone), Secret: true, Usage: "Redis of the cluster"},
 		{Name: "redis-url-file", Kind: settings.Text(&o.redisFile, "FILE"), Usage: "file with the redis-url"},
 		{Name: "redis-ca-file", Kind: settings.Text(&o.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis"},
@@ -66,7 +71,8 @@ func (o *doctorOptions) table() settings.Table {
 		{Name: "gossip-key-file", Kind: settings.Text(&o.keyFile, "FILE"), Usage: "file with gossip keys, one per line"},
 		{Name: "peer-listen", Kind: settings.Address(&o.peerListen), Default: ":7947", Usage: "peer address of the nodes; only the port is used"},
 		{Name: "max-connections", Kind: settings.Count(&o.connections, 0), Default: "0", Usage: "maximum total sockets; each needs a file descriptor"},
-	}}, o.auth.MintGroup("the server's secret, which signs the token (HS256)")}
+		{Name: "archive-interval", Kind: settings.Duration(&o.archiveInterval, time.Millisecond), Default: "10s", Usage: "time within which a change should reach the archive"},
+	}, o.archive.Settings("archive-url", "archive of the server")...)}, o.auth.MintGroup("the server's secret, which signs the token (HS256)")}
 }
 
 func redisOrNone(text string) (*redis.UniversalOptions, error) {
@@ -79,7 +85,7 @@ func redisOrNone(text string) (*redis.UniversalOptions, error) {
 func (p program) doctor() cli.Command {
 	o := &doctorOptions{}
 	table := o.table()
-	return cli.Command{Name: "doctor", Usage: "check Redis, ports, clocks, limits and the load balancer; exits with 1 on warnings and 2 on errors", Table: table, InFile: inServerFile(), Run: func(ctx context.Context, from settings.Sources) error {
+	return cli.Command{Name: "doctor", Usage: "check Redis, the archive, ports, clocks, limits and the load balancer; exits with 1 on warnings and 2 on errors", Table: table, InFile: inServerFile(), Run: func(ctx context.Context, from settings.Sources) error {
 		err := flagsOnly(table, from)
 		if err == nil {
 			err = o.prepare(table)
@@ -128,6 +134,12 @@ func (o *doctorOptions) prepare(table settings.Table) (err error) {
 			return settings.Wrong("gossip-key-file", "the file %w", err)
 		}
 	}
+	if err := o.archive.ReadFile(table); err != nil {
+		return err
+	}
+	if o.archive.URL != "" {
+		c.Archive = o.readArchive
+	}
 	_, c.PeerPort, _ = net.SplitHostPort(o.peerListen) // already validated
 	c.MaxFiles, c.MaxConnections = server.MaxFiles(), o.connections
 	if o.url != "" {
@@ -142,6 +154,19 @@ func (o *doctorOptions) prepare(table settings.Table) (err error) {
 	c.Ready = o.ready
 	c.MayBeAway = !table[1].Settings[0].IsSet() // if unset, no server is expected to run here
 	return nil
+}
+
+// readArchive reads the archive's marker.
+func (o *doctorOptions) readArchive(ctx context.Context) (name string, err error) {
+	backend, name, closeIt, err := location.Open(ctx, o.archive.URL)
+	if err == nil {
+		defer closeIt()
+		_, err = archive.Open(ctx, archive.Config{Backend: backend, Location: name})
+	}
+	if err != nil {
+		return "", errors.New(cli.OneLine(err))
+	}
+	return name, nil
 }
 
 // ready queries the server's /readyz, or the API on an address that serves nothing else, such as
@@ -167,7 +192,8 @@ func (o *doctorOptions) ready(ctx context.Context) (ready bool, notes []string, 
 	return response.StatusCode == http.StatusOK, notes, nil
 }
 
-// anyActive asks the API whether any node accepts new clients, and lists the nodes that do not.
+// anyActive asks the API whether any node accepts new clients, and lists the nodes that do not, and
+// the troubles of the archive.
 func (o *doctorOptions) anyActive(ctx context.Context) (ready bool, notes []string, err error) {
 	var nodes page[room.NodeInfo]
 	if _, err := o.server.JSON(ctx, client.Request{Method: http.MethodGet, Path: "/nodes"}, &nodes); err != nil {
@@ -179,6 +205,14 @@ func (o *doctorOptions) anyActive(ctx context.Context) (ready bool, notes []stri
 		} else {
 			notes = append(notes, fmt.Sprintf("node %s is %s: run weft uncordon to return it to service", printable(n.Name), n.State))
 		}
+	}
+	var a roomhttp.Archive
+	if _, err := o.server.JSON(ctx, client.Request{Method: http.MethodGet, Path: "/archive"}, &a); err == nil { // it fails without an archive
+		status := room.ArchiveStatus{Lag: time.Duration(a.LagSeconds * float64(time.Second)), Pending: a.Pending}
+		if a.Error != nil {
+			status.Err = errors.New(printable(*a.Error))
+		}
+		notes = append(notes, server.ArchiveLines(status, o.archiveInterval)...)
 	}
 	return ready, notes, nil
 }

@@ -1,5 +1,5 @@
-// Package doctor checks Weft's environment: Redis, the ports between nodes, clocks, file
-// descriptors, and the path from clients to nodes. [Run] produces findings, and a [Report] formats
+// Package doctor checks Weft's environment: Redis, the archive, the ports between nodes, clocks,
+// file descriptors, and the path from clients to nodes. [Run] produces findings, and a [Report] formats
 // them for people or programs.
 package doctor
 
@@ -23,6 +23,9 @@ type Config struct {
 	Join       []string
 	GossipKeys []string
 	PeerPort   string // of the same nodes
+
+	// Archive reads the archive's marker, and returns the archive's name.
+	Archive func(ctx context.Context) (name string, err error)
 
 	MaxFiles       int // descriptor limit per process; 0 means unlimited
 	MaxConnections int // sockets a node should accept; 0 if unknown
@@ -69,7 +72,7 @@ type Finding struct {
 
 // Run runs all checks concurrently.
 func Run(ctx context.Context, c Config) (all []Finding) {
-	checks := []func(context.Context) []Finding{c.redis, c.layout, c.nodes, c.ports, c.descriptors, c.server}
+	checks := []func(context.Context) []Finding{c.redis, c.layout, c.nodes, c.archive, c.ports, c.descriptors, c.server}
 	found := make([][]Finding, len(checks)+1)
 	var running sync.WaitGroup
 	for n, check := range checks {

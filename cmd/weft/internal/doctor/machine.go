@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 )
 
 const (
@@ -47,7 +48,11 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 		if !ready {
 			level = Error
 		}
-		all = append(all, bad("server", level, "", note))
+		f := bad("server", level, "", note)
+		if text, ok := strings.CutPrefix(note, ArchiveNote); ok {
+			f = Finding{Check: "archiving", Level: level, Text: text, Todo: "keep the nodes running until the archive has caught up"}
+		}
+		all = append(all, f)
 	}
 	return all
 }

@@ -105,12 +105,12 @@ func (s *server) watchArchive(host room.Host) {
 	counter("weft_archive_failures_total", "Failed attempts to use the archive.", func() int64 { return status().Failures })
 	counter("weft_archive_cooled_total", "Unused rooms that left Redis.", func() int64 { return status().Cooled })
 	counter("weft_archive_fetched_total", "Rooms loaded from the archive.", func() int64 { return status().Fetched })
-	s.health.mention("archive", func() []string { return archiveLines(status(), s.settings.Cluster.ArchiveInterval) })
+	s.health.mention("archive", func() []string { return ArchiveLines(status(), s.settings.Cluster.ArchiveInterval) })
 }
 
-// archiveLines returns one line if the archive fails or is behind. That is no reason to send clients
+// ArchiveLines returns one line if the archive fails or is behind. That is no reason to send clients
 // elsewhere: rooms in use go on, and other nodes have the same archive.
-func archiveLines(s room.ArchiveStatus, interval time.Duration) []string {
+func ArchiveLines(s room.ArchiveStatus, interval time.Duration) []string {
 	behind := fmt.Sprintf("%s behind (rooms that wait: %d)", settings.ShortDuration(s.Lag.Round(time.Second)), s.Pending)
 	switch {
 	case s.Err != nil && s.Pending > 0:
