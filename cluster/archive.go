@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -14,7 +13,6 @@ import (
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/edge"
 	"github.com/weftsync/weft/cluster/internal/format"
-	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/nodeenv"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
@@ -131,21 +129,6 @@ func (i *incarnation) recoverRoom(ctx context.Context, id string, s *room.Snapsh
 		return err
 	}
 	_, err = ask(ctx, func() *edge.Edge { return i.edge }, id, q)
-	return err
-}
-
-// finishArchiving leaves nothing unarchived, unless a node stays that will see to it. Nodes that stop
-// together have all announced that by the time the last one gets here.
-func (i *incarnation) finishArchiving(ctx context.Context) error {
-	if slices.ContainsFunc(i.members(), func(m gossip.Member) bool {
-		return m.Incarnation != i.ID && m.State == gossip.Ready && !i.Lease.Others.Dead(m.Incarnation)
-	}) {
-		return nil
-	}
-	if err := i.ownership.Finish(ctx); err != nil {
-		return err
-	}
-	_, err := i.archiver.CopyMemos(ctx, "")
 	return err
 }
 

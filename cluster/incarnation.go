@@ -35,6 +35,8 @@ import (
 // delivery.Inbox, owner, edge, delivery.Outbox, lease. No lock is held while waiting for Redis or
 // another node, except locks meant for that purpose.
 type incarnation struct {
+	patience time.Duration // replaces redisPatience in tests
+
 	nodeenv.Env
 	config   *Config
 	stats    *stats
@@ -195,21 +197,28 @@ func (i *incarnation) leave(ctx context.Context, c protocol.Close) error {
 	if err := i.gossip.Retire(); err != nil {
 		i.Log.Warn("other nodes do not know yet that this node is leaving", "error", err)
 	}
+	withRedis, done := i.whileRedisAnswers(ctx)
 	alone := i.ownership.Alone()
 	var err error
 	if !alone {
-		err = i.ownership.Drain(ctx)
+		err = i.ownership.Drain(withRedis)
 	}
 	i.edge.ClosePaced(ctx, c)
-	if err := i.edge.Depart(ctx); err != nil { // no data is lost if this fails
+	if err := i.edge.Depart(withRedis); err != nil { // no data is lost if this fails
 		i.Log.Warn("this node's sessions stay in their rooms until another node, or the next to start, removes them", "error", err)
 	}
 	if alone {
-		err = i.ownership.Drain(ctx)
+		err = i.ownership.Drain(withRedis)
 	}
-	if i.archiver != nil && err == nil {
-		err = i.finishArchiving(ctx)
+	if i.archiver != nil {
+		if err == nil {
+			err = i.finishArchiving(withRedis)
+		}
+		if err != nil {
+			i.reportUnarchived(withRedis, err)
+		}
 	}
+	done()
 	i.removeFromRedis(ctx)
 	if err := i.gossip.Leave(ctx); err != nil {
 		i.Log.Warn("other nodes were not notified that this node has left", "error", err)

@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/gossip"
+	"github.com/weftsync/weft/internal/flow"
+)
+
+// finishArchiving leaves nothing unarchived, unless a node stays that will see to it. Nodes that stop
+// together have all announced that by the time the last one gets here.
+func (i *incarnation) finishArchiving(ctx context.Context) error {
+	if slices.ContainsFunc(i.members(), func(m gossip.Member) bool {
+		return m.Incarnation != i.ID && m.State == gossip.Ready && !i.Lease.Others.Dead(m.Incarnation)
+	}) {
+		return nil
+	}
+	if err := i.ownership.Finish(ctx); err != nil {
+		return err
+	}
+	_, err := i.archiver.CopyMemos(ctx, "")
+	return err
+}
+
+// redisPatience is how long a node with an archive goes on trying to leave without a valid lease.
+const redisPatience = 10 * time.Second
+
+var errRedisGone = errors.New("gave up waiting for Redis")
+
+// whileRedisAnswers returns the context for the steps of leaving that need Redis. With an archive they take
+// long enough for a Redis that is stopped together with the nodes to go first, so it ends early then.
+func (i *incarnation) whileRedisAnswers(ctx context.Context) (_ context.Context, done func()) {
+	if i.archiver == nil {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for valid := time.Now(); flow.Sleep(ctx, flow.Retry, nil); {
+			if i.Lease.Valid() {
+				valid = time.Now()
+			} else if time.Since(valid) > cmp.Or(i.patience, redisPatience) {
+				cancel(errRedisGone)
+			}
+		}
+	})
+	return ctx, func() {
+		cancel(nil)
+		watching.Wait()
+	}
+}
+
+// reportUnarchived logs what a node that has failed to leave knows to be missing from the archive. It no
+// longer knows about the partitions that it has released.
+func (i *incarnation) reportUnarchived(ctx context.Context, err error) {
+	const mostNamed = 20
+	if errors.Is(context.Cause(ctx), errRedisGone) {
+		err = errRedisGone
+	}
+	ids := i.archiver.Unarchived()
+	i.Log.Error("this node stops before the latest changes of these rooms, and perhaps of others, are in the archive; keep Redis's data until a node has archived them",
+		"count", len(ids), "unsaved", ids[:min(len(ids), mostNamed)], "for", i.archiver.Status().Lag.Round(time.Second), "error", err)
+}

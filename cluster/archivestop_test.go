@@ -1,0 +1,39 @@
+package cluster
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weftsync/weft/internal/poll"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+func TestStoppingWithoutRedisGivesUpAndNamesTheRooms(t *testing.T) {
+	s := newSite(t)
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	check(t, err)
+	t.Cleanup(func() { _ = log.Close() })
+	n := s.node("a", neverWrites, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
+	n.life.Load().patience = time.Millisecond
+	w := visit(t, n, "waiting", "w")
+	s.intercept(archiveIsDown)
+	w.drawn("a/N")
+	poll.Until(t, "the change waits", func() bool { return n.life.Load().archiver.Status().Pending == 1 })
+	s.redis.Server.Kill()
+
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	if err := n.Leave(ctx, protocol.CloseRestart); err == nil {
+		t.Error("the stop counts as clean")
+	}
+	text, err := os.ReadFile(log.Name())
+	check(t, err)
+	if !strings.Contains(string(text), "unsaved=[waiting]") || !strings.Contains(string(text), errRedisGone.Error()) {
+		t.Errorf("the log has:\n%s", text)
+	}
+}
