@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -35,5 +36,20 @@ func TestStoppingWithoutRedisGivesUpAndNamesTheRooms(t *testing.T) {
 	check(t, err)
 	if !strings.Contains(string(text), "unsaved=[waiting]") || !strings.Contains(string(text), errRedisGone.Error()) {
 		t.Errorf("the log has:\n%s", text)
+	}
+}
+
+func TestStoppingJustAfterRedisWasAwayLeavesNothingUnarchived(t *testing.T) {
+	s := newSite(t)
+	n := s.node("a", neverWrites)
+	i := n.life.Load()
+	i.patience = time.Hour
+	visit(t, n, "waiting", "w").drawn("a/N")
+	check(t, s.redis.Server.Signal(syscall.SIGSTOP))
+	poll.Until(t, "the lease to lapse", func() bool { return i.Lease.Counts.Lapsed.Load() > 0 })
+	check(t, s.redis.Server.Signal(syscall.SIGCONT))
+	leave(t, n)
+	if text := s.document("waiting"); !strings.Contains(text, "a/N") {
+		t.Errorf("the archive has %q", text)
 	}
 }

@@ -15,6 +15,7 @@ type Record struct {
 // Claim is the decision whether to claim a partition.
 type Claim struct {
 	Allowed   bool
+	Later     bool      // nobody runs it, but it may not be claimed yet
 	Epoch     string    // the claim must fail if Redis has another epoch by then
 	Takeover  bool      // the owner is dead
 	Since     time.Time // when it died
@@ -32,6 +33,7 @@ func (j *Judge) Claim(r Record, wanted bool, now time.Time) Claim {
 	c := Claim{Epoch: cmp.Or(r.Epoch, "0")}
 	if r.Owner == "" || r.Released || stray {
 		c.Allowed = !j.blind(now) // Redis may have lost the claim; let a live owner retake it first
+		c.Later = !c.Allowed
 		return c
 	}
 	c.Suspected = j.Watch(r.Owner, true, now)

@@ -30,19 +30,19 @@ type chance struct {
 const strayRounds = 10
 
 // chances finds the wanted partitions that have no owner, and those among others that only this
-// node can claim. An error means that some partitions could not be checked.
-func (o *Ownership) chances(ctx context.Context, wanted, others []int) ([]chance, error) {
+// node can claim. later means that there are more, which may not be claimed yet. An error means that
+// some partitions could not be checked.
+func (o *Ownership) chances(ctx context.Context, wanted, others []int) (chances []chance, later bool, err error) {
 	mine := len(wanted)
 	wanted = append(wanted, others...)
 	if len(wanted) == 0 {
-		return nil, nil
+		return nil, false, nil
 	}
 	pipe := o.env.Control.Pipeline()
 	for _, n := range wanted {
 		pipe.HMGet(ctx, o.env.Keys.Own(n), "epoch", "owner", "released")
 	}
 	cmds, err := pipe.Exec(ctx)
-	var chances []chance
 	for at, cmd := range cmds {
 		values := cmd.(*redis.SliceCmd).Val()
 		if cmd.Err() != nil || len(values) < 3 { // the others may be on a reachable master
@@ -52,11 +52,12 @@ func (o *Ownership) chances(ctx context.Context, wanted, others []int) ([]chance
 		owner, _ := values[1].(string)
 		released, _ := values[2].(string)
 		record := liveness.Record{Epoch: epoch, Owner: owner, Released: released == "1"}
-		if c := o.env.Lease.Others.Claim(record, at < mine); c.Allowed {
+		c := o.env.Lease.Others.Claim(record, at < mine)
+		if later = later || c.Later; c.Allowed {
 			chances = append(chances, chance{partition: wanted[at], seen: c.Epoch, taken: c.Takeover, since: c.Since})
 		}
 	}
-	return chances, err
+	return chances, later, err
 }
 
 // claim claims partitions, unless another node gets them first.

@@ -123,15 +123,19 @@ func (o *Ownership) Finish(ctx context.Context) error {
 	for {
 		left, err := o.unfinished(ctx)
 		var chances []chance
+		var later bool
 		if err == nil {
-			chances, err = o.chances(ctx, left, nil)
+			chances, later, err = o.chances(ctx, left, nil)
+		}
+		if err == nil && later {
+			err = errors.New("partitions cannot be claimed so soon after Redis was away")
 		}
 		if err = errors.Join(err, o.claim(ctx, chances)); err == nil && len(chances) == 0 {
 			return nil // the nodes that own the others will do the same
 		}
 		for list := o.list(); len(list) > 0 || err != nil; list, err = o.list(), nil {
 			for _, p := range list {
-				if p.archive.Hurry() && p.phase() >= serving {
+				if replayed := p.phase() >= serving; p.archive.Hurry() && replayed {
 					p.handover.request("")
 				}
 			}

@@ -263,7 +263,7 @@ func (o *Ownership) contend(ctx context.Context) {
 		}
 	}
 	o.mu.Unlock()
-	chances, err := o.chances(ctx, wanted, others)
+	chances, _, err := o.chances(ctx, wanted, others)
 	if err = errors.Join(err, o.claim(ctx, chances)); err != nil && ctx.Err() == nil {
 		o.env.Trouble.Note("partitions cannot be claimed", err)
 	}
