@@ -378,11 +378,7 @@ func TestRoomStaysInRedisUntilItsLogIsTrimmed(t *testing.T) {
 	s := newSite(t)
 	n := s.node("a", cools)
 	other := elsewhere(n, "room")
-	trims := holdCommands(func(cmd redis.Cmder) bool {
-		return schema.CommandName(cmd) == "trim.lua" && slices.Contains(cmd.Args(), any(siteKeys.Log(replog.PartitionOf("room"))))
-	})
-	trims.refused = errors.New("not now")
-	n.clients.Emitting.AddHook(trims)
+	trims := refuseTrims(n, "room")
 	attempts := holdCommands(func(cmd redis.Cmder) bool {
 		return schema.CommandName(cmd) == "archive/cool.lua" && slices.Contains(cmd.Args(), any("room"))
 	})

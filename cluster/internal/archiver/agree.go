@@ -121,6 +121,11 @@ func (a *Archiver) renew(ctx context.Context) error {
 	case warm:
 		p.agreed = false
 	case !cold && (all || p.agreed): // Redis may have lost it
+		// An earlier release does not know the field, but waits until this set is empty. The archive may
+		// have rooms although none has left this Redis.
+		if err := redisx.Anyway(ctx, a.env.Control, redisx.Write{"SADD", a.env.Keys.Version(0, format.Cold), ""}).Err(); err != nil {
+			return err
+		}
 		writes = append(writes, redisx.Write{"HSET", key, fieldCold, 1})
 	case cold && all:
 		p.agreed = true

@@ -1,0 +1,175 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/poll"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive"
+)
+
+// DESIGN.md lists the interleavings that these tests bring about.
+
+func neverSaves(c *Config) { c.SaveInterval, c.RoomIdleTimeout = time.Hour, time.Hour }
+
+// oneKey returns a document with a single component.
+func oneKey(t *testing.T, key string, timestamp int64) *room.Snapshot {
+	t.Helper()
+	s, err := room.ParseSnapshot(fmt.Appendf(nil, `{"timestamp":%d,"state":{%q:{"_exists":true}},"timestamps":{%[2]q:{"_exists":%[1]d}}}`, timestamp, key))
+	check(t, err)
+	return s
+}
+
+// refuseTrims keeps a node from trimming a room's log until the result is released.
+func refuseTrims(n *Node, id string) *held {
+	trims := holdCommands(func(cmd redis.Cmder) bool {
+		return schema.CommandName(cmd) == "trim.lua" && slices.Contains(cmd.Args(), any(siteKeys.Log(replog.PartitionOf(id))))
+	})
+	trims.refused = errors.New("not now")
+	n.clients.Emitting.AddHook(trims)
+	return trims
+}
+
+// A write fails, and the owner loses the partition while it reads the head again. Its tag is then
+// current, so only Redis can stop it.
+func TestOwnerAsksRedisAfterReadingTheHead(t *testing.T) {
+	t.Parallel()
+	for name, storage := range map[string]func(*Config){
+		"archive":       func(*Config) {},
+		"plain storage": func(c *Config) { c.Storage = struct{ room.Storage }{c.Storage} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			w := visit(t, s.node("a", storage), "room", "w")
+			own := siteKeys.Own(replog.PartitionOf("room"))
+			var refused atomic.Bool
+			var deposed sync.Once
+			var nobodys int64 // an epoch that no node has claimed
+			s.intercept(func(_ context.Context, _, op, key string, call func() error) error {
+				switch {
+				case !strings.HasPrefix(key, "heads/"):
+				case op == "put" && !refused.Swap(true):
+					return errors.New("not now")
+				case refused.Load():
+					deposed.Do(func() { nobodys = s.redis.HIncrBy(t.Context(), own, "epoch", 1).Val() })
+					if epoch, _ := s.redis.HGet(t.Context(), own, "epoch").Int64(); op == "put" && epoch == nobodys {
+						t.Error("a former owner writes the head")
+					}
+				}
+				return call()
+			})
+			w.draw("k/N")
+			s.awaitArchived("room", "k/N") // once the node has claimed the partition again
+			s.intercept(nil)
+		})
+	}
+}
+
+func TestReplayDoesNotDependOnTheArchive(t *testing.T) {
+	s := newSite(t)
+	check(t, s.direct.Save(t.Context(), "room", oneKey(t, "base/N", 7)))
+	a := s.node("a", neverSaves, neverWrites)
+	visit(t, a, "room", "w").drawn("acknowledged/N")
+	crash(a)
+	check(t, s.direct.Save(t.Context(), "room", oneKey(t, "another/N", 3)))
+	if v := visit(t, s.node("b"), "room", "v"); !v.has(`"base/N"`) || !v.has(`"acknowledged/N"`) {
+		t.Errorf("the room is %q", v.frames)
+	}
+}
+
+func TestReplaySkipsWhatWasRefusedDuringAnOutage(t *testing.T) {
+	s := newSite(t)
+	check(t, s.direct.Save(t.Context(), "room", oneKey(t, "base/N", 7)))
+	a := s.node("a", neverSaves, neverWrites)
+	refuseTrims(a, "room")
+	s.intercept(archiveIsDown)
+	if _, err := a.Write(t.Context(), "room", room.Write{Patches: []byte(`[{"refused/N":{"_exists":true}}]`)}); !errors.As(err, new(*room.NotAsked)) {
+		t.Fatalf("a write: %v", err)
+	}
+	s.intercept(nil)
+	visit(t, a, "room", "w").drawn("acknowledged/N")
+	crash(a)
+	if v := visit(t, s.node("b"), "room", "v"); v.has(`"refused/N"`) || !v.has(`"acknowledged/N"`) {
+		t.Errorf("the room is %q", v.frames)
+	}
+}
+
+// Redis rolls back to when the room was cold. Its neighbour's entries then come between the loss and the room.
+func TestColdRoomIssuesNoTimestampTwiceAfterARollback(t *testing.T) {
+	s := newSite(t)
+	a := s.node("a", cools)
+	drawAndGo(t, a, "room", "kept/N")
+	s.awaitCold("room")
+	s.redis.Set(t.Context(), "written", 1, 0) // Redis has appended everything earlier to its file
+	moment := s.redis.Moment()
+	w := visit(t, a, "room", "w")
+	s.intercept(archiveIsDown)
+	w.drawn("lost/N")
+	issued := drawAndGo(t, a, "room")
+	crash(a)
+	s.intercept(nil)
+	s.redis.Forget(moment)
+
+	b := s.node("b")
+	drawAndGo(t, b, besides("room"), "k/N")
+	if next := drawAndGo(t, b, "room", "after/N"); next <= issued {
+		t.Errorf("timestamp %d follows %d", next, issued)
+	}
+}
+
+func TestNewRedisWhoseClockIsBehind(t *testing.T) {
+	s, ctx := newSite(t), t.Context()
+	a := s.node("a")
+	timestamp := drawAndGo(t, a, "room", "kept/N")
+	s.awaitArchived("room", "kept/N")
+	crash(a)
+	// The head becomes what the first Redis would have left if its clock were a day ahead.
+	head, err := s.direct.Fetch(ctx, "room", nil)
+	check(t, err)
+	head.Place.Position = replog.ID{MS: uint64(time.Now().Add(24 * time.Hour).UnixMilli())}.String()
+	check(t, s.direct.Writer("room").Write(ctx, archive.Update{Snapshot: oneKey(t, "kept/N", timestamp+1), Place: head.Place}))
+	s.redis.Forget(0)
+
+	b := s.node("b")
+	w := visit(t, b, "room", "w")
+	w.gets(`"kept/N"`)
+	w.drawn("after/N")
+	s.awaitArchived("room", "after/N")
+}
+
+// An earlier release lowers the version by itself once it finds no later data, and an emptied Redis has none.
+func TestEarlierReleaseWaitsAfterRedisWasEmptied(t *testing.T) {
+	s, ctx := newSite(t), t.Context()
+	check(t, s.direct.Save(ctx, "room", oneKey(t, "kept/N", 7)))
+	n := s.node("a")
+	poll.Until(t, "the node to know that rooms may be cold", n.life.Load().archiver.Cold)
+	waitsFor := func() (partitions int) {
+		for p := range replog.Partitions {
+			if s.redis.SIsMember(ctx, siteKeys.Version(p, format.Cold), "").Val() {
+				partitions++
+			}
+		}
+		return partitions
+	}
+	if waitsFor() == 0 {
+		t.Error("an earlier release could join")
+	}
+	_, _, err := n.Warm(ctx, "")
+	check(t, err)
+	if left := waitsFor(); left > 0 {
+		t.Errorf("an earlier release still waits for %d partitions", left)
+	}
+}
