@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 func TestJudge(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("it takes most of a minute")
+		t.Skip("it takes about a minute")
 	}
 	local.Need(t, "redis-server")
 	build := exec.CommandContext(t.Context(), "npm", "run", "--silent", "build")
@@ -23,6 +24,15 @@ func TestJudge(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("cannot build the judge; run `make test-deps`: %v\n%s", err, out)
 	}
-	env := []string{"JUDGE_SEEDS=" + cmp.Or(os.Getenv("JUDGE_SEEDS"), "8"), "JUDGE_MODE=" + cmp.Or(os.Getenv("JUDGE_MODE"), "single,cluster")}
-	runNode(t, 15*time.Minute, env, "../judge/dist/main.js")
+	// The modes spend most of their time waiting for nodes, so they run side by side.
+	for mode := range strings.SplitSeq(cmp.Or(os.Getenv("JUDGE_MODE"), "single,cluster,archive"), ",") {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			seeds := "8"
+			if mode == "archive" {
+				seeds = "3"
+			}
+			runNode(t, 15*time.Minute, []string{"JUDGE_SEEDS=" + cmp.Or(os.Getenv("JUDGE_SEEDS"), seeds), "JUDGE_MODE=" + mode}, "../judge/dist/main.js")
+		})
+	}
 }
