@@ -50,6 +50,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{config: c, clients: clients, stateRequests: make(chan struct{}, 1)}
+	n.history = n.newHistory()
 	if c.Registerer != nil {
 		n.time()
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -25,6 +26,7 @@ import (
 // sessions to it no matter which node owns their rooms. Create one with [Join]. It is safe for
 // concurrent use.
 type Node struct {
+	history *history.History // nil without an archive
 	config  Config
 	clients redisx.Clients
 	stats   stats

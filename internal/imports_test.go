@@ -16,6 +16,7 @@ var layers = []string{
 	"internal/ storeserver yamlfile room/ budget journal protocol span trace",
 	"internal/engine",
 	"internal/driver",
+	"room/history",
 	"room",
 	"internal/ roomfile schema1 room/ hosttest webhook",
 	"store/archive",

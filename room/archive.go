@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/room/history"
 )
 
 // Change is one step of a document's history. Its fields are:
@@ -55,6 +56,8 @@ type Archive interface {
 	SaveProgress(ctx context.Context, room string, p Progress) (ahead *Snapshot, err error)
 	// Describe describes those of the given rooms that exist, without reading their documents.
 	Describe(ctx context.Context, rooms []string) (map[string]Info, error)
+	// Record returns what it keeps of the rooms' history.
+	Record() history.Record
 }
 
 // Progress is what has become of a room since it was last saved.

@@ -18,6 +18,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/span"
@@ -128,6 +129,7 @@ type Limits = engine.Limits
 // Manager holds the live rooms of one process. It loads each room once, however many callers
 // request it, and evicts it when idle. It is safe for concurrent use.
 type Manager struct {
+	history *history.History // nil without an archive
 	config  Config
 	inbound *driver.Inbound
 	stats   stats
@@ -183,6 +185,7 @@ func NewManager(c Config) *Manager {
 	if c.Notices != nil {
 		m.tasks.Go(m.goOn)
 	}
+	m.history = m.newHistory()
 	return m
 }
 

@@ -105,3 +105,15 @@ func (v value) same(other value) bool {
 	}
 	return v == other || jsonequal.Values(v.appendJSON(nil), other.appendJSON(nil))
 }
+
+// Since returns a list of patches that turns an earlier state of the same room into s.
+func (s *Snapshot) Since(earlier *Snapshot) json.RawMessage {
+	if !s.Follows(earlier.timestamp) {
+		return Difference(earlier, s)
+	}
+	patches, some := appendDiff([]byte("["), s.pages, missed{since: float64(earlier.timestamp)})
+	if !some {
+		return []byte("[]")
+	}
+	return append(patches, ']')
+}

@@ -293,6 +293,9 @@ func (s *State) closeAll(of func(client string) bool, why protocol.Close) {
 	}
 }
 
+// AsRead returns what a read of the given keys would have returned when the document was s.
+func (s *Snapshot) AsRead(keys []string) *Snapshot { return s.Document().only(quotedKeys(keys)) }
+
 // only returns a snapshot of the given keys, without the record. Nil means all keys.
 func (d *Document) only(keys []string) *Snapshot {
 	s := d.Snapshot()

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
 )
 
-// changeGap stands for changes that were not recorded.
-const changeGap room.ChangeKind = "gap"
+const changeGap room.ChangeKind = history.KindGap
 
 // span describes consecutive changes.
 type span struct {

@@ -66,6 +66,10 @@ func newDraft(was *head, u Update, m mode, changes []room.Change, lost *Room) *d
 	case from != was.Timestamp || lost != nil || m == diverge || m == replace:
 		changes = slices.Insert(changes, 0, room.Change{Before: was.Timestamp, Timestamp: from, Time: began, Kind: changeGap})
 	}
+	if was.Seq == 0 {
+		d.Origin = was.Keys == 0 && (len(changes) > 0 && changes[0].Kind != changeGap || len(changes) == 0 && s.Len() == 0)
+	}
+	d.Origin = d.Origin && !d.erases
 	d.record(changes)
 
 	seal := len(d.inline) >= sealAt || u.Final && len(d.inline) > 0
@@ -138,7 +142,7 @@ func (d *draft) snapshotDue(final bool, now int64) bool {
 // trim drops the oldest snapshots, and the changes that lead to them. It keeps the newest segment.
 func (d *draft) trim() {
 	for len(d.Snapshots) > 1 && len(d.Snapshots)+len(d.Segments) > maxHistory {
-		d.Snapshots = d.Snapshots[1:]
+		d.Snapshots, d.Origin = d.Snapshots[1:], false
 		for len(d.Segments) > 1 && d.Segments[0].Seq <= d.Snapshots[0].Seq {
 			d.Segments = d.Segments[1:]
 		}

@@ -36,6 +36,9 @@ type head struct {
 	Erased  int64 `json:"erased,omitempty"`  // the timestamp of the last erasure
 	Erasing bool  `json:"erasing,omitempty"` // its second sweep is yet to come
 
+	// Origin means that the room was empty before change 1, and that all changes are kept.
+	Origin bool `json:"origin,omitempty"`
+
 	Seq       int64      `json:"seq"`       // the number of the last change
 	Snapshots []snapshot `json:"snapshots"` // oldest first; never empty
 	Segments  []segment  `json:"segments,omitempty"`

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
 )
 
 // SingleConfig configures a [Single].
@@ -281,6 +282,9 @@ func (s *Single) Purge(ctx context.Context, id string) error { return s.archive.
 func (s *Single) ListRooms(ctx context.Context, prefix, after string, limit int) ([]room.Stored, error) {
 	return s.archive.ListRooms(ctx, prefix, after, limit)
 }
+
+// Record implements [room.Archive].
+func (s *Single) Record() history.Record { return s.archive }
 
 // Describe implements [room.Archive].
 func (s *Single) Describe(ctx context.Context, ids []string) (map[string]room.Info, error) {

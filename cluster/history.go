@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
+)
+
+var _ room.Historian = (*Node)(nil)
+
+// History implements [room.Historian], for a node whose [Config.Storage] is an archive.
+func (n *Node) History() (*history.History, error) {
+	if n.history == nil {
+		return nil, history.ErrNoHistory
+	}
+	return n.history, nil
+}
+
+func (n *Node) newHistory() *history.History {
+	c := &n.config
+	record, ok := c.Storage.(history.Record)
+	if !ok {
+		return nil
+	}
+	return history.New(history.Config{Record: record, Rooms: n.host(), Archive: n.archiveNow, Budget: c.Budget, MaxDocumentBytes: c.Limits.MaxDocumentBytes})
+}
+
+// archiveNow has a room's owner write it to the archive, and waits for that.
+func (n *Node) archiveNow(ctx context.Context, id string) error {
+	a, err := n.request(ctx, id, &engine.Request{Kind: engine.AskArchive})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	if err := n.awaitArchived(ctx, id, a.Info.Timestamp); err != nil {
+		return &history.UnreadError{Why: err}
+	}
+	return nil
+}

@@ -1,0 +1,39 @@
+package room
+
+import (
+	"context"
+
+	"github.com/weftsync/weft/room/history"
+)
+
+// Historian is a [Host] that may know the earlier states of its rooms. A [Manager] and a cluster node are
+// Historians.
+type Historian interface {
+	// History returns [history.ErrNoHistory] unless the host's storage is an archive. It does no I/O.
+	History() (*history.History, error)
+}
+
+var _ Historian = (*Manager)(nil)
+
+// History implements [Historian].
+func (m *Manager) History() (*history.History, error) {
+	if m.history == nil {
+		return nil, history.ErrNoHistory
+	}
+	return m.history, nil
+}
+
+func (m *Manager) newHistory() *history.History {
+	c := &m.config
+	archive, ok := c.Storage.(Archive)
+	if !ok {
+		return nil
+	}
+	flush := func(ctx context.Context, id string) error {
+		if err := m.Flush(ctx, id); err != nil {
+			return &history.UnreadError{Why: err}
+		}
+		return nil
+	}
+	return history.New(history.Config{Record: archive.Record(), Rooms: m.host(), Archive: flush, Budget: c.Budget, MaxDocumentBytes: c.Limits.MaxDocumentBytes})
+}

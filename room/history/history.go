@@ -1,0 +1,189 @@
+// Package history reads any earlier moment of a room, says who changed what, names versions, and undoes
+// changes. Get a [History] from a host that is a room.Historian.
+//
+// It includes every edit that was acknowledged before a call. Reading neither loads a room nor brings
+// it into Redis.
+package history
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/room/budget"
+)
+
+// Snapshot is room.Snapshot, and Change is room.Change.
+type (
+	Snapshot = engine.Snapshot
+	Change   = engine.Change
+)
+
+// ErrNoHistory means that a host has no archive.
+var ErrNoHistory = errors.New("rooms have no history without an archive")
+
+// History is the history of a host's rooms. It is safe for concurrent use.
+//
+// Its methods may return room.ErrNoRoom for a room that never existed, a [GoneError], [ErrNoVersion],
+// an [UnreadError], and the host's errors.
+type History struct {
+	config  Config
+	working *flow.Semaphore
+}
+
+// Config connects a [History] to its host. Only Weft's own hosts can fill it in.
+type Config struct {
+	Record Record
+	Rooms  driver.Host
+	// Archive returns once the record has every acknowledged edit of a room.
+	Archive          func(ctx context.Context, room string) error
+	Budget           *budget.Budget
+	MaxDocumentBytes int
+}
+
+// New returns the history that a host offers.
+func New(c Config) *History {
+	return &History{config: c, working: flow.NewSemaphore(max(2, flow.HalfOfProcessors()))}
+}
+
+// WithSubject returns a context whose writes to a host, restores and reverts are recorded as the subject's.
+func WithSubject(ctx context.Context, subject string) context.Context {
+	return driver.WithSubject(ctx, subject)
+}
+
+// outline returns a room's outline, in which the given moment is final: the room is archived first
+// unless the record already has a later change.
+func (h *History) outline(ctx context.Context, room string, upto Moment) (Outline, error) {
+	if !upto.IsZero() {
+		if o, err := h.config.Record.Outline(ctx, room); err == nil && (upto.Version != "" || upto.Before(o.Latest)) {
+			return o, nil
+		}
+	}
+	if err := h.config.Archive(ctx, room); err != nil {
+		return Outline{}, err
+	}
+	o, err := h.config.Record.Outline(ctx, room)
+	if errors.Is(err, engine.ErrNoRoom) { // one that people have only looked at exists, but was never stored
+		_, err = h.config.Rooms.Document(ctx, room, []string{""})
+		return Outline{Whole: true, unstored: true}, err
+	}
+	return o, unread(err)
+}
+
+// task is a call's turn to compute, and its memory. Only so many run at once, so that edits do not wait.
+type task struct {
+	*History
+	room  string
+	claim *budget.Claim
+}
+
+// begin must be followed by [task.end] unless there is an error.
+func (h *History) begin(ctx context.Context, room string) (*task, error) {
+	return &task{History: h, room: room, claim: h.config.Budget.Claim(budget.Loading).For(room)}, h.working.Acquire(ctx)
+}
+
+func (t *task) end() {
+	t.claim.Free()
+	t.working.Release()
+}
+
+// document reads a document. The claim then covers that many documents of its size, and nothing else,
+// since tasks that wait for more while they hold some could block each other.
+func (t *task) document(ctx context.Context, o Outline, at Moment, copies int) (*Snapshot, error) {
+	if o.unstored && at.Version == "" {
+		return new(Snapshot), nil
+	} else if o.unstored {
+		return nil, ErrNoVersion
+	}
+	s, err := t.config.Record.DocumentAt(ctx, t.room, at, t.afford(ctx, copies))
+	return s, unread(err)
+}
+
+func (t *task) afford(ctx context.Context, copies int) func(bytes int) error {
+	return func(bytes int) error {
+		if t.claim.Free(); !t.claim.Grow(ctx.Done(), copies*budget.LoadedSize(bytes, t.config.MaxDocumentBytes)) {
+			return ctx.Err()
+		}
+		return nil
+	}
+}
+
+// Document returns a room's document as it was, limited to keys if any are given. Where the changes are
+// no longer kept, that is the nearest earlier state.
+func (h *History) Document(ctx context.Context, room string, at Moment, keys ...string) (*Snapshot, error) {
+	o, err := h.outline(ctx, room, at)
+	if err != nil {
+		return nil, err
+	}
+	t, err := h.begin(ctx, room)
+	if err != nil {
+		return nil, err
+	}
+	defer t.end()
+	s, err := t.document(ctx, o, at, 1)
+	if err != nil {
+		return nil, err
+	}
+	return s.AsRead(keys), nil
+}
+
+// Difference is what changed between two states of a room.
+type Difference struct {
+	Since, Until int64           // the timestamps of the states
+	Patches      json.RawMessage // a list that turns the first into the second
+}
+
+// ErrBackwards means that a span ends before it begins.
+var ErrBackwards = errors.New("the span ends before it begins")
+
+// Changes returns the merged difference between two moments. The zero since is the empty document.
+func (h *History) Changes(ctx context.Context, room string, since, until Moment) (Difference, error) {
+	last := until
+	if !until.IsZero() && since.Version == "" && since.after(until) {
+		return Difference{}, ErrBackwards
+	}
+	if since.isTime() != until.isTime() || until.Version != "" { // either may be the later one
+		last = Moment{}
+	}
+	o, err := h.outline(ctx, room, last)
+	if err != nil {
+		return Difference{}, err
+	}
+	t, err := h.begin(ctx, room)
+	if err != nil {
+		return Difference{}, err
+	}
+	defer t.end()
+	from := new(Snapshot)
+	if !since.IsZero() && since != Timestamp(0) && !o.precedes(since) {
+		if from, err = t.document(ctx, o, since, 1); err != nil {
+			return Difference{}, err
+		}
+	}
+	to, err := t.document(ctx, o, until, 2)
+	switch {
+	case err != nil:
+		return Difference{}, err
+	case to.Timestamp() < from.Timestamp():
+		return Difference{}, ErrBackwards
+	}
+	return Difference{Since: from.Timestamp(), Until: to.Timestamp(), Patches: to.Since(from)}, nil
+}
+
+// UnreadError means that the archive failed, or that one of its objects is damaged.
+type UnreadError struct{ Why error }
+
+func (e *UnreadError) Error() string { return fmt.Sprint("the history is not available: ", e.Why) }
+
+// unread wraps an error of the record, unless that is its answer.
+func unread(err error) error {
+	if _, gone := errors.AsType[*GoneError](err); err == nil || gone ||
+		errors.Is(err, engine.ErrNoRoom) || errors.Is(err, ErrNoVersion) || errors.Is(err, ErrManyVersions) {
+		return err
+	}
+	return &UnreadError{err}
+}

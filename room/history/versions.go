@@ -1,0 +1,54 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// Version is a named state of a room. It is kept until it is deleted, or the room is erased.
+type Version struct {
+	ID, Name  string
+	Timestamp int64
+	Time      time.Time // of the change that led to it
+}
+
+// Errors about versions.
+var (
+	ErrNoVersion    = errors.New("the room has no such version")
+	ErrManyVersions = errors.New("the room has too many versions; delete some")
+	ErrBadName      = errors.New("a version's name must be text of 1 to 200 characters, and not only spaces")
+)
+
+const maxName = 200
+
+// SaveVersion gives a moment a name. Names need not be unique. It may return [ErrBadName] and
+// [ErrManyVersions].
+func (h *History) SaveVersion(ctx context.Context, room, name string, at Moment) (Version, error) {
+	if strings.TrimSpace(name) == "" || !utf8.ValidString(name) || utf8.RuneCountInString(name) > maxName {
+		return Version{}, ErrBadName
+	}
+	if _, err := h.outline(ctx, room, at); err != nil {
+		return Version{}, err
+	}
+	t, err := h.begin(ctx, room)
+	if err != nil {
+		return Version{}, err
+	}
+	defer t.end()
+	v, err := h.config.Record.Pin(ctx, room, name, at, t.afford(ctx, 1))
+	return v, unread(err)
+}
+
+// Versions lists a room's versions in the order in which they were saved.
+func (h *History) Versions(ctx context.Context, room string) ([]Version, error) {
+	o, err := h.outline(ctx, room, Moment{Version: "any"}) // versions are not written behind
+	return o.Versions, err
+}
+
+// DeleteVersion deletes the version with an id.
+func (h *History) DeleteVersion(ctx context.Context, room, id string) error {
+	return unread(h.config.Record.Unpin(ctx, room, id))
+}
