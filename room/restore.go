@@ -17,6 +17,10 @@ type Restorer interface {
 // Restore says what to put a room back to.
 type Restore struct {
 	Document *Snapshot
+	// Keys limits the restore to these components; nil means all.
+	Keys []string
+	// OnlyDeleted brings back the components that the room lacks, and touches nothing else.
+	OnlyDeleted bool
 	// DryRun only counts what would change.
 	DryRun bool
 	// Client, If, Key and Body are as in [Write].

@@ -23,11 +23,13 @@ type Write struct {
 
 // Restore is converted from room.Restore.
 type Restore struct {
-	Document  *Snapshot
-	DryRun    bool
-	Client    string
-	If        *int64
-	Key, Body string
+	Document    *Snapshot
+	Keys        []string
+	OnlyDeleted bool
+	DryRun      bool
+	Client      string
+	If          *int64
+	Key, Body   string
 }
 
 // Guard is converted from room.Guard.
