@@ -32,7 +32,7 @@ func (s *State) erase(lost *Snapshot, closedUntil, now int64) {
 		}
 	}
 	s.history.as(ChangeErase)
-	s.history.add(before, d.timestamp, nil)
+	s.history.replaced(d, before)
 	for _, x := range s.sessions { // their patches may be on the way
 		x.grant.Permission = ReadOnly
 	}

@@ -18,6 +18,9 @@ type Change struct {
 	Client, Subject   string
 	// Patches is the list of patches as they were applied, or nil if the change cannot be replayed.
 	Patches []byte
+	// State is the document after a change that cannot be replayed, or nil. An archive keeps it as a
+	// snapshot, and not with the change. A room has at most one since it was last erased.
+	State *Snapshot
 }
 
 // ChangeKind says what made a change.
@@ -102,6 +105,14 @@ func (h *history) add(before, timestamp int64, patches []byte) {
 		c := h.next
 		c.Before, c.Timestamp, c.Patches = before, timestamp, patches
 		h.changes = append(h.changes, c)
+	}
+}
+
+// replaced records a step that has no patches, and that has just made d what it is.
+func (h *history) replaced(d *Document, before int64) {
+	if h != nil {
+		h.add(before, d.timestamp, nil)
+		h.changes[len(h.changes)-1].State = d.Snapshot()
 	}
 }
 

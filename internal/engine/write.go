@@ -79,7 +79,7 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 		s.doc.complete()
 		s.doc.changed, s.doc.noticed = now, was.noticed
 		if s.doc.timestamp > 0 {
-			s.history.add(0, s.doc.timestamp, nil)
+			s.history.replaced(s.doc, 0)
 		}
 		if was.passes() { // an earlier room with this id may have been lost
 			s.doc.forget(was.next())

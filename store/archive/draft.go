@@ -76,7 +76,7 @@ func newDraft(was *head, u Update, m mode, changes []room.Change, lost *Room) *d
 	if seal {
 		d.Segments = append(d.Segments, segment{Seq: d.Seq, span: d.Inline})
 	}
-	snap := m != extend || len(d.Snapshots) == 0 || slices.ContainsFunc(changes, unreplayable) || d.snapshotDue(u.Final, now)
+	snap := m != extend || len(d.Snapshots) == 0 || needsSnapshot(changes) || d.snapshotDue(u.Final, now)
 	if snap {
 		d.Snapshots = slices.DeleteFunc(d.Snapshots, func(s snapshot) bool { return s.Seq == d.Seq })
 		next := snapshot{Seq: d.Seq, Timestamp: s.Timestamp(), Time: now}
@@ -94,6 +94,7 @@ func newDraft(was *head, u Update, m mode, changes []room.Change, lost *Room) *d
 	if snap {
 		d.uploads = append(d.uploads, upload{s, &d.Snapshots[len(d.Snapshots)-1].object})
 	}
+	d.uploadStates(changes)
 	if lost != nil {
 		pin := snapshot{Seq: was.Seq, Timestamp: was.Timestamp, Time: cmp.Or(was.Changed, was.Saved), Kind: kindRecovered}
 		d.Pins = append(d.Pins[max(0, len(d.Pins)+1-maxPins):], pin)
@@ -125,12 +126,14 @@ func (d *draft) erase(at int64, changes []room.Change) []room.Change {
 }
 
 func (d *draft) record(changes []room.Change) {
-	before := len(d.inline)
 	for _, c := range changes {
+		before := len(d.inline)
 		d.inline = d.Inline.add(d.inline, c)
+		d.Seq, d.Weight = d.Seq+1, d.Weight+int64(len(d.inline)-before)
+		if c.State != nil { // see uploadStates
+			d.Snapshots, d.Weight = append(d.Snapshots, snapshot{Seq: d.Seq, Timestamp: c.Timestamp, Time: c.Time}), 0
+		}
 	}
-	d.Seq += int64(len(changes))
-	d.Weight += int64(len(d.inline) - before)
 }
 
 func (d *draft) snapshotDue(final bool, now int64) bool {
