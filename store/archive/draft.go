@@ -24,8 +24,8 @@ const (
 	snapshotEvery = 24 * time.Hour
 	// maxSegmentsBehind bounds the segments that opening a room reads.
 	maxSegmentsBehind = 64
-	// maxHistory bounds a head's snapshots and segments, and maxPins its pins. The oldest are dropped.
-	maxHistory, maxPins = 512, 16
+	// maxHistory bounds a head's snapshots and segments. The oldest are dropped.
+	maxHistory = 512
 
 	kindSaved, kindRecovered = "saved", "recovered"
 )
@@ -96,9 +96,7 @@ func newDraft(was *head, u Update, m mode, changes []room.Change, lost *Room) *d
 	}
 	d.uploadStates(changes)
 	if lost != nil {
-		pin := snapshot{Seq: was.Seq, Timestamp: was.Timestamp, Time: cmp.Or(was.Changed, was.Saved), Kind: kindRecovered}
-		d.Pins = append(d.Pins[max(0, len(d.Pins)+1-maxPins):], pin)
-		d.uploads = append(d.uploads, upload{lost.Snapshot, &d.Pins[len(d.Pins)-1].object})
+		d.uploads = append(d.uploads, upload{lost.Snapshot, d.pinRecovered(was)})
 	}
 	return d
 }

@@ -36,7 +36,7 @@ func (a *Archive) History(ctx context.Context, id string) (all []room.Change, er
 }
 
 func (a *Archive) Pinned(ctx context.Context, id string, h *Head, n int) (*room.Snapshot, error) {
-	return a.readSnapshot(ctx, id, h.Pins[n])
+	return a.readSnapshot(ctx, id, h.Pins[n].snapshot)
 }
 
 func Compress(content []byte) []byte {

@@ -43,7 +43,7 @@ type head struct {
 	Snapshots []snapshot `json:"snapshots"` // oldest first; never empty
 	Segments  []segment  `json:"segments,omitempty"`
 	Inline    span       `json:"inline,omitzero"` // the changes after the segments
-	Pins      []snapshot `json:"pins,omitempty"`
+	Pins      []pin      `json:"pins,omitempty"`
 	// Weight is the size of the changes since the last snapshot.
 	Weight int64 `json:"weight,omitempty"`
 
@@ -92,8 +92,11 @@ func (h *head) final() bool { return h.Inline.Changes == 0 && h.latest().Seq == 
 
 // objects returns all that the head names.
 func (h *head) objects() (all []object) {
-	for _, s := range slices.Concat(h.Snapshots, h.Pins) {
+	for _, s := range h.Snapshots {
 		all = append(all, s.object)
+	}
+	for _, p := range h.Pins {
+		all = append(all, p.object)
 	}
 	for _, s := range h.Segments {
 		all = append(all, s.object)

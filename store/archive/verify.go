@@ -97,7 +97,7 @@ func (a *Archive) verifyRoom(ctx context.Context, id string, h *head, p *Progres
 		}
 	}
 	for _, pin := range h.Pins {
-		read(pin)
+		read(pin.snapshot)
 	}
 	return errors.Join(problems...)
 }
