@@ -35,6 +35,11 @@ var rights = map[string]struct {
 	"copyRoom":       {RoomsWrite, aboutRoom}, // and needs the other room, too
 	"getDocument":    {RoomsRead, aboutRoom},
 	"patchDocument":  {RoomsWrite, aboutRoom},
+	"revertChanges":  {RoomsWrite, true},
+	"saveVersion":    {RoomsWrite, true},
+	"deleteVersion":  {RoomsWrite, true},
+	"listVersions":   {RoomsRead, true},
+	"listHistory":    {RoomsRead, true},
 	"restoreRoom":    {RoomsWrite, aboutRoom},
 	"getChanges":     {RoomsRead, aboutRoom},
 	"putPresence":    {RoomsWrite, aboutRoom},

@@ -173,9 +173,15 @@ func (p *pace) moved(n int, took time.Duration) {
 func (b *bodies) decode(x *exchange, into any) error {
 	text, free, err := b.read(x, smallBody)
 	defer free()
-	if err == nil {
-		err = json.Unmarshal(text, into, json.RejectUnknownMembers(true))
+	if err != nil {
+		return err
 	}
+	return decodeStrictly(text, into)
+}
+
+// decodeStrictly parses a body into a struct that must know all its members.
+func decodeStrictly(text []byte, into any) error {
+	err := json.Unmarshal(text, into, json.RejectUnknownMembers(true))
 	var wrong *json.SemanticError
 	switch {
 	case errors.As(err, &wrong) && errors.Is(wrong, json.ErrUnknownName):

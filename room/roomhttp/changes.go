@@ -18,19 +18,21 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 func (a *api) changeOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/rooms/{room}/changes", id: "getChanges", scope: RoomsRead,
-		does: "Returns what has changed since a timestamp, merged, as a reconnecting client receives it. With `Accept: text/event-stream` " +
+		does: "Returns what has changed since a moment, merged, as a reconnecting client receives it. With `Accept: text/event-stream` " +
 			"later changes are streamed as events named patch, whose ids are timestamps.",
 		params: []*huma.Param{
-			query("since", "integer", "A timestamp that the caller has. Default 0: everything."),
+			momentQuery("since", "A timestamp that the caller has, or an RFC 3339 time. Default 0: everything."),
+			momentQuery("until", "The moment at which the changes end. Default: now. A stream has none."),
 			header("Last-Event-ID", "The same as since, for a reconnecting EventSource."),
 		},
-		status: http.StatusOK, gives: types{"application/json": Changes{}, eventStream: Event{}}, errors: []int{http.StatusNotFound},
+		status: http.StatusOK, gives: types{"application/json": Changes{}, eventStream: Event{}}, errors: historyErrors,
 		streams: true, do: a.getChanges,
 	}}
 }
@@ -39,7 +41,7 @@ const eventStream = "text/event-stream"
 
 // Changes is what has changed in a document.
 type Changes struct {
-	Since           int64   `json:"since" doc:"As in the request, or 0 if the room has lost that timestamp. In that case this is the whole document: discard your copy."`
+	Since           int64   `json:"since" doc:"As in the request, or 0 if the room has lost that timestamp. In that case this is the whole document: discard your copy. With until or a time, the timestamp that the document had then."`
 	Timestamp       int64   `json:"timestamp" doc:"The document's timestamp after the changes."`
 	DocumentPatches []Patch `json:"documentPatches" nullable:"false"`
 }
@@ -55,17 +57,37 @@ type Event struct {
 }
 
 func (a *api) getChanges(x *exchange) error {
-	since, err := timestampOf(cmp.Or(x.header("Last-Event-ID"), x.text("since"), "0"))
+	if err := x.single("until"); err != nil {
+		return err
+	}
+	text := cmp.Or(x.header("Last-Event-ID"), x.text("since"), "0")
+	from, err := Moment(text).parse("since")
+	if err != nil {
+		return err
+	}
+	until, err := Moment(x.text("until")).parse("until")
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(x.r.Context(), timeLimit)
 	defer cancel()
+	since, notTimestamp := strconv.ParseInt(text, 10, 64)
+	streams := strings.Contains(x.r.Header.Get("Accept"), eventStream)
+	switch {
+	case streams && !until.IsZero():
+		return problem(http.StatusBadRequest, "an event stream has no end; leave out until, or ask for application/json")
+	case streams && notTimestamp != nil:
+		if since, err = a.timestampAt(ctx, x.room, from); err != nil {
+			return err
+		}
+	case notTimestamp != nil, !until.IsZero():
+		return a.changesBetween(ctx, x, from, until)
+	}
 	info, err := a.config.Host.Info(ctx, x.room) // joining would create the room
 	if err != nil {
 		return err
 	}
-	if strings.Contains(x.r.Header.Get("Accept"), eventStream) {
+	if streams {
 		return a.streamChanges(x, since, info)
 	}
 	free, err := a.bodies.hold(x, budget.Sending, int64(info.Bytes)) // an upper bound
@@ -77,6 +99,11 @@ func (a *api) getChanges(x *exchange) error {
 	if err != nil {
 		return err
 	}
+	return x.sendChanges(since, timestamp, patches)
+}
+
+// sendChanges writes a [Changes].
+func (x *exchange) sendChanges(since, timestamp int64, patches []byte) error {
 	if patches == nil {
 		patches = []byte("[]")
 	}
@@ -87,12 +114,32 @@ func (a *api) getChanges(x *exchange) error {
 	return nil
 }
 
-func timestampOf(text string) (int64, error) {
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || n < 0 {
-		return 0, problem(http.StatusBadRequest, "since must be a timestamp: a whole number taken from a document or a change")
+// changesBetween answers from the room's history.
+func (a *api) changesBetween(ctx context.Context, x *exchange, since, until history.Moment) error {
+	h, err := a.history()
+	if err != nil {
+		return err
 	}
-	return n, nil
+	read := func() (history.Difference, error) { return h.Changes(ctx, x.room, since, until) }
+	d, free, err := recalled(a, x, read, func(d history.Difference) int { return len(d.Patches) })
+	defer free()
+	if err != nil {
+		return err
+	}
+	return x.sendChanges(d.Since, d.Until, d.Patches)
+}
+
+// timestampAt returns the timestamp that a room had at a moment, or 0 if it did not exist yet.
+func (a *api) timestampAt(ctx context.Context, id string, at history.Moment) (int64, error) {
+	h, err := a.history()
+	if err != nil {
+		return 0, err
+	}
+	s, err := h.Document(ctx, id, at, "")
+	if err != nil {
+		return 0, err
+	}
+	return s.Timestamp(), nil
 }
 
 // heartbeat is how often a stream sends a keepalive, so that proxies do not consider it dead.

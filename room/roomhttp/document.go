@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -13,6 +14,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -22,13 +24,13 @@ func (a *api) documentOperations() []operation {
 	return []operation{
 		{
 			method: "GET", path: "/v1/rooms/{room}/document", id: "getDocument", scope: RoomsRead,
-			does: "Returns a room's document, in the form of the published server's files. The ETag is its timestamp.",
-			params: []*huma.Param{
+			does: "Returns a room's document, now or as it was, in the form of the published server's files. The ETag is its timestamp.",
+			params: slices.Concat(atParams, []*huma.Param{
 				keys, ifMatchHeader, ifUnmodifiedSinceHeader,
 				header("If-None-Match", "ETags: the answer is 304 if the document has one of them."),
 				header("If-Modified-Since", "A date: the answer is 304 if the document has not changed since."),
-			},
-			status: http.StatusOK, gives: asJSON(Snapshot{}), errors: []int{http.StatusNotModified, http.StatusNotFound},
+			}),
+			status: http.StatusOK, gives: asJSON(Snapshot{}), errors: append([]int{http.StatusNotModified}, historyErrors...),
 			conditional: true, do: a.getDocument,
 		},
 		{
@@ -98,6 +100,11 @@ func (a *api) deletedSingletons(patches []byte) (keys []string) {
 
 func (a *api) getDocument(x *exchange) error {
 	ctx, keys := x.r.Context(), x.query("keys")
+	if at, err := x.at(); err != nil {
+		return err
+	} else if !at.IsZero() {
+		return a.getDocumentAt(x, at, keys)
+	}
 	info, err := a.config.Host.Info(ctx, x.room)
 	if err != nil {
 		return err
@@ -121,6 +128,29 @@ func (a *api) getDocument(x *exchange) error {
 	if err := x.conditions.required(asOf(info, s)); err != nil {
 		return err
 	}
+	return x.sendDocument(s)
+}
+
+// getDocumentAt answers with an earlier document. The preconditions are about that one.
+func (a *api) getDocumentAt(x *exchange, at history.Moment, keys []string) error {
+	s, free, err := a.documentAt(x, at, keys...)
+	defer free()
+	if err != nil {
+		return err
+	}
+	then := room.Info{Timestamp: s.Timestamp()}
+	if err := x.conditions.required(then); err != nil {
+		return err
+	}
+	if x.conditions.known(then) {
+		x.w.Header().Set("ETag", etag(then.Timestamp))
+		x.w.WriteHeader(http.StatusNotModified)
+		return nil
+	}
+	return x.sendDocument(s)
+}
+
+func (x *exchange) sendDocument(s *room.Snapshot) error {
 	x.w.Header().Set("ETag", etag(s.Timestamp()))
 	x.w.Header().Set("Content-Type", "application/json")
 	_, _ = s.WriteTo(x.w) // the caller may be gone

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/webhook"
 )
 
@@ -27,7 +28,9 @@ func problem(status int, detail string, args ...any) *Problem {
 }
 
 // Answer writes the problem, with the headers that belong to its status.
-func (p *Problem) Answer(w http.ResponseWriter) {
+func (p *Problem) Answer(w http.ResponseWriter) { p.answerWith(w, p) }
+
+func (p *Problem) answerWith(w http.ResponseWriter, body any) {
 	switch p.Status {
 	case http.StatusUnauthorized:
 		w.Header().Set("WWW-Authenticate", "Bearer")
@@ -37,8 +40,20 @@ func (p *Problem) Answer(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Del("ETag")
 	w.WriteHeader(p.Status)
-	_ = json.NewEncoder(w).Encode(p) // the caller may be gone
+	_ = json.NewEncoder(w).Encode(body) // the caller may be gone
 }
+
+// Gone is the problem with a moment that is older than what is kept.
+type Gone struct {
+	Problem
+	Oldest Point `json:"oldest" doc:"The first moment that is kept."`
+}
+
+// Answer writes the problem.
+func (g *Gone) Answer(w http.ResponseWriter) { g.answerWith(w, g) }
+
+// refusal is a [Problem], or one with more members.
+type refusal interface{ Answer(http.ResponseWriter) }
 
 func unauthorized(err error) error {
 	var p *Problem
@@ -72,6 +87,12 @@ var problems = []struct {
 	{room.ErrNotObeyed, http.StatusServiceUnavailable, "GET /v1/nodes shows its state"},
 	{webhook.ErrNoEndpoint, http.StatusNotFound, "GET /v1/webhooks lists them"},
 	{room.ErrNotListed, http.StatusNotImplemented, "ask for rooms by their ids"},
+	{history.ErrNoHistory, http.StatusNotImplemented, "start the server with --archive-url"},
+	{history.ErrNoVersion, http.StatusNotFound, "GET the room's versions"},
+	{history.ErrManyVersions, http.StatusConflict, "nothing was saved"},
+	{history.ErrBadName, http.StatusBadRequest, "send it as name"},
+	{history.ErrBadCursor, http.StatusBadRequest, "set after to the value of next, or leave it out"},
+	{history.ErrBackwards, http.StatusBadRequest, "give the earlier moment first"},
 }
 
 // problemOf returns the response for err, or nil if err should appear only in the log.
@@ -101,7 +122,9 @@ func (x *exchange) trouble(err error) *Problem {
 	if x.room == "" {
 		away = "the server's storage or another node cannot be reached now (see the node's log); "
 	}
-	switch {
+	switch unread, isUnread := errors.AsType[*history.UnreadError](err); {
+	case isUnread:
+		return problem(http.StatusServiceUnavailable, "%s; try again", unread.Error())
 	case x.erases() && !errors.As(err, new(*room.NotAsked)):
 		return problem(http.StatusServiceUnavailable, "the room may be deleted, but is not known to be erased (see the node's log); send this again")
 	case errors.Is(err, room.ErrNotSaved):
@@ -122,8 +145,12 @@ func (x *exchange) trouble(err error) *Problem {
 
 // fail sends an error response, unless the response has already started.
 func (a *api) fail(x *exchange, noted *noting, err error) {
-	p := problemOf(err)
-	if p == nil {
+	var p refusal
+	if gone, ok := errors.AsType[*history.GoneError](err); ok {
+		p = &Gone{*problem(http.StatusGone, "%s", gone.Error()), Point(gone.Oldest)}
+	} else if known := problemOf(err); known != nil {
+		p = known
+	} else {
 		p = x.trouble(err)
 		a.config.Logger.Warn("a request to the API has failed", "operation", x.op.id, "room", truncate(x.room), "error", err)
 	}
@@ -141,7 +168,7 @@ const (
 
 // refuse writes a problem and drains the request body. Many clients read the response only after
 // sending everything, and would otherwise see a broken connection.
-func refuse(w http.ResponseWriter, r *http.Request, p *Problem) {
+func refuse(w http.ResponseWriter, r *http.Request, p refusal) {
 	asksFirst := r.Header.Get("Expect") != "" // so the body has not started
 	if asksFirst || r.ContentLength >= 0 && r.ContentLength <= restRead {
 		p.Answer(w)

@@ -2,31 +2,38 @@ package roomhttp
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
 )
 
 func (a *api) restoreOperation() operation {
 	return operation{
 		method: "POST", path: "/v1/rooms/{room}/restore", id: "restoreRoom", scope: RoomsWrite,
-		does: "Puts a room back to the given document, as one new change that open pages follow. " +
+		does: "Puts a room back to an earlier moment or a given document, as one new change that open pages follow. " +
 			"Singletons that the document lacks are kept, because a page cannot delete one.",
 		params: conditionHeaders,
 		takes:  asJSON(Restore{}),
 		status: http.StatusOK, gives: asJSON(Restored{}),
-		errors:      []int{http.StatusNotFound, http.StatusNotImplemented, http.StatusInsufficientStorage},
+		errors:      append([]int{http.StatusInsufficientStorage}, historyErrors...),
 		conditional: true, keys: theRoom, do: a.restoreRoom,
 	}
 }
 
-// Restore says what to put a room back to.
+// Restore says what to put a room back to: one of At, Version and Document.
 type Restore struct {
-	Document Snapshot `json:"document" doc:"A document as GET returns it, or a file of an export."`
+	Document Snapshot `json:"document,omitzero" required:"false" doc:"Instead of at: a document as GET returns it, or a file of an export."`
 	DryRun   bool     `json:"dryRun,omitempty" doc:"Only count what would change."`
+
+	At          Moment   `json:"at,omitempty" doc:"A timestamp of the room, or an RFC 3339 time. It also brings back a deleted room."`
+	Version     *string  `json:"version,omitempty" doc:"Instead of at: the id or the name of a version."`
+	Keys        []string `json:"keys,omitempty" doc:"Only these components. Default: all."`
+	OnlyDeleted bool     `json:"onlyDeleted,omitempty" doc:"Bring back what has been deleted since, and touch nothing else."`
 }
 
 // Restored is the outcome of a restore.
@@ -34,14 +41,10 @@ type Restored struct {
 	Timestamp int64 `json:"timestamp" doc:"The document's timestamp afterwards."`
 	Created   int   `json:"created" doc:"Components that the room lacked."`
 	Changed   int   `json:"changed" doc:"Components that had other values."`
-	Deleted   int   `json:"deleted" doc:"Components that the given document lacks."`
+	Deleted   int   `json:"deleted" doc:"Components that the earlier document lacks."`
 }
 
 func (a *api) restoreRoom(x *exchange) error {
-	restorer, ok := a.config.Host.(room.Restorer)
-	if !ok {
-		return problem(http.StatusNotImplemented, "this server cannot restore rooms; PATCH the document instead")
-	}
 	text, free, err := a.bodies.read(x, a.bodies.all)
 	defer free()
 	if err != nil {
@@ -49,7 +52,8 @@ func (a *api) restoreRoom(x *exchange) error {
 	}
 	var r room.Restore
 	r.Key, r.Body = x.idempotency(text)
-	if err := readRestore(text, &r); err != nil {
+	at, err := readRestore(text, &r)
+	if err != nil {
 		return err
 	}
 	if err := a.fits(len(text)); err != nil {
@@ -58,7 +62,7 @@ func (a *api) restoreRoom(x *exchange) error {
 	var done room.Restored
 	err = a.conditionally(x, func(must *int64) (err error) {
 		r.If = must
-		done, err = restorer.Restore(x.r.Context(), x.room, r)
+		done, err = a.restore(x, at, r)
 		return err
 	})
 	if err != nil {
@@ -68,26 +72,68 @@ func (a *api) restoreRoom(x *exchange) error {
 	return x.send(http.StatusOK, Restored(done))
 }
 
-// readRestore parses a [Restore].
-func readRestore(text []byte, r *room.Restore) error {
+// restore puts a room back to a moment or, if that is zero, to r's document.
+func (a *api) restore(x *exchange, at history.Moment, r room.Restore) (room.Restored, error) {
+	if at.IsZero() {
+		restorer, ok := a.config.Host.(room.Restorer)
+		if !ok {
+			return room.Restored{}, problem(http.StatusNotImplemented, "this server cannot restore rooms; PATCH the document instead")
+		}
+		return restorer.Restore(x.r.Context(), x.room, r)
+	}
+	h, err := a.history()
+	if err != nil {
+		return room.Restored{}, err
+	}
+	return h.Restore(x.r.Context(), x.room, history.Restore{
+		At: at, Keys: r.Keys, OnlyDeleted: r.OnlyDeleted, DryRun: r.DryRun, If: r.If, Key: r.Key, Body: r.Body,
+	})
+}
+
+// readRestore parses a [Restore]. The moment is zero if it has a document.
+func readRestore(text []byte, r *room.Restore) (history.Moment, error) {
+	var at Moment
+	var version *string
 	err := members(text, func(name string, value jsontext.Value) (err error) {
+		read := func(into any, want string) error {
+			if json.Unmarshal(value, into) != nil {
+				return problem(http.StatusBadRequest, "%s must be %s", name, want)
+			}
+			return nil
+		}
 		switch name {
 		case "document":
 			r.Document, err = readDocument(value, name+"/state")
 			return err
+		case "at":
+			return at.UnmarshalJSON(value)
+		case "version":
+			return read(&version, "a string")
+		case "keys":
+			return read(&r.Keys, "a list of strings")
+		case "onlyDeleted":
+			return read(&r.OnlyDeleted, "true or false")
 		case "dryRun":
-			if json.Unmarshal(value, &r.DryRun) != nil {
-				return problem(http.StatusBadRequest, "dryRun must be true or false")
-			}
-		default:
-			return problem(http.StatusBadRequest, "%s is not a known field: a restore has document and dryRun", truncate(name))
+			return read(&r.DryRun, "true or false")
 		}
-		return nil
+		return problem(http.StatusBadRequest, "%s is not a known field: a restore has at, version or document, and keys, onlyDeleted and dryRun", truncate(name))
 	})
-	if err == nil && r.Document == nil {
-		err = problem(http.StatusBadRequest, "document is missing: a document as GET returns it, or a file of an export")
+	if err != nil {
+		return history.Moment{}, err
 	}
-	return err
+	moment, err := atOrVersion(at, version)
+	switch {
+	case err != nil:
+	case moment.IsZero() && r.Document == nil:
+		err = problem(http.StatusBadRequest, "at, version or document is missing: a timestamp or a time, the name of a version, or a document as GET returns it")
+	case !moment.IsZero() && r.Document != nil:
+		err = problem(http.StatusBadRequest, "give only one of at, version and document")
+	case r.Keys != nil && len(r.Keys) == 0:
+		err = problem(http.StatusBadRequest, "keys is empty; to restore all components, leave it out")
+	case slices.Contains(r.Keys, ""):
+		err = problem(http.StatusBadRequest, "/keys/%d must be the key of a component, and is empty", slices.Index(r.Keys, ""))
+	}
+	return moment, err
 }
 
 // readDocument parses a [Snapshot]. state is the place of its state in the body. bare is as in

@@ -3,6 +3,7 @@ package roomhttp
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"math"
 	"net/http"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
 )
 
 func (a *api) roomOperations() []operation {
@@ -55,14 +57,14 @@ func (a *api) roomOperations() []operation {
 		},
 		{
 			method: "POST", path: "/v1/rooms/{room}/copy", id: "copyRoom", scope: RoomsWrite,
-			does: "Creates another room from this room's current document. Deleted components are not copied.",
+			does: "Creates another room from this room's document, now or as it was. Deleted components are not copied.",
 			params: []*huma.Param{
 				ifMatchHeader, ifUnmodifiedSinceHeader,
 				header("If-None-Match", "ETags that the document must not have. Or `*`: if the new room exists already, the answer is 412 and not 409."),
 			},
 			takes:  asJSON(Copy{}),
 			status: http.StatusCreated, gives: asJSON(Room{}),
-			errors:      []int{http.StatusNotFound, http.StatusConflict, http.StatusInsufficientStorage},
+			errors:      append([]int{http.StatusConflict, http.StatusInsufficientStorage}, historyErrors...),
 			conditional: true, keys: theRoom, do: a.copyRoom,
 		},
 	}
@@ -81,7 +83,9 @@ type Room struct {
 
 // Copy says where a room is copied to.
 type Copy struct {
-	To string `json:"to" doc:"The id of the new room."`
+	To      string  `json:"to" doc:"The id of the new room."`
+	At      Moment  `json:"at,omitempty" doc:"The moment to copy: a timestamp of the room, or an RFC 3339 time. Default: now."`
+	Version *string `json:"version,omitempty" doc:"Instead of at: the id or the name of a version."`
 }
 
 // List is a page of a list.
@@ -279,14 +283,27 @@ func (a *api) copyRoom(x *exchange) error {
 			return allowed
 		}
 	}
+	at, err := atOrVersion(c.At, c.Version)
+	if err != nil {
+		return err
+	}
+	what := []byte(x.room)
+	if !at.IsZero() {
+		what = fmt.Appendf(what, "\xff%q%q", c.At, at.Version) // no room id has that byte
+	}
 	var g room.Guard
-	g.Key, g.Body = x.idempotency([]byte(x.room)) // the new room remembers the key
+	g.Key, g.Body = x.idempotency(what) // the new room remembers the key
 	// A retry gets the first answer, whatever has become of the original.
 	switch first, err := a.createOnce(x, c.To, nil, room.Guard{If: never(), Key: g.Key, Body: g.Body}); {
 	case err == nil:
 		return x.send(http.StatusCreated, a.shown(first))
 	case !errors.Is(err, errUnguarded) && !errors.Is(err, room.ErrChanged) && !errors.Is(err, room.ErrExists):
 		return err
+	}
+	ofOriginal := x.conditions
+	ofOriginal.noneMatch.any = false // that is about the new room
+	if !at.IsZero() {
+		return a.copyAt(x, at, ofOriginal, c.To, g)
 	}
 	info, err := a.config.Host.Info(x.r.Context(), x.room)
 	if err != nil {
@@ -300,10 +317,30 @@ func (a *api) copyRoom(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	ofOriginal := x.conditions
-	ofOriginal.noneMatch.any = false // that is about the new room
 	if err := ofOriginal.check(asOf(info, snapshot)); err != nil {
 		return err
 	}
 	return a.create(x, c.To, snapshot.WithoutTombstones(), g)
+}
+
+// copyAt creates a room from an earlier moment. As for a restore, the preconditions are about the present.
+func (a *api) copyAt(x *exchange, at history.Moment, c conditions, to string, g room.Guard) error {
+	if c.match.given || !c.lasting(0) {
+		now, err := a.config.Host.Info(x.r.Context(), x.room)
+		if err == nil {
+			err = c.check(now)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	snapshot, free, err := a.documentAt(x, at)
+	defer free()
+	if err == nil {
+		err = a.fits(snapshot.Size())
+	}
+	if err != nil {
+		return err
+	}
+	return a.create(x, to, snapshot.WithoutTombstones(), g)
 }

@@ -62,7 +62,9 @@ func (a *api) describe(o *operation) *huma.Operation {
 	}
 	for _, status := range errors {
 		r := &huma.Response{Description: http.StatusText(status)}
-		if status >= http.StatusBadRequest {
+		if status == http.StatusGone {
+			r.Content = a.content(types{"application/problem+json": Gone{}}, "")
+		} else if status >= http.StatusBadRequest {
 			r.Content = a.content(types{"application/problem+json": Problem{}}, "")
 		}
 		d.Responses[strconv.Itoa(status)] = r
@@ -153,6 +155,8 @@ func kindOf(s *huma.Schema) template.HTML {
 		return template.HTML(`<a href="#` + name + `">` + name + `</a>`) //nolint:gosec // escaped
 	case s.Type == "array":
 		return "list of " + kindOf(s.Items)
+	case len(s.OneOf) == 2:
+		return kindOf(s.OneOf[0]) + " or " + kindOf(s.OneOf[1])
 	case s.Type == "":
 		return "anything"
 	case s.Format != "":

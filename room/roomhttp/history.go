@@ -1,0 +1,216 @@
+package roomhttp
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/room/history"
+)
+
+// historyErrors are the statuses of an operation that takes a moment.
+var historyErrors = []int{http.StatusNotFound, http.StatusGone, http.StatusNotImplemented}
+
+func (a *api) historyOperations() []operation {
+	return []operation{
+		{
+			method: "GET", path: "/v1/rooms/{room}/history", id: "listHistory", scope: RoomsRead,
+			does: "Lists who changed what, newest first, even if the room is deleted. A page may be short although more follows.",
+			params: []*huma.Param{
+				momentQuery("from", "Only changes at this moment or later. "+momentDoc),
+				momentQuery("to", "Only changes up to and including this moment."),
+				query("subject", "string", "Only changes by this token subject or API key."),
+				query("clientId", "string", "Only changes by this client."),
+				query("key", "string", "Only items that touched the component with this key."),
+				query("after", "string", "`next` from the previous page. The other parameters must stay the same."),
+				pageLimit,
+			},
+			status: http.StatusOK, gives: asJSON(History{}), errors: historyErrors,
+			do: a.listHistory,
+		},
+		{
+			method: "POST", path: "/v1/rooms/{room}/revert", id: "revertChanges", scope: RoomsWrite,
+			does:   "Undoes what one author did in a span, as one new change, and keeps every later change by others.",
+			params: conditionHeaders,
+			takes:  asJSON(Revert{}),
+			status: http.StatusOK, gives: asJSON(Reverted{}),
+			errors:      append([]int{http.StatusInsufficientStorage}, historyErrors...),
+			conditional: true, keys: theRoom, do: a.revertChanges,
+		},
+	}
+}
+
+// History is a page of a room's history.
+type History struct {
+	Items  []HistoryItem `json:"items" nullable:"false"`
+	Next   *string       `json:"next" doc:"Pass this as the after parameter to get the next page; null if this is the last."`
+	Oldest Point         `json:"oldest" doc:"The first moment that is kept."`
+	Latest Point         `json:"latest" doc:"The present state."`
+}
+
+// HistoryItem is one author's burst of work, or one event of another kind.
+type HistoryItem struct {
+	Kind      string    `json:"kind" doc:"edit, resent (by a client, after a loss), restore, revert, import, delete, erase, or gap (changes that were not recorded)."`
+	From      int64     `json:"from" doc:"The timestamp of its first change. One less is the moment before it."`
+	To        int64     `json:"to" doc:"The timestamp of its last change."`
+	StartedAt time.Time `json:"startedAt"`
+	EndedAt   time.Time `json:"endedAt"`
+	ClientID  string    `json:"clientId"`
+	Subject   *string   `json:"subject" doc:"The subject of the client's token, or the id of the API key; null if there was none."`
+	Created   int       `json:"created" doc:"A number of components, like changed and deleted."`
+	Changed   int       `json:"changed"`
+	Deleted   int       `json:"deleted"`
+}
+
+// Point is a state of a room.
+type Point struct {
+	Timestamp int64     `json:"timestamp"`
+	Time      time.Time `json:"time" doc:"When the change that led to it was made."`
+}
+
+// Revert says whose changes to undo.
+type Revert struct {
+	From     Moment `json:"from" doc:"The first moment of the span: a timestamp of the room, or an RFC 3339 time."`
+	To       Moment `json:"to,omitempty" doc:"Its last moment. Default: now."`
+	Subject  string `json:"subject,omitempty" doc:"The author's token subject or API key."`
+	ClientID string `json:"clientId,omitempty" doc:"The author's client. With subject, both must match."`
+	DryRun   bool   `json:"dryRun,omitempty" doc:"Only count what would change."`
+}
+
+// Reverted is the outcome of a revert.
+type Reverted struct {
+	Restored
+	Skipped []string `json:"skipped" nullable:"false" doc:"The keys that were left, wholly or in part, because others have written them since."`
+}
+
+func (a *api) history() (*history.History, error) {
+	if host, ok := a.config.Host.(room.Historian); ok {
+		return host.History()
+	}
+	return nil, history.ErrNoHistory
+}
+
+// atOnce is a closed channel, for a claim that must not wait.
+var atOnce = func() chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
+
+// recalled reads something whose size is known only afterwards. If there is no memory for it, it is
+// dropped, and read again once there is. It counts as memory in use until free is called, even on error.
+func recalled[T any](a *api, x *exchange, read func() (T, error), size func(T) int) (result T, free func(), err error) {
+	claim := a.bodies.budget.Claim(budget.Sending).For(x.caller.ID())
+	first, err := read()
+	if err != nil {
+		return result, claim.Free, err
+	}
+	n := size(first)
+	if n <= smallBody || claim.Grow(atOnce, n) {
+		return first, claim.Free, nil
+	}
+	if err = grow(x, claim, int64(n)); err == nil {
+		result, err = read()
+	}
+	return result, claim.Free, err
+}
+
+// documentAt is like [api.document], for an earlier moment.
+func (a *api) documentAt(x *exchange, at history.Moment, keys ...string) (s *room.Snapshot, free func(), err error) {
+	h, err := a.history()
+	if err != nil {
+		return nil, func() {}, err
+	}
+	return recalled(a, x, func() (*room.Snapshot, error) { return h.Document(x.r.Context(), x.room, at, keys...) }, (*room.Snapshot).Size)
+}
+
+func (a *api) listHistory(x *exchange) (err error) {
+	if err := x.single("from", "to", "subject", "clientId", "key", "after", "limit"); err != nil {
+		return err
+	}
+	q := history.Query{Subject: x.text("subject"), Client: x.text("clientId"), Key: x.text("key"), After: x.text("after")}
+	if q.Span, err = spanOf(Moment(x.text("from")), Moment(x.text("to"))); err != nil {
+		return err
+	}
+	if q.Limit, err = x.limit(); err != nil {
+		return err
+	}
+	h, err := a.history()
+	if err != nil {
+		return err
+	}
+	page, free, err := recalled(a, x, func() (history.Page, error) { return h.List(x.r.Context(), x.room, q) }, pageSize)
+	defer free()
+	if err != nil {
+		return err
+	}
+	shown := History{Items: []HistoryItem{}, Next: unlessEmpty(page.Next), Oldest: Point(page.Oldest), Latest: Point(page.Latest)}
+	for _, i := range page.Items {
+		shown.Items = append(shown.Items, HistoryItem{
+			Kind: i.Kind, From: i.From, To: i.To, StartedAt: i.StartedAt, EndedAt: i.EndedAt,
+			ClientID: i.Client, Subject: unlessEmpty(i.Subject), Created: i.Created, Changed: i.Changed, Deleted: i.Deleted,
+		})
+	}
+	return x.send(http.StatusOK, shown)
+}
+
+// pageSize is roughly the size of a page as JSON.
+func pageSize(p history.Page) (n int) {
+	for _, i := range p.Items {
+		n += 256 + len(i.Client) + len(i.Subject)
+	}
+	return n
+}
+
+func unlessEmpty(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+func (a *api) revertChanges(x *exchange) error {
+	text, free, err := a.bodies.read(x, smallBody)
+	defer free()
+	if err != nil {
+		return err
+	}
+	var body struct {
+		Revert
+		Subject  jsonid.ID `json:"subject"`
+		ClientID jsonid.ID `json:"clientId"`
+	}
+	if err := decodeStrictly(text, &body); err != nil {
+		return err
+	}
+	r := history.Revert{Subject: string(body.Subject), Author: string(body.ClientID), DryRun: body.DryRun}
+	switch r.Span, err = spanOf(body.From, body.To); {
+	case err != nil:
+		return err
+	case r.From.IsZero():
+		return problem(http.StatusBadRequest, "from is missing: the timestamp or the time from which to undo changes")
+	case cmp.Or(r.Subject, r.Author) == "":
+		return problem(http.StatusBadRequest, "subject or clientId is missing: whose changes to undo; GET the room's history to see the authors")
+	}
+	h, err := a.history()
+	if err != nil {
+		return err
+	}
+	r.Key, r.Body = x.idempotency(text)
+	var done history.Reverted
+	err = a.conditionally(x, func(must *int64) (err error) {
+		r.If = must
+		done, err = h.Revert(x.r.Context(), x.room, r)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	x.w.Header().Set("ETag", etag(done.Timestamp))
+	return x.send(http.StatusOK, Reverted{Restored(done.Restored), append([]string{}, done.Skipped...)})
+}

@@ -1,0 +1,112 @@
+package roomhttp
+
+import (
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/go-json-experiment/json"
+
+	"github.com/weftsync/weft/room/history"
+)
+
+// Moment is a room's timestamp in digits, or an RFC 3339 time. JSON may give a timestamp as a number.
+type Moment string
+
+const momentDoc = "A timestamp of the room, or an RFC 3339 time."
+
+// UnmarshalJSON takes any value, so that a wrong one can be refused with the name of its field.
+func (m *Moment) UnmarshalJSON(text []byte) error {
+	var s string
+	if json.Unmarshal(text, &s) != nil || s == "" && string(text) != "null" {
+		s = string(text)
+	}
+	*m = Moment(s)
+	return nil
+}
+
+// Schema describes a Moment in the API's description.
+func (Moment) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{OneOf: []*huma.Schema{{Type: "integer"}, {Type: "string"}}}
+}
+
+// momentQuery describes a query parameter that is a moment.
+func momentQuery(name, doc string) *huma.Param {
+	return &huma.Param{Name: name, In: "query", Description: doc, Schema: Moment("").Schema(nil)}
+}
+
+// lostPlus matches a time whose offset began with a plus, which means a space in a query.
+var lostPlus = regexp.MustCompile(`T[\d:.]+ \d\d:\d\d$`)
+
+// parse returns the zero moment if m is empty. name is the place of m in the request.
+func (m Moment) parse(name string) (history.Moment, error) {
+	if m == "" {
+		return history.Moment{}, nil
+	}
+	text := strings.ToUpper(string(m)) // RFC 3339 allows t and z
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 {
+		return history.Timestamp(n), nil
+	}
+	if t, err := time.Parse(time.RFC3339Nano, text); err == nil {
+		return history.Time(t), nil
+	}
+	if lostPlus.MatchString(text) {
+		return history.Moment{}, problem(http.StatusBadRequest, "%s has a space before its offset; in a URL, write + as %%2B", name)
+	}
+	return history.Moment{}, problem(http.StatusBadRequest,
+		"%s must be a timestamp, which is a whole number taken from a document or a change, or a time with its zone, such as 2026-05-01T09:30:00Z", name)
+}
+
+// atOrVersion returns the moment that one of the two names, or the zero moment if neither is given.
+func atOrVersion(at Moment, version *string) (history.Moment, error) {
+	switch {
+	case version == nil:
+		return at.parse("at")
+	case at != "":
+		return history.Moment{}, problem(http.StatusBadRequest, "give at or version, not both")
+	case *version == "":
+		return history.Moment{}, problem(http.StatusBadRequest, "version is empty; give the id or the name of one")
+	}
+	return history.Moment{Version: *version}, nil
+}
+
+// spanOf parses the members or parameters from and to.
+func spanOf(from, to Moment) (s history.Span, err error) {
+	if s.From, err = from.parse("from"); err == nil {
+		s.To, err = to.parse("to")
+	}
+	return s, err
+}
+
+var atParams = []*huma.Param{
+	momentQuery("at", "An earlier moment. "+momentDoc),
+	query("version", "string", "Instead of `at`: the id or the name of a version."),
+}
+
+// at returns the moment that [atParams] name, or the zero moment.
+func (x *exchange) at() (history.Moment, error) {
+	if err := x.single("at", "version"); err != nil {
+		return history.Moment{}, err
+	}
+	if x.values.Has("at") && x.text("at") == "" { // probably an unset variable, which must not pass for the present
+		return history.Moment{}, problem(http.StatusBadRequest, "at is empty; for the present, leave it out")
+	}
+	var version *string
+	if x.values.Has("version") {
+		version = new(x.text("version"))
+	}
+	return atOrVersion(Moment(x.text("at")), version)
+}
+
+// single returns an error if one of the query parameters is repeated.
+func (x *exchange) single(names ...string) error {
+	for _, name := range names {
+		if len(x.query(name)) > 1 {
+			return problem(http.StatusBadRequest, "the parameter %s is given more than once", name)
+		}
+	}
+	return nil
+}
