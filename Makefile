@@ -245,6 +245,10 @@ bench-cluster: build ## benchmark three nodes that share a Redis (BENCH='--round
 bench-archive: build ## benchmark a cluster with and without an archive (BENCH='--help' for options)
 	cd integration && go run ./bencharchive --weft $(abspath $(BIN)) $(BENCH)
 
+.PHONY: bench-history
+bench-history: ## measure the size of history and the time to read it (needs only Go)
+	cd integration && go run ./bencharchive --history $(BENCH)
+
 .PHONY: image
 image: bin/linux-$(IMAGE_ARCH)/weft bin/ca-certificates.crt ## build the container image weft:VERSION and weft:latest, also as bin/weft-image.tar
 	$(INSTALL) docker

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weftsync/weft/store/archive"
 	"github.com/weftsync/weft/store/archive/archivetest"
 )
 
@@ -51,11 +52,11 @@ func (b *bucket) record(delay time.Duration) calls {
 	return list
 }
 
-// bytes returns the size of all objects.
-func (b *bucket) bytes(ctx context.Context) (sum int, err error) {
-	keys, err := b.objects.List(ctx, "", "", math.MaxInt32)
+// storedBytes returns the size of all objects.
+func storedBytes(ctx context.Context, objects archive.Backend) (sum int, err error) {
+	keys, err := objects.List(ctx, "", "", math.MaxInt32)
 	for _, key := range keys {
-		body, _, _ := b.objects.Get(ctx, key, math.MaxInt32) // it may be gone
+		body, _, _ := objects.Get(ctx, key, math.MaxInt32) // it may be gone
 		sum += len(body)
 	}
 	return sum, err

@@ -1,8 +1,10 @@
 // Command bencharchive compares a cluster that has an archive with one that has none, over loopback, and
 // prints a Markdown table. The archive is a stand-in for S3 in this process, which counts and delays
-// the calls. A missed goal never causes a failure.
+// the calls. With --history it measures the size and the speed of history instead, on one node with an
+// archive in a folder. A missed goal never causes a failure.
 //
 //	make bench-archive
+//	make bench-history
 //	go run ./bencharchive --weft ../bin/weft --only boards,rooms --boards 50 --rooms 200
 package main
 
@@ -38,7 +40,8 @@ type options struct {
 	weft, only                string
 	rounds, boards, rooms     int
 	delay, interval, duration time.Duration
-	verbose                   bool
+	changes                   int64
+	verbose, history          bool
 }
 
 // figure is one cluster's result for a line of the table. A value of zero is not compared.
@@ -66,6 +69,8 @@ func parse(args []string) (o options, err error) {
 	flags.DurationVar(&o.delay, "delay", 50*time.Millisecond, "added to each archive call while times and round trips are measured")
 	flags.DurationVar(&o.interval, "interval", 10*time.Second, "the nodes' --archive-interval")
 	flags.DurationVar(&o.duration, "duration", 20*time.Second, "how long the edits are measured; best a multiple of the interval")
+	flags.BoolVar(&o.history, "history", false, "measure history instead; only --changes and --interval apply")
+	flags.Int64Var(&o.changes, "changes", 10000, "with --history, the changes behind the board; ten times as many are measured too")
 	flags.BoolVar(&o.verbose, "v", false, "show what the processes log")
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -73,8 +78,8 @@ func parse(args []string) (o options, err error) {
 	switch {
 	case flags.NArg() > 0:
 		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
-	case o.rounds < 1 || o.boards < 1:
-		return o, errors.New("--rounds and --boards must be at least 1")
+	case o.rounds < 1 || o.boards < 1 || o.changes < 1:
+		return o, errors.New("--rounds, --boards and --changes must be at least 1")
 	case o.rooms < pageSize:
 		return o, fmt.Errorf("--rooms must be at least %d, a page of the list", pageSize)
 	case o.delay <= 0 || o.interval < time.Second || o.duration < o.interval:
@@ -92,6 +97,9 @@ func run(ctx context.Context, args []string) error {
 	o, err := parse(args)
 	if err != nil {
 		return err
+	}
+	if o.history {
+		return measureHistory(ctx, o)
 	}
 	fmt.Printf("%d cores (%s), %s. Three nodes, Redis, the archive and the clients share the machine.\n\n", runtime.NumCPU(), local.CPUModel(), runtime.Version())
 	fmt.Println("| measure | without the archive | with it | ratio | goal |\n|---|--:|--:|--:|---|")

@@ -1,13 +1,10 @@
 package main
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
 	_ "embed"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"time"
 
@@ -59,11 +56,7 @@ func (s *site) fill(ctx context.Context, from, to, atOnce int, snapshot []byte) 
 
 // coldBoards measures what unused boards take, and what it takes to open one.
 func (s *site) coldBoards(ctx context.Context) ([]figure, error) {
-	unzipped, err := gzip.NewReader(bytes.NewReader(board))
-	if err != nil {
-		return nil, err
-	}
-	snapshot, err := io.ReadAll(unzipped)
+	snapshot, err := unzip(board)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +68,7 @@ func (s *site) coldBoards(ctx context.Context) ([]figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	stored, err := s.bucket.bytes(ctx)
+	stored, err := storedBytes(ctx, &s.bucket.objects)
 	if err != nil {
 		return nil, err
 	}
