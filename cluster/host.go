@@ -35,7 +35,7 @@ func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engi
 	if q.TakesSpace() && n.life.Load().Headroom.Of(ctx, replog.PartitionOf(id)).Scarce(int64(len(q.Text))) {
 		return nil, room.ErrNoSpace
 	}
-	if q.Kind == engine.AskRead || q.Kind == engine.AskBans || q.Kind == engine.AskArchive {
+	if q.Kind == engine.AskRead || q.Kind == engine.AskBans || q.Kind == engine.AskArchive || q.DryRun {
 		if a, err := n.askCold(ctx, id, q); a != nil || err != nil {
 			return a, err
 		}
@@ -50,8 +50,7 @@ func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engi
 // ask sends a request through the log. Idempotent requests are retried if the answer is lost, by the
 // edge that via then returns.
 func ask(ctx context.Context, via func() *edge.Edge, id string, q *engine.Request) (*engine.Answer, error) {
-	begins := q.Kind.Unguarded() == engine.AskCreate || q.Kind == engine.AskBan || q.Kind == engine.AskRecover
-	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: begins}
+	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Begins()}
 	it.Urgent = !q.Kind.Adds() && q.Kind != engine.AskRecover && it.Size() < longRequest
 	again := q.Kind.Reads() && q.Kind != engine.AskSay || q.Kind == engine.AskBan || q.Key != "" || q.DryRun
 	for asked := false; ; {

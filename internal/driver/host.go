@@ -98,11 +98,29 @@ func (h Host) DeleteGuarded(ctx context.Context, room string, closedFor time.Dur
 // Restore puts a room back to an earlier document.
 func (h Host) Restore(ctx context.Context, room string, to engine.Restore) (engine.Restored, error) {
 	r, err := engine.NewRestore(to)
-	a, err := h.ask(ctx, room, r, err)
 	if err != nil {
 		return engine.Restored{}, err
 	}
-	return a.Outcome()
+	done, _, err := h.Replace(ctx, room, r)
+	return done, err
+}
+
+// Replace sends a restore or a revert. skipped is [engine.Answer.Skipped].
+func (h Host) Replace(ctx context.Context, room string, r *engine.Request) (done engine.Restored, skipped []string, err error) {
+	a, err := h.ask(ctx, room, r, nil)
+	if err == nil {
+		done, err = a.Outcome()
+	}
+	return done, a.Skipped, err
+}
+
+// Recall returns the outcome of the restore or revert that had a key, or nil if the room remembers none.
+func (h Host) Recall(ctx context.Context, room, key, body string) (*engine.Restored, error) {
+	a, err := h.ask(ctx, room, engine.NewRecall(key, body), nil)
+	if errors.Is(err, engine.ErrNoRoom) {
+		return nil, nil
+	}
+	return a.Restored, err
 }
 
 // Ban bans a client or lifts its ban.

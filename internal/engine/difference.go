@@ -3,6 +3,7 @@ package engine
 import (
 	"encoding/json"
 	"iter"
+	"strings"
 
 	"github.com/weftsync/weft/internal/jsonequal"
 )
@@ -41,6 +42,9 @@ func CountedDifference(from, to *Snapshot) (patches []byte, n Restored) {
 			deleted = append(append(comma(deleted, len(deleted) == 1), old.key...), `:{"_exists":false}`...)
 		}
 		switch {
+		case differs && c.partial() && old.partial():
+			changed = c.appendState(append(append(comma(changed, len(changed) == 1), c.key...), ':'))
+			n.Changed++
 		case c != nil && (differs || removes):
 			changed = c.appendWhole(comma(changed, len(changed) == 1))
 			n.Changed++
@@ -74,6 +78,20 @@ func (c *component) valued() iter.Seq[*field] {
 			}
 		}
 	}
+}
+
+// partial reports whether c is a singleton of which the room has only some edits; see [Document.revive].
+// A page would reset its other fields if it came whole.
+func (c *component) partial() bool {
+	if !strings.HasPrefix(c.key, singletonPrefix) {
+		return false
+	}
+	for i := range c.len() {
+		if f := c.field(i); f.name == existsName && !f.value.isZero() {
+			return false
+		}
+	}
+	return true
 }
 
 // compare reports whether c has a value that old has not, and whether it lacks a field of old.

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weftsync/weft/internal/pieces"
@@ -69,6 +70,9 @@ func (r *Request) setKey(key, body string) {
 		parts := []string{r.Client, condition, pieces.String(r.Text)}
 		if r.Kind != AskWrite { // whose digests are in rooms that earlier releases stored
 			parts = append(parts, string(r.Kind), fmt.Sprint(r.For))
+		}
+		if r.Kind == AskRestore && (r.Keys != nil || r.OnlyDeleted) {
+			parts = append(append(parts, fmt.Sprint(r.OnlyDeleted)), r.Keys...)
 		}
 		r.Body = digest(parts...)
 	}
@@ -164,9 +168,25 @@ func NewRestore(r Restore) (*Request, error) {
 	if r.Document == nil {
 		return nil, fmt.Errorf("%w: there is no document", ErrBadSnapshot)
 	}
-	q := &Request{Kind: AskRestore, Client: r.Client, If: r.If, DryRun: r.DryRun, Text: r.Document.wrapLive(`{"timestamp":0,"state":`, "}")}
+	q := &Request{Kind: AskRestore, Client: r.Client, If: r.If, DryRun: r.DryRun, OnlyDeleted: r.OnlyDeleted}
+	q.Keys = quotedKeys(slices.Compact(slices.Sorted(slices.Values(r.Keys))))
+	switch {
+	case q.Keys != nil:
+		r.Document = r.Document.Document().only(q.Keys)
+	case r.Keys != nil: // a request would take an empty list for all keys
+		r.Document, q.OnlyDeleted = new(Snapshot), true
+	}
+	q.Text = r.Document.wrapLive(`{"timestamp":0,"state":`, "}")
 	if !r.DryRun {
 		q.setKey(r.Key, r.Body)
 	}
 	return q, nil
+}
+
+// NewRecall returns a request that changes nothing. If the room remembers a restore or a revert with
+// the key and the body, which must not be empty, the answer is that request's.
+func NewRecall(key, body string) *Request {
+	r := &Request{Kind: AskInfo}
+	r.setKey(key, body)
+	return r
 }

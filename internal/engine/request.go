@@ -31,13 +31,17 @@ type Request struct {
 	// from the time of the room's event, because the requester's clock may be wrong.
 	For    int64  `json:"for,omitempty"`
 	Reason string `json:"reason,omitempty"`
-	// Keys lists the keys to read, or the keys that must be unchanged for a write, as canonical
-	// JSON strings; nil means all.
+	// Keys lists the keys to read or restore, or the keys that must be unchanged for a write, as
+	// canonical JSON strings; nil means all.
 	Keys []string `json:"keys,omitempty"`
 	// Whole makes a read return all that a backup needs; see room.Exporter.
 	Whole bool `json:"whole,omitempty"`
-	// DryRun asks only what a restore would change.
+	// DryRun asks only what a restore or a revert would change.
 	DryRun bool `json:"dryRun,omitempty"`
+	// OnlyDeleted limits a restore to the components that the room lacks.
+	OnlyDeleted bool `json:"onlyDeleted,omitempty"`
+	// Past is set if Text comes from the room's history.
+	Past *Past `json:"past,omitempty"`
 	// Text holds the patches to write or a new room's initial snapshot, if any.
 	Text []byte `json:"-"`
 }
@@ -51,7 +55,8 @@ const (
 	AskRead    RequestKind = "read"    // Keys or Whole
 	AskWrite   RequestKind = "write"   // Client, If, Keys, Key, Body, Text
 	AskCreate  RequestKind = "create"  // Text
-	AskRestore RequestKind = "restore" // Client, If, Key, Body, DryRun, Text
+	AskRestore RequestKind = "restore" // Client, If, Keys, Key, Body, DryRun, OnlyDeleted, Past, Text
+	AskRevert  RequestKind = "revert"  // Client, If, Key, Body, DryRun, Past, Text
 	AskDelete  RequestKind = "delete"  // For
 	AskBan     RequestKind = "ban"     // Client, For, Reason; a zero For lifts the ban
 	AskBans    RequestKind = "bans"
@@ -70,7 +75,12 @@ func (r *Request) TakesSpace() bool {
 
 // Adds reports whether a request may add to a document.
 func (k RequestKind) Adds() bool {
-	return k == AskWrite || k.Unguarded() == AskCreate || k == AskRestore
+	return k == AskWrite || k.Unguarded() == AskCreate || k == AskRestore || k == AskRevert
+}
+
+// Begins reports whether a request may leave something stored for a room that does not exist.
+func (r *Request) Begins() bool {
+	return r.Kind.Unguarded() == AskCreate || r.Kind == AskBan || r.Kind == AskRecover || r.Past != nil && r.Past.Revives && !r.DryRun
 }
 
 // Reads reports whether a request changes nothing.
@@ -85,8 +95,10 @@ type Answer struct {
 	Detail  string `json:"detail,omitempty"`
 	Info    Info   `json:"info"`
 	Bans    []Ban  `json:"bans,omitempty"`
-	// Restored is set if a restore was carried out.
+	// Restored is set if a restore or a revert was carried out.
 	Restored *Restored `json:"restored,omitempty"`
+	// Skipped lists the keys, as canonical JSON strings, that a revert left because of changes after [Past.Upto].
+	Skipped []string `json:"skipped,omitempty"`
 	// Guarded is set if the room knew the guarded request; see [GuardedOutcome].
 	Guarded bool `json:"guarded,omitempty"`
 	// Snapshot is what was read, and Patches what was written.
@@ -117,7 +129,7 @@ var (
 
 var refusals = map[string]error{
 	"no room": ErrNoRoom, "exists": ErrExists, "changed": ErrChanged, "key reused": ErrKeyReused, "too large": ErrTooLarge, "too many keys": ErrManyKeys,
-	"bad patch": ErrBadPatch, "bad snapshot": ErrBadSnapshot, "upgrading": ErrUpgrading,
+	"bad patch": ErrBadPatch, "bad snapshot": ErrBadSnapshot, "upgrading": ErrUpgrading, "erased": ErrErased,
 }
 
 // Err returns why the request was refused, or nil if it was not.
@@ -168,7 +180,7 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 	}
 	a.Guarded = kind != r.Kind
 	switch exists := s.exists(); {
-	case limits.FirstRules && (kind == AskErase || kind == AskRecover || kind == AskArchive):
+	case limits.FirstRules && (kind == AskErase || kind == AskRecover || kind == AskArchive || r.Past != nil):
 		a.Refused = "upgrading"
 	case kind == AskArchive:
 	case kind == AskRecover:
@@ -184,6 +196,8 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 		s.export(a, now)
 	case r.Kind == AskErase && (exists || s.doc.timestamp > 0):
 		s.guard(a, r, now, func() { s.erase(nil, now+r.For, now) })
+	case r.Past != nil:
+		s.fromPast(a, r, limits, now)
 	case !exists:
 		a.Refused = "no room"
 	case kind == AskWrite:

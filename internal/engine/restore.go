@@ -5,6 +5,9 @@ import "errors"
 // ErrUpgrading means that nothing was done, because the request needs a newer release on all nodes.
 var ErrUpgrading = errors.New("the cluster has nodes of an earlier release, or had some a few seconds ago")
 
+// ErrErased means that nothing was done, because the room has been erased since the request's [Past].
+var ErrErased = errors.New("the room has been erased")
+
 // Restored is the outcome of a restore. It counts components.
 type Restored struct {
 	Timestamp int64 `json:"timestamp"` // of the document afterwards
@@ -21,6 +24,32 @@ func (a *Answer) Outcome() (Restored, error) {
 	return *a.Restored, nil
 }
 
+// Past says where in a room's history the content of a request comes from.
+type Past struct {
+	// From is the earliest timestamp that it comes from. After a later erasure, the request is refused.
+	From int64 `json:"from"`
+	// Upto is the last timestamp that a revert has taken into account.
+	Upto int64 `json:"upto,omitempty"`
+	// Revives lets the request bring back a deleted room.
+	Revives bool `json:"revives,omitempty"`
+}
+
+// fromPast carries out a request that has a [Past].
+func (s *State) fromPast(a *Answer, r *Request, limits *Limits, now int64) {
+	record, do, revives := s.doc.noted(), s.restore, r.Past.Revives
+	if r.Kind == AskRevert { // it undoes only the deletion that it knows of
+		do, revives = s.revert, revives && s.doc.timestamp <= r.Past.Upto
+	}
+	switch gone := !s.exists() || record.Deleted > now; {
+	case r.Past.From < record.Erased:
+		a.Refused = "erased"
+	case gone && (record.Deleted == 0 || !revives):
+		a.Refused = "no room"
+	default:
+		s.guard(a, r, now, func() { do(a, r, limits, now) })
+	}
+}
+
 // restore carries out an [AskRestore].
 func (s *State) restore(a *Answer, r *Request, limits *Limits, now int64) {
 	to, err := ParseSnapshot(r.Text)
@@ -28,15 +57,41 @@ func (s *State) restore(a *Answer, r *Request, limits *Limits, now int64) {
 		a.Refused, a.Detail = "bad snapshot", err.Error()
 		return
 	}
-	patches, n := CountedDifference(s.doc.Snapshot(), to)
-	if !r.DryRun {
-		record := s.doc.record
+	from, record := s.doc.only(r.Keys), s.doc.record
+	if r.OnlyDeleted {
+		from, to = new(Snapshot), s.doc.lacking(to)
+	} else if r.Keys == nil && !r.DryRun {
 		s.doc.supersede()
-		s.history.as(ChangeRestore)
+	}
+	if s.replace(a, r, ChangeRestore, from, to, limits, now); a.Refused != "" {
+		s.doc.record = record
+	}
+}
+
+// lacking returns the components of s that d does not have.
+func (d *Document) lacking(s *Snapshot) *Snapshot {
+	lacked := new(Snapshot)
+	for _, c := range s.components() {
+		if d.liveComponent([]byte(c.key)) == nil {
+			lacked.add(c)
+		}
+	}
+	return lacked
+}
+
+// replace turns from, which is a part of the document, into to, as one change.
+func (s *State) replace(a *Answer, r *Request, kind ChangeKind, from, to *Snapshot, limits *Limits, now int64) {
+	patches, n := CountedDifference(from, to)
+	if !r.DryRun {
+		revives := r.Past != nil && r.Past.Revives && s.doc.noted().Deleted != 0
+		if revives && n == (Restored{}) {
+			patches = []byte("[{}]") // any change brings a room back
+		}
+		s.history.as(kind)
 		if !s.edit(a, r.Client, patches, limits, now) {
-			s.doc.record = record
 			return
 		}
+		s.ending = s.ending && !revives // a deletion that has yet to be reported is no longer true
 	}
 	n.Timestamp = s.doc.timestamp
 	a.Restored = &n

@@ -3,6 +3,7 @@ package history
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/weftsync/weft/internal/engine"
 )
@@ -12,11 +13,11 @@ type Restore struct {
 	At Moment
 	// Keys limits the restore to these components; nil means all.
 	Keys []string
-	// OnlyDeleted brings back what has been deleted since, and touches nothing else.
+	// OnlyDeleted brings back what existed then and is deleted now, and touches nothing else.
 	OnlyDeleted bool
 	// DryRun only counts what would change.
 	DryRun bool
-	// Client, If, Key and Body are as in room.Write.
+	// Client, If, Key and Body are as in room.Write. With Keys, If too is only about those.
 	Client    string
 	If        *int64
 	Key, Body string
@@ -25,8 +26,67 @@ type Restore struct {
 // Restored is the outcome of a restore. It is room.Restored.
 type Restored = engine.Restored
 
-// Restore puts a room back to a moment, as one new edit. That also brings back a deleted room. It may
-// return the errors of room.Restorer.
+// Restore puts a room back to a moment, as one new edit. That also brings back a deleted room, which
+// clients may then join at once. Singletons and their fields are never deleted. If the room is already
+// as it was, there is no edit. Restore may return the errors of room.Restorer.
 func (h *History) Restore(ctx context.Context, room string, r Restore) (Restored, error) {
-	return Restored{}, errors.ErrUnsupported
+	if r.Body == "" { // not from the document, which a time or a name may find another of later
+		r.Body = describe(r.If, "restore", r.At, r.Keys, r.OnlyDeleted, r.Client)
+	}
+	q, err := h.restoring(ctx, room, r)
+	if err == nil {
+		done, _, err := h.replace(ctx, room, q)
+		return done, err
+	}
+	if r.Key != "" && !r.DryRun { // the moment may have gone since the first attempt
+		if first, _ := h.config.Rooms.Recall(ctx, room, r.Key, r.Body); first != nil {
+			return *first, nil
+		}
+	}
+	return Restored{}, err
+}
+
+// restoring returns the request for a restore. The task ends before that is sent, since loading the
+// room may need its memory.
+func (h *History) restoring(ctx context.Context, room string, r Restore) (*engine.Request, error) {
+	o, err := h.outline(ctx, room, r.At)
+	if err != nil {
+		return nil, err
+	}
+	t, err := h.begin(ctx, room)
+	if err != nil {
+		return nil, err
+	}
+	defer t.end()
+	s, err := t.document(ctx, o, r.At, 2)
+	if err != nil {
+		return nil, err
+	}
+	q, err := engine.NewRestore(engine.Restore{
+		Document: s, Keys: r.Keys, OnlyDeleted: r.OnlyDeleted, DryRun: r.DryRun, Client: r.Client, If: r.If, Key: r.Key, Body: r.Body,
+	})
+	if err == nil {
+		q.Past = &engine.Past{From: s.Timestamp(), Revives: true}
+	}
+	return q, err
+}
+
+// replace sends a restore or a revert to its room.
+func (h *History) replace(ctx context.Context, room string, q *engine.Request) (done Restored, skipped []string, err error) {
+	done, skipped, err = h.config.Rooms.Replace(ctx, room, q)
+	if errors.Is(err, engine.ErrErased) {
+		var o Outline
+		if o, err = h.outline(ctx, room, Moment{}); err == nil {
+			err = &GoneError{o.Oldest}
+		}
+	}
+	return done, skipped, err
+}
+
+// describe returns a text that differs between requests with different conditions or other parts.
+func describe(condition *int64, parts ...any) string {
+	if condition != nil {
+		parts = append(parts, *condition)
+	}
+	return fmt.Sprintf("%#v", parts)
 }

@@ -2,13 +2,18 @@ package history
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine"
 )
 
 // Revert says whose changes to undo.
 type Revert struct {
 	Span
 	// Subject and Author select the changes by their subject and their client. At least one must be set.
+	// With both, a change must match both.
 	Subject, Author string
 	// DryRun only counts what would change.
 	DryRun bool
@@ -21,7 +26,8 @@ type Revert struct {
 // Reverted is the outcome of a revert.
 type Reverted struct {
 	Restored
-	// Skipped lists the keys that were left, wholly or in part, because others have written them since.
+	// Skipped lists the keys that were left, wholly or in part, because others have written them since,
+	// in bytewise order. A key that is already as the revert would make it is not listed.
 	Skipped []string
 }
 
@@ -29,7 +35,65 @@ type Reverted struct {
 var ErrNoAuthor = errors.New("a revert needs a subject or a client id")
 
 // Revert undoes what one author did in a span, as one new edit, and keeps every later change by others.
-// It may return [ErrNoAuthor], [ErrBackwards] and the errors of room.Restorer.
+// If there is nothing to undo, there is no edit.
+//
+//   - A field that the author wrote last gets the value that anyone else, or the author outside the span,
+//     last gave it. A field that the author added is removed. A buffer is one field.
+//   - What the author deleted comes back, unless it has been created or deleted again, or the rest of its
+//     entity has been deleted.
+//   - What the author created is deleted, unless others have written it. Then the other components that
+//     the author had given its entity stay too. So they do if others have added to the author's entity.
+//   - A component is left as it is if undoing would mix the values of two _versions.
+//   - Singletons and their fields are never deleted.
+//   - The author's restores, reverts and imports are undone like edits, and so is a deletion of the room.
+//     A room that someone else has deleted stays deleted, and the error is room.ErrNoRoom.
+//   - Resent changes and those in a gap have no known author, so they count as someone else's.
+//
+// The error is a [GoneError] unless every change since the span's beginning is still kept. Revert may also
+// return [ErrNoAuthor], [ErrBackwards] and the errors of room.Restorer.
 func (h *History) Revert(ctx context.Context, room string, r Revert) (Reverted, error) {
-	return Reverted{}, errors.ErrUnsupported
+	if r.Subject == "" && r.Author == "" {
+		return Reverted{}, ErrNoAuthor
+	}
+	if r.Body == "" {
+		r.Body = describe(r.If, "revert", r.Span, r.Subject, r.Author, r.Client)
+	}
+	if r.Key != "" && !r.DryRun {
+		first, err := h.config.Rooms.Recall(ctx, room, r.Key, r.Body)
+		if err != nil {
+			return Reverted{}, err
+		}
+		if first != nil {
+			return h.repeat(ctx, room, r, *first), nil
+		}
+	}
+	p, err := h.plan(ctx, room, r, Moment{})
+	if err != nil {
+		return Reverted{}, err
+	}
+	done, skipped, err := h.replace(ctx, room, engine.NewRevert(p.text, p.past, r.Client, r.DryRun, engine.Guard{If: r.If, Key: r.Key, Body: r.Body}))
+	if err != nil {
+		return Reverted{}, err
+	}
+	return Reverted{done, unquoted(append(p.skipped, skipped...))}, nil
+}
+
+// repeat answers a retry. A room remembers only the counts, so the skipped keys are worked out again, if
+// the history still allows it.
+func (h *History) repeat(ctx context.Context, room string, r Revert, first Restored) Reverted {
+	before := first.Timestamp
+	if first.Created+first.Changed+first.Deleted > 0 {
+		before--
+	}
+	p, _ := h.plan(ctx, room, r, Timestamp(before))
+	return Reverted{first, unquoted(p.skipped)}
+}
+
+// unquoted turns JSON strings into a sorted set.
+func unquoted(keys []string) []string {
+	for i, key := range keys {
+		_ = json.Unmarshal([]byte(key), &keys[i]) // the engine has made them
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }

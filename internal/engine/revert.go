@@ -1,0 +1,122 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// ChangeRevert is the kind of change that an [AskRevert] makes.
+const ChangeRevert ChangeKind = "revert"
+
+// NewRevert returns the request for a plan; see [Undo.Plan].
+func NewRevert(plan []byte, past Past, client string, dryRun bool, g Guard) *Request {
+	r := &Request{Kind: AskRevert, Client: client, If: g.If, DryRun: dryRun, Past: &past, Text: plan}
+	if !dryRun {
+		r.setKey(g.Key, g.Body)
+	}
+	return r
+}
+
+// revert carries out an [AskRevert]. The plan knows the room up to a timestamp. Whatever has been
+// written since stands, by the rules of [Undo].
+func (s *State) revert(a *Answer, r *Request, limits *Limits, now int64) {
+	m, err := ParsePatches(r.Text, noLimits)
+	if err != nil || len(m.Document.Patches) != 2 || len(m.Document.Patches[0]) != len(m.Document.Patches[1]) {
+		a.Refused, a.Detail = "bad patch", "this is not the plan of a revert"
+		return
+	}
+	d, writes, removals := s.doc, m.Document.Patches[0], m.Document.Patches[1]
+	agreed, _ := d.agrees(float64(r.Past.Upto))
+	since := int64(agreed)
+	adopted, removed := d.entitiesTouched(writes, since)
+	from, to := new(Snapshot), new(Snapshot)
+	for i := range writes {
+		p, key := &writes[i], string(writes[i].Key)
+		c, known := d.liveComponent(p.Key), d.known(p.Key)
+		written, skips := known != nil && known.changedAfter(since), false
+		switch {
+		case p.Exists == protocol.Deletes:
+			if skips = c != nil && adopted[groupOf(key)]; c != nil && !skips {
+				from.add(c)
+			}
+		case p.Exists == protocol.Creates:
+			if skips = written || c != nil || removed[groupOf(key)]; !skips {
+				want, _ := d.reverted(&component{key: key}, p.Fields, nil, since)
+				to.add(want)
+			}
+		case c == nil, written && d.recast(c, slices.Concat(p.Fields, removals[i].Fields), since):
+			skips = true
+		default:
+			var want *component
+			want, skips = d.reverted(c, p.Fields, removals[i].Fields, since)
+			from.add(c)
+			to.add(want)
+		}
+		if skips {
+			a.Skipped = append(a.Skipped, key)
+		}
+	}
+	s.replace(a, r, ChangeRevert, from, to, limits, now)
+}
+
+// entitiesTouched says what has happened to entities after since. One is adopted if it has a new component,
+// or if a component that the plan deletes was written. One is removed if its last component was deleted.
+func (d *Document) entitiesTouched(plan protocol.ComponentPatches, since int64) (adopted, removed map[string]bool) {
+	adopted, removed = map[string]bool{}, map[string]bool{}
+	for _, p := range plan {
+		if c := d.liveComponent(p.Key); p.Exists == protocol.Deletes && c != nil && c.changedAfter(since) {
+			adopted[groupOf(c.key)] = true
+		}
+	}
+	for p := range pagesAfter(d.pages, float64(since)) {
+		for _, c := range p.components {
+			if d.writtenAt(c, existsTrue.Name) <= since {
+				continue
+			}
+			if c.kind == live {
+				adopted[groupOf(c.key)] = true
+			} else {
+				removed[groupOf(c.key)] = true
+			}
+		}
+	}
+	if len(removed) > 0 {
+		for _, c := range d.Snapshot().components() {
+			if c.kind == live {
+				delete(removed, groupOf(c.key))
+			}
+		}
+	}
+	return adopted, removed
+}
+
+// recast reports whether what was written to c after since may not mix with the given fields: c was
+// written whole, or either side sets its version.
+func (d *Document) recast(c *component, fields []protocol.Field, since int64) bool {
+	return d.writtenAt(c, existsTrue.Name) > since || d.writtenAt(c, []byte(versionName)) > since || slices.ContainsFunc(fields, isVersion)
+}
+
+// reverted returns a copy of c with some fields set and others removed, except those written after since.
+// skips reports whether there are any such. The copy is only for [CountedDifference].
+func (d *Document) reverted(c *component, set, remove []protocol.Field, since int64) (want *component, skips bool) {
+	want = &component{key: c.key, kind: live}
+	for fields := range c.all() {
+		want.fields = append(want.fields, fields...)
+	}
+	for n, f := range slices.Concat(set, remove) {
+		var v value
+		if n < len(set) {
+			v = newValue(f.Value, 0)
+		}
+		switch i := c.find(d, f.Name); {
+		case i < 0:
+			want.fields = append(want.fields, field{name: string(f.Name), value: v})
+		case want.fields[i].timestamp <= since:
+			want.fields[i].value = v
+		default:
+			skips = skips || !v.same(want.fields[i].value)
+		}
+	}
+	return want, skips
+}

@@ -1,0 +1,176 @@
+package history
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/weftsync/weft/internal/engine"
+)
+
+// plan is what a revert asks of its room; see [engine.Undo.Plan].
+type plan struct {
+	text    []byte
+	skipped []string
+	past    engine.Past
+}
+
+// planner replays a room's history for a revert. It reads no document before the author's first change,
+// and after a change that cannot be replayed, none before the author's next one.
+type planner struct {
+	*task
+	Revert
+	outline  Outline
+	undo     *engine.Undo
+	past     engine.Past
+	begun    bool // the author has made a change
+	behind   bool // undo has missed changes
+	afforded int  // the size for which the task has memory
+}
+
+// planCopies is how many documents a planner may hold: the present one, the next, and the plan.
+const planCopies = 3
+
+// plan works out a revert from the history up to a moment.
+func (h *History) plan(ctx context.Context, room string, r Revert, upto Moment) (plan, error) {
+	o, err := h.outline(ctx, room, upto)
+	if err == nil {
+		r.Span, err = o.resolve(r.Span)
+	}
+	if err != nil {
+		return plan{}, err
+	}
+	t, err := h.begin(ctx, room)
+	if err != nil {
+		return plan{}, err
+	}
+	defer t.end()
+	p := &planner{task: t, Revert: r, outline: o, undo: engine.NewUndo(), behind: true, past: engine.Past{From: o.Latest.Timestamp}}
+	if !o.unstored {
+		err = p.scan(ctx, upto)
+	}
+	if err == nil && p.begun && p.behind {
+		err = p.jump(ctx, upto, false)
+	}
+	if err != nil {
+		return plan{}, err
+	}
+	p.past.Upto = p.undo.Timestamp()
+	text, skipped := p.undo.Plan()
+	return plan{text, skipped, p.past}, nil
+}
+
+// scan takes the changes from the span's beginning on.
+func (p *planner) scan(ctx context.Context, upto Moment) error {
+	first := true
+	for s, err := range p.config.Record.Stretches(ctx, p.room, Scan{Span: Span{From: p.From}, Forward: true}) {
+		if err != nil {
+			return unread(err)
+		}
+		if first {
+			if err := p.reaches(ctx, s); err != nil {
+				return err
+			}
+		}
+		first = false
+		for i := range s.Changes {
+			c := &s.Changes[i]
+			if at := PointAt(c.Timestamp, c.Time); upto.Before(at) || !p.begun && p.To.Before(at) {
+				return nil
+			}
+			if err := p.take(ctx, c); err != nil {
+				return err
+			}
+		}
+		if err := p.grow(ctx); err != nil {
+			return err
+		}
+	}
+	if latest := p.outline.Latest; first && !p.outline.Whole && !p.From.After(latest) {
+		return &GoneError{latest}
+	}
+	return nil
+}
+
+// reaches checks that no change of the span has been dropped, given the first stretch that is kept of it.
+func (p *planner) reaches(ctx context.Context, s Stretch) error {
+	c := &s.Changes[0]
+	oldest := PointAt(c.Timestamp, c.Time)
+	switch {
+	case s.First == 1, !p.From.IsZero() && !p.From.Before(oldest), !p.From.isTime() && p.From.After(Point{Timestamp: c.Before}):
+		return nil
+	case p.From.isTime(): // the room may have been idle from then until this stretch
+		if then, err := p.document(ctx, p.outline, p.From, 1); err != nil || then.Timestamp() == c.Before {
+			return err
+		}
+	}
+	return &GoneError{oldest}
+}
+
+// selects reports whether a change is to be undone.
+func (r *Revert) selects(c *Change) bool {
+	switch c.Kind {
+	case engine.ChangeResent, engine.ChangeErase, KindGap:
+		return false
+	}
+	return r.Has(c) && (r.Subject == "" || c.Subject == r.Subject) && (r.Author == "" || c.Client == r.Author)
+}
+
+func (p *planner) take(ctx context.Context, c *Change) error {
+	authors := p.selects(c)
+	if c.Kind == engine.ChangeDelete {
+		p.past.Revives = authors
+	}
+	p.behind = p.behind || c.Before != p.undo.Timestamp()
+	if !authors && (p.behind || c.Patches == nil) {
+		p.behind = true
+		return nil
+	}
+	if !p.begun {
+		p.begun, p.past.From = true, c.Timestamp
+	}
+	if p.behind && c.Before == 0 && (p.outline.Whole || c.Kind == engine.ChangeImport) {
+		p.undo.Jump(new(Snapshot), false)
+	} else if p.behind {
+		if err := p.jumpExactly(ctx, c.Before, false); err != nil {
+			return err
+		}
+	}
+	if p.behind = false; c.Patches == nil {
+		return p.jumpExactly(ctx, c.Timestamp, true)
+	}
+	if p.undo.Follow(c, authors) != nil { // the error may quote the document
+		return &UnreadError{fmt.Errorf("the change to timestamp %d is damaged", c.Timestamp)}
+	}
+	return nil
+}
+
+func (p *planner) jump(ctx context.Context, to Moment, authors bool) error {
+	s, err := p.document(ctx, p.outline, to, planCopies)
+	if err != nil {
+		return err
+	}
+	p.undo.Jump(s, authors)
+	p.afforded = 0
+	return p.grow(ctx)
+}
+
+// jumpExactly fails if the archive has only an earlier state, as it may right after a gap.
+func (p *planner) jumpExactly(ctx context.Context, timestamp int64, authors bool) error {
+	if err := p.jump(ctx, Timestamp(timestamp), authors); err != nil || p.undo.Timestamp() == timestamp {
+		return err
+	}
+	return &GoneError{p.outline.Latest}
+}
+
+// grow keeps the task's claim ahead of what the planner holds.
+func (p *planner) grow(ctx context.Context) error {
+	document, earlier := p.undo.Size()
+	if earlier > p.config.MaxDocumentBytes {
+		return engine.ErrTooLarge
+	}
+	if size := document + earlier; size > p.afforded {
+		p.afforded = size + size/4
+		return p.afford(ctx, planCopies)(p.afforded)
+	}
+	return ctx.Err()
+}
