@@ -1,0 +1,63 @@
+package engine
+
+import (
+	"errors"
+	"testing"
+)
+
+// revertOf returns the request that undoes the only change after from.
+func revertOf(t *testing.T, from *Snapshot, patch string) *Request {
+	u := NewUndo()
+	u.Jump(from, false)
+	c := Change{Before: from.timestamp, Timestamp: from.timestamp + 1, Patches: []byte("[" + patch + "]")}
+	if err := u.Follow(&c, true); err != nil {
+		t.Fatal(err)
+	}
+	plan, _ := u.Plan()
+	return NewRevert(plan, Past{From: c.Timestamp, Upto: c.Timestamp}, "", false, Guard{})
+}
+
+func TestARevertMeansTheSameToAPage(t *testing.T) {
+	s := tell(t, `{"a":{"_exists":true,"_version":"1","x":0,"y":0}}`)
+	s.returns("ada", 0, `{"SINGLETON/s":{"x":0}}`) // the page has the other fields from its initial state
+	const patch = `{"a":{"x":1},"SINGLETON/s":{"x":1}}`
+	r := revertOf(t, s.state.doc.Snapshot(), patch)
+	s.write(patch)
+	s.edits("ada", `{"a":{"y":2}}`)
+	s.ask(r)
+	s.hears("", `"a":{"_exists":true,"_version":"1","x":0,"y":2}`)
+	s.hears("", `"SINGLETON/s":{"x":0}`)
+}
+
+func TestARestoredRoomIsReportedAsCreated(t *testing.T) {
+	s := NewState(nil, Limits{})
+	s.Notify(NoticeMark{})
+	ask := func(r *Request) []Notice { return noticed(s, Event{Kind: Asked, Request: r, Now: 1000}) }
+	ask(&Request{Kind: AskCreate})
+	ask(&Request{Kind: AskDelete, For: 1000})
+	r := &Request{Kind: AskRestore, Past: &Past{Revives: true}, Text: []byte(`{"timestamp":0,"state":{"a":{}}}`)}
+	if a := s.Apply(Event{Kind: Asked, Request: r, Now: 1000, Limits: &Limits{FirstRules: true}})[0].Answer; !errors.Is(a.Err(), ErrUpgrading) {
+		t.Errorf("under the first rules: %v", a.Err())
+	}
+	if got := ask(r); len(got) != 1 || got[0].Kind != RoomCreated || s.Bars("ada", 1000) != nil {
+		t.Errorf("the notices are %+v, and joins get %v", got, s.Bars("ada", 1000))
+	}
+}
+
+func TestOnlyAWholeRestoreGivesUpLostChanges(t *testing.T) {
+	for want, r := range map[string]Restore{
+		`{"a":{}}`:           {},
+		`{"a":{},"lost":{}}`: {OnlyDeleted: true},
+		`{"lost":{}}`:        {Keys: []string{"b"}},
+	} {
+		s := tell(t, `{"a":{"_exists":true}}`)
+		r.Document = s.state.doc.Snapshot()
+		s.write(`{"a":{"_exists":false}}`)
+		s.crash()
+		q, _ := NewRestore(r)
+		s.ask(q)
+		s.returns("ada", 9, ``)
+		s.answers("ada", `{"lost":{"_exists":true}}`)
+		s.has(want)
+	}
+}
