@@ -23,7 +23,7 @@ type Restore struct {
 	OnlyDeleted bool
 	// DryRun only counts what would change.
 	DryRun bool
-	// Client, If, Key and Body are as in [Write]. With Keys, If too is only about those.
+	// Client, If, Key and Body are as in [Write].
 	Client    string
 	If        *int64
 	Key, Body string

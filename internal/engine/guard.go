@@ -40,7 +40,7 @@ func (s *State) guard(a *Answer, r *Request, now int64, do func()) {
 	switch record := s.doc.noted(); {
 	case r.Key != "" && !record.mayWrite(now):
 		a.Refused = "too many keys"
-	case r.If != nil && *r.If != s.doc.timestamp && (r.Keys == nil || s.doc.changedAfter(*r.If, r.Keys)):
+	case r.If != nil && *r.If != s.doc.timestamp && (r.Kind != AskWrite || r.Keys == nil || s.doc.changedAfter(*r.If, r.Keys)):
 		a.Refused = "changed"
 	default:
 		if do(); a.Refused == "" {

@@ -3,6 +3,9 @@ package history
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"sort"
 
 	"github.com/weftsync/weft/internal/engine"
 )
@@ -25,6 +28,10 @@ type planner struct {
 	begun    bool // the author has made a change
 	behind   bool // undo has missed changes
 	afforded int  // the size for which the task has memory
+
+	// The author's changes up to the timestamp blind cannot be undone, for want of the state before them.
+	blind   int64
+	unknown map[string]engine.Touch // their keys
 }
 
 // planCopies is how many documents a planner may hold: the present one, the next, and the plan.
@@ -45,6 +52,7 @@ func (h *History) plan(ctx context.Context, room string, r Revert, upto Moment) 
 	}
 	defer t.end()
 	p := &planner{task: t, Revert: r, outline: o, undo: engine.NewUndo(), behind: true, past: engine.Past{From: o.Latest.Timestamp}}
+	p.unknown = map[string]engine.Touch{}
 	if !o.unstored {
 		err = p.scan(ctx, upto)
 	}
@@ -56,7 +64,7 @@ func (h *History) plan(ctx context.Context, room string, r Revert, upto Moment) 
 	}
 	p.past.Upto = p.undo.Timestamp()
 	text, skipped := p.undo.Plan()
-	return plan{text, skipped, p.past}, nil
+	return plan{text, slices.AppendSeq(skipped, maps.Keys(p.unknown)), p.past}, nil
 }
 
 // scan takes the changes from the span's beginning on.
@@ -77,7 +85,7 @@ func (p *planner) scan(ctx context.Context, upto Moment) error {
 			if at := PointAt(c.Timestamp, c.Time); upto.Before(at) || !p.begun && p.To.Before(at) {
 				return nil
 			}
-			if err := p.take(ctx, c); err != nil {
+			if err := p.take(ctx, s.Changes[i:]); err != nil {
 				return err
 			}
 		}
@@ -115,33 +123,67 @@ func (r *Revert) selects(c *Change) bool {
 	return r.Has(c) && (r.Subject == "" || c.Subject == r.Subject) && (r.Author == "" || c.Client == r.Author)
 }
 
-func (p *planner) take(ctx context.Context, c *Change) error {
+// take takes the first of a list of changes.
+func (p *planner) take(ctx context.Context, changes []Change) error {
+	c := &changes[0]
 	authors := p.selects(c)
-	if c.Kind == engine.ChangeDelete {
-		p.past.Revives = authors
-	}
-	p.behind = p.behind || c.Before != p.undo.Timestamp()
-	if !authors && (p.behind || c.Patches == nil) {
-		p.behind = true
-		return nil
-	}
-	if !p.begun {
-		p.begun, p.past.From = true, c.Timestamp
-	}
-	if p.behind && c.Before == 0 && (p.outline.Whole || c.Kind == engine.ChangeImport) {
-		p.undo.Jump(new(Snapshot), false)
-	} else if p.behind {
-		if err := p.jumpExactly(ctx, c.Before, false); err != nil {
+	p.behind = p.behind || c.Before != p.undo.Timestamp() || c.Patches == nil && !authors
+	if p.behind && authors && c.Timestamp > p.blind {
+		if err := p.catchUp(ctx, changes); err != nil {
 			return err
 		}
 	}
-	if p.behind = false; c.Patches == nil {
-		return p.jumpExactly(ctx, c.Timestamp, true)
+	if c.Kind == engine.ChangeDelete {
+		p.past.Revives = authors && !p.behind
 	}
-	if p.undo.Follow(c, authors) != nil { // the error may quote the document
+	if authors && !p.begun {
+		p.begun, p.past.From = true, c.Timestamp
+	}
+	var err error
+	switch {
+	case p.behind && authors:
+		var touched map[string]engine.Touch
+		touched, err = c.Touched()
+		maps.Copy(p.unknown, touched)
+	case p.behind:
+	case c.Patches == nil:
+		return p.jump(ctx, Timestamp(c.Timestamp), true)
+	default:
+		err = p.undo.Follow(c, authors)
+	}
+	if err != nil { // it may quote the document
 		return &UnreadError{fmt.Errorf("the change to timestamp %d is damaged", c.Timestamp)}
 	}
 	return nil
+}
+
+// catchUp goes to the state before the first of a list of changes. Between a gap and the next snapshot,
+// the archive has no states. Then catchUp finds out how many of the changes that is true of.
+func (p *planner) catchUp(ctx context.Context, changes []Change) error {
+	c := &changes[0]
+	if c.Before == 0 && (p.outline.Whole || c.Kind == engine.ChangeImport) {
+		p.undo.Jump(new(Snapshot), false)
+		p.behind = false
+		return nil
+	}
+	s, err := p.document(ctx, p.outline, Timestamp(c.Before), planCopies)
+	if err != nil {
+		return err
+	}
+	if s.Timestamp() == c.Before {
+		return p.reach(ctx, s, false)
+	}
+	if gap := slices.IndexFunc(changes[1:], func(c Change) bool { return c.Patches == nil }); gap >= 0 {
+		changes = changes[:gap+1]
+	}
+	n := sort.Search(len(changes)-1, func(i int) bool {
+		if err == nil {
+			s, err = p.document(ctx, p.outline, Timestamp(changes[i].Timestamp), planCopies)
+		}
+		return err != nil || s.Timestamp() == changes[i].Timestamp
+	})
+	p.blind, p.afforded = changes[n].Timestamp, 0
+	return err
 }
 
 func (p *planner) jump(ctx context.Context, to Moment, authors bool) error {
@@ -149,17 +191,14 @@ func (p *planner) jump(ctx context.Context, to Moment, authors bool) error {
 	if err != nil {
 		return err
 	}
-	p.undo.Jump(s, authors)
-	p.afforded = 0
-	return p.grow(ctx)
+	return p.reach(ctx, s, authors)
 }
 
-// jumpExactly fails if the archive has only an earlier state, as it may right after a gap.
-func (p *planner) jumpExactly(ctx context.Context, timestamp int64, authors bool) error {
-	if err := p.jump(ctx, Timestamp(timestamp), authors); err != nil || p.undo.Timestamp() == timestamp {
-		return err
-	}
-	return &GoneError{p.outline.Latest}
+// reach goes on from a document that the task has just read.
+func (p *planner) reach(ctx context.Context, s *Snapshot, authors bool) error {
+	p.undo.Jump(s, authors)
+	p.behind, p.afforded = false, 0
+	return p.grow(ctx)
 }
 
 // grow keeps the task's claim ahead of what the planner holds.

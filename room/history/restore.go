@@ -17,7 +17,7 @@ type Restore struct {
 	OnlyDeleted bool
 	// DryRun only counts what would change.
 	DryRun bool
-	// Client, If, Key and Body are as in room.Write. With Keys, If too is only about those.
+	// Client, If, Key and Body are as in room.Write.
 	Client    string
 	If        *int64
 	Key, Body string

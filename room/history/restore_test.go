@@ -1,6 +1,7 @@
 package history_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,8 +18,9 @@ import (
 
 // meddler is an archive with which a test interferes.
 type meddler struct {
-	afterDocument, afterScan func()                      // each runs once
-	edit                     func(*history.Stretch) bool // false hides the stretch
+	afterDocument, afterScan func()                            // each runs once
+	edit                     func(*history.Stretch) bool       // false hides the stretch
+	moments                  map[history.Moment]history.Moment // to read instead
 }
 
 type meddledStorage struct {
@@ -42,7 +44,7 @@ func once(f *func()) {
 
 func (r meddledRecord) DocumentAt(ctx context.Context, id string, at history.Moment, afford func(int) error) (*room.Snapshot, error) {
 	defer once(&r.afterDocument)
-	return r.Record.DocumentAt(ctx, id, at, afford)
+	return r.Record.DocumentAt(ctx, id, cmp.Or(r.moments[at], at), afford)
 }
 
 func (r meddledRecord) Stretches(ctx context.Context, id string, scan history.Scan) iter.Seq2[history.Stretch, error] {
@@ -119,6 +121,15 @@ func TestRestoreAllOrAPart(t *testing.T) {
 				t.Errorf("the history has %+v", it)
 			}
 		})
+	}
+}
+
+func TestARestoreOfKeysIsConditionalOnTheWholeRoom(t *testing.T) {
+	s := newSite(t)
+	seen := s.write("ann", `{"a":{"_exists":true}}`)
+	s.write("bob", `{"b":{"_exists":true}}`)
+	if _, err := s.Restore(s.ctx, "r", history.Restore{At: history.Timestamp(0), Keys: []string{"a"}, If: &seen}); !errors.Is(err, room.ErrChanged) {
+		t.Error(err)
 	}
 }
 

@@ -48,6 +48,7 @@ var ErrNoAuthor = errors.New("a revert needs a subject or a client id")
 //   - The author's restores, reverts and imports are undone like edits, and so is a deletion of the room.
 //     A room that someone else has deleted stays deleted, and the error is room.ErrNoRoom.
 //   - Resent changes and those in a gap have no known author, so they count as someone else's.
+//     For a moment after a gap, earlier values are not known; what the author wrote then is skipped.
 //
 // The error is a [GoneError] unless every change since the span's beginning is still kept. Revert may also
 // return [ErrNoAuthor], [ErrBackwards] and the errors of room.Restorer.

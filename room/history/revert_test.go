@@ -170,6 +170,21 @@ func TestRevertLeavesWhatHasNoKnownAuthor(t *testing.T) {
 	}
 }
 
+func TestRevertSkipsWhatFollowsAGapWithoutAState(t *testing.T) {
+	s, by := newMeddledSite(t)
+	s.play(`a {"before":{+}}`, `b {"gap":{+}}`, `a {"k":{+}}`, `b {"l":{+}}`, `a {"m":{+}}`, `a {"after":{+}}`, `a {"last":{+}}`)
+	by.edit = func(s *history.Stretch) bool {
+		s.Changes[1].Kind, s.Changes[1].Patches = history.KindGap, nil
+		return true
+	}
+	at := history.Timestamp
+	by.moments = map[history.Moment]history.Moment{at(2): at(1), at(3): at(1), at(4): at(1)} // the next snapshot is at 5
+	if done := must(s.Revert(s.ctx, "r", history.Revert{Subject: "a"})); !slices.Equal(done.Skipped, []string{"k", "m"}) {
+		t.Errorf("%+v", done)
+	}
+	s.holds(`{"gap":{},"k":{},"l":{},"m":{}}`)
+}
+
 func TestRevertNeedsEveryChangeOfItsSpan(t *testing.T) {
 	s, by := newMeddledSite(t)
 	s.play(`b {"k":{+,"text":""}}`)
