@@ -111,14 +111,19 @@ func (f *filler) mayReplace(c *component, key []byte) bool {
 	if c == nil {
 		return !f.superseded
 	}
+	return !f.anyStands(c, key)
+}
+
+// anyStands reports whether any field of one of the room's components stands against the answer.
+func (f *filler) anyStands(c *component, key []byte) bool {
 	for fields := range c.all() {
 		for i := range fields {
 			if f.stands(key, []byte(fields[i].name), fields[i].timestamp) {
-				return false
+				return true
 			}
 		}
 	}
-	return true
+	return false
 }
 
 // consider sorts one entry of the answer.

@@ -23,7 +23,7 @@ func (s *State) recover(a *Answer, r *Request, limits *Limits, now int64) {
 					patch = append(patch, theirs.asEntry(c))
 				}
 			}
-			s.resend(patch, limits, now)
+			s.resend(nil, patch, limits, now)
 		}
 	case !s.doc.Snapshot().Follows(lost.timestamp):
 		s.refill(theirs, limits, now)
@@ -46,20 +46,31 @@ func (s *State) refill(lost *Document, limits *Limits, now int64) {
 	if f.superseded {
 		return
 	}
+	var first protocol.ComponentPatches // deletions
 	for _, c := range lost.Snapshot().components() {
-		if c.kind != absent {
-			p := lost.asEntry(c)
+		if c.kind == absent {
+			continue
+		}
+		p := lost.asEntry(c)
+		whole, removes := f.replaced(lost, c)
+		if removes {
+			first = append(first, protocol.ComponentPatch{Key: p.Key, Exists: protocol.Deletes, Fields: deleted})
+		}
+		if whole {
+			f.fill = append(f.fill, p)
+		} else if !removes {
 			f.consider(&p)
 		}
 	}
 	theirs := lost.noted()
 	deletes := theirs.Deleted != 0 && !f.editedSince()
-	if f.fill != nil || s.doc.timestamp < lost.timestamp {
-		s.resend(f.fill, limits, now)
+	if first != nil || f.fill != nil || s.doc.timestamp < lost.timestamp {
+		s.resend(first, f.fill, limits, now)
 	}
+	f.fill = append(first, f.fill...)
 	f.record()
 	if f.edits != nil {
-		s.resend(f.edits, limits, now)
+		s.resend(nil, f.edits, limits, now)
 	}
 	if record := s.doc.noted(); theirs.Superseded > record.Superseded {
 		record.Superseded = theirs.Superseded
@@ -68,6 +79,22 @@ func (s *State) refill(lost *Document, limits *Limits, now int64) {
 	if deletes {
 		s.delete(&Request{For: theirs.Deleted - now}, limits, now)
 	}
+}
+
+// replaced reports what a page's answer could not say about a component of a lost document, if the room
+// has nothing more recent of it. whole means that it was written whole, which makes pages migrate it.
+// removes means that it has lost fields, or is a singleton that went with its room.
+func (f *filler) replaced(lost *Document, c *component) (whole, removes bool) {
+	key := []byte(c.key)
+	mine := f.doc.liveComponent(key)
+	if mine == nil || lost.writtenAt(c, existsTrue.Name) <= f.since || f.anyStands(mine, key) {
+		return false, false
+	}
+	if c.kind != live { // no patch can leave a version in a tombstone; see [Document.revive]
+		return false, isSingleton(key) && sameVersion(f.doc.valueIn(mine, []byte(versionName)), value{})
+	}
+	_, lacks := c.compare(mine)
+	return true, lacks
 }
 
 // editedSince reports whether the room has anything more recent than what the answer has seen.
@@ -100,11 +127,15 @@ func (d *Document) asEntry(c *component) protocol.ComponentPatch {
 	return protocol.ComponentPatch{Key: key, Exists: protocol.Creates, Fields: c.asFields()}
 }
 
-// resend applies and broadcasts a patch that has no deltas.
-func (s *State) resend(patch protocol.ComponentPatches, limits *Limits, now int64) {
+// resend applies and broadcasts a patch that has no deltas, after deletions that spare no singleton.
+func (s *State) resend(deletions, patch protocol.ComponentPatches, limits *Limits, now int64) {
 	l := protocol.List{Patches: []protocol.ComponentPatches{patch}}
 	l.Raw = encodePatches(l.Patches)
 	s.doc.keepSingletons(&l, true)
+	if deletions != nil {
+		l.Patches = []protocol.ComponentPatches{deletions, l.Patches[0]}
+		l.Raw = encodePatches(l.Patches)
+	}
 	s.history.as(ChangeResent)
 	s.applyDocument(&l, limits, now)
 	s.announce("", l.Raw)

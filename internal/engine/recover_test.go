@@ -1,0 +1,46 @@
+package engine
+
+import "testing"
+
+func TestRecoverKeepsWhatWasWrittenWhole(t *testing.T) {
+	const first = `{"a":{"_exists":true,"x":0,"y":0},"SINGLETON/s":{"_exists":true,"x":0,"y":0}}`
+	const singleton = `"SINGLETON/s":{"x":0,"y":0}`
+	createAnew := func(state string) func(*story) {
+		return func(s *story) {
+			s.ask(NewDelete(0))
+			s.ask(&Request{Kind: AskCreate, Text: []byte(`{"timestamp":0,"state":` + state + `}`)})
+		}
+	}
+	rewrite := func(s *story) { s.write(`{"a":{"_exists":true,"x":1,"y":0}}`) }
+	for name, c := range map[string]struct {
+		lost               func(*story)
+		since, want, heard string
+	}{
+		"a component that pages must migrate": {rewrite, "", `{"a":{"x":1,"y":0},` + singleton + `}`, `"a":{"_exists":true,"x":1,"y":0}`},
+		"the same under a later edit":         {rewrite, `{"a":{"y":2}}`, `{"a":{"x":1,"y":2},` + singleton + `}`, `"a":{"x":1}`},
+		"a restore that removed a field":      {func(s *story) { s.restore(`{"a":{"_exists":true,"x":0}}`) }, "", `{"a":{"x":0},` + singleton + `}`, `"a":{"_exists":false}`},
+		"a new room without the singleton":    {createAnew(`{}`), "", `{}`, `"a":{"_exists":false}`},
+		"a new room with less in it":          {createAnew(`{"SINGLETON/s":{"_exists":true,"y":1}}`), "", `{"SINGLETON/s":{"y":1}}`, `"SINGLETON/s":{"_exists":true,"y":1}`},
+		"a new room under a later edit":       {createAnew(`{}`), `{"SINGLETON/s":{"y":2}}`, `{"SINGLETON/s":{"x":0,"y":2}}`, `"a":{"_exists":false}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			original := tell(t, first)
+			c.lost(original)
+			r, err := NewRecover(original.state.doc.Snapshot())
+			if err != nil {
+				t.Fatal(err)
+			}
+			s := crashed(t, first)
+			if c.since != "" {
+				s.write(c.since)
+			}
+			s.ask(r)
+			s.hears("", c.heard)
+			s.has(c.want)
+			once := s.state.doc.Snapshot()
+			if s.ask(r); !s.state.doc.Snapshot().SameAs(once) {
+				t.Errorf("a repeat changed %s to %s", snapshotText(t, once), snapshotText(t, s.state.doc.Snapshot()))
+			}
+		})
+	}
+}
