@@ -17,11 +17,11 @@ import (
 	"github.com/weftsync/weft/room/budget"
 )
 
-// Snapshot is room.Snapshot, and Change is room.Change.
-type (
-	Snapshot = engine.Snapshot
-	Change   = engine.Change
-)
+// Snapshot is room.Snapshot.
+type Snapshot = engine.Snapshot
+
+// Change is room.Change.
+type Change = engine.Change
 
 // ErrNoHistory means that a host has no archive.
 var ErrNoHistory = errors.New("rooms have no history without an archive")
