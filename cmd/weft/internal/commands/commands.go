@@ -1,6 +1,6 @@
 // Package commands has every command of weft except serve: its flags and its output. Those in
-// rooms.go, nodes.go and webhooks.go call a running server through remote.go. Those in transfer.go
-// also work on a server's storage, through location.go. Those in archive.go look after the archive.
+// rooms.go, history.go, nodes.go and webhooks.go call a running server through remote.go. Those in
+// transfer.go also work on a server's storage, through location.go. Those in archive.go look after the archive.
 package commands
 
 import (
@@ -20,7 +20,8 @@ func All(in *cli.Program) []cli.Command {
 	p := program{in}
 	return []cli.Command{
 		p.configCheck(), p.configPrint(), p.configReference(),
-		p.rooms(), p.room(), p.sessions(), p.kick(), p.patch(), p.delete(), p.restore(), p.export(), p.imports(), p.nodes(),
+		p.rooms(), p.room(), p.sessions(), p.kick(), p.patch(), p.delete(), p.history(), p.versions(), p.restore(), p.revert(),
+		p.export(), p.imports(), p.nodes(),
 		p.setNodeState("drain", "make a node hand over its rooms and close its sockets; the process keeps running"),
 		p.setNodeState("cordon", "stop a node from taking new work; it keeps what it has"),
 		p.setNodeState("uncordon", "return a node to service"),

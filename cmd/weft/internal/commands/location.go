@@ -164,6 +164,41 @@ func (p *place) source(ctx context.Context, stderr io.Writer) (from transfer.Sou
 	return transfer.Source{Exporter: at.Rooms, Revocations: at.Revocations}, close, err
 }
 
+// isServer reports whether the place is a running server.
+func (p *place) isServer() bool { return p.dataDir == "" && p.redis == nil && p.archive.URL == "" }
+
+// sourceAt opens the place for reading named rooms as they were.
+func (p *place) sourceAt(ctx context.Context, e pastState) (from transfer.Source, close func() error, err error) {
+	switch {
+	case p.isServer():
+		from.Exporter = exportFunc(func(ctx context.Context, id string) (*room.Snapshot, error) { return p.DocumentAt(ctx, id, e.query()) })
+		return from, func() error { return nil }, nil
+	case p.archive.URL == "" || p.redis != nil:
+		return from, nil, settings.Misused("earlier moments are read from a running server (--api-url), or from its archive alone (--archive-url)")
+	}
+	a, closeArchive, err := openArchive(ctx, p.archive.URL)
+	if err != nil {
+		return from, nil, err
+	}
+	from.Exporter = exportFunc(func(ctx context.Context, id string) (*room.Snapshot, error) {
+		s, err := a.DocumentAt(ctx, id, e.moment(), nil)
+		if err != nil {
+			return nil, err
+		}
+		return s.AsRead(nil), nil
+	})
+	return from, func() error { closeArchive(); return nil }, nil
+}
+
+// exportFunc is a [room.Exporter] that cannot list its rooms.
+type exportFunc func(ctx context.Context, id string) (*room.Snapshot, error)
+
+func (f exportFunc) Export(ctx context.Context, id string) (*room.Snapshot, error) { return f(ctx, id) }
+
+func (exportFunc) ExportIDs(context.Context, room.ListOptions) (ids []string, more bool, err error) {
+	return nil, false, room.ErrNotListed
+}
+
 // openSource opens a folder read-only.
 func openSource(dir string, stderr io.Writer) (from transfer.Source, close func() error, err error) {
 	folder, err := store.OpenFolder(dir)

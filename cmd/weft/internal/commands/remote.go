@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -38,19 +40,29 @@ func (p program) remote(name, args, usage string, own []*settings.Setting, r *re
 		if err := counted(name, args, given); err != nil {
 			return err
 		}
-		err := do(ctx, given)
-		var refused *client.Problem
-		if r.asJSON && errors.As(err, &refused) && refused.JSON != nil {
-			err = errors.Join(err, p.writeBody(refused.JSON))
-		}
-		return err
+		return p.withProblem(r, do(ctx, given))
 	}}
 }
 
+// withProblem returns err. With --json it first prints the response that caused it.
+func (p program) withProblem(r *remote, err error) error {
+	var refused *client.Problem
+	if r.asJSON && errors.As(err, &refused) && refused.JSON != nil {
+		err = errors.Join(err, p.writeBody(refused.JSON))
+	}
+	return err
+}
+
+var endOfMoment = regexp.MustCompile(`^(ago|\d+:[\d:]+)$`)
+
 // counted checks that a command has the right number of arguments and that none is empty.
 func counted(name, want string, given []string) error {
-	if len(given) != len(strings.Fields(want)) {
-		return settings.Misused("usage: weft %s", strings.TrimSpace(name+" "+want))
+	if n := len(strings.Fields(want)); len(given) != n {
+		usage := strings.TrimSpace(name + " " + want)
+		if len(given) > n && slices.ContainsFunc(given, endOfMoment.MatchString) {
+			usage += `; put quotes around a moment that has spaces, as in "1h ago"`
+		}
+		return settings.Misused("usage: weft %s", usage)
 	}
 	for i, one := range given {
 		if one == "" {
@@ -79,6 +91,14 @@ func (p program) writeBody(text []byte) error {
 	return err
 }
 
+func (p program) writeJSON(v any) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return p.writeBody(text)
+}
+
 // page holds one or more pages of an API list.
 type page[T any] struct {
 	Items []T     `json:"items"`
@@ -87,14 +107,9 @@ type page[T any] struct {
 
 // listAll pages through a list and returns at most limit items, or all if limit is 0.
 func listAll[T any](ctx context.Context, r *remote, path string, query url.Values, limit int) (all page[T], err error) {
-	const longest = 1000
 	all.Items = []T{}
 	for {
-		n := longest
-		if limit > 0 {
-			n = min(n, limit-len(all.Items))
-		}
-		query.Set("limit", strconv.Itoa(n))
+		query.Set("limit", strconv.Itoa(pageLength(limit, len(all.Items))))
 		var one page[T]
 		if _, err := r.JSON(ctx, client.Request{Method: http.MethodGet, Path: path, Query: query, Again: true}, &one); err != nil {
 			return all, err
@@ -107,14 +122,19 @@ func listAll[T any](ctx context.Context, r *remote, path string, query url.Value
 	}
 }
 
+// pageLength returns how many items to ask for next.
+func pageLength(limit, have int) int {
+	const longest = 1000
+	if limit == 0 {
+		return longest
+	}
+	return min(longest, limit-have)
+}
+
 // printList prints a list as JSON, or as a table with a row for each item.
 func printList(p program, r *remote, items page[json.RawMessage], head []string, row func(json.RawMessage) ([]cell, error)) error {
 	if r.asJSON {
-		text, err := json.Marshal(items)
-		if err != nil {
-			return err
-		}
-		return p.writeBody(text)
+		return p.writeJSON(items)
 	}
 	rows := [][]cell{}
 	for _, item := range items.Items {

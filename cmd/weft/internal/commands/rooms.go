@@ -28,13 +28,7 @@ func (p program) rooms() cli.Command {
 		{Name: "limit", FlagOnly: true, Kind: settings.Count(&limit, 0), Default: "0", Usage: "maximum number to list; 0 for all"},
 	}
 	return p.remote("rooms", "", "list rooms", own, &r, func(ctx context.Context, _ []string) error {
-		query := url.Values{}
-		for name, value := range map[string]string{"prefix": prefix, "after": after} {
-			if value != "" {
-				query.Set(name, value)
-			}
-		}
-		rooms, err := listAll[json.RawMessage](ctx, &r, "/rooms", query, limit)
+		rooms, err := listAll[json.RawMessage](ctx, &r, "/rooms", queryOf("prefix", prefix, "after", after), limit)
 		if err != nil {
 			return err
 		}
@@ -133,11 +127,7 @@ func (p program) kick() cli.Command {
 			return fmt.Errorf("client %s is not in room %s: see weft sessions", printable(args[1]), printable(args[0]))
 		}
 		if r.asJSON {
-			text, err := json.Marshal(gone)
-			if err != nil {
-				return err
-			}
-			return p.writeBody(text)
+			return p.writeJSON(gone)
 		}
 		until := "it can reconnect immediately"
 		if ban > 0 {

@@ -23,21 +23,31 @@ func (p program) export() cli.Command {
 	var (
 		from   place
 		dir    string
+		asOf   pastState
 		asJSON bool
 	)
-	table := append(settings.Table{{Settings: []*settings.Setting{
+	when := asOf.settings("write the documents of the named rooms as they were at this moment")
+	table := append(settings.Table{{Settings: append([]*settings.Setting{
 		{Name: "dir", FlagOnly: true, Kind: settings.Text(&dir, "FOLDER"), Usage: "output folder, created if missing, with one file per room in the format of `weft serve --data-dir`. Existing files of exported rooms are replaced"},
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
-	}}}, from.groups()...)
+	}, when...)}}, from.groups()...)
 	return cli.Command{Name: "export", Args: "[ROOM…]", Usage: "write rooms, with their bans, to files; if none are named, all rooms, deletions and revocations", Table: table, Run: func(ctx context.Context, sources settings.Sources) (err error) {
 		ids, problems := table.Read(sources)
-		if err := cmp.Or(cmp.Or(problems...), from.check()); err != nil {
+		if err := cmp.Or(cmp.Or(problems...), noneEmpty(when), asOf.check(), from.check()); err != nil {
 			return err
 		}
 		if dir == "" {
 			return settings.Wrong("dir", "an output folder is required: --dir FOLDER")
 		}
-		source, close, err := from.source(ctx, p.Stderr)
+		open := func() (transfer.Source, func() error, error) { return from.source(ctx, p.Stderr) }
+		if asOf.given() {
+			if len(ids) == 0 {
+				return settings.Misused("with --at or --version, name the rooms: weft export ROOM…")
+			}
+			p.sayHowRead(asJSON, asOf.at)
+			open = func() (transfer.Source, func() error, error) { return from.sourceAt(ctx, asOf) }
+		}
+		source, close, err := open()
 		if err != nil {
 			return err
 		}
@@ -119,20 +129,38 @@ func openImport(path string, stderr io.Writer) (from transfer.Source, close func
 
 func (p program) restore() cli.Command {
 	var (
-		to     place
-		file   string
-		dryRun bool
-		asJSON bool
+		to                          place
+		back                        pastState
+		file                        string
+		keys                        []string
+		onlyDeleted, dryRun, asJSON bool
 	)
-	table := append(settings.Table{{Settings: []*settings.Setting{
-		{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: "document as weft export writes it; - for standard input"},
-		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&dryRun), Default: "false", Usage: "change nothing, and report how many components would be created, changed and deleted"},
+	when := back.settings("the moment of the room's history to go back to")
+	table := append(settings.Table{{Settings: append(when,
+		&settings.Setting{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: "instead of at: a document as weft export writes it; - for standard input"},
+		&settings.Setting{Name: "only-deleted", FlagOnly: true, Kind: settings.Switch(&onlyDeleted), Default: "false",
+			Usage: "with at or version, bring back what has been deleted since, and touch nothing else"},
+		&settings.Setting{Name: "key", FlagOnly: true, Kind: settings.Repeated(&keys, "KEY"), Usage: "with at or version, only this component; repeat it for more"},
+		dryRunSwitch(&dryRun),
 		jsonSwitch(&asJSON, "print the document's timestamp and the numbers of components as JSON"),
-	}}}, to.groups()...)
-	return cli.Command{Name: "restore", Args: "ROOM", Usage: "restore a room's document from a file, as edits that all clients see and that reconnecting clients do not undo", Table: table, Run: func(ctx context.Context, from settings.Sources) (err error) {
+	)}}, to.groups()...)
+	return cli.Command{Name: "restore", Args: "ROOM", Usage: "put a room back to an earlier moment, a version or a file, as edits that all clients see and that reconnecting clients do not undo", Table: table, Run: func(ctx context.Context, from settings.Sources) (err error) {
 		args, problems := table.Read(from)
-		if err := cmp.Or(cmp.Or(problems...), counted("restore", "ROOM", args), to.check()); err != nil {
+		if err := cmp.Or(cmp.Or(problems...), counted("restore", "ROOM", args), noneEmpty(when), back.check(), to.check()); err != nil {
 			return err
+		}
+		switch {
+		case back.given() && file != "":
+			return settings.Wrong("file", "cannot be set together with at or version")
+		case back.given() && !to.isServer():
+			return settings.Misused("--at and --version need a running server (--api-url); without one, restore from the file that weft export --at writes")
+		case back.given():
+			r := &remote{to.target, asJSON}
+			return p.withProblem(r, p.restoreEarlier(ctx, r, args[0], back, keys, onlyDeleted, dryRun))
+		case onlyDeleted || keys != nil:
+			return settings.Misused("--only-deleted and --key need --at or --version")
+		case file == "":
+			return settings.Misused("one of these is required: --at MOMENT, --version NAME or --file FILE")
 		}
 		text, err := readInput(file)
 		if err != nil {
@@ -189,6 +217,11 @@ func (p program) undoRenames() cli.Command {
 		}
 		return err
 	}}
+}
+
+func dryRunSwitch(to *bool) *settings.Setting {
+	return &settings.Setting{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(to), Default: "false",
+		Usage: "change nothing, and report how many components would be created, changed and deleted"}
 }
 
 func jsonSwitch(to *bool, usage string) *settings.Setting {

@@ -22,7 +22,7 @@ import (
 func (s *server) authorizer(ctx context.Context) (a authz.Authorizer, closeIt func(), err error) {
 	o := s.settings
 	if o.Dev {
-		return authz.Insecure{}, func() {}, nil
+		return devAuthorizer{}, func() {}, nil
 	}
 	if o.Auth.Webhook.URL != "" {
 		hook, err := webhook.New(o.Auth.Webhook)

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
 )
@@ -20,6 +21,7 @@ type Kind struct {
 	metavar  string // placeholder for the value in the help text
 	isSwitch bool   // needs no value on the command line
 	isList   bool   // may be a list in YAML
+	repeats  bool   // its flag may be repeated
 	plain    bool   // not a YAML string, so written without quotes
 	tidies   bool   // ignores whitespace and quotes around the value
 	// set parses and stores a value. Its error completes the sentence "the value …" and does not
@@ -40,6 +42,21 @@ func Filled(p *string, metavar string) Kind {
 		}
 		return text, nil
 	})
+}
+
+// Repeated is a flag that may be given several times, with UTF-8 text that is not empty.
+func Repeated(p *[]string, metavar string) Kind {
+	k := Parsed(p, metavar, func(text string) (list []string, err error) {
+		if text != "" {
+			err = json.Unmarshal([]byte(text), &list)
+		}
+		if slices.ContainsFunc(list, func(s string) bool { return s == "" || strings.ContainsRune(s, utf8.RuneError) }) {
+			err = errors.New("has a value that is empty, or is not UTF-8")
+		}
+		return list, err
+	})
+	k.repeats = true
+	return k
 }
 
 // Parsed is a value produced by parse.

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -93,7 +94,10 @@ func (t Table) twins() (problems []error) {
 
 // lookUp checks the sources in order of precedence.
 func (s *Setting) lookUp(flags *pflag.FlagSet, env map[string]string, file map[string]fileValue) (text, source string, ok bool) {
-	if f := flags.Lookup(s.Name); f.Changed {
+	if f := flags.Lookup(s.Name); f.Changed && s.Kind.repeats {
+		list, _ := json.Marshal(f.Value.(pflag.SliceValue).GetSlice()) // strings cannot fail
+		return string(list), "--" + s.Name, true
+	} else if f.Changed {
 		return f.Value.String(), "--" + s.Name, true
 	}
 	if s.FlagOnly {
@@ -114,6 +118,10 @@ func (t Table) flags() *pflag.FlagSet {
 	flags.SetOutput(io.Discard)
 	flags.Usage = func() {}
 	for _, s := range t.All() {
+		if s.Kind.repeats {
+			flags.StringArray(s.Name, nil, "")
+			continue
+		}
 		flags.String(s.Name, "", "")
 		if s.Kind.isSwitch {
 			flags.Lookup(s.Name).NoOptDefVal = "true"

@@ -64,6 +64,9 @@ func (s *Setting) From() string { return s.from }
 // IsSet reports whether the setting was set explicitly.
 func (s *Setting) IsSet() bool { return s.from != "" }
 
+// IsEmpty reports whether the setting was set explicitly, to the empty text.
+func (s *Setting) IsEmpty() bool { return s.IsSet() && s.text == "" }
+
 const envPrefix = "WEFT_"
 
 func envName(name string) string {

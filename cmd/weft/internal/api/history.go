@@ -1,0 +1,35 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/weftsync/weft/room"
+)
+
+// History is like [Client.JSON], for a request that needs a room's history. Its errors say what a server
+// lacks for that.
+func (c *Client) History(ctx context.Context, r Request, into any) (text []byte, err error) {
+	text, err = c.JSON(ctx, r, into)
+	p, refused := errors.AsType[*Problem](err)
+	switch {
+	case !refused:
+	case lacking(err), p.Status == http.StatusBadRequest && strings.Contains(p.Detail, "is not a known field"):
+		err = meant{errors.New("the server runs an earlier version, which has no history: upgrade it"), err}
+	case p.Status == http.StatusNotImplemented, p.Status == http.StatusGone: // the rest is for everybody
+		err = meant{errors.New(p.Detail), err}
+	}
+	return text, err
+}
+
+// DocumentAt reads an earlier document. at has the parameter at or version.
+func (c *Client) DocumentAt(ctx context.Context, id string, at url.Values) (*room.Snapshot, error) {
+	s := new(room.Snapshot)
+	if _, err := c.History(ctx, Request{Method: http.MethodGet, Path: Path("rooms", id, "document"), Query: at, Again: true}, s); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
