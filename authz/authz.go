@@ -21,9 +21,13 @@ package authz
 
 import (
 	"context"
+	"encoding/base64"
+	"encoding/json"
+	"strings"
 	"time"
 
 	"github.com/weftsync/weft/authz/internal/authz"
+	"github.com/weftsync/weft/internal/jsonid"
 	"github.com/weftsync/weft/room"
 )
 
@@ -114,7 +118,8 @@ func RememberRefusals(inner Authorizer, ttl time.Duration) Authorizer {
 }
 
 // Insecure gives any non-empty token read and write access to every room, except that
-// [InsecureReader] gets read-only access. It is for local development.
+// [InsecureReader] gets read-only access. It is for local development. If the token is a JWT, its sub is
+// taken for the subject, unchecked.
 type Insecure struct{}
 
 // InsecureReader is the token that gets read-only access from [Insecure].
@@ -128,5 +133,18 @@ func (Insecure) Authorize(_ context.Context, info Info) (room.Grant, error) {
 	if info.Token == InsecureReader {
 		return room.Grant{Permission: room.ReadOnly}, nil
 	}
-	return room.Grant{Permission: room.ReadWrite}, nil
+	return room.Grant{Permission: room.ReadWrite, Subject: claimedSubject(info.Token)}, nil
+}
+
+// claimedSubject returns the sub of a token that looks like a JWT.
+func claimedSubject(token string) string {
+	_, rest, _ := strings.Cut(token, ".")
+	payload, _, isJWT := strings.Cut(rest, ".")
+	text, err := base64.RawURLEncoding.DecodeString(payload)
+	var claims struct{ Sub json.RawMessage }
+	if !isJWT || err != nil || json.Unmarshal(text, &claims) != nil {
+		return ""
+	}
+	subject, _ := jsonid.Text(claims.Sub)
+	return subject
 }

@@ -16,6 +16,8 @@ import (
 //	Kind              ChangeKind
 //	Client, Subject   string
 //	Patches           []byte     // as they were applied; nil if the change cannot be replayed
+//	Flips             []byte     // which of their entries created or deleted a component
+//	State             *Snapshot  // the document after a change that cannot be replayed, or nil
 type Change = engine.Change
 
 // ChangeKind says what made a change: "edit", "resent", "restore", "import", "delete" or "erase".
@@ -43,6 +45,9 @@ type ArchiveStatus struct {
 	Err     error         // why the last attempt failed; nil if it did not
 	// Counts since the process started. Cooled and Fetched are rooms that left Redis and came back.
 	Writes, Failures, Cooled, Fetched int64
+	// Checks counts the new snapshots that were compared with the one before plus the changes between
+	// them, and Mismatches those that differed.
+	Checks, Mismatches int64
 }
 
 // Archive is a [Storage] that also keeps the changes of its rooms. Package archive has one.
@@ -58,6 +63,11 @@ type Archive interface {
 	Describe(ctx context.Context, rooms []string) (map[string]Info, error)
 	// Record returns what it keeps of the rooms' history.
 	Record() history.Record
+	// DueCheck returns the check of a room's history that a save has made due, or nil. The caller must
+	// run it. It calls afford with the size of each of two documents, and an error ends it.
+	DueCheck() func(ctx context.Context, afford func(bytes int) error)
+	// Checks returns [ArchiveStatus.Checks] and [ArchiveStatus.Mismatches].
+	Checks() (checks, mismatches int64)
 }
 
 // Progress is what has become of a room since it was last saved.
@@ -98,9 +108,11 @@ func (m *Manager) Erase(ctx context.Context, id string, closedFor time.Duration,
 
 // ArchiveStatus implements [Archiver], for a manager whose storage is an [Archive].
 func (m *Manager) ArchiveStatus() (s ArchiveStatus, ok bool) {
-	if _, ok := m.config.Storage.(Archive); !ok {
+	archive, ok := m.config.Storage.(Archive)
+	if !ok {
 		return s, false
 	}
+	s.Checks, s.Mismatches = archive.Checks()
 	s.Writes, s.Failures = m.stats.saves.Load(), m.stats.saveFailures.Load()+m.stats.loadFailures.Load()
 	for _, r := range m.live() {
 		if at := r.saver.oldest.Load(); at != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -18,7 +19,7 @@ const (
 
 // changeWeight estimates the memory that a change takes.
 func changeWeight(c *Change) int64 {
-	return int64(128 + len(c.Client) + len(c.Subject) + len(c.Patches))
+	return int64(128 + len(c.Client) + len(c.Subject) + len(c.Flips) + len(c.Patches))
 }
 
 // keepChanges keeps the changes of the last event for the next save. The caller holds the room's lock.
@@ -58,6 +59,10 @@ func (s *saver) archive(ctx context.Context, to Archive) (engine.Version, error)
 		r.mu.Unlock()
 		ahead, err := to.SaveProgress(ctx, r.id, p)
 		if ahead == nil {
+			if check := to.DueCheck(); check != nil {
+				m := r.manager
+				m.tasks.Go(func() { driver.Check(m.ctx, check, m.config.Budget, m.config.Limits.MaxDocumentBytes) })
+			}
 			return version, err
 		}
 		if err := r.recover(ahead); err != nil {

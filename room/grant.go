@@ -27,7 +27,8 @@ const (
 //	// Expires is when the grant ends; zero means never. The socket handler closes the
 //	// socket some time after that, unless the client has sent a newer token.
 //	Expires time.Time
-//	// Subject and TokenID identify the token's holder and the token, for revocation.
+//	// Subject and TokenID identify the token's holder and the token, for revocation. Subject is also
+//	// the author of the session's edits in the history.
 //	Subject, TokenID string
 type Grant = engine.Grant
 

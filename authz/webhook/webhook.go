@@ -15,6 +15,7 @@ import (
 	"github.com/weftsync/weft/authz/internal/authz"
 	"github.com/weftsync/weft/authz/internal/call"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/jsonid"
 	"github.com/weftsync/weft/room"
 )
 
@@ -273,6 +274,7 @@ func webhookGrant(answer []byte) (room.Grant, error) {
 		Permissions room.Permission `json:"permissions"`
 		Metadata    json.RawMessage `json:"metadata"`
 		ExpiresAt   json.RawMessage `json:"expiresAt"`
+		Subject     json.RawMessage `json:"subject"`
 	}
 	if json.Unmarshal(answer, &body) != nil {
 		return room.Grant{}, errors.New("answer is not a JSON object with permissions")
@@ -281,6 +283,7 @@ func webhookGrant(answer []byte) (room.Grant, error) {
 		return room.Grant{}, errors.New(`answer's permissions must be "readonly" or "readwrite"`)
 	}
 	g := room.Grant{Permission: body.Permissions, Metadata: call.NotNull(body.Metadata)}
+	g.Subject, _ = jsonid.Text(body.Subject) // as in a JWT, only a string or a number counts
 	if raw := call.NotNull(body.ExpiresAt); raw != nil {
 		expires, ok := call.UnixSeconds(raw)
 		if !ok || expires.Unix() <= 0 {

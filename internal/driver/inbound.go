@@ -285,6 +285,7 @@ func (r *Refresher) authorize(in *Inbound, s InboundSession, token string) bool 
 	r.mu.Lock()
 	r.forgetLocked()
 	r.mu.Unlock()
+	grant.Subject = engine.AuthorOf(grant)
 	return s.Regrant(grant)
 }
 

@@ -68,7 +68,7 @@ func (s *State) applyDocument(l *protocol.List, limits *Limits, now int64) bool 
 	s.doc.updatedDead = false
 	if s.history != nil {
 		clear(s.history.dropped)
-		s.doc.dropped = s.history.dropped
+		s.history.flips, s.doc.history = flips{}, s.history
 	}
 	if !s.doc.applyAll(l, s.doc.timestamp) {
 		return false

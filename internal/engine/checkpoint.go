@@ -33,6 +33,8 @@ type SessionState struct {
 // LaterState is part of a session's state. A checkpoint stores it as JSON, unless the first releases
 // must be able to read that checkpoint. Its members are replaced, never changed in place.
 type LaterState struct {
+	// Subject is the author of the session's edits; see [AuthorOf]. Only a new token changes it.
+	Subject string `json:"subject,omitempty"`
 	// Holds is set once the room keeps track of what the session holds.
 	Holds *Holds `json:"holds,omitempty"`
 	// Resync is set while the session owes the answer to a resync.

@@ -37,8 +37,8 @@ type Document struct {
 	owner         *owner
 
 	updatedDead bool // the last change had an update to a deleted component
-	// dropped, unless it is nil, collects the updates that have no effect.
-	dropped map[*protocol.ComponentPatch]bool
+	// history, unless it is nil, is told what each entry of a patch does.
+	history *history
 
 	marked bool    // may be rolled back
 	steps  int     // work since mark; see charge
@@ -107,24 +107,28 @@ func (d *Document) apply(patch protocol.ComponentPatches, timestamp int64) bool 
 	for i := range patch {
 		p := &patch[i]
 		at, known := d.index[string(p.Key)]
-		if p.Exists == protocol.Deletes {
-			d.writable(at, known, p.Key, timestamp).delete(d, p.Fields, timestamp)
-			continue
-		}
 		was := absent
 		if known {
 			was = d.at(at).kind
 		}
-		if was != live && p.Exists != protocol.Creates {
+		if was != live && p.Exists == protocol.Updates {
 			d.updatedDead = d.updatedDead || was == tombstone
-			if d.dropped != nil {
-				d.dropped[p] = true
+			if d.history != nil {
+				d.history.dropped[p] = true
 			}
 			continue // drop an update to a missing component
 		}
+		if d.history != nil {
+			d.history.flips.note((was == live) == (p.Exists == protocol.Deletes))
+		}
 		c := d.writable(at, known, p.Key, timestamp)
+		if p.Exists == protocol.Deletes {
+			c.delete(d, p.Fields, timestamp)
+			continue
+		}
 		if was != live {
 			c.dropValues(d)
+			c.dropUnwritten(d)
 			c.kind = live
 		}
 		if !c.merge(d, p.Fields, timestamp) {

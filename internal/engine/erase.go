@@ -22,7 +22,8 @@ func (s *State) erase(lost *Snapshot, closedUntil, now int64) {
 	d.forget(now)
 	d.count()
 	d.names = nil
-	for _, of := range []*Snapshot{d.Snapshot(), lost} {
+	was := d.Snapshot()
+	for _, of := range []*Snapshot{was, lost} {
 		if of == nil {
 			continue
 		}
@@ -32,7 +33,7 @@ func (s *State) erase(lost *Snapshot, closedUntil, now int64) {
 		}
 	}
 	s.history.as(ChangeErase)
-	s.history.replaced(d, before)
+	s.history.replaced(d, before, was)
 	for _, x := range s.sessions { // their patches may be on the way
 		x.grant.Permission = ReadOnly
 	}

@@ -30,6 +30,6 @@ type Grant struct {
 	// time after that, unless the client has sent a newer token.
 	Expires time.Time
 	// Subject and TokenID identify the token's holder and the token, for revocation. They are empty
-	// if unknown, and stay on the node that holds the socket.
+	// if unknown. Subject is also the author of the session's edits in the history.
 	Subject, TokenID string
 }

@@ -18,6 +18,10 @@ type Change struct {
 	Client, Subject   string
 	// Patches is the list of patches as they were applied, or nil if the change cannot be replayed.
 	Patches []byte
+	// Flips says which entries of the patches created or deleted a component. For each of them it has a
+	// uvarint: the number of other entries since the last one. Without patches, it has a 0 for each
+	// component that was imported or erased.
+	Flips []byte
 	// State is the document after a change that cannot be replayed, or nil. An archive keeps it as a
 	// snapshot, and not with the change. A room has at most one since it was last erased.
 	State *Snapshot
@@ -64,6 +68,7 @@ type history struct {
 	changes []Change
 	next    Change                            // what the next step is attributed to
 	dropped map[*protocol.ComponentPatch]bool // the updates of the current step that had no effect
+	flips   flips                             // of the current step
 }
 
 // begin starts on an event.
@@ -74,12 +79,17 @@ func (h *history) begin(e *Event, x *session) {
 	case e.Kind == Asked:
 		h.next.Client, h.next.Subject = cmp.Or(e.Request.Client, "server"), e.Request.Subject
 	case e.Kind == Received && x != nil:
-		if x.subject == nil {
-			subject, _ := SubjectIn(x.grant.Metadata)
-			x.subject = &subject
-		}
-		h.next.Client, h.next.Subject = x.client.id, *x.subject
+		h.next.Client, h.next.Subject = x.client.id, x.later.Subject
 	}
+}
+
+// AuthorOf returns whose edits those under an authorizer's grant are: its subject, or else the user that
+// its metadata names.
+func AuthorOf(g Grant) string {
+	if g.Subject == "" && g.Metadata != nil {
+		g.Subject, _ = SubjectIn(g.Metadata)
+	}
+	return g.Subject
 }
 
 // SubjectIn returns the user that a session's metadata names, if it names one.
@@ -99,19 +109,20 @@ func (h *history) as(kind ChangeKind) {
 	}
 }
 
-// add records a step. It keeps patches.
-func (h *history) add(before, timestamp int64, patches []byte) {
+// add records a step. It keeps patches and flips.
+func (h *history) add(before, timestamp int64, patches, flips []byte) {
 	if h != nil {
 		c := h.next
-		c.Before, c.Timestamp, c.Patches = before, timestamp, patches
+		c.Before, c.Timestamp, c.Patches, c.Flips = before, timestamp, patches, flips
 		h.changes = append(h.changes, c)
 	}
 }
 
-// replaced records a step that has no patches, and that has just made d what it is.
-func (h *history) replaced(d *Document, before int64) {
+// replaced records a step that has no patches, and that has just made d what it is. It has created or
+// deleted the live components of flipped.
+func (h *history) replaced(d *Document, before int64, flipped *Snapshot) {
 	if h != nil {
-		h.add(before, d.timestamp, nil)
+		h.add(before, d.timestamp, nil, allFlips(flipped))
 		h.changes[len(h.changes)-1].State = d.Snapshot()
 	}
 }
@@ -126,7 +137,7 @@ func (h *history) undo(timestamp int64) {
 // applied records a list that d has just applied, without the updates that it dropped.
 func (h *history) applied(d *Document, before int64, l *protocol.List) {
 	if len(h.dropped) == 0 {
-		h.add(before, d.timestamp, bytes.Clone(l.Raw))
+		h.add(before, d.timestamp, bytes.Clone(l.Raw), h.flips.list)
 		return
 	}
 	kept := make([]protocol.ComponentPatches, len(l.Patches))
@@ -138,7 +149,7 @@ func (h *history) applied(d *Document, before int64, l *protocol.List) {
 		}
 	}
 	clear(h.dropped) // it retains the message
-	h.add(before, d.timestamp, encodePatches(kept))
+	h.add(before, d.timestamp, encodePatches(kept), h.flips.list)
 }
 
 // rewrote adds to the latest step what [Document.rewriteWhole] has done. Only a deletion gives a
@@ -180,7 +191,7 @@ func (h *history) deleted(d *Document, was *Snapshot) {
 		}
 	}
 	h.as(ChangeDelete)
-	h.add(was.timestamp, d.timestamp, append(b, "}]"...))
+	h.add(was.timestamp, d.timestamp, append(b, "}]"...), allFlips(was))
 }
 
 // Mark identifies what a room stores apart from its sessions. Two marks of one room are equal unless

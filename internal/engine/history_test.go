@@ -68,12 +68,23 @@ func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
 			for _, c := range changes {
 				kinds[c.Kind]++
 			}
+			for _, c := range changes {
+				if c.State != nil && c.Timestamp == after.timestamp && snapshotText(t, c.State.AsRead(nil)) != snapshotText(t, after.AsRead(nil)) {
+					t.Fatalf("seed %d: %s carries another state than it left", seed, c.Kind)
+				}
+			}
 			got, err := before.Replay(changes)
 			if slices.ContainsFunc(changes, func(c Change) bool { return c.Patches == nil }) {
 				if k := changes[0].Kind; !errors.Is(err, ErrBadSnapshot) || k != ChangeErase && k != ChangeImport {
 					t.Fatalf("seed %d: %s without patches: %v", seed, k, err)
 				}
 				continue
+			}
+			if len(changes) == 1 {
+				checkTouched(t, &changes[0], before, after)
+			}
+			if len(changes) > 0 && len(before.forgotten) < maxForgotten {
+				checkReplayOfText(t, before, changes, after)
 			}
 			if err == nil {
 				got, err = got.WithExtras(after.Extras())
@@ -88,6 +99,57 @@ func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
 	}
 	if len(kinds) != 6 {
 		t.Errorf("only these kinds of change were tried: %v", kinds)
+	}
+}
+
+// checkReplayOfText replays changes as an archive does: from a snapshot's text.
+func checkReplayOfText(t *testing.T, before *Snapshot, changes []Change, after *Snapshot) {
+	t.Helper()
+	got, err := ParseSnapshot([]byte(snapshotText(t, before)))
+	if err == nil {
+		got, err = got.Replay(changes)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := snapshotText(t, got.AsRead(nil)), snapshotText(t, after.AsRead(nil)); got != want {
+		t.Fatalf("from %s\nwith %s\nto  %s\nnot %s", snapshotText(t, before), changes[0].Patches, got, want)
+	}
+}
+
+func checkTouched(t *testing.T, c *Change, before, after *Snapshot) {
+	t.Helper()
+	touched, err := c.Touched()
+	if err != nil {
+		t.Fatal(err)
+	}
+	earlier := before.Document()
+	for _, now := range after.components() {
+		was, is, want := earlier.liveComponent([]byte(now.key)) != nil, now.kind == live, Touch(0)
+		switch {
+		case is && !was:
+			want = TouchCreated
+		case was && !is:
+			want = TouchDeleted
+		case is && (now.changedAfter(before.timestamp) || touched[now.key] != 0): // an entry may have no fields
+			want = TouchChanged
+		}
+		if touched[now.key] != want {
+			t.Fatalf("%s of %s is touched as %d, want %d", now.key, c.Patches, touched[now.key], want)
+		}
+	}
+}
+
+func TestReloadingKeepsThePlaceOfWhatHasNoValue(t *testing.T) {
+	const text = `{"timestamp":1,"state":{"a":{"y":1,"_exists":true},"c":{"_exists":true}},` +
+		`"timestamps":{"a":{"x":1,"y":1,"z":1,"_exists":1},"b":{"x":1},"c":{"_exists":1},"d":{"x":1}}}`
+	s, err := ParseSnapshot([]byte(text))
+	if err != nil || snapshotText(t, s) != text {
+		t.Fatalf("%s, %v", snapshotText(t, s), err)
+	}
+	s, err = s.Replay([]Change{{Before: 1, Timestamp: 2, Patches: []byte(`[{"b":{"_exists":true},"a":{"z":2,"x":2}}]`)}})
+	if want := `"state":{"a":{"x":2,"y":1,"z":2,"_exists":true},"b":{"_exists":true},"c":`; err != nil || !strings.Contains(snapshotText(t, s), want) {
+		t.Errorf("%s, %v", snapshotText(t, s), err)
 	}
 }
 
@@ -110,7 +172,8 @@ func TestChangesNameTheirAuthors(t *testing.T) {
 	s.changed(`edit server key [{"a":{"n":1}}]`)
 	s.crash()
 	s.returns("ada", 3, `{"lost":{"x":7}}`)
-	s.apply(Event{Kind: Regrant, Session: "ada", Grant: Grant{Permission: ReadWrite, Metadata: []byte(`{"sub":17}`)}})
+	s.apply(Event{Kind: Regrant, Session: "ada", Grant: Grant{Permission: ReadWrite, Subject: "17"}})
+	s.apply(Event{Kind: Regrant, Session: "ada", Grant: Grant{Permission: ReadWrite, Metadata: []byte(`{"sub":"eve"}`)}})
 	s.changed()
 	s.answers("ada", `{"lost":{"_exists":true,"x":7}}`)
 	s.changed(`resent ada 17 [{"lost":{"_exists":true,"x":7}}]`, `edit ada 17 [{"lost":{"x":7}}]`)

@@ -67,7 +67,9 @@ func TestPageParserReportsMovedPages(t *testing.T) {
 	for i := range pageLen + 10 {
 		state = append(state, fmt.Sprintf(`"k%d":{"_exists":true}`, i))
 	}
-	s, err := ParseSnapshot([]byte(`{"timestamp":1,"timestamps":{"nothing":{}},"state":{` + strings.Join(state, ",") + `}}`))
+	d := newDocument()
+	d.insert(`"nothing"`, 0)
+	s, err := d.Snapshot().Replay([]Change{{Timestamp: 1, Patches: []byte(`[{` + strings.Join(state, ",") + `}]`)}})
 	if err != nil {
 		t.Fatal(err)
 	}

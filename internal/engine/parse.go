@@ -70,6 +70,7 @@ type loader struct {
 	doc  *Document
 
 	fields      []protocol.Field // of the component being read
+	keys        places           // of those that only the timestamps name
 	writtenUpto int64            // from the last Written entry read
 }
 
@@ -128,6 +129,8 @@ func (l *loader) member(name []byte) error {
 	case `"state"`:
 		return l.object("state", l.state)
 	case `"timestamps"`:
+		l.keys = newPlaces(l.doc.Len())
+		defer l.doc.placeKeys(&l.keys)
 		return l.object("timestamps", l.timestamps)
 	default:
 		return l.dec.SkipValue()
@@ -208,12 +211,19 @@ func (l *loader) state(key []byte) error {
 
 // timestamps reads one component's timestamps.
 func (l *loader) timestamps(key []byte) error {
-	c := l.component(key)
-	page := l.doc.pages[l.doc.index[string(key)]/pageLen]
-	return l.object("a component's timestamps", func(name []byte) error {
+	var c *component // a key without a value or a timestamp is not kept
+	var page *page
+	var fields places
+	err := l.object("a component's timestamps", func(name []byte) error {
 		t, err := l.timestamp()
 		if err != nil {
 			return err
+		}
+		if c == nil {
+			c = l.component(key)
+			at := int(l.doc.index[string(key)])
+			page, fields = l.doc.pages[at/pageLen], newPlaces(c.len())
+			l.keys.saw(at, l.doc.Len())
 		}
 		at := c.find(l.doc, name)
 		if at < 0 {
@@ -221,8 +231,11 @@ func (l *loader) timestamps(key []byte) error {
 		}
 		c.change(l.doc, at, t).timestamp = t
 		page.latest = max(page.latest, t)
+		fields.saw(at, c.len())
 		return nil
 	})
+	l.doc.placeFields(c, &fields)
+	return err
 }
 
 func (l *loader) timestamp() (int64, error) {

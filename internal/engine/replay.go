@@ -10,7 +10,7 @@ import (
 )
 
 // Replay returns the document after the given changes, each of which must begin where the one before
-// it ends. Its components and their timestamps are exactly the room's. For the rest to be exact, see
+// it ends. [Snapshot.AsRead] of it is exactly what the room gave. For the rest to be exact, see
 // [Snapshot.WithExtras]. Any error wraps [ErrBadSnapshot].
 func (s *Snapshot) Replay(changes []Change) (*Snapshot, error) {
 	if len(changes) == 0 {
@@ -35,6 +35,9 @@ func (d *Document) replay(c *Change) error {
 	m, err := ParsePatches(c.Patches, noLimits)
 	if err != nil {
 		return err
+	}
+	if d.passes() { // the change says how far the room has skipped
+		d.forgotten = d.forgotten[:len(d.forgotten)-1]
 	}
 	d.forget(c.Timestamp)
 	d.timestamp, d.changed = c.Timestamp, c.Time

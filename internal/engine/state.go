@@ -78,8 +78,6 @@ type State struct {
 type session struct {
 	client *client
 	grant  granted
-	// subject caches the user that the grant's metadata names, for the history.
-	subject *string
 	// keys holds the presence keys this session has announced. It is tracked only while the client
 	// has several sessions; nil means all keys.
 	keys map[string]bool
@@ -187,9 +185,9 @@ func (s *State) apply(e *Event) []Effect {
 	case Leave:
 		s.leave(e.Session, x)
 	case Regrant:
-		x.grant.Permission = e.Grant.Permission
+		x.grant.Permission, x.later.Subject = e.Grant.Permission, cmp.Or(e.Grant.Subject, x.later.Subject)
 		if e.Grant.Metadata != nil {
-			x.grant.Metadata, x.subject = e.Grant.Metadata, nil
+			x.grant.Metadata = e.Grant.Metadata
 			if len(e.Grant.Metadata) == 0 {
 				x.grant.Metadata = nil
 			}
@@ -249,6 +247,9 @@ func (s *State) join(e *Event, limits *Limits) {
 		return
 	}
 	x := s.enter(e.Session, e.Client, e.Grant)
+	if !limits.FirstRules {
+		x.later.Subject = AuthorOf(e.Grant)
+	}
 	if d := s.greeting(x.client); d != nil {
 		s.sendDiff(e.Session, d, d.Size() <= smallDocument)
 	}

@@ -1,6 +1,10 @@
 package engine
 
-import "github.com/weftsync/weft/room/protocol"
+import (
+	"encoding/binary"
+
+	"github.com/weftsync/weft/room/protocol"
+)
 
 // Touch says what was done to a component. Several can be combined.
 type Touch uint8
@@ -12,7 +16,32 @@ const (
 	TouchDeleted
 )
 
-// Touched returns what a change did to each component, by its key as a canonical JSON string.
+// flips builds [Change.Flips] while the entries of a change are applied.
+type flips struct {
+	list   []byte
+	passed uint64 // entries since the last one in the list
+}
+
+// note takes the next entry, which may have created or deleted its component.
+func (f *flips) note(flipped bool) {
+	if f.passed++; flipped {
+		f.list, f.passed = binary.AppendUvarint(f.list, f.passed-1), 0
+	}
+}
+
+// allFlips returns the [Change.Flips] of a change that has created or deleted every live component of s.
+func allFlips(s *Snapshot) []byte {
+	var f flips
+	for _, c := range s.components() {
+		if c.kind == live {
+			f.note(true)
+		}
+	}
+	return f.list
+}
+
+// Touched returns what a change did to each component, by its key as a canonical JSON string. It leaves
+// out those that existed neither before nor after. For a change without patches, see [Change.Replaced].
 func (c *Change) Touched() (map[string]Touch, error) {
 	if c.Patches == nil {
 		return nil, nil
@@ -21,18 +50,43 @@ func (c *Change) Touched() (map[string]Touch, error) {
 	if err != nil {
 		return nil, err
 	}
-	touched := map[string]Touch{}
+	type life struct{ before, after bool }
+	lives, rest, passed := map[string]life{}, c.Flips, uint64(0)
 	for _, patch := range m.Document.Patches {
 		for _, p := range patch {
-			switch was := touched[string(p.Key)]; {
-			case p.Exists == protocol.Deletes:
-				touched[string(p.Key)] = TouchDeleted
-			case p.Exists == protocol.Creates && was == 0:
-				touched[string(p.Key)] = TouchCreated
-			case was != TouchCreated:
-				touched[string(p.Key)] = TouchChanged
+			skip, n := binary.Uvarint(rest)
+			flipped := n > 0 && skip == passed
+			if passed++; flipped {
+				rest, passed = rest[n:], 0
 			}
+			l, seen := lives[string(p.Key)]
+			if l.after = p.Exists != protocol.Deletes; !seen {
+				l.before = l.after != flipped
+			}
+			lives[string(p.Key)] = l
+		}
+	}
+	touched := make(map[string]Touch, len(lives))
+	for key, l := range lives {
+		switch {
+		case l.before && l.after:
+			touched[key] = TouchChanged
+		case l.after:
+			touched[key] = TouchCreated
+		case l.before:
+			touched[key] = TouchDeleted
 		}
 	}
 	return touched, nil
+}
+
+// Replaced counts the components that a change without patches has created or deleted.
+func (c *Change) Replaced() (created, deleted int) {
+	switch {
+	case c.Patches != nil:
+		return 0, 0
+	case c.Kind == ChangeErase:
+		return 0, len(c.Flips)
+	}
+	return len(c.Flips), 0
 }

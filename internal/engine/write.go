@@ -78,8 +78,11 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 		}
 		s.doc.complete()
 		s.doc.changed, s.doc.noticed = now, was.noticed
+		if hadLife { // timestamp 0 is the empty room
+			s.doc.timestamp = max(1, s.doc.timestamp)
+		}
 		if s.doc.timestamp > 0 {
-			s.history.replaced(s.doc, 0)
+			s.history.replaced(s.doc, 0, snapshot)
 		}
 		if was.passes() { // an earlier room with this id may have been lost
 			s.doc.forget(was.next())

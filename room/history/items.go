@@ -150,6 +150,7 @@ func (q *Query) bursts(s Stretch) ([]*burst, error) {
 			b.From = min(c.Before+1, c.Timestamp)
 		}
 		b.To, b.EndedAt, b.last = c.Timestamp, now, s.First+int64(i)
+		b.Created, b.Deleted = c.Replaced() // such a change is alone
 		for key, how := range touched {
 			b.touched[key] |= how
 		}
@@ -158,7 +159,7 @@ func (q *Query) bursts(s Stretch) ([]*burst, error) {
 		all = slices.DeleteFunc(all, func(b *burst) bool { return b.touched[key] == 0 })
 	}
 	for _, b := range all {
-		b.Created, b.Deleted = count(b.touched, engine.TouchCreated), count(b.touched, engine.TouchDeleted)
+		b.Created, b.Deleted = b.Created+count(b.touched, engine.TouchCreated), b.Deleted+count(b.touched, engine.TouchDeleted)
 		for _, how := range b.touched {
 			if how == engine.TouchChanged {
 				b.Changed++

@@ -45,6 +45,8 @@ type Archive struct {
 	Failures   int64   `json:"failures"`
 	Cooled     int64   `json:"cooled" doc:"Rooms that left Redis."`
 	Fetched    int64   `json:"fetched" doc:"Rooms that came back to Redis."`
+	Checks     int64   `json:"checks" doc:"New snapshots that were compared with the one before plus the changes between them."`
+	Mismatches int64   `json:"mismatches" doc:"Those that differed."`
 }
 
 // Warmed is the result of warming a page of rooms.
@@ -70,7 +72,7 @@ func (a *api) getArchive(x *exchange) error {
 	}
 	shown := Archive{
 		LagSeconds: s.Lag.Seconds(), Pending: s.Pending, Copying: s.Copying,
-		Writes: s.Writes, Failures: s.Failures, Cooled: s.Cooled, Fetched: s.Fetched,
+		Writes: s.Writes, Failures: s.Failures, Cooled: s.Cooled, Fetched: s.Fetched, Checks: s.Checks, Mismatches: s.Mismatches,
 	}
 	if s.Err != nil {
 		shown.Error = new(s.Err.Error())

@@ -33,6 +33,7 @@ type Archive struct {
 	location string
 	log      *slog.Logger
 	id       string
+	checker  *checker
 }
 
 var _ interface {
@@ -53,7 +54,7 @@ func newArchive(c Config) (*Archive, error) {
 	if c.Backend == nil {
 		return nil, errors.New("archive: Config.Backend is nil")
 	}
-	return &Archive{backend: c.Backend, location: cmp.Or(c.Location, "the archive"), log: cmp.Or(c.Logger, slog.New(slog.DiscardHandler))}, nil
+	return &Archive{backend: c.Backend, checker: newChecker(), location: cmp.Or(c.Location, "the archive"), log: cmp.Or(c.Logger, slog.New(slog.DiscardHandler))}, nil
 }
 
 // Open reads the marker. It writes nothing, so commands may use the result beside running nodes.

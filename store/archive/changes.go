@@ -30,7 +30,7 @@ func (s *span) add(b []byte, c room.Change) []byte {
 		s.From, s.Start = c.Before, c.Time
 	}
 	s.Changes, s.To, s.End = s.Changes+1, c.Timestamp, c.Time
-	return appendText(b, c.Patches)
+	return appendText(appendText(b, c.Flips), c.Patches)
 }
 
 var errChanges = errors.New("it does not hold the changes that the head describes")
@@ -42,7 +42,8 @@ func (s span) parse(text []byte) (changes []room.Change, err error) {
 		last.Time += r.number()
 		last.Before = last.Timestamp + r.number()
 		last.Timestamp = last.Before + r.number()
-		last.Kind, last.Client, last.Subject, last.Patches = room.ChangeKind(r.text()), string(r.text()), string(r.text()), r.text()
+		last.Kind, last.Client, last.Subject = room.ChangeKind(r.text()), string(r.text()), string(r.text())
+		last.Flips, last.Patches = r.text(), r.text()
 		if r.bad || int64(len(changes)) >= s.Changes {
 			return nil, errChanges
 		}

@@ -286,6 +286,14 @@ func (s *Single) ListRooms(ctx context.Context, prefix, after string, limit int)
 // Record implements [room.Archive].
 func (s *Single) Record() history.Record { return s.archive }
 
+// DueCheck implements [room.Archive].
+func (s *Single) DueCheck() func(ctx context.Context, afford func(bytes int) error) {
+	return s.archive.DueCheck()
+}
+
+// Checks implements [room.Archive].
+func (s *Single) Checks() (checks, mismatches int64) { return s.archive.Checks() }
+
 // Describe implements [room.Archive].
 func (s *Single) Describe(ctx context.Context, ids []string) (map[string]room.Info, error) {
 	summaries, err := s.archive.Summaries(ctx, ids)

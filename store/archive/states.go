@@ -1,9 +1,12 @@
 package archive
 
 import (
+	"context"
+	"errors"
 	"slices"
 
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
 )
 
 // A change that cannot be replayed may carry the document after it. That becomes a snapshot with the
@@ -32,4 +35,20 @@ func (d *draft) uploadStates(changes []room.Change) {
 			d.uploads = append(d.uploads, upload{content: state, named: &s.object})
 		}
 	}
+}
+
+// rejoin gives the first of changes its state, if they go on from an earlier moment of the head's
+// history, as they do once Redis has rolled back. They could not be replayed across that gap.
+func (a *Archive) rejoin(ctx context.Context, id string, h *head, changes []room.Change) error {
+	if len(changes) < 2 || changes[0].Before >= h.Timestamp || unreplayable(changes[0]) {
+		return nil
+	}
+	doc, _, err := a.documentAt(ctx, id, h, history.Timestamp(changes[0].Before), nil)
+	if err == nil {
+		changes[0].State, err = doc.Replay(changes[:1])
+	}
+	if _, gone := errors.AsType[*history.GoneError](err); gone || errors.Is(err, room.ErrBadSnapshot) {
+		return nil // that moment is not kept
+	}
+	return err
 }

@@ -155,17 +155,25 @@ func (w *Writer) attempt(ctx context.Context, u Update, m mode) (err error) {
 			return err
 		}
 	}
+	changes = chain(changes, was.Timestamp, s.Timestamp())
+	if s.Erased() == was.Erased {
+		if err := a.rejoin(ctx, w.id, was, changes); err != nil {
+			return err
+		}
+	}
 	if u.Confirm != nil {
 		if err := u.Confirm(ctx); err != nil {
 			return err
 		}
 	}
-	d := newDraft(was, u, m, chain(changes, was.Timestamp, s.Timestamp()), lost)
+	d := newDraft(was, u, m, changes, lost)
 	if err := d.store(ctx, a, w.id); err != nil {
 		w.litter = w.litter || len(d.uploads) > 0
 		return err
 	}
-	w.head = &d.head
+	if w.head = &d.head; !d.erases {
+		a.checker.sample(w.id, was, w.head, changes)
+	}
 	// No head names an object again once one has dropped it.
 	if len(d.uploads) > 0 && !d.erases && a.remove(ctx, without(was.keys(w.id), d.keys(w.id))) != nil {
 		w.litter = true

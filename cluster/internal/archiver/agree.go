@@ -16,6 +16,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -83,6 +84,9 @@ func (a *Archiver) Run(ctx context.Context, leads func() bool) {
 	for {
 		if err := a.renew(ctx); err != nil && ctx.Err() == nil {
 			a.env.Trouble.Note("cannot determine whether rooms may leave Redis", err)
+		}
+		if check := a.config.Store.DueCheck(); check != nil {
+			a.env.Tasks.Go(func() { driver.Check(ctx, check, a.config.Budget, a.config.MaxDocumentBytes) })
 		}
 		if !flow.Every(ctx, format.LookInterval, nil) {
 			return

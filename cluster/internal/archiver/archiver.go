@@ -86,6 +86,7 @@ func New(env *nodeenv.Env, c Config) *Archiver {
 func (a *Archiver) Status() room.ArchiveStatus {
 	c := a.config.Counts
 	s := room.ArchiveStatus{Writes: c.Writes.Load(), Failures: c.Failures.Load(), Cooled: c.Cooled.Load(), Fetched: c.Fetched.Load()}
+	s.Checks, s.Mismatches = a.config.Store.Checks()
 	if err := a.failure.Load(); err != nil {
 		s.Err = *err
 	} else if a.silent.Load() {

@@ -26,6 +26,8 @@ type Store interface {
 	Tend(ctx context.Context, now time.Time) error
 	Memos(ctx context.Context) (map[string]string, error)
 	UpdateMemos(ctx context.Context, change func(map[string]string)) error
+	DueCheck() func(ctx context.Context, afford func(bytes int) error)
+	Checks() (checks, mismatches int64)
 	writer(id string) writer
 }
 
@@ -60,6 +62,8 @@ func (*plain) Sweep(context.Context, string) error                        { retu
 func (*plain) Tend(context.Context, time.Time) error                      { return nil }
 func (*plain) Memos(context.Context) (map[string]string, error)           { return nil, nil }
 func (*plain) UpdateMemos(context.Context, func(map[string]string)) error { return nil }
+func (*plain) DueCheck() func(context.Context, func(int) error)           { return nil }
+func (*plain) Checks() (checks, mismatches int64)                         { return 0, 0 }
 
 // call keeps the promise of [room.Storage] that calls for one room come one at a time.
 func (p *plain) call(ctx context.Context, id string, do func() error) (err error) {

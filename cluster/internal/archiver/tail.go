@@ -28,11 +28,13 @@ const (
 	maxTail = 4 << 20
 	// tailCall is how many bytes one call adds. A change of over maxTailChange is left out.
 	tailCall, maxTailChange = 64 << 10, 512 << 10
+	// maxTailState is the size of the largest document that goes with an import or an erasure.
+	maxTailState = maxTail / 2
 )
 
 func sizeOf(c *room.Change) int {
-	const itself = 112
-	return itself + len(c.Patches)
+	const itself = 144
+	return itself + len(c.Flips) + len(c.Patches)
 }
 
 func (t *tail) add(a *Archiver, c room.Change) {
@@ -149,7 +151,11 @@ func appendChange(b []byte, c *room.Change) []byte {
 	for _, text := range [...]string{string(c.Kind), c.Client, c.Subject} {
 		b = replog.AppendText(b, text)
 	}
-	return append(binary.AppendUvarint(b, uint64(len(c.Patches))), c.Patches...)
+	var state []byte
+	if c.State != nil && c.State.Size() <= maxTailState {
+		state, _ = c.State.MarshalJSON() // it cannot fail
+	}
+	return replog.AppendText(replog.AppendText(replog.AppendText(b, c.Flips), c.Patches), state)
 }
 
 // parseChanges reads changes up to the first damaged one.
@@ -157,10 +163,13 @@ func parseChanges(text []byte) (list []room.Change) {
 	for r := (replog.Reader{Data: text}); len(r.Data) > 0; {
 		c := room.Change{
 			Before: int64(r.Uint()), Timestamp: int64(r.Uint()), Time: int64(r.Uint()),
-			Kind: room.ChangeKind(r.Text()), Client: string(r.Text()), Subject: string(r.Text()),
+			Kind: room.ChangeKind(r.Text()), Client: string(r.Text()), Subject: string(r.Text()), Flips: r.Text(),
 		}
 		if patches := r.Text(); len(patches) > 0 {
 			c.Patches = patches
+		}
+		if state := r.Text(); len(state) > 0 {
+			c.State, _ = room.ParseSnapshot(state) // without it, the next snapshot is the end of the write
 		}
 		if r.Err == nil {
 			list = append(list, c)

@@ -11,6 +11,7 @@
 //
 //   - Its batches are applied without [room.Limits.FirstRules], and may ask for a restore or
 //     have a [room.Guard].
+//   - The grant of a join or a regrant is followed by its subject.
 //   - A session in a checkpoint may have a [engine.LaterState].
 //   - Rooms may have left Redis for the archive; see [Cold].
 package format

@@ -61,7 +61,7 @@ const itemOverhead = 128
 
 // Size returns how many bytes an item occupies while it waits.
 func (it *Item) Size() int {
-	return itemOverhead + len(it.Room) + len(it.Session) + len(it.Client) + len(it.Text) + len(it.Grant.Metadata)
+	return itemOverhead + len(it.Room) + len(it.Session) + len(it.Client) + len(it.Text) + len(it.Grant.Metadata) + len(it.Grant.Subject)
 }
 
 // logged returns the approximate size of an item in the log.
@@ -137,9 +137,9 @@ func EncodeBatch(x *Batch, version int) []byte {
 			b = binary.AppendUvarint(b, it.Ask)
 		case ItemJoin:
 			b = AppendText(b, it.Client)
-			b = appendGrant(b, it.Grant)
+			b = appendAuthored(b, it.Grant, version)
 		case ItemRegrant:
-			b = appendGrant(b, it.Grant)
+			b = appendAuthored(b, it.Grant, version)
 			b = binary.AppendUvarint(b, it.Ask)
 		case ItemMessage:
 			b = AppendText(b, it.Text)
@@ -164,6 +164,14 @@ func appendGrant(b []byte, g room.Grant) []byte {
 		return append(b, 0)
 	}
 	return AppendText(append(b, 1), []byte(g.Metadata))
+}
+
+// appendAuthored appends a grant with its subject, which version 1 lacks.
+func appendAuthored(b []byte, g room.Grant, version int) []byte {
+	if b = appendGrant(b, g); version == 1 {
+		return b
+	}
+	return AppendText(b, g.Subject)
 }
 
 func appendClose(b []byte, c protocol.Close) []byte {
@@ -192,9 +200,9 @@ func ParseBatch(data []byte) (x Batch, err error) {
 		switch it.Kind {
 		case ItemJoin:
 			it.Client = string(r.Text())
-			it.Grant = r.grant()
+			it.Grant = r.authored(version)
 		case ItemRegrant:
-			it.Grant = r.grant()
+			it.Grant = r.authored(version)
 			it.Ask = r.Uint()
 		case ItemSessions, ItemLook:
 			it.Ask = r.Uint()
@@ -287,6 +295,14 @@ func (r *Reader) Text() []byte {
 
 func (r *Reader) close() protocol.Close {
 	return protocol.Close{Code: uint16(r.Uint()), Reason: string(r.Text())}
+}
+
+func (r *Reader) authored(version int) room.Grant {
+	g := r.grant()
+	if version > 1 {
+		g.Subject = string(r.Text())
+	}
+	return g
 }
 
 func (r *Reader) grant() room.Grant {

@@ -64,6 +64,13 @@
   annotations:
     summary: 'Changes have not reached the archive for five minutes, and rooms that are only there may not open.'
     runbook_url: '{{ .runbook }}#weftarchivebehind'
+- alert: WeftHistoryMismatch
+  expr: sum by (namespace, pod) (increase(weft_history_mismatches_total{ {{ .ours }} }[1h])) > 0
+  labels:
+    severity: warning
+  annotations:
+    summary: 'The recorded changes of a room do not add up to its next snapshot, so some earlier moments may be wrong.'
+    runbook_url: '{{ .runbook }}#wefthistorymismatch'
 - alert: WeftAcksSlow
   expr: histogram_quantile(0.99, sum by (namespace, le) (rate(weft_ack_seconds_bucket{ {{ .ours }} }[5m]))) > 1
   for: 5m

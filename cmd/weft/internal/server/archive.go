@@ -105,6 +105,8 @@ func (s *server) watchArchive(host room.Host) {
 	counter("weft_archive_failures_total", "Failed attempts to use the archive.", func() int64 { return status().Failures })
 	counter("weft_archive_cooled_total", "Unused rooms that left Redis.", func() int64 { return status().Cooled })
 	counter("weft_archive_fetched_total", "Rooms loaded from the archive.", func() int64 { return status().Fetched })
+	counter("weft_history_checks_total", "New snapshots in the archive that were compared with the one before plus the changes between them.", func() int64 { return status().Checks })
+	counter("weft_history_mismatches_total", "Snapshots that differed from the one before plus the changes between them.", func() int64 { return status().Mismatches })
 	s.health.mention("archive", func() []string { return ArchiveLines(status(), s.settings.Cluster.ArchiveInterval) })
 }
 
