@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/weftsync/weft/room"
 )
@@ -21,6 +22,9 @@ type Config struct {
 	// Location names the archive in errors. It must not contain a password.
 	Location string
 	Logger   *slog.Logger
+	// Retention is how long every change is kept. After that a state a day is, and after a year one a month.
+	// Zero means [DefaultRetention]; see also [OnlyPresent]. Give all who use an archive the same.
+	Retention time.Duration
 }
 
 // ErrUnfit is wrapped by errors that need an operator: the location has no marker, belongs to another
@@ -34,6 +38,10 @@ type Archive struct {
 	log      *slog.Logger
 	id       string
 	checker  *checker
+
+	retention time.Duration
+	now       func() time.Time
+	thinning  chan struct{} // full while a room is thinned, which takes a document's memory
 }
 
 var _ interface {
@@ -54,7 +62,10 @@ func newArchive(c Config) (*Archive, error) {
 	if c.Backend == nil {
 		return nil, errors.New("archive: Config.Backend is nil")
 	}
-	return &Archive{backend: c.Backend, checker: newChecker(), location: cmp.Or(c.Location, "the archive"), log: cmp.Or(c.Logger, slog.New(slog.DiscardHandler))}, nil
+	return &Archive{
+		backend: c.Backend, checker: newChecker(), location: cmp.Or(c.Location, "the archive"), log: cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
+		retention: cmp.Or(c.Retention, DefaultRetention), now: time.Now, thinning: make(chan struct{}, 1),
+	}, nil
 }
 
 // Open reads the marker. It writes nothing, so commands may use the result beside running nodes.

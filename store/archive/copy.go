@@ -102,11 +102,11 @@ func (a *Archive) copyRoom(ctx context.Context, target *Archive, id string, p *P
 		} else if had.Seq > h.Seq || had.Erased > h.Erased {
 			return fmt.Errorf("%s in %s is later than the original, and is left as it is", headKey(id), target.location)
 		}
-		var there []string
-		err := target.eachPage(ctx, dataPrefix(id), func(keys []string) error {
-			there = append(there, keys...)
-			return nil
-		})
+		h, err := a.whole(ctx, id, h)
+		if err != nil {
+			return err
+		}
+		there, err := target.listData(ctx, id)
 		if err != nil {
 			return err
 		}

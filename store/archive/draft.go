@@ -24,8 +24,6 @@ const (
 	snapshotEvery = 24 * time.Hour
 	// maxSegmentsBehind bounds the segments that opening a room reads.
 	maxSegmentsBehind = 64
-	// maxHistory bounds a head's snapshots and segments. The oldest are dropped.
-	maxHistory = 512
 
 	kindSaved, kindRecovered = "saved", "recovered"
 )
@@ -35,6 +33,7 @@ type draft struct {
 	head
 	uploads []upload
 	erases  bool
+	shelved listing // what it has moved to a volume
 }
 
 type upload struct {
@@ -55,6 +54,8 @@ func newDraft(was *head, u Update, m mode, changes []room.Change, lost *Room) *d
 	now, from := cmp.Or(d.Changed, d.Saved), s.Timestamp()
 	if d.erases {
 		changes, lost = d.erase(s.Erased(), changes), nil
+	} else {
+		d.shelve()
 	}
 	began := now
 	if len(changes) > 0 {
@@ -85,7 +86,6 @@ func newDraft(was *head, u Update, m mode, changes []room.Change, lost *Room) *d
 		}
 		d.Snapshots, d.Weight = append(d.Snapshots, next), 0
 	}
-	d.trim()
 
 	if seal {
 		d.uploads = append(d.uploads, upload{bytes.NewReader(d.inline), &d.Segments[len(d.Segments)-1].object})
@@ -114,7 +114,7 @@ func (d *draft) describe(s *room.Snapshot, at Place) {
 
 // erase drops all history up to a timestamp, and returns the changes that are left.
 func (d *draft) erase(at int64, changes []room.Change) []room.Change {
-	d.Erased, d.Erasing = at, true
+	d.Erased, d.Erasing, d.Volumes, d.Thinned = at, true, nil, thinning{}
 	d.Snapshots, d.Segments, d.Pins, d.Inline, d.inline = nil, nil, nil, span{}, nil
 	changes = slices.DeleteFunc(changes, func(c room.Change) bool { return c.Timestamp < at })
 	if len(changes) > 0 && changes[0].Timestamp == at {
@@ -138,16 +138,6 @@ func (d *draft) snapshotDue(final bool, now int64) bool {
 	latest := d.latest()
 	return latest.Seq < d.Seq && (final || d.Weight > max(latest.Size, leastWeight) ||
 		len(d.segmentsAfter(latest.Seq)) > maxSegmentsBehind || room.FromClock(now).Sub(room.FromClock(latest.Time)) >= snapshotEvery)
-}
-
-// trim drops the oldest snapshots, and the changes that lead to them. It keeps the newest segment.
-func (d *draft) trim() {
-	for len(d.Snapshots) > 1 && len(d.Snapshots)+len(d.Segments) > maxHistory {
-		d.Snapshots, d.Origin = d.Snapshots[1:], false
-		for len(d.Segments) > 1 && d.Segments[0].Seq <= d.Snapshots[0].Seq {
-			d.Segments = d.Segments[1:]
-		}
-	}
 }
 
 // store writes the new objects in parallel, and then the head.

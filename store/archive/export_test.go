@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/weftsync/weft/room"
 )
 
 // These let the external tests, which may import archivetest, see the format.
 
-const MaxHistory = maxHistory
+const MaxListed, MaxVersions = maxListed, maxVersions
+
+func (a *Archive) SetClock(now func() time.Time) { a.now = now }
 
 var HeadKey, DataPrefix = headKey, dataPrefix
 
@@ -21,6 +24,9 @@ func (a *Archive) Head(ctx context.Context, id string) (*Head, error) { return a
 // History returns every change that the archive has of a room.
 func (a *Archive) History(ctx context.Context, id string) (all []room.Change, err error) {
 	h, err := a.readHead(ctx, id)
+	if err == nil {
+		h, err = a.whole(ctx, id, h)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -45,3 +51,8 @@ func Compress(content []byte) []byte {
 }
 
 func Expand(body []byte) ([]byte, error) { return expand(body, maxObject) }
+
+// RepeatPin lists a room's first pin until there are n.
+func (a *Archive) RepeatPin(ctx context.Context, id string, n int) error {
+	return a.updateHead(ctx, id, func(h *head) bool { h.Pins = slices.Repeat(h.Pins[:1], n); return true })
+}

@@ -39,18 +39,20 @@ type head struct {
 	// Origin means that the room was empty before change 1, and that all changes are kept.
 	Origin bool `json:"origin,omitempty"`
 
-	Seq       int64      `json:"seq"`       // the number of the last change
-	Snapshots []snapshot `json:"snapshots"` // oldest first; never empty
-	Segments  []segment  `json:"segments,omitempty"`
-	Inline    span       `json:"inline,omitzero"` // the changes after the segments
-	Pins      []pin      `json:"pins,omitempty"`
+	Seq     int64    `json:"seq"`               // the number of the last change
+	Volumes []volume `json:"volumes,omitempty"` // what is older than the listing, oldest first
+	listing
+	Inline  span     `json:"inline,omitzero"` // the changes after the segments
+	Pins    []pin    `json:"pins,omitempty"`
+	Thinned thinning `json:"thinned,omitzero"`
 	// Weight is the size of the changes since the last snapshot.
 	Weight int64 `json:"weight,omitempty"`
 
-	extras []byte // see Snapshot.Extras in package engine
-	inline []byte
-	tag    Tag    // empty if the head is not stored
-	body   []byte // as it was read
+	extras  []byte // see Snapshot.Extras in package engine
+	inline  []byte
+	inlined bool   // the listing includes that of the volumes
+	tag     Tag    // empty if the head is not stored
+	body    []byte // as it was read
 }
 
 // object names something immutable under the room's data prefix.
@@ -90,24 +92,32 @@ func (h *head) segmentsAfter(seq int64) []segment {
 // final reports whether the head is small and the document is one snapshot.
 func (h *head) final() bool { return h.Inline.Changes == 0 && h.latest().Seq == h.Seq }
 
-// objects returns all that the head names.
-func (h *head) objects() (all []object) {
-	for _, s := range h.Snapshots {
-		all = append(all, s.object)
+// dropped returns the number of the change before the first that the head lists.
+func (h *head) dropped() int64 {
+	if len(h.Segments) > 0 {
+		return h.Segments[0].after()
 	}
+	return h.Seq - h.Inline.Changes
+}
+
+// objects returns all that the head names. That includes what its volumes name only if it is whole.
+func (h *head) objects() []object {
+	all := h.listing.objects()
 	for _, p := range h.Pins {
 		all = append(all, p.object)
 	}
-	for _, s := range h.Segments {
-		all = append(all, s.object)
+	for _, v := range h.Volumes {
+		all = append(all, v.object)
 	}
 	return all
 }
 
 // keys returns the keys of the head's objects.
-func (h *head) keys(id string) (keys []string) {
+func (h *head) keys(id string) []string { return keysOf(id, h.objects()) }
+
+func keysOf(id string, objects []object) (keys []string) {
 	prefix := dataPrefix(id)
-	for _, o := range h.objects() {
+	for _, o := range objects {
 		keys = append(keys, prefix+o.Name)
 	}
 	return keys
@@ -161,7 +171,7 @@ func parseHead(id string, content []byte) (*head, error) {
 	return h, nil
 }
 
-// consistent reports whether the head has a snapshot, and every change from its oldest one on.
+// consistent reports whether the head has a snapshot, and every change from its latest one on.
 func (h *head) consistent() bool {
 	if len(h.Snapshots) == 0 || h.Inline.Changes < 0 || h.Inline.Changes > min(h.Seq, int64(len(h.inline))) || slices.ContainsFunc(h.objects(), func(o object) bool {
 		return !isName(o.Name) || min(o.Stored, o.Size) <= 0 || max(o.Stored, o.Size) > maxObject
@@ -175,6 +185,10 @@ func (h *head) consistent() bool {
 		}
 		seq -= s.Changes
 	}
+	if h.latest().Seq < seq {
+		return false
+	}
+	seq = 0
 	for _, s := range h.Snapshots {
 		if s.Seq < seq {
 			return false
@@ -186,6 +200,9 @@ func (h *head) consistent() bool {
 
 // swap stores the head in place of the one that had its tag, and gives it the new tag.
 func (a *Archive) swap(ctx context.Context, id string, h *head) error {
+	if h.inlined {
+		return errors.New("archive: a whole head must not be stored")
+	}
 	h.Format, h.Room, h.Write, h.body = format, encodeID(id), randomName(), nil
 	body, size, err := quickly.compress(bytes.NewReader(h.content()))
 	if err != nil {

@@ -24,9 +24,17 @@ func (a *Archive) withRoom(ctx context.Context, id string, read func(*head) erro
 	return err
 }
 
-// Outline implements [history.Record].
+// Outline implements [history.Record]. With a retention of less than a day, it first thins the room.
 func (a *Archive) Outline(ctx context.Context, id string) (o history.Outline, err error) {
-	err = a.withRoom(ctx, id, func(h *head) error { o = h.outline(); return nil })
+	now, due := a.now(), false
+	read := func(h *head) error { o, due = h.outline(), a.visiblyDue(h, now); return nil }
+	if err = a.withRoom(ctx, id, read); err != nil || !due {
+		return o, err
+	}
+	if _, err := a.thinAll(ctx, id, now, a.visiblyDue); err != nil && ctx.Err() == nil {
+		a.log.Warn("a room's history was not thinned; this will be retried", "room", id, "error", err)
+	}
+	err = a.withRoom(ctx, id, read)
 	return o, err
 }
 
@@ -36,9 +44,11 @@ func (h *head) outline() history.Outline {
 		if last := runs[len(runs)-1]; last.Seq > h.latest().Seq {
 			o.Latest = last.last()
 		}
-		if h.Origin {
-			o.Oldest = runs[0].first()
-		}
+	}
+	if first, has := h.firstRun(); has && h.Origin {
+		o.Oldest = first.first()
+	} else if len(h.Volumes) > 0 {
+		o.Oldest = h.Volumes[0].Oldest.point()
 	}
 	return o
 }
@@ -89,11 +99,8 @@ const runsAtOnce = 5
 func (a *Archive) Stretches(ctx context.Context, id string, scan history.Scan) iter.Seq2[history.Stretch, error] {
 	return func(yield func(history.Stretch, error) bool) {
 		var after int64 // going forward, the last change that was yielded
-		err := a.withRoom(ctx, id, func(h *head) error {
-			h, err := a.whole(ctx, id, h)
-			if err != nil {
-				return err
-			}
+		stopped := false
+		scanListed := func(h *head) error {
 			runs := slices.DeleteFunc(slices.Clone(h.runs()), func(s segment) bool {
 				return s.Seq <= after || scan.Before != 0 && s.after()+1 >= scan.Before || !scan.Span.Overlaps(s.first(), s.last())
 			})
@@ -109,6 +116,7 @@ func (a *Archive) Stretches(ctx context.Context, id string, scan history.Scan) i
 				}
 				for i, s := range some {
 					if !yield(history.Stretch{First: s.after() + 1, Changes: parts[i], Bytes: int(s.Size)}, nil) {
+						stopped = true
 						return nil
 					}
 					if scan.Forward {
@@ -119,6 +127,26 @@ func (a *Archive) Stretches(ctx context.Context, id string, scan history.Scan) i
 				}
 			}
 			return nil
+		}
+		err := a.withRoom(ctx, id, func(h *head) error {
+			if scan.Forward && after < h.Thinned.Seq {
+				if err := h.lacks(scan.Span.From); err != nil {
+					return err
+				}
+			}
+			shelved := slices.ContainsFunc(h.Volumes, func(v volume) bool {
+				return v.Span.Changes > 0 && v.Seq > after && scan.Span.Overlaps(v.Span.first(), v.Span.last())
+			})
+			if !shelved || !scan.Forward {
+				if err := scanListed(h); err != nil || stopped || !shelved {
+					return err
+				}
+			}
+			h, err := a.whole(ctx, id, h)
+			if err != nil {
+				return err
+			}
+			return scanListed(h)
 		})
 		if err != nil {
 			yield(history.Stretch{}, err)
@@ -141,6 +169,11 @@ func (a *Archive) documentAt(ctx context.Context, id string, h *head, at history
 	if err != nil {
 		return nil, base, err
 	}
+	return a.replay(ctx, id, h, base, seq, afford)
+}
+
+// replay applies the changes up to a number to a snapshot, or as many of them as can be replayed.
+func (a *Archive) replay(ctx context.Context, id string, h *head, base snapshot, seq int64, afford func(int) error) (_ *room.Snapshot, _ snapshot, err error) {
 	runs, size := h.runs(), base.Size
 	runs = slices.DeleteFunc(slices.Clone(runs), func(s segment) bool { return seq == base.Seq || s.Seq <= base.Seq || s.after() >= seq })
 	for _, s := range runs {
@@ -211,6 +244,12 @@ func (a *Archive) locate(ctx context.Context, id string, of **head, at history.M
 		default: // the changes after it are no longer kept
 			return s, s.Seq, nil
 		}
+	}
+	if h.partial() { // timestamps or times have gone back
+		if *of, err = a.whole(ctx, id, h); err != nil {
+			return base, 0, err
+		}
+		return a.locate(ctx, id, of, at)
 	}
 	if !h.Origin || len(runs) == 0 {
 		return base, 0, &history.GoneError{Oldest: h.outline().Oldest}

@@ -11,6 +11,7 @@ import (
 const (
 	markerKey    = "archive"
 	memosKey     = "memos"
+	roundKey     = "thinning"
 	headsPrefix  = "heads/"
 	erasedPrefix = "erased/"
 	probePrefix  = "probe/"

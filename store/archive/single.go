@@ -151,7 +151,7 @@ func (s *Single) poll(ctx context.Context) {
 
 func (s *Single) tend(ctx context.Context) {
 	if err := s.archive.Tend(ctx, time.Now()); err != nil && !errors.Is(err, context.Canceled) {
-		s.archive.log.Warn("the archive's erased rooms were not swept again; this will be retried", "error", err)
+		s.archive.log.Warn("the archive's upkeep is not finished; it will be retried", "error", err)
 	}
 }
 

@@ -18,17 +18,37 @@ const maxNote = 4 << 10
 // Sweep deletes the objects of a room that its head does not name. Anyone may call it at any time.
 func (a *Archive) Sweep(ctx context.Context, id string) error {
 	// Whoever has uploaded a listed object holds a tag from before the list. After the swap, that is useless.
-	return a.eachPage(ctx, dataPrefix(id), func(listed []string) error {
-		var unused []string
-		err := a.updateHead(ctx, id, func(h *head) bool {
-			unused = without(listed, h.keys(id))
-			return len(unused) > 0
+	listed, err := a.listData(ctx, id)
+	if err != nil || len(listed) == 0 {
+		return err
+	}
+	var unused []string
+	err = again(func() error {
+		unused = nil
+		return a.withHead(ctx, id, func(h *head) error {
+			all, err := a.whole(ctx, id, h)
+			if err != nil {
+				return err
+			}
+			if unused = without(listed, all.keys(id)); len(unused) == 0 {
+				return nil
+			}
+			return a.swap(ctx, id, h)
 		})
-		if err != nil {
-			return err
-		}
-		return a.remove(ctx, unused)
 	})
+	if err != nil {
+		return err
+	}
+	return a.remove(ctx, unused)
+}
+
+// listData returns the keys of all objects of a room, in order.
+func (a *Archive) listData(ctx context.Context, id string) (all []string, err error) {
+	err = a.eachPage(ctx, dataPrefix(id), func(keys []string) error {
+		all = append(all, keys...)
+		return nil
+	})
+	return all, err
 }
 
 // updateHead swaps a room's head, if it has one and change returns true. It may call change again.
@@ -67,9 +87,13 @@ func (a *Archive) readNote(ctx context.Context, key string) (id string, erased i
 	return id, erased, nil
 }
 
-// Tend does the work that is due later, such as the second sweep of erased rooms. One node calls it
-// every few minutes. It makes a constant number of requests if nothing is due.
+// Tend does the work that is due later: the second sweep of erased rooms, and thinning the history of
+// rooms that nobody writes. One node calls it every few minutes. It makes two requests if nothing is due.
 func (a *Archive) Tend(ctx context.Context, now time.Time) error {
+	return errors.Join(a.sweepErased(ctx, now), a.goRound(ctx, now))
+}
+
+func (a *Archive) sweepErased(ctx context.Context, now time.Time) error {
 	var failure error // one room does not hold up the others
 	errNotDue, due := errors.New("not due"), noteName(now.Add(-secondSweepAfter))
 	err := a.eachPage(ctx, erasedPrefix, func(keys []string) error {

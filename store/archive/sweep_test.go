@@ -72,9 +72,10 @@ func TestSecondSweepCatchesALateUpload(t *testing.T) {
 	wantAhead(t, stale.try())
 	equals(t, "the upload has arrived", s.mentions("secret"), true)
 
+	succeeds(t, s.Tend(t.Context(), time.Now()))
 	s.requests()
 	succeeds(t, s.Tend(t.Context(), time.Now().Add(23*time.Hour)))
-	s.wantRequests(0, 0, 1)
+	s.wantRequests(1, 0, 1)
 	s.set("erased/000000000001-damaged", []byte("x"))
 	if s.Tend(t.Context(), time.Now().Add(25*time.Hour)) == nil {
 		t.Error("a damaged note is not reported")

@@ -43,6 +43,13 @@ func (a *Archive) Verify(ctx context.Context, report func(Progress)) error {
 
 // verifyRoom goes through a room's history in order, with two documents and one segment in memory.
 func (a *Archive) verifyRoom(ctx context.Context, id string, h *head, p *Progress) error {
+	h, err := a.whole(ctx, id, h)
+	if err != nil {
+		return err
+	}
+	for _, v := range h.Volumes {
+		p.count(v.Stored)
+	}
 	var problems []error
 	var doc *room.Snapshot // as of the change seq; nil if that is unknown
 	p.count(int64(len(h.body)))
@@ -52,6 +59,9 @@ func (a *Archive) verifyRoom(ctx context.Context, id string, h *head, p *Progres
 		p.count(s.Stored)
 		problems = append(problems, err)
 		return doc
+	}
+	for ; snapshots[0].Seq < h.dropped(); snapshots = snapshots[1:] { // states without the changes after them
+		read(snapshots[0])
 	}
 	// advance applies the changes that end with the number last. They are nil if they are unreadable.
 	advance := func(key string, changes []room.Change, count, last int64) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/weftsync/weft/room"
 )
@@ -33,11 +34,12 @@ func (e *AheadError) Error() string { return "the archive has changes that the r
 
 // Writer writes one room. It remembers the head that it wrote last. It is not safe for concurrent use.
 type Writer struct {
-	archive *Archive
-	id      string
-	head    *head // nil if it has to be read
-	swept   int64 // the erasure after which this writer has swept
-	litter  bool  // it may have left objects that the head does not name
+	archive   *Archive
+	id        string
+	head      *head     // nil if it has to be read
+	swept     int64     // the erasure after which this writer has swept
+	litter    bool      // it may have left objects that the head does not name
+	thinAfter time.Time // after a failure to thin
 }
 
 // Writer returns a writer for a room. It does no I/O.
@@ -103,6 +105,9 @@ func (w *Writer) write(ctx context.Context, u Update, m mode) error {
 	erased := w.head.Erased
 	erasing := w.head.Erasing && w.swept != erased
 	if !erasing && !w.litter {
+		if m != replace { // commands save, and do not know the nodes' retention
+			w.thin(ctx, u.Final)
+		}
 		return nil
 	}
 	w.head = nil // a sweep may swap it

@@ -162,28 +162,6 @@ func TestImportWithoutATimestamp(t *testing.T) {
 	s.sound()
 }
 
-func TestHeadIsBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes hundreds of writes")
-	}
-	s := newSite(t)
-	o := s.owner("r", nil)
-	for range 10 { // a snapshot and a segment each, of which some will be dropped
-		o.edit("a").final()
-	}
-	for range archive.MaxHistory - 10 {
-		o.edit("a").changes = nil
-		o.write()
-	}
-	h := s.head("r")
-	if n := len(h.Snapshots) + len(h.Segments); n > archive.MaxHistory || n < archive.MaxHistory-2 || n != len(s.keys("data/")) {
-		t.Errorf("the head names %d objects of %d", n, len(s.keys("data/")))
-	}
-	t.Logf("a full head has %d bytes", len(s.body(archive.HeadKey("r"))))
-	o.archived()
-	s.sound()
-}
-
 func TestPausedOwnerCannotOverwrite(t *testing.T) {
 	for name, prepare := range map[string]func(*owner){
 		"first write": func(*owner) {},
