@@ -123,7 +123,8 @@ func (a *Archive) Unpin(ctx context.Context, id, version string) error {
 			if at < 0 {
 				return history.ErrNoVersion
 			}
-			name, h.Pins = h.Pins[at].Name, slices.Delete(h.Pins, at, at+1)
+			name = h.Pins[at].Name
+			h.Pins = slices.Delete(h.Pins, at, at+1)
 			return a.swap(ctx, id, h)
 		})
 	})

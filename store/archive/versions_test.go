@@ -44,13 +44,14 @@ func TestVersionsOutliveTheOwnersWrites(t *testing.T) {
 	s.had(history.Moment{Version: "first"}, first)
 	equals(t, "version", s.outline().Versions[0], v)
 
+	s.pin("second", history.Moment{})
 	objects := len(s.keys("data/"))
 	s.once("put", "heads/", func(call func() error) error { call(); return call() })
 	succeeds(t, s.Unpin(t.Context(), "r", v.ID))
 	failsWith(t, s.Unpin(t.Context(), "r", v.ID), history.ErrNoVersion)
 	equals(t, "objects", len(s.keys("data/")), objects-1)
 	o.edit("d").write()
-	equals(t, "versions", len(s.outline().Versions), 0)
+	equals(t, "versions", len(s.outline().Versions), 1)
 	s.sound()
 }
 
