@@ -35,7 +35,7 @@ func (h archived) List(context.Context, room.ListOptions) ([]room.Info, bool, er
 
 func TestArchiveRoutes(t *testing.T) {
 	x := serve(t, archived{})
-	x.get("/v1/archive").is(200, `{"lagSeconds":1.5,"pending":2,"copying":0,"error":null,"writes":3,"failures":0,"cooled":0,"fetched":0}`)
+	x.get("/v1/archive").is(200, `{"lagSeconds":1.5,"pending":2,"copying":0,"error":null,"writes":3,"failures":0,"cooled":0,"fetched":0,"checks":0,"mismatches":0}`)
 	x.do("POST", "/v1/archive/warm", "").is(200, `{"rooms":100,"next":"a/b"}`)
 	x.do("POST", "/v1/archive/warm?after=a%2Fb", "").is(200, `{"rooms":1,"next":null}`)
 	x.do("DELETE", "/v1/archive/warm", "").is(204, "")
