@@ -1,12 +1,12 @@
 package archive_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weftsync/weft/room"
@@ -216,29 +216,25 @@ func TestThinningUnderOthers(t *testing.T) {
 }
 
 func TestRoundIsResumed(t *testing.T) {
-	s, o := retaining(t, 0)
-	for n := range 6 {
-		s.owner(fmt.Sprint("r", n), nil).at(time.Hour).edit("a").write()
-	}
-	s.set(archive.HeadKey("r0"), []byte("damaged"))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
-	defer cancel()
-	s.before("get", archive.HeadKey("r3"), cancel)
-	failsWith(t, s.Tend(ctx, o.at(40*day).time()), room.ErrBadSnapshot)
-	equals(t, "history after a damaged room", s.kinds("r2"), "")
-	equals(t, "history", s.kinds("r4"), "edit")
+	synctest.Test(t, func(t *testing.T) {
+		s, o := retaining(t, 0)
+		for n := range 6 {
+			s.owner(fmt.Sprint("r", n), nil).at(time.Hour).edit("a").write()
+		}
+		s.set(archive.HeadKey("r0"), []byte("damaged"))
+		s.before("get", archive.HeadKey("r3"), func() { time.Sleep(2 * time.Minute) })
+		failsWith(t, s.Tend(t.Context(), o.at(40*day).time()), room.ErrBadSnapshot)
+		equals(t, "history after a damaged room", s.kinds("r2"), "")
+		equals(t, "history beyond the time of one call", s.kinds("r4"), "edit")
 
-	s.set(archive.HeadKey("r0"), nil)
-	s.open()
-	s.set("thinning", fmt.Appendf(nil, `{"began":%d,"after":%q}`, o.now, archive.HeadKey("r3")))
-	o.tend()
-	equals(t, "history before the place", s.kinds("r3"), "edit")
-	equals(t, "history", s.kinds("r5"), "")
-	s.requests()
-	o.at(41 * day).tend()
-	s.wantRequests(1, 0, 1)
-	o.at(48 * day).tend()
-	equals(t, "history in the next round", s.kinds("r3"), "")
+		s.open() // after a restart, it does not come to the damaged room again
+		o.tend()
+		equals(t, "history", s.kinds("r3")+s.kinds("r5"), "")
+		s.requests()
+		o.at(41 * day).tend()
+		s.wantRequests(1, 0, 1)
+		failsWith(t, s.Tend(t.Context(), o.at(48*day).time()), room.ErrBadSnapshot)
+	})
 }
 
 func TestVolumes(t *testing.T) {

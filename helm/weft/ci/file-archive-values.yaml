@@ -4,6 +4,7 @@ auth:
 archive:
   existingSecret: weft-archive
   credentialsSecret: weft-archive-credentials
+  historyRetention: 0
   coldAfter: 1h # no effect with one node
 persistence:
   enabled: false

@@ -6,6 +6,12 @@
 {{- toYaml (merge (deepCopy (.Values.archive | default dict)) $defaults) }}
 {{- end }}
 
+{{/* As text, in which 0 is not empty. */}}
+{{- define "weft.historyRetention" -}}
+{{- $value := get (.Values.archive | default dict) "historyRetention" }}
+{{- if not (kindIs "invalid" $value) }}{{ $value }}{{ end }}
+{{- end }}
+
 {{- define "weft.archived" -}}
 {{- $a := fromYaml (include "weft.archive" .) }}
 {{- if or $a.url $a.existingSecret (include "weft.setOutside" (dict "root" . "settings" (list "archive-url" "archive-url-file"))) }}true{{ end }}
@@ -107,7 +113,7 @@
 {{- fail "archive.url: a password does not belong in a pod's description. Put the URL in a Secret and set archive.existingSecret, or put PGPASSWORD in archive.credentialsSecret." }}
 {{- end }}
 {{- if not (or (include "weft.archived" .) .Values.extraEnvFrom) }}
-{{- range $name, $value := dict "credentialsSecret" $a.credentialsSecret "webIdentity.roleArn" $a.webIdentity.roleArn "interval" $a.interval "coldAfter" $a.coldAfter "egress" $a.egress }}
+{{- range $name, $value := dict "credentialsSecret" $a.credentialsSecret "webIdentity.roleArn" $a.webIdentity.roleArn "interval" $a.interval "coldAfter" $a.coldAfter "historyRetention" (include "weft.historyRetention" .) "egress" $a.egress }}
 {{- if $value }}
 {{- fail (printf "archive.%s has no effect without an archive. Set archive.url or archive.existingSecret." $name) }}
 {{- end }}

@@ -34,6 +34,7 @@ archive-url: set archive.url, or, if it holds a password, put it in a Secret and
 archive-url-file: set archive.existingSecret and archive.urlKey
 archive-interval: set archive.interval
 cold-after: set archive.coldAfter
+history-retention: set archive.historyRetention
 api-keys-file: set api.existingSecret and api.key
 webhook-url: a URL that may hold a secret does not belong in a ConfigMap; list it in a Secret and set webhooks.existingSecret
 webhooks-file: set webhooks.existingSecret and webhooks.key

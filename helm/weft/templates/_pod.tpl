@@ -174,6 +174,10 @@
 - name: WEFT_ARCHIVE_INTERVAL
   value: {{ . | quote }}
 {{- end }}
+{{- with include "weft.historyRetention" . }}
+- name: WEFT_HISTORY_RETENTION
+  value: {{ . | quote }}
+{{- end }}
 {{- if and $archive.coldAfter (include "weft.clustered" .) }}
 - name: WEFT_COLD_AFTER
   value: {{ $archive.coldAfter | quote }}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ func (s *server) openArchive(ctx context.Context) (a *archive.Archive, err error
 		}
 		return err
 	})
-	c, open := archive.Config{Logger: s.log}, location.Open
+	c, open := archive.Config{Logger: s.log, Retention: cmp.Or(o.HistoryRetention, archive.OnlyPresent)}, location.Open
 	if o.Dev {
 		open = location.Create
 	}

@@ -21,11 +21,13 @@ type Server struct {
 
 	Store, DataDir string
 	Archive        Archive
-	Rooms          room.Config    // for a single node
-	Cluster        cluster.Config // Redis is nil on a single node
-	Sockets        wsconn.Config
-	Auth           Auth
-	Webhooks       Webhooks
+	// HistoryRetention is 0 to keep only the present.
+	HistoryRetention time.Duration
+	Rooms            room.Config    // for a single node
+	Cluster          cluster.Config // Redis is nil on a single node
+	Sockets          wsconn.Config
+	Auth             Auth
+	Webhooks         Webhooks
 
 	MemoryLimit int // bytes; 0 derives it from the machine
 
@@ -89,6 +91,8 @@ func (o *Server) Table() Table {
 			". One node then needs no data folder, and a cluster keeps in Redis only the rooms in use"),
 			&Setting{Name: "archive-interval", Kind: Duration(&shared.ArchiveInterval, shortest), Default: "10s", Only: WithArchive,
 				Usage: "how soon after a change a room is in the archive; on one node, it takes the place of save-interval"},
+			&Setting{Name: "history-retention", Kind: Duration(&o.HistoryRetention, 0), Default: "30d", Only: WithArchive,
+				Usage: "how long every change of a room is kept; after that a state a day is, and after a year one a month. 0 keeps only the present and named versions"},
 			&Setting{Name: "cold-after", Kind: Duration(&shared.ColdAfter, shortest), Default: "10m", Only: InClusterWithArchive,
 				Usage: "how long after its last use a room leaves Redis, and is only in the archive"},
 		)},
