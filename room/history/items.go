@@ -97,6 +97,9 @@ func (h *History) List(ctx context.Context, room string, q Query) (Page, error) 
 		if err != nil {
 			return page, unread(err)
 		}
+		if bursts, err = t.withKey(ctx, o, bursts, q.Key); err != nil {
+			return page, err
+		}
 		for _, b := range bursts {
 			if at.before != 0 && b.last >= at.before {
 				continue
@@ -122,8 +125,8 @@ type burst struct {
 
 type author struct{ client, subject string }
 
-// bursts returns the items of a stretch that q selects, newest first. No item spans two stretches, so a
-// page costs the same however long someone has worked without a pause.
+// bursts returns the items of a stretch that q selects but for its key, newest first. No item spans two
+// stretches, so a page costs the same however long someone has worked without a pause.
 func (q *Query) bursts(s Stretch) ([]*burst, error) {
 	var all []*burst
 	open := map[author]*burst{}
@@ -155,9 +158,6 @@ func (q *Query) bursts(s Stretch) ([]*burst, error) {
 			b.touched[key] |= how
 		}
 	}
-	if key := string(protocol.AppendQuoted(nil, q.Key)); q.Key != "" {
-		all = slices.DeleteFunc(all, func(b *burst) bool { return b.touched[key] == 0 })
-	}
 	for _, b := range all {
 		b.Created, b.Deleted = b.Created+count(b.touched, engine.TouchCreated), b.Deleted+count(b.touched, engine.TouchDeleted)
 		for _, how := range b.touched {
@@ -168,6 +168,25 @@ func (q *Query) bursts(s Stretch) ([]*burst, error) {
 	}
 	slices.SortFunc(all, func(a, b *burst) int { return cmp.Compare(b.last, a.last) })
 	return all, nil
+}
+
+// withKey returns the items that have touched a key, or all if that is empty.
+func (t *task) withKey(ctx context.Context, o Outline, all []*burst, key string) (with []*burst, err error) {
+	quoted := string(protocol.AppendQuoted(nil, key))
+	for _, b := range all {
+		has := key == "" || b.touched[quoted] != 0
+		if !has && len(b.touched) == 0 && b.Created > 0 { // an import, whose keys are only in its snapshot
+			s, err := t.document(ctx, o, Timestamp(b.To), 1)
+			if err != nil {
+				return nil, err
+			}
+			has = s.AsRead([]string{key}).WithoutTombstones().Len() > 0
+		}
+		if has {
+			with = append(with, b)
+		}
+	}
+	return with, nil
 }
 
 func count(touched map[string]engine.Touch, how engine.Touch) (n int) {

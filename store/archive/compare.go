@@ -30,7 +30,7 @@ func sameDocument(a, b *room.Snapshot) bool {
 	if a, err := a.WithExtras(b.Extras()); err == nil && bytes.Equal(textSum(a), textSum(b)) {
 		return true
 	}
-	// The order of keys and fields means nothing, and depends on when a room was last loaded.
+	// The order of keys and fields means nothing, and an earlier release may have changed it.
 	var docs [2]struct {
 		State, Timestamps map[string]map[string]json.RawMessage
 	}
