@@ -99,11 +99,12 @@ func (a *api) getChanges(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.sendChanges(since, timestamp, patches)
+	x.sendChanges(since, timestamp, patches)
+	return nil
 }
 
 // sendChanges writes a [Changes].
-func (x *exchange) sendChanges(since, timestamp int64, patches []byte) error {
+func (x *exchange) sendChanges(since, timestamp int64, patches []byte) {
 	if patches == nil {
 		patches = []byte("[]")
 	}
@@ -111,7 +112,6 @@ func (x *exchange) sendChanges(since, timestamp int64, patches []byte) error {
 	_, _ = fmt.Fprintf(x.w, `{"since":%d,"timestamp":%d,"documentPatches":`, since, timestamp)
 	_, _ = x.w.Write(patches) // the caller may be gone
 	_, _ = x.w.Write([]byte("}\n"))
-	return nil
 }
 
 // changesBetween answers from the room's history.
@@ -126,7 +126,8 @@ func (a *api) changesBetween(ctx context.Context, x *exchange, since, until hist
 	if err != nil {
 		return err
 	}
-	return x.sendChanges(d.Since, d.Until, d.Patches)
+	x.sendChanges(d.Since, d.Until, d.Patches)
+	return nil
 }
 
 // timestampAt returns the timestamp that a room had at a moment, or 0 if it did not exist yet.

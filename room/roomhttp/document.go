@@ -128,7 +128,8 @@ func (a *api) getDocument(x *exchange) error {
 	if err := x.conditions.required(asOf(info, s)); err != nil {
 		return err
 	}
-	return x.sendDocument(s)
+	x.sendDocument(s)
+	return nil
 }
 
 // getDocumentAt answers with an earlier document. The preconditions are about that one.
@@ -147,14 +148,14 @@ func (a *api) getDocumentAt(x *exchange, at history.Moment, keys []string) error
 		x.w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	return x.sendDocument(s)
+	x.sendDocument(s)
+	return nil
 }
 
-func (x *exchange) sendDocument(s *room.Snapshot) error {
+func (x *exchange) sendDocument(s *room.Snapshot) {
 	x.w.Header().Set("ETag", etag(s.Timestamp()))
 	x.w.Header().Set("Content-Type", "application/json")
 	_, _ = s.WriteTo(x.w) // the caller may be gone
-	return nil
 }
 
 // document reads a document, or only the given keys. The result counts as memory in use until free
