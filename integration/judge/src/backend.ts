@@ -10,6 +10,18 @@ export interface Snapshot {
   state: Patch
 }
 
+/** Names a moment. */
+export type When = { at: number } | { version: string }
+
+/** The answer to a restore or a revert. */
+export interface Undone {
+  timestamp: number
+  skipped?: string[]
+}
+
+/** The client id that the server gives a backend's changes. */
+export const backendClient = 'server'
+
 export class Backend {
   /** The node that gets the calls. */
   node = 0
@@ -36,12 +48,12 @@ export class Backend {
     return text
   }
 
-  documentText(): Promise<string> {
-    return this.#must('GET', '/document')
+  documentText(when?: When): Promise<string> {
+    return this.#must('GET', `/document${when ? `?${Object.entries(when)[0].join('=')}` : ''}`)
   }
 
-  async document(): Promise<Snapshot> {
-    return JSON.parse(await this.documentText()) as Snapshot
+  async document(when?: When): Promise<Snapshot> {
+    return JSON.parse(await this.documentText(when)) as Snapshot
   }
 
   /** Takes JSON text, as restore does, since JavaScript would round a 64-bit integer. */
@@ -80,6 +92,16 @@ export class Backend {
     const other = new Backend(this.site, `${this.room}-copy-${n}`)
     await other.createFrom(this)
     return other
+  }
+
+  async saveVersion(name: string, when?: When): Promise<{ id: string }> {
+    return JSON.parse(await this.#must('POST', '/versions', { name, ...when })) as { id: string }
+  }
+
+  async undo(route: 'restore' | 'revert', request: object, dryRun = false): Promise<Undone> {
+    const answer = await this.#must('POST', `/${route}`, { ...request, dryRun })
+    this.wrote ||= !dryRun
+    return JSON.parse(answer) as Undone
   }
 
   /** Restores by the route, or by the command if the server is a release that lacks the route. */

@@ -36,7 +36,7 @@ export class Batch {
 
   /** Makes the present the earliest moment that a crash may go back to. One node has just loaded it from its disk. */
   async store() {
-    if (this.site.mode !== 'single') {
+    if (!this.site.single) {
       await (this.site.mode === 'archive' ? this.site.archived() : this.site.settle())
       await this.site.saveRedis()
     }
@@ -96,8 +96,16 @@ function survivable(name: string, fault: (site: Site) => Promise<void>): Event {
   }
 }
 
+/** Returns an event after which running nodes give Redis the documents back, but not the changes that had yet to be archived. */
+function survivableLoss(name: string, fault: (site: Site) => Promise<void>): Event {
+  return async (batch) => {
+    await batch.each((story) => story.mayLoseHistory())
+    await survivable(name, fault)(batch)
+  }
+}
+
 const killNode = survivable('kill -9 of node 0', (site) => site.stop('SIGKILL', [site.nodes[0]]))
-const rollBackRedis = survivable('Redis is rolled back under running nodes', (site) => site.killRedis())
+const rollBackRedis = survivableLoss('Redis is rolled back under running nodes', (site) => site.killRedis())
 
 const backUp: Event = async (batch) => {
   await batch.tell('export')
@@ -105,7 +113,7 @@ const backUp: Event = async (batch) => {
   await batch.site.command('export', '--dir', folder)
   batch.backup = { folder, copies: new Map(batch.stories.map((story) => [story, story.model.room])) }
   // An export of edits that Redis then loses is a history of its own; see docs/guarantees.md.
-  if (batch.site.mode !== 'single') await batch.store()
+  if (!batch.site.single) await batch.store()
 }
 
 /** Returns an event that replaces the store by an empty one, which `recover` fills from the latest export. */
@@ -166,7 +174,7 @@ const stopAndLoseRedis = keepingBarriers(
   outage('every node is stopped, and Redis is replaced by an empty one', { down: (site) => site.stop('SIGTERM'), repair: emptyRedis }),
 )
 
-const loseRedisAlone = survivable('Redis is replaced by an empty one under running nodes', emptyRedis)
+const loseRedisAlone = survivableLoss('Redis is replaced by an empty one under running nodes', emptyRedis)
 
 const crashBehindArchive = keepingBarriers(async (batch) => {
   await batch.site.archived()
@@ -201,4 +209,5 @@ export const programme: Record<Mode, (keyof typeof events)[]> = {
   single: ['restart', 'crash', 'crash', 'crashAndClockStep', 'backUp', 'importBackup', 'serveBackup'],
   cluster: ['crash', 'crash', 'killNodes', 'killNode', 'rollBackRedis', 'backUp', 'importBackup'],
   archive: ['loseRedis', 'loseRedis', 'stopAndLoseRedis', 'loseRedisAlone', 'crashBehindArchive', 'goCold', 'killNode', 'rollBackRedis'],
+  'single-archive': ['restart', 'restart', 'crash', 'crash', 'crash'],
 }

@@ -1,7 +1,8 @@
 // The judge: random stories of whole published clients and a backend, held against a model. CONTRIBUTING.md says how to run it.
 import { Batch, events, programme } from './events'
+import { historySteps } from './history'
 import { Random } from './random'
-import { Site } from './site'
+import { Site, allModes } from './site'
 import type { Mode } from './site'
 import { steps, takeStep } from './steps'
 import { Story } from './story'
@@ -33,13 +34,14 @@ const binary = process.env.WEFT_BIN || fail('WEFT_BIN must name the weft binary'
 const first = count('JUDGE_SEED', 0)
 const seeds = count('JUDGE_SEEDS', batchSize) || fail('JUDGE_SEEDS must be at least 1')
 const traced = count('JUDGE_TRACE', 0) > 0
-const modes = names<Mode>('JUDGE_MODE', ['single', 'cluster', 'archive'], ['single', 'cluster', 'archive'])
-const without = names('JUDGE_WITHOUT', Object.keys({ ...steps, ...events }), [])
+const modes = names<Mode>('JUDGE_MODE', [...allModes], [...allModes])
+const without = names('JUDGE_WITHOUT', Object.keys({ ...steps, ...historySteps, ...events }), [])
 
 async function play(batch: Batch, number: number) {
+  const choice = batch.site.hasArchive ? { ...steps, ...historySteps } : steps
   const walk = () =>
     batch.each(async (story) => {
-      for (let n = story.random.below(mostSteps); n >= 0; n--) await takeStep(story, without)
+      for (let n = story.random.below(mostSteps); n >= 0; n--) await takeStep(story, choice, without)
     })
   await batch.site.open()
   await batch.each((story) => story.begin(!without.includes('follow')))

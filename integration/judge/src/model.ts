@@ -18,7 +18,7 @@ interface Write<T = unknown> {
   readonly to: number
 }
 
-interface Component {
+export interface Component {
   readonly exists: Write<boolean>
   readonly fields: Readonly<Record<string, Write>>
 }
@@ -27,6 +27,11 @@ export interface Copy {
   readonly components: Readonly<Record<string, Component>>
   /** The last edit that confirmed the absence of all other components. */
   readonly confirmed: number
+}
+
+export interface Edit {
+  readonly author: string
+  readonly patch: Patch
 }
 
 export const emptyCopy: Copy = { components: {}, confirmed: 0 }
@@ -42,10 +47,10 @@ function mapValues<A, B>(record: Readonly<Record<string, A>>, f: (value: A, name
   return Object.fromEntries(Object.entries(record).map(([name, value]) => [name, f(value, name)]))
 }
 
-const valuesOf = (c: Component): Fields | undefined => (c.exists.value ? mapValues(c.fields, (w) => w.value) : undefined)
+export const valuesOf = (c: Component): Fields | undefined => (c.exists.value ? mapValues(c.fields, (w) => w.value) : undefined)
 
 /** Returns c after an edit. An update of a component that does not exist has no effect, but a singleton always exists. */
-function edited(key: string, c: Component, data: Fields, edit: number): Component {
+export function edited(key: string, c: Component, data: Fields, edit: number): Component {
   const write = <T>(value: T): Write<T> => ({ value, from: edit, to: edit })
   if (data._exists === false) return key === boardKey ? c : { exists: write(false), fields: {} }
   if (data._exists !== true && !c.exists.value) return key === boardKey ? edited(key, unsetBoard, data, edit) : c
@@ -53,6 +58,19 @@ function edited(key: string, c: Component, data: Fields, edit: number): Componen
     write(isBufferDelta(value) ? applyBufferDelta(c.fields[name].value as number[], value) : value),
   )
   return { exists: data._exists ? write(true) : c.exists, fields: { ...c.fields, ...fields } }
+}
+
+/** Returns c after a restore or a revert has given it these values, or none. */
+function rewritten(key: string, c: Component, values: Fields | undefined, edit: number): Component {
+  const now = valuesOf(c)
+  if (!values) return now ? edited(key, c, { _exists: false }, edit) : c
+  const fields = mapValues(values, (value, name): Write => (now && isDeepStrictEqual(now[name], value) ? c.fields[name] : { value, from: edit, to: edit }))
+  return { exists: now ? c.exists : { value: true, from: edit, to: edit }, fields }
+}
+
+function confirmed(c: Component, edit: number): Component {
+  const confirm = <T>(w: Write<T>): Write<T> => ({ ...w, to: edit })
+  return { exists: confirm(c.exists), fields: mapValues(c.fields, confirm) }
 }
 
 /** Returns the one of a and b that was written later, or both if either may win. */
@@ -95,6 +113,8 @@ export class Model {
   #room = emptyCopy
   /** What may have become of components since. */
   #allowed = new Map<string, Component[]>()
+  /** The edits since takeEdits. It is undefined if anything else has changed the room. */
+  #latest?: Edit[]
 
   get room(): Copy {
     return this.#room
@@ -105,9 +125,21 @@ export class Model {
   }
 
   /** Somebody's edit has reached the server. */
-  edit(patch: Patch) {
+  edit(author: string, patch: Patch) {
+    this.#latest?.push({ author, patch: structuredClone(patch) })
     const edit = ++this.#edits
     for (const [key, data] of Object.entries(patch)) this.#change(key, (c) => [edited(key, c, data, edit)])
+  }
+
+  takeEdits(): Edit[] | undefined {
+    const edits = this.#latest
+    this.#latest = []
+    return edits
+  }
+
+  /** The room's history may have changes that are nobody's edits. */
+  loseTrack() {
+    this.#latest = undefined
   }
 
   /** A writer has returned with its copy. */
@@ -117,6 +149,7 @@ export class Model {
 
   /** The store has lost all that followed an earlier copy. */
   goBack(copy: Copy) {
+    this.loseTrack()
     this.#room = copy
     this.#allowed.clear()
   }
@@ -124,14 +157,15 @@ export class Model {
   /** The room was restored to a view. A singleton that the view lacks stays, since no page could remove it. */
   restore(view: View) {
     const edit = ++this.#edits
-    const keys = mapValues({ ...this.#room.components, ...view }, (_, key) => {
-      const c = componentOf(this.#room, key)
-      const now = valuesOf(c)
-      if (!view[key]) return now ? edited(key, c, { _exists: false }, edit) : c
-      const fields = mapValues(view[key], (value, name): Write => (now && isDeepStrictEqual(now[name], value) ? c.fields[name] : { value, from: edit, to: edit }))
-      return { exists: now ? c.exists : { value: true, from: edit, to: edit }, fields }
-    })
+    const keys = mapValues({ ...this.#room.components, ...view }, (_, key) => rewritten(key, componentOf(this.#room, key), view[key], edit))
     this.#confirm(keys, edit)
+  }
+
+  /** A restore or a revert has given each of these components one of its outcomes, and has not touched the others. */
+  rewrite(outcomes: Record<string, (Fields | undefined)[]>) {
+    const edit = ++this.#edits
+    this.loseTrack()
+    for (const [key, list] of Object.entries(outcomes)) this.#change(key, (c) => list.map((values) => confirmed(rewritten(key, c, values, edit), edit)))
   }
 
   /** The room was deleted and created anew with a view. */
@@ -145,8 +179,7 @@ export class Model {
   }
 
   #confirm(components: Copy['components'], edit: number) {
-    const confirm = <T>(w: Write<T>): Write<T> => ({ ...w, to: edit })
-    this.goBack({ components: mapValues(components, (c) => ({ exists: confirm(c.exists), fields: mapValues(c.fields, confirm) })), confirmed: edit })
+    this.goBack({ components: mapValues(components, (c) => confirmed(c, edit)), confirmed: edit })
   }
 
   /** Throws unless the document is one that the edits allow. */
@@ -160,6 +193,7 @@ export class Model {
       else wrong.push(`${key}: the document has ${show(document[key])}, the edits made give ${[...new Set(allowed.map((c) => show(valuesOf(c))))].join(' or ')}`)
     }
     if (wrong.length > 0) throw new Error(wrong.join('\n'))
-    this.goBack({ ...this.#room, components })
+    this.#room = { ...this.#room, components }
+    this.#allowed.clear()
   }
 }

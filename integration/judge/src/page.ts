@@ -39,8 +39,10 @@ export class Page implements Tap {
   online = false
   /** Counts the frames that had to do with the document. */
   traffic = 0
+  /** Set whenever the page has sent what the server had lost. */
+  resent = false
+  readonly clientId: string
 
-  readonly #clientId: string
   #database = new IDBFactory()
   #store!: CanvasStore
   #ctx!: Context
@@ -57,7 +59,7 @@ export class Page implements Tap {
     readonly traits: Traits,
     readonly trace: (line: string) => void,
   ) {
-    this.#clientId = `${room}-${traits.name}`
+    this.clientId = `${room}-${traits.name}`
   }
 
   get name() {
@@ -81,12 +83,12 @@ export class Page implements Tap {
   /** Loads the page, without connecting it: before its first frame, the client would answer a resync with nothing. */
   async open(initialState = this.traits.initialState) {
     const { persistent, writes } = this.traits
-    taps.set(this.#clientId, this)
+    taps.set(this.clientId, this)
     this.#store = new CanvasStore({
       history: { commitCheckpointAfterFrames: 1 },
       persistence: persistent ? { documentId: this.room } : undefined,
       initialState: structuredClone(initialState),
-      websocket: { url: '', documentId: this.room, clientId: this.#clientId, token: token(this.room, writes), startOffline: true },
+      websocket: { url: '', documentId: this.room, clientId: this.clientId, token: token(this.room, writes, this.name), startOffline: true },
     })
     globalThis.indexedDB = this.#database // every page is in a browser of its own; the client opens its databases at once
     await this.#store.initialize({ components: Object.values(components), singletons: [Board] })
@@ -98,7 +100,7 @@ export class Page implements Tap {
     await this.disconnect()
     await this.#insides.persistenceAdapter?.writeChain
     this.#store.close()
-    taps.delete(this.#clientId)
+    taps.delete(this.clientId)
   }
 
   /** Clears the browser's storage of a closed page. */
@@ -152,7 +154,8 @@ export class Page implements Tap {
     if (frame.type === 'patch' && !frame.documentPatches) return
     this.#note('sends', frame)
     // The answer to a resync is not an edit that anybody made.
-    if (frame.messageId && frame.documentPatches && !frame.messageId.includes('-resync-')) this.#sent.set(frame.messageId, frame.documentPatches[0])
+    if (frame.messageId?.includes('-resync-')) this.resent = true
+    else if (frame.messageId && frame.documentPatches) this.#sent.set(frame.messageId, frame.documentPatches[0])
   }
 
   received(frame: Frame) {

@@ -1,4 +1,4 @@
-// The server under test: one node with a data folder, or two nodes with a Redis of their own and perhaps an archive in a folder. All on loopback.
+// The server under test: one node, or two nodes with a Redis of their own, and perhaps an archive in a folder. All on loopback.
 import { execFile, spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
 import { createHmac, randomInt } from 'node:crypto'
@@ -13,7 +13,8 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { patience, until } from './wait'
 
-export type Mode = 'single' | 'cluster' | 'archive'
+export const allModes = ['single', 'cluster', 'archive', 'single-archive'] as const
+export type Mode = (typeof allModes)[number]
 
 const secret = 'the-judge-signs-its-tokens-with-this-text'
 const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('WEFT_'))), WEFT_AUTH_JWT_SECRET: secret }
@@ -21,9 +22,9 @@ const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) 
 const [partitions, firstShare] = [271, 103]
 const loopback = (port: number) => `127.0.0.1:${port}`
 
-export function token(roomId: string, canWrite: boolean): string {
+export function token(roomId: string, canWrite: boolean, sub?: string): string {
   const exp = Math.floor(Date.now() / 1000) + 3600
-  const body = [{ alg: 'HS256', typ: 'JWT' }, { roomId, canWrite, exp }].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
+  const body = [{ alg: 'HS256', typ: 'JWT' }, { roomId, canWrite, sub, exp }].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
   return `${body}.${createHmac('sha256', secret).update(body).digest('base64url')}`
 }
 
@@ -76,16 +77,24 @@ export class Site {
     this.store = this.newFolder()
   }
 
+  get single(): boolean {
+    return this.mode.startsWith('single')
+  }
+
+  get hasArchive(): boolean {
+    return this.mode.endsWith('archive')
+  }
+
   newFolder(): string {
     return fs.mkdtempSync(path.join(this.#root, 'folder-'))
   }
 
   async open() {
     this.#redisPort = await freePort()
-    while (this.nodes.length < (this.mode === 'single' ? 1 : 2)) {
+    while (this.nodes.length < (this.single ? 1 : 2)) {
       this.nodes.push({ ports: { listen: await freePort(), admin: await freePort(), gossip: await freePort(), peer: await freePort() } })
     }
-    if (this.mode === 'archive') await promisify(execFile)(this.binary, ['archive', 'init', '--archive-url', this.#archiveURL], { env })
+    if (this.hasArchive) await promisify(execFile)(this.binary, ['archive', 'init', '--archive-url', this.#archiveURL], { env })
     await this.start()
   }
 
@@ -114,7 +123,7 @@ export class Site {
 
   /** Starts whatever is not running, and waits until the site serves every room. */
   async start() {
-    if (this.mode !== 'single' && !this.#redis) {
+    if (!this.single && !this.#redis) {
       // Redis writes to its disk only in saveRedis, so that a kill rolls it back to a known moment.
       this.#redis = this.#spawn('redis-server', ['--bind', '127.0.0.1', '--port', `${this.#redisPort}`, '--dir', this.store, '--save', '', '--loglevel', 'warning'])
       await until('Redis answers', async () => (await this.#askRedis('PING').catch(() => '')) === '+PONG')
@@ -130,6 +139,7 @@ export class Site {
     const addresses = ['--listen', loopback(listen), '--admin-listen', loopback(admin)]
     // With this interval, what a crash loses depends on the steps and not on their speed.
     if (this.mode === 'single') return [...addresses, '--data-dir', this.store, '--save-interval', '1h']
+    if (this.single) return [...addresses, '--data-dir', this.store, '--archive-url', this.#archiveURL, '--archive-interval', '1h']
     return [
       ...addresses,
       ...['--redis-url', `redis://${loopback(this.#redisPort)}`, '--node-name', `node-${i}`, '--cluster-id', 'judge', '--peer-listen', loopback(peer)],

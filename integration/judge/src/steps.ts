@@ -1,16 +1,17 @@
 // The steps that concern one room. A step that is impossible at the moment does nothing. The story is checked after each.
 import { boardKey, components, kindOf, strokeLength, template, viewOf } from './app'
 import type { Fields, View } from './app'
+import { backendClient } from './backend'
 import { mayDelete, mayEdit, mayOutlive, mayUndo } from './clientfaults'
 import type { Page } from './page'
 import type { Story } from './story'
 
-type Step = (story: Story) => void | Promise<void>
+export type Step = (story: Story) => void | Promise<void>
 
 const json = JSON.stringify
-const anyPage = (story: Story, suits: (page: Page) => boolean = () => true) => story.random.pick(story.pages.filter(suits))
-const anyKey = (story: Story, view: View) => story.random.pick(Object.keys(view).sort())
-const documentOf = (story: Story) => viewOf(story.now.snapshot.state)
+export const anyPage = (story: Story, suits: (page: Page) => boolean = () => true) => story.random.pick(story.pages.filter(suits))
+export const anyKey = (story: Story, view: View) => story.random.pick(Object.keys(view).sort())
+export const documentOf = (story: Story) => viewOf(story.now.snapshot.state)
 
 function newValue(story: Story, field: string): unknown {
   const n = story.serial()
@@ -29,7 +30,7 @@ function newUpdate(story: Story, key: string, fields: Fields, writes = true): Fi
   return { [field]: field === 'points' ? (fields.points as number[]).with(story.random.below(strokeLength), story.serial()) : newValue(story, field) }
 }
 
-function editOn(story: Story, page: Page, key = anyKey(story, page.view())!) {
+export function editOn(story: Story, page: Page, key = anyKey(story, page.view())!) {
   const update = newUpdate(story, key, page.view()[key], page.traits.writes)
   if (!update) return
   story.tell(`${page.name} sets ${key} ${json(update)}`)
@@ -114,7 +115,7 @@ const patch: Step = async (story) => {
   const [key, data] = backendChange(story)
   story.tell(`the backend patches ${key} ${json(data)}`)
   await story.backend.patch(json({ [key]: data }))
-  story.model.edit({ [key]: data })
+  story.model.edit(backendClient, { [key]: data })
 }
 
 const deleteSingleton: Step = async (story) => {
@@ -129,7 +130,7 @@ const jsonPatch: Step = async (story) => {
   if ('_exists' in data) operations = [data._exists ? { op: 'add', path, value: data } : { op: 'remove', path }]
   story.tell(`the backend sends the JSON Patch ${json(operations)}`)
   await story.backend.jsonPatch(operations)
-  story.model.edit({ [key]: data })
+  story.model.edit(backendClient, { [key]: data })
 }
 
 const restore: Step = async (story) => {
@@ -165,7 +166,7 @@ const copy: Step = async (story) => {
 }
 
 /** Deletes the room, and lets `create` make it again with `view`. */
-async function recreate(story: Story, view: View, create: () => Promise<unknown>) {
+export async function recreate(story: Story, view: View, create: () => Promise<unknown>) {
   const online = await story.disconnect()
   await story.backend.delete()
   await create()
@@ -231,7 +232,7 @@ export const steps: Record<string, [number, Step]> = {
 const simpleSteps = ['edit', 'editAndMissTheAck', 'add', 'remove', 'undo', 'goOffline', 'patch', 'jsonPatch', 'restore']
 
 export function takeSimpleStep(story: Story) {
-  return takeStep(story, Object.keys(steps).filter((name) => !simpleSteps.includes(name)))
+  return takeStep(story, steps, Object.keys(steps).filter((name) => !simpleSteps.includes(name)))
 }
 
 /** Makes every connected page edit, and waits for nothing. */
@@ -239,9 +240,9 @@ export function editEverywhere(story: Story) {
   for (const page of story.pages) if (page.online) editOn(story, page)
 }
 
-/** Takes a random step, other than those named, and checks the story. */
-export async function takeStep(story: Story, without: string[]) {
-  const [name, [, step]] = story.random.pick(Object.entries(steps).flatMap((entry) => Array.from({ length: entry[1][0] }, () => entry)))!
+/** Takes a random one of these steps, other than those named, and checks the story. */
+export async function takeStep(story: Story, choice: typeof steps, without: string[]) {
+  const [name, [, step]] = story.random.pick(Object.entries(choice).flatMap((entry) => Array.from({ length: entry[1][0] }, () => entry)))!
   if (without.includes(name)) return
   story.backend.node = story.random.below(2)
   await step(story)

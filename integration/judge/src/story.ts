@@ -6,7 +6,7 @@ import type { Snapshot } from './backend'
 import { comparable, mayReturn, mayStartFromTemplate } from './clientfaults'
 import { Follower } from './follower'
 import { Model, emptyCopy } from './model'
-import type { Copy } from './model'
+import type { Copy, Edit } from './model'
 import { Page } from './page'
 import type { Traits } from './page'
 import { Random } from './random'
@@ -17,6 +17,10 @@ import { until } from './wait'
 export interface Moment {
   snapshot: Snapshot
   copy: Copy
+  /** What has led here from the previous moment, unless that was more than edits. */
+  edits?: Edit[]
+  /** Whether an archive's history must have it. */
+  recorded: boolean
 }
 
 /** More rounds of messages than any step needs. */
@@ -30,6 +34,8 @@ export class Story {
   /** The steps so far, and with `traced` the frames too. */
   readonly told: string[] = []
   readonly moments: Moment[] = []
+  /** The named versions, by name and by id. */
+  readonly versions = new Map<string, Moment>()
   /** The index of the earliest moment that the store may go back to. */
   durable = 0
   failure?: Error
@@ -145,7 +151,7 @@ export class Story {
     this.tell(`${page.name} connects to node ${node}${eager ? ', with a frame after every message' : ''}${unsent}`)
     if (page.traits.writes) {
       this.model.fillIn(this.#held.get(page) ?? emptyCopy)
-      this.model.edit(page.unsent)
+      this.model.edit(page.name, page.unsent)
     }
     await page.connect(this.site.socketURL(node), eager)
     await this.check()
@@ -165,17 +171,21 @@ export class Story {
   async check() {
     const online = this.pages.filter((page) => page.online)
     await this.#settle(online)
-    const edits = this.pages.flatMap((page) => page.takeAcknowledged().filter(() => page.traits.writes))
-    for (const { patch } of edits.sort((a, b) => a.timestamp - b.timestamp)) this.model.edit(patch)
+    const edits = this.pages.flatMap((page) => page.takeAcknowledged().flatMap((edit) => (page.traits.writes ? [{ ...edit, page }] : [])))
+    for (const { page, patch } of edits.sort((a, b) => a.timestamp - b.timestamp)) this.model.edit(page.name, patch)
+    for (const page of this.pages) {
+      if (page.resent) this.model.loseTrack()
+      page.resent = false
+    }
 
     const snapshot = await this.backend.document()
     const document = viewOf(snapshot.state)
     this.model.judge(document)
-    if (this.site.mode === 'archive') this.#checkTimestamps(edits.map(({ timestamp }) => timestamp), snapshot.timestamp)
+    if (this.site.hasArchive) this.#checkTimestamps(edits.map(({ timestamp }) => timestamp), snapshot.timestamp)
     const changed = snapshot.timestamp !== this.moments.at(-1)?.snapshot.timestamp
-    this.moments.push({ snapshot, copy: this.model.room })
+    this.moments.push({ snapshot, copy: this.model.room, edits: this.model.takeEdits(), recorded: true })
     // No client would resend a backend's change, so one node has it on disk before it answers.
-    if (this.backend.wrote && changed && this.site.mode === 'single') this.stored()
+    if (this.backend.wrote && changed && this.site.single) this.stored()
     this.backend.wrote = false
     for (const page of online) {
       refute(difference(page.name, comparable(page, document), document))
@@ -221,11 +231,19 @@ export class Story {
     if (!moment) throw new Error(`the room is back in a state that it has not had since it was last stored: timestamp ${timestamp}, ${JSON.stringify(state)}`)
     this.tell(`the room is back at timestamp ${timestamp}, from ${this.now.snapshot.timestamp}`)
     this.model.goBack(moment.copy)
+    this.mayLoseHistory(this.moments.indexOf(moment))
     this.#timestamps.current = timestamp
+  }
+
+  /** Notes that the history may lack the moments after the one with this index. */
+  mayLoseHistory(after = this.durable) {
+    for (const moment of this.moments.slice(after + 1)) moment.recorded = false
+    this.model.loseTrack()
   }
 
   /** Waits until a room that Redis has rolled back has taken what it lacks from the archive. */
   async awaitRecovery() {
+    this.model.loseTrack()
     let lacking = ''
     await until(
       () => `the room has what the archive had\n${lacking}`,
