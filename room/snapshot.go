@@ -12,7 +12,8 @@ import (
 //
 //	{"timestamp":n,"state":{key:data},"timestamps":{key:{field:n}}}
 //
-// The members "forgotten", "written" and "record" may follow. To read or store a document, use:
+// The member "forgotten" may follow, and in an export or a storage also "written" and "record".
+// To read or store a document, use:
 //
 //	Timestamp() int64                       // the document's timestamp
 //	Len() int                               // the number of keys, tombstones included
