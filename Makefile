@@ -28,7 +28,7 @@ NPM_PACKAGES := $(addsuffix /node_modules/.package-lock.json,$(NODE_TESTS) $(JUD
 INSTALL    := $(CURDIR)/integration/install.sh
 GO_MODULES  = $(dir $(shell git ls-files go.mod '*/go.mod' 2>/dev/null))
 GO_FILES    = $(shell git ls-files '*.go' '*.lua' go.mod go.sum 2>/dev/null)
-WEB_FILES   = $(shell git ls-files '$(PLAYGROUND)' 2>/dev/null | grep -v /dist/)
+WEB_FILES   = $(shell git ls-files '$(PLAYGROUND)' '$(ADMIN_PAGE)/src' 2>/dev/null | grep -v /dist/)
 
 # The checkout's version (v1.2.3), commit and commit time. Builds report them, and builds of the same commit
 # are byte-identical.
@@ -73,7 +73,7 @@ $(OUT)/version: ALWAYS
 .PHONY: ALWAYS
 
 .PHONY: playground
-playground: $(PLAYGROUND)/dist/index.html ## build the playground's page (Node, npm)
+playground: $(PLAYGROUND)/dist/index.html ## build the playground and the admin page's timeline (Node, npm)
 
 $(PLAYGROUND)/dist/index.html: $(WEB_FILES)
 	TEST_LEFT_OUT= $(INSTALL) node npm
@@ -94,7 +94,8 @@ check: lint-go ## run the Go linters and the short Go tests (needs only Go)
 	go test -short -p $$(( 2 * $$(getconf _NPROCESSORS_ONLN) )) ./...
 
 .PHONY: lint
-lint: lint-go npm-packages ## run every linter
+lint: lint-go npm-packages playground $(PLAYGROUND)/node_modules/.package-lock.json ## run every linter
+	cd $(PLAYGROUND) && npm run --silent lint
 	cd $(JUDGE) && npm run --silent lint
 	cd $(EDITOR_TEST) && npm run --silent lint
 

@@ -16,12 +16,16 @@ func get(method string) *http.Response {
 
 func TestPolicyAllowsOnlyOwnScripts(t *testing.T) {
 	policy := get(http.MethodGet).Header.Get("Content-Security-Policy")
-	if !strings.HasPrefix(policy, "default-src 'none';") || strings.Contains(policy, "unsafe") || strings.Count(policy, "'sha256-") != 2 {
+	want := map[string]int{"script": 1, "style": 1}
+	if _, err := dist.ReadFile("dist/timeline.js"); err == nil {
+		want["script"]++
+	}
+	if !strings.HasPrefix(policy, "default-src 'none';") || strings.Contains(policy, "unsafe") || strings.Count(policy, "'sha256-") != want["script"]+want["style"] {
 		t.Errorf("the policy is %s", policy)
 	}
-	for _, element := range []string{"script", "style"} {
-		if n := strings.Count(string(page), "<"+element); n != 1 {
-			t.Errorf("found %d <%s tags, but the policy allows one", n, element)
+	for element, allowed := range want {
+		if n := strings.Count(string(page), "<"+element); n != allowed {
+			t.Errorf("found %d <%s tags, but the policy allows %d", n, element, allowed)
 		}
 	}
 	// Patterns that could make the page run or load untrusted content. Do not rely on the browser

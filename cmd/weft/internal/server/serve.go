@@ -3,6 +3,7 @@
 //   - listener.go, gate.go, headerlines.go: the HTTP ports and their limits
 //   - admin.go, api.go, hosts.go: health, metrics and the HTTP API, and who may use them
 //   - auth.go: the authorizer of clients
+//   - playground.go: what --dev adds to the client port
 //   - rooms.go, node.go, webhooks.go: the rooms, on one node or in a cluster, and their events
 //   - archive.go, single.go, takeover.go: the archive, and how one node uses it instead of a data folder
 //   - log.go, otel.go, memory.go, rotate.go, warnings.go: the log, OpenTelemetry, the memory limit,
@@ -28,7 +29,6 @@ import (
 	"github.com/weftsync/weft/authz"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
-	"github.com/weftsync/weft/cmd/weft/playground"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/wsconn"
@@ -149,8 +149,12 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 	if err := backend.start(s, rooms.host(), revoked); err != nil {
 		return errors.Join(err, rooms.drop())
 	}
+	var page http.Handler
 	if o.Dev {
 		warnDev(o.Listen, log)
+		if page, err = s.playground(rooms.host()); err != nil {
+			return errors.Join(err, rooms.drop())
+		}
 	}
 	door := publicGate(o, memory, log).counted("client", metrics)
 	cli.OnImpatience(ctx, func() {
@@ -165,10 +169,6 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 		revoked.Run(ctx, log, func() { sockets.CloseBearers(revoked.Holds, protocol.PolicyViolation("access was revoked")) })
 	})()
 
-	var page http.Handler
-	if o.Dev {
-		page = playground.Handler()
-	}
 	public, err := door.listen(o.Listen, publicHandler(sockets, page, log), o.Sockets.HandshakeTimeout, log)
 	if err != nil {
 		return errors.Join(fmt.Errorf("listen: %w", err), end(o, h, &listener{}, sockets, rooms))

@@ -3,6 +3,7 @@
 import './style.css'
 import './panels.css'
 import './tools.css'
+import './replay.css'
 import { Camera } from './camera'
 import { provideRandomUUID } from './ids'
 import { Keys } from './keys'
@@ -12,6 +13,7 @@ import { Painter } from './paint'
 import { People } from './people'
 import { findPlace } from './place'
 import { Presence } from './presence'
+import { Replay } from './replay'
 import { Scene } from './scene'
 import { Selection } from './selection'
 import { Session } from './session'
@@ -37,7 +39,8 @@ async function start(): Promise<void> {
   const me = loadMe()
   const canvas = document.querySelector<HTMLCanvasElement>('#paper')!
   const session = await Session.open(place)
-  const scene = new Scene(session)
+  const scene = new Scene()
+  scene.follow(session)
   const camera = new Camera()
   const painter = new Painter(canvas, camera, scene)
   const presence = new Presence(session, camera, document.querySelector<HTMLElement>('#cursors')!, me)
@@ -47,6 +50,7 @@ async function start(): Promise<void> {
   const keys = new Keys(canvas, camera, scene, selection, notes, tools)
   const people = new People(me, session, presence)
   const ui = new UI(place, session, scene, camera, painter, tools, keys)
+  const replay = new Replay(place, session, scene, painter, tools, selection)
   camera.onMove = () => painter.refresh()
   session.frame()
   session.connect()
@@ -59,6 +63,7 @@ async function start(): Promise<void> {
     presence.animate(now)
     people.refresh()
     ui.refresh()
+    replay.refresh()
     requestAnimationFrame(turn)
   }
   requestAnimationFrame(turn)

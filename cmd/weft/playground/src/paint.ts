@@ -21,7 +21,8 @@ export class Painter {
   constructor(
     private readonly canvas: HTMLCanvasElement,
     private readonly camera: Camera,
-    private readonly scene: Scene,
+    /** What is painted: the room, or an earlier moment of it. */
+    public scene: Scene,
   ) {
     const context = canvas.getContext('2d')
     if (!context) throw new Error('this browser has no 2d canvas')

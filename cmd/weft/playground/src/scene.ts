@@ -1,6 +1,6 @@
 // What is on the paper, in a form that is quick to paint and hit-test. Subscriptions keep it
 // in sync with the world, so local and remote changes arrive the same way.
-import { type Context, defineQuery, type EntityId } from '@woven-ecs/core'
+import { defineQuery, type EntityId } from '@woven-ecs/core'
 import type { Box, Point } from './camera'
 import { has, Note, quarter, Stroke } from './components'
 import type { Session } from './session'
@@ -47,11 +47,30 @@ export class Scene {
   private readonly inks = new Map<EntityId, InkLine>()
   private readonly blocks = new Map<EntityId, Block>()
 
-  constructor(session: Session) {
+  /** The scene of a stored document. It never changes, and nothing in it can be selected. */
+  static of(state: Record<string, Record<string, unknown>>): Scene {
+    const scene = new Scene()
+    for (const [key, data] of Object.entries(state)) {
+      if (data._exists === false) continue
+      // A backend may have left fields out, or written anything.
+      const [x = 0, y = 0, z = 0, w = 0, h = 0, colour = 0, width = 0, count = 0] = ['x', 'y', 'z', 'w', 'h', 'colour', 'width', 'count'].map((name) => Number(data[name]) || 0)
+      if (key.endsWith('/Note')) {
+        scene.notes.push(toBlock(0, { x, y, z, w, h, colour, text: typeof data.text === 'string' ? data.text : '', seen: '' }))
+      } else if (key.endsWith('/Stroke') && Array.isArray(data.points)) {
+        scene.strokes.push(toLine(0, { x, y, z, colour, width, count: Math.max(0, Math.floor(count)), points: data.points.map(Number) }))
+      }
+    }
+    scene.strokes.sort((a, b) => a.z - b.z)
+    scene.notes.sort((a, b) => a.z - b.z)
+    return scene
+  }
+
+  /** Keeps the scene in step with a session's world. */
+  follow(session: Session): void {
     session.world.subscribe(allStrokes, (ctx, { added, changed, removed }) => {
       for (const id of removed) this.inks.delete(id)
       for (const id of [...added, ...changed]) {
-        if (has(ctx, id, Stroke)) this.inks.set(id, readStroke(ctx, id))
+        if (has(ctx, id, Stroke)) this.inks.set(id, toLine(id, Stroke.read(ctx, id)))
       }
       this.strokes = [...this.inks.values()].sort((a, b) => a.z - b.z)
       this.dirty = true
@@ -59,7 +78,7 @@ export class Scene {
     session.world.subscribe(allNotes, (ctx, { added, changed, removed }) => {
       for (const id of removed) this.blocks.delete(id)
       for (const id of [...added, ...changed]) {
-        if (has(ctx, id, Note)) this.blocks.set(id, readNote(ctx, id))
+        if (has(ctx, id, Note)) this.blocks.set(id, toBlock(id, Note.read(ctx, id)))
       }
       this.notes = [...this.blocks.values()].sort((a, b) => a.z - b.z)
       this.dirty = true
@@ -119,13 +138,13 @@ export class Scene {
   }
 }
 
-function readNote(ctx: Context, id: EntityId): Block {
-  const { x, y, w, h, colour, z, text, seen } = Note.read(ctx, id)
+function toBlock(id: EntityId, { x, y, w, h, colour, z, text, seen }: Omit<Block, 'id' | 'box'>): Block {
   return { id, x, y, w, h, colour, z, text, seen, box: { left: x, top: y, right: x + w, bottom: y + h } }
 }
 
-function readStroke(ctx: Context, id: EntityId): InkLine {
-  const stroke = Stroke.read(ctx, id)
+type StrokeFields = Record<'x' | 'y' | 'z' | 'colour' | 'width' | 'count', number> & { points: ArrayLike<number> }
+
+function toLine(id: EntityId, stroke: StrokeFields): InkLine {
   const { x, y } = stroke
   const width = stroke.width / quarter
   const raw = stroke.points

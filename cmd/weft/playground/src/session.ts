@@ -19,8 +19,8 @@ export class Session {
   readonly world = new World([...components, Synced], { maxEntities: mostEntities, threads: 1 })
   readonly wire = new Wire()
   readonly clientId = crypto.randomUUID()
-  /** True if the document is read-only; edits are then ignored. */
-  readonly reader: boolean
+  /** True while the page shows an earlier moment. Changes by others still arrive. */
+  replaying = false
   /** Called when an edit could not be made. */
   onTrouble: (message: string) => void = () => {}
   private readonly store: CanvasStore
@@ -35,8 +35,7 @@ export class Session {
   /** True once the store was asked to connect; it then manages the connection. */
   private started = false
 
-  private constructor(place: Place) {
-    this.reader = place.reader
+  private constructor(private readonly place: Place) {
     this.wire.watch(place)
     this.wire.onChange(() => this.start())
     this.store = new CanvasStore({
@@ -69,6 +68,11 @@ export class Session {
     const session = new Session(place)
     await session.store.initialize({ components, singletons: [] })
     return session
+  }
+
+  /** True if the document is read-only; edits are then ignored. */
+  get reader(): boolean {
+    return this.place.reader || this.replaying
   }
 
   /** Queues a document `change` for the next frame. */
@@ -129,13 +133,13 @@ export class Session {
 
   undo(): void {
     this.end()
-    if (this.store.undo()) this.editedAt = performance.now()
+    if (!this.reader && this.store.undo()) this.editedAt = performance.now()
     this.frame()
   }
 
   redo(): void {
     this.end()
-    if (this.store.redo()) this.editedAt = performance.now()
+    if (!this.reader && this.store.redo()) this.editedAt = performance.now()
     this.frame()
   }
 

@@ -94,7 +94,7 @@ export class UI {
     element('#zoom-in').addEventListener('click', () => this.camera.zoomBy(1.25))
     element('#zoom-out').addEventListener('click', () => this.camera.zoomBy(1 / 1.25))
     for (const id of ['#zoom-fit', '#back']) {
-      element(id).addEventListener('click', () => this.camera.fit(this.scene.bounds))
+      element(id).addEventListener('click', () => this.camera.fit(this.painter.scene.bounds))
     }
   }
 

@@ -1,0 +1,31 @@
+// What the script in index.html provides. h and set insert strings as text, with control characters escaped.
+
+type Child = Node | string
+
+declare function h<K extends keyof HTMLElementTagNameMap>(name: K, className?: string, ...children: Child[]): HTMLElementTagNameMap[K]
+declare function set(element: Element, ...children: Child[]): void
+/** Renders the items, reusing the element of an id that was there before. */
+declare function list<T>(parent: Element, items: T[], idOf: (item: T) => string, make: (item: T) => Element): void
+declare function isolated(text: string): HTMLElement
+declare function many(n: number, one: string, more?: string): string
+declare function since(time: string): string
+declare function cut(text: string): string
+declare function may(scope: string): boolean
+/** Errors carry the status, or 0 if there was no response. */
+declare function ask(path: string, options?: RequestInit): Promise<Response>
+
+/** What GET /v1/rooms/{room} says. */
+interface Facts {
+  timestamp: number
+  keys: number
+}
+
+interface Window {
+  /** The page calls these. */
+  timeline?: {
+    /** Called before each poll, with null on the overview. */
+    show(room: string | null): void
+    /** Called after each poll of a room that exists. */
+    note(facts: Facts): void
+  }
+}

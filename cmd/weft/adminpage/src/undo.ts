@@ -1,0 +1,78 @@
+// The dialog that restores or reverts. It sends only a request whose dry run it has shown.
+import { type Author, messageOf, type Moment, nameOf, type Outcome, type Room } from './api'
+import { byId, counted, keyList, total } from './parts'
+
+/** One way to go back. */
+export interface Way {
+  route: 'restore' | 'revert'
+  body: object
+  label: Child[]
+  effect: string
+}
+
+export function revert(author: Author, from: Moment, to: Moment | undefined, which: string): Way {
+  return { route: 'revert', body: { ...author, from, to }, label: ['Revert what ', isolated(nameOf(author)), ` did ${which}`], effect: 'Later changes by others stay.' }
+}
+
+export type Target = { at: Moment } | { version: string }
+
+export function restoreDeleted(target: Target): Way {
+  return { route: 'restore', body: { ...target, onlyDeleted: true }, label: ['Bring back only what was deleted since'], effect: 'Nothing else is touched.' }
+}
+
+export function restoreAll(target: Target): Way {
+  return { route: 'restore', body: target, label: ['Put the whole room back'], effect: "Everyone's later work is undone too." }
+}
+
+const dialog = byId<HTMLDialogElement>('undo')
+const go = byId<HTMLButtonElement>('undo-go')
+
+/** Offers the ways, with the first one chosen. done gets a sentence about the outcome. */
+export function offer(room: Room, title: Child[], ways: [Way, ...Way[]], done: (sentence: string) => void): void {
+  const choices = ways.map((way, at) => {
+    const radio = Object.assign(h('input'), { type: 'radio', name: 'way', checked: at === 0 })
+    radio.addEventListener('change', () => void rehearse(room, way, done))
+    return h('label', '', radio, h('span', '', ...way.label, h('span', 'quiet small', way.effect)))
+  })
+  set(byId('undo-title'), ...title)
+  byId('undo-ways').replaceChildren(...choices)
+  dialog.showModal()
+  void rehearse(room, ways[0], done)
+}
+
+async function rehearse(room: Room, way: Way, done: (sentence: string) => void): Promise<void> {
+  const result = h('div', '', h('p', 'quiet', 'Trying it without changing anything…'))
+  byId('undo-result').replaceChildren(result)
+  set(go, way.route === 'revert' ? 'Revert' : 'Restore')
+  go.disabled = true
+  let outcome: Outcome
+  try {
+    outcome = await room.post<Outcome>(way.route, { ...way.body, dryRun: true })
+  } catch (error) {
+    return result.replaceChildren(h('p', 'failed', messageOf(error)))
+  }
+  if (!result.isConnected) return // another way was chosen meanwhile
+  const failure = h('p', 'failed')
+  result.replaceChildren(h('p', '', h('strong', '', 'Dry run: '), total(outcome) > 0 ? `${counted(outcome)}.` : 'no component would change.'))
+  if (outcome.skipped?.length) result.append(h('p', '', `${many(outcome.skipped.length, 'key')} skipped, because others have written there since:`), keyList(outcome.skipped))
+  result.append(failure)
+
+  // With one key, pressing again after a lost answer does not undo twice.
+  const headers = { 'Idempotency-Key': crypto.getRandomValues(new Uint32Array(4)).join('-') }
+  const carryOut = async () => {
+    const choices = byId<HTMLFieldSetElement>('undo-ways')
+    go.disabled = choices.disabled = true
+    try {
+      const real = await room.post<Outcome>(way.route, way.body, headers)
+      if (result.isConnected) dialog.close()
+      const skipped = real.skipped?.length ? `, ${many(real.skipped.length, 'key')} skipped` : ''
+      done(`${way.route === 'revert' ? 'Reverted' : 'Restored'}: ${counted(real) || 'no component changed'}${skipped}.`)
+    } catch (error) {
+      set(failure, messageOf(error))
+      if (result.isConnected) go.disabled = false
+    }
+    choices.disabled = false
+  }
+  go.onclick = () => void carryOut()
+  go.disabled = total(outcome) === 0 && way.route === 'revert' // a restore also brings back an empty room
+}
