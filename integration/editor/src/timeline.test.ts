@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { chromium, type Page } from 'playwright-core'
 import { eventually } from './eventually'
 
-declare const weft: { strokes(): number; synced(): boolean }
+declare const weft: { strokes(): number }
 
 const { admin, playgrounds } = JSON.parse(process.env.WEFT_SETUP ?? '') as { admin: string; playgrounds: [string, string] }
 
@@ -46,9 +46,9 @@ async function drag(page: Page, tool: string, from: [number, number], to: [numbe
 /** The heights at which the tests draw lines. */
 const heights = [200, 260, 320, 500]
 
-/** Waits until exactly these lines are painted. */
+/** Waits until exactly these lines are painted, up to their ends. */
 async function shows(page: Page, ...lines: number[]) {
-  const painted = (heights: number[]) => heights.filter((y) => document.querySelector('canvas')!.getContext('2d')!.getImageData(320, y, 1, 1).data[3] > 0)
+  const painted = (heights: number[]) => heights.filter((y) => document.querySelector('canvas')!.getContext('2d')!.getImageData(598, y, 1, 1).data[3] > 0)
   await eventually(async () => assert.deepEqual(await page.evaluate(painted, heights), lines))
 }
 
@@ -92,11 +92,9 @@ await test('history in the pages', async (t) => {
     for (const page of [a, b]) await shows(page, ...heights)
 
     // One step back is the moment before the revert. Nothing that A does there reaches the room.
-    await b.waitForFunction(() => weft.synced())
     await a.getByRole('slider').press('ArrowLeft')
     await shows(a, 500)
-    await a.mouse.click(700, 400)
-    await a.keyboard.press('Control+z')
+    await a.mouse.click(320, 500) // with the eraser
     await drag(b, 'pen', [300, 560], [600, 560])
     await a.waitForFunction(() => weft.strokes() === 5)
     await shows(a, 500)
@@ -105,8 +103,11 @@ await test('history in the pages', async (t) => {
     await shows(a, ...heights)
     assert.equal((await stored('board')).keys, 5)
 
+    const played: number[] = []
+    a.on('request', (request) => played.push(...new URL(request.url()).searchParams.getAll('at').map(Number)))
     await a.getByRole('button', { name: 'Play' }).click()
     await a.locator('#replay-now').waitFor({ state: 'hidden' })
+    assert.ok(played.length >= 5 && played.every((at, n) => n === 0 || at > played[n - 1]), `played ${played.join()}`)
     await shows(a, ...heights)
     for (const page of [a, b, desk]) await page.close()
   })
@@ -143,7 +144,10 @@ await test('history in the pages', async (t) => {
 
   await t.test('a key that only reads is offered nothing that writes', async () => {
     const desk = await open(`${admin}/#room=gone`, (page) => page.route('**/v1/me', (route) => route.fulfill({ json: { scopes: ['rooms:read'] } })))
-    await desk.locator('#items li').first().waitFor()
+    await desk.getByRole('button', { name: 'Last hour' }).click()
+    await desk.getByRole('button', { name: 'What changed' }).click()
+    await desk.getByText('1 component created or replaced').waitFor()
+    await desk.keyboard.press('Escape')
     const offered = await desk.locator(':is(#history, #versions) button:visible').allTextContents()
     assert.deepEqual([...new Set(offered)], ['Refresh', 'Last hour', 'All', 'What changed', 'Changes'])
     await desk.close()

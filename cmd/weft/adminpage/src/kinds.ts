@@ -44,6 +44,7 @@ export function openLosses(items: Item[], left: number): Item[] {
     const look = lookOf(item, left)
     if (look === 'undo') back += item.created
     if (look !== 'loss' && look !== 'gone') continue
+    if (item.deleted === 0 && item !== items[0]) continue // an empty room that is back
     if (back > item.deleted / 2) back = Math.max(0, back - item.deleted)
     else open.push(item)
   }

@@ -10,6 +10,8 @@ declare function isolated(text: string): HTMLElement
 declare function many(n: number, one: string, more?: string): string
 declare function since(time: string): string
 declare function cut(text: string): string
+/** Polls now. */
+declare function look(): Promise<void>
 declare function may(scope: string): boolean
 /** Errors carry the status, or 0 if there was no response. */
 declare function ask(path: string, options?: RequestInit): Promise<Response>

@@ -20,7 +20,7 @@ export const total = (counts: Counts): number => counts.created + counts.changed
 
 /** Such as "3 created, 1 deleted"; empty if all are 0. */
 export function counted(counts: Counts): string {
-  return (['created', 'changed', 'deleted'] as const).flatMap((how) => (counts[how] ? `${counts[how].toLocaleString('en')} ${how}` : [])).join(', ')
+  return (['created', 'changed', 'deleted'] as const).flatMap((how) => (counts[how] ? `${counts[how].toLocaleString('en')}\u00a0${how}` : [])).join(', ')
 }
 
 const mostKeys = 200

@@ -121,7 +121,7 @@ export class Timeline {
     byId('history-reload').hidden = this.unavailable
     byId('history-reads').hidden = this.writes
     byId('span-undo').hidden = byId('version-form').hidden = !this.writes
-    byId<HTMLButtonElement>('span-undo').disabled = byId<HTMLButtonElement>('span-changes').disabled = !from
+    byId('span-acts').hidden = !from
     this.drawAuthors()
     drawChart(items, this.versions, left)
     const idOf = (item: Item) => JSON.stringify([item, lookOf(item, left)])
@@ -180,6 +180,7 @@ export class Timeline {
       if (this.closed) return
       this.say(`${sentence} This can be undone like any other change.`)
       byId('history-done').focus() // the button that opened the dialog may go away
+      void look()
       void this.load()
     })
   }

@@ -1,6 +1,6 @@
 // What a room holds: strokes and notes, which stay, and people, who come and go.
 import { defineCanvasComponent } from '@woven-ecs/canvas-store'
-import { type ComponentDef, type Context, type EntityId, field, hasComponent, isAlive } from '@woven-ecs/core'
+import { type ComponentDef, type ComponentSchema, type Context, type EntityId, field, hasComponent, isAlive } from '@woven-ecs/core'
 import { longestSeen } from './draft'
 
 /**
@@ -70,6 +70,6 @@ export const Person = defineCanvasComponent(
 export const components = [Stroke, Note, Person]
 
 /** True if the entity exists and has the component; either can be removed at any time. */
-export function has(ctx: Context, id: EntityId, component: ComponentDef<any>): boolean {
+export function has<T extends ComponentSchema>(ctx: Context, id: EntityId, component: ComponentDef<T>): boolean {
   return isAlive(ctx, id) && hasComponent(ctx, id, component, false)
 }

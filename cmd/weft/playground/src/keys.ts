@@ -54,8 +54,8 @@ export class Keys {
   private pressed(event: KeyboardEvent): boolean {
     const key = event.key.toLowerCase()
     if (event.ctrlKey || event.metaKey) {
-      if (key === 'z') event.shiftKey ? this.tools.redo() : this.tools.undo()
-      else if (key === 'y') this.tools.redo()
+      if (key === 'z' && !event.shiftKey) this.tools.undo()
+      else if (key === 'z' || key === 'y') this.tools.redo()
       else return false
       return true
     }

@@ -40,7 +40,7 @@ export class Wire {
    * called before the store connects.
    */
   watch({ server, token, room }: Place): void {
-    const wire = this
+    const wire = this // eslint-disable-line @typescript-eslint/no-this-alias -- the class below has its own
     this.fault = faultOf(token, room)
     const address = new URL(server, location.href).href
     window.WebSocket = class extends WebSocket {
@@ -88,7 +88,7 @@ export class Wire {
     if (typeof frame !== 'string' || frame.startsWith('{"type":"patch"')) return
     let message: { type?: unknown; count?: unknown; messageId?: unknown }
     try {
-      message = JSON.parse(frame)
+      message = JSON.parse(frame) as typeof message
     } catch {
       return
     }
