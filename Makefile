@@ -53,9 +53,13 @@ CHART_TEST       = cd $(CHART_TESTS) && $(INSTALL) helm helm-docs -- go test -co
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
 
+# History needs an archive, so `make run` has one in ./archive unless a variable chooses the storage.
+OWN_STORAGE = $(WEFT_ARCHIVE_URL)$(WEFT_ARCHIVE_URL_FILE)$(WEFT_DATA_DIR)$(WEFT_STORE)$(WEFT_REDIS_URL)$(WEFT_REDIS_URL_FILE)$(WEFT_CONFIG)
+RUN_ARCHIVE = --archive-url "file://$$(pwd | sed -e 's/%/%25/g' -e 's/?/%3F/g' -e 's/\#/%23/g')/archive"
+
 .PHONY: run
 run: build ## build everything and serve the playground on http://localhost:8080
-	./$(BIN) serve --dev
+	./$(BIN) serve --dev $(if $(OWN_STORAGE),,$(RUN_ARCHIVE))
 
 .PHONY: build
 build: playground $(BIN) ## build bin/weft with the playground embedded
