@@ -40,7 +40,7 @@ func measureHistory(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }() // the system cleans up what is left
 	h := &historian{options: o}
 	if h.recording, err = readRecording(); err != nil {
 		return err
