@@ -21,6 +21,9 @@ func TestQuickStart(t *testing.T) {
 		t.Skip("it needs make, curl and some seconds")
 	}
 	t.Parallel()
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("it needs curl")
+	}
 	readme, err := os.ReadFile("../README.md")
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +44,7 @@ func TestQuickStart(t *testing.T) {
 	command := func(ctx context.Context, script string) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, "sh", "-ec", strings.ReplaceAll(script, "127.0.0.1:9090", admin), "sh", makefile)
 		cmd.Dir = dir
-		cmd.Env = program.Environment("PATH="+os.Getenv("PATH"), "WEFT_LISTEN=127.0.0.1:0", "WEFT_ADMIN_LISTEN="+admin, "WEFT_API_URL="+admin)
+		cmd.Env = program.Environment("MAKEFLAGS=", "WEFT_LISTEN=127.0.0.1:0", "WEFT_ADMIN_LISTEN="+admin, "WEFT_API_URL="+admin)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // with the script's server
 		return cmd
