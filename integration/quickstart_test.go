@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/weftsync/weft/integration/local"
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
 )
@@ -21,9 +22,7 @@ func TestQuickStart(t *testing.T) {
 		t.Skip("it needs make, curl and some seconds")
 	}
 	t.Parallel()
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip("it needs curl")
-	}
+	local.Need(t, "curl")
 	readme, err := os.ReadFile("../README.md")
 	if err != nil {
 		t.Fatal(err)
