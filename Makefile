@@ -163,7 +163,7 @@ record-release: ## write the record that test-compat checks against (RELEASE=v1.
 
 .PHONY: test-deps
 test-deps: npm-packages ## install what the integration tests need: npm packages, Chromium, Redis, Prometheus
-	$(INSTALL) chromium redis-server prometheus
+	$(INSTALL) chromium curl redis-server prometheus
 
 .PHONY: test-integration
 test-integration: test-deps build ## test against the published client and server, and in a browser

@@ -14,7 +14,7 @@ export PATH=$bin/tools:$PATH:/usr/sbin:/sbin
 describe() {
   debian='' conda='' module='' least='' exact='' ask=--version digits='[0-9]+\.[0-9]+\.[0-9]+'
   case $1 in
-  chromium | containerd | git | haproxy | iptables | make | npm | prometheus) debian=$1 ;;
+  chromium | containerd | curl | git | haproxy | iptables | make | npm | prometheus) debian=$1 ;;
   cni-plugins) debian=containernetworking-plugins ;;
   docker) debian=docker.io ;;
   etcd) debian=etcd-server least=3.4 ;;

@@ -98,6 +98,17 @@ func (s *Snapshot) WithWritten(list []Written) *Snapshot {
 	return &t
 }
 
+// WithWrittenOf returns the snapshot with the write times that a later state of its room has for it, given
+// that state's [Snapshot.Extras]. They do not follow from the changes.
+func (s *Snapshot) WithWrittenOf(later []byte) *Snapshot {
+	t, err := s.WithExtras(later)
+	if err != nil {
+		return s
+	}
+	list := t.Written()
+	return s.WithWritten(list[:min(len(list), 1+slices.IndexFunc(list, func(w Written) bool { return w.Upto >= s.timestamp }))])
+}
+
 // appendWritten appends the "written" member if the document has enough tombstones. The published
 // server ignores it.
 func (s *Snapshot) appendWritten(b []byte) []byte {

@@ -310,11 +310,10 @@ func (s *State) closeAll(of func(client string) bool, why protocol.Close) {
 // AsRead returns what a read of the given keys would have returned when the document was s.
 func (s *Snapshot) AsRead(keys []string) *Snapshot { return s.Document().only(quotedKeys(keys)) }
 
-// only returns a snapshot of the given keys, without the record and the write times, which do not
-// follow from the changes. Nil means all keys.
+// only returns a snapshot of the given keys, without the record. Nil means all keys.
 func (d *Document) only(keys []string) *Snapshot {
 	s := d.Snapshot()
-	s.record, s.written, s.writtenBefore = nil, nil, 0
+	s.record = nil
 	if d.passes() { // says nothing yet, and a room that is created from s skips ahead anyway
 		s.forgotten = s.forgotten[:len(s.forgotten)-1]
 	}

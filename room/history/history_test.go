@@ -36,6 +36,16 @@ func TestEveryMomentComesBack(t *testing.T) {
 	}
 }
 
+func TestMomentsWithManyTombstonesHaveTheirWriteTimes(t *testing.T) {
+	s := newSite(t)
+	s.write("ann", each(150, `{"_exists":true}`))
+	at, want := s.write("ann", each(150, `{"_exists":false}`)), s.present()
+	s.write("bob", each(150, `{"_exists":true}`))
+	if got := text(must(s.Document(s.ctx, "r", history.Timestamp(at)))); got != want || !strings.Contains(want, `"written"`) {
+		t.Errorf("it ends with %s, want %s", got[len(got)-60:], want[len(want)-60:])
+	}
+}
+
 func TestChangesBetweenMoments(t *testing.T) {
 	s := newSite(t)
 	since := s.write("ann", each(2, `{"_exists":true,"x":1,"y":1}`))

@@ -169,7 +169,11 @@ func (a *Archive) documentAt(ctx context.Context, id string, h *head, at history
 	if err != nil {
 		return nil, base, err
 	}
-	return a.replay(ctx, id, h, base, seq, afford)
+	doc, reached, err := a.replay(ctx, id, h, base, seq, afford)
+	if err == nil && at.Version == "" {
+		doc = doc.WithWrittenOf(h.extras)
+	}
+	return doc, reached, err
 }
 
 // replay applies the changes up to a number to a snapshot, or as many of them as can be replayed.
