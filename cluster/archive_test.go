@@ -426,8 +426,9 @@ func TestSwitchingTheArchiveOnAndOff(t *testing.T) {
 		t.Errorf("a node with another archive: %v", err)
 	}
 	s.redis.HSet(ctx, siteKeys.Lower(), "version", format.Oldest) // as an earlier release asks
-	check(t, n.life.Load().versions.update(ctx))
-	if got := n.life.Load().versions.written(); got < format.Cold || !s.redis.SIsMember(ctx, siteKeys.Version(replog.PartitionOf("a"), format.Cold), "").Val() {
+	versions := newVersions(n.life.Load())                        // the node's own belongs to its goroutine
+	check(t, versions.update(ctx))
+	if got := versions.written(); got < format.Cold || !s.redis.SIsMember(ctx, siteKeys.Version(replog.PartitionOf("a"), format.Cold), "").Val() {
 		t.Errorf("an earlier release could join: version %d", got)
 	}
 	s.redis.Del(ctx, siteKeys.Lower())
