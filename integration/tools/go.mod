@@ -5,6 +5,7 @@ go 1.26.0
 tool golang.org/x/vuln/cmd/govulncheck
 
 require (
+	github.com/coder/websocket v1.8.14
 	github.com/google/licensecheck v0.3.1
 	github.com/spdx/tools-golang v0.5.7
 	golang.org/x/crypto/x509roots/fallback v0.0.0-20261030153154-30a33513ff6d

@@ -6,7 +6,7 @@
 //	npm ci && npm run build
 //
 // into the dist folder, which is embedded here. The build output is not committed. A weft built
-// without it serves a page with build instructions instead. [Handler] is the only entry point.
+// without it serves a page that says how to connect a client. [Handler] is the only entry point.
 package playground
 
 import (
@@ -16,6 +16,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"html"
+	"io"
 	"io/fs"
 	"net/http"
 	"path"
@@ -53,7 +55,7 @@ var contentTypes = map[string]string{
 // Other paths get 404, and methods other than GET and HEAD get 405. Files carry an ETag and are
 // revalidated on each use, so browsers never load a stale page from a new weft.
 //
-// Without a build, "/" responds with 503 and build instructions.
+// Without a build, "/" responds with 503 and a page that says how to connect a client.
 //
 // The handler is safe for concurrent use.
 func Handler() http.Handler {
@@ -139,8 +141,8 @@ func serveMissing(w http.ResponseWriter, r *http.Request) {
 	header.Set("Cache-Control", "no-store")
 	w.WriteHeader(http.StatusServiceUnavailable)
 	if r.Method == http.MethodGet {
-		// A client that left does not need the page.
-		_, _ = strings.NewReader(missingPage).WriteTo(w)
+		page := strings.Replace(missingPage, "{server}", "ws://"+html.EscapeString(r.Host), 1)
+		_, _ = io.WriteString(w, page) // a client that left does not need it
 	}
 }
 

@@ -125,7 +125,7 @@ func TestMissingBuildShowsInstructions(t *testing.T) {
 		t.Errorf("cache control %q, want no-store: the page will be there soon", got)
 	}
 	page := body(t, response)
-	for _, want := range []string{"make playground", "Node and npm", "weft serve --dev"} {
+	for _, want := range []string{"npm install @woven-ecs/canvas-store", "url: 'ws://example.com'"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not say %q", want)
 		}

@@ -1,5 +1,5 @@
-// Package cli is what all of weft's commands share: dispatch and help, exit statuses, signals, output
-// that is safe for a terminal, and the version of the build.
+// Package cli is what all of weft's commands share: dispatch, help and completion, exit statuses, signals,
+// output that is safe for a terminal, and the version of the build.
 package cli
 
 import (
@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
@@ -47,6 +46,8 @@ func NewProgram(b Build, environ []string, stdout, stderr io.Writer) *Program {
 type Command struct {
 	Name, Usage string
 	Args        string                                        // positional arguments, for the help text
+	Task        string                                        // the heading under which the help lists it
+	Examples    []string                                      // whole command lines, for the help
 	Table       settings.Table                                // the command's settings
 	InFile      settings.Table                                // settings allowed in a config file; nil if it reads no file
 	Logs        bool                                          // it puts the warnings about its settings in its log
@@ -69,66 +70,4 @@ func (p *Program) Run(ctx context.Context, args []string, commands []Command) in
 		return ExitSetting
 	}
 	return ExitFailed
-}
-
-func (p *Program) dispatch(ctx context.Context, args []string, commands []Command) error {
-	if len(args) == 0 {
-		return settings.Misused("no command given: see weft --help")
-	}
-	help := false
-	switch args[0] {
-	case "help", "h", "--help", "-h":
-		if help, args = true, args[1:]; len(args) == 0 {
-			return p.help(commands)
-		}
-	}
-	var names []string
-	for _, c := range commands {
-		words := strings.Fields(c.Name)
-		other := c.Name == "config" && len(args) > 1 && !strings.HasPrefix(args[1], "-") // other commands also start with "config"
-		if other || len(args) < len(words) || strings.Join(args[:len(words)], " ") != c.Name {
-			names = append(names, c.Name)
-			continue
-		}
-		if help {
-			return c.help(p.Stdout)
-		}
-		err := c.Run(ctx, settings.Sources{Command: "weft " + c.Name, Args: args[len(words):], Env: p.Env, InFile: c.InFile})
-		if errors.Is(err, settings.ErrHelp) {
-			return c.help(p.Stdout)
-		}
-		if !c.Logs {
-			for _, text := range c.Table.Warnings() {
-				fmt.Fprintf(p.Stderr, "weft: warning: %s\n", text)
-			}
-		}
-		return err
-	}
-	called := args[0]
-	if slices.ContainsFunc(commands, func(c Command) bool { return strings.HasPrefix(c.Name, called+" ") }) { // a two-word command
-		if len(args) == 1 && help || len(args) > 1 && (args[1] == "--help" || args[1] == "-h") {
-			return p.help(commands)
-		}
-		called = strings.Join(args[:min(2, len(args))], " ")
-	}
-	called = settings.Truncate(called, 100)
-	return settings.Misused("there is no command %q%s: see weft --help", called, settings.Suggest("", called, names))
-}
-
-func (p *Program) help(commands []Command) error {
-	fmt.Fprint(p.Stdout, "weft - a server for multiplayer canvases\n\n")
-	for _, c := range commands {
-		fmt.Fprintf(p.Stdout, "  weft %-18s%s\n", c.Name, c.Usage)
-	}
-	_, err := fmt.Fprint(p.Stdout, "\nweft COMMAND --help lists its flags and settings.\n")
-	return err
-}
-
-func (c Command) help(w io.Writer) error {
-	head := "weft " + c.Name
-	if c.Args != "" {
-		head += " " + c.Args
-	}
-	_, err := fmt.Fprintf(w, "%s - %s\n\n%s", head, c.Usage, c.Table.Help(c.InFile != nil))
-	return err
 }

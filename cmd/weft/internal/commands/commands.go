@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
@@ -15,25 +16,73 @@ import (
 // program gives the commands their environment and output.
 type program struct{ *cli.Program }
 
-// All returns the commands in the order of the help text.
+// All returns the commands in the order of the help text, with their examples.
 func All(in *cli.Program) []cli.Command {
 	p := program{in}
-	return []cli.Command{
-		p.configCheck(), p.configPrint(), p.configReference(),
-		p.rooms(), p.room(), p.sessions(), p.kick(), p.patch(), p.delete(), p.history(), p.versions(), p.restore(), p.revert(),
-		p.export(), p.imports(), p.nodes(),
-		p.setNodeState("drain", "make a node hand over its rooms and close its sockets; the process keeps running"),
-		p.setNodeState("cordon", "stop a node from taking new work; it keeps what it has"),
-		p.setNodeState("uncordon", "return a node to service"),
-		p.events(), p.trace(), p.running(),
-		p.archiveInit(), p.archiveVerify(), p.archiveCopy(), p.archiveWarm(),
-		p.webhooksList(), p.webhooksFailed(), p.webhooksReplay(), p.webhooksTest(),
-		p.token(), p.keysNew(), p.canary(), p.doctor(), p.undoRenames(), p.load(), p.version(),
+	return slices.Concat(
+		task(cli.TaskServe,
+			shown(p.configCheck(), "weft config check --config weft.yaml"),
+			shown(p.configPrint(), "weft config print --config weft.yaml"),
+			shown(p.configReference(), "weft config reference > settings.md")),
+		task("Give access",
+			shown(p.token(), "weft token --room sketch --write --ttl 1h"),
+			shown(p.keysNew(), "weft keys new --id backend --scopes rooms:read --rooms 'team-*'")),
+		task("Look at rooms and change them",
+			shown(p.rooms(), "weft rooms", "weft rooms --prefix team/ --json", "weft rooms --api-url http://10.0.0.5:9090"),
+			shown(p.room(), "weft room sketch"),
+			shown(p.sessions(), "weft sessions sketch"),
+			shown(p.kick(), "weft kick sketch bob --ban 10m --reason 'no spam here'"),
+			shown(p.patch(), "weft patch sketch --file change.json"),
+			shown(p.delete(), "weft delete sketch", "weft delete sketch --erase")),
+		task("Go back in a room's history",
+			shown(p.history(), "weft history sketch --since 1h", "weft history sketch --subject bob"),
+			shown(p.versions(), "weft versions sketch", "weft versions sketch --save Before"),
+			shown(p.restore(), "weft restore sketch --at '1h ago' --dry-run", "weft restore sketch --version Before"),
+			shown(p.revert(), "weft revert sketch --subject bob --since 1h")),
+		task("Back up and move rooms",
+			shown(p.export(), "weft export --dir backup", "weft export sketch --at 'yesterday 14:30' --dir earlier"),
+			shown(p.imports(), "weft import backup --dry-run", "weft import backup --if-exists skip --verify"),
+			shown(p.undoRenames(), "weft undo-renames data")),
+		task("Look after the archive",
+			shown(p.archiveInit(), "weft archive init --archive-url file:///srv/weft"),
+			shown(p.archiveVerify(), "weft archive verify --archive-url file:///srv/weft"),
+			shown(p.archiveCopy(), "weft archive copy --archive-url file:///srv/weft --to s3://bucket/weft"),
+			shown(p.archiveWarm(), "weft archive warm", "weft archive warm --undo")),
+		task("Manage nodes",
+			shown(p.nodes(), "weft nodes"),
+			shown(p.setNodeState("drain", "make a node hand over its rooms and close its sockets; the process keeps running"), "weft drain weft-2"),
+			shown(p.setNodeState("cordon", "stop a node from taking new work; it keeps what it has"), "weft cordon weft-2"),
+			shown(p.setNodeState("uncordon", "return a node to service"), "weft uncordon weft-2"),
+			shown(p.running(), "weft config")),
+		task("Manage webhooks",
+			shown(p.webhooksList(), "weft webhooks list"),
+			shown(p.webhooksFailed(), "weft webhooks failed"),
+			shown(p.webhooksReplay(), "weft webhooks replay"),
+			shown(p.webhooksTest(), "weft webhooks test app.example.com-213fff60")),
+		task("Find faults",
+			shown(p.doctor(), "weft doctor --config weft.yaml", "weft doctor --redis-url redis://127.0.0.1 --format json"),
+			shown(p.canary(), "weft canary wss://canvas.example.com"),
+			shown(p.events(), "weft events"),
+			shown(p.trace(), "weft trace sketch"),
+			shown(p.load(), "weft load --url ws://127.0.0.1:8080 --rooms 10 --clients 4 --duration 30s")),
+		task(cli.TaskAbout, shown(p.version(), "weft version")),
+	)
+}
+
+func task(heading string, commands ...cli.Command) []cli.Command {
+	for i := range commands {
+		commands[i].Task = heading
 	}
+	return commands
+}
+
+func shown(c cli.Command, examples ...string) cli.Command {
+	c.Examples = examples
+	return c
 }
 
 func (p program) version() cli.Command {
-	return cli.Command{Name: "version", Usage: "print the version and the commit", Run: func(_ context.Context, from settings.Sources) error {
+	return cli.Command{Name: "version", Usage: "print the version and the commit; weft --version does the same", Run: func(_ context.Context, from settings.Sources) error {
 		if err := flagsOnly(nil, from); err != nil {
 			return err
 		}

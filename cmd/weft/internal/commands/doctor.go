@@ -230,7 +230,7 @@ func (p program) writeFindings(w io.Writer, all []doctor.Finding) error {
 		if f.Todo != "" {
 			text += ": " + f.Todo
 		}
-		rows = append(rows, []cell{{text: f.Level.String(), color: [...]string{green, yellow, red}[f.Level]}, {text: about}, {text: text}})
+		rows = append(rows, []cell{{text: f.Level.String(), color: map[doctor.Level]string{doctor.OK: green, doctor.Warning: yellow, doctor.Error: red}[f.Level]}, {text: about}, {text: text}})
 	}
 	return color.table(w, nil, rows)
 }

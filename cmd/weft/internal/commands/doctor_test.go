@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -156,4 +158,36 @@ func impatient(t *testing.T, to string, idle time.Duration) (address string) {
 		running.Wait()
 	})
 	return l.Addr().String()
+}
+
+func TestDoctorSaysWhatItSkipped(t *testing.T) {
+	ready := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer ready.Close()
+	examine := func(format string, more ...string) string {
+		_, out, _ := weft.Run(t, nil, append([]string{"doctor", "--api-url", ready.URL, "--format", format}, more...)...)
+		return out
+	}
+	contains(t, examine("text"), "skipped  redis ", "not checked, since no Redis was given", "--redis-url", "--archive-url", "--join", "--url")
+	contains(t, examine("nagios"), "; not checked: redis, archive, ports, idle timeout |")
+	contains(t, examine("prometheus"), `weft_doctor_skipped{check="redis",at=""} 1`)
+
+	_, url := newArchive(t)
+	var report struct {
+		Findings, Skipped []struct{ Check, Status, Todo string }
+	}
+	if err := json.Unmarshal([]byte(examine("json", "--archive-url", url)), &report); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, f := range report.Findings {
+		got = append(got, f.Check)
+	}
+	for _, f := range report.Skipped {
+		if got = append(got, f.Status+" "+f.Check); f.Todo == "" {
+			t.Errorf("%s does not say how to have it checked", f.Check)
+		}
+	}
+	if want := "archive, descriptors, server, skipped redis, skipped ports, skipped idle timeout"; strings.Join(got, ", ") != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

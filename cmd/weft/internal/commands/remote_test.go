@@ -213,7 +213,7 @@ func TestWebhookCommands(t *testing.T) {
 			t.Errorf("%q: asked %s, want %s", c.args, asked, c.asked)
 		}
 	}
-	contains(t, asks(t, server.URL, 2, "webhooks"), `there is no command "webhooks"`)
+	contains(t, asks(t, server.URL, 2, "webhooks"), "needs one of failed, list, replay, test")
 	contains(t, asks(t, server.URL, 0, "webhooks", "--help"), "weft webhooks replay")
 }
 

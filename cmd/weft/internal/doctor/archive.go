@@ -12,7 +12,7 @@ const ArchiveNote = "archive: "
 // archive reads from the archive. A node notices that it is down only when it needs it.
 func (c Config) archive(ctx context.Context) []Finding {
 	if c.Archive == nil {
-		return nil
+		return skipped("archive", "no archive was given", "if the server has one, set --archive-url or WEFT_ARCHIVE_URL, or name the server's file with --config")
 	}
 	began := time.Now()
 	name, err := c.Archive(ctx)

@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/canary"
 )
 
-// Config selects what to check. Unset fields are skipped.
+// Config selects what to check. An unset field gives a finding of level [Skipped].
 type Config struct {
 	Redis  *redis.UniversalOptions
 	Prefix string // of the cluster's keys
@@ -46,14 +46,15 @@ type Config struct {
 // Level is the severity of a finding.
 type Level int
 
-// The levels double as exit statuses.
+// The levels from OK on double as exit statuses.
 const (
-	OK Level = iota
+	Skipped Level = iota - 1 // the check had nothing to look at
+	OK
 	Warning
 	Error
 )
 
-func (l Level) String() string { return [...]string{"ok", "warning", "error"}[l] }
+func (l Level) String() string { return [...]string{"skipped", "ok", "warning", "error"}[l-Skipped] }
 
 // MarshalText encodes the level by name in JSON.
 func (l Level) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
@@ -70,7 +71,7 @@ type Finding struct {
 	Value  float64 `json:"value"`
 }
 
-// Run runs all checks concurrently.
+// Run runs all checks concurrently. The skipped ones come last.
 func Run(ctx context.Context, c Config) (all []Finding) {
 	checks := []func(context.Context) []Finding{c.redis, c.layout, c.nodes, c.archive, c.ports, c.descriptors, c.server}
 	found := make([][]Finding, len(checks)+1)
@@ -87,7 +88,26 @@ func Run(ctx context.Context, c Config) (all []Finding) {
 	for _, list := range found {
 		all = append(all, list...)
 	}
-	return all
+	made, left := split(all)
+	return append(made, left...)
+}
+
+// split separates the findings of checks that were made from those of skipped ones. Neither list is nil.
+func split(all []Finding) (made, left []Finding) {
+	made, left = []Finding{}, []Finding{}
+	for _, f := range all {
+		if f.Level == Skipped {
+			left = append(left, f)
+		} else {
+			made = append(made, f)
+		}
+	}
+	return made, left
+}
+
+// skipped says why a check was not made, and how to have it made.
+func skipped(check, why, todo string) []Finding {
+	return []Finding{{Check: check, Level: Skipped, Text: "not checked, since " + why, Todo: todo}}
 }
 
 // Worst is the level of the worst finding.

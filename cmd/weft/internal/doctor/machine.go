@@ -33,7 +33,7 @@ func (c Config) server(ctx context.Context) (all []Finding) {
 	ready, notes, err := c.Ready(ctx)
 	switch {
 	case err != nil && c.MayBeAway:
-		return nil
+		return skipped("server", "none could be asked at the default address", "start one, or set --api-url or WEFT_API_URL to its admin address")
 	case err != nil:
 		f := bad("server", Error, "", err.Error())
 		f.Todo = cmp.Or(f.Todo, "check that weft is running and that --api-url is its admin address")

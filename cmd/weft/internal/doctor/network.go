@@ -16,6 +16,9 @@ const mostNodes = 100
 
 // ports probes the ports of the nodes in Join.
 func (c Config) ports(ctx context.Context) (all []Finding) {
+	if len(c.Join) == 0 {
+		return skipped("ports", "no nodes were given", "for a cluster, set --join or WEFT_JOIN to their gossip addresses")
+	}
 	for _, join := range c.Join {
 		name, port, err := net.SplitHostPort(join)
 		if err != nil {
@@ -62,7 +65,7 @@ func cause(err error) string {
 // balancer holds an idle socket open through the load balancer.
 func (c Config) balancer(ctx context.Context) []Finding {
 	if c.Balancer == nil {
-		return nil
+		return skipped("idle timeout", "no load balancer was given", "set --url to the URL that browsers connect to")
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, c.Hold, errHeld)
 	defer cancel()

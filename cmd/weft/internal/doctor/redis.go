@@ -24,7 +24,7 @@ const (
 
 func (c Config) redis(ctx context.Context) (all []Finding) {
 	if c.Redis == nil {
-		return nil
+		return skipped("redis", "no Redis was given", "for a cluster, set --redis-url or WEFT_REDIS_URL, or name the server's file with --config")
 	}
 	servers, err := cluster.Examine(ctx, c.Redis)
 	if err != nil {
@@ -35,15 +35,16 @@ func (c Config) redis(ctx context.Context) (all []Finding) {
 		if s.Latency == 0 { // it is the wrong kind of server
 			continue
 		}
-		all = append(all, latency(s), clock(s))
-		if f, known := memory(s); known {
-			all = append(all, f)
-		}
-		if f, known := connections(s); known {
-			all = append(all, f)
-		}
+		all = append(all, latency(s), clock(s), memory(s), connections(s))
 	}
 	return all
+}
+
+// unreported is the finding for a check whose figures Redis keeps to itself.
+func unreported(check string, s cluster.Examined) Finding {
+	f := skipped(check, "Redis does not report its use and its limit", "look them up in your provider's console")[0]
+	f.At = s.Address
+	return f
 }
 
 // judged converts the cluster's remarks on a server to findings, and adds the checks that passed.
@@ -91,7 +92,7 @@ func clock(s cluster.Examined) Finding {
 
 // memory checks how close a server is to full. Weft stops accepting edits when an eighth is left,
 // or 256 MiB if that is less.
-func memory(s cluster.Examined) (f Finding, known bool) {
+func memory(s cluster.Examined) Finding {
 	number := func(name string) int64 {
 		n, _ := strconv.ParseInt(s.Info[name], 10, 64)
 		return n
@@ -101,10 +102,10 @@ func memory(s cluster.Examined) (f Finding, known bool) {
 		most, limit = number("total_system_memory"), "the machine's memory, since maxmemory is not set"
 	}
 	if used == 0 || most == 0 {
-		return f, false
+		return unreported("redis memory", s)
 	}
 	free := max(0, most-used)
-	f = Finding{Check: "redis memory", At: s.Address, Metric: "redis_memory_free_bytes", Value: float64(free),
+	f := Finding{Check: "redis memory", At: s.Address, Metric: "redis_memory_free_bytes", Value: float64(free),
 		Text: fmt.Sprintf("%s of %s used; the limit is %s", humanize.IBytes(uint64(used)), humanize.IBytes(uint64(most)), limit)}
 	reserve := min(most/8, 256<<20)
 	switch {
@@ -113,23 +114,23 @@ func memory(s cluster.Examined) (f Finding, known bool) {
 	case free <= 2*reserve:
 		f.Level, f.Todo = Warning, "edits will soon stop being accepted: raise maxmemory, or remove other data from Redis"
 	}
-	return f, true
+	return f
 }
 
 // connections checks whether a server has room for another node.
-func connections(s cluster.Examined) (f Finding, known bool) {
+func connections(s cluster.Examined) Finding {
 	open, err1 := strconv.Atoi(s.Info["connected_clients"])
 	most, err2 := strconv.Atoi(s.Info["maxclients"])
 	if err1 != nil || err2 != nil {
-		return f, false
+		return unreported("redis connections", s)
 	}
 	free := max(0, most-open+1) // one is the doctor's
-	f = Finding{Check: "redis connections", At: s.Address, Metric: "redis_connections_free", Value: float64(free),
+	f := Finding{Check: "redis connections", At: s.Address, Metric: "redis_connections_free", Value: float64(free),
 		Text: fmt.Sprintf("%d of %d in use; the limit is maxclients", open, most)}
 	if free < cluster.MinRedisConnections {
 		f.Level, f.Todo = Warning, fmt.Sprintf("another node needs %d: raise the limit or choose a larger plan, close other clients, or lower redis-max-connections", cluster.MinRedisConnections)
 	}
-	return f, true
+	return f
 }
 
 // layout reports what an earlier release has left in Redis.

@@ -11,19 +11,22 @@ import (
 // Report writes findings in a format.
 type Report func(w io.Writer, all []Finding) error
 
-// JSON writes the findings as one object.
+// JSON writes the findings as one object. Skipped checks have a list of their own.
 func JSON(w io.Writer, all []Finding) error {
+	made, left := split(all)
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
 	return e.Encode(struct {
 		Status   Level     `json:"status"`
 		Findings []Finding `json:"findings"`
-	}{Worst(all), append([]Finding{}, all...)})
+		Skipped  []Finding `json:"skipped"`
+	}{Worst(all), made, left})
 }
 
 // Prometheus writes the findings as metrics for the node exporter's textfile collector.
 func Prometheus(w io.Writer, all []Finding) error {
+	all, left := split(all)
 	var b strings.Builder
 	label := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 	b.WriteString("# HELP weft_doctor_status Result of a check: 0 ok, 1 warning, 2 error.\n# TYPE weft_doctor_status gauge\n")
@@ -38,6 +41,12 @@ func Prometheus(w io.Writer, all []Finding) error {
 	}
 	for _, s := range order {
 		fmt.Fprintf(&b, "weft_doctor_status{check=\"%s\",at=\"%s\"} %d\n", label.Replace(s.check), label.Replace(s.at), worst[s])
+	}
+	if len(left) > 0 {
+		b.WriteString("# HELP weft_doctor_skipped 1 for a check that had nothing to look at.\n# TYPE weft_doctor_skipped gauge\n")
+	}
+	for _, f := range left {
+		fmt.Fprintf(&b, "weft_doctor_skipped{check=\"%s\",at=\"%s\"} 1\n", label.Replace(f.Check), label.Replace(f.At))
 	}
 	var names []string
 	values := map[string]string{}
@@ -86,8 +95,16 @@ func Nagios(w io.Writer, all []Finding) error {
 			fmt.Fprintf(&data, " '%s'=%g", strings.ReplaceAll(name, "'", ""), f.Value)
 		}
 	}
+	made, left := split(all)
 	if worst == OK {
-		first = []string{fmt.Sprintf("%d checks passed", len(all))}
+		first = []string{fmt.Sprintf("%d checks passed", len(made))}
+	}
+	var names []string
+	for _, f := range left {
+		names = append(names, strings.TrimSpace(f.Check+" "+f.At))
+	}
+	if len(names) > 0 {
+		first = append(first, "not checked: "+strings.Join(names, ", "))
 	}
 	_, err := fmt.Fprintf(w, "WEFT %s - %s |%s\n%s", nagiosName(worst), plugin.Replace(strings.Join(first, "; ")), data.String(), rest.String())
 	return err
@@ -96,4 +113,6 @@ func Nagios(w io.Writer, all []Finding) error {
 // plugin replaces the characters that separate plugin text from performance data.
 var plugin = strings.NewReplacer("|", "/", "\n", " ")
 
-func nagiosName(l Level) string { return [...]string{"OK", "WARNING", "CRITICAL"}[l] }
+func nagiosName(l Level) string {
+	return [...]string{"SKIPPED", "OK", "WARNING", "CRITICAL"}[l-Skipped]
+}

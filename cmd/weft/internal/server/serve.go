@@ -38,7 +38,12 @@ import (
 func Command(p *cli.Program) cli.Command {
 	o := new(settings.Server)
 	table := o.Table()
-	return cli.Command{Name: "serve", Usage: "serve rooms to browsers", Table: table, InFile: table, Logs: true, Run: func(ctx context.Context, from settings.Sources) error {
+	examples := []string{
+		"weft serve --dev",
+		"weft serve --auth-jwt-secret-file secret.txt --data-dir /var/lib/weft",
+		"weft serve --config weft.yaml",
+	}
+	return cli.Command{Name: "serve", Usage: "serve rooms to browsers", Task: cli.TaskServe, Examples: examples, Table: table, InFile: table, Logs: true, Run: func(ctx context.Context, from settings.Sources) error {
 		if err := cmp.Or(o.Read(table, from)...); err != nil {
 			return err
 		}

@@ -29,6 +29,10 @@ type Kind struct {
 	set func(text string) error
 }
 
+// Form is how the help shows a value: a placeholder such as FILE, or choices such as text|json. It is
+// empty for a switch.
+func (k Kind) Form() string { return k.metavar }
+
 // Text is any string. metavar describes it in the help text.
 func Text(p *string, metavar string) Kind {
 	return Kind{metavar: metavar, set: func(text string) error { *p = text; return nil }}

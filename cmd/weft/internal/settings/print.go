@@ -13,10 +13,7 @@ import (
 // that the command reads a file of settings.
 func (t Table) Help(inFile bool) string {
 	var b strings.Builder
-	if inFile {
-		b.WriteString(configSetting().help())
-	}
-	for _, g := range t {
+	for _, g := range t.WithConfig(inFile) {
 		if g.Heading != "" {
 			b.WriteString("\n" + g.Heading + ":\n")
 		}
@@ -43,12 +40,12 @@ func (s *Setting) help() string {
 	if len(notes) > 0 {
 		text += " [" + strings.Join(notes, ", ") + "]"
 	}
-	return "  " + head + "\n" + wrap(text, "      ", 84) + "\n"
+	return "  " + head + "\n" + Wrap(text, "      ", 84) + "\n"
 }
 
-// wrap breaks text between words so that indented lines have at most width
+// Wrap breaks text between words so that indented lines have at most width
 // characters.
-func wrap(text, indent string, width int) string {
+func Wrap(text, indent string, width int) string {
 	var b strings.Builder
 	room := 0
 	for i, word := range strings.Fields(text) {

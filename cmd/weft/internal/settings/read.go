@@ -40,17 +40,15 @@ func Environment(pairs []string) map[string]string {
 // variable, the config file and its default. It returns the non-flag arguments and all problems,
 // each wrapping [ErrWrong].
 func (t Table) Read(from Sources) (rest []string, problems []error) {
-	if from.InFile != nil {
-		t = append(Table{{Settings: []*Setting{configSetting()}}}, t...)
-	}
+	t = t.WithConfig(from.InFile != nil)
 	for _, s := range t.All() {
 		s.text, s.from, s.warnings = s.Default, "", nil
 		if err := s.Kind.set(s.Default); err != nil {
 			panic(fmt.Sprintf("the default of %s %v", s.Name, err))
 		}
 	}
-	flags := t.flags()
-	if err := flags.Parse(from.Args); errors.Is(err, pflag.ErrHelp) {
+	flags := t.Flags()
+	if err := flags.Parse(t.withTwoDashes(from.Args)); errors.Is(err, pflag.ErrHelp) {
 		return nil, []error{ErrHelp}
 	} else if err != nil {
 		return nil, []error{unread{t.flagError(from.Command, err)}}
@@ -73,6 +71,14 @@ func (t Table) Read(from Sources) (rest []string, problems []error) {
 		}
 	}
 	return flags.Args(), append(problems, t.twins()...)
+}
+
+// WithConfig returns the table with --config in front, if the command reads a file of settings.
+func (t Table) WithConfig(inFile bool) Table {
+	if !inFile {
+		return t
+	}
+	return append(Table{{Settings: []*Setting{configSetting()}}}, t...)
 }
 
 // unread is an error that prevented some settings from being read.
@@ -111,23 +117,43 @@ func (s *Setting) lookUp(flags *pflag.FlagSet, env map[string]string, file map[s
 	return v.text, v.from, ok
 }
 
-// flags defines every flag as a string. The settings parse the text, so all sources share the same
+// Flags defines every flag as a string. The settings parse the text, so all sources share the same
 // error messages.
-func (t Table) flags() *pflag.FlagSet {
+func (t Table) Flags() *pflag.FlagSet {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.Usage = func() {}
 	for _, s := range t.All() {
 		if s.Kind.repeats {
-			flags.StringArray(s.Name, nil, "")
+			flags.StringArray(s.Name, nil, s.Usage)
 			continue
 		}
-		flags.String(s.Name, "", "")
+		flags.String(s.Name, "", s.Usage)
 		if s.Kind.isSwitch {
 			flags.Lookup(s.Name).NoOptDefVal = "true"
 		}
 	}
 	return flags
+}
+
+// withTwoDashes rewrites flags such as -dev, which Go programs commonly accept, to --dev.
+func (t Table) withTwoDashes(args []string) []string {
+	args = slices.Clone(args)
+	for i := 0; i < len(args) && args[i] != "--"; i++ {
+		flag, ok := strings.CutPrefix(args[i], "-")
+		if !ok {
+			continue
+		}
+		flag = strings.TrimPrefix(flag, "-")
+		name, _, hasValue := strings.Cut(flag, "=")
+		if s := t.find(name); s != nil {
+			args[i] = "--" + flag
+			if !hasValue && !s.Kind.isSwitch {
+				i++ // its value may begin with a dash
+			}
+		}
+	}
+	return args
 }
 
 // flagError names the flag, never a value: that may be a secret.
