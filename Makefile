@@ -150,7 +150,7 @@ test-seaweedfs: ## run the archive's S3 tests against SeaweedFS
 	$(INSTALL) weed -- go test -count=1 -run '^TestSeaweedFS$$' ./store/archive/s3 -seaweedfs
 
 .PHONY: test-release
-test-release: playground ## check that a release is correct and reproducible
+test-release: playground $(PLAYGROUND)/node_modules/.package-lock.json ## check that a release is correct and reproducible, and that go install and embedding work
 	cd $(TOOLS) && go test -count=1 -timeout 60m $$(go list ./... | grep -v /compat)
 
 .PHONY: test-compat

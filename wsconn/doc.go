@@ -6,6 +6,8 @@
 //	server, err := wsconn.NewServer(wsconn.Config{Rooms: manager, Authorizer: auth})
 //	http.ListenAndServe(":8080", server)
 //
+// Call the manager's CloseAll before the program exits, or the last edits are not saved.
+//
 // [Accept] does the same for a socket from any other library that can send a text message and
 // close. It parses the query, authorizes the client, joins the room, and buffers messages that
 // arrive in the meantime.

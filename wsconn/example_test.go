@@ -9,7 +9,10 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/coder/websocket"
@@ -33,7 +36,20 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	log.Fatal(http.ListenAndServe(":8080", server))
+	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	go func() {
+		log.Print(http.ListenAndServe("localhost:8080", server))
+		stop()
+	}()
+	<-interrupted.Done()
+
+	// An edit is acknowledged before it is saved. CloseAll saves every room.
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	if err := errors.Join(rooms.CloseAll(ctx, protocol.CloseRestart), server.Shutdown(ctx, protocol.CloseRestart)); err != nil {
+		log.Fatal(err)
+	}
 }
 
 // A server with an orderly shutdown: first the sockets, which saves every room, then the server.

@@ -77,7 +77,7 @@ func testEmbedding(t *testing.T, env []string) {
 		{`{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`, "Last words"},
 	} {
 		server, ready := start(t, dir, "ws://", filepath.Join(dir, "canvas"), "-listen", "127.0.0.1:0")
-		socket, _, err := websocket.Dial(ctx, find(t, `(ws://\S+)`, ready)+"/?roomId=sketch&clientId=ada&token=any", nil) //nolint:bodyclose // the socket owns it
+		socket, _, err := websocket.Dial(ctx, find(t, `(ws://\S+)`, ready)+"/?roomId=sketch&clientId=ada&token=any", nil)
 		if err == nil {
 			err = socket.Write(ctx, websocket.MessageText, []byte(run.send))
 		}

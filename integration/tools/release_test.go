@@ -1,5 +1,5 @@
-// Package tools tests the output of `make release`. Its subdirectories hold the programs that the
-// Makefile needs, and go.mod pins third-party tools.
+// Package tools tests the output of `make release`, and getting Weft without a checkout. Its
+// subdirectories hold the programs that the Makefile needs, and go.mod pins third-party tools.
 package tools
 
 import (
