@@ -27,7 +27,7 @@ code { font-family: ui-monospace, SFMono-Regular, Menlo, Consolas, monospace; fo
 <body>
 <main>
 <h1>Weft is running. Connect a client.</h1>
-<p>With <code>--dev</code>, anybody may read and write every room, and needs no token. In your web application:</p>
+<p>With <code>--dev</code>, any token may read and write every room. In your web application:</p>
 <pre>npm install @woven-ecs/canvas-store @woven-ecs/core</pre>
 <pre id="client">import { CanvasStore, defineCanvasComponent, Synced } from '@woven-ecs/canvas-store'
 import { addComponent, createEntity, field, World } from '@woven-ecs/core'
@@ -35,7 +35,7 @@ import { addComponent, createEntity, field, World } from '@woven-ecs/core'
 const Note = defineCanvasComponent({ name: 'Note', sync: 'document' }, { text: field.string().max(200) })
 const world = new World([Note, Synced])
 const store = new CanvasStore({
-  websocket: { url: '{server}', documentId: 'my-room', clientId: crypto.randomUUID(), token: '' },
+  websocket: { url: '{server}', documentId: 'my-room', clientId: crypto.randomUUID(), token: 'any' },
 })
 await store.initialize({ components: [Note], singletons: [] })
 
