@@ -5,13 +5,13 @@
 // Run it in the integration directory, on an otherwise idle machine:
 //
 //	go run ./bench                         # all workloads, 5 rounds, about 15 minutes
-//	go run ./bench --only idle --rounds 1
+//	go run ./bench --only trace --rounds 1
 //	go run ./bench --out results.json      # save every run
 //	go run ./bench --against old/bin/weft  # compare with another build of Weft instead
 //
 // Each run starts a new server with an empty data directory (work.go, server.go), drives it with
-// `weft load --json`, and stops it. The load generator gets half of the machine's processors and is
-// a separate process, so that its CPU time is counted separately. Other activity on the machine is
+// the editor's recording (trace.go) or `weft load --json`, and stops it. `weft load` gets half of the
+// machine's processors. The load's CPU time is counted separately. Other activity on the machine is
 // measured too, and reported if it was enough to skew the numbers.
 package main
 

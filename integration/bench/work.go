@@ -49,6 +49,7 @@ var (
 )
 
 var works = []work{
+	traceWork,
 	{
 		name: "document", title: "1 room, 50 clients × 30 patches/s",
 		args:     []string{"--workload", "document", "--rooms", "1", "--clients", "50", "--rate", "30"},
@@ -107,6 +108,11 @@ type Report struct {
 	Server              ServerUse        `json:"server"`
 	LoadCPUSeconds      float64          `json:"loadCPUSeconds"`
 	Errors              map[string]int64 `json:"errors"`
+
+	// Only the trace has these.
+	Frames  int64   `json:"frames,omitzero"`
+	Edits   Latency `json:"edits,omitzero"`
+	Cursors Latency `json:"cursors,omitzero"`
 }
 
 // Latency is a distribution in milliseconds.
@@ -196,7 +202,12 @@ func measureInto(ctx context.Context, result *Result, o options, dir string, w w
 		"--json", "--url", running.url, "--pid", strconv.Itoa(running.PID()),
 		"--duration", (times * o.duration).String(), "--warmup", "2s", "--drain", "5s",
 	}, w.args...)
-	out, err := load(ctx, o, args...)
+	var out output
+	if w.name == traceWork.name {
+		out, err = replayTrace(ctx, o, running)
+	} else {
+		out, err = load(ctx, o, args...)
+	}
 	if err != nil {
 		return fmt.Errorf("%w; the server said: %s", err, running.Log.Last())
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/local"
+	"github.com/weftsync/weft/integration/replay"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
@@ -27,7 +28,7 @@ const (
 // historian is one node in this process, with an archive in a folder.
 type historian struct {
 	options
-	recording recording
+	recording replay.Recording
 	backend   *folder.Backend
 	archive   *archive.Archive
 	rooms     *room.Manager
@@ -42,7 +43,7 @@ func measureHistory(ctx context.Context, o options) error {
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // the system cleans up what is left
 	h := &historian{options: o}
-	if h.recording, err = readRecording(); err != nil {
+	if h.recording, err = replay.OneUser(); err != nil {
 		return err
 	}
 	if h.backend, err = folder.Create(dir); err != nil {
@@ -85,7 +86,7 @@ func (h *historian) printSize(ctx context.Context, passes int) error {
 	}
 	id, edits := roomName(passes), int64(0)
 	for range passes {
-		n, err := h.recording.withNewIDs().play(ctx, h.rooms, id, h.interval, math.MaxInt64)
+		n, err := play(ctx, h.recording.WithNewIDs(), h.rooms, id, h.interval, math.MaxInt64)
 		if err != nil {
 			return err
 		}
@@ -125,7 +126,7 @@ func (p past) anyMoment() int64 { return p.first + 1 + rand.N(p.changes) }
 // newPast plays the recording on the board again and again. The shapes are the same, so the board does not grow.
 func (h *historian) newPast(ctx context.Context, changes int64) (past, error) {
 	p := past{id: fmt.Sprint("board-", changes)}
-	text, err := unzip(board)
+	text, err := replay.Board()
 	if err != nil {
 		return p, err
 	}
@@ -140,7 +141,7 @@ func (h *historian) newPast(ctx context.Context, changes int64) (past, error) {
 	p.first, err = h.rooms.Write(ctx, p.id, room.Write{Patches: []byte(`[{"SINGLETON/board":{"title":"history"}}]`)})
 	for err == nil && p.changes < changes {
 		var n int64
-		n, err = h.recording.play(ctx, h.rooms, p.id, h.interval, changes-p.changes)
+		n, err = play(ctx, h.recording, h.rooms, p.id, h.interval, changes-p.changes)
 		p.changes += n
 	}
 	if err != nil {

@@ -2,19 +2,15 @@ package main
 
 import (
 	"context"
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-)
 
-// board is a snapshot of 500 shapes that were drawn in the Woven Canvas editor.
-//
-//go:embed board500.json.gz
-var board []byte
+	"github.com/weftsync/weft/integration/replay"
+)
 
 const (
 	smallRoom = `{"timestamp":1,"state":{"a/block":{"_exists":true,"position":[60,60],"size":[200,200]}}}`
@@ -56,7 +52,7 @@ func (s *site) fill(ctx context.Context, from, to, atOnce int, snapshot []byte) 
 
 // coldBoards measures what unused boards take, and what it takes to open one.
 func (s *site) coldBoards(ctx context.Context) ([]figure, error) {
-	snapshot, err := unzip(board)
+	snapshot, err := replay.Board()
 	if err != nil {
 		return nil, err
 	}

@@ -3,10 +3,11 @@
 // conditions.
 //
 //	make bench-cluster
-//	go run ./benchcluster --weft ../bin/weft --only latency,takeover --rounds 1
+//	go run ./benchcluster --weft ../bin/weft --only trace,takeover --rounds 1
 //
-// The clients run in this process (client.go). They time a patch from its scheduled send time to
-// its ack. Each round yields a distribution. The table shows the medians of the rounds' p50 and
+// The headline is the editor's recording (trace.go). The other parts' clients (client.go) time a
+// patch from its scheduled send time to its ack. All clients run in this process.
+// Each round yields a distribution. The table shows the medians of the rounds' p50 and
 // p99, and the overall maximum. Slow results never cause a failure.
 package main
 
@@ -26,6 +27,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/integration/local"
+	"github.com/weftsync/weft/integration/replay"
 )
 
 func main() {
@@ -55,6 +57,7 @@ type options struct {
 	rounds   int
 	duration time.Duration
 	idle     int
+	users    int
 	only     string
 	verbose  bool
 }
@@ -76,7 +79,20 @@ var parts = []part{
 	{"idle", (*bench).idleRooms},
 }
 
+// replays are the parts that start a cluster for each round. They come first.
+var replays = []struct {
+	name string
+	do   func(context.Context, options) (table, error)
+}{{"trace", trace}, {"masters", masters}}
+
+func (o options) wants(part string) bool {
+	return o.only == "" || slices.Contains(strings.Split(o.only, ","), part)
+}
+
 func partNames() (names []string) {
+	for _, p := range replays {
+		names = append(names, p.name)
+	}
 	for _, p := range parts {
 		names = append(names, p.name)
 	}
@@ -89,6 +105,7 @@ func parse(args []string) (o options, err error) {
 	flags.StringVar(&o.against, "against", "", "another weft program, measured in turns with the first")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often everything is measured")
 	flags.DurationVar(&o.duration, "duration", 6*time.Second, "the length of one measurement")
+	flags.IntVar(&o.users, "users", 240, "users who replay the editor's trace")
 	flags.IntVar(&o.idle, "idle-rooms", 10_000, "rooms that are opened and left")
 	flags.StringVar(&o.only, "only", "", "parts, separated by commas: "+strings.Join(partNames(), ", ")+" (default all)")
 	flags.BoolVar(&o.verbose, "v", false, "show what the processes log")
@@ -102,6 +119,8 @@ func parse(args []string) (o options, err error) {
 		return o, fmt.Errorf("--rounds: %d: want 1 to 100", o.rounds)
 	case o.duration < time.Second || o.duration > 10*time.Minute:
 		return o, fmt.Errorf("--duration: %v: want 1s to 10m", o.duration)
+	case o.users < 1 || o.users > 100_000 || o.users%replay.RoomSize != 0:
+		return o, fmt.Errorf("--users: %d: want a multiple of %d, up to 100000", o.users, replay.RoomSize)
 	case o.idle < 1 || o.idle > 1_000_000:
 		return o, fmt.Errorf("--idle-rooms: %d: want 1 to 1000000", o.idle)
 	}
@@ -126,8 +145,18 @@ func run(ctx context.Context, args []string) error {
 	}
 	load := machineLoad()
 	var all table
+	for _, p := range replays {
+		if !o.wants(p.name) {
+			continue
+		}
+		t, err := p.do(ctx, o)
+		if err != nil {
+			return fmt.Errorf("%s: %w", p.name, err)
+		}
+		all.add(t)
+	}
 	for _, p := range parts {
-		if o.only != "" && !slices.Contains(strings.Split(o.only, ","), p.name) {
+		if !o.wants(p.name) {
 			continue
 		}
 		t, err := measure(ctx, o, o.weft, p)
@@ -141,7 +170,7 @@ func run(ctx context.Context, args []string) error {
 			}
 			t.compare(other)
 		}
-		all.rows, all.notes, all.redis = append(all.rows, t.rows...), append(all.notes, t.notes...), t.redis
+		all.add(t)
 	}
 	all.write(os.Stdout, o, load)
 	return ctx.Err()

@@ -131,6 +131,11 @@ func (t *table) note(format string, args ...any) {
 	t.notes = append(t.notes, fmt.Sprintf(format, args...))
 }
 
+// add appends the results of another part.
+func (t *table) add(part table) {
+	t.rows, t.notes, t.redis = append(t.rows, part.rows...), append(t.notes, part.notes...), part.redis
+}
+
 // compare puts each figure of another build below the same figure of t.
 func (t *table) compare(other table) {
 	for _, r := range other.rows {

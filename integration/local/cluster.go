@@ -18,11 +18,13 @@ import (
 
 // Config describes a cluster.
 type Config struct {
-	Weft   string   // path of the binary; required
-	Dir    string   // existing directory for Redis's data; required
-	Nodes  int      // default 3
-	Args   []string // extra arguments for `weft serve`
-	Listen string   // load balancer address; empty for none
+	Weft  string // path of the binary; required
+	Dir   string // existing directory for Redis's data; required
+	Nodes int    // default 3
+	// Masters makes Redis a Redis Cluster of so many masters. With 0 it is a plain server.
+	Masters int
+	Args    []string // extra arguments for `weft serve`
+	Listen  string   // load balancer address; empty for none
 	// Log receives the output of all processes, each line prefixed with the process name. Nil
 	// discards it.
 	Log io.Writer
@@ -30,15 +32,18 @@ type Config struct {
 
 // Cluster is a set of running processes. It is not safe for concurrent use.
 type Cluster struct {
-	Redis    *Redis
+	Redis    *Redis // of a Redis Cluster, the first master
 	Nodes    []*Node
 	Balancer *Program // nil if there is none
+
+	masters []*Redis
 }
 
 // Redis runs with an append-only file synced every second, as Weft recommends.
 type Redis struct {
 	Program
 	Addr string // host:port
+	bus  string // the port for other masters
 }
 
 // Node is a Weft process.
@@ -61,6 +66,13 @@ func Start(ctx context.Context, c Config) (*Cluster, error) {
 	if x.Redis, err = newRedis(c.Dir, logs); err != nil {
 		return nil, err
 	}
+	redisURL := "redis://" + x.Redis.Addr
+	if c.Masters > 0 {
+		if x.masters, err = newMasters(c.Dir, c.Masters, logs); err != nil {
+			return nil, err
+		}
+		x.Redis, redisURL = x.masters[0], "redis://"+x.masters[0].Addr+"?cluster=true"
+	}
 	for n := range c.Nodes {
 		node := &Node{Program: Program{Name: fmt.Sprintf("node-%d", n+1)}}
 		for _, addr := range []*string{&node.Addr, &node.Admin, &node.Gossip, &node.Peer} {
@@ -77,7 +89,7 @@ func Start(ctx context.Context, c Config) (*Cluster, error) {
 	}
 	for _, n := range x.Nodes {
 		n.args = append([]string{c.Weft, "serve", "--node-name", n.Name, "--listen", n.Addr, "--admin-listen", n.Admin,
-			"--redis-url", "redis://" + x.Redis.Addr, "--gossip-listen", n.Gossip, "--gossip-advertise", n.Gossip, "--peer-listen", n.Peer,
+			"--redis-url", redisURL, "--gossip-listen", n.Gossip, "--gossip-advertise", n.Gossip, "--peer-listen", n.Peer,
 			"--join", strings.Join(gossip, ",")}, c.Args...)
 		n.ready = program.Ready(n.Admin)
 	}
@@ -94,7 +106,12 @@ func Start(ctx context.Context, c Config) (*Cluster, error) {
 }
 
 func (x *Cluster) start(ctx context.Context) error {
-	if err := x.Redis.Start(ctx); err != nil {
+	for _, r := range x.RedisServers() {
+		if err := r.Start(ctx); err != nil {
+			return err
+		}
+	}
+	if err := joinMasters(ctx, x.masters); err != nil {
 		return err
 	}
 	errs := make([]error, len(x.Nodes))
@@ -111,7 +128,10 @@ func (x *Cluster) start(ctx context.Context) error {
 
 // Programs returns all of the cluster's programs, in start order.
 func (x *Cluster) Programs() []*Program {
-	list := []*Program{&x.Redis.Program}
+	var list []*Program
+	for _, r := range x.RedisServers() {
+		list = append(list, &r.Program)
+	}
 	for _, n := range x.Nodes {
 		list = append(list, &n.Program)
 	}
@@ -131,7 +151,9 @@ func (x *Cluster) Close() {
 	if x.Balancer != nil {
 		x.Balancer.Stop()
 	}
-	x.Redis.Stop()
+	for _, r := range x.RedisServers() {
+		r.Stop()
+	}
 }
 
 // NewSingle returns a standalone node that stores its rooms in dir.
