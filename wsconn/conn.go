@@ -49,6 +49,7 @@ type conn struct {
 	closing     bool          // the close frame is queued; nothing may follow it
 	isDrained   bool
 	abortReason uint8  // the closeReason passed to abort; 0: not aborted
+	deflates    bool   // fixed when the connection opens: permessage-deflate is in use
 	retire      uint32 // fixed: when it reaches its maximum age, in retireTicks since server start; 0: never
 }
 

@@ -256,6 +256,10 @@ func (c *conn) gathered(slot int64, buffer *[]byte) {
 		if !more {
 			return
 		}
+		if c.compresses(data) {
+			c.tasks.Go(func() { c.write(c.compressed(data)) })
+			return
+		}
 		n := c.net.WriteNow(data)
 		c.wrote(n)
 		if n < len(data) {

@@ -173,14 +173,17 @@ func (c *conn) tooMuch(n int64) bool {
 	return c.server.tooMuch(&c.part, n, c.server.now())
 }
 
-func (s *Server) tooMuch(p *part, n, now int64) bool {
+func (s *Server) tooMuch(p *part, n, now int64) bool { return s.exceeds(p, 1, n, now) }
+
+// exceeds charges frames and n bytes, and reports whether that exceeds a rate limit.
+func (s *Server) exceeds(p *part, frames, n, now int64) bool {
 	for _, a := range [...]*account{p.client, p.address, p.subject} {
 		if a == nil {
 			continue
 		}
 		may := &s.allowances[a.who]
 		switch {
-		case !a.frames.take(1, may.frames, now):
+		case !a.frames.take(frames, may.frames, now):
 			s.countLimit(framesLimit)
 			return true
 		case !a.bytes.take(n, may.bytes, now):

@@ -40,17 +40,25 @@ func isLarge(frame []byte) bool { return len(frame) > batchBytes }
 // afford waits until the budget lets a message grow to size bytes. It returns false if the
 // connection ends first.
 func (r *reader) afford(c *conn, size int) bool {
+	if r.claim != nil { // the first buffer needed no claim
+		size -= cap(*r.message)
+	}
+	c.handling.Store(true)
+	defer c.handling.Store(false)
+	return r.claimMore(c, size)
+}
+
+// claimMore waits until the budget grants the message n more bytes. It returns false if the
+// connection ends first.
+func (r *reader) claimMore(c *conn, n int) bool {
 	b := c.server.config.Budget
 	if b == nil {
 		return true
 	}
-	claimed := cap(*r.message)
-	if r.claim == nil { // the first buffer needed no claim
-		r.claim, claimed = b.Claim(budget.Reading).For(c.client.target.room), 0
+	if r.claim == nil {
+		r.claim = b.Claim(budget.Reading).For(c.client.target.room)
 	}
-	c.handling.Store(true)
-	defer c.handling.Store(false)
-	return r.claim.Grow(c.drained(), size-claimed)
+	return r.claim.Grow(c.drained(), n)
 }
 
 // turn waits until there is memory to handle a large message. It returns false if the connection
@@ -163,6 +171,7 @@ func (h *hoarders) see(c *conn) {
 	}
 	c.mu.Lock()
 	queue := int64(len(c.current) + c.queued + c.outbox.large)
+	deflating := c.deflating
 	c.mu.Unlock()
 	if partial == 0 && queue == 0 {
 		return
@@ -187,6 +196,9 @@ func (h *hoarders) see(c *conn) {
 		if time.Duration(now-was.read.moved) > patience {
 			c.giveUp(closeLate, closedLate)
 		}
+	}
+	if deflating {
+		was.write = pace{} // the delay is not the receiver's fault
 	}
 	was.write.see(now, c.written.Load(), 0)
 }

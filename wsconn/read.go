@@ -25,6 +25,7 @@ type reader struct {
 	message    *[]byte       // the incomplete message, or nil
 	claim      *budget.Claim // the message's memory, if it is large
 	fragmented bool          // more frames of the message will follow
+	deflated   bool          // the message is compressed
 	busy       int64         // nanoseconds spent on messages since the last yield
 	handled    int64         // when the last message was done, in nanoseconds since server start
 }
@@ -106,6 +107,11 @@ func (r *reader) frame(c *conn) closeReason {
 	if r.fragmented {
 		state |= ws.StateFragmented
 	}
+	if h.OpCode == ws.OpText || h.OpCode == ws.OpBinary {
+		if r.deflated = c.deflates && h.Rsv == compressedBit; r.deflated {
+			h.Rsv = 0 // anywhere else it is an error
+		}
+	}
 	if err := ws.CheckHeader(h, state); err != nil {
 		return r.refuse(c, protocol.Close{Code: protocol.CodeProtocolError, Reason: protocol.CutReason(err.Error())}, closedBadFrame)
 	}
@@ -119,7 +125,11 @@ func (r *reader) frame(c *conn) closeReason {
 	if h.OpCode == ws.OpBinary {
 		return r.refuse(c, protocol.CloseBinary, closedBinary)
 	}
-	if h.Length > int64(c.server.config.MaxMessageBytes-r.messageLen()) { // a sum might overflow
+	limit := c.server.config.MaxMessageBytes
+	if r.deflated {
+		limit = longestDeflated(limit)
+	}
+	if h.Length > int64(limit-r.messageLen()) { // a sum might overflow
 		return r.refuse(c, protocol.CloseTooBig, closedTooBig)
 	}
 	if c.tooMuch(h.Length) {
@@ -133,6 +143,12 @@ func (r *reader) frame(c *conn) closeReason {
 	if r.fragmented {
 		r.yield(c)
 		return stillOpen
+	}
+	if r.deflated {
+		var why closeReason
+		if text, why = r.inflate(c, text); why != stillOpen {
+			return why
+		}
 	}
 	if !utf8.Valid(text) {
 		return r.refuse(c, protocol.CloseInvalidText, closedBadText)

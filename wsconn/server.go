@@ -39,6 +39,10 @@ type Config struct {
 	// [budget.Budget]. Large messages wait their turn, slow sockets that hold a lot of memory are
 	// closed with 1013, and upgrade requests get a 503 while memory is short. Nil means no limit.
 	Budget *budget.Budget
+	// Compression accepts permessage-deflate (RFC 7692) from clients that offer it. Messages over
+	// 64 KiB are then sent compressed, and all limits apply to a message's inflated size. Default
+	// false.
+	Compression bool
 	// MaxConnections limits the number of sockets. Further upgrade requests get a 503. Default 100
 	// 000.
 	MaxConnections int
@@ -129,6 +133,7 @@ type Server struct {
 	metrics     *metrics
 	gatherer    *gatherer
 	largeWrites *flow.Semaphore // see writeInTurn
+	deflater    *deflater
 	entrance    *entrance
 	refused     refusalNotices
 	arrivals    *rate.Limiter // nil: no limit
@@ -189,6 +194,7 @@ func NewServer(c Config) (*Server, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.gatherer = newGatherer(s, s.config.GatherDelay)
 	s.largeWrites = flow.NewSemaphore(flow.HalfOfProcessors())
+	s.deflater = &deflater{budget: c.Budget, turns: flow.NewSemaphore(flow.HalfOfProcessors())}
 	s.pinger.Go(s.ping)
 	return s, nil
 }

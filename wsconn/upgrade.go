@@ -227,6 +227,12 @@ func (s *Server) upgrade(w http.ResponseWriter, r *http.Request, c *conn) error 
 		return err
 	}
 	_ = nc.SetDeadline(time.Time{})
+	upgrader := ws.HTTPUpgrader{Timeout: s.config.WriteTimeout}
+	if s.config.Compression {
+		if answer := negotiate(r.Header); answer != "" {
+			c.deflates, upgrader.Header = true, http.Header{extensionsHeader: {answer}}
+		}
+	}
 	if !s.admit(c, nc) {
 		_ = nc.Close()
 		return ErrConnectionClosed
@@ -238,7 +244,7 @@ func (s *Server) upgrade(w http.ResponseWriter, r *http.Request, c *conn) error 
 		Header: http.Header{"Upgrade": {"websocket"}, "Connection": {"Upgrade"}, "Sec-Websocket-Version": {"13"}},
 	}
 	plain.Header.Set("Sec-WebSocket-Key", r.Header.Get("Sec-WebSocket-Key"))
-	if _, _, _, err := (ws.HTTPUpgrader{Timeout: s.config.WriteTimeout}).Upgrade(plain, hijacked{w, nc, rw}); err != nil {
+	if _, _, _, err := upgrader.Upgrade(plain, hijacked{w, nc, rw}); err != nil {
 		_ = nc.Close() // to the reader, this looks like a client disconnect
 	}
 	early, _ := rw.Reader.Peek(rw.Reader.Buffered())

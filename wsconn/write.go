@@ -15,13 +15,14 @@ type outbox struct {
 	queued int // bytes of queue that count against the bound
 	// large is the length of the one queued frame, if any, that is exempt from the bound. It lets a
 	// whole document far larger than the bound be sent, with edits queued behind it.
-	large    int
-	answer   []byte  // a pong to send before anything else
-	slot     int64   // gatherer slot of the next flush; 0: none scheduled
-	patience urgency // of the scheduled flush
-	phase    uint8   // fixed; see phaseOf
-	writing  bool
-	began    int64 // start of the last write, in nanoseconds since server start
+	large     int
+	answer    []byte  // a pong to send before anything else
+	slot      int64   // gatherer slot of the next flush; 0: none scheduled
+	patience  urgency // of the scheduled flush
+	phase     uint8   // fixed; see phaseOf
+	writing   bool
+	deflating bool  // the writer waits for a frame's compressed copy
+	began     int64 // start of the last write, in nanoseconds since server start
 }
 
 const (
@@ -173,6 +174,9 @@ func (c *conn) write(rest []byte) {
 		var more bool
 		if rest, more = c.next(buffer, begun); !more {
 			return
+		}
+		if c.compresses(rest) {
+			rest = c.compressed(rest)
 		}
 	}
 }
