@@ -67,7 +67,7 @@ func TestPostsAvoidPrivateAddresses(t *testing.T) {
 	byName := strings.Replace(inside.URL, "127.0.0.1", "localhost", 1)
 	event := &Event{Room: "r", Notice: room.Notice{Kind: room.RoomCreated}}
 	for _, url := range []string{inside.URL, byName} {
-		if err := post(t.Context(), newClient(false, time.Minute), &Endpoint{URL: url, Secret: testSecret}, event); err == nil || err.Error() != errPrivate.Error() || called > 0 {
+		if err := post(t.Context(), newClient(false, time.Minute), &Endpoint{URL: url, Secret: testSecret}, event); err == nil || err.Error() != ErrPrivate.Error() || called > 0 {
 			t.Errorf("%s: %v", url, err)
 		}
 	}

@@ -18,8 +18,8 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 )
 
-// errPrivate is the error for an endpoint with a private address.
-var errPrivate = errors.New("its address is private, and webhook-allow-private is not set")
+// ErrPrivate is the error for an endpoint with a private address, unless [Config.AllowPrivate] is set.
+var ErrPrivate = errors.New("its address is private, and webhook-allow-private is not set")
 
 // notPublic lists the non-public ranges that package netip does not recognize.
 var notPublic = []netip.Prefix{
@@ -58,7 +58,7 @@ func newClient(allowPrivate bool, timeout time.Duration) *http.Client {
 		// Check the address after name resolution, to prevent DNS rebinding.
 		dialer.Control = func(_, address string, _ syscall.RawConn) error {
 			if at, err := netip.ParseAddrPort(address); err != nil || !isPublic(at.Addr()) {
-				return errPrivate
+				return ErrPrivate
 			}
 			return nil
 		}
@@ -138,8 +138,8 @@ func withoutURL(err error) error {
 	var cert *tls.CertificateVerificationError
 	var timeout net.Error
 	switch {
-	case errors.Is(err, errPrivate):
-		return errPrivate
+	case errors.Is(err, ErrPrivate):
+		return ErrPrivate
 	case errors.Is(err, context.Canceled):
 		return context.Canceled
 	case errors.As(err, &timeout) && timeout.Timeout():

@@ -126,7 +126,7 @@ func (m onThisMachine) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 	case !direct:
 		return nil, forbidden("without API keys, only direct requests from the server's own machine are allowed: set --api-keys-file")
 	case !m.known.has(r.Host):
-		return nil, forbidden("unknown host name: use the IP address")
+		return nil, forbidden(unknownHost(r.Host))
 	case !fromNoOtherSite(r):
 		return nil, forbidden("requests from another site's page are not allowed")
 	}

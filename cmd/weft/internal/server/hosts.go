@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"regexp"
 	"strings"
 )
 
@@ -28,35 +29,53 @@ func (k knownHosts) only(next http.Handler) http.Handler {
 		case r.Host == "" || k.has(r.Host):
 			next.ServeHTTP(w, r)
 		case (r.URL.Path == "/livez" || r.URL.Path == "/readyz") && !r.URL.Query().Has("verbose"):
-			next.ServeHTTP(statusOnly{w}, r)
+			next.ServeHTTP(statusOnly{w, r.Host}, r)
 		default:
-			plain(w, http.StatusMisdirectedRequest, unknownHost)
+			plain(w, http.StatusMisdirectedRequest, unknownHost(r.Host))
 		}
 	})
 }
 
-const unknownHost = "unknown host name: use the IP address, or set --admin-known-hosts"
+// plainName matches the names that are safe to repeat in an answer, and to paste into a shell.
+var plainName = regexp.MustCompile(`^\w[\w.-]{0,252}$`)
+
+// unknownHost says how to allow a request's Host.
+func unknownHost(host string) string {
+	name := nameIn(host)
+	if !plainName.MatchString(name) {
+		name = "NAME"
+	}
+	return "unknown host name: use the IP address, or allow the name with --admin-known-hosts " + name +
+		" or WEFT_ADMIN_KNOWN_HOSTS=" + name + " (separate several names with commas)"
+}
 
 // statusOnly replaces the body of a health check, which may name rooms and quote errors.
-type statusOnly struct{ http.ResponseWriter }
+type statusOnly struct {
+	http.ResponseWriter
+	host string
+}
 
 func (statusOnly) Write(b []byte) (int, error) { return len(b), nil }
 
 func (w statusOnly) WriteHeader(status int) {
 	text := "ok"
 	if status != http.StatusOK {
-		text = "the reason is not shown to an " + unknownHost
+		text = "the reason is not shown to an " + unknownHost(w.host)
 	}
 	plain(w.ResponseWriter, status, text)
 }
 
+// nameIn returns a request's Host without its port, brackets and final dot.
+func nameIn(host string) string {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	return strings.TrimSuffix(strings.Trim(host, "[]"), ".")
+}
+
 // has reports whether a request's Host is a known name or an IP address.
 func (k knownHosts) has(host string) bool {
-	name := host
-	if h, _, err := net.SplitHostPort(host); err == nil {
-		name = h
-	}
-	name = strings.TrimSuffix(strings.Trim(name, "[]"), ".")
+	name := nameIn(host)
 	if _, err := netip.ParseAddr(name); err == nil {
 		return true
 	}

@@ -32,7 +32,7 @@ type replayer struct{ known knownHosts }
 func (p replayer) Authenticate(r *http.Request) (roomhttp.Caller, error) {
 	switch {
 	case !p.known.has(r.Host):
-		return nil, forbidden(unknownHost)
+		return nil, forbidden(unknownHost(r.Host))
 	case !fromNoOtherSite(r):
 		return nil, forbidden("requests from another site's page are not allowed")
 	}

@@ -20,6 +20,8 @@ type File struct {
 	Setting *Setting
 	Path    string // as configured
 	Content []byte // as read with the settings
+
+	doubts func(content []byte) []string // further warnings; may be nil
 }
 
 // maxSecretFile bounds a file of keys or certificates, in bytes.
@@ -58,6 +60,9 @@ func (f *File) Read() ([]byte, error) {
 		warnings, err = checkLines(content)
 	} else if meanings := emptyMeans[name]; meanings != nil {
 		warnings = emptyLists(content, meanings)
+	}
+	if f.doubts != nil {
+		warnings = append(warnings, f.doubts(content)...)
 	}
 	f.Setting.warnings = nil
 	for _, text := range warnings {
@@ -117,6 +122,9 @@ func (o *Server) readFiles(t Table) (problems []error) {
 			return nil
 		}
 		f := &File{Setting: t.find(name), Path: path}
+		if name == "webhooks-file" {
+			f.doubts = o.Webhooks.undeliverable
+		}
 		var err error
 		if f.Content, err = f.Read(); err == nil {
 			err = use(f.Content)

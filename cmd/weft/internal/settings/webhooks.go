@@ -2,6 +2,7 @@ package settings
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -59,6 +60,30 @@ func (w *Webhooks) check(t Table) error {
 		if err := w.Endpoints[0].Validate(); err != nil {
 			return t.find("webhook-url").refuse(errors.New("does not begin with https:// or http:// and a host"))
 		}
+		if err := w.Endpoints[0].Deliverable(w.AllowPrivate); err != nil {
+			s := t.find("webhook-url")
+			s.warnings = append(s.warnings, obstacle(err))
+		}
 	}
 	return nil
+}
+
+// undeliverable warns of the endpoints in a file that would get no events. That is no error: the
+// rooms and the other endpoints work.
+func (w *Webhooks) undeliverable(content []byte) (warnings []string) {
+	list, _ := webhook.ParseEndpoints(content) // its error is reported where the list is used
+	for n, e := range list {
+		if err := e.Deliverable(w.AllowPrivate); err != nil {
+			warnings = append(warnings, fmt.Sprintf("endpoint %d: %s", n+1, obstacle(err)))
+		}
+	}
+	return warnings
+}
+
+// obstacle says what to do about an error of [webhook.Endpoint.Deliverable].
+func obstacle(err error) string {
+	if errors.Is(err, webhook.ErrPrivate) {
+		return err.Error() + ": set --webhook-allow-private or WEFT_WEBHOOK_ALLOW_PRIVATE=true"
+	}
+	return err.Error()
 }
