@@ -73,11 +73,19 @@ redis:
   # -- Key in the same Secret with that certificate's private key (PEM), unless `certKey` contains it.
   privateKeyKey: ""
   embedded:
-    # -- Run Redis in the cluster to try Weft out. It is one pod without a password; production needs a properly operated
-    # Redis.
+    # -- Run Redis in the cluster to try Weft out. It is one pod; production needs a properly operated Redis.
     enabled: false
-    # -- Redis image, 6.2 or later. It must contain redis-server and needs no shell.
+    # -- Redis image, 6.2 or later. It must contain redis-server, and with a password also sh, tr, od and sed.
     image: redis:7.4-alpine
+    # -- Secret that holds a password for this Redis; empty for no password.
+    existingSecret: ""
+    # -- Key within that Secret.
+    passwordKey: redis-password
+    networkPolicy:
+      # -- Let only Weft's nodes reach this Redis. `networkPolicy.enabled` does that too.
+      enabled: true
+      # -- Who else may reach it, such as a backup job, as in `from` of a NetworkPolicy.
+      extraFrom: []
     persistence:
       # -- Store Redis data on a volume; otherwise rooms are lost with the pod.
       enabled: true

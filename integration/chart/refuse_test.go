@@ -13,6 +13,7 @@ func TestInvalidValuesAreExplained(t *testing.T) {
 	for name, c := range map[string]struct{ values, want string }{
 		"no authorization":           {"{auth: {existingSecret: ''}}", `kubectl create secret generic weft-auth --namespace rooms --from-literal=jwt-secret="$(openssl rand -base64 32)"`},
 		"no Redis":                   {"{redis: {existingSecret: ''}}", "kubectl create secret generic weft-redis --namespace rooms --from-literal=redis-url='rediss://"},
+		"a password for no Redis":    {"{redis: {embedded: {existingSecret: p}}}", "has no effect without redis.embedded.enabled"},
 		"two Redises":                {"{redis: {embedded: {enabled: true}}}", "Weft uses only one Redis"},
 		"two authorizers":            {"{auth: {jwksUrl: https://auth.example.com}}", "auth.existingSecret and auth.jwksUrl cannot be set together"},
 		"dev and a secret":           {"{settings: {dev: true}}", "auth.existingSecret and settings.dev cannot be set together"},

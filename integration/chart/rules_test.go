@@ -87,7 +87,11 @@ func checkMounts(t *testing.T, spec core.PodSpec, claims []core.PersistentVolume
 		}
 		// Weft's image runs its binary directly. The official Redis image starts through a shell
 		// script.
-		if want := map[string][]string{"redis": {"redis-server"}}[c.Name]; !slices.Equal(c.Command, want) {
+		command := c.Command
+		if c.Name == "redis" && slices.Contains(names, "redis-password") {
+			command = command[len(command)-1:] // only a password needs a shell
+		}
+		if want := map[string][]string{"redis": {"redis-server"}}[c.Name]; !slices.Equal(command, want) {
 			t.Errorf("%s has the command %q, want %q: its image may have no shell", c.Name, c.Command, want)
 		}
 	}
@@ -275,8 +279,10 @@ func selects(s *meta.LabelSelector, of map[string]string) bool {
 // checkPolicies checks that a NetworkPolicy opens only ports that exist.
 func checkPolicies(t *testing.T, r rendering) {
 	t.Helper()
-	for _, p := range all[networking.NetworkPolicy](t, r, "NetworkPolicy") {
-		if len(p.Spec.PolicyTypes) != 2 {
+	policies := all[networking.NetworkPolicy](t, r, "NetworkPolicy")
+	for _, p := range policies {
+		alone := strings.HasSuffix(p.Name, "-redis") && len(policies) == 1 // networkPolicy is off
+		if len(p.Spec.PolicyTypes) != 2 && !alone {
 			t.Errorf("the NetworkPolicy %s has the policy types %v", p.Name, p.Spec.PolicyTypes)
 		}
 		for _, rule := range p.Spec.Ingress {

@@ -103,7 +103,7 @@ webhook: [auth-webhook-headers]
 {{- fail "httpRoute.parentRefs: an HTTPRoute without a Gateway does nothing. List at least one: [{name: my-gateway}]." }}
 {{- end }}
 {{- range $v.extraVolumes }}
-{{- if has .name (list "config" "auth" "redis" "gossip" "api" "webhooks" "data" "archive-url" "archive-token") }}
+{{- if or (has .name (list "config" "auth" "redis" "gossip" "api" "webhooks" "data" "archive-url" "archive-token")) (and (include "weft.redisPassword" $) (eq (toString .name) "redis-password")) }}
 {{- fail (printf "extraVolumes: %s is already one of the chart's volumes. Choose a different name." .name) }}
 {{- end }}
 {{- end }}
@@ -179,7 +179,10 @@ Then pass --set auth.existingSecret=weft-auth. Or set auth.jwksUrl or auth.webho
 Then pass --set redis.existingSecret=weft-redis. To try Weft out: --set redis.embedded.enabled=true. For one node that keeps rooms on a volume: --set mode=file.` .Release.Namespace $r.urlKey) }}
 {{- end }}
 {{- if and $r.existingSecret $r.embedded.enabled }}
-{{- fail "redis: existingSecret and embedded.enabled cannot be set together: Weft uses only one Redis." }}
+{{- fail "redis: existingSecret and embedded.enabled cannot be set together: Weft uses only one Redis. The embedded one takes its password from redis.embedded.existingSecret." }}
+{{- end }}
+{{- if and $r.embedded.existingSecret (not $r.embedded.enabled) }}
+{{- fail "redis.embedded.existingSecret has no effect without redis.embedded.enabled. The password of your own Redis belongs in the URL in redis.existingSecret." }}
 {{- end }}
 {{- end }}
 

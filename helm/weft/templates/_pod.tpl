@@ -218,9 +218,15 @@ spec:
   {{- with $v.priorityClassName }}
   priorityClassName: {{ . | quote }}
   {{- end }}
-  {{- with $v.extraInitContainers }}
+  {{- $login := include "weft.redisPassword" . }}
+  {{- if or $login $v.extraInitContainers }}
   initContainers:
+    {{- if $login }}
+    {{- include "weft.redisLogin" . | nindent 4 }}
+    {{- end }}
+    {{- with $v.extraInitContainers }}
     {{- toYaml . | nindent 4 }}
+    {{- end }}
   {{- end }}
   containers:
     - name: weft
@@ -317,7 +323,14 @@ spec:
       configMap:
         name: {{ include "weft.fullname" . | quote }}
     {{- range $secrets }}
+    {{- if and $login (eq .name "redis") }}
+    - name: redis
+      emptyDir:
+        medium: Memory
+    {{- include "weft.redisPasswordVolume" $ | nindent 4 }}
+    {{- else }}
     {{- include "weft.secretVolume" . | nindent 4 }}
+    {{- end }}
     {{- end }}
     {{- if not (or (include "weft.clustered" .) (include "weft.persistent" .)) }}
     - name: data

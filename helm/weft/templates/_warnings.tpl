@@ -7,10 +7,15 @@
 {{- end }}
 {{- if include "weft.embeddedRedis" . }}
 - The embedded Redis is not for production: it is one pod
-  {{- if not (or $v.redis.embedded.persistence.enabled (include "weft.archived" .)) }}, and all rooms are lost with it{{ end }}, and it has no password:
-  {{- if $v.networkPolicy.enabled }} only the NetworkPolicy protects the rooms, if the cluster enforces it.
+  {{- if not (or $v.redis.embedded.persistence.enabled (include "weft.archived" .)) }}, and all rooms are lost with it{{ end }}.
+{{- if not (include "weft.redisPassword" .) }}
+- The embedded Redis has no password:
+  {{- if include "weft.redisRestricted" . }} only its NetworkPolicy protects the rooms, if the cluster enforces it.
   {{- else }} every pod in this cluster can read and change all rooms.
-  {{- end }}
+  {{- end }} Create one:
+    kubectl create secret generic {{ $name }}-redis-password --namespace {{ .Release.Namespace }} --from-literal={{ $v.redis.embedded.passwordKey | default "redis-password" }}="$(openssl rand -base64 32)"
+  Then set redis.embedded.existingSecret to that Secret's name.
+{{- end }}
 {{- end }}
 {{- $outside := include "weft.setOutside" (dict "root" . "settings" (list "gossip-key" "gossip-key-file")) }}
 {{- if and (include "weft.clustered" .) (not (or $v.gossip.existingSecret $outside)) }}

@@ -89,29 +89,6 @@ spec:
     {{- with $p.extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-{{- if include "weft.embeddedRedis" . }}
----
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  {{- include "weft.metadata" (dict "root" . "component" "redis" "suffix" "-redis") | nindent 2 }}
-spec:
-  podSelector:
-    matchLabels:
-      {{- include "weft.selectorLabels" (dict "root" . "component" "redis") | nindent 6 }}
-  policyTypes:
-    - Ingress
-    - Egress
-  ingress:
-    - ports:
-        - port: 6379
-          protocol: TCP
-      from:
-        - podSelector:
-            matchLabels:
-              {{- include "weft.selectorLabels" $self | nindent 14 }}
-  egress: []
-{{- end }}
 {{- end }}
 
 {{- define "weft.nodePorts" -}}

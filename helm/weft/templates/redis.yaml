@@ -1,14 +1,15 @@
 {{- if include "weft.embeddedRedis" . }}
 {{- $self := dict "root" . "component" "redis" "suffix" "-redis" }}
 {{- $redis := .Values.redis.embedded }}
-# The URL alone: this Redis has no password.
+{{- $password := include "weft.redisPassword" . }}
+# The URL, without a password.
 apiVersion: v1
 kind: Secret
 metadata:
   {{- include "weft.metadata" $self | nindent 2 }}
 type: Opaque
 stringData:
-  redis-url: redis://{{ include "weft.fullname" . }}-redis.{{ .Release.Namespace }}.svc:6379/0
+  redis-url: redis://{{ include "weft.redisAddress" . }}
 ---
 apiVersion: v1
 kind: Service
@@ -59,6 +60,17 @@ spec:
           image: {{ $redis.image | quote }}
           # Bypass the official image's entrypoint script, which other images may lack.
           command:
+            {{- if $password }}
+            # The password goes through standard input, because arguments show in a process list.
+            - sh
+            - -ec
+            - |
+              {{- include "weft.readRedisPassword" . | nindent 14 }}
+              quoted=$(echo "$hex" | sed 's/ /\\x/g')
+              exec "$0" "$@" - <<END
+              requirepass "$quoted"
+              END
+            {{- end }}
             - redis-server
           args:
             - --port
@@ -96,10 +108,20 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
-      {{- if not $redis.persistence.enabled }}
+            {{- if $password }}
+            - name: redis-password
+              mountPath: /etc/weft/redis-password
+              readOnly: true
+            {{- end }}
+      {{- if or $password (not $redis.persistence.enabled) }}
       volumes:
+        {{- if not $redis.persistence.enabled }}
         - name: data
           emptyDir: {}
+        {{- end }}
+        {{- if $password }}
+        {{- include "weft.redisPasswordVolume" . | nindent 8 }}
+        {{- end }}
       {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector:
@@ -125,4 +147,33 @@ spec:
           requests:
             storage: {{ $redis.persistence.size | quote }}
   {{- end }}
+{{- if include "weft.redisRestricted" . }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "weft.metadata" $self | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "weft.selectorLabels" $self | nindent 6 }}
+  policyTypes:
+    - Ingress
+    {{- /* Only on request, because the sidecar of a service mesh must reach its control plane. */}}
+    {{- if .Values.networkPolicy.enabled }}
+    - Egress
+    {{- end }}
+  ingress:
+    # Neither the archive's Job nor the pod of `helm test` uses Redis.
+    - ports:
+        - port: 6379
+          protocol: TCP
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "weft.selectorLabels" (dict "root" . "component" "server") | nindent 14 }}
+        {{- with ($redis.networkPolicy).extraFrom }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+{{- end }}
 {{- end }}
