@@ -3,7 +3,7 @@
 // after a few seconds. An interrupt stops everything.
 //
 //	make cluster
-//	go run ./cluster --weft ../bin/weft --listen 127.0.0.1:8080
+//	make cluster CLUSTER='--listen 127.0.0.1:8081 --admin-port 9091'
 package main
 
 import (
@@ -11,6 +11,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"net/url"
 	"os"
 	"os/signal"
@@ -20,7 +21,11 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/local"
+	"github.com/weftsync/weft/internal/program"
 )
+
+// defaultAdminPort is where commands such as `weft rooms` look for a server.
+const defaultAdminPort = 9090
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -38,6 +43,7 @@ func run(ctx context.Context, args []string) error {
 	flags.StringVar(&c.Weft, "weft", "../bin/weft", "the weft program")
 	flags.StringVar(&c.Listen, "listen", "127.0.0.1:8080", "where the load balancer listens")
 	flags.IntVar(&c.Nodes, "nodes", 3, "how many nodes there are")
+	adminPort := flags.Int("admin-port", defaultAdminPort, "the port of the admin page and the HTTP API on 127.0.0.1; if it is taken, a free one is used")
 	again := flags.Duration("again", 5*time.Second, "after what time a process that ended is started again")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -45,7 +51,17 @@ func run(ctx context.Context, args []string) error {
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
+	if err := tryListen(ctx, c.Listen); err != nil {
+		return fmt.Errorf("%w: choose another address with make cluster CLUSTER='--listen 127.0.0.1:PORT'", err)
+	}
 	var err error
+	c.Admin = loopback(*adminPort)
+	taken := tryListen(ctx, c.Admin)
+	if taken != nil || *adminPort == 0 {
+		if c.Admin, err = program.FreeAddr(); err != nil {
+			return err
+		}
+	}
 	if c.Dir, err = os.MkdirTemp("", "weft-cluster-"); err != nil {
 		return err
 	}
@@ -56,14 +72,24 @@ func run(ctx context.Context, args []string) error {
 	}
 	c.Args = append(c.Args, "--archive-url", (&url.URL{Scheme: "file", Path: archive}).String()) // --dev creates the marker
 	x, err := local.Start(ctx, c)
+	if err == nil {
+		defer x.Close()
+	}
 	if ctx.Err() != nil {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	defer x.Close()
-	fmt.Printf("\nThe playground: http://%s (interrupt to end). The nodes' admin pages:\n", c.Listen)
+	fmt.Printf("\nThe playground: http://%s (interrupt to end)\n", c.Listen)
+	fmt.Printf("The admin page and the HTTP API: http://%s\n", c.Admin)
+	if taken != nil {
+		fmt.Printf("  (not on port %d: %v)\n", *adminPort, taken)
+	}
+	if c.Admin != loopback(defaultAdminPort) {
+		fmt.Printf("  export WEFT_API_URL=http://%s  # without it, commands ask whatever is on port %d\n", c.Admin, defaultAdminPort)
+	}
+	fmt.Println("  bin/weft rooms\n\nEach node's own admin page:")
 	for _, n := range x.Nodes {
 		fmt.Printf("  http://%s  # %s\n", n.Admin, n.Name)
 	}
@@ -77,6 +103,17 @@ func run(ctx context.Context, args []string) error {
 	fmt.Println()
 	supervisors.Wait()
 	return nil
+}
+
+func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
+
+// tryListen returns the reason why nothing can listen at an address.
+func tryListen(ctx context.Context, addr string) error {
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	if err != nil {
+		return err
+	}
+	return l.Close()
 }
 
 // keep restarts a program whenever it exits.
@@ -93,7 +130,9 @@ func keep(ctx context.Context, p *local.Program, again time.Duration) {
 			return
 		case <-time.After(again):
 		}
-		if err := p.Start(ctx); err != nil && ctx.Err() == nil {
+		if err := p.Start(ctx); ctx.Err() != nil {
+			return
+		} else if err != nil {
 			fmt.Println(err)
 			continue
 		}

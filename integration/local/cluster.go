@@ -25,6 +25,9 @@ type Config struct {
 	Masters int
 	Args    []string // extra arguments for `weft serve`
 	Listen  string   // load balancer address; empty for none
+	// Admin is where the load balancer serves the admin address of a ready node; empty for nowhere.
+	// It must be a loopback address, because the nodes take its requests for local ones.
+	Admin string
 	// Log receives the output of all processes, each line prefixed with the process name. Nil
 	// discards it.
 	Log io.Writer
@@ -94,7 +97,7 @@ func Start(ctx context.Context, c Config) (*Cluster, error) {
 		n.ready = program.Ready(n.Admin)
 	}
 	if c.Listen != "" {
-		if x.Balancer, err = newBalancer(c.Listen, c.Dir, x.Nodes, logs); err != nil {
+		if x.Balancer, err = newBalancer(c, x.Nodes, logs); err != nil {
 			return nil, err
 		}
 	}
@@ -218,6 +221,7 @@ func answers(addr, path string) func(context.Context) bool {
 const balancerConfig = `
 global
   maxconn 4000
+  noreuseport
 
 defaults
   mode http
@@ -242,25 +246,31 @@ backend weft
   default-server check inter 200ms fall 1 rise 1
 `
 
-func newBalancer(listen, dir string, nodes []*Node, logs *logs) (*Program, error) {
+func newBalancer(c Config, nodes []*Node, logs *logs) (*Program, error) {
 	path, err := find("haproxy")
 	if err != nil {
 		return nil, err
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, balancerConfig, listen, len(nodes))
+	fmt.Fprintf(&b, balancerConfig, c.Listen, len(nodes))
 	for _, n := range nodes {
 		_, admin, _ := net.SplitHostPort(n.Admin) // program.FreeAddr returns a valid address
 		fmt.Fprintf(&b, "  server %s %s port %s\n", n.Name, n.Addr, admin)
 	}
-	file := filepath.Join(dir, "haproxy.cfg")
+	if c.Admin != "" {
+		fmt.Fprintf(&b, "\nlisten admin\n  bind %s\n  balance first\n", c.Admin)
+		for _, n := range nodes {
+			fmt.Fprintf(&b, "  server %[1]s %[2]s track weft/%[1]s\n", n.Name, n.Admin)
+		}
+	}
+	file := filepath.Join(c.Dir, "haproxy.cfg")
 	if err := os.WriteFile(file, []byte(b.String()), 0o600); err != nil {
 		return nil, err
 	}
 	return &Program{
 		Name: "balancer", out: logs.of("balancer"),
 		args:  []string{path, "-db", "-f", file},
-		ready: answers(listen, "/balancer"),
+		ready: answers(c.Listen, "/balancer"),
 	}, nil
 }
 
