@@ -43,11 +43,12 @@ IMAGE_ARCH         = $(shell go env GOARCH)
 # These tests run in `make test-long`, and all others of their modules in `make test`.
 ATTACKS    := '^Test(Attacks|Memory|Unauthenticated)'
 FAULTS     := '^Test(Faults|Crowd|Herd|Drain|SharedRooms)'
+COMPOSE    := '^TestCompose'
 ODD_VALUES := '^TestOddValues'
 
 INTEGRATION_TEST = cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m
-DOCKER_TEST      = cd $(DOCKER_TESTS) && WEFT_BIN=$(abspath $(BIN)) $(INSTALL) docker redis-server haproxy -- ./with-docker.sh go test -count=1
-CHART_TEST       = cd $(CHART_TESTS) && $(INSTALL) helm helm-docs -- go test -count=1 -timeout 60m
+DOCKER_TEST      = cd $(DOCKER_TESTS) && WEFT_BIN=$(abspath $(BIN)) $(INSTALL) docker redis-server haproxy $(ALSO_NEEDS) -- ./with-docker.sh go test -count=1
+CHART_TEST       = cd $(CHART_TESTS) && $(INSTALL) helm helm-docs redis-server -- go test -count=1 -timeout 60m
 
 .PHONY: help
 help: ## list the targets
@@ -90,7 +91,7 @@ test: ## run the linters and the tests, and say what was left out (installs what
 
 .PHONY: test-long
 test-long: ## run what CI adds to `make test`: every fault, the attacks, Valkey, SeaweedFS, the release, Kubernetes (needs root)
-	@integration/stages.sh 'build npm-packages' 'test-faults test-attacks test-valkey test-seaweedfs test-benchmarks kube-test' 'test-simulator test-release chart-test-odd'
+	@integration/stages.sh 'build npm-packages' 'test-faults test-compose test-attacks test-valkey test-seaweedfs test-benchmarks kube-test' 'test-simulator test-release chart-test-odd'
 
 .PHONY: check
 check: lint-go ## run the Go linters and the short Go tests (needs only Go)
@@ -162,7 +163,7 @@ record-release: ## write the record that test-compat checks against (RELEASE=v1.
 	cd $(TOOLS)/compat && go run . $(RELEASE)
 
 .PHONY: test-deps
-test-deps: npm-packages ## install what the integration tests need: npm packages, Chromium, Redis, Prometheus
+test-deps: npm-packages ## install what the integration tests need: npm packages, Chromium, Redis, HAProxy, Prometheus
 	$(INSTALL) chromium curl redis-server prometheus
 
 .PHONY: test-integration
@@ -190,7 +191,12 @@ pictures: test-deps build ## retake the README's screenshots of the admin page (
 
 .PHONY: test-docker
 test-docker: npm-packages build ## test with Redis, several nodes and a load balancer in containers
-	$(DOCKER_TEST) -timeout 20m -skip $(FAULTS) ./...
+	$(DOCKER_TEST) -timeout 20m -skip $(FAULTS)'|'$(COMPOSE) ./...
+
+.PHONY: test-compose
+test-compose: ALSO_NEEDS = docker-compose postgres busybox openssl
+test-compose: build ## test compose.yaml, with images made from this machine's programs (needs Docker)
+	$(DOCKER_TEST) -timeout 15m -run $(COMPOSE) .
 
 .PHONY: test-faults
 test-faults: npm-packages build ## test a cluster under every fault, and with crowds of clients (needs Docker)
@@ -198,7 +204,7 @@ test-faults: npm-packages build ## test a cluster under every fault, and with cr
 
 .PHONY: chaos
 chaos: npm-packages build ## enforce the container tests' time bounds, run the faults at full load and length, and print the measurements
-	export WEFT_CHAOS=long; $(DOCKER_TEST) -timeout 20m -skip '^TestFaults$$' .
+	export WEFT_CHAOS=long; $(DOCKER_TEST) -timeout 20m -skip '^TestFaults$$|'$(COMPOSE) .
 	export WEFT_CHAOS=long; $(DOCKER_TEST) -timeout 60m -v -run '^TestFaults$$' .
 
 .PHONY: chart-test
@@ -240,7 +246,23 @@ size: build ## measure the cost of sockets, rooms and edits, for capacity planni
 
 .PHONY: cluster
 cluster: build ## run Redis, three nodes and a load balancer locally, with the playground (needs redis-server, haproxy)
-	cd integration && go run ./cluster --weft $(abspath $(BIN)) $(CLUSTER)
+	@# Not `go run`, which reports an interrupt as a failure.
+	go build -C integration -o '$(abspath $(OUT))/cluster' ./cluster
+	exec $(OUT)/cluster --weft $(BIN) $(CLUSTER)
+
+.PHONY: compose
+compose: image .env ## start compose.yaml: two nodes, a load balancer, Redis and Postgres (needs Docker Compose, openssl)
+	$$(docker compose version >/dev/null 2>&1 && echo docker compose || echo docker-compose) up --wait
+	@echo 'Weft runs. The secrets are in .env, and docs/cluster.md says what to try.'
+
+# The secrets of compose.yaml. An existing file is kept, because the volumes know its passwords.
+.env:
+	@umask 077; key=weft_$$(openssl rand -hex 32); { \
+	  echo "WEFT_API_KEY=$$key"; \
+	  echo "API_KEY_SHA256=$$(printf %s $$key | openssl dgst -sha256 -r | cut -c -64)"; \
+	  echo "GOSSIP_KEY=$$(openssl rand -base64 32)"; \
+	  for name in WEFT_AUTH_JWT_SECRET REDIS_PASSWORD POSTGRES_PASSWORD; do echo "$$name=$$(openssl rand -hex 32)"; done; \
+	} > $@
 
 .PHONY: bench-cluster
 bench-cluster: build ## benchmark three nodes that share a Redis (BENCH='--rounds 1' for options)

@@ -14,7 +14,7 @@ export PATH=$bin/tools:$PATH:/usr/sbin:/sbin
 describe() {
   debian='' conda='' module='' least='' exact='' ask=--version digits='[0-9]+\.[0-9]+\.[0-9]+'
   case $1 in
-  chromium | containerd | curl | git | haproxy | iptables | make | npm | prometheus) debian=$1 ;;
+  busybox | chromium | containerd | curl | git | haproxy | iptables | make | npm | openssl | prometheus) debian=$1 ;;
   cni-plugins) debian=containernetworking-plugins ;;
   docker) debian=docker.io ;;
   etcd) debian=etcd-server least=3.4 ;;
@@ -24,6 +24,7 @@ describe() {
   postgres) debian=postgresql ;;
   redis-server) debian='redis-server redis-tools' least=6.2 ;;
   coredns) conda=coredns least=1.8.4 ;;
+  docker-compose) conda=docker-compose least=5.5 ask=version ;;
   golangci-lint) conda=golangci-lint exact=2.12.2 module=github.com/golangci/golangci-lint/v2/cmd/golangci-lint ;;
   helm) conda=kubernetes-helm least=4.2 ask=version ;;
   helm-docs) conda=helm-docs exact=1.14.2 ;;

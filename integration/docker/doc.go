@@ -5,7 +5,7 @@
 // tests need a Docker daemon; `make test-docker` in the repository root installs and starts one if
 // it has permission. A missing dependency fails the tests; nothing is skipped.
 //
-//	make test-docker test-faults                            everything
+//	make test-docker test-faults test-compose               everything
 //	./with-docker.sh go test -run TestRedis ./...           some tests, with a temporary daemon
 //	WEFT_BIN=/path/to/weft ./with-docker.sh go test ./...   use this binary instead of building ../../cmd/weft
 //
@@ -24,6 +24,7 @@
 //   - crowd_test.go, herd_test.go, drain_test.go: 200 people across restarts, 1000 refused clients,
 //     and the shutdown of a node with 20 000 sockets; these measurements run alone
 //   - cluster*_test.go: several in-process nodes, with every frame checked
+//   - compose_test.go: the repository's compose.yaml
 //   - shared_test.go: the parent directory's tests, run on three nodes that share a Redis
 //   - process_test.go: how nodes shut down, and what they report while Redis is down
 //   - versions_test.go: upgrading a cluster to a build with different formats, and rolling back

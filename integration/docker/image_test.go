@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -99,6 +100,16 @@ func pull(image string) error {
 
 // buildFromProgram builds an image from a host program and its shared libraries.
 func buildFromProgram(image, program, instructions string) error {
+	context := &buildContext{}
+	context.text("Dockerfile", "FROM scratch\nCOPY root/ /\nENV PATH=/usr/bin\n"+instructions)
+	if err := context.install("/usr/bin", program); err != nil {
+		return err
+	}
+	return context.build(image)
+}
+
+// install adds a host program to a folder of the image, and its shared libraries.
+func (c *buildContext) install(dir, program string) error {
 	path, err := exec.LookPath(program)
 	if err != nil {
 		if path, err = exec.LookPath("/usr/sbin/" + program); err != nil {
@@ -109,16 +120,15 @@ func buildFromProgram(image, program, instructions string) error {
 	if err != nil {
 		return fmt.Errorf("listing the libraries of %s: %w", path, err)
 	}
-	context := &buildContext{}
-	context.text("Dockerfile", "FROM scratch\nCOPY root/ /\nENV PATH=/usr/bin\n"+instructions)
-	context.program("root/usr/bin/"+program, path)
+	c.program("root"+filepath.Join(dir, filepath.Base(program)), path)
 	// Lines are "name => /path (address)", or "/path (address)" for the loader.
 	for field := range strings.FieldsSeq(string(libraries)) {
-		if filepath.IsAbs(field) {
-			context.program("root"+field, field)
+		if filepath.IsAbs(field) && !slices.Contains(c.libraries, field) {
+			c.libraries = append(c.libraries, field)
+			c.program("root"+field, field)
 		}
 	}
-	return context.build(image)
+	return nil
 }
 
 // buildContext is what an image is built from: a Dockerfile and the files that it copies.
@@ -126,6 +136,8 @@ type buildContext struct {
 	buf bytes.Buffer
 	tar *tar.Writer
 	err error // first error
+
+	libraries []string // already added
 }
 
 func (c *buildContext) add(header *tar.Header, content []byte) {
