@@ -1,10 +1,13 @@
 package integration
 
 import (
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,9 +16,10 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/integration/local"
+	"github.com/weftsync/weft/internal/program"
 )
 
-// TestEditor runs editor/src/editor.test.ts: three people use the Woven Canvas editor in headless
+// TestEditor runs editor/src/editor.test.ts: three people use docs/examples/editor in headless
 // Chromium, on two nodes. It saves images to screenshots/.
 func TestEditor(t *testing.T) {
 	t.Parallel()
@@ -24,28 +28,47 @@ func TestEditor(t *testing.T) {
 	}
 	local.Need(t, "redis-server")
 	browser := chromium(t)
-	build := exec.CommandContext(t.Context(), "npm", "run", "--silent", "build")
-	build.Dir = "editor"
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("integration/editor cannot be built; `make test-deps` installs its packages: %v\n%s", err, out)
+	weft := need(t, weftBinary)
+	for _, dir := range []string{"../docs/examples/editor", "editor"} {
+		build := exec.CommandContext(t.Context(), "npm", "run", "--silent", "build")
+		build.Dir, build.Env = dir, append(os.Environ(), "WEFT_BIN="+weft)
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("%s cannot be built; `make test-deps` installs its packages: %v\n%s", dir, err, out)
+		}
 	}
-	dir := t.TempDir()
-	secretFile := filepath.Join(dir, "secret")
-	if err := os.WriteFile(secretFile, []byte(secret), 0o600); err != nil {
+	file := func(text string) string {
+		name := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	backend, err := program.FreeAddr()
+	if err != nil {
 		t.Fatal(err)
 	}
-	cluster, err := local.Start(t.Context(), local.Config{
-		Weft: need(t, weftBinary), Dir: dir, Nodes: 2, Args: []string{"--auth-jwt-secret-file", secretFile}, Log: t.Output(),
-	})
+	_, port, _ := net.SplitHostPort(backend)
+	const apiKey, webhookSecret = "the-key-of-the-example-backend", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwMfKQ9r8GKYqr"
+	archive := url.URL{Scheme: "file", Path: t.TempDir()}
+	if out, err := exec.CommandContext(t.Context(), weft, "archive", "init", "--archive-url", archive.String()).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	cluster, err := local.Start(t.Context(), local.Config{Weft: weft, Dir: t.TempDir(), Nodes: 2, Log: t.Output(), Args: []string{
+		"--auth-jwt-secret-file", file(secret), "--archive-url", archive.String(),
+		"--api-keys-file", file(fmt.Sprintf("- {id: backend, sha256: '%x', scopes: ['rooms:read', 'rooms:write', sessions]}", sha256.Sum256([]byte(apiKey)))),
+		"--webhook-url", "http://" + backend + "/webhook", "--webhook-secret-file", file(webhookSecret), "--webhook-allow-private",
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cluster.Close()
-	const room = "board"
-	site := httptest.NewServer(editorSite(cluster.Nodes[0], cluster.Nodes[1], room))
-	defer site.Close()
+	control := httptest.NewServer(nodeControl(cluster.Nodes[1]))
+	defer control.Close()
 	setup, err := json.Marshal(map[string]any{
-		"site": site.URL, "room": room, "writerToken": token(room, true, time.Hour), "viewerToken": token(room, false, time.Hour),
+		"control": control.URL, "port": port,
+		"env": map[string]string{
+			"API_URL": "http://" + cluster.Nodes[0].Admin, "API_KEY": apiKey, "JWT_SECRET": secret, "WEBHOOK_SECRET": webhookSecret, "IMAGE_DIR": t.TempDir(),
+		},
 		"urls": []string{"ws://" + cluster.Nodes[0].Addr, "ws://" + cluster.Nodes[1].Addr},
 	})
 	if err != nil {
@@ -55,16 +78,10 @@ func TestEditor(t *testing.T) {
 		"--test", "--test-force-exit", "--test-reporter", "spec", "../editor/dist/editor.test.js")
 }
 
-// editorSite serves the editor's page, and lets the test read the room at one node and kill and
-// restart the other.
-func editorSite(survivor, victim *local.Node, room string) http.Handler {
+// nodeControl lets the test kill and restart a node.
+func nodeControl(victim *local.Node) http.Handler {
 	var mu sync.Mutex // guards victim
 	mux := http.NewServeMux()
-	mux.Handle("GET /", http.FileServer(http.Dir("editor")))
-	mux.Handle("GET /document", &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
-		r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", survivor.Admin, survivor.Admin
-		r.Out.URL.Path = "/v1/rooms/" + room + "/document"
-	}})
 	mux.HandleFunc("POST /kill", func(http.ResponseWriter, *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()

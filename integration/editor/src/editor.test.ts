@@ -1,19 +1,23 @@
-// Two writers and a viewer use the Woven Canvas editor on two nodes. Run `go test -run TestEditor` in the parent
-// folder, which starts the nodes and serves the page. Screenshots go to ../screenshots.
+// Two writers and a viewer use docs/examples/editor on two nodes. Run `go test -run TestEditor` in the parent
+// folder, which builds the example and starts the nodes. Screenshots go to ../screenshots.
 
 import assert from 'node:assert/strict'
+import { createHmac, randomUUID } from 'node:crypto'
 import { test } from 'node:test'
 import { chromium } from 'playwright-core'
+import { startBackend } from './backend'
 import { eventually } from './eventually'
 import { Person, shown } from './person'
 import type { Components } from './probe'
 
 /** What editor_test.go has set up. */
 interface Setup {
-  site: string
-  room: string
-  writerToken: string
-  viewerToken: string
+  /** Where the test acts on the cluster. */
+  control: string
+  /** The backends' variables. */
+  env: Record<string, string>
+  /** The port to which Weft sends webhooks. */
+  port: string
   /** The sockets' address on each node. */
   urls: [string, string]
 }
@@ -22,9 +26,16 @@ const setup = JSON.parse(process.env.WEFT_SETUP ?? '') as Setup
 
 /** Asks editor_test.go to act on the cluster. */
 async function ask(method: string, path: string): Promise<Response> {
-  const response = await fetch(setup.site + path, { method })
+  const response = await fetch(setup.control + path, { method })
   assert.ok(response.ok, `${method} ${path}: ${response.status}`)
   return response
+}
+
+/** Reads from the room at the node that stays up. */
+async function read<T>(path: string): Promise<T> {
+  const response = await fetch(`${setup.env.API_URL}/v1/rooms/board/${path}`, { headers: { Authorization: `Bearer ${setup.env.API_KEY}` } })
+  assert.ok(response.ok, `${path}: ${response.status}`)
+  return (await response.json()) as T
 }
 
 const blocks = (document: Components) => Object.entries(document).flatMap(([key, data]) => (key.endsWith('/block') ? [data] : []))
@@ -37,17 +48,18 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     args: ['--no-sandbox', '--disable-gpu', '--disable-background-networking', '--disable-component-update'],
   })
   t.after(() => browser.close())
-  const open = (name: string, node: 0 | 1, token: string) => Person.open(browser, name, setup.site, { url: setup.urls[node], room: setup.room, token })
-  const alice = await open('alice', 0, setup.writerToken)
-  const bob = await open('bob', 1, setup.writerToken)
-  const viewer = await open('viewer', 1, setup.viewerToken)
+  const first = await startBackend(t, { ...setup.env, SOCKET_URL: setup.urls[0], PORT: setup.port, TOKEN_SECONDS: '10' })
+  const second = await startBackend(t, { ...setup.env, SOCKET_URL: setup.urls[1], PORT: '0' })
+  const alice = await Person.open(browser, 'alice', first.site, 'writer')
+  const bob = await Person.open(browser, 'bob', second.site, 'writer')
+  const viewer = await Person.open(browser, 'viewer', second.site, 'unaware viewer')
   const everyone = [alice, bob, viewer]
 
   /** Waits until the room passes the check and every page shows the same as the room. */
   async function agree(check: (document: Components) => void): Promise<Components> {
     for (const person of everyone) await person.frames()
     const document = await eventually(async () => {
-      const room = shown(((await (await ask('GET', '/document')).json()) as { state: Components }).state)
+      const room = shown((await read<{ state: Components }>('document')).state)
       check(room)
       for (const person of everyone) assert.deepEqual(await person.document(), room, `${person.name} differs from the room`)
       return room
@@ -107,15 +119,100 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
   await agree((document) => assert.deepEqual(tags(document), all))
 
   // Bob and the viewer lose their node. Both writers draw while it is down.
+  const before = [bob.connections, viewer.connections]
   await ask('POST', '/kill')
   await alice.pick('pen')
   await alice.drag([200, 540], [300, 520], [400, 550])
   await bob.pick('shape')
   await bob.drag([600, 380], [660, 430], [760, 500])
   await bob.deselect()
+  await eventually(async () => assert.deepEqual(shown((await read<{ state: Components }>('document')).state), await alice.document()))
   await ask('POST', '/restart')
-  await agree((document) => assert.deepEqual(tags(document), [...all, 'pen-stroke', 'shape'].sort()))
-  assert.ok((await bob.connections()) > 1 && (await viewer.connections()) > 1, 'the killed node had no sockets')
+  const complete = await agree((document) => assert.deepEqual(tags(document), [...all, 'pen-stroke', 'shape'].sort()))
+  assert.ok(bob.connections > before[0] && viewer.connections > before[1], 'the killed node had no sockets')
 
   for (const person of everyone) await person.page.screenshot({ path: `../screenshots/editor-${person.name}.png` })
+
+  /** Sends a request to the backend as a user with this role, or as nobody. */
+  async function status(role: string, method: string, path: string, body?: Buffer<ArrayBuffer> | string) {
+    const headers = { origin: first.site, cookie: role && `name=carol; role=${role}`, 'content-type': 'image/png', connection: 'close' }
+    return (await fetch(`${first.site}/api/rooms/${path}`, { method, headers, body })).status
+  }
+  const png = Buffer.from(await alice.page.screenshot({ clip: { x: 120, y: 130, width: 160, height: 90 } }))
+
+  await t.test('a picture is seen by the others', async () => {
+    await alice.page.locator('.wov-toolbar input[type=file]').setInputFiles({ name: 'note.png', mimeType: 'image/png', buffer: png })
+    await agree((document) => assert.ok(tags(document).includes('image')))
+    for (const { page } of [bob, viewer]) {
+      await eventually(async () => assert.equal(await page.locator('img[src*="/images/"]').evaluate((img: HTMLImageElement) => img.naturalWidth), 160))
+    }
+    await alice.deselect()
+  })
+
+  await t.test('only writers store images, and only images of a bounded size', async () => {
+    const path = `board/images/${randomUUID()}`
+    assert.equal(await status('', 'PUT', path, png), 401)
+    assert.equal(await status('viewer', 'PUT', path, png), 403)
+    assert.equal(await status('writer', 'PUT', path, '<svg xmlns="http://www.w3.org/2000/svg"/>'), 415)
+    assert.equal(await status('writer', 'PUT', path, Buffer.concat([png], (10 << 20) + 1)), 413)
+    assert.equal(await status('writer', 'PUT', 'board/images/..%2Fname', png), 404)
+    assert.equal(await status('writer', 'PUT', `..%2F${path}`, png), 400)
+    assert.equal(await status('viewer', 'GET', path), 404)
+    assert.equal(await status('writer', 'PUT', path, png), 204)
+    assert.equal(await status('writer', 'PUT', path, png), 204, 'a retry')
+    assert.equal(await status('writer', 'PUT', path, Buffer.concat([png, png])), 409)
+    assert.equal(await status('viewer', 'GET', path), 200)
+    assert.equal(await status('', 'GET', path), 401)
+  })
+
+  await t.test("Weft's webhook is verified, and a forged one is refused", async () => {
+    await eventually(() => assert.match(first.output(), /Webhook: document.changed in room board/))
+    async function send(room: string, secret: string, age: number) {
+      const body = JSON.stringify({ type: 'room.created', data: { room } })
+      const time = String(Math.floor(Date.now() / 1000) - age)
+      const signature = createHmac('sha256', Buffer.from(secret.replace('whsec_', ''), 'base64')).update(`id.${time}.${body}`).digest('base64')
+      const headers = { 'webhook-id': 'id', 'webhook-timestamp': time, 'webhook-signature': `v1,${signature}` }
+      return (await fetch(`${first.site}/webhook`, { method: 'POST', headers, body })).status
+    }
+    assert.equal(await send('forged', 'whsec_b3RoZXI=', 0), 401)
+    assert.equal(await send('forged', setup.env.WEBHOOK_SECRET, 3600), 401)
+    assert.equal(await send('genuine', setup.env.WEBHOOK_SECRET, 0), 204)
+    await eventually(() => assert.match(first.output(), /genuine/))
+    assert.doesNotMatch(first.output(), /forged/)
+  })
+
+  await t.test('a moment is previewed and restored, which deletes a selected shape', async () => {
+    // Bob's last change completed the room, and Alice's picture came after it.
+    async function preview({ page }: Person) {
+      await page.getByRole('button', { name: 'History' }).click()
+      await page.getByRole('button', { name: 'bob' }).first().click()
+      await eventually(async () => assert.deepEqual(shown(await page.frames()[1].evaluate(() => window.probe.state())), complete))
+      await page.frameLocator('iframe').getByText('Hello').waitFor()
+    }
+    const guest = await Person.open(browser, 'guest', first.site, 'viewer')
+    await preview(guest)
+    assert.equal(await guest.page.locator('.wov-toolbar, .restore').count(), 0)
+    assert.deepEqual(guest.errors, [])
+    await guest.page.context().close()
+    assert.equal(await status('viewer', 'POST', 'board/history/1/restore'), 403)
+
+    await preview(alice)
+    await alice.page.screenshot({ path: '../screenshots/editor-preview.png' })
+    await bob.pick('select')
+    await bob.drag([500, 350])
+    await bob.page.locator('[data-selected] img').waitFor()
+    await agree((document) => assert.ok(tags(document).includes('image'), 'the preview has changed the room'))
+    await alice.page.getByRole('button', { name: 'Restore this' }).click()
+    await agree((document) => assert.deepEqual(document, complete))
+    await bob.pick('pen')
+    await bob.drag([800, 200], [850, 240], [900, 200])
+    await agree((document) => assert.deepEqual(tags(document), [...tags(complete), 'pen-stroke'].sort()))
+  })
+
+  await t.test('a refreshed token reaches the open session', async () => {
+    const sessions = async () => (await read<{ items: { id: string; permissions: string }[] }>('sessions')).items
+    const writers = (await sessions()).filter((session) => session.permissions === 'readwrite').map((session) => session.id)
+    await alice.page.context().addCookies([{ name: 'role', value: 'viewer', url: first.site }])
+    await eventually(async () => assert.ok((await sessions()).some((session) => writers.includes(session.id) && session.permissions === 'readonly')))
+  })
 })

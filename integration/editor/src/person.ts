@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import type { Browser, Page } from 'playwright-core'
 import { eventually } from './eventually'
-import type { Components } from './probe'
+import { type Components, installProbe } from './probe'
 
 export type Point = [x: number, y: number]
 
@@ -14,6 +14,8 @@ export class Person {
   readonly errors: string[] = []
   /** Makes each step wait for the server's answers, so that they arrive in the middle of a gesture. */
   patient = false
+  /** The number of sockets on which the server has answered. */
+  connections = 0
   private unanswered = 0
 
   private constructor(
@@ -23,18 +25,28 @@ export class Person {
     page.on('pageerror', (error) => this.errors.push(error.stack ?? error.message))
     page.on('websocket', (socket) => {
       this.unanswered = 0
+      socket.once('framereceived', () => this.connections++)
       socket.on('framesent', ({ payload }) => (this.unanswered += Number(payload.includes('"messageId"'))))
       socket.on('framereceived', ({ payload }) => (this.unanswered -= Number(payload.includes('"messageId"'))))
     })
   }
 
-  /** Opens the editor from site, with the socket's url, the room and the token in query. */
-  static async open(browser: Browser, name: string, site: string, query: Record<string, string>): Promise<Person> {
+  /** Logs in to the example at site. The page of an unaware viewer is told that it may write, which its token does not allow. */
+  static async open(browser: Browser, name: string, site: string, role: 'writer' | 'viewer' | 'unaware viewer'): Promise<Person> {
     const context = await browser.newContext({ viewport: { width: 1000, height: 700 } })
     context.setDefaultTimeout(60_000)
     await context.route((url) => url.origin !== site, (route) => route.abort()) // the editor asks for web fonts
+    await context.addInitScript(installProbe)
+    if (role === 'unaware viewer') {
+      await context.route('**/token', async (route) => {
+        const response = await route.fetch()
+        await route.fulfill({ response, body: (await response.text()).replace('"canWrite":false', '"canWrite":true') })
+      })
+    }
     const person = new Person(name, await context.newPage())
-    await person.page.goto(`${site}/?${new URLSearchParams(query).toString()}`)
+    await person.page.goto(`${site}/login.html`)
+    await person.page.getByLabel('Name').fill(name)
+    await person.page.getByRole('button', { name: role === 'writer' ? 'writer' : 'viewer' }).click()
     await person.loaded()
     return person
   }
@@ -45,14 +57,13 @@ export class Person {
   }
 
   private async loaded() {
-    await this.page.waitForFunction(() => window.probe)
-    await this.page.locator('.wov-toolbar').waitFor()
+    await this.page.waitForFunction(() => window.board?.store.isSynced, null, { polling: 100 })
     await this.frames()
   }
 
   /** Waits until the editor has handled the input so far. It fails if the editor has died. */
   async frames() {
-    const twoFrames = () => window.probe!.frame().then(() => window.probe!.frame())
+    const twoFrames = () => window.probe.frame().then(() => window.probe.frame())
     await this.page.evaluate(twoFrames).catch((cause: unknown) => {
       throw new Error(`the editor of ${this.name} has stopped: ${this.errors.join('\n')}`, { cause })
     })
@@ -86,16 +97,12 @@ export class Person {
 
   /** The document's components that the page shows. */
   async document(): Promise<Components> {
-    return shown(await this.page.evaluate(() => window.probe!.state()))
-  }
-
-  connections(): Promise<number> {
-    return this.page.evaluate(() => window.probe!.connections)
+    return shown(await this.page.evaluate(() => window.probe.state()))
   }
 }
 
 /** The components that the tools in this test create. The store also holds presence and local state. */
-const documentKey = /\/(block|shape|text|color|verticalAlign|elbowArrow|connector|penStroke)$/
+const documentKey = /\/(block|shape|text|color|verticalAlign|elbowArrow|connector|penStroke|image|asset)$/
 
 /** Leaves out deleted components, and what is not part of the document. */
 export function shown(state: Components): Components {

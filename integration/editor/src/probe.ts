@@ -1,18 +1,41 @@
 /** Components by key, as the client's store holds them. */
 export type Components = Record<string, Record<string, unknown>>
 
-/** What the page lets the test see. */
+/** What the test sees of a page. */
 export interface Probe {
   state(): Components
   /** Runs one frame of the editor. Once a frame has failed, all later ones do. */
   frame(): Promise<void>
-  /** The number of times that a socket has opened. */
-  connections: number
 }
 
 declare global {
   interface Window {
-    /** Set once the document has loaded. */
-    probe?: Probe
+    probe: Probe
+    /** Set by the example once its editor is ready. */
+    board?: { store: { isSynced: boolean; getState(): Components; ecsAdapter: { entityToStableId: Map<number, string> } } }
   }
+}
+
+/** Runs in a page before its scripts. It takes over the frames: several pages at 60 a second would keep a small machine busy. */
+export function installProbe() {
+  const waiting = new Map<number, (time: number) => unknown>()
+  let last = 0
+  window.requestAnimationFrame = (callback) => (waiting.set(++last, callback), last)
+  window.cancelAnimationFrame = (id) => void waiting.delete(id)
+  async function paint() {
+    for (const [id, callback] of [...waiting]) if (waiting.delete(id)) await callback(performance.now())
+  }
+  let frames = Promise.resolve()
+  window.probe = {
+    frame: () => (frames = frames.then(paint)),
+    state() {
+      const { store } = window.board!
+      // After a partial update, the store reports a reference by the page's own entity number.
+      const stable = (name: string, value: unknown) =>
+        /^(start|end)Block$/.test(name) && typeof value === 'number' ? store.ecsAdapter.entityToStableId.get(value) : value
+      return JSON.parse(JSON.stringify(store.getState(), stable)) as Components
+    },
+  }
+  const idle = () => void window.probe.frame().then(() => setTimeout(idle, 100))
+  idle()
 }
