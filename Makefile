@@ -20,11 +20,12 @@ ADMIN_PAGE := cmd/weft/adminpage
 NODE_TESTS := integration/node
 JUDGE      := integration/judge
 EDITOR_TEST := integration/editor
+EXAMPLE    := docs/examples/editor
 DOCKER_TESTS := integration/docker
 CHART_TESTS := integration/chart
 KUBE_TESTS := integration/kube
 NPM_CI     := npm ci --no-audit --no-fund --loglevel=error
-NPM_PACKAGES := $(addsuffix /node_modules/.package-lock.json,$(NODE_TESTS) $(JUDGE) $(EDITOR_TEST))
+NPM_PACKAGES := $(addsuffix /node_modules/.package-lock.json,$(NODE_TESTS) $(JUDGE) $(EDITOR_TEST) $(EXAMPLE))
 INSTALL    := $(CURDIR)/integration/install.sh
 GO_MODULES  = $(dir $(shell git ls-files go.mod '*/go.mod' 2>/dev/null))
 GO_FILES    = $(shell git ls-files '*.go' '*.lua' go.mod go.sum 2>/dev/null)
@@ -61,6 +62,10 @@ RUN_ARCHIVE = --archive-url "file://$$(pwd | sed -e 's/%/%25/g' -e 's/?/%3F/g' -
 .PHONY: run
 run: build ## build everything and serve the playground on http://localhost:8080
 	./$(BIN) serve --dev $(if $(OWN_STORAGE),,$(RUN_ARCHIVE))
+
+.PHONY: example
+example: build $(EXAMPLE)/node_modules/.package-lock.json ## run the Woven Canvas editor with a backend on http://127.0.0.1:3000
+	cd $(EXAMPLE) && export WEFT_BIN='$(abspath $(BIN))' && npm run --silent build && exec node dist/scripts/dev.js
 
 .PHONY: build
 build: playground $(BIN) ## build bin/weft with the playground embedded
@@ -99,10 +104,11 @@ check: lint-go ## run the Go linters and the short Go tests (needs only Go)
 	go test -short -p $$(( 2 * $$(getconf _NPROCESSORS_ONLN) )) ./...
 
 .PHONY: lint
-lint: lint-go npm-packages playground $(PLAYGROUND)/node_modules/.package-lock.json ## run every linter
+lint: lint-go npm-packages build $(PLAYGROUND)/node_modules/.package-lock.json ## run every linter
 	cd $(PLAYGROUND) && npm run --silent lint
 	cd $(JUDGE) && npm run --silent lint
 	cd $(EDITOR_TEST) && npm run --silent lint
+	cd $(EXAMPLE) && WEFT_BIN='$(abspath $(BIN))' npm run --silent lint
 
 .PHONY: npm-packages
 npm-packages: $(NPM_PACKAGES)
@@ -307,4 +313,4 @@ docs: ## generate docs/settings.md from the setting definitions
 
 .PHONY: clean
 clean: ## remove build output
-	rm -rf bin $(DIST) $(PLAYGROUND)/node_modules $(NODE_TESTS)/node_modules $(JUDGE)/node_modules $(JUDGE)/dist $(EDITOR_TEST)/node_modules $(EDITOR_TEST)/dist
+	rm -rf bin $(DIST) $(PLAYGROUND)/node_modules $(NODE_TESTS)/node_modules $(JUDGE)/node_modules $(JUDGE)/dist $(EDITOR_TEST)/node_modules $(EDITOR_TEST)/dist $(EXAMPLE)/node_modules $(EXAMPLE)/dist

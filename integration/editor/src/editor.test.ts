@@ -202,7 +202,9 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     await bob.drag([500, 350])
     await bob.page.locator('[data-selected] img').waitFor()
     await agree((document) => assert.ok(tags(document).includes('image'), 'the preview has changed the room'))
-    await alice.page.getByRole('button', { name: 'Restore this' }).click()
+    await Promise.all([bob.page.waitForEvent('load'), alice.page.getByRole('button', { name: 'Restore this' }).click()])
+    await bob.loaded()
+    bob.errors.length = 0 // of the editor that stopped
     await agree((document) => assert.deepEqual(document, complete))
     await bob.pick('pen')
     await bob.drag([800, 200], [850, 240], [900, 200])

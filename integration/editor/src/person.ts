@@ -56,7 +56,7 @@ export class Person {
     await this.loaded()
   }
 
-  private async loaded() {
+  async loaded() {
     await this.page.waitForFunction(() => window.board?.store.isSynced, null, { polling: 100 })
     await this.frames()
   }

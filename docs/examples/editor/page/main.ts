@@ -9,7 +9,7 @@ import type { Ticket } from '../server/app'
 import type { Snapshot } from '../server/history'
 import { call, report, room, roomUrl } from './backend'
 import { historyPanel } from './history'
-import { releaseDeletedShapes } from './selection'
+import { reloadIfSelectionIsDeleted } from './selection'
 import './style.css'
 
 /** The editor's default keeps an image in the browser of the user who added it. This one shares it. */
@@ -54,7 +54,7 @@ async function edit() {
   const { url, token, user } = ticket
   const websocket = { url, token, documentId: room, clientId: crypto.randomUUID() }
   mount({ store: { history: true, websocket }, editor: { user: { userId: user.id, name: user.name }, readonly: !user.canWrite } }, (store) => {
-    releaseDeletedShapes(store)
+    reloadIfSelectionIsDeleted(store)
     void refreshTokens(store, ticket)
   })
   createApp(historyPanel(user.canWrite)).mount('#history')

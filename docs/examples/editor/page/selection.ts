@@ -1,21 +1,19 @@
-import { Block, deselectBlock, Edited, Hovered, Selected } from '@woven-canvas/core'
+import { Block, Selected } from '@woven-canvas/core'
 import type { CanvasStore } from '@woven-ecs/canvas-store'
-import { defineQuery, hasComponent, removeComponent } from '@woven-ecs/core'
+import { defineQuery, hasComponent } from '@woven-ecs/core'
 
-const inUse = defineQuery((q) => q.any(Selected, Edited, Hovered))
+const selected = defineQuery((q) => q.with(Selected))
 
 /**
  * Woven Canvas stops for good when a selected shape is deleted from outside, as a restore may do.
- * This lets go of such a shape as soon as the deletion has arrived, before the editor looks at it.
+ * Deselecting the shape is too late by then, so this loads the page again.
  */
-export function releaseDeletedShapes(store: CanvasStore) {
+export function reloadIfSelectionIsDeleted(store: CanvasStore) {
   const sync = store.sync.bind(store)
   store.sync = (ctx) => {
     sync(ctx)
-    for (const shape of [...inUse.current(ctx)]) {
-      if (hasComponent(ctx, shape, Block)) continue
-      deselectBlock(ctx, shape)
-      for (const mark of [Edited, Hovered]) if (hasComponent(ctx, shape, mark)) removeComponent(ctx, shape, mark)
-    }
+    if (![...selected.current(ctx)].some((shape) => !hasComponent(ctx, shape, Block, false))) return
+    store.sync = sync
+    location.reload()
   }
 }
