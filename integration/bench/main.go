@@ -46,16 +46,17 @@ func main() {
 
 // options holds the command-line flags.
 type options struct {
-	rounds    int
-	duration  time.Duration
-	only      string
-	weft      string
-	load      string
-	published string
-	out       string
-	against   string
-	skipPub   bool
-	skipWeft  bool
+	rounds      int
+	duration    time.Duration
+	only        string
+	weft        string
+	load        string
+	published   string
+	out         string
+	against     string
+	compression bool
+	skipPub     bool
+	skipWeft    bool
 }
 
 func parse(args []string) (options, error) {
@@ -69,6 +70,7 @@ func parse(args []string) (options, error) {
 	flags.StringVar(&o.published, "published", filepath.Join("node", "published-server.mjs"), "the script that runs the published server")
 	flags.StringVar(&o.out, "out", "", "file for the raw results, as JSON")
 	flags.StringVar(&o.against, "against", "", "another weft program, to be measured in the published server's place")
+	flags.BoolVar(&o.compression, "compression", false, "compare Weft with compression against Weft without it")
 	flags.BoolVar(&o.skipPub, "skip-published", false, "measure only Weft")
 	flags.BoolVar(&o.skipWeft, "skip-weft", false, "measure only the published server (needs --load or --weft)")
 	if err := flags.Parse(args); err != nil {
@@ -83,6 +85,8 @@ func parse(args []string) (options, error) {
 		return o, fmt.Errorf("--duration: %v: want 1s to 1h", o.duration)
 	case o.skipPub && o.against != "":
 		return o, errors.New("--skip-published and --against exclude each other")
+	case o.compression && (o.skipPub || o.skipWeft || o.against != ""):
+		return o, errors.New("--compression excludes --against, --skip-published and --skip-weft")
 	case o.skipPub && o.skipWeft:
 		return o, errors.New("--skip-published and --skip-weft leave nothing to measure")
 	}
@@ -96,6 +100,9 @@ func parse(args []string) (options, error) {
 
 // other returns the name of the server that Weft is compared with.
 func (o options) other() string {
+	if o.compression {
+		return "uncompressed"
+	}
 	if o.against != "" {
 		return "against"
 	}
@@ -128,6 +135,12 @@ func run(ctx context.Context, args []string) error {
 	}
 	if !o.skipWeft {
 		servers = append(servers, weft{program: o.weft, label: "weft"})
+	}
+	if o.compression {
+		servers = []server{
+			weft{program: o.weft, label: o.other(), args: []string{"--compression=false"}},
+			weft{program: o.weft, label: "weft", args: []string{"--compression=true"}},
+		}
 	}
 
 	results := Results{Machine: machine(o), Other: o.other(), Rounds: o.rounds, Seconds: o.duration.Seconds()}

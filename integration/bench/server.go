@@ -80,7 +80,10 @@ func (p published) start(ctx context.Context, data string) (*running, error) {
 }
 
 // weft is the program that this repository builds.
-type weft struct{ program, label string }
+type weft struct {
+	program, label string
+	args           []string
+}
 
 func (w weft) name() string { return w.label }
 
@@ -93,8 +96,9 @@ func (w weft) start(ctx context.Context, data string) (*running, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := launch(w.name(), exec.Command(w.program, "serve",
-		"--listen", listen, "--admin-listen", admin, "--data-dir", data, "--save-interval", "2s"))
+	r, err := launch(w.name(), exec.Command(w.program, append([]string{
+		"serve", "--listen", listen, "--admin-listen", admin, "--data-dir", data, "--save-interval", "2s",
+	}, w.args...)...))
 	if err != nil {
 		return nil, err
 	}

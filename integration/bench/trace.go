@@ -22,6 +22,7 @@ var traceWork = work{
 	measures: []measureOf{
 		{"server CPU per frame", "µs", func(r Report) float64 { return 1e6 * r.Server.CPUSeconds / float64(r.Frames) }},
 		{"active users per core", "", func(r Report) float64 { return float64(r.Connected) * r.Seconds / r.Server.CPUSeconds }},
+		{"server CPU per user, for a join and the whole trace", "ms", func(r Report) float64 { return 1000 * r.VisitCPUSeconds / float64(r.Connected) }},
 		share, p50, p99,
 		{"edits p50", "ms", func(r Report) float64 { return r.Edits.P50 }},
 		{"edits p99", "ms", func(r Report) float64 { return r.Edits.P99 }},
@@ -41,9 +42,12 @@ func replayTrace(ctx context.Context, o options, server *running) (output, error
 	if err != nil {
 		return output{}, err
 	}
+	// The first mark covers the joins and the warm-up. The rest goes at the measured rate.
+	visit := used[0].Seconds() + (used[1]-used[0]).Seconds()*r.AfterWarmUp.Seconds()/o.duration.Seconds()
 	text, err := json.Marshal(Report{
 		Connected: traceRooms * replay.RoomSize, Seconds: o.duration.Seconds(), Frames: r.Frames, DeliveredShare: r.Delivered,
-		Delivery: latencyOf(r.All()), Edits: latencyOf(r.Edits), Cursors: latencyOf(r.Cursors),
+		VisitCPUSeconds: visit,
+		Delivery:        latencyOf(r.All()), Edits: latencyOf(r.Edits), Cursors: latencyOf(r.Cursors),
 		Server: ServerUse{CPUSeconds: (used[1] - used[0]).Seconds()}, LoadCPUSeconds: (own[1] - own[0]).Seconds(),
 	})
 	return output{text, local.CPUTime(os.Getpid()) - before}, err

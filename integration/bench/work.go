@@ -110,9 +110,11 @@ type Report struct {
 	Errors              map[string]int64 `json:"errors"`
 
 	// Only the trace has these.
-	Frames  int64   `json:"frames,omitzero"`
-	Edits   Latency `json:"edits,omitzero"`
-	Cursors Latency `json:"cursors,omitzero"`
+	// VisitCPUSeconds is the server's CPU time for all joins and one pass of the recording.
+	VisitCPUSeconds float64 `json:"visitCPUSeconds,omitzero"`
+	Frames          int64   `json:"frames,omitzero"`
+	Edits           Latency `json:"edits,omitzero"`
+	Cursors         Latency `json:"cursors,omitzero"`
 }
 
 // Latency is a distribution in milliseconds.

@@ -41,6 +41,8 @@ type Result struct {
 	Delivered float64 // the share of frames that reached the other users
 	// Edits and Cursors are the times from one user's socket to another's, in ascending order.
 	Edits, Cursors []time.Duration
+	// AfterWarmUp is how much of one pass of the recording is left when the measured time begins.
+	AfterWarmUp time.Duration
 }
 
 // All returns the times of edits and cursors together, in ascending order.
@@ -113,6 +115,7 @@ func Run(ctx context.Context, c Config) (r Result, err error) {
 	for _, u := range users {
 		r.Edits, r.Cursors = append(r.Edits, u.edits...), append(r.Cursors, u.cursors...)
 	}
+	r.AfterWarmUp = all.script.length() - warmUp
 	slices.Sort(r.Edits)
 	slices.Sort(r.Cursors)
 	r.Frames, r.Delivered = all.frames.Load(), float64(all.arrived.Load())/float64(max(1, all.due.Load()))

@@ -27,7 +27,10 @@ type user struct {
 
 // join connects as a browser does, which offers compression, and reads the room.
 func (u *user) join(ctx context.Context, server, room, token string) error {
-	socket, _, err := websocket.Dial(ctx, canvas.URL(server, room, u.client, token), &websocket.DialOptions{CompressionMode: websocket.CompressionContextTakeover})
+	socket, _, err := websocket.Dial(ctx, canvas.URL(server, room, u.client, token), &websocket.DialOptions{
+		CompressionMode:      websocket.CompressionContextTakeover,
+		CompressionThreshold: 1, // browsers compress every message
+	})
 	if err != nil {
 		return err
 	}

@@ -156,7 +156,7 @@ var promised = map[string]string{
 	"listen": ":8080", "admin-listen": "127.0.0.1:9090", "allowed-origins": "", "admin-known-hosts": "", "api-listen": "", "api-keys-file": "", "deleted-room-ttl": "24h", "pprof": "false", "dev": "false",
 	"store": "file", "data-dir": "./data", "save-interval": "2s", "room-idle-timeout": "1m",
 	"max-message-bytes": "32MiB", "max-buffer-length": "1000000", "max-document-bytes": "256MiB", "max-presence-bytes": "4MiB", "tombstone-ttl": "0s",
-	"max-sessions-per-room": "10000", "max-connections": "100000", "max-queue-bytes": "8MiB", "compression": "false",
+	"max-sessions-per-room": "10000", "max-connections": "100000", "max-queue-bytes": "8MiB", "compression": "true",
 	"webhooks-file": "", "webhook-url": "", "webhook-secret-file": "", "webhook-allow-private": "false", "webhook-interval": "5s",
 	"gather": "4ms", "ping-interval": "25s", "pong-timeout": "10s", "handshake-timeout": "10s", "write-timeout": "10s",
 	"token-grace": "25s", "shutdown-timeout": "30s", "log-level": "info", "log-format": "text",

@@ -180,7 +180,7 @@ func (o *Server) Table() Table {
 				Usage: "load balancers, such as 10.0.0.0/8, whose X-Forwarded-For header is trusted for the client's address"},
 			{Name: "accept-rate", Kind: Count(&sockets.AcceptRate, 0), Default: "0",
 				Usage: "maximum clients authorized per second; the rest get 503; 0 means unlimited"},
-			{Name: "compression", Kind: Switch(&sockets.Compression), Default: "false",
+			{Name: "compression", Kind: Switch(&sockets.Compression), Default: "true",
 				Usage: "compress messages over 64KiB, such as a join's document, for clients that offer permessage-deflate; browsers then compress all that they send, which costs the server CPU"},
 			{Name: "max-queue-bytes", Kind: Size(&sockets.MaxQueueBytes, 1<<10), Default: "8MiB",
 				Usage: "maximum data queued for a slow client; above it, the client is disconnected, reconnects and catches up"},
