@@ -65,13 +65,13 @@ async function check(t: TestContext, room: string, run: typeof visit) {
   assert.ok(bytes < JSON.stringify(board).length / 2, `${bytes} bytes in both directions`)
 }
 
-await test('ws', async (t) => {
+void test('ws', async (t) => {
   // The test runs in integration/node, which has the package.
   globalThis.WebSocket = createRequire(`${process.cwd()}/`)('ws') as typeof WebSocket
   await check(t, 'ws', visit)
 })
 
-await test('Chromium', async (t) => {
+void test('Chromium', async (t) => {
   const browser = await chromium.launch({
     executablePath: process.env.CHROMIUM,
     args: ['--no-sandbox', '--disable-gpu', '--disable-background-networking', '--disable-component-update'],
