@@ -28,13 +28,12 @@ type Outbox struct {
 	script redisx.Pipelined
 	space  sync.Cond // signaled when the backlog shrinks
 
-	mu         sync.Mutex
-	queues     map[string]*outQueue // by edge, for as long as it is alive
-	forwarding []*outQueue          // those with batches that wait for Forward
-	waiting    [lanes]int           // bytes, for all edges
-	retained   int                  // bytes kept for retransmission, for all edges
-	closed     bool
-	items      uint64 // items queued so far
+	mu       sync.Mutex
+	queues   map[string]*outQueue // by edge, for as long as it is alive
+	waiting  [lanes]int           // bytes, for all edges
+	retained int                  // bytes kept for retransmission, for all edges
+	closed   bool
+	items    uint64 // items queued so far
 }
 
 // outQueue is the send queue for one edge.

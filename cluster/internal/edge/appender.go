@@ -48,7 +48,7 @@ func (a *appender) kickLater(p *partition) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.later) == 0 {
-		a.laterTimer.Reset(presenceTick - time.Duration(time.Now().UnixNano())%presenceTick)
+		a.laterTimer.Reset(presencePace)
 	}
 	a.later = append(a.later, p)
 }
@@ -62,12 +62,7 @@ func (a *appender) kickThose() {
 	for _, p := range list {
 		p.sending.Lock()
 		p.later = false
-		switch {
-		case p.dirty || p.full || !p.sender.Pending():
-		case p.sender.Patient() && p.presenceDueLocked():
-			p.dirty, p.softAt = true, time.Now()
-			a.edge.appenderOf(p).kick(p)
-		default:
+		if p.sender.Pending() && !p.full {
 			a.edge.kickLocked(p)
 		}
 		p.sending.Unlock()
@@ -104,11 +99,6 @@ func (a *appender) run(ctx context.Context) {
 			a.kickThose()
 		}
 		for {
-			select {
-			case <-a.laterTimer.C: // a steady flow of edits must not starve presence
-				a.kickThose()
-			default:
-			}
 			round := a.take(ctx)
 			if len(round) == 0 {
 				break
@@ -267,7 +257,6 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 			a.edge.config.Owners.Appended(x.p.number, owner, id, x.data)
 		}
 	}
-	a.edge.config.Owners.Flush()
 	if failure != nil {
 		a.edge.env.Trouble.Note("cannot append to the log in Redis", failure)
 	}

@@ -3,13 +3,12 @@ package edge
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// The presence of all partitions waits for the same tick, and a crowd's for a later one. Any other
-// item flushes it at once.
+// Right after a presence append, further presence waits to be batched. Any other item flushes it at
+// once.
 func TestPresenceAppendsAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, _ := offline(t, nil)
@@ -22,17 +21,10 @@ func TestPresenceAppendsAreThrottled(t *testing.T) {
 			}
 			return n
 		}
-		tick := func() int {
-			<-e.appender.laterTimer.C
-			e.appender.kickThose()
-			return kicked()
-		}
 		cursor := replog.Item{Kind: replog.ItemMessage, Room: "r", Session: "s", Soft: true}
-		time.Sleep(presenceTick / 4) // of the bubble's clock
 		e.Send(3, cursor)
-		e.Send(4, cursor)
-		if early, n := kicked(), tick(); early != 0 || n != 2 || time.Now().UnixNano()%int64(presenceTick) != 0 {
-			t.Fatalf("%d cursors went at once, and %d at %v", early, n, time.Now())
+		if n := kicked(); n != 1 {
+			t.Fatalf("%d items at first", n)
 		}
 		for range 5 {
 			e.Send(3, cursor)
@@ -40,7 +32,12 @@ func TestPresenceAppendsAreThrottled(t *testing.T) {
 		if n := kicked(); n != 0 || !p.later {
 			t.Fatalf("%d cursors did not wait", n)
 		}
-		if got := [...]int{tick(), tick(), tick()}; got != [...]int{0, 0, 5} {
+		tick := func() int {
+			<-e.appender.laterTimer.C
+			e.appender.kickThose()
+			return kicked()
+		}
+		if got := [...]int{tick(), tick(), tick(), tick()}; got != [...]int{0, 0, 0, 5} {
 			t.Fatalf("many cursors were appended as %v, want all after the longest pace", got)
 		}
 		e.Send(3, cursor)

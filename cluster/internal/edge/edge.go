@@ -166,32 +166,36 @@ func (e *Edge) queue(p *partition, it replog.Item) {
 // Send queues an item that belongs to no session.
 func (e *Edge) Send(n int, it replog.Item) { e.send(&e.partitions[n], nil, it) }
 
-// Presence waits for the next tick of the wall clock. The cursors of all rooms then share one round
-// trip to Redis and one write to each link, and the nodes wake together. A partition with many
-// waiting cursors skips ticks, for up to two display frames, because there is more to gain.
+// Presence-only appends to a partition are spaced out: a cursor moves sixty times a second, and one
+// append for many moves costs Redis hardly more than for one. One or two cursors wait presencePace.
+// More wait longer, up to two display frames, because there is more to gain.
 const (
-	presenceTick        = 8 * time.Millisecond
+	presencePace        = 8 * time.Millisecond
 	presencePacePerItem = 6 * time.Millisecond
 	longestPresencePace = 30 * time.Millisecond
 )
 
-// presenceDueLocked reports whether the pending presence should be appended at this tick. The
-// caller holds p.sending.
+// presenceDueLocked reports whether the pending presence should be appended now. The caller holds
+// p.sending.
 func (p *partition) presenceDueLocked() bool {
-	pace := time.Duration(len(p.sender.Waiting)-1) * presencePacePerItem
-	return time.Since(p.softAt) >= min(pace, longestPresencePace)
+	pace := time.Duration(len(p.sender.Waiting)) * presencePacePerItem
+	return time.Since(p.softAt) >= min(max(pace, presencePace), longestPresencePace)
 }
 
 // kickLocked schedules an append of a partition's pending items. The caller holds p.sending.
 func (e *Edge) kickLocked(p *partition) {
-	switch {
-	case p.dirty:
-	case p.sender.Patient():
-		e.appenderOf(p).kickLater(p)
-	default:
-		p.dirty = true
-		e.appenderOf(p).kick(p)
+	if p.dirty {
+		return
 	}
+	if p.sender.Patient() {
+		if !p.presenceDueLocked() {
+			e.appenderOf(p).kickLater(p)
+			return
+		}
+		p.softAt = time.Now()
+	}
+	p.dirty = true
+	e.appenderOf(p).kick(p)
 }
 
 // appenderOf returns the appender for a partition. In a Redis Cluster each master has its own, so

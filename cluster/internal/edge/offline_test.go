@@ -33,7 +33,6 @@ type nobody struct{}
 
 func (nobody) Alone() bool                          { return false }
 func (nobody) Owns(int) bool                        { return false }
-func (nobody) Flush()                               {}
 func (nobody) Appended(int, string, string, []byte) {}
 
 var writer = room.Grant{Permission: room.ReadWrite}
