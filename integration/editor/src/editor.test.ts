@@ -3,6 +3,8 @@
 
 import assert from 'node:assert/strict'
 import { createHmac, randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { type IncomingMessage, request } from 'node:http'
 import { test } from 'node:test'
 import { chromium } from 'playwright-core'
 import { startBackend } from './backend'
@@ -154,7 +156,11 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     assert.equal(await status('', 'PUT', path, png), 401)
     assert.equal(await status('viewer', 'PUT', path, png), 403)
     assert.equal(await status('writer', 'PUT', path, '<svg xmlns="http://www.w3.org/2000/svg"/>'), 415)
-    assert.equal(await status('writer', 'PUT', path, Buffer.concat([png], (10 << 20) + 1)), 413)
+    // The body is only announced: sending it would race with the refusal.
+    const large = request(`${first.site}/api/rooms/${path}`, { method: 'PUT', headers: { cookie: 'name=carol; role=writer', 'content-length': (10 << 20) + 1 } })
+    large.on('error', () => {}).flushHeaders()
+    assert.equal(((await once(large, 'response')) as [IncomingMessage])[0].statusCode, 413)
+    large.destroy()
     assert.equal(await status('writer', 'PUT', 'board/images/..%2Fname', png), 404)
     assert.equal(await status('writer', 'PUT', `..%2F${path}`, png), 400)
     assert.equal(await status('viewer', 'GET', path), 404)

@@ -58,6 +58,7 @@ export class Person {
 
   async loaded() {
     await this.page.waitForFunction(() => window.board?.store.isSynced, null, { polling: 100 })
+    await this.page.locator('[class*=wov-loading]').first().waitFor({ state: 'detached' }) // it takes clicks while it fades
     await this.frames()
   }
 
