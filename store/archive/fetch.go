@@ -74,21 +74,15 @@ func (a *Archive) withHead(ctx context.Context, id string, read func(*head) erro
 // readRoom reads the latest snapshot and the changes after it, in parallel.
 func (a *Archive) readRoom(ctx context.Context, id string, h *head) (*Room, error) {
 	var doc *room.Snapshot
+	var parts [][]room.Change
 	latest := h.latest()
-	segments := h.segmentsAfter(latest.Seq)
-	parts := make([][]room.Change, len(segments)+1)
+	runs := append(slices.Clip(h.segmentsAfter(latest.Seq)), segment{span: h.Inline})
 	g, reading := errgroup.WithContext(ctx)
-	g.SetLimit(1 + maxSegmentsBehind)
 	g.Go(func() (err error) { doc, err = a.readSnapshot(reading, id, latest); return err })
-	for i, s := range segments {
-		g.Go(func() (err error) { parts[i], err = a.readSegment(reading, id, s); return err })
-	}
+	g.Go(func() (err error) { parts, err = a.readRuns(reading, id, h, runs); return err })
 	err := g.Wait()
 	if err != nil {
 		return nil, err
-	}
-	if parts[len(segments)], err = h.Inline.parse(h.inline); err != nil {
-		return nil, a.damaged(headKey(id), err)
 	}
 	changes := slices.Concat(parts...)
 	if behind := int(h.Seq - latest.Seq); behind > 0 {
