@@ -93,7 +93,8 @@ func TestRoomsTakeTurns(t *testing.T) {
 		for range 3 {
 			order = append(order, <-served)
 		}
-		for range 30 { // each would go first if only size counted
+		synctest.Wait() // until the third has freed its claim
+		for range 30 {  // each would go first if only size counted
 			come("small", 20*mib)
 		}
 		for range 34 {
