@@ -200,8 +200,9 @@ func (c *Connection) OnClose() {
 func (c *Connection) OnError(error) { c.OnClose() }
 
 func (c *Connection) leave(why room.Cause) {
-	c.cancel()
-	if c.client.leave(why) {
+	first := c.client.leave(why)
+	c.cancel() // only now, or the aborted join would count as a refusal
+	if first {
 		c.guest.depart()
 	}
 }
