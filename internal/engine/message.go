@@ -58,7 +58,11 @@ func (s *State) askWhole(m *protocol.Message, keys protocol.ComponentPatches, no
 
 // acknowledge sends the ack for a patch, and the corrections that it calls for.
 func (s *State) acknowledge(id string, x *session, m *protocol.Message, now int64) {
-	s.send(id, protocol.Ack(m.ID, s.doc.timestamp))
+	ack := protocol.Ack(m.ID, s.doc.timestamp)
+	if !m.IsEdit() {
+		ack = ack.AsSoft()
+	}
+	s.send(id, ack)
 	if x.grant.Permission != ReadWrite {
 		s.sendCorrection(id, x, &m.Document)
 	} else if s.crossable.until != nil {

@@ -26,8 +26,8 @@ func (f Frame) Wire() []byte { return f.buf[headerRoom-headerLen(len(f.buf)-head
 // Len is the length of the text in bytes.
 func (f Frame) Len() int { return max(0, len(f.buf)-headerRoom) }
 
-// Soft reports whether the message carries only presence. A cursor move may wait a little longer
-// than an edit.
+// Soft reports whether the message carries only presence, or acknowledges a patch without edits. A
+// cursor move may wait a little longer than an edit.
 func (f Frame) Soft() bool { return f.soft }
 
 // AsSoft returns f marked as presence-only.

@@ -3,6 +3,7 @@ package delivery
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
@@ -12,8 +13,9 @@ import (
 // owner then has to poll for them, which it does only periodically.
 const maxForwardBacklog = 256 << 10
 
-// Appended forwards a batch that this node has appended to the partition's owner, with the ids of
-// its entry and the previous one. Without a link nothing is sent, since the owner can read the log.
+// Appended queues a batch that this node has appended for the partition's owner, with the ids of
+// its entry and the previous one. [Outbox.Forward] must follow. Without a link nothing is sent,
+// since the owner can read the log.
 func (o *Outbox) Appended(owner string, partition int, id, before string, batch []byte) {
 	if o.env.Lease.Others.Dead(owner) {
 		return
@@ -21,17 +23,26 @@ func (o *Outbox) Appended(owner string, partition int, id, before string, batch 
 	head := binary.AppendUvarint(format.Append(make([]byte, 0, 48), o.config.Written()), uint64(partition))
 	head = replog.AppendText(replog.AppendText(head, id), before)
 	o.mu.Lock()
+	defer o.mu.Unlock()
 	if o.closed {
-		o.mu.Unlock()
 		return
 	}
 	q := o.queueLocked(owner)
-	forward := q.linked && q.waiting[laneSmall] < maxForwardBacklog
-	if forward {
+	if q.linked && q.waiting[laneSmall] < maxForwardBacklog {
 		o.addLocked(q, laneSmall, outItem{kind: outAppended, head: head, data: batch})
+		if !slices.Contains(o.forwarding, q) {
+			o.forwarding = append(o.forwarding, q)
+		}
 	}
+}
+
+// Forward writes what [Outbox.Appended] has queued.
+func (o *Outbox) Forward() {
+	o.mu.Lock()
+	list := o.forwarding
+	o.forwarding = nil
 	o.mu.Unlock()
-	if forward {
+	for _, q := range list {
 		o.writeNow(q)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/peer"
+	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -99,9 +100,10 @@ func (o *Outbox) sendTo(ctx context.Context, l *peer.Link, q *outQueue, received
 		case <-q.gone:
 			return
 		case <-q.woken:
-			if !o.env.Lease.Wait(ctx) || !o.write(l, q) {
-				return
-			}
+		case <-q.soon.C:
+		}
+		if !o.env.Lease.Wait(ctx) || !o.write(l, q) {
+			return
 		}
 	}
 }
@@ -139,8 +141,25 @@ func (o *Outbox) takeLocked(q *outQueue) (list []peer.Record) {
 		size += len(e.data)
 		list = append(list, peer.Record{Kind: peer.Entry, Number: e.number, Data: e.data})
 	}
+	if len(list) > 0 {
+		q.wrote = time.Now()
+		q.soon.Stop()
+	}
 	o.config.Counts.Linked.Add(int64(len(list)))
 	return list
+}
+
+// postpone leaves the queued items for the link's next write, if its last one was a moment ago. It
+// reports whether it did.
+func (o *Outbox) postpone(q *outQueue) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	wait := replog.PresenceWait - time.Since(q.wrote)
+	if wait <= 0 || q.waiting[laneSmall] > maxBrief/2 || !q.brief() {
+		return false
+	}
+	q.soon.Reset(wait)
+	return true
 }
 
 // maxBrief is the most bytes that a sender writes from its own goroutine.

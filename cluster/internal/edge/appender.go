@@ -31,6 +31,7 @@ type appender struct {
 	mu    sync.Mutex
 	list  []*partition // partitions with something to append
 	later []*partition // partitions whose append can wait
+	began time.Time    // of the last round
 }
 
 func newAppender(e *Edge) *appender {
@@ -39,33 +40,48 @@ func newAppender(e *Edge) *appender {
 	return a
 }
 
-// kickLater schedules an append that is not urgent. The caller holds p.sending.
+// kickLater schedules an append of presence. It joins the next round, or starts one if there has
+// been none for [Edge.presenceWait]. The caller holds p.sending.
 func (a *appender) kickLater(p *partition) {
 	if p.later {
 		return
 	}
 	p.later = true
+	longest := a.edge.presenceWait()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.later) == 0 {
-		a.laterTimer.Reset(presencePace)
+	if a.later = append(a.later, p); len(a.later) > 1 {
+		return
 	}
-	a.later = append(a.later, p)
+	if wait := longest - time.Since(a.began); wait > 0 {
+		a.laterTimer.Reset(wait)
+	} else {
+		flow.Wake(a.kicked)
+	}
 }
 
-// kickThose kicks the partitions scheduled by kickLater.
-func (a *appender) kickThose() {
+// begin starts a round, and adds the partitions of kickLater that are due.
+func (a *appender) begin() {
 	a.mu.Lock()
 	list := a.later
-	a.later = nil
+	a.later, a.began = nil, time.Now()
+	a.laterTimer.Stop()
 	a.mu.Unlock()
 	for _, p := range list {
 		p.sending.Lock()
-		p.later = false
-		if p.sender.Pending() && !p.full {
+		switch p.later = false; {
+		case p.dirty || p.full || !p.sender.Pending():
+		case p.presenceDueLocked():
+			p.dirty, p.softAt = true, time.Now()
+			a.edge.appenderOf(p).kick(p)
+		default:
 			a.edge.kickLocked(p)
 		}
 		p.sending.Unlock()
+	}
+	select {
+	case <-a.kicked: // this round serves it
+	default:
 	}
 }
 
@@ -96,18 +112,15 @@ func (a *appender) run(ctx context.Context) {
 			return
 		case <-a.kicked:
 		case <-a.laterTimer.C:
-			a.kickThose()
 		}
-		for {
-			round := a.take(ctx)
-			if len(round) == 0 {
-				break
-			}
-			if a.append(ctx, round) {
-				wait.Reset()
-			} else if !wait.Wait(ctx) {
-				return
-			}
+		a.begin()
+		round := a.take(ctx)
+		switch {
+		case len(round) == 0:
+		case a.append(ctx, round):
+			wait.Reset()
+		case !wait.Wait(ctx):
+			return
 		}
 	}
 }
@@ -157,6 +170,7 @@ func (a *appender) take(ctx context.Context) (round []appending) {
 		a.mu.Lock()
 		a.list = append(list, a.list...)
 		a.mu.Unlock()
+		flow.Wake(a.kicked)
 	}
 	return round
 }
@@ -257,6 +271,7 @@ func (a *appender) append(ctx context.Context, round []appending) bool {
 			a.edge.config.Owners.Appended(x.p.number, owner, id, x.data)
 		}
 	}
+	a.edge.config.Owners.Flush()
 	if failure != nil {
 		a.edge.env.Trouble.Note("cannot append to the log in Redis", failure)
 	}

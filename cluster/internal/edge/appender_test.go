@@ -3,52 +3,59 @@ package edge
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 )
 
-// Right after a presence append, further presence waits to be batched. Any other item flushes it at
-// once.
-func TestPresenceAppendsAreThrottled(t *testing.T) {
+// nextRound does what the appender's loop does, without Redis. It returns how many items the round
+// has, and how long it waited on the bubble's clock.
+func nextRound(t *testing.T, a *appender) (items int, waited time.Duration) {
+	began := time.Now()
+	for items == 0 {
+		select {
+		case <-a.kicked:
+		case <-a.laterTimer.C:
+		}
+		a.begin()
+		for _, x := range a.take(t.Context()) {
+			x.p.sender.Appended(x.b)
+			x.p.dirty = false
+			items += len(x.b.Items)
+		}
+	}
+	return items, time.Since(began)
+}
+
+func TestPresenceWaitsForCompanyAndEditsDoNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e, _ := offline(t, nil)
-		p := &e.partitions[3]
-		kicked := func() (n int) {
-			for _, x := range e.appender.take(t.Context()) {
-				x.p.sender.Appended(x.b)
-				x.p.dirty = false
-				n += len(x.b.Items)
+		cursors := func(partitions ...int) {
+			for _, n := range partitions {
+				e.Send(n, replog.Item{Kind: replog.ItemMessage, Room: "r", Session: "s", Soft: true})
 			}
-			return n
 		}
-		cursor := replog.Item{Kind: replog.ItemMessage, Room: "r", Session: "s", Soft: true}
-		e.Send(3, cursor)
-		if n := kicked(); n != 1 {
-			t.Fatalf("%d items at first", n)
+		edit := func(n int) { e.Send(n, replog.Item{Kind: replog.ItemMessage, Room: "r", Session: "s"}) }
+		want := func(what string, items int, after time.Duration) {
+			t.Helper()
+			if n, waited := nextRound(t, e.appender); n != items || waited != after {
+				t.Fatalf("%s: %d items after %v, want %d after %v", what, n, waited, items, after)
+			}
 		}
-		for range 5 {
-			e.Send(3, cursor)
-		}
-		if n := kicked(); n != 0 || !p.later {
-			t.Fatalf("%d cursors did not wait", n)
-		}
-		tick := func() int {
-			<-e.appender.laterTimer.C
-			e.appender.kickThose()
-			return kicked()
-		}
-		if got := [...]int{tick(), tick(), tick(), tick()}; got != [...]int{0, 0, 0, 5} {
-			t.Fatalf("many cursors were appended as %v, want all after the longest pace", got)
-		}
-		e.Send(3, cursor)
-		if got := [...]int{kicked(), tick()}; got != [...]int{0, 1} {
-			t.Fatalf("a single cursor was appended as %v, want it after the shortest pace", got)
-		}
-		e.Send(3, cursor)
-		e.Send(3, replog.Item{Kind: replog.ItemMessage, Room: "r", Session: "s"})
-		if n := kicked(); n != 2 {
-			t.Fatalf("%d items with an edit", n)
-		}
+		cursors(1)
+		want("a cursor on a quiet node", 1, 0)
+		cursors(2, 3)
+		want("cursors right after a round", 2, replog.PresenceWait)
+		cursors(4, 5)
+		edit(6)
+		want("an edit with the cursors of other partitions", 3, 0)
+		cursors(4)
+		want("a partition's next cursor", 1, presencePace)
+		cursors(4, 4, 4, 4, 4)
+		want("a crowd", 5, longestPresencePace.Round(replog.PresenceWait))
+		cursors(4, 4)
+		edit(4)
+		want("an edit behind a crowd", 3, 0)
 	})
 }
 

@@ -184,18 +184,14 @@ func (p *partition) presenceDueLocked() bool {
 
 // kickLocked schedules an append of a partition's pending items. The caller holds p.sending.
 func (e *Edge) kickLocked(p *partition) {
-	if p.dirty {
-		return
+	switch {
+	case p.dirty:
+	case p.sender.Patient():
+		e.appenderOf(p).kickLater(p)
+	default:
+		p.dirty = true
+		e.appenderOf(p).kick(p)
 	}
-	if p.sender.Patient() {
-		if !p.presenceDueLocked() {
-			e.appenderOf(p).kickLater(p)
-			return
-		}
-		p.softAt = time.Now()
-	}
-	p.dirty = true
-	e.appenderOf(p).kick(p)
 }
 
 // appenderOf returns the appender for a partition. In a Redis Cluster each master has its own, so
@@ -214,4 +210,13 @@ func (e *Edge) appenderOf(p *partition) *appender {
 		e.env.Tasks.Go(func() { a.run(e.env.Ctx) })
 	}
 	return a
+}
+
+// presenceWait is how long after an appender's round presence waits for the next one. In a Redis
+// Cluster each appender sees only its master's share of the traffic, so company takes longer to come.
+func (e *Edge) presenceWait() time.Duration {
+	const most = 3 // keeps the wait below a display frame
+	e.masters.Lock()
+	defer e.masters.Unlock()
+	return replog.PresenceWait * time.Duration(min(max(len(e.appenders), 1), most))
 }

@@ -33,6 +33,7 @@ type nobody struct{}
 
 func (nobody) Alone() bool                          { return false }
 func (nobody) Owns(int) bool                        { return false }
+func (nobody) Flush()                               {}
 func (nobody) Appended(int, string, string, []byte) {}
 
 var writer = room.Grant{Permission: room.ReadWrite}
