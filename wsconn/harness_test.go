@@ -152,7 +152,12 @@ func (c *client) Read(b []byte) (int, error) { return c.reader.Read(b) }
 // dial connects to a server on loopback.
 func dial(t testing.TB, url string) *client {
 	t.Helper()
-	conn, early, _, err := ws.Dial(context.Background(), url)
+	return dialWith(t, ws.Dialer{}, url)
+}
+
+func dialWith(t testing.TB, d ws.Dialer, url string) *client {
+	t.Helper()
+	conn, early, _, err := d.Dial(context.Background(), url)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gobwas/ws"
+	"github.com/gobwas/ws/wsflate"
 
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/wsconn"
@@ -18,24 +19,31 @@ import (
 // kernel memory and, as far as possible, the client's end, which is a bare socket here. Every
 // client has joined a room of ten and sent its hello, as the published client does.
 func BenchmarkIdleConnections(b *testing.B) {
-	for _, n := range []int{2000} {
-		b.Run(fmt.Sprint(n), func(b *testing.B) {
+	for _, compression := range []bool{false, true} {
+		b.Run(fmt.Sprint("compression=", compression), func(b *testing.B) {
 			for b.Loop() {
-				b.ReportMetric(idleBytes(b, n), "B/conn")
+				b.ReportMetric(idleBytes(b, 2000, compression), "B/conn")
 			}
 		})
 	}
 }
 
-func idleBytes(b *testing.B, n int) float64 {
+func idleBytes(b *testing.B, n int, compression bool) float64 {
 	manager := newManager(b, room.Config{})
-	server := newServer(b, wsconn.Config{Rooms: manager, Logger: slog.New(slog.DiscardHandler)})
+	server := newServer(b, wsconn.Config{Rooms: manager, Compression: compression, Logger: slog.New(slog.DiscardHandler)})
+	const hello = `{"type":"reconnect","lastTimestamp":0,"protocolVersion":2}`
+	dialer, greeting := ws.Dialer{}, frame(ws.OpText, true, hello)
+	if compression {
+		dialer.Extensions, greeting = append(dialer.Extensions, wsflate.DefaultParameters.Option()), packed(deflate(hello))
+	}
 	url := listen(b, server)
 	clients := make([]*client, n)
 	before := settled()
 	for i := range clients {
-		c := dial(b, fmt.Sprintf("%s/?roomId=%d&clientId=%d&token=t", url, i/10, i))
-		c.send(`{"type":"reconnect","lastTimestamp":0,"protocolVersion":2}`)
+		c := dialWith(b, dialer, fmt.Sprintf("%s/?roomId=%d&clientId=%d&token=t", url, i/10, i))
+		if _, err := c.Conn.Write(greeting); err != nil {
+			b.Fatal(err)
+		}
 		for synced := false; !synced; {
 			text, err := c.read()
 			if err != nil {
