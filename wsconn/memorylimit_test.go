@@ -102,7 +102,9 @@ func TestIdleMemoryHolderIsEvicted(t *testing.T) {
 }
 
 func TestConnectionsAreRefusedWithoutMemory(t *testing.T) {
-	b := budget.New(mib) // less than the test itself uses
+	held := make([]byte, 2*mib)
+	defer runtime.KeepAlive(held)
+	b := newBudget(mib)
 	b.Look()
 	url, _ := start(t, wsconn.Config{Budget: b})
 	_, _, _, err := ws.Dial(t.Context(), url+"/?"+who)
