@@ -50,13 +50,8 @@ func (a *appender) kickLater(p *partition) {
 	longest := a.edge.presenceWait()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.later = append(a.later, p); len(a.later) > 1 {
-		return
-	}
-	if wait := longest - time.Since(a.began); wait > 0 {
-		a.laterTimer.Reset(wait)
-	} else {
-		flow.Wake(a.kicked)
+	if a.later = append(a.later, p); len(a.later) == 1 {
+		a.laterTimer.Reset(longest - time.Since(a.began)) // even if it is due: begin may swallow a kick
 	}
 }
 

@@ -56,6 +56,14 @@ func TestPresenceWaitsForCompanyAndEditsDoNot(t *testing.T) {
 		cursors(4, 4)
 		edit(4)
 		want("an edit behind a crowd", 3, 0)
+
+		time.Sleep(time.Second) // of the bubble's clock
+		cursors(7)
+		select {
+		case <-e.appender.kicked: // as at the end of a begin that was held up
+		default:
+		}
+		want("a cursor that came while a round began", 1, 0)
 	})
 }
 
