@@ -165,7 +165,7 @@ const loseRedis = keepingBarriers(async (batch) => {
     for (let n = story.random.below(mostUnarchived); n >= 0; n--) await takeSimpleStep(story)
   })
   await batch.tell('kill -9 of every node while the pages edit, and Redis is replaced by an empty one')
-  batch.site.freeze()
+  await batch.site.freeze()
   await batch.each(editEverywhere)
   await batch.interrupt({ down: killAll, repair: emptyRedis, expect: findMoment })
 })

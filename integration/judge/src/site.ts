@@ -45,6 +45,16 @@ async function freePort(): Promise<number> {
   }
 }
 
+/** Stops a process, and waits for that: its other threads run on until one of them has taken the signal. */
+async function halt(child: ChildProcess) {
+  const pid = String(child.pid)
+  const state = async () =>
+    process.platform === 'linux'
+      ? fs.readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/^.*\) /, '')
+      : (await promisify(execFile)('ps', ['-o', 'stat=', '-p', pid])).stdout.trim()
+  if (child.kill('SIGSTOP')) await until('a node has halted', async () => (await state()).startsWith('T'))
+}
+
 async function end(child: ChildProcess | undefined, signal: NodeJS.Signals) {
   if (child?.kill(signal)) await once(child, 'exit')
 }
@@ -154,8 +164,8 @@ export class Site {
   }
 
   /** Halts the nodes, so that what is sent to them stays unanswered until they are killed. */
-  freeze() {
-    for (const node of this.nodes) node.process?.kill('SIGSTOP')
+  async freeze() {
+    await Promise.all(this.nodes.flatMap((node) => (node.process ? [halt(node.process)] : [])))
   }
 
   async killRedis() {
