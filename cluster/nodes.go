@@ -14,22 +14,19 @@ func (i *incarnation) about() gossip.About {
 
 // census gossips a node's room and partition counts when they change significantly.
 type census struct {
-	inc       *incarnation
-	announced gossip.About
-	at        time.Time
+	inc *incarnation
+	at  time.Time
 }
 
 func newCensus(i *incarnation) *census { return &census{inc: i} }
 
 func (c *census) announce() {
-	now := c.inc.about()
-	if time.Since(c.at) < announceEvery || now.Partitions == c.announced.Partitions && !notable(now.Rooms, c.announced.Rooms) {
+	now, shown := c.inc.about(), c.inc.gossip.Advertised()
+	if time.Since(c.at) < announceEvery || now.Partitions == shown.Partitions && !notable(now.Rooms, shown.Rooms) {
 		return
 	}
 	c.at = time.Now()
-	if c.inc.gossip.Rebroadcast() == nil {
-		c.announced = now
-	}
+	_ = c.inc.gossip.Rebroadcast() // if it had no effect, the next call repeats it
 }
 
 // Nodes lists the cluster's nodes, sorted by id. The data comes from the gossip and is a few

@@ -235,6 +235,13 @@ func (m *Membership) Shown() room.NodeState {
 	return m.alive[m.config.Incarnation].Shown()
 }
 
+// Advertised returns the details that this node advertises. Every kind of announcement renews them.
+func (m *Membership) Advertised() About {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.alive[m.config.Incarnation].About
+}
+
 func (m *Membership) announce(s State, held room.NodeState) error {
 	m.updating.Lock()
 	defer m.updating.Unlock()

@@ -1,0 +1,20 @@
+package cluster
+
+import (
+	"testing"
+
+	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/poll"
+)
+
+// A count that another announcement has carried is corrected, even if it is back where it was.
+func TestCensusCorrectsAPassingCount(t *testing.T) {
+	t.Parallel()
+	i := startNode(t, clustertest.StartForgetfulRedis(t).Addr, nil).life.Load()
+	poll.Until(t, "the first census", func() bool { return i.gossip.Advertised().Partitions == replog.Partitions })
+	i.stats.owner.Rooms.Set(0, 1000)
+	check(t, i.gossip.SetSockets(0))
+	i.stats.owner.Rooms.Set(0, 0)
+	poll.Until(t, "the count of rooms to be corrected", func() bool { return i.gossip.Advertised().Rooms == 0 })
+}
