@@ -477,6 +477,7 @@ describe('the published client', { concurrency: shared ? 3 : 6 }, () => {
     }
     await quiet(...boards)
     await move(25)
+    await quiet(...boards) // an echo follows its ack, so the boards may agree for a moment on an older value
     const document = await converge(...boards)
     assert.equal(Object.keys(document).length, 10)
     assert.deepEqual(await asksAnew(t, server, room), document)
