@@ -17,7 +17,7 @@ type Restorer interface {
 // Restore says what to put a room back to.
 type Restore struct {
 	Document *Snapshot
-	// Keys limits the restore to these components; nil means all.
+	// Keys limits the restore to these components, or whole entities by their ids; nil means all.
 	Keys []string
 	// OnlyDeleted brings back the components that the room lacks, and touches nothing else.
 	OnlyDeleted bool
@@ -36,6 +36,10 @@ func (m *Manager) Restore(ctx context.Context, id string, r Restore) (Restored, 
 
 // Restored is the outcome of a restore. Its fields are:
 //
-//	Timestamp                 int64 // of the document afterwards
-//	Created, Changed, Deleted int   // numbers of components
+//	Timestamp                 int64          // of the document afterwards
+//	Created, Changed, Deleted int            // numbers of components
+//	Entities                  history.Counts // numbers of shapes
+//	Revived                   bool           // the room had been deleted
+//	From                      int64          // the timestamp of the moment that was restored from the history
+//	FromTime                  time.Time      // of the change that had led to that moment
 type Restored = engine.Restored

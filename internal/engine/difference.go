@@ -17,8 +17,8 @@ func Difference(from, to *Snapshot) json.RawMessage {
 	return patches
 }
 
-// CountedDifference is like [Difference], and also counts the components. One that differs is written
-// whole, because only then does a page migrate it.
+// CountedDifference is like [Difference], and also counts components and entities. A component that
+// differs is written whole, because only then does a page migrate it.
 func CountedDifference(from, to *Snapshot) (patches []byte, n Restored) {
 	wanted := make(map[string]*component, to.Len())
 	for _, c := range to.components() {
@@ -26,6 +26,7 @@ func CountedDifference(from, to *Snapshot) (patches []byte, n Restored) {
 			wanted[c.key] = c
 		}
 	}
+	var keys []string // of the components that differ
 	deleted, changed := []byte("{"), []byte("{")
 	for _, old := range from.components() {
 		if old.kind != live {
@@ -50,14 +51,19 @@ func CountedDifference(from, to *Snapshot) (patches []byte, n Restored) {
 			n.Changed++
 		case removes:
 			n.Deleted++
+		default:
+			continue
 		}
+		keys = append(keys, old.key)
 	}
 	for _, c := range to.components() {
 		if wanted[c.key] != nil {
 			changed = c.appendWhole(comma(changed, len(changed) == 1))
 			n.Created++
+			keys = append(keys, c.key)
 		}
 	}
+	n.Entities = countEntities(from, to, keys)
 	patches = []byte("[")
 	for _, p := range [][]byte{deleted, changed} {
 		if len(p) > 1 {

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/weftsync/weft/internal/pieces"
@@ -169,7 +168,7 @@ func NewRestore(r Restore) (*Request, error) {
 		return nil, fmt.Errorf("%w: there is no document", ErrBadSnapshot)
 	}
 	q := &Request{Kind: AskRestore, Client: r.Client, If: r.If, DryRun: r.DryRun, OnlyDeleted: r.OnlyDeleted}
-	q.Keys = quotedKeys(slices.Compact(slices.Sorted(slices.Values(r.Keys))))
+	q.Keys = withComponents(quotedKeys(r.Keys), r.Document)
 	switch {
 	case q.Keys != nil:
 		r.Document = r.Document.Document().only(q.Keys)

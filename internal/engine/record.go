@@ -119,6 +119,9 @@ func (s *Snapshot) Record() json.RawMessage {
 // Deleted reports whether the room was deleted and not recreated.
 func (s *Snapshot) Deleted() bool { return s.record != nil && s.record.Deleted != 0 }
 
+// ChangedAt returns the time of the last change of s as a [Clock] value, or 0 if that is not known.
+func ChangedAt(s *Snapshot) int64 { return s.changed }
+
 // WithChanged returns a copy of s with the given time of last change.
 func (s *Snapshot) WithChanged(at time.Time) *Snapshot {
 	t := *s

@@ -1,6 +1,9 @@
 package engine
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 // ErrUpgrading means that nothing was done, because the request needs a newer release on all nodes.
 var ErrUpgrading = errors.New("the cluster has nodes of an earlier release, or had some a few seconds ago")
@@ -17,6 +20,13 @@ type Restored struct {
 	Created   int   `json:"created"`
 	Changed   int   `json:"changed"`
 	Deleted   int   `json:"deleted"`
+	// Entities counts shapes. One is created with its first component, and deleted with its last.
+	Entities Counts `json:"entities,omitzero"`
+	// Revived means that the room had been deleted.
+	Revived bool `json:"revived,omitempty"`
+	// From and FromTime are the timestamp and the time of the state that was taken from the history.
+	From     int64     `json:"from,omitempty"`
+	FromTime time.Time `json:"fromTime,omitzero"`
 }
 
 // Outcome returns the outcome of a restore, from the answer to its request.
@@ -31,6 +41,8 @@ func (a *Answer) Outcome() (Restored, error) {
 type Past struct {
 	// From is the earliest timestamp that it comes from. After a later erasure, the request is refused.
 	From int64 `json:"from"`
+	// Time is when the state that a restore goes back to came about, as a [Clock] value.
+	Time int64 `json:"time,omitempty"`
 	// Upto is the last timestamp that a revert has taken into account.
 	Upto int64 `json:"upto,omitempty"`
 	// Revives lets the request bring back a deleted room.
@@ -49,7 +61,14 @@ func (s *State) fromPast(a *Answer, r *Request, limits *Limits, now int64) {
 	case gone && (record.Deleted == 0 || !revives):
 		a.Refused = "no room"
 	default:
-		s.guard(a, r, now, func() { do(a, r, limits, now) })
+		s.guard(a, r, now, func() {
+			if do(a, r, limits, now); a.Restored == nil {
+				return
+			}
+			if a.Restored.Revived = gone; r.Past.Time != 0 {
+				a.Restored.From, a.Restored.FromTime = r.Past.From, FromClock(r.Past.Time)
+			}
+		})
 	}
 }
 
@@ -60,11 +79,14 @@ func (s *State) restore(a *Answer, r *Request, limits *Limits, now int64) {
 		a.Refused, a.Detail = "bad snapshot", err.Error()
 		return
 	}
-	from, record := s.doc.only(r.Keys), s.doc.record
+	from, record := s.doc.only(withComponents(r.Keys, s.doc.Snapshot())), s.doc.record
 	if r.OnlyDeleted {
 		from, to = new(Snapshot), s.doc.lacking(to)
 	} else if r.Keys == nil && !r.DryRun {
 		s.doc.supersede()
+	}
+	if r.OnlyDeleted || r.Keys != nil {
+		s.doc.completeEntities(from, to)
 	}
 	if s.replace(a, r, ChangeRestore, from, to, limits, now); a.Refused != "" {
 		s.doc.record = record

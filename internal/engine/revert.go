@@ -57,6 +57,7 @@ func (s *State) revert(a *Answer, r *Request, limits *Limits, now int64) {
 			a.Skipped = append(a.Skipped, key)
 		}
 	}
+	d.completeEntities(from, to)
 	s.replace(a, r, ChangeRevert, from, to, limits, now)
 }
 

@@ -68,13 +68,8 @@ func (c *Change) Touched() (map[string]Touch, error) {
 	}
 	touched := make(map[string]Touch, len(lives))
 	for key, l := range lives {
-		switch {
-		case l.before && l.after:
-			touched[key] = TouchChanged
-		case l.after:
-			touched[key] = TouchCreated
-		case l.before:
-			touched[key] = TouchDeleted
+		if how := TouchOf(l.before, l.after); how != 0 {
+			touched[key] = how
 		}
 	}
 	return touched, nil

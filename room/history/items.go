@@ -21,13 +21,19 @@ type Item struct {
 	Client, Subject    string
 	// Created, Changed and Deleted count components. One that was created or deleted is not also changed.
 	Created, Changed, Deleted int
+	// Entities counts shapes in the same way. One is created with its first component, and deleted with
+	// its last. A singleton is no entity, and those of an erased room are not known.
+	Entities Counts
 }
+
+// Counts has the int fields Created, Changed and Deleted.
+type Counts = engine.Counts
 
 // Query selects items. Empty fields select all.
 type Query struct {
 	Span
 	Subject, Client string
-	Key             string // of a component that the item has touched
+	Key             string // of a component that the item has touched, or the id of its entity
 	Limit           int    // default 100
 	After           string // [Page.Next] of the previous page
 }
@@ -43,14 +49,8 @@ type Page struct {
 // ErrBadCursor means that [Query.After] is not the Next of a page.
 var ErrBadCursor = errors.New("this is not the place where a page of history has ended")
 
-const (
-	// pause ends a burst.
-	pause = 30 * time.Second
-	// massDeletion is how many components a change must delete to be an item of its own.
-	massDeletion = 10
-	// A page ends once it has an item and pageBytes were read for it, and after searchBytes even without one.
-	pageBytes, searchBytes = 1 << 20, 64 << 20
-)
+// A page ends once it has an item and pageBytes were read for it, and after searchBytes even without one.
+const pageBytes, searchBytes = 1 << 20, 64 << 20
 
 // cursor is where a page begins. Both fields are numbers of changes.
 type cursor struct {
@@ -82,6 +82,7 @@ func (h *History) List(ctx context.Context, room string, q Query) (Page, error) 
 	}
 	defer t.end()
 	limit, read := cmp.Or(max(0, q.Limit), 100), 0
+	entities := census{task: t, outline: o}
 	for s, err := range h.config.Record.Stretches(ctx, room, Scan{Span: q.Span, Before: at.before}) {
 		if err != nil {
 			return page, unread(err)
@@ -93,22 +94,21 @@ func (h *History) List(ctx context.Context, room string, q Query) (Page, error) 
 		}
 		at.upto, read = cmp.Or(at.upto, last), read+s.Bytes
 		s.Changes = s.Changes[:max(0, min(last, at.upto)-s.First+1)]
-		bursts, err := q.bursts(s)
+		steps, err := q.steps(s)
 		if err != nil {
 			return page, unread(err)
 		}
+		bursts := slices.DeleteFunc(q.bursts(steps), func(b *burst) bool { return at.before != 0 && b.last >= at.before })
 		if bursts, err = t.withKey(ctx, o, bursts, q.Key); err != nil {
 			return page, err
 		}
+		entities.count(ctx, steps, bursts)
 		for _, b := range bursts {
-			if at.before != 0 && b.last >= at.before {
-				continue
-			}
 			if len(page.Items) == limit {
 				page.Next = cursor{at.upto, b.last + 1}.String()
 				return page, nil
 			}
-			page.Items = append(page.Items, b.Item)
+			page.Items = append(page.Items, b.counted())
 		}
 	}
 	return page, nil
@@ -116,87 +116,29 @@ func (h *History) List(ctx context.Context, room string, q Query) (Page, error) 
 
 func (c cursor) String() string { return fmt.Sprintf("%d.%d", c.upto, c.before) }
 
-// burst is an item while its changes are added.
-type burst struct {
-	Item
-	last    int64 // the number of its last change
-	touched map[string]engine.Touch
-}
-
-type author struct{ client, subject string }
-
-// bursts returns the items of a stretch that q selects but for its key, newest first. No item spans two
-// stretches, so a page costs the same however long someone has worked without a pause.
-func (q *Query) bursts(s Stretch) ([]*burst, error) {
-	var all []*burst
-	open := map[author]*burst{}
-	for i := range s.Changes {
-		c := &s.Changes[i]
-		if !q.Has(c) || q.Subject != "" && c.Subject != q.Subject || q.Client != "" && c.Client != q.Client {
-			continue
-		}
-		if i > 0 && c.Kind == KindGap && c.Before == c.Timestamp && s.Changes[i-1].Kind == KindGap {
-			continue // a repair leaves a gap for each lost change
-		}
-		touched, err := c.Touched()
-		if err != nil { // it may quote the document
-			return nil, fmt.Errorf("the change to timestamp %d is damaged", c.Timestamp)
-		}
-		who, now := author{c.Client, c.Subject}, PointAt(c.Timestamp, c.Time).Time
-		alone := c.Kind != engine.ChangeEdit && c.Kind != engine.ChangeResent || count(touched, engine.TouchDeleted) >= massDeletion
-		b := open[who]
-		if alone || b == nil || b.Kind != string(c.Kind) || now.Sub(b.EndedAt) >= pause {
-			b = &burst{Item: Item{Kind: string(c.Kind), From: c.Timestamp, StartedAt: now, Client: c.Client, Subject: c.Subject}, touched: map[string]engine.Touch{}}
-			all = append(all, b)
-		}
-		if open[who] = b; alone {
-			delete(open, who)
-		}
-		if c.Kind == KindGap {
-			b.From = min(c.Before+1, c.Timestamp)
-		}
-		b.To, b.EndedAt, b.last = c.Timestamp, now, s.First+int64(i)
-		b.Created, b.Deleted = c.Replaced() // such a change is alone
-		for key, how := range touched {
-			b.touched[key] |= how
-		}
-	}
-	for _, b := range all {
-		b.Created, b.Deleted = b.Created+count(b.touched, engine.TouchCreated), b.Deleted+count(b.touched, engine.TouchDeleted)
-		for _, how := range b.touched {
-			if how == engine.TouchChanged {
-				b.Changed++
-			}
-		}
-	}
-	slices.SortFunc(all, func(a, b *burst) int { return cmp.Compare(b.last, a.last) })
-	return all, nil
-}
-
-// withKey returns the items that have touched a key, or all if that is empty.
+// withKey returns the items that have touched a component or an entity, or all if key is empty.
 func (t *task) withKey(ctx context.Context, o Outline, all []*burst, key string) (with []*burst, err error) {
-	quoted := string(protocol.AppendQuoted(nil, key))
+	if key == "" {
+		return all, nil
+	}
+	name := string(protocol.AppendQuoted(nil, key))
 	for _, b := range all {
-		has := key == "" || b.touched[quoted] != 0
-		if !has && len(b.touched) == 0 && b.Created > 0 { // an import, whose keys are only in its snapshot
+		has := false
+		for key := range b.touched {
+			has = has || engine.Names(name, key)
+		}
+		if len(b.touched) == 0 && b.Created > 0 { // an import, whose keys are only in its snapshot
 			s, err := t.document(ctx, o, Timestamp(b.To), 1)
 			if err != nil {
 				return nil, err
 			}
-			has = s.AsRead([]string{key}).WithoutTombstones().Len() > 0
+			for key, live := range engine.Keys(s) {
+				has = has || live && engine.Names(name, key)
+			}
 		}
 		if has {
 			with = append(with, b)
 		}
 	}
 	return with, nil
-}
-
-func count(touched map[string]engine.Touch, how engine.Touch) (n int) {
-	for _, has := range touched {
-		if has&how != 0 {
-			n++
-		}
-	}
-	return n
 }

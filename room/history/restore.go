@@ -11,7 +11,7 @@ import (
 // Restore says which moment to put a room back to.
 type Restore struct {
 	At Moment
-	// Keys limits the restore to these components; nil means all.
+	// Keys limits the restore to these components, or whole entities by their ids; nil means all.
 	Keys []string
 	// OnlyDeleted brings back what existed then and is deleted now, and touches nothing else.
 	OnlyDeleted bool
@@ -66,7 +66,7 @@ func (h *History) restoring(ctx context.Context, room string, r Restore) (*engin
 		Document: s, Keys: r.Keys, OnlyDeleted: r.OnlyDeleted, DryRun: r.DryRun, Client: r.Client, If: r.If, Key: r.Key, Body: r.Body,
 	})
 	if err == nil {
-		q.Past = &engine.Past{From: s.Timestamp(), Revives: true}
+		q.Past = &engine.Past{From: s.Timestamp(), Time: engine.ChangedAt(s), Revives: true}
 	}
 	return q, err
 }

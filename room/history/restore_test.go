@@ -113,6 +113,7 @@ func TestRestoreAllOrAPart(t *testing.T) {
 			s := newSite(t)
 			c.At = history.Timestamp(s.write("ann", `{"a":{"_exists":true,"x":1},"b":{"_exists":true,"x":1},"c":{"_exists":true,"x":1}}`))
 			s.write("bob", `{"a":{"x":2,"y":2},"b":{"_exists":false},"c":{"_exists":false},"d":{"_exists":true}}`)
+			c.done.From, c.done.FromTime = 1, must(s.List(s.ctx, "r", history.Query{Subject: "ann"})).Items[0].EndedAt
 			if done := must(s.Restore(history.WithSubject(s.ctx, "eve"), "r", c.Restore)); done != c.done {
 				t.Errorf("%+v, want %+v", done, c.done)
 			}

@@ -26,7 +26,7 @@ func (a *api) historyOperations() []operation {
 				momentQuery("to", "Only changes up to and including this moment."),
 				query("subject", "string", "Only changes by this token subject or API key."),
 				query("clientId", "string", "Only changes by this client."),
-				query("key", "string", "Only items that touched the component with this key."),
+				query("key", "string", "Only items that touched the component with this key, or the entity with this id."),
 				query("after", "string", "`next` from the previous page. The other parameters must stay the same."),
 				pageLimit,
 			},
@@ -65,6 +65,14 @@ type HistoryItem struct {
 	Created   int       `json:"created" doc:"A number of components, like changed and deleted."`
 	Changed   int       `json:"changed"`
 	Deleted   int       `json:"deleted"`
+	Entities  Entities  `json:"entities"`
+}
+
+// Entities counts shapes, where other numbers count their components. A singleton is no entity.
+type Entities struct {
+	Created int `json:"created" doc:"Entities that got their first component."`
+	Changed int `json:"changed" doc:"Entities that were touched, and neither created nor deleted."`
+	Deleted int `json:"deleted" doc:"Entities that lost their last component."`
 }
 
 // Point is a state of a room.
@@ -154,6 +162,7 @@ func (a *api) listHistory(x *exchange) (err error) {
 		shown.Items = append(shown.Items, HistoryItem{
 			Kind: i.Kind, From: i.From, To: i.To, StartedAt: i.StartedAt, EndedAt: i.EndedAt,
 			ClientID: i.Client, Subject: unlessEmpty(i.Subject), Created: i.Created, Changed: i.Changed, Deleted: i.Deleted,
+			Entities: Entities(i.Entities),
 		})
 	}
 	return x.send(http.StatusOK, shown)
@@ -212,5 +221,5 @@ func (a *api) revertChanges(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(done.Timestamp))
-	return x.send(http.StatusOK, Reverted{Restored(done.Restored), append([]string{}, done.Skipped...)})
+	return x.send(http.StatusOK, Reverted{shownRestored(done.Restored), append([]string{}, done.Skipped...)})
 }

@@ -96,7 +96,7 @@ func TestReadEarlierMoments(t *testing.T) {
 	p.getf("history?limit=1&after=%s", *page.Next).decode(&page)
 	then := url.QueryEscape(page.Items[0].EndedAt.In(time.FixedZone("", 3600)).Format(time.RFC3339Nano))
 	bobs := fmt.Sprintf(`{"items":[{"kind":"edit","from":%d,"to":%[1]d,"startedAt":"*","endedAt":"*","clientId":"server","subject":"bob",`+
-		`"created":0,"changed":1,"deleted":1}],"next":null,"oldest":"*","latest":"*"}`, p.bob)
+		`"created":0,"changed":1,"deleted":1,"entities":{"created":0,"changed":1,"deleted":1}}],"next":null,"oldest":"*","latest":"*"}`, p.bob)
 	p.getf("history?subject=bob").is(200, bobs)
 	p.getf("history?key=a/N&from=%d&to=&clientId=server", p.bob).is(200, bobs)
 
@@ -161,11 +161,12 @@ func TestRestoreAMomentAndRevert(t *testing.T) {
 	var log strings.Builder
 	p := startPast(t, func(c *Config) { c.Logger = textLog(&log) })
 	counts := func(created, changed int, more string) string {
-		return fmt.Sprintf(`{"timestamp":"*","created":%d,"changed":%d,"deleted":0%s}`, created, changed, more)
+		return fmt.Sprintf(`{"timestamp":"*","created":%d,"changed":%d,"deleted":0,"entities":{"created":%[1]d,"changed":%[2]d,"deleted":0}%[3]s}`, created, changed, more)
 	}
-	p.post("restore", `{"at":ADA,"dryRun":true}`).is(200, counts(1, 1, ""))
-	p.post("restore", `{"at":ADA,"dryRun":true,"onlyDeleted":true}`).is(200, counts(1, 0, ""))
-	p.post("restore", `{"at":ADA,"dryRun":true,"keys":["b/N"]}`).is(200, counts(0, 1, ""))
+	at := fmt.Sprintf(`,"at":{"timestamp":%d,"time":"*"}`, p.ada)
+	p.post("restore", `{"at":ADA,"dryRun":true}`).is(200, counts(1, 1, at))
+	p.post("restore", `{"at":ADA,"dryRun":true,"onlyDeleted":true}`).is(200, counts(1, 0, at))
+	p.post("restore", `{"at":ADA,"dryRun":true,"keys":["b"]}`).is(200, counts(0, 1, at))
 	p.post("restore", `{"document":`+p.first+`,"dryRun":true,"keys":["b/N"]}`).is(200, counts(0, 1, ""))
 	p.post("revert", `{"from":ADA,"subject":"eve","dryRun":true}`).is(200, counts(0, 1, `,"skipped":[]`))
 	p.post("restore", `{"at":ADA}`, "If-Match", etag(p.bob)).refused(412, "")
@@ -177,7 +178,7 @@ func TestRestoreAMomentAndRevert(t *testing.T) {
 	p.post("revert", `{"from":ADA,"subject":"bob"}`, headers...).is(200, first.body)
 	p.post("revert", `{"from":ADA,"subject":"eve"}`, headers...).refused(422, "")
 	p.do("DELETE", "/v1/rooms/r", "").is(204, "")
-	first = p.post("restore", `{"at":ADA}`, headers[:4]...).is(200, counts(2, 0, ""))
+	first = p.post("restore", `{"at":ADA}`, headers[:4]...).is(200, counts(2, 0, at+`,"revived":true`))
 	p.post("restore", `{"at":ADA}`, headers[:4]...).is(200, first.body)
 	var page History
 	if p.getf("history?subject=help").decode(&page); len(page.Items) != 2 || page.Items[0].Kind != "restore" || page.Items[1].Kind != "revert" {

@@ -32,7 +32,7 @@ type Restore struct {
 
 	At          Moment   `json:"at,omitempty" doc:"A timestamp of the room, or an RFC 3339 time. It also brings back a deleted room."`
 	Version     *string  `json:"version,omitempty" doc:"Instead of at: the id or the name of a version."`
-	Keys        []string `json:"keys,omitempty" doc:"Only these components. Default: all."`
+	Keys        []string `json:"keys,omitempty" doc:"Only these components, or whole entities by their ids. Default: all."`
 	OnlyDeleted bool     `json:"onlyDeleted,omitempty" doc:"Bring back what has been deleted since, and touch nothing else."`
 }
 
@@ -42,6 +42,21 @@ type Restored struct {
 	Created   int   `json:"created" doc:"Components that the room lacked."`
 	Changed   int   `json:"changed" doc:"Components that had other values."`
 	Deleted   int   `json:"deleted" doc:"Components that the earlier document lacks."`
+
+	Entities Entities `json:"entities"`
+	At       *Point   `json:"at,omitempty" doc:"The moment that was restored. Where the changes are no longer kept, it is earlier than the one asked for."`
+	Revived  bool     `json:"revived,omitempty" doc:"The room had been deleted."`
+}
+
+func shownRestored(done room.Restored) Restored {
+	shown := Restored{
+		Timestamp: done.Timestamp, Created: done.Created, Changed: done.Changed, Deleted: done.Deleted,
+		Entities: Entities(done.Entities), Revived: done.Revived,
+	}
+	if !done.FromTime.IsZero() {
+		shown.At = &Point{done.From, done.FromTime}
+	}
+	return shown
 }
 
 func (a *api) restoreRoom(x *exchange) error {
@@ -69,7 +84,7 @@ func (a *api) restoreRoom(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(done.Timestamp))
-	return x.send(http.StatusOK, Restored(done))
+	return x.send(http.StatusOK, shownRestored(done))
 }
 
 // restore puts a room back to a moment or, if that is zero, to r's document.

@@ -157,7 +157,10 @@ func (a *Archive) Stretches(ctx context.Context, id string, scan history.Scan) i
 // DocumentAt implements [history.Record].
 func (a *Archive) DocumentAt(ctx context.Context, id string, at history.Moment, afford func(bytes int) error) (doc *room.Snapshot, err error) {
 	err = a.withRoom(ctx, id, func(h *head) (err error) {
-		doc, _, err = a.documentAt(ctx, id, h, at, afford)
+		var reached snapshot
+		if doc, reached, err = a.documentAt(ctx, id, h, at, afford); err == nil {
+			doc = doc.WithChanged(reached.point().Time)
+		}
 		return err
 	})
 	return doc, err

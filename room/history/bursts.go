@@ -1,0 +1,144 @@
+package history
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/internal/engine"
+)
+
+const (
+	// pause ends a burst.
+	pause = 30 * time.Second
+	// massDeletion is how many components an author must delete in a row for that to be an item of its own.
+	massDeletion = 10
+)
+
+// burst is an item while its changes are added.
+type burst struct {
+	Item
+	last              int64 // the number of its last change
+	touched, entities map[string]engine.Touch
+}
+
+// step is a change, with what a list has found out about it.
+type step struct {
+	*Change
+	number int64
+	// touched is known for a change that is selected, or that has created or deleted something.
+	touched map[string]engine.Touch
+	// opens and closes mark the first and the last change of something that is an item of its own.
+	opens, closes bool
+	item          *burst // nil unless the change is selected
+}
+
+type author struct{ client, subject string }
+
+func (s *step) author() author { return author{s.Client, s.Subject} }
+
+func (s *step) when() time.Time { return PointAt(s.Timestamp, s.Time).Time }
+
+// selects reports whether a change meets all of q but its key.
+func (q *Query) selects(c *Change) bool {
+	return q.Has(c) && (q.Subject == "" || c.Subject == q.Subject) && (q.Client == "" || c.Client == q.Client)
+}
+
+// steps parses a stretch as far as q needs it.
+func (q *Query) steps(s Stretch) ([]step, error) {
+	steps := make([]step, len(s.Changes))
+	for i := range steps {
+		c := &s.Changes[i]
+		if steps[i] = (step{Change: c, number: s.First + int64(i)}); len(c.Flips) == 0 && !q.selects(c) {
+			continue
+		}
+		var err error
+		if steps[i].touched, err = c.Touched(); err != nil { // it may quote the document
+			return nil, fmt.Errorf("the change to timestamp %d is damaged", c.Timestamp)
+		}
+	}
+	markEvents(steps)
+	return steps, nil
+}
+
+// markEvents marks what people want to go back to before: a mass deletion, and any change that is no
+// edit. A mass deletion is one change, or a run of one author's in which nothing is created.
+func markEvents(steps []step) {
+	type run struct {
+		first, last *step // of those that delete
+		deleted     int
+	}
+	runs := map[author]*run{}
+	for i := range steps {
+		s := &steps[i]
+		n, r := count(s.touched), runs[s.author()]
+		switch {
+		case s.Kind != engine.ChangeEdit && s.Kind != engine.ChangeResent, n.Deleted >= massDeletion:
+			s.opens, s.closes = true, true
+			clear(runs)
+		case n.Created > 0:
+			delete(runs, s.author())
+		case n.Deleted > 0:
+			if r == nil || s.when().Sub(r.last.when()) >= pause {
+				r = &run{first: s, last: s}
+				runs[s.author()] = r
+			}
+			if r.deleted += n.Deleted; r.deleted >= massDeletion {
+				r.first.opens, r.last.closes, s.closes = true, false, true
+			}
+			r.last = s
+		}
+	}
+}
+
+// bursts returns the items of a stretch that q selects but for its key, newest first. No item spans two
+// stretches, so a page costs the same however long someone has worked without a pause.
+func (q *Query) bursts(steps []step) []*burst {
+	var all []*burst
+	open := map[author]*burst{}
+	for i := range steps {
+		s := &steps[i]
+		if s.opens { // so that some item ends just before it
+			clear(open)
+		}
+		// A repair leaves a gap for each lost change.
+		if !q.selects(s.Change) || i > 0 && s.Kind == KindGap && s.Before == s.Timestamp && steps[i-1].Kind == KindGap {
+			continue
+		}
+		b := open[s.author()]
+		if b == nil || b.Kind != string(s.Kind) || s.when().Sub(b.EndedAt) >= pause {
+			b = &burst{touched: map[string]engine.Touch{}, entities: map[string]engine.Touch{}}
+			b.Item = Item{Kind: string(s.Kind), From: s.Timestamp, StartedAt: s.when(), Client: s.Client, Subject: s.Subject}
+			all = append(all, b)
+		}
+		if open[s.author()], s.item = b, b; s.closes {
+			delete(open, s.author())
+		}
+		if s.Kind == KindGap {
+			b.From = min(s.Before+1, s.Timestamp)
+		}
+		b.To, b.EndedAt, b.last = s.Timestamp, s.when(), s.number
+		b.Created, b.Deleted = s.Replaced() // such a change is alone
+		for key, how := range s.touched {
+			b.touched[key] |= how
+		}
+	}
+	slices.SortFunc(all, func(a, b *burst) int { return cmp.Compare(b.last, a.last) })
+	return all
+}
+
+// counted returns the finished item.
+func (b *burst) counted() Item {
+	item, n := b.Item, count(b.touched)
+	item.Created, item.Changed, item.Deleted = item.Created+n.Created, n.Changed, item.Deleted+n.Deleted
+	item.Entities = count(b.entities)
+	return item
+}
+
+func count(touched map[string]engine.Touch) (n Counts) {
+	for _, how := range touched {
+		how.Add(&n)
+	}
+	return n
+}

@@ -1,0 +1,91 @@
+package history
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine"
+)
+
+// census finds out what items did to entities. A change does not say whether it gave an entity its first
+// component or took its last, so a census reads one document and follows the changes backwards from there.
+type census struct {
+	*task
+	outline Outline
+	sizes   map[string]int // live components by entity, or nil if they are not known
+	at      int64          // the timestamp that sizes is about
+	// The archive has no document for the timestamps above blindFrom, up to blindTo.
+	blindFrom, blindTo int64
+}
+
+// count fills in the entities of the wanted items. Calls go from later stretches to earlier ones.
+func (c *census) count(ctx context.Context, steps []step, wanted []*burst) {
+	wants := map[*burst]bool{}
+	for _, b := range wanted {
+		wants[b] = true
+	}
+	for _, s := range slices.Backward(steps) {
+		if c.at != s.Timestamp {
+			c.sizes = nil
+		}
+		if c.sizes == nil && wants[s.item] && len(s.Flips) > 0 {
+			c.read(ctx, s.Timestamp)
+		}
+		if s.Patches == nil {
+			if created, _ := s.Replaced(); created > 0 && wants[s.item] {
+				for entity := range c.sizes {
+					s.item.entities[entity] = engine.TouchCreated
+				}
+			}
+			c.sizes = nil
+			continue
+		}
+		for entity, n := range byEntity(s.touched) {
+			if how := c.undo(entity, n); wants[s.item] {
+				s.item.entities[entity] |= how
+			}
+		}
+		c.at = s.Before
+	}
+}
+
+// read begins again at a timestamp. A list is of use even where the document cannot be had.
+func (c *census) read(ctx context.Context, timestamp int64) {
+	if c.blindFrom < timestamp && timestamp <= c.blindTo {
+		return
+	}
+	switch s, err := c.document(ctx, c.outline, Timestamp(timestamp), 1); {
+	case err != nil:
+		c.blindFrom, c.blindTo = 0, timestamp
+	case s.Timestamp() != timestamp:
+		c.blindFrom, c.blindTo = s.Timestamp(), timestamp
+	default:
+		c.sizes = engine.Entities(s)
+	}
+}
+
+// undo goes back over what one change did to an entity's components, and returns what that did to the
+// entity. Without a document, it assumes that the entity has no other components.
+func (c *census) undo(entity string, n Counts) engine.Touch {
+	after := max(c.sizes[entity], n.Created+n.Changed)
+	before := after - n.Created + n.Deleted
+	if c.sizes != nil && before > 0 {
+		c.sizes[entity] = before
+	} else {
+		delete(c.sizes, entity)
+	}
+	return engine.TouchOf(before > 0, after > 0)
+}
+
+// byEntity counts the touched components of each entity.
+func byEntity(touched map[string]engine.Touch) map[string]Counts {
+	all := map[string]Counts{}
+	for key, how := range touched {
+		if entity, ok := engine.EntityOf(key); ok {
+			n := all[entity]
+			how.Add(&n)
+			all[entity] = n
+		}
+	}
+	return all
+}
