@@ -40,7 +40,7 @@ type LaterState struct {
 	// Resync is set while the session owes the answer to a resync.
 	Resync *Resync `json:"resync,omitempty"`
 	// Whole lists the keys that the session is sent whole after its next patch, as canonical JSON
-	// strings; see [session.sendWholeLater].
+	// strings; see [returning].
 	Whole []string `json:"whole,omitempty"`
 	// Void holds hashes of the keys that are dropped from the session's next patch; see [State.dropErased].
 	Void []uint64 `json:"void,omitempty"`
@@ -60,13 +60,8 @@ func (s *State) Checkpoint() []SessionState {
 	list := make([]SessionState, 0, len(s.sessions))
 	add := func(c *client, presence []byte) {
 		for _, id := range byClient[c] {
-			x := SessionState{ID: id, Client: c.id, Grant: s.sessions[id].grant.whole(), Presence: presence}
-			x.ExcessBytes, x.Suppressed, x.Stale = s.sessions[id].excessBytes, s.sessions[id].suppressed, s.sessions[id].stale
-			x.Later = s.sessions[id].later
-			x.Later.Holds = s.sessions[id].holds.checkpoint()
-			if keys := s.sessions[id].keys; keys != nil {
-				x.Keys = append([]string{}, slices.Sorted(maps.Keys(keys))...)
-			}
+			x := s.sessions[id].checkpoint()
+			x.ID, x.Presence = id, presence
 			list = append(list, x)
 			presence = nil
 		}
@@ -85,6 +80,18 @@ func (s *State) Checkpoint() []SessionState {
 	return list
 }
 
+func (x *session) checkpoint() SessionState {
+	kept := SessionState{Client: x.client.id, Grant: x.grant.whole(), ExcessBytes: x.excessBytes, Suppressed: x.suppressed, Stale: x.back.stale}
+	kept.Later = LaterState{
+		Subject: x.subject, Holds: x.holds.checkpoint(),
+		Resync: x.back.resync, Whole: x.back.owed, Void: x.back.void, Predates: x.back.predates,
+	}
+	if x.keys != nil {
+		kept.Keys = append([]string{}, slices.Sorted(maps.Keys(x.keys))...)
+	}
+	return kept
+}
+
 // RestoreState rebuilds a state from a snapshot and a checkpoint. A nil snapshot means an empty
 // document.
 func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *State {
@@ -92,9 +99,9 @@ func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *S
 	parser := protocol.NewParser(s.limits.Limits)
 	for _, x := range sessions {
 		session := s.enter(x.ID, x.Client, x.Grant)
-		session.excessBytes, session.suppressed, session.stale = x.ExcessBytes, x.Suppressed, x.Stale
-		session.later = x.Later
-		session.later.Holds, session.holds = nil, s.restoreHolds(x.Later.Holds)
+		session.excessBytes, session.suppressed = x.ExcessBytes, x.Suppressed
+		session.subject, session.holds = x.Later.Subject, s.restoreHolds(x.Later.Holds)
+		session.back = returning{resync: x.Later.Resync, owed: x.Later.Whole, void: x.Later.Void, predates: x.Later.Predates, stale: x.Stale}
 		if c := session.client; x.Presence != nil {
 			c.presence = restorePresence(parser, x.Presence)
 			s.present = append(s.present, c)

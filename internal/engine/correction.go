@@ -31,12 +31,12 @@ const (
 // correction then.
 var closeAsksMuch = protocol.Close{Code: protocol.CodeTryLater, Reason: "too much of the document was requested"}
 
-// mayAsk reports whether a session may still be sent the corrections that m calls for, and closes
+// mayAsk reports whether a session may still be sent the corrections that its write calls for, and closes
 // the session if not.
-func (s *State) mayAsk(id string, x *session, m *protocol.Message) bool {
-	asks := len(m.Correct.Patches) > 0 || x.grant.Permission != ReadWrite && len(m.Document.Patches) > 0
-	if asks && x.excessBytes > mostAnswers {
-		s.close(id, closeAsksMuch)
+func (s *State) mayAsk(w *write) bool {
+	asks := len(w.Correct.Patches) > 0 || w.by.grant.Permission != ReadWrite && len(w.Document.Patches) > 0
+	if asks && w.by.excessBytes > mostAnswers {
+		s.close(w.id, closeAsksMuch)
 		return false
 	}
 	return true
@@ -74,9 +74,6 @@ type sequel struct {
 // sequelOf returns a message's sequel, or nil if it has none. It must be called once, before the
 // message is applied.
 func (s *State) sequelOf(x *session, m *protocol.Message) *sequel {
-	if m.Kind != protocol.Patch && (m.Kind != protocol.Reconnect || m.ProtocolVersion != protocol.Version) {
-		return nil
-	}
 	ignored, due := s.foreignPresence(x.client, &m.Presence), s.trackHolds(x, &m.Presence)
 	all := m.CorrectAll && m.Kind == protocol.Patch // a client ignores it after a reconnect
 	if ignored == nil && due == nil && !all {

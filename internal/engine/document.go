@@ -238,3 +238,45 @@ func (d *Document) hasAfter(since float64) bool {
 	}
 	return false
 }
+
+// valueIn returns a field's value, or the zero value if c is nil or lacks the field.
+func (d *Document) valueIn(c *component, name []byte) value {
+	if c != nil {
+		if i := c.find(d, name); i >= 0 {
+			return c.field(i).value
+		}
+	}
+	return value{}
+}
+
+// liveComponent returns the component with the given key, or nil if it does not exist.
+func (d *Document) liveComponent(key []byte) *component {
+	if c := d.known(key); c != nil && c.kind == live {
+		return c
+	}
+	return nil
+}
+
+// mark takes a snapshot that restore can roll back to until unmark is called.
+func (d *Document) mark() *Snapshot {
+	d.marked = true
+	return d.Snapshot()
+}
+
+func (d *Document) unmark() { d.marked, d.added, d.steps = false, nil, 0 }
+
+// restore rolls the document back to the snapshot taken by mark.
+func (d *Document) restore(s *Snapshot) {
+	if len(d.index) > 2*s.Len() {
+		d.index = s.positions() // maps never shrink
+	}
+	for i := len(d.index) - 1; i >= s.Len(); i-- {
+		delete(d.index, d.at(uint32(i)).key)
+	}
+	forget(d.added)
+	clear(d.pages)
+	d.pages, d.size, d.memory = append(d.pages[:0], s.pages...), s.size, s.memory
+	d.shared = nil
+	d.timestamp, d.forgotten = s.timestamp, s.forgotten
+	d.changed, d.record = s.changed, s.record
+}

@@ -85,7 +85,7 @@ type Diff struct {
 type missed struct {
 	since   float64
 	expired int64           // tombstones up to this timestamp are left out
-	updated map[string]bool // these components are sent without _exists; see [Document.updatedOffline]
+	updated map[string]bool // these components are sent without _exists; see [State.noteUpdated]
 }
 
 // newCorrection returns a message with the current state of the given components, marking missing ones as

@@ -200,13 +200,6 @@ func (f *filler) merge(c *component, p *protocol.ComponentPatch) {
 	f.fill, f.edits = appendUpdate(f.fill, p.Key, fill), appendUpdate(f.edits, p.Key, edits)
 }
 
-func appendUpdate(patch protocol.ComponentPatches, key []byte, fields []protocol.Field) protocol.ComponentPatches {
-	if len(fields) == 0 {
-		return patch
-	}
-	return append(patch, protocol.ComponentPatch{Key: key, Fields: fields})
-}
-
 // looksLike reports whether a page would send v as text. A page rounds numbers to 53 bits.
 func (v value) looksLike(text []byte) bool {
 	if v.isZero() || v.raw == string(text) {

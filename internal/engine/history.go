@@ -79,7 +79,7 @@ func (h *history) begin(e *Event, x *session) {
 	case e.Kind == Asked:
 		h.next.Client, h.next.Subject = cmp.Or(e.Request.Client, "server"), e.Request.Subject
 	case e.Kind == Received && x != nil:
-		h.next.Client, h.next.Subject = x.client.id, x.later.Subject
+		h.next.Client, h.next.Subject = x.client.id, x.subject
 	}
 }
 

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 
 	"github.com/weftsync/weft/room/protocol"
@@ -31,34 +30,33 @@ func isVersion(f protocol.Field) bool { return string(f.Name) == versionName }
 
 func isDelta(f protocol.Field) bool { return f.IsDelta }
 
-// keepSingletons rewords a list so that it deletes no singleton, and so that an update creates a
-// singleton that is missing. It returns the singletons whose sender may now be wrong about them.
-func (d *Document) keepSingletons(l *protocol.List, fromPage bool) (reworded protocol.ComponentPatches) {
+// keepSingletons rewords a write so that it deletes no singleton, and so that an update creates a
+// singleton that is missing. A page may then be wrong about those singletons, and is sent them.
+func (s *State) keepSingletons(w *write) {
+	d, l, byPage := s.doc, &w.Document, w.origin != fromBackend
+	var reworded protocol.ComponentPatches
 	var created map[string]bool // by an earlier patch of the list
 	deletes := false
-	for _, patch := range l.Patches {
-		for i := range patch {
-			p := &patch[i]
-			if !isSingleton(p.Key) {
-				continue
-			}
-			c, was := d.known(p.Key), p.Exists
-			missing := (c == nil || c.kind != live) && !created[string(p.Key)]
-			switch {
-			case was == protocol.Updates && missing && len(p.Fields) > 0:
-				d.revive(p, c, fromPage)
-			case was != protocol.Deletes:
-			case fromPage && !missing && len(l.Patches) == 1 && c.size <= maxEcho:
-				p.Exists, p.Fields = protocol.Creates, c.asFields() // undo does this, and the page has stored the tombstone
-			default:
-				deletes = true
-			}
-			if p.Exists == protocol.Creates {
-				created = with(created, p.Key)
-			}
-			if p.Exists != was {
-				reworded = append(reworded, protocol.ComponentPatch{Key: p.Key})
-			}
+	for _, p := range entries(l) {
+		if !isSingleton(p.Key) {
+			continue
+		}
+		c, was := d.known(p.Key), p.Exists
+		missing := (c == nil || c.kind != live) && !created[string(p.Key)]
+		switch {
+		case was == protocol.Updates && missing && len(p.Fields) > 0:
+			d.revive(p, c, byPage)
+		case was != protocol.Deletes:
+		case byPage && !missing && len(l.Patches) == 1 && c.size <= maxEcho:
+			p.Exists, p.Fields = protocol.Creates, c.asFields() // undo does this, and the page has stored the tombstone
+		default:
+			deletes = true
+		}
+		if p.Exists == protocol.Creates {
+			created = with(created, p.Key)
+		}
+		if p.Exists != was {
+			reworded = append(reworded, protocol.ComponentPatch{Key: p.Key})
 		}
 	}
 	if deletes {
@@ -66,15 +64,9 @@ func (d *Document) keepSingletons(l *protocol.List, fromPage bool) (reworded pro
 	} else if reworded != nil {
 		l.Raw = encodePatches(l.Patches)
 	}
-	return reworded
-}
-
-// omit takes the matching entries out of a list.
-func omit(l *protocol.List, matches func(protocol.ComponentPatch) bool) {
-	for i, patch := range l.Patches {
-		l.Patches[i] = slices.DeleteFunc(patch, matches)
+	if reworded != nil && w.origin&(fromEdit|fromOffline) != 0 {
+		s.askWhole(w, reworded)
 	}
-	l.Raw = encodePatches(l.Patches)
 }
 
 func with(set map[string]bool, key []byte) map[string]bool {
@@ -86,9 +78,9 @@ func with(set map[string]bool, key []byte) map[string]bool {
 }
 
 // revive makes an update create its singleton. dead is its tombstone, or nil.
-func (d *Document) revive(p *protocol.ComponentPatch, dead *component, fromPage bool) {
+func (d *Document) revive(p *protocol.ComponentPatch, dead *component, byPage bool) {
 	p.Exists, p.Fields = protocol.Creates, slices.DeleteFunc(p.Fields, isExists)
-	if (dead == nil || d.erased(dead)) && fromPage {
+	if (dead == nil || d.erased(dead)) && byPage {
 		return // the page has it from its initial state; with _exists, other pages would migrate it again
 	}
 	p.Fields = append(p.Fields, existsTrue)
@@ -121,38 +113,35 @@ func (c *component) asFields() []protocol.Field {
 	return list
 }
 
-// asUpdates rewords a backend's list: an entry that creates only a part of an existing component
-// becomes an update. It returns the keys that pages need whole nevertheless, because the list sets
-// their version, or creates them with a delta.
-func (d *Document) asUpdates(l *protocol.List) (whole []string) {
+// asUpdates rewords a backend's write: an entry that creates only a part of an existing component
+// becomes an update. Pages need a component whole nevertheless if the write sets its version, or creates
+// it with a delta.
+func (s *State) asUpdates(w *write) {
+	l := &w.Document
 	repeated := repeatedKeys(l)
 	exists := map[string]bool{} // of the repeated keys, after the earlier patches of the list
 	needed := map[string]bool{}
 	reworded := false
-	for _, patch := range l.Patches {
-		for i := range patch {
-			p := &patch[i]
-			key, c := string(p.Key), d.liveComponent(p.Key)
-			alive, seen := exists[key]
-			alive = alive || !seen && c != nil
-			deltas := slices.ContainsFunc(p.Fields, isDelta)
-			if p.Exists == protocol.Creates && alive && (deltas || repeated[key] || !d.namesAll(p, c)) {
-				p.Exists, p.Fields, reworded = protocol.Updates, slices.DeleteFunc(p.Fields, isExists), true
-			}
-			switch {
-			case needed[key]:
-			case p.Exists == protocol.Creates && deltas, p.Exists == protocol.Updates && slices.ContainsFunc(p.Fields, isVersion):
-				needed[key], whole = true, append(whole, key)
-			}
-			if p.Exists != protocol.Updates && repeated[key] {
-				exists[key] = p.Exists == protocol.Creates
-			}
+	for _, p := range entries(l) {
+		key, c := string(p.Key), s.doc.liveComponent(p.Key)
+		alive, seen := exists[key]
+		alive = alive || !seen && c != nil
+		deltas := slices.ContainsFunc(p.Fields, isDelta)
+		if p.Exists == protocol.Creates && alive && (deltas || repeated[key] || !s.doc.namesAll(p, c)) {
+			p.Exists, p.Fields, reworded = protocol.Updates, slices.DeleteFunc(p.Fields, isExists), true
+		}
+		switch {
+		case needed[key]:
+		case p.Exists == protocol.Creates && deltas, p.Exists == protocol.Updates && slices.ContainsFunc(p.Fields, isVersion):
+			needed[key], w.whole = true, append(w.whole, key)
+		}
+		if p.Exists != protocol.Updates && repeated[key] {
+			exists[key] = p.Exists == protocol.Creates
 		}
 	}
 	if reworded {
 		l.Raw = encodePatches(l.Patches)
 	}
-	return whole
 }
 
 // repeatedKeys says of the keys in l whether several patches name them.
@@ -161,11 +150,9 @@ func repeatedKeys(l *protocol.List) map[string]bool {
 		return nil
 	}
 	repeated := map[string]bool{}
-	for _, patch := range l.Patches {
-		for i := range patch {
-			_, seen := repeated[string(patch[i].Key)]
-			repeated[string(patch[i].Key)] = seen
-		}
+	for _, p := range entries(l) {
+		_, seen := repeated[string(p.Key)]
+		repeated[string(p.Key)] = seen
 	}
 	return repeated
 }
@@ -211,47 +198,6 @@ func (d *Document) omitDeadUpdates(l *protocol.List) {
 		c := d.known(p.Key)
 		return p.Exists == protocol.Updates && c != nil && c.kind == tombstone
 	})
-}
-
-// updatedOffline returns the components that a reconnecting page updates in l, and that have been
-// created again after since. The page must get them as updates. It takes its own fields out of what
-// it receives, and would reset them if the rest were a whole component.
-func (d *Document) updatedOffline(l *protocol.List, since float64) (keys map[string]bool) {
-	for _, patch := range l.Patches {
-		for i := range patch {
-			c := d.liveComponent(patch[i].Key)
-			if c != nil && patch[i].Exists == protocol.Updates && float64(d.writtenAt(c, existsTrue.Name)) > since {
-				keys = with(keys, patch[i].Key)
-			}
-		}
-	}
-	return keys
-}
-
-// sendWholeLater has components sent whole to a page that has returned with edits of them. Until it is
-// done with those edits, it ignores its own fields in all that it receives. Its next patch shows that
-// it is done.
-func (x *session) sendWholeLater(keys []string) {
-	all, size := slices.Concat(x.later.Whole, keys), 0
-	slices.Sort(all)
-	x.later.Whole = slices.DeleteFunc(slices.Compact(all), func(key string) bool {
-		size += len(key)
-		return size > maxOwed
-	})
-}
-
-// versioned returns those of the keys whose components have a version, and so may need migrating.
-func (d *Document) versioned(keys map[string]bool) []string {
-	return slices.DeleteFunc(slices.Collect(maps.Keys(keys)), func(key string) bool {
-		return d.valueIn(d.liveComponent([]byte(key)), []byte(versionName)).isZero()
-	})
-}
-
-func keysOf(patch protocol.ComponentPatches) (keys []string) {
-	for i := range patch {
-		keys = append(keys, string(patch[i].Key))
-	}
-	return keys
 }
 
 // writtenAt returns the timestamp of a field, or noTimestamp.

@@ -2,126 +2,91 @@ package engine
 
 import "github.com/weftsync/weft/room/protocol"
 
-func (s *State) patch(id string, x *session, m *protocol.Message, limits *Limits, now int64) {
-	if !m.HasPatches() && len(m.Correct.Patches) == 0 {
-		return
-	}
-	if x.grant.Permission == ReadWrite && !limits.FirstRules {
-		if x.later.Resync != nil && answersResync(m) && len(m.Document.Patches) == 1 {
-			s.takeAnswer(id, x, m, limits, now)
-			return
+// receive handles a page's patch or reconnect.
+func (s *State) receive(w *write) {
+	reconnects := w.Kind == protocol.Reconnect
+	switch {
+	case reconnects && w.ProtocolVersion != protocol.Version:
+		s.send(w.id, protocol.VersionMismatch())
+	case reconnects || w.Kind == protocol.Patch:
+		sequel := s.sequelOf(w.by, w.Message)
+		if reconnects {
+			s.reconnect(w)
+		} else if w.HasPatches() || len(w.Correct.Patches) > 0 {
+			s.patch(w)
 		}
-		if x.later.Void != nil || x.later.Predates {
-			s.dropVoid(x, m, now)
-		}
-		s.prepare(x, m, now)
-		if keys := x.later.Whole; len(keys) > 0 {
-			x.later.Whole = nil
-			whole := make(protocol.ComponentPatches, len(keys))
-			for i, key := range keys {
-				whole[i].Key = []byte(key)
-			}
-			s.askWhole(m, whole, now)
-		}
-	}
-	if x.stale && x.grant.Permission == ReadWrite {
-		s.patchStale(id, x, m, limits, now)
-		return
-	}
-	if x.grant.Permission == ReadWrite && m.HasPatches() && !s.change(id, x, m, limits, now) {
-		return
-	}
-	if !s.mayAsk(id, x, m) {
-		return
-	}
-	s.acknowledge(id, x, m, now)
-}
-
-// prepare readies a writer's edits for being applied.
-func (s *State) prepare(x *session, m *protocol.Message, now int64) {
-	if x.later.Resync != nil {
-		s.noteOwn(x, &m.Document)
-	}
-	if reworded := s.doc.keepSingletons(&m.Document, true); reworded != nil {
-		s.askWhole(m, reworded, now)
-		if m.Kind == protocol.Reconnect {
-			x.sendWholeLater(keysOf(reworded))
+		if sequel != nil {
+			s.sendSequel(w.id, w.by, sequel)
 		}
 	}
 }
 
-// askWhole has the given components sent whole to the writer of m, after the answer to m.
-func (s *State) askWhole(m *protocol.Message, keys protocol.ComponentPatches, now int64) {
-	m.Correct.Patches = append(m.Correct.Patches, keys)
-	s.watch(&m.Correct, now)
-}
-
-// acknowledge sends the ack for a patch, and the corrections that it calls for.
-func (s *State) acknowledge(id string, x *session, m *protocol.Message, now int64) {
-	ack := protocol.Ack(m.ID, s.doc.timestamp)
-	if !m.IsEdit() {
+// patch takes a page's patch. The ack comes first, and then the corrections.
+func (s *State) patch(w *write) {
+	writes := w.by.grant.Permission == ReadWrite
+	if writes && w.limits.has(edition2) && w.by.back.resync != nil && answersResync(w.Message) && len(w.Document.Patches) == 1 {
+		s.takeAnswer(w)
+		return
+	}
+	if w.origin = fromEdit; writes && !s.take(w) || !s.mayAsk(w) {
+		return
+	}
+	ack := protocol.Ack(w.ID, s.doc.timestamp)
+	if !w.IsEdit() {
 		ack = ack.AsSoft()
 	}
-	s.send(id, ack)
-	if x.grant.Permission != ReadWrite {
-		s.sendCorrection(id, x, &m.Document)
+	s.send(w.id, ack)
+	if !writes {
+		s.sendCorrection(w.id, w.by, &w.Document)
 	} else if s.crossable.until != nil {
-		s.echo(id, &m.Document, now)
+		s.echo(w.id, &w.Document, w.now)
 	}
-	s.sendCorrection(id, x, &m.Correct)
+	s.sendCorrection(w.id, w.by, &w.Correct)
+	if w.dropped != nil {
+		s.sendCorrection(w.id, w.by, &protocol.List{Raw: w.allowance, Patches: []protocol.ComponentPatches{w.dropped}})
+	}
 }
 
-func (s *State) reconnect(id string, x *session, m *protocol.Message, limits *Limits, now int64) {
-	if m.ProtocolVersion != protocol.Version {
-		s.send(id, protocol.VersionMismatch())
+// reconnect takes a page's offline edits, and sends it what it has missed.
+func (s *State) reconnect(w *write) {
+	x, before, writes := w.by, s.doc.timestamp, w.by.grant.Permission == ReadWrite
+	since, lost := s.agree(w.LastTimestamp, writes, w.now)
+	ahead := writes && w.LastTimestamp > float64(before)
+	x.back.predates = s.doc.predates(w.LastTimestamp)
+	if writes && w.limits.has(edition2) {
+		x.back.resync = nil
+		if lost || ahead {
+			x.back.resync = &Resync{Saw: int64(min(w.LastTimestamp, float64(s.doc.next())))}
+		}
+	}
+	if w.origin, w.since = fromOffline, since; writes && !s.take(w) {
 		return
 	}
-	before, writes := s.doc.timestamp, x.grant.Permission == ReadWrite
-	since, lost := s.agree(m.LastTimestamp, writes, now)
-	x.later.Predates = s.doc.predates(m.LastTimestamp)
-	var updated map[string]bool
-	if writes {
-		if !limits.FirstRules {
-			x.later.Resync = nil
-			if lost || m.LastTimestamp > float64(before) {
-				x.later.Resync = &Resync{Saw: int64(min(m.LastTimestamp, float64(s.doc.next())))}
-			}
-			s.dropErased(x, m)
-			s.prepare(x, m, now)
-		}
-		updated = s.doc.updatedOffline(&m.Document, since)
-		x.sendWholeLater(s.doc.versioned(updated))
-		x.stale = s.doc.dropStale(&m.Document) != nil
-		if m.HasPatches() && !s.change(id, x, m, limits, now) {
-			return
-		}
-		switch {
-		case lost:
-			s.send(id, protocol.Resync(int64(since)))
-		case m.LastTimestamp > float64(before):
-			s.send(id, protocol.Resync(before))
-		}
-	} else if lost {
-		// A client removes a component only when it is sent that key. So a reader is asked too: its
-		// answer changes nothing, and is corrected. A backend does not answer, but needs to know.
-		s.send(id, protocol.Resync(int64(since)))
+	// A client removes a component only when it is sent that key. So a reader is asked too: its answer
+	// changes nothing, and is corrected. A backend does not answer, but needs to know.
+	if lost {
+		s.send(w.id, protocol.Resync(int64(since)))
+	} else if ahead {
+		s.send(w.id, protocol.Resync(before))
+	}
+	if lost && !writes {
 		since = 0 // send the whole document
 	}
-	if !s.mayAsk(id, x, m) {
+	if !s.mayAsk(w) {
 		return
 	}
 	expired := int64(0)
-	if !(m.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
-		expired = s.doc.old(now, limits.TombstoneTTL)
+	if !(w.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
+		expired = s.doc.old(w.now, w.limits.TombstoneTTL)
 	}
-	written := s.catchUp(id, x, missed{since, expired, updated})
+	written := s.catchUp(w.id, x, missed{since, expired, w.updated})
 	if written && !writes {
-		s.sendCorrection(id, x, &m.Document)
+		s.sendCorrection(w.id, x, &w.Document)
 	}
 	if written || writes { // a reader's patches are treated alike whether or not they were stripped
-		s.sendCorrection(id, x, &m.Correct)
+		s.sendCorrection(w.id, x, &w.Correct)
 	}
-	s.send(id, protocol.Synced(s.doc.timestamp))
+	s.send(w.id, protocol.Synced(s.doc.timestamp))
 }
 
 // smallDocument is the largest size for which a diff is built inline. A larger one would block the

@@ -173,24 +173,6 @@ func (s *State) withoutForeign(c *client, l *protocol.List) []byte {
 	return encodePatches(l.Patches)
 }
 
-// encodePatches returns the JSON of a list whose patches were changed after parsing.
-func encodePatches(patches []protocol.ComponentPatches) []byte {
-	b := []byte{'['}
-	for i, patch := range patches {
-		b = append(comma(b, i == 0), '{')
-		for k, p := range patch {
-			b = append(append(comma(b, k == 0), p.Key...), ":{"...)
-			for n, f := range p.Fields {
-				b = append(append(comma(b, n == 0), f.Name...), ':')
-				b = append(b, f.Value...)
-			}
-			b = append(b, '}')
-		}
-		b = append(b, '}')
-	}
-	return append(b, ']')
-}
-
 // announced records which client and session announced the keys in l, and clears that for deleted
 // keys.
 func (s *State) announced(x *session, l *protocol.List) {

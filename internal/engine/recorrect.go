@@ -14,9 +14,6 @@ import (
 // that this phase is over, and is answered with the correction again. The answer to a resync shows
 // nothing of the kind.
 
-// maxOwed limits the keys that are kept for that, in bytes. Beyond it, the whole document is sent.
-const maxOwed = 16 << 10
-
 // Owed is a correction that must be repeated.
 type Owed struct {
 	keys map[string]bool // as JSON strings

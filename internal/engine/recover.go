@@ -129,15 +129,13 @@ func (d *Document) asEntry(c *component) protocol.ComponentPatch {
 
 // resend applies and broadcasts a patch that has no deltas, after deletions that spare no singleton.
 func (s *State) resend(deletions, patch protocol.ComponentPatches, limits *Limits, now int64) {
-	l := protocol.List{Patches: []protocol.ComponentPatches{patch}}
-	l.Raw = encodePatches(l.Patches)
-	s.doc.keepSingletons(&l, true)
-	if deletions != nil {
+	w := &write{Message: new(protocol.Message), origin: fromArchive, limits: limits, now: now}
+	l := &w.Document
+	l.Patches = []protocol.ComponentPatches{patch}
+	if s.check(w); deletions != nil {
 		l.Patches = []protocol.ComponentPatches{deletions, l.Patches[0]}
-		l.Raw = encodePatches(l.Patches)
 	}
+	l.Raw = encodePatches(l.Patches)
 	s.history.as(ChangeResent)
-	s.applyDocument(&l, limits, now)
-	s.announce("", l.Raw)
-	s.watch(&l, now)
+	s.commit(w)
 }

@@ -175,17 +175,17 @@ func (s *State) exists() bool {
 // answer carries out a request. The answer describes the room after the request.
 func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 	a, kind := &Answer{}, r.Kind
-	if !limits.FirstRules {
+	if limits.has(edition2) {
 		kind = kind.Unguarded()
 	}
 	a.Guarded = kind != r.Kind
 	switch exists := s.exists(); {
-	case limits.FirstRules && (kind == AskErase || kind == AskRecover || kind == AskArchive || r.Past != nil):
+	case !limits.has(edition2) && (kind == AskErase || kind == AskRecover || kind == AskArchive || r.Past != nil):
 		a.Refused = "upgrading"
 	case kind == AskArchive:
 	case kind == AskRecover:
 		s.recover(a, r, limits, now)
-	case (exists || !limits.FirstRules) && s.repeats(a, r, now):
+	case (exists || limits.has(edition2)) && s.repeats(a, r, now):
 	case kind == AskCreate && exists:
 		a.Refused = "exists"
 	case kind == AskCreate:
@@ -202,7 +202,7 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 		a.Refused = "no room"
 	case kind == AskWrite:
 		s.guard(a, r, now, func() { s.edit(a, r.Client, r.Text, limits, now) })
-	case kind == AskRestore && !limits.FirstRules:
+	case kind == AskRestore && limits.has(edition2):
 		s.guard(a, r, now, func() { s.restore(a, r, limits, now) })
 	case kind == AskSay:
 		s.broadcast("", protocol.Event(r.Text))
@@ -222,7 +222,7 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 // delete deletes every component and refuses joins for a while. Tombstones remain so that a client
 // that was offline cannot bring anything back.
 func (s *State) delete(r *Request, limits *Limits, now int64) {
-	if !limits.FirstRules {
+	if limits.has(edition2) {
 		s.doc.supersede()
 	}
 	was := s.doc.Snapshot()
@@ -231,14 +231,14 @@ func (s *State) delete(r *Request, limits *Limits, now int64) {
 		if c.kind == live {
 			dead := s.doc.writable(uint32(at), true, []byte(c.key), s.doc.timestamp)
 			dead.delete(s.doc, deleted, s.doc.timestamp)
-			if !limits.FirstRules {
+			if limits.has(edition2) {
 				dead.keepVersion(s.doc, c)
 			}
 		}
 	}
 	s.history.deleted(s.doc, was)
 	record := s.doc.noted()
-	if limits.FirstRules {
+	if !limits.has(edition2) {
 		record.Writes = nil
 	}
 	s.ending = s.notifies

@@ -27,25 +27,25 @@ const maxOwn = 4096
 
 func hashOf(key, field []byte) uint64 { return xxhash.Sum64(key)*31 + xxhash.Sum64(field) }
 
-// noteOwn notes the edits in l that need what the room may have lost: deltas, and updates to missing
-// components.
-func (s *State) noteOwn(x *session, l *protocol.List) {
-	r := *x.later.Resync
+// noteOwn notes the edits that need what the room may have lost: deltas, and updates to missing components.
+func (s *State) noteOwn(w *write) {
+	if w.by.back.resync == nil {
+		return
+	}
+	r := *w.by.back.resync
 	r.Own = slices.Clip(r.Own) // a checkpoint may share it
-	for _, patch := range l.Patches {
-		for _, p := range patch {
-			missing := s.doc.liveComponent(p.Key) == nil
-			for _, f := range p.Fields {
-				if p.Exists != protocol.Updates || !missing && !f.IsDelta || len(r.Own) == maxOwn {
-					continue
-				}
-				if h := hashOf(p.Key, f.Name); !slices.Contains(r.Own, h) {
-					r.Own = append(r.Own, h)
-				}
+	for _, p := range entries(&w.Document) {
+		missing := s.doc.liveComponent(p.Key) == nil
+		for _, f := range p.Fields {
+			if p.Exists != protocol.Updates || !missing && !f.IsDelta || len(r.Own) == maxOwn {
+				continue
+			}
+			if h := hashOf(p.Key, f.Name); !slices.Contains(r.Own, h) {
+				r.Own = append(r.Own, h)
 			}
 		}
 	}
-	x.later.Resync = &r
+	w.by.back.resync = &r
 }
 
 // answersResync reports whether m is the published client's answer to a resync. Only its id tells
@@ -55,45 +55,37 @@ func answersResync(m *protocol.Message) bool {
 	return bytes.HasSuffix(rest, []byte("-resync-"))
 }
 
-// takeAnswer applies the answer to a resync, and then corrects the client: it has ignored the room's
-// values for everything in its answer.
-func (s *State) takeAnswer(id string, x *session, m *protocol.Message, limits *Limits, now int64) {
-	f := newFiller(s.doc, x.later.Resync)
-	x.later.Resync = nil
-	for i := range m.Document.Patches[0] {
-		f.consider(&m.Document.Patches[0][i])
+// takeAnswer takes the answer to a resync as two writes: what the room had lost, and the page's own edits
+// of that. Then it corrects the page, which has ignored the room's values for everything in its answer.
+func (s *State) takeAnswer(w *write) {
+	back := &w.by.back
+	f := newFiller(s.doc, back.resync)
+	back.resync = nil
+	for _, p := range entries(&w.Document) {
+		f.consider(p)
 	}
-	var applied []protocol.ComponentPatches
-	apply := func(patch protocol.ComponentPatches, presence protocol.List) bool {
-		part := protocol.Message{Presence: presence}
-		if patch != nil {
-			part.Document.Patches = []protocol.ComponentPatches{patch}
-			part.Document.Raw = encodePatches(part.Document.Patches)
-			s.doc.keepSingletons(&part.Document, true)
-			applied = append(applied, patch)
-		}
-		return !part.HasPatches() || s.change(id, x, &part, limits, now)
-	}
+	lost, own := w.part(fromAnswer, f.fill), w.part(fromAnswer, f.edits)
+	lost.Presence = w.Presence
 	s.history.as(ChangeResent)
-	open := apply(f.fill, m.Presence)
+	open := s.take(lost)
 	if open {
 		f.record()
 		s.history.as(ChangeEdit)
-		open = apply(f.edits, protocol.List{})
+		open = s.take(own)
 	}
-	m.Document.Raw = encodePatches(applied) // for [State.Changed]
-	if !open || !s.mayAsk(id, x, m) {
+	w.Document.Raw = encodePatches(slices.Concat(lost.Document.Patches, own.Document.Patches)) // for [State.Changed]
+	if !open || !s.mayAsk(w) {
 		return
 	}
-	s.send(id, protocol.Ack(m.ID, s.doc.timestamp))
-	if list := f.corrections(x.later.Whole); list != nil {
-		x.sendWholeLater(keysOf(f.edits))
+	s.send(w.id, protocol.Ack(w.ID, s.doc.timestamp))
+	if list := f.corrections(back.owed); list != nil {
+		back.owe(keysOf(f.edits))
 		s.doc.epoch++ // the diff's data must not be changed in place
 		d := newCorrection(list, s.doc.timestamp)
-		s.sendDiff(id, d, d.Size() <= smallDocument)
+		s.sendDiff(w.id, d, d.Size() <= smallDocument)
 		for _, c := range list {
-			s.crossable.add(place{key: c.key}, now)
+			s.crossable.add(place{key: c.key}, w.now)
 		}
 	}
-	s.sendCorrection(id, x, &m.Correct)
+	s.sendCorrection(w.id, w.by, &w.Correct)
 }

@@ -25,9 +25,12 @@ type Limits struct {
 	// receives every tombstone. Set it only if no page starts with components of its own
 	// (initialState): such a page keeps showing those whose deletion it is not sent.
 	TombstoneTTL time.Duration
-	// FirstRules applies events as the first releases did. A cluster sets it for log entries that a
-	// node of such a release may apply too. Applications leave it unset.
+	// FirstRules applies events as releases 0.1 and 0.2 did.
+	//
+	// Deprecated: Leave it unset. A cluster that is being upgraded chooses by itself.
 	FirstRules bool
+
+	edition edition // 0 means the newest
 }
 
 // WithDefaults returns l with its zero fields replaced.
@@ -60,6 +63,7 @@ type State struct {
 	onlookers []string
 	clients   map[string]*client
 	effects   []Effect
+	write     write // of the message that is being handled; kept here to save an allocation
 
 	present      []*client          // clients with presence, in order of first announcement
 	presenceSize int                // total, in bytes
@@ -89,11 +93,11 @@ type session struct {
 	cause Cause
 	// suppressed means that the join notice was suppressed.
 	suppressed bool
-	// stale means that the session reconnected with stale deltas; see stale.go.
-	stale bool
+	// subject is the author of its edits; see [AuthorOf]. Only a new token changes it.
+	subject string
+	back    returning
 	// holds is nil until it is needed; see withhold.go.
 	holds *holds
-	later LaterState
 }
 
 // granted is the part of a [Grant] that a room keeps. The rest is for the socket handler.
@@ -185,7 +189,7 @@ func (s *State) apply(e *Event) []Effect {
 	case Leave:
 		s.leave(e.Session, x)
 	case Regrant:
-		x.grant.Permission, x.later.Subject = e.Grant.Permission, cmp.Or(e.Grant.Subject, x.later.Subject)
+		x.grant.Permission, x.subject = e.Grant.Permission, cmp.Or(e.Grant.Subject, x.subject)
 		if e.Grant.Metadata != nil {
 			x.grant.Metadata = e.Grant.Metadata
 			if len(e.Grant.Metadata) == 0 {
@@ -194,16 +198,9 @@ func (s *State) apply(e *Event) []Effect {
 			s.introduce(s.onlookers, x)
 		}
 	case Received:
-		sequel := s.sequelOf(x, e.Message)
-		switch e.Message.Kind {
-		case protocol.Patch:
-			s.patch(e.Session, x, e.Message, limits, e.Now)
-		case protocol.Reconnect:
-			s.reconnect(e.Session, x, e.Message, limits, e.Now)
-		}
-		if sequel != nil {
-			s.sendSequel(e.Session, x, sequel)
-		}
+		s.write = write{Message: e.Message, limits: limits, now: e.Now, id: e.Session, by: x}
+		s.receive(&s.write)
+		s.write = write{}
 	}
 	return s.effects
 }
@@ -247,8 +244,8 @@ func (s *State) join(e *Event, limits *Limits) {
 		return
 	}
 	x := s.enter(e.Session, e.Client, e.Grant)
-	if !limits.FirstRules {
-		x.later.Subject = AuthorOf(e.Grant)
+	if limits.has(edition2) {
+		x.subject = AuthorOf(e.Grant)
 	}
 	if d := s.greeting(x.client); d != nil {
 		s.sendDiff(e.Session, d, d.Size() <= smallDocument)

@@ -1,138 +1,103 @@
 package engine
 
-import (
-	"bytes"
-	"cmp"
-	"fmt"
+import "github.com/weftsync/weft/room/protocol"
 
-	"github.com/weftsync/weft/internal/pieces"
-	"github.com/weftsync/weft/room/protocol"
+// origin says where a write comes from. Several can be combined.
+type origin uint8
+
+const (
+	fromEdit    origin = 1 << iota // a page's patch
+	fromOffline                    // the edits in a page's reconnect
+	fromAnswer                     // what the room takes of a page's answer to a resync
+	fromBackend                    // a write, restore, revert or import
+	fromArchive                    // what the room had accepted and then lost
+
+	fromPage     = fromEdit | fromOffline | fromAnswer
+	fromAnywhere = fromPage | fromBackend | fromArchive
 )
 
-// edit applies and broadcasts a list of patches. It reports whether the room accepted them.
+// write is an attempt to change a room. The package's documentation describes its path.
+type write struct {
+	// Message has the patches, which the checks change in place, and the components to correct.
+	*protocol.Message
+	origin origin
+	limits *Limits
+	now    int64
+
+	id     string   // of the session, if there is one
+	by     *session // nil unless it comes from a page
+	client string   // whom a backend's write is attributed to
+	since  float64  // how far a reconnecting page agrees with the room
+
+	verdict
+}
+
+// verdict is what the checks have found, besides what they have changed in the message.
+type verdict struct {
+	// refusal, unless it is nil, says why nothing is applied. It closes a session.
+	refusal *protocol.Close
+	// dropped has the fields that were left out, and allowance the list that they were part of.
+	dropped   protocol.ComponentPatches
+	allowance []byte
+	// updated has the components that a reconnecting page must get as updates; see [State.noteUpdated].
+	updated map[string]bool
+	// whole has the components that all pages must get whole; see [State.asUpdates].
+	whole []string
+}
+
+// checks is all that happens to a write before it is applied, in order.
+var checks = [...]struct {
+	origins origin
+	since   edition
+	run     func(*State, *write)
+}{
+	{fromOffline, edition2, (*State).dropErased},
+	{fromEdit, edition2, (*State).dropVoid},
+	{fromEdit | fromOffline, edition2, (*State).noteOwn},
+	{fromAnywhere, edition2, (*State).keepSingletons},
+	{fromBackend, edition2, (*State).asUpdates},
+	{fromEdit, edition2, (*State).askOwed},
+	{fromOffline, edition1, (*State).noteUpdated},
+	{fromEdit | fromOffline, edition1, (*State).dropStale},
+}
+
+// check gives a write its verdict.
+func (s *State) check(w *write) {
+	for i := range checks {
+		if c := &checks[i]; c.origins&w.origin != 0 && w.limits.has(c.since) {
+			c.run(s, w)
+		}
+	}
+}
+
+// take checks a write and applies what is left of it. It reports whether the room has accepted it.
+func (s *State) take(w *write) bool {
+	s.check(w)
+	return s.commit(w)
+}
+
+// part returns a write with the same writer and other patches.
+func (w *write) part(from origin, patch protocol.ComponentPatches) *write {
+	part := &write{Message: new(protocol.Message), origin: from, limits: w.limits, now: w.now, id: w.id, by: w.by}
+	if patch != nil {
+		part.Document.Patches = []protocol.ComponentPatches{patch}
+		part.Document.Raw = encodePatches(part.Document.Patches)
+	}
+	return part
+}
+
+// edit takes a backend's list of patches. It reports whether the room has accepted them.
 func (s *State) edit(a *Answer, client string, patches []byte, limits *Limits, now int64) bool {
 	m, err := ParsePatches(patches, noLimits)
 	if err != nil {
 		a.Refused, a.Detail = "bad patch", err.Error()
 		return false
 	}
-	if len(m.Document.Patches) == 0 {
-		return true
+	w := &write{Message: m, origin: fromBackend, limits: limits, now: now, client: client}
+	if !s.take(w) {
+		a.Refused, a.Detail = "too large", w.refusal.Reason
+		return false
 	}
-	var whole []string
-	if !limits.FirstRules {
-		s.doc.keepSingletons(&m.Document, false)
-		whole = s.doc.asUpdates(&m.Document)
-	}
-	var undo *before
-	if s.doc.mayExceed(&m.Document, limits.MaxDocumentBytes) {
-		undo = &before{doc: s.doc.mark()}
-		defer s.doc.unmark()
-	}
-	taken := s.applyDocument(&m.Document, limits, now)
-	if undo != nil {
-		if why := s.judge(nil, undo, taken, limits); why != nil {
-			s.goBack(nil, undo)
-			a.Refused, a.Detail = "too large", why.Reason
-			return false
-		}
-	}
-	a.Patches = s.doc.rewriteWhole(m.Document.Raw, whole)
-	s.history.rewrote(s.doc, whole)
-	s.announce(client, a.Patches)
-	s.watch(&m.Document, now)
+	a.Patches = m.Document.RawOrNil()
 	return true
-}
-
-// announce broadcasts a backend's change.
-func (s *State) announce(client string, patches []byte) {
-	s.broadcast("", protocol.Broadcast(protocol.AppendQuoted(nil, cmp.Or(client, "server")), patches, nil, s.doc.timestamp))
-}
-
-// create initializes a room, from a snapshot if there is one. If the room was previously deleted,
-// the snapshot is applied as a new change so that reconnecting clients receive it.
-//
-// The room that a snapshot was taken from may have gone on, and pages may have seen that. So the next
-// change takes its timestamp from the clock.
-func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
-	record := s.doc.noted()
-	snapshot := new(Snapshot)
-	if len(r.Text) > 0 {
-		var err error
-		if snapshot, err = ParseSnapshot(r.Text); err != nil {
-			a.Refused, a.Detail = "bad snapshot", err.Error()
-			return
-		}
-	}
-	s.history.as(ChangeImport)
-	hadLife := !limits.FirstRules && (snapshot.timestamp > 0 || snapshot.Len() > 0)
-	switch {
-	case snapshot.memory > limits.MaxDocumentBytes:
-		a.Refused = "too large"
-		return
-	case s.doc.timestamp == 0 && s.doc.Len() == 0:
-		was := s.doc
-		s.doc = snapshot.Document()
-		if hadLife {
-			record.Superseded = min(now, s.doc.noted().Superseded)
-		}
-		s.doc.complete()
-		s.doc.changed, s.doc.noticed = now, was.noticed
-		if hadLife { // timestamp 0 is the empty room
-			s.doc.timestamp = max(1, s.doc.timestamp)
-		}
-		if s.doc.timestamp > 0 {
-			s.history.replaced(s.doc, 0, snapshot)
-		}
-		if was.passes() { // an earlier room with this id may have been lost
-			s.doc.forget(was.next())
-		}
-		if s.hidden > 0 && s.doc.timestamp > 0 { // change streams are open
-			s.announce("", s.doc.Snapshot().asPatches())
-		}
-		if hadLife {
-			s.doc.forget(now)
-		}
-	default:
-		forgotten := s.doc.forgotten
-		if hadLife {
-			s.doc.forget(now)
-		}
-		if !s.edit(a, "", snapshot.asPatches(), limits, now) {
-			s.doc.forgotten = forgotten
-			return
-		}
-	}
-	record.Created, record.Deleted = s.doc.timestamp == 0, 0
-	s.doc.note(record)
-}
-
-// ParsePatches parses a list of patches, as in a message's documentPatches member. Any error wraps
-// [ErrBadPatch] and gives the location.
-func ParsePatches(text []byte, limits protocol.Limits) (*protocol.Message, error) {
-	text = bytes.TrimSpace(text)
-	b := pieces.Append([]byte(`{"type":"patch","documentPatches":`), text)
-	m, err := protocol.NewParser(limits).Parse(append(b, '}'))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadPatch, err)
-	}
-	if m.Kind != protocol.Patch || len(m.Document.Raw) != len(text) {
-		return nil, fmt.Errorf("%w: this is not JSON", ErrBadPatch)
-	}
-	return m, nil
-}
-
-// asPatches returns a list with a single patch that creates the document.
-func (s *Snapshot) asPatches() []byte { return s.wrapLive("[", "]") }
-
-// wrapLive returns an object that has the live components, between a head and a tail.
-func (s *Snapshot) wrapLive(head, tail string) []byte {
-	b := append(make([]byte, 0, s.size), head+"{"...)
-	first := true
-	for _, c := range s.components() {
-		if c.kind == live {
-			b, first = c.appendWhole(comma(b, first)), false
-		}
-	}
-	return append(b, "}"+tail...)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -188,7 +189,7 @@ func ParseBatch(data []byte) (x Batch, err error) {
 	if err != nil {
 		return x, err
 	}
-	x.limits.FirstRules = version == 1
+	x.limits = engine.InEdition(x.limits, version)
 	r := Reader{Data: data}
 	x.Edge = string(r.Text())
 	x.Number = r.Uint()

@@ -1,62 +1,79 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// change applies and broadcasts a message's changes. Limits apply to the result: if it is over the
-// limit and larger than before, the change is rolled back and the session is closed. A full
-// document or presence can therefore always be emptied. change reports whether the session stays
-// open.
-func (s *State) change(id string, x *session, m *protocol.Message, limits *Limits, now int64) bool {
-	c := x.client
-	presence := s.withoutForeign(c, &m.Presence)
-	if c.presence == nil && len(m.Presence.Patches) > 0 {
+// commit applies a write that has its verdict, and sends it to everyone but its writer. It reports
+// whether the room has accepted it. If not, a session is closed.
+func (s *State) commit(w *write) bool {
+	if w.refusal == nil && w.HasPatches() {
+		if w.by != nil {
+			s.commitPage(w)
+		} else if s.applyWithin(w, nil) {
+			w.Document.Raw = s.doc.rewriteWhole(w.Document.Raw, w.whole)
+			s.history.rewrote(s.doc, w.whole)
+			s.broadcast("", protocol.Broadcast(protocol.AppendQuoted(nil, cmp.Or(w.client, "server")), w.Document.Raw, nil, s.doc.timestamp))
+			s.watch(&w.Document, w.now)
+		}
+	}
+	if w.refusal != nil && w.by != nil {
+		s.close(w.id, *w.refusal)
+	}
+	return w.refusal == nil
+}
+
+// commitPage is the part of commit for a page, which also has presence.
+func (s *State) commitPage(w *write) {
+	c := w.by.client
+	presence := s.withoutForeign(c, &w.Presence)
+	if c.presence == nil && presence != nil {
 		c.presence = newPresence()
 		s.present = append(s.present, c)
 	}
-	if !s.doc.mayExceed(&m.Document, limits.MaxDocumentBytes) && !c.presence.mayExceed(&m.Presence, s.presenceLeft(c, limits)) {
-		s.applyPatches(c, m, limits, now)
-	} else if !s.tryPatches(id, c, m, limits, now) {
-		return false
+	if !s.applyWithin(w, c) {
+		return
 	}
-	if len(m.Presence.Patches) > 0 {
-		s.announced(x, &m.Presence)
+	if presence != nil {
+		s.announced(w.by, &w.Presence)
 	}
-	s.broadcast(id, protocol.Broadcast(c.quoted, m.Document.RawOrNil(), presence, s.doc.timestamp))
-	return true
+	s.broadcast(w.id, protocol.Broadcast(c.quoted, w.Document.RawOrNil(), presence, s.doc.timestamp))
 }
 
-// applyPatches applies a message to the document and to its client's presence. It returns false if
-// a delta is rejected.
-func (s *State) applyPatches(c *client, m *protocol.Message, limits *Limits, now int64) bool {
-	taken := len(m.Document.Patches) == 0 || s.applyDocument(&m.Document, limits, now)
-	if taken && len(m.Presence.Patches) > 0 {
-		s.presenceSize -= c.presence.memory
-		taken = c.presence.applyAll(&m.Presence, 0)
-		s.presenceSize += c.presence.memory
+// applyWithin applies a write to the document and to the presence of c, which may be nil. Limits apply
+// to the result: if it is over a limit and larger than before, the write is rolled back and refused. A
+// full document or presence can therefore always be emptied. What the room has accepted before has no limit.
+func (s *State) applyWithin(w *write, c *client) bool {
+	if w.origin == fromArchive || !s.doc.mayExceed(&w.Document, w.limits.MaxDocumentBytes) &&
+		(c == nil || !c.presence.mayExceed(&w.Presence, s.presenceLeft(c, w.limits))) {
+		s.applyPatches(w, c)
+		return true
 	}
-	return taken
-}
-
-// tryPatches applies a message that may exceed a limit. If it does, tryPatches rolls it back,
-// closes the session and returns false.
-func (s *State) tryPatches(id string, c *client, m *protocol.Message, limits *Limits, now int64) bool {
 	undo := &before{doc: s.doc.mark()}
 	defer s.doc.unmark()
-	if c.presence != nil {
+	if c != nil && c.presence != nil {
 		undo.presence = c.presence.mark()
 		defer c.presence.unmark()
 	}
-	why := s.judge(c, undo, s.applyPatches(c, m, limits, now), limits)
-	if why != nil {
+	if w.refusal = s.judge(c, undo, s.applyPatches(w, c), w.limits); w.refusal != nil {
 		s.goBack(c, undo)
-		s.close(id, *why)
 	}
-	return why == nil
+	return w.refusal == nil
+}
+
+// applyPatches returns false if a delta is rejected.
+func (s *State) applyPatches(w *write, c *client) bool {
+	taken := len(w.Document.Patches) == 0 || s.applyDocument(&w.Document, w.limits, w.now)
+	if taken && len(w.Presence.Patches) > 0 {
+		s.presenceSize -= c.presence.memory
+		taken = c.presence.applyAll(&w.Presence, 0)
+		s.presenceSize += c.presence.memory
+	}
+	return taken
 }
 
 // applyDocument applies a list of patches as one change. It returns false if a delta is rejected;
@@ -159,17 +176,11 @@ func (d *Document) mayExceed(l *protocol.List, most int) bool {
 	if mostSteps(l) > maxSteps {
 		return true
 	}
-	for _, patch := range l.Patches {
-		for i := range patch {
-			c := d.liveComponent(patch[i].Key)
-			for k := range patch[i].Fields {
-				f := &patch[i].Fields[k]
-				if !f.IsDelta {
-					continue
-				}
-				if !d.valueIn(c, f.Name).surelyTakes(&f.Delta, len(l.Patches) == 1) {
-					return true
-				}
+	for _, p := range entries(l) {
+		c := d.liveComponent(p.Key)
+		for k := range p.Fields {
+			if f := &p.Fields[k]; f.IsDelta && !d.valueIn(c, f.Name).surelyTakes(&f.Delta, len(l.Patches) == 1) {
+				return true
 			}
 		}
 	}
@@ -188,46 +199,4 @@ func (v value) surelyTakes(d *protocol.Delta, stays bool) bool {
 		return true
 	}
 	return unnamed(d, int64(n)) <= int64(fewest)
-}
-
-// valueIn returns a field's value, or the zero value if c is nil or lacks the field.
-func (d *Document) valueIn(c *component, name []byte) value {
-	if c != nil {
-		if i := c.find(d, name); i >= 0 {
-			return c.field(i).value
-		}
-	}
-	return value{}
-}
-
-// liveComponent returns the component with the given key, or nil if it does not exist.
-func (d *Document) liveComponent(key []byte) *component {
-	if c := d.known(key); c != nil && c.kind == live {
-		return c
-	}
-	return nil
-}
-
-// mark takes a snapshot that restore can roll back to until unmark is called.
-func (d *Document) mark() *Snapshot {
-	d.marked = true
-	return d.Snapshot()
-}
-
-func (d *Document) unmark() { d.marked, d.added, d.steps = false, nil, 0 }
-
-// restore rolls the document back to the snapshot taken by mark.
-func (d *Document) restore(s *Snapshot) {
-	if len(d.index) > 2*s.Len() {
-		d.index = s.positions() // maps never shrink
-	}
-	for i := len(d.index) - 1; i >= s.Len(); i-- {
-		delete(d.index, d.at(uint32(i)).key)
-	}
-	forget(d.added)
-	clear(d.pages)
-	d.pages, d.size, d.memory = append(d.pages[:0], s.pages...), s.size, s.memory
-	d.shared = nil
-	d.timestamp, d.forgotten = s.timestamp, s.forgotten
-	d.changed, d.record = s.changed, s.record
 }

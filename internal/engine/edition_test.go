@@ -1,0 +1,74 @@
+package engine
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// playStory applies a random story of writers, a reader and a backend, with crashes, resyncs, deletions and
+// erasures. It calls each after every event.
+func playStory(seed uint64, limits Limits, each func(*State, []Effect)) {
+	d, s, now := seeded(seed, 6000), NewState(nil, limits), int64(1e14)
+	s.KeepChanges()
+	apply := func(e Event) {
+		now += int64(d.roll(200)) * 1000
+		e.Now = now
+		each(s, s.Apply(e))
+	}
+	var seen [4]int64
+	for !d.over() {
+		n := d.roll(len(seen))
+		id := fmt.Sprint("p", n)
+		says := func(format string, args ...any) {
+			if m, err := protocol.NewParser(protocol.Limits{}).Parse(fmt.Appendf(nil, format, args...)); err == nil {
+				apply(Event{Kind: Received, Session: id, Message: m})
+			}
+		}
+		one := func() string {
+			return "[{" + strings.Join([]string{d.key() + ":" + d.component(false), d.key() + ":" + d.component(true)}[:1+d.roll(2)], ",") + "}]"
+		}
+		switch d.roll(16) {
+		case 0, 1, 2:
+			apply(Event{Kind: Leave, Session: id})
+			apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: pick(d, ReadWrite, ReadWrite, ReadWrite, ReadOnly)}})
+			says(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":%d,"documentPatches":%s}`, seen[n]+int64(d.roll(3)), one())
+		case 3, 4:
+			says(`{"type":"patch","messageId":"%s-resync-1","documentPatches":%s}`, id, one())
+		case 5:
+			apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Text: []byte(d.patches(true))}})
+		case 6:
+			kind := pick(d, AskRestore, AskRestore, AskCreate, AskRecover, AskDelete, AskErase)
+			text := fmt.Sprintf(`{"timestamp":%d,"state":%s}`, seen[n]+2, strings.Trim(one(), "[]"))
+			apply(Event{Kind: Asked, Request: &Request{Kind: kind, Text: []byte(text)}})
+		case 7:
+			s.Forget(now)
+		case 8, 9:
+			says("%s", d.message())
+		default:
+			says(`{"type":"patch","messageId":"m","documentPatches":%s}`, one())
+			seen[n] = s.Document().Timestamp()
+		}
+	}
+}
+
+// A log entry of an earlier format version must give the room that it gave in its release. The digests
+// are those of release 0.3's engine.
+func TestEarlierEditionsGiveTheSameRooms(t *testing.T) {
+	for n, want := range map[int]string{1: "22964ebcacffbff4", 2: "fb413c3fdb07fa01"} {
+		rooms := sha256.New()
+		for seed := range uint64(10) {
+			playStory(seed, InEdition(Limits{MaxDocumentBytes: int(seed%2) * 20_000}, n), func(s *State, _ []Effect) {
+				for _, c := range s.Changes() {
+					_, _ = fmt.Fprintln(rooms, c.Timestamp, c.Kind, string(c.Patches))
+				}
+			})
+		}
+		if got := fmt.Sprintf("%.8x", rooms.Sum(nil)); got != want {
+			t.Errorf("edition %d gives %s, want %s", n, got, want)
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package engine
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// entries yields the entries of a list, each with the number of its patch.
+func entries(l *protocol.List) iter.Seq2[int, *protocol.ComponentPatch] {
+	return func(yield func(int, *protocol.ComponentPatch) bool) {
+		for n, patch := range l.Patches {
+			for i := range patch {
+				if !yield(n, &patch[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// ParsePatches parses a list of patches, as in a message's documentPatches member. Any error wraps
+// [ErrBadPatch] and gives the location.
+func ParsePatches(text []byte, limits protocol.Limits) (*protocol.Message, error) {
+	text = bytes.TrimSpace(text)
+	b := pieces.Append([]byte(`{"type":"patch","documentPatches":`), text)
+	m, err := protocol.NewParser(limits).Parse(append(b, '}'))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBadPatch, err)
+	}
+	if m.Kind != protocol.Patch || len(m.Document.Raw) != len(text) {
+		return nil, fmt.Errorf("%w: this is not JSON", ErrBadPatch)
+	}
+	return m, nil
+}
+
+// encodePatches returns the JSON of a list whose patches were changed after parsing.
+func encodePatches(patches []protocol.ComponentPatches) []byte {
+	b := []byte{'['}
+	for i, patch := range patches {
+		b = append(comma(b, i == 0), '{')
+		for k, p := range patch {
+			b = append(append(comma(b, k == 0), p.Key...), ":{"...)
+			for n, f := range p.Fields {
+				b = append(append(comma(b, n == 0), f.Name...), ':')
+				b = append(b, f.Value...)
+			}
+			b = append(b, '}')
+		}
+		b = append(b, '}')
+	}
+	return append(b, ']')
+}
+
+// omit takes the matching entries out of a list.
+func omit(l *protocol.List, matches func(protocol.ComponentPatch) bool) {
+	for i, patch := range l.Patches {
+		l.Patches[i] = slices.DeleteFunc(patch, matches)
+	}
+	l.Raw = encodePatches(l.Patches)
+}
+
+// takeOut removes the entries with matching keys from a list, and returns the keys.
+func takeOut(l *protocol.List, matches func(key []byte) bool) (keys protocol.ComponentPatches) {
+	for i, patch := range l.Patches {
+		l.Patches[i] = slices.DeleteFunc(patch, func(p protocol.ComponentPatch) bool {
+			out := matches(p.Key)
+			if out {
+				keys = append(keys, protocol.ComponentPatch{Key: p.Key})
+			}
+			return out
+		})
+	}
+	if keys != nil {
+		if !slices.ContainsFunc(l.Patches, func(p protocol.ComponentPatches) bool { return len(p) > 0 }) {
+			l.Patches = nil
+		}
+		l.Raw = encodePatches(l.Patches)
+	}
+	return keys
+}
+
+func keysOf(patch protocol.ComponentPatches) (keys []string) {
+	for i := range patch {
+		keys = append(keys, string(patch[i].Key))
+	}
+	return keys
+}
+
+func appendUpdate(patch protocol.ComponentPatches, key []byte, fields []protocol.Field) protocol.ComponentPatches {
+	if len(fields) == 0 {
+		return patch
+	}
+	return append(patch, protocol.ComponentPatch{Key: key, Fields: fields})
+}

@@ -1,0 +1,146 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// returning is what a room knows of a page since it has reconnected. Until its next patch, the page
+// ignores what it is sent about the fields that it changed offline, and that patch may have the same
+// edits once more. Members are replaced, never changed in place, because a checkpoint may share them.
+type returning struct {
+	resync   *Resync  // set while it owes the answer to a resync
+	owed     []string // the keys that it is sent whole after its next patch, in order
+	void     []uint64 // hashes of the keys that are dropped from its next patch, in order
+	predates bool     // it was last here before the room was erased
+	stale    bool     // it came back with stale deltas
+}
+
+// maxOwed limits [returning.owed], in bytes.
+const maxOwed = 16 << 10
+
+// owe has components sent whole after the page's next patch.
+func (r *returning) owe(keys []string) {
+	all, size := slices.Concat(r.owed, keys), 0
+	slices.Sort(all)
+	r.owed = slices.DeleteFunc(slices.Compact(all), func(key string) bool {
+		size += len(key)
+		return size > maxOwed
+	})
+}
+
+// askOwed has the page sent what it is owed. Its patch shows that it is done with its offline edits.
+func (s *State) askOwed(w *write) {
+	if keys := w.by.back.owed; len(keys) > 0 {
+		w.by.back.owed = nil
+		whole := make(protocol.ComponentPatches, len(keys))
+		for i, key := range keys {
+			whole[i].Key = []byte(key)
+		}
+		s.askWhole(w, whole)
+	}
+}
+
+// askWhole has components sent whole to the writer, after the answer to its message.
+func (s *State) askWhole(w *write, keys protocol.ComponentPatches) {
+	w.Correct.Patches = append(w.Correct.Patches, keys)
+	s.watch(&w.Correct, w.now)
+	if w.origin == fromOffline {
+		w.by.back.owe(keysOf(keys))
+	}
+}
+
+// noteUpdated finds the components that the page has updated offline, and that have been created again
+// meanwhile. The page must get them as updates. It takes its own fields out of what it receives, and
+// would reset them if the rest were a whole component. Those that may need migrating follow whole.
+func (s *State) noteUpdated(w *write) {
+	for _, p := range entries(&w.Document) {
+		c := s.doc.liveComponent(p.Key)
+		if c != nil && p.Exists == protocol.Updates && float64(s.doc.writtenAt(c, existsTrue.Name)) > w.since {
+			w.updated = with(w.updated, p.Key)
+		}
+	}
+	w.by.back.owe(slices.DeleteFunc(slices.Collect(maps.Keys(w.updated)), func(key string) bool {
+		return s.doc.valueIn(s.doc.liveComponent([]byte(key)), []byte(versionName)).isZero()
+	}))
+}
+
+// dropErased leaves out what may be from before an erasure. That is everything if the page was last here
+// before it. Another page may have no timestamp yet, or may have lost its socket while it was being
+// corrected: if it writes erased components, it loses those and the erased singletons.
+func (s *State) dropErased(w *write) {
+	back := &w.by.back
+	back.void = nil
+	if !back.predates && !s.doc.writesErased(&w.Document) {
+		return
+	}
+	dropped := takeOut(&w.Document, func(key []byte) bool { return back.predates || s.doc.erased(s.doc.known(key)) })
+	if dropped == nil {
+		return
+	}
+	for _, p := range dropped[:min(len(dropped), maxOwn)] {
+		back.void = append(back.void, hashOf(p.Key, nil))
+	}
+	slices.Sort(back.void)
+	w.Correct.Patches = append(w.Correct.Patches, dropped)
+	back.owe(keysOf(dropped))
+}
+
+// dropVoid leaves out of a patch what [State.dropErased] left out of the reconnect before it. A page from
+// before the erasure also has edits that it had yet to send, and can undo. So a patch of its that writes
+// an erased component is dropped whole.
+func (s *State) dropVoid(w *write) {
+	back, void := &w.by.back, w.by.back.void
+	if void == nil && !back.predates {
+		return
+	}
+	all := len(void) == maxOwn || back.predates && s.doc.writesErased(&w.Document)
+	back.void = nil
+	dropped := takeOut(&w.Document, func(key []byte) bool {
+		_, found := slices.BinarySearch(void, hashOf(key, nil))
+		return found || all
+	})
+	if dropped != nil {
+		s.askWhole(w, dropped)
+	}
+}
+
+// dropStale leaves out the deltas whose list has been cut so short that they would exceed maxUnnamed, as
+// when a backend empties a buffer that a page is editing. Such a delta closes its session. But the page
+// sends a refused patch again on every reconnect, merged with its later edits, so it would never get back
+// in. A session that reconnects with stale deltas therefore has them dropped from then on.
+func (s *State) dropStale(w *write) {
+	back, l := &w.by.back, &w.Document
+	switch {
+	case w.origin == fromOffline:
+		back.stale = false
+	case !back.stale:
+		return
+	case w.by.excessBytes > mostAnswers:
+		w.refusal = &closeAsksMuch
+		return
+	}
+	if l.Deltas == 0 || len(l.Patches) != 1 { // a page merges its patches; of several, one could change the list for the next
+		return
+	}
+	for _, p := range entries(l) {
+		c := s.doc.liveComponent(p.Key)
+		if c == nil || p.Exists != protocol.Updates {
+			continue
+		}
+		var fields []protocol.Field
+		p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool {
+			stale := f.IsDelta && !s.doc.valueIn(c, f.Name).takes(&f.Delta, maxUnnamed)
+			if stale {
+				fields = append(fields, f)
+			}
+			return stale
+		})
+		w.dropped = appendUpdate(w.dropped, p.Key, fields)
+	}
+	if w.dropped != nil {
+		back.stale, w.allowance, l.Raw = true, l.Raw, encodePatches(l.Patches)
+	}
+}
