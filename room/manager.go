@@ -124,7 +124,7 @@ func (c Config) withDefaults() Config {
 //	// to the room. By default that is forever. Set it only if no page starts with components
 //	// of its own (initialState): such a page keeps showing those whose deletion it is not sent.
 //	TombstoneTTL time.Duration
-//	FirstRules   bool // set only by a cluster that is being upgraded
+//	FirstRules   bool // deprecated; leave it unset
 type Limits = engine.Limits
 
 // Manager holds the live rooms of one process. It loads each room once, however many callers

@@ -2,7 +2,6 @@ package driver
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -83,26 +82,4 @@ func (in *Inbound) askFilter(info engine.SessionInfo, patches []byte) (_ json.Ra
 		}
 	}()
 	return in.config.FilterPatch(ctx, info, patches)
-}
-
-// recorrect returns the message to handle in place of m, for a session that is owed a correction.
-func (in *Inbound) recorrect(s InboundSession, x *Intake, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
-	if owed := x.owed; owed.DueWith(m) {
-		x.owed = nil
-		if longer := owed.Ask(text, m); longer != nil {
-			m, err := in.parse(s, parser, longer)
-			return longer, m, err
-		}
-	}
-	return text, m, nil
-}
-
-// noteOwed keeps what the answer to a reconnect corrects.
-func (x *Intake) noteOwed(s InboundSession, m *protocol.Message) {
-	reader := false
-	if len(m.Document.Patches) > 0 {
-		info, err := s.Info()
-		reader = err == nil && info.Permission != engine.ReadWrite
-	}
-	x.owed = cmp.Or(engine.NewOwed(m, reader), x.owed)
 }

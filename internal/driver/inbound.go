@@ -117,7 +117,6 @@ func (in *Inbound) skim(s InboundSession, parser *protocol.Parser, text []byte) 
 // Intake is what an [Inbound] keeps for one session.
 type Intake struct {
 	Refresher
-	owed *engine.Owed // owned by the session's reader.
 }
 
 // Receive parses and handles one message from a session. It does not retain text. If the message is
@@ -130,14 +129,8 @@ func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []by
 		text = in.skim(s, parser, text)
 	}
 	m, err := in.parse(s, parser, text)
-	if err == nil && x.owed != nil {
-		text, m, err = in.recorrect(s, x, parser, text, m)
-	}
 	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {
 		text, m, err = in.vet(s, parser, text, m)
-	}
-	if err == nil && m.Kind == protocol.Reconnect {
-		x.noteOwed(s, m)
 	}
 	switch violation, invalid := errors.AsType[*protocol.Violation](err); {
 	case invalid:

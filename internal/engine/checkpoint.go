@@ -46,6 +46,11 @@ type LaterState struct {
 	Void []uint64 `json:"void,omitempty"`
 	// Predates means that the session's page was last here before the room was erased.
 	Predates bool `json:"predates,omitempty"`
+	// WholeAll means that there were more keys than Whole has.
+	WholeAll bool `json:"wholeAll,omitempty"`
+	// Seen and Heard are the room's timestamp and the time after the session's last patch.
+	Seen  int64 `json:"seen,omitempty"`
+	Heard int64 `json:"heard,omitempty"`
 }
 
 // Checkpoint returns the sessions and their presence. Together with a document snapshot, they make
@@ -85,6 +90,7 @@ func (x *session) checkpoint() SessionState {
 	kept.Later = LaterState{
 		Subject: x.subject, Holds: x.holds.checkpoint(),
 		Resync: x.back.resync, Whole: x.back.owed, Void: x.back.void, Predates: x.back.predates,
+		WholeAll: x.back.owedAll, Seen: x.sight.seen, Heard: x.sight.heard,
 	}
 	if x.keys != nil {
 		kept.Keys = append([]string{}, slices.Sorted(maps.Keys(x.keys))...)
@@ -101,7 +107,8 @@ func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *S
 		session := s.enter(x.ID, x.Client, x.Grant)
 		session.excessBytes, session.suppressed = x.ExcessBytes, x.Suppressed
 		session.subject, session.holds = x.Later.Subject, s.restoreHolds(x.Later.Holds)
-		session.back = returning{resync: x.Later.Resync, owed: x.Later.Whole, void: x.Later.Void, predates: x.Later.Predates, stale: x.Stale}
+		session.back = returning{resync: x.Later.Resync, owed: x.Later.Whole, owedAll: x.Later.WholeAll, void: x.Later.Void, predates: x.Later.Predates, stale: x.Stale}
+		session.sight = sight{seen: x.Later.Seen, heard: x.Later.Heard}
 		if c := session.client; x.Presence != nil {
 			c.presence = restorePresence(parser, x.Presence)
 			s.present = append(s.present, c)

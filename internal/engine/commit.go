@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 
 	"github.com/weftsync/weft/room/protocol"
@@ -11,15 +12,15 @@ import (
 // commit applies a write that has its verdict, and sends it to everyone but its writer. It reports
 // whether the room has accepted it. If not, a session is closed.
 func (s *State) commit(w *write) bool {
-	if w.refusal == nil && w.HasPatches() {
-		if w.by != nil {
-			s.commitPage(w)
-		} else if s.applyWithin(w, nil) {
-			w.Document.Raw = s.doc.rewriteWhole(w.Document.Raw, w.whole)
-			s.history.rewrote(s.doc, w.whole)
-			s.broadcast("", protocol.Broadcast(protocol.AppendQuoted(nil, cmp.Or(w.client, "server")), w.Document.Raw, nil, s.doc.timestamp))
-			s.watch(&w.Document, w.now)
-		}
+	switch {
+	case w.refusal != nil || !w.HasPatches():
+	case w.by != nil:
+		s.commitPage(w)
+	case s.applyWithin(w, nil):
+		w.Document.Raw = s.doc.rewriteWhole(w.Document.Raw, w.whole)
+		s.history.rewrote(s.doc, w.whole)
+		s.broadcast("", protocol.Broadcast(protocol.AppendQuoted(nil, cmp.Or(w.client, "server")), w.Document.Raw, nil, s.doc.timestamp))
+		s.serve(w.now)
 	}
 	if w.refusal != nil && w.by != nil {
 		s.close(w.id, *w.refusal)
@@ -44,14 +45,14 @@ func (s *State) commitPage(w *write) {
 	s.broadcast(w.id, protocol.Broadcast(c.quoted, w.Document.RawOrNil(), presence, s.doc.timestamp))
 }
 
-// applyWithin applies a write to the document and to the presence of c, which may be nil. Limits apply
-// to the result: if it is over a limit and larger than before, the write is rolled back and refused. A
-// full document or presence can therefore always be emptied. What the room has accepted before has no limit.
+// applyWithin applies a write to the document and to the presence of c, which may be nil, and reports
+// whether it stands. Limits apply to the result: if it is over a limit and larger than before, the write is
+// rolled back and refused. A full document or presence can therefore always be emptied. What the room has
+// accepted before has no limit.
 func (s *State) applyWithin(w *write, c *client) bool {
 	if w.origin == fromArchive || !s.doc.mayExceed(&w.Document, w.limits.MaxDocumentBytes) &&
 		(c == nil || !c.presence.mayExceed(&w.Presence, s.presenceLeft(c, w.limits))) {
-		s.applyPatches(w, c)
-		return true
+		return !w.dryRun && s.applyPatches(w, c)
 	}
 	undo := &before{doc: s.doc.mark()}
 	defer s.doc.unmark()
@@ -59,10 +60,12 @@ func (s *State) applyWithin(w *write, c *client) bool {
 		undo.presence = c.presence.mark()
 		defer c.presence.unmark()
 	}
-	if w.refusal = s.judge(c, undo, s.applyPatches(w, c), w.limits); w.refusal != nil {
+	if w.refusal = s.judge(c, undo, s.applyPatches(w, c), w); w.refusal != nil || w.dryRun {
 		s.goBack(c, undo)
+		s.revived = nil
+		return false
 	}
-	return w.refusal == nil
+	return true
 }
 
 // applyPatches returns false if a delta is rejected.
@@ -72,6 +75,11 @@ func (s *State) applyPatches(w *write, c *client) bool {
 		s.presenceSize -= c.presence.memory
 		taken = c.presence.applyAll(&w.Presence, 0)
 		s.presenceSize += c.presence.memory
+	}
+	if s.revived == nil {
+		s.revived = w.revived
+	} else {
+		maps.Copy(s.revived, w.revived)
 	}
 	return taken
 }
@@ -123,8 +131,8 @@ func (s *State) goBack(c *client, to *before) {
 
 // judge returns why a message must be rolled back, or nil if it is accepted. A message that was not
 // fully applied is always rolled back.
-func (s *State) judge(c *client, was *before, taken bool, l *Limits) *protocol.Close {
-	document, size, grown := s.doc.memory, 0, false
+func (s *State) judge(c *client, was *before, taken bool, w *write) *protocol.Close {
+	l, size, grown := w.limits, 0, false
 	if was.presence != nil {
 		size = c.presence.memory
 		grown = size > was.presence.memory
@@ -135,7 +143,7 @@ func (s *State) judge(c *client, was *before, taken bool, l *Limits) *protocol.C
 		why = closeTooMuchWork
 	case !taken:
 		why = protocol.PolicyViolation(fmt.Sprintf("a buffer delta adds more than %d elements without writing to them (%d in presence)", maxUnnamed, maxUnnamed/2))
-	case document > l.MaxDocumentBytes && document > was.doc.memory:
+	case s.doc.memory > was.doc.memory && !l.holds(s.doc.pages, s.doc.memory, w.restores):
 		why = protocol.PolicyViolation(fmt.Sprintf("document is full: it may have %d bytes", l.MaxDocumentBytes))
 	case grown && size > l.MaxPresenceBytes:
 		why = protocol.PolicyViolation(fmt.Sprintf("presence is full: it may have %d bytes", l.MaxPresenceBytes))
@@ -145,6 +153,20 @@ func (s *State) judge(c *client, was *before, taken bool, l *Limits) *protocol.C
 		return nil
 	}
 	return &why
+}
+
+// holds reports whether a document of a size is within the limit. Tombstones are never dropped, and must
+// not keep earlier work from coming back. So where that happens, they may take as much again.
+func (l *Limits) holds(pages []*page, memory int, restores bool) bool {
+	if memory <= l.MaxDocumentBytes || !restores || !l.has(edition3) || memory/2 > l.MaxDocumentBytes {
+		return memory <= l.MaxDocumentBytes
+	}
+	for _, c := range (&Snapshot{pages: pages}).components() {
+		if c.kind != live {
+			memory -= c.memory()
+		}
+	}
+	return memory <= l.MaxDocumentBytes
 }
 
 // roomPresence returns the byte limit for the combined presence of a room's clients. Above it, only

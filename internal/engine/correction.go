@@ -6,17 +6,9 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// A read-only session is sent a correction: the actual state of the components it tried to change.
-// Its client has already applied the changes locally and would otherwise show them forever. The
-// client ignores updates to a field until its own change is acknowledged, so the correction follows
-// the ack.
-//
-// A client sends its offline changes twice: on reconnect, and then in an ordinary patch, unless it
-// has received a document update first. So on reconnect, a correction is only sent together with
-// other updates, and is repeated later; see recorrect.go.
-//
-// Deletions may have to wait; see withhold.go. A write to another client's presence is corrected
-// too, whatever the session's permission.
+// A correction is the actual state of what a page has changed in vain. The package's documentation says
+// when it is sent. Deletions may have to wait; see withhold.go. A write to another client's presence is
+// corrected too, whatever the session's permission.
 
 const (
 	// plainAnswer is the allowance for a correction, as a multiple of the size of the patches that
@@ -42,65 +34,73 @@ func (s *State) mayAsk(w *write) bool {
 	return true
 }
 
-// sendCorrection sends a session the actual state of the components that l names, marking missing ones
-// as deleted.
-func (s *State) sendCorrection(id string, x *session, l *protocol.List) {
+// correct sends the corrections that a write calls for.
+func (s *State) correct(w *write) {
+	if w.by.grant.Permission != ReadWrite {
+		s.sendNamed(w, &w.Document, len(w.Document.Raw))
+	}
+	s.sendNamed(w, &w.Correct, len(w.Correct.Raw))
+	if w.dropped != nil {
+		s.sendNamed(w, listOf(w.dropped), w.size)
+	}
+}
+
+// sendNamed corrects the components that l names. size is that of the patches that have prompted it.
+func (s *State) sendNamed(w *write, l *protocol.List, size int) {
 	if len(l.Patches) == 0 {
 		return
 	}
-	named := s.doc.named(l, x.excessBytes <= longAnswers)
-	named = slices.DeleteFunc(named, func(c *component) bool { return c.kind != live && s.withhold(x, c.key) })
-	if len(named) == 0 {
-		return
+	var deleted map[string]bool // the entities that the page may have lost
+	for _, p := range entries(l) {
+		if (len(p.Fields) == 0 || slices.ContainsFunc(p.Fields, isExists)) && p.Exists != protocol.Creates && s.doc.liveComponent(p.Key) != nil {
+			deleted = withEntity(deleted, string(p.Key))
+		}
 	}
-	d := newCorrection(named, s.doc.timestamp)
-	x.excessBytes = max(0, x.excessBytes+d.Size()-plainAnswer*len(l.Raw))
+	x := w.by
+	list := slices.DeleteFunc(s.doc.named(l, x.excessBytes <= longAnswers), func(c *component) bool { return c.kind != live && s.withhold(x, c.key) })
+	if len(list) > 0 {
+		x.excessBytes = max(0, x.excessBytes+s.sendCorrection(w, list, deleted)-plainAnswer*size)
+	}
+}
+
+// sendCorrection sends a writer components or parts of them, missing ones as deleted, and with them the
+// links to some entities. It returns their size.
+func (s *State) sendCorrection(w *write, list []*component, entities map[string]bool) (size int) {
+	if links := s.doc.linksTo(entities, s.doc.timestamp); links != nil {
+		list = append(append(list, nil), s.doc.named(listOf(links), false)...)
+	}
+	d := newCorrection(list, s.doc.timestamp)
 	atOnce := d.Size() <= smallDocument
 	if !atOnce {
 		s.doc.epoch++ // the diff's data must not be changed in place
 	}
-	s.sendDiff(id, d, atOnce)
-}
-
-// sequel is the corrections that follow the answer to a message because of its presence patches, or
-// because it asks for everything.
-type sequel struct {
-	ignored   []*component // other clients' presence that it tried to change
-	allowance int          // for those, in bytes
-	due       protocol.ComponentPatches
-	all       bool
-}
-
-// sequelOf returns a message's sequel, or nil if it has none. It must be called once, before the
-// message is applied.
-func (s *State) sequelOf(x *session, m *protocol.Message) *sequel {
-	ignored, due := s.foreignPresence(x.client, &m.Presence), s.trackHolds(x, &m.Presence)
-	all := m.CorrectAll && m.Kind == protocol.Patch // a client ignores it after a reconnect
-	if ignored == nil && due == nil && !all {
-		return nil
+	s.sendDiff(w.id, d, atOnce)
+	if w.by.grant.Permission == ReadWrite {
+		w.by.sight.tell(list, w.now)
 	}
-	return &sequel{ignored, plainAnswer * len(m.Presence.Raw), due, all}
+	return d.Size()
 }
 
-func (s *State) sendSequel(id string, x *session, q *sequel) {
-	if x.cause != "" { // the message has closed the session
-		return
-	}
-	if q.all {
+// sendSequel sends what follows the answer to a message: the whole document if it asks for that, the
+// deletions that are now due, and the presence of others that it has tried to change.
+func (s *State) sendSequel(w *write, ignored []*component, due protocol.ComponentPatches) {
+	id, x := w.id, w.by
+	if w.CorrectAll && w.Kind == protocol.Patch { // a client ignores it after a reconnect
 		s.catchUp(id, x, missed{})
+		x.sight.toldAll, x.sight.toldAny = w.now+arrivesIn, w.now+arrivesIn
 	}
-	if q.due != nil {
-		s.sendCorrection(id, x, &protocol.List{Patches: []protocol.ComponentPatches{q.due}})
+	if due != nil {
+		s.sendNamed(w, listOf(due), 0)
 	}
-	if q.ignored == nil {
+	if ignored == nil {
 		return
 	}
 	if x.excessBytes > mostAnswers {
 		s.close(id, closeAsksMuch) // it gets all presence when it joins again
 		return
 	}
-	d := s.presenceDiff(q.ignored)
-	x.excessBytes = max(0, x.excessBytes+d.Size()-q.allowance)
+	d := s.presenceDiff(ignored)
+	x.excessBytes = max(0, x.excessBytes+d.Size()-plainAnswer*len(w.Presence.Raw))
 	s.sendDiff(id, d, d.Size() <= smallDocument)
 }
 

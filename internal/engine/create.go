@@ -20,7 +20,7 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 	s.history.as(ChangeImport)
 	hadLife := limits.has(edition2) && (snapshot.timestamp > 0 || snapshot.Len() > 0)
 	switch {
-	case snapshot.memory > limits.MaxDocumentBytes:
+	case !limits.holds(snapshot.pages, snapshot.memory, true):
 		a.Refused = "too large"
 		return
 	case s.doc.timestamp == 0 && s.doc.Len() == 0:
@@ -51,7 +51,7 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 		if hadLife {
 			s.doc.forget(now)
 		}
-		if !s.edit(a, "", snapshot.asPatches(), limits, now) {
+		if !s.edit(a, &write{limits: limits, now: now, restores: true}, snapshot.asPatches()) {
 			s.doc.forgotten = forgotten
 			return
 		}

@@ -35,6 +35,7 @@ type Document struct {
 	names         map[string]string
 	presence      bool // keeps no timestamps, and tombstones keep no field names
 	owner         *owner
+	links         *linkIndex // nil until it is needed
 
 	updatedDead bool // the last change had an update to a deleted component
 	// history, unless it is nil, is told what each entry of a patch does.

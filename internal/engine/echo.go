@@ -1,106 +1,142 @@
 package engine
 
 import (
+	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// A page holds an edit back for up to a second, and then waits for the ack. If the server writes the
-// same place meanwhile, the page shows the server's value, or a default, although the room ends up
-// with the page's edit. So an edit that may have crossed a write by the server is sent back after its
-// ack. That echo may cross the next edit in turn, so echoes go on until the page pauses.
+// A page holds an edit back for up to a second, or for as long as its tab is hidden. If another value for
+// the same field reaches it meanwhile, the page shows that value although the room ends up with the edit.
+// So an edit that may have crossed such a value is sent back after its ack. That echo may cross the next
+// edit in turn, so echoes go on until the page leaves the field alone.
 //
-// Echoes change no document, so checkpoints leave them out.
+// Time alone never ends the doubt. Only a patch does, because it empties the page's buffer.
 
 const (
-	// crossesFor is how long after a write an edit may arrive that was made without knowing it.
-	crossesFor = 3 * clockSecond
-	// maxCrossable bounds the places that a room watches, and maxEcho the bytes by which an echo may
-	// exceed its edit.
-	maxCrossable, maxEcho = 1 << 16, 64 << 10
+	// arrivesIn is how long a message may take to reach a page and be shown there.
+	arrivesIn = 3 * clockSecond
+	// heldBack is the silence after which a page may have been hidden. One that is shown and has company
+	// holds an edit back for 33 ms, and an echo for each crossing of that length would make drags jitter.
+	heldBack = clockSecond / 5
+	// maxTold bounds [sight.told] and [State.served], and maxEcho the bytes by which an echo may exceed its edit.
+	maxTold, maxEcho = 4096, 64 << 10
 )
 
-// crossable is the set of places that the server has just written.
-type crossable struct {
-	until map[place]int64 // [Clock] times
-	last  int64           // the latest of them
-	swept int64           // when expired places were last removed
+// sight says what a page may not have seen when it made its next edit.
+type sight struct {
+	seen, heard int64   // the room's timestamp and the [Clock] time after the page's last patch
+	own         int64   // the timestamp of its offline edits
+	unsure      []stamp // the server's changes that were then still on their way
+
+	// The places that it was sent by itself, as hashes, with the time by which they have arrived.
+	told             map[uint64]int64
+	toldAll, toldAny int64 // that time for all places, and the latest of all these times
 }
 
-// place is a field of a component, or the whole component if field is empty.
-type place struct{ key, field string }
+// stamp is a change that the server has made, and the time by which pages have it.
+type stamp struct{ timestamp, arrived int64 }
 
-func (c *crossable) add(p place, now int64) {
-	if c.until == nil {
-		c.until = map[place]int64{}
-	}
-	if now > c.swept+crossesFor {
-		maps.DeleteFunc(c.until, func(_ place, until int64) bool { return until < now })
-		c.swept = now
-	}
-	if len(c.until) < maxCrossable {
-		c.until[p], c.last = now+crossesFor, now+crossesFor
-	}
-}
-
-// crossed reports whether a place is still watched, and if so watches it for longer.
-func (c *crossable) crossed(p place, now int64) bool {
-	if c.until[p] < now {
-		return false
-	}
-	c.until[p], c.last = now+crossesFor, now+crossesFor
-	return true
-}
-
-// watch notes the places that the server has written with l.
-func (s *State) watch(l *protocol.List, now int64) {
-	if s.visible() == 0 || now == 0 {
+// serve notes that the server has made the latest change.
+func (s *State) serve(now int64) {
+	if s.visible() == 0 {
 		return
 	}
-	for _, patch := range l.Patches {
-		for i := range patch {
-			p := &patch[i]
-			c := s.doc.known(p.Key)
-			switch {
-			case c == nil:
-			case p.Exists != protocol.Updates || len(p.Fields) == 0 || slices.ContainsFunc(p.Fields, isVersion):
-				s.crossable.add(place{key: c.key}, now)
-			default:
-				for _, f := range p.Fields {
-					s.crossable.add(place{c.key, s.doc.intern(f.Name)}, now)
-				}
-			}
+	s.served = append(onTheirWay(s.served[max(0, len(s.served)+1-maxTold):], now), stamp{s.doc.timestamp, now + arrivesIn})
+}
+
+func onTheirWay(list []stamp, now int64) []stamp {
+	if len(list) == 0 || list[len(list)-1].arrived < now {
+		return nil
+	}
+	first, _ := slices.BinarySearchFunc(list, now, func(s stamp, now int64) int { return cmp.Compare(s.arrived, now) })
+	return list[first:]
+}
+
+// hear notes that the page has emptied its buffer.
+func (s *State) hear(v *sight, now int64) {
+	v.seen, v.heard, v.unsure = s.doc.timestamp, now, onTheirWay(s.served, now)
+	if v.toldAny < now {
+		v.told = nil
+	}
+}
+
+// tell notes that the page is being sent components, or some of their fields.
+func (v *sight) tell(list []*component, now int64) {
+	if v.toldAny = now + arrivesIn; v.told == nil {
+		v.told = map[uint64]int64{}
+	}
+	if len(v.told) >= maxTold {
+		maps.DeleteFunc(v.told, func(_ uint64, arrived int64) bool { return arrived < v.heard })
+	}
+	for _, c := range list {
+		if c == nil {
+			continue
+		}
+		if len(v.told) >= maxTold || c.epoch == 0 && c.len() > maxTold {
+			v.told, v.toldAll = nil, v.toldAny
+			return
+		}
+		if c.epoch != 0 || c.kind != live {
+			v.told[hashOf([]byte(c.key), nil)] = v.toldAny
+			continue
+		}
+		for f := range c.valued() {
+			v.told[hashOf([]byte(c.key), []byte(f.name))] = v.toldAny
 		}
 	}
 }
 
-// echo sends a session the current values of those edits in l that may have crossed a write.
-func (s *State) echo(id string, l *protocol.List, now int64) {
-	if now > s.crossable.last || now == 0 {
-		s.crossable.until = nil
+// noteCrossed finds the edits that may have crossed a value on its way to their page.
+func (s *State) noteCrossed(w *write) {
+	v := &w.by.sight
+	if len(w.Document.Patches) == 0 || w.now == 0 {
 		return
 	}
-	var crossed protocol.ComponentPatches
-	for _, patch := range l.Patches {
-		for _, p := range patch {
-			key := string(p.Key)
-			if !s.crossable.crossed(place{key: key}, now) {
-				p.Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool {
-					return !s.crossable.crossed(place{key, string(f.Name)}, now)
-				})
-			}
-			if len(p.Fields) > 0 {
-				crossed = append(crossed, p)
-			}
+	missed := s.doc.timestamp > v.seen && (len(s.served) > 0 && s.served[len(s.served)-1].timestamp > v.seen || w.now-v.heard > heldBack && w.buffers())
+	if !missed && v.unsure == nil && v.toldAny <= v.heard {
+		return
+	}
+	crossed := func(c *component, key, field []byte) bool {
+		if max(v.toldAll, v.told[hashOf(key, field)]) > v.heard {
+			return true
 		}
+		if c == nil {
+			return false
+		}
+		if field == nil {
+			field = existsTrue.Name
+		}
+		at := s.doc.writtenAt(c, field)
+		_, unsure := slices.BinarySearchFunc(v.unsure, at, func(s stamp, at int64) int { return cmp.Compare(s.timestamp, at) })
+		return unsure || missed && at > v.seen && at != v.own
 	}
-	if crossed == nil {
-		return
+	for _, p := range entries(&w.Document) {
+		c, fields := s.doc.known(p.Key), p.Fields
+		if !crossed(c, p.Key, nil) {
+			fields = slices.DeleteFunc(slices.Clone(fields), func(f protocol.Field) bool { return !crossed(c, p.Key, f.Name) })
+		}
+		w.crossed = appendUpdate(w.crossed, p.Key, fields)
 	}
-	d := newCorrection(s.doc.named(&protocol.List{Patches: []protocol.ComponentPatches{crossed}}, false), s.doc.timestamp)
-	if d.Size() <= min(smallDocument, maxEcho+2*len(l.Raw)) {
-		s.sendDiff(id, d, true)
+}
+
+// buffers reports whether the write comes from the published client, which numbers its messages so.
+func (w *write) buffers() bool {
+	quoted := w.by.client.quoted
+	rest, ok := bytes.CutPrefix(w.ID, quoted[:len(quoted)-1])
+	return ok && string(bytes.TrimRight(rest, `0123456789"`)) == "-"
+}
+
+// echo sends a page the current values of its edits that may have crossed, unless a correction has them.
+func (s *State) echo(w *write) {
+	corrected := keySet(&w.Correct)
+	crossed := slices.DeleteFunc(w.crossed, func(p protocol.ComponentPatch) bool { return corrected[string(p.Key)] })
+	list := s.doc.named(listOf(crossed), false)
+	if d := newCorrection(list, s.doc.timestamp); list != nil && d.Size() <= min(smallDocument, maxEcho+2*len(w.Document.Raw)) {
+		s.sendDiff(w.id, d, true)
+		w.by.sight.tell(list, w.now)
 	}
 }

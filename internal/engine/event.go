@@ -86,14 +86,17 @@ type missed struct {
 	since   float64
 	expired int64           // tombstones up to this timestamp are left out
 	updated map[string]bool // these components are sent without _exists; see [State.noteUpdated]
+	links   bool            // see [appendLinks]
 }
 
 // newCorrection returns a message with the current state of the given components, marking missing ones as
-// deleted. It is built once for all recipients. For presence, timestamp is noTimestamp.
+// deleted. A nil begins another patch. It is built once for all recipients. For presence, timestamp is noTimestamp.
 func newCorrection(components []*component, timestamp int64) *Diff {
 	size := 0
 	for _, c := range components {
-		size += c.textSize()
+		if c != nil {
+			size += c.textSize()
+		}
 	}
 	d := &Diff{snapshot: &Snapshot{timestamp: timestamp, size: size}, components: components}
 	d.correction = sync.OnceValue(d.encodeCorrection)
@@ -107,7 +110,11 @@ func (d *Diff) encodeCorrection() protocol.Frame {
 	}
 	b := append(protocol.BeginPatch(nobody, d.snapshot.size), list...)
 	for i, c := range d.components {
-		b = append(append(comma(b, i == 0), c.key...), ':')
+		if c == nil {
+			b = append(b, "},{"...)
+			continue
+		}
+		b = append(append(comma(b, i == 0 || d.components[i-1] == nil), c.key...), ':')
 		if c.kind == live {
 			b = c.appendState(b)
 		} else {
@@ -207,7 +214,7 @@ func (d *Diff) Same(other *Diff) bool {
 		return d == other
 	}
 	return d.snapshot == other.snapshot && d.whole ||
-		!d.whole && d.snapshot.timestamp == other.snapshot.timestamp && d.since == other.since && d.expired == other.expired &&
+		!d.whole && d.snapshot.timestamp == other.snapshot.timestamp && d.since == other.since && d.expired == other.expired && d.links == other.links &&
 			bytes.Equal(d.presence, other.presence)
 }
 
@@ -218,6 +225,9 @@ func diffFrame(pages []*page, timestamp int64, size int, m missed, presence []by
 	empty := len(b)
 	b = append(b, `,"documentPatches":[`...)
 	b, some := appendDiff(b, pages, m)
+	if some && m.links {
+		b = appendLinks(b, pages, m.since)
+	}
 	if some {
 		b = append(b, ']')
 		b = protocol.AppendTimestamp(b, timestamp)

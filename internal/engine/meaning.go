@@ -64,8 +64,8 @@ func (s *State) keepSingletons(w *write) {
 	} else if reworded != nil {
 		l.Raw = encodePatches(l.Patches)
 	}
-	if reworded != nil && w.origin&(fromEdit|fromOffline) != 0 {
-		s.askWhole(w, reworded)
+	if w.origin&(fromEdit|fromOffline) != 0 {
+		w.askWhole(reworded)
 	}
 }
 

@@ -48,26 +48,6 @@ func TestUpdateRevivesSingletonOfDeletedRoom(t *testing.T) {
 	s.has(`{"SINGLETON/s":{"_version":"v","title":"b"}}`)
 }
 
-func TestEditThatCrossesABackendWriteIsEchoed(t *testing.T) {
-	s := tell(t, `{"a":{"_exists":true,"x":1,"y":1}}`)
-	s.returns("ada", 1, ``)
-	s.write(`{"a":{"x":2}}`)
-	s.edits("ada", `{"a":{"y":3}}`)
-	s.nobodyHears(`ada||{"type":"patch"`)
-	for range 3 { // each echo may cross the next edit
-		s.now += crossesFor / 2
-		s.edits("ada", `{"a":{"x":4,"y":4}}`)
-		s.hears("ada", `[{"a":{"x":4}}]`)
-	}
-	s.now += crossesFor
-	s.edits("ada", `{"a":{"x":5}}`)
-	s.nobodyHears(`ada||{"type":"patch"`)
-
-	s.restore(`{"a":{"x":1,"y":4}}`)
-	s.edits("ada", `{"a":{"y":6}}`)
-	s.hears("ada", `[{"a":{"y":6}}]`)
-}
-
 func TestUpdateToDeletedComponentIsNotPassedOn(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":false},"b":{"_exists":true}}`)
 	s.returns("ada", 1, `{"a":{"x":1},"b":{"x":1}}`)

@@ -1,6 +1,10 @@
 package engine
 
-import "github.com/weftsync/weft/room/protocol"
+import (
+	"slices"
+
+	"github.com/weftsync/weft/room/protocol"
+)
 
 // receive handles a page's patch or reconnect.
 func (s *State) receive(w *write) {
@@ -9,42 +13,47 @@ func (s *State) receive(w *write) {
 	case reconnects && w.ProtocolVersion != protocol.Version:
 		s.send(w.id, protocol.VersionMismatch())
 	case reconnects || w.Kind == protocol.Patch:
-		sequel := s.sequelOf(w.by, w.Message)
+		ignored, due := s.foreignPresence(w.by.client, &w.Presence), s.trackHolds(w.by, &w.Presence)
 		if reconnects {
 			s.reconnect(w)
 		} else if w.HasPatches() || len(w.Correct.Patches) > 0 {
 			s.patch(w)
 		}
-		if sequel != nil {
-			s.sendSequel(w.id, w.by, sequel)
+		if w.by.cause == "" { // the session is still open
+			s.sendSequel(w, ignored, due)
 		}
 	}
 }
 
 // patch takes a page's patch. The ack comes first, and then the corrections.
 func (s *State) patch(w *write) {
-	writes := w.by.grant.Permission == ReadWrite
-	if writes && w.limits.has(edition2) && w.by.back.resync != nil && answersResync(w.Message) && len(w.Document.Patches) == 1 {
+	writes, answers := w.by.grant.Permission == ReadWrite, answersResync(w.Message)
+	switch {
+	case !writes:
+		w.origin = fromReader
+		s.check(w)
+	case answers && w.limits.has(edition2) && w.by.back.resync != nil && len(w.Document.Patches) == 1:
 		s.takeAnswer(w)
 		return
+	default:
+		if w.origin = fromEdit; !s.take(w) {
+			return
+		}
 	}
-	if w.origin = fromEdit; writes && !s.take(w) || !s.mayAsk(w) {
+	if !s.mayAsk(w) {
 		return
 	}
 	ack := protocol.Ack(w.ID, s.doc.timestamp)
 	if !w.IsEdit() {
 		ack = ack.AsSoft()
 	}
-	s.send(w.id, ack)
-	if !writes {
-		s.sendCorrection(w.id, w.by, &w.Document)
-	} else if s.crossable.until != nil {
-		s.echo(w.id, &w.Document, w.now)
+	if s.send(w.id, ack); !answers { // an answer leaves the page's buffer as it is
+		s.hear(&w.by.sight, w.now)
 	}
-	s.sendCorrection(w.id, w.by, &w.Correct)
-	if w.dropped != nil {
-		s.sendCorrection(w.id, w.by, &protocol.List{Raw: w.allowance, Patches: []protocol.ComponentPatches{w.dropped}})
+	if w.crossed != nil {
+		s.echo(w)
 	}
+	s.correct(w)
 }
 
 // reconnect takes a page's offline edits, and sends it what it has missed.
@@ -79,12 +88,20 @@ func (s *State) reconnect(w *write) {
 	if !(w.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
 		expired = s.doc.old(w.now, w.limits.TombstoneTTL)
 	}
-	written := s.catchUp(w.id, x, missed{since, expired, w.updated})
-	if written && !writes {
-		s.sendCorrection(w.id, x, &w.Document)
+	returns := since > 0 && !IsHidden(w.id)
+	if s.hear(&x.sight, w.now); returns { // its buffer may hold edits from before it lost its socket
+		x.sight.seen, x.sight.heard = int64(min(since, float64(before))), 0
 	}
-	if written || writes { // a reader's patches are treated alike whether or not they were stripped
-		s.sendCorrection(w.id, x, &w.Correct)
+	if s.doc.timestamp != before {
+		x.sight.own = s.doc.timestamp
+	}
+	// A page that gets no diff sends its offline edits again at once.
+	if s.catchUp(w.id, x, missed{since, expired, w.updated, returns}) || writes {
+		s.correct(w)
+	}
+	x.back.owe(append(slices.Concat(w.Correct.Patches...), w.dropped...), w.CorrectAll)
+	if !writes {
+		x.back.owe(slices.Concat(w.Document.Patches...), false)
 	}
 	s.send(w.id, protocol.Synced(s.doc.timestamp))
 }

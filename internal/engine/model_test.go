@@ -30,6 +30,7 @@ type modelSession struct {
 	// held is the presence keys that its client believes it has, or nil while that is keys.
 	held     map[string]bool
 	withheld map[string]bool // deletions that wait for a release
+	owed     object          // what it changed offline while it was read-only, until its next patch
 }
 
 // holds reports whether the session holds a presence key of the same entity as key.
@@ -265,7 +266,12 @@ func (m *model) answer(id string, s *modelSession, message object) {
 		m.say(id, "", ack)
 		if !writes {
 			m.truth(id, message)
+			for _, p := range list(message, "documentPatches") {
+				maps.DeleteFunc(s.owed, func(key string, _ any) bool { return p.(object)[key] != nil })
+			}
 		}
+		m.truth(id, object{"documentPatches": []any{s.owed}})
+		s.owed = nil
 	case "reconnect":
 		if float(message["protocolVersion"]) != 2 {
 			m.say(id, "", object{"type": "version-mismatch", "serverProtocolVersion": num(2)})
@@ -307,6 +313,11 @@ func (m *model) answer(id string, s *modelSession, message object) {
 		}
 		if !writes && answer["documentPatches"] != nil {
 			m.truth(id, message)
+		}
+		for _, p := range list(message, "documentPatches") {
+			if !writes {
+				s.owed = merged(s.owed, p.(object))
+			}
 		}
 		m.say(id, "", object{"type": "synced", "timestamp": num(m.timestamp)})
 	}

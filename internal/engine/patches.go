@@ -84,16 +84,25 @@ func takeOut(l *protocol.List, matches func(key []byte) bool) (keys protocol.Com
 	return keys
 }
 
-func keysOf(patch protocol.ComponentPatches) (keys []string) {
-	for i := range patch {
-		keys = append(keys, string(patch[i].Key))
-	}
-	return keys
-}
-
 func appendUpdate(patch protocol.ComponentPatches, key []byte, fields []protocol.Field) protocol.ComponentPatches {
 	if len(fields) == 0 {
 		return patch
 	}
 	return append(patch, protocol.ComponentPatch{Key: key, Fields: fields})
+}
+
+// listOf returns a list with one patch, or with none if patch is empty. It has no text.
+func listOf(patch protocol.ComponentPatches) *protocol.List {
+	if len(patch) == 0 {
+		return new(protocol.List)
+	}
+	return &protocol.List{Patches: []protocol.ComponentPatches{patch}}
+}
+
+// keySet returns the keys that a list names.
+func keySet(l *protocol.List) (keys map[string]bool) {
+	for _, p := range entries(l) {
+		keys = with(keys, p.Key)
+	}
+	return keys
 }

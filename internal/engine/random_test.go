@@ -134,9 +134,9 @@ func (d *dice) patches(existsOften bool) string {
 // implement.
 var shorter = strings.NewReplacer(`"len":255`, `"len":125`, `"len":256`, `"len":126`, `"len":257`, `"len":127`, `"len":300`, `"len":130`)
 
-// ordinary keeps singletons out of the document. The model does not have their rules, which
-// meaning_test.go covers.
-var ordinary = strings.NewReplacer("SINGLETON/", "singleton/")
+// ordinary keeps singletons and links out of the document. The model does not have their rules, which
+// meaning_test.go and links_test.go cover.
+var ordinary = strings.NewReplacer("SINGLETON/", "singleton/", `"a"`, `"q"`)
 
 // message makes the text of a patch or a reconnect.
 func (d *dice) message() string {

@@ -201,7 +201,7 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 	case !exists:
 		a.Refused = "no room"
 	case kind == AskWrite:
-		s.guard(a, r, now, func() { s.edit(a, r.Client, r.Text, limits, now) })
+		s.guard(a, r, now, func() { s.edit(a, &write{limits: limits, now: now, client: r.Client}, r.Text) })
 	case kind == AskRestore && limits.has(edition2):
 		s.guard(a, r, now, func() { s.restore(a, r, limits, now) })
 	case kind == AskSay:

@@ -107,17 +107,15 @@ func (d *Document) lacking(s *Snapshot) *Snapshot {
 // replace turns from, which is a part of the document, into to, as one change.
 func (s *State) replace(a *Answer, r *Request, kind ChangeKind, from, to *Snapshot, limits *Limits, now int64) {
 	patches, n := CountedDifference(from, to)
-	if !r.DryRun {
-		revives := r.Past != nil && r.Past.Revives && s.doc.noted().Deleted != 0
-		if revives && n == (Restored{}) {
-			patches = []byte("[{}]") // any change brings a room back
-		}
-		s.history.as(kind)
-		if !s.edit(a, r.Client, patches, limits, now) {
-			return
-		}
-		s.ending = s.ending && !revives // a deletion that has yet to be reported is no longer true
+	revives := r.Past != nil && r.Past.Revives && s.doc.noted().Deleted != 0
+	if revives && n == (Restored{}) {
+		patches = []byte("[{}]") // any change brings a room back
 	}
+	s.history.as(kind)
+	if !s.edit(a, &write{limits: limits, now: now, client: r.Client, restores: true, dryRun: r.DryRun}, patches) {
+		return
+	}
+	s.ending = s.ending && (!revives || r.DryRun) // a deletion that has yet to be reported is no longer true
 	n.Timestamp = s.doc.timestamp
 	a.Restored = &n
 }

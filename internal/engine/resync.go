@@ -79,13 +79,14 @@ func (s *State) takeAnswer(w *write) {
 	}
 	s.send(w.id, protocol.Ack(w.ID, s.doc.timestamp))
 	if list := f.corrections(back.owed); list != nil {
-		back.owe(keysOf(f.edits))
-		s.doc.epoch++ // the diff's data must not be changed in place
-		d := newCorrection(list, s.doc.timestamp)
-		s.sendDiff(w.id, d, d.Size() <= smallDocument)
+		var whole map[string]bool
 		for _, c := range list {
-			s.crossable.add(place{key: c.key}, w.now)
+			if c.epoch != 0 {
+				whole = withEntity(whole, c.key)
+			}
 		}
+		back.owe(f.edits, false)
+		s.sendCorrection(w, list, whole)
 	}
-	s.sendCorrection(w.id, w.by, &w.Correct)
+	s.correct(w)
 }

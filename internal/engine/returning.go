@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/weftsync/weft/room/protocol"
@@ -13,6 +12,7 @@ import (
 type returning struct {
 	resync   *Resync  // set while it owes the answer to a resync
 	owed     []string // the keys that it is sent whole after its next patch, in order
+	owedAll  bool     // there were more keys than these, so it is sent the whole document
 	void     []uint64 // hashes of the keys that are dropped from its next patch, in order
 	predates bool     // it was last here before the room was erased
 	stale    bool     // it came back with stale deltas
@@ -21,34 +21,48 @@ type returning struct {
 // maxOwed limits [returning.owed], in bytes.
 const maxOwed = 16 << 10
 
-// owe has components sent whole after the page's next patch.
-func (r *returning) owe(keys []string) {
-	all, size := slices.Concat(r.owed, keys), 0
-	slices.Sort(all)
-	r.owed = slices.DeleteFunc(slices.Compact(all), func(key string) bool {
+// owe has the components that a patch names, or all, sent whole after the page's next patch.
+func (r *returning) owe(patch protocol.ComponentPatches, all bool) {
+	keys, size := slices.Clone(r.owed), 0
+	for _, p := range patch {
+		keys = append(keys, string(p.Key))
+	}
+	slices.Sort(keys)
+	r.owed = slices.DeleteFunc(slices.Compact(keys), func(key string) bool {
 		size += len(key)
 		return size > maxOwed
 	})
+	r.owedAll = r.owedAll || all || size > maxOwed
 }
 
-// askOwed has the page sent what it is owed. Its patch shows that it is done with its offline edits.
+// askOwed has the page sent what it is owed. Its patch shows that it is done with its offline edits; the
+// answer to a resync shows nothing of the kind.
 func (s *State) askOwed(w *write) {
-	if keys := w.by.back.owed; len(keys) > 0 {
-		w.by.back.owed = nil
-		whole := make(protocol.ComponentPatches, len(keys))
-		for i, key := range keys {
-			whole[i].Key = []byte(key)
-		}
-		s.askWhole(w, whole)
+	back := &w.by.back
+	if len(back.owed) == 0 && !back.owedAll || answersResync(w.Message) {
+		return
 	}
+	corrected := keySet(&w.Correct)
+	if w.origin == fromReader {
+		corrected = keySet(&protocol.List{Patches: slices.Concat(w.Correct.Patches, w.Document.Patches)})
+	}
+	var whole protocol.ComponentPatches
+	for _, key := range back.owed {
+		if !corrected[key] {
+			whole = append(whole, protocol.ComponentPatch{Key: []byte(key)})
+		}
+	}
+	if whole != nil || len(back.owed) == 0 { // a page sends all its offline edits again, or none of them
+		w.askWhole(whole)
+		w.CorrectAll = w.CorrectAll || back.owedAll
+	}
+	back.owed, back.owedAll = nil, false
 }
 
 // askWhole has components sent whole to the writer, after the answer to its message.
-func (s *State) askWhole(w *write, keys protocol.ComponentPatches) {
-	w.Correct.Patches = append(w.Correct.Patches, keys)
-	s.watch(&w.Correct, w.now)
-	if w.origin == fromOffline {
-		w.by.back.owe(keysOf(keys))
+func (w *write) askWhole(keys protocol.ComponentPatches) {
+	if keys != nil {
+		w.Correct.Patches = append(w.Correct.Patches, keys)
 	}
 }
 
@@ -56,15 +70,17 @@ func (s *State) askWhole(w *write, keys protocol.ComponentPatches) {
 // meanwhile. The page must get them as updates. It takes its own fields out of what it receives, and
 // would reset them if the rest were a whole component. Those that may need migrating follow whole.
 func (s *State) noteUpdated(w *write) {
+	var versioned protocol.ComponentPatches
 	for _, p := range entries(&w.Document) {
 		c := s.doc.liveComponent(p.Key)
-		if c != nil && p.Exists == protocol.Updates && float64(s.doc.writtenAt(c, existsTrue.Name)) > w.since {
-			w.updated = with(w.updated, p.Key)
+		if c == nil || p.Exists != protocol.Updates || !(float64(s.doc.writtenAt(c, existsTrue.Name)) > w.since) {
+			continue
+		}
+		if w.updated = with(w.updated, p.Key); !s.doc.valueIn(c, []byte(versionName)).isZero() {
+			versioned = append(versioned, *p)
 		}
 	}
-	w.by.back.owe(slices.DeleteFunc(slices.Collect(maps.Keys(w.updated)), func(key string) bool {
-		return s.doc.valueIn(s.doc.liveComponent([]byte(key)), []byte(versionName)).isZero()
-	}))
+	w.by.back.owe(versioned, false)
 }
 
 // dropErased leaves out what may be from before an erasure. That is everything if the page was last here
@@ -84,8 +100,7 @@ func (s *State) dropErased(w *write) {
 		back.void = append(back.void, hashOf(p.Key, nil))
 	}
 	slices.Sort(back.void)
-	w.Correct.Patches = append(w.Correct.Patches, dropped)
-	back.owe(keysOf(dropped))
+	w.askWhole(dropped)
 }
 
 // dropVoid leaves out of a patch what [State.dropErased] left out of the reconnect before it. A page from
@@ -98,13 +113,10 @@ func (s *State) dropVoid(w *write) {
 	}
 	all := len(void) == maxOwn || back.predates && s.doc.writesErased(&w.Document)
 	back.void = nil
-	dropped := takeOut(&w.Document, func(key []byte) bool {
+	w.askWhole(takeOut(&w.Document, func(key []byte) bool {
 		_, found := slices.BinarySearch(void, hashOf(key, nil))
 		return found || all
-	})
-	if dropped != nil {
-		s.askWhole(w, dropped)
-	}
+	}))
 }
 
 // dropStale leaves out the deltas whose list has been cut so short that they would exceed maxUnnamed, as
@@ -141,6 +153,6 @@ func (s *State) dropStale(w *write) {
 		w.dropped = appendUpdate(w.dropped, p.Key, fields)
 	}
 	if w.dropped != nil {
-		back.stale, w.allowance, l.Raw = true, l.Raw, encodePatches(l.Patches)
+		back.stale, l.Raw = true, encodePatches(l.Patches)
 	}
 }

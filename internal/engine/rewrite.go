@@ -67,3 +67,6 @@ func appendNumber(b []byte, name string, n float64) []byte {
 	b = append(append(append(b, `,"`...), name...), `":`...)
 	return strconv.AppendFloat(b, n, 'f', -1, 64)
 }
+
+// tellAll is the member that sets [protocol.Message.CorrectAll].
+const tellAll = `,"weft:tellAll":true`

@@ -71,8 +71,9 @@ type State struct {
 	holdsSize    int                // of all sessions, in bytes; see withhold.go
 	greets       *Diff              // greeting cached at the last join; nil if stale
 
-	crossable crossable
-	history   *history
+	served  []stamp         // the server's latest changes; see echo.go
+	revived map[string]bool // the entities that the current event has brought back
+	history *history
 
 	notifies bool // notices are enabled
 	notices  []Notice
@@ -96,6 +97,7 @@ type session struct {
 	// subject is the author of its edits; see [AuthorOf]. Only a new token changes it.
 	subject string
 	back    returning
+	sight   sight
 	// holds is nil until it is needed; see withhold.go.
 	holds *holds
 }
@@ -169,7 +171,7 @@ func (s *State) apply(e *Event) []Effect {
 	if s.history != nil {
 		s.history.begin(e, s.sessions[e.Session])
 	}
-	limits := &s.limits
+	limits, before := &s.limits, s.doc.timestamp
 	if e.Limits != nil {
 		limits = e.Limits
 	}
@@ -178,7 +180,9 @@ func (s *State) apply(e *Event) []Effect {
 		s.join(e, limits)
 		return s.effects
 	case Asked:
-		s.effects = append(s.effects, Effect{Answer: s.answer(e.Request, limits, e.Now)})
+		a := s.answer(e.Request, limits, e.Now)
+		s.relink(nil, before, e.Now)
+		s.effects = append(s.effects, Effect{Answer: a})
 		return s.effects
 	}
 	x, ok := s.sessions[e.Session]
@@ -198,9 +202,10 @@ func (s *State) apply(e *Event) []Effect {
 			s.introduce(s.onlookers, x)
 		}
 	case Received:
-		s.write = write{Message: e.Message, limits: limits, now: e.Now, id: e.Session, by: x}
+		s.write = write{Message: e.Message, limits: limits, now: e.Now, id: e.Session, by: x, size: len(e.Message.Document.Raw)}
 		s.receive(&s.write)
 		s.write = write{}
+		s.relink(x, before, e.Now)
 	}
 	return s.effects
 }
@@ -244,6 +249,7 @@ func (s *State) join(e *Event, limits *Limits) {
 		return
 	}
 	x := s.enter(e.Session, e.Client, e.Grant)
+	s.hear(&x.sight, e.Now)
 	if limits.has(edition2) {
 		x.subject = AuthorOf(e.Grant)
 	}

@@ -9,6 +9,7 @@ const (
 	fromEdit    origin = 1 << iota // a page's patch
 	fromOffline                    // the edits in a page's reconnect
 	fromAnswer                     // what the room takes of a page's answer to a resync
+	fromReader                     // a read-only page's patch, which is never applied
 	fromBackend                    // a write, restore, revert or import
 	fromArchive                    // what the room had accepted and then lost
 
@@ -27,7 +28,10 @@ type write struct {
 	id     string   // of the session, if there is one
 	by     *session // nil unless it comes from a page
 	client string   // whom a backend's write is attributed to
-	since  float64  // how far a reconnecting page agrees with the room
+	size   int      // of a page's document patches as they came, in bytes
+	// restores means that it puts back earlier work; see [Limits.holds]. A dryRun is always rolled back.
+	restores, dryRun bool
+	since            float64 // how far a reconnecting page agrees with the room
 
 	verdict
 }
@@ -36,9 +40,10 @@ type write struct {
 type verdict struct {
 	// refusal, unless it is nil, says why nothing is applied. It closes a session.
 	refusal *protocol.Close
-	// dropped has the fields that were left out, and allowance the list that they were part of.
-	dropped   protocol.ComponentPatches
-	allowance []byte
+	// dropped has the fields that were left out, and crossed those that are echoed.
+	dropped, crossed protocol.ComponentPatches
+	// revived has the entities that it brings back.
+	revived map[string]bool
 	// updated has the components that a reconnecting page must get as updates; see [State.noteUpdated].
 	updated map[string]bool
 	// whole has the components that all pages must get whole; see [State.asUpdates].
@@ -56,9 +61,11 @@ var checks = [...]struct {
 	{fromEdit | fromOffline, edition2, (*State).noteOwn},
 	{fromAnywhere, edition2, (*State).keepSingletons},
 	{fromBackend, edition2, (*State).asUpdates},
-	{fromEdit, edition2, (*State).askOwed},
+	{fromEdit | fromReader, edition1, (*State).askOwed},
 	{fromOffline, edition1, (*State).noteUpdated},
 	{fromEdit | fromOffline, edition1, (*State).dropStale},
+	{fromEdit, edition1, (*State).noteCrossed},
+	{fromAnywhere, edition1, (*State).noteRevived},
 }
 
 // check gives a write its verdict.
@@ -86,18 +93,19 @@ func (w *write) part(from origin, patch protocol.ComponentPatches) *write {
 	return part
 }
 
-// edit takes a backend's list of patches. It reports whether the room has accepted them.
-func (s *State) edit(a *Answer, client string, patches []byte, limits *Limits, now int64) bool {
+// edit takes a backend's list of patches as w. It reports whether the room has accepted them.
+func (s *State) edit(a *Answer, w *write, patches []byte) bool {
 	m, err := ParsePatches(patches, noLimits)
 	if err != nil {
 		a.Refused, a.Detail = "bad patch", err.Error()
 		return false
 	}
-	w := &write{Message: m, origin: fromBackend, limits: limits, now: now, client: client}
-	if !s.take(w) {
+	if w.Message, w.origin = m, fromBackend; !s.take(w) {
 		a.Refused, a.Detail = "too large", w.refusal.Reason
 		return false
 	}
-	a.Patches = m.Document.RawOrNil()
+	if !w.dryRun {
+		a.Patches = m.Document.RawOrNil()
+	}
 	return true
 }

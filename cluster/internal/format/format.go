@@ -9,11 +9,13 @@
 // A change to what the engine makes of a log entry needs a new version too, because every owner must
 // get the same room from the same log. Version 2 has the encodings of version 1, with these changes:
 //
-//   - Its batches are applied without [room.Limits.FirstRules], and may ask for a restore or
+//   - Its batches are applied in the engine's second edition, and may ask for a restore or
 //     have a [room.Guard].
 //   - The grant of a join or a regrant is followed by its subject.
 //   - A session in a checkpoint may have a [engine.LaterState].
 //   - Rooms may have left Redis for the archive; see [Cold].
+//
+// Version 3 has the encodings of version 2. Its batches are applied in the engine's third edition.
 package format
 
 import (

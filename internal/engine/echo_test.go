@@ -1,0 +1,72 @@
+package engine
+
+import "testing"
+
+func TestEditThatCrossesABackendWriteIsEchoed(t *testing.T) {
+	s := tell(t, `{"a":{"_exists":true,"x":1,"y":1}}`)
+	s.returns("ada", 1, ``)
+	s.write(`{"a":{"x":2}}`)
+	s.edits("ada", `{"a":{"y":3}}`)
+	s.nobodyHears(`ada||{"type":"patch"`)
+	for range 3 { // each echo may cross the next edit
+		s.now += arrivesIn / 2
+		s.edits("ada", `{"a":{"x":4,"y":4}}`)
+		s.hears("ada", `[{"a":{"x":4}}]`)
+	}
+	s.now += 2 * arrivesIn
+	s.edits("ada", `{"a":{"y":4}}`) // it has emptied its buffer since
+	s.edits("ada", `{"a":{"x":5}}`)
+	s.nobodyHears(`ada||{"type":"patch"`)
+
+	s.restore(`{"a":{"x":1,"y":4}}`)
+	s.edits("ada", `{"a":{"y":6}}`)
+	s.hears("ada", `[{"a":{"y":6}}]`)
+}
+
+func TestEditIsEchoedHoweverLateItComes(t *testing.T) {
+	const hour = 3600 * clockSecond
+	for name, meanwhile := range map[string]func(*story){
+		"a restore":    func(s *story) { s.restore(`{"a":{"x":1,"y":1}}`) },
+		"another page": func(s *story) { s.edits("bob", `{"a":{"x":7}}`) },
+		"a takeover": func(s *story) {
+			s.handsOver = true
+			s.write(`{"a":{"x":7}}`)
+		},
+		"a lost socket": func(s *story) {
+			s.apply(Event{Kind: Leave, Session: "ada"})
+			s.write(`{"a":{"x":7}}`)
+			s.returns("ada", 2, ``)
+		},
+		"an echo": func(s *story) {
+			s.write(`{"a":{"x":7}}`)
+			s.edits("ada", `{"a":{"x":8}}`)
+		},
+		"a write that was on its way": func(s *story) {
+			s.write(`{"a":{"x":7}}`)
+			s.edits("ada", `{"a":{"y":8}}`)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := tell(t, `{"a":{"_exists":true,"x":1,"y":1}}`)
+			s.returns("ada", 1, ``)
+			s.returns("bob", 1, ``)
+			s.edits("ada", `{"a":{"x":40}}`)
+			meanwhile(s)
+			s.now += hour
+			s.edits("ada", `{"a":{"x":50}}`)
+			s.hears("ada", `[{"a":{"x":50}}]`)
+		})
+	}
+}
+
+func TestEditsThatCrossNothingAreNotEchoed(t *testing.T) {
+	s := tell(t, `{"a":{"_exists":true,"x":1,"y":1}}`)
+	s.returns("ada", 1, `{"a":{"x":2}}`)
+	s.returns("bob", 1, ``)
+	for range 3 {
+		s.edits("bob", `{"a":{"y":3}}`)
+		s.now += arrivesIn
+		s.edits("ada", `{"a":{"x":4}}`)
+		s.nobodyHears(`ada||{"type":"patch"`)
+	}
+}
