@@ -22,7 +22,7 @@ func stops(t *testing.T, n *Node, partition int, why string) {
 	if got := n.life.Load().ownership.Stopped(); len(got) != 1 || got[0] != partition {
 		t.Errorf("stopped partitions = %v, want %d", got, partition)
 	}
-	if got := n.Troubles(); !strings.Contains(got[0], why) || !strings.Contains(got[0], "version 3") {
+	if got := n.Troubles(); !strings.Contains(got[0], why) || !strings.Contains(got[0], "version 9") {
 		t.Errorf("the node says %q", got)
 	}
 }
@@ -50,7 +50,7 @@ func TestUnknownEntryVersionStopsOnlyItsPartition(t *testing.T) {
 
 	partition := replog.PartitionOf("r")
 	log := k.Log(partition)
-	id, err := db.XAdd(t.Context(), &redis.XAddArgs{Stream: log, Values: []any{"p", "", "b", "\x03 of another version"}}).Result()
+	id, err := db.XAdd(t.Context(), &redis.XAddArgs{Stream: log, Values: []any{"p", "", "b", "\x09 of another version"}}).Result()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,8 +87,8 @@ func TestCheckpointsOfAnUnknownVersionStopTheirPartitions(t *testing.T) {
 		key, field, bad string
 		why             string
 	}{
-		"of a room":      {"r:r", "format", "3", "the checkpoint of a room"},
-		"of a partition": {"base", "edges", "\x03", "the start position of its log"},
+		"of a room":      {"r:r", "format", "9", "the checkpoint of a room"},
+		"of a partition": {"base", "edges", "\x09", "the start position of its log"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			addr := clustertest.StartRealRedis(t)
