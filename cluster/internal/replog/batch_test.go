@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
 func TestBatchRoundTrip(t *testing.T) {
-	want := Batch{Edge: "node.1", Number: 300, limits: room.Limits{MaxDocumentBytes: 1 << 40, MaxPresenceBytes: 1 << 20, MaxSessions: 1, TombstoneTTL: time.Hour}, Items: []Item{
+	want := Batch{Edge: "node.1", Number: 300, limits: engine.InEdition(room.Limits{MaxDocumentBytes: 1 << 40, MaxPresenceBytes: 1 << 20, MaxSessions: 1, TombstoneTTL: time.Hour}, format.Newest), Items: []Item{
 		{Kind: ItemJoin, Room: "r", Session: "s", Client: "c", Grant: room.Grant{Permission: room.ReadWrite, Metadata: json.RawMessage(`{"a":1}`)}},
 		{Kind: ItemMessage, Room: "日本", Session: "s", Text: []byte(`{"type":"patch"}`)},
 		{Kind: ItemRegrant, Room: "r", Session: "s", Grant: room.Grant{Permission: room.ReadOnly}},
