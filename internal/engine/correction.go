@@ -114,35 +114,32 @@ func (d *Document) named(l *protocol.List, whole bool) (list []*component) {
 		name string
 	}
 	seen := map[place]bool{}
-	for _, patch := range l.Patches {
-		for i := range patch {
-			p := &patch[i]
-			c := &component{key: string(p.Key)}
-			if at, known := d.index[c.key]; known {
-				c = d.at(at)
-			}
-			part := parts[c.key]
-			if part == nil {
-				part = &component{key: c.key, kind: c.kind}
-				parts[c.key] = part
-				list = append(list, part)
-			}
-			if whole || c.kind != live || slices.ContainsFunc(p.Fields, isExists) {
-				*part = *c
-			}
-			if part.epoch != 0 { // already the whole component
+	for _, p := range entries(l) {
+		c := &component{key: string(p.Key)}
+		if at, known := d.index[c.key]; known {
+			c = d.at(at)
+		}
+		part := parts[c.key]
+		if part == nil {
+			part = &component{key: c.key, kind: c.kind}
+			parts[c.key] = part
+			list = append(list, part)
+		}
+		if whole || c.kind != live || slices.ContainsFunc(p.Fields, isExists) {
+			*part = *c
+		}
+		if part.epoch != 0 { // already the whole component
+			continue
+		}
+		for k := range p.Fields {
+			at := c.find(d, p.Fields[k].Name)
+			if at < 0 || seen[place{part, c.field(at).name}] {
 				continue
 			}
-			for k := range p.Fields {
-				at := c.find(d, p.Fields[k].Name)
-				if at < 0 || seen[place{part, c.field(at).name}] {
-					continue
-				}
-				f := c.field(at)
-				seen[place{part, f.name}] = true
-				part.fields = append(part.fields, *f)
-				part.size += uint32(f.size())
-			}
+			f := c.field(at)
+			seen[place{part, f.name}] = true
+			part.fields = append(part.fields, *f)
+			part.size += uint32(f.size())
 		}
 	}
 	return list

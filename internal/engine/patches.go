@@ -56,30 +56,29 @@ func encodePatches(patches []protocol.ComponentPatches) []byte {
 	return append(b, ']')
 }
 
-// omit takes the matching entries out of a list.
-func omit(l *protocol.List, matches func(protocol.ComponentPatch) bool) {
-	for i, patch := range l.Patches {
-		l.Patches[i] = slices.DeleteFunc(patch, matches)
-	}
-	l.Raw = encodePatches(l.Patches)
-}
-
-// takeOut removes the entries with matching keys from a list, and returns the keys.
-func takeOut(l *protocol.List, matches func(key []byte) bool) (keys protocol.ComponentPatches) {
+// omit takes the matching entries out of a list, and returns their keys.
+func omit(l *protocol.List, matches func(protocol.ComponentPatch) bool) (keys protocol.ComponentPatches) {
 	for i, patch := range l.Patches {
 		l.Patches[i] = slices.DeleteFunc(patch, func(p protocol.ComponentPatch) bool {
-			out := matches(p.Key)
+			out := matches(p)
 			if out {
 				keys = append(keys, protocol.ComponentPatch{Key: p.Key})
 			}
 			return out
 		})
 	}
-	if keys != nil {
-		if !slices.ContainsFunc(l.Patches, func(p protocol.ComponentPatches) bool { return len(p) > 0 }) {
-			l.Patches = nil
-		}
-		l.Raw = encodePatches(l.Patches)
+	l.Raw = encodePatches(l.Patches)
+	return keys
+}
+
+// takeOut is like omit, but a list that loses all its entries is no change at all.
+func takeOut(l *protocol.List, matches func(key []byte) bool) protocol.ComponentPatches {
+	raw := l.Raw
+	keys := omit(l, func(p protocol.ComponentPatch) bool { return matches(p.Key) })
+	if keys == nil {
+		l.Raw = raw
+	} else if !slices.ContainsFunc(l.Patches, func(p protocol.ComponentPatches) bool { return len(p) > 0 }) {
+		l.Patches, l.Raw = nil, []byte("[]")
 	}
 	return keys
 }

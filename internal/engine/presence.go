@@ -139,19 +139,17 @@ func shared(key string) bool { return strings.HasPrefix(key, singletonPrefix) }
 // foreignPresence returns the other clients' components that l tries to change, without duplicates.
 func (s *State) foreignPresence(c *client, l *protocol.List) (list []*component) {
 	var seen map[*component]bool
-	for _, patch := range l.Patches {
-		for i := range patch {
-			maker := s.makers[string(patch[i].Key)]
-			if maker == nil || maker == c {
-				continue
+	for _, p := range entries(l) {
+		maker := s.makers[string(p.Key)]
+		if maker == nil || maker == c {
+			continue
+		}
+		if actual := maker.presence.liveComponent(p.Key); actual != nil && !seen[actual] {
+			if seen == nil {
+				seen = map[*component]bool{}
 			}
-			if actual := maker.presence.liveComponent(patch[i].Key); actual != nil && !seen[actual] {
-				if seen == nil {
-					seen = map[*component]bool{}
-				}
-				seen[actual] = true
-				list = append(list, actual)
-			}
+			seen[actual] = true
+			list = append(list, actual)
 		}
 	}
 	return list
@@ -177,28 +175,26 @@ func (s *State) withoutForeign(c *client, l *protocol.List) []byte {
 // keys.
 func (s *State) announced(x *session, l *protocol.List) {
 	s.greets = nil
-	for _, patch := range l.Patches {
-		for i := range patch {
-			at, known := x.client.presence.index[string(patch[i].Key)]
-			if !known {
-				continue
+	for _, p := range entries(l) {
+		at, known := x.client.presence.index[string(p.Key)]
+		if !known {
+			continue
+		}
+		component := x.client.presence.at(at)
+		if component.kind != live {
+			if s.makers[component.key] == x.client {
+				delete(s.makers, component.key)
 			}
-			component := x.client.presence.at(at)
-			if component.kind != live {
-				if s.makers[component.key] == x.client {
-					delete(s.makers, component.key)
-				}
-				for _, other := range x.client.sessions {
-					delete(other.keys, component.key)
-				}
-				continue
+			for _, other := range x.client.sessions {
+				delete(other.keys, component.key)
 			}
-			if s.makers[component.key] == nil && !shared(component.key) {
-				s.makers[component.key] = x.client
-			}
-			if x.keys != nil {
-				x.keys[component.key] = true
-			}
+			continue
+		}
+		if s.makers[component.key] == nil && !shared(component.key) {
+			s.makers[component.key] = x.client
+		}
+		if x.keys != nil {
+			x.keys[component.key] = true
 		}
 	}
 }

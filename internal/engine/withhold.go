@@ -107,15 +107,13 @@ func (s *State) trackHolds(x *session, l *protocol.List) (due protocol.Component
 	if x.holds == nil && x.grant.Permission == ReadWrite {
 		return nil
 	}
-	for _, patch := range l.Patches {
-		for i := range patch {
-			switch p := &patch[i]; p.Exists {
-			case protocol.Creates:
-				s.addHold(s.holdsOf(x), string(p.Key))
-			case protocol.Deletes:
-				for _, key := range s.releaseHold(s.holdsOf(x), string(p.Key)) {
-					due = append(due, protocol.ComponentPatch{Key: []byte(key), Fields: deleted})
-				}
+	for _, p := range entries(l) {
+		switch p.Exists {
+		case protocol.Creates:
+			s.addHold(s.holdsOf(x), string(p.Key))
+		case protocol.Deletes:
+			for _, key := range s.releaseHold(s.holdsOf(x), string(p.Key)) {
+				due = append(due, protocol.ComponentPatch{Key: []byte(key), Fields: deleted})
 			}
 		}
 	}

@@ -45,6 +45,7 @@ type subscriber struct {
 	soft  bool // it contains only presence
 	acked bool // it will be acknowledged
 	asks  bool // it asks for a correction
+	owed  bool // it has offline edits, whose correction the next one may get again
 	came  time.Duration
 }
 
@@ -200,7 +201,8 @@ func (s *subscriber) Describe() (roomID, session, client string) { return s.Room
 func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	s.soft = m.Kind == protocol.Patch && len(m.Document.Patches) == 0
 	s.acked = m.Kind == protocol.Patch && (m.HasPatches() || len(m.Correct.Patches) > 0)
-	s.asks = m.Kind == protocol.Patch && (len(m.Correct.Patches) > 0 || m.CorrectAll)
+	s.asks = m.Kind == protocol.Patch && (len(m.Correct.Patches) > 0 || m.CorrectAll || s.owed)
+	s.owed = m.Kind == protocol.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0
 	if s.came = 0; !s.soft {
 		s.came = came.Sub(s.edge.env.Start)
 	}
