@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/weftsync/weft/internal/poll"
@@ -39,7 +40,7 @@ func wantItems(t *testing.T, n *Node, id string, want ...string) {
 	check(t, err)
 	var got []string
 	for _, it := range slices.Backward(page.Items) {
-		got = append(got, fmt.Sprintf("%s %s +%d ~%d -%d", it.Kind, it.Subject, it.Created, it.Changed, it.Deleted))
+		got = append(got, fmt.Sprintf("%s %s +%d ~%d -%d", it.Kind, strings.TrimSuffix(it.Subject+" for "+it.OnBehalfOf, " for "), it.Created, it.Changed, it.Deleted))
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the items are %q, want %q", got, want)
@@ -86,9 +87,12 @@ func TestImportAndAuthorsSurviveTheOwner(t *testing.T) {
 	a, b, id := pair(t, s.redis.Addr, s.config("a", neverWrites), s.config("b", neverWrites))
 	document, err := room.ParseSnapshot([]byte(`{"timestamp":0,"state":{"a/N":{"x":1},"b/N":{"x":2}},"timestamps":{}}`))
 	check(t, err)
-	_, err = b.Create(history.WithSubject(ctx, "key"), id, document)
+	backend := history.OnBehalfOf(history.WithSubject(ctx, "key"), "cleo")
+	_, err = b.Create(backend, id, document)
 	check(t, err)
 	imported := presentOf(t, b, id)
+	_, err = b.Write(backend, id, room.Write{Patches: []byte(`[{"b/N":{"x":3},"f/N":{"_exists":true}}]`)})
+	check(t, err)
 	w := &witness{t: t}
 	w.session, err = b.Connect(ctx, id, room.ConnectOptions{
 		Client: "w", Socket: w, Grant: room.Grant{Permission: room.ReadWrite, Subject: "ada", Metadata: []byte(`{"subject":"eve"}`)},
@@ -107,7 +111,7 @@ func TestImportAndAuthorsSurviveTheOwner(t *testing.T) {
 	poll.Until(t, "the new token to count", func() bool { info, _ := w.session.Info(); return string(info.Metadata) == `{"sub":"bob"}` })
 	w.drawn("e/N")
 	wantMoment(t, b, id, imported)
-	wantItems(t, b, id, "import key +2 ~0 -0", "edit ada +2 ~1 -0", "edit bob +1 ~0 -0")
+	wantItems(t, b, id, "import key for cleo +2 ~0 -0", "edit key for cleo +1 ~1 -0", "edit ada +2 ~1 -0", "edit bob +1 ~0 -0")
 }
 
 func TestHistoryOfAnOlderRoomBeginsWithItsCopy(t *testing.T) {

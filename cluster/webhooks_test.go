@@ -24,21 +24,24 @@ import (
 // application receives webhooks.
 type application struct {
 	*httptest.Server
-	mu    sync.Mutex
-	seen  map[string]bool
-	lines map[string][]string // by room
-	upto  map[string]int64    // document timestamps
-	last  map[string]int64    // sequence numbers
+	mu      sync.Mutex
+	seen    map[string]bool
+	lines   map[string][]string // by room
+	upto    map[string]int64    // document timestamps
+	last    map[string]int64    // sequence numbers
+	authors map[string]string   // the clients that the last document.changed has named
 }
 
 func newApplication(t *testing.T) *application {
-	a := &application{seen: map[string]bool{}, lines: map[string][]string{}, upto: map[string]int64{}, last: map[string]int64{}}
+	a := &application{seen: map[string]bool{}, lines: map[string][]string{}, upto: map[string]int64{}, last: map[string]int64{}, authors: map[string]string{}}
 	a.Server = httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var e struct {
 			Type string
 			Data struct {
 				Room, ClientID, Cause string
 				Sequence, From, To    int64
+				Authors               []struct{ ClientID string }
+				MoreAuthors           bool
 			}
 		}
 		body, err := io.ReadAll(r.Body)
@@ -63,7 +66,7 @@ func newApplication(t *testing.T) *application {
 			if d.From != a.upto[d.Room] || d.To <= d.From {
 				t.Errorf("%s has changed from %d to %d, after %d", d.Room, d.From, d.To, a.upto[d.Room])
 			}
-			a.upto[d.Room] = d.To
+			a.upto[d.Room], a.authors[d.Room] = d.To, fmt.Sprint(d.Authors, d.MoreAuthors)
 			return
 		}
 		a.lines[d.Room] = append(a.lines[d.Room], strings.TrimSpace(strings.Join([]string{e.Type, d.ClientID, d.Cause}, " ")))
@@ -166,6 +169,11 @@ func TestWebhooksOutliveTheOwner(t *testing.T) {
 	crash(a)
 	node("b")
 	app.expectEvents(t, "r", 2, "room.created", "room.occupied", "session.joined ada", "session.left ada node_died", "room.vacated")
+	app.mu.Lock()
+	defer app.mu.Unlock()
+	if got := app.authors["r"]; got != "[{ada}] false" {
+		t.Errorf("the next owner has named %s", got)
+	}
 }
 
 // Events queued by any node are sent as promptly as those queued by the owner.

@@ -16,6 +16,7 @@ import (
 //	Time              int64      // a [Clock] value
 //	Kind              ChangeKind
 //	Client, Subject   string
+//	User              string     // the subject for which a backend has acted, if it named one
 //	Patches           []byte     // as they were applied; nil if the change cannot be replayed
 //	Flips             []byte     // which of their entries created or deleted a component
 //	State             *Snapshot  // the document after a change that cannot be replayed, or nil
@@ -25,6 +26,8 @@ import (
 //	// Touched says what the change did to each component, by its key as a JSON string:
 //	// the sum of 1 for created, 2 for changed and 4 for deleted.
 //	Touched() (map[string]engine.Touch, error)
+//	// By reports whether the change's Subject or User is the given one.
+//	By(subject string) bool
 //	// Replaced counts the components that a change without patches has created and deleted.
 //	Replaced() (created, deleted int)
 type Change = engine.Change

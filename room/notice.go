@@ -13,9 +13,19 @@ import (
 //	Session    *SessionInfo // the session that joined or left
 //	Cause      Cause        // for SessionLeft
 //	From, To   int64        // the document's timestamps before and after the changes
+//	Authors    *Authors     // who made the changes; nil if an earlier release has queued the notice
 //	Sessions   int          // in the room after the event
 //	Unreported int          // joins since the previous notice that exceeded the rate limit
 type Notice = engine.Notice
+
+// Authors names who made the changes of a [Notice]. It must not be modified. Its fields are:
+//
+//	List []Author // each author once, with the client used last; the last editor is first
+//	More bool     // there may have been others: the list was full, or they are not known
+type Authors = engine.Authors
+
+// Author is who made a change. Its fields are the strings Subject, User and Client, as in a [Change].
+type Author = engine.Author
 
 // NoticeKind is a string that names the type of a notice.
 type NoticeKind = engine.NoticeKind

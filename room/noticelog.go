@@ -24,6 +24,19 @@ type NoticeLog interface {
 	Left() []string
 }
 
+// markKeeper is a [NoticeLog] that can store a mark without a notice.
+type markKeeper interface {
+	KeepMark(room string, mark NoticeMark)
+}
+
+// keepAuthorsLocked stores who made the unreported changes that are about to be saved, so that the next
+// process can name them after a crash. The caller holds r.mu.
+func (r *Room) keepAuthorsLocked() {
+	if log, ok := r.config.Notices.(markKeeper); ok && r.state.Unreported() {
+		log.KeepMark(r.id, r.state.Noticed())
+	}
+}
+
 // restore builds the state of a loaded room. Sessions that were open when the previous process
 // ended are reported as having left.
 func (c *Config) restore(id string, s *Snapshot) *engine.State {

@@ -168,6 +168,7 @@ func (s *saver) write(ctx context.Context, leaving bool) (p Progress, at revisio
 		r.mu.Lock()
 		p = Progress{Snapshot: r.state.Document().Snapshot(), Changes: s.behind.Changes.All(), Recovered: s.behind.Recovered(), Leaving: leaving}
 		at = s.behind.Latest()
+		r.keepAuthorsLocked()
 		r.mu.Unlock()
 		to, ok := r.config.Storage.(Archive)
 		if !ok {

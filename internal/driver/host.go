@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"unicode/utf8"
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room/protocol"
@@ -22,17 +23,31 @@ type Host struct {
 	Storage any
 }
 
-type subjectKey struct{}
+type (
+	subjectKey struct{}
+	userKey    struct{}
+)
 
 // WithSubject returns a context whose requests the history attributes to subject.
 func WithSubject(ctx context.Context, subject string) context.Context {
 	return context.WithValue(ctx, subjectKey{}, subject)
 }
 
-// send sends a request on behalf of the context's subject.
+// WithUser returns a context whose requests are made on behalf of a user, or of none if that is empty.
+func WithUser(ctx context.Context, user string) context.Context {
+	return context.WithValue(ctx, userKey{}, user)
+}
+
+var errBadUser = fmt.Errorf("the subject on whose behalf a room is changed must be UTF-8 of at most %d bytes", protocol.MaxID)
+
+// send sends a request with the context's subject and user.
 func (h Host) send(ctx context.Context, room string, r *engine.Request) (*engine.Answer, error) {
 	if !r.Kind.Reads() {
 		r.Subject, _ = ctx.Value(subjectKey{}).(string)
+		r.User, _ = ctx.Value(userKey{}).(string)
+		if protocol.IsLongID(r.User) || !utf8.ValidString(r.User) {
+			return nil, errBadUser
+		}
 	}
 	a, err := h.Ask(ctx, room, r)
 	if errors.Is(err, engine.ErrDamaged) {

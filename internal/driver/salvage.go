@@ -38,7 +38,7 @@ func (h Host) overDamage(ctx context.Context, room string, r *engine.Request, da
 	if s, bad := engine.ParseSnapshot(r.Text); bad != nil || 0 < s.Timestamp() && s.Timestamp() < salvaged.Info.Timestamp {
 		return a, err
 	}
-	if a, err = h.Ask(ctx, room, &engine.Request{Kind: engine.AskRestore, Text: r.Text, Subject: r.Subject}); a != nil {
+	if a, err = h.Ask(ctx, room, &engine.Request{Kind: engine.AskRestore, Text: r.Text, Subject: r.Subject, User: r.User}); a != nil {
 		a.Guarded = guarded
 	}
 	return a, err

@@ -3,10 +3,8 @@ package engine
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"slices"
 
-	"github.com/weftsync/weft/internal/jsonid"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -16,6 +14,7 @@ type Change struct {
 	Time              int64 // a [Clock] value
 	Kind              ChangeKind
 	Client, Subject   string
+	User              string // the subject for which a backend has acted, if it named one
 	// Patches is the list of patches as they were applied, or nil if the change cannot be replayed.
 	Patches []byte
 	// Flips says which entries of the patches created or deleted a component. For each of them it has a
@@ -74,32 +73,8 @@ type history struct {
 // begin starts on an event.
 func (h *history) begin(e *Event, x *session) {
 	clear(h.changes)
-	h.changes, h.next = h.changes[:0], Change{Kind: ChangeEdit, Time: e.Now}
-	switch {
-	case e.Kind == Asked:
-		h.next.Client, h.next.Subject = cmp.Or(e.Request.Client, "server"), e.Request.Subject
-	case e.Kind == Received && x != nil:
-		h.next.Client, h.next.Subject = x.client.id, x.subject
-	}
-}
-
-// AuthorOf returns whose edits those under an authorizer's grant are: its subject, or else the user that
-// its metadata names.
-func AuthorOf(g Grant) string {
-	if g.Subject == "" && g.Metadata != nil {
-		g.Subject, _ = SubjectIn(g.Metadata)
-	}
-	return g.Subject
-}
-
-// SubjectIn returns the user that a session's metadata names, if it names one.
-func SubjectIn(metadata []byte) (subject string, ok bool) {
-	var has struct{ Subject, Sub json.RawMessage }
-	_ = json.Unmarshal(metadata, &has) // metadata may have any shape
-	if subject, ok = jsonid.Text(has.Subject); ok {
-		return subject, true
-	}
-	return jsonid.Text(has.Sub)
+	a := e.author(x)
+	h.changes, h.next = h.changes[:0], Change{Kind: ChangeEdit, Time: e.Now, Client: a.Client, Subject: a.Subject, User: a.User}
 }
 
 // as sets the kind of the event's further steps.

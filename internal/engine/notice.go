@@ -24,6 +24,8 @@ type Notice struct {
 	// From and To are the document's timestamps before and after the changes.
 	From int64 `json:"from,omitempty"`
 	To   int64 `json:"to,omitempty"`
+	// Authors made those changes. It is nil in a notice that an earlier release has queued.
+	Authors *Authors `json:"authors,omitempty"`
 	// Sessions is the number of sessions in the room after the event.
 	Sessions int `json:"sessions"`
 	// Unreported counts the joins since the previous notice whose notices were suppressed; see
@@ -84,6 +86,10 @@ type NoticeMark struct {
 	Changed int64 `json:"changed"`           // document changes are reported up to this timestamp
 	Created bool  `json:"created,omitempty"` // RoomCreated was reported, with no RoomDeleted since
 
+	// Authors made the changes after Changed, up to the timestamp Credited. It is nil if none is known.
+	Authors  *Authors `json:"authors,omitempty"`
+	Credited int64    `json:"credited,omitempty"`
+
 	// Visits is a [Clock] value that recent joins push into the future; see [NoticeMark.mayNotify].
 	Visits int64 `json:"visits,omitempty"`
 	// Unreported counts the joins suppressed since the last notice. Suppressed room creations and
@@ -91,6 +97,28 @@ type NoticeMark struct {
 	Unreported int `json:"untold,omitempty"`
 	// Unannounced means that the room has sessions, but RoomOccupied was suppressed.
 	Unannounced bool `json:"unannounced,omitempty"`
+}
+
+// reported notes that no notice is owed for the changes up to a timestamp.
+func (m *NoticeMark) reported(timestamp int64) { m.Changed, m.Authors, m.Credited = timestamp, nil, 0 }
+
+// authorsUpto returns the authors of the unreported changes that led to a timestamp. Some are not known
+// if the mark is older than the document, as after a crash, or comes from a node of an earlier release.
+func (m *NoticeMark) authorsUpto(timestamp int64) *Authors {
+	if cmp.Or(m.Credited, m.Changed) != timestamp {
+		return m.Authors.andMore()
+	}
+	return m.Authors
+}
+
+// credit notes who has taken the document from one timestamp to another. x is the event's session.
+func (m *NoticeMark) credit(e *Event, x *session, before, after int64) {
+	if e.Kind == Asked && e.Request.Kind == AskRecover { // the archive does not say whose changes these were
+		m.Authors = m.Authors.andMore()
+	} else {
+		m.Authors = m.authorsUpto(before).with(e.author(x))
+	}
+	m.Credited = after
 }
 
 // A client that keeps joining and leaving, or creating and deleting a room, must not crowd out
@@ -126,7 +154,9 @@ func (s *State) Notify(after NoticeMark) {
 	if after.Last == 0 {
 		after = NoticeMark{Last: 1, Changed: s.doc.timestamp}
 	}
-	after.Changed = min(after.Changed, s.doc.timestamp) // in case the document lost changes
+	if after.Changed >= s.doc.timestamp { // the document may have lost changes
+		after.reported(s.doc.timestamp)
+	}
 	s.notifies, s.doc.noticed = true, after
 }
 
@@ -156,7 +186,11 @@ func (s *State) noticing(e *Event) []Effect {
 	s.notices = s.notices[:0]
 	existed, before, unannounced := s.exists(), s.visible(), s.doc.noticed.Unannounced
 	x, known := s.sessions[e.Session] // the event may remove it
+	timestamp := s.doc.timestamp
 	effects := s.apply(e)
+	if s.doc.timestamp != timestamp {
+		s.doc.noticed.credit(e, x, timestamp, s.doc.timestamp)
+	}
 	after := s.visible()
 	joined := e.Kind == Join && after > before
 	announce := joined && s.doc.noticed.mayNotify(e.Now, after)
@@ -167,7 +201,7 @@ func (s *State) noticing(e *Event) []Effect {
 	if !existed && s.exists() && !s.doc.noticed.Created {
 		s.doc.noticed.Created = true
 		if e.Kind == Asked { // the initial document is not a change
-			s.doc.noticed.Changed = s.doc.timestamp
+			s.doc.noticed.reported(s.doc.timestamp)
 		}
 		if e.Kind != Asked || s.doc.noticed.mayNotify(e.Now, after) {
 			s.notice(e, Notice{Kind: RoomCreated})
@@ -187,12 +221,13 @@ func (s *State) noticing(e *Event) []Effect {
 		s.notice(e, Notice{Kind: RoomVacated})
 	}
 	if e.Kind == Asked && e.Request.Kind == AskNotice && s.Unreported() {
-		s.notice(e, Notice{Kind: DocumentChanged, From: s.doc.noticed.Changed, To: s.doc.timestamp})
-		s.doc.noticed.Changed = s.doc.timestamp
+		s.notice(e, Notice{Kind: DocumentChanged, From: s.doc.noticed.Changed, To: s.doc.timestamp, Authors: s.doc.noticed.authorsUpto(s.doc.timestamp)})
+		s.doc.noticed.reported(s.doc.timestamp)
 	}
 	if s.ending && after == 0 { // all sessions have now left
 		s.ending = false
-		s.doc.noticed.Created, s.doc.noticed.Changed = false, s.doc.timestamp
+		s.doc.noticed.Created = false
+		s.doc.noticed.reported(s.doc.timestamp)
 		if s.doc.noticed.mayNotify(e.Now, 0) {
 			s.notice(e, Notice{Kind: RoomDeleted})
 		}

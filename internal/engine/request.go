@@ -22,6 +22,8 @@ type Request struct {
 	Client string `json:"client,omitempty"`
 	// Subject is who makes the request, for the history.
 	Subject string `json:"subject,omitempty"`
+	// User is the subject for which a backend makes the request, or empty if it names none.
+	User string `json:"user,omitempty"`
 	// If is the timestamp the document must have for a write; nil means any.
 	If *int64 `json:"if,omitempty"`
 	// Key and Body identify a retried write; see [Write].

@@ -22,7 +22,7 @@ type Changes struct {
 
 func weight(c *engine.Change) int64 {
 	const itself = 144
-	return int64(itself + len(c.Client) + len(c.Subject) + len(c.Flips) + len(c.Patches))
+	return int64(itself + len(c.Client) + len(c.Subject) + len(c.User) + len(c.Flips) + len(c.Patches))
 }
 
 // Add keeps a change. An erasure drops all before it.

@@ -34,15 +34,15 @@ type step struct {
 	item          *burst // nil unless the change is selected
 }
 
-type author struct{ client, subject string }
+type author struct{ client, subject, user string }
 
-func (s *step) author() author { return author{s.Client, s.Subject} }
+func (s *step) author() author { return author{s.Client, s.Subject, s.User} }
 
 func (s *step) when() time.Time { return PointAt(s.Timestamp, s.Time).Time }
 
 // selects reports whether a change meets all of q but its key.
 func (q *Query) selects(c *Change) bool {
-	return q.Has(c) && (q.Subject == "" || c.Subject == q.Subject) && (q.Client == "" || c.Client == q.Client)
+	return q.Has(c) && (q.Subject == "" || c.By(q.Subject)) && (q.Client == "" || c.Client == q.Client)
 }
 
 // steps parses a stretch as far as q needs it.
@@ -109,7 +109,7 @@ func (q *Query) bursts(steps []step) []*burst {
 		b := open[s.author()]
 		if b == nil || b.Kind != string(s.Kind) || s.when().Sub(b.EndedAt) >= pause {
 			b = &burst{touched: map[string]engine.Touch{}, entities: map[string]engine.Touch{}}
-			b.Item = Item{Kind: string(s.Kind), From: s.Timestamp, StartedAt: s.when(), Client: s.Client, Subject: s.Subject}
+			b.Item = Item{Kind: string(s.Kind), From: s.Timestamp, StartedAt: s.when(), Client: s.Client, Subject: s.Subject, OnBehalfOf: s.User}
 			all = append(all, b)
 		}
 		if open[s.author()], s.item = b, b; s.closes {

@@ -55,6 +55,14 @@ func WithSubject(ctx context.Context, subject string) context.Context {
 	return driver.WithSubject(ctx, subject)
 }
 
+// OnBehalfOf returns a context whose writes, restores and reverts are made for the user with the given
+// subject. The history keeps that beside the subject of [WithSubject], and a [Query] or a [Revert] finds a
+// change by either. A write fails unless the subject is UTF-8 and no longer than a client id may be.
+// An empty one names nobody.
+func OnBehalfOf(ctx context.Context, subject string) context.Context {
+	return driver.WithUser(ctx, subject)
+}
+
 // outline returns a room's outline, in which the given moment is final: the room is archived first
 // unless the record already has a later change.
 func (h *History) outline(ctx context.Context, room string, upto Moment) (Outline, error) {

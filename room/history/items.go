@@ -19,6 +19,7 @@ type Item struct {
 	From, To           int64 // the timestamps of its first and last change
 	StartedAt, EndedAt time.Time
 	Client, Subject    string
+	OnBehalfOf         string // the user for whom a backend has acted, if it named one
 	// Created, Changed and Deleted count components. One that was created or deleted is not also changed.
 	Created, Changed, Deleted int
 	// Entities counts shapes in the same way. One is created with its first component, and deleted with
@@ -32,7 +33,7 @@ type Counts = engine.Counts
 // Query selects items. Empty fields select all.
 type Query struct {
 	Span
-	Subject, Client string
+	Subject, Client string // Subject also matches [Item.OnBehalfOf]
 	Key             string // of a component that the item has touched, or the id of its entity
 	Limit           int    // default 100
 	After           string // [Page.Next] of the previous page

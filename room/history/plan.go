@@ -120,7 +120,7 @@ func (r *Revert) selects(c *Change) bool {
 	case engine.ChangeResent, engine.ChangeErase, KindGap:
 		return false
 	}
-	return r.Has(c) && (r.Subject == "" || c.Subject == r.Subject) && (r.Author == "" || c.Client == r.Author)
+	return r.Has(c) && (r.Subject == "" || c.By(r.Subject)) && (r.Author == "" || c.Client == r.Author)
 }
 
 // take takes the first of a list of changes.

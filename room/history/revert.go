@@ -13,7 +13,7 @@ import (
 type Revert struct {
 	Span
 	// Subject and Author select the changes by their subject and their client. At least one must be set.
-	// With both, a change must match both.
+	// With both, a change must match both. Subject also matches the user of [OnBehalfOf].
 	Subject, Author string
 	// DryRun only counts what would change.
 	DryRun bool

@@ -2,11 +2,13 @@ package roomhttp
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 )
 
-func TestEveryWriteRouteRecordsItsKey(t *testing.T) {
+func TestEveryWriteRouteRecordsItsKeyAndUser(t *testing.T) {
 	p := startPast(t)
 	for i, r := range [][3]string{
 		{"POST", "r/copy", `{"to":"r2"}`},
@@ -15,19 +17,56 @@ func TestEveryWriteRouteRecordsItsKey(t *testing.T) {
 		{"DELETE", "r2", ``},
 		{"PUT", "r2", `{"timestamp":0,"state":{"e/N":{"_exists":true}}}`},
 	} {
-		if a := p.do(r[0], "/v1/rooms/"+r[1], r[2], "Who", fmt.Sprint("key", i), "Idempotency-Key", fmt.Sprint(i)); a.status >= 300 {
+		if a := p.do(r[0], "/v1/rooms/"+r[1], r[2], "Who", fmt.Sprint("key", i), "Idempotency-Key", fmt.Sprint(i), onBehalfOf, fmt.Sprint("Zo%C3%AB+", i)); a.status >= 300 {
 			t.Fatalf("%s: %d %s", r, a.status, a.body)
 		}
 	}
 	var page struct {
-		Items []struct{ Kind, Subject string }
+		Items []struct{ Kind, Subject, OnBehalfOf string }
 	}
 	p.get("/v1/rooms/r2/history").decode(&page)
 	var got []string
 	for _, it := range slices.Backward(page.Items) {
-		got = append(got, it.Kind+" "+it.Subject)
+		got = append(got, it.Kind+" "+it.Subject+" "+it.OnBehalfOf)
 	}
-	if want := []string{"import key0", "edit key1", "restore key2", "delete key3", "import key4"}; !slices.Equal(got, want) {
+	if want := []string{"import key0 Zoë+0", "edit key1 Zoë+1", "restore key2 Zoë+2", "delete key3 Zoë+3", "import key4 Zoë+4"}; !slices.Equal(got, want) {
 		t.Errorf("the history is %q, want %q", got, want)
+	}
+}
+
+func TestChangeIsFoundByKeyOrUser(t *testing.T) {
+	p := startPast(t)
+	p.do("PUT", "/v1/rooms/r2", "")
+	for _, user := range []string{"ada", "bob", "cleo"} {
+		p.do("PATCH", "/v1/rooms/r2/document", `{"documentPatches":[{"`+user+`/N":{"_exists":true}}]}`, "Who", "app", onBehalfOf, user)
+	}
+	for subject, want := range map[string]int{"app": 3, "bob": 1, "eve": 0} {
+		var page History
+		if p.get("/v1/rooms/r2/history?subject=" + subject).decode(&page); len(page.Items) != want {
+			t.Errorf("%s has %d items, want %d", subject, len(page.Items), want)
+		}
+	}
+	for i, subject := range []string{"bob", "app"} {
+		var done Reverted
+		if p.do("POST", "/v1/rooms/r2/revert", `{"from":0,"subject":"`+subject+`"}`, "Who", "support").decode(&done); done.Deleted != i+1 {
+			t.Errorf("reverting %s: %+v", subject, done)
+		}
+	}
+}
+
+func TestBadUserIsRefused(t *testing.T) {
+	p := startPast(t)
+	patch := func(headers ...string) int {
+		return p.do("PATCH", "/v1/rooms/r/document", `{"documentPatches":[{"c/N":{"_exists":true}}]}`, headers...).status
+	}
+	for _, user := range []string{"", "100%", "%FF", strings.Repeat("x", 513)} {
+		if status := patch(onBehalfOf, user); status != http.StatusBadRequest {
+			t.Errorf("%.20q: %d", user, status)
+		}
+	}
+	for user, want := range []int{http.StatusOK, http.StatusUnprocessableEntity} {
+		if status := patch(onBehalfOf, fmt.Sprint(user), "Idempotency-Key", "same"); status != want {
+			t.Errorf("the same key for user %d: %d, want %d", user, status, want)
+		}
 	}
 }

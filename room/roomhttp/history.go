@@ -24,7 +24,7 @@ func (a *api) historyOperations() []operation {
 			params: []*huma.Param{
 				momentQuery("from", "Only changes at this moment or later. "+momentDoc),
 				momentQuery("to", "Only changes up to and including this moment."),
-				query("subject", "string", "Only changes by this token subject or API key."),
+				query("subject", "string", "Only changes by this token subject or API key, or on behalf of this subject."),
 				query("clientId", "string", "Only changes by this client."),
 				query("key", "string", "Only items that touched the component with this key, or the entity with this id."),
 				query("after", "string", "`next` from the previous page. The other parameters must stay the same."),
@@ -55,17 +55,18 @@ type History struct {
 
 // HistoryItem is one author's burst of work, or one event of another kind.
 type HistoryItem struct {
-	Kind      string    `json:"kind" doc:"edit, resent (by a client, after a loss), restore, revert, import, delete, erase, or gap (changes that were not recorded)."`
-	From      int64     `json:"from" doc:"The timestamp of its first change. One less is the moment before it."`
-	To        int64     `json:"to" doc:"The timestamp of its last change."`
-	StartedAt time.Time `json:"startedAt"`
-	EndedAt   time.Time `json:"endedAt"`
-	ClientID  string    `json:"clientId"`
-	Subject   *string   `json:"subject" doc:"The subject of the client's token, or the id of the API key; null if there was none."`
-	Created   int       `json:"created" doc:"A number of components, like changed and deleted."`
-	Changed   int       `json:"changed"`
-	Deleted   int       `json:"deleted"`
-	Entities  Entities  `json:"entities"`
+	Kind       string    `json:"kind" doc:"edit, resent (by a client, after a loss), restore, revert, import, delete, erase, or gap (changes that were not recorded)."`
+	From       int64     `json:"from" doc:"The timestamp of its first change. One less is the moment before it."`
+	To         int64     `json:"to" doc:"The timestamp of its last change."`
+	StartedAt  time.Time `json:"startedAt"`
+	EndedAt    time.Time `json:"endedAt"`
+	ClientID   string    `json:"clientId"`
+	Subject    *string   `json:"subject" doc:"The subject of the client's token, or the id of the API key; null if there was none."`
+	OnBehalfOf *string   `json:"onBehalfOf" doc:"The subject for which a backend has acted; null if it named none."`
+	Created    int       `json:"created" doc:"A number of components, like changed and deleted."`
+	Changed    int       `json:"changed"`
+	Deleted    int       `json:"deleted"`
+	Entities   Entities  `json:"entities"`
 }
 
 // Entities counts shapes, where other numbers count their components. A singleton is no entity.
@@ -85,7 +86,7 @@ type Point struct {
 type Revert struct {
 	From     Moment `json:"from" doc:"The first moment of the span: a timestamp of the room, or an RFC 3339 time."`
 	To       Moment `json:"to,omitempty" doc:"Its last moment. Default: now."`
-	Subject  string `json:"subject,omitempty" doc:"The author's token subject or API key."`
+	Subject  string `json:"subject,omitempty" doc:"The author's token subject or API key, or the subject on whose behalf a backend has acted."`
 	ClientID string `json:"clientId,omitempty" doc:"The author's client. With subject, both must match."`
 	DryRun   bool   `json:"dryRun,omitempty" doc:"Only count what would change."`
 }
@@ -161,7 +162,7 @@ func (a *api) listHistory(x *exchange) (err error) {
 	for _, i := range page.Items {
 		shown.Items = append(shown.Items, HistoryItem{
 			Kind: i.Kind, From: i.From, To: i.To, StartedAt: i.StartedAt, EndedAt: i.EndedAt,
-			ClientID: i.Client, Subject: unlessEmpty(i.Subject), Created: i.Created, Changed: i.Changed, Deleted: i.Deleted,
+			ClientID: i.Client, Subject: unlessEmpty(i.Subject), OnBehalfOf: unlessEmpty(i.OnBehalfOf), Created: i.Created, Changed: i.Changed, Deleted: i.Deleted,
 			Entities: Entities(i.Entities),
 		})
 	}
@@ -171,7 +172,7 @@ func (a *api) listHistory(x *exchange) (err error) {
 // pageSize is roughly the size of a page as JSON.
 func pageSize(p history.Page) (n int) {
 	for _, i := range p.Items {
-		n += 256 + len(i.Client) + len(i.Subject)
+		n += 256 + len(i.Client) + len(i.Subject) + len(i.OnBehalfOf)
 	}
 	return n
 }

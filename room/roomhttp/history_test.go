@@ -95,7 +95,7 @@ func TestReadEarlierMoments(t *testing.T) {
 	}
 	p.getf("history?limit=1&after=%s", *page.Next).decode(&page)
 	then := url.QueryEscape(page.Items[0].EndedAt.In(time.FixedZone("", 3600)).Format(time.RFC3339Nano))
-	bobs := fmt.Sprintf(`{"items":[{"kind":"edit","from":%d,"to":%[1]d,"startedAt":"*","endedAt":"*","clientId":"server","subject":"bob",`+
+	bobs := fmt.Sprintf(`{"items":[{"kind":"edit","from":%d,"to":%[1]d,"startedAt":"*","endedAt":"*","clientId":"server","subject":"bob","onBehalfOf":null,`+
 		`"created":0,"changed":1,"deleted":1,"entities":{"created":0,"changed":1,"deleted":1}}],"next":null,"oldest":"*","latest":"*"}`, p.bob)
 	p.getf("history?subject=bob").is(200, bobs)
 	p.getf("history?key=a/N&from=%d&to=&clientId=server", p.bob).is(200, bobs)

@@ -35,6 +35,14 @@ func fingerprint(text []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
+// fingerprint identifies a request by the given text and by its user, if it has one.
+func (x *exchange) fingerprint(text []byte) string {
+	if x.user == "" {
+		return fingerprint(text)
+	}
+	return fingerprint([]byte(fingerprint(text) + x.user))
+}
+
 // idempotency returns the Key and Body of a [room.Write] or a [room.Guard]. what is all that tells
 // two requests of the operation to one room apart. Each caller and each operation has keys of its own.
 func (x *exchange) idempotency(what []byte) (key, body string) {
@@ -45,7 +53,7 @@ func (x *exchange) idempotency(what []byte) (key, body string) {
 	if x.op.id != "patchDocument" { // whose keys are in rooms that earlier releases stored
 		key = x.op.id + key
 	}
-	return key, fingerprint(what)
+	return key, x.fingerprint(what)
 }
 
 // receipt is what the API remembers of a request that had a key.
@@ -83,7 +91,7 @@ func (a *api) once(x *exchange) error {
 	}
 	name := fingerprint(fmt.Appendf(nil, "%s %q %q %s", x.op.id, x.caller.ID(), x.r.URL.RawPath, x.header(idempotencyKey)))
 	mine := receipt{
-		Request: fingerprint(fmt.Appendf(nil, "%s %s", x.values.Encode(), x.body)), Attempt: rand.Text(), Until: time.Now().Add(claimFor).Unix(),
+		Request: x.fingerprint(fmt.Appendf(nil, "%s %s", x.values.Encode(), x.body)), Attempt: rand.Text(), Until: time.Now().Add(claimFor).Unix(),
 	}
 	switch first, err := a.claim(x.r.Context(), name, mine); {
 	case err != nil:

@@ -49,6 +49,9 @@ func (o *operation) declare() {
 	if o.takes != nil {
 		o.errors = append(o.errors, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType)
 	}
+	if o.changesRoom() {
+		o.params = append(o.params, onBehalfOfHeader)
+	}
 	if !o.writes() || o.keys == nobody {
 		return
 	}
@@ -80,6 +83,7 @@ type exchange struct {
 	r      *http.Request // its context ends when the response is no longer wanted
 	caller Caller
 	room   string // from the path or the room parameter; empty if there is none
+	user   string // on whose behalf a room is changed; empty if the caller names nobody
 	values url.Values
 	timer  *time.Timer
 	body   []byte // set if the body was read before the operation began
@@ -109,7 +113,11 @@ func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {
 	}
 	a.metrics.requests.WithLabelValues(o.id, strconv.Itoa(noted.answered())).Inc()
 	if o.writes() && x.caller != nil {
-		a.config.Logger.Info("API write request", "operation", x.name(), "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
+		log := a.config.Logger
+		if x.user != "" {
+			log = log.With("for", truncate(x.user))
+		}
+		log.Info("API write request", "operation", x.name(), "room", truncate(x.room), "by", x.caller.ID(), "status", noted.answered(), "of", truncate(x.about()))
 	}
 }
 
@@ -118,8 +126,14 @@ func (a *api) guard(x *exchange) (err error) {
 	if x.conditions, err = readConditions(x.op, x.r.Header); err != nil {
 		return err
 	}
+	if err := x.findUser(); err != nil {
+		return err
+	}
 	if x.op.writes() {
 		x.r = x.r.WithContext(driver.WithSubject(x.r.Context(), x.caller.ID()))
+	}
+	if x.user != "" { // otherwise the embedder's middleware may have named one
+		x.r = x.r.WithContext(driver.WithUser(x.r.Context(), x.user))
 	}
 	if x.op.writes() && x.op.keys == theAPI && x.header(idempotencyKey) != "" {
 		return a.once(x)

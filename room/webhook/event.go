@@ -48,19 +48,46 @@ type Payload struct {
 
 // PayloadData has the details of an event. Its type decides which members are present.
 type PayloadData struct {
-	Room       string          `json:"room"`
-	Sequence   int64           `json:"sequence" doc:"Increases with each event of the room, with gaps."`
-	Sessions   *int            `json:"sessions,omitempty" doc:"The number of sessions in the room after the event."`
-	Unreported int             `json:"untold,omitempty" doc:"The number of earlier joins that got no event because there were too many."`
-	Session    string          `json:"sessionId,omitempty"`
-	Client     *string         `json:"clientId,omitempty" doc:"The session's client, or the last one that was refused."`
-	Permission room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
-	Metadata   json.RawMessage `json:"metadata,omitempty" doc:"What the authorizer granted the session, if anything."`
-	Cause      room.Cause      `json:"cause,omitempty" doc:"Why the session left: closed, kicked, refused, timeout, limit, drained or node_died."`
-	From       *int64          `json:"from,omitempty" doc:"The document's timestamp before the changes."`
-	To         *int64          `json:"to,omitempty" doc:"The document's timestamp after the changes."`
-	Count      int             `json:"count,omitempty" doc:"The number of refusals."`
-	Reason     string          `json:"reason,omitempty" doc:"The reason for the last refusal."`
+	Room        string          `json:"room"`
+	Sequence    int64           `json:"sequence" doc:"Increases with each event of the room, with gaps."`
+	Sessions    *int            `json:"sessions,omitempty" doc:"The number of sessions in the room after the event."`
+	Unreported  int             `json:"untold,omitempty" doc:"The number of earlier joins that got no event because there were too many."`
+	Session     string          `json:"sessionId,omitempty"`
+	Client      *string         `json:"clientId,omitempty" doc:"The session's client, or the last one that was refused."`
+	Permission  room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
+	Metadata    json.RawMessage `json:"metadata,omitempty" doc:"What the authorizer granted the session, if anything."`
+	Cause       room.Cause      `json:"cause,omitempty" doc:"Why the session left: closed, kicked, refused, timeout, limit, drained or node_died."`
+	From        *int64          `json:"from,omitempty" doc:"The document's timestamp before the changes."`
+	To          *int64          `json:"to,omitempty" doc:"The document's timestamp after the changes."`
+	Authors     []Author        `json:"authors,omitzero" nullable:"false" doc:"Who made the changes, each once and at most 100. The last editor is first."`
+	MoreAuthors *bool           `json:"moreAuthors,omitempty" doc:"True if there may have been other authors. The room's history has them."`
+	Count       int             `json:"count,omitempty" doc:"The number of refusals."`
+	Reason      string          `json:"reason,omitempty" doc:"The reason for the last refusal."`
+}
+
+// Author is someone who has changed a document.
+type Author struct {
+	Subject    *string `json:"subject" doc:"The subject of the client's token, or the id of the API key; null if there was none."`
+	OnBehalfOf *string `json:"onBehalfOf" doc:"The subject for which a backend has acted; null if it named none."`
+	Client     string  `json:"clientId" doc:"The client that this author used last."`
+}
+
+func authorsOf(as *room.Authors) (list []Author, more *bool) {
+	if as == nil { // an earlier release has queued the event, and may have sent it without
+		return nil, nil
+	}
+	list = []Author{}
+	for _, a := range as.List {
+		list = append(list, Author{unlessEmpty(a.Subject), unlessEmpty(a.User), a.Client})
+	}
+	return list, new(as.More)
+}
+
+func unlessEmpty(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
 }
 
 // Payload returns the request body for the event. It is the same every time.
@@ -69,6 +96,7 @@ func (e *Event) Payload() ([]byte, error) {
 	switch e.Kind {
 	case room.DocumentChanged:
 		p.Data.From, p.Data.To = &e.From, &e.To
+		p.Data.Authors, p.Data.MoreAuthors = authorsOf(e.Authors)
 	case SessionRefused:
 		if e.Refused != nil {
 			p.Data.Client, p.Data.Count, p.Data.Reason = &e.Refused.Client, e.Refused.Count, e.Refused.Reason

@@ -67,12 +67,13 @@ type roomRecord struct {
 // place is an offset in a file of events.
 type place struct{ first, offset int64 }
 
-// line is a line in an events file. The first line has Rooms. Each other line has an event or names
-// a room that was unloaded.
+// line is a line in an events file. The first line has Rooms. Each other line has an event, a
+// later mark of the room that Marked names, or the name of a room that was unloaded.
 type line struct {
 	Number int64            `json:"n,omitempty"`
 	Event  *Event           `json:"event,omitempty"`
 	Mark   *room.NoticeMark `json:"mark,omitempty"`
+	Marked *string          `json:"marked,omitempty"`
 	Forget string           `json:"forget,omitempty"`
 
 	Rooms    map[string]*roomRecord `json:"rooms,omitempty"`
@@ -187,6 +188,12 @@ func (q *File) replay(first int64) (whole bool, err error) {
 
 // learn applies a line to the in-memory state.
 func (q *File) learn(l *line) {
+	if l.Marked != nil && l.Mark != nil {
+		if t := q.rooms[*l.Marked]; t != nil {
+			t.Mark = *l.Mark
+		}
+		return
+	}
 	if l.Event == nil {
 		delete(q.rooms, l.Forget)
 		return
@@ -259,6 +266,22 @@ func (q *File) Append(id string, mark room.NoticeMark, notices []room.Notice) {
 		q.drop(int64(notices[i].Unreported))
 		q.appendLocked(&Event{Room: id, Notice: notices[i]}, &mark)
 	}
+	q.writeLocked()
+}
+
+// KeepMark stores a loaded room's mark between two notices. A room calls it before it saves changes that
+// it has not reported yet, because the mark has their authors.
+func (q *File) KeepMark(id string, mark room.NoticeMark) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	t := q.rooms[id]
+	if t == nil || len(q.unwritten) > 0 { // while the disk fails, the buffer is for events
+		return
+	}
+	mark.Last = t.Mark.Last
+	l := line{Marked: &id, Mark: &mark}
+	q.learn(&l)
+	q.putLocked(&l)
 	q.writeLocked()
 }
 

@@ -126,6 +126,11 @@ func TestUnreportedEventsAfterKill(t *testing.T) {
 	if slices.Sort(got[7:9]); !slices.Equal(got[7:], []string{"session.left ada node_died", "session.left cleo node_died", "room.vacated", "document.changed 1-3"}) {
 		t.Errorf("the next process reported %q", got)
 	}
+	all, _, _ := after.Read(t.Context(), "", len(got))
+	const authors = `"authors":[{"subject":null,"onBehalfOf":null,"clientId":"ada"}],"moreAuthors":false`
+	if body, err := all[len(all)-1].Payload(); !strings.Contains(string(body), authors) {
+		t.Errorf("the next process sent %s, want %s: %v", body, authors, err)
+	}
 	again := openQueue(t, killed(t, after))
 	if len(again.Left()) > 0 {
 		t.Errorf("%v remain after a clean shutdown", again.Left())

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 )
 
@@ -115,14 +116,15 @@ func appendChange(b []byte, c *room.Change) []byte {
 	for _, n := range [...]int64{c.Before, c.Timestamp, c.Time} {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
-	for _, text := range [...]string{string(c.Kind), c.Client, c.Subject} {
+	client, flips := engine.PackUser(c)
+	for _, text := range [...]string{string(c.Kind), client, c.Subject} {
 		b = replog.AppendText(b, text)
 	}
 	var state []byte
 	if c.State != nil && c.State.Size() <= maxTailState {
 		state, _ = c.State.MarshalJSON() // it cannot fail
 	}
-	return replog.AppendText(replog.AppendText(replog.AppendText(b, c.Flips), c.Patches), state)
+	return replog.AppendText(replog.AppendText(replog.AppendText(b, flips), c.Patches), state)
 }
 
 // parseChanges reads changes up to the first damaged one.
@@ -135,6 +137,7 @@ func parseChanges(text []byte) (list []room.Change) {
 		if patches := r.Text(); len(patches) > 0 {
 			c.Patches = patches
 		}
+		engine.UnpackUser(&c)
 		if state := r.Text(); len(state) > 0 {
 			c.State, _ = room.ParseSnapshot(state) // without it, the next snapshot is the end of the write
 		}

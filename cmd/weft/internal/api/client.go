@@ -21,6 +21,8 @@ import (
 type Client struct {
 	URL string // such as http://127.0.0.1:9090
 	Key string // API key, if the server wants one
+	// OnBehalfOf is the subject of the user for whom rooms are changed, if any.
+	OnBehalfOf string
 	// Outdated, if set, is called when an export may be incomplete because the server is of an earlier
 	// version.
 	Outdated func()
@@ -111,6 +113,9 @@ func (c *Client) once(ctx context.Context, r Request) (_ *http.Response, pause t
 	}
 	if r.Body != nil && request.Header.Get("Content-Type") == "" {
 		request.Header.Set("Content-Type", "application/json")
+	}
+	if c.OnBehalfOf != "" {
+		request.Header.Set("Weft-On-Behalf-Of", url.PathEscape(c.OnBehalfOf))
 	}
 	if c.Key != "" {
 		request.Header.Set("Authorization", "Bearer "+c.Key)

@@ -29,7 +29,7 @@ func (p program) history() cli.Command {
 	own := []*settings.Setting{
 		since.setting("since", "only changes from this moment on: "+momentForms),
 		until.setting("until", "only changes up to this moment"),
-		{Name: "subject", FlagOnly: true, Kind: words(&subject, "SUBJECT"), Usage: "only changes by this token subject or API key"},
+		{Name: "subject", FlagOnly: true, Kind: words(&subject, "SUBJECT"), Usage: "only changes by this token subject or API key, or on behalf of this subject"},
 		{Name: "client", FlagOnly: true, Kind: words(&author, "CLIENT"), Usage: "only changes by this client"},
 		{Name: "key", FlagOnly: true, Kind: words(&key, "KEY"), Usage: "only items that touched this component"},
 		{Name: "after", FlagOnly: true, Kind: settings.Text(&after, "PLACE"), Usage: "go on where a list has ended"},
@@ -50,6 +50,9 @@ func (p program) history() cli.Command {
 			subject, deleted := "-", number(i.Deleted)
 			if i.Subject != nil {
 				subject = printable(*i.Subject)
+			}
+			if i.OnBehalfOf != nil {
+				subject = printable(*i.OnBehalfOf) + " via " + subject
 			}
 			if i.Deleted > i.Created {
 				deleted.color = red
@@ -151,11 +154,12 @@ func (p program) revert() cli.Command {
 		dryRun          bool
 	)
 	own := []*settings.Setting{
-		{Name: "subject", FlagOnly: true, Kind: words(&subject, "SUBJECT"), Usage: "the token subject or API key whose changes to undo"},
+		{Name: "subject", FlagOnly: true, Kind: words(&subject, "SUBJECT"), Usage: "the token subject or API key whose changes to undo, with those made on its behalf"},
 		{Name: "client", FlagOnly: true, Kind: words(&author, "CLIENT"), Usage: "the client whose changes to undo; with subject, both must match"},
 		since.setting("since", "the first moment whose change is undone: "+momentForms),
 		until.setting("until", "the last one, instead of now"),
 		dryRunSwitch(&dryRun),
+		r.onBehalfOf(),
 	}
 	return p.remote("revert", "ROOM", "undo one author's changes, and keep those that others have made since", own, &r, func(ctx context.Context, args []string) error {
 		switch err := noneEmpty(own); {

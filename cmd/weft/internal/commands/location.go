@@ -39,6 +39,12 @@ func (s *target) group() settings.Group {
 	}}
 }
 
+// onBehalfOf is the flag of a command that changes a document.
+func (s *target) onBehalfOf() *settings.Setting {
+	return &settings.Setting{Name: "on-behalf-of", FlagOnly: true, Kind: words(&s.OnBehalfOf, "SUBJECT"),
+		Usage: "the user for whom you do this, whom the history names beside the API key"}
+}
+
 // place is where a command finds rooms: a running server or, if none is running, its storage.
 type place struct {
 	target

@@ -148,8 +148,12 @@ func (p program) patch() cli.Command {
 	)
 	own := []*settings.Setting{
 		{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: `what to change: {"documentPatches":[…]}, a list of patches from key to fields, or a JSON Patch; - for standard input`},
+		r.onBehalfOf(),
 	}
 	return p.remote("patch", "ROOM", "change a room's document and broadcast the change to its clients", own, &r, func(ctx context.Context, args []string) error {
+		if err := noneEmpty(own); err != nil {
+			return err
+		}
 		text, err := readInput(file)
 		if err != nil {
 			return err
@@ -177,8 +181,12 @@ func (p program) delete() cli.Command {
 	own := []*settings.Setting{
 		{Name: "erase", FlagOnly: true, Kind: settings.Switch(&erase), Default: "false",
 			Usage: "also remove the room's content and history from Redis and the archive, for good; it works on a deleted room too"},
+		r.onBehalfOf(),
 	}
 	return p.remote("delete", "ROOM", "delete a room and disconnect its clients", own, &r, func(ctx context.Context, args []string) error {
+		if err := noneEmpty(own); err != nil {
+			return err
+		}
 		request, done := client.Request{Method: http.MethodDelete, Path: client.Path("rooms", args[0])}, "deleted"
 		if erase {
 			request.Query, request.Again, done = url.Values{"erase": {"true"}}, true, "erased"

@@ -16,6 +16,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
 	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store"
 )
 
@@ -73,6 +74,7 @@ func (p program) imports() cli.Command {
 		o        transfer.ImportOptions
 		asJSON   bool
 	)
+	user := to.onBehalfOf()
 	table := append(settings.Table{{Settings: []*settings.Setting{
 		{Name: "if-exists", FlagOnly: true, Kind: settings.Choice(&ifExists, "skip", "fail", "restore"), Default: "fail",
 			Usage: "what to do with a room that already exists: skip it; leave it and report a failure; or restore its document from the file, as edits that all its clients see"},
@@ -80,16 +82,18 @@ func (p program) imports() cli.Command {
 		{Name: "verify", FlagOnly: true, Kind: settings.Switch(&o.Verify), Default: "false", Usage: "read back each room that is not skipped, and fail if its content differs from its file"},
 		{Name: "resume", FlagOnly: true, Kind: settings.Switch(&o.Resume), Default: "false",
 			Usage: "resume an interrupted import: rooms already imported from their files count as done, even if edited since. With --if-exists restore, every room that differs from its file is restored"},
+		user,
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
 	}}}, to.groups()...)
 	return cli.Command{Name: "import", Args: "FOLDER|FILE…", Usage: "import an export, a data folder written by Weft or the published server, or files of single rooms", Table: table, Run: func(ctx context.Context, sources settings.Sources) (err error) {
 		paths, problems := table.Read(sources)
-		if err := cmp.Or(cmp.Or(problems...), to.check()); err != nil {
+		if err := cmp.Or(cmp.Or(problems...), noneEmpty([]*settings.Setting{user}), to.check()); err != nil {
 			return err
 		}
 		if len(paths) == 0 {
 			return settings.Misused("a folder is required: weft import FOLDER, or weft import ROOM.json for one room")
 		}
+		ctx = history.OnBehalfOf(ctx, to.OnBehalfOf)
 		o.IfExists = transfer.IfExists(ifExists)
 		var all []transfer.Source
 		for _, path := range paths {
@@ -136,19 +140,22 @@ func (p program) restore() cli.Command {
 		onlyDeleted, dryRun, asJSON bool
 	)
 	when := back.settings("the moment of the room's history to go back to")
+	user := to.onBehalfOf()
 	table := append(settings.Table{{Settings: append(when,
 		&settings.Setting{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: "instead of at: a document as weft export writes it; - for standard input"},
 		&settings.Setting{Name: "only-deleted", FlagOnly: true, Kind: settings.Switch(&onlyDeleted), Default: "false",
 			Usage: "with at or version, bring back what has been deleted since, and touch nothing else"},
 		&settings.Setting{Name: "key", FlagOnly: true, Kind: settings.Repeated(&keys, "KEY"), Usage: "with at or version, only this component; repeat it for more"},
 		dryRunSwitch(&dryRun),
+		user,
 		jsonSwitch(&asJSON, "print the document's timestamp and the numbers of components as JSON"),
 	)}}, to.groups()...)
 	return cli.Command{Name: "restore", Args: "ROOM", Usage: "put a room back to an earlier moment, a version or a file, as edits that all clients see and that reconnecting clients do not undo", Table: table, Run: func(ctx context.Context, from settings.Sources) (err error) {
 		args, problems := table.Read(from)
-		if err := cmp.Or(cmp.Or(problems...), counted("restore", "ROOM", args), noneEmpty(when), back.check(), to.check()); err != nil {
+		if err := cmp.Or(cmp.Or(problems...), counted("restore", "ROOM", args), noneEmpty(when), noneEmpty([]*settings.Setting{user}), back.check(), to.check()); err != nil {
 			return err
 		}
+		ctx = history.OnBehalfOf(ctx, to.OnBehalfOf)
 		switch {
 		case back.given() && file != "":
 			return settings.Wrong("file", "cannot be set together with at or version")

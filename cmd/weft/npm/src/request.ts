@@ -67,7 +67,7 @@ export function prepare(client: ClientOptions, route: Route, { body, ...input }:
   const headers = new Headers(client.key ? { Authorization: `Bearer ${client.key}` } : {})
   for (const [name, value] of Object.entries(input)) {
     const texts = [value ?? []].flat().map(String)
-    if (route.headers.includes(name)) for (const text of texts) headers.append(name, text)
+    if (route.headers.includes(name)) for (const text of texts) headers.append(name, name === 'Weft-On-Behalf-Of' ? encodeURIComponent(text) : text)
     else if (route.query.includes(name)) for (const text of texts) url.searchParams.append(name, text)
     else throw new TypeError(`${route.method} ${route.path} has no parameter "${name}"; the request's JSON goes into body`)
   }

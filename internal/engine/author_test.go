@@ -1,0 +1,120 @@
+package engine
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// authorsRoom is a room that reports its changes.
+type authorsRoom struct {
+	t *testing.T
+	s *State
+}
+
+func newAuthorsRoom(t *testing.T) *authorsRoom {
+	r := &authorsRoom{t, NewState(nil, Limits{})}
+	r.s.Notify(NoticeMark{})
+	return r
+}
+
+func (r *authorsRoom) edit(subject, client string, permission Permission) {
+	m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(`{"type":"patch","documentPatches":[{"k/N":{"_exists":true}}]}`))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.s.Apply(Event{Kind: Join, Session: "s", Client: client, Grant: Grant{Permission: permission, Subject: subject}, Now: 1})
+	r.s.Apply(Event{Kind: Received, Session: "s", Message: m, Now: 1})
+	r.s.Apply(Event{Kind: Leave, Session: "s", Now: 1})
+}
+
+func (r *authorsRoom) report() Authors {
+	r.t.Helper()
+	list := noticed(r.s, Event{Kind: Asked, Request: &Request{Kind: AskNotice}, Now: 1})
+	if len(list) != 1 || list[0].Authors == nil {
+		r.t.Fatalf("the room reported %+v", list)
+	}
+	return *list[0].Authors
+}
+
+func (r *authorsRoom) want(want Authors) {
+	r.t.Helper()
+	if got := r.report(); !reflect.DeepEqual(got, want) {
+		r.t.Errorf("the authors are %+v, want %+v", got, want)
+	}
+}
+
+func TestChangeNoticeNamesItsAuthors(t *testing.T) {
+	r := newAuthorsRoom(t)
+	r.edit("ada", "tab-1", ReadWrite)
+	r.edit("", "guest-1", ReadWrite)
+	r.edit("", "guest-2", ReadWrite)
+	r.s.Apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Subject: "key", User: "bob", Text: []byte(`[{"k/N":{"x":1}}]`)}, Now: 1})
+	r.edit("ada", "tab-2", ReadWrite)
+	r.edit("viewer", "tab-3", ReadOnly)
+	r.s.Apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Subject: "refused", If: new(int64(1)), Text: []byte(`[{"k/N":{"x":2}}]`)}, Now: 1})
+	r.want(Authors{List: []Author{{"ada", "", "tab-2"}, {"key", "bob", "server"}, {Client: "guest-2"}, {Client: "guest-1"}}})
+	r.edit("cleo", "tab-4", ReadWrite)
+	r.want(Authors{List: []Author{{"cleo", "", "tab-4"}}})
+}
+
+func TestAuthorsOfANoticeAreBounded(t *testing.T) {
+	for length, want := range map[int]int{4: maxAuthors, 1023: maxAuthorBytes / 1024, 2 * maxAuthorBytes: 1} {
+		r, name := newAuthorsRoom(t), ""
+		for n := range maxAuthors + 1 {
+			name = fmt.Sprintf("%04d", n) + strings.Repeat("x", length-4)
+			r.edit(name, "c", ReadWrite)
+		}
+		if got := r.report(); len(got.List) != want || !got.More || got.List[0].Subject != name {
+			t.Errorf("with names of %d bytes, %d are listed, and More is %t", length, len(got.List), got.More)
+		}
+	}
+}
+
+// A node of release 0.3 drops the authors from the mark in a checkpoint.
+func TestNoticeSaysThatAuthorsAreUnknown(t *testing.T) {
+	r := newAuthorsRoom(t)
+	takeOver := func() {
+		mark := r.s.Noticed()
+		mark.Authors, mark.Credited = nil, 0
+		r.s.Notify(mark)
+	}
+	r.edit("ada", "c", ReadWrite)
+	takeOver()
+	r.want(Authors{More: true})
+	r.edit("ada", "c", ReadWrite)
+	takeOver()
+	r.edit("bob", "c", ReadWrite)
+	r.want(Authors{List: []Author{{"bob", "", "c"}}, More: true})
+}
+
+// Release 0.3 reads a stored change without unpacking its user.
+func TestStoredUserChangesNoCount(t *testing.T) {
+	patches := []byte(`[{"a/N":{"_exists":true},"b/N":{"x":1},"c/N":{"_exists":false},"d/N":{"x":1}}]`)
+	for _, user := range []string{"", "ada", "\x00\x01", "server for Zoë"} {
+		for _, c := range []Change{
+			{Kind: ChangeEdit, Client: "server for nobody", Patches: patches, Flips: []byte{0, 1}},
+			{Kind: ChangeRestore, Client: "server", Patches: patches},
+			{Kind: ChangeImport, Client: "server", Flips: []byte{0, 0, 0}},
+			{Kind: ChangeErase, Client: "server"},
+		} {
+			c.Subject, c.User = "key", user
+			counts := func(c *Change) string {
+				touched, err := c.Touched()
+				created, deleted := c.Replaced()
+				return fmt.Sprint(touched, err, created, deleted)
+			}
+			stored := c
+			stored.Client, stored.Flips = PackUser(&c)
+			if got, want := counts(&stored), counts(&c); got != want {
+				t.Errorf("%s for %q: an earlier release counts %s, want %s", c.Kind, user, got, want)
+			}
+			if UnpackUser(&stored); !reflect.DeepEqual(stored, c) {
+				t.Errorf("%+v was read as %+v", c, stored)
+			}
+		}
+	}
+}
