@@ -10,8 +10,8 @@ import (
 	"github.com/weftsync/weft/integration/local"
 )
 
-// TestTimeline runs editor/src/timeline.test.ts: the admin page's timeline and the playground's slider
-// in headless Chromium, on two nodes. It saves images to screenshots/.
+// TestTimeline runs editor/src/timeline.test.ts: the admin page's timeline, the playground's slider and
+// the README's demonstration in headless Chromium, on two nodes. It saves images to screenshots/.
 func TestTimeline(t *testing.T) {
 	t.Parallel()
 	if *subjectFlag != "weft" {
@@ -25,15 +25,16 @@ func TestTimeline(t *testing.T) {
 		t.Fatalf("integration/editor cannot be built; `make test-deps` installs its packages: %v\n%s", err, out)
 	}
 	archive := url.URL{Scheme: "file", Path: t.TempDir()}
+	weft := need(t, weftBinary)
 	cluster, err := local.Start(t.Context(), local.Config{
-		Weft: need(t, weftBinary), Dir: t.TempDir(), Nodes: 2, Args: []string{"--dev", "--archive-url", archive.String()}, Log: t.Output(),
+		Weft: weft, Dir: t.TempDir(), Nodes: 2, Args: []string{"--dev", "--archive-url", archive.String()}, Log: t.Output(),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cluster.Close()
 	a, b := cluster.Nodes[0], cluster.Nodes[1]
-	setup, err := json.Marshal(map[string]any{"admin": "http://" + a.Admin, "playgrounds": []string{"http://" + a.Addr, "http://" + b.Addr}})
+	setup, err := json.Marshal(map[string]any{"binary": weft, "admin": "http://" + a.Admin, "playgrounds": []string{"http://" + a.Addr, "http://" + b.Addr}})
 	if err != nil {
 		t.Fatal(err)
 	}

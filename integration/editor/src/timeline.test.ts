@@ -2,13 +2,16 @@
 // which starts two nodes. Screenshots go to ../screenshots.
 
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { promisify } from 'node:util'
 import { chromium, type Page } from 'playwright-core'
 import { eventually } from './eventually'
 
-declare const weft: { strokes(): number }
+declare const weft: { strokes(): number; blocks(): number; synced(): boolean }
 
-const { admin, playgrounds } = JSON.parse(process.env.WEFT_SETUP ?? '') as { admin: string; playgrounds: [string, string] }
+const { binary, admin, playgrounds } = JSON.parse(process.env.WEFT_SETUP ?? '') as { binary: string; admin: string; playgrounds: [string, string] }
 
 const browser = await chromium.launch({
   executablePath: process.env.CHROMIUM,
@@ -16,8 +19,8 @@ const browser = await chromium.launch({
 })
 const errors: string[] = []
 
-async function open(url: string, prepare?: (page: Page) => Promise<unknown>): Promise<Page> {
-  const page = await browser.newPage({ viewport: { width: 1000, height: 700 } })
+async function open(url: string, prepare?: (page: Page) => Promise<unknown>, timezoneId?: string): Promise<Page> {
+  const page = await browser.newPage({ viewport: { width: 1000, height: 700 }, timezoneId })
   page.setDefaultTimeout(60_000)
   page.on('pageerror', (error) => errors.push(error.message))
   page.on('console', (message) => /Content Security Policy|Trusted/.test(message.text()) && errors.push(message.text()))
@@ -26,8 +29,8 @@ async function open(url: string, prepare?: (page: Page) => Promise<unknown>): Pr
   return page
 }
 
-async function api<T>(method: string, path: string, body?: object): Promise<T> {
-  const response = await fetch(`${admin}/v1/rooms/${path}`, { method, body: JSON.stringify(body) })
+async function api<T>(method: string, path: string, body?: object, headers?: Record<string, string>): Promise<T> {
+  const response = await fetch(`${admin}/v1/rooms/${path}`, { method, headers, body: JSON.stringify(body) })
   const text = await response.text()
   assert.ok(response.ok, `${method} ${path}: ${text}`)
   return (text && JSON.parse(text)) as T
@@ -73,21 +76,26 @@ await test('history in the pages', async (t) => {
     await eventually(async () => assert.equal((await stored('board')).keys, 3))
     const a = await open(`${playgrounds[0]}/?room=board`)
     await shows(a, 200, 260, 320)
+    await a.getByTestId('people').click()
+    await a.getByTestId('my-name').fill('Zoë')
+    await a.keyboard.press('Enter')
     await drag(a, 'eraser', [320, 170], [320, 350])
     await shows(b)
     await drag(b, 'pen', [300, 500], [600, 500])
     await shows(a, 500)
 
     const desk = await open(`${admin}/#room=board`)
-    const loss = desk.locator('#losses li', { hasText: 'deleted 3 components' })
+    const loss = desk.locator('#losses li', { hasText: 'Zoë deleted 3 shapes' })
     await loss.waitFor()
+    await desk.locator('#items li', { hasText: await b.getByTestId('my-name').inputValue() }).first().waitFor()
     await pictures(desk, 'timeline')
     await loss.getByRole('button', { name: 'Bring it back…' }).press('Enter')
-    await desk.getByText('Dry run: 3 created.').waitFor()
+    await desk.getByLabel('Revert what Zoë did then').first().check()
+    await desk.getByText('Dry run: 3 shapes created').waitFor()
     await pictures(desk, 'timeline-dry-run')
     assert.equal((await stored('board')).keys, 1, 'after the dry run')
     await desk.getByRole('button', { name: 'Revert', exact: true }).press('Enter')
-    await desk.getByText('Reverted: 3 created.').waitFor()
+    await desk.getByText('Reverted: 3 shapes created').waitFor()
     await loss.waitFor({ state: 'detached' })
     for (const page of [a, b]) await shows(page, ...heights)
 
@@ -112,6 +120,95 @@ await test('history in the pages', async (t) => {
     for (const page of [a, b, desk]) await page.close()
   })
 
+  await t.test("the README's demonstration happens in both windows", async () => {
+    const section = readFileSync('../../README.md', 'utf8').split('### Try the API and the history')[1].split('\n## ')[0]
+    const [note, history] = section.split('```').filter((_, at) => at % 2 === 1)
+    const [save, remove, restore] = history.trim().split('\n')
+    const type = (command: string) => promisify(execFile)('sh', ['-c', command.replace('bin/weft', '"$BINARY"').replace('http://127.0.0.1:9090', admin)], {
+      env: { PATH: process.env.PATH, BINARY: binary, WEFT_API_URL: admin },
+    })
+    const windows = [await open(`${playgrounds[0]}/?room=atelier`), await open(`${playgrounds[0]}/?room=atelier`)]
+    const bothShow = async (notes: number, ...lines: number[]) => {
+      for (const page of windows) {
+        await page.waitForFunction((notes) => weft.blocks() === notes, notes)
+        await shows(page, ...lines)
+      }
+    }
+    for (const [at, page] of windows.entries()) {
+      await page.locator('#replay').waitFor()
+      await drag(page, 'pen', [300, heights[at]], [600, heights[at]])
+    }
+    await type(note) // it covers the height 320
+    await bothShow(1, 200, 260, 320)
+    for (const page of windows) await page.waitForFunction(() => weft.synced())
+    await type(save)
+    await type(remove)
+    await bothShow(0)
+    await windows[1].reload()
+    for (const page of windows) await page.getByText('This room was deleted').waitFor()
+    await bothShow(0)
+    await windows[0].screenshot({ path: '../screenshots/readme-deleted.png' })
+    await type(restore)
+    await bothShow(1, 200, 260, 320)
+    await windows[1].screenshot({ path: '../screenshots/readme-restored.png' })
+    await drag(windows[0], 'pen', [300, 500], [600, 500])
+    await bothShow(1, 200, 260, 320, 500)
+    for (const page of windows) await page.close()
+  })
+
+  await t.test('only a real loss raises the alarm, and bringing it back deletes nothing', async () => {
+    const write = async (from: number, to: number, exists: boolean) => {
+      for (let n = from; n < to; n++) {
+        const shape = Object.fromEntries(['Block', 'Shape', 'Text', 'Color'].map((part) => [`s${n}/${part}`, { _exists: exists }]))
+        await api('PATCH', 'shapes/document', { documentPatches: [shape] }, { 'Weft-On-Behalf-Of': 'ada' })
+      }
+    }
+    await api('PUT', 'shapes')
+    await write(0, 5, true)
+    await write(0, 3, false)
+    const desk = await open(`${admin}/#room=shapes`)
+    const refresh = async (newest: string) => {
+      await desk.getByRole('button', { name: 'Refresh' }).click()
+      await desk.locator('#items li:first-child', { hasText: newest }).waitFor()
+      return desk.locator('#losses li').count()
+    }
+    assert.equal(await refresh('ada via this machine: 3 shapes deleted (12 components)'), 0)
+    await write(5, 20, true)
+    await write(5, 17, false)
+    assert.equal(await refresh('12 shapes deleted'), 1)
+    await desk.getByRole('button', { name: 'Bring it back…' }).click()
+    await desk.getByText('It uses the room as it was at').waitFor()
+    await pictures(desk, 'timeline-shapes')
+    await desk.locator('#undo-go').click()
+    await desk.getByText('Restored: 12 shapes created').waitFor()
+    assert.equal((await stored('shapes')).keys, 17 * 4)
+    await write(5, 16, false)
+    await write(5, 16, true) // as a person's own undo does
+    assert.equal(await refresh('11 shapes created'), 0)
+    await desk.close()
+  })
+
+  await t.test('dragging selects the right one of an hour that occurs twice', async () => {
+    const counts = { created: 1, changed: 0, deleted: 0 }
+    const items = ['01:50', '00:10'].map((clock, at) => {
+      const time = `2025-10-26T${clock}:00Z` // in Berlin, both are between two and three
+      return { kind: 'edit', from: 2 - at, to: 2 - at, startedAt: time, endedAt: time, clientId: 'c', ...counts, entities: counts }
+    })
+    const json = { items, next: null, latest: { timestamp: 2 } }
+    const desk = await open(`${admin}/#room=shapes`, (page) => page.route('**/history?*', (route) => route.fulfill({ json })), 'Europe/Berlin')
+    await desk.locator('#items li', { hasText: '02:50:00 CET' }).waitFor()
+    await desk.locator('#lanes').scrollIntoViewIfNeeded()
+    const box = (await desk.locator('#lanes').boundingBox())!
+    const asked = desk.waitForRequest(/history\?from=/)
+    await desk.mouse.move(box.x + 0.8 * box.width, box.y + 5)
+    await desk.mouse.down()
+    await desk.mouse.move(box.x + box.width + 3, box.y + 5)
+    await desk.mouse.up()
+    const query = new URL((await asked).url()).searchParams
+    assert.match(`${query.get('from')} ${query.get('to')}`, /^2025-10-26T01:(29|30):\S+ 2025-10-26T01:50:00.999Z$/)
+    await desk.close()
+  })
+
   const hostile = '<img src=x>\u202e'
   const escaped = '<img src=x>\\u202e'
 
@@ -123,9 +220,9 @@ await test('history in the pages', async (t) => {
     await desk.getByRole('searchbox').fill('gone')
     await desk.getByRole('link', { name: 'deleted room named gone' }).click()
     await desk.locator('#losses li', { hasText: 'deleted the room' }).getByRole('button').click()
-    await desk.getByText('Dry run: 1 created.').waitFor()
+    await desk.getByText('Dry run: 1 shape created').waitFor()
     await desk.getByRole('button', { name: 'Restore', exact: true }).click()
-    await desk.getByText('Restored: 1 created.').waitFor()
+    await desk.getByText('Restored: 1 shape created').waitFor()
     assert.equal((await stored('gone')).keys, 1)
 
     await desk.locator('#items li', { has: desk.locator('.tag.undo') }).getByRole('button', { name: 'Changes' }).click()

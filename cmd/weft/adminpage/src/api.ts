@@ -14,7 +14,12 @@ export interface Counts {
   deleted: number
 }
 
-export interface Item extends Counts {
+/** Counts components, and beside them the shapes that they belong to. */
+export interface Tally extends Counts {
+  entities: Counts
+}
+
+export interface Item extends Tally {
   kind: string
   from: number
   to: number
@@ -22,6 +27,7 @@ export interface Item extends Counts {
   endedAt: string
   clientId: string
   subject: string | null
+  onBehalfOf: string | null
 }
 
 export interface Page {
@@ -36,15 +42,31 @@ export interface Version extends Point {
   name: string
 }
 
-export interface Outcome extends Counts {
+export interface Outcome extends Tally {
+  /** The moment that a restore has used. */
+  at?: Point
+  revived?: boolean
   skipped?: string[]
 }
 
 export type Author = { subject: string } | { clientId: string }
 
-export function authorOf({ subject, clientId }: Item): Author | null {
-  if (subject) return { subject }
-  return clientId ? { clientId } : null
+/** The names that find an item. The user for whom a backend has acted comes before the backend's key. */
+export function authorsOf({ onBehalfOf, subject, clientId }: Item): Author[] {
+  const named = [...new Set([onBehalfOf, subject])].flatMap((name) => (name ? { subject: name } : []))
+  return named.length > 0 || !clientId ? named : [{ clientId }]
+}
+
+/** The moment before an item. */
+export const before = (item: Item): number => Math.max(0, item.from - 1)
+
+export interface Difference {
+  since: number
+  timestamp: number
+  /** When those two states came about, if the server says so. */
+  sinceTime?: string
+  time?: string
+  documentPatches: Record<string, { _exists?: boolean }>[]
 }
 
 export const nameOf = (author: Author): string => ('subject' in author ? author.subject : author.clientId)
@@ -55,9 +77,14 @@ const patience = 120_000
 export class Room {
   constructor(readonly id: string) {}
 
-  async get<T>(route: string, query: Record<string, Moment | undefined> = {}): Promise<T> {
-    const given = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]]))
+  async get<T>(route: string, query: Record<string, Moment | string[] | undefined> = {}): Promise<T> {
+    const given = Object.entries(query).flatMap(([name, value]) => [value ?? []].flat().map((one) => [name, String(one)]))
     return (await this.send(`${route}?${new URLSearchParams(given).toString()}`)).json() as Promise<T>
+  }
+
+  /** The number of components that the room has now; 0 if it is deleted. */
+  async size(): Promise<number> {
+    return unlessMissing(this.send('').then(async (response) => ((await response.json()) as Facts).keys), 0)
   }
 
   async post<T>(route: string, body: object, headers: Record<string, string> = {}): Promise<T> {
@@ -65,9 +92,17 @@ export class Room {
   }
 
   send(route: string, options: RequestInit = {}): Promise<Response> {
-    return ask(`/v1/rooms/${encodeURIComponent(this.id)}/${route}`, { ...options, signal: AbortSignal.timeout(patience) })
+    return ask(`/v1/rooms/${encodeURIComponent(this.id)}${route && '/'}${route}`, { ...options, signal: AbortSignal.timeout(patience) })
   }
 }
 
 export const statusOf = (error: unknown): number | undefined => (error as { status?: number }).status
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+
+/** Resolves to instead if the answer is 404. */
+export function unlessMissing<T>(answer: Promise<T>, instead: T): Promise<T> {
+  return answer.catch((error: unknown) => {
+    if (statusOf(error) === 404) return instead
+    throw error
+  })
+}

@@ -1,6 +1,6 @@
 // Activity over time, in a lane for each author. Dragging across it chooses a span.
 import { type Item, type Version } from './api'
-import { labelOf, lookOf, whoOf } from './kinds'
+import { labelOf, type Look, whoOf } from './kinds'
 import { byId, counted, total, when } from './parts'
 
 const mostLanes = 7
@@ -9,8 +9,7 @@ const mostLanes = 7
 let start = 0
 let end = 1
 
-/** left is the number of components that the room has now. */
-export function drawChart(items: Item[], versions: Version[], left: number): void {
+export function drawChart(items: Item[], versions: Version[], lookOf: (item: Item) => Look): void {
   byId('chart').hidden = items.length === 0
   if (items.length === 0) return
   start = items.reduce((least, item) => Math.min(least, Date.parse(item.startedAt)), Infinity)
@@ -19,9 +18,10 @@ export function drawChart(items: Item[], versions: Version[], left: number): voi
 
   const byAuthor = new Map<string, Item[]>()
   for (const item of items) {
-    const own = byAuthor.get(whoOf(item)) ?? []
+    const name = h('span', '', ...whoOf(item)).textContent
+    const own = byAuthor.get(name) ?? []
     own.push(item)
-    byAuthor.set(whoOf(item), own)
+    byAuthor.set(name, own)
   }
   // Those who deleted the most come first, so that they never share the last lane.
   const weight = (own: Item[]) => own.reduce((sum, item) => sum + total(item) + 1000 * item.deleted, 0)
@@ -31,7 +31,7 @@ export function drawChart(items: Item[], versions: Version[], left: number): voi
     authors.push([`${rest.length} others`, rest.flatMap(([, own]) => own)])
   }
   const lanes = authors.map(([name, own]): [string, HTMLElement[]] => [name, own.map((item) => {
-    const look = lookOf(item, left)
+    const look = lookOf(item)
     const bar = mark(look, item.startedAt, item.endedAt, [labelOf(item, look), counted(item)].filter(Boolean).join(': '))
     if (look === 'edit') bar.style.height = `${25 + (55 * Math.log1p(total(item))) / Math.log1p(largest)}%`
     return bar

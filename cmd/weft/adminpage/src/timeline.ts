@@ -1,9 +1,10 @@
 // One room's timeline: loads its history and versions, and shows them.
-import { type Author, authorOf, type Item, messageOf, nameOf, type Page, Room, statusOf, type Version } from './api'
+import { type Author, authorsOf, before, type Item, messageOf, nameOf, type Page, Room, statusOf, type Version } from './api'
 import { drawChart } from './chart'
 import { showDifference } from './difference'
-import { labelOf, lookOf, openLosses, whoOf } from './kinds'
-import { button, byId, counted, when } from './parts'
+import { labelOf, whoOf } from './kinds'
+import { Losses } from './losses'
+import { button, byId, clock, counted, when } from './parts'
 import { chosenSpan } from './span'
 import { offer, restoreAll, restoreDeleted, revert, type Way } from './undo'
 
@@ -17,11 +18,12 @@ const reloadEvery = 10_000
 
 export class Timeline {
   readonly room: Room
+  private readonly losses: Losses
   private items: Item[] = []
+  private alarms: Item[] = []
   private versions: Version[] = []
   private page: Page | null = null
   private rows = rowsAtOnce
-  private facts: Facts | null = null
   /** Counts loads, so that only the last one shows its result. */
   private round = 0
   private loadedAt = 0
@@ -33,6 +35,7 @@ export class Timeline {
 
   constructor(id: string) {
     this.room = new Room(id)
+    this.losses = new Losses(this.room)
     this.say('')
     set(byId('version-failed'), '')
     set(byId('history-note'), '')
@@ -47,9 +50,6 @@ export class Timeline {
 
   /** Reloads if the room has changed, unless that would move something that is being read or used. */
   note(facts: Facts): void {
-    const first = this.facts === null
-    this.facts = facts
-    if (first) this.draw()
     const behind = this.failed || (this.page !== null && facts.timestamp > this.page.latest.timestamp)
     const inUse = this.rows > rowsAtOnce || document.querySelector('dialog[open], #items:hover, #losses:hover, #plot:hover, #history :is(input, select):focus')
     if (behind && !inUse && !this.loading && !this.unavailable && Date.now() - this.loadedAt > reloadEvery) void this.load()
@@ -63,6 +63,7 @@ export class Timeline {
     const enough = items.length + itemsAtOnce
     let page = older ? this.page : null
     let versions = this.versions
+    let alarms: Item[] = []
     let problem: unknown = null
     this.loading = true
     set(byId('history-state'), 'loading…')
@@ -73,6 +74,7 @@ export class Timeline {
         items.push(...page.items)
       }
       versions = (await this.room.get<{ versions: Version[] }>('versions')).versions
+      alarms = await this.losses.open(items, to === undefined)
     } catch (error) {
       problem = error
     }
@@ -82,6 +84,7 @@ export class Timeline {
     this.failed = problem !== null
     this.unavailable = this.failed && statusOf(problem) === 501
     this.items = items
+    this.alarms = alarms
     this.versions = versions
     this.page = page ?? this.page
     if (!older) this.rows = rowsAtOnce
@@ -114,8 +117,7 @@ export class Timeline {
 
   draw(): void {
     const { from, author } = chosenSpan()
-    const left = this.facts?.keys ?? Infinity
-    const items = author ? this.items.filter((item) => same(authorOf(item), author)) : this.items
+    const items = author ? this.items.filter((item) => authorsOf(item).some((one) => same(one, author))) : this.items
     const usable = this.page !== null && !this.unavailable
     byId('history-body').hidden = byId('versions').hidden = !usable
     byId('history-reload').hidden = this.unavailable
@@ -123,10 +125,10 @@ export class Timeline {
     byId('span-undo').hidden = byId('version-form').hidden = !this.writes
     byId('span-acts').hidden = !from
     this.drawAuthors()
-    drawChart(items, this.versions, left)
-    const idOf = (item: Item) => JSON.stringify([item, lookOf(item, left)])
-    list(byId('losses'), openLosses(this.items, left).slice(0, 3), idOf, (item) => this.loss(item))
-    list(byId('items'), items.slice(0, this.rows), idOf, (item) => this.row(item, left))
+    drawChart(items, this.versions, (item) => this.losses.lookOf(item))
+    const idOf = (item: Item) => JSON.stringify([item, this.losses.lookOf(item)])
+    list(byId('losses'), this.alarms, idOf, (item) => this.loss(item))
+    list(byId('items'), items.slice(0, this.rows), idOf, (item) => this.row(item))
     list(byId('version-list'), this.versions, (version) => version.id, (version) => this.version(version))
     byId('no-items').hidden = items.length > 0 || this.failed
     byId('no-versions').hidden = this.versions.length > 0
@@ -139,7 +141,7 @@ export class Timeline {
   private drawAuthors(): void {
     const select = byId<HTMLSelectElement>('span-author')
     const chosen = chosenSpan().author
-    const authors = new Map([chosen, ...this.items.map(authorOf)].flatMap((author) => (author ? [[JSON.stringify(author), nameOf(author)]] : [])))
+    const authors = new Map([chosen, ...this.items.flatMap(authorsOf)].flatMap((author) => (author ? [[JSON.stringify(author), nameOf(author)]] : [])))
     const options = [['', 'Everyone'] as const, ...[...authors].sort((a, b) => a[1].localeCompare(b[1]))]
     const { value } = select
     list(select, options, ([id]) => id, ([id, name]) => Object.assign(h('option', '', name), { value: id }))
@@ -147,16 +149,16 @@ export class Timeline {
   }
 
   private loss(item: Item): HTMLElement {
-    const what = item.kind === 'delete' ? 'the room' : many(item.deleted, 'component')
-    const text = h('span', '', h('strong', '', isolated(whoOf(item)), ` deleted ${what}`), ` at ${when(item.endedAt)}`)
+    const what = item.kind === 'delete' ? 'the room' : many(item.entities.deleted, 'shape')
+    const text = h('span', '', h('strong', '', ...whoOf(item), ` deleted ${what}`), ` (${many(item.deleted, 'component')}) at ${when(item.endedAt)}`)
     return h('li', '', text, ...(this.writes ? [button('Bring it back…', () => this.undo(item), 'strong')] : []))
   }
 
-  private row(item: Item, left: number): HTMLElement {
-    const look = lookOf(item, left)
+  private row(item: Item): HTMLElement {
+    const look = this.losses.lookOf(item)
     const label = labelOf(item, look)
-    const lasted = when(item.startedAt) === when(item.endedAt) ? when(item.startedAt) : `${when(item.startedAt)} – ${new Date(item.endedAt).toLocaleTimeString('en-GB')}`
-    const text = h('span', '', h('time', '', lasted), ...(label ? [h('span', `tag ${look}`, label)] : []), item.kind === 'gap' ? 'Changes are missing here' : isolated(whoOf(item)), h('span', 'quiet', counted(item) && `: ${counted(item)}`))
+    const lasted = when(item.startedAt) === when(item.endedAt) ? when(item.startedAt) : `${when(item.startedAt)} – ${clock(item.endedAt)}`
+    const text = h('span', '', h('time', '', lasted), ...(label ? [h('span', `tag ${look}`, label)] : []), ...(item.kind === 'gap' ? ['Changes are missing here'] : whoOf(item)), h('span', 'quiet', counted(item) && `: ${counted(item)}`))
     const acts = h('span', 'do')
     if (item.kind !== 'erase') {
       acts.append(button('Changes', () => void showDifference(this.room, `Changes at ${lasted}`, before(item), item.to)))
@@ -165,14 +167,15 @@ export class Timeline {
     return h('li', '', text, acts)
   }
 
+  /** After a loss, the first way is the one that deletes nothing. */
   private undo(item: Item): void {
-    const target = { at: before(item) }
-    const author = authorOf(item)
+    const [deleted, all] = [restoreDeleted({ at: before(item) }), restoreAll({ at: before(item) })]
+    const [author] = authorsOf(item)
+    const look = this.losses.lookOf(item)
     const title = [`Go back to before ${when(item.startedAt)}`]
-    if (item.kind === 'delete' || item.kind === 'import' || item.kind === 'gap' || !author) {
-      return this.offer(title, [restoreAll(target), restoreDeleted(target)])
-    }
-    this.offer(title, [revert(author, item.from, item.to, 'then'), revert(author, item.from, undefined, 'then and since'), restoreDeleted(target), restoreAll(target)])
+    if (look === 'gone' || look === 'gap' || !author) return this.offer(title, [deleted, all])
+    const [then, since] = [revert(author, item.from, item.to, 'then'), revert(author, item.from, undefined, 'then and since')]
+    this.offer(title, look === 'loss' ? [deleted, then, since, all] : [then, since, deleted, all])
   }
 
   private offer(title: Child[], ways: [Way, ...Way[]]): void {
@@ -214,5 +217,4 @@ export class Timeline {
   }
 }
 
-const before = (item: Item): number => Math.max(0, item.from - 1)
-const same = (a: Author | null, b: Author): boolean => JSON.stringify(a) === JSON.stringify(b)
+const same = (a: Author, b: Author): boolean => JSON.stringify(a) === JSON.stringify(b)

@@ -1,6 +1,6 @@
 // The dialog that restores or reverts. It sends only a request whose dry run it has shown.
-import { type Author, messageOf, type Moment, nameOf, type Outcome, type Room } from './api'
-import { byId, counted, keyList, total } from './parts'
+import { type Author, messageOf, type Moment, nameOf, type Outcome, type Point, type Room } from './api'
+import { byId, counted, keyList, total, when } from './parts'
 
 /** One way to go back. */
 export interface Way {
@@ -23,6 +23,9 @@ export function restoreDeleted(target: Target): Way {
 export function restoreAll(target: Target): Way {
   return { route: 'restore', body: target, label: ['Put the whole room back'], effect: "Everyone's later work is undone too." }
 }
+
+/** Where the changes are no longer kept, a restore uses an earlier state than the one asked for. */
+const asOf = ({ timestamp, time }: Point): string => (timestamp > 0 ? `at ${when(time)}` : 'before its first change')
 
 const dialog = byId<HTMLDialogElement>('undo')
 const go = byId<HTMLButtonElement>('undo-go')
@@ -53,7 +56,9 @@ async function rehearse(room: Room, way: Way, done: (sentence: string) => void):
   }
   if (!result.isConnected) return // another way was chosen meanwhile
   const failure = h('p', 'failed')
-  result.replaceChildren(h('p', '', h('strong', '', 'Dry run: '), total(outcome) > 0 ? `${counted(outcome)}.` : 'no component would change.'))
+  result.replaceChildren(h('p', '', h('strong', '', 'Dry run: '), total(outcome) > 0 ? `${counted(outcome)}.` : outcome.revived ? 'the room would come back empty.' : 'nothing would change.'))
+  if (outcome.at) result.append(h('p', '', `It uses the room as it was ${asOf(outcome.at)}.`))
+  if (outcome.entities.deleted > 0) result.append(h('p', 'warning', `This removes ${many(outcome.entities.deleted, 'shape')} that the room has now.`))
   if (outcome.skipped?.length) result.append(h('p', '', `${many(outcome.skipped.length, 'key')} skipped, because others have written there since:`), keyList(outcome.skipped))
   result.append(failure)
 
@@ -66,7 +71,7 @@ async function rehearse(room: Room, way: Way, done: (sentence: string) => void):
       const real = await room.post<Outcome>(way.route, way.body, headers)
       if (result.isConnected) dialog.close()
       const skipped = real.skipped?.length ? `, ${many(real.skipped.length, 'key')} skipped` : ''
-      done(`${way.route === 'revert' ? 'Reverted' : 'Restored'}: ${counted(real) || 'no component changed'}${skipped}.`)
+      done(`${way.route === 'revert' ? 'Reverted' : 'Restored'}: ${counted(real) || 'nothing changed'}${skipped}${real.at ? `, from the room as it was ${asOf(real.at)}` : ''}.`)
     } catch (error) {
       set(failure, messageOf(error))
       if (result.isConnected) go.disabled = false

@@ -38,7 +38,7 @@ async function start(): Promise<void> {
   const place = findPlace()
   const me = loadMe()
   const canvas = document.querySelector<HTMLCanvasElement>('#paper')!
-  const session = await Session.open(place)
+  const session = await Session.open(place, me.name)
   const scene = new Scene()
   scene.follow(session)
   const camera = new Camera()
@@ -57,6 +57,7 @@ async function start(): Promise<void> {
 
   const turn = (now: number): void => {
     session.frame()
+    scene.hide(session.wire.deleted)
     notes.follow()
     presence.look()
     painter.paint()
@@ -71,6 +72,11 @@ async function start(): Promise<void> {
   setInterval(() => {
     if (document.hidden) session.frame()
   }, 500)
+
+  // The store's retries slow down to one in ten seconds, and someone may be waiting for a restore to show.
+  setInterval(() => {
+    if (session.wire.deleted && !document.hidden) session.networkFound()
+  }, 2000)
 
   addEventListener('online', () => session.networkFound())
   addEventListener('offline', () => session.networkLost())

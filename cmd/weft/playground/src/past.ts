@@ -8,7 +8,7 @@ export interface Moment {
 }
 
 interface Page {
-  items: { from: number; to: number; startedAt: string; endedAt: string }[]
+  items: { kind: string; from: number; to: number; startedAt: string; endedAt: string }[]
   next: string | null
   oldest: { timestamp: number; time: string }
 }
@@ -25,6 +25,11 @@ export class Past {
     const response = await this.ask('history?limit=1')
     if (response.status >= 500 && response.status !== 501) throw new Error(`status ${response.status}`)
     return response.ok
+  }
+
+  /** True if the room is known to be deleted. */
+  endsInDeletion(): Promise<boolean> {
+    return this.read<Page>('history?limit=1').then(({ items }) => ['delete', 'erase'].includes(items[0]?.kind ?? ''), () => false)
   }
 
   /** The moments before the present, oldest first. They are listed because timestamps may jump. */

@@ -78,6 +78,7 @@ export class People {
   private introduce(change: Partial<Me>): void {
     Object.assign(this.me, change)
     saveMe(this.me)
+    if (change.name) this.session.rename(change.name)
     this.presence.introduce(this.me)
   }
 

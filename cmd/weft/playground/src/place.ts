@@ -1,6 +1,6 @@
 // Where this page is: which room, which server, with which token.
 import { randomRoomName } from './ids'
-import { isReader } from './token'
+import { isReader, noToken } from './token'
 
 export interface Place {
   /** The room's id: 1–64 letters, digits, `-` or `_`. */
@@ -31,7 +31,7 @@ export function findPlace(): Place {
   if (override && !(URL.canParse(override) && /^wss?:\/\//i.test(override))) {
     throw new Error('the address in ?server= does not begin with ws:// or wss://')
   }
-  const token = page.searchParams.get('token') || 'dev'
+  const token = page.searchParams.get('token') || noToken
   const link = new URL(page.pathname, page.origin)
   link.searchParams.set('room', room)
   if (override) link.searchParams.set('server', override)

@@ -44,6 +44,7 @@ export class Scene {
   notes: Block[] = []
   /** Something changed since the last paint. */
   dirty = true
+  private hidden = false
   private readonly inks = new Map<EntityId, InkLine>()
   private readonly blocks = new Map<EntityId, Block>()
 
@@ -72,7 +73,7 @@ export class Scene {
       for (const id of [...added, ...changed]) {
         if (has(ctx, id, Stroke)) this.inks.set(id, toLine(id, Stroke.read(ctx, id)))
       }
-      this.strokes = [...this.inks.values()].sort((a, b) => a.z - b.z)
+      this.strokes = this.shown(this.inks)
       this.dirty = true
     })
     session.world.subscribe(allNotes, (ctx, { added, changed, removed }) => {
@@ -80,17 +81,30 @@ export class Scene {
       for (const id of [...added, ...changed]) {
         if (has(ctx, id, Note)) this.blocks.set(id, toBlock(id, Note.read(ctx, id)))
       }
-      this.notes = [...this.blocks.values()].sort((a, b) => a.z - b.z)
+      this.notes = this.shown(this.blocks)
       this.dirty = true
     })
   }
 
+  /** Empties the paper while the room is deleted. The store cannot know, because a deletion closes its socket. */
+  hide(hidden: boolean): void {
+    if (hidden === this.hidden) return
+    this.hidden = hidden
+    this.strokes = this.shown(this.inks)
+    this.notes = this.shown(this.blocks)
+    this.dirty = true
+  }
+
+  private shown<T extends Thing>(things: Map<EntityId, T>): T[] {
+    return this.hidden ? [] : [...things.values()].sort((a, b) => a.z - b.z)
+  }
+
   note(id: EntityId): Block | undefined {
-    return this.blocks.get(id)
+    return this.hidden ? undefined : this.blocks.get(id)
   }
 
   thing(id: EntityId): Thing | undefined {
-    return this.inks.get(id) ?? this.blocks.get(id)
+    return this.hidden ? undefined : (this.inks.get(id) ?? this.blocks.get(id))
   }
 
   /** The topmost thing at `p`; lines match within `slack` world pixels. */

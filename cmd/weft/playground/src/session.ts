@@ -4,6 +4,7 @@ import { CanvasStore, Synced } from '@woven-ecs/canvas-store'
 import { type Context, defineSystem, World } from '@woven-ecs/core'
 import { components } from './components'
 import type { Place } from './place'
+import { noToken, tokenFor } from './token'
 import { Wire } from './wire'
 
 /** A change to the world, made inside a frame. */
@@ -34,10 +35,15 @@ export class Session {
   private cutOff = false
   /** True once the store was asked to connect; it then manages the connection. */
   private started = false
+  /** A name that was chosen while a socket with the earlier one may have been connecting. */
+  private nameToSend: string | null = null
 
-  private constructor(private readonly place: Place) {
+  private constructor(private readonly place: Place, name: string) {
     this.wire.watch(place)
-    this.wire.onChange(() => this.start())
+    this.wire.onChange(() => {
+      this.start()
+      if (this.nameToSend !== null && this.wire.state === 'synced') this.rename(this.nameToSend)
+    })
     this.store = new CanvasStore({
       // The store names its databases `<persistence id>` and `<room>-ws`; the
       // prefix keeps room "a-ws" from sharing one with room "a".
@@ -47,7 +53,7 @@ export class Session {
         documentId: place.room,
         url: place.server,
         clientId: this.clientId,
-        token: place.token,
+        token: place.token === noToken ? tokenFor(name) : place.token,
         // What is on disk must show at once, not after a slow connection.
         startOffline: true,
         // A socket that was still connecting when the person went offline.
@@ -64,15 +70,22 @@ export class Session {
    * Opens the room from this browser's disk. Stored content arrives in the first frame, so
    * subscribe before that, then call `connect`.
    */
-  static async open(place: Place): Promise<Session> {
-    const session = new Session(place)
+  static async open(place: Place, name: string): Promise<Session> {
+    const session = new Session(place, name)
     await session.store.initialize({ components, singletons: [] })
     return session
   }
 
   /** True if the document is read-only; edits are then ignored. */
   get reader(): boolean {
-    return this.place.reader || this.replaying
+    return this.place.reader || this.replaying || this.wire.deleted
+  }
+
+  /** Makes `name` the author of further edits, unless the address has brought a token. */
+  rename(name: string): void {
+    if (this.place.token !== noToken) return
+    this.nameToSend = this.wire.state === 'synced' ? null : name
+    this.store.setToken(tokenFor(name))
   }
 
   /** Queues a document `change` for the next frame. */

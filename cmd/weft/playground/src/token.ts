@@ -10,6 +10,15 @@ interface Claims {
 /** The token for joining `weft serve --dev` as a reader. */
 export const readerToken = 'reader'
 
+/** What the address has when it brings no token. The page then makes its own with `tokenFor`. */
+export const noToken = 'dev'
+
+/** An unsigned JWT with a person's name as its subject. `weft serve --dev` believes it, so the history shows that name. */
+export function tokenFor(name: string): string {
+  const encoded = (part: object) => btoa(String.fromCharCode(...new TextEncoder().encode(JSON.stringify(part))))
+  return `${encoded({ alg: 'none' })}.${encoded({ sub: name })}.`.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
+}
+
 /** True if `token` is read-only. */
 export function isReader(token: string): boolean {
   return token === readerToken || claimsOf(token).canWrite === false

@@ -8,7 +8,7 @@ import { colours, ink, onThemeChange } from './palette'
 import type { Place } from './place'
 import type { Scene } from './scene'
 import type { Session } from './session'
-import { readerToken } from './token'
+import { noToken, readerToken } from './token'
 import { type Tool, type Tools, widths } from './tools'
 import type { LinkState } from './wire'
 
@@ -107,7 +107,7 @@ export class UI {
     const asReader = new URL(link)
     asReader.searchParams.set('token', readerToken)
     element<HTMLAnchorElement>('#as-reader').href = asReader.href
-    element('#as-reader').hidden = this.place.token !== 'dev'
+    element('#as-reader').hidden = this.place.token !== noToken
     const share = element<HTMLAnchorElement>('#share')
     share.href = link
     share.addEventListener('click', (e) => {
@@ -126,20 +126,21 @@ export class UI {
   }
 
   private showLink(): void {
-    const { state, refusal } = this.session.wire
+    const { state, refusal, deleted } = this.session.wire
     const shown = state === 'synced' && !this.session.settled ? 'saving' : state
     const [label, title] = said[shown]
     const then = shown !== 'offline' ? '' : this.session.wantsConnection ? ' Trying to reach the server.' : ' Click to connect again.'
-    const now = title + then + refusal
+    const now = title + then + refusal + String(deleted)
     if (now === this.link) return
     this.link = now
     const badge = element('#badge')
     badge.dataset.state = shown
     badge.title = title + then
     element('#badge-label').textContent = label
+    document.body.classList.toggle('deleted', deleted)
     const notice = element('#notice')
     notice.hidden = !refusal
-    notice.textContent = refusal && `${isolated(refusal)} What you draw stays in this browser.`
+    notice.textContent = deleted ? 'This room was deleted. If it is restored, the drawing comes back here.' : refusal && `${isolated(refusal)} What you draw stays in this browser.`
   }
 
   private showTool(): void {

@@ -2,6 +2,7 @@
 // more: whether the page has synced after a reconnect, the server's count of people, whether
 // an edit is in flight, and why a server refused. Wire gets these by watching the frames.
 
+import { Past } from './past'
 import type { Place } from './place'
 import { faultOf } from './token'
 
@@ -14,6 +15,8 @@ export class Wire {
   people = 1
   /** Why the server refuses, as a sentence; empty once it lets the page in. */
   refusal = ''
+  /** The server refuses because the room was deleted. */
+  deleted = false
   /** Edits that were sent and not yet acknowledged. */
   readonly unacknowledged = new Set<string>()
   /** When document edits were last sent, in `performance.now()` milliseconds. */
@@ -53,7 +56,7 @@ export class Wire {
         wire.sockets++
         this.addEventListener('open', () => wire.opened())
         this.addEventListener('message', (event) => wire.received(event.data))
-        this.addEventListener('close', (event) => wire.closed(event, address))
+        this.addEventListener('close', (event) => wire.closed(event, address, room))
       }
 
       override send(data: string | ArrayBufferLike | Blob | ArrayBufferView<ArrayBuffer>): void {
@@ -95,6 +98,7 @@ export class Wire {
     switch (message.type) {
       case 'synced':
         this.refusal = ''
+        this.deleted = false
         this.become('synced', this.people)
         break
       case 'clientCount':
@@ -106,11 +110,12 @@ export class Wire {
     }
   }
 
-  private closed(event: CloseEvent, address: string): void {
+  private closed(event: CloseEvent, address: string, room: string): void {
     this.sockets--
     this.unacknowledged.clear()
+    if (event.code === 1008) this.deleted = event.reason === 'the room was deleted'
     if (event.code === 1008) this.refusal = `The server refuses this page: ${event.reason || 'it gives no reason'}.`
-    else if (this.state !== 'synced' && ++this.failures > 1 && !this.refusal) void this.findOutWhy(address)
+    else if (this.state !== 'synced' && ++this.failures > 1 && !this.refusal) void this.findOutWhy(address, room)
     this.become('offline', 1)
   }
 
@@ -118,13 +123,15 @@ export class Wire {
    * Browsers hide the response to a failed upgrade. Any answer to a plain request
    * distinguishes a refusal from an unreachable server.
    */
-  private async findOutWhy(address: string): Promise<void> {
+  private async findOutWhy(address: string, room: string): Promise<void> {
     try {
       await fetch(address.replace(/^ws/, 'http'), { mode: 'no-cors', cache: 'no-store' })
     } catch {
       return
     }
+    const deleted = new URL(address).host === location.host && (await new Past(room).endsInDeletion())
     if (this.state !== 'offline') return
+    this.deleted = deleted
     this.refusal = `The server does not let this page in. ${this.fault || 'Is the token in the address right?'}`
     this.become('offline', 1)
   }
