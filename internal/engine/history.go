@@ -19,7 +19,7 @@ type Change struct {
 	Patches []byte
 	// Flips says which entries of the patches created or deleted a component. For each of them it has a
 	// uvarint: the number of other entries since the last one. Without patches, it has a 0 for each
-	// component that was imported or erased.
+	// component that was imported or erased. A restore or a revert adds its [source].
 	Flips []byte
 	// State is the document after a change that cannot be replayed, or nil. An archive keeps it as a
 	// snapshot, and not with the change. A room has at most one since it was last erased.
@@ -88,7 +88,7 @@ func (h *history) as(kind ChangeKind) {
 func (h *history) add(before, timestamp int64, patches, flips []byte) {
 	if h != nil {
 		c := h.next
-		c.Before, c.Timestamp, c.Patches, c.Flips = before, timestamp, patches, flips
+		c.Before, c.Timestamp, c.Patches, c.Flips = before, timestamp, patches, append(flips, c.Flips...)
 		h.changes = append(h.changes, c)
 	}
 }

@@ -45,6 +45,8 @@ type Past struct {
 	Time int64 `json:"time,omitempty"`
 	// Upto is the last timestamp that a revert has taken into account.
 	Upto int64 `json:"upto,omitempty"`
+	// Undoes is for the history, which records what a revert has undone.
+	Undoes Selection `json:"undoes,omitzero"`
 	// Revives lets the request bring back a deleted room.
 	Revives bool `json:"revives,omitempty"`
 }
@@ -55,6 +57,7 @@ func (s *State) fromPast(a *Answer, r *Request, limits *Limits, now int64) {
 	if r.Kind == AskRevert { // it undoes only the deletion that it knows of
 		do, revives = s.revert, revives && s.doc.timestamp <= r.Past.Upto
 	}
+	s.history.cite(r.Past)
 	switch gone := !s.exists() || record.Deleted > now; {
 	case r.Past.From < record.Erased:
 		a.Refused = "erased"

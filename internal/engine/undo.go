@@ -8,39 +8,37 @@ import (
 )
 
 // Undo follows a room's history and works out what the document would hold without some of its changes,
-// here called the author's. It keeps one document, and the earlier values of what the author has touched.
-//
-// A field belongs to whoever wrote it last. An entry that has a component whole writes only the fields
-// that it changes, because restores and reverts must send the others along.
+// here called the author's. It keeps one document, and a [trail] for each field that has changed in an
+// entity since the author first touched that. A write that changes no value is no change.
 type Undo struct {
 	doc      *Document
 	lives    map[string]int // how many components each entity has
 	entities map[string]*undoneEntity
-	size     int // of all that is wanted, roughly in bytes of JSON
+	reverted map[string]*step // the entities that are gone because of someone else's revert
+	size     int              // of the trails, roughly in bytes of JSON
+	floor    int64            // the timestamp up to which changes were those of an earlier room with this id
+	removal  int64            // when someone else last removed an entity, or the room
 }
 
 // undoneEntity is an entity that the author has touched.
 type undoneEntity struct {
-	parts   map[string]*undone // by key
-	founded bool               // the author created it, and nobody else has touched it
-}
-
-// undone is a component that the author has touched. Its existence counts as the field _exists.
-type undone struct {
-	want map[string]value // its fields without the author's changes
-	lost map[string]value // what was wanted of the fields that others have written since
+	parts map[string]trail // the existence of the components that have changed, by key
+	// holders has the fields in which others have referred to the entity while it lived, and when.
+	holders map[place]int64
+	shared  int64 // when someone else last changed it or referred to it
+	lifted  int64 // the floor, if a restore has brought the entity over from the earlier room
 }
 
 // touch is what one change does to a component.
 type touch struct {
-	before, after  *component // nil unless live
-	named          []string   // the fields of its updates
-	whole, deletes bool
+	before, after *component // nil unless live
+	named         []string   // the fields of its updates
+	whole         bool
 }
 
 // NewUndo returns an Undo that begins at the empty document.
 func NewUndo() *Undo {
-	return &Undo{doc: newDocument(), lives: map[string]int{}, entities: map[string]*undoneEntity{}}
+	return &Undo{doc: newDocument(), lives: map[string]int{}, entities: map[string]*undoneEntity{}, reverted: map[string]*step{}}
 }
 
 // Timestamp is the timestamp that u has reached.
@@ -48,6 +46,10 @@ func (u *Undo) Timestamp() int64 { return u.doc.timestamp }
 
 // Size estimates what u holds, in bytes of JSON: the document, and the earlier values.
 func (u *Undo) Size() (document, earlier int) { return u.doc.size, u.size }
+
+// EndRoom notes that the room was deleted at a timestamp, and not brought back. Nothing of it is undone,
+// because that would put its content into a new room with the same id.
+func (u *Undo) EndRoom(timestamp int64) { u.floor, u.removal = timestamp, timestamp }
 
 // Follow takes the next change. The error may quote it.
 func (u *Undo) Follow(c *Change, authors bool) error {
@@ -63,12 +65,13 @@ func (u *Undo) Follow(c *Change, authors bool) error {
 			touches[string(p.Key)] = t
 		}
 		concerns = concerns || u.entities[groupOf(string(p.Key))] != nil
-		t.whole, t.deletes = t.whole || p.Exists != protocol.Updates, t.deletes || p.Exists == protocol.Deletes
+		t.whole = t.whole || p.Exists != protocol.Updates
 		for _, f := range p.Fields {
-			if p.Exists == protocol.Updates && !isExists(f) {
-				t.named = append(t.named, string(f.Name))
-			}
+			t.named = append(t.named, string(f.Name))
 		}
+	}
+	for name := range namedIn(string(c.Patches)) {
+		concerns = concerns || u.entities[name] != nil
 	}
 	if concerns {
 		u.doc.epoch++ // what was there before must not be changed in place
@@ -76,7 +79,8 @@ func (u *Undo) Follow(c *Change, authors bool) error {
 	if err := u.doc.replay(c); err != nil {
 		return err
 	}
-	u.note(touches, authors)
+	s := &step{source: c.source(), Author: Author{Subject: c.Subject, User: c.User, Client: c.Client}, timestamp: c.Timestamp, kind: c.Kind, selected: authors}
+	u.note(s, touches, concerns)
 	return nil
 }
 
@@ -92,124 +96,163 @@ func (u *Undo) Jump(to *Snapshot, authors bool) {
 		}
 	}
 	u.doc = to.Document()
-	u.note(touches, authors)
+	u.note(&step{timestamp: to.timestamp, selected: authors}, touches, authors || len(u.entities) > 0)
 }
 
 // note takes account of a change that the document has just had.
-func (u *Undo) note(touches map[string]*touch, authors bool) {
-	for key, t := range touches {
-		name := groupOf(key)
-		t.after = u.doc.liveComponent([]byte(key))
-		if !authors && u.entities[name] == nil {
-			continue
-		}
-		if t.whole || t.before == nil {
-			t.named = append(t.named, u.differing(t.before, t.after)...)
-		}
-		if authors && t.named != nil {
-			u.claim(key, t)
-		}
+func (u *Undo) note(s *step, touches map[string]*touch, concerns bool) {
+	s.gone = func(entity string) bool { return u.reverted[entity] != nil && u.reverted[entity] != s }
+	lived := map[string]bool{} // before the change, for the entities that it has touched
+	for key := range touches {
+		lived[groupOf(key)] = u.lives[groupOf(key)] > 0
 	}
 	for key, t := range touches {
-		switch name := groupOf(key); {
+		switch t.after = u.doc.liveComponent([]byte(key)); {
 		case t.before == nil && t.after != nil:
-			u.lives[name]++
+			u.lives[groupOf(key)]++
 		case t.before != nil && t.after == nil:
-			u.lives[name]--
+			u.lives[groupOf(key)]--
 		}
 	}
-	if !authors {
-		u.concede(touches)
-	}
-}
-
-// claim notes a change of the author's.
-func (u *Undo) claim(key string, t *touch) {
-	name := groupOf(key)
-	e := u.entities[name]
-	if e == nil {
-		e = &undoneEntity{parts: map[string]*undone{}}
-		u.entities[name] = e
-	}
-	if u.lives[name] == 0 && !e.founded {
-		e.founded = !slices.ContainsFunc(slices.Collect(maps.Values(e.parts)), (*undone).exists)
-	}
-	p := e.parts[key]
-	if p == nil {
-		p = &undone{want: map[string]value{}, lost: map[string]value{}}
-		e.parts[key], u.size = p, u.size+len(key)+perField
-		for _, field := range fieldNames(t.before) {
-			u.want(p, field, u.valueOf(t.before, field))
-		}
-	}
-	for _, field := range t.named {
-		delete(p.lost, field)
-	}
-}
-
-// concede lets a change by someone else stand, with all that it has built on.
-func (u *Undo) concede(touches map[string]*touch) {
-	adopted, removed := map[*undoneEntity]bool{}, map[*undoneEntity]bool{}
-	for key, t := range touches {
-		name := groupOf(key)
-		e := u.entities[name]
-		if e == nil || t.named == nil && !t.deletes {
-			continue
-		}
-		p := e.parts[key]
-		adopted[e] = adopted[e] || t.named != nil && (e.founded || p != nil && !p.exists() && t.before != nil && t.after != nil)
-		removed[e] = removed[e] || t.after == nil && u.lives[name] == 0
-		if p == nil {
-			continue
-		}
-		version := u.valueOf(t.before, versionName)
-		switch {
-		case t.before == nil, t.after == nil:
-			u.yieldAll(p, t.before, t.after)
-		case t.named == nil: // it was deleted and created again as it was
-		case !p.exists(), !sameVersion(version, p.want[versionName]), !sameVersion(version, u.valueOf(t.after, versionName)):
-			u.yieldAll(p, t.before, t.after) // values of two versions do not mix
-		default:
-			u.yield(p, t.named, t.before, t.after)
-		}
-	}
-	for e := range adopted {
-		if !adopted[e] && !removed[e] {
-			continue
-		}
-		e.founded = false
-		for key, p := range e.parts { // no page must get half an entity
-			if c := u.doc.liveComponent([]byte(key)); removed[e] || c != nil && !p.exists() {
-				u.yieldAll(p, c, c)
+	for name, did := range lived {
+		if u.lives[name] > 0 {
+			delete(u.reverted, name)
+		} else if did && !s.selected {
+			if u.removal = s.timestamp; s.kind == ChangeRevert {
+				u.reverted[name] = s
 			}
 		}
 	}
-}
-
-// yield gives up undoing some fields of a component, which someone else has changed from before to after.
-func (u *Undo) yield(p *undone, fields []string, before, after *component) {
-	for _, field := range fields {
-		if _, already := p.lost[field]; !already && !p.want[field].same(u.valueOf(before, field)) {
-			p.lost[field] = p.want[field]
+	if !concerns {
+		return
+	}
+	for key, t := range touches {
+		changed := u.differing(t.before, t.after, t.named, t.whole)
+		if len(changed) > 0 && (s.selected || u.entities[groupOf(key)] != nil) {
+			u.noteComponent(s, key, t, changed, lived)
 		}
-		u.want(p, field, u.valueOf(after, field))
+		if e := u.entities[groupOf(key)]; e != nil && e.parts[key] != nil && t.after != nil {
+			e.parts[key].top().life.component = t.after
+		}
+		t.named = changed
+	}
+	for key, t := range touches {
+		for _, field := range t.named {
+			u.noteHolder(s, place{key, field}, u.valueOf(t.after, field))
+		}
 	}
 }
 
-func (u *Undo) yieldAll(p *undone, before, after *component) {
-	fields := slices.Concat(slices.Collect(maps.Keys(p.want)), fieldNames(before), fieldNames(after))
-	slices.Sort(fields)
-	u.yield(p, slices.Compact(fields), before, after)
+// differing returns the fields in which two components differ, of those named or of all. Either may be nil.
+func (u *Undo) differing(a, b *component, named []string, all bool) []string {
+	if all {
+		named = slices.Concat(fieldNames(a), fieldNames(b))
+	}
+	slices.Sort(named)
+	return slices.DeleteFunc(slices.Compact(named), func(field string) bool { return u.valueOf(a, field).identical(u.valueOf(b, field)) })
 }
 
-func (u *Undo) want(p *undone, field string, v value) {
-	u.size += v.len() - p.want[field].len()
-	if p.want[field] = v; v.isZero() {
-		delete(p.want, field)
+// noteComponent adds what a change has done to a component to its trails.
+func (u *Undo) noteComponent(s *step, key string, t *touch, changed []string, lived map[string]bool) {
+	name := groupOf(key)
+	e := u.entities[name]
+	if e == nil {
+		e = &undoneEntity{parts: map[string]trail{}, holders: map[place]int64{}}
+		u.entities[name] = e
+	}
+	if !s.selected {
+		e.shared = s.timestamp
+	}
+	if s.kind == ChangeRestore && s.source != nil && s.source.From < u.floor {
+		e.lifted = u.floor
+	}
+	if e.parts[key] == nil {
+		if e.parts[key], u.size = newTrail(u.valueOf(t.before, existsName)), u.size+len(key)+perField; t.before != nil {
+			e.parts[key].top().life = newLife(t.before)
+		}
+	}
+	write := func(below *layer, v value, replaced ...string) *layer {
+		w := &layer{value: v, first: s.timestamp, last: s.timestamp, by: s, below: below}
+		for _, field := range replaced {
+			for target := range u.valueOf(t.before, field).references(place{key, field}) {
+				if did, touched := lived[target]; s.selected && (did || !touched && u.lives[target] > 0) {
+					w.links = append(w.links, target)
+				}
+			}
+		}
+		return w
+	}
+	if t.before == nil || t.after == nil {
+		w := write(e.parts[key].top(), u.valueOf(t.after, existsName), changed...)
+		w.alone = !lived[name] || u.lives[name] == 0
+		if e.parts[key] = u.flip(e.parts[key], w, t.after); t.after == nil {
+			return
+		}
+		t = &touch{before: e.parts[key].top().life.component, after: t.after}
+		changed = u.differing(t.before, t.after, nil, true)
+	}
+	l := e.parts[key].top().life
+	for _, field := range changed {
+		history, v := l.fields[field], u.valueOf(t.after, field)
+		if history == nil {
+			history = newTrail(u.valueOf(t.before, field))
+		}
+		top := history.top()
+		start := top.ownStart(s, v)
+		if start == nil && history.goesOn(s) && top.last > l.began && (!s.selected || top.last > max(e.shared, u.removal)) {
+			top.value, top.last = v, s.timestamp
+			continue
+		}
+		l.fields[field], u.size = history.with(write(top, v, field), start), u.size+perField+top.value.len()
 	}
 }
 
-func (p *undone) exists() bool { return !p.want[existsName].isZero() }
+// flip returns a component's existence after w, which has deleted it or has created it as c. If that brings
+// back an earlier life, its fields are still as they were then.
+func (u *Undo) flip(t trail, w *layer, c *component) trail {
+	var start *layer
+	if t.top().put.timestamp > u.floor {
+		start = t.top().ownStart(w.by, w.value)
+	}
+	if u.size += perField; c == nil {
+		u.size += t.top().life.component.textSize()
+		if w.start = start; start != nil { // the life must stay within reach, for others may have built on it
+			w.put = w.by
+			return append(t, w)
+		}
+		return t.with(w, nil)
+	}
+	t = t.with(w, start)
+	l := newLife(c)
+	if earlier := t.top().life; earlier != nil {
+		l.component, l.origin, l.began = earlier.component, earlier.origin, w.first
+		for field, history := range earlier.fields {
+			l.fields[field] = slices.Clip(history)
+		}
+	}
+	t.top().life = l
+	return t
+}
+
+// noteHolder notes the references in a value that someone else has written. The history has no new ones.
+func (u *Undo) noteHolder(s *step, at place, v value) {
+	if s.selected || s.kind == ChangeRevert || s.source != nil {
+		return
+	}
+	for target := range v.references(at) {
+		e := u.entities[target]
+		if e == nil || u.lives[target] == 0 {
+			continue
+		}
+		_, known := e.holders[at]
+		if !known {
+			u.size += len(at.key) + perField
+		}
+		if !known || !s.undoes() {
+			e.holders[at], e.shared = s.timestamp, s.timestamp
+		}
+	}
+}
 
 // valueOf is [Document.valueIn], except that every live component has _exists.
 func (u *Undo) valueOf(c *component, field string) value {
@@ -217,21 +260,6 @@ func (u *Undo) valueOf(c *component, field string) value {
 		return value{raw: "true"}
 	}
 	return u.doc.valueIn(c, []byte(field))
-}
-
-// differing returns the fields in which two components differ. Either may be nil.
-func (u *Undo) differing(a, b *component) (fields []string) {
-	were := map[string]value{}
-	for _, field := range fieldNames(a) {
-		were[field] = u.valueOf(a, field)
-	}
-	for _, field := range fieldNames(b) {
-		if !were[field].same(u.valueOf(b, field)) {
-			fields = append(fields, field)
-		}
-		delete(were, field)
-	}
-	return slices.AppendSeq(fields, maps.Keys(were))
 }
 
 // fieldNames returns _exists and the fields that have a value, or nothing if c is nil.
@@ -246,11 +274,6 @@ func fieldNames(c *component) []string {
 	return names
 }
 
-// sameVersion compares two values of _version. To a page, none is the same as null.
-func sameVersion(a, b value) bool {
-	return a.same(b) || a.isZero() && b.raw == "null" || b.isZero() && a.raw == "null"
-}
-
 // groupOf returns a component's entity. Any other key, such as a singleton's, is an entity of its own.
 func groupOf(key string) string {
 	if entity, ok := entityOf(key); ok {
@@ -259,49 +282,4 @@ func groupOf(key string) string {
 	return key
 }
 
-// Plan returns the text of an [AskRevert], and the keys, as canonical JSON strings, that it leaves wholly
-// or in part because others have written them. The text is a list of two patches: what to create, update
-// and delete, and which fields to remove.
-func (u *Undo) Plan() (text []byte, skipped []string) {
-	var writes, removals protocol.ComponentPatches
-	for _, name := range slices.Sorted(maps.Keys(u.entities)) {
-		parts := u.entities[name].parts
-		for _, key := range slices.Sorted(maps.Keys(parts)) {
-			p, c := parts[key], u.doc.liveComponent([]byte(key))
-			for field, v := range p.lost {
-				if !v.same(u.valueOf(c, field)) {
-					skipped = append(skipped, key)
-					break
-				}
-			}
-			write, removal := u.entries(key, p, c)
-			if write.Fields != nil || removal.Fields != nil {
-				writes, removals = append(writes, write), append(removals, removal)
-			}
-		}
-	}
-	return encodePatches([]protocol.ComponentPatches{writes, removals}), skipped
-}
-
-// entries returns what turns c into the component that is wanted. A singleton loses nothing.
-func (u *Undo) entries(key string, p *undone, c *component) (write, removal protocol.ComponentPatch) {
-	write.Key, removal.Key = []byte(key), []byte(key)
-	keeps := c == nil || isSingleton(write.Key)
-	if !p.exists() {
-		if !keeps {
-			write.Fields = deleted
-		}
-		return write, removal
-	}
-	for _, field := range slices.Sorted(maps.Keys(p.want)) {
-		if v := p.want[field]; !v.same(u.valueOf(c, field)) {
-			write.Fields = append(write.Fields, protocol.Field{Name: []byte(field), Value: v.appendJSON(nil)})
-		}
-	}
-	for _, field := range fieldNames(c) {
-		if !keeps && p.want[field].isZero() {
-			removal.Fields = append(removal.Fields, protocol.Field{Name: []byte(field), Value: []byte("0")})
-		}
-	}
-	return write, removal
-}
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -25,9 +25,10 @@ type planner struct {
 	outline  Outline
 	undo     *engine.Undo
 	past     engine.Past
-	begun    bool // the author has made a change
-	behind   bool // undo has missed changes
-	afforded int  // the size for which the task has memory
+	begun    bool    // the author has made a change
+	deletion *Change // of the room, if that is the last change so far
+	behind   bool    // undo has missed changes
+	afforded int     // the size for which the task has memory
 
 	// The author's changes up to the timestamp blind cannot be undone, for want of the state before them.
 	blind   int64
@@ -61,6 +62,9 @@ func (h *History) plan(ctx context.Context, room string, r Revert, upto Moment) 
 	}
 	if err != nil {
 		return plan{}, err
+	}
+	if p.deletion != nil && !p.past.Revives {
+		p.undo.EndRoom(p.deletion.Timestamp)
 	}
 	p.past.Upto = p.undo.Timestamp()
 	text, skipped := p.undo.Plan()
@@ -117,7 +121,7 @@ func (p *planner) reaches(ctx context.Context, s Stretch) error {
 // selects reports whether a change is to be undone.
 func (r *Revert) selects(c *Change) bool {
 	switch c.Kind {
-	case engine.ChangeResent, engine.ChangeErase, KindGap:
+	case engine.ChangeErase, KindGap:
 		return false
 	}
 	return r.Has(c) && (r.Subject == "" || c.By(r.Subject)) && (r.Author == "" || c.Client == r.Author)
@@ -126,26 +130,22 @@ func (r *Revert) selects(c *Change) bool {
 // take takes the first of a list of changes.
 func (p *planner) take(ctx context.Context, changes []Change) error {
 	c := &changes[0]
-	authors := p.selects(c)
+	authors := p.selects(c) && !recovered(c)
 	p.behind = p.behind || c.Before != p.undo.Timestamp() || c.Patches == nil && !authors
 	if p.behind && authors && c.Timestamp > p.blind {
 		if err := p.catchUp(ctx, changes); err != nil {
 			return err
 		}
 	}
-	if c.Kind == engine.ChangeDelete {
-		p.past.Revives = authors && !p.behind
-	}
-	if authors && !p.begun {
-		p.begun, p.past.From = true, c.Timestamp
-	}
+	p.note(c, authors)
 	var err error
-	switch {
-	case p.behind && authors:
+	if p.behind && authors || p.selects(c) && !authors {
 		var touched map[string]engine.Touch
 		touched, err = c.Touched()
 		maps.Copy(p.unknown, touched)
-	case p.behind:
+	}
+	switch {
+	case p.behind, err != nil:
 	case c.Patches == nil:
 		return p.jump(ctx, Timestamp(c.Timestamp), true)
 	default:
@@ -155,6 +155,29 @@ func (p *planner) take(ctx context.Context, changes []Change) error {
 		return &UnreadError{fmt.Errorf("the change to timestamp %d is damaged", c.Timestamp)}
 	}
 	return nil
+}
+
+// note keeps track of what the room must know of a plan, and of where one room ends and the next begins.
+func (p *planner) note(c *Change, authors bool) {
+	undoes := c.Kind == engine.ChangeRestore || c.Kind == engine.ChangeRevert
+	if p.deletion != nil && !undoes {
+		p.undo.EndRoom(p.deletion.Timestamp)
+	}
+	if p.deletion, p.past.Revives = nil, false; c.Kind == engine.ChangeDelete {
+		p.deletion, p.past.Revives = c, authors && !p.behind
+	}
+	if authors && !p.begun {
+		p.begun, p.past.From = true, c.Timestamp
+	}
+	if authors {
+		p.past.Undoes = engine.Selection{Subject: p.Subject, Client: p.Author, Last: c.Timestamp, Redoes: undoes || p.past.Undoes.Redoes}
+	}
+}
+
+// recovered reports whether a change may be the server's own, which gave a room back what it had lost.
+// It holds everybody's work.
+func recovered(c *Change) bool {
+	return c.Kind == engine.ChangeResent && c.Client == "server" && c.Subject == ""
 }
 
 // catchUp goes to the state before the first of a list of changes. Between a gap and the next snapshot,

@@ -26,7 +26,7 @@ type Revert struct {
 // Reverted is the outcome of a revert.
 type Reverted struct {
 	Restored
-	// Skipped lists the keys that were left, wholly or in part, because others have written them since,
+	// Skipped lists the keys that were left, wholly or in part, because later work builds on them,
 	// in bytewise order. A key that is already as the revert would make it is not listed.
 	Skipped []string
 }
@@ -39,15 +39,18 @@ var ErrNoAuthor = errors.New("a revert needs a subject or a client id")
 //
 //   - A field that the author wrote last gets the value that anyone else, or the author outside the span,
 //     last gave it. A field that the author added is removed. A buffer is one field.
-//   - What the author deleted comes back, unless it has been created or deleted again, or the rest of its
-//     entity has been deleted.
+//   - What the author deleted comes back, unless it has been created again, or the rest of its entity has
+//     been deleted.
 //   - What the author created is deleted, unless others have written it. Then the other components that
 //     the author had given its entity stay too. So they do if others have added to the author's entity.
+//   - What others' later work refers to stays, and a reference to what they have deleted does not come back.
+//   - A write that changed no value, work that has been undone, and the undoing are nobody's later change.
 //   - A component is left as it is if undoing would mix the values of two _versions.
 //   - Singletons and their fields are never deleted.
 //   - The author's restores, reverts and imports are undone like edits, and so is a deletion of the room.
-//     A room that someone else has deleted stays deleted, and the error is room.ErrNoRoom.
-//   - Resent changes and those in a gap have no known author, so they count as someone else's.
+//     A room that someone else has deleted stays deleted, and the error is room.ErrNoRoom. Nothing of a
+//     deleted room gets into a new one with its id.
+//   - What the author's client has resent is the author's. Changes in a gap count as someone else's.
 //     For a moment after a gap, earlier values are not known; what the author wrote then is skipped.
 //
 // The error is a [GoneError] unless every change since the span's beginning is still kept. Revert may also

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -26,7 +27,7 @@ func (s *site) play(steps ...string) {
 }
 
 func TestRevert(t *testing.T) {
-	const shape, both = `{"e/P":{+,"x":0,"y":0},"e/C":{+,"c":0}}`, `{"e/C":{"c":0},"e/P":{"x":0,"y":0}}`
+	const shape, edited = `{"e/P":{+,"x":0,"y":0},"e/C":{+,"c":0}}`, `{"e/C":{"c":0},"e/P":{"x":2,"y":0}}`
 	for name, c := range map[string]struct {
 		steps         []string
 		want, skipped string
@@ -34,21 +35,19 @@ func TestRevert(t *testing.T) {
 		"field by field": {
 			[]string{"b " + shape, `a {"e/P":{"x":1,"y":1}}`, `b {"e/P":{"y":2}}`}, `{"e/C":{"c":0},"e/P":{"x":0,"y":2}}`, "e/P",
 		},
-		"someone wrote the same value": {[]string{`b {"k":{+,"x":0}}`, `a {"k":{"x":1}}`, `b {"k":{"x":1}}`}, `{"k":{"x":1}}`, "k"},
-		"the author wrote again":       {[]string{`b {"k":{+,"x":0}}`, `a {"k":{"x":1}}`, `b {"k":{"x":2}}`, `a {"k":{"x":3}}`}, `{"k":{"x":2}}`, ""},
-		"a deletion of others' edits":  {[]string{`b {"k":{+,"x":0,"y":0}}`, `a {"k":{"y":1}}`, `b {"k":{"x":2}}`, `a {"k":{-}}`}, `{"k":{"x":2,"y":0}}`, ""},
-		"a creation":                   {[]string{"a " + shape, `a {"e/P":{"x":1}}`, `b {"f/P":{+}}`}, `{"f/P":{}}`, ""},
-		"a creation that was edited":   {[]string{"a " + shape, `b {"e/P":{"x":0}}`}, both, "e/C e/P"},
-		"edited, and then deleted":     {[]string{"a " + shape, `b {"e/P":{"x":0}}`, `a {"e/P":{-},"e/C":{-}}`}, both, ""},
-		"an entity that was added to":  {[]string{`a {"e/P":{+}}`, `b {"e/C":{+}}`}, `{"e/C":{},"e/P":{}}`, "e/P"},
-		"an addition to an entity":     {[]string{`b {"e/P":{+,"x":0}}`, `a {"e/C":{+}}`, `b {"e/P":{"x":2}}`}, `{"e/P":{"x":2}}`, ""},
-		"a creation that was deleted":  {[]string{`a {"k":{+}}`, `b {"k":{-}}`}, `{}`, ""},
-		"an edit that was deleted":     {[]string{`b {"k":{+,"x":0}}`, `a {"k":{"x":1}}`, `b {"k":{-}}`}, `{}`, "k"},
-		"deleted and created again":    {[]string{`b {"k":{+,"x":0}}`, `a {"k":{-}}`, `b {"k":{+,"y":2}}`}, `{"k":{"y":2}}`, "k"},
-		"deleted twice":                {[]string{`b {"k":{+}}`, `a {"k":{-}}`, `b {"k":{-}}`}, `{}`, "k"},
-		"an update of the deleted":     {[]string{`b {"k":{+,"x":0}}`, `a {"k":{-}}`, `b {"k":{"x":2}}`}, `{"k":{"x":0}}`, ""},
-		"the rest was deleted":         {[]string{"b " + shape, `a {"e/C":{-}}`, `b {"e/P":{-}}`}, `{}`, "e/C"},
-		"an added field":               {[]string{`b {"k":{+,"x":0}}`, `a {"k":{"y":1}}`, `b {"k":{"x":2}}`}, `{"k":{"x":2}}`, ""},
+		"the author wrote again":      {[]string{`b {"k":{+,"x":0}}`, `a {"k":{"x":1}}`, `b {"k":{"x":2}}`, `a {"k":{"x":3}}`}, `{"k":{"x":2}}`, ""},
+		"a deletion of others' edits": {[]string{`b {"k":{+,"x":0,"y":0}}`, `a {"k":{"y":1}}`, `b {"k":{"x":2}}`, `a {"k":{-}}`}, `{"k":{"x":2,"y":0}}`, ""},
+		"a creation":                  {[]string{"a " + shape, `a {"e/P":{"x":1}}`, `b {"f/P":{+}}`}, `{"f/P":{}}`, ""},
+		"a creation that was edited":  {[]string{"a " + shape, `b {"e/P":{"x":2}}`}, edited, "e/C e/P"},
+		"edited, and then deleted":    {[]string{"a " + shape, `b {"e/P":{"x":2}}`, `a {"e/P":{-},"e/C":{-}}`}, edited, "e/C e/P"},
+		"an entity that was added to": {[]string{`a {"e/P":{+}}`, `b {"e/C":{+}}`}, `{"e/C":{},"e/P":{}}`, "e/P"},
+		"an addition to an entity":    {[]string{`b {"e/P":{+,"x":0}}`, `a {"e/C":{+}}`, `b {"e/P":{"x":2}}`}, `{"e/P":{"x":2}}`, ""},
+		"a creation that was deleted": {[]string{`a {"k":{+}}`, `b {"k":{-}}`}, `{}`, ""},
+		"an edit that was deleted":    {[]string{`b {"k":{+,"x":0}}`, `a {"k":{"x":1}}`, `b {"k":{-}}`}, `{}`, "k"},
+		"deleted and created again":   {[]string{`b {"k":{+,"x":0}}`, `a {"k":{-}}`, `b {"k":{+,"y":2}}`}, `{"k":{"y":2}}`, "k"},
+		"an update of the deleted":    {[]string{`b {"k":{+,"x":0}}`, `a {"k":{-}}`, `b {"k":{"x":2}}`}, `{"k":{"x":0}}`, ""},
+		"the rest was deleted":        {[]string{"b " + shape, `a {"e/C":{-}}`, `b {"e/P":{-}}`}, `{}`, "e/C"},
+		"an added field":              {[]string{`b {"k":{+,"x":0}}`, `a {"k":{"y":1}}`, `b {"k":{"x":2}}`}, `{"k":{"x":2}}`, ""},
 		"buffers": {[]string{
 			`b {"k":{+,"p":[` + strings.Repeat("0,", 200) + `0],"q":[0]}}`, `b {"k":{"p":{"__buf":1,"len":200,"runs":[[0,[5]]]}}}`,
 			`a {"k":{"p":{"__buf":1,"len":300,"runs":[[0,[1]]]},"q":{"__buf":1,"len":2,"runs":[[1,[1]]]}}}`, `b {"k":{"q":{"__buf":1,"len":2,"runs":[[0,[2]]]}}}`,
@@ -56,6 +55,32 @@ func TestRevert(t *testing.T) {
 		"singletons": {
 			[]string{`b {"SINGLETON/s":{+,"x":0}}`, `a {"SINGLETON/s":{"x":1,"y":1},"SINGLETON/t":{+}}`, `b {"k":{+}}`},
 			`{"SINGLETON/s":{"x":0,"y":1},"SINGLETON/t":{},"k":{}}`, "",
+		},
+		"a frame that holds a note": {
+			[]string{`a {"f/B":{+},"f/F":{+},"j/B":{+}}`, `b {"n/B":{+,"in":"f"}}`}, `{"f/B":{},"f/F":{},"n/B":{"in":"f"}}`, "f/B f/F",
+		},
+		"a chain of frames": {
+			[]string{`a {"f/B":{+,"in":"g"},"g/B":{+,"in":"h"},"h/B":{+},"j/B":{+,"in":"h"}}`, `b {"n/B":{+,"in":"f"}}`},
+			`{"f/B":{"in":"g"},"g/B":{"in":"h"},"h/B":{},"n/B":{"in":"f"}}`, "f/B g/B h/B",
+		},
+		"the frame of a note that was edited": {
+			[]string{`a {"f/B":{+},"n/B":{+,"in":"f"}}`, `b {"n/B":{"x":1}}`}, `{"f/B":{},"n/B":{"in":"f","x":1}}`, "f/B n/B",
+		},
+		"references in a singleton's list": {
+			[]string{`b {"SINGLETON/s":{+}}`, `a {"f/B":{+},"g/B":{+},"j/B":{+}}`, `b {"SINGLETON/s":{"l":["f",{"j":"g"}]}}`},
+			`{"SINGLETON/s":{"l":["f",{"j":"g"}]},"f/B":{},"g/B":{}}`, "f/B g/B",
+		},
+		"a singleton that cannot lose its reference": {[]string{`a {"f/B":{+},"SINGLETON/s":{+,"to":"f"}}`}, `{"SINGLETON/s":{"to":null}}`, ""},
+		"a reference that was taken away": {
+			[]string{`a {"f/B":{+}}`, `b {"n/B":{+,"in":"f"}}`, `c {"n/B":{"in":null}}`, `a {"f/B":{"x":1}}`}, `{"n/B":{"in":null}}`, "",
+		},
+		"what was referred to has gone": {
+			[]string{`b {"f/B":{+},"n/B":{+,"in":"f"},"n/C":{+},"p/B":{+,"to":"n"},"q/B":{+}}`, `a {"n/B":{-},"n/C":{-},"p/B":{-},"q/B":{-}}`, `b {"f/B":{-}}`},
+			`{"q/B":{}}`, "n/B n/C p/B",
+		},
+		"the former frame has gone": {
+			[]string{`b {"f/B":{+},"n/B":{+,"in":"f","x":0}}`, `a {"g/B":{+},"n/B":{"in":"g","x":1}}`, `b {"f/B":{-}}`},
+			`{"g/B":{},"n/B":{"in":"g","x":1}}`, "g/B n/B",
 		},
 		"migrated since": {
 			[]string{`b {"k":{+,"_version":"1","x":0}}`, `a {"k":{"x":1}}`, `b {"k":{+,"_version":"2","x":1}}`}, `{"k":{"_version":"2","x":1}}`, "k",
@@ -93,6 +118,88 @@ func TestRevert(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestUndoneWorkIsNobodysLaterChange(t *testing.T) {
+	const base, spoilt = `{"k/N":{"x":0}}`, `{"k/N":{"x":1}}`
+	for want, stories := range map[string][]string{
+		base: {
+			`a {"k/N":{"x":1}}; b {"k/N":{"x":2}}; c {"k/N":{"x":3}}; revert b; revert c; revert a; revert b; revert a`,
+			`a {"k/N":{"x":1}}; restore 1; revert admin 3; revert a`,
+			`a {"k/N":{"x":1}}; restore 1; restore 2; revert a`,
+			`a {"k/N":{"x":1}}; b {"k/N":{"x":1}}; revert a`,
+			`a {"k/N":{"x":1}}; b {"k/N":{"x":2}}; b {"k/N":{"x":1}}; revert a`,
+			`a {"k/N":{-}}; b {"k/N":{-}}; revert a`,
+			`a {"j/N":{+}}; b {"j/N":{-}}; revert b; revert a; revert b`,
+			`a {"f/N":{+},"k/N":{"in":"f"}}; b {"k/N":{-}}; revert a; revert b; revert a`,
+		},
+		spoilt: {
+			`a {"k/N":{"x":1}}; revert a; revert admin 3`,
+			`a {"k/N":{"x":1}}; b {"k/N":{"x":2}}; c {"k/N":{"x":1}}; revert a`,
+		},
+		`{"j/N":{},"k/N":{"x":0}}`: {`a {"j/N":{+}}; b {"j/N":{-}}; revert b; revert admin 4; revert b`},
+	} {
+		for _, story := range stories {
+			t.Run(story, func(t *testing.T) {
+				s := newSite(t)
+				s.play(`owner {"k/N":{+,"x":0}}`)
+				s.tell(story)
+				s.holds(want)
+			})
+		}
+	}
+}
+
+// tell is like play, but also knows "restore TIMESTAMP", "revert WHOM [FROM]", "delete WHO" and "create".
+func (s *site) tell(story string) {
+	admin := history.WithSubject(s.ctx, "admin")
+	for step := range strings.SplitSeq(story, "; ") {
+		words := strings.Fields(step)
+		var at history.Moment
+		if n, err := strconv.ParseInt(words[len(words)-1], 10, 64); err == nil {
+			at = history.Timestamp(n)
+		}
+		switch words[0] {
+		case "restore":
+			must(s.Restore(admin, "r", history.Restore{At: at}))
+		case "revert":
+			must(s.Revert(admin, "r", history.Revert{Subject: words[1], Span: history.Span{From: at}}))
+		case "delete":
+			must(0, s.host.Delete(history.WithSubject(s.ctx, words[1]), "r", 0))
+		case "create":
+			must(s.host.Create(s.ctx, "r", nil))
+		default:
+			s.play(step)
+		}
+	}
+}
+
+func TestRevertTakesNothingFromAnEarlierRoom(t *testing.T) {
+	for story, want := range map[string]string{
+		`delete b; create; revert a`:                              `{}`,
+		`delete a; create; revert a`:                              `{}`,
+		`delete b; create; b {"n":{+}}; a {"j":{+}}; revert a`:    `{"n":{}}`,
+		`delete a; create; a {"k":{+,"x":2}}; revert a; revert a`: `{}`,
+		`delete b; restore 2; revert a`:                           `{"k":{"x":0},"l":{}}`,
+		`delete b; create; b {"n":{+}}; restore 2; revert a`:      `{"k":{"x":0}}`,
+	} {
+		t.Run(story, func(t *testing.T) {
+			s := newSite(t)
+			s.tell(`b {"k":{+,"x":0},"l":{+}}; a {"k":{"x":1},"l":{-}}; ` + story)
+			s.holds(want)
+		})
+	}
+}
+
+func TestRevertUndoesWhatTheAuthorHasResent(t *testing.T) {
+	s, by := newMeddledSite(t)
+	s.play(`b {"k":{+}}`, `a {"k":{-},"j":{+}}`)
+	by.edit = func(s *history.Stretch) bool {
+		s.Changes[1].Kind = engine.ChangeResent
+		return true
+	}
+	s.tell("revert a")
+	s.holds(`{"k":{}}`)
 }
 
 func TestRevertSelectsChanges(t *testing.T) {
@@ -153,16 +260,20 @@ func TestRevertOfAnImportAndAfterOne(t *testing.T) {
 
 func TestRevertLeavesWhatHasNoKnownAuthor(t *testing.T) {
 	for _, kind := range []room.ChangeKind{engine.ChangeResent, history.KindGap} {
+		skipped := map[room.ChangeKind][]string{engine.ChangeResent: {"k", "l"}, history.KindGap: {"k"}}[kind]
 		for _, last := range []string{"a", "b"} {
 			s, by := newMeddledSite(t)
 			s.play(`b {"k":{+,"x":0,"y":0}}`, `a {"k":{"x":1,"y":1}}`, `a {"k":{"y":2},"l":{+}}`, last+` {"m":{+}}`)
 			by.edit = func(s *history.Stretch) bool {
+				for i := range s.Changes { // as a client without a subject may call itself
+					s.Changes[i].Client, s.Changes[i].Subject = strings.Replace(s.Changes[i].Client, "a-tab", "server", 1), ""
+				}
 				if s.Changes[2].Kind = kind; kind == history.KindGap {
 					s.Changes[2].Patches = nil
 				}
 				return true
 			}
-			if done := must(s.Revert(s.ctx, "r", history.Revert{Subject: "a"})); !slices.Equal(done.Skipped, []string{"k"}) {
+			if done := must(s.Revert(s.ctx, "r", history.Revert{Author: "server"})); !slices.Equal(done.Skipped, skipped) {
 				t.Errorf("%s: %+v", kind, done)
 			}
 			s.holds(`{"k":{"x":0,"y":2},"l":{}` + map[string]string{"a": `}`, "b": `,"m":{}}`}[last])
@@ -252,8 +363,13 @@ func TestRevertAgreesWithAModel(t *testing.T) {
 			from := 1 + random.Int64N(10)
 			to := from + random.Int64N(16)
 			var steps []step
+			deleter := map[string]string{}
 			act := func(who string) {
 				st := step{key: string("klm"[random.IntN(3)])}
+				if next := int64(len(steps) + 1); who != "a" || next < from || next > to || deleter[st.key] == "a" {
+					who = fmt.Sprint("b", next) // the model knows of nobody who takes back their own work
+				}
+				delete(deleter, st.key)
 				patch := map[string]any{string("xyz"[random.IntN(3)]): len(steps)}
 				if len(doc[st.key]) == 0 {
 					patch["_exists"] = true
@@ -261,7 +377,7 @@ func TestRevertAgreesWithAModel(t *testing.T) {
 					st.before = maps.Clone(doc[st.key])
 				}
 				if maps.Copy(doc[st.key], patch); st.before != nil && random.IntN(5) == 0 {
-					patch, doc[st.key] = map[string]any{"_exists": false}, map[string]any{}
+					patch, doc[st.key], deleter[st.key] = map[string]any{"_exists": false}, map[string]any{}, who
 				} else {
 					st.after = maps.Clone(doc[st.key])
 				}

@@ -20,6 +20,8 @@ export const components: Record<string, AnyCanvasComponentDef> = {
     { width: field.float64(), text: field.string().max(16) },
   ),
   Stroke: defineCanvasComponent({ name: 'Stroke', sync: 'document' }, { points: field.buffer(field.float64()).size(strokeLength), x: field.float64() }),
+  // In a view, a reference is the id of its entity.
+  Pin: defineCanvasComponent({ name: 'Pin', sync: 'document' }, { to: field.ref(), text: field.string().max(16) }),
 }
 
 export const Board = defineCanvasSingleton({ name: 'Board', sync: 'document' }, { text: field.string().max(16), x: field.float64() })
@@ -36,6 +38,13 @@ export const template: Patch = {
 export const idOf = (key: string) => key.slice(0, key.indexOf('/'))
 export const kindOf = (key: string) => key.slice(key.indexOf('/') + 1)
 
+export const hasEntity = (view: View, id: unknown) => typeof id === 'string' && Object.keys(components).some((kind) => `${id}/${kind}` in view)
+
+/** Returns a view in which a reference to an entity that is gone is none. */
+function resolved(view: View): View {
+  return Object.fromEntries(Object.entries(view).map(([key, fields]) => [key, 'to' in fields && !hasEntity(view, fields.to) ? { ...fields, to: null } : fields]))
+}
+
 /** Returns the fields of a component or an update as a person sees them. Only whole components are migrated. */
 export function seen(key: string, { _exists, _version, ...fields }: Fields): Fields {
   if (_exists !== true) return fields
@@ -50,10 +59,10 @@ export function viewOf(state: Patch): View {
 export const show = (fields: Fields | undefined) => (fields ? JSON.stringify(fields, Object.keys(fields).sort()) : 'nothing')
 
 /** Describes how the view of `who` differs from the document's, or returns '' if it does not. */
-export function difference(who: string, view: View, document: View): string {
-  const [a, b] = [view, document].map((v): View => ({ [boardKey]: blankBoard, ...v }))
+export function difference(who: string, view: View, document: View, other = 'the document has'): string {
+  const [a, b] = [view, document].map((v): View => ({ [boardKey]: blankBoard, ...resolved(v) }))
   return Object.keys({ ...a, ...b })
     .filter((key) => !isDeepStrictEqual(a[key], b[key]))
-    .map((key) => `${key}: ${who} shows ${show(a[key])}, the document has ${show(b[key])}`)
+    .map((key) => `${key}: ${who} shows ${show(a[key])}, ${other} ${show(b[key])}`)
     .join('\n')
 }

@@ -4,8 +4,9 @@ import { boardKey, viewOf } from './app'
 import { backendClient } from './backend'
 import type { When } from './backend'
 import { mayDelete } from './clientfaults'
+import { authorsOf, checkIsBack, revertEverybody, revertOnTrust, undoing } from './laws'
 import { reverted } from './revert'
-import { anyKey, anyPage, documentOf, editOn, recreate } from './steps'
+import { anyKey, anyPage, documentOf, editOn, inHiddenTab, recreate, steps, takeStep } from './steps'
 import type { Step } from './steps'
 import type { Moment, Story } from './story'
 
@@ -32,17 +33,6 @@ const saveVersion: Step = async (story) => {
   story.tell(`the backend saves ${when ? json(when) : 'the present'} as ${name}`)
   const { id } = await story.backend.saveVersion(name, when)
   story.versions.set(name, moment).set(id, moment)
-}
-
-/** Makes a restore or a revert, perhaps after a dry run, which must change nothing and give the same answer. */
-async function undoing(story: Story, route: 'restore' | 'revert', request: object) {
-  const dry = story.random.oneIn(3)
-  story.tell(`the backend asks for a ${route} with ${json(request)}${dry ? ', after a dry run' : ''}`)
-  const foretold = dry && (await story.backend.undo(route, request, true))
-  if (dry && !isDeepStrictEqual(await story.backend.document(), story.now.snapshot)) throw new Error('the dry run has changed the document')
-  const answer = await story.backend.undo(route, request)
-  if (foretold && !isDeepStrictEqual({ ...foretold, timestamp: answer.timestamp }, answer)) throw new Error(`the dry run said ${json(foretold)}, the answer is ${json(answer)}`)
-  return answer
 }
 
 const restoreMoment: Step = async (story) => {
@@ -97,11 +87,49 @@ const revert: Step = async (story) => {
   const { skipped = [] } = await undoing(story, 'revert', { from, to: span === since ? undefined : to, ...who })
 
   const edits = since.flatMap((moment) => moment.edits!.map((edit) => ({ ...edit, selected: edit.author === author && span.includes(moment) })))
-  const { outcomes, skipped: { must, may } } = reverted(start.copy, edits)
-  story.model.rewrite(outcomes)
+  const { outcomes, unlessSkipped, skipped: { must, may } } = reverted(start.copy, edits)
+  story.model.rewrite({ ...outcomes, ...Object.fromEntries(Object.entries(unlessSkipped).filter(([key]) => !skipped.includes(key))) })
   if (must.some((key) => !skipped.includes(key)) || skipped.some((key) => !may.includes(key))) {
     throw new Error(`the revert has skipped ${json(skipped)}; it must list ${json(must)}, and may list ${json(may)}`)
   }
+}
+
+/** Returns a step that reverts anybody, from a timestamp on. */
+const revertFrom = (from: number): Step => async (story) => void (await revertOnTrust(story, { from, ...story.random.pick(authorsOf(story)) }))
+
+/** Returns a step that does a restore or a revert, and takes it back at once, in either way. */
+function takenBack(undo: Step): Step {
+  return async (story) => {
+    const [{ snapshot }, then] = [story.now, documentOf(story)]
+    await undo(story)
+    await story.check()
+    const { timestamp } = story.now.snapshot
+    if (timestamp === snapshot.timestamp) return
+    if (story.random.oneIn(2)) await revertOnTrust(story, { from: timestamp, to: timestamp, clientId: backendClient })
+    else {
+      await undoing(story, 'restore', { at: snapshot.timestamp })
+      story.model.restore(then)
+      await story.check()
+    }
+    checkIsBack(story, then, 'taking that back')
+  }
+}
+
+/** Plays a span of edits, restores and reverts, and then reverts all of its authors. */
+const spanAndRevertAll: Step = async (story) => {
+  const [{ snapshot }, then] = [story.now, documentOf(story)]
+  await steps.patch[1](story)
+  await story.check()
+  const from = story.now.snapshot.timestamp
+  if (from === snapshot.timestamp) return
+  const { edit, add, remove, undo, patch } = steps
+  const choice: typeof steps = {
+    ...{ edit, add, remove, undo, patch, quarrel: [20, quarrel] },
+    ...{ restore: [5, restoreMoment], restorePart: [5, restorePart], revert: [10, revertFrom(from)] },
+    ...{ restoreBack: [5, takenBack(restoreMoment)], revertBack: [10, takenBack(revertFrom(from))], hiddenTab: [5, inHiddenTab([restoreMoment, revertFrom(from)])] },
+  }
+  for (let n = story.random.below(12); n >= 0; n--) await takeStep(story, choice, [])
+  await revertEverybody(story, from, then)
 }
 
 /** The steps by name, each with its weight. */
@@ -112,4 +140,5 @@ export const historySteps: Record<string, [number, Step]> = {
   restorePart: [5, restorePart],
   restoreDeletedRoom: [1, restoreDeletedRoom],
   revert: [8, revert],
+  spanAndRevertAll: [2, spanAndRevertAll],
 }

@@ -14,7 +14,7 @@ import { until } from './wait'
 
 /** The private parts of canvas-store 2.0.1 that a page has to look at. */
 interface Insides {
-  ecsAdapter: { stableIdToEntity: Map<string, number> }
+  ecsAdapter: { stableIdToEntity: Map<string, number>; entityToStableId: Map<number, string> }
   historyAdapter: { undoStack: { inverse: Patch }[] }
   persistenceAdapter: { writeChain: Promise<void> } | null
   websocketAdapter: { url: string; ws: Socket | null; isOnline: boolean; lastSendTime: number; offlineBuffer: Patch; inFlight: Map<string, Patch> }
@@ -37,6 +37,8 @@ export class Page implements Tap {
   deaf = false
   /** Whether the page is meant to be connected. If its socket closes meanwhile, the client reconnects by itself. */
   online = false
+  /** Whether the page is in a hidden tab: its socket works, but it runs no frames, and so sends no edits. */
+  hidden = false
   /** Counts the frames that had to do with the document. */
   traffic = 0
   /** Set whenever the page has sent what the server had lost. */
@@ -128,8 +130,22 @@ export class Page implements Tap {
   }
 
   frame() {
+    if (this.hidden) return
     this.#insides.websocketAdapter.lastSendTime = -Infinity // as if its send interval had passed
     this.#store.sync(this.#ctx)
+  }
+
+  /** Hides the tab after `edit`. With `seen`, a frame has taken the edit, which waits for the send interval to pass. */
+  hideAfter(edit: () => void, seen: boolean) {
+    this.hidden = true
+    edit()
+    this.#insides.websocketAdapter.lastSendTime = Infinity
+    if (seen) this.#store.sync(this.#ctx)
+  }
+
+  show() {
+    this.hidden = false
+    this.#commit()
   }
 
   /** Waits until the page has received all that the room did before now. An empty change of presence is acknowledged in the room's order. */
@@ -183,6 +199,11 @@ export class Page implements Tap {
     return this.#insides.ecsAdapter.stableIdToEntity.get(idOf(key))!
   }
 
+  /** Returns fields as the world holds them, with an entity for a reference. */
+  #inWorld(fields: Fields): Fields {
+    return typeof fields.to === 'string' ? { ...fields, to: this.#entity(`${fields.to}/`) } : fields
+  }
+
   view(): View {
     const all: Patch = { [boardKey]: Board.snapshot(this.#ctx) }
     for (const [id, entity] of this.#insides.ecsAdapter.stableIdToEntity) {
@@ -193,6 +214,7 @@ export class Page implements Tap {
     for (const fields of Object.values(all)) {
       delete fields._exists
       delete fields._version
+      if ('to' in fields) fields.to = this.#insides.ecsAdapter.entityToStableId.get(fields.to as number) ?? null
     }
     return all
   }
@@ -200,12 +222,12 @@ export class Page implements Tap {
   add(key: string, fields: Fields) {
     const entity = createEntity(this.#ctx)
     addComponent(this.#ctx, entity, Synced, { id: idOf(key) })
-    addComponent(this.#ctx, entity, components[kindOf(key)], fields as never)
+    addComponent(this.#ctx, entity, components[kindOf(key)], this.#inWorld(fields) as never)
     this.#commit()
   }
 
   set(key: string, fields: Fields) {
-    Object.assign(key === boardKey ? Board.write(this.#ctx) : components[kindOf(key)].write(this.#ctx, this.#entity(key)), fields)
+    Object.assign(key === boardKey ? Board.write(this.#ctx) : components[kindOf(key)].write(this.#ctx, this.#entity(key)), this.#inWorld(fields))
     this.#commit()
   }
 

@@ -1,6 +1,6 @@
 // The oracle for a revert. It works from the edits that were really made, never from the server's history.
 import { isDeepStrictEqual } from 'node:util'
-import { blankBoard, boardKey, kindOf, seen } from './app'
+import { blankBoard, boardKey, idOf, kindOf, seen } from './app'
 import type { Fields } from './app'
 import { componentOf, edited, valuesOf } from './model'
 import type { Component, Copy, Edit } from './model'
@@ -22,6 +22,8 @@ interface Effect {
 export interface Reverted {
   /** For each component that the selected edits have touched, what it may be afterwards. */
   outcomes: Record<string, (Fields | undefined)[]>
+  /** Narrower outcomes, which hold for keys that the answer does not list. */
+  unlessSkipped: Record<string, (Fields | undefined)[]>
   /** The keys that the answer must list as skipped, and those that it may. */
   skipped: { must: string[]; may: string[] }
 }
@@ -75,13 +77,40 @@ function overwritten(effects: Effect[]): boolean {
   return Object.keys(now).some((name) => !isDeepStrictEqual(before[name], after[name]) && [after, ...earlier].every((state) => !isDeepStrictEqual(state[name], now[name])))
 }
 
+/** Reports whether someone else has changed nothing, or has put back a value. The laws say what must come of that. */
+function goesInCircles(effects: Effect[]): boolean {
+  return effects.some(({ selected, author, fields, before, after }, i) => {
+    const found = [before, ...effects.slice(0, i).flatMap((effect) => (effect.author === author ? [effect.before] : []))]
+    const idle = fields.some((name) => before && isDeepStrictEqual(before[name], after?.[name]))
+    return idle || (!selected && found.some((state) => (state && after ? fields.some((name) => isDeepStrictEqual(state[name], after[name])) : state === after)))
+  })
+}
+
+/** Returns the keys of the pins that have referred to anything, and the ids that they have referred to. */
+function linked(room: Copy, edits: Candidate[]): Set<unknown> {
+  const states = [...Object.entries(room.components).map(([key, c]) => [key, valuesOf(c)] as const), ...edits.flatMap(({ patch }) => Object.entries(patch))]
+  return new Set(states.flatMap(([key, fields]) => (fields?.to ? [key, fields.to] : [])))
+}
+
 /** Returns what a revert must do, given a room and all edits since. */
 export function reverted(room: Copy, edits: Candidate[]): Reverted {
-  const result: Reverted = { outcomes: {}, skipped: { must: [], may: [] } }
+  const result: Reverted = { outcomes: {}, unlessSkipped: {}, skipped: { must: [], may: [] } }
+  const links = linked(room, edits)
   for (const key of new Set(edits.flatMap(({ patch }) => Object.keys(patch)))) {
     const effects = effectsOn(key, componentOf(room, key), edits)
     const first = effects.findIndex(({ selected }) => selected)
     if (first < 0) continue
+    const circles = goesInCircles(effects.slice(first))
+    if (circles || links.has(key) || links.has(idOf(key))) {
+      const states = effects.flatMap(({ before, after }) => [before, after])
+      const some = states.find((state) => state !== undefined)
+      const any = [...(some ? survivors(key, some, new Set(), effects) : []), ...(states.includes(undefined) ? [undefined] : [])]
+      // A reference may stand in the way, and then the key must be listed.
+      result.unlessSkipped[key] = circles ? any : outcomesOf(key, effects)
+      result.outcomes[key] = any
+      result.skipped.may.push(key)
+      continue
+    }
     result.outcomes[key] = outcomesOf(key, effects)
     // The values of two versions must not mix, so the box may be left as the last edit by someone else has left it.
     const foreign = effects.findLastIndex(({ selected }) => !selected)

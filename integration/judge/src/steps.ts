@@ -1,8 +1,9 @@
 // The steps that concern one room. A step that is impossible at the moment does nothing. The story is checked after each.
-import { boardKey, components, kindOf, strokeLength, template, viewOf } from './app'
+import { boardKey, components, idOf, kindOf, strokeLength, template, viewOf } from './app'
 import type { Fields, View } from './app'
 import { backendClient } from './backend'
 import { mayDelete, mayEdit, mayOutlive, mayUndo } from './clientfaults'
+import { checkIsBack, undoing } from './laws'
 import type { Page } from './page'
 import type { Story } from './story'
 
@@ -13,25 +14,28 @@ export const anyPage = (story: Story, suits: (page: Page) => boolean = () => tru
 export const anyKey = (story: Story, view: View) => story.random.pick(Object.keys(view).sort())
 export const documentOf = (story: Story) => viewOf(story.now.snapshot.state)
 
-function newValue(story: Story, field: string): unknown {
+/** Returns a value for someone who sees `view`. */
+function newValue(story: Story, view: View, field: string): unknown {
+  if (field === 'to') return story.random.pick(Object.keys(view).filter((key) => key !== boardKey).map(idOf).sort()) ?? null
   const n = story.serial()
   if (field === 'points') return Array.from({ length: strokeLength }, () => n)
   return field === 'text' ? `t${n}` : n
 }
 
-function newComponent(story: Story, key = `e${story.serial()}/${story.random.pick(Object.keys(components))}`): [string, Fields] {
-  return [key, Object.fromEntries(Object.keys(components[kindOf(key)].schema as Fields).map((field) => [field, newValue(story, field)]))]
+function newComponent(story: Story, view: View, key = `e${story.serial()}/${story.random.pick(Object.keys(components))}`): [string, Fields] {
+  return [key, Object.fromEntries(Object.keys(components[kindOf(key)].schema as Fields).map((field) => [field, newValue(story, view, field)]))]
 }
 
 /** Returns a change of one field, or of one point of a buffer. */
-function newUpdate(story: Story, key: string, fields: Fields, writes = true): Fields | undefined {
+function newUpdate(story: Story, view: View, key: string, writes = true): Fields | undefined {
+  const fields = view[key]
   const field = story.random.pick(Object.keys(fields).sort().filter((name) => mayEdit(writes, story.model.room, key, name)))
   if (!field) return undefined
-  return { [field]: field === 'points' ? (fields.points as number[]).with(story.random.below(strokeLength), story.serial()) : newValue(story, field) }
+  return { [field]: field === 'points' ? (fields.points as number[]).with(story.random.below(strokeLength), story.serial()) : newValue(story, view, field) }
 }
 
 export function editOn(story: Story, page: Page, key = anyKey(story, page.view())!) {
-  const update = newUpdate(story, key, page.view()[key], page.traits.writes)
+  const update = newUpdate(story, page.view(), key, page.traits.writes)
   if (!update) return
   story.tell(`${page.name} sets ${key} ${json(update)}`)
   page.set(key, update)
@@ -58,7 +62,7 @@ const editAndMissTheAck: Step = async (story) => {
 
 const add: Step = (story) => {
   const page = anyPage(story)!
-  const [key, fields] = newComponent(story)
+  const [key, fields] = newComponent(story, page.view())
   story.tell(`${page.name} adds ${key} ${json(fields)}`)
   page.add(key, fields)
 }
@@ -75,6 +79,7 @@ const undo: Step = (story) => {
   const page = anyPage(story, (page) => page.nextUndo !== undefined && mayUndo(page))
   if (!page) return
   story.tell(`${page.name} undoes, which writes ${json(page.nextUndo)}`)
+  for (const [key, { _exists }] of Object.entries(page.nextUndo!)) if (_exists) story.unlinked.add(idOf(key))
   page.undo()
 }
 
@@ -105,9 +110,9 @@ function backendChange(story: Story): [string, Fields] {
   const key = anyKey(story, document)
   const rewrite = key && kindOf(key) === 'Box' && !story.random.oneIn(3)
   if (key && !rewrite && !story.random.oneIn(3)) {
-    return [key, key !== boardKey && story.random.oneIn(4) ? { _exists: false } : newUpdate(story, key, document[key])!]
+    return [key, key !== boardKey && story.random.oneIn(4) ? { _exists: false } : newUpdate(story, document, key)!]
   }
-  const [newKey, fields] = newComponent(story, rewrite ? key : undefined)
+  const [newKey, fields] = newComponent(story, document, rewrite ? key : undefined)
   return [newKey, { _exists: true, _version: kindOf(newKey) === 'Box' && story.random.oneIn(2) ? 'mm' : null, ...fields }]
 }
 
@@ -138,6 +143,35 @@ const restore: Step = async (story) => {
   story.tell(`the backend restores the document of timestamp ${snapshot.timestamp}`)
   await story.backend.restore(json(snapshot))
   story.model.restore(viewOf(snapshot.state))
+}
+
+const restoreAndTakeBack: Step = async (story) => {
+  const [{ snapshot }, then] = [story.now, documentOf(story)]
+  for (const document of [story.random.pick(story.moments)!.snapshot, snapshot]) {
+    await undoing(story, 'restore', { document })
+    story.model.restore(viewOf(document.state))
+    await story.check()
+  }
+  checkIsBack(story, then, 'taking the restore back')
+}
+
+/** Returns a step in which a page's last edit waits in a hidden tab, while the backend does some of these steps. */
+export function inHiddenTab(meanwhile: Step[]): Step {
+  return async (story) => {
+    const page = anyPage(story, (page) => page.online)
+    if (!page) return
+    const key = anyKey(story, page.view())!
+    editOn(story, page, key)
+    await story.check()
+    story.tell(`${page.name}'s tab is hidden before it can send the next edit`)
+    page.hideAfter(() => editOn(story, page, key), story.random.oneIn(2))
+    for (let n = story.random.below(3); n >= 0; n--) {
+      await story.random.pick(meanwhile)!(story)
+      await story.check()
+    }
+    story.tell(`${page.name}'s tab is shown`)
+    page.show()
+  }
 }
 
 const restoreBigInteger: Step = async (story) => {
@@ -219,6 +253,8 @@ export const steps: Record<string, [number, Step]> = {
   jsonPatch: [10, jsonPatch],
   deleteSingleton: [1, deleteSingleton],
   restore: [6, restore],
+  restoreAndTakeBack: [1, restoreAndTakeBack],
+  hiddenTab: [4, inHiddenTab([patch, restore])],
   restoreBigInteger: [1, restoreBigInteger],
   copy: [2, copy],
   createEmpty: [1, createEmpty],
