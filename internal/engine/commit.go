@@ -54,18 +54,23 @@ func (s *State) applyWithin(w *write, c *client) bool {
 		(c == nil || !c.presence.mayExceed(&w.Presence, s.presenceLeft(c, w.limits))) {
 		return !w.dryRun && s.applyPatches(w, c)
 	}
-	undo := &before{doc: s.doc.mark()}
+	var presence *Snapshot
+	doc := s.doc.mark()
 	defer s.doc.unmark()
 	if c != nil && c.presence != nil {
-		undo.presence = c.presence.mark()
+		presence = c.presence.mark()
 		defer c.presence.unmark()
 	}
-	if w.refusal = s.judge(c, undo, s.applyPatches(w, c), w); w.refusal != nil || w.dryRun {
-		s.goBack(c, undo)
-		s.revived = nil
-		return false
+	if w.refusal = s.judge(w, doc, presence, s.applyPatches(w, c)); w.refusal == nil && !w.dryRun {
+		return true
 	}
-	return true
+	s.doc.restore(doc)
+	s.history.undo(doc.timestamp)
+	if s.revived = nil; presence != nil {
+		s.presenceSize += presence.memory - c.presence.memory
+		c.presence.restore(presence)
+	}
+	return false
 }
 
 // applyPatches returns false if a delta is rejected.
@@ -116,34 +121,21 @@ func (d *Document) undelete() {
 	}
 }
 
-// before holds the document and the client's presence, if any, from before a message that may need
-// to be rolled back.
-type before struct{ doc, presence *Snapshot }
-
-func (s *State) goBack(c *client, to *before) {
-	s.doc.restore(to.doc)
-	s.history.undo(to.doc.timestamp)
-	if to.presence != nil {
-		s.presenceSize += to.presence.memory - c.presence.memory
-		c.presence.restore(to.presence)
-	}
-}
-
-// judge returns why a message must be rolled back, or nil if it is accepted. A message that was not
-// fully applied is always rolled back.
-func (s *State) judge(c *client, was *before, taken bool, w *write) *protocol.Close {
+// judge returns why a write must be rolled back to the given document and presence, or nil if it is
+// accepted. One that was not fully applied is always rolled back.
+func (s *State) judge(w *write, doc, presence *Snapshot, taken bool) *protocol.Close {
 	l, size, grown := w.limits, 0, false
-	if was.presence != nil {
-		size = c.presence.memory
-		grown = size > was.presence.memory
+	if presence != nil {
+		size = w.by.client.presence.memory
+		grown = size > presence.memory
 	}
 	var why protocol.Close
 	switch {
-	case s.doc.steps > maxSteps, was.presence != nil && c.presence.steps > maxSteps:
+	case s.doc.steps > maxSteps, presence != nil && w.by.client.presence.steps > maxSteps:
 		why = closeTooMuchWork
 	case !taken:
 		why = protocol.PolicyViolation(fmt.Sprintf("a buffer delta adds more than %d elements without writing to them (%d in presence)", maxUnnamed, maxUnnamed/2))
-	case s.doc.memory > was.doc.memory && !l.holds(s.doc.pages, s.doc.memory, w.restores):
+	case s.doc.memory > doc.memory && !l.holds(s.doc.pages, s.doc.memory, w.restores):
 		why = protocol.PolicyViolation(fmt.Sprintf("document is full: it may have %d bytes", l.MaxDocumentBytes))
 	case grown && size > l.MaxPresenceBytes:
 		why = protocol.PolicyViolation(fmt.Sprintf("presence is full: it may have %d bytes", l.MaxPresenceBytes))

@@ -168,7 +168,7 @@ func appendLinks(b []byte, pages []*page, since float64) []byte {
 	if patch == nil {
 		return b
 	}
-	text := encodePatches([]protocol.ComponentPatches{patch})
+	text := encodePatches(listOf(patch).Patches)
 	return append(append(b, ','), text[1:len(text)-1]...)
 }
 

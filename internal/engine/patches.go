@@ -40,14 +40,21 @@ func ParsePatches(text []byte, limits protocol.Limits) (*protocol.Message, error
 
 // encodePatches returns the JSON of a list whose patches were changed after parsing.
 func encodePatches(patches []protocol.ComponentPatches) []byte {
-	b := []byte{'['}
+	return appendPatches(nil, patches, true)
+}
+
+// appendPatches appends a list, with its values or with 0 for each.
+func appendPatches(b []byte, patches []protocol.ComponentPatches, values bool) []byte {
+	b = append(b, '[')
 	for i, patch := range patches {
 		b = append(comma(b, i == 0), '{')
 		for k, p := range patch {
 			b = append(append(comma(b, k == 0), p.Key...), ":{"...)
 			for n, f := range p.Fields {
-				b = append(append(comma(b, n == 0), f.Name...), ':')
-				b = append(b, f.Value...)
+				if !values {
+					f.Value = []byte("0")
+				}
+				b = append(append(append(comma(b, n == 0), f.Name...), ':'), f.Value...)
 			}
 			b = append(b, '}')
 		}
@@ -104,4 +111,9 @@ func keySet(l *protocol.List) (keys map[string]bool) {
 		keys = with(keys, p.Key)
 	}
 	return keys
+}
+
+// deletion returns the entry that deletes a component.
+func deletion(key string) protocol.ComponentPatch {
+	return protocol.ComponentPatch{Key: []byte(key), Exists: protocol.Deletes, Fields: deleted}
 }

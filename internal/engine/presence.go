@@ -90,7 +90,7 @@ func (s *State) leave(id string, x *session) {
 // goodbye deletes a departing session's presence.
 func (s *State) goodbye(c *client, x *session) {
 	s.greets = nil
-	var gone [][]byte
+	var gone protocol.ComponentPatches
 	if len(c.sessions) == 0 {
 		s.present = slices.DeleteFunc(s.present, func(other *client) bool { return other == c })
 		s.presenceSize -= c.presence.memory
@@ -98,7 +98,7 @@ func (s *State) goodbye(c *client, x *session) {
 			for _, component := range p.components {
 				if maker := s.makers[component.key]; maker == nil || maker == c {
 					delete(s.makers, component.key)
-					gone = append(gone, []byte(component.key))
+					gone = append(gone, deletion(component.key))
 				}
 			}
 		}
@@ -106,7 +106,7 @@ func (s *State) goodbye(c *client, x *session) {
 		for component := range c.announced() {
 			if x.keys[component.key] && !slices.ContainsFunc(c.sessions, func(other *session) bool { return other.keys[component.key] }) {
 				delete(s.makers, component.key)
-				gone = append(gone, []byte(component.key))
+				gone = append(gone, deletion(component.key))
 			}
 		}
 		if len(c.sessions) == 1 {
@@ -116,17 +116,11 @@ func (s *State) goodbye(c *client, x *session) {
 	if len(gone) == 0 {
 		return
 	}
-	b := protocol.BeginPatch(c.quoted, c.presence.size)
-	b = append(b, `,"ephemeralPatches":[{`...)
-	patch := make(protocol.ComponentPatches, len(gone))
-	for i, key := range gone {
-		b = append(append(comma(b, i == 0), key...), `:{"_exists":false}`...)
-		patch[i] = protocol.ComponentPatch{Key: key, Exists: protocol.Deletes, Fields: deleted}
-	}
-	s.broadcast("", protocol.Seal(append(b, "}]}"...)))
+	b := append(protocol.BeginPatch(c.quoted, c.presence.size), `,"ephemeralPatches":`...)
+	s.broadcast("", protocol.Seal(append(appendPatches(b, listOf(gone).Patches, true), '}')))
 	if len(c.sessions) > 0 {
 		s.presenceSize -= c.presence.memory
-		c.presence.apply(patch, 0)
+		c.presence.apply(gone, 0)
 		s.presenceSize += c.presence.memory
 	}
 }
@@ -162,13 +156,10 @@ func (s *State) withoutForeign(c *client, l *protocol.List) []byte {
 		maker := s.makers[string(p.Key)]
 		return maker != nil && maker != c
 	}
-	if !slices.ContainsFunc(l.Patches, func(p protocol.ComponentPatches) bool { return slices.ContainsFunc(p, foreign) }) {
-		return l.RawOrNil()
+	if slices.ContainsFunc(l.Patches, func(p protocol.ComponentPatches) bool { return slices.ContainsFunc(p, foreign) }) {
+		omit(l, foreign)
 	}
-	for i := range l.Patches {
-		l.Patches[i] = slices.DeleteFunc(l.Patches[i], foreign)
-	}
-	return encodePatches(l.Patches)
+	return l.RawOrNil()
 }
 
 // announced records which client and session announced the keys in l, and clears that for deleted

@@ -54,7 +54,7 @@ func (s *State) refill(lost *Document, limits *Limits, now int64) {
 		p := lost.asEntry(c)
 		whole, removes := f.replaced(lost, c)
 		if removes {
-			first = append(first, protocol.ComponentPatch{Key: p.Key, Exists: protocol.Deletes, Fields: deleted})
+			first = append(first, deletion(c.key))
 		}
 		if whole {
 			f.fill = append(f.fill, p)
@@ -120,7 +120,7 @@ func (d *Document) asEntry(c *component) protocol.ComponentPatch {
 	key := []byte(c.key)
 	switch {
 	case c.kind != live:
-		return protocol.ComponentPatch{Key: key, Exists: protocol.Deletes, Fields: deleted}
+		return deletion(c.key)
 	case isSingleton(key) && d.valueIn(c, existsTrue.Name).isZero(): // see [Document.revive]
 		return protocol.ComponentPatch{Key: key, Fields: c.asFields()[1:]}
 	}

@@ -15,11 +15,8 @@ func KeysOnly(l *protocol.List) []byte {
 	if len(l.Patches) == 0 {
 		return nil
 	}
-	for _, patch := range l.Patches {
-		for i := range patch {
-			p := &patch[i]
-			p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool { return p.Exists == protocol.Updates || !isExists(f) })
-		}
+	for _, p := range entries(l) {
+		p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool { return p.Exists == protocol.Updates || !isExists(f) })
 	}
 	return encodePatches(l.Patches)
 }
@@ -45,19 +42,8 @@ func Rewrite(m *protocol.Message, patches *protocol.List) []byte {
 	if m.CorrectAll {
 		b = append(b, tellAll...)
 	}
-	b = append(b, `,"weft:tell":[`...)
-	for i, patch := range slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches) {
-		b = append(comma(b, i == 0), '{')
-		for k := range patch {
-			b = append(append(comma(b, k == 0), patch[k].Key...), ":{"...)
-			for n := range patch[k].Fields {
-				b = append(append(comma(b, n == 0), patch[k].Fields[n].Name...), ":0"...)
-			}
-			b = append(b, '}')
-		}
-		b = append(b, '}')
-	}
-	return append(b, "]}"...)
+	named := slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches)
+	return append(appendPatches(append(b, `,"weft:tell":`...), named, false), '}')
 }
 
 func appendNumber(b []byte, name string, n float64) []byte {

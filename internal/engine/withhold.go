@@ -113,7 +113,7 @@ func (s *State) trackHolds(x *session, l *protocol.List) (due protocol.Component
 			s.addHold(s.holdsOf(x), string(p.Key))
 		case protocol.Deletes:
 			for _, key := range s.releaseHold(s.holdsOf(x), string(p.Key)) {
-				due = append(due, protocol.ComponentPatch{Key: []byte(key), Fields: deleted})
+				due = append(due, deletion(key))
 			}
 		}
 	}

@@ -86,10 +86,8 @@ func (s *State) take(w *write) bool {
 // part returns a write with the same writer and other patches.
 func (w *write) part(from origin, patch protocol.ComponentPatches) *write {
 	part := &write{Message: new(protocol.Message), origin: from, limits: w.limits, now: w.now, id: w.id, by: w.by}
-	if patch != nil {
-		part.Document.Patches = []protocol.ComponentPatches{patch}
-		part.Document.Raw = encodePatches(part.Document.Patches)
-	}
+	part.Document = *listOf(patch)
+	part.Document.Raw = encodePatches(part.Document.Patches)
 	return part
 }
 
