@@ -82,7 +82,11 @@ func (s *State) restore(a *Answer, r *Request, limits *Limits, now int64) {
 		a.Refused, a.Detail = "bad snapshot", err.Error()
 		return
 	}
-	from, record := s.doc.only(withComponents(r.Keys, s.doc.Snapshot())), s.doc.record
+	keys := r.Keys
+	if limits.has(edition3) {
+		keys = withComponents(keys, s.doc.Snapshot())
+	}
+	from, record := s.doc.only(keys), s.doc.record
 	if r.OnlyDeleted {
 		from, to = new(Snapshot), s.doc.lacking(to)
 	} else if r.Keys == nil && !r.DryRun {

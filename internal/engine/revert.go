@@ -30,7 +30,7 @@ func (s *State) revert(a *Answer, r *Request, limits *Limits, now int64) {
 	agreed, _ := d.agrees(float64(r.Past.Upto))
 	since := int64(agreed)
 	adopted, removed := d.entitiesTouched(writes, since)
-	replaced := r.Past.Revives && d.noted().Deleted == 0 // a new room has the id of the deleted one
+	replaced := limits.has(edition3) && r.Past.Revives && d.noted().Deleted == 0 // a new room has the id of the deleted one
 	outcomes := make([]outcome, len(writes))
 	for i := range writes {
 		p, key := &writes[i], string(writes[i].Key)
@@ -54,7 +54,7 @@ func (s *State) revert(a *Answer, r *Request, limits *Limits, now int64) {
 		}
 		outcomes[i] = o
 	}
-	if d.timestamp > since {
+	if d.timestamp > since && limits.has(edition3) {
 		d.keepReferences(outcomes, removed, since)
 	}
 	from, to := new(Snapshot), new(Snapshot)
