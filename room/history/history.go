@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
@@ -99,18 +100,6 @@ func (t *task) end() {
 	t.working.Release()
 }
 
-// document reads a document. The claim then covers that many documents of its size, and nothing else,
-// since tasks that wait for more while they hold some could block each other.
-func (t *task) document(ctx context.Context, o Outline, at Moment, copies int) (*Snapshot, error) {
-	if o.unstored && at.Version == "" {
-		return new(Snapshot), nil
-	} else if o.unstored {
-		return nil, ErrNoVersion
-	}
-	s, err := t.config.Record.DocumentAt(ctx, t.room, at, t.afford(ctx, copies))
-	return s, unread(err)
-}
-
 func (t *task) afford(ctx context.Context, copies int) func(bytes int) error {
 	return func(bytes int) error {
 		if t.claim.Free(); !t.claim.Grow(ctx.Done(), copies*budget.LoadedSize(bytes, t.config.MaxDocumentBytes)) {
@@ -143,6 +132,8 @@ func (h *History) Document(ctx context.Context, room string, at Moment, keys ...
 type Difference struct {
 	Since, Until int64           // the timestamps of the states
 	Patches      json.RawMessage // a list that turns the first into the second
+	// SinceTime and UntilTime are those of the changes that led to the states, or zero for the empty document.
+	SinceTime, UntilTime time.Time
 }
 
 // ErrBackwards means that a span ends before it begins.
@@ -179,7 +170,14 @@ func (h *History) Changes(ctx context.Context, room string, since, until Moment)
 	case to.Timestamp() < from.Timestamp():
 		return Difference{}, ErrBackwards
 	}
-	return Difference{Since: from.Timestamp(), Until: to.Timestamp(), Patches: to.Since(from)}, nil
+	d := Difference{Since: from.Timestamp(), Until: to.Timestamp(), Patches: to.Since(from)}
+	if d.Since != 0 {
+		d.SinceTime = PointOf(from).Time
+	}
+	if d.Until != 0 {
+		d.UntilTime = PointOf(to).Time
+	}
+	return d, nil
 }
 
 // UnreadError means that the archive failed, or that one of its objects is damaged.

@@ -28,7 +28,7 @@ type Restored = engine.Restored
 
 // Restore puts a room back to a moment, as one new edit. That also brings back a deleted room, which
 // clients may then join at once. Singletons and their fields are never deleted. If the room is already
-// as it was, there is no edit. Restore may return the errors of room.Restorer.
+// as it was, there is no edit. Restore may return [ErrNoTimestamp] and the errors of room.Restorer.
 func (h *History) Restore(ctx context.Context, room string, r Restore) (Restored, error) {
 	if r.Body == "" { // not from the document, which a time or a name may find another of later
 		r.Body = describe(r.If, "restore", r.At, r.Keys, r.OnlyDeleted, r.Client)
@@ -58,7 +58,7 @@ func (h *History) restoring(ctx context.Context, room string, r Restore) (*engin
 		return nil, err
 	}
 	defer t.end()
-	s, err := t.document(ctx, o, r.At, 2)
+	s, err := t.meant(ctx, o, r.At, 2)
 	if err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ var ErrNoAuthor = errors.New("a revert needs a subject or a client id")
 //     For a moment after a gap, earlier values are not known; what the author wrote then is skipped.
 //
 // The error is a [GoneError] unless every change since the span's beginning is still kept. Revert may also
-// return [ErrNoAuthor], [ErrBackwards] and the errors of room.Restorer.
+// return [ErrNoAuthor], [ErrNoTimestamp], [ErrBackwards] and the errors of room.Restorer.
 func (h *History) Revert(ctx context.Context, room string, r Revert) (Reverted, error) {
 	if r.Subject == "" && r.Author == "" {
 		return Reverted{}, ErrNoAuthor
@@ -70,6 +70,9 @@ func (h *History) Revert(ctx context.Context, room string, r Revert) (Reverted, 
 		if first != nil {
 			return h.repeat(ctx, room, r, *first), nil
 		}
+	}
+	if err := h.checkSpan(ctx, room, r.Span); err != nil {
+		return Reverted{}, err
 	}
 	p, err := h.plan(ctx, room, r, Moment{})
 	if err != nil {

@@ -361,7 +361,7 @@ func TestRevertAgreesWithAModel(t *testing.T) {
 			s, by := newMeddledSite(t)
 			random, doc := rand.New(rand.NewPCG(seed, 0)), components{"k": {}, "l": {}, "m": {}}
 			from := 1 + random.Int64N(10)
-			to := from + random.Int64N(16)
+			to := min(from+random.Int64N(16), 20)
 			var steps []step
 			deleter := map[string]string{}
 			act := func(who string) {

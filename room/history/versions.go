@@ -3,6 +3,7 @@ package history
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -24,13 +25,14 @@ var (
 
 const maxName = 200
 
-// SaveVersion gives a moment a name. Names need not be unique. It may return [ErrBadName] and
+// SaveVersion gives a moment a name. Names need not be unique. It may return [ErrBadName], [ErrNoTimestamp] and
 // [ErrManyVersions].
 func (h *History) SaveVersion(ctx context.Context, room, name string, at Moment) (Version, error) {
 	if strings.TrimSpace(name) == "" || !utf8.ValidString(name) || utf8.RuneCountInString(name) > maxName {
 		return Version{}, ErrBadName
 	}
-	if _, err := h.outline(ctx, room, at); err != nil {
+	o, err := h.outline(ctx, room, at)
+	if err != nil {
 		return Version{}, err
 	}
 	t, err := h.begin(ctx, room)
@@ -38,6 +40,15 @@ func (h *History) SaveVersion(ctx context.Context, room, name string, at Moment)
 		return Version{}, err
 	}
 	defer t.end()
+	if at.unit != 0 {
+		s, err := t.meant(ctx, o, at, 1)
+		if err != nil {
+			return Version{}, err
+		}
+		if i := slices.IndexFunc(o.Versions, func(v Version) bool { return v.Timestamp == s.Timestamp() }); i >= 0 && !o.Whole {
+			at = Moment{Version: o.Versions[i].ID} // nothing else may be left of that state
+		}
+	}
 	v, err := h.config.Record.Pin(ctx, room, name, at, t.afford(ctx, 1))
 	return v, unread(err)
 }

@@ -44,6 +44,9 @@ type Changes struct {
 	Since           int64   `json:"since" doc:"As in the request, or 0 if the room has lost that timestamp. In that case this is the whole document: discard your copy. With until or a time, the timestamp that the document had then."`
 	Timestamp       int64   `json:"timestamp" doc:"The document's timestamp after the changes."`
 	DocumentPatches []Patch `json:"documentPatches" nullable:"false"`
+
+	SinceTime time.Time `json:"sinceTime,omitzero" required:"false" doc:"With until or a time: when the state at since came about. Where the changes are no longer kept, that is earlier than asked for."`
+	Time      time.Time `json:"time,omitzero" required:"false" doc:"The same for the state at timestamp."`
 }
 
 // Event is one change to a document.
@@ -99,18 +102,25 @@ func (a *api) getChanges(x *exchange) error {
 	if err != nil {
 		return err
 	}
-	x.sendChanges(since, timestamp, patches)
+	x.sendChanges(history.Difference{Since: since, Until: timestamp, Patches: []byte(patches)})
 	return nil
 }
 
 // sendChanges writes a [Changes].
-func (x *exchange) sendChanges(since, timestamp int64, patches []byte) {
-	if patches == nil {
-		patches = []byte("[]")
+func (x *exchange) sendChanges(d history.Difference) {
+	if d.Patches == nil {
+		d.Patches = []byte("[]")
 	}
 	x.w.Header().Set("Content-Type", "application/json")
-	_, _ = fmt.Fprintf(x.w, `{"since":%d,"timestamp":%d,"documentPatches":`, since, timestamp)
-	_, _ = x.w.Write(patches) // the caller may be gone
+	_, _ = fmt.Fprintf(x.w, `{"since":%d,"timestamp":%d,`, d.Since, d.Until)
+	if !d.SinceTime.IsZero() {
+		_, _ = fmt.Fprintf(x.w, `"sinceTime":%q,`, d.SinceTime.Format(time.RFC3339Nano))
+	}
+	if !d.UntilTime.IsZero() {
+		_, _ = fmt.Fprintf(x.w, `"time":%q,`, d.UntilTime.Format(time.RFC3339Nano))
+	}
+	_, _ = x.w.Write([]byte(`"documentPatches":`))
+	_, _ = x.w.Write(d.Patches) // the caller may be gone
 	_, _ = x.w.Write([]byte("}\n"))
 }
 
@@ -126,7 +136,7 @@ func (a *api) changesBetween(ctx context.Context, x *exchange, since, until hist
 	if err != nil {
 		return err
 	}
-	x.sendChanges(d.Since, d.Until, d.Patches)
+	x.sendChanges(d)
 	return nil
 }
 

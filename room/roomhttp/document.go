@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/go-json-experiment/json"
@@ -138,6 +139,9 @@ func (a *api) getDocumentAt(x *exchange, at history.Moment, keys []string) error
 	defer free()
 	if err != nil {
 		return err
+	}
+	if s.Timestamp() != 0 {
+		x.w.Header().Set("Weft-Time", history.PointOf(s).Time.Format(time.RFC3339Nano))
 	}
 	then := room.Info{Timestamp: s.Timestamp()}
 	if err := x.conditions.required(then); err != nil {

@@ -51,6 +51,8 @@ type History struct {
 	Next   *string       `json:"next" doc:"Pass this as the after parameter to get the next page; null if this is the last."`
 	Oldest Point         `json:"oldest" doc:"The first moment that is kept."`
 	Latest Point         `json:"latest" doc:"The present state."`
+
+	Unmatched []Unmatched `json:"unmatched,omitempty" doc:"If there are no items: the author or the key that no change in the span has."`
 }
 
 // HistoryItem is one author's burst of work, or one event of another kind.
@@ -159,6 +161,9 @@ func (a *api) listHistory(x *exchange) (err error) {
 		return err
 	}
 	shown := History{Items: []HistoryItem{}, Next: unlessEmpty(page.Next), Oldest: Point(page.Oldest), Latest: Point(page.Latest)}
+	if len(page.Items) == 0 && page.Next == "" {
+		shown.Unmatched = x.unmatched(h, q)
+	}
 	for _, i := range page.Items {
 		shown.Items = append(shown.Items, HistoryItem{
 			Kind: i.Kind, From: i.From, To: i.To, StartedAt: i.StartedAt, EndedAt: i.EndedAt,
@@ -222,5 +227,11 @@ func (a *api) revertChanges(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(done.Timestamp))
-	return x.send(http.StatusOK, Reverted{shownRestored(done.Restored), append([]string{}, done.Skipped...)})
+	shown := Reverted{shownRestored(done.Restored), append([]string{}, done.Skipped...)}
+	if done.Created+done.Changed+done.Deleted+len(done.Skipped) == 0 {
+		if all := x.unmatched(h, history.Query{Span: r.Span, Subject: r.Subject, Client: r.Author}); all != nil {
+			shown.Unmatched = &all
+		}
+	}
+	return x.send(http.StatusOK, shown)
 }

@@ -3,6 +3,7 @@ package roomhttp
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -120,7 +121,7 @@ func TestReadEarlierMoments(t *testing.T) {
 			t.Errorf("at %v: %d with %s", at, a.status, a.body)
 		}
 		p.getf("changes?since=%v&until=%d", at, p.bob).is(200,
-			fmt.Sprintf(`{"since":%d,"timestamp":%d,"documentPatches":[{"a/N":{"_exists":false},"b/N":{"x":2}}]}`, p.ada, p.bob))
+			fmt.Sprintf(`{"since":%d,"timestamp":%d,"sinceTime":"*","time":"*","documentPatches":[{"a/N":{"_exists":false},"b/N":{"x":2}}]}`, p.ada, p.bob))
 	}
 	p.getf("document?at=%d&keys=b/N", p.bob).is(200, `{"timestamp":"*","state":{"b/N":{"_exists":true,"x":2}},"timestamps":"*"}`)
 	at := fmt.Sprint("/v1/rooms/r/document?at=", p.ada)
@@ -278,4 +279,38 @@ func TestRecalledWaitsWithoutItsAnswer(t *testing.T) {
 			t.Errorf("the answer is that of read %d", got.Load())
 		}
 	})
+}
+
+func TestWritesRefuseATimestampThatTheRoomNeverHad(t *testing.T) {
+	p := startPast(t)
+	for number, words := range map[string]string{"1798000000000": "milliseconds since 1970, give the time as 2026-12-23T04:26:40Z", "1798000000": "is seconds since", "915": "09:15"} {
+		for _, request := range []string{
+			`restore {"at":N}`, `restore {"at":N,"dryRun":true}`, `copy {"to":"r2","at":N}`, `versions {"name":"v","at":N}`,
+			`revert {"subject":"bob","from":N}`,
+		} {
+			path, body, _ := strings.Cut(request, " ")
+			p.post(path, strings.Replace(body, "N", number, 1)).refused(400, words)
+		}
+	}
+	var copied Room
+	if p.post("copy", `{"to":"r2","at":ADA}`).decode(&copied); copied.At == nil || copied.At.Timestamp != p.ada {
+		t.Errorf("the copy: %+v", copied)
+	}
+}
+
+func TestWhatMatchesNothingIsNamed(t *testing.T) {
+	p := startPast(t)
+	for want, a := range map[string]*answer{
+		`[{subject Bob [bob] subject}]`:       p.getf("history?subject=Bob"),
+		`[{clientId eve [eve] subject}]`:      p.getf("history?clientId=eve"),
+		`[{key a/n [a/N b/N] key}]`:           p.getf("history?key=a/n"),
+		`[]`:                                  p.getf("history?key=a&subject=eve"),
+		`[{subject EVE [eve] subject}]`:       p.post("revert", `{"from":ADA,"subject":"EVE"}`),
+		`[{key B [b] key} {key none [] key}]`: p.post("restore", `{"at":ADA,"keys":["a","B","none"],"dryRun":true}`),
+	} {
+		var got struct{ Unmatched []Unmatched }
+		if err := json.Unmarshal([]byte(a.body), &got); err != nil || a.status != 200 || fmt.Sprint(got.Unmatched) != want {
+			t.Errorf("%d with %s, want %s", a.status, a.body, want)
+		}
+	}
 }

@@ -82,7 +82,7 @@ func spanOf(from, to Moment) (s history.Span, err error) {
 }
 
 var atParams = []*huma.Param{
-	momentQuery("at", "An earlier moment. "+momentDoc),
+	momentQuery("at", "An earlier moment. "+momentDoc+" The header Weft-Time says when the state in the answer came about."),
 	query("version", "string", "Instead of `at`: the id or the name of a version."),
 }
 
@@ -109,4 +109,20 @@ func (x *exchange) single(names ...string) error {
 		}
 	}
 	return nil
+}
+
+// locate returns the state that a write would take for a moment, or nil for the zero moment.
+func (a *api) locate(x *exchange, at history.Moment) (*Point, error) {
+	if at.IsZero() {
+		return nil, nil
+	}
+	h, err := a.history()
+	if err != nil {
+		return nil, err
+	}
+	p, err := h.Locate(x.r.Context(), x.room, at)
+	if err != nil {
+		return nil, err
+	}
+	return new(Point(p)), nil
 }

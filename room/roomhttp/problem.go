@@ -89,6 +89,7 @@ var problems = []struct {
 	{room.ErrNotListed, http.StatusNotImplemented, "ask for rooms by their ids"},
 	{history.ErrNoHistory, http.StatusNotImplemented, "start the server with --archive-url"},
 	{history.ErrNoVersion, http.StatusNotFound, "GET the room's versions"},
+	{history.ErrNoTimestamp, http.StatusBadRequest, "nothing has changed; the room's history lists its timestamps"},
 	{history.ErrManyVersions, http.StatusConflict, "nothing was saved"},
 	{history.ErrBadName, http.StatusBadRequest, "send it as name"},
 	{history.ErrBadCursor, http.StatusBadRequest, "set after to the value of next, or leave it out"},

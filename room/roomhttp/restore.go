@@ -46,6 +46,8 @@ type Restored struct {
 	Entities Entities `json:"entities"`
 	At       *Point   `json:"at,omitempty" doc:"The moment that was restored. Where the changes are no longer kept, it is earlier than the one asked for."`
 	Revived  bool     `json:"revived,omitempty" doc:"The room had been deleted."`
+	// Unmatched is a pointer so that the struct can be compared.
+	Unmatched *[]Unmatched `json:"unmatched,omitempty" doc:"The keys that neither the room nor the earlier document has, or the author of a revert who changed nothing in its span."`
 }
 
 func shownRestored(done room.Restored) Restored {
@@ -74,6 +76,7 @@ func (a *api) restoreRoom(x *exchange) error {
 	if err := a.fits(len(text)); err != nil {
 		return err
 	}
+	unmatched := a.unmatchedKeys(x, at, r)
 	var done room.Restored
 	err = a.conditionally(x, func(must *int64) (err error) {
 		r.If = must
@@ -84,7 +87,11 @@ func (a *api) restoreRoom(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(done.Timestamp))
-	return x.send(http.StatusOK, shownRestored(done))
+	shown := shownRestored(done)
+	if unmatched != nil {
+		shown.Unmatched = &unmatched
+	}
+	return x.send(http.StatusOK, shown)
 }
 
 // restore puts a room back to a moment or, if that is zero, to r's document.

@@ -80,6 +80,8 @@ type Room struct {
 	LastChange *time.Time `json:"lastChange" doc:"When its document was changed last; null if that is not known."`
 	Owner      string     `json:"owner" doc:"The name of the node that owns it."`
 	Damaged    bool       `json:"damaged,omitempty" doc:"Only in the list: the room is damaged in the archive, and nothing else is known of it. See weft archive repair."`
+
+	At *Point `json:"at,omitempty" doc:"Only for a copy of an earlier moment: the state of the original that was taken."`
 }
 
 // Copy says where a room is copied to.
@@ -121,7 +123,7 @@ func (x *exchange) limit() (int, error) {
 // shown converts room info to its API form.
 func (a *api) shown(i room.Info) Room {
 	i.Owner = cmp.Or(i.Owner, a.config.Node)
-	return Room(i)
+	return Room{ID: i.ID, Timestamp: i.Timestamp, Keys: i.Keys, Bytes: i.Bytes, Sessions: i.Sessions, LastChange: i.LastChange, Owner: i.Owner, Damaged: i.Damaged}
 }
 
 func (a *api) listRooms(x *exchange) error {
@@ -199,11 +201,11 @@ func (a *api) createRoom(x *exchange) error {
 	}
 	var g room.Guard
 	g.Key, g.Body = x.idempotency(text)
-	return a.create(x, x.room, snapshot, g)
+	return a.create(x, x.room, snapshot, g, nil)
 }
 
 // create creates a room and sends the response.
-func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard) error {
+func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard, at *Point) error {
 	info, err := a.createOnce(x, id, s, g)
 	if errors.Is(err, errUnguarded) { // a repeat then gets 409, and overwrites nothing
 		info, err = a.config.Host.Create(x.r.Context(), id, s)
@@ -214,7 +216,9 @@ func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard) err
 	if err != nil {
 		return err
 	}
-	return x.send(http.StatusCreated, a.shown(info))
+	shown := a.shown(info)
+	shown.At = at
+	return x.send(http.StatusCreated, shown)
 }
 
 var errUnguarded = errors.New("there is no key, or the room cannot remember it")
@@ -297,7 +301,9 @@ func (a *api) copyRoom(x *exchange) error {
 	// A retry gets the first answer, whatever has become of the original.
 	switch first, err := a.createOnce(x, c.To, nil, room.Guard{If: never(), Key: g.Key, Body: g.Body}); {
 	case err == nil:
-		return x.send(http.StatusCreated, a.shown(first))
+		shown := a.shown(first)
+		shown.At, _ = a.locate(x, at)
+		return x.send(http.StatusCreated, shown)
 	case !errors.Is(err, errUnguarded) && !errors.Is(err, room.ErrChanged) && !errors.Is(err, room.ErrExists):
 		return err
 	}
@@ -321,7 +327,7 @@ func (a *api) copyRoom(x *exchange) error {
 	if err := ofOriginal.check(asOf(info, snapshot)); err != nil {
 		return err
 	}
-	return a.create(x, c.To, snapshot.WithoutTombstones(), g)
+	return a.create(x, c.To, snapshot.WithoutTombstones(), g, nil)
 }
 
 // copyAt creates a room from an earlier moment. As for a restore, the preconditions are about the present.
@@ -335,6 +341,10 @@ func (a *api) copyAt(x *exchange, at history.Moment, c conditions, to string, g 
 			return err
 		}
 	}
+	used, err := a.locate(x, at)
+	if err != nil {
+		return err
+	}
 	snapshot, free, err := a.documentAt(x, at)
 	defer free()
 	if err == nil {
@@ -343,5 +353,5 @@ func (a *api) copyAt(x *exchange, at history.Moment, c conditions, to string, g 
 	if err != nil {
 		return err
 	}
-	return a.create(x, to, snapshot.WithoutTombstones(), g)
+	return a.create(x, to, snapshot.WithoutTombstones(), g, used)
 }

@@ -30,6 +30,9 @@ type Client struct {
 
 // Request is an API request.
 type Request struct {
+	// Answered, if not nil, gets the headers of the response from [Client.JSON].
+	Answered *http.Header
+
 	Method string
 	Path   string // after /v1, escaped: see [Path]
 	Query  url.Values
@@ -174,6 +177,9 @@ func (c *Client) JSON(ctx context.Context, r Request, into any) (text []byte, er
 		return nil, err
 	}
 	defer response.Body.Close()
+	if r.Answered != nil {
+		*r.Answered = response.Header
+	}
 	text, err = io.ReadAll(response.Body)
 	if err != nil {
 		return nil, unreachable{fmt.Errorf("the response from the API at %s was interrupted: %w", c.where(), err)}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/weftsync/weft/room"
 )
@@ -27,9 +28,12 @@ func (c *Client) History(ctx context.Context, r Request, into any) (text []byte,
 
 // DocumentAt reads an earlier document. at has the parameter at or version.
 func (c *Client) DocumentAt(ctx context.Context, id string, at url.Values) (*room.Snapshot, error) {
-	s := new(room.Snapshot)
-	if _, err := c.History(ctx, Request{Method: http.MethodGet, Path: Path("rooms", id, "document"), Query: at, Again: true}, s); err != nil {
+	s, header := new(room.Snapshot), http.Header{}
+	if _, err := c.History(ctx, Request{Method: http.MethodGet, Path: Path("rooms", id, "document"), Query: at, Again: true, Answered: &header}, s); err != nil {
 		return nil, err
+	}
+	if changed, err := time.Parse(time.RFC3339Nano, header.Get("Weft-Time")); err == nil {
+		s = s.WithChanged(changed)
 	}
 	return s, nil
 }

@@ -162,7 +162,7 @@ func TestResumeRestoresWhatWasNotReached(t *testing.T) {
 	succeeds(t, "rooms: 2 unchanged\n", resume...)
 	contains(t, fails(t, append(resume, "--verify")...), `"b": its document differs from its file`)
 	restore := []string{"restore", "b", "--file", filepath.Join(backup, "b.json"), "--api-url", s.url}
-	succeeds(t, "nothing was changed; room b would be restored; components: 0 created, 1 changed, 0 deleted\n", append(restore, "--dry-run")...)
+	succeeds(t, "nothing was changed; room b would be restored; shapes: 0 created, 1 changed, 0 deleted; components: 0 created, 1 changed, 0 deleted\n", append(restore, "--dry-run")...)
 	succeeds(t, "rooms: 1 restored, 1 unchanged\n", append(resume, "--if-exists", "restore", "--verify")...)
 	got, err := s.Document(t.Context(), "b")
 	must(t, err)

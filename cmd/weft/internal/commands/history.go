@@ -31,11 +31,12 @@ func (p program) history() cli.Command {
 		until.setting("until", "only changes up to this moment"),
 		{Name: "subject", FlagOnly: true, Kind: words(&subject, "SUBJECT"), Usage: "only changes by this token subject or API key, or on behalf of this subject"},
 		{Name: "client", FlagOnly: true, Kind: words(&author, "CLIENT"), Usage: "only changes by this client"},
-		{Name: "key", FlagOnly: true, Kind: words(&key, "KEY"), Usage: "only items that touched this component"},
+		{Name: "key", FlagOnly: true, Kind: words(&key, "KEY"), Usage: "only items that touched this component, or the shape with this id"},
 		{Name: "after", FlagOnly: true, Kind: settings.Text(&after, "PLACE"), Usage: "go on where a list has ended"},
 		{Name: "limit", FlagOnly: true, Kind: settings.Count(&limit, 0), Default: "50", Usage: "maximum number to list; 0 for all"},
 	}
 	return p.remote("history", "ROOM", "list who changed what in a room, newest first", own, &r, func(ctx context.Context, args []string) error {
+		since.widenToItem(ctx, &r, args[0], queryOf("subject", subject, "clientId", author))
 		p.sayHowRead(r.asJSON, since, until)
 		query := queryOf("from", since.String(), "to", until.String(), "subject", subject, "clientId", author, "key", key, "after", after)
 		all, err := listHistory(ctx, &r, args[0], query, limit)
@@ -45,21 +46,22 @@ func (p program) history() cli.Command {
 		if r.asJSON {
 			return p.writeJSON(all)
 		}
-		head := []string{"WHEN", "FROM", "TO", "KIND", "SUBJECT", "CLIENT", "CREATED", "CHANGED", "DELETED"}
+		if all.Unmatched != nil {
+			_, err := fmt.Fprint(p.Stdout, unmatchedLines(all.Unmatched, "in that part of the history"))
+			return err
+		}
+		head := []string{"WHEN", "FROM", "TO", "KIND", "SUBJECT", "CLIENT", "SHAPES", "CREATED", "CHANGED", "DELETED"}
 		return printList(p, &r, all.page, head, rowOf(func(i roomhttp.HistoryItem) []cell {
-			subject, deleted := "-", number(i.Deleted)
+			subject := "-"
 			if i.Subject != nil {
 				subject = printable(*i.Subject)
 			}
 			if i.OnBehalfOf != nil {
 				subject = printable(*i.OnBehalfOf) + " via " + subject
 			}
-			if i.Deleted > i.Created {
-				deleted.color = red
-			}
 			return []cell{
-				localTime(i.StartedAt), timestamp(i.From), timestamp(i.To), {text: i.Kind}, {text: subject}, {text: printable(cmp.Or(i.ClientID, "-"))},
-				number(i.Created), number(i.Changed), deleted,
+				{text: shownTime(i.EndedAt)}, timestamp(i.From), timestamp(i.To), {text: i.Kind}, {text: subject}, {text: printable(cmp.Or(i.ClientID, "-"))},
+				shapes(i.Entities), number(i.Created), number(i.Changed), number(i.Deleted),
 			}
 		}))
 	})
@@ -70,6 +72,31 @@ type historyPage struct {
 	page[json.RawMessage]
 	Oldest json.RawMessage `json:"oldest"`
 	Latest json.RawMessage `json:"latest"`
+
+	Unmatched []roomhttp.Unmatched `json:"unmatched,omitempty"`
+}
+
+// shapes shows how many entities were created, changed and deleted.
+func shapes(n roomhttp.Entities) cell {
+	shown := cell{text: fmt.Sprintf("+%d ~%d -%d", n.Created, n.Changed, n.Deleted)}
+	if n.Deleted > n.Created {
+		shown.color = red
+	}
+	return shown
+}
+
+// widenToItem moves the beginning of a span to the first change of an item, if it was typed as the list
+// shows that item's time, which is that of its last change. query selects the items.
+func (m *moment) widenToItem(ctx context.Context, r *remote, id string, query url.Values) {
+	if m.lasts != time.Millisecond {
+		return
+	}
+	query.Set("to", moment{typed: m.typed, time: m.time, lasts: m.lasts}.String())
+	all, err := listHistory(ctx, r, id, query, 1)
+	var item roomhttp.HistoryItem
+	if err == nil && len(all.Items) > 0 && json.Unmarshal(all.Items[0], &item) == nil && !item.EndedAt.Before(*m.time) { // the command reports an error itself
+		m.time, m.timestamp = nil, item.From
+	}
 }
 
 // listHistory is like [listAll]. A short or empty page need not be the last.
@@ -97,7 +124,7 @@ func (p program) versions() cli.Command {
 	)
 	own := append([]*settings.Setting{
 		{Name: "save", FlagOnly: true, Kind: words(&save, "NAME"), Usage: "save a version with this name"},
-		{Name: "delete", FlagOnly: true, Kind: words(&remove, "ID"), Usage: "delete the version with this id"},
+		{Name: "delete", FlagOnly: true, Kind: words(&remove, "NAME"), Usage: "delete the version with this name or id"},
 	}, of.settings("with save, the moment to name, instead of now")...)
 	return p.remote("versions", "ROOM", "list, save or delete named versions of a room", own, &r, func(ctx context.Context, args []string) error {
 		path, id := client.Path("rooms", args[0], "versions"), printable(args[0])
@@ -114,11 +141,15 @@ func (p program) versions() cli.Command {
 			body["name"] = save
 			var v roomhttp.Version
 			return p.askHistory(ctx, &r, post(path, body), &v, func() error {
-				_, err := fmt.Fprintf(p.Stdout, "version %q of room %s is saved, at timestamp %d; its id is %s\n", v.Name, id, v.Timestamp, v.ID)
+				_, err := fmt.Fprintf(p.Stdout, "version %q of room %s is saved, at timestamp %d of %s; its id is %s\n", v.Name, id, v.Timestamp, shownTime(v.Time), v.ID)
 				return err
 			})
 		case remove != "":
-			return p.askHistory(ctx, &r, once(http.MethodDelete, path+client.Path(remove)), nil, func() error {
+			version, err := versionID(ctx, &r, path, remove)
+			if err != nil {
+				return err
+			}
+			return p.askHistory(ctx, &r, once(http.MethodDelete, path+client.Path(version)), nil, func() error {
 				_, err := fmt.Fprintf(p.Stdout, "version %s of room %s is deleted\n", printable(remove), id)
 				return err
 			})
@@ -127,98 +158,29 @@ func (p program) versions() cli.Command {
 		return p.askHistory(ctx, &r, get(path), &list, func() error {
 			var rows [][]cell
 			for _, v := range list.Versions {
-				rows = append(rows, []cell{{text: v.ID}, {text: printable(v.Name)}, timestamp(v.Timestamp), localTime(v.Time)})
+				rows = append(rows, []cell{{text: v.ID}, {text: printable(v.Name)}, timestamp(v.Timestamp), {text: shownTime(v.Time)}})
 			}
 			return p.style(p.Stdout).table(p.Stdout, []string{"ID", "NAME", "TIMESTAMP", "CHANGED"}, rows)
 		})
 	})
 }
 
-// restoreEarlier puts a room back to a state in its history.
-func (p program) restoreEarlier(ctx context.Context, r *remote, id string, to pastState, keys []string, onlyDeleted, dryRun bool) error {
-	p.sayHowRead(r.asJSON, to.at)
-	body := to.members()
-	body["keys"], body["onlyDeleted"], body["dryRun"] = keys, onlyDeleted, dryRun
-	var done roomhttp.Reverted
-	return p.askHistory(ctx, r, post(client.Path("rooms", id, "restore"), body), &done, func() error {
-		subject := "room " + printable(id)
-		return p.sayUndone(id, done, dryRun, subject+" would be restored", subject+" is restored")
-	})
-}
-
-func (p program) revert() cli.Command {
-	var (
-		r               remote
-		since, until    moment
-		subject, author string
-		dryRun          bool
-	)
-	own := []*settings.Setting{
-		{Name: "subject", FlagOnly: true, Kind: words(&subject, "SUBJECT"), Usage: "the token subject or API key whose changes to undo, with those made on its behalf"},
-		{Name: "client", FlagOnly: true, Kind: words(&author, "CLIENT"), Usage: "the client whose changes to undo; with subject, both must match"},
-		since.setting("since", "the first moment whose change is undone: "+momentForms),
-		until.setting("until", "the last one, instead of now"),
-		dryRunSwitch(&dryRun),
-		r.onBehalfOf(),
-	}
-	return p.remote("revert", "ROOM", "undo one author's changes, and keep those that others have made since", own, &r, func(ctx context.Context, args []string) error {
-		switch err := noneEmpty(own); {
-		case err != nil:
-			return err
-		case subject == "" && author == "":
-			return settings.Misused("an author is required: --subject SUBJECT or --client CLIENT, as weft history lists them")
-		case since.typed == "":
-			return settings.Wrong("since", "is required, as in --since 1h")
-		}
-		p.sayHowRead(r.asJSON, since, until)
-		body := roomhttp.Revert{From: roomhttp.Moment(since.String()), To: roomhttp.Moment(until.String()), Subject: subject, ClientID: author, DryRun: dryRun}
-		var done roomhttp.Reverted
-		return p.askHistory(ctx, &r, post(client.Path("rooms", args[0], "revert"), body), &done, func() error {
-			who := "subject " + printable(subject)
-			if subject == "" {
-				who = "client " + printable(author)
-			}
-			changes := "the changes by " + who + " in room " + printable(args[0])
-			return p.sayUndone(args[0], done, dryRun, changes+" would be reverted", changes+" are reverted")
-		})
-	})
-}
-
-// maxSkippedShown is how many skipped keys are printed without --json.
-const maxSkippedShown = 20
-
-// sayUndone reports a restore or a revert, and how to undo that.
-func (p program) sayUndone(id string, done roomhttp.Reverted, dryRun bool, wouldBe, is string) error {
-	var out strings.Builder
-	counts := fmt.Sprintf("components: %d created, %d changed, %d deleted", done.Created, done.Changed, done.Deleted)
-	changes := done.Created+done.Changed+done.Deleted > 0
-	switch {
-	case dryRun:
-		fmt.Fprintf(&out, "nothing was changed; %s; %s\n", wouldBe, counts)
-	case changes:
-		fmt.Fprintf(&out, "%s, at timestamp %d; %s\n", is, done.Timestamp, counts)
-	default:
-		fmt.Fprintf(&out, "no component had to change; room %s is at timestamp %d\n", printable(id), done.Timestamp)
-	}
-	if n := len(done.Skipped); n > 0 {
-		fmt.Fprintf(&out, "skipped, because others have written them since: %d\n", n)
-		for _, key := range done.Skipped[:min(n, maxSkippedShown)] {
-			fmt.Fprintf(&out, "  %s\n", printable(key))
-		}
-		if n > maxSkippedShown {
-			out.WriteString("  …\n")
+// versionID returns the id of the one version with a name. Anything else is left for the server to find.
+func versionID(ctx context.Context, r *remote, path, idOrName string) (string, error) {
+	var list roomhttp.Versions
+	_, _ = r.History(ctx, get(path), &list) // a key that may not read can still delete by id
+	var ids []string
+	for _, v := range list.Versions {
+		if v.ID == idOrName {
+			return v.ID, nil
+		} else if v.Name == idOrName {
+			ids = append(ids, v.ID)
 		}
 	}
-	if changes && !dryRun { // a revert, unlike a restore, keeps what people do in the meantime
-		span := fmt.Sprintf("--client server --since %d --until %[1]d", done.Timestamp)
-		if strings.HasPrefix(id, "-") {
-			fmt.Fprintf(&out, "To undo this: weft revert %s -- %s\n", span, shellWord(id))
-		} else {
-			fmt.Fprintf(&out, "To undo this: weft revert %s %s\n", shellWord(id), span)
-		}
+	if len(ids) > 1 {
+		return "", fmt.Errorf("nothing was deleted, because %d versions have that name: give one of the ids %s, which begin with the one saved last", len(ids), strings.Join(ids, ", "))
 	}
-	_, err := fmt.Fprint(p.Stdout, out.String())
-	return err
+	return append(ids, idOrName)[0], nil
 }
 
 // askHistory sends a request about a room's history. It prints the response with --json, and calls say
@@ -258,13 +220,6 @@ func queryOf(pairs ...string) url.Values {
 }
 
 func timestamp(n int64) cell { return cell{text: strconv.FormatInt(n, 10), right: true} }
-
-func localTime(t time.Time) cell {
-	if t.Unix() <= 0 {
-		return cell{text: "unknown"}
-	}
-	return cell{text: t.Local().Format(time.DateTime)}
-}
 
 // words is text that goes into JSON, which would alter what is not UTF-8.
 func words(p *string, metavar string) settings.Kind { return settings.Parsed(p, metavar, asUTF8) }

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -57,7 +58,7 @@ func TestHistoryCommands(t *testing.T) {
 	edit("ada", `{"b,c/N":{"x":3}}`)
 
 	if out := asks(t, url, 0, "history", "r", "--subject", "bob\n", "--since", "1h ago"); !regexp.MustCompile(
-		`^--since '1h ago' is read as .*, 1 hour ago\nWHEN .*\n.* edit +"bob\\n" +c +0 +1 +1\n$`).MatchString(out) {
+		`^--since '1h ago' is read as .*, 1 hour ago\nWHEN .*\n.* edit +"bob\\n" +c +\+0 ~1 -1 +0 +1 +1\n$`).MatchString(out) {
 		t.Error(out)
 	}
 	_, want, _ := clitest.Get(t, s.Admin, "/v1/rooms/r/history?limit=1")
@@ -79,6 +80,9 @@ func TestHistoryCommands(t *testing.T) {
 		undo(answer)
 		holds("<nil> 3")
 	}
+	contains(t, asks(t, url, 0, "restore", "r", "--at", "now", "--key", "A"), "--key A matches nothing then or now; did you mean --key a?")
+	contains(t, asks(t, url, 0, "revert", "r", "--subject", "Ada", "--since", "1h"), "--subject Ada matches nothing", "did you mean --subject ada?")
+	contains(t, asks(t, url, 0, "history", "r", "--client", "ada"), "did you mean --subject ada?")
 	contains(t, asks(t, url, 0, "restore", "r", "--at", "now"), "no component had to change")
 
 	var list roomhttp.Versions
@@ -101,9 +105,42 @@ func TestHistoryCommands(t *testing.T) {
 	answer = asks(t, url, 0, "restore", "r", "--version", v.ID)
 	holds("1 1")
 	undo(answer)
-	holds("<nil> <nil>")
-	contains(t, asks(t, url, 0, "versions", "r", "--delete", v.ID), "is deleted")
+	asks(t, url, cli.ExitFailed, "room", "r")
+	contains(t, asks(t, url, 0, "versions", "r", "--delete", v.Name), "is deleted")
 	contains(t, asks(t, url, cli.ExitFailed, "restore", "r", "--version", v.ID, "--json"), "no such version", `"status":404`)
+}
+
+func TestTheListedTimeNamesItsItem(t *testing.T) {
+	ended := time.Date(2025, 1, 15, 14, 30, 5, 123450000, time.UTC)
+	var asked []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var body struct{ At, From, To string }
+		if r.Method == http.MethodPost && json.NewDecoder(r.Body).Decode(&body) == nil {
+			asked = append(asked, body.At+body.From+" "+body.To)
+		}
+		fmt.Fprintf(w, `{"items":[{"from":7,"to":9,"startedAt":"2025-01-15T14:29:00Z","endedAt":%q}]}`, ended.Format(time.RFC3339Nano))
+	}))
+	when, _, _ := strings.Cut(strings.Split(asks(t, server.URL, 0, "history", "r"), "\n")[1], "  ")
+	asks(t, server.URL, 0, "restore", "r", "--at", when)
+	asks(t, server.URL, 0, "revert", "r", "--client", "c", "--since", when, "--until", when)
+	server.Close()
+	if got, want := strings.Join(asked, ","), "2025-01-15T14:30:05.123999999Z ,7 2025-01-15T14:30:05.123999999Z"; got != want {
+		t.Errorf("%s is sent as %s, want %s", when, got, want)
+	}
+}
+
+func TestNoUndoIsPromisedWithoutHistory(t *testing.T) {
+	s := weft.Start(t, nil, "--dev", "--archive-url", "file://"+t.TempDir(), "--history-retention", "0")
+	url, conn := "http://"+s.Admin, s.Dial(t, "r", "any")
+	clitest.Send(t, conn, canvas.Hello)
+	for _, key := range []string{"a/N", "b/N"} {
+		clitest.Send(t, conn, canvas.Patch(key, `[{"`+key+`":{"_exists":true}}]`))
+		clitest.AwaitText(t, conn, `"ack"`)
+		asks(t, url, 0, "versions", "r", "--save", key)
+	}
+	contains(t, asks(t, url, 0, "restore", "r", "--version", "a/N"), "the state that is taken", "shapes: 0 created, 0 changed, 1 deleted", "cannot be undone")
+	asks(t, url, 0, "versions", "r", "--save", "a/N")
+	contains(t, asks(t, url, cli.ExitFailed, "versions", "r", "--delete", "a/N"), "2 versions have that name")
 }
 
 func TestHistoryFollowsShortPages(t *testing.T) {

@@ -22,7 +22,9 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/store"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -174,11 +176,23 @@ func (p *place) source(ctx context.Context, stderr io.Writer) (from transfer.Sou
 // isServer reports whether the place is a running server.
 func (p *place) isServer() bool { return p.dataDir == "" && p.redis == nil && p.archive.URL == "" }
 
-// sourceAt opens the place for reading named rooms as they were.
-func (p *place) sourceAt(ctx context.Context, e pastState) (from transfer.Source, close func() error, err error) {
+// sourceAt opens the place for reading named rooms as they were. It says which state it takes of each.
+func (p *place) sourceAt(ctx context.Context, e pastState, out io.Writer) (from transfer.Source, close func() error, err error) {
+	var saying sync.Mutex // rooms are read in parallel
+	say := func(id string, s *room.Snapshot) {
+		saying.Lock()
+		defer saying.Unlock()
+		fmt.Fprintf(out, "room %s: %s\n", printable(id), stateTaken(roomhttp.Point(history.PointOf(s))))
+	}
 	switch {
 	case p.isServer():
-		from.Exporter = exportFunc(func(ctx context.Context, id string) (*room.Snapshot, error) { return p.DocumentAt(ctx, id, e.query()) })
+		from.Exporter = exportFunc(func(ctx context.Context, id string) (*room.Snapshot, error) {
+			s, err := p.DocumentAt(ctx, id, e.query())
+			if err == nil {
+				say(id, s)
+			}
+			return s, err
+		})
 		return from, func() error { return nil }, nil
 	case p.archive.URL == "" || p.redis != nil:
 		return from, nil, settings.Misused("earlier moments are read from a running server (--api-url), or from its archive alone (--archive-url)")
@@ -192,6 +206,7 @@ func (p *place) sourceAt(ctx context.Context, e pastState) (from transfer.Source
 		if err != nil {
 			return nil, err
 		}
+		say(id, s)
 		return s.AsRead(nil), nil
 	})
 	return from, func() error { closeArchive(); return nil }, nil

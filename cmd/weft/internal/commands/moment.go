@@ -3,6 +3,7 @@ package commands
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"net/url"
 	"regexp"
@@ -22,15 +23,22 @@ type moment struct {
 	typed     string // empty if there is none
 	timestamp int64
 	time      *time.Time
+	// lasts is the unit of the last digit of a time that was typed to the second or finer, and not as RFC 3339.
+	// Such a time was cut off when it was shown, so it stands for all of that unit.
+	lasts time.Duration
+	local bool // its meaning depends on the time zone
 }
 
-const momentForms = `a timestamp, "1h ago", 2d, 14:30, "yesterday 14:30", "2026-12-26 14:30" or an RFC 3339 time`
+const momentForms = `a timestamp, "1h ago", 2d, 14:30, 8:41pm, "yesterday at 14:30", "2026-12-26 14:30 UTC" or a time that weft history shows`
 
 // setting returns the flag for m. A time that is still to come is a mistake unless it ends a span.
 func (m *moment) setting(flag, usage string) *settings.Setting {
 	return &settings.Setting{Name: flag, FlagOnly: true, Usage: usage, Kind: settings.Parsed(m, "MOMENT", func(text string) (moment, error) {
 		now := time.Now()
 		read, err := parseMoment(text, now)
+		if err == nil && read.local {
+			err = checkZone()
+		}
 		if read.flag = flag; err == nil && flag != "until" && read.time != nil && read.time.Sub(now) > time.Minute {
 			err = fmt.Errorf(`is read as %s, which is in the future: add a day, as in "yesterday 14:30"`, read.time.Local().Format(zoned))
 		}
@@ -50,10 +58,24 @@ func parseMoment(typed string, now time.Time) (moment, error) {
 		return moment{}, errors.New("may mean minutes or months: write m for minutes, or give days")
 	}
 	if n, err := strconv.ParseUint(text, 10, 63); err == nil {
+		if len(text) > 1 && text[0] == '0' {
+			return moment{}, fmt.Errorf("begins with 0, so it is no timestamp: write a time of day as %02d:%02d", n/100%100, n%100)
+		}
 		return moment{typed: typed, timestamp: int64(n)}, nil
 	}
-	t, err := parseTime(text, now)
-	return moment{typed: typed, time: &t}, err
+	m := moment{typed: typed}
+	switch age, isAge := parseAge(strings.TrimSpace(strings.TrimSuffix(text, "ago"))); {
+	case isAge:
+		m.time = new(now.Add(-age))
+	case text == "now":
+		m.time = &now
+	case text == "yesterday":
+		m.time = new(now.AddDate(0, 0, -1))
+	default:
+		err := m.readWallTime(text, now)
+		return m, err
+	}
+	return m, nil
 }
 
 var (
@@ -69,38 +91,6 @@ var (
 		7 * 24 * time.Hour: " w week weeks ",
 	}
 )
-
-func parseTime(text string, now time.Time) (time.Time, error) {
-	switch text {
-	case "now":
-		return now, nil
-	case "yesterday":
-		return now.AddDate(0, 0, -1), nil
-	}
-	if d, ok := parseAge(strings.TrimSpace(strings.TrimSuffix(text, "ago"))); ok {
-		return now.Add(-d), nil
-	}
-	text = strings.NewReplacer("today", now.Format(time.DateOnly), "yesterday", now.AddDate(0, 0, -1).Format(time.DateOnly)).Replace(text)
-	if !strings.Contains(text, "-") {
-		text = now.Format(time.DateOnly) + " " + text
-	}
-	text = strings.ToUpper(strings.Replace(text, "t", " ", 1))
-	for _, layout := range []string{time.DateOnly, "2006-01-02 15:04", time.DateTime} {
-		for _, zone := range []string{"Z07:00", " Z07:00"} {
-			if t, err := time.Parse(layout+zone, text); err == nil && layout != time.DateOnly {
-				return t, nil
-			}
-		}
-		if wall, err := time.Parse(layout, text); err == nil {
-			t, _ := time.ParseInLocation(layout, text, now.Location()) // it has just been parsed
-			if t.Format(time.DateTime) != wall.Format(time.DateTime) {
-				return t, errors.New("is a time that the clocks have skipped in this time zone")
-			}
-			return t, nil
-		}
-	}
-	return time.Time{}, errNoMoment
-}
 
 // parseAge reads a length of time such as 1h30m or "2 days".
 func parseAge(text string) (age time.Duration, ok bool) {
@@ -132,18 +122,32 @@ func (m moment) String() string {
 	case m.time == nil:
 		return strconv.FormatInt(m.timestamp, 10)
 	}
-	return m.time.UTC().Format(time.RFC3339Nano)
+	return m.instant().UTC().Format(time.RFC3339Nano)
 }
 
-// sayHowRead says what the moments were taken to mean. Beside JSON it uses standard error, and leaves
-// out timestamps.
-func (p program) sayHowRead(asJSON bool, moments ...moment) {
-	out := p.Stdout
-	if asJSON {
-		out = p.Stderr
+// instant returns the beginning of m's time if that begins a span, and else its end.
+func (m moment) instant() time.Time {
+	if m.flag == "since" || m.lasts == 0 {
+		return *m.time
 	}
+	return m.time.Add(m.lasts - time.Nanosecond)
+}
+
+// remarks returns where to print what is for a person: beside JSON, that is standard error.
+func (p program) remarks(asJSON bool) io.Writer {
+	if asJSON {
+		return p.Stderr
+	}
+	return p.Stdout
+}
+
+// sayHowRead says what the moments were taken to mean. Beside JSON it leaves out timestamps.
+func (p program) sayHowRead(asJSON bool, moments ...moment) {
+	out := p.remarks(asJSON)
 	for _, m := range moments {
 		switch {
+		case m.time == nil && m.lasts != 0:
+			fmt.Fprintf(out, "--%s %s is the time of an item, and is read as its first change, timestamp %d\n", m.flag, shellWord(m.typed), m.timestamp)
 		case m.time != nil:
 			fmt.Fprintf(out, "--%s %s is read as %s, %s\n", m.flag, shellWord(m.typed), m.time.Local().Format(zoned), humanize.Time(*m.time))
 		case m.typed != "" && !asJSON:
@@ -190,7 +194,7 @@ func (e *pastState) moment() history.Moment {
 	case e.version != "":
 		return history.Moment{Version: e.version}
 	case e.at.time != nil:
-		return history.Time(*e.at.time)
+		return history.Time(e.at.instant())
 	}
 	return history.Timestamp(e.at.timestamp)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/weftsync/weft/internal/roomfile"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
+	"github.com/weftsync/weft/room/roomhttp"
 	"github.com/weftsync/weft/store"
 )
 
@@ -46,7 +47,7 @@ func (p program) export() cli.Command {
 				return settings.Misused("with --at or --version, name the rooms: weft export ROOM…")
 			}
 			p.sayHowRead(asJSON, asOf.at)
-			open = func() (transfer.Source, func() error, error) { return from.sourceAt(ctx, asOf) }
+			open = func() (transfer.Source, func() error, error) { return from.sourceAt(ctx, asOf, p.remarks(asJSON)) }
 		}
 		source, close, err := open()
 		if err != nil {
@@ -145,10 +146,10 @@ func (p program) restore() cli.Command {
 		&settings.Setting{Name: "file", FlagOnly: true, Kind: settings.Text(&file, "FILE"), Usage: "instead of at: a document as weft export writes it; - for standard input"},
 		&settings.Setting{Name: "only-deleted", FlagOnly: true, Kind: settings.Switch(&onlyDeleted), Default: "false",
 			Usage: "with at or version, bring back what has been deleted since, and touch nothing else"},
-		&settings.Setting{Name: "key", FlagOnly: true, Kind: settings.Repeated(&keys, "KEY"), Usage: "with at or version, only this component; repeat it for more"},
+		&settings.Setting{Name: "key", FlagOnly: true, Kind: settings.Repeated(&keys, "KEY"), Usage: "with at or version, only this component, or the shape with this id; repeat it for more"},
 		dryRunSwitch(&dryRun),
 		user,
-		jsonSwitch(&asJSON, "print the document's timestamp and the numbers of components as JSON"),
+		jsonSwitch(&asJSON, "print the document's timestamp and the numbers of shapes and components as JSON"),
 	)}}, to.groups()...)
 	return cli.Command{Name: "restore", Args: "ROOM", Usage: "put a room back to an earlier moment, a version or a file, as edits that all clients see and that reconnecting clients do not undo", Table: table, Run: func(ctx context.Context, from settings.Sources) (err error) {
 		args, problems := table.Read(from)
@@ -189,8 +190,8 @@ func (p program) restore() cli.Command {
 			text, _ := json.Marshal(done) // numbers cannot fail
 			err = p.writeBody(text)
 		case dryRun:
-			_, err = fmt.Fprintf(p.Stdout, "nothing was changed; room %s would be %s; components: %d created, %d changed, %d deleted\n",
-				printable(args[0]), result, done.Created, done.Changed, done.Deleted)
+			_, err = fmt.Fprintf(p.Stdout, "nothing was changed; room %s would be %s; %s\n", printable(args[0]), result,
+				counts(roomhttp.Restored{Created: done.Created, Changed: done.Changed, Deleted: done.Deleted, Entities: roomhttp.Entities(done.Entities)}))
 		default:
 			_, err = fmt.Fprintf(p.Stdout, "room %s is %s, at timestamp %d\n", printable(args[0]), result, done.Timestamp)
 		}
@@ -228,7 +229,7 @@ func (p program) undoRenames() cli.Command {
 
 func dryRunSwitch(to *bool) *settings.Setting {
 	return &settings.Setting{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(to), Default: "false",
-		Usage: "change nothing, and report how many components would be created, changed and deleted"}
+		Usage: "change nothing, and report how many shapes and components would be created, changed and deleted"}
 }
 
 func jsonSwitch(to *bool, usage string) *settings.Setting {

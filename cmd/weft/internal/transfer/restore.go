@@ -20,7 +20,8 @@ func Restore(ctx context.Context, to Rooms, id string, r room.Restore) (Result, 
 			info, err = to.Create(ctx, id, r.Document)
 		}
 		if !errors.Is(err, room.ErrExists) {
-			return Created, room.Restored{Timestamp: info.Timestamp, Created: info.Keys}, err
+			entities := engine.Counts{Created: len(engine.Entities(r.Document))}
+			return Created, room.Restored{Timestamp: info.Timestamp, Created: info.Keys, Entities: entities}, err
 		}
 		done, err = restore(ctx, to, id, r)
 	}

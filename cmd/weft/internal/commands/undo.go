@@ -1,0 +1,175 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	client "github.com/weftsync/weft/cmd/weft/internal/api"
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/room/roomhttp"
+)
+
+// restoreEarlier puts a room back to a state in its history.
+func (p program) restoreEarlier(ctx context.Context, r *remote, id string, to pastState, keys []string, onlyDeleted, dryRun bool) error {
+	p.sayHowRead(r.asJSON, to.at)
+	body := to.members()
+	body["keys"], body["onlyDeleted"], body["dryRun"] = keys, onlyDeleted, dryRun
+	var done roomhttp.Reverted
+	return p.askHistory(ctx, r, post(client.Path("rooms", id, "restore"), body), &done, func() error {
+		if done.At != nil {
+			fmt.Fprintln(p.Stdout, stateTaken(*done.At))
+		}
+		subject := "room " + printable(id)
+		return p.sayUndone(ctx, r, id, done, dryRun, subject+" would be restored", subject+" is restored")
+	})
+}
+
+// stateTaken names the state that a moment has led to. In thinned history it may be days older.
+func stateTaken(at roomhttp.Point) string {
+	if at.Timestamp == 0 {
+		return "the state that is taken is the empty room, before its first change"
+	}
+	if at.Time.Unix() <= 0 {
+		return fmt.Sprintf("the state that is taken is that at timestamp %d", at.Timestamp)
+	}
+	return fmt.Sprintf("the state that is taken is that of %s, %s, at timestamp %d", shownTime(at.Time), humanize.Time(at.Time), at.Timestamp)
+}
+
+func (p program) revert() cli.Command {
+	var (
+		r               remote
+		since, until    moment
+		subject, author string
+		dryRun          bool
+	)
+	own := []*settings.Setting{
+		{Name: "subject", FlagOnly: true, Kind: words(&subject, "SUBJECT"), Usage: "the token subject or API key whose changes to undo, with those made on its behalf"},
+		{Name: "client", FlagOnly: true, Kind: words(&author, "CLIENT"), Usage: "the client whose changes to undo; with subject, both must match"},
+		since.setting("since", "the first moment whose change is undone: "+momentForms),
+		until.setting("until", "the last one, instead of now"),
+		dryRunSwitch(&dryRun),
+		r.onBehalfOf(),
+	}
+	return p.remote("revert", "ROOM", "undo one author's changes, and keep those that others have made since", own, &r, func(ctx context.Context, args []string) error {
+		switch err := noneEmpty(own); {
+		case err != nil:
+			return err
+		case subject == "" && author == "":
+			return settings.Misused("an author is required: --subject SUBJECT or --client CLIENT, as weft history lists them")
+		case since.typed == "":
+			return settings.Wrong("since", "is required, as in --since 1h")
+		}
+		since.widenToItem(ctx, &r, args[0], queryOf("subject", subject, "clientId", author))
+		p.sayHowRead(r.asJSON, since, until)
+		body := roomhttp.Revert{From: roomhttp.Moment(since.String()), To: roomhttp.Moment(until.String()), Subject: subject, ClientID: author, DryRun: dryRun}
+		var done roomhttp.Reverted
+		return p.askHistory(ctx, &r, post(client.Path("rooms", args[0], "revert"), body), &done, func() error {
+			who := "subject " + printable(subject)
+			if subject == "" {
+				who = "client " + printable(author)
+			}
+			changes := "the changes by " + who + " in room " + printable(args[0])
+			return p.sayUndone(ctx, &r, args[0], done, dryRun, changes+" would be reverted", changes+" are reverted")
+		})
+	})
+}
+
+// maxSkippedShown is how many skipped keys are printed without --json.
+const maxSkippedShown = 20
+
+// sayUndone reports a restore or a revert, and how to undo that.
+func (p program) sayUndone(ctx context.Context, r *remote, id string, done roomhttp.Reverted, dryRun bool, wouldBe, is string) error {
+	var out strings.Builder
+	if where := "in that span"; done.Unmatched != nil {
+		if done.At != nil {
+			where = "then or now"
+		}
+		out.WriteString(unmatchedLines(*done.Unmatched, where))
+	}
+	changes := done.Created+done.Changed+done.Deleted > 0 || done.Revived
+	switch {
+	case dryRun:
+		fmt.Fprintf(&out, "nothing was changed; %s; %s\n", wouldBe, counts(done.Restored))
+	case changes:
+		fmt.Fprintf(&out, "%s, at timestamp %d; %s\n", is, done.Timestamp, counts(done.Restored))
+	default:
+		fmt.Fprintf(&out, "no component had to change; room %s is at timestamp %d\n", printable(id), done.Timestamp)
+	}
+	if n := len(done.Skipped); n > 0 {
+		fmt.Fprintf(&out, "skipped, because others have written them since: %d\n", n)
+		for _, key := range done.Skipped[:min(n, maxSkippedShown)] {
+			fmt.Fprintf(&out, "  %s\n", printable(key))
+		}
+		if n > maxSkippedShown {
+			out.WriteString("  …\n")
+		}
+	}
+	if changes && !dryRun {
+		out.WriteString(howToUndo(ctx, r, id, done.Restored))
+	}
+	_, err := fmt.Fprint(p.Stdout, out.String())
+	return err
+}
+
+// howToUndo returns a line with the command that undoes a restore or a revert, if one is known to work.
+func howToUndo(ctx context.Context, r *remote, id string, done roomhttp.Restored) string {
+	command := func(name, flags string) string {
+		if strings.HasPrefix(id, "-") {
+			return fmt.Sprintf("To undo this: weft %s%s -- %s\n", name, flags, shellWord(id))
+		}
+		return fmt.Sprintf("To undo this: weft %s %s%s\n", name, shellWord(id), flags)
+	}
+	if done.Revived {
+		return command("delete", "")
+	}
+	// A revert, unlike a restore, keeps what people do in the meantime.
+	at := roomhttp.Moment(strconv.FormatInt(done.Timestamp, 10))
+	_, err := r.History(ctx, post(client.Path("rooms", id, "revert"), roomhttp.Revert{From: at, To: at, ClientID: "server", DryRun: true}), nil)
+	if refused, is := errors.AsType[*client.Problem](err); is && refused.Status == http.StatusGone {
+		return "This cannot be undone, except to a named version: the server keeps no earlier moments (--history-retention).\n"
+	} else if err != nil {
+		return "It is not known whether this can be undone: " + cli.OneLine(err) + "\n"
+	}
+	return command("revert", fmt.Sprintf(" --client server --since %s --until %[1]s", at))
+}
+
+// counts describes what a restore or a revert has changed. A server of an earlier version counts no shapes.
+func counts(done roomhttp.Restored) string {
+	text := fmt.Sprintf("components: %d created, %d changed, %d deleted", done.Created, done.Changed, done.Deleted)
+	if n := done.Entities; n != (roomhttp.Entities{}) {
+		text = fmt.Sprintf("shapes: %d created, %d changed, %d deleted; %s", n.Created, n.Changed, n.Deleted, text)
+	}
+	return text
+}
+
+// unmatchedLines says which flags match nothing, and what they may have meant. where is the place that
+// was searched.
+func unmatchedLines(all []roomhttp.Unmatched, where string) (lines string) {
+	flag := func(kind, name string) string {
+		if shown := printable(name); shown != name {
+			name = shown
+		} else {
+			name = shellWord(name)
+		}
+		return "--" + printable(strings.TrimSuffix(kind, "Id")) + " " + name
+	}
+	for _, u := range all {
+		lines += flag(u.Kind, u.Name) + " matches nothing " + where
+		var near []string
+		for _, name := range u.Near {
+			near = append(near, flag(u.NearKind, name))
+		}
+		if near != nil {
+			lines += "; did you mean " + strings.Join(near, " or ") + "?"
+		}
+		lines += "\n"
+	}
+	return lines
+}

@@ -1,0 +1,147 @@
+package history
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/near"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Unmatched is a subject, a client or a key that nothing has.
+type Unmatched struct {
+	Kind string // "subject", "clientId" or "key"
+	Name string
+	// Near has a few names that may have been meant. It has Name itself if a subject was given as a
+	// client, or a client as a subject; then NearKind is the other kind.
+	Near     []string
+	NearKind string
+}
+
+// Unmatched explains an empty result. It returns those of q's subject, client and key that no change in
+// q's span has. It returns none if the span is too long to search.
+func (h *History) Unmatched(ctx context.Context, room string, q Query) ([]Unmatched, error) {
+	if q.Subject+q.Client+q.Key == "" {
+		return nil, nil
+	}
+	o, err := h.outline(ctx, room, q.To)
+	if err == nil {
+		q.Span, err = o.resolve(q.Span)
+	}
+	if err != nil {
+		return nil, err
+	}
+	t, err := h.begin(ctx, room)
+	if err != nil {
+		return nil, err
+	}
+	defer t.end()
+	subject, client, key := near.Search{Typed: q.Subject}, near.Search{Typed: q.Client}, near.Search{Typed: q.Key}
+	subjectAsClient, clientAsSubject := subject, client
+	whole, err := t.eachChange(ctx, o, q.Span, func(c *Change) {
+		subject.See(c.Subject)
+		subject.See(c.User)
+		client.See(c.Client)
+		subjectAsClient.See(c.Client)
+		clientAsSubject.See(c.Subject)
+		clientAsSubject.See(c.User)
+		if q.Key != "" && !key.Found {
+			t.seeKeys(ctx, o, c, &key)
+		}
+	})
+	if err != nil || !whole {
+		return nil, err
+	}
+	var all []Unmatched
+	for _, one := range []struct {
+		kind, otherKind string
+		own, other      near.Search
+	}{{"subject", "clientId", subject, subjectAsClient}, {"clientId", "subject", client, clientAsSubject}, {kind: "key", own: key}} {
+		switch name := one.own.Typed; {
+		case name == "" || one.own.Found:
+		case one.other.Found:
+			all = append(all, Unmatched{one.kind, name, []string{name}, one.otherKind})
+		default:
+			all = append(all, Unmatched{one.kind, name, one.own.Near(), one.kind})
+		}
+	}
+	return all, nil
+}
+
+// eachChange calls see for the changes of a span, and reports whether it got to all of them.
+func (t *task) eachChange(ctx context.Context, o Outline, span Span, see func(*Change)) (whole bool, err error) {
+	if o.unstored {
+		return true, nil
+	}
+	read := 0
+	for s, err := range t.config.Record.Stretches(ctx, t.room, Scan{Span: span}) {
+		if err != nil || read >= searchBytes {
+			return false, unread(err)
+		}
+		read += s.Bytes
+		for i := range s.Changes {
+			if span.Has(&s.Changes[i]) {
+				see(&s.Changes[i])
+			}
+		}
+	}
+	return true, nil
+}
+
+// seeKeys shows a search the keys of a change, as far as they can be read.
+func (t *task) seeKeys(ctx context.Context, o Outline, c *Change, search *near.Search) {
+	touched, _ := c.Touched() // a list reports the damage
+	for key := range touched {
+		seeKey(key, search)
+	}
+	if imported, _ := c.Replaced(); imported > 0 {
+		if s, err := t.document(ctx, o, Timestamp(c.Timestamp), 1); err == nil {
+			for key := range engine.Keys(s) {
+				seeKey(key, search)
+			}
+		}
+	}
+}
+
+// seeKey shows a search a key, which is a JSON string, or only its entity if that is what was typed.
+func seeKey(quoted string, search *near.Search) {
+	key := quoted[1 : len(quoted)-1]
+	if strings.Contains(key, `\`) {
+		_ = json.Unmarshal([]byte(quoted), &key) // the engine has made it
+	}
+	if _, ok := engine.EntityOf(quoted); ok && !strings.Contains(search.Typed, "/") {
+		key, _, _ = strings.Cut(key, "/")
+	}
+	search.See(key)
+}
+
+// maxCompared bounds how many unmatched keys of a restore get near names.
+const maxCompared = 10
+
+// UnmatchedKeys returns the keys, or ids of entities, that a document neither has nor has had.
+func UnmatchedKeys(keys []string, s *Snapshot) (all []Unmatched) {
+	known := map[string]bool{}
+	for key := range engine.Keys(s) {
+		known[key] = true
+		if entity, ok := engine.EntityOf(key); ok {
+			known[entity+`"`] = true
+		}
+	}
+	for _, key := range keys {
+		quoted := string(protocol.AppendQuoted(nil, key))
+		if known[quoted] {
+			continue
+		}
+		known[quoted] = true // it may be repeated
+		search := near.Search{Typed: key}
+		if len(all) < maxCompared {
+			for key := range engine.Keys(s) {
+				seeKey(key, &search)
+			}
+		}
+		all = append(all, Unmatched{"key", key, search.Near(), "key"})
+	}
+	return all
+}
