@@ -21,6 +21,8 @@ const (
 	createTable = `CREATE TABLE IF NOT EXISTS weft_objects (key text COLLATE "C" PRIMARY KEY, tag bigint NOT NULL, body bytea NOT NULL) WITH ` + tuning
 	// untuned finds the table if it has no options and the user may give it some.
 	untuned = `SELECT relname::text FROM pg_class WHERE oid = 'weft_objects'::regclass AND reloptions IS NULL AND pg_has_role(relowner, 'USAGE')`
+	// exposed finds the roles that Supabase's HTTP API gives to visitors and to an app's users, if they may use the table.
+	exposed = `SELECT rolname::text FROM pg_roles WHERE rolname IN ('anon', 'authenticated') AND has_table_privilege(oid, 'weft_objects', 'SELECT, INSERT, UPDATE, DELETE')`
 
 	// The defaults of pool_max_conns and connect_timeout.
 	connections    = 10
@@ -45,7 +47,8 @@ func Open(ctx context.Context, l Location) (*Backend, error) {
 }
 
 // Create is like [Open], but needs the server, and creates the table if it is missing. If the user owns a
-// table without storage options, as release 0.3 made it, Create sets them.
+// table without storage options, as release 0.3 made it, Create sets them. It also revokes the owner's
+// grants on the table to Supabase's roles anon and authenticated.
 func Create(ctx context.Context, l Location) (*Backend, error) {
 	b, err := newBackend(ctx, l)
 	if err != nil {
@@ -56,6 +59,9 @@ func Create(ctx context.Context, l Location) (*Backend, error) {
 		err = b.createTable(ctx)
 	} else if err == nil {
 		b.tune(ctx)
+	}
+	if err == nil {
+		err = b.hide(ctx)
 	}
 	if err != nil {
 		b.Close()
@@ -74,6 +80,21 @@ func (b *Backend) createTable(ctx context.Context) error {
 	}
 	return fmt.Errorf("create the table: %w: let the user create tables in a schema of its search_path, or have an administrator run: %s",
 		err, createTable)
+}
+
+// hide takes the table from Supabase's public roles. Default privileges there may grant them every new table,
+// and anyone with the project's public key could then read and change every room.
+func (b *Backend) hide(ctx context.Context) error {
+	found, err := b.run(ctx, statement{sql: exposed})
+	if err != nil {
+		return err
+	}
+	for _, role := range found.Rows {
+		if _, err := b.run(ctx, statement{sql: `REVOKE ALL ON weft_objects FROM ` + string(role[0])}); err != nil {
+			return fmt.Errorf("revoke the rights of the role %s on weft_objects: %w", role[0], err)
+		}
+	}
+	return nil
 }
 
 // tune gives an existing table its options. The table works without them, so a failure stops nothing.

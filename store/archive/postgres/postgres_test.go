@@ -93,6 +93,20 @@ func TestPostgres(t *testing.T) {
 		_, err = try(t, Create, limited)
 		must(t, err)
 	})
+	t.Run("SupabaseRoles", func(t *testing.T) {
+		const rights = `SELECT (has_table_privilege('anon', 'weft_objects', 'SELECT') OR has_table_privilege('authenticated', 'weft_objects', 'UPDATE'))::text`
+		must(t, server.Exec(t.Context(), "CREATE ROLE anon; CREATE ROLE authenticated; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon, authenticated"))
+		b := fresh(t, url)
+		if ask(t, b, rights) != "false" {
+			t.Error("a new table is open to the public roles")
+		}
+		must(t, server.Exec(t.Context(), "GRANT ALL ON weft_objects TO anon"))
+		_, err := try(t, Create, url)
+		must(t, err)
+		if ask(t, b, rights) != "false" {
+			t.Error("an existing table stays open to the public roles")
+		}
+	})
 	t.Run("Schema", func(t *testing.T) {
 		fresh(t, url)
 		must(t, server.Exec(t.Context(), "CREATE SCHEMA other"))
