@@ -39,6 +39,8 @@ history-retention: set archive.historyRetention
 api-keys: a secret does not belong in a ConfigMap; put it in a Secret and set api.existingSecret
 api-keys-file: set api.existingSecret and api.key
 webhook-url: a URL that may hold a secret does not belong in a ConfigMap; list it in a Secret and set webhooks.existingSecret
+webhook-secret: a secret does not belong in a ConfigMap; list the endpoint in a Secret and set webhooks.existingSecret
+webhooks: a secret does not belong in a ConfigMap; put it in a Secret and set webhooks.existingSecret
 webhooks-file: set webhooks.existingSecret and webhooks.key
 config: the chart generates the configuration file
 {{- end }}

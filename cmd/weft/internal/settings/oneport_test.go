@@ -54,6 +54,44 @@ func TestKeysInAVariable(t *testing.T) {
 	}
 }
 
+func TestWebhooksInVariables(t *testing.T) {
+	const url = "https://app.example.com/weft"
+	secret := "whsec_" + strings.Repeat("A", 32)
+	for _, c := range []struct{ url, secret, list, want string }{
+		{url: url, secret: secret + "\n"},
+		{url: url, secret: secret + " " + secret},
+		{list: "[{url: '" + url + "', secret: " + secret + "}]"},
+		{list: "[{url: 'http://127.0.0.1/', secret: " + secret + "}]", want: "webhooks: endpoint 1: "},
+		{url: url, secret: "a_secret", want: "webhook-secret: the value does not begin with whsec_"},
+		{secret: secret, want: "webhook-secret: has no effect without webhook-url"},
+		{url: url, secret: secret, list: "[]", want: "cannot be set together with webhooks:"},
+	} {
+		o, table, err := readDev(map[string]string{"WEFT_WEBHOOK_URL": c.url, "WEFT_WEBHOOK_SECRET": c.secret, "WEFT_WEBHOOKS": c.list})
+		said := strings.Join(table.Warnings(), "\n")
+		if err != nil {
+			said = err.Error()
+		}
+		if !strings.Contains(said, c.want) || strings.Contains(said, "a_secret") || strings.Contains(said, secret) {
+			t.Errorf("%+v: got %q", c, said)
+		}
+		if list := o.Webhooks.Endpoints; c.want == "" && (said != "" || !o.Webhooks.Wanted() || list[0].URL != url || !strings.HasSuffix(list[0].Secret, secret)) {
+			t.Errorf("%+v: got %q and %v", c, said, list)
+		}
+	}
+}
+
+func TestOnePortWarnsOfAFolder(t *testing.T) {
+	for args, want := range map[string]bool{"": true, "--archive-url ./archive": false, "--store memory": false} {
+		o := new(Server)
+		table := o.Table()
+		env := map[string]string{"WEFT_API_KEYS": "[" + aKey + "]", "WEFT_AUTH_JWT_SECRET": strings.Repeat("s3", 16)}
+		err := errors.Join(o.Read(table, Sources{Args: append(strings.Fields(args), "--one-port"), Env: env})...)
+		if warned := strings.Join(table.Warnings(), "\n"); err != nil || strings.Contains(warned, "set WEFT_ARCHIVE_URL") != want {
+			t.Errorf("%q: warnings %q, error %v", args, warned, err)
+		}
+	}
+}
+
 func TestWrongSettingsForAPlatform(t *testing.T) {
 	keys := "[" + aKey + "]"
 	for _, c := range []struct{ port, keys, args, want string }{

@@ -157,7 +157,7 @@ var promised = map[string]string{
 	"store": "file", "data-dir": "./data", "save-interval": "2s", "room-idle-timeout": "1m",
 	"max-message-bytes": "32MiB", "max-buffer-length": "1000000", "max-document-bytes": "256MiB", "max-presence-bytes": "4MiB", "tombstone-ttl": "0s",
 	"max-sessions-per-room": "10000", "max-connections": "100000", "max-queue-bytes": "8MiB", "compression": "true",
-	"webhooks-file": "", "webhook-url": "", "webhook-secret-file": "", "webhook-allow-private": "false", "webhook-interval": "5s",
+	"webhooks-file": "", "webhooks": "", "webhook-url": "", "webhook-secret": "", "webhook-secret-file": "", "webhook-allow-private": "false", "webhook-interval": "5s",
 	"gather": "4ms", "ping-interval": "25s", "pong-timeout": "10s", "handshake-timeout": "10s", "write-timeout": "10s",
 	"token-grace": "25s", "shutdown-timeout": "30s", "log-level": "info", "log-format": "text",
 	"redis-url": "", "redis-url-file": "", "redis-ca-file": "", "redis-cert-file": "", "redis-key-file": "", "redis-tls-skip-verify": "false", "redis-max-connections": "0", "gossip-key-file": "", "auth-jwt-secret-file": "", "auth-negative-ttl": "10s", "redis-prefix": "weft:", "node-name": "", "join": "", "gossip-listen": ":7946", "gossip-advertise": "", "peer-listen": ":7947", "peer-advertise": "", "gossip-key": "",

@@ -156,6 +156,9 @@ func (o *Server) readFiles(t Table) (problems []error) {
 		if err := use(f.Content); err != nil {
 			problems = append(problems, f.Refuse(err))
 		}
+		if name == "webhooks" {
+			f.Setting.warnings = append(f.Setting.warnings, o.Webhooks.undeliverable(f.Content)...)
+		}
 		return f
 	}
 	o.SecretFile = read(secretFileName, o.Auth.secretFile, func(content []byte) error {
@@ -187,11 +190,11 @@ func (o *Server) readFiles(t Table) (problems []error) {
 	if err := o.redisCert.Apply(o.Cluster.Redis); err != nil {
 		problems = append(problems, err)
 	}
-	o.Webhooks.File = read("webhooks-file", o.Webhooks.file, func(content []byte) (err error) {
+	o.Webhooks.File = either("webhooks", o.Webhooks.file, func(content []byte) (err error) {
 		o.Webhooks.Endpoints, err = webhook.ParseEndpoints(content)
 		return err
 	})
-	o.Webhooks.SecretFile = read("webhook-secret-file", o.Webhooks.secretFile, func(content []byte) (err error) {
+	o.Webhooks.SecretFile = either("webhook-secret", o.Webhooks.secretFile, func(content []byte) (err error) {
 		o.Webhooks.Endpoints, err = o.Webhooks.WithSecret(content)
 		return err
 	})

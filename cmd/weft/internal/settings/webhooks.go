@@ -27,10 +27,14 @@ func (w *Webhooks) settings(interval *time.Duration) []*Setting {
 	return []*Setting{
 		{Name: "webhooks-file", Kind: Text(&w.file, "FILE"),
 			Usage: "YAML list of endpoints that receive room events: {url, secret: whsec_…, events, rooms}; events (such as session.joined or room.*) and room patterns both default to all. Reloaded when it changes"},
+		{Name: "webhooks", Kind: FileContent("YAML"), Secret: true,
+			Usage: "the content of a webhooks-file, where there are no files"},
 		{Name: "webhook-url", Kind: Text(&w.url, "URL"), Secret: true,
-			Usage: "send all events to this one endpoint instead; needs webhook-secret-file"},
+			Usage: "send all events to this one endpoint instead; needs webhook-secret-file or webhook-secret"},
 		{Name: "webhook-secret-file", Kind: Text(&w.secretFile, "FILE"),
 			Usage: "file with the secret that signs requests to webhook-url: whsec_ followed by 24 to 64 bytes in base64; during rotation, two secrets, one per line. Reloaded when it changes"},
+		{Name: "webhook-secret", Kind: FileContent("SECRET"), Secret: true,
+			Usage: "that secret itself; during rotation, two with a space between them"},
 		{Name: "webhook-allow-private", Kind: Switch(&w.AllowPrivate), Default: "false",
 			Usage: "also allow webhooks to this machine and to private networks"},
 		{Name: "webhook-interval", Kind: Duration(interval, shortest), Default: "5s",
@@ -50,12 +54,12 @@ func (w *Webhooks) WithSecret(content []byte) ([]webhook.Endpoint, error) {
 // check finds conflicting settings.
 func (w *Webhooks) check(t Table) error {
 	switch {
-	case w.url != "" && w.secretFile == "":
-		return t.find("webhook-url").Wrong("needs a webhook-secret-file")
-	case w.url == "" && w.secretFile != "":
-		return t.find("webhook-secret-file").Wrong("has no effect without webhook-url")
-	case w.url != "" && w.file != "":
-		return t.find("webhook-url").Wrong("cannot be set together with webhooks-file: list the URL in that file")
+	case w.url != "" && w.SecretFile == nil:
+		return t.find("webhook-url").Wrong("needs a webhook-secret-file or a webhook-secret")
+	case w.url == "" && w.SecretFile != nil:
+		return w.SecretFile.Setting.Wrong("has no effect without webhook-url")
+	case w.url != "" && w.File != nil:
+		return t.find("webhook-url").Wrong("cannot be set together with %s: list the URL there", w.File.Setting.Name)
 	case w.url != "" && len(w.Endpoints) > 0:
 		if err := w.Endpoints[0].Validate(); err != nil {
 			return t.find("webhook-url").refuse(errors.New("does not begin with https:// or http:// and a host"))
