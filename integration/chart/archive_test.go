@@ -94,14 +94,17 @@ extraEnvFrom: [{configMapRef: {name: proxies}}]
 func TestArchiveEgress(t *testing.T) {
 	for archive, want := range map[string][]string{
 		"{url: 's3://canvas/rooms'}": {"TCP443:"},
-		"{url: 's3://canvas?endpoint=http://store.example.com:9000&path-style=true'}":                   {"TCP443 TCP9000:"},
-		"{url: 's3://canvas?region=a&endpoint=http%3A%2F%2Fstore.example.com'}":                         {"TCP443 TCP80:"},
-		"{url: 'postgres://weft@db.example.com/rooms'}":                                                 {"TCP5432:"},
-		"{url: 'postgresql://weft@db.example.com:6432/rooms?sslmode=require'}":                          {"TCP6432:"},
-		"{url: 'gs://canvas/rooms'}":                                                                    {"TCP443:"},
-		"{url: 'azblob://canvas/rooms?account=team'}":                                                   {"TCP443:"},
-		"{url: 'file:///archive'}":                                                                      nil,
-		"{existingSecret: where}":                                                                       {"TCP443 TCP5432:"},
+		"{url: 's3://canvas?endpoint=http://store.example.com:9000&path-style=true'}": {"TCP443 TCP9000:"},
+		"{url: 's3://canvas?region=a&endpoint=http%3A%2F%2Fstore.example.com'}":       {"TCP443 TCP80:"},
+		"{url: 'postgres://weft@db.example.com/rooms'}":                               {"TCP5432:"},
+		"{url: 'postgresql://weft@db.example.com:6432/rooms?sslmode=require'}":        {"TCP6432:"},
+		"{url: 'S3://Canvas/Rooms'}":                                                  {"TCP443:"},
+		"{url: 'PostgreSQL://weft@db.example.com:6432/rooms'}":                        {"TCP6432:"},
+		"{url: /archive}":                             nil,
+		"{url: 'gs://canvas/rooms'}":                  {"TCP443:"},
+		"{url: 'azblob://canvas/rooms?account=team'}": {"TCP443:"},
+		"{url: 'file:///archive'}":                    nil,
+		"{existingSecret: where}":                     {"TCP443 TCP5432:"},
 		"{existingSecret: where, egress: [{ports: [{port: 7}], to: [{ipBlock: {cidr: 10.4.0.0/16}}]}]}": {"TCP7: 10.4.0.0/16"},
 	} {
 		r := mustInstall(t, merge(parse(t, plain), parse(t, "{networkPolicy: {enabled: true}, extraVolumeMounts: [{name: a, mountPath: /archive}], archive: "+archive+"}")))

@@ -50,6 +50,8 @@ func TestInvalidValuesAreExplained(t *testing.T) {
 		"a container twice":          {"{extraContainers: [{name: weft, image: a}]}", "weft is the server's container"},
 		"two archives":               {"{archive: {url: 's3://a', existingSecret: b}}", "Weft uses only one archive"},
 		"the archive's password":     {"{archive: {url: 'postgres://weft:secret@db/rooms'}}", "set archive.existingSecret"},
+		"a password after capitals":  {"{archive: {url: 'POSTGRES://weft:secret@db/rooms'}}", "set archive.existingSecret"},
+		"a path without a volume":    {"{archive: {url: /archive}}", "a folder must be on a volume"},
 		"a password as a parameter":  {"{archive: {url: 'postgres://db/rooms?password=secret'}}", "set archive.existingSecret"},
 		"the archive as a setting":   {"{settings: {archive-url: 's3://a'}}", "set archive.url"},
 		"the archive twice":          {"{archive: {existingSecret: a}, extraArgs: [--archive-url=s3://a]}", "archive-url is also set by another chart value"},

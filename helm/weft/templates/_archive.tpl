@@ -83,14 +83,14 @@
 {{/* Egress rules. A bucket always gets 443, where its credentials may come from. */}}
 {{- define "weft.archiveEgress" -}}
 {{- $a := fromYaml (include "weft.archive" .) }}
-{{- $url := $a.url | default "" }}
+{{- $url := $a.url | default "" | lower }}
 {{- $ports := list "443" "5432" }}
-{{- if hasPrefix "file:" $url }}
+{{- if regexMatch "^(file:|/)" $url }}
 {{- $ports = list }}
 {{- else if hasPrefix "postgres" $url }}
 {{- $ports = list (regexFind "^[a-z]+://[^/?]*" $url | regexFind ":[0-9]+$" | trimPrefix ":" | default "5432") }}
 {{- else if $url }}
-{{- $endpoint := regexFind "[?&]endpoint=[^&]*" $url | lower | replace "%3a" ":" | replace "%2f" "/" | regexFind "https?://[^/]*" }}
+{{- $endpoint := regexFind "[?&]endpoint=[^&]*" $url | replace "%3a" ":" | replace "%2f" "/" | regexFind "https?://[^/]*" }}
 {{- $ports = list "443" (regexFind ":[0-9]+$" $endpoint | trimPrefix ":" | default (ternary "80" "443" (hasPrefix "http:" $endpoint))) | uniq }}
 {{- end }}
 {{- if $a.egress }}
@@ -109,7 +109,7 @@
 {{- if and $a.url $a.existingSecret }}
 {{- fail "archive: url and existingSecret cannot be set together: Weft uses only one archive." }}
 {{- end }}
-{{- if regexMatch "^[a-z0-9]+://[^/?@]*:[^/?]*@|[?&](ssl)?password=" ($a.url | default "") }}
+{{- if regexMatch "^[a-z0-9]+://[^/?@]*:[^/?]*@|[?&](ssl)?password=" ($a.url | default "" | lower) }}
 {{- fail "archive.url: a password does not belong in a pod's description. Put the URL in a Secret and set archive.existingSecret, or put PGPASSWORD in archive.credentialsSecret." }}
 {{- end }}
 {{- if not (or (include "weft.archived" .) .Values.extraEnvFrom) }}
@@ -122,7 +122,7 @@
 {{- fail "persistence.enabled: without a volume or an archive, all rooms would be lost with the pod. Set archive.url or archive.existingSecret." }}
 {{- end }}
 {{- end }}
-{{- if and (hasPrefix "file:" ($a.url | default "")) (not .Values.extraVolumeMounts) (or (include "weft.clustered" .) (include "weft.archiveInit" .) (not (include "weft.persistent" .))) }}
+{{- if and (regexMatch "^(file:|/)" ($a.url | default "" | lower)) (not .Values.extraVolumeMounts) (or (include "weft.clustered" .) (include "weft.archiveInit" .) (not (include "weft.persistent" .))) }}
 {{- fail "archive.url: a folder must be on a volume that all pods share. Add one to extraVolumes and extraVolumeMounts." }}
 {{- end }}
 {{- end }}
