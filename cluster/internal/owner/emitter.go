@@ -55,12 +55,13 @@ func (e *emitter) emit() {
 	}
 }
 
-// send passes a bundle to its edge. The outbox drops it once from is fenced, unless from is nil.
+// send takes over a bundle, and passes it to its edge. The outbox drops it once from is fenced, unless from is nil.
 func (e *emitter) send(b *replog.Bundle, from delivery.Owner) {
 	if b.Edge == e.env.ID {
 		e.config.Edge.Receive(b)
 		return
 	}
+	defer b.Free()
 	data := replog.EncodeBundle(b, e.config.Written())
 	if e.config.Outbox.TooLarge(b.Edge, len(data)) {
 		data = replog.EncodeBundle(b.Missing(), e.config.Written())

@@ -3,6 +3,7 @@ package replog
 import (
 	"maps"
 	"slices"
+	"sync"
 )
 
 // Fanout decides what an owner sends to which edge. It collects the results of any number of
@@ -67,7 +68,9 @@ func (f *Fanout) bundle(edge string, upto ID) *Bundle {
 			f.bundles = make([]*Bundle, 0, 4) // most rooms are on a few edges
 		}
 		n = len(f.bundles)
-		f.bundles = append(f.bundles, &Bundle{Edge: edge, Owner: f.Owner, Partition: f.Partition, Epoch: f.Epoch})
+		b := spareBundles.Get().(*Bundle)
+		b.Edge, b.Owner, b.Partition, b.Epoch = edge, f.Owner, f.Partition, f.Epoch
+		f.bundles = append(f.bundles, b)
 	}
 	b := f.bundles[n]
 	if upto.After(b.Upto) {
@@ -81,6 +84,15 @@ func (f *Fanout) Take() []*Bundle {
 	bundles := f.bundles
 	f.bundles, f.receipts = nil, nil
 	return bundles
+}
+
+var spareBundles = sync.Pool{New: func() any { return new(Bundle) }}
+
+// Free lets a later bundle use the memory of b and of its list of outputs. Nobody may refer to either any more.
+func (b *Bundle) Free() {
+	clear(b.Outputs)
+	*b = Bundle{Outputs: b.Outputs[:0]}
+	spareBundles.Put(b)
 }
 
 // NoOwner is the owner named in a [Fanout.Farewell].

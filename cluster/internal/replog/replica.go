@@ -225,6 +225,9 @@ const (
 	Gap               // an earlier batch is missing
 )
 
+// usualOutputs is how many outputs an edit has in a small cluster: an acknowledgement, and one for each edge.
+const usualOutputs = 4
+
 // Apply applies an entry and returns its outputs in order.
 func (f *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 	f.Position = id
@@ -249,9 +252,12 @@ func (f *Replica) Apply(id ID, b *Batch) ([]Output, Verdict) {
 		more := f.take(Place{ID: id, index: i}, b, &b.Items[i])
 		if out == nil {
 			out = more // most batches have one item
-		} else {
-			out = append(out, more...)
+			continue
 		}
+		if len(more) > cap(out)-len(out) { // the other items are likely to be of the same kind
+			out = slices.Grow(out, len(more)+min(len(more), usualOutputs)*(len(b.Items)-i-1))
+		}
+		out = append(out, more...)
 	}
 	return out, Applied
 }
