@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/weftsync/weft/room/protocol"
@@ -69,6 +70,11 @@ func (s *State) sendCorrection(w *write, list []*component, entities map[string]
 	if links := s.doc.linksTo(entities, s.doc.timestamp); links != nil {
 		list = append(append(list, nil), s.doc.named(listOf(links), false)...)
 	}
+	for _, c := range list {
+		if c != nil && c.kind == live && c.epoch != 0 && w.buffers() {
+			s.noteWhole(c.key)
+		}
+	}
 	d := newCorrection(list, s.doc.timestamp)
 	atOnce := d.Size() <= smallDocument
 	if !atOnce {
@@ -79,6 +85,24 @@ func (s *State) sendCorrection(w *write, list []*component, entities map[string]
 		w.by.sight.tell(list, w.now)
 	}
 	return d.Size()
+}
+
+// tellPages sends a correction to all pages but one, and returns its size. To a change stream, it would
+// look like a change.
+func (s *State) tellPages(except string, list []*component, now int64) (size int) {
+	frame := newCorrection(list, s.doc.timestamp).Frame()
+	if s.hidden == 0 {
+		s.broadcast(except, frame)
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
+		if id == except || IsHidden(id) {
+			continue
+		}
+		if s.sessions[id].sight.tell(list, now); s.hidden > 0 {
+			s.send(id, frame)
+		}
+	}
+	return frame.Len()
 }
 
 // sendSequel sends what follows the answer to a message: the whole document if it asks for that, the

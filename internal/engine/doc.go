@@ -15,11 +15,14 @@
 //
 // Patches reach a document in one way only. They are put into a write, together with their origin: a
 // page's edit, the offline edits with which it returns, its answer to a resync, a backend's request, or
-// what the archive gives back after a loss. Then three things happen.
+// what the archive gives back after a loss. A page's write begins in State.receive, a backend's in
+// State.edit. Then State.take does the first two of three steps.
 //
 // First the write is checked. The table in write.go lists every check in order, with the origins that it
 // is for. A check may leave a part of the write out or reword it, and notes in the verdict what must be
 // sent to whom because of that. No check changes the document. To add a rule, add a row.
+// Those in meaning.go reword patches until they mean the same to a page as to the room. A reader's patch
+// is checked, but never committed.
 //
 // Then it is committed (commit.go). What is left is applied as one change with one timestamp, recorded
 // for the history, and sent to everyone but its writer. If the result is over a limit, it is rolled
@@ -27,7 +30,7 @@
 //
 // Last, the writer is answered (message.go): a patch with an ack, a reconnect with what the page has
 // missed. A page has applied its edit already, and will show it for good unless it is corrected
-// (correction.go). Four habits of the published client decide how:
+// (correction.go). Five habits of the published client decide how:
 //
 //   - It ignores a field until its own edit of it is acknowledged. So corrections follow the ack.
 //   - It holds edits back, and a value that arrives meanwhile replaces the edit on the page, but not in
@@ -36,6 +39,10 @@
 //     keeps what it owes a returning page, and sends it then (returning.go).
 //   - It resolves a link to an entity on arrival only. So links are sent again when their entity comes
 //     back (links.go).
+//   - It cancels a deletion against a whole component that it has yet to show. So some deletions are
+//     sent twice (redelete.go).
+//
+// The last two concern all pages, and come at the end of the event.
 //
 // The answer to a resync is not an edit but a page's memory of what the room has lost. It is sorted into
 // two writes first (resync.go, fill.go). Creating a new room, deleting one and erasing one replace the

@@ -70,3 +70,15 @@ func TestEditsThatCrossNothingAreNotEchoed(t *testing.T) {
 		s.nobodyHears(`ada||{"type":"patch"`)
 	}
 }
+
+func TestDeletionOfWhatWasSentWholeIsRepeated(t *testing.T) {
+	const again = `"clientId":"","documentPatches":[{"a":{"_exists":false}}]`
+	s := tell(t, `{"a":{"_exists":true,"x":1},"b":{"_exists":true}}`)
+	s.returns("ada", 1, ``)
+	s.restore(`{"a":{"x":2},"b":{}}`)
+	s.restore(`{}`)
+	s.hears("", again)
+	s.write(`{"a":{"_exists":true}}`)
+	s.restore(`{}`)
+	s.nobodyHears(again)
+}

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -118,18 +117,8 @@ func (s *State) relink(by *session, before, now int64) {
 	if list == nil {
 		return
 	}
-	frame := newCorrection(list, s.doc.timestamp).Frame()
-	if by != nil {
-		by.excessBytes = max(0, by.excessBytes+frame.Len()-plainAnswer*len(revived)*maxLink)
-	}
-	if s.hidden == 0 {
-		s.broadcast("", frame)
-	}
-	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
-		if s.hidden > 0 && !IsHidden(id) { // to a change stream, it would look like a change
-			s.send(id, frame)
-		}
-		s.sessions[id].sight.tell(list, now)
+	if size := s.tellPages("", list, now); by != nil {
+		by.excessBytes = max(0, by.excessBytes+size-plainAnswer*len(revived)*maxLink)
 	}
 }
 

@@ -71,9 +71,11 @@ type State struct {
 	holdsSize    int                // of all sessions, in bytes; see withhold.go
 	greets       *Diff              // greeting cached at the last join; nil if stale
 
-	served  []stamp         // the server's latest changes; see echo.go
-	revived map[string]bool // the entities that the current event has brought back
-	history *history
+	served    []stamp         // the server's latest changes; see echo.go
+	revived   map[string]bool // the entities that the current event has brought back
+	sentWhole map[string]bool // see redelete.go
+	redeleted []string        // those of them that the current event deletes
+	history   *history
 
 	notifies bool // notices are enabled
 	notices  []Notice
@@ -182,6 +184,7 @@ func (s *State) apply(e *Event) []Effect {
 	case Asked:
 		a := s.answer(e.Request, limits, e.Now)
 		s.relink(nil, before, e.Now)
+		s.redelete("", e.Now)
 		s.effects = append(s.effects, Effect{Answer: a})
 		return s.effects
 	}
@@ -206,6 +209,7 @@ func (s *State) apply(e *Event) []Effect {
 		s.receive(&s.write)
 		s.write = write{}
 		s.relink(x, before, e.Now)
+		s.redelete(e.Session, e.Now)
 	}
 	return s.effects
 }

@@ -66,6 +66,7 @@ var checks = [...]struct {
 	{fromEdit | fromOffline, edition1, (*State).dropStale},
 	{fromEdit, edition1, (*State).noteCrossed},
 	{fromAnywhere, edition1, (*State).noteRevived},
+	{fromAnywhere, edition1, (*State).noteRewritten},
 }
 
 // check gives a write its verdict.

@@ -144,14 +144,14 @@ func guess(n int64) string {
 		"seconds": time.Unix(n, 0), "milliseconds": time.UnixMilli(n), "microseconds": time.UnixMicro(n), "nanoseconds": time.Unix(0, n),
 	} {
 		if t.Year() >= 2002 && t.Year() < 2200 {
-			return fmt.Sprintf("; if that is %s since 1970, give the time as %s", unit, t.UTC().Format(time.RFC3339Nano))
+			return fmt.Sprintf(": if that is %s since 1970, give the time as %s", unit, t.UTC().Format(time.RFC3339Nano))
 		}
 	}
 	if t, err := time.Parse("20060102", fmt.Sprint(n)); err == nil && t.Year() >= 2002 {
-		return "; if that is a date, give a time such as " + t.Format(time.RFC3339)
+		return ": if that is a date, give a time such as " + t.Format(time.RFC3339)
 	}
 	if t, err := time.Parse("1504", fmt.Sprintf("%04d", n)); err == nil && n >= 100 {
-		return "; if that is the time of day " + t.Format("15:04") + ", give it as a time"
+		return ": if that is the time of day " + t.Format("15:04") + ", give it as a time"
 	}
 	return ""
 }

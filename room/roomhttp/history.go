@@ -96,7 +96,7 @@ type Revert struct {
 // Reverted is the outcome of a revert.
 type Reverted struct {
 	Restored
-	Skipped []string `json:"skipped" nullable:"false" doc:"The keys that were left, wholly or in part, because others have written them since."`
+	Skipped []string `json:"skipped" nullable:"false" doc:"The keys that were left, wholly or in part, because later work builds on them."`
 }
 
 func (a *api) history() (*history.History, error) {

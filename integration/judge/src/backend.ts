@@ -27,8 +27,6 @@ export class Backend {
   node = 0
   /** Set whenever the server has confirmed a change of the document. */
   wrote = false
-  /** Set whenever it has made a restore or a revert. */
-  undid = false
 
   constructor(
     readonly site: Site,
@@ -103,14 +101,13 @@ export class Backend {
   async undo(route: 'restore' | 'revert', request: object, dryRun = false): Promise<Undone> {
     const answer = await this.#must('POST', `/${route}`, { ...request, dryRun })
     this.wrote ||= !dryRun
-    this.undid ||= !dryRun
     return JSON.parse(answer) as Undone
   }
 
   /** Restores by the route, or by the command if the server is a release that lacks the route. */
   async restore(document: string) {
     const { status, text } = await this.#call('POST', '/restore', `{"document":${document},"dryRun":false}`)
-    this.wrote = this.undid = true
+    this.wrote = true
     if (status === 200) return
     if (status !== 404) throw new Error(`POST ${this.room}/restore: ${status} ${text}`)
     const file = path.join(this.site.newFolder(), 'room.json')

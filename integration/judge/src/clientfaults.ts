@@ -48,13 +48,9 @@ export function mayOutlive(page: Page, created: View): boolean {
   return boardKey in created || isDeepStrictEqual(page.view()[boardKey], blankBoard)
 }
 
-/**
- * For the same reason, a viewer keeps a singleton that the room has lost. And the client resolves a reference only
- * when it arrives, so it loses those to the entities in `unlinked`, which a page or a backend has created again.
- */
-export function comparable(page: Page, document: View, unlinked: Set<string>): View {
+/** For the same reason, a viewer keeps a singleton that the room has lost. */
+export function comparable(page: Page, document: View): View {
   const view = page.view()
-  for (const [key, { to }] of Object.entries(document)) if (view[key]?.to === null && unlinked.has(to as string)) view[key].to = to
   if (!page.traits.writes && !document[boardKey]) delete view[boardKey]
   return view
 }

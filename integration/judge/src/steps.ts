@@ -79,7 +79,6 @@ const undo: Step = (story) => {
   const page = anyPage(story, (page) => page.nextUndo !== undefined && mayUndo(page))
   if (!page) return
   story.tell(`${page.name} undoes, which writes ${json(page.nextUndo)}`)
-  for (const [key, { _exists }] of Object.entries(page.nextUndo!)) if (_exists) story.unlinked.add(idOf(key))
   page.undo()
 }
 

@@ -1,5 +1,5 @@
 // A story is what one seed does to one room: its pages, its backend, and the model that they are held against.
-import { difference, idOf, template, viewOf } from './app'
+import { difference, template, viewOf } from './app'
 import type { Patch, View } from './app'
 import { Backend } from './backend'
 import type { Snapshot } from './backend'
@@ -36,8 +36,6 @@ export class Story {
   readonly moments: Moment[] = []
   /** The named versions, by name and by id. */
   readonly versions = new Map<string, Moment>()
-  /** The entities to which a page may have lost its references; see [comparable]. */
-  readonly unlinked = new Set<string>()
   /** The index of the earliest moment that the store may go back to. */
   durable = 0
   failure?: Error
@@ -183,28 +181,18 @@ export class Story {
     const snapshot = await this.backend.document()
     const document = viewOf(snapshot.state)
     this.model.judge(document)
-    this.#noteReturns(document)
     if (this.site.hasArchive) this.#checkTimestamps(edits.map(({ timestamp }) => timestamp), snapshot.timestamp)
     const changed = snapshot.timestamp !== this.moments.at(-1)?.snapshot.timestamp
     this.moments.push({ snapshot, copy: this.model.room, edits: this.model.takeEdits(), recorded: true })
     // No client would resend a backend's change, so one node has it on disk before it answers.
     if (this.backend.wrote && changed && this.site.single) this.stored()
-    this.backend.wrote = this.backend.undid = false
+    this.backend.wrote = false
     for (const page of online) {
-      refute(difference(page.name, comparable(page, document, this.unlinked), document))
+      refute(difference(page.name, comparable(page, document), document))
       this.#held.set(page, this.model.room)
     }
     const behind = () => (this.#follower.following ? difference('the follower', viewOf(this.#follower.state), document) : '')
     await until(() => `the follower catches up\n${behind()}`, () => !behind())
-  }
-
-  /** Notes the entities that have come back by anything but a restore or a revert. */
-  #noteReturns(document: View) {
-    if (this.backend.undid || this.moments.length === 0) return
-    const before = viewOf(this.now.snapshot.state)
-    for (const key of Object.keys(document)) {
-      if (!(key in before) && this.moments.some(({ snapshot }) => key in snapshot.state)) this.unlinked.add(idOf(key))
-    }
   }
 
   /** Throws unless every timestamp since the last check is above all earlier ones, also those that the store has lost. */

@@ -59,7 +59,7 @@ async function rehearse(room: Room, way: Way, done: (sentence: string) => void):
   result.replaceChildren(h('p', '', h('strong', '', 'Dry run: '), total(outcome) > 0 ? `${counted(outcome)}.` : outcome.revived ? 'the room would come back empty.' : 'nothing would change.'))
   if (outcome.at) result.append(h('p', '', `It uses the room as it was ${asOf(outcome.at)}.`))
   if (outcome.entities.deleted > 0) result.append(h('p', 'warning', `This removes ${many(outcome.entities.deleted, 'shape')} that the room has now.`))
-  if (outcome.skipped?.length) result.append(h('p', '', `${many(outcome.skipped.length, 'key')} skipped, because others have written there since:`), keyList(outcome.skipped))
+  if (outcome.skipped?.length) result.append(h('p', '', `${many(outcome.skipped.length, 'key')} skipped, because later work builds on them:`), keyList(outcome.skipped))
   result.append(failure)
 
   // With one key, pressing again after a lost answer does not undo twice.

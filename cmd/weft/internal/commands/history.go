@@ -15,6 +15,7 @@ import (
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/near"
 	"github.com/weftsync/weft/internal/usertext"
 	"github.com/weftsync/weft/room/roomhttp"
 )
@@ -88,7 +89,7 @@ func shapes(n roomhttp.Entities) cell {
 // widenToItem moves the beginning of a span to the first change of an item, if it was typed as the list
 // shows that item's time, which is that of its last change. query selects the items.
 func (m *moment) widenToItem(ctx context.Context, r *remote, id string, query url.Values) {
-	if m.lasts != time.Millisecond {
+	if m.lasts == 0 || m.lasts > time.Second {
 		return
 	}
 	query.Set("to", moment{typed: m.typed, time: m.time, lasts: m.lasts}.String())
@@ -170,12 +171,16 @@ func versionID(ctx context.Context, r *remote, path, idOrName string) (string, e
 	var list roomhttp.Versions
 	_, _ = r.History(ctx, get(path), &list) // a key that may not read can still delete by id
 	var ids []string
+	search := near.Search{Typed: idOrName}
 	for _, v := range list.Versions {
-		if v.ID == idOrName {
+		if search.See(v.Name); v.ID == idOrName {
 			return v.ID, nil
 		} else if v.Name == idOrName {
 			ids = append(ids, v.ID)
 		}
+	}
+	if names := search.Near(); len(ids) == 0 && len(names) > 0 {
+		return "", fmt.Errorf("the room has no such version; did you mean %q?", names[0])
 	}
 	if len(ids) > 1 {
 		return "", fmt.Errorf("nothing was deleted, because %d versions have that name: give one of the ids %s, which begin with the one saved last", len(ids), strings.Join(ids, ", "))

@@ -66,7 +66,7 @@ func TestHistoryCommands(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 
-	contains(t, asks(t, url, 0, "revert", "r", "--subject", "bob\n", "--since", "1h", "--dry-run"), "nothing was changed", "1 created, 0 changed", "since: 1\n  b,c/N\n")
+	contains(t, asks(t, url, 0, "revert", "r", "--subject", "bob\n", "--since", "1h", "--dry-run"), "nothing was changed", "1 created, 0 changed", "on them: 1\n  b,c/N\n")
 	holds("<nil> 3")
 	answer := asks(t, url, 0, "revert", "r", "--subject", "bob\n", "--since", "1h")
 	holds("1 3")
@@ -101,9 +101,12 @@ func TestHistoryCommands(t *testing.T) {
 		}
 	}
 
+	contains(t, asks(t, url, cli.ExitFailed, "restore", "r", "--at", "1798000000"), "seconds since 1970")
 	asks(t, url, 0, "delete", "r")
+	contains(t, asks(t, url, 0, "restore", "r", "--at", "now", "--dry-run"), "take the moment before")
 	answer = asks(t, url, 0, "restore", "r", "--version", v.ID)
 	holds("1 1")
+	contains(t, answer, "weft delete r --api-url "+url)
 	undo(answer)
 	asks(t, url, cli.ExitFailed, "room", "r")
 	contains(t, asks(t, url, 0, "versions", "r", "--delete", v.Name), "is deleted")

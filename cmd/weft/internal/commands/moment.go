@@ -40,7 +40,7 @@ func (m *moment) setting(flag, usage string) *settings.Setting {
 			err = checkZone()
 		}
 		if read.flag = flag; err == nil && flag != "until" && read.time != nil && read.time.Sub(now) > time.Minute {
-			err = fmt.Errorf(`is read as %s, which is in the future: add a day, as in "yesterday 14:30"`, read.time.Local().Format(zoned))
+			err = fmt.Errorf(`is read as %s, which is in the future: give an earlier day, as in "yesterday 14:30"`, read.time.Local().Format(zoned))
 		}
 		return read, err
 	})}

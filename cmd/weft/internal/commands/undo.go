@@ -26,6 +26,9 @@ func (p program) restoreEarlier(ctx context.Context, r *remote, id string, to pa
 		if done.At != nil {
 			fmt.Fprintln(p.Stdout, stateTaken(*done.At))
 		}
+		if done.Revived && done.Created == 0 && done.At != nil && done.At.Timestamp > 0 {
+			fmt.Fprintf(p.Stdout, "that state has nothing to bring back; if the room was deleted by then, take the moment before: --at %d\n", done.At.Timestamp-1)
+		}
 		subject := "room " + printable(id)
 		return p.sayUndone(ctx, r, id, done, dryRun, subject+" would be restored", subject+" is restored")
 	})
@@ -103,7 +106,7 @@ func (p program) sayUndone(ctx context.Context, r *remote, id string, done roomh
 		fmt.Fprintf(&out, "no component had to change; room %s is at timestamp %d\n", printable(id), done.Timestamp)
 	}
 	if n := len(done.Skipped); n > 0 {
-		fmt.Fprintf(&out, "skipped, because others have written them since: %d\n", n)
+		fmt.Fprintf(&out, "skipped, because later work builds on them: %d\n", n)
 		for _, key := range done.Skipped[:min(n, maxSkippedShown)] {
 			fmt.Fprintf(&out, "  %s\n", printable(key))
 		}
@@ -121,6 +124,7 @@ func (p program) sayUndone(ctx context.Context, r *remote, id string, done roomh
 // howToUndo returns a line with the command that undoes a restore or a revert, if one is known to work.
 func howToUndo(ctx context.Context, r *remote, id string, done roomhttp.Restored) string {
 	command := func(name, flags string) string {
+		flags += r.sameServer
 		if strings.HasPrefix(id, "-") {
 			return fmt.Sprintf("To undo this: weft %s%s -- %s\n", name, flags, shellWord(id))
 		}
