@@ -104,7 +104,7 @@ func TestHistoryCommands(t *testing.T) {
 	contains(t, asks(t, url, cli.ExitFailed, "restore", "r", "--at", "1798000000"), "seconds since 1970")
 	asks(t, url, 0, "delete", "r")
 	contains(t, asks(t, url, 0, "restore", "r", "--at", "now", "--dry-run"), "take the moment before")
-	answer = asks(t, url, 0, "restore", "r", "--version", v.ID)
+	answer = asks(t, url, 0, "restore", "r", "--version", v.ID, "--api-url", url)
 	holds("1 1")
 	contains(t, answer, "weft delete r --api-url "+url)
 	undo(answer)

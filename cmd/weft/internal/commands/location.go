@@ -30,15 +30,27 @@ import (
 )
 
 // target is a running server that a command calls.
-type target struct{ client.Client }
+type target struct {
+	client.Client
+	url *settings.Setting
+}
 
 func (s *target) group() settings.Group {
+	s.url = &settings.Setting{Name: "api-url", Kind: settings.HTTPURL(&s.URL), Secret: true, Default: "http://127.0.0.1:9090",
+		Usage: "API URL of any node (each answers for all rooms): its admin address or its --api-listen"}
 	return settings.Group{Heading: "Server", Settings: []*settings.Setting{
-		{Name: "api-url", Kind: settings.HTTPURL(&s.URL), Secret: true, Default: "http://127.0.0.1:9090",
-			Usage: "API URL of any node (each answers for all rooms): its admin address or its --api-listen"},
+		s.url,
 		{Name: "api-key", Kind: settings.Text(&s.Key, "KEY"), Secret: true,
 			Usage: "API key, if the server requires one. Other users of the machine can see flags, so prefer the variable"},
 	}}
+}
+
+// sameServer returns the flag with which a command that is printed reaches this server, if it needs one.
+func (s *target) sameServer() string {
+	if s.url == nil || s.url.From() != "--api-url" || strings.Contains(s.URL, "@") { // that would be a password
+		return ""
+	}
+	return " --api-url " + shellWord(s.URL)
 }
 
 // onBehalfOf is the flag of a command that changes a document.

@@ -27,8 +27,6 @@ import (
 type remote struct {
 	target
 	asJSON bool
-	// sameServer has the flags with which a command that is printed reaches this server.
-	sameServer string
 }
 
 // remote builds a command that calls a running server and takes the arguments named in args.
@@ -41,11 +39,6 @@ func (p program) remote(name, args, usage string, own []*settings.Setting, r *re
 		}
 		if err := counted(name, args, given); err != nil {
 			return err
-		}
-		for _, s := range table[1].Settings {
-			if s.From() == "--api-url" && !strings.Contains(r.URL, "@") {
-				r.sameServer = " --api-url " + shellWord(r.URL)
-			}
 		}
 		return p.withProblem(r, do(ctx, given))
 	}}

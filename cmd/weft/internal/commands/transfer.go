@@ -163,7 +163,7 @@ func (p program) restore() cli.Command {
 		case back.given() && !to.isServer():
 			return settings.Misused("--at and --version need a running server (--api-url); without one, restore from the file that weft export --at writes")
 		case back.given():
-			r := &remote{target: to.target, asJSON: asJSON}
+			r := &remote{to.target, asJSON}
 			return p.withProblem(r, p.restoreEarlier(ctx, r, args[0], back, keys, onlyDeleted, dryRun))
 		case onlyDeleted || keys != nil:
 			return settings.Misused("--only-deleted and --key need --at or --version")

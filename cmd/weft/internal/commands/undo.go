@@ -124,7 +124,7 @@ func (p program) sayUndone(ctx context.Context, r *remote, id string, done roomh
 // howToUndo returns a line with the command that undoes a restore or a revert, if one is known to work.
 func howToUndo(ctx context.Context, r *remote, id string, done roomhttp.Restored) string {
 	command := func(name, flags string) string {
-		flags += r.sameServer
+		flags += r.sameServer()
 		if strings.HasPrefix(id, "-") {
 			return fmt.Sprintf("To undo this: weft %s%s -- %s\n", name, flags, shellWord(id))
 		}
