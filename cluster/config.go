@@ -151,6 +151,9 @@ type Config struct {
 	// NoticeInterval is the minimum time between a room's notices that its document changed.
 	// Default 5s.
 	NoticeInterval time.Duration
+	// Rules, if set, says what documents and presence may hold. It holds for all that is written through
+	// this node, whichever node owns the room.
+	Rules *room.Rules
 	// FilterPatch, if set, vets every document change made by a session of this node before it is
 	// appended to the log.
 	FilterPatch room.PatchFilter

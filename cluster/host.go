@@ -30,7 +30,7 @@ var (
 const longRequest = 16 << 10
 
 func (n *Node) host() driver.Host {
-	return driver.Host{Ask: n.request, Limits: n.config.Limits.Limits, Storage: n.config.archive}
+	return driver.Host{Ask: n.request, Limits: n.config.Limits.Limits, Storage: n.config.archive, Rules: n.config.Rules, Journal: n.config.Journal}
 }
 
 // request sends a request to a room.
@@ -237,3 +237,5 @@ func (n *Node) List(ctx context.Context, o room.ListOptions) (rooms []room.Info,
 func (n *Node) Restore(ctx context.Context, id string, r room.Restore) (room.Restored, error) {
 	return n.host().Restore(ctx, id, engine.Restore(r))
 }
+
+type driven = driver.Driven

@@ -16,6 +16,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/journal"
@@ -50,7 +51,7 @@ func Join(ctx context.Context, c Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{config: c, clients: clients, stateRequests: make(chan struct{}, 1)}
-	n.history = n.newHistory()
+	n.driven, n.history = driver.NewDriven(n.host), n.newHistory()
 	if c.Registerer != nil {
 		n.time()
 	}

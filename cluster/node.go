@@ -26,6 +26,7 @@ import (
 // sessions to it no matter which node owns their rooms. Create one with [Join]. It is safe for
 // concurrent use.
 type Node struct {
+	driven
 	history *history.History // nil without an archive
 	config  Config
 	clients redisx.Clients

@@ -19,7 +19,7 @@ import (
 func newEdge(i *incarnation) *edge.Edge {
 	c := i.config
 	return edge.New(&i.Env, edge.Config{
-		FilterPatch: c.FilterPatch, Limits: c.Limits, AuthorizeTimeout: c.AuthorizeTimeout, DrainRate: c.DrainRate,
+		Rules: c.Rules, Journal: c.Journal, FilterPatch: c.FilterPatch, Limits: c.Limits, AuthorizeTimeout: c.AuthorizeTimeout, DrainRate: c.DrainRate,
 		MaxSessionBytes: c.MaxSessionBytes, MaxBufferBytes: c.MaxBufferBytes, MaxLogBytes: c.MaxLogBytes, Budget: c.Budget,
 		Written: func() int { return i.versions.written() }, Owners: owners{i}, Tracer: c.tracer, Counts: &i.stats.edge,
 		StoredSize: func(ctx context.Context, id string) int {
@@ -52,7 +52,7 @@ func newOwnership(i *incarnation) *owner.Ownership {
 		OnSessionJoined: c.OnSessionJoined, OnSessionRemoved: c.OnSessionRemoved, OnDocumentPatch: c.OnDocumentPatch,
 		Webhooks: c.Webhooks, NoticeInterval: c.NoticeInterval, Budget: c.Budget, Journal: c.Journal, Counts: &i.stats.owner, Store: i.store,
 		Written: func() int { return i.versions.written() }, Edge: i.edge, Outbox: i.outbox, Diffs: i.outbox, Peers: i.outbox, Inbox: i.inbox, Nodes: nodes{i},
-		Archiver: i.archiver, BeforeApply: c.beforeApply, Endless: c.endless, RecentFor: c.recentFor,
+		Rules: c.Rules, Archiver: i.archiver, BeforeApply: c.beforeApply, Endless: c.endless, RecentFor: c.recentFor,
 	})
 }
 

@@ -14,6 +14,7 @@ const module = "github.com/weftsync/weft/"
 var layers = []string{
 	"internal/ canvas flow histogram jsonequal jsonid near pieces poll program rawtcp rollback roomkey usertext",
 	"internal/ storeserver yamlfile room/ budget journal protocol span trace",
+	"internal/rules",
 	"internal/engine",
 	"internal/ driver writebehind",
 	"room/history",

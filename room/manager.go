@@ -85,6 +85,9 @@ type Config struct {
 	// NoticeInterval is the minimum time between a room's document change notices. Default 5s.
 	NoticeInterval time.Duration
 
+	// Rules, if set, says what documents and presence may hold. It applies after FilterPatch, and PerRoom
+	// cannot change it.
+	Rules *Rules
 	// FilterPatch, if set, vets every change that a session makes to a document.
 	FilterPatch PatchFilter
 
@@ -130,6 +133,7 @@ type Limits = engine.Limits
 // Manager holds the live rooms of one process. It loads each room once, however many callers
 // request it, and evicts it when idle. It is safe for concurrent use.
 type Manager struct {
+	driven
 	history *history.History // nil without an archive
 	config  Config
 	inbound *driver.Inbound
@@ -181,6 +185,7 @@ func NewManager(c Config) *Manager {
 		unloaded: rate.Sometimes{First: 5, Interval: time.Second},
 		early:    func(atMost time.Duration) time.Duration { return rand.N(atMost + 1) },
 	}
+	m.driven = driver.NewDriven(m.host)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.inbound = driver.NewInbound(m.ctx, m.inboundConfig(c))
 	if c.Notices != nil {
@@ -196,7 +201,7 @@ func NewManager(c Config) *Manager {
 func (m *Manager) inboundConfig(c Config) driver.InboundConfig {
 	return driver.InboundConfig{
 		FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout,
-		Logger: c.Logger, Violations: &m.stats.Violations, CPU: m.cpu,
+		Logger: c.Logger, Violations: &m.stats.Violations, CPU: m.cpu, Rules: m.config.Rules, Journal: m.config.Journal,
 	}
 }
 

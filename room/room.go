@@ -12,6 +12,7 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -124,6 +125,7 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 	if o.OnTokenRefresh == nil {
 		s.Intake.Authorize = r.config.OnTokenRefresh
 	}
+	r.inbound.Granted(&s.Intake.Refresher, o.Grant)
 	r.mu.Lock()
 	defer r.unlock()
 	if r.closed {
@@ -217,7 +219,11 @@ func (r *Room) tryApply(e *engine.Event) (effects []engine.Effect, err error) {
 	if hook := r.manager.beforeApply; hook != nil {
 		hook(e.Message)
 	}
+	engine.UseRules(r.state, rules.LoggedOf(r.manager.config.Rules))
 	effects = r.state.Handle(e)
+	if author, found := engine.Violations(r.state); found != nil {
+		rules.Note(r.manager.config.Rules, r.manager.config.Journal, r.id, author, found)
+	}
 	r.weigh(r.state.Memory())
 	r.logNotices() // before any client sees the event
 	return effects, nil

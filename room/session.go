@@ -107,6 +107,9 @@ func (s *localSession) Regrant(g Grant) bool {
 	return s.hereLocked()
 }
 
+// Tell applies a request.
+func (s *localSession) Tell(q *engine.Request) { s.room.ask(q) }
+
 // Refuse closes the session's socket, unless the session has left.
 func (s *localSession) Refuse(c protocol.Close) {
 	_ = s.room.expel(s.subscriber.Session, c, CauseOf(c)) // it may have left

@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -21,6 +23,9 @@ type Host struct {
 	Limits protocol.Limits
 	// Storage may be a [Salvager].
 	Storage any
+	// Rules and Journal may be nil.
+	Rules   *rules.Rules
+	Journal *journal.Journal
 }
 
 type (
@@ -49,9 +54,19 @@ func (h Host) send(ctx context.Context, room string, r *engine.Request) (*engine
 			return nil, errBadUser
 		}
 	}
+	var repaired []rules.Violation
+	if set := rules.Current(h.Rules); set != nil {
+		var err error
+		if repaired, err = h.obey(ctx, room, r, set); err != nil {
+			return nil, err
+		}
+	}
 	a, err := h.Ask(ctx, room, r)
 	if errors.Is(err, engine.ErrDamaged) {
-		return h.overDamage(ctx, room, r, err)
+		a, err = h.overDamage(ctx, room, r, err)
+	}
+	if err == nil {
+		listRepairs(ctx, repaired, a)
 	}
 	return a, err
 }

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -36,6 +39,9 @@ type InboundConfig struct {
 	Violations       *atomic.Int64 // counts malformed messages
 	// FilterPatch is as in room.Config. It may be nil.
 	FilterPatch PatchFilter
+	// Rules and Journal may be nil.
+	Rules   *rules.Rules
+	Journal *journal.Journal
 	// CPU limits the parsing of long messages. If it is nil, the Inbound has one of its own.
 	CPU *flow.CPU
 }
@@ -51,6 +57,8 @@ type InboundSession interface {
 	Handle(m *protocol.Message, came time.Time) bool
 	// Regrant changes the session's grant and reports whether the session is still in the room.
 	Regrant(g engine.Grant) bool
+	// Tell sends the session's room a request whose answer is of no interest.
+	Tell(r *engine.Request)
 	// Refuse closes the session's socket and removes the session.
 	Refuse(c protocol.Close)
 	// Go runs a task that the session's room or node waits for before shutting down. If the session
@@ -117,6 +125,7 @@ func (in *Inbound) skim(s InboundSession, parser *protocol.Parser, text []byte) 
 // Intake is what an [Inbound] keeps for one session.
 type Intake struct {
 	Refresher
+	reminded bool // owned by the session's reader
 }
 
 // Receive parses and handles one message from a session. It does not retain text. If the message is
@@ -131,6 +140,9 @@ func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []by
 	m, err := in.parse(s, parser, text)
 	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {
 		text, m, err = in.vet(s, parser, text, m)
+		if set := rules.Current(in.config.Rules); err == nil && set != nil {
+			text, m, err = in.obey(s, x, set, parser, text, m)
+		}
 	}
 	switch violation, invalid := errors.AsType[*protocol.Violation](err); {
 	case invalid:
@@ -171,11 +183,27 @@ type Refresher struct {
 	// the session receives anything.
 	Authorize func(TokenRefresh) (engine.Grant, error)
 
+	grant atomic.Pointer[engine.Grant] // the latest from the authorizer; nil without rules
+
 	mu      sync.Mutex // taken before any lock of the session's room or node
 	running bool
 	tries   int32 // attempts with the token being retried
 	next    *string
 	again   *time.Timer // retries an undecided token; nil if there is none
+}
+
+// Granted notes the grant that a session has from its authorizer.
+func (in *Inbound) Granted(r *Refresher, g engine.Grant) {
+	if in.config.Rules != nil {
+		r.grant.Store(&engine.Grant{Subject: cmp.Or(engine.AuthorOf(g), r.subject())})
+	}
+}
+
+func (r *Refresher) subject() string {
+	if g := r.grant.Load(); g != nil {
+		return g.Subject
+	}
+	return ""
 }
 
 // ErrUndecided is wrapped by an authorizer's error when it could not reach a decision, for example
@@ -279,6 +307,7 @@ func (r *Refresher) authorize(in *Inbound, s InboundSession, token string) bool 
 	r.forgetLocked()
 	r.mu.Unlock()
 	grant.Subject = engine.AuthorOf(grant)
+	in.Granted(r, grant)
 	return s.Regrant(grant)
 }
 

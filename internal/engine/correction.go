@@ -27,7 +27,7 @@ var closeAsksMuch = protocol.Close{Code: protocol.CodeTryLater, Reason: "too muc
 // mayAsk reports whether a session may still be sent the corrections that its write calls for, and closes
 // the session if not.
 func (s *State) mayAsk(w *write) bool {
-	asks := len(w.Correct.Patches) > 0 || w.by.grant.Permission != ReadWrite && len(w.Document.Patches) > 0
+	asks := len(w.Correct.Patches) > 0 || w.dropped != nil || w.by.grant.Permission != ReadWrite && len(w.Document.Patches) > 0
 	if asks && w.by.excessBytes > mostAnswers {
 		s.close(w.id, closeAsksMuch)
 		return false
@@ -37,20 +37,17 @@ func (s *State) mayAsk(w *write) bool {
 
 // correct sends the corrections that a write calls for.
 func (s *State) correct(w *write) {
-	if w.by.grant.Permission != ReadWrite {
-		s.sendNamed(w, &w.Document, len(w.Document.Raw))
+	if w.by.grant.Permission != ReadWrite && len(w.Document.Patches) > 0 {
+		s.sendNamed(w, &w.Document, nil, w.size)
 	}
-	s.sendNamed(w, &w.Correct, len(w.Correct.Raw))
-	if w.dropped != nil {
-		s.sendNamed(w, listOf(w.dropped), w.size)
+	if len(w.Correct.Patches) > 0 || w.dropped != nil {
+		s.sendNamed(w, &w.Correct, w.dropped, max(len(w.Correct.Raw), w.size))
 	}
 }
 
-// sendNamed corrects the components that l names. size is that of the patches that have prompted it.
-func (s *State) sendNamed(w *write, l *protocol.List, size int) {
-	if len(l.Patches) == 0 {
-		return
-	}
+// sendNamed corrects the components that l names, and some fields of others. size is that of the patches that
+// have prompted it. A whole component would reset another of its fields that the page has in flight.
+func (s *State) sendNamed(w *write, l *protocol.List, fields protocol.ComponentPatches, size int) {
 	var deleted map[string]bool // the entities that the page may have lost
 	for _, p := range entries(l) {
 		if (len(p.Fields) == 0 || slices.ContainsFunc(p.Fields, isExists)) && p.Exists != protocol.Creates && s.doc.liveComponent(p.Key) != nil {
@@ -58,10 +55,39 @@ func (s *State) sendNamed(w *write, l *protocol.List, size int) {
 		}
 	}
 	x := w.by
-	list := slices.DeleteFunc(s.doc.named(l, x.excessBytes <= longAnswers), func(c *component) bool { return c.kind != live && s.withhold(x, c.key) })
+	list := s.doc.named(l, x.excessBytes <= longAnswers)
+	if fields != nil {
+		whole := keySet(l)
+		list = append(list, s.doc.fieldsOf(slices.DeleteFunc(slices.Clone(fields), func(p protocol.ComponentPatch) bool { return whole[string(p.Key)] }))...)
+	}
+	list = slices.DeleteFunc(list, func(c *component) bool { return c.kind != live && s.withhold(x, c.key) })
 	if len(list) > 0 {
 		x.excessBytes = max(0, x.excessBytes+s.sendCorrection(w, list, deleted)-plainAnswer*size)
 	}
+}
+
+// fieldsOf returns only the fields that a patch names. Where the document has no value, that of the patch
+// stands in. If that is nil too, only the whole component makes a page forget the field.
+func (d *Document) fieldsOf(patch protocol.ComponentPatches) []*component {
+	list := d.named(listOf(patch), false)
+	parts := make(map[string]*component, len(list))
+	for _, c := range list {
+		parts[c.key] = c
+	}
+	for _, p := range patch {
+		c, part := d.liveComponent(p.Key), parts[string(p.Key)]
+		for _, f := range p.Fields {
+			switch {
+			case c == nil || part.epoch != 0 || !d.valueIn(c, f.Name).isZero():
+			case f.Value == nil || f.IsDelta:
+				*part = *c
+			default:
+				stand := field{name: string(f.Name), value: value{raw: string(f.Value)}}
+				part.fields, part.size = append(part.fields, stand), part.size+uint32(stand.size())
+			}
+		}
+	}
+	return list
 }
 
 // sendCorrection sends a writer components or parts of them, missing ones as deleted, and with them the
@@ -110,11 +136,10 @@ func (s *State) tellPages(except string, list []*component, now int64) (size int
 func (s *State) sendSequel(w *write, ignored []*component, due protocol.ComponentPatches) {
 	id, x := w.id, w.by
 	if w.CorrectAll && w.Kind == protocol.Patch { // a client ignores it after a reconnect
-		s.catchUp(id, x, missed{})
-		x.sight.toldAll, x.sight.toldAny = w.now+arrivesIn, w.now+arrivesIn
+		s.sendAll(id, x, w.now)
 	}
 	if due != nil {
-		s.sendNamed(w, listOf(due), 0)
+		s.sendNamed(w, listOf(due), nil, 0)
 	}
 	if ignored == nil {
 		return

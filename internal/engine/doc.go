@@ -20,9 +20,10 @@
 //
 // First the write is checked. The table in write.go lists every check in order, with the origins that it
 // is for. A check may leave a part of the write out or reword it, and notes in the verdict what must be
-// sent to whom because of that. No check changes the document. To add a rule, add a row.
+// sent to whom because of that. No check changes the document. To add a check, add a row.
 // Those in meaning.go reword patches until they mean the same to a page as to the room. A reader's patch
-// is checked, but never committed.
+// is checked, but never committed. Those in population.go and trees.go are for rooms with rules; the rules
+// about single values were applied before, by the node that received the write.
 //
 // Then it is committed (commit.go). What is left is applied as one change with one timestamp, recorded
 // for the history, and sent to everyone but its writer. If the result is over a limit, it is rolled

@@ -35,7 +35,8 @@ type Document struct {
 	names         map[string]string
 	presence      bool // keeps no timestamps, and tombstones keep no field names
 	owner         *owner
-	links         *linkIndex // nil until it is needed
+	entities      *entityIndex // nil until it is needed
+	links         *linkIndex   // nil until it is needed
 
 	updatedDead bool // the last change had an update to a deleted component
 	// history, unless it is nil, is told what each entry of a patch does.

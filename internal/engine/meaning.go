@@ -33,6 +33,9 @@ func isDelta(f protocol.Field) bool { return f.IsDelta }
 // keepSingletons rewords a write so that it deletes no singleton, and so that an update creates a
 // singleton that is missing. A page may then be wrong about those singletons, and is sent them.
 func (s *State) keepSingletons(w *write) {
+	if w.cures {
+		return // only a deletion removes a field
+	}
 	d, l, byPage := s.doc, &w.Document, w.origin != fromBackend
 	var reworded protocol.ComponentPatches
 	var created map[string]bool // by an earlier patch of the list

@@ -68,7 +68,10 @@ func (s *State) reconnect(w *write) {
 			x.back.resync = &Resync{Saw: int64(min(w.LastTimestamp, float64(s.doc.next())))}
 		}
 	}
-	if w.origin, w.since = fromOffline, since; writes && !s.take(w) {
+	if w.origin, w.since = fromOffline, since; since < float64(s.doc.noted().Cured) && !IsHidden(w.id) {
+		w.since = 0
+	}
+	if writes && !s.take(w) {
 		return
 	}
 	// A client removes a component only when it is sent that key. So a reader is asked too: its answer
@@ -79,7 +82,7 @@ func (s *State) reconnect(w *write) {
 		s.send(w.id, protocol.Resync(before))
 	}
 	if lost && !writes {
-		since = 0 // send the whole document
+		w.since = 0 // send the whole document
 	}
 	if !s.mayAsk(w) {
 		return
@@ -96,7 +99,7 @@ func (s *State) reconnect(w *write) {
 		x.sight.own = s.doc.timestamp
 	}
 	// A page that gets no diff sends its offline edits again at once.
-	if s.catchUp(w.id, x, missed{since, expired, w.updated, returns}) || writes {
+	if s.catchUp(w.id, x, missed{w.since, expired, w.updated, returns && w.since > 0}) || writes {
 		s.correct(w)
 	}
 	x.back.owe(append(slices.Concat(w.Correct.Patches...), w.dropped...), w.CorrectAll)
@@ -104,6 +107,12 @@ func (s *State) reconnect(w *write) {
 		x.back.owe(slices.Concat(w.Document.Patches...), false)
 	}
 	s.send(w.id, protocol.Synced(s.doc.timestamp))
+}
+
+// sendAll sends a page the whole document.
+func (s *State) sendAll(id string, x *session, now int64) {
+	s.catchUp(id, x, missed{})
+	x.sight.toldAll, x.sight.toldAny = now+arrivesIn, now+arrivesIn
 }
 
 // smallDocument is the largest size for which a diff is built inline. A larger one would block the

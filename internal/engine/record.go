@@ -25,6 +25,8 @@ type Record struct {
 	Superseded int64 `json:"superseded,omitempty"`
 	// Erased is the timestamp of the latest erasure, or 0.
 	Erased int64 `json:"erased,omitempty"`
+	// Cured is the timestamp of the latest repair. A page that was last here before it gets the whole document.
+	Cured int64 `json:"cured,omitempty"`
 }
 
 // Ban keeps a client out of a room.

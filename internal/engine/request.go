@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -42,6 +43,8 @@ type Request struct {
 	DryRun bool `json:"dryRun,omitempty"`
 	// OnlyDeleted limits a restore to the components that the room lacks.
 	OnlyDeleted bool `json:"onlyDeleted,omitempty"`
+	// Cures means that a write repairs the room.
+	Cures bool `json:"cures,omitempty"`
 	// Past is set if Text comes from the room's history.
 	Past *Past `json:"past,omitempty"`
 	// Text holds the patches to write or a new room's initial snapshot, if any.
@@ -87,7 +90,7 @@ func (r *Request) Begins() bool {
 
 // Reads reports whether a request changes nothing.
 func (k RequestKind) Reads() bool {
-	return k == AskInfo || k == AskRead || k == AskBans || k == AskSay || k == AskArchive
+	return k == AskInfo || k == AskRead || k == AskBans || k == AskSay || k == AskArchive || k == AskRemind
 }
 
 // Answer is a room's response to a request.
@@ -101,6 +104,8 @@ type Answer struct {
 	Restored *Restored `json:"restored,omitempty"`
 	// Skipped lists the keys, as canonical JSON strings, that a revert left because of changes after [Past.Upto].
 	Skipped []string `json:"skipped,omitempty"`
+	// Violations has those of the rules for which the request was refused, or which the room has repaired.
+	Violations rules.List `json:"violations,omitzero"`
 	// Guarded is set if the room knew the guarded request; see [GuardedOutcome].
 	Guarded bool `json:"guarded,omitempty"`
 	// Snapshot is what was read, and Patches what was written.
@@ -129,6 +134,8 @@ var (
 	ErrBadPatch = errors.New("malformed patches")
 )
 
+const breaksRules = "breaks rules"
+
 var refusals = map[string]error{
 	"no room": ErrNoRoom, "exists": ErrExists, "changed": ErrChanged, "key reused": ErrKeyReused, "too large": ErrTooLarge, "too many keys": ErrManyKeys,
 	"bad patch": ErrBadPatch, "bad snapshot": ErrBadSnapshot, "upgrading": ErrUpgrading, "erased": ErrErased,
@@ -140,6 +147,8 @@ func (a *Answer) Err() error {
 	switch {
 	case a.Refused == "":
 		return nil
+	case a.Refused == breaksRules && a.Violations.Items != nil:
+		return &rules.Error{List: a.Violations}
 	case err == nil:
 		return errors.New(a.Refused)
 	case a.Detail != "":
@@ -185,6 +194,8 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 	case !limits.has(edition2) && (kind == AskErase || kind == AskRecover || kind == AskArchive || r.Past != nil):
 		a.Refused = "upgrading"
 	case kind == AskArchive:
+	case kind == AskRemind:
+		s.remind(r.Client, limits, now)
 	case kind == AskRecover:
 		s.recover(a, r, limits, now)
 	case (exists || limits.has(edition2)) && s.repeats(a, r, now):
@@ -202,6 +213,8 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 		s.fromPast(a, r, limits, now)
 	case !exists:
 		a.Refused = "no room"
+	case kind == AskWrite && r.Cures && limits.has(edition3):
+		s.guard(a, r, now, func() { s.cure(a, r, limits, now) })
 	case kind == AskWrite:
 		s.guard(a, r, now, func() { s.edit(a, &write{limits: limits, now: now, client: r.Client}, r.Text) })
 	case kind == AskRestore && limits.has(edition2):

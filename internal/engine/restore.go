@@ -119,8 +119,12 @@ func (s *State) replace(a *Answer, r *Request, kind ChangeKind, from, to *Snapsh
 		patches = []byte("[{}]") // any change brings a room back
 	}
 	s.history.as(kind)
-	if !s.edit(a, &write{limits: limits, now: now, client: r.Client, restores: true, dryRun: r.DryRun}, patches) {
+	w := &write{limits: limits, now: now, client: r.Client, restores: true, dryRun: r.DryRun}
+	if !s.edit(a, w, patches) {
 		return
+	}
+	if w.unborn > 0 {
+		n.Created, n.Entities.Created = n.Created-len(keySet(&w.Correct)), n.Entities.Created-w.unborn
 	}
 	s.ending = s.ending && (!revives || r.DryRun) // a deletion that has yet to be reported is no longer true
 	n.Timestamp = s.doc.timestamp

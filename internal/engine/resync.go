@@ -73,6 +73,8 @@ func (s *State) takeAnswer(w *write) {
 		s.history.as(ChangeEdit)
 		open = s.take(own)
 	}
+	w.Correct.Patches = slices.Concat(w.Correct.Patches, lost.Correct.Patches, own.Correct.Patches)
+	w.dropped = slices.Concat(lost.dropped, own.dropped)
 	w.Document.Raw = encodePatches(slices.Concat(lost.Document.Patches, own.Document.Patches)) // for [State.Changed]
 	if !open || !s.mayAsk(w) {
 		return

@@ -137,6 +137,7 @@ func (s *State) dropStale(w *write) {
 	if l.Deltas == 0 || len(l.Patches) != 1 { // a page merges its patches; of several, one could change the list for the next
 		return
 	}
+	before := len(w.dropped)
 	for _, p := range entries(l) {
 		c := s.doc.liveComponent(p.Key)
 		if c == nil || p.Exists != protocol.Updates {
@@ -152,7 +153,7 @@ func (s *State) dropStale(w *write) {
 		})
 		w.dropped = appendUpdate(w.dropped, p.Key, fields)
 	}
-	if w.dropped != nil {
+	if len(w.dropped) > before {
 		back.stale, l.Raw = true, encodePatches(l.Patches)
 	}
 }

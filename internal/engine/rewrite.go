@@ -24,7 +24,19 @@ func KeysOnly(l *protocol.List) []byte {
 // Rewrite returns m with its patches replaced. The new message makes the room send the sender the
 // actual state of everything named in the original or the replacement patches.
 func Rewrite(m *protocol.Message, patches *protocol.List) []byte {
-	b := pieces.Make(len(patches.Raw) + len(m.Presence.Raw) + 256)
+	named := slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches)
+	return encodeMessage(m, patches.Raw, m.Presence.Raw, appendPatches(nil, named, false))
+}
+
+// Encode returns the text of a message whose lists were changed after parsing. Document patches that have no
+// entries left are no change.
+func Encode(m *protocol.Message) []byte {
+	document := slices.DeleteFunc(slices.Clone(m.Document.Patches), func(p protocol.ComponentPatches) bool { return len(p) == 0 })
+	return encodeMessage(m, encodePatches(document), encodePatches(m.Presence.Patches), encodePatches(m.Correct.Patches))
+}
+
+func encodeMessage(m *protocol.Message, document, presence, tell []byte) []byte {
+	b := pieces.Make(len(document) + len(presence) + len(tell) + 256)
 	if m.Kind == protocol.Reconnect {
 		b = append(b, `{"type":"reconnect"`...)
 		b = appendNumber(b, "lastTimestamp", m.LastTimestamp)
@@ -35,15 +47,14 @@ func Rewrite(m *protocol.Message, patches *protocol.List) []byte {
 			b = append(append(b, `,"messageId":`...), m.ID...)
 		}
 	}
-	b = pieces.Append(append(b, `,"documentPatches":`...), patches.Raw)
-	if m.Presence.Raw != nil {
-		b = pieces.Append(append(b, `,"ephemeralPatches":`...), m.Presence.Raw)
+	b = pieces.Append(append(b, `,"documentPatches":`...), document)
+	if presence != nil {
+		b = pieces.Append(append(b, `,"ephemeralPatches":`...), presence)
 	}
 	if m.CorrectAll {
 		b = append(b, tellAll...)
 	}
-	named := slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches)
-	return append(appendPatches(append(b, `,"weft:tell":`...), named, false), '}')
+	return append(pieces.Append(append(b, `,"weft:tell":`...), tell), '}')
 }
 
 func appendNumber(b []byte, name string, n float64) []byte {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -30,7 +31,8 @@ type Limits struct {
 	// Deprecated: Leave it unset. A cluster that is being upgraded chooses by itself.
 	FirstRules bool
 
-	edition edition // 0 means the newest
+	edition edition       // 0 means the newest
+	rules   *rules.Logged // nil if there are none
 }
 
 // WithDefaults returns l with its zero fields replaced.
@@ -76,6 +78,9 @@ type State struct {
 	sentWhole map[string]bool // see redelete.go
 	redeleted []string        // those of them that the current event deletes
 	history   *history
+
+	violations []rules.Violation // of the last event
+	violator   string
 
 	notifies bool // notices are enabled
 	notices  []Notice
@@ -169,7 +174,7 @@ func (s *State) Handle(e *Event) []Effect {
 
 func (s *State) apply(e *Event) []Effect {
 	clear(s.effects)
-	s.effects = s.effects[:0]
+	s.effects, s.violations = s.effects[:0], nil
 	if s.history != nil {
 		s.history.begin(e, s.sessions[e.Session])
 	}
@@ -185,7 +190,9 @@ func (s *State) apply(e *Event) []Effect {
 		a := s.answer(e.Request, limits, e.Now)
 		s.relink(nil, before, e.Now)
 		s.redelete("", e.Now)
-		s.effects = append(s.effects, Effect{Answer: a})
+		if s.effects = append(s.effects, Effect{Answer: a}); s.violations != nil {
+			s.noteViolator(e, nil)
+		}
 		return s.effects
 	}
 	x, ok := s.sessions[e.Session]
@@ -209,7 +216,9 @@ func (s *State) apply(e *Event) []Effect {
 		s.receive(&s.write)
 		s.write = write{}
 		s.relink(x, before, e.Now)
-		s.redelete(e.Session, e.Now)
+		if s.redelete(e.Session, e.Now); s.violations != nil {
+			s.noteViolator(e, x)
+		}
 	}
 	return s.effects
 }

@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/weftsync/weft/room/protocol"
+import (
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
 
 // origin says where a write comes from. Several can be combined.
 type origin uint8
@@ -31,6 +34,7 @@ type write struct {
 	size   int      // of a page's document patches as they came, in bytes
 	// restores means that it puts back earlier work; see [Limits.holds]. A dryRun is always rolled back.
 	restores, dryRun bool
+	cures            bool    // it repairs the room; see [State.cure]
 	since            float64 // how far a reconnecting page agrees with the room
 
 	verdict
@@ -40,8 +44,11 @@ type write struct {
 type verdict struct {
 	// refusal, unless it is nil, says why nothing is applied. It closes a session.
 	refusal *protocol.Close
-	// dropped has the fields that were left out, and crossed those that are echoed.
+	// dropped has the fields that were left out or replaced, with what the page shows if the room lacks one, and crossed those that are echoed.
 	dropped, crossed protocol.ComponentPatches
+	// found has the violations of rules, and unborn counts the entities that were left out.
+	found  []rules.Violation
+	unborn int
 	// revived has the entities that it brings back.
 	revived map[string]bool
 	// updated has the components that a reconnecting page must get as updates; see [State.noteUpdated].
@@ -50,31 +57,39 @@ type verdict struct {
 	whole []string
 }
 
-// checks is all that happens to a write before it is applied, in order.
+// checks is all that happens to a write before it is applied, in order. Some are only for rooms with rules.
 var checks = [...]struct {
 	origins origin
 	since   edition
+	ruled   bool
 	run     func(*State, *write)
 }{
-	{fromOffline, edition2, (*State).dropErased},
-	{fromEdit, edition2, (*State).dropVoid},
-	{fromEdit | fromOffline, edition2, (*State).noteOwn},
-	{fromAnywhere, edition2, (*State).keepSingletons},
-	{fromBackend, edition2, (*State).asUpdates},
-	{fromEdit | fromReader, edition1, (*State).askOwed},
-	{fromOffline, edition1, (*State).noteUpdated},
-	{fromEdit | fromOffline, edition1, (*State).dropStale},
-	{fromEdit, edition1, (*State).noteCrossed},
-	{fromAnywhere, edition1, (*State).noteRevived},
-	{fromAnywhere, edition1, (*State).noteRewritten},
+	{fromOffline, edition2, false, (*State).dropErased},
+	{fromEdit, edition2, false, (*State).dropVoid},
+	{fromEdit | fromOffline, edition3, false, (*State).takeRefused},
+	{fromEdit | fromOffline, edition2, false, (*State).noteOwn},
+	{fromAnywhere, edition2, false, (*State).keepSingletons},
+	{fromBackend, edition2, false, (*State).asUpdates},
+	{fromEdit | fromReader, edition1, false, (*State).askOwed},
+	{fromOffline, edition1, false, (*State).noteUpdated},
+	{fromEdit | fromOffline, edition1, false, (*State).dropStale},
+	{fromPage | fromBackend, edition3, true, (*State).limitEntities},
+	{fromPage, edition3, true, (*State).limitPresence},
+	{fromAnywhere, edition3, true, (*State).breakCycles},
+	{fromEdit, edition1, false, (*State).noteCrossed},
+	{fromAnywhere, edition1, false, (*State).noteRevived},
+	{fromAnywhere, edition1, false, (*State).noteRewritten},
 }
 
 // check gives a write its verdict.
 func (s *State) check(w *write) {
 	for i := range checks {
-		if c := &checks[i]; c.origins&w.origin != 0 && w.limits.has(c.since) {
+		if c := &checks[i]; c.origins&w.origin != 0 && w.limits.has(c.since) && (!c.ruled || w.limits.rules != nil) {
 			c.run(s, w)
 		}
+	}
+	if w.found != nil {
+		s.judgeViolations(w)
 	}
 }
 
@@ -99,8 +114,15 @@ func (s *State) edit(a *Answer, w *write, patches []byte) bool {
 		a.Refused, a.Detail = "bad patch", err.Error()
 		return false
 	}
-	if w.Message, w.origin = m, fromBackend; !s.take(w) {
-		a.Refused, a.Detail = "too large", w.refusal.Reason
+	w.Message, w.origin = m, fromBackend
+	taken := s.take(w)
+	if w.found != nil && !w.limits.rules.Report {
+		a.Violations.Add(w.found, 0)
+	}
+	if !taken {
+		if a.Refused, a.Detail = "too large", w.refusal.Reason; a.Violations.Items != nil && !w.restores {
+			a.Refused = breaksRules
+		}
 		return false
 	}
 	if !w.dryRun {

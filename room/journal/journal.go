@@ -23,6 +23,7 @@ const (
 	Closed    Kind = "closed"    // sockets were closed
 	Limited   Kind = "limited"   // a limit was hit
 	Save      Kind = "save"      // a save was slow or failed
+	Rule      Kind = "rule"      // a write broke a rule
 	LeftOut   Kind = "left_out"  // events that were only counted
 )
 
@@ -39,6 +40,9 @@ type Entry struct {
 	Description string `json:"description,omitempty"`
 	// Subject is the node or room concerned, if any. If there were several, it is the last.
 	Subject string `json:"subject,omitempty"`
+	// Author and Component are those of a write that broke a rule. If there were several, it is the last.
+	Author    string `json:"author,omitempty"`
+	Component string `json:"component,omitempty"`
 	// Partitions lists the partitions that changed owner.
 	Partitions []int `json:"partitions,omitempty"`
 	// Seconds is the duration of the longest occurrence.
@@ -47,7 +51,7 @@ type Entry struct {
 
 // Room returns the room concerned (the last, if there were several), or "" if there is none.
 func (e *Entry) Room() string {
-	if e.Kind == Refused || e.Kind == Save {
+	if e.Kind == Refused || e.Kind == Save || e.Kind == Rule {
 		return e.Subject
 	}
 	return ""
@@ -97,8 +101,10 @@ func (j *Journal) Note(e Entry) {
 	}
 	now := time.Now()
 	e.Count = max(e.Count, 1)
-	if len(e.Subject) > maxSubject {
-		e.Subject = strings.ToValidUTF8(e.Subject[:maxSubject], "") + "…"
+	for _, text := range []*string{&e.Subject, &e.Author, &e.Component} {
+		if len(*text) > maxSubject {
+			*text = strings.ToValidUTF8((*text)[:maxSubject], "") + "…"
+		}
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -125,6 +131,7 @@ func (j *Journal) Note(e Entry) {
 	}
 	c.event.Count += e.Count
 	c.event.Subject = cmp.Or(e.Subject, c.event.Subject)
+	c.event.Author, c.event.Component = e.Author, e.Component
 	c.event.Seconds = max(e.Seconds, c.event.Seconds)
 	if len(c.event.Partitions) < maxPartitions {
 		c.event.Partitions = append(c.event.Partitions, e.Partitions...)

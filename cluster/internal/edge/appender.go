@@ -15,6 +15,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/trace"
 )
 
@@ -193,6 +194,7 @@ func (a *appender) takeOf(ctx context.Context, p *partition, most int, long bool
 	if p.dirty, p.full = b != nil, full && b == nil; b == nil {
 		return x, false
 	}
+	b.Rules = rules.LoggedOf(a.edge.config.Rules)
 	data := replog.EncodeBatch(b, a.edge.config.Written())
 	return appending{p: p, b: b, data: data, redis: server, full: full, redialed: a.edge.env.Redialed(p.dials), unreported: p.unreported + len(data)}, false
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
+	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/trace"
 )
 
@@ -17,6 +18,8 @@ type Config struct {
 	StoredSize func(ctx context.Context, room string) int
 
 	FilterPatch      room.PatchFilter // may be nil
+	Rules            *room.Rules      // may be nil
+	Journal          *journal.Journal // may be nil
 	Budget           *budget.Budget   // may be nil
 	Limits           room.Limits
 	AuthorizeTimeout time.Duration

@@ -105,6 +105,7 @@ func New(l *nodeenv.Env, c Config) *Edge {
 	e.space.L = new(sync.Mutex)
 	e.sending = driver.Sending{Tracer: c.Tracer, Traffic: &c.Counts.Traffic, Budget: c.Budget, MaxWaitingBytes: driver.DefaultMaxWaitingBytes}
 	e.inbound = driver.NewInbound(l.Ctx, driver.InboundConfig{
+		Rules: c.Rules, Journal: c.Journal,
 		FilterPatch: c.FilterPatch, Limits: c.Limits.Limits, AuthorizeTimeout: c.AuthorizeTimeout, Logger: l.Log, Violations: &c.Counts.Violations,
 		CPU: l.CPU,
 	})

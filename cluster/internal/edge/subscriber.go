@@ -61,6 +61,7 @@ func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) 
 	s := &subscriber{edge: e, partition: p, client: o.Client, entered: make(chan error, 1), grant: o.Grant}
 	s.Room, s.Session, s.Socket, s.Sending = roomID, cmp.Or(o.ID, room.NewSessionID()), o.Socket, &e.sending
 	s.Intake.Authorize = o.OnTokenRefresh
+	e.inbound.Granted(&s.Intake.Refresher, o.Grant)
 	return s
 }
 
@@ -220,6 +221,12 @@ func (s *subscriber) SyncGrant(ctx context.Context) error {
 func (s *subscriber) Regrant(g room.Grant) bool {
 	s.submit(replog.Item{Kind: replog.ItemRegrant, Room: s.Room, Session: s.Session, Client: s.client, Grant: g})
 	return !s.left.Load()
+}
+
+// Tell forwards a request to the room's owner, once the session has its large diffs.
+func (s *subscriber) Tell(q *engine.Request) {
+	s.awaitDiffs()
+	s.edge.Send(s.partition.number, replog.Item{Kind: replog.ItemRequest, Room: s.Room, Text: q.Encode()})
 }
 
 // Refuse closes the session's socket, unless the session has left.

@@ -15,7 +15,7 @@
 //   - A session in a checkpoint may have a [engine.LaterState].
 //   - Rooms may have left Redis for the archive; see [Cold].
 //
-// Version 3 has the encodings of version 2. Its batches are applied in the engine's third edition.
+// In version 3, batches are applied in the engine's third edition, and may end with their edge's rules.
 package format
 
 import (

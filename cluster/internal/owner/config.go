@@ -47,6 +47,7 @@ type Config struct {
 	Webhooks         *webhook.Sender
 	NoticeInterval   time.Duration
 	Budget           *budget.Budget
+	Rules            *room.Rules // may be nil
 	Journal          *journal.Journal
 	Counts           *Counts
 

@@ -45,7 +45,7 @@ func newPartition(o *Ownership, number int, c claimed) *partition {
 	p.events = newReporter(t, c.deliveredUpto)
 	p.source = &source{tenure: t, log: p.log, unloaded: &o.unloaded, awaitSave: func() { p.saver.await() }}
 	p.replica = replog.NewReplica(c.base, p.source, replog.ReplicaConfig{
-		OnEvent: p.events.onEvent(), Notify: o.config.Webhooks != nil, Failures: c.failures, BeforeApply: o.config.BeforeApply,
+		OnViolations: p.events.violations, OnEvent: p.events.onEvent(), Notify: o.config.Webhooks != nil, Failures: c.failures, BeforeApply: o.config.BeforeApply,
 		OnRecorded: p.recorded, Record: t.archive != nil,
 		Admit: func(room string, bytes int) replog.Admission { return p.memory.admit(room, bytes) },
 		Grew:  func(room, session string, bytes int) { p.memory.grew(room, session, bytes) },

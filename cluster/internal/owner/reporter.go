@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/rules"
 )
 
 // reporter tells the application what happens in a partition's rooms, through callbacks and webhooks:
@@ -50,6 +51,13 @@ func (r *reporter) report(id replog.ID, h replog.Happened) {
 		r.later(func() { c.OnSessionRemoved(*h.Removed) })
 	case h.Changed != nil && c.OnDocumentPatch != nil:
 		r.later(func() { c.OnDocumentPatch(*h.Changed) })
+	}
+}
+
+// violations counts the violations that the previous owner has not. Any goroutine may call it.
+func (r *reporter) violations(id replog.ID, room, author string, found []rules.Violation) {
+	if id.After(r.delivered) {
+		rules.Note(r.config.Rules, r.config.Journal, room, author, found)
 	}
 }
 

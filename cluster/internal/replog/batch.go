@@ -4,10 +4,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -84,6 +86,8 @@ type Batch struct {
 	// own.
 	limits room.Limits
 	Items  []Item
+	// Rules is the edge's, or nil. From version 3 on it follows the items, and is parsed into the limits.
+	Rules *rules.Logged
 
 	// Lossy means that Redis may have lost entries just before this one. It is not encoded. Once
 	// the batch is applied, lost is the latest such entry at or before it.
@@ -102,7 +106,7 @@ func appendPrefix(b []byte, edge string, number uint64, version int) []byte {
 
 // EncodeBatch encodes a batch in the given format version.
 func EncodeBatch(x *Batch, version int) []byte {
-	size := numbersSize + len(x.Edge)
+	size := numbersSize + len(x.Edge) + len(x.Rules.Text(false))
 	for i := range x.Items {
 		if it := &x.Items[i]; it.Large == 0 {
 			size += numbersSize + len(it.Room) + len(it.Session) + len(it.Text)
@@ -151,8 +155,13 @@ func EncodeBatch(x *Batch, version int) []byte {
 			b = binary.AppendUvarint(b, it.Ask)
 		}
 	}
+	if text := x.Rules.Text(!slices.ContainsFunc(x.Items, mayEdit)); text != nil && version >= 3 {
+		b = AppendText(b, text)
+	}
 	return b
 }
+
+func mayEdit(it Item) bool { return it.Kind == ItemRequest || it.Kind == ItemMessage && !it.Soft }
 
 // AppendText appends s, prefixed with its length.
 func AppendText[T string | []byte](b []byte, s T) []byte {
@@ -229,6 +238,12 @@ func ParseBatch(data []byte) (x Batch, err error) {
 			r.Fail()
 		}
 		x.Items = append(x.Items, it)
+	}
+	if len(r.Data) > 0 && version >= 3 {
+		logged, err := rules.ParseLogged(r.Text())
+		if x.limits = engine.UnderRules(x.limits, logged); err != nil {
+			r.Fail()
+		}
 	}
 	if r.Err == nil && len(r.Data) > 0 {
 		r.Fail()

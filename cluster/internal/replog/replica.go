@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/span"
@@ -61,6 +62,8 @@ type ReplicaConfig struct {
 	Admit func(room string, bytes int) Admission
 	// Grew is told by how many bytes a session's message changed its room's memory.
 	Grew func(room, session string, bytes int)
+	// OnViolations is told about the rules that an entry has broken.
+	OnViolations func(id ID, room, author string, found []rules.Violation)
 	// Failures is what earlier owners have recorded.
 	Failures    Failures
 	BeforeApply func(engine.Event) // tests break the engine here

@@ -50,7 +50,7 @@ func (f *Replica) begin(name string, entry []awaitingItem) *Work {
 	}
 	w := &Work{name: name, items: entry, room: r}
 	w.document, w.presence = r.State.Memory()
-	c := ReplicaConfig{Notify: f.config.Notify, Record: f.config.Record, BeforeApply: f.config.BeforeApply}
+	c := ReplicaConfig{Notify: f.config.Notify, Record: f.config.Record, BeforeApply: f.config.BeforeApply, OnViolations: f.config.OnViolations}
 	if f.config.OnEvent != nil {
 		c.OnEvent = func(id ID, h Happened) { w.events = append(w.events, func() { f.config.OnEvent(id, h) }) }
 	}

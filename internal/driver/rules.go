@@ -1,0 +1,165 @@
+package driver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// obey returns a page's message without the values that break the rules. A reader's is checked too, since
+// the session may be a writer by the time it reaches the room.
+func (in *Inbound) obey(s InboundSession, x *Intake, set *rules.Set, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
+	document, presence := in.inspect(s, set, m, len(text))
+	if document != nil || presence != nil {
+		room, _, client := s.Describe()
+		rules.Note(in.config.Rules, in.config.Journal, room, cmp.Or(x.subject(), client), slices.Concat(document, presence))
+	}
+	if m.Kind == protocol.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0 && !set.Report {
+		x.remindLater(s)
+	}
+	if document == nil && presence == nil || set.Report {
+		return text, m, nil
+	}
+	if document != nil {
+		m.Correct.Patches = append(m.Correct.Patches, set.LeaveOut(&m.Document, document))
+	}
+	set.LeaveOut(&m.Presence, presence) // only its own page shows what is wrong there
+	text = engine.Encode(m)
+	m, err := in.parse(s, parser, text)
+	return text, m, err
+}
+
+func (in *Inbound) inspect(s InboundSession, set *rules.Set, m *protocol.Message, size int) (document, presence []rules.Violation) {
+	if size >= longMessage {
+		defer in.turn(s, size)()
+	}
+	return set.Inspect(&m.Document, false), set.Inspect(&m.Presence, true)
+}
+
+// remindAfter is when a page that has returned with offline edits is corrected once more; see [engine.AskRemind].
+const remindAfter = time.Second
+
+// remindLater does that once for a session, as a page reconnects once.
+func (x *Intake) remindLater(s InboundSession) {
+	if _, session, _ := s.Describe(); !x.reminded {
+		x.reminded = true
+		time.AfterFunc(remindAfter, func() {
+			s.Go(func() { s.Tell(&engine.Request{Kind: engine.AskRemind, Client: session}) })
+		})
+	}
+}
+
+type repairsKey struct{}
+
+// WithRepairs returns a context whose requests list what was repaired on their way. Under it, a new room's
+// document is repaired too, instead of being refused.
+func WithRepairs(ctx context.Context) (context.Context, *rules.List) {
+	list := new(rules.List)
+	return context.WithValue(ctx, repairsKey{}, list), list
+}
+
+// obey checks the values that a request brings, and repairs them unless they are to be refused. It returns
+// what it has repaired.
+func (h Host) obey(ctx context.Context, room string, r *engine.Request, set *rules.Set) (repaired []rules.Violation, err error) {
+	text, refuses := r.Text, false
+	var found []rules.Violation
+	switch kind := r.Kind.Unguarded(); {
+	case len(text) == 0 || r.Cures:
+	case kind == engine.AskWrite:
+		found, refuses = engine.InspectPatches(text, set), true
+	case kind == engine.AskRevert:
+		text, found = engine.MendPlan(text, set)
+	case kind == engine.AskCreate || kind == engine.AskRestore:
+		s, bad := engine.ParseSnapshot(text)
+		if bad != nil {
+			break // the room refuses it
+		}
+		repair := engine.NewRepair(s, set, kind == engine.AskCreate)
+		if found, refuses = repair.Found, kind == engine.AskCreate && ctx.Value(repairsKey{}) == nil; found != nil {
+			text, err = repair.Snapshot().MarshalJSON()
+		}
+	}
+	if !r.DryRun {
+		rules.Note(h.Rules, h.Journal, room, cmp.Or(r.User, r.Subject, r.Client, "server"), found)
+	}
+	switch {
+	case found == nil || set.Report || err != nil:
+		return nil, err
+	case refuses:
+		refusal := new(rules.Error)
+		refusal.Add(found, 0)
+		return nil, refusal
+	}
+	r.Text = text
+	return found, nil
+}
+
+// listRepairs adds what was repaired before a request, and by its room, to the context's list.
+func listRepairs(ctx context.Context, before []rules.Violation, a *engine.Answer) {
+	if list, ok := ctx.Value(repairsKey{}).(*rules.List); ok {
+		list.Add(before, 0)
+		list.Add(a.Violations.Items, a.Violations.More)
+	}
+}
+
+// ErrNoRules means that there is nothing to check a room against.
+var ErrNoRules = errors.New("this server has no rules")
+
+// Checked is the outcome of [Host.Check].
+type Checked struct {
+	rules.List
+	Timestamp int64 // of the document that was checked, or of the repair
+	Repaired  bool
+}
+
+// Check finds what a stored room has that breaks the rules, and may repair that as one change. Both work
+// in report mode too. It may return [ErrNoRules] and the errors of a write.
+func (h Host) Check(ctx context.Context, room string, repair bool) (c Checked, err error) {
+	set := rules.Current(h.Rules)
+	if set == nil {
+		return c, ErrNoRules
+	}
+	const tries = 5 // someone may be editing what is repaired
+	for range tries {
+		var s *engine.Snapshot
+		if s, err = h.Document(ctx, room, nil); err != nil {
+			return c, err
+		}
+		r := engine.NewRepair(s, set, true)
+		c = Checked{Timestamp: s.Timestamp()}
+		if c.Add(r.Found, 0); !repair || r.Found == nil {
+			return c, nil
+		}
+		var a *engine.Answer
+		if a, err = h.send(ctx, room, r.Request()); err == nil {
+			c.Timestamp, c.Repaired = a.Info.Timestamp, true
+		}
+		if !errors.Is(err, engine.ErrChanged) {
+			break
+		}
+	}
+	return c, err
+}
+
+// Driven lets Weft's own packages reach the [Host] of a manager or a node, which embed it, without adding
+// to their exported methods.
+type Driven struct{ host func() Host }
+
+// NewDriven returns a Driven for a function that returns the host.
+func NewDriven(host func() Host) Driven { return Driven{host} }
+
+func (d Driven) driven() Host { return d.host() }
+
+// HostOf returns the Host of a manager or a node. For anything else, ok is false.
+func HostOf(host any) (h Host, ok bool) {
+	if d, ok := host.(interface{ driven() Host }); ok {
+		return d.driven(), true
+	}
+	return h, false
+}

@@ -1,0 +1,99 @@
+package rules
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// OnlyFields begins an entry of [protocol.Message.Correct] that asks for its other fields alone. Their values
+// are what the page shows where the room has none. Release 0.3 sends the whole component instead.
+var OnlyFields = protocol.Field{Name: []byte(`"weft:only"`), Value: []byte("0")}
+
+// LeaveOut takes what [Set.Inspect] has found out of a page's patches, and puts cleaned HTML in. It returns
+// what the page must be told. It does not renew the list's text.
+//
+// The unit is the field. But a component of an unknown version cannot be read at all, so its entity is not
+// created.
+func (s *Set) LeaveOut(l *protocol.List, found []Violation) (tell protocol.ComponentPatches) {
+	gone, unborn := map[*protocol.ComponentPatch]bool{}, map[string]bool{}
+	for i := 0; i < len(found); {
+		p := found[i].entry
+		told := protocol.ComponentPatch{Key: p.Key, Fields: []protocol.Field{OnlyFields}}
+		for ; i < len(found) && found[i].entry == p; i++ {
+			v := &found[i]
+			if v.at < 0 {
+				gone[p] = true
+				continue
+			}
+			f := &p.Fields[v.at]
+			if v.Rule == Version && p.Exists == protocol.Creates && string(v.better) != "null" {
+				unborn[string(entityOf(p.Key))], gone[p] = true, true
+			}
+			if shown := s.shown(p.Key, v); shown != nil && told.Fields != nil {
+				told.Fields = append(told.Fields, protocol.Field{Name: f.Name, Value: shown})
+			} else {
+				told.Fields = nil // only the whole component takes it from the page
+			}
+			if f.IsDelta = false; v.Rule == HTML && string(v.better) != `""` {
+				f.Value = v.better
+			} else {
+				f.Name = nil
+			}
+		}
+		p.Fields = slices.DeleteFunc(p.Fields, isRemoved)
+		if !gone[p] {
+			tell = append(tell, told)
+		}
+	}
+	for n, patch := range l.Patches {
+		kept := make(protocol.ComponentPatches, 0, len(patch))
+		for i := range patch {
+			switch p := &patch[i]; {
+			case gone[p] || p.Exists == protocol.Creates && !bytes.HasPrefix(p.Key, []byte(`"SINGLETON/`)) && unborn[string(entityOf(p.Key))]:
+				tell = append(tell, protocol.ComponentPatch{Key: p.Key})
+			case len(p.Fields) > 0:
+				kept = append(kept, *p)
+			}
+		}
+		l.Patches[n] = kept
+	}
+	return tell
+}
+
+// shown returns what a page shows for a violation's field if the room has no value, or nil if that is not known.
+func (s *Set) shown(key []byte, v *Violation) []byte {
+	if v.Rule == Version {
+		return []byte("null")
+	}
+	if c := s.components[string(key[len(entityOf(key))+1:])]; c != nil {
+		if f := c.fields[string(v.entry.Fields[v.at].Name)]; f != nil && f.def != nil {
+			return f.def.fallback()
+		}
+	}
+	return nil
+}
+
+func entityOf(key []byte) []byte { return key[:max(0, bytes.IndexByte(key, '/'))] }
+
+func isRemoved(f protocol.Field) bool { return f.Name == nil }
+
+// Mend repairs what [Set.Inspect] has found: a value becomes the nearest right one, or else its default, and
+// what must not be there at all is removed. A component that is removed is left as an update without fields.
+func Mend(found []Violation) {
+	for i := range found {
+		v := &found[i]
+		switch p := v.entry; {
+		case v.at < 0:
+			p.Exists, p.Fields = protocol.Updates, nil
+		case v.better == nil:
+			p.Fields[v.at].Name = nil
+		default:
+			p.Fields[v.at].Value, p.Fields[v.at].IsDelta = v.better, false
+		}
+		if i+1 == len(found) || found[i+1].entry != v.entry {
+			v.entry.Fields = slices.DeleteFunc(v.entry.Fields, isRemoved)
+		}
+	}
+}

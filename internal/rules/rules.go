@@ -1,0 +1,134 @@
+// Package rules says what a document may hold; docs/rules.md describes that for users.
+//
+// Rules about single values need no document. The node that receives a write checks them, with
+// [Set.Inspect], so that a log holds only what has passed. The others are checked by the engine, and
+// travel with the log as [Logged].
+//
+// Package rulesfile reads the file. This one only computes.
+package rules
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Config is the content of a rules file, with its preset and its schema.
+type Config struct {
+	Logged
+	Schema        map[string]Component // by name
+	RefuseUnknown bool
+	OldestBuild   int
+	HTML, URLs    []Field
+	// CleanHTML returns text without what could run in a page. If there is nothing of the kind, it returns
+	// text itself. It is required if HTML is set.
+	CleanHTML func(text string) string
+}
+
+// Field names a field of a component.
+type Field struct {
+	Component string `json:"c"`
+	Name      string `json:"f"`
+}
+
+// Set is a Config that is ready for use. It never changes.
+type Set struct {
+	Config
+	components map[string]*component // by name, as the end of a key: canonical JSON without its first quote
+}
+
+// component is all that is known of a component's values.
+type component struct {
+	Component
+	described bool              // by the schema
+	tree      bool              // it has a field of a tree
+	fields    map[string]*field // by name, as canonical JSON
+}
+
+type field struct {
+	def       *Def // nil if the schema lacks it
+	html, url bool
+}
+
+// New returns rules that are in force until they are replaced.
+func New(c Config) *Rules {
+	s := &Set{Config: c, components: map[string]*component{}}
+	s.prepare()
+	for name, described := range c.Schema {
+		of := s.component(name)
+		of.Component, of.described = described, true
+		for fieldName, def := range described.Fields {
+			s.field(Field{name, fieldName}).def = &def
+		}
+	}
+	for _, f := range c.HTML {
+		s.field(f).html = true
+	}
+	for _, f := range c.URLs {
+		s.field(f).url = true
+	}
+	for _, t := range c.Trees {
+		s.component(t.Component).tree = true
+	}
+	r := new(Rules)
+	r.set.Store(s)
+	return r
+}
+
+func quoted(name string) string { return string(protocol.AppendQuoted(nil, name)) }
+
+func (s *Set) component(name string) *component {
+	name = quoted(name)[1:]
+	if s.components[name] == nil {
+		s.components[name] = &component{fields: map[string]*field{}}
+	}
+	return s.components[name]
+}
+
+func (s *Set) field(f Field) *field {
+	c, name := s.component(f.Component), quoted(f.Name)
+	if c.fields[name] == nil {
+		c.fields[name] = new(field)
+	}
+	return c.fields[name]
+}
+
+// Rules holds the set that is in force, and counts its violations. It is safe for concurrent use. Package
+// room has an alias for it, so its exported methods are public API.
+type Rules struct {
+	set    atomic.Pointer[Set]
+	counts [len(Names)]atomic.Int64
+
+	mu       sync.Mutex
+	replaced chan struct{}
+}
+
+// Replace puts other's rules in force, for all that is written from now on.
+func (r *Rules) Replace(other *Rules) {
+	r.set.Store(Current(other))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.replaced != nil {
+		close(r.replaced)
+		r.replaced = nil
+	}
+}
+
+// Current returns the set that is in force, or nil if there is none. r may be nil.
+func Current(r *Rules) *Set {
+	if r == nil {
+		return nil
+	}
+	return r.set.Load()
+}
+
+// Replaced returns a channel that is closed when r is next replaced.
+func Replaced(r *Rules) <-chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.replaced == nil {
+		r.replaced = make(chan struct{})
+	}
+	return r.replaced
+}

@@ -1,0 +1,283 @@
+package rules
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Component is a component or a singleton as the application defines it.
+type Component struct {
+	Sync      string         `json:"sync"` // "document" or "ephemeral"
+	Singleton bool           `json:"singleton"`
+	Versions  []string       `json:"versions"` // the names of its migrations, oldest first
+	Fields    map[string]Def `json:"fields"`
+}
+
+// Def is the client's own definition of a field.
+type Def struct {
+	Type       string          `json:"type"`
+	Btype      string          `json:"btype"`     // of a number
+	MaxLength  int             `json:"maxLength"` // bytes of a string or a binary, or elements of an array
+	Length     int             `json:"length"`    // of a tuple
+	Size       int             `json:"size"`      // of a buffer
+	ElementDef *Def            `json:"elementDef"`
+	Values     []string        `json:"values"` // of an enum
+	Default    json.RawMessage `json:"default"`
+}
+
+// What the client takes if a definition has no maxLength.
+const stringBytes, binaryBytes = 512, 256
+
+// ranges has the lowest and the highest value of each btype.
+var ranges = map[string][2]float64{
+	"int8": {math.MinInt8, math.MaxInt8}, "int16": {math.MinInt16, math.MaxInt16}, "int32": {math.MinInt32, math.MaxInt32},
+	"uint8": {0, math.MaxUint8}, "uint16": {0, math.MaxUint16}, "uint32": {0, math.MaxUint32},
+	"float32": {-math.MaxFloat32, math.MaxFloat32}, "float64": {-math.MaxFloat64, math.MaxFloat64},
+}
+
+var byteDef = &Def{Type: "number", Btype: "uint8"}
+
+// Validate returns an error that completes the sentence "the field …" unless the client could have made d.
+func (d *Def) Validate() error {
+	switch d.Type {
+	case "string", "binary", "boolean", "ref":
+	case "number":
+		if _, known := ranges[d.Btype]; !known {
+			return fmt.Errorf("has the unknown btype %q", d.Btype)
+		}
+	case "enum":
+		if len(d.Values) == 0 {
+			return errors.New("is an enum without values")
+		}
+	case "tuple", "array", "buffer":
+		if e := d.ElementDef; e == nil || e.ElementDef != nil || d.most() <= 0 || d.most() > 1<<24 {
+			return errors.New("is a list that lacks its length or its elementDef")
+		}
+		return d.ElementDef.Validate()
+	default:
+		return fmt.Errorf("has the unknown type %q", d.Type)
+	}
+	return nil
+}
+
+// element returns the definition of a list's elements, or nil if d is no list.
+func (d *Def) element() *Def {
+	if d.Type == "binary" {
+		return byteDef
+	}
+	return d.ElementDef
+}
+
+// most returns how many elements a list may have, or bytes a string.
+func (d *Def) most() int {
+	switch d.Type {
+	case "tuple":
+		return d.Length
+	case "buffer":
+		return d.Size
+	case "string":
+		return cmp.Or(d.MaxLength, stringBytes)
+	case "binary":
+		return cmp.Or(d.MaxLength, binaryBytes)
+	}
+	return d.MaxLength
+}
+
+// judge returns the rule that a field's value breaks, or "".
+func (d *Def) judge(f *protocol.Field) (rule string) {
+	if !f.IsDelta {
+		return d.judgeValue(f.Value, d.most())
+	}
+	e := d.element()
+	switch {
+	case e == nil || e.Type != "number":
+		return Type
+	case f.Delta.Len > d.most() || d.Type == "tuple" && f.Delta.Len < d.Length:
+		return Length
+	}
+	for _, run := range f.Delta.Runs {
+		for _, v := range run.Values {
+			if rule := e.judgeNumber(v); rule != "" {
+				return rule
+			}
+		}
+	}
+	return ""
+}
+
+// judgeValue is like judge for valid JSON, and for the given limit on its length.
+func (d *Def) judgeValue(v []byte, most int) (rule string) {
+	switch c := v[0]; d.Type {
+	case "number":
+		return d.judgeNumber(v)
+	case "boolean":
+		if c == 't' || c == 'f' {
+			return ""
+		}
+	case "ref":
+		if c == '"' || c == 'n' {
+			return ""
+		}
+	case "string":
+		if c == '"' && !fits(v, most) {
+			return Length
+		} else if c == '"' {
+			return ""
+		}
+	case "enum":
+		if c != '"' {
+			return Type
+		}
+		if text := textOf(v); !slices.ContainsFunc(d.Values, func(value string) bool { return value == string(text) }) {
+			return Enum
+		}
+		return ""
+	default:
+		if c == '[' && d.element().Type == "number" {
+			return d.judgeNumbers(v, most)
+		} else if c == '[' || c == '{' && d.Type != "array" {
+			return d.judgeList(v, most)
+		}
+	}
+	return Type
+}
+
+// judgeNumber accepts null, which is how NaN travels.
+func (d *Def) judgeNumber(v []byte) (rule string) {
+	whole := d.Btype[0] != 'f'
+	switch c := v[0]; {
+	case c == 'n':
+		return ""
+	case c != '-' && (c < '0' || c > '9'):
+		return Type
+	case !whole && len(v) < len("340282346638528859811704183484516925440") && bytes.IndexByte(v, 'e') < 0 && bytes.IndexByte(v, 'E') < 0:
+		return "" // most numbers need no parsing
+	}
+	n, err := strconv.ParseFloat(string(v), 64)
+	if r := ranges[d.Btype]; err != nil || n < r[0] || n > r[1] || whole && n != math.Trunc(n) {
+		return Range
+	}
+	return ""
+}
+
+// judgeNumbers checks a list of numbers without a decoder, because pages send little else. Cutting at
+// commas is right up to the first element that is no number, and that one ends the check.
+func (d *Def) judgeNumbers(list []byte, most int) (rule string) {
+	n, e := 0, d.element()
+	for rest := bytes.TrimSpace(list[1 : len(list)-1]); len(rest) > 0; n++ {
+		var v []byte
+		v, rest, _ = bytes.Cut(rest, []byte(","))
+		if rule := e.judgeNumber(bytes.TrimSpace(v)); rule != "" {
+			return rule
+		}
+	}
+	return d.judgeLength(n, most)
+}
+
+func (d *Def) judgeLength(n, most int) (rule string) {
+	if n > most || d.Type == "tuple" && n < most {
+		return Length
+	}
+	return ""
+}
+
+// judgeList checks a list, or an object of indices, which is how a typed array travels.
+func (d *Def) judgeList(v []byte, most int) (rule string) {
+	e, dec := d.element(), usertext.NewJSONDecoder(v)
+	room := (e.most() + 3) &^ 3 // the client rounds the space for an element up
+	_, _ = dec.ReadToken()      // v is valid
+	n := 0
+	for ; dec.PeekKind() != ']' && dec.PeekKind() != '}'; n++ {
+		if v[0] == '{' {
+			if name, err := dec.ReadToken(); err != nil || name.String() != strconv.Itoa(n) {
+				return Type
+			}
+		}
+		element, err := dec.ReadValue()
+		if err != nil {
+			return Type
+		}
+		if rule := e.judgeValue(element, room); rule != "" {
+			return rule
+		}
+	}
+	return d.judgeLength(n, most)
+}
+
+// textOf returns the content of a JSON string. Like the client, it has U+FFFD for half a surrogate pair.
+func textOf(v []byte) []byte {
+	if bytes.IndexByte(v, '\\') < 0 {
+		return v[1 : len(v)-1]
+	}
+	text, _ := jsontext.AppendUnquote(nil, v) // the only error is about that replacement
+	return text
+}
+
+// fits reports whether a JSON string has at most so many bytes. Where the client has cut one in the middle
+// of a character, it ends in U+FFFD, which may take two more.
+func fits(v []byte, most int) bool {
+	if len(v)-len(`""`) <= most {
+		return true
+	}
+	text := textOf(v)
+	return len(text) <= most || len(text) <= most+2 && bytes.HasSuffix(text, []byte("\uFFFD"))
+}
+
+// cut returns the beginning of text that fits.
+func cut(text string, most int) string { return strings.ToValidUTF8(text[:min(len(text), most)], "") }
+
+// fallback returns what a page shows for the field if a component lacks it.
+func (d *Def) fallback() []byte {
+	if len(d.Default) > 0 && d.judgeValue(d.Default, d.most()) == "" {
+		return d.Default
+	}
+	switch d.Type {
+	case "number":
+		return []byte("0")
+	case "boolean":
+		return []byte("false")
+	case "string":
+		return []byte(`""`)
+	case "ref":
+		return []byte("null")
+	case "enum":
+		return []byte(quoted(slices.Min(d.Values)))
+	case "tuple":
+		return []byte("[" + strings.Repeat(","+string(d.ElementDef.fallback()), d.Length)[1:] + "]")
+	}
+	return []byte("[]")
+}
+
+// wanted completes the sentence "the field must be …".
+func (d *Def) wanted() string {
+	switch d.Type {
+	case "number":
+		if r := ranges[d.Btype]; d.Btype[0] != 'f' {
+			return fmt.Sprintf("a whole number from %.0f to %.0f", r[0], r[1])
+		}
+		return "a number (" + d.Btype + ")"
+	case "boolean":
+		return "true or false"
+	case "string":
+		return fmt.Sprintf("a string of at most %d bytes", d.most())
+	case "ref":
+		return "an entity's id or null"
+	case "enum":
+		return "one of " + strings.Join(d.Values, ", ")
+	case "tuple":
+		return fmt.Sprintf("a list of %d values, each %s", d.Length, d.ElementDef.wanted())
+	}
+	return fmt.Sprintf("a list of at most %d values, each %s", d.most(), d.element().wanted())
+}

@@ -1,0 +1,13 @@
+package room
+
+import "github.com/weftsync/weft/internal/rules"
+
+// Rules says what a document may hold; see docs/rules.md. Package rulesfile reads them. They are safe for
+// concurrent use, and have one method:
+//
+//	// Replace puts other's rules in force, for all that is written from now on.
+//	Replace(other *Rules)
+type Rules = rules.Rules
+
+// ErrBreaksRules means that nothing was written. The error that wraps it names the key, the field and the rule.
+var ErrBreaksRules = rules.ErrBroken
