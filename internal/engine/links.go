@@ -15,16 +15,23 @@ import (
 // maxLink is the length of the longest id that can be linked to, in bytes of JSON.
 const maxLink = 128
 
-// target returns the entity, as [entityOf] gives it, that v would be a link to.
+// target returns the entity that v would be a link to.
 func (v value) target() (entity string, ok bool) {
-	raw := v.raw
-	if len(raw) <= len(`""`) || len(raw) > maxLink || raw[0] != '"' {
-		return "", false
+	if len(v.raw) <= maxLink {
+		entity = entityIn(v.raw)
+	}
+	return entity, len(entity) > 1
+}
+
+// entityIn returns the entity that a JSON value names, as [entityOf] gives it, or "" if it is no string.
+func entityIn(raw string) string {
+	if !strings.HasPrefix(raw, `"`) {
+		return ""
 	}
 	if strings.IndexByte(raw, '\\') >= 0 {
 		raw = string(protocol.Canonical([]byte(raw)))
 	}
-	return raw[:len(raw)-1], true
+	return raw[:len(raw)-1]
 }
 
 // linkIndex finds the links to an entity. It is made on first use and catches up on each further one, so
@@ -125,14 +132,7 @@ func (s *State) relink(by *session, before, now int64) {
 // appendLinks appends one more patch to a returning page's diff, if there is any link that the diff lacks
 // to an entity that it brings back. Diffs are built outside the room, so this cannot use the index.
 func appendLinks(b []byte, pages []*page, since float64) []byte {
-	var revived map[string]bool
-	for p := range pagesAfter(pages, since) {
-		for _, c := range p.components {
-			if c.kind == live && c.createdAfter(since) {
-				revived = withEntity(revived, c.key)
-			}
-		}
-	}
+	revived := createdAfter(pages, since)
 	if revived == nil {
 		return b
 	}
@@ -159,6 +159,34 @@ func appendLinks(b []byte, pages []*page, since float64) []byte {
 	}
 	text := encodePatches(listOf(patch).Patches)
 	return append(append(b, ','), text[1:len(text)-1]...)
+}
+
+// oweLinks has a returning page sent those of its offline edits again that link to an entity which it is about
+// to get. It ignores them in the diff, and may have loaded them from its own storage without that entity.
+func (s *State) oweLinks(w *write) {
+	if len(w.Document.Patches) == 0 || !(w.since > 0) || w.by.answered >= mostAnswered {
+		return
+	}
+	var linking protocol.ComponentPatches
+	created := createdAfter(s.doc.pages, w.since)
+	for _, p := range entries(&w.Document) {
+		if slices.ContainsFunc(p.Fields, func(f protocol.Field) bool { return len(f.Value) <= maxLink && created[entityIn(string(f.Value))] }) {
+			linking = append(linking, *p)
+		}
+	}
+	w.by.back.owe(linking, false)
+}
+
+// createdAfter returns the entities of which a component was created after since.
+func createdAfter(pages []*page, since float64) (entities map[string]bool) {
+	for p := range pagesAfter(pages, since) {
+		for _, c := range p.components {
+			if c.kind == live && c.createdAfter(since) {
+				entities = withEntity(entities, c.key)
+			}
+		}
+	}
+	return entities
 }
 
 // createdAfter reports whether c was created, or written whole, after since.

@@ -43,6 +43,14 @@ func TestReturningPageGetsTheLinksToWhatCameBack(t *testing.T) {
 	s.nobodyHears("pin/Pin")
 }
 
+func TestOfflineLinkToWhatCameBackIsSentAfterTheNextPatch(t *testing.T) {
+	s := tell(t, `{"pin/Pin":{"_exists":true}}`)
+	s.write(`{"a/Note":{"_exists":true}}`)
+	s.returns("ada", 1, `{"pin/Pin":{"to":"a"}}`)
+	s.edits("ada", `{}`)
+	s.hears("ada", `{"pin/Pin":{"_exists":true,"to":"a"}}`)
+}
+
 func TestReaderGetsTheLinksToWhatItDeleted(t *testing.T) {
 	s := tell(t, pinned)
 	s.apply(Event{Kind: Join, Session: "ada", Client: "ada", Grant: Grant{Permission: ReadOnly}})

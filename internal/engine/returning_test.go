@@ -36,7 +36,7 @@ func TestStaleDeltaIsDroppedAfterAReconnect(t *testing.T) {
 	expect("a", patch("documentPatches", `{"k":{"_exists":true,"f":[1],"x":1}}`), actual, "ack")
 	expect("a", patch("documentPatches", edits), "closed")
 	expect("b", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0,"documentPatches":[`+edits+`]}`, rest, actual, actual, "synced")
-	expect("b", patch("documentPatches", edits), rest, "ack", actual, actual)
+	expect("b", patch("documentPatches", edits), rest, "ack", actual)
 	expect("b", patch("documentPatches", `{"k":{"f":{"__buf":1,"len":2,"runs":[[1,[7]]]}}}`), "__buf", "ack")
 	expect("b", patch("documentPatches", `{"k":{"f":null}}`), "null", "ack")
 	expect("b", patch("documentPatches", edits), rest, "ack", `"f":null`)

@@ -3,7 +3,6 @@ package engine
 import (
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
@@ -74,7 +73,7 @@ func (d *Document) treeAfter(rule *rules.Tree, l *protocol.List) (t *tree, start
 		}
 		for _, f := range p.Fields {
 			if string(f.Name) == string(t.field) {
-				parent := parentIn(string(f.Value))
+				parent := entityIn(string(f.Value))
 				t.written[entity], t.parents[parent], starts = parent, true, append(starts, entity)
 			}
 			t.moved[entity] = t.moved[entity] || string(f.Name) == string(t.position)
@@ -83,24 +82,13 @@ func (d *Document) treeAfter(rule *rules.Tree, l *protocol.List) (t *tree, start
 	return t, slices.DeleteFunc(starts, func(entity string) bool { return !t.isNew(entity) })
 }
 
-// parentIn returns the entity that a value names, or "".
-func parentIn(raw string) string {
-	if !strings.HasPrefix(raw, `"`) {
-		return ""
-	}
-	if strings.IndexByte(raw, '\\') >= 0 {
-		raw = string(protocol.Canonical([]byte(raw)))
-	}
-	return raw[:len(raw)-1]
-}
-
 func (t *tree) component(entity string) *component {
 	return t.doc.liveComponent([]byte(entity + t.suffix))
 }
 
 // stored returns an entity's parent before the write.
 func (t *tree) stored(entity string) string {
-	return parentIn(t.doc.valueIn(t.component(entity), t.field).raw)
+	return entityIn(t.doc.valueIn(t.component(entity), t.field).raw)
 }
 
 func (t *tree) parent(entity string) string {

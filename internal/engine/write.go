@@ -72,6 +72,7 @@ var checks = [...]struct {
 	{fromBackend, edition2, false, (*State).asUpdates},
 	{fromEdit | fromReader, edition1, false, (*State).askOwed},
 	{fromOffline, edition1, false, (*State).noteUpdated},
+	{fromOffline, edition1, false, (*State).oweLinks},
 	{fromEdit | fromOffline, edition1, false, (*State).dropStale},
 	{fromPage | fromBackend, edition3, true, (*State).limitEntities},
 	{fromPage, edition3, true, (*State).limitPresence},

@@ -107,7 +107,9 @@ func (s *Set) judgeField(c *component, p *protocol.ComponentPatch, i int, curren
 		return s.judgeKnown(known, p, i, current)
 	case string(name) == existsName:
 		if p.Exists == protocol.Updates { // a page would take 1 for true
-			return violation(p, i, Type, "must be true or false").instead([]byte("true")), true
+			v = violation(p, i, Type, "must be true or false")
+			v.Example = []byte("true")
+			return v, true
 		}
 	case inherited[string(name)]:
 		return violation(p, i, Unknown, "has a name that a page cannot hold"), true
