@@ -55,6 +55,7 @@ type options struct {
 	out         string
 	against     string
 	compression bool
+	rules       bool
 	skipPub     bool
 	skipWeft    bool
 }
@@ -71,6 +72,7 @@ func parse(args []string) (options, error) {
 	flags.StringVar(&o.out, "out", "", "file for the raw results, as JSON")
 	flags.StringVar(&o.against, "against", "", "another weft program, to be measured in the published server's place")
 	flags.BoolVar(&o.compression, "compression", false, "compare Weft with compression against Weft without it")
+	flags.BoolVar(&o.rules, "rules", false, "compare Weft with the editor's preset of rules against Weft without rules")
 	flags.BoolVar(&o.skipPub, "skip-published", false, "measure only Weft")
 	flags.BoolVar(&o.skipWeft, "skip-weft", false, "measure only the published server (needs --load or --weft)")
 	if err := flags.Parse(args); err != nil {
@@ -87,6 +89,8 @@ func parse(args []string) (options, error) {
 		return o, errors.New("--skip-published and --against exclude each other")
 	case o.compression && (o.skipPub || o.skipWeft || o.against != ""):
 		return o, errors.New("--compression excludes --against, --skip-published and --skip-weft")
+	case o.rules && (o.compression || o.skipPub || o.skipWeft || o.against != ""):
+		return o, errors.New("--rules excludes --compression, --against, --skip-published and --skip-weft")
 	case o.skipPub && o.skipWeft:
 		return o, errors.New("--skip-published and --skip-weft leave nothing to measure")
 	}
@@ -102,6 +106,9 @@ func parse(args []string) (options, error) {
 func (o options) other() string {
 	if o.compression {
 		return "uncompressed"
+	}
+	if o.rules {
+		return "no rules"
 	}
 	if o.against != "" {
 		return "against"
@@ -141,6 +148,13 @@ func run(ctx context.Context, args []string) error {
 			weft{program: o.weft, label: o.other(), args: []string{"--compression=false"}},
 			weft{program: o.weft, label: "weft", args: []string{"--compression=true"}},
 		}
+	}
+	if o.rules {
+		file := filepath.Join(dir, "rules.yaml")
+		if err := os.WriteFile(file, []byte("extends: woven-canvas\n"), 0o644); err != nil {
+			return err
+		}
+		servers = []server{weft{program: o.weft, label: o.other()}, weft{program: o.weft, label: "weft", args: []string{"--rules-file", file}}}
 	}
 
 	results := Results{Machine: machine(o), Other: o.other(), Rounds: o.rounds, Seconds: o.duration.Seconds()}

@@ -96,14 +96,19 @@ func (d *Document) linksTo(entities map[string]bool, upto int64) (patch protocol
 // noteRevived finds the entities that a write may bring back. A page's new entities are left out: they are
 // many, and nothing links to them yet.
 func (s *State) noteRevived(w *write) {
+	var undone map[string]bool // the page may have deleted them and undone that, before it sent either
 	for _, p := range entries(&w.Document) {
 		if p.Exists != protocol.Creates {
 			continue
 		}
-		if c := s.doc.known(p.Key); c != nil && c.kind != live || c == nil && w.origin&(fromEdit|fromOffline) == 0 {
+		switch c, own := s.doc.known(p.Key), w.origin&(fromEdit|fromOffline) != 0; {
+		case c == nil && !own, c != nil && c.kind != live:
 			w.revived = withEntity(w.revived, string(p.Key))
+		case c != nil && (w.origin == fromOffline || own && w.buffers()):
+			undone = withEntity(undone, string(p.Key))
 		}
 	}
+	w.dropped = append(w.dropped, s.doc.linksTo(undone, s.doc.timestamp)...)
 }
 
 func withEntity(set map[string]bool, key string) map[string]bool {

@@ -51,6 +51,13 @@ func TestOfflineLinkToWhatCameBackIsSentAfterTheNextPatch(t *testing.T) {
 	s.hears("ada", `{"pin/Pin":{"_exists":true,"to":"a"}}`)
 }
 
+func TestPageThatUndoesAnUnsentDeletionGetsItsLinks(t *testing.T) {
+	s := tell(t, pinned)
+	s.returns("ada", 1, ``)
+	s.edits("ada", `{"a/Note":{"_exists":true,"x":1}}`)
+	s.hears("ada", pinLink)
+}
+
 func TestReaderGetsTheLinksToWhatItDeleted(t *testing.T) {
 	s := tell(t, pinned)
 	s.apply(Event{Kind: Join, Session: "ada", Client: "ada", Grant: Grant{Permission: ReadOnly}})

@@ -29,10 +29,12 @@ export function mayUndo(page: Page): boolean {
   )
 }
 
-/** A returning client ignores the server's value of a field that it has changed offline, so its delta must not meet a buffer that has changed. */
+/** A returning client ignores the server's value of a field that it has changed offline, so its delta must not meet a buffer that has changed.
+ * And of a singleton that it has undone offline it can supply only the tombstone, so the room must not have lost that singleton. */
 export function mayReturn(page: Page, held: Copy, room: Copy): boolean {
   return Object.entries(page.unsent).every(([key, fields]) => {
     const [mine, theirs] = [componentOf(held, key), componentOf(room, key)]
+    if (key === boardKey && fields._exists === false && mine.exists.value && !theirs.exists.value) return false
     if ('_exists' in fields || !theirs.exists.value || !page.traits.writes) return true
     return !isBufferDelta(fields.points) || theirs.fields.points.from <= mine.fields.points?.from
   })

@@ -27,6 +27,8 @@ export interface Copy {
   readonly components: Readonly<Record<string, Component>>
   /** The last edit that confirmed the absence of all other components. */
   readonly confirmed: number
+  /** The edits at which writers have returned to it. */
+  readonly returns?: readonly number[]
 }
 
 export interface Edit {
@@ -69,7 +71,7 @@ function rewritten(key: string, c: Component, values: Fields | undefined, edit: 
 }
 
 function confirmed(c: Component, edit: number): Component {
-  const confirm = <T>(w: Write<T>): Write<T> => ({ ...w, to: edit })
+  const confirm = <T>(w: Write<T>): Write<T> => ({ ...w, to: Math.max(w.to, edit) })
   return { exists: confirm(c.exists), fields: mapValues(c.fields, confirm) }
 }
 
@@ -142,9 +144,15 @@ export class Model {
     this.#latest = undefined
   }
 
-  /** A writer has returned with its copy. */
+  /**
+   * A writer has returned with its copy. If that copy has seen a return that the room has lost in turn, the room
+   * no longer knows how old its values are, and may take them for as recent as that return.
+   */
   fillIn(held: Copy) {
-    for (const [key, c] of Object.entries(held.components)) this.#change(key, (mine) => merged(mine, c))
+    const { returns = [] } = this.#room
+    const lost = Math.max(0, ...(held.returns ?? []).filter((edit) => !returns.includes(edit)))
+    for (const [key, c] of Object.entries(held.components)) this.#change(key, (mine) => merged(mine, lost > 0 ? confirmed(c, lost) : c))
+    this.#room = { ...this.#room, returns: [...returns, ++this.#edits] }
   }
 
   /** The store has lost all that followed an earlier copy. */
@@ -179,7 +187,7 @@ export class Model {
   }
 
   #confirm(components: Copy['components'], edit: number) {
-    this.goBack({ components: mapValues(components, (c) => confirmed(c, edit)), confirmed: edit })
+    this.goBack({ components: mapValues(components, (c) => confirmed(c, edit)), confirmed: edit, returns: this.#room.returns })
   }
 
   /** Throws unless the document is one that the edits allow. */
