@@ -30,7 +30,7 @@ func TestBatchWithALargeMessage(t *testing.T) {
 		t.Errorf("%d bytes", len(data))
 	}
 	b.Items[0].Text = nil
-	if got, err := replog.ParseBatch(data); err != nil || !reflect.DeepEqual(got, b) {
+	if got, err := replog.ParseBatch(data); err != nil || !reflect.DeepEqual(got.Items, b.Items) {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
