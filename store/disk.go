@@ -7,11 +7,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/internal/pieces"
 )
 
@@ -48,7 +48,7 @@ var osDisk = disk{
 	createTemp: func(dir string) (tempFile, error) {
 		return os.CreateTemp(dir, tempPrefix+"*"+tempSuffix)
 	},
-	rename:     os.Rename,
+	rename:     osfile.Rename,
 	syncFolder: syncFolder,
 	lock:       lock,
 	now:        time.Now,
@@ -142,7 +142,11 @@ func openRegular(path string, flags int) (*os.File, os.FileInfo, error) {
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, nil, errNotRegular
 	}
-	file, err := os.OpenFile(path, flags|carefully, fileMode)
+	var file *os.File
+	err := osfile.WhenFree(func() (err error) {
+		file, err = os.OpenFile(path, flags|carefully, fileMode)
+		return err
+	})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -170,17 +174,19 @@ func (p patientReader) Read(b []byte) (int, error) {
 }
 
 // syncFolder makes sure that a folder's entries survive a power failure.
-// Windows has no way to ask for that.
-func syncFolder(dir string) error {
-	if runtime.GOOS == "windows" {
+func syncFolder(dir string) error { return osfile.SyncFolder(os.Open, dir) }
+
+// lock locks an open file until it is closed or the process exits for any reason. It returns
+// errLocked if the lock is already held, and does nothing on a system that has no locks at all.
+func lock(file *os.File) error {
+	got, err := osfile.TryLock(file)
+	switch {
+	case err == errors.ErrUnsupported: //nolint:errorlint // a file system's refusal also matches it
 		return nil
+	case err == nil && !got:
+		return errLocked
 	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close() //nolint:errcheck // nothing was written
-	return d.Sync()
+	return err
 }
 
 // makeFolder durably creates a folder and any missing parents.

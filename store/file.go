@@ -52,9 +52,9 @@ var errLocked = errors.New("locked")
 // slash, the published server wrote outside its folder or into a subfolder. File does not look
 // there, so move such files yourself.
 //
-// On a file system that ignores case or Unicode normalization (the usual ones on macOS and Windows,
-// but not on Linux), ids that differ only in that way share a file. File does not prevent this, so
-// use single-case ids there.
+// On a file system that ignores case, as the usual ones on macOS and Windows do, ids may differ only
+// in case or Unicode normalization. The room that is saved first then has the plain name, and the
+// others have names that end in %~ and the hash. Such a folder can be copied to any other system.
 //
 // # Timestamps
 //
@@ -75,8 +75,8 @@ var errLocked = errors.New("locked")
 // old or the new. Documents are private, so files have mode 0600 and folders created by NewFile
 // have mode 0700. An existing folder keeps its mode. Only regular files of at most 2 GiB are read.
 //
-// Only one process may use a folder at a time. NewFile locks .weft.lock with flock and records in
-// it that the folder is in use. Systems without flock, including Windows, have no such protection.
+// Only one process may use a folder at a time. NewFile locks .weft.lock and records in it that the
+// folder is in use.
 type File struct {
 	// fixed after construction
 	dir   string
@@ -90,6 +90,7 @@ type File struct {
 	writes  *flow.Limit    // one at a time for each room, in order
 	running sync.WaitGroup // loads, saves and lists
 	rooms   roomList
+	names   spellings
 	beside  memos
 
 	mu      sync.Mutex
@@ -175,6 +176,9 @@ func (f *File) open() (err error) {
 			return fmt.Errorf("the data folder %q cannot be taken over: %w", f.dir, err)
 		}
 	}
+	if err := f.names.read(f.dir, ignoresCase(f.dir)); err != nil {
+		return fmt.Errorf("the data folder %q cannot be read: %w", f.dir, err)
+	}
 	f.usage = previous.inherited(f.disk.now())
 	if err := f.syncUsage(); err != nil {
 		return err
@@ -240,7 +244,7 @@ func (f *File) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	}
 	defer f.running.Done()
 	last := f.lastWritten(id)
-	for _, name := range []string{fileName(id), publishedName(id)} {
+	for _, name := range []string{f.names.name(id), publishedName(id)} {
 		if name == "" {
 			continue
 		}
@@ -268,11 +272,11 @@ func (f *File) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 }
 
 // path returns where a room is saved.
-func (f *File) path(id string) string { return filepath.Join(f.dir, fileName(id)) }
+func (f *File) path(id string) string { return filepath.Join(f.dir, f.names.name(id)) }
 
 // StoredSize is the length of a room's file; 0 if there is none.
 func (f *File) StoredSize(id string) int64 {
-	for _, name := range []string{fileName(id), publishedName(id)} {
+	for _, name := range []string{f.names.name(id), publishedName(id)} {
 		if name == "" {
 			continue
 		}

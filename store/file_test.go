@@ -282,9 +282,6 @@ func TestNewFileRemovesOnlyItsLeftovers(t *testing.T) {
 func TestNewFileLocks(t *testing.T) {
 	f := newFile(t, t.TempDir())
 	put(t, f.dir, ".weft-1.tmp", "being written")
-	if runtime.GOOS == "windows" {
-		t.Skip("there is no lock on Windows: see File")
-	}
 	for range 2 {
 		second, err := NewFile(f.dir)
 		if second != nil || !errors.Is(err, ErrInUse) {

@@ -24,13 +24,18 @@ func fileName(id string) string {
 	if id == "" {
 		return marker + extension
 	}
-	stem := escape(id)
-	if len(stem)+len(extension) > longestName {
-		sum := sha256.Sum256([]byte(id))
-		suffix := marker + hex.EncodeToString(sum[:])
-		stem = truncate(stem, longestName-len(suffix)-len(extension)) + suffix
+	if name := escape(id) + extension; len(name) <= longestName {
+		return name
 	}
-	return stem + extension
+	return hashedName(id)
+}
+
+// hashedName returns the name for a room whose plain name is too long or taken. It ends in the id's
+// hash, so no file system mistakes it for another.
+func hashedName(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	suffix := marker + hex.EncodeToString(sum[:]) + extension
+	return truncate(escape(id), longestName-len(suffix)) + suffix
 }
 
 // escape percent-encodes bytes that are special to a file system or could mislead someone reading a
@@ -60,6 +65,9 @@ func escape(id string) string {
 // truncate returns the longest prefix of an escaped name that fits in most bytes and splits neither an
 // escape nor a character.
 func truncate(stem string, most int) string {
+	if len(stem) <= most {
+		return stem
+	}
 	end := most
 	for !utf8.RuneStart(stem[end]) {
 		end--

@@ -101,7 +101,7 @@ func savedFiles(dir string) (map[string]string, error) {
 	files := make(map[string]string, len(entries))
 	for _, e := range entries {
 		id, ok := roomOf(dir, e.Name())
-		if _, twice := files[id]; ok && e.Type().IsRegular() && (!twice || e.Name() == fileName(id)) {
+		if _, twice := files[id]; ok && e.Type().IsRegular() && (!twice || e.Name() == hashedName(id) || e.Name() == fileName(id) && files[id] != hashedName(id)) {
 			files[id] = e.Name()
 		}
 	}

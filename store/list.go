@@ -62,7 +62,7 @@ func (f *File) ListRooms(ctx context.Context, prefix, after string, limit int) (
 
 // stat returns the info for a room's file, or nil if there is none.
 func (f *File) stat(id string) fs.FileInfo {
-	for _, name := range []string{fileName(id), publishedName(id)} {
+	for _, name := range []string{f.names.name(id), publishedName(id)} {
 		if name == "" {
 			continue
 		}

@@ -32,9 +32,9 @@ type named struct {
 	s    io.WriterTo
 }
 
-// withName returns the content to write to a room's file.
-func withName(id string, s *room.Snapshot) io.WriterTo {
-	if isTruncated(fileName(id)) {
+// withName returns the content to write to a room's file, which has this name.
+func withName(id, name string, s *room.Snapshot) io.WriterTo {
+	if isTruncated(name) {
 		return named{escape(id), s}
 	}
 	return s
@@ -72,8 +72,11 @@ func lacksName(id string, text []byte) bool {
 // longID returns the id of the room in a file with a truncated name, or "" if it is unknown.
 func longID(dir, name string) string {
 	path := filepath.Join(dir, name)
-	if id, err := url.PathUnescape(wholeName(path)); err == nil && fileName(id) == name && id != "" {
-		return id
+	// A short id is whole in its name, which outlasts a rewrite of the file by an earlier version.
+	for _, stem := range []string{wholeName(path), name[:strings.LastIndex(name, marker)]} {
+		if id, err := url.PathUnescape(stem); err == nil && hashedName(id) == name && id != "" {
+			return id
+		}
 	}
 	return findID(path)
 }

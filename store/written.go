@@ -43,8 +43,9 @@ func (s summed) WriteTo(w io.Writer) (int64, error) {
 
 // write replaces a room's file and remembers it. The caller has the room's turn.
 func (f *File) write(ctx context.Context, id string, s *room.Snapshot) error {
-	content := summed{withName(id, s), xxhash.New()}
-	if err := f.disk.replace(ctx, f.path(id), content); err != nil {
+	name := f.names.claim(id)
+	content := summed{withName(id, name, s), xxhash.New()}
+	if err := f.disk.replace(ctx, filepath.Join(f.dir, name), content); err != nil {
 		return err
 	}
 	f.rooms.add(id)

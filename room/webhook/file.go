@@ -230,7 +230,7 @@ func (q *File) begin() error {
 		q.firsts = q.firsts[:n-1]
 		clear(q.places)
 	}
-	file, err := replace(q.path(q.next), append(text, '\n'))
+	file, err := replace(q.path(q.next), append(text, '\n'), &q.file)
 	if err != nil {
 		return err
 	}

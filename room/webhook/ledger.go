@@ -9,8 +9,11 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
+
+	"github.com/weftsync/weft/internal/osfile"
 )
 
 // ledger is a file that records each endpoint's position and parked events. Every change appends a
@@ -120,7 +123,7 @@ func (l *ledger) renewLocked() error {
 	if err != nil {
 		return err
 	}
-	file, err := replace(l.path, append(text, '\n'))
+	file, err := replace(l.path, append(text, '\n'), &l.file)
 	if err != nil {
 		return err
 	}
@@ -251,35 +254,31 @@ func (l *ledger) close() error {
 	return errors.Join(l.file.Sync(), l.file.Close())
 }
 
-// replace atomically replaces the file at path with text and returns the new file, still open.
-// After a crash, either the old or the new file is intact.
-func replace(path string, text []byte) (*os.File, error) {
+// replace atomically replaces the file at path with text and opens the new file. After a crash,
+// either the old or the new file is intact. *held is the file that the caller has open, if any.
+func replace(path string, text []byte, held **os.File) (*os.File, error) {
 	temp := path + ".tmp"
-	file, err := os.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	if _, err = file.Write(text); err == nil {
 		err = file.Sync()
 	}
-	if err == nil {
-		err = os.Rename(temp, path)
+	if err := errors.Join(err, file.Close()); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = syncFolder(filepath.Dir(path))
+	if runtime.GOOS == "windows" && *held != nil && (*held).Name() == path { // it replaces no open file
+		_ = (*held).Close()
+		defer func() {
+			if again, err := os.OpenFile(path, os.O_RDWR, 0); err == nil {
+				*held = again
+			}
+		}()
 	}
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
+	if err := osfile.Rename(temp, path); err != nil {
+		return nil, err
 	}
-	return file, nil
-}
-
-// syncFolder makes a rename durable, where the system supports that.
-func syncFolder(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	_ = d.Sync() // not every file system supports it
-	return d.Close()
+	_ = osfile.SyncFolder(os.Open, filepath.Dir(path)) // not every file system supports it
+	return os.OpenFile(path, os.O_RDWR, 0)
 }

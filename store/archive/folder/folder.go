@@ -1,7 +1,6 @@
 // Package folder keeps an archive in a folder, with one file for each object.
 //
-// Several processes may share the folder if its file system supports flock. Systems without flock,
-// including Windows, can only read it.
+// Several processes may share the folder if its file system supports locks.
 package folder
 
 import (
@@ -18,6 +17,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -65,7 +65,7 @@ func create(dir string) error {
 	if err := os.Mkdir(dir, folderMode); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return flush(os.Open(parent))
+	return osfile.SyncFolder(os.Open, parent)
 }
 
 // in runs one operation. It opens the folder each time, so that one that has gone never looks empty.
@@ -130,7 +130,11 @@ func (b *Backend) Get(ctx context.Context, key string, most int64) (body []byte,
 
 // read passes an object's file to use. Files are replaced, never changed, so this needs no lock.
 func read(root *os.Root, key string, use func(file io.Reader, size int64) error) error {
-	file, err := root.Open(key)
+	var file *os.File
+	err := osfile.WhenFree(func() (err error) {
+		file, err = root.Open(key)
+		return err
+	})
 	if absent(err) {
 		return archive.ErrNotFound
 	} else if err != nil {

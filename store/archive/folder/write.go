@@ -11,6 +11,7 @@ import (
 	"path"
 	"time"
 
+	"github.com/weftsync/weft/internal/osfile"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -50,7 +51,7 @@ func (b *Backend) Put(ctx context.Context, key string, body []byte, was archive.
 		}
 		// The folders above a new object may be new too, and whoever made them may not have flushed them yet.
 		for dir := path.Dir(key); ; dir = path.Dir(dir) {
-			if err := flush(root.Open(dir)); err != nil || was != "" || dir == "." {
+			if err := osfile.SyncFolder(root.Open, dir); err != nil || was != "" || dir == "." {
 				return err
 			}
 		}
@@ -72,7 +73,7 @@ func swap(root *os.Root, temp, key string, was archive.Tag) error {
 	if err := root.MkdirAll(path.Dir(key), folderMode); err != nil {
 		return err
 	}
-	return root.Rename(temp, key)
+	return osfile.WhenFree(func() error { return root.Rename(temp, key) })
 }
 
 // Delete implements [archive.Backend]. Empty folders stay, since another process may be about to use them.
@@ -81,10 +82,11 @@ func (b *Backend) Delete(ctx context.Context, key string) error {
 		if info, err := root.Lstat(key); absent(err) || err == nil && info.IsDir() {
 			return nil
 		}
-		if err := locked(ctx, root, key, func() error { return root.Remove(key) }); err != nil && !absent(err) {
+		remove := func() error { return root.Remove(key) }
+		if err := locked(ctx, root, key, func() error { return osfile.WhenFree(remove) }); err != nil && !absent(err) {
 			return err
 		}
-		return errors.Join(restamp(root, key), flush(root.Open(path.Dir(key))))
+		return errors.Join(restamp(root, key), osfile.SyncFolder(root.Open, path.Dir(key)))
 	})
 }
 
@@ -98,7 +100,7 @@ func locked(ctx context.Context, root *os.Root, key string, do func() error) err
 	defer func() { _ = file.Close() }() // releases the lock
 	// A blocking flock could not be canceled.
 	for wait := 100 * time.Microsecond; ; wait = min(2*wait, 20*time.Millisecond) {
-		if got, err := tryLock(file); err != nil {
+		if got, err := osfile.TryLock(file); err != nil {
 			return fmt.Errorf("lock %s: %w: the archive needs a file system that supports flock", name, err)
 		} else if got {
 			return do()
@@ -131,14 +133,6 @@ func write(root *os.Root, name string, body []byte) error {
 	}
 	if _, err := file.Write(body); err != nil {
 		return errors.Join(err, file.Close())
-	}
-	return flush(file, nil)
-}
-
-// flush syncs and closes the result of opening a file or folder.
-func flush(file *os.File, err error) error {
-	if err != nil {
-		return err
 	}
 	return errors.Join(file.Sync(), file.Close())
 }

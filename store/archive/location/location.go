@@ -90,7 +90,11 @@ func parseFolder(text string) (place, error) {
 	case u.User != nil || u.Host != "" || u.Path == "":
 		return place{}, errors.New("a file URL needs three slashes and an absolute path, as in file:///var/lib/weft/archive")
 	}
-	return folderAt(path.Clean(u.Path)), nil
+	dir := path.Clean(u.Path)
+	if filepath.VolumeName(dir[1:]) != "" { // on Windows, file:///C:/archive is C:/archive
+		dir = dir[1:]
+	}
+	return folderAt(dir), nil
 }
 
 // isPath reports whether text can only mean a folder. A bare name could as well be meant as a bucket's.
@@ -105,7 +109,7 @@ func parsePath(text string) (place, error) {
 }
 
 func folderAt(dir string) place {
-	return place{"file://" + dir, func(_ context.Context, create bool) (archive.Backend, func(), error) {
+	return place{"file:///" + strings.TrimPrefix(dir, "/"), func(_ context.Context, create bool) (archive.Backend, func(), error) {
 		open := folder.Open
 		if create {
 			open = folder.Create

@@ -1,6 +1,6 @@
-//go:build !(darwin || dragonfly || freebsd || linux || netbsd || openbsd)
+//go:build !(darwin || dragonfly || freebsd || linux || netbsd || openbsd || windows)
 
-package folder
+package osfile
 
 import (
 	"errors"

@@ -1,0 +1,34 @@
+// Package osfile has the file operations that differ between Unix and Windows: locking a file,
+// replacing one, and syncing a folder.
+package osfile
+
+import (
+	"errors"
+	"os"
+	"runtime"
+)
+
+// TryLock locks an open file until it is closed or the process ends for any reason. It returns false
+// if someone else holds the lock. The lock keeps nobody from reading or writing the file. On a system
+// without locks, the error is [errors.ErrUnsupported].
+func TryLock(file *os.File) (bool, error) { return tryLock(file) }
+
+// Rename gives a file another name, and replaces any file that has this name. Windows
+// refuses that while either file is open, so there it waits up to two seconds for readers, such as a
+// virus scanner. The caller must have closed both files.
+func Rename(from, to string) error {
+	return WhenFree(func() error { return os.Rename(from, to) })
+}
+
+// SyncFolder makes the entries of a folder survive a power failure. open is [os.Open] or the method of
+// an [os.Root]. Windows has no way to ask for that.
+func SyncFolder(open func(string) (*os.File, error), dir string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
+	folder, err := open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(folder.Sync(), folder.Close())
+}

@@ -1,0 +1,6 @@
+//go:build !unix
+
+package store
+
+// carefully does nothing on this system.
+const carefully = 0

@@ -1,0 +1,90 @@
+package store
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
+)
+
+// spellings keeps rooms apart whose file names the file system would take for the same, as those of
+// macOS and Windows do with Board.json and board.json. The room that is saved first gets the plain
+// name, and any other its [hashedName]. The zero value suits a file system that tells all names apart.
+type spellings struct {
+	mu sync.Mutex
+	// hashed has the hashed names that the folder had at the start. It may come from another system.
+	hashed map[string]bool
+	// taken has the plain names that are in use, by their folded form. It is nil if the file system
+	// tells all names apart.
+	taken map[string]string
+}
+
+// ignoresCase reports whether the file system of a folder that has a lock file ignores case.
+func ignoresCase(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, strings.ToUpper(lockName)))
+	return err == nil
+}
+
+// read learns the names in a folder.
+func (s *spellings) read(dir string, ignoresCase bool) error {
+	entries, err := os.ReadDir(dir)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.hashed, s.taken = map[string]bool{}, nil
+	if ignoresCase {
+		s.taken = map[string]string{}
+	}
+	for _, e := range entries {
+		if name := e.Name(); isTruncated(name) {
+			s.hashed[name] = true
+		} else if ignoresCase {
+			s.taken[fold(name)] = name
+		}
+	}
+	return err
+}
+
+func fold(name string) string {
+	return norm.NFD.String(cases.Fold().String(norm.NFD.String(strings.ToUpper(name))))
+}
+
+// name returns the name of a room's file.
+func (s *spellings) name(id string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.nameLocked(id)
+}
+
+// claim is like name, and keeps the name for this room from now on.
+func (s *spellings) claim(id string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	name := s.nameLocked(id)
+	if s.taken != nil && !isTruncated(name) {
+		s.taken[fold(name)] = name
+	}
+	return name
+}
+
+func (s *spellings) nameLocked(id string) string {
+	name := fileName(id)
+	if id == "" || isTruncated(name) {
+		return name
+	}
+	if len(s.hashed) > 0 && s.hashed[hashedName(id)] {
+		return hashedName(id)
+	}
+	if s.taken == nil {
+		return name
+	}
+	// Some file systems list a name with its accents decomposed, however it was written. So a new plain
+	// name is always a composed one, and is recognized in either form.
+	holder, taken := s.taken[fold(name)]
+	if holder == name || norm.NFC.String(holder) == name || !taken && norm.NFC.IsNormalString(name) {
+		return name
+	}
+	return hashedName(id)
+}

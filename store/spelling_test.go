@@ -1,0 +1,56 @@
+package store
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Ids that macOS and Windows take for the same name keep their own documents: there, after a
+// restart, and on a system to which the folder is copied.
+func TestIDsThatDifferInSpellingStayApart(t *testing.T) {
+	long := strings.Repeat("x", 240)
+	ids := []string{"Board", "board", "BOARD", "cafe\u0301", "caf\u00e9", "CAF\u00c9", "\u03c3", "\u03c2", long + "a", long + "A"}
+	dir := t.TempDir()
+	for run, ignoresCase := range []bool{true, true, false} {
+		f := newFile(t, dir)
+		if err := f.names.read(dir, ignoresCase || f.names.taken != nil); err != nil {
+			t.Fatal(err)
+		}
+		for n, id := range ids {
+			if run == 0 {
+				if s, err := f.Load(t.Context(), id); s != nil || err != nil {
+					t.Fatalf("%q has another room's document, or the error %v", id, err)
+				}
+			} else {
+				wantLoaded(t, f, id, n+run)
+			}
+			save(t, f, id, n+run+1)
+		}
+		if listed, err := f.ListRooms(t.Context(), "", "", 100); len(listed) != len(ids) || err != nil {
+			t.Errorf("listed %v, %v", listed, err)
+		}
+		if err := f.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files := listing(t, dir)
+	if _, plain := files["Board.json"]; !plain {
+		t.Error("the first room lacks the published server's name")
+	}
+	seen := map[string]string{}
+	for name := range files {
+		if other, twice := seen[fold(name)]; twice {
+			t.Errorf("%q and %q are one file where case is ignored", name, other)
+		}
+		seen[fold(name)] = name
+	}
+	folder, err := OpenFolder(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer folder.Close()
+	if got := folder.Rooms(); !slices.Equal(got, slices.Sorted(slices.Values(ids))) {
+		t.Errorf("an export has %q", got)
+	}
+}
