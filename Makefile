@@ -196,12 +196,13 @@ test-npm: $(EDITOR_TEST)/node_modules/.package-lock.json ## install the npm pack
 	cd $(EDITOR_TEST) && npm run --silent build:start && WEFT='$(abspath $(OUT))/test-npm' $(INSTALL) chromium -- \
 	  $(SHELL) -c 'CHROMIUM=$$(type -P "$${CHROMIUM:-chromium}" chromium-browser google-chrome | head -1) exec node dist/start.test.js'
 
+WINE = '$(CURDIR)/integration/wine.sh' '$(abspath $(OUT))/wine'
+
 .PHONY: test-windows
 test-windows: $(call program,windows-amd64) $(NPM_LIBRARY) ## run the Windows program and its file handling under Wine (not part of CI)
-	$(INSTALL) wine
-	export WINEPREFIX='$(abspath $(OUT))/wine' WINEDEBUG=-all; wine wineboot --init; \
-	  GOOS=windows GOARCH=amd64 go test -exec wine -short ./internal/osfile ./store ./store/archive/folder; \
-	  cd $(NPM_SOURCE) && WEFT_EXE='$(abspath $<)' node_modules/.bin/jiti test/wine.test.ts
+	$(INSTALL) wine gcc
+	GOOS=windows GOARCH=amd64 $(WINE) go test -count=1 -p 1 -exec wine -short ./internal/osfile ./store ./store/archive/folder
+	cd $(NPM_SOURCE) && WEFT_EXE='$(abspath $<)' $(WINE) node_modules/.bin/jiti test/wine.test.ts
 
 .PHONY: test-compat
 test-compat: ## check the Go API, settings, commands, HTTP API and chart values against every release
