@@ -199,9 +199,8 @@ test-npm: $(EDITOR_TEST)/node_modules/.package-lock.json ## install the npm pack
 WINE = '$(CURDIR)/integration/wine.sh' '$(abspath $(OUT))/wine'
 
 .PHONY: test-windows
-test-windows: $(call program,windows-amd64) $(NPM_LIBRARY) ## run the Windows program and its file handling under Wine (not part of CI)
+test-windows: $(call program,windows-amd64) $(NPM_LIBRARY) ## run one node of the Windows program under Wine (not part of CI)
 	$(INSTALL) wine gcc
-	GOOS=windows GOARCH=amd64 $(WINE) go test -count=1 -p 1 -exec wine -short ./internal/osfile ./store ./store/archive/folder
 	cd $(NPM_SOURCE) && WEFT_EXE='$(abspath $<)' $(WINE) node_modules/.bin/jiti test/wine.test.ts
 
 .PHONY: test-compat

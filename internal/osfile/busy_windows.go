@@ -2,6 +2,8 @@ package osfile
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"time"
 
 	"golang.org/x/sys/windows"
@@ -18,4 +20,12 @@ func WhenFree(do func() error) error {
 		}
 		time.Sleep(wait)
 	}
+}
+
+func remove(root *os.Root, name string) error {
+	err := root.Remove(name)
+	if errors.Is(err, windows.ERROR_INVALID_FUNCTION) { // it has found the file, but Wine 8 lacks its way of removing one
+		return os.Remove(filepath.Join(root.Name(), name))
+	}
+	return err
 }

@@ -1,5 +1,5 @@
 // Package osfile has the file operations that differ between Unix and Windows: locking a file,
-// replacing one, and syncing a folder.
+// replacing or removing one, and syncing a folder.
 package osfile
 
 import (
@@ -31,4 +31,9 @@ func SyncFolder(open func(string) (*os.File, error), dir string) error {
 		return err
 	}
 	return errors.Join(folder.Sync(), folder.Close())
+}
+
+// Remove removes a file in a root. Like [Rename], it waits for readers on Windows.
+func Remove(root *os.Root, name string) error {
+	return WhenFree(func() error { return remove(root, name) })
 }

@@ -46,7 +46,7 @@ func (b *Backend) Put(ctx context.Context, key string, body []byte, was archive.
 			err = locked(ctx, root, key, func() error { return swap(root, temp, key, was) })
 		}
 		if err != nil {
-			_ = root.Remove(temp) // or tidy does
+			_ = osfile.Remove(root, temp) // or tidy does
 			return err
 		}
 		// The folders above a new object may be new too, and whoever made them may not have flushed them yet.
@@ -82,8 +82,7 @@ func (b *Backend) Delete(ctx context.Context, key string) error {
 		if info, err := root.Lstat(key); absent(err) || err == nil && info.IsDir() {
 			return nil
 		}
-		remove := func() error { return root.Remove(key) }
-		if err := locked(ctx, root, key, func() error { return osfile.WhenFree(remove) }); err != nil && !absent(err) {
+		if err := locked(ctx, root, key, func() error { return osfile.Remove(root, key) }); err != nil && !absent(err) {
 			return err
 		}
 		return errors.Join(restamp(root, key), osfile.SyncFolder(root.Open, path.Dir(key)))
@@ -147,7 +146,7 @@ func (b *Backend) tidy(root *os.Root) {
 	entries, _ := fs.ReadDir(root.FS(), tempFolder)
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil && now.Sub(info.ModTime()) > leftoverAge {
-			_ = root.Remove(path.Join(tempFolder, entry.Name()))
+			_ = osfile.Remove(root, path.Join(tempFolder, entry.Name()))
 		}
 	}
 }
