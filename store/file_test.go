@@ -168,10 +168,6 @@ func TestFileReadsPublishedNames(t *testing.T) {
 
 func TestFileIsCaseSensitive(t *testing.T) {
 	dir := t.TempDir()
-	put(t, dir, "probe", "")
-	if _, err := os.Stat(filepath.Join(dir, "PROBE")); err == nil {
-		t.Skip("this file system ignores case: see File")
-	}
 	f := newFile(t, dir)
 	save(t, f, "Room", 1)
 	save(t, f, "room", 2)
