@@ -13,7 +13,7 @@ import (
 //	{"timestamp":n,"state":{key:data},"timestamps":{key:{field:n}}}
 //
 // The member "forgotten" may follow, and in an export or a storage also "written" and "record".
-// To read or store a document, use:
+// [engine.Snapshot] explains each method in full. To read or store a document, use:
 //
 //	Timestamp() int64                       // the document's timestamp
 //	Len() int                               // the number of keys, tombstones included

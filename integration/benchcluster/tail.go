@@ -87,7 +87,7 @@ func (t *table) ratio(figure, format string, value, other, target float64, on st
 	if other != 0 {
 		r.one += fmt.Sprintf(" against "+format+": %.2f", other, value/other)
 		if target != 0 {
-			r.target, r.met = fmt.Sprintf("≤ %g of 78944b9", target), within(value/other, target)
+			r.target, r.met = fmt.Sprintf("≤ %g of 0.3", target), within(value/other, target)
 		}
 	}
 	t.rows = append(t.rows, r)
