@@ -41,17 +41,18 @@ func TestRelease(t *testing.T) {
 
 	amd64, arm64 := "weft-"+id.version+"-linux-amd64", "weft-"+id.version+"-linux-arm64"
 	bom := "weft-" + id.version + ".spdx.json"
-	for _, name := range []string{amd64, arm64, bom, "SHA256SUMS"} {
+	library, program := "weftsync-weft-"+id.version[1:]+".tgz", "weftsync-weft-linux-arm64-"+id.version[1:]+".tgz"
+	for _, name := range []string{amd64, arm64, bom, library, program, "SHA256SUMS"} {
 		if !bytes.Equal(read(t, filepath.Join(here, name)), read(t, filepath.Join(there, name))) {
 			t.Errorf("%s differs when built elsewhere", name)
 		}
 	}
-	if files, err := filepath.Glob(filepath.Join(here, "*")); err != nil || len(files) != 4 {
+	if files, err := filepath.Glob(filepath.Join(here, "*")); err != nil || len(files) != 6 {
 		t.Errorf("the release is %q %v", files, err)
 	}
 	check := exec.Command("sha256sum", "--check", "--strict", "SHA256SUMS")
 	check.Dir = here
-	if checked := output(t, check); strings.Count(checked, ": OK\n") != 3 {
+	if checked := output(t, check); strings.Count(checked, ": OK\n") != 5 {
 		t.Errorf("sha256sum --check says:\n%s", checked)
 	}
 	for arch, name := range map[string]string{"amd64": amd64, "arm64": arm64} {
@@ -62,7 +63,8 @@ func TestRelease(t *testing.T) {
 
 func makeRelease(t *testing.T, source string, id identity, dist string) {
 	t.Helper()
-	output(t, exec.Command("make", "-C", source, "release", "DIST="+dist,
+	// Each further platform would take minutes to compile.
+	output(t, exec.Command("make", "-C", source, "release", "DIST="+dist, "PLATFORMS=linux-arm64",
 		"VERSION="+id.version, "COMMIT="+id.commit, "SOURCE_DATE_EPOCH="+id.created))
 }
 
