@@ -131,7 +131,7 @@ lint: lint-go npm-packages build $(PLAYGROUND)/node_modules/.package-lock.json #
 	cd $(JUDGE) && npm run --silent lint
 	cd $(EDITOR_TEST) && npm run --silent lint
 	cd $(NPM_SOURCE) && npm run --silent lint
-	cd $(EXAMPLE) && WEFT_BIN='$(abspath $(BIN))' npm run --silent lint
+	cd $(EXAMPLE) && npm run --silent lint
 
 .PHONY: npm-packages
 npm-packages: $(NPM_PACKAGES) $(NPM_LIBRARY)

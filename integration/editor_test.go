@@ -31,7 +31,7 @@ func TestEditor(t *testing.T) {
 	weft := need(t, weftBinary)
 	for _, dir := range []string{"../docs/examples/editor", "editor"} {
 		build := exec.CommandContext(t.Context(), "npm", "run", "--silent", "build")
-		build.Dir, build.Env = dir, append(os.Environ(), "WEFT_BIN="+weft)
+		build.Dir = dir
 		if out, err := build.CombinedOutput(); err != nil {
 			t.Fatalf("%s cannot be built; `make test-deps` installs its packages: %v\n%s", dir, err, out)
 		}
@@ -56,7 +56,7 @@ func TestEditor(t *testing.T) {
 	cluster, err := local.Start(t.Context(), local.Config{Weft: weft, Dir: t.TempDir(), Nodes: 2, Log: t.Output(), Args: []string{
 		"--auth-jwt-secret-file", file(secret), "--archive-url", archive.String(),
 		"--api-keys-file", file(fmt.Sprintf("- {id: backend, sha256: '%x', scopes: ['rooms:read', 'rooms:write', sessions]}", sha256.Sum256([]byte(apiKey)))),
-		"--webhook-url", "http://" + backend + "/webhook", "--webhook-secret-file", file(webhookSecret), "--webhook-allow-private",
+		"--webhook-url", "http://" + backend + "/webhook", "--webhook-secret-file", file(webhookSecret), "--webhook-allow-private", "--webhook-interval", "1s",
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -68,6 +68,7 @@ func TestEditor(t *testing.T) {
 		"control": control.URL, "port": port,
 		"env": map[string]string{
 			"API_URL": "http://" + cluster.Nodes[0].Admin, "API_KEY": apiKey, "JWT_SECRET": secret, "WEBHOOK_SECRET": webhookSecret, "IMAGE_DIR": t.TempDir(),
+			"BOARDS_FILE": filepath.Join(t.TempDir(), "boards.json"),
 		},
 		"urls": []string{"ws://" + cluster.Nodes[0].Addr, "ws://" + cluster.Nodes[1].Addr},
 	})

@@ -2,10 +2,13 @@
 // folder, which builds the example and starts the nodes. Screenshots go to ../screenshots.
 
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { createHmac, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { type IncomingMessage, request } from 'node:http'
 import { test } from 'node:test'
+import { promisify } from 'node:util'
 import { chromium } from 'playwright-core'
 import { startBackend } from './backend'
 import { eventually } from './eventually'
@@ -51,7 +54,7 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
   })
   t.after(() => browser.close())
   const first = await startBackend(t, { ...setup.env, SOCKET_URL: setup.urls[0], PORT: setup.port, TOKEN_SECONDS: '10' })
-  const second = await startBackend(t, { ...setup.env, SOCKET_URL: setup.urls[1], PORT: '0' })
+  const second = await startBackend(t, { ...setup.env, SOCKET_URL: setup.urls[1], PORT: '0', BOARDS_FILE: `${setup.env.BOARDS_FILE}.second` })
   const alice = await Person.open(browser, 'alice', first.site, 'writer')
   const bob = await Person.open(browser, 'bob', second.site, 'writer')
   const viewer = await Person.open(browser, 'viewer', second.site, 'unaware viewer')
@@ -128,6 +131,9 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
   await bob.pick('shape')
   await bob.drag([600, 380], [660, 430], [760, 500])
   await bob.deselect()
+  await bob.page.reload() // his shape has reached no server
+  await bob.page.waitForFunction(() => window.board, null, { polling: 100 })
+  await eventually(async () => assert.deepEqual(tags(await bob.document()), [...all, 'shape'].sort()))
   await eventually(async () => assert.deepEqual(shown((await read<{ state: Components }>('document')).state), await alice.document()))
   await ask('POST', '/restart')
   const complete = await agree((document) => assert.deepEqual(tags(document), [...all, 'pen-stroke', 'shape'].sort()))
@@ -215,6 +221,50 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     await bob.pick('pen')
     await bob.drag([800, 200], [850, 240], [900, 200])
     await agree((document) => assert.deepEqual(tags(document), [...tags(complete), 'pen-stroke'].sort()))
+  })
+
+  const panel = alice.page.getByRole('complementary')
+  const asOperator = (file: string, ...args: string[]) =>
+    promisify(execFile)(file, args, { env: { PATH: process.env.PATH, WEFT_API_URL: setup.env.API_URL, WEFT_API_KEY: setup.env.API_KEY } })
+
+  await t.test("an agent's notes are shown, and one click undoes them", async () => {
+    const before = await agree(() => {})
+    const agent = asOperator(process.execPath, '../../docs/examples/editor/dist/scripts/agent.js', 'board', 'One <b>', 'Two')
+    await Promise.all([agent, alice.page.locator('.wov-cursor-label', { hasText: 'Agent' }).waitFor()])
+    for (const text of ['One <b>', 'Two']) await alice.page.locator('#editor').getByText(text).waitFor()
+    await panel.getByLabel('Name the present state').fill('With <i>notes')
+    await panel.getByRole('button', { name: 'Save' }).click()
+    await panel.getByRole('button', { name: 'With <i>notes' }).waitFor()
+    await panel.getByRole('button', { name: /agent 8 parts added/ }).click()
+    await panel.getByRole('button', { name: /Undo agent’s changes/ }).click()
+    await agree((document) => assert.deepEqual(document, before))
+    await panel.getByRole('button', { name: /backend undid/ }).waitFor()
+  })
+
+  await t.test('the first page lists the board, and a deleted board says so and comes back', async () => {
+    const before = await agree(() => {})
+    await alice.page.getByLabel('Title').fill('Plan <b>')
+    await alice.page.keyboard.press('Enter')
+    const home = await alice.page.context().newPage()
+    await home.goto(first.site)
+    await home.getByRole('link', { name: /Plan <b> Last edited by backend/ }).waitFor()
+    await home.getByRole('button', { name: 'Delete Plan' }).click()
+    await home.getByRole('heading', { name: 'Deleted' }).waitFor()
+    await home.close()
+    for (const { page } of everyone) await page.getByText('has been deleted').waitFor()
+    assert.equal(await bob.page.locator('.wov-toolbar').count(), 0)
+    await alice.page.getByRole('button', { name: 'Bring it back' }).click()
+    await alice.loaded()
+    for (const person of [bob, viewer]) await person.reload()
+    await agree((document) => assert.deepEqual(document, before))
+  })
+
+  await t.test('the examples in docs/api.md show a note and a cursor', async () => {
+    const blocks = [...readFileSync('../../docs/api.md', 'utf8').matchAll(/^```sh\n(.*?)^```$/gms)].map(([, code]) => code)
+    const script = blocks.filter((code) => /note1|presence/.test(code)).join('').replace(/^API=.*/m, '').replaceAll('/sketch', '/board')
+    await asOperator('bash', '-ec', `API=$WEFT_API_URL/v1; curl() { command curl -H "Authorization: Bearer $WEFT_API_KEY" "$@"; }\n${script}`)
+    for (const text of ['Good morning', 'Robot']) await alice.page.locator('#editor').getByText(text).waitFor()
+    assert.deepEqual(alice.errors, [])
   })
 
   await t.test('a refreshed token reaches the open session', async () => {

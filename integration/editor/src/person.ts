@@ -44,7 +44,7 @@ export class Person {
       })
     }
     const person = new Person(name, await context.newPage())
-    await person.page.goto(`${site}/login.html`)
+    await person.page.goto(`${site}/login.html?room=board`)
     await person.page.getByLabel('Name').fill(name)
     await person.page.getByRole('button', { name: role === 'writer' ? 'writer' : 'viewer' }).click()
     await person.loaded()

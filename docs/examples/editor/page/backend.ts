@@ -1,19 +1,14 @@
 // How the page talks to its backend.
 
-export const room = new URLSearchParams(location.search).get('room') ?? 'board'
+/** The board that the page shows. Without one, it lists them all. */
+export const room = new URLSearchParams(location.search).get('room') ?? ''
 export const roomUrl = `/api/rooms/${encodeURIComponent(room)}`
 
-/** Calls a route of this room. It throws the backend's explanation if that refuses. */
-export async function call<T>(path: string, init?: RequestInit): Promise<T> {
-  const response = await fetch(roomUrl + path, { signal: AbortSignal.timeout(60_000), ...init })
+/** Calls the backend with a file or with JSON. It throws the backend's explanation if that refuses. */
+export async function call<T>(url: string, method = 'GET', content?: object): Promise<T> {
+  const body = content instanceof Blob ? { body: content } : content && { body: JSON.stringify(content), headers: { 'Content-Type': 'application/json' } }
+  const response = await fetch(url, { method, signal: AbortSignal.timeout(60_000), ...body })
   if (response.status === 401) location.assign(`/login.html${location.search}`)
   if (!response.ok) throw new Error(await response.text())
   return (response.status === 204 ? undefined : await response.json()) as T
-}
-
-export function report(error: unknown) {
-  const problem = document.getElementById('problem')!
-  problem.textContent = error instanceof Error ? error.message : String(error)
-  problem.hidden = false
-  problem.onclick = () => (problem.hidden = true)
 }

@@ -1,49 +1,107 @@
-// The history panel: a list of moments, the preview of one, and a button that restores it.
+// A board's header and its history panel: who changed what, named versions, a preview, restore and undo.
 
+import type { Output, Schemas } from '@weftsync/weft'
 import { h, ref } from 'vue'
-import type { History } from '../server/history'
-import { call, report, room } from './backend'
+import type { Ticket } from '../server/app'
+import { authorOf } from '../server/author'
+import type { Undo } from '../server/history'
+import { call, room, roomUrl } from './backend'
+import { avatar, button, clock, day, notify, oneField, when } from './parts'
 
-/** Returns the panel as a Vue component. */
-export function historyPanel(canRestore: boolean) {
-  const list = ref<History>()
-  const chosen = ref<number>()
+type Item = Schemas['HistoryItem']
+
+const deeds: Record<string, string> = {
+  restore: 'restored an earlier state',
+  revert: "undid someone's changes",
+  resent: 'sent lost changes again',
+  import: 'created the board',
+  delete: 'deleted the board',
+  erase: 'erased the board',
+  gap: 'changes that were not recorded',
+}
+
+/** Says what a change did, such as "4 parts added, 1 changed". A part is a component, and a shape has about four. */
+function summary({ created, changed, deleted }: Pick<Item, 'created' | 'changed' | 'deleted'>): string {
+  const counts = Object.entries({ added: created, changed, removed: deleted }).filter(([, count]) => count > 0)
+  return counts.map(([verb, count], n) => `${count} ${n > 0 ? '' : count === 1 ? 'part ' : 'parts '}${verb}`).join(', ')
+}
+
+/** Returns the header and the panel as a Vue component. */
+export function historyPanel({ board, user }: Ticket) {
+  const list = ref<Output<'listHistory'>>()
+  const versions = ref<Schemas['Version'][]>([])
+  /** The moment that is previewed, and the row that was chosen for it. */
+  const chosen = ref<{ at: number; row: string }>()
 
   async function load(after?: string) {
-    const page = await call<History>(after ? `/history?after=${encodeURIComponent(after)}` : '/history')
+    const page = await call<Output<'listHistory'>>(`${roomUrl}/history${after ? `?after=${encodeURIComponent(after)}` : ''}`)
+    if (!after) versions.value = (await call<Output<'listVersions'>>(`${roomUrl}/versions`)).versions
     list.value = { ...page, items: [...((after && list.value?.items) || []), ...page.items] }
   }
 
-  function close() {
-    list.value = chosen.value = undefined
+  const close = () => (list.value = chosen.value = undefined)
+
+  async function change(path: string, body?: Undo) {
+    const done = await call<Output<'restoreRoom'> & { skipped?: string[] }>(roomUrl + path, 'POST', body)
+    chosen.value = undefined
+    notify(`${summary(done) || 'Nothing had to change'}.${done.skipped?.length ? ' What others have worked on since stays.' : ''}`)
+    await load()
   }
 
-  async function restore() {
-    await call(`/history/${chosen.value}/restore`, { method: 'POST' })
-    close()
+  async function saveVersion(name: string) {
+    await call(`${roomUrl}/versions`, 'POST', { name, at: chosen.value?.at })
+    await load()
   }
 
-  const button = (label: string, action: () => unknown, props = {}) =>
-    h('button', { ...props, onClick: () => void Promise.resolve(action()).catch(report) }, label)
+  function rename(event: Event) {
+    const title = (event.target as HTMLInputElement).value
+    call(`${roomUrl}/title`, 'PUT', { title }).then(() => (document.title = board.title = title), notify)
+  }
 
-  function moment(item: History['items'][number]) {
-    const who = item.kind === 'edit' ? (item.subject ?? item.clientId) : item.kind
-    const label = `${who}\n${new Date(item.endedAt).toLocaleString()}`
-    return button(label, () => (chosen.value = item.to), { class: 'moment', 'aria-pressed': chosen.value === item.to })
+  /** A row previews its moment when it is clicked, and then offers what can be done with it. */
+  function row(id: string, at: number, content: ReturnType<typeof h>[], undo?: ReturnType<typeof h>) {
+    const pressed = chosen.value?.row === id
+    const restore = button('Restore this for everybody', () => change(`/history/${at}/restore`), { class: 'primary restore' })
+    return h('li', { key: id }, [
+      button(content, () => (chosen.value = pressed ? undefined : { at, row: id }), { class: 'row', 'aria-pressed': pressed }),
+      pressed && user.canWrite && h('p', { class: 'actions' }, [undo, restore]),
+    ])
+  }
+
+  const version = ({ id, name, timestamp, time }: Schemas['Version']) =>
+    row(id, timestamp, [h('span', { class: 'avatar star', 'aria-hidden': true }, '★'), h('span', [h('b', name), h('small', when(time))])])
+
+  function moment(item: Item, n: number, items: Item[]) {
+    const { name, ...whose } = authorOf(item)
+    const who = name || 'Someone'
+    const undo = name ? button(`Undo ${who}’s changes from here on`, () => change('/undo', { ...whose, from: item.from })) : undefined
+    const what = [deeds[item.kind], summary(item)].filter(Boolean).join(': ')
+    const content = [avatar(who), h('span', [h('b', who), h('small', what || 'no visible change')]), h('time', { datetime: item.endedAt }, clock(item.endedAt))]
+    const newDay = n === 0 || day(item.endedAt) !== day(items[n - 1].endedAt)
+    // Nothing is left at a deletion, so its row shows the moment before.
+    return [newDay && h('li', h('h2', day(item.endedAt))), row(`${item.from}`, item.kind === 'delete' ? item.from - 1 : item.to, content, undo)]
+  }
+
+  function panel({ items, next }: Output<'listHistory'>) {
+    return h('aside', { 'aria-label': 'History' }, [
+      user.canWrite && oneField(chosen.value ? 'Name this moment' : 'Name the present state', 'Save', saveVersion),
+      versions.value.length > 0 && [h('h2', 'Versions'), h('ul', versions.value.map(version))],
+      h('ul', items.flatMap(moment)),
+      next ? button('Earlier', () => load(next)) : items.length === 0 && h('p', 'Nothing has changed yet.'),
+    ])
   }
 
   return () => {
-    if (!list.value) return h('aside', [button('History', load)])
-    const { items, next } = list.value
-    const at = chosen.value
+    const at = chosen.value?.at
     return [
-      at !== undefined && h('iframe', { key: at, title: 'Preview', src: `/?room=${encodeURIComponent(room)}&at=${at}` }),
-      h('aside', [
-        button('Back to now', close),
-        at !== undefined && canRestore && button('Restore this for everybody', restore, { class: 'restore' }),
-        ...items.map(moment),
-        next ? button('Earlier', () => load(next)) : !items.length && h('p', 'Nothing has changed yet.'),
+      h('header', [
+        h('a', { href: '/' }, '‹ Boards'),
+        h('input', { class: 'title', 'aria-label': 'Title', value: board.title, maxlength: 100, readonly: !user.canWrite, onChange: rename }),
+        at !== undefined && button('Back to now', () => (chosen.value = undefined), { class: 'primary' }),
+        button('History', () => (list.value ? close() : load()), { 'aria-expanded': Boolean(list.value) }),
       ]),
+      at !== undefined && h('iframe', { key: at, title: 'Preview', src: `/?room=${encodeURIComponent(room)}&at=${at}` }),
+      list.value && panel(list.value),
     ]
   }
 }

@@ -1,22 +1,24 @@
-// The page: the room's editor with the history panel or, with ?at=, the preview of an earlier moment.
+// The page: the list of boards; with ?room=, a board's editor; with ?at= too, the preview of an earlier moment.
 
+import type { Schemas } from '@weftsync/weft'
 import type { Editor } from '@woven-canvas/core'
 import { WovenCanvas, type WovenCanvasProps } from '@woven-canvas/vue'
 import '@woven-canvas/vue/style.css'
 import type { CanvasStore } from '@woven-ecs/canvas-store'
 import { type Component, createApp, h } from 'vue'
 import type { Ticket } from '../server/app'
-import type { Snapshot } from '../server/history'
-import { call, report, room, roomUrl } from './backend'
+import { call, room, roomUrl } from './backend'
+import { boardList, deletedBoard } from './boards'
 import { historyPanel } from './history'
+import { notify } from './parts'
 import { reloadIfSelectionIsDeleted } from './selection'
 import './style.css'
 
 /** The editor's default keeps an image in the browser of the user who added it. This one shares it. */
 const assetProvider: WovenCanvasProps['assetProvider'] = {
   async upload(blob, id) {
-    await call(`/images/${encodeURIComponent(id)}`, { method: 'PUT', body: blob }).catch((error: unknown) => {
-      report(error)
+    await call(`${roomUrl}/images/${encodeURIComponent(id)}`, 'PUT', blob).catch((error: unknown) => {
+      notify(error)
       throw error
     })
     return {}
@@ -34,37 +36,49 @@ function mount(props: WovenCanvasProps, ready?: (store: CanvasStore) => void) {
   createApp(() => h(WovenCanvas as Component, { ...props, assetProvider, onReady }, slots)).mount('#editor')
 }
 
-/** The editor reads its token only once, and Weft closes a socket whose token has expired. */
-async function refreshTokens(store: CanvasStore, first: Ticket) {
-  for (let wait = first.seconds / 2; ; ) {
-    await new Promise((resolve) => setTimeout(resolve, wait * 1000))
-    try {
-      const next = await call<Ticket>('/token')
-      store.setToken(next.token)
-      if (next.user.canWrite && !first.user.canWrite) location.reload() // to get the tools
-      wait = next.seconds / 2
-    } catch {
-      wait = 5 // offline, or the backend is restarting
-    }
+/**
+ * The editor reads its token only once, and Weft closes a socket whose token has expired. The client does not say
+ * why it is offline either, so the backend is then asked often: the board may have been deleted.
+ */
+async function refreshTokens(store: CanvasStore, first: Ticket, online: () => boolean) {
+  for (let last = Date.now(); ; ) {
+    await new Promise((resolve) => setTimeout(resolve, 1000))
+    if (Date.now() - last < (online() ? first.seconds * 500 : 3000)) continue
+    const next = await call<Ticket>(`${roomUrl}/token`).catch(() => undefined)
+    if (!next) continue // the network is gone, or the backend is restarting
+    last = Date.now()
+    if (!next.credentials || next.url !== first.url || (next.user.canWrite && !first.user.canWrite)) return location.reload()
+    store.setToken(next.credentials.token)
   }
 }
 
 async function edit() {
-  const ticket = await call<Ticket>('/token')
-  const { url, token, user } = ticket
-  const websocket = { url, token, documentId: room, clientId: crypto.randomUUID() }
-  mount({ store: { history: true, websocket }, editor: { user: { userId: user.id, name: user.name }, readonly: !user.canWrite } }, (store) => {
+  const ticket = await call<Ticket>(`${roomUrl}/token`)
+  const { url, credentials, user, board } = ticket
+  document.title = board.title
+  if (!credentials) return void createApp(deletedBoard(ticket)).mount('#app')
+  let online = false
+  const websocket = { url, token: credentials.token, documentId: room, clientId: crypto.randomUUID(), onConnectivityChange: (now: boolean) => (online = now) }
+  // With persistence, work that was done offline outlasts a reload.
+  const store = { history: true as const, persistence: { documentId: `board:${room}` }, websocket }
+  createApp(historyPanel(ticket)).mount('#app')
+  mount({ store, editor: { user: { userId: user.id, name: user.name }, readonly: !user.canWrite } }, (store) => {
     reloadIfSelectionIsDeleted(store)
-    void refreshTokens(store, ticket)
+    void refreshTokens(store, ticket, () => online)
+    addEventListener('pagehide', () => store.close()) // it writes the last second of work
+    addEventListener('pageshow', (event) => event.persisted && location.reload())
   })
-  createApp(historyPanel(user.canWrite)).mount('#history')
 }
 
 /** A preview has no socket, so nothing in it can reach the room. */
 async function preview(at: string) {
-  const { state } = await call<Snapshot>(`/history/${encodeURIComponent(at)}`)
+  const { state } = await call<Schemas['Snapshot']>(`${roomUrl}/history/${encodeURIComponent(at)}`)
   mount({ initialState: state, editor: { readonly: true } })
 }
 
+async function list() {
+  createApp(await boardList()).mount('#app')
+}
+
 const at = new URLSearchParams(location.search).get('at')
-await (at ? preview(at) : edit()).catch(report)
+await (!room ? list() : at ? preview(at) : edit()).catch(notify)

@@ -1,44 +1,35 @@
 // Runs Weft and the backend on this machine, with new secrets. Documents and images stay in ./data.
 
-import { createHash, randomBytes } from 'node:crypto'
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { pathToFileURL } from 'node:url'
+import { writeFileSync } from 'node:fs'
 import { serve } from '@hono/node-server'
+import { startServer } from '@weftsync/weft/testing'
 import { createApp } from '../server/app'
-import { run, start } from './weft'
 
 const port = Number(process.env.PORT || 3000)
 const site = `http://127.0.0.1:${port}`
-const archive = pathToFileURL('data/archive').href
-const jwtSecret = randomBytes(32).toString('base64')
-const webhookSecret = `whsec_${randomBytes(32).toString('base64')}`
-const apiKey = randomBytes(32).toString('hex')
+const args = [`--allowed-origins=${site},http://localhost:${port}`, '--webhook-interval=1s']
+const weft = await startServer({ dir: 'data', webhookUrl: `${site}/webhook`, args, log: console.error })
+// On Windows, Ctrl-C reaches Weft by itself, and stop() would not let it save.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.platform === 'win32' || void weft.stop())
+writeFileSync('data/weft.env', `WEFT_API_URL=${weft.apiUrl}\nWEFT_API_KEY=${weft.apiKey}\n`, { mode: 0o600 })
 
-function file(name: string, text: string): string {
-  writeFileSync(`data/${name}`, text, { mode: 0o600 })
-  return `data/${name}`
-}
+const welcome = `
+Open ${site}/ in your browser. Ctrl-C stops.
 
-mkdirSync('data', { recursive: true })
-run('archive', 'init', '--archive-url', archive)
-const keys = [{ id: 'backend', sha256: createHash('sha256').update(apiKey).digest('hex'), scopes: ['rooms:read', 'rooms:write'] }]
-const settings = {
-  'archive-url': archive,
-  'data-dir': 'data/weft',
-  'allowed-origins': `${site},http://localhost:${port}`,
-  'auth-jwt-secret-file': file('jwt-secret', jwtSecret),
-  'api-keys-file': file('api-keys.yaml', JSON.stringify(keys)),
-  'webhook-url': `${site}/webhook`,
-  'webhook-secret-file': file('webhook-secret', webhookSecret),
-  'webhook-allow-private': true,
-}
-const weft = await start(Object.entries(settings).map(([name, value]) => `--${name}=${value}`), console.error)
+The admin page is ${weft.apiUrl}/, and its API key is ${weft.apiKey}
+For commands such as \`weft rooms\`:
 
-const app = createApp({ socketUrl: weft.socketUrl, apiUrl: weft.apiUrl, apiKey, jwtSecret, webhookSecret, tokenSeconds: 600, imageDir: 'data/images' })
+  export WEFT_API_URL=${weft.apiUrl} WEFT_API_KEY=${weft.apiKey}
+
+To let an agent join a board:
+
+  npm --prefix ${JSON.stringify(process.cwd())} run agent -- BOARD
+`
+const app = createApp({ ...weft, socketUrl: weft.url, tokenSeconds: 600, imageDir: 'data/images', boardsFile: 'data/boards.json' })
 let failed = false
-serve({ fetch: app.fetch, hostname: '127.0.0.1', port }, () => console.log(`\nOpen ${site}/ in your browser. Ctrl-C stops.\n`)).on('error', (error: Error) => {
+serve({ fetch: app.fetch, hostname: '127.0.0.1', port }, () => console.log(welcome)).on('error', (error: Error) => {
   console.error(`${error.message}. The variable PORT chooses another port.`)
   failed = true
-  weft.stop()
+  void weft.stop()
 })
 process.exit((await weft.exited) === 0 && !failed ? 0 : 1)

@@ -1,16 +1,17 @@
-// The backend's routes. Everything about a room passes identify() first.
+// The backend's routes. Everything but the webhook and the page's files passes identify() first.
 
+import { randomBytes } from 'node:crypto'
 import { serveStatic } from '@hono/node-server/serve-static'
-import { Hono } from 'hono'
+import { createClient, type Credentials, mintToken, verifyWebhook, WebhookError, WeftError } from '@weftsync/weft'
+import { type Context, Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import { csrf } from 'hono/csrf'
 import { HTTPException } from 'hono/http-exception'
-import { sign } from 'hono/jwt'
 import { secureHeaders } from 'hono/secure-headers'
+import { type Board, Boards } from './boards'
 import { history } from './history'
 import { images, maxImageBytes } from './images'
 import { identify, login, type User } from './login'
-import { webhook } from './webhook'
 
 export interface Config {
   /** Where browsers reach Weft. */
@@ -22,6 +23,7 @@ export interface Config {
   webhookSecret: string
   tokenSeconds: number
   imageDir: string
+  boardsFile: string
 }
 
 /** What the routes below /api/rooms/:room can rely on. */
@@ -29,43 +31,107 @@ export interface InRoom {
   Variables: { room: string; user: User }
 }
 
-/** The answer to a request for a token. */
+/** The answer to a request for a token. A deleted board has none. */
 export interface Ticket {
   url: string
-  token: string
+  credentials?: Credentials
   seconds: number
   user: User
+  board: Board
+}
+
+/** A room's name is also that of its folder of images. */
+const roomName = /^[a-z0-9_-]{1,64}$/
+
+async function admit(c: Context, room?: string): Promise<User> {
+  const user = await identify(c.req.raw, room)
+  if (!user) throw new HTTPException(401, { message: 'Log in first.' })
+  if (c.req.method !== 'GET' && !user.canWrite) throw new HTTPException(403, { message: 'Only writers may do this.' })
+  c.header('Cache-Control', 'no-store')
+  return user
+}
+
+async function titleIn(c: Context): Promise<string> {
+  const { title } = await c.req.json<{ title?: unknown }>()
+  if (typeof title !== 'string' || !title.trim() || title.length > 100) throw new HTTPException(400, { message: 'A title has 1 to 100 characters.' })
+  return title.trim()
+}
+
+/** Passes on what Weft says about a request. Trouble with the key or with Weft is not the user's fault. */
+function answerError(error: Error, c: Context) {
+  if (error instanceof HTTPException) return error.getResponse()
+  if (error instanceof WebhookError) return c.text(error.message, 401)
+  if (error instanceof SyntaxError) return c.text('The request is not JSON.', 400)
+  if (error instanceof WeftError && [400, 404, 409, 410, 422].includes(error.status)) return c.text(error.message, error.status as 400)
+  console.error(error)
+  return c.text('That does not work just now. Try again later.', error instanceof WeftError ? 502 : 500)
 }
 
 export function createApp(config: Config) {
-  const app = new Hono<InRoom>()
+  const weft = createClient({ url: config.apiUrl, key: config.apiKey, retries: 2 })
+  const boards = new Boards(config.boardsFile)
+
+  /** The list hears of a deletion or a restore a moment late, so Weft is asked. If it is away, the user can work offline. */
+  async function isDeleted(room: string): Promise<boolean> {
+    const signal = AbortSignal.timeout(2000)
+    const status = await weft.getRoom({ room }, { signal }).then(() => 200, (error: Partial<WeftError>) => error.status)
+    if (status === 200) return false
+    const last = status === 404 && (await weft.listHistory({ room, limit: 1 }, { signal }).catch(() => undefined))?.items[0]
+    return last ? ['delete', 'erase'].includes(last.kind) : boards.get(room).deleted === true
+  }
+
+  const app = new Hono<InRoom>().onError(answerError)
   app.use(secureHeaders({ referrerPolicy: 'same-origin' }))
   app.use(bodyLimit({ maxSize: maxImageBytes, onError: (c) => c.text(`The limit is ${maxImageBytes >> 20} MiB.`, 413) }))
-  app.route('/', webhook(config.webhookSecret))
+  app.post('/webhook', async (c) => {
+    const event = verifyWebhook({ secret: config.webhookSecret, headers: c.req.raw.headers, body: await c.req.text() })
+    console.log(`Webhook: ${event.type} in room ${event.data.room}`)
+    if (roomName.test(event.data.room)) await boards.apply(event, weft)
+    return c.body(null, 204)
+  })
   app.use(csrf())
   app.route('/', login)
 
-  app.use('/api/rooms/:room/*', async (c, next) => {
-    const room = c.req.param('room')
-    // A room's name is also that of its folder of images.
-    if (!/^[a-z0-9_-]{1,64}$/.test(room)) throw new HTTPException(400, { message: 'A room name has 1 to 64 of a-z, 0-9, - and _.' })
-    const user = await identify(c.req.raw, room)
-    if (!user) throw new HTTPException(401, { message: 'Log in first.' })
-    if (c.req.method !== 'GET' && !user.canWrite) throw new HTTPException(403, { message: 'Only writers may do this.' })
-    c.set('room', room)
-    c.set('user', user)
-    c.header('Cache-Control', 'no-store')
-    await next()
+  app.get('/api/boards', async (c) => {
+    const user = await admit(c)
+    const visible = await Promise.all(boards.list().map(async (board) => ((await identify(c.req.raw, board.room)) ? [board] : [])))
+    return c.json({ user, boards: visible.flat() })
+  })
+  app.post('/api/boards', async (c) => {
+    await admit(c)
+    const title = await titleIn(c)
+    const room = [...(title.toLowerCase().match(/[a-z0-9]{1,12}/g) ?? []).slice(0, 4), randomBytes(3).toString('hex')].join('-')
+    await weft.createRoom({ room })
+    return c.json(boards.update(room, { title, editedAt: new Date().toISOString() }))
   })
 
-  app.get('/api/rooms/:room/token', async (c) => {
-    const { room, user } = c.var
-    const exp = Math.floor(Date.now() / 1000) + config.tokenSeconds
-    const token = await sign({ sub: user.id, roomId: room, canWrite: user.canWrite, exp }, config.jwtSecret, 'HS256')
-    return c.json({ url: config.socketUrl, token, seconds: config.tokenSeconds, user } satisfies Ticket)
+  app.use('/api/rooms/:room/*', async (c, next) => {
+    const room = c.req.param('room')
+    if (!roomName.test(room)) throw new HTTPException(400, { message: 'A room name has 1 to 64 of a-z, 0-9, - and _.' })
+    c.set('room', room)
+    c.set('user', await admit(c, room))
+    await next()
   })
-  app.route('/api/rooms/:room', images(config.imageDir))
-  app.route('/api/rooms/:room', history(config.apiUrl, config.apiKey))
+  const inRoom = new Hono<InRoom>()
+    .get('/token', async (c) => {
+      const { room, user } = c.var
+      const seconds = config.tokenSeconds
+      const credentials = (await isDeleted(room)) ? undefined : mintToken({ secret: config.jwtSecret, room, subject: user.id, canWrite: user.canWrite, ttlSeconds: seconds })
+      return c.json({ url: config.socketUrl, credentials, seconds, user, board: boards.get(room) } satisfies Ticket)
+    })
+    .put('/title', async (c) => c.json(boards.update(c.var.room, { title: await titleIn(c) })))
+    .post('/delete', async (c) => {
+      await weft.deleteRoom({ room: c.var.room })
+      return c.json(boards.update(c.var.room, { deleted: true }))
+    })
+    .post('/undelete', async (c) => {
+      const { room } = c.var
+      const [last] = (await weft.listHistory({ room, limit: 1 })).items
+      if (last?.kind === 'erase') throw new HTTPException(410, { message: 'This board was erased for good.' })
+      if (last?.kind === 'delete') await weft.restoreRoom({ room, body: { at: last.from - 1 } })
+      return c.json(boards.update(room, { deleted: false }))
+    })
+  for (const routes of [inRoom, images(config.imageDir), history(weft)]) app.route('/api/rooms/:room', routes)
   app.use(serveStatic({ root: 'dist/page' }))
   return app
 }

@@ -1,41 +1,23 @@
 // The history panel's routes. They call Weft with the API key, which never reaches a browser.
 
+import type { Client, Input } from '@weftsync/weft'
 import { Hono } from 'hono'
-import { HTTPException } from 'hono/http-exception'
-import type { ContentfulStatusCode } from 'hono/utils/http-status'
-import createClient from 'openapi-fetch'
 import type { InRoom } from './app'
-import type { components, paths } from './openapi'
 
-export type History = components['schemas']['History']
-export type Snapshot = components['schemas']['Snapshot']
+export type Undo = Pick<NonNullable<Input<'revertChanges'>['body']>, 'from' | 'subject' | 'clientId'>
 
-/** Returns Weft's answer, or passes its refusal on. Trouble with the key or with Weft is not the user's fault. */
-async function answer<T>(call: Promise<{ data?: T; error?: { detail?: string }; response: Response }>): Promise<T> {
-  const { data, error, response } = await call
-  if (data) return data
-  if ([400, 404, 410, 422].includes(response.status)) throw new HTTPException(response.status as ContentfulStatusCode, { message: error?.detail })
-  console.error(`Weft answered ${response.status}: ${error?.detail}`)
-  throw new HTTPException(502, { message: 'The history is not available. Try again later.' })
-}
-
-export function history(baseUrl: string, key: string) {
-  const weft = createClient<paths>({
-    baseUrl,
-    headers: { Authorization: `Bearer ${key}` },
-    fetch: (request) => fetch(request, { signal: AbortSignal.timeout(60_000) }),
-  })
+export function history(weft: Client) {
   return new Hono<InRoom>()
-    .get('/history', async (c) => {
-      const params = { path: { room: c.var.room }, query: { after: c.req.query('after'), limit: 50 } }
-      return c.json(await answer(weft.GET('/v1/rooms/{room}/history', { params })))
+    .get('/history', async (c) => c.json(await weft.listHistory({ room: c.var.room, after: c.req.query('after'), limit: 50 })))
+    .get('/history/:at{[0-9]+}', async (c) => c.json(await weft.getDocument({ room: c.var.room, at: c.req.param('at') })))
+    .post('/history/:at{[0-9]+}/restore', async (c) => c.json(await weft.restoreRoom({ room: c.var.room, body: { at: Number(c.req.param('at')) } })))
+    .post('/undo', async (c) => {
+      const { from, subject, clientId } = await c.req.json<Undo>()
+      return c.json(await weft.revertChanges({ room: c.var.room, body: { from, subject, clientId } }))
     })
-    .get('/history/:at{[0-9]+}', async (c) => {
-      const params = { path: { room: c.var.room }, query: { at: Number(c.req.param('at')) } }
-      return c.json(await answer(weft.GET('/v1/rooms/{room}/document', { params })))
-    })
-    .post('/history/:at{[0-9]+}/restore', async (c) => {
-      const params = { path: { room: c.var.room } }
-      return c.json(await answer(weft.POST('/v1/rooms/{room}/restore', { params, body: { at: Number(c.req.param('at')) } })))
+    .get('/versions', async (c) => c.json(await weft.listVersions({ room: c.var.room })))
+    .post('/versions', async (c) => {
+      const { name, at } = await c.req.json<{ name: string; at?: number }>()
+      return c.json(await weft.saveVersion({ room: c.var.room, body: { name, at } }))
     })
 }

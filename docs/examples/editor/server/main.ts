@@ -22,6 +22,7 @@ const app = createApp({
   apiKey: variable('API_KEY'),
   jwtSecret: variable('JWT_SECRET'),
   webhookSecret: variable('WEBHOOK_SECRET'),
+  boardsFile: variable('BOARDS_FILE', 'data/boards.json'),
   imageDir: variable('IMAGE_DIR', 'data/images'),
   tokenSeconds,
 })

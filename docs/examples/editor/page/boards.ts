@@ -1,0 +1,52 @@
+// The first page, which lists the boards, and the page of a deleted board.
+
+import { h, ref } from 'vue'
+import type { Ticket } from '../server/app'
+import type { Board } from '../server/boards'
+import type { User } from '../server/login'
+import { call, roomUrl } from './backend'
+import { avatar, button, notify, oneField, when } from './parts'
+
+const link = (board: Board) => `/?room=${board.room}`
+
+export async function boardList() {
+  const load = () => call<{ user: User; boards: Board[] }>('/api/boards')
+  const list = ref(await load())
+  const refresh = async () => (list.value = await load())
+  setInterval(() => document.hidden || void refresh().catch(() => {}), 3000)
+
+  async function remove({ room, title }: Board) {
+    await call(`/api/rooms/${room}/delete`, 'POST')
+    await refresh()
+    notify(`“${title}” is deleted. Open it to bring it back.`)
+  }
+
+  function row(board: Board) {
+    const { title, editedAt, editedBy, deleted } = board
+    const about = [editedBy && `Last edited by ${editedBy}`, editedAt && when(editedAt)].filter(Boolean).join(' · ')
+    return h('li', { key: board.room }, [
+      h('a', { class: 'row', href: link(board) }, [avatar(editedBy || title), h('span', [h('b', title), h('small', about || 'Not edited yet')])]),
+      list.value.user.canWrite && !deleted && button('Delete', () => remove(board), { class: 'quiet', 'aria-label': `Delete ${title}` }),
+    ])
+  }
+
+  return () => {
+    const { user, boards } = list.value
+    const [present, deleted] = [false, true].map((wanted) => boards.filter((board) => Boolean(board.deleted) === wanted))
+    return h('main', [
+      h('header', [h('h1', 'Boards'), h('a', { href: '/login.html', title: 'Log in as someone else' }, user.name)]),
+      user.canWrite && oneField('Title of a new board', 'Create', async (title) => location.assign(link(await call<Board>('/api/boards', 'POST', { title })))),
+      present.length > 0 ? h('ul', present.map(row)) : h('p', 'There are no boards yet.'),
+      deleted.length > 0 && [h('h2', 'Deleted'), h('ul', deleted.map(row))],
+    ])
+  }
+}
+
+export function deletedBoard({ board, user }: Ticket) {
+  const undelete = () => call(`${roomUrl}/undelete`, 'POST').then(() => location.reload())
+  return () =>
+    h('main', [
+      h('h1', `“${board.title}” has been deleted`),
+      h('p', { class: 'actions' }, [user.canWrite && button('Bring it back', undelete, { class: 'primary' }), h('a', { href: '/' }, 'All boards')]),
+    ])
+}

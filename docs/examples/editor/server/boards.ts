@@ -1,0 +1,52 @@
+// The list of boards. Weft's webhooks keep it current, so showing it opens no room.
+// It is a file here. With several backends, make it a table in your database.
+
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
+import type { Client, WebhookEvent } from '@weftsync/weft'
+import { authorOf } from './author'
+
+export interface Board {
+  room: string
+  title: string
+  editedAt?: string
+  editedBy?: string
+  deleted?: boolean
+  /** That of the last event that was applied. An event may come twice, and a retried one comes late. */
+  sequence?: number
+}
+
+export class Boards {
+  private readonly byRoom: Map<string, Board>
+
+  constructor(private readonly file: string) {
+    mkdirSync(dirname(file), { recursive: true })
+    const kept = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Board[]) : []
+    this.byRoom = new Map(kept.map((board) => [board.room, board]))
+  }
+
+  get(room: string): Board {
+    return this.byRoom.get(room) ?? { room, title: room }
+  }
+
+  /** Lists the boards, beginning with the one that was edited last. */
+  list(): Board[] {
+    return [...this.byRoom.values()].sort((a, b) => Date.parse(b.editedAt ?? '0') - Date.parse(a.editedAt ?? '0'))
+  }
+
+  update(room: string, change: Partial<Board>): Board {
+    this.byRoom.set(room, { ...this.get(room), ...change })
+    writeFileSync(`${this.file}.tmp`, JSON.stringify([...this.byRoom.values()]), { flush: true })
+    renameSync(`${this.file}.tmp`, this.file)
+    return this.get(room)
+  }
+
+  async apply({ type, timestamp, data }: WebhookEvent, weft: Client) {
+    const { room, sequence } = data
+    const last = type === 'document.changed' ? (await weft.listHistory({ room, limit: 1 })).items[0] : undefined
+    if (sequence <= (this.get(room).sequence ?? -1)) return
+    if (type === 'room.created') this.update(room, { sequence, deleted: false })
+    if (type === 'room.deleted') this.update(room, { sequence, deleted: true })
+    if (type === 'document.changed') this.update(room, { sequence, editedAt: timestamp, editedBy: last && authorOf(last).name })
+  }
+}
