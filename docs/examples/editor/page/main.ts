@@ -10,6 +10,7 @@ import type { Ticket } from '../server/app'
 import { call, room, roomUrl } from './backend'
 import { boardList, deletedBoard } from './boards'
 import { historyPanel } from './history'
+import { saveWhenLeaving } from './leaving'
 import { notify } from './parts'
 import { reloadIfSelectionIsDeleted } from './selection'
 import './style.css'
@@ -65,8 +66,7 @@ async function edit() {
   mount({ store, editor: { user: { userId: user.id, name: user.name }, readonly: !user.canWrite } }, (store) => {
     reloadIfSelectionIsDeleted(store)
     void refreshTokens(store, ticket, () => online)
-    addEventListener('pagehide', () => store.close()) // it writes the last second of work
-    addEventListener('pageshow', (event) => event.persisted && location.reload())
+    saveWhenLeaving(store)
   })
 }
 

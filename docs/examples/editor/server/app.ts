@@ -43,7 +43,7 @@ export interface Ticket {
 /** A room's name is also that of its folder of images. */
 const roomName = /^[a-z0-9_-]{1,64}$/
 
-async function admit(c: Context, room?: string): Promise<User> {
+async function admit(c: Pick<Context, 'req' | 'header'>, room?: string): Promise<User> {
   const user = await identify(c.req.raw, room)
   if (!user) throw new HTTPException(401, { message: 'Log in first.' })
   if (c.req.method !== 'GET' && !user.canWrite) throw new HTTPException(403, { message: 'Only writers may do this.' })
