@@ -235,10 +235,10 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     await panel.getByLabel('Name the present state').fill('With <i>notes')
     await panel.getByRole('button', { name: 'Save' }).click()
     await panel.getByRole('button', { name: 'With <i>notes' }).waitFor()
-    await panel.getByRole('button', { name: /agent 8 parts added/ }).click()
-    await panel.getByRole('button', { name: /Undo agent’s changes/ }).click()
+    await panel.getByRole('button', { name: /Agent 2 shapes added/ }).click()
+    await panel.getByRole('button', { name: /Undo Agent’s changes/ }).click()
     await agree((document) => assert.deepEqual(document, before))
-    await panel.getByRole('button', { name: /backend undid/ }).waitFor()
+    await panel.getByRole('button', { name: /alice undid someone's changes: 2 shapes removed/ }).waitFor()
   })
 
   await t.test('the first page lists the board, and a deleted board says so and comes back', async () => {
@@ -247,7 +247,7 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     await alice.page.keyboard.press('Enter')
     const home = await alice.page.context().newPage()
     await home.goto(first.site)
-    await home.getByRole('link', { name: /Plan <b> Last edited by backend/ }).waitFor()
+    await home.getByRole('link', { name: /Plan <b> Last edited by alice/ }).waitFor()
     await home.getByRole('button', { name: 'Delete Plan' }).click()
     await home.getByRole('heading', { name: 'Deleted' }).waitFor()
     await home.close()

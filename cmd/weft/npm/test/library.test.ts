@@ -125,7 +125,9 @@ await test("Weft's webhooks are verified, and no others", async (t) => {
   const webhookUrl = await listen(t, (request, response) => void buffer(request).then((body) => response.end(() => inbox.emit('request', { headers: request.headers, body }))))
   const { client, webhookSecret: secret } = await start(t, { webhookUrl, args: ['--webhook-interval=1s'] })
   await client.createRoom({ room: 'é' })
-  const { timestamp } = await client.patchDocument({ room: 'é', body: note('one') })
+  const { timestamp } = await client.patchDocument({ room: 'é', 'Weft-On-Behalf-Of': 'Zoë 100%', body: note('one') })
+  const [item] = (await client.listHistory({ room: 'é' })).items
+  assert.deepEqual([item.onBehalfOf, item.entities.created], ['Zoë 100%', 1])
   for await (const [request] of requests) {
     const event = verifyWebhook({ ...request, secret: `whsec_b2xk\n${secret}\n` })
     assert.equal(event.data.room, 'é')
@@ -134,7 +136,9 @@ await test("Weft's webhooks are verified, and no others", async (t) => {
     assert.throws(() => verifyWebhook({ ...request, secret, headers: new Headers() }), /webhook-id is missing/)
     assert.throws(() => verifyWebhook({ ...request, secret: '' }), /needs secret/)
     assert.throws(() => verifyWebhook({ ...request, secret, body: event as never }), /before any JSON parser/)
-    if (event.type === 'document.changed' && event.data.to === timestamp) break
+    if (event.type !== 'document.changed' || event.data.to !== timestamp) continue
+    assert.deepEqual(event.data.authors[0], { subject: 'backend', onBehalfOf: 'Zoë 100%', clientId: 'server' })
+    break
   }
   const signature = createHmac('sha256', Buffer.from(secret.slice(6), 'base64')).update('id.1.{}').digest('base64')
   const headers = new Headers({ 'Webhook-Id': 'id', 'Webhook-Timestamp': '1', 'Webhook-Signature': `v1,${signature}` })

@@ -20,31 +20,41 @@ const deeds: Record<string, string> = {
   gap: 'changes that were not recorded',
 }
 
-/** Says what a change did, such as "4 parts added, 1 changed". A part is a component, and a shape has about four. */
-function summary({ created, changed, deleted }: Pick<Item, 'created' | 'changed' | 'deleted'>): string {
+/** Says what a change did, such as "3 shapes added, 1 changed". */
+function summary({ created, changed, deleted }: Item['entities']): string {
   const counts = Object.entries({ added: created, changed, removed: deleted }).filter(([, count]) => count > 0)
-  return counts.map(([verb, count], n) => `${count} ${n > 0 ? '' : count === 1 ? 'part ' : 'parts '}${verb}`).join(', ')
+  return counts.map(([verb, count], n) => `${count} ${n > 0 ? '' : count === 1 ? 'shape ' : 'shapes '}${verb}`).join(', ')
 }
 
 /** Returns the header and the panel as a Vue component. */
 export function historyPanel({ board, user }: Ticket) {
+  const open = ref(false)
   const list = ref<Output<'listHistory'>>()
   const versions = ref<Schemas['Version'][]>([])
   /** The moment that is previewed, and the row that was chosen for it. */
   const chosen = ref<{ at: number; row: string }>()
+  let paged = false
 
   async function load(after?: string) {
+    paged = Boolean(after)
     const page = await call<Output<'listHistory'>>(`${roomUrl}/history${after ? `?after=${encodeURIComponent(after)}` : ''}`)
     if (!after) versions.value = (await call<Output<'listVersions'>>(`${roomUrl}/versions`)).versions
     list.value = { ...page, items: [...((after && list.value?.items) || []), ...page.items] }
   }
 
-  const close = () => (list.value = chosen.value = undefined)
+  // New changes appear by themselves, unless the user is looking at an earlier page or moment.
+  setInterval(() => open.value && !paged && !chosen.value && !document.hidden && void load().catch(() => {}), 3000)
+
+  async function toggle() {
+    chosen.value = undefined
+    if (!open.value) await load()
+    open.value = !open.value
+  }
 
   async function change(path: string, body?: Undo) {
     const done = await call<Output<'restoreRoom'> & { skipped?: string[] }>(roomUrl + path, 'POST', body)
     chosen.value = undefined
-    notify(`${summary(done) || 'Nothing had to change'}.${done.skipped?.length ? ' What others have worked on since stays.' : ''}`)
+    notify(`${summary(done.entities) || 'Nothing had to change'}.${done.skipped?.length ? ' What others have worked on since stays.' : ''}`)
     await load()
   }
 
@@ -72,10 +82,10 @@ export function historyPanel({ board, user }: Ticket) {
     row(id, timestamp, [h('span', { class: 'avatar star', 'aria-hidden': true }, '★'), h('span', [h('b', name), h('small', when(time))])])
 
   function moment(item: Item, n: number, items: Item[]) {
-    const { name, ...whose } = authorOf(item)
-    const who = name || 'Someone'
-    const undo = name ? button(`Undo ${who}’s changes from here on`, () => change('/undo', { ...whose, from: item.from })) : undefined
-    const what = [deeds[item.kind], summary(item)].filter(Boolean).join(': ')
+    const subject = authorOf(item)
+    const who = subject ?? 'Someone'
+    const undo = subject ? button(`Undo ${who}’s changes from here on`, () => change('/undo', { subject, from: item.from })) : undefined
+    const what = [deeds[item.kind], summary(item.entities)].filter(Boolean).join(': ')
     const content = [avatar(who), h('span', [h('b', who), h('small', what || 'no visible change')]), h('time', { datetime: item.endedAt }, clock(item.endedAt))]
     const newDay = n === 0 || day(item.endedAt) !== day(items[n - 1].endedAt)
     // Nothing is left at a deletion, so its row shows the moment before.
@@ -96,12 +106,12 @@ export function historyPanel({ board, user }: Ticket) {
     return [
       h('header', [
         h('a', { href: '/' }, '‹ Boards'),
-        h('input', { class: 'title', 'aria-label': 'Title', value: board.title, maxlength: 100, readonly: !user.canWrite, onChange: rename }),
+        h('input', { class: 'title', 'aria-label': 'Title', defaultValue: board.title, maxlength: 100, readonly: !user.canWrite, onChange: rename }),
         at !== undefined && button('Back to now', () => (chosen.value = undefined), { class: 'primary' }),
-        button('History', () => (list.value ? close() : load()), { 'aria-expanded': Boolean(list.value) }),
+        button('History', toggle, { 'aria-expanded': open.value }),
       ]),
       at !== undefined && h('iframe', { key: at, title: 'Preview', src: `/?room=${encodeURIComponent(room)}&at=${at}` }),
-      list.value && panel(list.value),
+      open.value && list.value && panel(list.value),
     ]
   }
 }

@@ -19,7 +19,7 @@ for (const [n, text] of (texts.length ? texts : ['Who is it for?', 'What can wai
     [`${id}/text`]: { _exists: true, content: `<p>${html(text)}</p>`, fontFamily: 'Figtree', defaultAlignment: 'center' },
     [`${id}/verticalAlign`]: { _exists: true, value: 'center' },
   }
-  await weft.patchDocument({ room, body: { documentPatches: [note], clientId: 'agent' } })
+  await weft.patchDocument({ room, 'Weft-On-Behalf-Of': 'Agent', body: { documentPatches: [note], clientId: 'agent' } })
   await setTimeout(700)
 }
-console.log(`Undo this in the board's history, or with: weft revert ${room} --client agent --since ${timestamp + 1}`)
+console.log(`Undo this in the board's history, or with: weft revert ${room} --subject Agent --since ${timestamp + 1}`)

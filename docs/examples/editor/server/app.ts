@@ -9,7 +9,7 @@ import { csrf } from 'hono/csrf'
 import { HTTPException } from 'hono/http-exception'
 import { secureHeaders } from 'hono/secure-headers'
 import { type Board, Boards } from './boards'
-import { history } from './history'
+import { asUser, history } from './history'
 import { images, maxImageBytes } from './images'
 import { identify, login, type User } from './login'
 
@@ -86,7 +86,7 @@ export function createApp(config: Config) {
   app.post('/webhook', async (c) => {
     const event = verifyWebhook({ secret: config.webhookSecret, headers: c.req.raw.headers, body: await c.req.text() })
     console.log(`Webhook: ${event.type} in room ${event.data.room}`)
-    if (roomName.test(event.data.room)) await boards.apply(event, weft)
+    if (roomName.test(event.data.room)) boards.apply(event)
     return c.body(null, 204)
   })
   app.use(csrf())
@@ -98,10 +98,10 @@ export function createApp(config: Config) {
     return c.json({ user, boards: visible.flat() })
   })
   app.post('/api/boards', async (c) => {
-    await admit(c)
+    const user = await admit(c)
     const title = await titleIn(c)
     const room = [...(title.toLowerCase().match(/[a-z0-9]{1,12}/g) ?? []).slice(0, 4), randomBytes(3).toString('hex')].join('-')
-    await weft.createRoom({ room })
+    await weft.createRoom(asUser({ room, user }))
     return c.json(boards.update(room, { title, editedAt: new Date().toISOString() }))
   })
 
@@ -121,14 +121,14 @@ export function createApp(config: Config) {
     })
     .put('/title', async (c) => c.json(boards.update(c.var.room, { title: await titleIn(c) })))
     .post('/delete', async (c) => {
-      await weft.deleteRoom({ room: c.var.room })
+      await weft.deleteRoom(asUser(c.var))
       return c.json(boards.update(c.var.room, { deleted: true }))
     })
     .post('/undelete', async (c) => {
       const { room } = c.var
       const [last] = (await weft.listHistory({ room, limit: 1 })).items
       if (last?.kind === 'erase') throw new HTTPException(410, { message: 'This board was erased for good.' })
-      if (last?.kind === 'delete') await weft.restoreRoom({ room, body: { at: last.from - 1 } })
+      if (last?.kind === 'delete') await weft.restoreRoom({ ...asUser(c.var), body: { at: last.from - 1 } })
       return c.json(boards.update(room, { deleted: false }))
     })
   for (const routes of [inRoom, images(config.imageDir), history(weft)]) app.route('/api/rooms/:room', routes)

@@ -1,7 +1,4 @@
 import type { Schemas } from '@weftsync/weft'
 
-/** Says who made a change, and how a revert selects them. Programs share the API key `backend`, so their client ids tell them apart. */
-export function authorOf({ subject, clientId }: Schemas['HistoryItem']): { name: string; subject?: string; clientId?: string } {
-  if (subject && subject !== 'backend') return { name: subject, subject }
-  return { name: clientId === 'server' ? 'backend' : clientId, subject: subject ?? undefined, clientId }
-}
+/** Says who made a change: the user for whom a program acted, or else the subject of the token or the API key. */
+export const authorOf = ({ onBehalfOf, subject }: Pick<Schemas['HistoryItem'], 'onBehalfOf' | 'subject'>) => onBehalfOf ?? subject ?? undefined

@@ -3,7 +3,7 @@
 
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import type { Client, WebhookEvent } from '@weftsync/weft'
+import type { WebhookEvent } from '@weftsync/weft'
 import { authorOf } from './author'
 
 export interface Board {
@@ -41,12 +41,11 @@ export class Boards {
     return this.get(room)
   }
 
-  async apply({ type, timestamp, data }: WebhookEvent, weft: Client) {
+  apply({ type, timestamp, data }: WebhookEvent) {
     const { room, sequence } = data
-    const last = type === 'document.changed' ? (await weft.listHistory({ room, limit: 1 })).items[0] : undefined
     if (sequence <= (this.get(room).sequence ?? -1)) return
     if (type === 'room.created') this.update(room, { sequence, deleted: false })
     if (type === 'room.deleted') this.update(room, { sequence, deleted: true })
-    if (type === 'document.changed') this.update(room, { sequence, editedAt: timestamp, editedBy: last && authorOf(last).name })
+    if (type === 'document.changed') this.update(room, { sequence, editedAt: timestamp, editedBy: data.authors?.map(authorOf)[0] })
   }
 }
