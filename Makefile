@@ -346,13 +346,13 @@ version: ## print the version of this checkout
 	@echo '$(VERSION)'
 
 .PHONY: release
-release: $(OUT)/linux-amd64/weft $(OUT)/linux-arm64/weft $(foreach p,$(PLATFORMS),$(call program,$p)) $(NPM_LIBRARY) ## write static binaries, npm tarballs, checksums and an SBOM to dist/
+release: $(OUT)/linux-amd64/weft $(OUT)/linux-arm64/weft $(foreach p,$(PLATFORMS),$(call program,$p) $(NPM_LIBRARY)) ## write static binaries, npm tarballs, checksums and an SBOM to dist/
 	rm -rf '$(DIST)'
 	mkdir -p '$(DIST)'
 	for arch in amd64 arm64; do cp $(OUT)/linux-$$arch/weft '$(DIST)/weft-$(VERSION)-linux-'$$arch; done
 	cd $(TOOLS) && go run ./sbom -version '$(VERSION)' -created '$(SOURCE_DATE_EPOCH)' \
 	  -out '$(abspath $(DIST))/weft-$(VERSION).spdx.json' '$(abspath $(DIST))'/weft-*
-	$(NPM_PACK) $(foreach p,$(PLATFORMS),'$p=$(abspath $(call program,$p))')
+	$(if $(PLATFORMS),$(NPM_PACK) $(foreach p,$(PLATFORMS),'$p=$(abspath $(call program,$p))'))
 	cd '$(DIST)' && sha256sum weft* > SHA256SUMS
 	@cat '$(DIST)/SHA256SUMS'
 

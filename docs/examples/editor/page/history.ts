@@ -84,7 +84,7 @@ export function historyPanel({ board, user }: Ticket) {
   function moment(item: Item, n: number, items: Item[]) {
     const subject = authorOf(item)
     const who = subject ?? 'Someone'
-    const undo = subject ? button(`Undo ${who}’s changes from here on`, () => change('/undo', { subject, from: item.from })) : undefined
+    const undo = subject ? button(`Undo ${who}’s changes from here`, () => change('/undo', { subject, from: item.from })) : undefined
     const what = [deeds[item.kind], summary(item.entities)].filter(Boolean).join(': ')
     const content = [avatar(who), h('span', [h('b', who), h('small', what || 'no visible change')]), h('time', { datetime: item.endedAt }, clock(item.endedAt))]
     const newDay = n === 0 || day(item.endedAt) !== day(items[n - 1].endedAt)
