@@ -16,7 +16,7 @@ for (const [n, text] of (texts.length ? texts : ['Who is it for?', 'What can wai
   const note = {
     [`${id}/block`]: { _exists: true, tag: 'sticky-note', position: [x, y], size: [170, 170], rank: 'a1' },
     [`${id}/color`]: { _exists: true, red: 153, green: 246, blue: 228 },
-    [`${id}/text`]: { _exists: true, content: `<p>${html(text)}</p>`, fontFamily: 'Figtree', defaultAlignment: 'center' },
+    [`${id}/text`]: { _exists: true, content: `<p style="text-align: center;">${html(text)}</p>`, fontFamily: 'Figtree', defaultAlignment: 'center' },
     [`${id}/verticalAlign`]: { _exists: true, value: 'center' },
   }
   await weft.patchDocument({ room, 'Weft-On-Behalf-Of': 'Agent', body: { documentPatches: [note], clientId: 'agent' } })
