@@ -19,7 +19,7 @@ var layers = []string{
 	"internal/ driver writebehind",
 	"room/history",
 	"room",
-	"internal/ roomfile schema1 room/ hosttest webhook",
+	"internal/ roomfile schema1 room/ hosttest rulesfile webhook",
 	"store/archive",
 	"store/archive/internal/bucket",
 	"store/archive/internal/ azblob gcs",

@@ -12,12 +12,12 @@ import (
 	"github.com/weftsync/weft/internal/flow"
 )
 
-// rotateEvery is how often secret files are polled. Their content is compared, because Kubernetes
+// rotateEvery is how often files are polled. Their content is compared, because Kubernetes
 // replaces a file by swapping a symlink to its folder, which neither modification times nor change
 // notifications detect reliably.
 const rotateEvery = 3 * time.Second
 
-// rotation reloads secrets when their files change.
+// rotation reloads secrets and rules when their files change.
 type rotation struct {
 	log   *slog.Logger
 	files []*rotating
@@ -27,6 +27,11 @@ type rotating struct {
 	*settings.File
 	use     func(content []byte) error
 	trouble string // the last error logged
+
+	// named, if set, reads another file that the content names. A change of that counts too.
+	named     func(content []byte) []byte
+	namedText []byte
+	rules     bool // it holds rules, not secrets
 }
 
 // add registers use to be called with the file's content whenever it changes. It ignores a nil
@@ -59,23 +64,35 @@ func (f *rotating) look(log *slog.Logger) {
 		return
 	}
 	content, err := f.Read()
+	var named []byte
 	if err == nil {
-		if bytes.Equal(content, f.Content) {
+		if f.named != nil {
+			named = f.named(content)
+		}
+		if bytes.Equal(content, f.Content) && bytes.Equal(named, f.namedText) {
 			f.trouble = ""
 			return
 		}
 		err = f.use(content)
 	}
 	if err == nil {
-		f.Content, f.trouble = content, ""
-		log.Info("a secrets file has changed: its new content is now in use", "setting", f.Setting.Name)
+		f.Content, f.namedText, f.trouble = content, named, ""
+		if f.rules {
+			log.Info("the rules have changed: the new ones are now in force", "setting", f.Setting.Name)
+		} else {
+			log.Info("a secrets file has changed: its new content is now in use", "setting", f.Setting.Name)
+		}
 		for _, text := range f.Setting.Warnings() {
 			log.Warn(text)
 		}
 		return
 	}
-	if f.trouble != err.Error() {
-		f.trouble = err.Error()
+	if f.trouble == err.Error() {
+		return
+	}
+	if f.trouble = err.Error(); f.rules {
+		log.Warn("the rules have changed and cannot be used: the previous ones stay in force", "setting", f.Setting.Name, "error", f.Refuse(err))
+	} else {
 		log.Warn("a secrets file has changed and cannot be used: its previous content stays in use", "setting", f.Setting.Name, "error", f.Refuse(err))
 	}
 }

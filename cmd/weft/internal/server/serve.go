@@ -110,6 +110,7 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 	}, func() float64 { return float64(dropped()) }))
 	o.Rooms.Journal = journal.New(nodeName(o))
 	o.Cluster.Journal, o.Sockets.Journal = o.Rooms.Journal, o.Rooms.Journal
+	s.files.addRules(o)
 	telemetry := startTelemetry(ctx, nodeName(o), s.build.Version, metrics, log)
 	defer telemetry.end()
 	o.Rooms.Spans, o.Cluster.Spans = telemetry.spans, telemetry.spans

@@ -15,7 +15,7 @@ import (
 	"github.com/weftsync/weft/room/webhook"
 )
 
-// A File is a file of secrets that a setting names, or whose content a setting holds.
+// A File is a file of secrets or rules that a setting names, or whose content a setting holds.
 type File struct {
 	Setting *Setting
 	Path    string // as configured; empty if the setting holds the content
@@ -181,6 +181,7 @@ func (o *Server) readFiles(t Table) (problems []error) {
 		problems = append(problems, err)
 	}
 	o.APIKeys = either("api-keys", o.files.apiKeys, new(apikeys.Keys).Set)
+	o.RulesFile = either("rules", o.files.rules, o.readRules)
 	read("redis-ca-file", o.files.redisCA, func(content []byte) error {
 		if o.Cluster.Redis == nil {
 			return nil // reported elsewhere

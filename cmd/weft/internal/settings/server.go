@@ -39,8 +39,12 @@ type Server struct {
 	SecretFile, GossipKeyFile, RedisURLFile *File
 	// APIKeys is from api-keys-file or api-keys; nil if neither is set.
 	APIKeys *File
+	// RulesFile is from rules-file or rules; nil if neither is set. Rooms and Cluster have its rules.
+	RulesFile *File
+	// RulesSchema is the result of [Server.ReadRulesSchema] when the settings were read.
+	RulesSchema []byte
 
-	files     struct{ gossipKeys, redisURL, redisCA, apiKeys string }
+	files     struct{ gossipKeys, redisURL, redisCA, apiKeys, rules string }
 	redisCert RedisCert
 	redis     string // name of the setting that specifies Redis
 }
@@ -81,6 +85,12 @@ func (o *Server) Table() Table {
 				Usage: "origins of the pages that may connect, such as https://app.example.com, or https://*.example.com for all subdomains; empty allows any"},
 			{Name: "dev", Kind: Switch(&o.Dev), Default: "false",
 				Usage: "for development only: any token may read and write every room, and / is the playground"},
+		}},
+		{"Rules", []*Setting{
+			{Name: "rules-file", Kind: Text(&o.files.rules, "FILE"),
+				Usage: "YAML file that says what a document may hold, such as `extends: woven-canvas`. Reloaded when it or its schema changes. If unset, nothing is checked"},
+			{Name: "rules", Kind: FileContent("YAML"),
+				Usage: "the content of a rules-file, where there are no files"},
 		}},
 		{"Storage", []*Setting{
 			{Name: "store", Kind: Choice(&o.Store, StoreFile, StoreMemory), Default: StoreFile, Only: OneNode,

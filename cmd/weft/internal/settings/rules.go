@@ -1,0 +1,48 @@
+package settings
+
+import (
+	"os"
+	"path/filepath"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weftsync/weft/internal/yamlfile"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/rulesfile"
+)
+
+func (o *Server) readRules(content []byte) (err error) {
+	o.RulesSchema = o.ReadRulesSchema(content) // first, so that a change in between is noticed later
+	o.Rooms.Rules, err = o.ParseRules(content)
+	o.Cluster.Rules = o.Rooms.Rules
+	return err
+}
+
+// ParseRules parses the content of [Server.RulesFile]. Without a file, the path of a schema is relative to
+// the working directory.
+func (o *Server) ParseRules(content []byte) (*room.Rules, error) {
+	return rulesfile.Parse(content, filepath.Dir(o.files.rules))
+}
+
+// ReadRulesSchema returns the file that rules name as their schema, to tell when it changes. It returns
+// nil if there is none to be read, which [Server.ParseRules] explains.
+func (o *Server) ReadRulesSchema(content []byte) (schema []byte) {
+	const most = 16 << 20 // more than a schema may have
+	root, _ := yamlfile.Parse(content)
+	if root == nil || root.Kind != yaml.MappingNode {
+		return nil
+	}
+	for _, f := range yamlfile.Fields(root) {
+		path, _ := yamlfile.Text(f.Value)
+		if f.Name != "schema" || path == "" {
+			continue
+		}
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(filepath.Dir(o.files.rules), path)
+		}
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			schema, _ = ReadBytes(path, most)
+		}
+	}
+	return schema
+}

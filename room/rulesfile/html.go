@@ -1,0 +1,93 @@
+package rulesfile
+
+import (
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/microcosm-cc/bluemonday"
+	"golang.org/x/net/html"
+)
+
+// policy allows what Tiptap makes of text: the editor's own marks, and those that applications add.
+var policy = sync.OnceValue(func() *bluemonday.Policy {
+	p := bluemonday.NewPolicy()
+	p.AllowNoAttrs().OnElements(strings.Fields(`p div br hr h1 h2 h3 h4 h5 h6 blockquote pre ul ol li
+		a span strong b em i u s del ins mark code sub sup`)...)
+	p.AllowElementsContent("object", "frame", "frameset", "nostyle") // left open, they would take all later words with them
+
+	// A link has one of Tiptap's schemes, or none. The library's own check would rewrite it, and refuse a space.
+	// In what could be a scheme, & is refused, so that it does not matter how a browser reads an entity.
+	p.AllowAttrs("href").Matching(regexp.MustCompile(`(?i)^(?:\s*(?:https?|ftps?|mailto|tel|callto|sms|cid|xmpp):|[^:&/?#]*(?:[/?#]|$))`)).OnElements("a")
+	p.AllowAttrs("target", "rel", "title", "class").OnElements("a") // a pasted link keeps these
+	p.AllowAttrs("data-color").OnElements("mark")
+	p.AllowAttrs("start", "type").OnElements("ol")
+	p.AllowAttrs("dir").Globally()
+
+	// None of these properties loads anything or moves an element.
+	plain := regexp.MustCompile(`^[\pL\pN\s_#%.,()'"+*/-]+$`)
+	p.AllowStyles("color", "background-color", "text-align", "text-decoration", "line-height", "letter-spacing",
+		"font-family", "font-size", "font-style", "font-weight").MatchingHandler(func(value string) bool {
+		return plain.MatchString(value) && !strings.Contains(value, "url(") && !strings.Contains(value, "expression(")
+	}).Globally()
+	return p
+})
+
+// cleanHTML is [rules.Config.CleanHTML]. The sanitizer spells quotes, entities and styles differently from
+// a browser, so it is given its own spelling: if that comes back unchanged, there was nothing to remove.
+func cleanHTML(text string) string {
+	if !strings.Contains(text, "<") {
+		return text
+	}
+	respelled, whole := respell(text)
+	if clean := policy().Sanitize(respelled); clean != respelled || !whole {
+		return clean
+	}
+	return text
+}
+
+// respell returns text as the sanitizer would write it. whole is false if that lacks a part, such as half a
+// tag at the end, or an attribute that is repeated or in an end tag.
+func respell(text string) (_ string, whole bool) {
+	var out strings.Builder
+	read, whole := 0, true
+	for z := html.NewTokenizer(strings.NewReader(text)); z.Next() != html.ErrorToken; {
+		raw := string(z.Raw())
+		read += len(raw)
+		token := z.Token()
+		if token.Type != html.TextToken && strings.Count(raw, "=") > strings.Count(token.String(), "=") {
+			whole = false
+		}
+		attrs := token.Attr[:0]
+		for _, a := range token.Attr {
+			if a.Key == "style" {
+				var kept bool
+				a.Val, kept = respellStyle(a.Val)
+				whole = whole && kept
+			}
+			if a.Key != "style" || a.Val != "" {
+				attrs = append(attrs, a)
+			}
+		}
+		token.Attr = attrs
+		out.WriteString(token.String())
+	}
+	return out.String(), whole && read == len(text)
+}
+
+// longestStyle is in bytes. The time that the sanitizer takes for a style grows faster than its length.
+const longestStyle = 1000
+
+func respellStyle(style string) (_ string, whole bool) {
+	if len(style) > longestStyle || strings.Contains(style, `\`) {
+		return "", false
+	}
+	var declarations []string
+	for declaration := range strings.SplitSeq(style, ";") {
+		if name, value, _ := strings.Cut(declaration, ":"); strings.TrimSpace(declaration) != "" {
+			value = strings.TrimSuffix(strings.TrimSpace(value), "!important")
+			declarations = append(declarations, strings.TrimSpace(name)+": "+strings.TrimSpace(value))
+		}
+	}
+	return strings.Join(declarations, "; "), true
+}

@@ -1,0 +1,106 @@
+package rulesfile
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/net/html"
+	"golang.org/x/net/html/atom"
+)
+
+var honestHTML = []string{
+	"", "1 < 2 & 3 > 2", `<p style="text-align: center;"></p>`, "<P>one<br/>two\r\n</P>",
+	`<p style="text-align: left;">It's "so"&nbsp;&amp; &lt;script&gt; é 🎨 <strong><em><u>all</u></em></strong></p>`,
+	`<p><span style="color: rgb(255, 0, 0);">red</span><span style="color:#F00">too</span><span>x</span><span style="">y</span></p>`,
+	`<span style="color: var(--text, oklch(0.5 0.1 20 / 50%)) !important; font-family: &quot;Noto Sans&quot;, serif;">pasted</span>`,
+	`<a target="_blank" rel="noopener noreferrer" href="https://例え.jp/a b?c=1&amp;d=%zz#e">link</a>`,
+	`<a target="_self" rel="nofollow" class="mw-redirect" href="/wiki/Help:Link" title="a = <b>">pasted</a>`,
+	`<a href="mailto:a@example.com">a</a><a href="tel:+1 23">b</a><a href="">c</a><a href='example.com'>d</a>`,
+	`<mark data-color="#ff0" style="background-color: #ff0; color: inherit">marked</mark><ul><li><s>done</s></li></ul>`,
+}
+
+var harmfulHTML = map[string]string{
+	`<p style="text-align: left;" onclick="x()">It is <b>so</b></p>`:          `<p style="text-align: left">It is <b>so</b></p>`,
+	`<span style="position: fixed; color: red; background: url(/x)">a</span>`: `<span style="color: red">a</span>`,
+	`<span style="color: \75rl(/x)">a</span>`:                                 `<span>a</span>`,
+	`a<img src=x onerror=x()>b<script>x()</script>c<iframe src=/></iframe>d`:  "abcd",
+	`<a href=" JaVa&#9;script:x()">a</a>`:                                     "<a>a</a>",
+	`<a href="java&#9script:x()">a</a>`:                                       "<a>a</a>",
+	`<a href="javascript&colon;x()">a</a>`:                                    "<a>a</a>",
+	`<a href="data:text/html,x">a</a>`:                                        "<a>a</a>",
+	`<a href="/" href="javascript:x()">a</a>`:                                 `<a href="/">a</a>`,
+	`a<img src=x onerror=x() `:                                                "a",
+	`a<a title="`:                                                             "a",
+	`<p>a</p onclick=x()>`:                                                    "<p>a</p>",
+	`a<!-- --!><img src=x onerror=x()> -->`:                                   "a --&gt;",
+	`<object>a<frame>b`:                                                       "ab",
+	`<noscript><p title="</noscript><img src=x onerror=x()>">`:                "&#34;&gt;",
+	`<svg><style><a title="</style><img src=x onerror=x()>">`:                 "&#34;&gt;",
+	`<math><mtext><table><mglyph><style><img src=x onerror=x()>`:              "",
+	`<<script></script>img src=x onerror=x()>`:                                "&lt;img src=x onerror=x()&gt;",
+}
+
+func TestHonestHTMLIsKeptByteForByte(t *testing.T) {
+	for _, text := range append(honestHTML, strings.Repeat("<b><i>", 50_000)+"deep") {
+		if got := cleanHTML(text); got != text {
+			t.Errorf("%.200s\nbecame %.200s", text, got)
+		}
+	}
+}
+
+func TestHarmfulHTMLKeepsItsWords(t *testing.T) {
+	for text, want := range harmfulHTML {
+		if got := cleanHTML(text); got != want {
+			t.Errorf("%s\nbecame %s\nwant   %s", text, got, want)
+		}
+	}
+}
+
+// FuzzCleanHTML judges the result by the tree that a browser would make of it.
+func FuzzCleanHTML(f *testing.F) {
+	for _, text := range honestHTML {
+		f.Add(text)
+	}
+	for text := range harmfulHTML {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		clean := cleanHTML(strings.ToValidUTF8(text, "?"))
+		if again := cleanHTML(clean); again != clean {
+			t.Fatalf("%q became %q, and then %q", text, clean, again)
+		}
+		nodes, _ := html.ParseFragment(strings.NewReader(clean), &html.Node{Type: html.ElementNode, Data: "div", DataAtom: atom.Div})
+		root := new(html.Node)
+		for _, n := range nodes {
+			root.AppendChild(n)
+		}
+		for n := range root.Descendants() {
+			harmful := n.Type == html.ElementNode && slices.Contains(strings.Fields("script style img iframe svg math object embed form link meta base"), n.Data)
+			for _, a := range n.Attr {
+				link, err := url.Parse(strings.Join(strings.Fields(a.Val), ""))
+				harmful = harmful || strings.HasPrefix(a.Key, "on") || a.Key == "src" || a.Key == "style" && strings.Contains(a.Val, "url(") ||
+					a.Key == "href" && err == nil && (link.Scheme == "javascript" || link.Scheme == "data")
+			}
+			if harmful {
+				t.Fatalf("%q became %q", text, clean)
+			}
+		}
+	})
+}
+
+// BenchmarkCleanHTML shows the same throughput for each size if the time is in proportion to it.
+func BenchmarkCleanHTML(b *testing.B) {
+	for name, part := range map[string]string{"nested": "<b><i>", "refused": "<x><a onclick=x>", "styled": `<p style="text-align: left;">some words</p>`} {
+		for size, bytes := range map[string]int{"10k": 10_000, "1M": 1_000_000} {
+			b.Run(name+"/"+size, func(b *testing.B) {
+				text := strings.Repeat(part, bytes/len(part))
+				b.SetBytes(int64(len(text)))
+				for b.Loop() {
+					cleanHTML(text)
+				}
+			})
+		}
+	}
+}

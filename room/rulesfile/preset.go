@@ -1,0 +1,32 @@
+package rulesfile
+
+import (
+	_ "embed"
+
+	"github.com/weftsync/weft/internal/rules"
+)
+
+// presets has what a file can extend.
+var presets = map[string]func(*rules.Config) error{"woven-canvas": wovenCanvas}
+
+// wovenCanvasSchema is generated from the editor's packages. TestGeneratedSchemas in integration/ compares
+// them, and says how to write it again.
+//
+//go:embed woven-canvas.json
+var wovenCanvasSchema []byte
+
+// wovenCanvasEntities leaves 200 of the 5000 slots of the editor's world free. Each person in the room takes
+// one, as does each of the page's own handles, pointers and commands, and a new shape until it is refused.
+const wovenCanvasEntities = 4800
+
+func wovenCanvas(c *rules.Config) error {
+	c.MaxEntities = wovenCanvasEntities
+	c.Trees = []rules.Tree{
+		{Field: rules.Field{Component: "block", Name: "parentId"}, Position: "position"},
+		{Field: rules.Field{Component: "layer", Name: "parentId"}},
+	}
+	c.HTML = []rules.Field{{Component: "text", Name: "content"}}
+	// An iframe shows url if embedUrl is empty. An avatar or an asset only ever becomes an image, which runs nothing.
+	c.URLs = []rules.Field{{Component: "embed", Name: "embedUrl"}, {Component: "embed", Name: "url"}}
+	return addSchemaFile(c, wovenCanvasSchema)
+}

@@ -1,0 +1,114 @@
+package rulesfile
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/weftsync/weft/internal/rules"
+)
+
+const noteSchema = "{\"components\": {\n\t\"note\": {\"sync\": \"document\", \"singleton\": false, \"versions\": [\"v1\"], \"fields\": {\n" +
+	`"body": {"type": "string", "default": "\ud83c\udfa8"}, "parent": {"type": "ref"}, "x": {"type": "number", "btype": "float32", "default": 1e-7}}}}}`
+
+// load reads rules.yaml from a folder that also has schema.json.
+func load(t *testing.T, text, schema string) (*rules.Set, error) {
+	t.Helper()
+	dir := t.TempDir()
+	for name, content := range map[string]string{"rules.yaml": text, "schema.json": schema} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	loaded, err := Load(filepath.Join(dir, "rules.yaml"))
+	return rules.Current(loaded), err
+}
+
+func summary(s *rules.Set) string {
+	var trees []string
+	for _, t := range s.Trees {
+		trees = append(trees, t.Component+"."+t.Name+"@"+t.Position)
+	}
+	return fmt.Sprint(len(s.Schema), s.Report, s.RefuseUnknown, s.MaxEntities, s.OldestBuild, trees, s.HTML, s.URLs)
+}
+
+func TestFiles(t *testing.T) {
+	for text, want := range map[string]string{
+		"# nothing yet\ntrees:\n": "0 false false 0 0 [] [] []",
+		"\ufeffmode: report\r\noldestBuild: '12'\r\nhtml: my.note.body\r\n": "0 true false 0 12 [] [{my.note body}] []",
+		"extends: woven-canvas": "17 false false 4800 0 [block.parentId@position layer.parentId@] [{text content}] [{embed embedUrl} {embed url}]",
+		"html: [note.body, text.content]\ntrees: [block.parentId, note.parent]\nmaxEntities: 9\nunknown: refuse\nschema: schema.json\nextends: woven-canvas": "18 false true 9 0 [block.parentId@position layer.parentId@ note.parent@] [{text content} {note body}] [{embed embedUrl} {embed url}]",
+		"extends: woven-canvas\nschema: {components: {layer: {sync: document}, block: {fields: {parentId: {type: ref}}}, camera: {sync: local}}}":            "17 false false 4800 0 [block.parentId@] [{text content}] [{embed embedUrl} {embed url}]",
+	} {
+		if set, err := load(t, text, noteSchema); err != nil {
+			t.Errorf("%q: %v", text, err)
+		} else if got := summary(set); got != want {
+			t.Errorf("%q:\n got %s\nwant %s", text, got, want)
+		}
+	}
+}
+
+func TestSchemaKeepsItsDefinitions(t *testing.T) {
+	set, err := load(t, "schema: schema.json", "\ufeff"+noteSchema)
+	if err != nil {
+		t.Fatal(err)
+	}
+	note := set.Schema["note"]
+	if got := fmt.Sprintf("%s %v %s %s %s", note.Sync, note.Versions, note.Fields["body"].Default, note.Fields["x"].Btype, note.Fields["x"].Default); got != `document [v1] "🎨" float32 1e-7` {
+		t.Error(got)
+	}
+}
+
+func TestMistakesNameTheLineAndTheNearestName(t *testing.T) {
+	const preset = "extends: woven-canvas\n"
+	for text, want := range map[string]string{
+		"\ntres: []":                            `line 2: unknown key "tres", did you mean trees?`,
+		"max_entities: 1":                       "did you mean maxEntities?",
+		"colour: red":                           "choose from extends, schema, mode",
+		"extends: woven":                        `line 1: extends cannot be "woven", did you mean woven-canvas?`,
+		"mode: reprot":                          "did you mean report?",
+		"mode: [report]":                        "mode must be one word: enforce or report",
+		"mode:report":                           "line 1: the file must be a mapping",
+		"mode: report\nmode: enforce":           `line 2: "mode" is already in line 1`,
+		"trees:\n\t- a.b":                       "line 2: indent with spaces",
+		"unknown: refuse":                       "there is no schema",
+		"oldestBuild: 1.2":                      "line 1: oldestBuild must be a whole number",
+		"maxEntities: -1":                       "not negative",
+		"html: [content]":                       "html must be a list of fields",
+		"html: a.b, c.d":                        "html must be a list of fields",
+		preset + "trees:\n- blok.parentId":      `line 3: trees: the schema has no component "blok", did you mean block?`,
+		preset + "urls: [embed.embedURL]":       `line 2: urls: embed has no field "embedURL", did you mean embedUrl?`,
+		preset + "trees: [block.rank]":          "block.rank must have the type ref, but has the type string",
+		preset + "html: [text.fontSizePx]":      "must have the type string",
+		"\nschema: gone.json":                   `gone.json" cannot be read: `,
+		"schema: .":                             "is not a file",
+		"schema:\n  components:\n    a: {b: 1}": `line 3: unknown key "b"`,
+	} {
+		if _, err := load(t, text, noteSchema); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "rules.yaml") {
+			t.Errorf("%q: %v, want %s", text, err, want)
+		}
+	}
+}
+
+func TestMistakesInASchemaNameItsOwnLine(t *testing.T) {
+	for _, c := range []struct{ old, new, want string }{
+		{`"ref"`, `"reff"`, `line 3: the field note.parent has the unknown type "reff", did you mean ref?`},
+		{`"float32"`, `"float"`, `line 3: the field note.x has the unknown btype "float"`},
+		{`"ref"`, `"tuple"`, "line 3: the field note.parent is a list that lacks"},
+		{`"ref"`, `"string", "maxLength": "9"`, "line 3: the field note.parent has the wrong kind of value for maxLength"},
+		{`"ref"`, `"string", "maxLenght": 9`, "did you mean maxLength?"},
+		{`{"type": "ref"}`, `null`, "line 3: the field note.parent must be a definition"},
+		{`"document"`, `"documnet"`, "line 2: sync cannot be"},
+		{`["v1"]`, `["v1",]`, "is not JSON: line 2"},
+		{`"components"`, `"component"`, "line 1: unknown key"},
+		{noteSchema, "{}", "has no components"},
+		{noteSchema, "", "is not JSON"},
+	} {
+		_, err := load(t, "schema: schema.json", strings.Replace(noteSchema, c.old, c.new, 1))
+		if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "schema.json") {
+			t.Errorf("%s: %v, want %s", c.new, err, c.want)
+		}
+	}
+}

@@ -1,0 +1,184 @@
+package rulesfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/go-json-experiment/json/jsontext"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/internal/usertext"
+	"github.com/weftsync/weft/internal/yamlfile"
+)
+
+// schema reads the path of a schema, or the schema itself.
+func (r *reader) schema(f yamlfile.Field) error {
+	if f.Value.Kind == yaml.MappingNode {
+		return addSchema(&r.Config, f.Value)
+	}
+	path, _ := yamlfile.Text(f.Value)
+	if path == "" {
+		return wrong(f.Line, "schema must be the path of one file, or the schema itself")
+	}
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(r.dir, path)
+	}
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a pipe could block a reload for ever
+		return wrong(f.Line, "the schema %q is not a file", path)
+	}
+	data, err := readFile(path)
+	if err == nil {
+		err = addSchemaFile(&r.Config, data)
+	}
+	if err != nil {
+		return wrong(f.Line, "the schema %q %w", path, err)
+	}
+	return nil
+}
+
+// addSchemaFile returns an error that completes the sentence "the file …".
+func addSchemaFile(c *rules.Config, data []byte) error {
+	text, err := usertext.DecodeJSON(data)
+	if err != nil {
+		return fmt.Errorf("is not JSON: %w", err)
+	}
+	nodes := jsonNodes{text: text, decoder: usertext.NewJSONDecoder(text), line: 1}
+	if err := addSchema(c, nodes.next()); err != nil {
+		return fmt.Errorf("has a mistake in %w", err)
+	}
+	return nil
+}
+
+// jsonNodes gives valid JSON the form of YAML, which has line numbers. The YAML library itself would
+// refuse some JSON, such as an escaped emoji.
+type jsonNodes struct {
+	text     []byte
+	decoder  *jsontext.Decoder
+	at, line int
+}
+
+func (j *jsonNodes) next() *yaml.Node {
+	token, _ := j.decoder.ReadToken() // the text is valid
+	end := int(j.decoder.InputOffset())
+	j.at, j.line = end, j.line+bytes.Count(j.text[j.at:end], []byte("\n"))
+	n := &yaml.Node{Kind: yaml.ScalarNode, Value: token.String(), Line: j.line}
+	switch token.Kind() {
+	case '"':
+		n.Tag = "!!str"
+	case 'n':
+		n.Tag = "!!null"
+	case '{':
+		n.Kind = yaml.MappingNode
+	case '[':
+		n.Kind = yaml.SequenceNode
+	}
+	if n.Kind != yaml.ScalarNode {
+		for j.decoder.PeekKind() != '}' && j.decoder.PeekKind() != ']' {
+			n.Content = append(n.Content, j.next())
+		}
+		_, _ = j.decoder.ReadToken()
+	}
+	return n
+}
+
+// addSchema adds components, each in the place of any that has its name.
+func addSchema(c *rules.Config, n *yaml.Node) error {
+	given, err := members(n, "a schema", "components")
+	if err != nil {
+		return err
+	}
+	if len(given) == 0 {
+		return wrong(n.Line, "the schema has no components; `npx @weftsync/weft schema` writes one")
+	}
+	components, err := entries(given["components"].Value, "components")
+	if err != nil {
+		return err
+	}
+	if c.Schema == nil {
+		c.Schema = map[string]rules.Component{}
+	}
+	for _, f := range components {
+		component, err := readComponent(f)
+		if err != nil {
+			return err
+		}
+		if component.Sync != "local" && component.Sync != "none" { // those never leave their page
+			c.Schema[f.Name] = component
+		}
+	}
+	// A component that has replaced the preset's may lack what the preset's trees need.
+	c.Trees = slices.DeleteFunc(c.Trees, func(t rules.Tree) bool { return c.Schema[t.Component].Fields[t.Name].Type != "ref" })
+	for i, t := range c.Trees {
+		if c.Schema[t.Component].Fields[t.Position].Length != 2 {
+			c.Trees[i].Position = ""
+		}
+	}
+	return nil
+}
+
+func readComponent(named yamlfile.Field) (c rules.Component, err error) {
+	given, err := members(named.Value, fmt.Sprintf("the component %.50q", named.Name), "sync", "singleton", "versions", "fields")
+	if err != nil {
+		return c, err
+	}
+	if f, ok := given["sync"]; ok {
+		if c.Sync, err = oneOf(f, "document", "ephemeral", "local", "none"); err != nil {
+			return c, err
+		}
+	}
+	if f, ok := given["singleton"]; ok && f.Value.Decode(&c.Singleton) != nil {
+		return c, wrong(f.Line, "singleton must be true or false")
+	}
+	if f, ok := given["versions"]; ok {
+		if c.Versions, ok = yamlfile.Texts(f.Value); !ok {
+			return c, wrong(f.Line, "versions must be a list of the names of migrations")
+		}
+	}
+	var fields []yamlfile.Field
+	if f, ok := given["fields"]; ok {
+		fields, err = entries(f.Value, "fields")
+	}
+	c.Fields = map[string]rules.Def{}
+	for _, f := range fields {
+		if c.Fields[f.Name], err = readDef(f.Value); err != nil {
+			return c, wrong(f.Line, "the field %.50s.%.50s %w", named.Name, f.Name, err)
+		}
+	}
+	return c, err
+}
+
+var (
+	defKeys = []string{"type", "btype", "maxLength", "length", "size", "elementDef", "values", "default"}
+	types   = []string{"string", "number", "boolean", "binary", "enum", "ref", "array", "tuple", "buffer"}
+)
+
+// readDef returns an error that completes the sentence "the field …".
+func readDef(n *yaml.Node) (def rules.Def, err error) {
+	var plain map[string]any
+	err = n.Decode(&plain)
+	text, notJSON := json.Marshal(plain)
+	if err != nil || notJSON != nil || plain == nil {
+		return def, errors.New(`must be a definition such as {"type": "string", "maxLength": 100}`)
+	}
+	for _, f := range yamlfile.Fields(n) {
+		if !slices.Contains(defKeys, f.Name) {
+			return def, fmt.Errorf("has the unknown key %.50q%s", f.Name, hint(f.Name, defKeys))
+		}
+	}
+	if bad, ok := errors.AsType[*json.UnmarshalTypeError](json.Unmarshal(text, &def)); ok {
+		return def, fmt.Errorf("has the wrong kind of value for %s", bad.Field)
+	}
+	switch {
+	case !slices.Contains(types, def.Type):
+		return def, fmt.Errorf("has the unknown type %.50q%s", def.Type, hint(def.Type, types))
+	case def.MaxLength < 0 || def.ElementDef != nil && def.ElementDef.MaxLength < 0:
+		return def, errors.New("has a negative maxLength")
+	}
+	return def, def.Validate()
+}
