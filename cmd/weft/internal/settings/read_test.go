@@ -154,7 +154,7 @@ func TestSwitches(t *testing.T) {
 var promised = map[string]string{
 	"archive-url": "", "archive-url-file": "", "archive-interval": "10s", "cold-after": "10m", "history-retention": "30d",
 	"listen": ":8080", "admin-listen": "127.0.0.1:9090", "allowed-origins": "", "admin-known-hosts": "", "api-listen": "", "api-keys-file": "", "api-keys": "", "one-port": "false", "deleted-room-ttl": "24h", "pprof": "false", "dev": "false",
-	"store": "file", "data-dir": "./data", "save-interval": "2s", "room-idle-timeout": "1m",
+	"store": "file", "data-dir": "./data", "save-interval": "2s", "room-idle-timeout": "1m", "rules-file": "", "rules": "",
 	"max-message-bytes": "32MiB", "max-buffer-length": "1000000", "max-document-bytes": "256MiB", "max-presence-bytes": "4MiB", "tombstone-ttl": "0s",
 	"max-sessions-per-room": "10000", "max-connections": "100000", "max-queue-bytes": "8MiB", "compression": "true",
 	"webhooks-file": "", "webhooks": "", "webhook-url": "", "webhook-secret": "", "webhook-secret-file": "", "webhook-allow-private": "false", "webhook-interval": "5s",
