@@ -437,7 +437,7 @@ func TestAsADependency(t *testing.T) {
 // TestMetricsExist checks that the alerts and the dashboard query only metrics that weft exports.
 func TestMetricsExist(t *testing.T) {
 	var source strings.Builder
-	for _, dir := range []string{"cluster", "cmd/weft/internal/server", "room", "wsconn"} {
+	for _, dir := range []string{"cluster", "cmd/weft/internal/server", "room", "room/roomhttp", "wsconn"} {
 		files, err := filepath.Glob("../../" + dir + "/*.go")
 		if err != nil {
 			t.Fatal(err)
@@ -487,7 +487,7 @@ func TestAlertsSayWhatToDo(t *testing.T) {
 		Spec struct{ Groups []struct{ Rules []alert } }
 	}](t, mustInstall(t, merge(parse(t, plain), parse(t, "prometheusRule: {enabled: true}"))), "PrometheusRule")
 	rules := made.Spec.Groups[0].Rules
-	if len(rules) != 15 {
+	if len(rules) != 16 {
 		t.Errorf("%d alerts", len(rules))
 	}
 	for _, r := range rules {

@@ -96,6 +96,9 @@ var (
 		`weft_cluster_peers_unreachable{pod="a"}`:                   "0x200",
 		`weft_room_panics_total{pod="a"}`:                           "3x200",
 
+		`weft_rule_violations_total{pod="a", rule="type"}`:        "0x172 900x27", // one burst
+		`weft_rule_violations_total{pod="a", rule="oldestBuild"}`: "0+60x200",
+
 		`weft_archive_last_rollback_timestamp_seconds{pod="a"}`: "0x200",
 		`weft_archive_last_rollback_timestamp_seconds{pod="b"}`: "-75660x200", // a day and a minute before the end
 	}
@@ -114,6 +117,8 @@ var (
 		"WeftAcksSlow":          {map[string]string{`weft_ack_seconds_bucket{pod="a", path="local", le="0.5"}`: "0+590x200"}, byAll},
 		"WeftClientsRefused": {map[string]string{`weft_upgrades_refused_total{pod="a", reason="overloaded"}`: "0+60x200"},
 			map[string]string{"namespace": "rooms", "reason": "overloaded"}},
+		"WeftRulesBroken": {map[string]string{`weft_rule_violations_total{pod="a", rule="type"}`: "0x150 0+1x49"},
+			map[string]string{"namespace": "rooms", "rule": "type"}},
 		"WeftReconnects":      {map[string]string{`weft_connections_accepted_total{pod="a"}`: "0+120x160 20000+1200x40"}, byAll},
 		"WeftPeerUnreachable": {map[string]string{`weft_cluster_peers_unreachable{pod="a"}`: "0x169 1x30"}, byPod},
 		"WeftRoomBroken":      {map[string]string{`weft_room_panics_total{pod="a"}`: "3x175 4x20"}, byPod},

@@ -81,7 +81,12 @@ var rights = map[string]struct {
 	"endRevocation":     {Admin, false},
 	"endRevocationByID": {Admin, false},
 
-	"getMe": {anyScope, false},
+	"checkRoom":     {RoomsRead, aboutRoom},
+	"repairRoom":    {RoomsWrite, aboutRoom},
+	"previewRepair": {RoomsWrite, false},
+
+	"getMe":    {anyScope, false},
+	"getRules": {anyScope, false}, // the counts need the scope nodes
 }
 
 // bearer grants the scopes named in the key, for rooms that start with "a".

@@ -22,6 +22,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/webhook"
@@ -56,7 +57,7 @@ type Config struct {
 	// Logger logs every request that may have changed something, and server-side failures. If nil,
 	// nothing is logged.
 	Logger *slog.Logger
-	// Registerer gets the metrics, weft_api_…; nil means none.
+	// Registerer gets the metrics, weft_api_… and weft_rule_violations_total; nil means none.
 	Registerer prometheus.Registerer
 }
 
@@ -105,6 +106,7 @@ func (everybody) May(string, string) bool                    { return true }
 // api is the handler.
 type api struct {
 	config   Config
+	driven   driver.Host // zero, and so without rules, unless the host is one of Weft's
 	mux      *http.ServeMux
 	spec     *huma.OpenAPI
 	bodies   *bodies
@@ -134,8 +136,9 @@ func New(c Config) (http.Handler, error) {
 	if a.receipts, _ = c.Host.(receipts); a.receipts == nil {
 		a.receipts = new(ownReceipts)
 	}
+	a.driven, _ = driver.HostOf(c.Host)
 	var err error
-	if a.metrics, err = newMetrics(c.Registerer); err != nil {
+	if a.metrics, err = newMetrics(c.Registerer, a.driven.Rules); err != nil {
 		return nil, fmt.Errorf("roomhttp: %w", err)
 	}
 	methods := map[string][]string{}
@@ -188,7 +191,7 @@ func nothing(w http.ResponseWriter, _ *http.Request) {
 
 // operations returns all API operations.
 func (a *api) operations() []operation {
-	return slices.Concat(a.roomOperations(), a.exportOperations(), a.documentOperations(), a.changeOperations(), a.historyOperations(), a.versionOperations(),
+	return slices.Concat(a.roomOperations(), a.exportOperations(), a.documentOperations(), a.changeOperations(), a.historyOperations(), a.versionOperations(), a.ruleOperations(),
 		a.sessionOperations(), a.banOperations(), a.presenceOperations(), a.sayOperations(), a.nodeOperations(), a.eventOperations(), a.traceOperations(),
 		a.revocationOperations(), a.webhookOperations(), a.partitionOperations(), a.archiveOperations(), a.meOperations())
 }

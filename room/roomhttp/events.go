@@ -18,7 +18,7 @@ func (a *api) eventOperations() []operation {
 	return []operation{{
 		method: "GET", path: "/v1/events", id: "getEvents", scope: Admin,
 		does: "Streams the last day's notable events from all nodes, then live events: nodes joining and leaving, ownership changes, refusals, closes, " +
-			"limits, slow saves. Repeats are merged into one event with a count.",
+			"limits, broken rules, slow saves. Repeats are merged into one event with a count.",
 		params: []*huma.Param{header("Last-Event-ID", "Only events after this one, for a reconnecting EventSource.")},
 		status: http.StatusOK, gives: types{eventStream: journal.Entry{}},
 		streams: true, do: a.getEvents,
@@ -50,7 +50,10 @@ func (a *api) getEvents(x *exchange) error {
 			last = e.ID
 			e.Node = cmp.Or(e.Node, a.config.Node)
 			if of := e.Room(); of != "" && !x.caller.May(Admin, of) {
-				e.Subject = ""
+				e.Subject, e.Author, e.Component = "", "", ""
+			}
+			if e.Kind == journal.Rule {
+				e.Description = cmp.Or(e.Description, describeRule(e.Cause))
 			}
 			text, err := json.Marshal(e)
 			if err != nil {

@@ -217,6 +217,7 @@ func (a *api) revertChanges(x *exchange) error {
 		return err
 	}
 	r.Key, r.Body = x.idempotency(text)
+	x.repairOnTheWay()
 	var done history.Reverted
 	err = a.conditionally(x, func(must *int64) (err error) {
 		r.If = must
@@ -227,7 +228,7 @@ func (a *api) revertChanges(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(done.Timestamp))
-	shown := Reverted{shownRestored(done.Restored), append([]string{}, done.Skipped...)}
+	shown := Reverted{x.shownRestored(done.Restored), append([]string{}, done.Skipped...)}
 	if done.Created+done.Changed+done.Deleted+len(done.Skipped) == 0 {
 		if all := x.unmatched(h, history.Query{Span: r.Span, Subject: r.Subject, Client: r.Author}); all != nil {
 			shown.Unmatched = &all

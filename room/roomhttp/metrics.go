@@ -1,6 +1,10 @@
 package roomhttp
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/weftsync/weft/internal/rules"
+)
 
 // metrics has no label whose cardinality a caller can increase.
 type metrics struct {
@@ -9,8 +13,8 @@ type metrics struct {
 	slow     prometheus.Counter
 }
 
-// newMetrics makes the metrics and registers them, unless reg is nil.
-func newMetrics(reg prometheus.Registerer) (*metrics, error) {
+// newMetrics makes the metrics and registers them, unless reg is nil. ruled may be nil too.
+func newMetrics(reg prometheus.Registerer, ruled *rules.Rules) (*metrics, error) {
 	m := &metrics{
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "weft_api_requests_total", Help: "Requests to the HTTP API that were answered, by operation and status."}, []string{"operation", "status"}),
 		streams:  prometheus.NewGauge(prometheus.GaugeOpts{Name: "weft_api_streams", Help: "Callers following changes."}),
@@ -19,7 +23,18 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	if reg == nil {
 		return m, nil
 	}
-	for _, c := range []prometheus.Collector{m.requests, m.streams, m.slow} {
+	all := []prometheus.Collector{m.requests, m.streams, m.slow}
+	for n, name := range rules.Names {
+		all = append(all, prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "weft_rule_violations_total", Help: "Values, links, entities and pages that broke a rule, also in report mode.", ConstLabels: prometheus.Labels{"rule": name},
+		}, func() float64 {
+			if ruled == nil {
+				return 0
+			}
+			return float64(rules.Count(ruled, n))
+		}))
+	}
+	for _, c := range all {
 		if err := reg.Register(c); err != nil {
 			return nil, err
 		}

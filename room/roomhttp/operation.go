@@ -14,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -89,6 +90,7 @@ type exchange struct {
 	body   []byte // set if the body was read before the operation began
 
 	conditions conditions
+	repairs    *rules.List // nil unless the request's document is repaired on its way
 }
 
 func (a *api) serve(o *operation, w http.ResponseWriter, r *http.Request) {

@@ -22,7 +22,7 @@ func (a *api) presenceOperations() []operation {
 				"which knows nothing of this one: send the full presence each time, with `_exists: true`.",
 			params: []*huma.Param{query("ttl", "string", "How long the presence lasts if no other request follows. Default: 30s."), count},
 			takes:  asJSON(Presence{}),
-			status: http.StatusNoContent, errors: []int{http.StatusNotFound},
+			status: http.StatusNoContent, errors: []int{http.StatusNotFound, http.StatusUnprocessableEntity},
 			keys: nobody, do: a.putPresence,
 		},
 		{
@@ -75,6 +75,9 @@ func (a *api) putPresence(x *exchange) error {
 		if err := a.fits(weight); err != nil {
 			return err
 		}
+	}
+	if err := a.obeyInPresence(x, client, patches); err != nil {
+		return err
 	}
 	if err := a.show(x, agentKey{x.room, client, counts == "true"}, patches, ttl); err != nil {
 		return err

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/webhook"
@@ -87,6 +89,7 @@ var problems = []struct {
 	{room.ErrNotObeyed, http.StatusServiceUnavailable, "GET /v1/nodes shows its state"},
 	{webhook.ErrNoEndpoint, http.StatusNotFound, "GET /v1/webhooks lists them"},
 	{room.ErrNotListed, http.StatusNotImplemented, "ask for rooms by their ids"},
+	{driver.ErrNoRules, http.StatusNotImplemented, "start it with --rules-file"},
 	{history.ErrNoHistory, http.StatusNotImplemented, "start the server with --archive-url"},
 	{history.ErrNoVersion, http.StatusNotFound, "GET the room's versions"},
 	{history.ErrNoTimestamp, http.StatusBadRequest, "nothing has changed; the room's history lists its timestamps"},
@@ -152,6 +155,8 @@ func (a *api) fail(x *exchange, noted *noting, err error) {
 	var p refusal
 	if gone, ok := errors.AsType[*history.GoneError](err); ok {
 		p = &Gone{*problem(http.StatusGone, "%s", gone.Error()), Point(gone.Oldest)}
+	} else if broken, ok := errors.AsType[*rules.Error](err); ok {
+		p = breaksRules(broken)
 	} else if known := problemOf(err); known != nil {
 		p = known
 	} else {

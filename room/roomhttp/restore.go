@@ -48,12 +48,13 @@ type Restored struct {
 	Revived  bool     `json:"revived,omitempty" doc:"The room had been deleted."`
 	// Unmatched is a pointer so that the struct can be compared.
 	Unmatched *[]Unmatched `json:"unmatched,omitempty" doc:"The keys that neither the room nor the earlier document has, or the author of a revert who changed nothing in its span."`
+	Repairs
 }
 
-func shownRestored(done room.Restored) Restored {
+func (x *exchange) shownRestored(done room.Restored) Restored {
 	shown := Restored{
 		Timestamp: done.Timestamp, Created: done.Created, Changed: done.Changed, Deleted: done.Deleted,
-		Entities: Entities(done.Entities), Revived: done.Revived,
+		Entities: Entities(done.Entities), Revived: done.Revived, Repairs: shownRepairs(x.repairs),
 	}
 	if !done.FromTime.IsZero() {
 		shown.At = &Point{done.From, done.FromTime}
@@ -77,6 +78,7 @@ func (a *api) restoreRoom(x *exchange) error {
 		return err
 	}
 	unmatched := a.unmatchedKeys(x, at, r)
+	x.repairOnTheWay()
 	var done room.Restored
 	err = a.conditionally(x, func(must *int64) (err error) {
 		r.If = must
@@ -87,7 +89,7 @@ func (a *api) restoreRoom(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(done.Timestamp))
-	shown := shownRestored(done)
+	shown := x.shownRestored(done)
 	if unmatched != nil {
 		shown.Unmatched = &unmatched
 	}

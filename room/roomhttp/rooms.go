@@ -38,8 +38,11 @@ func (a *api) roomOperations() []operation {
 		},
 		{
 			method: "PUT", path: "/v1/rooms/{room}", id: "createRoom", scope: RoomsWrite,
-			does:   "Creates a room, empty or from a snapshot.",
-			params: []*huma.Param{header("If-None-Match", "`*`: if the room exists already, the answer is 412 and not 409.")},
+			does: "Creates a room, empty or from a snapshot.",
+			params: []*huma.Param{
+				query("repair", "boolean", "Repairs a document that breaks the rules, instead of answering 422."),
+				header("If-None-Match", "`*`: if the room exists already, the answer is 412 and not 409."),
+			},
 			takes:  asJSON(Snapshot{}),
 			status: http.StatusCreated, gives: asJSON(Room{}),
 			errors:      []int{http.StatusConflict, http.StatusInsufficientStorage},
@@ -82,6 +85,7 @@ type Room struct {
 	Damaged    bool       `json:"damaged,omitempty" doc:"Only in the list: the room is damaged in the archive, and nothing else is known of it. See weft archive repair."`
 
 	At *Point `json:"at,omitempty" doc:"Only for a copy of an earlier moment: the state of the original that was taken."`
+	Repairs
 }
 
 // Copy says where a room is copied to.
@@ -185,6 +189,13 @@ func (a *api) createRoom(x *exchange) error {
 	if err := x.conditions.ofNewRoom(); err != nil {
 		return err
 	}
+	switch x.text("repair") {
+	case "true":
+		x.repairOnTheWay()
+	case "", "false":
+	default:
+		return problem(http.StatusBadRequest, "repair must be true or false")
+	}
 	text, free, err := a.bodies.read(x, a.bodies.all)
 	defer free()
 	if err != nil {
@@ -217,7 +228,7 @@ func (a *api) create(x *exchange, id string, s *room.Snapshot, g room.Guard, at 
 		return err
 	}
 	shown := a.shown(info)
-	shown.At = at
+	shown.At, shown.Repairs = at, shownRepairs(x.repairs)
 	return x.send(http.StatusCreated, shown)
 }
 
@@ -307,6 +318,7 @@ func (a *api) copyRoom(x *exchange) error {
 	case !errors.Is(err, errUnguarded) && !errors.Is(err, room.ErrChanged) && !errors.Is(err, room.ErrExists):
 		return err
 	}
+	x.repairOnTheWay()
 	ofOriginal := x.conditions
 	ofOriginal.noneMatch.any = false // that is about the new room
 	if !at.IsZero() {

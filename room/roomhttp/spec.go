@@ -64,6 +64,8 @@ func (a *api) describe(o *operation) *huma.Operation {
 		r := &huma.Response{Description: http.StatusText(status)}
 		if status == http.StatusGone {
 			r.Content = a.content(types{"application/problem+json": Gone{}}, "")
+		} else if status == http.StatusUnprocessableEntity {
+			r.Content = a.content(types{"application/problem+json": unprocessable{}}, "")
 		} else if status >= http.StatusBadRequest {
 			r.Content = a.content(types{"application/problem+json": Problem{}}, "")
 		}

@@ -113,6 +113,14 @@
   annotations:
     summary: 'A Weft node cannot reach port 7947 on a peer: if that peer dies, its rooms stall until its lease expires.'
     runbook_url: '{{ .runbook }}#weftpeerunreachable'
+- alert: WeftRulesBroken
+  expr: sum by (namespace, rule) (increase(weft_rule_violations_total{rule!="oldestBuild", {{ .ours }} }[10m])) > 0
+  for: 15m
+  labels:
+    severity: warning
+  annotations:
+    summary: 'Pages or backends keep writing what breaks a rule, so edits may be left out: see the label.'
+    runbook_url: '{{ .runbook }}#weftrulesbroken'
 - alert: WeftRoomBroken
   expr: sum by (namespace, pod) (increase(weft_room_panics_total{ {{ .ours }} }[15m])) > 0
   labels:

@@ -1,6 +1,7 @@
-// The timeline on a room's page. This file connects it to the page and its controls.
+// The timeline on a room's page, and the panel of the rules. This file connects the timeline to the page and its controls.
 import { onDrag } from './chart'
 import { byId } from './parts'
+import './rules'
 import { chooseEverything, chooseSpan } from './span'
 import { Timeline } from './timeline'
 

@@ -9,6 +9,10 @@ declare function list<T>(parent: Element, items: T[], idOf: (item: T) => string,
 declare function isolated(text: string): HTMLElement
 declare function many(n: number, one: string, more?: string): string
 declare function since(time: string): string
+declare function clock(time: string): string
+/** The weekday and a space, unless the time is today. */
+declare function day(time: string): string
+declare function roomLink(id: string): string
 declare function cut(text: string): string
 /** Polls now. */
 declare function look(): Promise<void>
@@ -22,7 +26,23 @@ interface Facts {
   keys: number
 }
 
+/** An event of the kind `rule` from GET /v1/events. It describes the last of `count` violations. */
+interface RuleEvent {
+  time: string
+  cause: string
+  count: number
+  description?: string
+  subject?: string
+  author?: string
+  component?: string
+}
+
 interface Window {
+  rulesPanel?: {
+    /** Called after each poll of the overview. */
+    refresh(): void
+    note(event: RuleEvent): void
+  }
   /** The page calls these. */
   timeline?: {
     /** Called before each poll, with null on the overview. */

@@ -23,6 +23,8 @@ type Client struct {
 	Key string // API key, if the server wants one
 	// OnBehalfOf is the subject of the user for whom rooms are changed, if any.
 	OnBehalfOf string
+	// Repair means that a new room's document is repaired if it breaks the rules. Only a server with rules knows that.
+	Repair bool
 	// Outdated, if set, is called when an export may be incomplete because the server is of an earlier
 	// version.
 	Outdated func()
@@ -84,8 +86,8 @@ const (
 	// mostTries limits the attempts against a busy server, and maxPause the delay between them.
 	mostTries = 5
 	maxPause  = 5 * time.Second
-	// maxProblem limits how much of an error response is read.
-	maxProblem = 64 << 10
+	// maxProblem limits how much of an error response is read. One may list a thousand violations of the rules.
+	maxProblem = 4 << 20
 )
 
 // Do sends r and returns the response if it succeeded. The caller must close the body.

@@ -122,7 +122,11 @@ func (c *Client) Create(ctx context.Context, id string, s *room.Snapshot) (info 
 			return info, err
 		}
 	}
-	_, err = c.JSON(ctx, Request{Method: http.MethodPut, Path: Path("rooms", id), Header: http.Header{"If-None-Match": {"*"}}, Body: body}, &info)
+	r := Request{Method: http.MethodPut, Path: Path("rooms", id), Header: http.Header{"If-None-Match": {"*"}}, Body: body}
+	if c.Repair {
+		r.Query = url.Values{"repair": {"true"}}
+	}
+	err = c.withRepairs(ctx, r, &info)
 	return info, meaning(err, map[int]error{
 		http.StatusConflict: room.ErrExists, http.StatusPreconditionFailed: room.ErrExists, http.StatusRequestEntityTooLarge: room.ErrTooLarge,
 	})
@@ -136,7 +140,7 @@ func (c *Client) Restore(ctx context.Context, id string, r room.Restore) (done r
 		return done, err
 	}
 	body.WriteByte('}')
-	_, err = c.JSON(ctx, Request{
+	err = c.withRepairs(ctx, Request{
 		Method: http.MethodPost, Path: Path("rooms", id, "restore"), Header: http.Header{"Idempotency-Key": {NewKey()}}, Body: body.Bytes(), Again: true,
 	}, &done)
 	var p *Problem

@@ -1,5 +1,5 @@
 // Package commands has every command of weft except serve: its flags and its output. Those in
-// rooms.go, history.go, nodes.go and webhooks.go call a running server through remote.go. Those in
+// rooms.go, check.go, history.go, nodes.go and webhooks.go call a running server through remote.go. Those in
 // transfer.go also work on a server's storage, through location.go. Those in archive.go look after the archive.
 package commands
 
@@ -33,6 +33,7 @@ func All(in *cli.Program) []cli.Command {
 			shown(p.sessions(), "weft sessions sketch"),
 			shown(p.kick(), "weft kick sketch bob --ban 10m --reason 'no spam here'"),
 			shown(p.patch(), "weft patch sketch --file change.json"),
+			shown(p.check(), "weft check", "weft check sketch --repair --dry-run"),
 			shown(p.delete(), "weft delete sketch", "weft delete sketch --erase")),
 		task("Go back in a room's history",
 			shown(p.history(), "weft history sketch --since 1h", "weft history sketch --subject bob"),

@@ -21,10 +21,13 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/server"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/protocol"
 	"github.com/weftsync/weft/room/roomhttp"
+	"github.com/weftsync/weft/room/rulesfile"
 	"github.com/weftsync/weft/store"
 	"github.com/weftsync/weft/store/archive"
 )
@@ -63,10 +66,12 @@ func (s *target) onBehalfOf() *settings.Setting {
 type place struct {
 	target
 	dataDir, redisFile, caFile string
+	rulesFile                  string
 	redis                      *redis.UniversalOptions
 	cert                       settings.RedisCert
 	cluster                    cluster.Config
 	archive                    settings.Archive
+	rules                      *room.Rules // for writing without a server; may be nil
 	table                      settings.Table
 }
 
@@ -91,6 +96,14 @@ func (p *place) groups() settings.Table {
 	return p.table
 }
 
+// destinationGroups is like groups, for a command that brings documents.
+func (p *place) destinationGroups() settings.Table {
+	p.groups()
+	p.table[1].Settings = append(p.table[1].Settings, &settings.Setting{Name: "rules-file", FlagOnly: true, Kind: settings.Text(&p.rulesFile, "FILE"),
+		Usage: "the server's rules, by which documents are repaired on their way"})
+	return p.table
+}
+
 // check finds conflicting settings and reads the named files.
 func (p *place) check() error {
 	var named []string
@@ -112,7 +125,16 @@ func (p *place) check() error {
 	}
 	var err error
 	p.redis, err = withFiles(p.redis, p.redisFile, p.caFile, p.cert)
-	return cmp.Or(err, p.archive.ReadFile(p.table))
+	if err := cmp.Or(err, p.archive.ReadFile(p.table)); err != nil || p.rulesFile == "" {
+		return err
+	}
+	if p.isServer() {
+		return settings.Wrong("rules-file", "needs data-dir, redis-url or archive-url: a server has its own rules")
+	}
+	if p.rules, err = rulesfile.Load(p.rulesFile); err != nil {
+		return settings.Wrong("rules-file", "%w", err)
+	}
+	return nil
 }
 
 // withFiles returns the Redis options after applying the optional URL file, CA file and
@@ -154,9 +176,9 @@ func hopeless(err error) bool {
 func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
 	switch {
 	case p.dataDir != "" && dryRun:
-		return lookInto(p.dataDir)
+		return lookInto(p.dataDir, p.rules)
 	case p.dataDir != "":
-		return openFolder(p.dataDir, stderr)
+		return openFolder(p.dataDir, p.rules, stderr)
 	case p.archive.URL != "":
 		return p.withArchive(ctx, dryRun, stderr)
 	case p.redis != nil:
@@ -167,6 +189,26 @@ func (p *place) rooms(ctx context.Context, dryRun bool, stderr io.Writer) (to tr
 			"if it has any, they are left out. To include them, stop it and export its storage")
 	})
 	return transfer.Destination{Rooms: &p.Client, Revocations: p.Revocations()}, func() error { return nil }, nil
+}
+
+// destination is like rooms, for documents that the place's rules are to repair.
+func (p *place) destination(ctx context.Context, dryRun bool, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
+	to, close, err = p.rooms(ctx, dryRun, stderr)
+	if p.isServer() {
+		mode, _ := p.RulesMode(ctx) // the next request reports a server that cannot be used
+		if p.Repair = mode == client.Enforced; p.Repair {
+			to.Preview = p.Preview
+		}
+	} else if set := rules.Current(p.rules); set != nil && !set.Report {
+		to.Preview = func(_ context.Context, s *room.Snapshot) (_ *room.Snapshot, found rules.List, _ error) {
+			if r := engine.NewRepair(s, set, true); r.Found != nil {
+				found.Add(r.Found, 0)
+				s = r.Snapshot()
+			}
+			return s, found, nil
+		}
+	}
+	return to, close, err
 }
 
 // source opens the place for reading.
@@ -267,8 +309,8 @@ func (readOnly) Save(context.Context, string, *room.Snapshot) error {
 }
 
 // lookInto opens a folder to see which rooms it has. It need not exist.
-func lookInto(dir string) (to transfer.Destination, close func() error, err error) {
-	config, closeFolder := room.Config{IdleTimeout: forget, Limits: unlimited()}, func() error { return nil }
+func lookInto(dir string, ruled *room.Rules) (to transfer.Destination, close func() error, err error) {
+	config, closeFolder := room.Config{IdleTimeout: forget, Limits: unlimited(), Rules: ruled}, func() error { return nil }
 	to.Revocations = revoke.New(nil)
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		folder, err := store.OpenFolder(dir)
@@ -301,7 +343,7 @@ const (
 	commandNode = "weft-command"
 )
 
-func openFolder(dir string, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
+func openFolder(dir string, ruled *room.Rules, stderr io.Writer) (to transfer.Destination, close func() error, err error) {
 	files, err := store.NewFile(dir)
 	if err != nil {
 		return to, nil, inUse(err)
@@ -309,7 +351,7 @@ func openFolder(dir string, stderr io.Writer) (to transfer.Destination, close fu
 	for _, note := range files.Notes() {
 		fmt.Fprintf(stderr, "weft: %s\n", note)
 	}
-	rooms := room.NewManager(room.Config{Storage: files, IdleTimeout: forget, Limits: unlimited()})
+	rooms := room.NewManager(room.Config{Storage: files, IdleTimeout: forget, Limits: unlimited(), Rules: ruled})
 	return transfer.Destination{Rooms: rooms, Revocations: revoke.New(files)}, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
@@ -340,11 +382,11 @@ func (p *place) withArchive(ctx context.Context, dryRun bool, stderr io.Writer) 
 		p.cluster.Storage = a
 		to, closeRooms, err = p.joinAlone(ctx, stderr)
 	case dryRun:
-		rooms := room.NewManager(room.Config{Storage: readOnly{a.Load}, IdleTimeout: forget, Limits: unlimited()})
+		rooms := room.NewManager(room.Config{Storage: readOnly{a.Load}, IdleTimeout: forget, Limits: unlimited(), Rules: p.rules})
 		to = transfer.Destination{Rooms: rooms, Revocations: transfer.FromArchive(a).Revocations}
 		closeRooms = func() error { return rooms.CloseAll(context.Background(), protocol.CloseNormal) }
 	default:
-		to, closeRooms, err = openAlone(ctx, a)
+		to, closeRooms, err = openAlone(ctx, a, p.rules)
 	}
 	if err != nil {
 		closeArchive()
@@ -367,12 +409,12 @@ func unheld(ctx context.Context, a *archive.Archive) error {
 }
 
 // openAlone makes this process the archive's only node for the duration of the command.
-func openAlone(ctx context.Context, a *archive.Archive) (to transfer.Destination, close func() error, err error) {
+func openAlone(ctx context.Context, a *archive.Archive, ruled *room.Rules) (to transfer.Destination, close func() error, err error) {
 	single, err := a.Single(ctx, archive.SingleConfig{Name: commandNode})
 	if err != nil {
 		return to, nil, err
 	}
-	rooms := room.NewManager(room.Config{Storage: single, IdleTimeout: forget, Limits: unlimited()})
+	rooms := room.NewManager(room.Config{Storage: single, IdleTimeout: forget, Limits: unlimited(), Rules: ruled})
 	return transfer.Destination{Rooms: rooms, Revocations: revoke.New(single)}, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
@@ -418,7 +460,7 @@ func (p *place) joinAlone(ctx context.Context, stderr io.Writer) (to transfer.De
 	}
 	c.OnWait = onWait
 	c.Redis, c.NodeName, c.GossipListen, c.PeerListen = p.redis, commandNode, "127.0.0.1:0", "127.0.0.1:0"
-	c.Limits, c.RoomIdleTimeout = unlimited(), forget
+	c.Limits, c.RoomIdleTimeout, c.Rules = unlimited(), forget, p.rules
 	node, err := cluster.Join(starting, c)
 	if err != nil {
 		return to, nil, err

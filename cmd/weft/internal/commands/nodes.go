@@ -70,12 +70,12 @@ func (p program) events() cli.Command {
 	return p.remote("events", "", "print the nodes' notable events of the last day, then follow new ones", nil, &r, func(ctx context.Context, _ []string) error {
 		return p.follow(ctx, &r, "/events", func(data []byte) string {
 			var e struct {
-				Time                       time.Time
-				Node, Kind, Cause, Subject string
-				Description                string
-				Count                      int
-				Partitions                 []int
-				Seconds                    float64
+				Time                           time.Time
+				Node, Kind, Cause, Subject     string
+				Description, Author, Component string
+				Count                          int
+				Partitions                     []int
+				Seconds                        float64
 			}
 			if json.Unmarshal(data, &e) != nil {
 				return printable(string(data))
@@ -83,6 +83,12 @@ func (p program) events() cli.Command {
 			line := fmt.Sprintf("%s  %s  %-9s  %s", e.Time.Local().Format(time.DateTime), padded(printable(e.Node), 10), e.Kind, printable(cmp.Or(e.Description, e.Cause)))
 			if e.Subject != "" {
 				line += " " + printable(e.Subject)
+			}
+			if e.Author != "" {
+				line += ", by " + printable(e.Author)
+			}
+			if e.Component != "" {
+				line += ", in " + printable(e.Component)
 			}
 			if n := len(e.Partitions); n > 0 {
 				line += fmt.Sprintf(", partitions: %d", n)

@@ -11,10 +11,12 @@ import (
 	"slices"
 	"strings"
 
+	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
 	"github.com/weftsync/weft/internal/roomfile"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/room/roomhttp"
@@ -85,7 +87,7 @@ func (p program) imports() cli.Command {
 			Usage: "resume an interrupted import: rooms already imported from their files count as done, even if edited since. With --if-exists restore, every room that differs from its file is restored"},
 		user,
 		jsonSwitch(&asJSON, "print the result for each room as JSON"),
-	}}}, to.groups()...)
+	}}}, to.destinationGroups()...)
 	return cli.Command{Name: "import", Args: "FOLDER|FILE…", Usage: "import an export, a data folder written by Weft or the published server, or files of single rooms", Table: table, Run: func(ctx context.Context, sources settings.Sources) (err error) {
 		paths, problems := table.Read(sources)
 		if err := cmp.Or(cmp.Or(problems...), noneEmpty([]*settings.Setting{user}), to.check()); err != nil {
@@ -105,7 +107,7 @@ func (p program) imports() cli.Command {
 			defer func() { err = also(err, closeSource()) }()
 			all = append(all, from)
 		}
-		rooms, close, err := to.rooms(ctx, o.DryRun, p.Stderr)
+		rooms, close, err := to.destination(ctx, o.DryRun, p.Stderr)
 		if err != nil {
 			return err
 		}
@@ -150,7 +152,7 @@ func (p program) restore() cli.Command {
 		dryRunSwitch(&dryRun),
 		user,
 		jsonSwitch(&asJSON, "print the document's timestamp and the numbers of shapes and components as JSON"),
-	)}}, to.groups()...)
+	)}}, to.destinationGroups()...)
 	return cli.Command{Name: "restore", Args: "ROOM", Usage: "put a room back to an earlier moment, a version or a file, as edits that all clients see and that reconnecting clients do not undo", Table: table, Run: func(ctx context.Context, from settings.Sources) (err error) {
 		args, problems := table.Read(from)
 		if err := cmp.Or(cmp.Or(problems...), counted("restore", "ROOM", args), noneEmpty(when), noneEmpty([]*settings.Setting{user}), back.check(), to.check()); err != nil {
@@ -178,17 +180,26 @@ func (p program) restore() cli.Command {
 		if err != nil {
 			return fmt.Errorf("%s is not a valid room document: %w", inputName(file), withField(err))
 		}
-		at, close, err := to.rooms(ctx, dryRun, p.Stderr)
+		at, close, err := to.destination(ctx, dryRun, p.Stderr)
 		if err != nil {
 			return err
 		}
 		defer func() { err = also(err, close()) }()
+		ctx, repairs := client.WithRepairs(ctx)
 		result, done, err := transfer.Restore(ctx, at.Rooms, args[0], room.Restore{Document: s, DryRun: dryRun})
+		if err == nil && dryRun && result == transfer.Created && at.Preview != nil { // no room has seen the document
+			_, *repairs, err = at.Preview(ctx, s)
+		}
+		if err == nil && !asJSON {
+			_, err = fmt.Fprint(p.Stdout, repairLines(args[0], *repairs, dryRun))
+		}
 		switch {
 		case err != nil:
 		case asJSON:
-			text, _ := json.Marshal(done) // numbers cannot fail
-			err = p.writeBody(text)
+			err = p.writeJSON(struct {
+				room.Restored
+				client.Repairs
+			}{done, client.RepairsOf(*repairs)})
 		case dryRun:
 			_, err = fmt.Fprintf(p.Stdout, "nothing was changed; room %s would be %s; %s\n", printable(args[0]), result,
 				counts(roomhttp.Restored{Created: done.Created, Changed: done.Changed, Deleted: done.Deleted, Entities: roomhttp.Entities(done.Entities)}))
@@ -244,6 +255,7 @@ type tally struct {
 	progress *progress
 	count    map[transfer.Result]int
 	rooms    []outcome
+	repairs  map[string]rules.List // for JSON, by room, until its result is known
 
 	revocations int
 	revoked     transfer.Result // what was done with the revocations
@@ -255,15 +267,16 @@ type outcome struct {
 	Room   string          `json:"room"`
 	Result transfer.Result `json:"result"`
 	Error  string          `json:"error,omitempty"`
+	client.Repairs
 }
 
 func (p program) newTally(asJSON, dryRun bool) *tally {
-	return &tally{p: p, asJSON: asJSON, dryRun: dryRun, progress: newProgress(p.Stderr), count: map[transfer.Result]int{}, rooms: []outcome{}}
+	return &tally{p: p, asJSON: asJSON, dryRun: dryRun, progress: newProgress(p.Stderr), count: map[transfer.Result]int{}, rooms: []outcome{}, repairs: map[string]rules.List{}}
 }
 
 func (t *tally) job() *transfer.Job {
 	return &transfer.Job{
-		Each: t.each, Trouble: t.trouble, Hopeless: hopeless,
+		Each: t.each, Repaired: t.repaired, Trouble: t.trouble, Hopeless: hopeless,
 		Revocations: func(n int, result transfer.Result) { t.revocations, t.revoked = t.revocations+n, result },
 	}
 }
@@ -274,9 +287,19 @@ func (t *tally) trouble(err error) {
 	fmt.Fprintf(t.p.Stderr, "weft: %s\n", cli.OneLine(err))
 }
 
+func (t *tally) repaired(id string, repairs rules.List) {
+	if t.asJSON {
+		t.repairs[id] = repairs
+		return
+	}
+	t.progress.clear()
+	fmt.Fprint(t.p.Stdout, repairLines(id, repairs, t.dryRun))
+}
+
 func (t *tally) each(id string, result transfer.Result, err error) {
 	t.count[result]++
-	one := outcome{Room: id, Result: result}
+	one := outcome{Room: id, Result: result, Repairs: client.RepairsOf(t.repairs[id])}
+	delete(t.repairs, id)
 	if err != nil {
 		t.progress.clear()
 		one.Error = cli.OneLine(withField(err))

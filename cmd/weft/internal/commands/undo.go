@@ -105,6 +105,7 @@ func (p program) sayUndone(ctx context.Context, r *remote, id string, done roomh
 	default:
 		fmt.Fprintf(&out, "no component had to change; room %s is at timestamp %d\n", printable(id), done.Timestamp)
 	}
+	out.WriteString(repairLines(id, listOf(done.Repairs), dryRun))
 	if n := len(done.Skipped); n > 0 {
 		fmt.Fprintf(&out, "skipped, because later work builds on them: %d\n", n)
 		for _, key := range done.Skipped[:min(n, maxSkippedShown)] {
@@ -115,14 +116,14 @@ func (p program) sayUndone(ctx context.Context, r *remote, id string, done roomh
 		}
 	}
 	if changes && !dryRun {
-		out.WriteString(howToUndo(ctx, r, id, done.Restored))
+		out.WriteString(howToUndo(ctx, r, id, "server", done.Restored))
 	}
 	_, err := fmt.Fprint(p.Stdout, out.String())
 	return err
 }
 
-// howToUndo returns a line with the command that undoes a restore or a revert, if one is known to work.
-func howToUndo(ctx context.Context, r *remote, id string, done roomhttp.Restored) string {
+// howToUndo returns a line with the command that undoes a restore, a revert or a repair by author, if one is known to work.
+func howToUndo(ctx context.Context, r *remote, id, author string, done roomhttp.Restored) string {
 	command := func(name, flags string) string {
 		flags += r.sameServer()
 		if strings.HasPrefix(id, "-") {
@@ -135,13 +136,15 @@ func howToUndo(ctx context.Context, r *remote, id string, done roomhttp.Restored
 	}
 	// A revert, unlike a restore, keeps what people do in the meantime.
 	at := roomhttp.Moment(strconv.FormatInt(done.Timestamp, 10))
-	_, err := r.History(ctx, post(client.Path("rooms", id, "revert"), roomhttp.Revert{From: at, To: at, ClientID: "server", DryRun: true}), nil)
+	_, err := r.History(ctx, post(client.Path("rooms", id, "revert"), roomhttp.Revert{From: at, To: at, ClientID: author, DryRun: true}), nil)
 	if refused, is := errors.AsType[*client.Problem](err); is && refused.Status == http.StatusGone {
 		return "This cannot be undone, except to a named version: the server keeps no earlier moments (--history-retention).\n"
+	} else if is && refused.Status == http.StatusNotImplemented {
+		return "This cannot be undone, except from an export: the server has no archive (--archive-url).\n"
 	} else if err != nil {
 		return "It is not known whether this can be undone: " + cli.OneLine(err) + "\n"
 	}
-	return command("revert", fmt.Sprintf(" --client server --since %s --until %[1]s", at))
+	return command("revert", fmt.Sprintf(" --client %s --since %s --until %[2]s", author, at))
 }
 
 // counts describes what a restore or a revert has changed. A server of an earlier version counts no shapes.

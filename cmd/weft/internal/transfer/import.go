@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 )
 
@@ -26,6 +28,8 @@ type Rooms interface {
 type Destination struct {
 	Rooms       Rooms
 	Revocations Revocations
+	// Preview returns a document as the destination's rules would repair it. It is nil if they repair nothing.
+	Preview func(context.Context, *room.Snapshot) (*room.Snapshot, rules.List, error)
 }
 
 // IfExists says what to do with a room that already exists.
@@ -56,7 +60,21 @@ func (j *Job) Import(ctx context.Context, from Source, to Destination, o ImportO
 		if err != nil {
 			return "", err
 		}
-		return (&arrival{to.Rooms, id, s, o}).bring(ctx)
+		a := &arrival{to: to.Rooms, id: id, file: s, wanted: s, ImportOptions: o}
+		var repairs rules.List
+		if to.Preview != nil && !s.OnlyBans() {
+			if a.wanted, repairs, err = to.Preview(ctx, s); err != nil {
+				return "", err
+			}
+		}
+		ctx, _ = driver.WithRepairs(ctx)
+		result, err := a.bring(ctx)
+		if err == nil && repairs.Items != nil && (result == Created || result == Restored) {
+			j.reportMu.Lock()
+			defer j.reportMu.Unlock()
+			j.Repaired(id, repairs)
+		}
+		return result, err
 	})
 }
 
@@ -65,6 +83,8 @@ type arrival struct {
 	to   Rooms
 	id   string
 	file *room.Snapshot
+	// wanted is the file's document as the rules leave it.
+	wanted *room.Snapshot
 	ImportOptions
 }
 
@@ -99,11 +119,11 @@ func (a *arrival) document(ctx context.Context) (Result, error) {
 	// Every later state of a room continues its backup, so that says nothing about whether an
 	// interrupted run has restored it.
 	if a.IfExists == IsRestored {
-		result, _, err := Restore(ctx, a.to, a.id, room.Restore{Document: a.file, DryRun: a.DryRun})
+		result, _, err := Restore(ctx, a.to, a.id, room.Restore{Document: a.wanted, DryRun: a.DryRun})
 		return result, err
 	}
 	if a.Resume {
-		if is, err := a.to.Document(ctx, a.id); err != nil || is.Continues(a.file) || sameContent(is, a.file) {
+		if is, err := a.to.Document(ctx, a.id); err != nil || is.Continues(a.wanted) || sameContent(is, a.wanted) {
 			return Unchanged, err
 		}
 	}
@@ -170,7 +190,7 @@ func (a *arrival) verify(ctx context.Context) error {
 		return fmt.Errorf("it cannot be read back: %w", err)
 	case a.file.Deleted():
 		return errors.New("it exists, but its file says that it was deleted; someone may have joined or created it")
-	case !sameContent(is, a.file):
+	case !sameContent(is, a.wanted):
 		return errors.New("its document differs from its file; someone may have edited it")
 	}
 	lacks, err := missingBans(ctx, a.to, a.id, a.file, time.Now().Add(slack))

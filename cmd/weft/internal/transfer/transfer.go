@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 )
 
@@ -31,6 +32,8 @@ const (
 type Job struct {
 	// Each is called with the result for each room, one call at a time. err explains a failure.
 	Each func(id string, result Result, err error)
+	// Repaired is called before Each for an imported room whose file breaks the rules, one call at a time.
+	Repaired func(id string, repairs rules.List)
 	// Revocations is called with the number of revocations that were copied.
 	Revocations func(n int, result Result)
 	// Trouble is called for each failure that is not about one of the source's rooms.
@@ -38,6 +41,7 @@ type Job struct {
 	// Hopeless reports whether an error makes it pointless to try other rooms.
 	Hopeless func(error) bool
 
+	reportMu   sync.Mutex
 	reported   map[string]bool // the rooms of the last run for which Each was called
 	incomplete bool            // an export could not list all rooms
 }
@@ -73,7 +77,6 @@ const atOnce = 4
 // run calls do for every room. A failed room does not stop the others, and one with no result is not
 // reported. An error explains why some rooms were not attempted.
 func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx context.Context, id string) (Result, error)) error {
-	var reportMu sync.Mutex
 	j.reported = map[string]bool{}
 	g, working := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
@@ -93,8 +96,8 @@ func (j *Job) run(ctx context.Context, ids iter.Seq2[string, error], do func(ctx
 			if err != nil {
 				result = Failed
 			}
-			reportMu.Lock()
-			defer reportMu.Unlock()
+			j.reportMu.Lock()
+			defer j.reportMu.Unlock()
 			j.reported[id] = true
 			j.Each(id, result, err)
 			return nil

@@ -1,0 +1,214 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	client "github.com/weftsync/weft/cmd/weft/internal/api"
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/roomhttp"
+)
+
+func (p program) check() cli.Command {
+	var (
+		r              remote
+		repair, dryRun bool
+	)
+	table := settings.Table{{Settings: []*settings.Setting{
+		{Name: "repair", FlagOnly: true, Kind: settings.Switch(&repair), Default: "false", Usage: "repair each room as one change, which open pages follow and which can be reverted"},
+		{Name: "dry-run", FlagOnly: true, Kind: settings.Switch(&dryRun), Default: "false", Usage: "with repair, change nothing, and list what would be repaired"},
+		jsonSwitch(&r.asJSON, "print the rooms that break the rules, were repaired or have failed as JSON"),
+	}}, r.group()}
+	return cli.Command{Name: "check", Args: "[ROOM…]", Usage: "find what breaks the server's rules in stored rooms, or repair it; if none are named, in all rooms", Table: table, Run: func(ctx context.Context, from settings.Sources) error {
+		ids, problems := table.Read(from)
+		if err := cmp.Or(problems...); err != nil {
+			return err
+		}
+		if slices.Contains(ids, "") {
+			return settings.Misused("ROOM is empty")
+		}
+		if mode, err := r.RulesMode(ctx); err != nil {
+			return p.withProblem(&r, err)
+		} else if mode == client.NoRules {
+			return errors.New("the server has no rules, so nothing was checked: start it with --rules-file")
+		}
+		c := &checkup{p: p, server: &r, repairs: repair && !dryRun, named: len(ids) > 0, progress: newProgress(p.Stderr), Rooms: []checkedRoom{}}
+		return c.end(c.run(ctx, ids), repair && dryRun)
+	}}
+}
+
+// checkup is one run of weft check. Its exported fields are the JSON output.
+type checkup struct {
+	p       program
+	server  *remote
+	repairs bool
+	named   bool // the rooms were named, so one that is missing is a failure
+
+	mu       sync.Mutex
+	progress *progress
+	seen     int // including deleted rooms
+	Checked  int `json:"checked"`
+	Broken   int `json:"broken"`
+	Repaired int `json:"repaired"`
+	Failed   int `json:"failed"`
+
+	Rooms []checkedRoom `json:"rooms"`
+}
+
+type checkedRoom struct {
+	Room string `json:"room"`
+	client.Checked
+	Error string `json:"error,omitempty"`
+}
+
+// checkedAtOnce is how many rooms are checked concurrently.
+const checkedAtOnce = 4
+
+// run checks the rooms, or all if there are none. An error explains why some were not attempted.
+func (c *checkup) run(ctx context.Context, ids []string) error {
+	for o, more := (room.ListOptions{}), !c.named; more; {
+		page, goesOn, err := c.server.ExportIDs(ctx, o)
+		if err != nil {
+			return err
+		}
+		ids, more = append(ids, page...), goesOn && len(page) > 0
+		if more {
+			o.After = page[len(page)-1]
+		}
+		c.progress.say("listing rooms: %d", len(ids))
+	}
+	g, working := errgroup.WithContext(ctx)
+	g.SetLimit(checkedAtOnce)
+	for _, id := range ids {
+		if working.Err() != nil {
+			break
+		}
+		g.Go(func() error {
+			done, err := c.server.Check(ctx, id, c.repairs) // not working: a repair that has begun must be reported
+			if err != nil && (ctx.Err() != nil || hopeless(err)) {
+				return err
+			}
+			undo := ""
+			if done.Repairs.Repairs != nil && !c.server.asJSON {
+				undo = howToUndo(ctx, c.server, id, "repair", roomhttp.Restored{Timestamp: done.Timestamp})
+			}
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.note(checkedRoom{Room: id, Checked: done}, undo, err)
+			c.seen++
+			c.progress.say("%d of %d; %s", c.seen, len(ids), c.sum())
+			return nil
+		})
+	}
+	return cmp.Or(g.Wait(), context.Cause(ctx))
+}
+
+// note counts and prints the outcome for one room.
+func (c *checkup) note(one checkedRoom, undo string, err error) {
+	repairs := one.List()
+	switch {
+	case errors.Is(err, room.ErrNoRoom) && !c.named: // the list has deleted rooms too
+		return
+	case err != nil:
+		c.Failed++
+		one.Error = cli.OneLine(err)
+		c.progress.clear()
+		fmt.Fprintf(c.p.Stderr, "weft: room %q: %s\n", settings.Truncate(one.Room, cli.MaxErrorShown), one.Error)
+	case len(one.Violations)+len(repairs.Items) == 0:
+		c.Checked++
+		return
+	default:
+		c.Checked++
+		c.Broken += min(1, len(one.Violations))
+		c.Repaired += min(1, len(repairs.Items))
+	}
+	if c.server.asJSON {
+		c.Rooms = append(c.Rooms, one)
+		return
+	}
+	c.progress.clear()
+	fmt.Fprint(c.p.Stdout, repairLines(one.Room, repairs, false), undo,
+		violationLines("room "+printable(one.Room)+": ", rules.List{Items: one.Violations, More: one.MoreViolations}))
+}
+
+func (c *checkup) sum() string {
+	text := fmt.Sprintf("rooms: %d checked, %d against the rules", c.Checked, c.Broken)
+	if c.repairs {
+		text += fmt.Sprintf(", %d repaired", c.Repaired)
+	}
+	if c.Failed > 0 {
+		text += fmt.Sprintf(", %d failed", c.Failed)
+	}
+	return text
+}
+
+// end prints the final report. It returns an error unless all rooms are known to obey the rules.
+func (c *checkup) end(err error, dryRun bool) error {
+	c.progress.clear()
+	text := c.sum()
+	switch {
+	case dryRun:
+		text = "nothing was changed; " + text + fmt.Sprintf(", %d would be repaired", c.Broken)
+	case c.Broken > 0 && !c.repairs:
+		text += "; add --repair to repair them"
+	}
+	if c.server.asJSON {
+		slices.SortFunc(c.Rooms, func(a, b checkedRoom) int { return strings.Compare(a.Room, b.Room) })
+		err = cmp.Or(err, c.p.writeJSON(c))
+	} else {
+		fmt.Fprintln(c.p.Stdout, text)
+	}
+	if err != nil {
+		return fmt.Errorf("not all rooms were checked: %w", err)
+	}
+	if c.Broken+c.Failed > 0 {
+		return cli.ErrReported
+	}
+	return nil
+}
+
+// maxViolationsShown is how many violations of a room are printed without --json.
+const maxViolationsShown = 20
+
+// violationLines returns a line for each violation, which begins with prefix.
+func violationLines(prefix string, l rules.List) string {
+	var out strings.Builder
+	shown := l.Items[:min(len(l.Items), maxViolationsShown)]
+	for _, v := range shown {
+		v.Example = nil // nobody is to write one, and a repair may have taken another value
+		out.WriteString(prefix + cli.Escape(v.String(), false) + "\n")
+	}
+	if others := len(l.Items) - len(shown) + l.More; others > 0 {
+		fmt.Fprintf(&out, "%sand %d more; --json lists up to %d\n", prefix, others, rules.MostListed)
+	}
+	return out.String()
+}
+
+// repairLines lists what was repaired in a room, or would be.
+func repairLines(id string, l rules.List, dryRun bool) string {
+	if dryRun {
+		return violationLines("room "+printable(id)+": would be repaired: ", l)
+	}
+	return violationLines("room "+printable(id)+": repaired: ", l)
+}
+
+// listOf returns the repairs in an answer.
+func listOf(r roomhttp.Repairs) (l rules.List) {
+	if r.Repaired != nil {
+		for _, v := range *r.Repaired {
+			l.Items = append(l.Items, rules.Violation{Key: v.Key, Field: v.Field, Rule: v.Rule, Problem: v.Problem})
+		}
+	}
+	l.More = r.MoreRepairs
+	return l
+}

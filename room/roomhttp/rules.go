@@ -1,0 +1,229 @@
+package roomhttp
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/budget"
+)
+
+func (a *api) ruleOperations() []operation {
+	return []operation{
+		{
+			method: "GET", path: "/v1/rules", id: "getRules", scope: anyScope,
+			does:   "Says whether this node has rules for documents, and how often each was broken.",
+			status: http.StatusOK, gives: asJSON(ruleStatus{}),
+			do: a.getRules,
+		},
+		{
+			method: "POST", path: "/v1/rules/preview", id: "previewRepair", scope: RoomsWrite,
+			does:   "Returns a document as the rules would repair it on its way into a new room. Nothing is stored.",
+			takes:  asJSON(Snapshot{}),
+			status: http.StatusOK, gives: asJSON(preview[Snapshot]{}), errors: []int{http.StatusNotImplemented},
+			keys: nobody, do: a.previewRepair,
+		},
+		{
+			method: "GET", path: "/v1/rooms/{room}/check", id: "checkRoom", scope: RoomsRead,
+			does:   "Lists what a stored room has that breaks the rules.",
+			status: http.StatusOK, gives: asJSON(checked{}), errors: []int{http.StatusNotFound, http.StatusNotImplemented},
+			do: func(x *exchange) error { return a.checkRoom(x, false) },
+		},
+		{
+			method: "POST", path: "/v1/rooms/{room}/repair", id: "repairRoom", scope: RoomsWrite,
+			does:   "Repairs what a stored room has that breaks the rules, as one change by the client `repair`. It does so in report mode too.",
+			status: http.StatusOK, gives: asJSON(checked{}), errors: []int{http.StatusNotFound, http.StatusNotImplemented, http.StatusInsufficientStorage},
+			keys: nobody, do: func(x *exchange) error { return a.checkRoom(x, true) },
+		},
+	}
+}
+
+// Violation is a place where a document breaks a rule. It never has the value.
+type Violation struct {
+	Key     string          `json:"key"`
+	Field   string          `json:"field,omitempty" doc:"Missing if the whole component is wrong."`
+	Rule    string          `json:"rule"`
+	Problem string          `json:"problem" doc:"What is wrong with the field or the component, for people."`
+	Example json.RawMessage `json:"example,omitempty" doc:"A value that would be right."`
+}
+
+func shownViolations(l *rules.List) []Violation {
+	shown := make([]Violation, len(l.Items))
+	for i, v := range l.Items {
+		shown[i] = Violation{v.Key, v.Field, v.Rule, v.Problem, v.Example}
+	}
+	return shown
+}
+
+// Repairs lists what was changed in a document so that it obeys the rules.
+type Repairs struct {
+	// Repaired is a pointer so that the struct can be compared.
+	Repaired    *[]Violation `json:"repairs,omitempty" doc:"What broke the rules and was repaired: the first 1000."`
+	MoreRepairs int          `json:"moreRepairs,omitempty" doc:"How many other repairs there are."`
+}
+
+func shownRepairs(l *rules.List) Repairs {
+	if l == nil || len(l.Items) == 0 {
+		return Repairs{}
+	}
+	return Repairs{new(shownViolations(l)), l.More}
+}
+
+// repairOnTheWay has the document that the request brings repaired, and the repairs kept in x.
+func (x *exchange) repairOnTheWay() {
+	ctx, repairs := driver.WithRepairs(x.r.Context())
+	x.r, x.repairs = x.r.WithContext(ctx), repairs
+}
+
+// unprocessable is a problem with the status 422.
+type unprocessable struct {
+	Problem
+	Violations     []Violation `json:"violations,omitempty" doc:"If the change breaks the rules: the first 1000 places where it does."`
+	MoreViolations int         `json:"moreViolations,omitempty" doc:"How many others there are."`
+}
+
+func breaksRules(e *rules.Error) *unprocessable {
+	return &unprocessable{*problem(http.StatusUnprocessableEntity, "%s; nothing has changed", e.Error()), shownViolations(&e.List), e.More}
+}
+
+// Answer writes the problem.
+func (u *unprocessable) Answer(w http.ResponseWriter) { u.answerWith(w, u) }
+
+// obeyInPresence returns an error if presence breaks the rules. A session would only leave those parts out.
+func (a *api) obeyInPresence(x *exchange, client string, patches []byte) error {
+	set := rules.Current(a.driven.Rules)
+	if set == nil || set.Report || patches == nil {
+		return nil
+	}
+	m, err := engine.ParsePatches(patches, a.config.Limits.Limits)
+	if err != nil {
+		return nil //nolint:nilerr // the session says what is wrong
+	}
+	found := set.Inspect(&m.Document, true)
+	if found == nil {
+		return nil
+	}
+	rules.Note(a.driven.Rules, a.driven.Journal, x.room, client, found)
+	refusal := new(rules.Error)
+	refusal.Add(found, 0)
+	return refusal
+}
+
+// ruleStatus describes a node's rules.
+type ruleStatus struct {
+	Mode   string           `json:"mode" enum:"none,enforce,report" doc:"none means that the node has no rules."`
+	Counts map[string]int64 `json:"counts,omitempty" doc:"With the scope nodes: the violations that this node has found since it started, by rule."`
+}
+
+func (a *api) getRules(x *exchange) error {
+	set := rules.Current(a.driven.Rules)
+	if set == nil {
+		return x.send(http.StatusOK, ruleStatus{Mode: "none"})
+	}
+	status := ruleStatus{Mode: "enforce", Counts: map[string]int64{}}
+	if set.Report {
+		status.Mode = "report"
+	}
+	if x.caller.May(Nodes, "") {
+		for n, name := range rules.Names {
+			status.Counts[name] = rules.Count(a.driven.Rules, n)
+		}
+	}
+	return x.send(http.StatusOK, status)
+}
+
+// preview is a document as it would be repaired.
+type preview[T any] struct {
+	Document T `json:"document,omitzero" required:"false" doc:"Missing if there is nothing to repair."`
+	Repairs
+}
+
+func (a *api) previewRepair(x *exchange) error {
+	text, free, err := a.bodies.read(x, a.bodies.all)
+	defer free()
+	if err != nil {
+		return err
+	}
+	s, err := readDocument(text, "state", "timestamp")
+	if err != nil {
+		return err
+	}
+	set := rules.Current(a.driven.Rules)
+	if set == nil {
+		return driver.ErrNoRules
+	}
+	if err := a.fits(len(text)); err != nil {
+		return err
+	}
+	var answer preview[*engine.Snapshot]
+	if r := engine.NewRepair(s, set, true); r.Found != nil {
+		var found rules.List
+		found.Add(r.Found, 0)
+		answer.Document, answer.Repairs = r.Snapshot(), shownRepairs(&found)
+	}
+	return x.send(http.StatusOK, answer)
+}
+
+// checked is the outcome of a check or a repair.
+type checked struct {
+	Timestamp      int64       `json:"timestamp" doc:"That of the repair if there was one, or else of the document."`
+	Violations     []Violation `json:"violations" nullable:"false" doc:"What still breaks the rules: the first 1000."`
+	MoreViolations int         `json:"moreViolations,omitempty" doc:"How many others there are."`
+	Repairs
+}
+
+func (a *api) checkRoom(x *exchange, repair bool) error {
+	if rules.Current(a.driven.Rules) == nil {
+		return driver.ErrNoRules
+	}
+	ctx := x.r.Context()
+	info, err := a.config.Host.Info(ctx, x.room)
+	if err != nil {
+		return err
+	}
+	free, err := a.bodies.hold(x, budget.Handling, int64(info.Bytes))
+	defer free()
+	if err != nil {
+		return err
+	}
+	c, err := a.driven.Check(ctx, x.room, repair)
+	answer := checked{Timestamp: c.Timestamp}
+	if c.Repaired {
+		answer.Repairs = shownRepairs(&c.List)
+		c, err = a.driven.Check(ctx, x.room, false)
+	}
+	if errors.Is(err, engine.ErrChanged) {
+		return problem(http.StatusServiceUnavailable, "other writers keep changing what is to be repaired; try again")
+	} else if err != nil {
+		return err
+	}
+	answer.Violations, answer.MoreViolations = shownViolations(&c.List), c.More
+	return x.send(http.StatusOK, answer)
+}
+
+// ruleDescriptions says in an event what it means that a rule was broken.
+var ruleDescriptions = map[string]string{
+	rules.Type:        "a value of the wrong type",
+	rules.Length:      "a text or a list of the wrong length",
+	rules.Range:       "a number out of range",
+	rules.Enum:        "a value that its enum lacks",
+	rules.Version:     "an unknown version of a component",
+	rules.Unknown:     "a component or a field that the schema lacks",
+	rules.Place:       "a component in the wrong place",
+	rules.HTML:        "unsafe HTML",
+	rules.URL:         "a URL that is not http or https",
+	rules.Cycle:       "a cycle in a tree",
+	rules.MaxEntities: "more entities than a room may have",
+	rules.OldestBuild: "a page of a build that is too old",
+}
+
+// describeRule describes the event of a broken rule.
+func describeRule(name string) string {
+	if text, known := ruleDescriptions[name]; known {
+		return text + " (rule " + name + ")"
+	}
+	return "a write against the rule " + name
+}
