@@ -162,7 +162,7 @@ func TestDashboardAndFaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(cluster.Close)
-	single, err := local.NewSingle(bin, stored, "--dev", "--save-interval", "100ms")
+	single, err := local.NewSingle(bin, stored, "--dev", "--save-interval", "100ms", "--rules", "mode: report")
 	if err == nil {
 		err = single.Start(t.Context())
 	}

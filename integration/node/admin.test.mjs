@@ -79,6 +79,25 @@ async function type(page, key) {
   await page.getByRole('button', { name: 'Continue' }).click()
 }
 
+test('the panel of the rules', { timeout: 120_000 }, async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'weft-admin-test-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'rules.yaml'), 'extends: woven-canvas\nmode: report\n')
+  const server = await Server.start(t, ['--rules-file', join(folder, 'rules.yaml')])
+  const url = `http://127.0.0.1:${server.nodes[0].adminPort}/`
+  const browser = await launch(t)
+  const page = await open(browser, url)
+  await page.locator('#rules', { hasText: 'Report mode' }).getByText('no violation').waitFor()
+  const author = await enter(t, `127.0.0.1:${server.nodes[0].port}`, hostile, hostile)
+  author.edit('a/block', { position: null, size: null, parentId: 'a' })
+  author.edit('a/text', { content: hostile })
+  await page.locator('#rule-events li', { hasText: `unsafe HTML (rule html) in text, by ${hostile}, in room ${hostile}` }).waitFor()
+  await page.locator('#rule-counts tr', { hasText: 'type' }).getByText('2', { exact: true }).waitFor()
+  assert.equal(await page.evaluate(() => window.owned), undefined)
+  assert.deepEqual(page.errors, [])
+  await pictures(browser, url, 'admin-rules', '#rule-events li')
+})
+
 test('the page of one node', { timeout: 180_000 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'weft-admin-test-'))
   t.after(() => rmSync(folder, { recursive: true }))

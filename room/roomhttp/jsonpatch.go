@@ -85,7 +85,7 @@ func patchesOf(steps []Step, snapshot []byte) ([]byte, error) {
 }
 
 func noRemoval(field string) *Problem {
-	return problem(http.StatusUnprocessableEntity, "this would remove the field %q, which clients would keep; set it to null, or remove the whole component, which may then be added again", truncate(field))
+	return problem(http.StatusUnprocessableEntity, "this would remove the field %q, which clients would keep; set it to its default (null only for a reference), or remove the whole component, which may then be added again", truncate(field))
 }
 
 var movesTooMuch = problem(http.StatusRequestEntityTooLarge, "this moves too many list elements; send it in parts, or replace the lists whole")

@@ -24,15 +24,12 @@ func newMetrics(reg prometheus.Registerer, ruled *rules.Rules) (*metrics, error)
 		return m, nil
 	}
 	all := []prometheus.Collector{m.requests, m.streams, m.slow}
-	for n, name := range rules.Names {
-		all = append(all, prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "weft_rule_violations_total", Help: "Values, links, entities and pages that broke a rule, also in report mode.", ConstLabels: prometheus.Labels{"rule": name},
-		}, func() float64 {
-			if ruled == nil {
-				return 0
-			}
-			return float64(rules.Count(ruled, n))
-		}))
+	if ruled != nil {
+		for n, name := range rules.Names {
+			all = append(all, prometheus.NewCounterFunc(prometheus.CounterOpts{
+				Name: "weft_rule_violations_total", Help: "Values, links, entities and pages that broke a rule, also in report mode.", ConstLabels: prometheus.Labels{"rule": name},
+			}, func() float64 { return float64(rules.Count(ruled, n)) }))
+		}
 	}
 	for _, c := range all {
 		if err := reg.Register(c); err != nil {

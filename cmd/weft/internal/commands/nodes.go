@@ -82,13 +82,16 @@ func (p program) events() cli.Command {
 			}
 			line := fmt.Sprintf("%s  %s  %-9s  %s", e.Time.Local().Format(time.DateTime), padded(printable(e.Node), 10), e.Kind, printable(cmp.Or(e.Description, e.Cause)))
 			if e.Subject != "" {
+				if e.Kind == "rule" {
+					line += " in room"
+				}
 				line += " " + printable(e.Subject)
 			}
 			if e.Author != "" {
 				line += ", by " + printable(e.Author)
 			}
 			if e.Component != "" {
-				line += ", in " + printable(e.Component)
+				line += ", component " + printable(e.Component)
 			}
 			if n := len(e.Partitions); n > 0 {
 				line += fmt.Sprintf(", partitions: %d", n)
