@@ -188,12 +188,16 @@ func (p *undoPlan) leaves(e *undoneEntity, key string) bool {
 		if earliest != nil && misses(existsName, rest.value) {
 			return true
 		}
-		for _, field := range rest.life.names() {
-			if t := rest.life.fields[field]; t != nil {
+		before := rest.life
+		if before == nil && singleton { // it outlives the undoing of its creation
+			before = gets
+		}
+		for _, field := range before.names() {
+			if t := before.fields[field]; t != nil {
 				if v, has := t.beforeAuthor(floor); has && misses(field, v) {
 					return true
 				}
-			} else if earliest != nil && misses(field, p.valueOf(rest.life.component, field)) && l != top {
+			} else if earliest != nil && misses(field, p.valueOf(before.component, field)) && l != top {
 				return true
 			}
 		}

@@ -56,6 +56,10 @@ func TestRevert(t *testing.T) {
 			[]string{`b {"SINGLETON/s":{+,"x":0}}`, `a {"SINGLETON/s":{"x":1,"y":1},"SINGLETON/t":{+}}`, `b {"k":{+}}`},
 			`{"SINGLETON/s":{"x":0,"y":1},"SINGLETON/t":{},"k":{}}`, "",
 		},
+		"a singleton that the author made": {
+			[]string{`a {"SINGLETON/s":{+,"x":0}}`, `b {"SINGLETON/s":{"x":1}}`, `a {"SINGLETON/s":{"x":2}}`, `c {"SINGLETON/s":{"x":3}}`},
+			`{"SINGLETON/s":{"x":3}}`, "SINGLETON/s",
+		},
 		"a frame that holds a note": {
 			[]string{`a {"f/B":{+},"f/F":{+},"j/B":{+}}`, `b {"n/B":{+,"in":"f"}}`}, `{"f/B":{},"f/F":{},"n/B":{"in":"f"}}`, "f/B f/F",
 		},
