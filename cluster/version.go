@@ -34,6 +34,7 @@ type versions struct {
 	able     time.Time      // when all members began to support a newer version; zero if they do not
 	behind   bool           // already logged that this build cannot read the cluster's version
 	refusing rate.Sometimes // limits the warning about a downgrade that cold rooms prevent
+	unruled  rate.Sometimes // limits the warning about rules that do not hold yet
 }
 
 const (
@@ -47,7 +48,7 @@ const (
 )
 
 func newVersions(i *incarnation) *versions {
-	v := &versions{inc: i, refusing: rate.Sometimes{Interval: time.Minute}}
+	v := &versions{inc: i, refusing: rate.Sometimes{Interval: time.Minute}, unruled: rate.Sometimes{Interval: time.Minute}}
 	v.current.Store(format.Newest)
 	return v
 }
@@ -133,6 +134,11 @@ func (v *versions) update(ctx context.Context) error {
 		}
 	}
 	v.turn(max(floor, min(cluster, asked, least))) // without a gossip key, anyone can understate a member's version
+	if v.inc.config.Rules != nil && least < format.Rules {
+		v.unruled.Do(func() {
+			v.inc.Log.Warn("a node of an earlier release is in the cluster: until it has left, the rules about trees and maxEntities hold for nobody, and the others only for writes that reach a newer node")
+		})
+	}
 	switch {
 	case least <= cluster || !all || asked < format.Newest:
 		v.able = time.Time{}

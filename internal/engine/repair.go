@@ -22,8 +22,8 @@ func NewRepair(s *Snapshot, set *rules.Set, whole bool) *Repair {
 		if c.kind != live {
 			continue
 		}
-		one := listOf(protocol.ComponentPatches{d.asEntry(c)})
-		p, found := &one.Patches[0][0], set.Inspect(one, false)
+		p := new(d.asEntry(c))
+		found := set.InspectStored(p)
 		had := len(p.Fields)
 		if rules.Mend(found); len(p.Fields) < had { // no patch can remove one field
 			deletions = append(deletions, deletion(c.key))
@@ -86,7 +86,9 @@ func MendPlan(plan []byte, set *rules.Set) (text []byte, found []rules.Violation
 	if err != nil || len(m.Document.Patches) == 0 {
 		return plan, nil // the room refuses it
 	}
-	found = set.Inspect(listOf(m.Document.Patches[0]), false)
+	for i := range m.Document.Patches[0] {
+		found = append(found, set.InspectStored(&m.Document.Patches[0][i])...)
+	}
 	rules.Mend(found)
 	return encodePatches(m.Document.Patches), found
 }

@@ -25,13 +25,18 @@ var inherited = func() map[string]bool {
 func (s *Set) Inspect(l *protocol.List, presence bool) (found []Violation) {
 	for _, patch := range l.Patches {
 		for i := range patch {
-			found = s.inspect(&patch[i], presence, found)
+			found = s.inspect(&patch[i], presence, false, found)
 		}
 	}
 	return found
 }
 
-func (s *Set) inspect(p *protocol.ComponentPatch, presence bool, found []Violation) []Violation {
+// InspectStored is like Inspect for a component of a stored document.
+func (s *Set) InspectStored(p *protocol.ComponentPatch) []Violation {
+	return s.inspect(p, false, true, nil)
+}
+
+func (s *Set) inspect(p *protocol.ComponentPatch, presence, stored bool, found []Violation) []Violation {
 	slash := max(0, bytes.IndexByte(p.Key, '/')) // without one, the client takes all of the key for the name
 	c := s.components[string(p.Key[slash+1:])]
 	if rule, problem := s.judgeKey(p, slash, c, presence); rule != "" {
@@ -40,9 +45,9 @@ func (s *Set) inspect(p *protocol.ComponentPatch, presence bool, found []Violati
 	if p.Exists == protocol.Deletes {
 		return found
 	}
-	current := c == nil || c.isCurrent(p)
+	age := c.ageOf(p, stored)
 	for i := range p.Fields {
-		if v, broken := s.judgeField(c, p, i, current); broken {
+		if v, broken := s.judgeField(c, p, i, age); broken {
 			found = append(found, v)
 		}
 	}
@@ -72,19 +77,31 @@ func (s *Set) judgeKey(p *protocol.ComponentPatch, slash int, c *component, pres
 	return "", ""
 }
 
-// isCurrent reports whether an entry is known to have the fields that the schema describes. Otherwise it may
-// be of an older version. One of an unknown version counts as current, since that is what a repair makes it.
-func (c *component) isCurrent(p *protocol.ComponentPatch) bool {
-	if len(c.Versions) == 0 {
-		return true
+// age says whether an entry has the fields that the schema describes.
+type age int
+
+const (
+	current age = iota
+	unsure      // it may come from an old build, but pages take its values as they are
+	older       // pages migrate it first
+)
+
+// ageOf returns the age of an entry. c may be nil. A write without a version keeps that of the room's
+// component. An unknown version counts as current, since that is what a repair makes it.
+func (c *component) ageOf(p *protocol.ComponentPatch, stored bool) age {
+	if c == nil || len(c.Versions) == 0 {
+		return current
 	}
-	for _, f := range p.Fields {
-		if string(f.Name) == versionName && f.Value[0] != 'n' {
-			at := c.versionOf(f.Value)
-			return at < 0 || at == len(c.Versions)-1
+	at := slices.IndexFunc(p.Fields, func(f protocol.Field) bool { return string(f.Name) == versionName })
+	if at >= 0 && p.Fields[at].Value[0] != 'n' {
+		if n := c.versionOf(p.Fields[at].Value); n < 0 || n == len(c.Versions)-1 {
+			return current
 		}
 	}
-	return false
+	if p.Exists == protocol.Creates && (stored || at >= 0) {
+		return older
+	}
+	return unsure
 }
 
 // versionOf returns the position of a version, or -1.
@@ -96,7 +113,7 @@ func (c *component) versionOf(v []byte) int {
 }
 
 // judgeField checks a field of an entry. c may be nil.
-func (s *Set) judgeField(c *component, p *protocol.ComponentPatch, i int, current bool) (v Violation, broken bool) {
+func (s *Set) judgeField(c *component, p *protocol.ComponentPatch, i int, age age) (v Violation, broken bool) {
 	f := &p.Fields[i]
 	var known *field
 	if c != nil {
@@ -104,7 +121,7 @@ func (s *Set) judgeField(c *component, p *protocol.ComponentPatch, i int, curren
 	}
 	switch name := f.Name; {
 	case known != nil:
-		return s.judgeKnown(known, p, i, current)
+		return s.judgeKnown(known, p, i, age)
 	case string(name) == existsName:
 		if p.Exists == protocol.Updates { // a page would take 1 for true
 			v = violation(p, i, Type, "must be true or false")
@@ -122,7 +139,7 @@ func (s *Set) judgeField(c *component, p *protocol.ComponentPatch, i int, curren
 			return violation(p, i, Version, "must be null, because the component has no migrations").instead([]byte("null")), true
 		}
 		return violation(p, i, Version, "must be null or one of "+strings.Join(c.Versions, ", ")).instead([]byte(quoted(c.Versions[len(c.Versions)-1]))), true
-	case s.RefuseUnknown && current:
+	case s.RefuseUnknown && age == current:
 		return violation(p, i, Unknown, "is not in the schema"), true
 	}
 	return v, false
@@ -130,9 +147,9 @@ func (s *Set) judgeField(c *component, p *protocol.ComponentPatch, i int, curren
 
 // judgeKnown checks a field that the rules name. A page migrates a whole component of an older version
 // before it looks at its values, so those may be of any type, except what no migration expects.
-func (s *Set) judgeKnown(known *field, p *protocol.ComponentPatch, i int, current bool) (v Violation, broken bool) {
+func (s *Set) judgeKnown(known *field, p *protocol.ComponentPatch, i int, age age) (v Violation, broken bool) {
 	f, d := &p.Fields[i], known.def
-	if d != nil && (current || p.Exists == protocol.Updates || f.Value[0] == 'n' && d.element() != nil) {
+	if d != nil && (age != older || f.Value[0] == 'n' && d.element() != nil) {
 		if rule := d.judge(f); rule != "" {
 			v = violation(p, i, rule, "must be "+d.wanted()).instead(d.fallback())
 			if rule == Length && d.Type == "string" {

@@ -95,7 +95,8 @@ func TestComponents(t *testing.T) {
 		{`"e/X":{}`, false, Unknown}, {`"e/X":{"_exists":false}`, false, ""}, {`"e/P":{}`, false, Place}, {`"e/P":{}`, true, ""},
 		{`"e/N":{"_exists":false}`, true, Place}, {`"N":{}`, false, Place}, {`"e/S":{}`, false, Place}, {`"SINGLETON/N":{}`, false, Place},
 		{`"SINGLETON/S":{}`, false, ""}, {`"__proto__":{"_exists":false}`, false, Place},
-		{`"e/V":{"_exists":true,"_version":"v1","n":"old","gone":1}`, false, ""}, {`"e/V":{"_exists":true,"t":null}`, false, Type},
+		{`"e/V":{"_exists":true,"_version":"v1","n":"old","gone":1}`, false, ""}, {`"e/V":{"_exists":true,"_version":null,"t":null}`, false, Type},
+		{`"e/V":{"_exists":true,"n":"old"}`, false, Type},
 		{`"e/V":{"_exists":true,"_version":"v2","n":"old"}`, false, Type}, {`"e/V":{"n":"old"}`, false, Type}, {`"e/V":{"gone":1}`, false, ""},
 		{`"e/V":{"_exists":true,"_version":"v3"}`, false, Version},
 	} {

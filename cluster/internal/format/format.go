@@ -34,6 +34,9 @@ const Oldest = 1
 // Cold is the first version in which a room without a checkpoint may be in the archive.
 const Cold = 2
 
+// Rules is the first version whose batches carry rules.
+const Rules = 3
+
 // LookInterval is how often a node checks which version to write.
 const LookInterval = time.Second
 

@@ -155,7 +155,7 @@ func EncodeBatch(x *Batch, version int) []byte {
 			b = binary.AppendUvarint(b, it.Ask)
 		}
 	}
-	if text := x.Rules.Text(!slices.ContainsFunc(x.Items, mayEdit)); text != nil && version >= 3 {
+	if text := x.Rules.Text(!slices.ContainsFunc(x.Items, mayEdit)); text != nil && version >= format.Rules {
 		b = AppendText(b, text)
 	}
 	return b
@@ -239,7 +239,7 @@ func ParseBatch(data []byte) (x Batch, err error) {
 		}
 		x.Items = append(x.Items, it)
 	}
-	if len(r.Data) > 0 && version >= 3 {
+	if len(r.Data) > 0 && version >= format.Rules {
 		logged, err := rules.ParseLogged(r.Text())
 		if x.limits = engine.UnderRules(x.limits, logged); err != nil {
 			r.Fail()
