@@ -66,6 +66,7 @@ func Accept(ctx context.Context, o AcceptOptions) *Connection {
 	c := &Connection{ready: make(chan struct{}), cancel: cancel}
 	c.client.init(newEntrance(&config), q, &c.tasks)
 	q.client = c
+	accepted.add(&c.client)
 	if o.Server != nil {
 		c.guest, q.budget = &guest{server: o.Server, conn: c, left: make(chan struct{})}, o.Server.config.Budget
 	}

@@ -7,14 +7,18 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weftsync/weft/authz"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Rooms is where sessions live: a [room.Manager], or a node of a cluster.
+// Rooms is where sessions live: a [room.Manager], or a node of a cluster. If it is one of those, or a
+// struct that embeds one, pages are held to the oldestBuild of its rules.
 type Rooms interface {
 	// Connect adds a session to a room, loading the room if necessary. If the error has a method
 	// CloseSocket() protocol.Close, its result is sent to the client.
@@ -30,10 +34,12 @@ type entrance struct {
 	maxPending int // bytes
 	log        *slog.Logger
 	refusals   *refusalLog
+	rules      *rules.Rules // those of the rooms; may be nil
 }
 
 func newEntrance(c *Config) *entrance {
-	return &entrance{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, &refusalLog{log: c.Logger, journal: c.Journal}}
+	host, _ := driver.HostOf(c.Rooms)
+	return &entrance{c.Rooms, c.Authorizer, c.TokenGrace, c.MaxMessageBytes, c.Logger, &refusalLog{log: c.Logger, journal: c.Journal}, host.Rules}
 }
 
 // client is the socket-independent half of a connection: it is authorized, joins its room, and
@@ -49,6 +55,7 @@ type client struct {
 	mu      sync.Mutex
 	session room.Session
 	closed  bool
+	old     atomic.Uint32 // countedAsOld and toldToRefresh; it needs no lock, and fills a gap here
 	expiry  *time.Timer
 	bearer  bearer
 }
@@ -87,6 +94,9 @@ func (c *client) enter(ctx context.Context, t target, grant room.Grant) error {
 	c.mu.Lock() // for CloseBearers
 	c.target = t
 	c.mu.Unlock()
+	if c.outdated() {
+		return ErrConnectionClosed
+	}
 	session, err := c.rooms.Connect(ctx, t.room, room.ConnectOptions{
 		ID:     c.id,
 		Socket: c.greeting,
@@ -135,7 +145,7 @@ func (c *client) enter(ctx context.Context, t target, grant room.Grant) error {
 // receive passes a message to the session, if there is one.
 func (c *client) receive(text []byte) {
 	session := c.inRoom()
-	if session == nil {
+	if session == nil || c.outdated() {
 		return
 	}
 	if c.tracing() {

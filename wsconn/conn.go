@@ -35,7 +35,6 @@ type conn struct {
 	handling   atomic.Bool  // not reading: a message is being handled or awaits its turn
 	partial    atomic.Int64 // bytes received of an incomplete message
 	written    atomic.Int64 // bytes
-	givenUp    atomic.Bool  // the rest of the incomplete message is discarded
 
 	// tasks are the writer, the gathering timer and the closer; the reader
 	// waits for them before it ends.
@@ -48,9 +47,10 @@ type conn struct {
 	leavesFor   room.Cause    // cause to leave with once the socket closes; empty: another cause, or already left
 	closing     bool          // the close frame is queued; nothing may follow it
 	isDrained   bool
-	abortReason uint8  // the closeReason passed to abort; 0: not aborted
-	deflates    bool   // fixed when the connection opens: permessage-deflate is in use
-	retire      uint32 // fixed: when it reaches its maximum age, in retireTicks since server start; 0: never
+	abortReason uint8 // the closeReason passed to abort; 0: not aborted
+	deflates    bool  // fixed when the connection opens: permessage-deflate is in use
+
+	givenUp atomic.Bool // the rest of the incomplete message is discarded; it needs no lock, and fills a gap here
 }
 
 const retireTick = 100 * time.Millisecond

@@ -87,6 +87,9 @@ func (c *Connection) join(ctx context.Context, asks admission, r *http.Request) 
 	pending := c.pending // cannot grow now that there is a session
 	c.pending = nil
 	c.client.mu.Unlock()
+	if c.client.outdated() { // the rules were replaced during the join
+		return nil
+	}
 	// Deliver without the lock, because the room may call back into the application. New messages
 	// wait until the session is ready.
 	for _, text := range pending {
@@ -205,4 +208,5 @@ func (c *Connection) leave(why room.Cause) {
 	if first {
 		c.guest.depart()
 	}
+	accepted.remove(&c.client)
 }

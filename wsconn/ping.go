@@ -9,8 +9,8 @@ import (
 )
 
 // ping checks all sockets periodically. It pings them, closes those that do not answer or have
-// reached their maximum age, and cuts off those whose writes have stalled. One shared goroutine is
-// cheaper than a timer per socket.
+// reached their maximum age or are of too old a build, and cuts off those whose writes have stalled.
+// One shared goroutine is cheaper than a timer per socket.
 func (s *Server) ping() {
 	shortest := min(s.config.PingInterval, s.config.PongTimeout, s.config.WriteTimeout)
 	tick := time.NewTicker(min(max(shortest/4, time.Millisecond), idleAfter))
@@ -64,6 +64,7 @@ func (s *Server) check(c *conn) {
 	if c.retire != 0 && inTicks(now) >= c.retire && !s.draining.Load() {
 		c.closeGently(closeOld, closedOld)
 	}
+	c.client.checkBuild()
 	if c.grown.Load() && time.Duration(now-c.lastRead.Load()) > idleAfter {
 		c.interrupt()
 	}

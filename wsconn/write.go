@@ -21,8 +21,9 @@ type outbox struct {
 	patience  urgency // of the scheduled flush
 	phase     uint8   // fixed; see phaseOf
 	writing   bool
-	deflating bool  // the writer waits for a frame's compressed copy
-	began     int64 // start of the last write, in nanoseconds since server start
+	deflating bool   // the writer waits for a frame's compressed copy
+	retire    uint32 // fixed: when the socket reaches its maximum age, in retireTicks since server start; 0: never
+	began     int64  // start of the last write, in nanoseconds since server start
 }
 
 const (

@@ -30,6 +30,10 @@ type Conn struct {
 	sending atomic.Int32 // messages being written
 }
 
+// NewestBuild is the build that Weft's own clients give. They are no part of an application, so no
+// oldestBuild in a server's rules is meant for them.
+const NewestBuild = "9223372036854775807"
+
 // URL returns the connect URL for a room. The server's URL may have its own path and query.
 func URL(server, room, client, token string) string {
 	u, err := url.Parse(server)
@@ -40,6 +44,9 @@ func URL(server, room, client, token string) string {
 	query.Set("roomId", room)
 	query.Set("clientId", client)
 	query.Set("token", token)
+	if !query.Has("build") {
+		query.Set("build", NewestBuild)
+	}
 	u.RawQuery = query.Encode()
 	return u.String()
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestURLKeepsPathAndQuery(t *testing.T) {
-	if got, want := URL("wss://h/a/b?x=1&token=old", "a room", "c", "t&"), "wss://h/a/b?clientId=c&roomId=a+room&token=t%26&x=1"; got != want {
+	if got, want := URL("wss://h/a/b?x=1&token=old", "a room", "c", "t&"), "wss://h/a/b?build="+NewestBuild+"&clientId=c&roomId=a+room&token=t%26&x=1"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

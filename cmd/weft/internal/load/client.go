@@ -15,6 +15,7 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/flow"
 )
 
@@ -66,6 +67,9 @@ func dial(ctx context.Context, cfg *Config, rec *recorder, rx *receivers, room, 
 	query.Set("roomId", room)
 	query.Set("clientId", id)
 	query.Set("token", cfg.Token(room, id))
+	if !query.Has("build") {
+		query.Set("build", canvas.NewestBuild)
+	}
 	target.RawQuery = query.Encode()
 
 	dialer := ws.Dialer{NetDial: func(ctx context.Context, network, addr string) (net.Conn, error) {

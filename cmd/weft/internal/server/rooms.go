@@ -18,8 +18,7 @@ import (
 // roomHost holds the rooms: this process and its storage, or a node of a
 // cluster.
 type roomHost interface {
-	wsconn.Rooms
-	// host returns the interface that backends use.
+	// host returns the manager or the node, for sockets and backends.
 	host() room.Host
 	// finish is called once, with the result of [wsconn.Server.End].
 	finish(err error) error

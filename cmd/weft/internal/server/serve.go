@@ -215,7 +215,7 @@ func (s *server) serve(ctx context.Context, dropped func() int64) error {
 
 func (s *server) newSockets(rooms roomHost, auth authz.Authorizer) (*wsconn.Server, error) {
 	c := s.settings.Sockets
-	c.Rooms, c.Authorizer, c.Logger, c.Registerer = rooms, auth, s.log, s.metrics
+	c.Rooms, c.Authorizer, c.Logger, c.Registerer = rooms.host(), auth, s.log, s.metrics
 	if hooks := rooms.webhooks(); hooks != nil {
 		c.OnRefused = hooks.refused
 	}

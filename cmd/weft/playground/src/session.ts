@@ -51,7 +51,7 @@ export class Session {
       history: { commitCheckpointAfterFrames: neverByItself },
       websocket: {
         documentId: place.room,
-        url: place.server,
+        url: withNewestBuild(place.server),
         clientId: this.clientId,
         token: place.token === noToken ? tokenFor(name) : place.token,
         // What is on disk must show at once, not after a slow connection.
@@ -237,4 +237,11 @@ export class Session {
     this.started = true
     this.store.connect().catch(() => {})
   }
+}
+
+/** The oldestBuild in a server's rules is about an application's builds, so it must not stop the playground. */
+function withNewestBuild(server: string): string {
+  const url = new URL(server)
+  if (!url.searchParams.has('build')) url.searchParams.set('build', String(Number.MAX_SAFE_INTEGER))
+  return url.href
 }

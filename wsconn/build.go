@@ -1,0 +1,122 @@
+package wsconn
+
+import (
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// closeOldBuild follows the message that makes a page disconnect for good and keep its edits.
+var closeOldBuild = protocol.PolicyViolation("this build of the application is too old: refresh the page")
+
+// What has been done about a client with an old build.
+const (
+	countedAsOld = 1 << iota
+	toldToRefresh
+)
+
+// parseBuild reads the parameter build of a connect URL. Anything but digits counts as 0.
+func parseBuild(text string) int64 {
+	if strings.Trim(text, "0123456789") != "" {
+		return 0
+	}
+	n, _ := strconv.ParseInt(text, 10, 64) // the highest number if there are too many digits
+	return n
+}
+
+// outdated reports whether the client's build is older than the rules allow. If so, its page has been told
+// and its socket is closing. An old build is counted once, also if the rules only report it.
+func (c *client) outdated() bool {
+	set := rules.Current(c.rules)
+	if set == nil || c.target.build >= int64(set.OldestBuild) {
+		return c.old.Load()&toldToRefresh != 0
+	}
+	if c.old.Or(countedAsOld)&countedAsOld == 0 {
+		host, _ := driver.HostOf(c.rooms)
+		rules.Note(c.rules, host.Journal, c.target.room, c.target.client, []rules.Violation{{Rule: rules.OldestBuild}})
+	}
+	if !set.Report && c.old.Or(toldToRefresh)&toldToRefresh == 0 {
+		c.greeting.socket.Send(protocol.VersionMismatch()) // ahead of what the greeting holds
+		c.greeting.Close(closeOldBuild)
+	}
+	return c.old.Load()&toldToRefresh != 0
+}
+
+// checkBuild is for a client that may be idle, or not have joined.
+func (c *client) checkBuild() {
+	if set := rules.Current(c.rules); set != nil && set.OldestBuild > 0 && c.inRoom() != nil {
+		c.outdated()
+	}
+}
+
+// accepted checks the clients of [Accept] when their rules are replaced, as the pinger does for a server's
+// own. They share nothing but their rules, so it is global.
+var accepted = buildWatches{of: map[*rules.Rules]*buildWatch{}}
+
+// buildWatches runs one goroutine for all clients with the same rules, for as long as there are any.
+type buildWatches struct {
+	mu sync.Mutex
+	of map[*rules.Rules]*buildWatch
+}
+
+type buildWatch struct {
+	clients map[*client]struct{}
+	stop    chan struct{}
+	task    sync.WaitGroup
+}
+
+func (b *buildWatches) add(c *client) {
+	if c.rules == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	w := b.of[c.rules]
+	if w == nil {
+		w = &buildWatch{clients: map[*client]struct{}{}, stop: make(chan struct{})}
+		b.of[c.rules] = w
+		r, replaced := c.rules, rules.Replaced(c.rules)
+		w.task.Go(func() { b.watch(w, r, replaced) })
+	}
+	w.clients[c] = struct{}{}
+}
+
+func (b *buildWatches) watch(w *buildWatch, r *rules.Rules, replaced <-chan struct{}) {
+	for {
+		select {
+		case <-w.stop:
+			return
+		case <-replaced:
+		}
+		replaced = rules.Replaced(r)
+		b.mu.Lock()
+		for c := range w.clients {
+			c.checkBuild()
+		}
+		b.mu.Unlock()
+	}
+}
+
+// remove undoes add. It may be called more than once.
+func (b *buildWatches) remove(c *client) {
+	if c.rules == nil {
+		return
+	}
+	b.mu.Lock()
+	w := b.of[c.rules]
+	if w != nil {
+		delete(w.clients, c)
+	}
+	if w == nil || len(w.clients) > 0 {
+		b.mu.Unlock()
+		return
+	}
+	delete(b.of, c.rules)
+	b.mu.Unlock()
+	close(w.stop)
+	w.task.Wait()
+}
