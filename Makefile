@@ -63,10 +63,12 @@ help: ## list the targets
 # History needs an archive, so `make run` has one in ./archive unless a variable chooses the storage.
 OWN_STORAGE = $(WEFT_ARCHIVE_URL)$(WEFT_ARCHIVE_URL_FILE)$(WEFT_DATA_DIR)$(WEFT_STORE)$(WEFT_REDIS_URL)$(WEFT_REDIS_URL_FILE)$(WEFT_CONFIG)
 RUN_ARCHIVE = --archive-url "file://$$(pwd | sed -e 's/%/%25/g' -e 's/?/%3F/g' -e 's/\#/%23/g')/archive"
+OWN_RULES   = $(WEFT_RULES)$(WEFT_RULES_FILE)$(WEFT_CONFIG)
+RUN_RULES   = $(addprefix --rules-file ,$(wildcard $(PLAYGROUND)/rules.yaml))
 
 .PHONY: run
 run: build ## build everything and serve the playground on http://localhost:8080
-	./$(BIN) serve --dev $(if $(OWN_STORAGE),,$(RUN_ARCHIVE))
+	./$(BIN) serve --dev $(if $(OWN_STORAGE),,$(RUN_ARCHIVE)) $(if $(OWN_RULES),,$(RUN_RULES))
 
 .PHONY: example
 example: build $(EXAMPLE)/node_modules/.package-lock.json $(NPM_LIBRARY) ## run the Woven Canvas editor with a backend on http://127.0.0.1:3000

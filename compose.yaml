@@ -4,6 +4,7 @@
 # Set these in .env to change them:
 #   PUBLISH_CLIENTS  where browsers connect (127.0.0.1:8080)
 #   PUBLISH_ADMIN    the admin page and the HTTP API (127.0.0.1:9090)
+#   RULES_DIR        a folder, such as ./rules, with rules.yaml and its schema; see docs/rules.md
 #   IMAGE_WEFT, IMAGE_HAPROXY, IMAGE_REDIS, IMAGE_POSTGRES
 name: weft
 
@@ -36,6 +37,9 @@ x-node: &node
     WEFT_ADMIN_KNOWN_HOSTS: weft,weft-1,weft-2
     WEFT_API_KEYS_FILE: /api-keys.yaml
     WEFT_API_KEY: ${WEFT_API_KEY:?run make .env} # for the health check, and other commands in the container
+    WEFT_RULES_FILE: ${RULES_DIR:+/rules/rules.yaml}
+  volumes:
+    - ${RULES_DIR:-no-rules}:/rules:ro # a folder, so that a file that is replaced is reloaded too
   configs:
     - {source: api-keys, target: /api-keys.yaml}
   healthcheck:
@@ -113,6 +117,7 @@ services:
 volumes:
   redis:
   postgres:
+  no-rules: # stays empty
 
 configs:
   api-keys:

@@ -150,6 +150,13 @@ webhooks:
   # -- Key within that Secret.
   key: webhooks
 
+# What a document may hold; see docs/rules.md. Nodes reload both without a restart.
+rules:
+  # -- (string) The [rules file](../../docs/rules.md), as text (`--set-file rules.content=rules.yaml`) or as a mapping.
+  content: null
+  # -- The text of the file that the rules name with `schema: schema.json` (`--set-file rules.schema=schema.json`).
+  schema: ""
+
 # -- Any other setting, by its name in the configuration file, such as `save-interval: 1s`; see docs/settings.md.
 # Settings controlled by another chart value are rejected here. Cluster settings have no effect with `mode: file`.
 settings: {}

@@ -503,3 +503,20 @@ func TestAlertsSayWhatToDo(t *testing.T) {
 		t.Errorf("docs/alerts.md has %d headings for %d alerts", n, len(rules))
 	}
 }
+
+// Rules are files in the mounted ConfigMap, and a change of them restarts no pod.
+func TestRulesAreFiles(t *testing.T) {
+	var checksums []string
+	for content, want := range map[string]string{`"schema: schema.json\n"`: "schema: schema.json\n", "{oldestBuild: 20270101}": `{"oldestBuild":20270101}`} {
+		r := mustInstall(t, merge(parse(t, plain), parse(t, "rules: {schema: '{\"components\": {}}', content: "+content+"}")))
+		pod := podsOf(t, r)["server"]
+		checksums = append(checksums, pod.Annotations["checksum/settings"])
+		files := one[core.ConfigMap](t, r, "ConfigMap").Data
+		if files["rules.yaml"] != want || files["schema.json"] != `{"components": {}}` || env(pod.Spec.Containers[0], "WEFT_RULES_FILE") != "/etc/weft/config/rules.yaml" {
+			t.Errorf("%s: the files are %q", content, files)
+		}
+	}
+	if checksums[0] != checksums[1] {
+		t.Error("other rules restart the pods")
+	}
+}

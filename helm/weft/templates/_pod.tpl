@@ -159,6 +159,10 @@
   value: /etc/weft/{{ $secret.name }}/{{ $key }}
 {{- end }}
 {{- end }}
+{{- if ($v.rules | default dict).content }}
+- name: WEFT_RULES_FILE
+  value: /etc/weft/config/rules.yaml
+{{- end }}
 {{- with $v.auth.jwksUrl }}
 - name: WEFT_AUTH_JWKS_URL
   value: {{ . | quote }}

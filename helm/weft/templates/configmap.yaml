@@ -6,3 +6,11 @@ data:
   weft.yaml: |
     # From `settings`; the rest is in the pod's environment variables.
     {{- include "weft.settings" . | trim | nindent 4 }}
+  {{- $rules := .Values.rules | default dict }}
+  {{- with $rules.content }}
+  rules.yaml: {{ ternary . (toJson .) (kindIs "string" .) | toJson }}
+  {{- end }}
+  {{- with $rules.schema }}
+  {{- if not $rules.content }}{{ fail "rules.schema has no effect without rules.content, which must have `schema: schema.json`" }}{{ end }}
+  schema.json: {{ toJson . }}
+  {{- end }}
