@@ -102,7 +102,7 @@ export function backOff(failures: number, retryAfter: number, signal?: AbortSign
   return sleep(Math.max(delay, Math.min(retryAfter, 60) * 1000), undefined, { signal })
 }
 
-/** Makes a call. Every operation may be repeated: it reads, has an Idempotency-Key, or sets presence. */
+/** Makes a call. Every operation may be repeated: it reads, has an Idempotency-Key, sets presence or repairs. */
 export async function call(client: ClientOptions, route: Route, input: Record<string, unknown> = {}, { signal }: CallOptions = {}): Promise<unknown> {
   const request = prepare(client, route, input)
   for (let failures = 0; ; failures++) {
