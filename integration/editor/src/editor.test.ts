@@ -10,7 +10,7 @@ import { type IncomingMessage, request } from 'node:http'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { chromium } from 'playwright-core'
-import { startBackend } from './backend'
+import { brokenRules, startBackend } from './backend'
 import { eventually } from './eventually'
 import { Person, shown } from './person'
 import type { Components } from './probe'
@@ -266,6 +266,8 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     for (const text of ['Good morning', 'Robot']) await alice.page.locator('#editor').getByText(text).waitFor()
     assert.deepEqual(alice.errors, [])
   })
+
+  await t.test('none of that has broken a rule', async () => assert.deepEqual(await brokenRules(setup.env.API_URL, setup.env.API_KEY), []))
 
   await t.test('a refreshed token reaches the open session', async () => {
     const sessions = async () => (await read<{ items: { id: string; permissions: string }[] }>('sessions')).items

@@ -6,7 +6,7 @@ import { type Components, installProbe } from './probe'
 export type Point = [x: number, y: number]
 
 /** The positions of the toolbar's buttons, which have no names. */
-const tools = { select: 0, text: 2, shape: 5, arrow: 7, note: 8, pen: 10 }
+const tools = { select: 0, hand: 1, text: 2, embed: 4, shape: 5, frame: 6, arrow: 7, note: 8, tape: 9, pen: 10, eraser: 11 }
 
 /** One user of the editor, in a browser context of their own. */
 export class Person {
@@ -32,7 +32,7 @@ export class Person {
   }
 
   /** Logs in to the example at site. The page of an unaware viewer is told that it may write, which its token does not allow. */
-  static async open(browser: Browser, name: string, site: string, role: 'writer' | 'viewer' | 'unaware viewer'): Promise<Person> {
+  static async open(browser: Browser, name: string, site: string, role: 'writer' | 'viewer' | 'unaware viewer', room = 'board'): Promise<Person> {
     const context = await browser.newContext({ viewport: { width: 1000, height: 700 } })
     context.setDefaultTimeout(60_000)
     await context.route((url) => url.origin !== site, (route) => route.abort()) // the editor asks for web fonts
@@ -44,7 +44,7 @@ export class Person {
       })
     }
     const person = new Person(name, await context.newPage())
-    await person.page.goto(`${site}/login.html?room=board`)
+    await person.page.goto(`${site}/login.html?room=${room}`)
     await person.page.getByLabel('Name').fill(name)
     await person.page.getByRole('button', { name: role === 'writer' ? 'writer' : 'viewer' }).click()
     await person.loaded()
@@ -102,8 +102,8 @@ export class Person {
   }
 }
 
-/** The components that the tools in this test create. The store also holds presence and local state. */
-const documentKey = /\/(block|shape|text|color|verticalAlign|elbowArrow|connector|penStroke|image|asset)$/
+/** The components that the editor's tools create. The store also holds presence and local state. */
+const documentKey = /\/(block|shape|text|color|verticalAlign|elbowArrow|connector|penStroke|image|asset|frame|embed|tape)$/
 
 /** Leaves out deleted components, and what is not part of the document. */
 export function shown(state: Components): Components {

@@ -8,11 +8,21 @@ export interface Probe {
   frame(): Promise<void>
 }
 
+/** The page's store, with two of its private parts. */
+interface Store {
+  isSynced: boolean
+  getState(): Components
+  connect(): Promise<void>
+  disconnect(): void
+  ecsAdapter: { entityToStableId: Map<number, string> }
+  websocketAdapter: { ws: WebSocket }
+}
+
 declare global {
   interface Window {
     probe: Probe
     /** Set by the example once its editor is ready. */
-    board?: { store: { isSynced: boolean; getState(): Components; ecsAdapter: { entityToStableId: Map<number, string> } } }
+    board?: { store: Store }
   }
 }
 
@@ -32,7 +42,7 @@ export function installProbe() {
       const { store } = window.board!
       // After a partial update, the store reports a reference by the page's own entity number.
       const stable = (name: string, value: unknown) =>
-        /^(start|end)Block$/.test(name) && typeof value === 'number' ? store.ecsAdapter.entityToStableId.get(value) : value
+        /^(startBlock|endBlock|parentId)$/.test(name) && typeof value === 'number' ? store.ecsAdapter.entityToStableId.get(value) : value
       return JSON.parse(JSON.stringify(store.getState(), stable)) as Components
     },
   }

@@ -7,7 +7,7 @@ import { createApp } from '../server/app'
 
 const port = Number(process.env.PORT || 3000)
 const site = `http://127.0.0.1:${port}`
-const args = [`--allowed-origins=${site},http://localhost:${port}`, '--webhook-interval=1s']
+const args = [`--allowed-origins=${site},http://localhost:${port}`, '--webhook-interval=1s', '--rules-file=rules.yaml']
 const weft = await startServer({ dir: 'data', webhookUrl: `${site}/webhook`, args, log: console.error })
 // On Windows, Ctrl-C reaches Weft by itself, and stop() would not let it save.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.platform === 'win32' || void weft.stop())
