@@ -27,7 +27,7 @@ func (in *Inbound) obey(s InboundSession, x *Intake, set *rules.Set, parser *pro
 		return text, m, nil
 	}
 	if document != nil {
-		m.Correct.Patches = append(m.Correct.Patches, set.LeaveOut(&m.Document, document))
+		m.Correct.Patches = append(m.Correct.Patches, set.LeaveOut(&m.Document, document)...)
 	}
 	set.LeaveOut(&m.Presence, presence) // only its own page shows what is wrong there
 	text = engine.Encode(m)

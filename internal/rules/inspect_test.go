@@ -112,12 +112,12 @@ func TestComponents(t *testing.T) {
 
 func TestOnlyTheWrongPartIsLeftOut(t *testing.T) {
 	s := testSet(t)
-	l := parse(`{"a/N":{"n":300,"b":true,"html":"<b"},"b/N":{"other":1},"c/N":{"_exists":true},"c/V":{"_exists":true,"_version":"v3"},"d/X":{}}`)
+	l := parse(`{"a/N":{"n":300,"b":true,"html":"<b","toString":1},"b/N":{"other":1},"c/N":{"_exists":true},"c/V":{"_exists":true,"_version":"v3"},"d/X":{}}`)
 	tell := s.LeaveOut(l, s.Inspect(l, false))
 	if got, want := show(l.Patches...), `a/N(b=true html=b)`; got != want {
 		t.Errorf("%s is left, want %s", got, want)
 	}
-	if got, want := show(tell), `a/N(weft:only=0 n=7 html=)b/N()c/N()c/V()d/X()`; got != want {
+	if got, want := show(tell...), `a/N(weft:only=0 n=7 html=)a/N()b/N()c/N()c/V()d/X()`; got != want {
 		t.Errorf("the page is told %s, want %s", got, want)
 	}
 }

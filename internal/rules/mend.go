@@ -16,11 +16,12 @@ var OnlyFields = protocol.Field{Name: []byte(`"weft:only"`), Value: []byte("0")}
 //
 // The unit is the field. But a component of an unknown version cannot be read at all, so its entity is not
 // created.
-func (s *Set) LeaveOut(l *protocol.List, found []Violation) (tell protocol.ComponentPatches) {
+func (s *Set) LeaveOut(l *protocol.List, found []Violation) []protocol.ComponentPatches {
+	var tell, wholes protocol.ComponentPatches // two patches, since a patch names a key once
 	gone, unborn := map[*protocol.ComponentPatch]bool{}, map[string]bool{}
 	for i := 0; i < len(found); {
 		p := found[i].entry
-		told := protocol.ComponentPatch{Key: p.Key, Fields: []protocol.Field{OnlyFields}}
+		told, whole := protocol.ComponentPatch{Key: p.Key, Fields: []protocol.Field{OnlyFields}}, false
 		for ; i < len(found) && found[i].entry == p; i++ {
 			v := &found[i]
 			if v.at < 0 {
@@ -31,10 +32,10 @@ func (s *Set) LeaveOut(l *protocol.List, found []Violation) (tell protocol.Compo
 			if v.Rule == Version && p.Exists == protocol.Creates && string(v.better) != "null" {
 				unborn[string(entityOf(p.Key))], gone[p] = true, true
 			}
-			if shown := s.shown(p.Key, v); shown != nil && told.Fields != nil {
+			if shown := s.shown(p.Key, v); shown != nil {
 				told.Fields = append(told.Fields, protocol.Field{Name: f.Name, Value: shown})
 			} else {
-				told.Fields = nil // only the whole component takes it from the page
+				whole = true // only the whole component takes it from the page
 			}
 			if f.IsDelta = false; v.Rule == HTML && string(v.better) != `""` {
 				f.Value = v.better
@@ -43,8 +44,11 @@ func (s *Set) LeaveOut(l *protocol.List, found []Violation) (tell protocol.Compo
 			}
 		}
 		p.Fields = slices.DeleteFunc(p.Fields, isRemoved)
-		if !gone[p] {
+		if !gone[p] && len(told.Fields) > 1 {
 			tell = append(tell, told)
+		}
+		if !gone[p] && whole {
+			wholes = append(wholes, protocol.ComponentPatch{Key: p.Key})
 		}
 	}
 	for n, patch := range l.Patches {
@@ -52,14 +56,14 @@ func (s *Set) LeaveOut(l *protocol.List, found []Violation) (tell protocol.Compo
 		for i := range patch {
 			switch p := &patch[i]; {
 			case gone[p] || p.Exists == protocol.Creates && !bytes.HasPrefix(p.Key, []byte(`"SINGLETON/`)) && unborn[string(entityOf(p.Key))]:
-				tell = append(tell, protocol.ComponentPatch{Key: p.Key})
+				wholes = append(wholes, protocol.ComponentPatch{Key: p.Key})
 			case len(p.Fields) > 0:
 				kept = append(kept, *p)
 			}
 		}
 		l.Patches[n] = kept
 	}
-	return tell
+	return []protocol.ComponentPatches{tell, wholes}
 }
 
 // shown returns what a page shows for a violation's field if the room has no value, or nil if that is not known.
