@@ -52,6 +52,9 @@ func TestCycleOfABackend(t *testing.T) {
 		t.Errorf("a restore lists %v", a.Violations)
 	}
 	s.has(`{"a/b":{"parent":"b"},"b/b":{"parent":null}}`)
+	if a := s.apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Text: []byte(`[{"b/b":{"parent":"a"}}]`)}}); !strings.Contains(fmt.Sprint(a.Err()), `"b/b"`) {
+		t.Errorf("the error does not name the link that was written: %v", a.Err())
+	}
 
 	s.under(rules.Logged{Trees: blockTree, Report: true}).write(cycle)
 	s.breaks(rules.Cycle)

@@ -33,8 +33,11 @@ func (s *State) breakCycles(w *write) {
 		var cleared protocol.ComponentPatches
 		for _, cycle := range t.cycles(starts) {
 			p := t.clearing(cycle)
-			cleared = append(cleared, p)
-			v := rules.NewViolation(string(p.Key), string(t.field), rules.Cycle, "would make its entity an ancestor of itself")
+			key := string(p.Key)
+			if cleared = append(cleared, p); !w.mends() { // the writer wants to know which of its own links is wrong
+				key = cycle[slices.IndexFunc(cycle, t.isNew)] + t.suffix
+			}
+			v := rules.NewViolation(key, string(t.field), rules.Cycle, "would make its entity an ancestor of itself")
 			v.Example = json.RawMessage("null")
 			w.found = append(w.found, v)
 		}
