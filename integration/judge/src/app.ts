@@ -35,6 +35,18 @@ export const template: Patch = {
   'line/Stroke': { _exists: true, _version: null, points: [1, 2, 3, 4, 5, 6, 7, 8], x: 4 },
 }
 
+/** The client's own definition of a field. */
+export interface Def {
+  type: string
+  length?: number
+  size?: number
+  values?: string[]
+}
+
+export function fieldsOf({ schema }: { schema: unknown }): Record<string, Def> {
+  return Object.fromEntries(Object.entries(schema as Record<string, { def: Def }>).flatMap(([name, { def }]) => (name.startsWith('_') ? [] : [[name, def]])))
+}
+
 export const idOf = (key: string) => key.slice(0, key.indexOf('/'))
 export const kindOf = (key: string) => key.slice(key.indexOf('/') + 1)
 

@@ -8,26 +8,38 @@ import type { Mode, Site } from './site'
 import { editEverywhere, takeSimpleStep } from './steps'
 import type { Story } from './story'
 
-interface Outage {
+/** What a batch needs of a story. */
+export type Played = Pick<Story, 'seed' | 'told' | 'checks' | 'failure' | 'tell' | 'check' | 'stored' | 'disconnect' | 'bringBackMost' | 'close'>
+
+interface Outage<S = Story> {
   down: (site: Site) => Promise<void>
   /** What happens before any page returns. */
   repair?: (site: Site) => void | Promise<void>
   /** Tells a story's model what the store has lost. Without it, nothing may be lost. */
-  expect?: (story: Story) => void | Promise<void>
+  expect?: (story: S) => void | Promise<void>
 }
 
 /** Stories that share a site. */
-export class Batch {
+export class Batch<S extends Played = Story> {
   /** The latest export, and what it holds of each story. */
   backup?: { folder: string; copies: Map<Story, Copy> }
 
   constructor(
     readonly site: Site,
-    readonly stories: Story[],
+    readonly stories: S[],
   ) {}
 
-  async each(part: (story: Story) => unknown) {
-    await Promise.all(this.stories.map((story) => story.run(async () => await part(story))))
+  /** Runs a part of each story, unless an earlier one has failed. */
+  async each(part: (story: S) => unknown) {
+    async function run(story: S) {
+      try {
+        if (!story.failure) await part(story)
+      } catch (error) {
+        story.failure = error as Error
+        await story.close()
+      }
+    }
+    await Promise.all(this.stories.map(run))
   }
 
   tell(event: string) {
@@ -44,8 +56,8 @@ export class Batch {
   }
 
   /** Takes the site down, starts it again, and then lets pages return one by one. */
-  async interrupt({ down, repair, expect }: Outage) {
-    const online = new Map<Story, Page[]>()
+  async interrupt({ down, repair, expect }: Outage<S>) {
+    const online = new Map<S, Page[]>()
     await down(this.site)
     await this.each(async (story) => online.set(story, await story.disconnect()))
     await repair?.(this.site)
@@ -68,7 +80,7 @@ function outage(name: string, how: Outage): Event {
   }
 }
 
-async function killAll(site: Site) {
+export async function killAll(site: Site) {
   await site.stop('SIGKILL')
   await site.killRedis()
 }

@@ -1,7 +1,11 @@
 // The judge: random stories of whole published clients and a backend, held against a model. CONTRIBUTING.md says how to run it.
 import { Batch, events, programme } from './events'
+import type { Played } from './events'
 import { historySteps } from './history'
 import { Random } from './random'
+import { playUnderRules, ruledEvents, ruledSites } from './rules/play'
+import { ruledSteps } from './rules/steps'
+import { RuledStory } from './rules/story'
 import { Site, allModes } from './site'
 import type { Mode } from './site'
 import { steps, takeStep } from './steps'
@@ -34,8 +38,9 @@ const binary = process.env.WEFT_BIN || fail('WEFT_BIN must name the weft binary'
 const first = count('JUDGE_SEED', 0)
 const seeds = count('JUDGE_SEEDS', batchSize) || fail('JUDGE_SEEDS must be at least 1')
 const traced = count('JUDGE_TRACE', 0) > 0
-const modes = names<Mode>('JUDGE_MODE', [...allModes], [...allModes])
-const without = names('JUDGE_WITHOUT', Object.keys({ ...steps, ...historySteps, ...events }), [])
+const known = [...allModes, ...ruledSites.keys()]
+const modes = names('JUDGE_MODE', known, known)
+const without = names('JUDGE_WITHOUT', Object.keys({ ...steps, ...historySteps, ...events, ...ruledSteps, ...ruledEvents }), [])
 
 async function play(batch: Batch, number: number) {
   const choice = batch.site.hasArchive ? { ...steps, ...historySteps } : steps
@@ -55,13 +60,20 @@ async function play(batch: Batch, number: number) {
 }
 
 /** Runs seeds of one batch, and returns the stories. */
-async function run(mode: Mode, from: number, to: number): Promise<Story[]> {
-  const site = new Site(binary, mode)
+function run(mode: string, from: number, to: number): Promise<Played[]> {
+  const site = new Site(binary, ruledSites.get(mode) ?? (mode as Mode))
+  const [seeds, number] = [Array.from({ length: to - from }, (_, i) => from + i), Math.floor(from / batchSize)]
+  if (ruledSites.has(mode)) return finish(new Batch(site, seeds.map((seed) => new RuledStory(site, seed, traced))), (batch) => playUnderRules(batch, number, without))
+  return finish(new Batch(site, seeds.map((seed) => new Story(site, seed, traced))), (batch) => play(batch, number))
+}
+
+/** Plays a batch to its end, and closes its site. */
+async function finish<S extends Played>(batch: Batch<S>, play: (batch: Batch<S>) => Promise<void>): Promise<S[]> {
+  const { site } = batch
   const close = () => site.close()
   process.on('exit', close)
-  const batch = new Batch(site, Array.from({ length: to - from }, (_, i) => new Story(site, from + i, traced)))
   try {
-    await play(batch, Math.floor(from / batchSize))
+    await play(batch)
   } catch (error) {
     console.log(`The site failed. Its log ends:\n${site.log}`)
     await batch.each(() => Promise.reject(error as Error))
@@ -72,7 +84,7 @@ async function run(mode: Mode, from: number, to: number): Promise<Story[]> {
   return batch.stories
 }
 
-function report(mode: Mode, { seed, told, failure }: Story) {
+function report(mode: string, { seed, told, failure }: Played) {
   console.log(`\nFAILED: ${mode}, seed ${seed}\n${told.map((line) => `  ${line}\n`).join('')}${failure?.message.trim().replace(/^/gm, '  WRONG: ')}`)
   const skipped = without.length > 0 ? ` JUDGE_WITHOUT=${without.join()}` : ''
   console.log(`To run it alone, with every frame: make judge JUDGE_MODE=${mode} JUDGE_SEED=${seed} JUDGE_SEEDS=1 JUDGE_TRACE=1${skipped}`)
@@ -88,7 +100,7 @@ for (const mode of modes) {
     const failed = stories.filter((story) => story.failure)
     for (const story of failed) report(mode, story)
     failures += failed.length
-    const checks = stories.reduce((sum, story) => sum + story.moments.length, 0)
+    const checks = stories.reduce((sum, story) => sum + story.checks, 0)
     console.log(`${mode}, seeds ${from} to ${to - 1}: ${checks} checks passed, ${failed.length} seeds failed`)
   }
 }

@@ -3,9 +3,10 @@ import 'fake-indexeddb/auto'
 import { once } from 'node:events'
 import { CanvasStore, Synced } from '@woven-ecs/canvas-store'
 import { World, addComponent, createEntity, hasComponent, removeEntity } from '@woven-ecs/core'
+import type { AnyCanvasComponentDef } from '@woven-ecs/canvas-store'
 import type { Context } from '@woven-ecs/core'
 import { IDBFactory } from 'fake-indexeddb'
-import { Board, boardKey, components, idOf, kindOf } from './app'
+import { Board, boardKey, components, fieldsOf, idOf, kindOf } from './app'
 import type { Fields, Patch, View } from './app'
 import { token } from './site'
 import { taps } from './socket'
@@ -25,6 +26,8 @@ export interface Traits {
   writes: boolean
   persistent: boolean
   initialState?: Patch
+  /** The components of its build, if they are not those of app.ts. */
+  components?: Record<string, AnyCanvasComponentDef>
 }
 
 /** An edit that a page has sent and the server has acknowledged. */
@@ -68,6 +71,10 @@ export class Page implements Tap {
     return this.traits.name
   }
 
+  get #components() {
+    return this.traits.components ?? components
+  }
+
   get #insides() {
     return this.#store as unknown as Insides
   }
@@ -93,8 +100,8 @@ export class Page implements Tap {
       websocket: { url: '', documentId: this.room, clientId: this.clientId, token: token(this.room, writes, this.name), startOffline: true },
     })
     globalThis.indexedDB = this.#database // every page is in a browser of its own; the client opens its databases at once
-    await this.#store.initialize({ components: Object.values(components), singletons: [Board] })
-    this.#ctx = new World([...Object.values(components), Board, Synced], { maxEntities: 256, maxEvents: 1024, threads: 1 })._getContext()
+    await this.#store.initialize({ components: Object.values(this.#components), singletons: [Board] })
+    this.#ctx = new World([...Object.values(this.#components), Board, Synced], { maxEntities: 256, maxEvents: 1024, threads: 1 })._getContext()
     this.frame()
   }
 
@@ -199,22 +206,28 @@ export class Page implements Tap {
     return this.#insides.ecsAdapter.stableIdToEntity.get(idOf(key))!
   }
 
+  /** Returns the names of a component's references. */
+  #references(key: string): string[] {
+    return Object.entries(fieldsOf(this.#components[kindOf(key)] ?? Board)).flatMap(([name, { type }]) => (type === 'ref' ? [name] : []))
+  }
+
   /** Returns fields as the world holds them, with an entity for a reference. */
-  #inWorld(fields: Fields): Fields {
-    return typeof fields.to === 'string' ? { ...fields, to: this.#entity(`${fields.to}/`) } : fields
+  #inWorld(key: string, fields: Fields): Fields {
+    const set = this.#references(key).filter((name) => typeof fields[name] === 'string')
+    return { ...fields, ...Object.fromEntries(set.map((name) => [name, this.#entity(`${fields[name] as string}/`)])) }
   }
 
   view(): View {
     const all: Patch = { [boardKey]: Board.snapshot(this.#ctx) }
     for (const [id, entity] of this.#insides.ecsAdapter.stableIdToEntity) {
-      for (const [kind, def] of Object.entries(components)) {
+      for (const [kind, def] of Object.entries(this.#components)) {
         if (hasComponent(this.#ctx, entity, def, false)) all[`${id}/${kind}`] = def.snapshot(this.#ctx, entity)
       }
     }
-    for (const fields of Object.values(all)) {
+    for (const [key, fields] of Object.entries(all)) {
       delete fields._exists
       delete fields._version
-      if ('to' in fields) fields.to = this.#insides.ecsAdapter.entityToStableId.get(fields.to as number) ?? null
+      for (const name of this.#references(key)) fields[name] = this.#insides.ecsAdapter.entityToStableId.get(fields[name] as number) ?? null
     }
     return all
   }
@@ -222,12 +235,12 @@ export class Page implements Tap {
   add(key: string, fields: Fields) {
     const entity = createEntity(this.#ctx)
     addComponent(this.#ctx, entity, Synced, { id: idOf(key) })
-    addComponent(this.#ctx, entity, components[kindOf(key)], this.#inWorld(fields) as never)
+    addComponent(this.#ctx, entity, this.#components[kindOf(key)], this.#inWorld(key, fields) as never)
     this.#commit()
   }
 
   set(key: string, fields: Fields) {
-    Object.assign(key === boardKey ? Board.write(this.#ctx) : components[kindOf(key)].write(this.#ctx, this.#entity(key)), this.#inWorld(fields))
+    Object.assign(key === boardKey ? Board.write(this.#ctx) : this.#components[kindOf(key)].write(this.#ctx, this.#entity(key)), this.#inWorld(key, fields))
     this.#commit()
   }
 
@@ -245,5 +258,18 @@ export class Page implements Tap {
   #commit() {
     this.frame()
     this.frame()
+  }
+}
+
+/** More rounds of messages than any step needs. */
+const mostRounds = 20
+
+/** Lets the pages run until none of them has anything to say or to hear. */
+export async function settle(pages: Page[]) {
+  const traffic = () => pages.reduce((sum, page) => sum + page.traffic, 0)
+  for (let round = 0, before = -1; traffic() !== before; round++) {
+    if (round === mostRounds) throw new Error('the pages and the server never stop talking')
+    if (round > 0) before = traffic()
+    await Promise.all(pages.map((page) => page.catchUp()))
   }
 }

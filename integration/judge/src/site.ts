@@ -75,6 +75,8 @@ export class Site {
   store: string
   /** The end of what the processes have logged. */
   log = ''
+  /** Further flags of each node, from its next start on. */
+  moreFlags: string[][] = []
   readonly #root = fs.mkdtempSync(path.join(os.tmpdir(), 'weft-judge-'))
   readonly #archiveURL = pathToFileURL(this.newFolder()).href
   #redisPort = 0
@@ -139,7 +141,7 @@ export class Site {
       await until('Redis answers', async () => (await this.#askRedis('PING').catch(() => '')) === '+PONG')
     }
     for (const [i, node] of this.nodes.entries()) {
-      node.process ??= this.#spawn(this.binary, ['serve', '--log-level', 'warn', ...this.#flags(i)])
+      node.process ??= this.#spawn(this.binary, ['serve', '--log-level', 'warn', ...this.#flags(i), ...(this.moreFlags[i] ?? [])])
       await until(`node ${i} is ready`, async () => (await this.#try(i, 'GET', '/readyz'))?.status === 200)
     }
   }

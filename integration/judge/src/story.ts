@@ -1,13 +1,13 @@
 // A story is what one seed does to one room: its pages, its backend, and the model that they are held against.
 import { difference, template, viewOf } from './app'
-import type { Patch, View } from './app'
+import type { Patch } from './app'
 import { Backend } from './backend'
 import type { Snapshot } from './backend'
 import { comparable, mayReturn, mayStartFromTemplate } from './clientfaults'
 import { Follower } from './follower'
 import { Model, emptyCopy } from './model'
 import type { Copy, Edit } from './model'
-import { Page } from './page'
+import { Page, settle } from './page'
 import type { Traits } from './page'
 import { Random } from './random'
 import type { Site } from './site'
@@ -22,9 +22,6 @@ export interface Moment {
   /** Whether an archive's history must have it. */
   recorded: boolean
 }
-
-/** More rounds of messages than any step needs. */
-const mostRounds = 20
 
 export class Story {
   readonly random: Random
@@ -64,6 +61,10 @@ export class Story {
     this.pages = cast.map((traits) => new Page(this.backend.room, traits, this.#trace))
   }
 
+  get checks(): number {
+    return this.moments.length
+  }
+
   get now(): Moment {
     return this.moments.at(-1)!
   }
@@ -75,17 +76,6 @@ export class Story {
   /** Returns a number that the story has not used, so that every value names its edit. */
   serial(): number {
     return ++this.#serial
-  }
-
-  /** Runs a part of the story, unless an earlier one has failed. */
-  async run(part: (story: Story) => Promise<unknown>) {
-    if (this.failure) return
-    try {
-      await part(this)
-    } catch (error) {
-      this.failure = error as Error
-      await this.close()
-    }
   }
 
   async begin(mayFollow: boolean) {
@@ -157,20 +147,10 @@ export class Story {
     await this.check()
   }
 
-  /** Lets the pages run until none of them has anything to say or to hear. */
-  async #settle(pages: Page[]) {
-    const traffic = () => pages.reduce((sum, page) => sum + page.traffic, 0)
-    for (let round = 0, before = -1; traffic() !== before; round++) {
-      if (round === mostRounds) throw new Error('the pages and the server never stop talking')
-      if (round > 0) before = traffic()
-      await Promise.all(pages.map((page) => page.catchUp()))
-    }
-  }
-
   /** Throws unless the document is what the edits allow, and everybody who is connected shows it. */
   async check() {
     const online = this.pages.filter((page) => page.online && !page.hidden)
-    await this.#settle(online)
+    await settle(online)
     const edits = this.pages.flatMap((page) => page.takeAcknowledged().flatMap((edit) => (page.traits.writes ? [{ ...edit, page }] : [])))
     for (const { page, patch } of edits.sort((a, b) => a.timestamp - b.timestamp)) this.model.edit(page.name, patch)
     for (const page of this.pages) {
@@ -211,7 +191,7 @@ export class Story {
     await page.open()
     try {
       await page.connect(this.site.socketURL(this.random.below(2)), false)
-      await this.#settle([page])
+      await settle([page])
       await meanwhile(page)
     } finally {
       await page.close()
