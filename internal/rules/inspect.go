@@ -10,6 +10,9 @@ import (
 
 const existsName, versionName = `"_exists"`, `"_version"`
 
+// canaryKey is what `weft canary` writes. No application's schema has it.
+const canaryKey = `"weft-canary/probe"`
+
 // inherited has the names that every JavaScript object has. The client looks fields and keys up in plain
 // objects, and throws if it finds one of these.
 var inherited = func() map[string]bool {
@@ -64,7 +67,7 @@ func (s *Set) judgeKey(p *protocol.ComponentPatch, slash int, c *component, pres
 	case p.Exists == protocol.Deletes:
 	case slash == 0 && c != nil:
 		return Place, "must have a key of the form ENTITY/NAME"
-	case !described && s.RefuseUnknown:
+	case !described && s.RefuseUnknown && string(p.Key) != canaryKey:
 		return Unknown, "is not in the schema"
 	case !described:
 	case !presence && c.Sync == "ephemeral":

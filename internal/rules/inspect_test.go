@@ -92,7 +92,7 @@ func TestComponents(t *testing.T) {
 		presence bool
 		rule     string
 	}{
-		{`"e/X":{}`, false, Unknown}, {`"e/X":{"_exists":false}`, false, ""}, {`"e/P":{}`, false, Place}, {`"e/P":{}`, true, ""},
+		{`"e/X":{}`, false, Unknown}, {canaryKey + `:{"n":1}`, false, ""}, {`"e/X":{"_exists":false}`, false, ""}, {`"e/P":{}`, false, Place}, {`"e/P":{}`, true, ""},
 		{`"e/N":{"_exists":false}`, true, Place}, {`"N":{}`, false, Place}, {`"e/S":{}`, false, Place}, {`"SINGLETON/N":{}`, false, Place},
 		{`"SINGLETON/S":{}`, false, ""}, {`"__proto__":{"_exists":false}`, false, Place},
 		{`"e/V":{"_exists":true,"_version":"v1","n":"old","gone":1}`, false, ""}, {`"e/V":{"_exists":true,"_version":null,"t":null}`, false, Type},
