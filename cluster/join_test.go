@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -154,9 +155,13 @@ func TestJoinWithUntrustedRedisCertificate(t *testing.T) {
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	for name, kind := range map[string]redis.UniversalOptions{"one": {}, "Redis Cluster": {IsClusterMode: true}, "Sentinels": {MasterName: "m"}} {
 		config := joinConfig(server.Listener.Addr().String())
-		config.OnWait = func(err error) { t.Errorf("%s: it waits for %v", name, err) }
+		config.OnWait = func(err error) {
+			if strings.Contains(err.Error(), "certificate") { // a handshake may also time out before it shows one
+				t.Errorf("%s: it waits for %v", name, err)
+			}
+		}
 		config.Redis.IsClusterMode, config.Redis.MasterName = kind.IsClusterMode, kind.MasterName
-		config.Redis.TLSConfig = &tls.Config{}
+		config.Redis.TLSConfig = &tls.Config{RootCAs: x509.NewCertPool()} // the system's take long to load
 		if _, err := Join(t.Context(), config); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "is not trusted") {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -108,6 +108,7 @@ func (p *play) step(s step) string {
 		got[1].frames[s.Slot] = withoutTruth(got[0].frames[s.Slot], got[1].frames[s.Slot])
 	}
 	for slot := range slots {
+		got[1].frames[slot] = withoutSecondDeletions(got[0].frames[slot], got[1].frames[slot])
 		allowOmittedUpdates(got[0].frames[slot], got[1].frames[slot])
 	}
 	if what := got[0].compare(got[1], p.sides[0].srv.name(), p.sides[1].srv.name()); what != "" {
@@ -188,6 +189,26 @@ func withoutTruth(published, weft []frame) (out []frame) {
 			continue
 		}
 		out = append(out, f)
+	}
+	return out
+}
+
+// withoutSecondDeletions removes the messages in which Weft repeats deletions that it has just passed on. It
+// does that for a component which it has sent whole, as in a correction.
+func withoutSecondDeletions(published, weft []frame) (out []frame) {
+	deleted := map[string]bool{}
+	for _, f := range weft {
+		patches, _ := f.value["documentPatches"].([]any)
+		repeats := f.value["clientId"] == "" && len(patches) > 0
+		for _, patch := range patches {
+			for key, data := range patch.(map[string]any) {
+				deletes := data.(map[string]any)["_exists"] == false
+				repeats, deleted[key] = repeats && deletes && deleted[key], deleted[key] || deletes
+			}
+		}
+		if !repeats || len(out) < len(published) && sameJS(published[len(out)].value, f.value) {
+			out = append(out, f)
+		}
 	}
 	return out
 }

@@ -57,14 +57,16 @@ type InboundSession interface {
 	Handle(m *protocol.Message, came time.Time) bool
 	// Regrant changes the session's grant and reports whether the session is still in the room.
 	Regrant(g engine.Grant) bool
-	// Tell sends the session's room a request whose answer is of no interest.
-	Tell(r *engine.Request)
 	// Refuse closes the session's socket and removes the session.
 	Refuse(c protocol.Close)
 	// Go runs a task that the session's room or node waits for before shutting down. If the session
 	// has left, Go does nothing and returns false.
 	Go(task func()) bool
 }
+
+// Teller is an [InboundSession] that can send its room a request whose answer is of no interest. It is an
+// interface of its own because embedders may implement the other.
+type Teller interface{ Tell(r *engine.Request) }
 
 // RemoteSession is an [InboundSession] whose room may be on another node, so that its Info may lag.
 type RemoteSession interface {

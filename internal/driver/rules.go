@@ -47,10 +47,11 @@ const remindAfter = time.Second
 
 // remindLater does that once for a session, as a page reconnects once.
 func (x *Intake) remindLater(s InboundSession) {
-	if _, session, _ := s.Describe(); !x.reminded {
+	_, session, _ := s.Describe()
+	if room, ok := s.(Teller); ok && !x.reminded {
 		x.reminded = true
 		time.AfterFunc(remindAfter, func() {
-			s.Go(func() { s.Tell(&engine.Request{Kind: engine.AskRemind, Client: session}) })
+			s.Go(func() { room.Tell(&engine.Request{Kind: engine.AskRemind, Client: session}) })
 		})
 	}
 }

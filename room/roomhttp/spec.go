@@ -62,11 +62,12 @@ func (a *api) describe(o *operation) *huma.Operation {
 	}
 	for _, status := range errors {
 		r := &huma.Response{Description: http.StatusText(status)}
-		if status == http.StatusGone {
+		switch {
+		case status == http.StatusGone:
 			r.Content = a.content(types{"application/problem+json": Gone{}}, "")
-		} else if status == http.StatusUnprocessableEntity {
+		case status == http.StatusUnprocessableEntity:
 			r.Content = a.content(types{"application/problem+json": unprocessable{}}, "")
-		} else if status >= http.StatusBadRequest {
+		case status >= http.StatusBadRequest:
 			r.Content = a.content(types{"application/problem+json": Problem{}}, "")
 		}
 		d.Responses[strconv.Itoa(status)] = r
