@@ -202,12 +202,12 @@ func PageSize(limit int) int { return cmp.Or(max(0, limit), 100) }
 // PermissionChange returns the change to a grant that sets a permission. In a change, an empty
 // field keeps its value.
 func PermissionChange(p engine.Permission) engine.Grant {
-	return engine.Grant{Permission: cmp.Or(p, engine.ReadOnly)}
+	return engine.Grant{Permission: cmp.Or(p, engine.ReadOnly), Role: engine.SameRole}
 }
 
 // MetadataChange returns the change to a grant that replaces or clears the metadata.
 func MetadataChange(metadata json.RawMessage) engine.Grant {
-	return engine.Grant{Metadata: append(json.RawMessage{}, metadata...)}
+	return engine.Grant{Metadata: append(json.RawMessage{}, metadata...), Role: engine.SameRole}
 }
 
 // Kick returns what a disconnected session's socket is closed with.

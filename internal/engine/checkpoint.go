@@ -35,6 +35,8 @@ type SessionState struct {
 type LaterState struct {
 	// Subject is the author of the session's edits; see [AuthorOf]. Only a new token changes it.
 	Subject string `json:"subject,omitempty"`
+	// Role is that of the session's grant, whose stored form has no place for it.
+	Role string `json:"role,omitempty"`
 	// Holds is set once the room keeps track of what the session holds.
 	Holds *Holds `json:"holds,omitempty"`
 	// Resync is set while the session owes the answer to a resync.
@@ -88,7 +90,7 @@ func (s *State) Checkpoint() []SessionState {
 func (x *session) checkpoint() SessionState {
 	kept := SessionState{Client: x.client.id, Grant: x.grant.whole(), ExcessBytes: x.excessBytes, Suppressed: x.suppressed, Stale: x.back.stale}
 	kept.Later = LaterState{
-		Subject: x.subject, Holds: x.holds.checkpoint(),
+		Subject: x.subject, Role: x.grant.Role, Holds: x.holds.checkpoint(),
 		Resync: x.back.resync, Whole: x.back.owed, Void: x.back.void, Predates: x.back.predates,
 		WholeAll: x.back.owedAll, Seen: x.sight.seen, Heard: x.sight.heard,
 	}
@@ -104,6 +106,7 @@ func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *S
 	s := NewState(snapshot, limits)
 	parser := protocol.NewParser(s.limits.Limits)
 	for _, x := range sessions {
+		x.Grant.Role = x.Later.Role
 		session := s.enter(x.ID, x.Client, x.Grant)
 		session.excessBytes, session.suppressed = x.ExcessBytes, x.Suppressed
 		session.subject, session.holds = x.Later.Subject, s.restoreHolds(x.Later.Holds)

@@ -19,7 +19,7 @@ const (
 	Leave
 	// Received is a patch or a reconnect that a session sent: Session, Message.
 	Received
-	// Regrant changes a session's permission and metadata: Session, Grant. Nil metadata leaves it
+	// Regrant changes a session's permission, role and metadata: Session, Grant. Nil metadata leaves it
 	// unchanged, and empty metadata clears it.
 	Regrant
 	// Asked is a request from outside the room: Request. One effect carries the Answer.

@@ -32,4 +32,12 @@ type Grant struct {
 	// Subject and TokenID identify the token's holder and the token, for revocation. They are empty
 	// if unknown. Subject is also the author of the session's edits in the history.
 	Subject, TokenID string
+	// Role is the name of one of the rules' roles. If it is empty, their default role applies.
+	Role string
+	// Claims is a JSON object with what the token says of its holder, for the rules' identity. It is
+	// not stored, and may be nil.
+	Claims json.RawMessage
 }
+
+// SameRole, as the role of a [Regrant], leaves the session's role as it is.
+const SameRole = "\x00"

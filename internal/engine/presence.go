@@ -28,7 +28,7 @@ func (s *State) enter(id, clientID string, grant Grant) *session {
 		c = &client{id: clientID, quoted: protocol.AppendQuoted(nil, clientID)}
 		s.clients[clientID] = c
 	}
-	x := &session{client: c, grant: granted{grant.Permission, grant.Metadata}}
+	x := &session{client: c, grant: granted{grant.Permission, grant.Metadata, grant.Role}}
 	if len(c.sessions) > 0 {
 		x.keys = map[string]bool{}
 		if first := c.sessions[0]; first.keys == nil {

@@ -113,9 +113,12 @@ type session struct {
 type granted struct {
 	Permission Permission
 	Metadata   json.RawMessage
+	Role       string
 }
 
-func (g granted) whole() Grant { return Grant{Permission: g.Permission, Metadata: g.Metadata} }
+func (g granted) whole() Grant {
+	return Grant{Permission: g.Permission, Metadata: g.Metadata, Role: g.Role}
+}
 
 // NewState returns a room initialized from s, or an empty room if s is nil.
 func NewState(s *Snapshot, limits Limits) *State {
@@ -204,6 +207,9 @@ func (s *State) apply(e *Event) []Effect {
 		s.leave(e.Session, x)
 	case Regrant:
 		x.grant.Permission, x.subject = e.Grant.Permission, cmp.Or(e.Grant.Subject, x.subject)
+		if e.Grant.Role != SameRole {
+			x.grant.Role = e.Grant.Role
+		}
 		if e.Grant.Metadata != nil {
 			x.grant.Metadata = e.Grant.Metadata
 			if len(e.Grant.Metadata) == 0 {
