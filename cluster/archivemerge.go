@@ -118,6 +118,7 @@ func unknownTo(s, archived *room.Snapshot) (*room.Snapshot, error) {
 		Timestamp  int64                      `json:"timestamp"`
 		State      map[string]json.RawMessage `json:"state"`
 		Timestamps map[string]json.RawMessage `json:"timestamps"`
+		Authors    json.RawMessage            `json:"authors,omitempty"`
 	}
 	read := func(s *room.Snapshot, into any) error {
 		text, _ := s.MarshalJSON() // it cannot fail

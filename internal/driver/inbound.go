@@ -1,7 +1,6 @@
 package driver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,7 +126,9 @@ func (in *Inbound) skim(s InboundSession, parser *protocol.Parser, text []byte) 
 // Intake is what an [Inbound] keeps for one session.
 type Intake struct {
 	Refresher
-	reminded bool // owned by the session's reader
+	// The session's reader owns these.
+	reminded   bool
+	identified identified
 }
 
 // Receive parses and handles one message from a session. It does not retain text. If the message is
@@ -185,27 +186,13 @@ type Refresher struct {
 	// the session receives anything.
 	Authorize func(TokenRefresh) (engine.Grant, error)
 
-	grant atomic.Pointer[engine.Grant] // the latest from the authorizer; nil without rules
+	bearer atomic.Pointer[bearer] // nil without rules
 
 	mu      sync.Mutex // taken before any lock of the session's room or node
 	running bool
 	tries   int32 // attempts with the token being retried
 	next    *string
 	again   *time.Timer // retries an undecided token; nil if there is none
-}
-
-// Granted notes the grant that a session has from its authorizer.
-func (in *Inbound) Granted(r *Refresher, g engine.Grant) {
-	if in.config.Rules != nil {
-		r.grant.Store(&engine.Grant{Subject: cmp.Or(engine.AuthorOf(g), r.subject())})
-	}
-}
-
-func (r *Refresher) subject() string {
-	if g := r.grant.Load(); g != nil {
-		return g.Subject
-	}
-	return ""
 }
 
 // ErrUndecided is wrapped by an authorizer's error when it could not reach a decision, for example

@@ -16,20 +16,24 @@ import (
 // the session may be a writer by the time it reaches the room.
 func (in *Inbound) obey(s InboundSession, x *Intake, set *rules.Set, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
 	document, presence := in.inspect(s, set, m, len(text))
-	if document != nil || presence != nil {
-		room, _, client := s.Describe()
-		rules.Note(in.config.Rules, in.config.Journal, room, cmp.Or(x.subject(), client), slices.Concat(document, presence))
-	}
 	if m.Kind == protocol.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0 && !set.Report {
 		x.remindLater(s)
 	}
-	if document == nil && presence == nil || set.Report {
-		return text, m, nil
-	}
-	if document != nil {
+	if document != nil && !set.Report {
 		m.Correct.Patches = append(m.Correct.Patches, set.LeaveOut(&m.Document, document)...)
 	}
-	set.LeaveOut(&m.Presence, presence) // only its own page shows what is wrong there
+	if presence != nil && !set.Report {
+		set.LeaveOut(&m.Presence, presence) // only its own page shows what is wrong there
+	}
+	forged, changed := x.identify(s, set, &m.Presence)
+	if found := slices.Concat(document, presence, forged); len(found) > 0 {
+		room, _, client := s.Describe()
+		rules.Note(in.config.Rules, in.config.Journal, room, cmp.Or(cmp.Or(x.bearer.Load(), &nobody).subject, client), found)
+		changed = !set.Report
+	}
+	if !changed {
+		return text, m, nil
+	}
 	text = engine.Encode(m)
 	m, err := in.parse(s, parser, text)
 	return text, m, err

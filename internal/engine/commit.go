@@ -75,7 +75,7 @@ func (s *State) applyWithin(w *write, c *client) bool {
 
 // applyPatches returns false if a delta is rejected.
 func (s *State) applyPatches(w *write, c *client) bool {
-	taken := len(w.Document.Patches) == 0 || s.applyDocument(&w.Document, w.limits, w.now)
+	taken := len(w.Document.Patches) == 0 || s.applyDocument(w)
 	if taken && len(w.Presence.Patches) > 0 {
 		s.presenceSize -= c.presence.memory
 		taken = c.presence.applyAll(&w.Presence, 0)
@@ -89,11 +89,11 @@ func (s *State) applyPatches(w *write, c *client) bool {
 	return taken
 }
 
-// applyDocument applies a list of patches as one change. It returns false if a delta is rejected;
+// applyDocument applies a write's document patches as one change. It returns false if a delta is rejected;
 // see [Document.apply].
-func (s *State) applyDocument(l *protocol.List, limits *Limits, now int64) bool {
-	s.doc.age(now, limits.TombstoneTTL)
-	before := s.doc.timestamp
+func (s *State) applyDocument(w *write) bool {
+	l, before, first := &w.Document, s.doc.timestamp, s.doc.Len()
+	s.doc.age(w.now, w.limits.TombstoneTTL)
 	s.doc.count()
 	s.doc.updatedDead = false
 	if s.history != nil {
@@ -103,13 +103,16 @@ func (s *State) applyDocument(l *protocol.List, limits *Limits, now int64) bool 
 	if !s.doc.applyAll(l, s.doc.timestamp) {
 		return false
 	}
-	if s.history != nil {
-		s.history.applied(s.doc, before, l)
+	if w.reassigns {
+		first = 0
+	}
+	if authors := s.doc.attribute(w.authors, first, s.doc.timestamp); s.history != nil {
+		s.history.applied(s.doc, before, l, authors)
 	}
 	if s.doc.updatedDead {
 		s.doc.omitDeadUpdates(l)
 	}
-	s.doc.changed = now
+	s.doc.changed = w.now
 	s.doc.undelete() // the lockout has ended, or nobody could write
 	return true
 }

@@ -17,6 +17,7 @@ type component struct {
 	// the rest. A tombstone's fields have a timestamp but no value, except for _exists.
 	fields []field
 	many   *manyFields
+	author subject // of its entity
 }
 
 type field struct {

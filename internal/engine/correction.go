@@ -27,7 +27,7 @@ var closeAsksMuch = protocol.Close{Code: protocol.CodeTryLater, Reason: "too muc
 // mayAsk reports whether a session may still be sent the corrections that its write calls for, and closes
 // the session if not.
 func (s *State) mayAsk(w *write) bool {
-	asks := len(w.Correct.Patches) > 0 || w.dropped != nil || w.by.grant.Permission != ReadWrite && len(w.Document.Patches) > 0
+	asks := len(w.Correct.Patches) > 0 || w.dropped != nil || w.reads && len(w.Document.Patches) > 0
 	if asks && w.by.excessBytes > mostAnswers {
 		s.close(w.id, closeAsksMuch)
 		return false
@@ -37,7 +37,7 @@ func (s *State) mayAsk(w *write) bool {
 
 // correct sends the corrections that a write calls for.
 func (s *State) correct(w *write) {
-	if w.by.grant.Permission != ReadWrite && len(w.Document.Patches) > 0 {
+	if w.reads && len(w.Document.Patches) > 0 {
 		s.sendNamed(w, &w.Document, nil, w.size)
 	}
 	if len(w.Correct.Patches) > 0 || w.dropped != nil {

@@ -17,7 +17,9 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 			return
 		}
 	}
-	s.history.as(ChangeImport)
+	if s.history.as(ChangeImport); limits.has(edition3) {
+		snapshot = snapshot.writtenBy(r.User)
+	}
 	hadLife := limits.has(edition2) && (snapshot.timestamp > 0 || snapshot.Len() > 0)
 	switch {
 	case !limits.holds(snapshot.pages, snapshot.memory, true):
@@ -51,13 +53,16 @@ func (s *State) create(a *Answer, r *Request, limits *Limits, now int64) {
 		if hadLife {
 			s.doc.forget(now)
 		}
-		if !s.edit(a, &write{limits: limits, now: now, restores: true}, snapshot.asPatches()) {
+		authors, _ := s.doc.authorsIn(snapshot, true)
+		if !s.edit(a, &write{limits: limits, now: now, restores: true, authors: authors}, snapshot.asPatches()) {
 			s.doc.forgotten = forgotten
 			return
 		}
 	}
 	record.Created, record.Deleted = s.doc.timestamp == 0, 0
-	s.doc.note(record)
+	if s.doc.note(record); limits.hasRoles() { // a copy or a template has lost nothing
+		s.doc.doubt(0, now)
+	}
 }
 
 // asPatches returns a list with a single patch that creates the document.

@@ -22,8 +22,8 @@
 // is for. A check may leave a part of the write out or reword it, and notes in the verdict what must be
 // sent to whom because of that. No check changes the document. To add a check, add a row.
 // Those in meaning.go reword patches until they mean the same to a page as to the room. A reader's patch
-// is checked, but never committed. Those in population.go and trees.go are for rooms with rules; the rules
-// about single values were applied before, by the node that received the write.
+// is checked, but never committed. Those in roles.go, population.go and trees.go are for rooms with rules; the
+// rules about single values were applied before, by the node that received the write.
 //
 // Then it is committed (commit.go). What is left is applied as one change with one timestamp, recorded
 // for the history, and sent to everyone but its writer. If the result is over a limit, it is rolled
@@ -46,7 +46,7 @@
 // The last two concern all pages, and come at the end of the event.
 //
 // The answer to a resync is not an edit but a page's memory of what the room has lost. It is sorted into
-// two writes first (resync.go, fill.go). Creating a new room, deleting one and erasing one replace the
+// two writes first (resync.go, fill.go, credit.go). Creating a new room, deleting one and erasing one replace the
 // document instead of patching it.
 //
 // In a cluster, every node must get the same room from the same log, also while it is being upgraded. So

@@ -37,6 +37,7 @@ type Document struct {
 	owner         *owner
 	entities      *entityIndex // nil until it is needed
 	links         *linkIndex   // nil until it is needed
+	authors       authorIndex
 
 	updatedDead bool // the last change had an update to a deleted component
 	// history, unless it is nil, is told what each entry of a patch does.

@@ -21,7 +21,7 @@ func (s *State) erase(lost *Snapshot, closedUntil, now int64) {
 	s.ending = s.ending || s.notifies && s.exists()
 	d.forget(now)
 	d.count()
-	d.names = nil
+	d.names, d.authors = nil, authorIndex{}
 	was := d.Snapshot()
 	for _, of := range []*Snapshot{was, lost} {
 		if of == nil {
@@ -29,7 +29,9 @@ func (s *State) erase(lost *Snapshot, closedUntil, now int64) {
 		}
 		for _, c := range of.components() {
 			at, known := d.index[c.key]
-			d.writable(at, known, []byte(c.key), d.timestamp).delete(d, deleted, d.timestamp)
+			dead := d.writable(at, known, []byte(c.key), d.timestamp)
+			dead.delete(d, deleted, d.timestamp)
+			dead.author = noAuthor
 		}
 	}
 	s.history.as(ChangeErase)

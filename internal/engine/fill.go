@@ -146,6 +146,8 @@ func (f *filler) consider(p *protocol.ComponentPatch) {
 		}
 	case p.Exists == protocol.Deletes && c != nil && !alive:
 		f.agree(p.Key, existsTrue.Name)
+	case p.Exists != protocol.Updates && f.own[hashOf(p.Key, nil)]:
+		f.edits = append(f.edits, *p)
 	case f.mayReplace(c, p.Key) && (p.Exists != protocol.Updates || singleton):
 		f.fill = append(f.fill, *p)
 		f.edits = appendUpdate(f.edits, p.Key, slices.DeleteFunc(slices.Clone(p.Fields), func(field protocol.Field) bool {

@@ -121,14 +121,18 @@ func (d *Document) agrees(timestamp float64) (since float64, forgot bool) {
 	return timestamp, false
 }
 
-// agree returns how far a client reconnecting with timestamp last agrees with the room, and whether
-// it has also seen changes the room lacks. That is the case if last is in a forgotten range or
+// agree returns how far a reconnecting client agrees with the room, and whether
+// it has also seen changes the room lacks. That is the case if its timestamp is in a forgotten range or
 // ahead of the room. Recording a new forgotten range changes the room, so only a client with write
 // permission can trigger it.
-func (s *State) agree(last float64, writes bool, now int64) (since float64, lost bool) {
-	ahead := last > float64(s.doc.timestamp) && mayHaveGiven(last, now)
-	if ahead && writes && last >= float64(s.doc.next()) {
-		s.doc.forget(now) // avoid reissuing these timestamps for other changes
+func (s *State) agree(w *write) (since float64, lost bool) {
+	last := w.LastTimestamp
+	ahead := last > float64(s.doc.timestamp) && mayHaveGiven(last, w.now)
+	if ahead && !w.reads && last >= float64(s.doc.next()) {
+		s.doc.forgetFor(w) // avoid reissuing these timestamps for other changes
+	}
+	if !w.reads && w.role == nil {
+		s.doc.believe(last, w.now)
 	}
 	since, lost = s.doc.agrees(last)
 	if ahead && !lost {

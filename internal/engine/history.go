@@ -19,7 +19,7 @@ type Change struct {
 	Patches []byte
 	// Flips says which entries of the patches created or deleted a component. For each of them it has a
 	// uvarint: the number of other entries since the last one. Without patches, it has a 0 for each
-	// component that was imported or erased. A restore or a revert adds its [source].
+	// component that was imported or erased. A change adds the authors that it gave, and a restore or a revert its [source].
 	Flips []byte
 	// State is the document after a change that cannot be replayed, or nil. An archive keeps it as a
 	// snapshot, and not with the change. A room has at most one since it was last erased.
@@ -109,8 +109,11 @@ func (h *history) undo(timestamp int64) {
 	}
 }
 
-// applied records a list that d has just applied, without the updates that it dropped.
-func (h *history) applied(d *Document, before int64, l *protocol.List) {
+// applied records a list that d has just applied, without the updates that it dropped, and the authors that it gave.
+func (h *history) applied(d *Document, before int64, l *protocol.List, authors []byte) {
+	if authors != nil {
+		h.flips.list = slices.Concat(h.flips.list, []byte(authorsInFlips), authors)
+	}
 	if len(h.dropped) == 0 {
 		h.add(before, d.timestamp, bytes.Clone(l.Raw), h.flips.list)
 		return

@@ -13,7 +13,8 @@ func (s *State) receive(w *write) {
 	case reconnects && w.ProtocolVersion != protocol.Version:
 		s.send(w.id, protocol.VersionMismatch())
 	case reconnects || w.Kind == protocol.Patch:
-		ignored, due := s.foreignPresence(w.by.client, &w.Presence), s.trackHolds(w.by, &w.Presence)
+		s.takeRole(w)
+		ignored, due := s.foreignPresence(w.by.client, &w.Presence), s.trackHolds(w)
 		if reconnects {
 			s.reconnect(w)
 		} else if w.HasPatches() || len(w.Correct.Patches) > 0 {
@@ -27,7 +28,7 @@ func (s *State) receive(w *write) {
 
 // patch takes a page's patch. The ack comes first, and then the corrections.
 func (s *State) patch(w *write) {
-	writes, answers := w.by.grant.Permission == ReadWrite, answersResync(w.Message)
+	writes, answers := !w.reads, answersResync(w.Message)
 	switch {
 	case !writes:
 		w.origin = fromReader
@@ -58,8 +59,8 @@ func (s *State) patch(w *write) {
 
 // reconnect takes a page's offline edits, and sends it what it has missed.
 func (s *State) reconnect(w *write) {
-	x, before, writes := w.by, s.doc.timestamp, w.by.grant.Permission == ReadWrite
-	since, lost := s.agree(w.LastTimestamp, writes, w.now)
+	x, before, writes := w.by, s.doc.timestamp, !w.reads
+	since, lost := s.agree(w)
 	ahead := writes && w.LastTimestamp > float64(before)
 	x.back.predates = s.doc.predates(w.LastTimestamp)
 	if writes && w.limits.has(edition2) {

@@ -175,7 +175,7 @@ func NewRestore(r Restore) (*Request, error) {
 	case r.Keys != nil: // a request would take an empty list for all keys
 		r.Document, q.OnlyDeleted = new(Snapshot), true
 	}
-	q.Text = r.Document.wrapLive(`{"timestamp":0,"state":`, "}")
+	q.Text = r.Document.wrapLive(`{"timestamp":0,"state":`, string(appendAllAuthors(nil, r.Document.pages))+"}")
 	if !r.DryRun {
 		q.setKey(r.Key, r.Body)
 	}

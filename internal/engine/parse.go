@@ -71,6 +71,7 @@ type loader struct {
 
 	fields      []protocol.Field // of the component being read
 	keys        places           // of those that only the timestamps name
+	authors     authorship       // of the text being read
 	writtenUpto int64            // from the last Written entry read
 }
 
@@ -82,7 +83,9 @@ func (l *loader) load(data []byte, read func() error) error {
 		return fmt.Errorf("%w: %w", ErrBadSnapshot, err)
 	}
 	l.data, l.dec = text, newDecoder(text)
+	first := l.doc.Len()
 	if err = read(); err == nil {
+		l.doc.attribute(l.authors, first, 0)
 		switch _, end := l.dec.ReadToken(); {
 		case end == nil:
 			err = errors.New("text after the snapshot")
@@ -93,7 +96,7 @@ func (l *loader) load(data []byte, read func() error) error {
 	if err != nil {
 		err = fmt.Errorf("%w: %w", ErrBadSnapshot, usertext.JSONError(data, text, l.dec, err))
 	}
-	l.data, l.dec = nil, nil
+	l.data, l.dec, l.authors = nil, nil, nil
 	return err
 }
 
@@ -132,6 +135,8 @@ func (l *loader) member(name []byte) error {
 		l.keys = newPlaces(l.doc.Len())
 		defer l.doc.placeKeys(&l.keys)
 		return l.object("timestamps", l.timestamps)
+	case `"authors"`:
+		return l.readAuthors()
 	default:
 		return l.dec.SkipValue()
 	}

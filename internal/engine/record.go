@@ -27,6 +27,8 @@ type Record struct {
 	Erased int64 `json:"erased,omitempty"`
 	// Cured is the timestamp of the latest repair. A page that was last here before it gets the whole document.
 	Cured int64 `json:"cured,omitempty"`
+	// Doubted has the ends of the recent [Forgotten] ranges that are no sign of a loss; see credit.go.
+	Doubted []int64 `json:"doubted,omitempty"`
 }
 
 // Ban keeps a client out of a room.

@@ -23,7 +23,8 @@ func (s *State) recover(a *Answer, r *Request, limits *Limits, now int64) {
 					patch = append(patch, theirs.asEntry(c))
 				}
 			}
-			s.resend(nil, patch, limits, now)
+			authors, _ := s.doc.authorsIn(lost, true)
+			s.resend(nil, patch, authors, limits, now)
 		}
 	case !s.doc.Snapshot().Follows(lost.timestamp):
 		s.refill(theirs, limits, now)
@@ -64,13 +65,14 @@ func (s *State) refill(lost *Document, limits *Limits, now int64) {
 	}
 	theirs := lost.noted()
 	deletes := theirs.Deleted != 0 && !f.editedSince()
-	if first != nil || f.fill != nil || s.doc.timestamp < lost.timestamp {
-		s.resend(first, f.fill, limits, now)
+	authors, differ := s.doc.authorsIn(lost.Snapshot(), true) // pages may have brought entities back as nobody's
+	if first != nil || f.fill != nil || differ || s.doc.timestamp < lost.timestamp {
+		s.resend(first, f.fill, authors, limits, now)
 	}
 	f.fill = append(first, f.fill...)
 	f.record()
 	if f.edits != nil {
-		s.resend(nil, f.edits, limits, now)
+		s.resend(nil, f.edits, nil, limits, now)
 	}
 	if record := s.doc.noted(); theirs.Superseded > record.Superseded {
 		record.Superseded = theirs.Superseded
@@ -128,8 +130,8 @@ func (d *Document) asEntry(c *component) protocol.ComponentPatch {
 }
 
 // resend applies and broadcasts a patch that has no deltas, after deletions that spare no singleton.
-func (s *State) resend(deletions, patch protocol.ComponentPatches, limits *Limits, now int64) {
-	w := &write{Message: new(protocol.Message), origin: fromArchive, limits: limits, now: now}
+func (s *State) resend(deletions, patch protocol.ComponentPatches, authors authorship, limits *Limits, now int64) {
+	w := &write{Message: new(protocol.Message), origin: fromArchive, limits: limits, now: now, authors: authors}
 	l := &w.Document
 	l.Patches = []protocol.ComponentPatches{patch}
 	if s.check(w); deletions != nil {

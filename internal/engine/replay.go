@@ -52,11 +52,12 @@ func (d *Document) replay(c *Change) error {
 			}
 		}
 	}
+	first := d.Len()
 	if !d.applyAll(&m.Document, c.Timestamp) {
 		return errors.New("a buffer delta does not fit")
 	}
 	d.undelete()
-	return nil
+	return d.replayAuthors(c, first)
 }
 
 // replayDeletion leaves the tombstones in l, with the versions that [component.keepVersion] kept.

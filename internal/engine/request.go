@@ -216,7 +216,7 @@ func (s *State) answer(r *Request, limits *Limits, now int64) *Answer {
 	case kind == AskWrite && r.Cures && limits.has(edition3):
 		s.guard(a, r, now, func() { s.cure(a, r, limits, now) })
 	case kind == AskWrite:
-		s.guard(a, r, now, func() { s.edit(a, &write{limits: limits, now: now, client: r.Client}, r.Text) })
+		s.guard(a, r, now, func() { s.edit(a, &write{limits: limits, now: now, client: r.Client, author: r.User}, r.Text) })
 	case kind == AskRestore && limits.has(edition2):
 		s.guard(a, r, now, func() { s.restore(a, r, limits, now) })
 	case kind == AskSay:

@@ -120,6 +120,7 @@ func (s *State) replace(a *Answer, r *Request, kind ChangeKind, from, to *Snapsh
 	}
 	s.history.as(kind)
 	w := &write{limits: limits, now: now, client: r.Client, restores: true, dryRun: r.DryRun}
+	w.authors, _ = s.doc.authorsIn(to, false)
 	if !s.edit(a, w, patches) {
 		return
 	}

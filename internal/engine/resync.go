@@ -18,7 +18,7 @@ type Resync struct {
 	// Saw is the timestamp with which the client reconnected.
 	Saw int64 `json:"saw"`
 	// Own holds hashes of the fields that the session has edited since, but whose earlier value the
-	// room may have lacked. In the answer, these fields are real edits.
+	// room may have lacked, and of what its role has refused. In the answer, these fields are real edits.
 	Own []uint64 `json:"own,omitempty"`
 }
 
@@ -48,6 +48,21 @@ func (s *State) noteOwn(w *write) {
 	w.by.back.resync = &r
 }
 
+// withOwn returns r with an entry that the page's role has refused, or with as much of it as fits.
+func (r Resync) withOwn(p *protocol.ComponentPatch) *Resync {
+	if len(r.Own) == maxOwn {
+		return &r
+	}
+	if r.Own = slices.Clip(r.Own); p.Exists != protocol.Updates {
+		r.Own = append(r.Own, hashOf(p.Key, nil))
+	}
+	for _, f := range p.Fields {
+		r.Own = append(r.Own, hashOf(p.Key, f.Name))
+	}
+	r.Own = r.Own[:min(len(r.Own), maxOwn)]
+	return &r
+}
+
 // answersResync reports whether m is the published client's answer to a resync. Only its id tells
 // it from an edit that was already on its way.
 func answersResync(m *protocol.Message) bool {
@@ -60,15 +75,21 @@ func answersResync(m *protocol.Message) bool {
 func (s *State) takeAnswer(w *write) {
 	back := &w.by.back
 	f := newFiller(s.doc, back.resync)
+	credited := len(back.resync.Own) < maxOwn && s.doc.credits(float64(back.resync.Saw), w.now)
 	back.resync = nil
 	for _, p := range entries(&w.Document) {
 		f.consider(p)
 	}
 	lost, own := w.part(fromAnswer, f.fill), w.part(fromAnswer, f.edits)
-	lost.Presence = w.Presence
+	if lost.Presence = w.Presence; credited {
+		lost.role = nil
+	}
 	s.history.as(ChangeResent)
 	open := s.take(lost)
 	if open {
+		if w.role != nil && len(lost.Document.Patches) == 0 {
+			f.fill = nil
+		}
 		f.record()
 		s.history.as(ChangeEdit)
 		open = s.take(own)

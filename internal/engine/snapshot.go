@@ -16,8 +16,9 @@ import (
 //
 //	{"timestamp":n,"state":{key:data},"timestamps":{key:{field:n}}}
 //
-// Tombstones are included. Up to three more members follow: "forgotten":[[n,n],…] if there are
-// [Forgotten] ranges, "written":[[n,n],…] if there are many tombstones (see [Written]), and
+// Tombstones are included. Up to four more members follow: "authors":{entity:subject} if any entity has
+// one, "forgotten":[[n,n],…] if there are [Forgotten] ranges,
+// "written":[[n,n],…] if there are many tombstones (see [Written]), and
 // "record":{…} if the room has a [Record]. The zero Snapshot is an empty document.
 type Snapshot struct {
 	timestamp int64
@@ -115,7 +116,7 @@ func (s *Snapshot) add(c *component) {
 // of the room, so that a change can be saved without the rest.
 type Page struct{ p *page }
 
-// AppendJSON appends the page as {"state":{…},"timestamps":{…}}.
+// AppendJSON appends the page as {"state":{…},"timestamps":{…}}, with "authors" if it has any.
 func (p Page) AppendJSON(b []byte) []byte {
 	size := 0
 	for _, c := range p.p.components {
@@ -126,7 +127,7 @@ func (p Page) AppendJSON(b []byte) []byte {
 	b, _ = appendStates(b, p.p.components, true)
 	b = append(b, `},"timestamps":{`...)
 	b, _ = appendAllTimestamps(b, p.p.components, true)
-	return append(b, '}', '}')
+	return append(appendAllAuthors(append(b, '}'), []*page{p.p}), '}')
 }
 
 // Pages yields the number and the content of every page that changed after the
@@ -152,7 +153,8 @@ func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	b = s.writePages(out, b, appendStates)
 	b = append(b, `},"timestamps":{`...)
 	b = s.writePages(out, b, appendAllTimestamps)
-	b = s.appendWritten(s.appendForgotten(append(b, '}')))
+	b = appendAuthors(append(b, '}'), s.pages, func(b []byte, add appendComponents) []byte { return s.writePages(out, b, add) })
+	b = s.appendWritten(s.appendForgotten(b))
 	if s.record != nil {
 		if record, _ := json.Marshal(s.record); len(record) > len("{}") { // strings and numbers cannot fail
 			b = append(append(b, `,"record":`...), record...)

@@ -65,7 +65,8 @@ type State struct {
 	onlookers []string
 	clients   map[string]*client
 	effects   []Effect
-	write     write // of the message that is being handled; kept here to save an allocation
+	write     write    // of the message that is being handled; kept here to save an allocation
+	warrant   *warrant // likewise
 
 	present      []*client          // clients with presence, in order of first announcement
 	presenceSize int                // total, in bytes

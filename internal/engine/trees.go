@@ -32,7 +32,7 @@ func (s *State) breakCycles(w *write) {
 		t, starts := s.doc.treeAfter(rule, &w.Document)
 		var cleared protocol.ComponentPatches
 		for _, cycle := range t.cycles(starts) {
-			p := t.clearing(cycle)
+			p := t.clearing(cycle, func(c *component) bool { return w.role == nil || s.warrant.change([]byte(c.key), c) == "" })
 			key := string(p.Key)
 			if cleared = append(cleared, p); !w.mends() { // the writer wants to know which of its own links is wrong
 				key = cycle[slices.IndexFunc(cycle, t.isNew)] + t.suffix
@@ -139,11 +139,14 @@ func (t *tree) isLeaf(entity string) bool {
 }
 
 // clearing returns the entry that breaks a cycle. It clears the latest link that was there before, which is
-// the one that the writer did not know of, or else one of the write's own.
-func (t *tree) clearing(cycle []string) protocol.ComponentPatch {
-	child, latest := cycle[len(cycle)-1], int64(noTimestamp-1)
+// the one that the writer did not know of, or else one of the write's own. It leaves alone what the writer
+// may not change.
+func (t *tree) clearing(cycle []string, mayChange func(*component) bool) protocol.ComponentPatch {
+	child, latest := "", int64(noTimestamp-1)
 	for _, entity := range cycle {
-		if c := t.component(entity); !t.isNew(entity) && t.doc.writtenAt(c, t.field) > latest {
+		if c := t.component(entity); t.isNew(entity) && latest < noTimestamp {
+			child = entity
+		} else if !t.isNew(entity) && t.doc.writtenAt(c, t.field) > latest && mayChange(c) {
 			child, latest = entity, t.doc.writtenAt(c, t.field)
 		}
 	}

@@ -101,10 +101,11 @@ func (s *State) keepWithheld(h *holds, e *heldEntity, key string) {
 	s.countHeld(h, key, 1)
 }
 
-// trackHolds records the presence keys that l creates and deletes. It returns the keys whose
+// trackHolds records the presence keys that a message creates and deletes. It returns the keys whose
 // deletion no longer has to wait, as a patch.
-func (s *State) trackHolds(x *session, l *protocol.List) (due protocol.ComponentPatches) {
-	if x.holds == nil && x.grant.Permission == ReadWrite {
+func (s *State) trackHolds(w *write) (due protocol.ComponentPatches) {
+	x, l := w.by, &w.Presence
+	if x.holds == nil && !w.reads {
 		return nil
 	}
 	for _, p := range entries(l) {

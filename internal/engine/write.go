@@ -37,6 +37,14 @@ type write struct {
 	cures            bool    // it repairs the room; see [State.cure]
 	since            float64 // how far a reconnecting page agrees with the room
 
+	reads bool        // the page may not write
+	role  *rules.Role // nil unless the page's role restricts it
+	// author is that of its new entities, or empty. authors has those that it brings, which replace the
+	// room's, and after the checks also those of its new components.
+	author    string
+	authors   authorship
+	reassigns bool // it has brought some
+
 	verdict
 }
 
@@ -74,16 +82,21 @@ var checks = [...]struct {
 	{fromOffline, edition1, false, (*State).noteUpdated},
 	{fromOffline, edition1, false, (*State).oweLinks},
 	{fromEdit | fromOffline, edition1, false, (*State).dropStale},
+	{fromPage, edition3, true, (*State).obeyRole},
 	{fromPage | fromBackend, edition3, true, (*State).limitEntities},
 	{fromPage, edition3, true, (*State).limitPresence},
 	{fromAnywhere, edition3, true, (*State).breakCycles},
 	{fromEdit, edition1, false, (*State).noteCrossed},
 	{fromAnywhere, edition1, false, (*State).noteRevived},
 	{fromAnywhere, edition1, false, (*State).noteRewritten},
+	{fromAnywhere, edition3, false, (*State).noteAuthors},
 }
 
 // check gives a write its verdict.
 func (s *State) check(w *write) {
+	if !w.limits.has(edition3) {
+		w.authors = nil
+	}
 	for i := range checks {
 		if c := &checks[i]; c.origins&w.origin != 0 && w.limits.has(c.since) && (!c.ruled || w.limits.rules != nil) {
 			c.run(s, w)
@@ -100,9 +113,10 @@ func (s *State) take(w *write) bool {
 	return s.commit(w)
 }
 
-// part returns a write with the same writer and other patches.
+// part returns a write with the same writer and other patches. What it creates is nobody's, since a page's
+// answer does not say whose it was.
 func (w *write) part(from origin, patch protocol.ComponentPatches) *write {
-	part := &write{Message: new(protocol.Message), origin: from, limits: w.limits, now: w.now, id: w.id, by: w.by}
+	part := &write{Message: new(protocol.Message), origin: from, limits: w.limits, now: w.now, id: w.id, by: w.by, role: w.role}
 	part.Document = *listOf(patch)
 	part.Document.Raw = encodePatches(part.Document.Patches)
 	return part

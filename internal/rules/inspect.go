@@ -69,9 +69,9 @@ func (s *Set) judgeKey(p *protocol.ComponentPatch, slash int, c *component, pres
 		return Place, "must have a key of the form ENTITY/NAME"
 	case !described && s.RefuseUnknown && string(p.Key) != canaryKey:
 		return Unknown, "is not in the schema"
-	case !described:
-	case !presence && c.Sync == "ephemeral":
+	case !presence && c != nil && (c.Sync == "ephemeral" || c.claimed):
 		return Place, "belongs in presence, not in the document"
+	case !described:
 	case c.Singleton && string(p.Key[:slash]) != `"SINGLETON`:
 		return Place, "is a singleton, so its key must be SINGLETON/NAME"
 	case !c.Singleton && string(p.Key[:slash]) == `"SINGLETON`:

@@ -16,6 +16,7 @@ type Logged struct {
 	Report      bool   `json:"report,omitempty"`
 	MaxEntities int    `json:"max,omitempty"` // 0 means no limit
 	Trees       []Tree `json:"trees,omitempty"`
+	Access
 
 	text, presenceText []byte
 }
@@ -41,10 +42,11 @@ func (t *Tree) Concerns(p *protocol.ComponentPatch) bool {
 }
 
 func (l *Logged) prepare() {
+	l.Access.prepare()
 	l.Trees = slices.Clone(l.Trees)
 	for i := range l.Trees {
 		t := &l.Trees[i]
-		if t.suffix, t.field = "/"+quoted(t.Component)[1:], []byte(quoted(t.Name)); t.Position != "" {
+		if t.suffix, t.field = suffixOf(t.Component), []byte(quoted(t.Name)); t.Position != "" {
 			t.position = []byte(quoted(t.Position))
 		}
 	}
@@ -55,7 +57,7 @@ func (l *Logged) prepare() {
 		}
 		return text
 	}
-	l.text, l.presenceText = encode(l), encode(&Logged{Report: l.Report, MaxEntities: l.MaxEntities})
+	l.text, l.presenceText = encode(l), encode(&Logged{Report: l.Report, MaxEntities: l.MaxEntities, Access: l.forPresence()})
 }
 
 // LoggedOf returns the part of r that needs the document, or nil if there is none. r may be nil.

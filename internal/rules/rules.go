@@ -1,4 +1,4 @@
-// Package rules says what a document may hold; docs/rules.md describes that for users.
+// Package rules says what a document may hold and who may change it; docs/rules.md describes that for users.
 //
 // Rules about single values need no document. The node that receives a write checks them, with
 // [Set.Inspect], so that a log holds only what has passed. The others are checked by the engine, and
@@ -21,6 +21,7 @@ type Config struct {
 	RefuseUnknown bool
 	OldestBuild   int
 	HTML, URLs    []Field
+	Identity      []Claimed
 	// CleanHTML returns text without what could run in a page. If there is nothing of the kind, it returns
 	// text itself. It is required if HTML is set.
 	CleanHTML func(text string) string
@@ -43,6 +44,7 @@ type component struct {
 	Component
 	described bool              // by the schema
 	tree      bool              // it has a field of a tree
+	claimed   bool              // it has a field of the identity
 	fields    map[string]*field // by name, as canonical JSON
 }
 
@@ -70,6 +72,10 @@ func New(c Config) *Rules {
 	}
 	for _, t := range c.Trees {
 		s.component(t.Component).tree = true
+	}
+	for i := range s.Identity {
+		s.Identity[i].prepare()
+		s.component(s.Identity[i].Component).claimed = true
 	}
 	r := new(Rules)
 	r.set.Store(s)

@@ -25,10 +25,13 @@ const (
 	Cycle       = "tree"
 	MaxEntities = "maxEntities"
 	OldestBuild = "oldestBuild"
+	ByRole      = "role"
+	ByLock      = "lock"
+	Identity    = "identity"
 )
 
 // Names lists the rules.
-var Names = [...]string{Type, Length, Range, Enum, Version, Unknown, Place, HTML, URL, Cycle, MaxEntities, OldestBuild}
+var Names = [...]string{Type, Length, Range, Enum, Version, Unknown, Place, HTML, URL, Cycle, MaxEntities, OldestBuild, ByRole, ByLock, Identity}
 
 // Violation is one place where a rule is broken. It never has the value.
 type Violation struct {

@@ -54,6 +54,7 @@ type Snapshot struct {
 	Timestamp  int64                       `json:"timestamp"`
 	State      map[string]map[string]any   `json:"state" doc:"Components by key. Those with _exists: false were deleted."`
 	Timestamps map[string]map[string]int64 `json:"timestamps" required:"false" doc:"When each field was written."`
+	Authors    map[string]string           `json:"authors,omitempty" doc:"By entity, the subject that first created it. An entity that is missing here is nobody's."`
 }
 
 // Patch maps keys to fields. _exists: true creates a component, and _exists: false deletes it.

@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -47,7 +48,7 @@ const (
 )
 
 // presenceMark is the id suffix by which any node can recognize an agent's session.
-const presenceMark = ".presence"
+const presenceMark = engine.AgentMark
 
 func (a *api) putPresence(x *exchange) error {
 	client := x.r.PathValue("client")

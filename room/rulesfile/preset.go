@@ -28,5 +28,10 @@ func wovenCanvas(c *rules.Config) error {
 	c.HTML = []rules.Field{{Component: "text", Name: "content"}}
 	// An iframe shows url if embedUrl is empty. An avatar or an asset only ever becomes an image, which runs nothing.
 	c.URLs = []rules.Field{{Component: "embed", Name: "embedUrl"}, {Component: "embed", Name: "url"}}
+	spot := func(component, name string) rules.Spot {
+		return rules.Spot{Field: rules.Field{Component: component, Name: name}}
+	}
+	c.Locks = []rules.Lock{{Spot: spot("layer", "locked"), Covers: new(spot("block", "layerId"))}}
+	c.Follows = []rules.Spot{spot("connector", "startBlock"), spot("connector", "endBlock")}
 	return addSchemaFile(c, wovenCanvasSchema)
 }

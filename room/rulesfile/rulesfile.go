@@ -1,4 +1,4 @@
-// Package rulesfile reads a rules file, which says what a document may hold; see docs/rules.md. The result
+// Package rulesfile reads a rules file, which says what a document may hold and who may change it; see docs/rules.md. The result
 // is for the field Rules of [room.Config] or of a cluster's configuration.
 package rulesfile
 
@@ -83,6 +83,11 @@ var keys = []struct {
 	{"trees", (*reader).trees},
 	{"html", func(r *reader, f yamlfile.Field) error { return r.addFields(f, "string", &r.HTML) }},
 	{"urls", func(r *reader, f yamlfile.Field) error { return r.addFields(f, "string", &r.URLs) }},
+	{"locks", (*reader).locks},
+	{"follows", (*reader).follows},
+	{"identity", (*reader).identity},
+	{"roles", (*reader).roles},
+	{"defaultRole", (*reader).defaultRole},
 }
 
 func (r *reader) read(root *yaml.Node, names []string) error {

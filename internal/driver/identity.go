@@ -1,0 +1,78 @@
+package driver
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// bearer is what a session's latest token says of its holder.
+type bearer struct {
+	subject          string
+	claims, metadata json.RawMessage
+}
+
+// Granted notes the grant that a session has from its authorizer.
+func (in *Inbound) Granted(r *Refresher, g engine.Grant) {
+	if in.config.Rules == nil {
+		return
+	}
+	b := &bearer{engine.AuthorOf(g), g.Claims, g.Metadata}
+	if was := r.bearer.Load(); was != nil {
+		if b.subject = cmp.Or(b.subject, was.subject); b.metadata == nil {
+			b.metadata = was.metadata
+		}
+	}
+	r.bearer.Store(b)
+}
+
+// claim returns a claim, or else that member of the metadata. It is empty if neither has a text or a number.
+func (b *bearer) claim(name string) string {
+	if name == "sub" {
+		return b.subject
+	}
+	return cmp.Or(member(b.claims, name), member(b.metadata, name))
+}
+
+// member returns a member of a JSON object. A dot in the name may lead into another object.
+func member(object json.RawMessage, name string) string {
+	var members map[string]json.RawMessage
+	_ = json.Unmarshal(object, &members) // anything else has no members
+	if outer, inner, nested := strings.Cut(name, "."); nested && members[name] == nil && members != nil {
+		return member(members[outer], inner)
+	}
+	text, _ := jsonid.Text(members[name])
+	return text
+}
+
+// identify sets the identity fields in a page's presence. After a new token or new rules, the next update
+// of their component brings them all. A backend's presence is its own word.
+func (x *Intake) identify(s InboundSession, set *rules.Set, presence *protocol.List) (found []rules.Violation, changed bool) {
+	if len(set.Identity) == 0 || len(presence.Patches) == 0 {
+		return nil, false
+	}
+	if x.identified.by != set {
+		if _, session, _ := s.Describe(); engine.IsBackend(session) {
+			return nil, false
+		}
+	}
+	b := cmp.Or(x.bearer.Load(), &nobody)
+	found, met, changed := set.Identify(presence, b.claim, x.identified != identified{set, b})
+	if met {
+		x.identified = identified{set, b}
+	}
+	return found, changed
+}
+
+var nobody bearer
+
+// identified says by which rules, and as whom, a session's presence was last identified.
+type identified struct {
+	by *rules.Set
+	as *bearer
+}

@@ -1,0 +1,60 @@
+package engine
+
+import "slices"
+
+// The answer to a resync holds other people's work, so after a loss a room must take it whatever the page's
+// role. But any page can get a resync by claiming a timestamp. So the answer is exempt only if the timestamp
+// is in a [Forgotten] range for which the room has a better reason than the word of such a page, and only for
+// a while, since nobody can tell what was really lost.
+
+// creditFor is how long after a loss that is. A range ends at the time when it was recorded.
+const creditFor = 10 * 60 * clockSecond
+
+// rangeOf returns the end of the forgotten range that has a timestamp, or 0 if that is not a recent one.
+func (d *Document) rangeOf(timestamp float64, now int64) int64 {
+	for _, f := range d.forgotten {
+		if float64(f.After) < timestamp && timestamp < float64(f.Before) && now < f.Before+creditFor {
+			return f.Before
+		}
+	}
+	return 0
+}
+
+// credits reports whether the room believes that it has lost what a page saw at a timestamp.
+func (d *Document) credits(timestamp float64, now int64) bool {
+	end := d.rangeOf(timestamp, now)
+	return end != 0 && !slices.Contains(d.noted().Doubted, end)
+}
+
+// doubt notes that the ranges which end at or after a time are no sign of a loss.
+func (d *Document) doubt(from, now int64) {
+	r, had := d.noted(), d.noted().Doubted
+	r.Doubted = nil
+	for _, f := range d.forgotten {
+		if now < f.Before+creditFor && (f.Before >= from || slices.Contains(had, f.Before)) {
+			r.Doubted = append(r.Doubted, f.Before)
+		}
+	}
+	if !slices.Equal(had, r.Doubted) {
+		d.note(r)
+	}
+}
+
+// forgetFor records that a page may have seen timestamps which the room has yet to issue.
+func (d *Document) forgetFor(w *write) {
+	switch {
+	case w.role == nil:
+		d.forget(w.now)
+	case !d.passes() || !d.credits(float64(d.timestamp+1), w.now): // or it would cast doubt on a real loss
+		d.forget(w.now)
+		d.doubt(d.next(), w.now)
+	}
+}
+
+// believe ends the doubt about a range, because a page that may do everything has seen a part of it.
+func (d *Document) believe(timestamp float64, now int64) {
+	if r, end := d.noted(), d.rangeOf(timestamp, now); slices.Contains(r.Doubted, end) {
+		r.Doubted = slices.DeleteFunc(slices.Clone(r.Doubted), func(doubted int64) bool { return doubted == end })
+		d.note(r)
+	}
+}

@@ -1,0 +1,109 @@
+package rules
+
+import "bytes"
+
+// Access says who may change what. Without roles, every writer may do everything.
+type Access struct {
+	Roles       map[string]*Role `json:"roles,omitempty"`
+	DefaultRole string           `json:"default,omitempty"`
+	Locks       []Lock           `json:"locks,omitempty"`
+	// Follows has references. Whoever may change the entity that one refers to may change the entity that has it.
+	Follows []Spot `json:"follows,omitempty"`
+}
+
+// Role is what a session may do to a document.
+type Role struct {
+	Create bool  `json:"n,omitempty"`
+	Change Reach `json:"c,omitempty"`
+	Delete Reach `json:"d,omitempty"`
+	Unlock bool  `json:"u,omitempty"`
+	// Components, unless it is empty, has the only components that the role may write.
+	Components []string `json:"k,omitempty"`
+
+	suffixes map[string]bool
+}
+
+// Reach says whose entities a role may change or delete. The zero value means none.
+type Reach string
+
+// The reaches besides none.
+const (
+	Own Reach = "own"
+	All Reach = "all"
+)
+
+// Lock is a field that protects entities while it is true.
+type Lock struct {
+	Spot
+	// Covers is the reference by which an entity comes under the lock. If it is nil, the lock covers its own entity.
+	Covers *Spot `json:"covers,omitempty"`
+}
+
+// Spot is a field as a patch names it.
+type Spot struct {
+	Field
+	Suffix string `json:"-"` // how the keys of its component end, from the slash on, as canonical JSON
+	Quoted []byte `json:"-"` // its name as canonical JSON
+}
+
+// In reports whether a key is one of the spot's component.
+func (s *Spot) In(key []byte) bool { return string(suffixIn(key)) == s.Suffix }
+
+func (s *Spot) prepare() { s.Suffix, s.Quoted = suffixOf(s.Component), []byte(quoted(s.Name)) }
+
+func suffixOf(component string) string { return "/" + quoted(component)[1:] }
+
+func suffixIn(key []byte) []byte { return key[max(0, bytes.IndexByte(key, '/')):] }
+
+// Reader is the role of a session that has none of the file's.
+var Reader = new(Role)
+
+// Role returns the role with a name, which is empty for the default.
+func (a *Access) Role(name string) *Role {
+	if name == "" {
+		name = a.DefaultRole
+	}
+	if role := a.Roles[name]; role != nil {
+		return role
+	}
+	return Reader
+}
+
+// Frees reports whether a role may do everything.
+func (a *Access) Frees(r *Role) bool {
+	return r.Create && r.Change == All && r.Delete == All && r.suffixes == nil && (r.Unlock || len(a.Locks) == 0)
+}
+
+// Writes reports whether the component with a key is among those of the role.
+func (r *Role) Writes(key []byte) bool { return r.suffixes == nil || r.suffixes[string(suffixIn(key))] }
+
+func (a *Access) prepare() {
+	if len(a.Roles) == 0 {
+		*a = Access{}
+	}
+	for _, r := range a.Roles {
+		if r != nil && len(r.Components) > 0 {
+			r.suffixes = map[string]bool{}
+			for _, name := range r.Components {
+				r.suffixes[suffixOf(name)] = true
+			}
+		}
+	}
+	for i := range a.Locks {
+		if a.Locks[i].prepare(); a.Locks[i].Covers != nil {
+			a.Locks[i].Covers.prepare()
+		}
+	}
+	for i := range a.Follows {
+		a.Follows[i].prepare()
+	}
+}
+
+// forPresence returns all that presence depends on: which roles there are.
+func (a *Access) forPresence() Access {
+	names := Access{DefaultRole: a.DefaultRole, Roles: map[string]*Role{}}
+	for name := range a.Roles {
+		names.Roles[name] = new(Role)
+	}
+	return names
+}
