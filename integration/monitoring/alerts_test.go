@@ -98,6 +98,7 @@ var (
 
 		`weft_rule_violations_total{pod="a", rule="type"}`:        "0x172 900x27", // one burst
 		`weft_rule_violations_total{pod="a", rule="oldestBuild"}`: "0+60x200",
+		`weft_rule_violations_total{pod="a", rule="role"}`:        "0+60x200",
 
 		`weft_archive_last_rollback_timestamp_seconds{pod="a"}`: "0x200",
 		`weft_archive_last_rollback_timestamp_seconds{pod="b"}`: "-75660x200", // a day and a minute before the end

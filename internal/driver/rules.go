@@ -85,7 +85,7 @@ func (h Host) obey(ctx context.Context, room string, r *engine.Request, set *rul
 		if bad != nil {
 			break // the room refuses it
 		}
-		repair := engine.NewRepair(s, set, kind == engine.AskCreate)
+		repair := engine.NewRepair(s, set, r.Keys == nil && !r.OnlyDeleted)
 		if found, refuses = repair.Found, kind == engine.AskCreate && ctx.Value(repairsKey{}) == nil; found != nil {
 			text, err = repair.Snapshot().MarshalJSON()
 		}

@@ -106,6 +106,9 @@ func (s *State) reconnect(w *write) {
 	x.back.owe(append(slices.Concat(w.Correct.Patches...), w.dropped...), w.CorrectAll)
 	if !writes {
 		x.back.owe(slices.Concat(w.Document.Patches...), false)
+		for _, p := range entries(&w.Document) {
+			x.back.noteDeleted(w, p, s.doc.liveComponent(p.Key))
+		}
 	}
 	s.send(w.id, protocol.Synced(s.doc.timestamp))
 }

@@ -16,6 +16,8 @@ type returning struct {
 	void     []uint64 // hashes of the keys that are dropped from its next patch, in order
 	predates bool     // it was last here before the room was erased
 	stale    bool     // it came back with stale deltas
+	// deleted has the keys whose deletion was refused; see [State.remind]. No checkpoint has it.
+	deleted map[string]bool
 }
 
 // maxOwed limits [returning.owed], in bytes.
@@ -33,6 +35,13 @@ func (r *returning) owe(patch protocol.ComponentPatches, all bool) {
 		return size > maxOwed
 	})
 	r.owedAll = r.owedAll || all || size > maxOwed
+}
+
+// noteDeleted notes an entry that was not applied, if it is an offline deletion of c, which may be nil.
+func (r *returning) noteDeleted(w *write, p *protocol.ComponentPatch, c *component) {
+	if w.origin == fromOffline && p.Exists == protocol.Deletes && c != nil {
+		r.deleted = with(r.deleted, p.Key)
+	}
 }
 
 // askOwed has the page sent what it is owed. Its patch shows that it is done with its offline edits; the
@@ -56,7 +65,7 @@ func (s *State) askOwed(w *write) {
 		w.askWhole(whole)
 		w.CorrectAll = w.CorrectAll || back.owedAll
 	}
-	back.owed, back.owedAll = nil, false
+	back.owed, back.owedAll, back.deleted = nil, false, nil
 }
 
 // askWhole has components sent whole to the writer, after the answer to its message.

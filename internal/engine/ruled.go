@@ -81,20 +81,52 @@ func (s *State) takeRefused(w *write) {
 }
 
 // remind carries out an [AskRemind]. By now the page has most likely stopped ignoring its offline edits. In
-// case it has not, it is still owed them.
+// case it has not, as in a hidden tab, it is still owed them, and gets updates: of a whole component it would
+// reset the fields that it ignores. Only what it has deleted must come whole.
 func (s *State) remind(id string, limits *Limits, now int64) {
 	x := s.sessions[id]
 	if x == nil || x.excessBytes > mostAnswers {
 		return
 	}
-	var keys protocol.ComponentPatches
+	var list []*component
+	var deleted map[string]bool
+	add := func(c *component) {
+		switch {
+		case c.kind != live && s.withhold(x, c.key):
+		case c.kind != live:
+			list = append(list, c)
+		case x.back.deleted[c.key]:
+			list, deleted = append(list, c), withEntity(deleted, c.key)
+		default:
+			list = append(list, c.asUpdate())
+		}
+	}
 	for _, key := range x.back.owed {
-		keys = append(keys, protocol.ComponentPatch{Key: []byte(key)})
+		if c := s.doc.liveComponent([]byte(key)); c == nil {
+			add(&component{key: key})
+		} else if !x.back.owedAll {
+			add(c)
+		}
 	}
-	w := &write{Message: new(protocol.Message), limits: limits, now: now, id: id, by: x}
-	if s.sendNamed(w, listOf(keys), nil, 0); x.back.owedAll {
-		s.sendAll(id, x, now)
+	if x.back.owedAll {
+		for _, c := range s.doc.Snapshot().components() {
+			if c.kind == live {
+				add(c)
+			}
+		}
 	}
+	if w := (&write{Message: new(protocol.Message), limits: limits, now: now, id: id, by: x}); list != nil {
+		x.excessBytes += s.sendCorrection(w, list, deleted)
+	}
+}
+
+// asUpdate returns the fields of c without _exists, for a correction.
+func (c *component) asUpdate() *component {
+	part := &component{key: c.key, kind: live, size: c.size}
+	for f := range c.valued() {
+		part.fields = append(part.fields, *f)
+	}
+	return part
 }
 
 // cure carries out a write that repairs a room. A page that has thrown on a value has lost all that came with

@@ -35,6 +35,8 @@ type Def struct {
 	ElementDef *Def            `json:"elementDef"`
 	Values     []string        `json:"values"` // of an enum
 	Default    json.RawMessage `json:"default"`
+	// Highest, unless it is 0, narrows the range of a whole number. Only a preset sets it.
+	Highest float64 `json:"-"`
 }
 
 // What the client takes if a definition has no maxLength.
@@ -55,7 +57,7 @@ func (d *Def) Validate() error {
 	case "string", "binary", "boolean", "ref":
 	case "number":
 		if _, known := ranges[d.Btype]; !known {
-			return fmt.Errorf("has the unknown btype %q", d.Btype)
+			return fmt.Errorf("has the btype %q, but needs one such as float64 or uint8", d.Btype)
 		}
 	case "enum":
 		if len(d.Values) == 0 {
@@ -70,6 +72,12 @@ func (d *Def) Validate() error {
 		return fmt.Errorf("has the unknown type %q", d.Type)
 	}
 	return nil
+}
+
+// bounds returns the lowest and the highest value of a number.
+func (d *Def) bounds() [2]float64 {
+	r := ranges[d.Btype]
+	return [2]float64{r[0], cmp.Or(d.Highest, r[1])}
 }
 
 // element returns the definition of a list's elements, or nil if d is no list.
@@ -166,7 +174,7 @@ func (d *Def) judgeNumber(v []byte) (rule string) {
 		return "" // most numbers need no parsing
 	}
 	n, err := strconv.ParseFloat(string(v), 64)
-	if r := ranges[d.Btype]; err != nil || n < r[0] || n > r[1] || whole && n != math.Trunc(n) {
+	if r := d.bounds(); err != nil || n < r[0] || n > r[1] || whole && n != math.Trunc(n) {
 		return Range
 	}
 	return ""
@@ -264,7 +272,7 @@ func (d *Def) fallback() []byte {
 func (d *Def) wanted() string {
 	switch d.Type {
 	case "number":
-		if r := ranges[d.Btype]; d.Btype[0] != 'f' {
+		if r := d.bounds(); d.Btype[0] != 'f' {
 			return fmt.Sprintf("a whole number from %.0f to %.0f", r[0], r[1])
 		}
 		return "a number (" + d.Btype + ")"

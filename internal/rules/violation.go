@@ -67,7 +67,10 @@ func (v *Violation) String() string {
 	if v.Field != "" {
 		text = fmt.Sprintf("the field %q of %s", v.Field, text)
 	}
-	if text += " " + v.Problem + " (rule " + v.Rule + ")"; v.Example != nil {
+	switch text += " " + v.Problem + " (rule " + v.Rule + ")"; {
+	case v.Example != nil && v.Rule == Cycle:
+		text += "; null means no parent"
+	case v.Example != nil:
 		text += ", as in " + string(v.Example)
 	}
 	return text

@@ -84,6 +84,9 @@ type Journal struct {
 	serial int
 }
 
+// maxNamed is up to how many distinct causes a broken rule is counted for each room and author.
+const maxNamed = maxCauses / 4
+
 // count accumulates repeats of an event.
 type count struct {
 	event Entry // pending if its Count is not 0
@@ -112,6 +115,11 @@ func (j *Journal) Note(e Entry) {
 	key := string(e.Kind) + " " + e.Cause
 	if e.Kind == Node {
 		key += " " + e.Subject
+	}
+	if named := key + "\x00" + e.Subject + "\x00" + e.Author; e.Kind == Rule && (j.counts[named] != nil || len(j.counts) < maxNamed) {
+		key = named
+	} else if e.Kind == Rule { // or the last of many would be blamed for all
+		e.Subject, e.Author = "", ""
 	}
 	c := j.counts[key]
 	if c == nil && len(j.counts) >= maxCauses {

@@ -218,6 +218,9 @@ var ruleDescriptions = map[string]string{
 	rules.Cycle:       "a cycle in a tree",
 	rules.MaxEntities: "more entities than a room may have",
 	rules.OldestBuild: "a page of a build that is too old",
+	rules.ByRole:      "an edit that the session's role does not allow",
+	rules.ByLock:      "an edit of something that is locked",
+	rules.Identity:    "presence that differs from the token",
 }
 
 // describeRule describes the event of a broken rule.

@@ -2,6 +2,7 @@ package rulesfile
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -41,10 +42,27 @@ func cleanHTML(text string) string {
 	}
 	respelled, whole := respell(text)
 	if clean := policy().Sanitize(respelled); clean != respelled || !whole {
-		return clean
+		return plainQuotes(clean)
 	}
 	return text
 }
+
+// plainQuotes spells the quotes in the sanitizer's text as a browser does. Otherwise it could grow too long for
+// its field. There, < and > only ever enclose a tag.
+func plainQuotes(clean string) string {
+	var out strings.Builder
+	for part := range strings.SplitAfterSeq(clean, ">") {
+		text, _, _ := strings.Cut(part, "<")
+		out.WriteString(quotes.Replace(text))
+		out.WriteString(part[len(text):])
+	}
+	return out.String()
+}
+
+var quotes = strings.NewReplacer("&#39;", "'", "&#34;", `"`)
+
+// separating has the elements that are removed, and whose words would run into the next.
+var separating = strings.Fields("td th dt dd caption figcaption section article aside header footer nav main summary option")
 
 // respell returns text as the sanitizer would write it. whole is false if that lacks a part, such as half a
 // tag at the end, or an attribute that is repeated or in an end tag.
@@ -70,7 +88,12 @@ func respell(text string) (_ string, whole bool) {
 			}
 		}
 		token.Attr = attrs
-		out.WriteString(token.String())
+		if out.WriteString(token.String()); token.Type == html.EndTagToken && slices.Contains(separating, token.Data) {
+			out.WriteString(" ")
+		}
+	}
+	if rest := text[read:]; !strings.Contains(rest, "=") { // no tag, but words such as "x<y"
+		out.WriteString(html.EscapeString(rest))
 	}
 	return out.String(), whole && read == len(text)
 }

@@ -35,9 +35,11 @@ var harmfulHTML = map[string]string{
 	`a<a title="`:                                                             "a",
 	`<p>a</p onclick=x()>`:                                                    "<p>a</p>",
 	`a<!-- --!><img src=x onerror=x()> -->`:                                   "a --&gt;",
+	`<td title="it's">it's</td><td>"so"</td>`:                                 `it's "so" `,
+	`if x<y then stop`:                                                        "if x&lt;y then stop",
 	`<object>a<frame>b`:                                                       "ab",
-	`<noscript><p title="</noscript><img src=x onerror=x()>">`:                "&#34;&gt;",
-	`<svg><style><a title="</style><img src=x onerror=x()>">`:                 "&#34;&gt;",
+	`<noscript><p title="</noscript><img src=x onerror=x()>">`:                `"&gt;`,
+	`<svg><style><a title="</style><img src=x onerror=x()>">`:                 `"&gt;`,
 	`<math><mtext><table><mglyph><style><img src=x onerror=x()>`:              "",
 	`<<script></script>img src=x onerror=x()>`:                                "&lt;img src=x onerror=x()&gt;",
 }

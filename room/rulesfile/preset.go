@@ -33,5 +33,12 @@ func wovenCanvas(c *rules.Config) error {
 	}
 	c.Locks = []rules.Lock{{Spot: spot("layer", "locked"), Covers: new(spot("block", "layerId"))}}
 	c.Follows = []rules.Spot{spot("connector", "startBlock"), spot("connector", "endBlock")}
-	return addSchemaFile(c, wovenCanvasSchema)
+	if err := addSchemaFile(c, wovenCanvasSchema); err != nil {
+		return err
+	}
+	// The editor counts up to this in every frame. Its own strokes have at most 256 points.
+	count := c.Schema["penStroke"].Fields["pointCount"]
+	count.Highest = 4096
+	c.Schema["penStroke"].Fields["pointCount"] = count
+	return nil
 }

@@ -95,7 +95,7 @@ func TestMistakesNameTheLineAndTheNearestName(t *testing.T) {
 func TestMistakesInASchemaNameItsOwnLine(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{`"ref"`, `"reff"`, `line 3: the field note.parent has the unknown type "reff", did you mean ref?`},
-		{`"float32"`, `"float"`, `line 3: the field note.x has the unknown btype "float"`},
+		{`"float32"`, `"float"`, `line 3: the field note.x has the btype "float", but needs one such as`},
 		{`"ref"`, `"tuple"`, "line 3: the field note.parent is a list that lacks"},
 		{`"ref"`, `"string", "maxLength": "9"`, "line 3: the field note.parent has the wrong kind of value for maxLength"},
 		{`"ref"`, `"string", "maxLenght": 9`, "did you mean maxLength?"},

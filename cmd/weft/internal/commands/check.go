@@ -101,6 +101,9 @@ func (c *checkup) run(ctx context.Context, ids []string) error {
 			undo := ""
 			if done.Repairs.Repairs != nil && !c.server.asJSON {
 				undo = howToUndo(ctx, c.server, id, "repair", roomhttp.Restored{Timestamp: done.Timestamp})
+				if strings.HasPrefix(undo, "To undo") {
+					undo += "That needs mode: report in the rules, or what it brings back is repaired again.\n"
+				}
 			}
 			c.mu.Lock()
 			defer c.mu.Unlock()

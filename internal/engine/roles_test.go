@@ -1,0 +1,248 @@
+package engine
+
+import (
+	"encoding/json"
+	"reflect"
+	"testing"
+
+	"github.com/weftsync/weft/internal/rules"
+)
+
+func spot(component, name string) rules.Spot {
+	return rules.Spot{Field: rules.Field{Component: component, Name: name}}
+}
+
+func school() rules.Logged {
+	return rules.Logged{Trees: blockTree, Access: rules.Access{
+		Roles: map[string]*rules.Role{
+			"teacher":   {Create: true, Change: rules.All, Delete: rules.All, Unlock: true},
+			"student":   {Create: true, Change: rules.Own, Delete: rules.Own},
+			"editor":    {Create: true, Change: rules.All, Delete: rules.Own},
+			"commenter": {Create: true, Change: rules.Own, Delete: rules.Own, Components: []string{"comment"}},
+		},
+		Locks:   []rules.Lock{{Spot: spot("layer", "locked"), Covers: new(spot("b", "layer"))}},
+		Follows: []rules.Spot{spot("arrow", "to")},
+	}}
+}
+
+// comes is like returns for a subject with a role.
+func (s *story) comes(name, role string, last int64, offline string) {
+	s.Helper()
+	s.apply(Event{Kind: Leave, Session: name})
+	s.apply(Event{Kind: Join, Session: name, Client: name, Grant: Grant{Permission: ReadWrite, Subject: name, Role: role}})
+	s.says(name, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":%d,"documentPatches":[%s]}`, last, offline)
+}
+
+// classroom has the teacher ada's shape t, and the student bob's shape s.
+func classroom(t *testing.T) *story {
+	s := tell(t, ``).under(school())
+	s.comes("ada", "teacher", 0, `{"t/b":{"_exists":true,"x":0}}`)
+	s.comes("bob", "student", 0, `{"s/b":{"_exists":true,"x":0}}`)
+	return s
+}
+
+func authorsOf(t *testing.T, s *Snapshot) map[string]string {
+	var doc struct{ Authors map[string]string }
+	if err := json.Unmarshal([]byte(snapshotText(t, s)), &doc); err != nil {
+		t.Fatal(err)
+	}
+	return doc.Authors
+}
+
+func (s *story) credits(want map[string]string) {
+	s.Helper()
+	if got := authorsOf(s.T, s.state.doc.Snapshot()); !reflect.DeepEqual(got, want) {
+		s.Errorf("the authors are %v, want %v", got, want)
+	}
+}
+
+func TestRolesLeaveOutWhatTheyForbid(t *testing.T) {
+	const same = `{"t/b":{"x":0},"s/b":{"x":0}}`
+	for _, c := range []struct{ role, patch, has, hears, breaks string }{
+		{"student", `{"t/b":{"x":1},"s/b":{"x":1}}`, `{"t/b":{"x":0},"s/b":{"x":1}}`, `[{"t/b":{"x":0}}]`, "role"},
+		{"student", `{"t/b":{"_exists":false},"s/b":{"_exists":false}}`, `{"t/b":{"x":0}}`, `"t/b":{"_exists":true,"x":0}`, "role"},
+		{"student", `{"t/c":{"_exists":true}}`, same, `"t/c":{"_exists":false}`, "role"},
+		{"student", `{"t/b":{"_exists":true}}`, same, `"t/b":{"_exists":true,"x":0}`, ""},
+		{"student", `{"t/b":{"x":0,"_version":null}}`, same, `"ack"`, ""},
+		{"student", `{"SINGLETON/s":{"_exists":true}}`, same, `"ack"`, "role"},
+		{"student", `{"n/b":{"_exists":true}},{"n/b":{"x":2}}`, `{"t/b":{"x":0},"s/b":{"x":0},"n/b":{"x":2}}`, `"ack"`, ""},
+		{"editor", `{"t/b":{"_exists":false}},{"t/b":{"x":2}}`, `{"t/b":{"x":2},"s/b":{"x":0}}`, `"t/b":{"_exists":true,"x":2}`, "role"},
+		{"commenter", `{"n/comment":{"_exists":true},"n/b":{"_exists":true}}`, same, `"n/comment":{"_exists":false}`, "role"},
+		{"commenter", `{"n/comment":{"_exists":true},"s/b":{"x":1}}`, `{"t/b":{"x":0},"s/b":{"x":0},"n/comment":{}}`, `"s/b":{"x":0}`, "role"},
+		{"guest", `{"s/b":{"x":1}}`, same, `"s/b":{"_exists":true,"x":0}`, "role"},
+		{"", `{"n/b":{"_exists":true}}`, same, `"n/b":{"_exists":false}`, "role"},
+	} {
+		t.Run(c.role+c.patch, func(t *testing.T) {
+			s := classroom(t)
+			s.apply(Event{Kind: Regrant, Session: "bob", Grant: Grant{Permission: ReadWrite, Role: c.role}})
+			s.apply(Event{Kind: Regrant, Session: "bob", Grant: Grant{Permission: ReadWrite, Role: SameRole}})
+			s.edits("bob", c.patch)
+			s.has(c.has)
+			if s.hears("bob", c.hears); c.breaks == "" {
+				s.breaks()
+			} else {
+				s.breaks(c.breaks)
+			}
+		})
+	}
+}
+
+func TestReportModeOnlyCountsRefusals(t *testing.T) {
+	s, report := classroom(t), school()
+	report.Report = true
+	s.under(report).comes("eve", "", 0, `{"t/b":{"x":1},"s/b":{"_exists":false}}`)
+	s.breaks("role", "role")
+	s.has(`{"t/b":{"x":1}}`)
+}
+
+func TestLocks(t *testing.T) {
+	s := classroom(t)
+	s.edits("bob", `{"l/layer":{"_exists":true,"locked":true},"s/b":{"layer":"l"},"free/b":{"_exists":true}}`)
+	const locked = `{"t/b":{"x":0},"s/b":{"x":0,"layer":"l"},"l/layer":{"locked":true},"free/b":{}}`
+	for _, patch := range []string{
+		`{"s/b":{"x":1}}`, `{"s/b":{"layer":null}}`, `{"s/b":{"_exists":false}}`, `{"s/c":{"_exists":true}}`,
+		`{"n/b":{"_exists":true,"layer":"l"}}`, `{"free/b":{"layer":"\u006c"}}`,
+		`{"l/layer":{"locked":false}}`, `{"l/layer":{"_exists":true}}`, `{"l/layer":{"_exists":false}}`,
+	} {
+		s.edits("bob", patch)
+		s.breaks("lock")
+		s.has(locked)
+	}
+	s.edits("bob", `{"l/layer":{"locked":false,"name":"mine"}},{"s/b":{"x":1}}`)
+	s.hears("", `[{"l/layer":{"name":"mine"}}]`)
+	s.edits("ada", `{"s/b":{"x":2},"l/layer":{"locked":false}}`)
+	s.edits("bob", `{"s/b":{"x":3}}`)
+	s.breaks()
+}
+
+func TestArrowsFollowTheirShape(t *testing.T) {
+	s := classroom(t)
+	s.edits("ada", `{"a/arrow":{"_exists":true,"to":"s"},"a/b":{"_exists":true},"z/arrow":{"_exists":true,"to":null}}`)
+	s.edits("bob", `{"s/b":{"x":1},"a/b":{"x":1}}`)
+	s.breaks()
+	s.edits("bob", `{"z/arrow":{"to":"s"},"a/b":{"_exists":false}}`)
+	s.breaks("role", "role")
+	s.edits("bob", `{"s/b":{"_exists":false},"a/arrow":{"to":null}}`)
+	s.edits("bob", `{"s/b":{"_exists":true},"a/arrow":{"to":"s"},"z/arrow":{"to":"s"}}`) // an undo, and a grab
+	s.breaks("role")
+	s.has(`{"t/b":{"x":0},"s/b":{},"a/b":{"x":1},"a/arrow":{"to":"s"},"z/arrow":{"to":null}}`)
+
+	s.edits("ada", `{"t/b":{"_exists":false}}`)
+	s.edits("bob", `{"t/b":{"_exists":true},"n/arrow":{"_exists":true,"to":"t"}}`)
+	s.hears("", `[{"n/arrow":{"_exists":true,"to":null}}]`)
+	s.hears("bob", `"n/arrow":{"to":null}`)
+}
+
+func TestCycleIsBrokenWhereTheRoleAllows(t *testing.T) {
+	s := classroom(t)
+	s.edits("ada", `{"t/b":{"parent":"s"}}`)
+	s.edits("bob", `{"s/b":{"parent":"t"}}`)
+	s.has(`{"t/b":{"x":0,"parent":"s"},"s/b":{"x":0,"parent":null}}`)
+}
+
+func TestReminderSendsOnlyDeletionsBackWhole(t *testing.T) {
+	s := classroom(t)
+	s.edits("ada", `{"u/b":{"_exists":true,"x":0}}`)
+	s.comes("bob", "student", 1, `{"t/b":{"x":1},"u/b":{"_exists":false},"u/c":{"_exists":true}}`)
+	s.ask(&Request{Kind: AskRemind, Client: "bob"})
+	s.hears("bob", `[{"t/b":{"x":0},"u/b":{"_exists":true,"x":0},"u/c":{"_exists":false}}]`)
+}
+
+func TestAnswerIsExemptOnlyAfterALoss(t *testing.T) {
+	const answer = `{"t/b":{"_exists":true,"x":7},"s/b":{"_exists":true,"x":7}}`
+	for name, c := range map[string]struct {
+		before  func(*story)
+		offline string
+		exempt  bool
+	}{
+		"a claim":                 {before: func(*story) {}},
+		"a second claim":          {before: func(s *story) { s.comes("eve", "student", 9, ``); s.edits("ada", `{"t/b":{"y":0}}`) }},
+		"a crash":                 {before: (*story).crash, exempt: true},
+		"a crash, and a claim":    {before: func(s *story) { s.crash(); s.comes("eve", "student", s.now+5, ``) }, exempt: true},
+		"a crash long ago":        {before: func(s *story) { s.crash(); s.now += creditFor }},
+		"a crash, and a refusal":  {before: (*story).crash, offline: `{"t/b":{"x":7}}`},
+		"the teacher's word":      {before: func(s *story) { s.comes("eve", "student", 9, ``); s.comes("ada", "teacher", 4, ``) }, exempt: true},
+		"a copy of a sound board": {before: func(s *story) { s.isCopied() }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := classroom(t)
+			s.handsOver = true
+			c.before(s)
+			s.comes("bob", "student", 5, c.offline)
+			s.hears("bob", `"resync"`)
+			s.answers("bob", answer)
+			x := func(key string) string { return s.state.doc.valueIn(s.state.doc.known([]byte(key)), []byte(`"x"`)).raw }
+			if x(`"s/b"`) != "7" || (x(`"t/b"`) == "7") != c.exempt {
+				t.Errorf("the room has %s", snapshotText(t, s.state.doc.Snapshot()))
+			}
+			if !c.exempt {
+				s.hears("bob", `"t/b":{"x":0}`)
+			}
+		})
+	}
+}
+
+// isCopied goes on in a copy of the room.
+func (s *story) isCopied() {
+	r, _ := NewCreate(s.state.doc.Snapshot())
+	r.User, s.state = "copier", NewState(nil, Limits{})
+	s.ask(r)
+}
+
+func TestAuthorsOutlastAllButAnErasure(t *testing.T) {
+	s := tell(t, `{"old/b":{"_exists":true}}`)
+	start := s.state.doc.Snapshot()
+	s.state.KeepChanges()
+	var changes []Change
+	want := map[string]string{"t": "ada", "n": "cy"}
+	for _, step := range []func(){
+		func() { s.comes("ada", "", 0, `{"t/b":{"_exists":true},"old/c":{"_exists":true}}`) },
+		func() {
+			s.ask(&Request{Kind: AskWrite, Subject: "key", User: "cy", Text: []byte(`[{"n/b":{"_exists":true}}]`)})
+		},
+		func() { s.comes("bob", "", 0, `{"t/b":{"_exists":false}}`) },
+		func() { s.edits("bob", `{"t/c":{"_exists":true}}`) },
+		func() {
+			from, _ := ParseSnapshot([]byte(`{"timestamp":1,"state":{"n/b":{},"old/b":{},"r/b":{}},"authors":{"n":"eve","r":"dan","old":"dan"}}`))
+			r, _ := NewRestore(Restore{Document: from})
+			want["r"], want["old"], r.Past = "dan", "dan", &Past{}
+			s.ask(r)
+		},
+	} {
+		step()
+		changes = append(changes, s.state.Changes()...)
+	}
+	s.credits(want)
+	now := s.state.doc.Snapshot()
+	if replayed, err := start.Replay(changes); err != nil || snapshotText(t, replayed) != snapshotText(t, now.AsRead(nil)) {
+		t.Errorf("a replay gives %s, %v; want %s", snapshotText(t, replayed), err, snapshotText(t, now))
+	}
+	var pages PageParser
+	for _, page := range now.Pages(-1) {
+		if err := pages.Parse(page.AppendJSON(nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if loaded, _ := pages.Snapshot(now.timestamp); !reflect.DeepEqual(authorsOf(t, loaded), want) {
+		t.Errorf("its pages have %v", authorsOf(t, loaded))
+	}
+	s.isCopied()
+	s.credits(want)
+
+	s.state = NewState(nil, Limits{}) // the store is lost, and a page is faster than the archive
+	s.comes("eve", "", now.timestamp, ``)
+	s.answers("eve", `{"n/b":{"_exists":true}}`)
+	s.credits(nil)
+	lost, _ := NewRecover(now)
+	s.ask(lost)
+	s.credits(want)
+
+	s.ask(&Request{Kind: AskErase})
+	s.credits(nil)
+}
+
+func TestHandWrittenRoomIsItsUsers(t *testing.T) {
+	s := &story{T: t, state: NewState(nil, Limits{}), limits: Limits{}.WithDefaults()}
+	s.ask(&Request{Kind: AskCreate, User: "ada", Text: []byte(`{"timestamp":0,"state":{"a/b":{},"SINGLETON/s":{}},"authors":["as","before"]}`)})
+	s.credits(map[string]string{"a": "ada"})
+}
