@@ -214,7 +214,7 @@ func TestAuthorsOutlastAllButAnErasure(t *testing.T) {
 	}
 	s.credits(want)
 	now := s.state.doc.Snapshot()
-	if replayed, err := start.Replay(changes); err != nil || snapshotText(t, replayed) != snapshotText(t, now.AsRead(nil)) {
+	if replayed, err := start.Replay(changes); err != nil || snapshotText(t, replayed) != snapshotText(t, now) {
 		t.Errorf("a replay gives %s, %v; want %s", snapshotText(t, replayed), err, snapshotText(t, now))
 	}
 	var pages PageParser
