@@ -28,6 +28,7 @@ import (
 
 	"github.com/weftsync/weft/authz/internal/authz"
 	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/room"
 )
 
@@ -118,8 +119,8 @@ func RememberRefusals(inner Authorizer, ttl time.Duration) Authorizer {
 }
 
 // Insecure gives any non-empty token read and write access to every room, except that
-// [InsecureReader] gets read-only access. It is for local development. If the token is a JWT, its sub is
-// taken for the subject, unchecked.
+// [InsecureReader] gets read-only access. It is for local development. If the token is a JWT, its sub,
+// role and other claims are believed, unchecked.
 type Insecure struct{}
 
 // InsecureReader is the token that gets read-only access from [Insecure].
@@ -133,18 +134,20 @@ func (Insecure) Authorize(_ context.Context, info Info) (room.Grant, error) {
 	if info.Token == InsecureReader {
 		return room.Grant{Permission: room.ReadOnly}, nil
 	}
-	return room.Grant{Permission: room.ReadWrite, Subject: claimedSubject(info.Token)}, nil
+	g := claimed(info.Token)
+	g.Permission = room.ReadWrite
+	return g, nil
 }
 
-// claimedSubject returns the sub of a token that looks like a JWT.
-func claimedSubject(token string) string {
+// claimed returns what a token that looks like a JWT says of its holder.
+func claimed(token string) room.Grant {
 	_, rest, _ := strings.Cut(token, ".")
 	payload, _, isJWT := strings.Cut(rest, ".")
 	text, err := base64.RawURLEncoding.DecodeString(payload)
-	var claims struct{ Sub json.RawMessage }
-	if !isJWT || err != nil || json.Unmarshal(text, &claims) != nil {
-		return ""
+	var claims *struct{ Sub, Role json.RawMessage }
+	if !isJWT || err != nil || json.Unmarshal(text, &claims) != nil || claims == nil {
+		return room.Grant{}
 	}
 	subject, _ := jsonid.Text(claims.Sub)
-	return subject
+	return room.Grant{Subject: subject, Role: rolename.InJSON(claims.Role), Claims: text}
 }

@@ -19,3 +19,11 @@ func TestInsecureTakesOnlyTheSubOfAJWTForTheSubject(t *testing.T) {
 		}
 	}
 }
+
+func TestInsecureBelievesARole(t *testing.T) {
+	const claims = `{"role":"teacher","name":"Ada"}`
+	token := "e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".x"
+	if g, err := (authz.Insecure{}).Authorize(t.Context(), authz.Info{Token: token}); err != nil || g.Role != "teacher" || string(g.Claims) != claims {
+		t.Errorf("%+v, %v", g, err)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/cluster/internal/edge"
+	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
 	"github.com/weftsync/weft/cluster/internal/redisx"
@@ -131,6 +132,15 @@ func (n *Node) Sessions(ctx context.Context, roomID string) ([]room.SessionInfo,
 // [ErrNoAnswer].
 func (n *Node) SetPermission(ctx context.Context, roomID, session string, p room.Permission) error {
 	return n.change(ctx, replog.Item{Kind: replog.ItemRegrant, Room: roomID, Session: session, Grant: driver.PermissionChange(p)})
+}
+
+// SetRole changes a session's role under the rules until its next token. An empty role means their
+// default role. It behaves like [Node.SetPermission], and may also return [room.ErrUpgrading].
+func (n *Node) SetRole(ctx context.Context, roomID, session, role string) error {
+	if n.life.Load().versions.written() < format.Rules {
+		return room.ErrUpgrading
+	}
+	return n.change(ctx, replog.Item{Kind: replog.ItemRegrant, Room: roomID, Session: session, Grant: driver.RoleChange(role)})
 }
 
 // SetMetadata replaces a session's metadata; nil clears it. Otherwise it behaves like

@@ -173,6 +173,7 @@ func (v *versions) turn(version int) {
 		return
 	}
 	v.inc.Log.Info("shared data is now written in another format version", "version", version, "before", before)
+	v.inc.edge.VersionChanged()
 	v.inc.ownership.WakeUp() // the ring may have changed
 	if err := v.inc.gossip.Rebroadcast(); err != nil {
 		v.inc.Log.Warn("other nodes will learn this node's format version later", "error", err)

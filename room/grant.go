@@ -30,6 +30,12 @@ const (
 //	// Subject and TokenID identify the token's holder and the token, for revocation. Subject is also
 //	// the author of the session's edits in the history.
 //	Subject, TokenID string
+//	// Role is the name of one of the rules' roles. If it is empty, also on a refresh, their
+//	// default role applies. A role that they lack only reads.
+//	Role string
+//	// Claims is a JSON object with what the token says of its holder, for the rules' identity.
+//	// It is neither stored nor logged, and may be nil.
+//	Claims json.RawMessage
 type Grant = engine.Grant
 
 // TokenRefresh is a client's request to be reauthorized. Its fields are:

@@ -118,6 +118,12 @@ func (m *Manager) SetPermission(_ context.Context, id, session string, p Permiss
 	return m.session(id, session, func(r *Room) error { return r.SetPermission(session, p) })
 }
 
+// SetRole changes a session's role under the rules, starting with its next message and until its next
+// token. An empty role means their default role. It may return [ErrNoSession].
+func (m *Manager) SetRole(_ context.Context, id, session, role string) error {
+	return m.session(id, session, func(r *Room) error { return r.regrant(session, driver.RoleChange(role)) })
+}
+
 // SetMetadata implements [Host].
 func (m *Manager) SetMetadata(_ context.Context, id, session string, metadata json.RawMessage) error {
 	return m.session(id, session, func(r *Room) error { return r.SetMetadata(session, metadata) })

@@ -26,7 +26,8 @@ func TestImportsNoNetworkPackages(t *testing.T) {
 		switch {
 		case dep == "github.com/weftsync/weft/internal/pieces", dep == "github.com/weftsync/weft/internal/jsonequal",
 			dep == "github.com/weftsync/weft/internal/usertext", dep == "github.com/weftsync/weft/internal/jsonid",
-			dep == "github.com/weftsync/weft/internal/near", dep == "github.com/weftsync/weft/internal/rules": // they only compute
+			dep == "github.com/weftsync/weft/internal/near", dep == "github.com/weftsync/weft/internal/rolename",
+			dep == "github.com/weftsync/weft/internal/rules": // they only compute
 		case dep == "github.com/weftsync/weft/internal/engine", dep == "github.com/weftsync/weft/internal/driver",
 			dep == "github.com/weftsync/weft/internal/flow", dep == "github.com/weftsync/weft/internal/writebehind":
 		case dep == "net", strings.HasPrefix(dep, "net/"),

@@ -303,7 +303,7 @@ func (r *Room) infoLocked(id string) (SessionInfo, error) {
 	if !ok {
 		return SessionInfo{}, driver.NoSession(id)
 	}
-	return SessionInfo{Room: r.id, ID: id, Client: client, Permission: grant.Permission, Metadata: grant.Metadata}, nil
+	return SessionInfo{Room: r.id, ID: id, Client: client, Permission: grant.Permission, Role: grant.Role, Metadata: grant.Metadata}, nil
 }
 
 // SetPermission changes what a session may do, starting with its next message. It may return

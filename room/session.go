@@ -150,6 +150,7 @@ type SessionRemoved struct {
 //
 //	Room, ID, Client string
 //	Permission       Permission
+//	Role             string // as it was granted; empty stands for the rules' default role
 //	Metadata         json.RawMessage
 //	Node             string // the node that holds the socket; empty if there is only one
 //

@@ -29,7 +29,13 @@ type ClaimNames struct {
 	// it followed by a colon: a token for "alice" is valid for the clients "alice" and "alice:tab2".
 	// By default a token works with any client id, so one client can impersonate another.
 	Client string
+	// Role names the claim with the session's role under the rules: "role". If it is absent or null,
+	// the default role applies. A value that is no name gives a role that no rules have.
+	Role string
 }
+
+// defaultRoleClaim may also be the name of another claim, as it could before there were roles.
+const defaultRoleClaim = "role"
 
 func (n ClaimNames) withDefaults() (ClaimNames, error) {
 	n.Room = cmp.Or(n.Room, "roomId")
@@ -38,6 +44,9 @@ func (n ClaimNames) withDefaults() (ClaimNames, error) {
 	fields := []struct{ field, name string }{{"Room", n.Room}, {"Write", n.Write}, {"Metadata", n.Metadata}}
 	if n.Client != "" {
 		fields = append(fields, struct{ field, name string }{"Client", n.Client})
+	}
+	if n.Role = cmp.Or(n.Role, defaultRoleClaim); n.Role != defaultRoleClaim {
+		fields = append(fields, struct{ field, name string }{"Role", n.Role})
 	}
 	registered := []string{"iss", "sub", "aud", "exp", "nbf", "iat", "jti"}
 	for i, f := range fields {

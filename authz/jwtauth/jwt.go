@@ -18,6 +18,7 @@ import (
 
 	"github.com/weftsync/weft/authz/internal/authz"
 	"github.com/weftsync/weft/authz/internal/call"
+	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/room"
 )
 
@@ -81,7 +82,7 @@ const (
 
 // Authorizer is an [authz.Authorizer] for signed JSON Web Tokens. A token is valid for exactly the
 // room named by its room claim; there is no wildcard. It grants write access if its write claim is
-// true. The grant expires at the token's exp, if any.
+// true. The grant expires at the token's exp, if any, and its Claims are the token's payload.
 type Authorizer struct {
 	parser *jwt.Parser
 	names  ClaimNames
@@ -263,7 +264,11 @@ func (j *Authorizer) Authorize(ctx context.Context, info authz.Info) (room.Grant
 	if err != nil {
 		return room.Grant{}, err
 	}
-	return j.grant(c, info)
+	g, err := j.grant(c, info)
+	if err == nil {
+		g.Claims, err = j.parser.DecodeSegment(strings.Split(info.Token, ".")[1]) // a verified token has three parts
+	}
+	return g, err
 }
 
 // grant builds the grant from the claims of a verified token.
@@ -285,7 +290,7 @@ func (j *Authorizer) grant(c claims, info authz.Info) (room.Grant, error) {
 	if err != nil {
 		return room.Grant{}, err
 	}
-	g := room.Grant{Permission: room.ReadOnly, Metadata: c.raw(j.names.Metadata)}
+	g := room.Grant{Permission: room.ReadOnly, Metadata: c.raw(j.names.Metadata), Role: rolename.InJSON(c.find(j.names.Role))}
 	if write {
 		g.Permission = room.ReadWrite
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/room"
 )
 
@@ -21,6 +22,8 @@ type MintConfig struct {
 	Client string
 	// Write lets the bearer change the room.
 	Write bool
+	// Role is the bearer's role under the server's rules. If it is empty, their default role applies.
+	Role string
 	// TTL is how long from now the token is valid, rounded down to whole
 	// seconds; it must be at least one.
 	TTL time.Duration
@@ -30,6 +33,8 @@ type MintConfig struct {
 	Issuer, Audience string
 	// Claims must match the authorizer's Config.Claims.
 	Claims ClaimNames
+	// Extra holds further claims, such as a name. None may be one that the other fields set.
+	Extra map[string]any
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 }
@@ -54,6 +59,9 @@ func Mint(secret []byte, cfg MintConfig) (string, error) {
 	case cfg.Metadata != nil && !json.Valid(cfg.Metadata):
 		return "", errors.New("authz: token metadata is not JSON")
 	}
+	if err := rolename.Check(cfg.Role); err != nil {
+		return "", fmt.Errorf("authz: token role %w", err)
+	}
 	now := time.Now
 	if cfg.Now != nil {
 		now = cfg.Now
@@ -77,6 +85,18 @@ func Mint(secret []byte, cfg MintConfig) (string, error) {
 		c["aud"] = cfg.Audience
 	}
 	c[names.Room] = cfg.Room
+	if cfg.Role != "" {
+		if _, taken := c[names.Role]; taken {
+			return "", fmt.Errorf("authz: the claim %q cannot also hold the role; give the role claim another name", names.Role)
+		}
+		c[names.Role] = cfg.Role
+	}
+	for name, value := range cfg.Extra {
+		if _, taken := c[name]; taken {
+			return "", fmt.Errorf("authz: token has the claim %q already", name)
+		}
+		c[name] = value
+	}
 	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, c).SignedString(secret)
 	if err != nil {
 		return "", fmt.Errorf("authz: sign token: %w", err)

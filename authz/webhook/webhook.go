@@ -16,6 +16,7 @@ import (
 	"github.com/weftsync/weft/authz/internal/call"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/jsonid"
+	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/room"
 )
 
@@ -57,7 +58,8 @@ const (
 // only at connect. The response may be at most 64 KiB:
 //
 //   - Any 2xx with {"permissions":"readonly" or "readwrite", "metadata":any JSON, "expiresAt":Unix
-//     seconds} is a grant. The last two fields are optional.
+//     seconds} is a grant. The last two fields are optional, as are "subject", "role" and the
+//     object "claims"; see [room.Grant].
 //   - 401 (invalid token: [authz.BadToken]) and 403 (valid token without access to this room:
 //     [authz.Refused]) are refusals. If the body is {"reason":"…"} and the reason does not quote
 //     the token, it is sent to the client, truncated to MaxReason bytes.
@@ -275,6 +277,8 @@ func webhookGrant(answer []byte) (room.Grant, error) {
 		Metadata    json.RawMessage `json:"metadata"`
 		ExpiresAt   json.RawMessage `json:"expiresAt"`
 		Subject     json.RawMessage `json:"subject"`
+		Role        json.RawMessage `json:"role"`
+		Claims      json.RawMessage `json:"claims"`
 	}
 	if json.Unmarshal(answer, &body) != nil {
 		return room.Grant{}, errors.New("answer is not a JSON object with permissions")
@@ -282,7 +286,10 @@ func webhookGrant(answer []byte) (room.Grant, error) {
 	if !body.Permissions.Valid() {
 		return room.Grant{}, errors.New(`answer's permissions must be "readonly" or "readwrite"`)
 	}
-	g := room.Grant{Permission: body.Permissions, Metadata: call.NotNull(body.Metadata)}
+	g := room.Grant{Permission: body.Permissions, Metadata: call.NotNull(body.Metadata), Role: rolename.InJSON(body.Role)}
+	if bytes.HasPrefix(body.Claims, []byte("{")) {
+		g.Claims = body.Claims
+	}
 	g.Subject, _ = jsonid.Text(body.Subject) // as in a JWT, only a string or a number counts
 	if raw := call.NotNull(body.ExpiresAt); raw != nil {
 		expires, ok := call.UnixSeconds(raw)

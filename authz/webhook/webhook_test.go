@@ -128,6 +128,8 @@ func TestWebhookResponses(t *testing.T) {
 	}{
 		{"readonly", 200, `{"permissions":"readonly"}`, &room.Grant{Permission: room.ReadOnly}, ""},
 		{"201", 201, `{"permissions":"readwrite","metadata":null,"expiresAt":null}`, &room.Grant{Permission: room.ReadWrite}, ""},
+		{"role", 200, `{"permissions":"readonly","role":"teacher","claims": {"name":"Ada"}}`, &room.Grant{Permission: room.ReadOnly, Role: "teacher", Claims: []byte(`{"name":"Ada"}`)}, ""},
+		{"odd role", 200, `{"permissions":"readonly","role":["teacher"],"claims":[]}`, &room.Grant{Permission: room.ReadOnly, Role: "(invalid)"}, ""},
 		{"no permissions", 200, `{}`, nil, ""},
 		{"unknown permissions", 200, `{"permissions":"admin"}`, nil, ""},
 		{"permissions in other case", 200, `{"permissions":"ReadWrite"}`, nil, ""},

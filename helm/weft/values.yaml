@@ -59,6 +59,8 @@ auth:
   issuer: ""
   # -- Value that a token's `aud` claim must equal or contain.
   audience: ""
+  # -- Role in the token of `helm test`, if the rules have roles. It must create and delete any component.
+  testRole: ""
 
 # The Redis through which nodes share rooms (`mode: cluster`).
 redis:

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/journal"
 	"github.com/weftsync/weft/room/protocol"
@@ -204,6 +205,9 @@ func PageSize(limit int) int { return cmp.Or(max(0, limit), 100) }
 func PermissionChange(p engine.Permission) engine.Grant {
 	return engine.Grant{Permission: cmp.Or(p, engine.ReadOnly), Role: engine.SameRole}
 }
+
+// RoleChange returns the change to a grant that sets a role.
+func RoleChange(role string) engine.Grant { return engine.Grant{Role: rolename.Of(role)} }
 
 // MetadataChange returns the change to a grant that replaces or clears the metadata.
 func MetadataChange(metadata json.RawMessage) engine.Grant {

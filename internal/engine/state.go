@@ -331,6 +331,7 @@ type SessionInfo struct {
 	ID         string          `json:"sessionId"`
 	Client     string          `json:"clientId"`
 	Permission Permission      `json:"permissions"`
+	Role       string          `json:"role,omitempty"`
 	Metadata   json.RawMessage `json:"metadata,omitempty"`
 	Node       string          `json:"node,omitempty"` // node holding the socket; empty if there is only one
 }

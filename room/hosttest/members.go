@@ -1,6 +1,7 @@
 package hosttest
 
 import (
+	"context"
 	"encoding/json"
 	"reflect"
 	"strings"
@@ -22,12 +23,12 @@ func (x *x) same(got, want any) {
 	}
 }
 
-// filled checks that no member of a struct is zero, except Damaged. The member node, which names a node,
+// filled checks that no member of a struct is zero, except Damaged and Role. The member node, which names a node,
 // must be set only if there are several hosts.
 func (x *x) filled(v any, node string) {
 	x.Helper()
 	for member, value := range reflect.ValueOf(v).Fields() {
-		if value.IsZero() && member.Name != "Damaged" && (member.Name != node || len(x.hosts) > 1) {
+		if value.IsZero() && member.Name != "Damaged" && member.Name != "Role" && (member.Name != node || len(x.hosts) > 1) {
 			x.Errorf("%s is empty in %+v", member.Name, v)
 		}
 	}
@@ -60,6 +61,15 @@ func testSessionMembers(x *x) {
 	want := room.SessionInfo{Room: x.room, ID: s.ID(), Client: "one", Permission: grant.Permission, Metadata: grant.Metadata, Node: info.Node}
 	x.describes(s, want)
 
+	if host, ok := x.host().(interface {
+		SetRole(ctx context.Context, room, session, role string) error
+	}); ok {
+		for _, want.Role = range []string{"student", "", "teacher"} { // the last must outlast the changes below
+			x.must(host.SetRole(x.ctx, x.room, s.ID(), want.Role))
+			x.describes(s, want)
+		}
+		x.fails(host.SetRole(x.ctx, x.room, "nobody", "teacher"), room.ErrNoSession)
+	}
 	want.Metadata = json.RawMessage(`{"n":2}`)
 	x.must(x.host().SetMetadata(x.ctx, x.room, s.ID(), want.Metadata))
 	x.describes(s, want)

@@ -2,6 +2,7 @@ package roomhttp
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -26,7 +28,7 @@ func (a *api) sessionOperations() []operation {
 		},
 		{
 			method: "PATCH", path: "/v1/rooms/{room}/sessions/{session}", id: "changeSession", scope: Sessions,
-			does:  "Changes a session's permissions and metadata. A new token from its client overrides them.",
+			does:  "Changes a session's permissions, role and metadata. A new token from its client overrides them.",
 			takes: asJSON(Regrant{}), status: http.StatusOK, gives: asJSON(Session{}), errors: []int{http.StatusNotFound},
 			do: a.changeSession,
 		},
@@ -48,6 +50,7 @@ type Session struct {
 	ID          string          `json:"id"`
 	ClientID    string          `json:"clientId"`
 	Permissions room.Permission `json:"permissions" enum:"readonly,readwrite"`
+	Role        string          `json:"role,omitempty" doc:"The session's role under the rules. Absent if it was given none, so that their default role applies."`
 	Metadata    json.RawMessage `json:"metadata" doc:"Metadata from the token or the webhook; null if there is none."`
 	Node        string          `json:"node" doc:"The name of the node that holds the session's socket."`
 	ConnectedAt *time.Time      `json:"connectedAt" doc:"null if it is not known."`
@@ -56,6 +59,7 @@ type Session struct {
 // Regrant is a change to a session. Omitted fields are left unchanged.
 type Regrant struct {
 	Permissions *room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
+	Role        *string          `json:"role,omitempty" nullable:"true" doc:"The name of one of the rules' roles; with any other name the session only reads. null or an empty string selects their default role."`
 	Metadata    json.RawMessage  `json:"metadata,omitempty" doc:"Replaces the metadata; null clears it."`
 }
 
@@ -73,7 +77,7 @@ func (a *api) sessions(x *exchange) ([]Session, error) {
 		if i.Hidden() {
 			continue
 		}
-		s := Session{ID: i.ID, ClientID: i.Client, Permissions: i.Permission, Metadata: i.Metadata, Node: cmp.Or(i.Node, a.config.Node)}
+		s := Session{ID: i.ID, ClientID: i.Client, Permissions: i.Permission, Role: i.Role, Metadata: i.Metadata, Node: cmp.Or(i.Node, a.config.Node)}
 		if at := room.SessionBegan(i.ID).UTC(); !at.IsZero() {
 			s.ConnectedAt = &at
 		}
@@ -124,15 +128,21 @@ func (a *api) session(x *exchange) (Session, error) {
 }
 
 func (a *api) changeSession(x *exchange) error {
-	var change Regrant
+	const omitted = "\xff" // JSON cannot spell this, and null makes the pointer nil
+	change := Regrant{Role: new(omitted)}
 	if err := a.bodies.decode(x, &change); err != nil {
 		return err
 	}
 	ctx, host, id := x.r.Context(), a.config.Host, x.r.PathValue("session")
-	if p := change.Permissions; p != nil {
-		if !p.Valid() {
-			return problem(http.StatusBadRequest, "permissions must be %s or %s", room.ReadOnly, room.ReadWrite)
+	if p := change.Permissions; p != nil && !p.Valid() {
+		return problem(http.StatusBadRequest, "permissions must be %s or %s", room.ReadOnly, room.ReadWrite)
+	}
+	if role := *cmp.Or(change.Role, new("")); role != omitted { // first, since its refusal says that nothing has changed
+		if err := a.setRole(x, id, role); err != nil {
+			return err
 		}
+	}
+	if p := change.Permissions; p != nil {
 		if err := host.SetPermission(ctx, x.room, id, *p); err != nil {
 			return err
 		}
@@ -150,6 +160,22 @@ func (a *api) changeSession(x *exchange) error {
 		return err
 	}
 	return x.send(http.StatusOK, s)
+}
+
+// roleSetter is a host whose sessions have roles.
+type roleSetter interface {
+	SetRole(ctx context.Context, room, session, role string) error
+}
+
+func (a *api) setRole(x *exchange, session, role string) error {
+	if err := rolename.Check(role); err != nil {
+		return problem(http.StatusBadRequest, "role %v", err)
+	}
+	host, ok := a.config.Host.(roleSetter)
+	if !ok {
+		return problem(http.StatusNotImplemented, "this server cannot change a session's role")
+	}
+	return host.SetRole(x.r.Context(), x.room, session, role)
 }
 
 func (a *api) endSession(x *exchange) error {

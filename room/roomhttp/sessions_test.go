@@ -93,10 +93,14 @@ func TestSessions(t *testing.T) {
 		t.Helper()
 		x.do("PATCH", path+"/"+one, body).is(status, want)
 	}
+	for _, none := range []string{`null`, `""`} {
+		patch(`{"role":"teacher"}`, 200, strings.Replace(first, `"node"`, `"role":"teacher","node"`, 1))
+		patch(`{"role":`+none+`}`, 200, first)
+	}
 	patch(`{"permissions":"readonly"}`, 200, strings.Replace(first, "readwrite", "readonly", 1))
 	patch(`{"metadata":{"n":12345678901234567890}}`, 200, `{"id":"`+one+`","clientId":"`+name(ada)+`","permissions":"readonly","metadata":{"n":12345678901234567890},"node":"n1","connectedAt":"*"}`)
 	patch(`{"metadata":null,"permissions":"readwrite"}`, 200, `{"id":"`+one+`","clientId":"`+name(ada)+`","permissions":"readwrite","metadata":null,"node":"n1","connectedAt":"*"}`)
-	for _, body := range []string{`{"permissions":"all"}`, `{"permission":"readonly"}`, `[]`, `{`, ``} {
+	for _, body := range []string{`{"role":7}`, `{"role":"\u0000"}`, `{"permissions":"all"}`, `{"permission":"readonly"}`, `[]`, `{`, ``} {
 		patch(body, 400, `{"title":"Bad Request","status":400,"detail":"*"}`)
 	}
 	const none = `{"title":"Not Found","status":404,"detail":"*"}`

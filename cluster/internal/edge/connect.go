@@ -44,7 +44,7 @@ func (e *Edge) admit(roomID string, o room.ConnectOptions) (*subscriber, error) 
 		return nil, ErrOverloaded
 	}
 	s := newSubscriber(e, p, roomID, o)
-	it := replog.Item{Kind: replog.ItemJoin, Room: roomID, Session: s.Session, Client: o.Client, Grant: o.Grant, Begins: true}
+	it := replog.Item{Kind: replog.ItemJoin, Room: roomID, Session: s.Session, Client: o.Client, Grant: s.grant, Begins: true}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if e.closed.Load() {
@@ -65,7 +65,7 @@ func (e *Edge) admit(roomID string, o room.ConnectOptions) (*subscriber, error) 
 	if r.subscribers = append(r.subscribers, s); len(r.subscribers) == crowdFrom {
 		e.crowdedLocked(p)
 	}
-	r.byID[s.Session] = s
+	r.byID[s.Session], s.owesRole = s, !e.rolesTravel()
 	e.count.Add(1)
 	e.send(p, s, it)
 	return s, nil

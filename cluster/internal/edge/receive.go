@@ -104,6 +104,7 @@ func (e *Edge) confirmedLocked(p *partition, b *replog.Bundle) bool {
 			if it.Session != "" && it.Kind != replog.ItemEdgeGone {
 				if s := p.subscriber(it.Room, it.Session); s != nil {
 					s.waiting.Add(-int64(n))
+					s.confirmedLocked(it)
 				}
 			}
 		}
@@ -198,7 +199,7 @@ func (e *Edge) deliverTo(s *subscriber, o *replog.Output) {
 	case o.Close != nil:
 		e.closeSubscriberLocked(s, *o.Close)
 	case o.Grant != nil:
-		s.grant = *o.Grant
+		s.regrantedLocked(*o.Grant)
 	case o.Late:
 		_, kind := replog.SessionOf(o.To)
 		s.built(kind, o.Frame)

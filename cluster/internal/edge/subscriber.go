@@ -31,9 +31,10 @@ type subscriber struct {
 	left    atomic.Bool
 
 	// guarded by partition.mu
-	joined  bool // the session now receives the room's outputs
-	grant   room.Grant
-	awaited uint8 // one bit for each kind of diff that has a place in the backlog
+	joined   bool       // the session now receives the room's outputs
+	owesRole bool       // the owner may not know the role; see role.go
+	grant    room.Grant // without Claims
+	awaited  uint8      // one bit for each kind of diff that has a place in the backlog
 	// diffsDone is closed when no diff is awaited any more. It is nil unless the reader waits for that.
 	diffsDone chan struct{}
 
@@ -59,6 +60,7 @@ type held struct {
 
 func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) *subscriber {
 	s := &subscriber{edge: e, partition: p, client: o.Client, entered: make(chan error, 1), grant: o.Grant}
+	s.grant.Claims = nil
 	s.Room, s.Session, s.Socket, s.Sending = roomID, cmp.Or(o.ID, room.NewSessionID()), o.Socket, &e.sending
 	s.Intake.Authorize = o.OnTokenRefresh
 	e.inbound.Granted(&s.Intake.Refresher, o.Grant)
@@ -75,7 +77,8 @@ func (s *subscriber) Info() (room.SessionInfo, error) {
 		return room.SessionInfo{}, driver.NoSession(s.Session)
 	}
 	return room.SessionInfo{
-		Room: s.Room, ID: s.Session, Client: s.client, Permission: s.grant.Permission, Metadata: s.grant.Metadata, Node: gossip.NameOf(s.edge.env.ID),
+		Room: s.Room, ID: s.Session, Client: s.client, Permission: s.grant.Permission, Role: s.grant.Role, Metadata: s.grant.Metadata,
+		Node: gossip.NameOf(s.edge.env.ID),
 	}, nil
 }
 
@@ -213,12 +216,13 @@ func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 // SyncGrant implements [driver.RemoteSession]. It asks to change the grant of no session, which does
 // nothing, but is answered after all earlier changes.
 func (s *subscriber) SyncGrant(ctx context.Context) error {
-	_, err := s.askBriefly(ctx, replog.Item{Kind: replog.ItemRegrant, Room: s.Room, Client: s.client})
+	_, err := s.askBriefly(ctx, replog.Item{Kind: replog.ItemRegrant, Room: s.Room, Client: s.client, Grant: room.Grant{Role: engine.SameRole}})
 	return err
 }
 
 // Regrant forwards a grant to the room's owner.
 func (s *subscriber) Regrant(g room.Grant) bool {
+	g.Claims = nil
 	s.submit(replog.Item{Kind: replog.ItemRegrant, Room: s.Room, Session: s.Session, Client: s.client, Grant: g})
 	return !s.left.Load()
 }
@@ -272,6 +276,7 @@ func (s *subscriber) submit(it replog.Item) {
 	if it.Kind == replog.ItemMessage && s.acked {
 		s.unacked = append(s.unacked, s.came)
 	}
+	s.addRoleLocked(&it)
 	s.edge.queue(s.partition, it)
 }
 

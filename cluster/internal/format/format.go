@@ -16,6 +16,7 @@
 //   - Rooms may have left Redis for the archive; see [Cold].
 //
 // In version 3, batches are applied in the engine's third edition, and may end with their edge's rules.
+// Every grant in a batch or a bundle has a role, and an item may be preceded by the offer of one.
 package format
 
 import (
@@ -34,7 +35,7 @@ const Oldest = 1
 // Cold is the first version in which a room without a checkpoint may be in the archive.
 const Cold = 2
 
-// Rules is the first version whose batches carry rules.
+// Rules is the first version whose batches carry rules and roles.
 const Rules = 3
 
 // LookInterval is how often a node checks which version to write.

@@ -29,6 +29,7 @@ const (
 	ItemRequest                          // Text, a [engine.Request]; Ask; no session
 	ItemLook                             // Ask; asks about a room only if it is in memory, or is a [MemoryQuestion]
 	itemLargeRequest                     // like itemLarge; Ask
+	itemOffer                            // encoding only: the Offer of the item that follows
 )
 
 // Item is one input from an edge to a room.
@@ -37,10 +38,13 @@ type Item struct {
 	Room    string
 	Session string
 	Client  string     // encoded only for a join; on other items it keeps them in order at the edge
-	Grant   room.Grant // without Expires, which the edge enforces
-	Text    []byte
-	Close   protocol.Close
-	Ask     uint64 // the edge's number for a question awaiting a reply; 0: none
+	Grant   room.Grant // without Expires, which the edge enforces, and Claims
+	// Offer is a role that the session gets before the item is applied, unless it has one. It makes up
+	// for a grant that was logged in a version without roles.
+	Offer string
+	Text  []byte
+	Close protocol.Close
+	Ask   uint64 // the edge's number for a question awaiting a reply; 0: none
 	// Large is the edge's number for a message whose text is beside the log, or 0 if the text is in
 	// the log. The owner has to fetch such a text, and sets Lost if it cannot.
 	Large  uint64
@@ -127,6 +131,9 @@ func EncodeBatch(x *Batch, version int) []byte {
 		case it.Large != 0:
 			kind = itemLarge
 		}
+		if it.Offer != "" && version >= format.Rules {
+			b = AppendText(append(b, byte(itemOffer)), it.Offer)
+		}
 		b = append(b, byte(kind))
 		b = AppendText(b, it.Room)
 		b = AppendText(b, it.Session)
@@ -168,8 +175,10 @@ func AppendText[T string | []byte](b []byte, s T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-func appendGrant(b []byte, g room.Grant) []byte {
-	b = AppendText(b, string(g.Permission))
+func appendGrant(b []byte, g room.Grant, version int) []byte {
+	if b = AppendText(b, string(g.Permission)); version >= format.Rules {
+		b = AppendText(b, g.Role)
+	}
 	if g.Metadata == nil {
 		return append(b, 0)
 	}
@@ -178,7 +187,7 @@ func appendGrant(b []byte, g room.Grant) []byte {
 
 // appendAuthored appends a grant with its subject, which version 1 lacks.
 func appendAuthored(b []byte, g room.Grant, version int) []byte {
-	if b = appendGrant(b, g); version == 1 {
+	if b = appendGrant(b, g, version); version == 1 {
 		return b
 	}
 	return AppendText(b, g.Subject)
@@ -206,7 +215,11 @@ func ParseBatch(data []byte) (x Batch, err error) {
 	x.limits.TombstoneTTL = time.Duration(r.Int())
 	n := r.Uint()
 	for i := uint64(0); i < n && r.Err == nil; i++ {
-		it := Item{Kind: ItemKind(r.Byte()), Room: string(r.Text()), Session: string(r.Text())}
+		it := Item{Kind: ItemKind(r.Byte())}
+		if it.Kind == itemOffer && version >= format.Rules {
+			it.Offer, it.Kind = string(r.Text()), ItemKind(r.Byte())
+		}
+		it.Room, it.Session = string(r.Text()), string(r.Text())
 		switch it.Kind {
 		case ItemJoin:
 			it.Client = string(r.Text())
@@ -214,6 +227,9 @@ func ParseBatch(data []byte) (x Batch, err error) {
 		case ItemRegrant:
 			it.Grant = r.authored(version)
 			it.Ask = r.Uint()
+			if newToken := it.Ask == 0 && it.Grant.Permission != ""; !newToken && version < format.Rules {
+				it.Grant.Role = engine.SameRole
+			}
 		case ItemSessions, ItemLook:
 			it.Ask = r.Uint()
 		case ItemDisconnect:
@@ -314,15 +330,18 @@ func (r *Reader) close() protocol.Close {
 }
 
 func (r *Reader) authored(version int) room.Grant {
-	g := r.grant()
+	g := r.grant(version)
 	if version > 1 {
 		g.Subject = string(r.Text())
 	}
 	return g
 }
 
-func (r *Reader) grant() room.Grant {
+func (r *Reader) grant(version int) room.Grant {
 	g := room.Grant{Permission: room.Permission(r.Text())}
+	if version >= format.Rules {
+		g.Role = string(r.Text())
+	}
 	if r.Byte() == 1 {
 		g.Metadata = append([]byte{}, r.Text()...)
 	}

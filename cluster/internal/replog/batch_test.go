@@ -13,9 +13,9 @@ import (
 
 func TestBatchRoundTrip(t *testing.T) {
 	want := Batch{Edge: "node.1", Number: 300, limits: engine.InEdition(room.Limits{MaxDocumentBytes: 1 << 40, MaxPresenceBytes: 1 << 20, MaxSessions: 1, TombstoneTTL: time.Hour}, format.Newest), Items: []Item{
-		{Kind: ItemJoin, Room: "r", Session: "s", Client: "c", Grant: room.Grant{Permission: room.ReadWrite, Metadata: json.RawMessage(`{"a":1}`)}},
-		{Kind: ItemMessage, Room: "日本", Session: "s", Text: []byte(`{"type":"patch"}`)},
-		{Kind: ItemRegrant, Room: "r", Session: "s", Grant: room.Grant{Permission: room.ReadOnly}},
+		{Kind: ItemJoin, Room: "r", Session: "s", Client: "c", Grant: room.Grant{Permission: room.ReadWrite, Role: "teacher", Metadata: json.RawMessage(`{"a":1}`)}},
+		{Kind: ItemMessage, Room: "日本", Session: "s", Text: []byte(`{"type":"patch"}`), Offer: "student"},
+		{Kind: ItemRegrant, Room: "r", Session: "s", Grant: room.Grant{Permission: room.ReadOnly, Role: engine.SameRole}},
 		{Kind: ItemLeave, Room: "r", Session: "s"},
 		{Kind: ItemEdgeGone, Session: "node.0"},
 	}}
@@ -61,5 +61,22 @@ func TestIDs(t *testing.T) {
 	}
 	if (ID{1, 2}).After(ID{1, 2}) || !(ID{2, 0}).After(ID{1, 9}) || !(ID{1, 3}).After(ID{1, 2}) {
 		t.Error("ids are out of order")
+	}
+}
+
+func TestEarlierVersionsHaveNoRoles(t *testing.T) {
+	batch := func(role string) *Batch {
+		g := room.Grant{Permission: room.ReadWrite, Role: role}
+		return &Batch{Items: []Item{{Kind: ItemJoin, Grant: g}, {Kind: ItemRegrant, Grant: g, Offer: role}, {Kind: ItemRegrant, Grant: g, Ask: 1}}}
+	}
+	for version := format.Oldest; version < format.Rules; version++ {
+		data := EncodeBatch(batch("teacher"), version)
+		if string(data) != string(EncodeBatch(batch(""), version)) {
+			t.Errorf("version %d has a role: %q", version, data)
+		}
+		// A new token ends the role of the last one, but a change by the API does not.
+		if b, err := ParseBatch(data); err != nil || b.Items[1].Grant.Role != "" || b.Items[2].Grant.Role != engine.SameRole {
+			t.Errorf("version %d: %+v, %v", version, b, err)
+		}
 	}
 }

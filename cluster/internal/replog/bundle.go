@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -49,12 +50,12 @@ func EncodeBundle(x *Bundle, version int) []byte {
 	b = binary.AppendUvarint(b, x.Expected)
 	b = binary.AppendUvarint(b, uint64(len(x.Outputs)))
 	for i := range x.Outputs {
-		b = appendOutput(b, &x.Outputs[i])
+		b = appendOutput(b, &x.Outputs[i], version)
 	}
 	return b
 }
 
-func appendOutput(b []byte, o *Output) []byte {
+func appendOutput(b []byte, o *Output, version int) []byte {
 	b = binary.AppendUvarint(b, o.has())
 	b = appendID(b, o.ID)
 	b = AppendText(b, o.Room)
@@ -72,10 +73,10 @@ func appendOutput(b []byte, o *Output) []byte {
 		b = appendClose(b, *o.Close)
 	}
 	if o.Grant != nil {
-		b = appendGrant(b, *o.Grant)
+		b = appendGrant(b, *o.Grant, version)
 	}
 	if o.Reply != nil {
-		b = appendReply(b, o.Reply)
+		b = appendReply(b, o.Reply, version)
 	}
 	if o.passed {
 		b = binary.AppendUvarint(b, uint64(o.passedFrom))
@@ -105,7 +106,7 @@ func (o *Output) has() (bits uint64) {
 	return bits
 }
 
-func appendReply(b []byte, r *Reply) []byte {
+func appendReply(b []byte, r *Reply, version int) []byte {
 	b = binary.AppendUvarint(b, r.Ask)
 	found := byte(0)
 	if r.Found {
@@ -116,7 +117,7 @@ func appendReply(b []byte, r *Reply) []byte {
 	for _, s := range r.Sessions {
 		b = AppendText(b, s.ID)
 		b = AppendText(b, s.Client)
-		b = appendGrant(b, room.Grant{Permission: s.Permission, Metadata: s.Metadata})
+		b = appendGrant(b, room.Grant{Permission: s.Permission, Role: s.Role, Metadata: s.Metadata}, version)
 	}
 	return AppendText(b, r.Answer)
 }
@@ -127,7 +128,7 @@ func appendID(b []byte, id ID) []byte {
 
 // ParseBundle decodes the result of EncodeBundle. The bundle does not retain data.
 func ParseBundle(data []byte) (x Bundle, err error) {
-	_, data, err = format.Cut(data)
+	version, data, err := format.Cut(data)
 	if err != nil {
 		return x, err
 	}
@@ -145,7 +146,7 @@ func ParseBundle(data []byte) (x Bundle, err error) {
 	n := r.Uint()
 	x.Outputs = slices.Grow(x.Outputs, int(min(n, 16))) // n may be wrong
 	for i := uint64(0); i < n && r.Err == nil; i++ {
-		x.Outputs = append(x.Outputs, r.output())
+		x.Outputs = append(x.Outputs, r.output(version))
 	}
 	if r.Err == nil && len(r.Data) > 0 {
 		r.Fail()
@@ -185,7 +186,7 @@ func BundleEpoch(data []byte) (partition int, epoch uint64, ok bool) {
 	return int(min(n, Partitions-1)), epoch, r.Err == nil && n < Partitions
 }
 
-func (r *Reader) output() (o Output) {
+func (r *Reader) output(version int) (o Output) {
 	has := r.Uint()
 	o.ID = r.id()
 	o.Room = string(r.Text())
@@ -207,12 +208,15 @@ func (r *Reader) output() (o Output) {
 		o.Close = &c
 	}
 	if has&outGrant != 0 {
-		g := r.grant()
+		g := r.grant(version)
+		if version < format.Rules {
+			g.Role = engine.SameRole
+		}
 		o.Grant = &g
 	}
 	o.Joined, o.Hold, o.Late, o.Edit = has&outJoined != 0, has&outHold != 0, has&outLate != 0, has&outEdit != 0
 	if has&outReply != 0 {
-		o.Reply = r.reply()
+		o.Reply = r.reply(version)
 	}
 	if has&outPassed != 0 {
 		o.passed, o.passedFrom = true, int64(r.Uint())
@@ -220,13 +224,13 @@ func (r *Reader) output() (o Output) {
 	return o
 }
 
-func (r *Reader) reply() *Reply {
+func (r *Reader) reply(version int) *Reply {
 	x := &Reply{Ask: r.Uint(), Found: r.Byte() == 1}
 	n := r.Uint()
 	for i := uint64(0); i < n && r.Err == nil; i++ {
 		s := room.SessionInfo{ID: string(r.Text()), Client: string(r.Text())}
-		g := r.grant()
-		s.Permission, s.Metadata = g.Permission, g.Metadata
+		g := r.grant(version)
+		s.Permission, s.Role, s.Metadata = g.Permission, g.Role, g.Metadata
 		x.Sessions = append(x.Sessions, s)
 	}
 	if text := r.Text(); len(text) > 0 {

@@ -126,6 +126,11 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 	}
 	e := engine.Event{Session: it.Session, Client: it.Client, Grant: it.Grant, Limits: &b.limits}
 	_, grant, known := r.State.Session(it.Session)
+	if it.Offer != "" && it.Offer != engine.SameRole && known && grant.Role == "" {
+		e.Kind, e.Grant = engine.Regrant, room.Grant{Permission: grant.Permission, Role: it.Offer}
+		out := r.event(f, id, e)
+		return append(out, r.item(f, id, b, it)...) // the session has a role now
+	}
 	switch it.Kind {
 	case ItemJoin:
 		if known {
@@ -218,7 +223,7 @@ func (r *RoomReplica) sessions() []room.SessionInfo {
 	list := make([]room.SessionInfo, 0, len(r.EdgeOf))
 	for _, id := range slices.Sorted(maps.Keys(r.EdgeOf)) {
 		client, grant, _ := r.State.Session(id)
-		list = append(list, room.SessionInfo{ID: id, Client: client, Permission: grant.Permission, Metadata: grant.Metadata})
+		list = append(list, room.SessionInfo{ID: id, Client: client, Permission: grant.Permission, Role: grant.Role, Metadata: grant.Metadata})
 	}
 	return list
 }

@@ -65,16 +65,32 @@ func Run(ctx context.Context, c Config) (err error) {
 	writer := clients[0]
 	edit := map[string]any{"_exists": true, "nonce": nonce, "numbers": []any{1.5, -2.0, 0.0}, "text": "canary \U0001F426"}
 	if err := c.patch(ctx, writer, clients, nonce, edit); err != nil {
-		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTime)
-		defer cancel()
-		_ = writer.send(clean, nonce+"-clean", map[string]any{"_exists": false}) // best effort; the run has already failed
-		return err
+		return cleanUp(ctx, writer, nonce, err)
 	}
 	if err := c.patch(ctx, writer, clients, nonce+"-delete", map[string]any{"_exists": false}); err != nil {
-		return fmt.Errorf("removing the edit: %w", err)
+		return cleanUp(ctx, writer, nonce, fmt.Errorf("removing the edit: %w", err))
 	}
 	_, err = fmt.Fprintf(c.Report, "ok: an edit through %s was acknowledged and seen by %d more, in room %q\n", writer.name, len(clients)-1, c.Room)
 	return err
+}
+
+// cleanUp tries to delete the edit after a failure, and returns the failure. If the server has
+// corrected the writer by the time it acknowledges the deletion, the error says so.
+func cleanUp(ctx context.Context, writer *client, nonce string, failure error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTime)
+	defer cancel()
+	id, refused := nonce+"-clean", false
+	if writer.send(ctx, id, map[string]any{"_exists": false}) == nil {
+		_ = writer.await(ctx, "the deletion", func(m canvas.Message) bool { // best effort; the run has already failed
+			refused = m.Type == "patch" && m.ClientID == "" && strings.Contains(string(m.DocumentPatches), key)
+			return refused || m.Type == "ack" && m.MessageID == id
+		})
+	}
+	if refused {
+		return fmt.Errorf("%w; the server refused the write: the token needs write access and, if the rules have roles, "+
+			"a role that may create and delete any component (--role)", failure)
+	}
+	return failure
 }
 
 // patch writes through one client and waits until the write is acknowledged and the other clients

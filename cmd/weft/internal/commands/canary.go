@@ -15,15 +15,16 @@ import (
 
 func (p program) canary() cli.Command {
 	var (
-		room, token, client string
-		timeout             time.Duration
-		every               bool
-		auth                settings.Auth
+		room, token, client, role string
+		timeout                   time.Duration
+		every                     bool
+		auth                      settings.Auth
 	)
 	table := settings.Table{{Settings: []*settings.Setting{
 		{Name: "room", FlagOnly: true, Kind: settings.Filled(&room, "ID"), Default: "weft-canary", Usage: "room to join"},
 		{Name: "token", FlagOnly: true, Kind: settings.Text(&token, "TOKEN"), Secret: true, Usage: "token with write access to that room; by default one is signed with the server's secret"},
 		{Name: "client", FlagOnly: true, Kind: settings.Filled(&client, "ID"), Default: "weft-canary", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
+		roleSetting(&role, "role in the token, if the server's rules have roles; it must create and delete any component"),
 		{Name: "timeout", FlagOnly: true, Kind: settings.Duration(&timeout, time.Millisecond), Default: "10s", Usage: "timeout for the whole check"},
 		{Name: "every-address", FlagOnly: true, Kind: settings.Switch(&every), Default: "false", Usage: "join through every address that a URL's host resolves to, such as all pods behind a headless service; addresses where nothing listens are skipped. For ws:// and http:// only"},
 	}}, auth.MintGroup("the server's secret, which signs the token (HS256)")}
@@ -32,9 +33,12 @@ func (p program) canary() cli.Command {
 		if err := cmp.Or(problems...); err != nil {
 			return err
 		}
+		if token != "" && role != "" {
+			return errRoleAndToken
+		}
 		if token == "" {
 			var err error
-			if token, err = ownToken(table, &auth, jwtauth.MintConfig{Room: room, Client: client, Write: true, TTL: timeout + time.Minute}); err != nil {
+			if token, err = ownToken(table, &auth, jwtauth.MintConfig{Room: room, Client: client, Write: true, Role: role, TTL: timeout + time.Minute}); err != nil {
 				return err
 			}
 		}

@@ -78,7 +78,7 @@ func TestCanaryFails(t *testing.T) {
 		"no server":     {[]string{secret, "ws://" + clitest.FreeAddr(t)}, "no connection: connection refused"},
 		"silence":       {[]string{secret, "ws://" + silent.Addr().String(), "--timeout", "100ms"}, "no connection: timeout after 100ms"},
 		"not shared":    {[]string{secret, "ws://" + s.Listen, "ws://" + other.Listen, "--timeout", "2s"}, "broadcast ws://" + other.Listen + ": waiting for the edit"},
-		"may not write": {[]string{"ws://" + s.Listen, "--token", readonly, "--timeout", "2s"}, "broadcast ws://" + s.Listen + " (2): waiting for the edit (which needs write access): timeout after 2s"},
+		"may not write": {[]string{"ws://" + s.Listen, "--token", readonly, "--timeout", "2s"}, "broadcast ws://" + s.Listen + " (2): waiting for the edit (which needs write access): timeout after 2s; the server refused the write"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			code, out, stderr := weft.Run(t, nil, append([]string{"canary"}, c.args...)...)
@@ -106,5 +106,13 @@ func TestCommandsWithAClientClaim(t *testing.T) {
 		if code, out, stderr := weft.Run(t, env, args...); code != cli.ExitOK {
 			t.Errorf("%s: status %d: %s%s", name, code, out, stderr)
 		}
+	}
+}
+
+func TestLoadSaysThatItsWritesAreRefused(t *testing.T) {
+	url := "ws://" + weft.Start(t, nil, "--dev", "--store", "memory").Listen
+	code, _, stderr := weft.Run(t, nil, "load", "--url", url, "--token", "reader", "--clients", "2", "--duration", "200ms", "--warmup", "0s", "--drain", "200ms")
+	if code != cli.ExitFailed || !strings.Contains(stderr, "refused writes") || !strings.Contains(stderr, "--role") {
+		t.Errorf("status %d: %s", code, stderr)
 	}
 }

@@ -61,9 +61,9 @@ func TestToken(t *testing.T) {
 	}{
 		{name: "readonly", env: clitest.WithSecret, want: room.Grant{Permission: room.ReadOnly}, ttl: time.Hour},
 		{name: "all", env: clitest.WithSecret,
-			args:  []string{"--write", "--ttl", "90s", "--metadata", `{"name":"Ada"}`, "--auth-issuer", "i", "--auth-audience", "a", "--auth-room-claim", "room", "--auth-write-claim", "w", "--auth-metadata-claim", "m"},
-			check: jwtauth.Config{Issuer: "i", Audience: "a", Claims: jwtauth.ClaimNames{Room: "room", Write: "w", Metadata: "m"}},
-			want:  room.Grant{Permission: room.ReadWrite, Metadata: json.RawMessage(`{"name":"Ada"}`)}, ttl: 90 * time.Second},
+			args:  []string{"--write", "--role", "teacher", "--claim", "name=A=da", "--auth-role-claim", "as", "--ttl", "90s", "--metadata", `{"name":"Ada"}`, "--auth-issuer", "i", "--auth-audience", "a", "--auth-room-claim", "room", "--auth-write-claim", "w", "--auth-metadata-claim", "m"},
+			check: jwtauth.Config{Issuer: "i", Audience: "a", Claims: jwtauth.ClaimNames{Room: "room", Write: "w", Metadata: "m", Role: "as"}},
+			want:  room.Grant{Permission: room.ReadWrite, Role: "teacher", Claims: []byte(`"name":"A=da"`), Metadata: json.RawMessage(`{"name":"Ada"}`)}, ttl: 90 * time.Second},
 		{name: "with the server's file",
 			yaml:  "listen: :8080\nauth-jwt-secret: " + clitest.Secret + "\nauth-issuer: us\n",
 			check: jwtauth.Config{Issuer: "us"},
@@ -94,7 +94,8 @@ func TestToken(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if grant.Permission != c.want.Permission || string(grant.Metadata) != string(c.want.Metadata) {
+			if grant.Permission != c.want.Permission || string(grant.Metadata) != string(c.want.Metadata) ||
+				grant.Role != c.want.Role || !strings.Contains(string(grant.Claims), string(c.want.Claims)) {
 				t.Errorf("got %+v, want %+v", grant, c.want)
 			}
 			if earliest, latest := before.Add(c.ttl), time.Now().Add(c.ttl); grant.Expires.Before(earliest) || grant.Expires.After(latest) {

@@ -15,6 +15,7 @@ import (
 	"github.com/weftsync/weft/authz/jwtauth"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/rolename"
 )
 
 func (p program) token() cli.Command {
@@ -22,6 +23,8 @@ func (p program) token() cli.Command {
 		auth     settings.Auth
 		roomID   string
 		client   string
+		role     string
+		claims   []string
 		metadata json.RawMessage
 		write    bool
 		ttl      time.Duration
@@ -30,6 +33,8 @@ func (p program) token() cli.Command {
 		{Name: "room", FlagOnly: true, Kind: settings.Text(&roomID, "ID"), Usage: "room that the token is for"},
 		{Name: "client", FlagOnly: true, Kind: settings.Text(&client, "ID"), Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
 		{Name: "write", FlagOnly: true, Kind: settings.Switch(&write), Default: "false", Usage: "let the bearer change the room"},
+		roleSetting(&role, "the bearer's role under the server's rules"),
+		{Name: "claim", FlagOnly: true, Kind: settings.Repeated(&claims, "NAME=TEXT"), Usage: "further claim, such as name=Ada; may be repeated"},
 		{Name: "ttl", FlagOnly: true, Kind: settings.Duration(&ttl, time.Second), Default: "1h", Usage: "how long the token is valid"},
 		{Name: "metadata", FlagOnly: true, Kind: settings.JSON(&metadata), Usage: "metadata of the session, for the server's callbacks"},
 	}}, auth.MintGroup("the server's secret, which signs the token (HS256)")}
@@ -40,7 +45,15 @@ func (p program) token() cli.Command {
 		if roomID == "" {
 			return settings.Wrong("room", "a room is required: --room ID")
 		}
-		token, err := ownToken(table, &auth, jwtauth.MintConfig{Room: roomID, Client: client, Write: write, TTL: ttl, Metadata: metadata})
+		extra := map[string]any{}
+		for _, claim := range claims {
+			name, text, ok := strings.Cut(claim, "=")
+			if !ok || name == "" {
+				return settings.Wrong("claim", "must be NAME=TEXT, such as name=Ada")
+			}
+			extra[name] = text
+		}
+		token, err := ownToken(table, &auth, jwtauth.MintConfig{Room: roomID, Client: client, Write: write, Role: role, TTL: ttl, Metadata: metadata, Extra: extra})
 		if errors.Is(err, errNoSecret) {
 			return settings.Wrong("auth-jwt-secret", "is not set: the server's secret signs the token (WEFT_AUTH_JWT_SECRET, --auth-jwt-secret, --auth-jwt-secret-file, or the file)")
 		}
@@ -51,6 +64,15 @@ func (p program) token() cli.Command {
 		return err
 	}}
 }
+
+// roleSetting returns the flag for the role in the tokens that a command signs.
+func roleSetting(role *string, usage string) *settings.Setting {
+	parse := func(name string) (string, error) { return name, rolename.Check(name) }
+	return &settings.Setting{Name: "role", FlagOnly: true, Kind: settings.Parsed(role, "NAME", parse), Usage: usage}
+}
+
+// errRoleAndToken is for a command that has been given a token, and so signs none.
+var errRoleAndToken = settings.Wrong("role", "has no effect with --token: put the role into that token, as with weft token --role")
 
 var errNoSecret = settings.Wrong("token", "is not set, and there is no auth-jwt-secret or auth-jwt-secret-file to sign one with")
 

@@ -17,7 +17,7 @@ import (
 type loadOptions struct {
 	config        load.Config
 	workload      string
-	token         string
+	token, role   string
 	auth          settings.Auth
 	json          bool
 	writeSnapshot string
@@ -50,6 +50,7 @@ func (o *loadOptions) table() settings.Table {
 		{Name: "dials", Kind: settings.Count(&c.Dials, 1), Default: "32", Usage: "concurrent connection attempts"},
 		{Name: "room-prefix", Kind: settings.Filled(&c.RoomPrefix, "TEXT"), Default: "load", Usage: "the rooms are called TEXT-0, TEXT-1, …"},
 		{Name: "token", Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token for all clients; with neither a token nor a secret, a placeholder that `serve --dev` accepts is used"},
+		roleSetting(&o.role, "role in the tokens, if the server's rules have roles; it must create and change all"),
 		{Name: "pid", Kind: settings.Count(&c.PID, 0), Default: "0", Usage: "process id of the server, to measure its CPU and memory; 0 for none"},
 		{Name: "children", Kind: settings.Switch(&c.Children), Default: "false", Usage: "also measure the server's child processes"},
 		{Name: "json", Kind: settings.Switch(&o.json), Default: "false", Usage: "print the report as JSON"},
@@ -108,13 +109,18 @@ func (o *loadOptions) tokens(c *load.Config, table settings.Table) error {
 	if err != nil {
 		return err
 	}
+	if len(secret) == 0 && o.role != "" {
+		secret = []byte("any secret will do for weft serve --dev") // which believes a token's role
+	}
 	switch {
+	case o.token != "" && o.role != "":
+		return errRoleAndToken
 	case o.token != "":
 		c.Token = func(string, string) string { return o.token }
 	case len(secret) > 0:
 		mint := func(room, client string) (string, error) {
 			return jwtauth.Mint(secret, jwtauth.MintConfig{
-				Room: room, Client: client, Write: true, TTL: longestLoad,
+				Room: room, Client: client, Write: true, Role: o.role, TTL: longestLoad,
 				Issuer: o.auth.JWT.Issuer, Audience: o.auth.JWT.Audience, Claims: o.auth.JWT.Claims,
 			})
 		}

@@ -69,6 +69,7 @@ type session struct {
 	ID          string          `json:"id"`
 	ClientID    string          `json:"clientId"`
 	Permissions string          `json:"permissions"`
+	Role        string          `json:"role"`
 	Metadata    json.RawMessage `json:"metadata"`
 	Node        string          `json:"node"`
 	ConnectedAt *time.Time      `json:"connectedAt"`
@@ -81,12 +82,12 @@ func (p program) sessions() cli.Command {
 		if err != nil {
 			return err
 		}
-		return printList(p, &r, sessions, []string{"CLIENT", "PERMISSIONS", "CONNECTED", "NODE", "METADATA"}, rowOf(func(s session) []cell {
+		return printList(p, &r, sessions, []string{"CLIENT", "PERMISSIONS", "CONNECTED", "NODE", "ROLE", "METADATA"}, rowOf(func(s session) []cell {
 			metadata := string(s.Metadata)
 			if metadata == "null" {
 				metadata = ""
 			}
-			return []cell{{text: printable(s.ClientID)}, {text: s.Permissions}, {text: ago(s.ConnectedAt)}, {text: s.Node}, {text: settings.Truncate(metadata, 200)}}
+			return []cell{{text: printable(s.ClientID)}, {text: s.Permissions}, {text: ago(s.ConnectedAt)}, {text: s.Node}, {text: printable(s.Role)}, {text: settings.Truncate(metadata, 200)}}
 		}))
 	})
 }

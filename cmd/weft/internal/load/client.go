@@ -174,7 +174,11 @@ func (c *client) message(op ws.OpCode, payload []byte, whole bool) {
 	switch kindOf(payload) {
 	case kindPatch:
 		// Before `synced`, patches are what the room already held, not deliveries.
-		if c.counts && c.isSynced && whole {
+		switch {
+		case !c.isSynced:
+		case bytes.HasPrefix(payload, correctionHead):
+			c.rec.refused.Store(true)
+		case c.counts && whole:
 			c.deliveries(payload)
 		}
 	case kindAck:

@@ -29,6 +29,7 @@ type recorder struct {
 	acks      atomic.Int64 // acks of patches planned within the window, whenever they came
 	arrivals  atomic.Int64 // deliveries that came within the window, whenever they were sent
 	bytes     atomic.Int64 // bytes received within the window
+	refused   atomic.Bool  // the server has corrected a write
 
 	free chan *scratch
 	all  []*scratch

@@ -29,7 +29,7 @@ const sampleEvery = 250 * time.Millisecond
 // An error before the window comes with an empty Report: a bad Config (ErrConfig, ErrRemote), an
 // unreadable PID, or a room that could not be joined. If ctx ends or the server process exits
 // midway, the Report covers the time until then. Individual client failures do not fail the run;
-// they show in Report.Errors and Report.Connected.
+// they show in Report.Errors and Report.Connected. Writes that the server refuses do.
 func Run(ctx context.Context, cfg Config) (Report, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -97,8 +97,14 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 		}
 		r.Server = s
 	}
+	if rec.refused.Load() {
+		return r, errors.Join(w.err, errRefused)
+	}
 	return r, w.err
 }
+
+var errRefused = errors.New("the server refused writes, so the figures do not hold: the tokens need write access and, " +
+	"if the rules have roles, a role that may create and change all (--role); the server's events name any other rule")
 
 // window is the processes' resource usage over the measured window.
 type window struct {

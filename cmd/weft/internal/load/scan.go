@@ -16,6 +16,8 @@ const (
 var (
 	typeField = []byte(`"type":"`)
 	ackField  = []byte(`"messageId":"`)
+	// correctionHead begins a change to the document that no client has made.
+	correctionHead = []byte(`{"type":"patch","clientId":"","documentPatches"`)
 	// tagField holds the planned send time in every generated patch. Servers forward patches byte
 	// for byte, or with the same JSON numbers.
 	tagField = []byte(`"sentAt":`)

@@ -98,6 +98,8 @@ func (a *Auth) claimSettings() []*Setting {
 			Usage: "claim that is true if the client may write"},
 		{Name: "auth-metadata-claim", Kind: Filled(&c.Metadata, "NAME"), Default: "metadata", Only: ByJWT, Field: "jwtauth.ClaimNames.Metadata",
 			Usage: "claim that becomes the session's metadata"},
+		{Name: "auth-role-claim", Kind: Filled(&c.Role, "NAME"), Default: "role", Only: ByJWT, Field: "jwtauth.ClaimNames.Role",
+			Usage: "claim that names one of the rules' roles"},
 		{Name: "auth-client-claim", Kind: Text(&c.Client, "NAME"), Only: ByJWT, Field: "jwtauth.ClaimNames.Client",
 			Usage: "claim, such as sub, that must equal the client id or its prefix before a colon, to prevent impersonation; if unset, any client may use a token"},
 		{Name: "auth-require-exp", Kind: Switch(&a.JWT.RequireExpiry), Default: "false", Only: ByJWT,

@@ -165,7 +165,7 @@ var promised = map[string]string{
 	"lease-ttl": "2s", "accept-rate": "0", "max-connection-age": "0s", "rebalance": "false", "drain-rate": "1000", "start-timeout": "1m", "drain-timeout": "45s", "max-session-buffer": "1MiB", "max-node-buffer": "64MiB", "max-log-bytes": "32MiB", "max-out-bytes": "64MiB",
 	"memory-limit": "", "max-sessions-per-client": "20", "max-frames-per-second": "1000", "max-bytes-per-second": "16MiB", "max-joins-per-second": "100", "max-connections-per-address": "0", "max-joins-per-address": "0", "max-frames-per-address": "0", "max-bytes-per-address": "0", "trusted-proxies": "",
 	"auth-jwt-secret": "", "auth-jwks-url": "", "auth-public-key-file": "", "auth-webhook-url": "", "auth-webhook-headers": "",
-	"auth-room-claim": "roomId", "auth-write-claim": "canWrite", "auth-metadata-claim": "metadata", "auth-client-claim": "", "auth-require-exp": "false", "auth-issuer": "", "auth-audience": "",
+	"auth-room-claim": "roomId", "auth-write-claim": "canWrite", "auth-metadata-claim": "metadata", "auth-role-claim": "role", "auth-client-claim": "", "auth-require-exp": "false", "auth-issuer": "", "auth-audience": "",
 }
 
 func TestHelpListsEverySetting(t *testing.T) {

@@ -9,11 +9,13 @@ export interface TokenOptions {
   subject?: string
   /** Whether the user may edit. By default they may only look. */
   canWrite?: boolean
+  /** One of the roles in the server's rules. Without it, their default role applies. */
+  role?: string
   /** How long the token is valid; an hour by default. */
   ttlSeconds?: number
   /** Any JSON value. Webhooks and the list of sessions show it. */
   metadata?: unknown
-  /** Further claims, such as `jti`, `iss` or `aud`. */
+  /** Further claims, such as `name`, `jti`, `iss` or `aud`. */
   claims?: Record<string, unknown>
 }
 
@@ -26,12 +28,12 @@ export interface Credentials {
 const encode = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url')
 
 /** Signs a token with which a page joins a room. */
-export function mintToken({ secret, room, subject, canWrite = false, ttlSeconds = 3600, metadata, claims }: TokenOptions): Credentials {
+export function mintToken({ secret, room, subject, canWrite = false, role, ttlSeconds = 3600, metadata, claims }: TokenOptions): Credentials {
   if (!secret) throw new TypeError("mintToken needs secret, the value of the server's WEFT_AUTH_JWT_SECRET")
   if (!room) throw new TypeError('mintToken needs room: a token is for one room')
   if (!(Number.isFinite(ttlSeconds) && ttlSeconds >= 1)) throw new RangeError('ttlSeconds must be a number, at least 1')
   const iat = Math.floor(Date.now() / 1000)
   const exp = iat + Math.floor(ttlSeconds)
-  const signed = `${encode({ alg: 'HS256', typ: 'JWT' })}.${encode({ sub: subject, metadata, ...claims, roomId: room, canWrite, iat, exp })}`
+  const signed = `${encode({ alg: 'HS256', typ: 'JWT' })}.${encode({ sub: subject, role, metadata, ...claims, roomId: room, canWrite, iat, exp })}`
   return { token: `${signed}.${createHmac('sha256', secret).update(signed).digest('base64url')}`, expiresAt: exp * 1000 }
 }

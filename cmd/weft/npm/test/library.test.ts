@@ -29,9 +29,9 @@ async function listen(t: TestContext, handler: RequestListener) {
 const note = (text: string) => ({ documentPatches: [{ 'a/note': { _exists: true, text } }] })
 
 await test('a token has its claims, and expires when it says', () => {
-  const { token, expiresAt } = mintToken({ secret: 's', room: 'r', subject: 'ada', ttlSeconds: 60, claims: { jti: 'j', roomId: 'other' } })
+  const { token, expiresAt } = mintToken({ secret: 's', room: 'r', subject: 'ada', role: 'teacher', ttlSeconds: 60, claims: { jti: 'j', roomId: 'other' } })
   const claims = JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()) as { iat: number }
-  assert.deepEqual(claims, { sub: 'ada', jti: 'j', roomId: 'r', canWrite: false, iat: claims.iat, exp: claims.iat + 60 })
+  assert.deepEqual(claims, { sub: 'ada', role: 'teacher', jti: 'j', roomId: 'r', canWrite: false, iat: claims.iat, exp: claims.iat + 60 })
   assert.equal(expiresAt, (claims.iat + 60) * 1000)
   assert.throws(() => mintToken({ secret: process.env.NOT_SET!, room: 'r' }), /needs secret/)
   assert.throws(() => mintToken({ secret: 's', room: 'r', ttlSeconds: NaN }), /ttlSeconds/)

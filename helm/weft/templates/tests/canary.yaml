@@ -41,6 +41,9 @@ spec:
         {{- else }}
         - --auth-jwt-secret-file
         - /etc/weft/auth/{{ .Values.auth.jwtSecretKey }}
+        {{- with .Values.auth.testRole }}
+        - {{ printf "--role=%s" . | quote }}
+        {{- end }}
         {{- end }}
       env:
         - name: WEFT_CONFIG

@@ -1,0 +1,70 @@
+package edge
+
+import (
+	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/cluster/internal/replog"
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/room"
+)
+
+// A format version before [format.Rules] has no place for a role. While the cluster writes one, a
+// session's role is owed: only its edge knows it. When the version has risen, the edge offers the
+// role to the owner. Messages that were queued before then may be encoded in the new version too, so
+// each carries the same offer until the owner has confirmed it.
+
+// rolesTravel reports whether the version that this node writes has a place for roles.
+func (e *Edge) rolesTravel() bool { return e.config.Written() >= format.Rules }
+
+// VersionChanged must be called after each change of the version that this node writes.
+func (e *Edge) VersionChanged() {
+	for n := range e.partitions {
+		p := &e.partitions[n]
+		p.mu.Lock()
+		for _, r := range p.rooms {
+			for _, s := range r.subscribers {
+				s.offerRoleLocked()
+			}
+		}
+		p.mu.Unlock()
+	}
+}
+
+func (s *subscriber) offerRoleLocked() {
+	switch {
+	case !s.edge.rolesTravel():
+		s.owesRole = true
+	case s.grant.Role == "":
+		s.owesRole = false
+	case s.owesRole:
+		s.edge.send(s.partition, s, replog.Item{
+			Kind: replog.ItemRegrant, Room: s.Room, Session: s.Session, Client: s.client,
+			Grant: room.Grant{Role: engine.SameRole}, Offer: s.grant.Role,
+		})
+	}
+}
+
+// addRoleLocked is called for each of the session's items as it is queued.
+func (s *subscriber) addRoleLocked(it *replog.Item) {
+	switch {
+	case !s.owesRole:
+	case it.Kind == replog.ItemRegrant: // a new token
+		s.grant.Role = it.Grant.Role
+	default:
+		it.Offer = s.grant.Role
+	}
+}
+
+// confirmedLocked is called for each of the session's items that the owner has applied.
+func (s *subscriber) confirmedLocked(it *replog.Item) {
+	if it.Kind == replog.ItemRegrant && it.Offer != "" {
+		s.owesRole = !s.edge.rolesTravel()
+	}
+}
+
+// regrantedLocked notes the grant that the session has at its owner.
+func (s *subscriber) regrantedLocked(g room.Grant) {
+	if s.owesRole || g.Role == engine.SameRole {
+		g.Role = s.grant.Role
+	}
+	s.grant = g
+}

@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/format"
+	"github.com/weftsync/weft/internal/poll"
+	"github.com/weftsync/weft/room"
+)
+
+// A role comes with the join and with each token, and reaches the owner late if the version had no place for it.
+func TestRolesReachTheOwner(t *testing.T) {
+	t.Parallel()
+	addr, ctx := clustertest.StartRealRedis(t), t.Context()
+	nodes := []*Node{startNode(t, addr, nil), startNode(t, addr, nil)}
+	join := func(n *Node, roomID string) *witness {
+		t.Helper()
+		w := &witness{t: t}
+		var err error
+		w.session, err = n.Connect(ctx, roomID, room.ConnectOptions{
+			Client: "c", Socket: w, Grant: room.Grant{Permission: room.ReadWrite, Role: "teacher"},
+			OnTokenRefresh: func(r room.TokenRefresh) (room.Grant, error) {
+				return room.Grant{Permission: room.ReadWrite, Role: r.Token}, nil
+			},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return w
+	}
+	has := func(w *witness, role string) {
+		t.Helper()
+		poll.Until(t, "the role "+role, func() bool {
+			own, _ := w.session.Info()
+			list, _ := nodes[0].Sessions(ctx, own.Room)
+			return len(list) == 1 && list[0].Role == role && own.Role == role
+		})
+	}
+	writes := func(version int) {
+		t.Helper()
+		i := nodes[0].life.Load()
+		if err := i.Control.HSet(ctx, i.Keys.Lower(), "version", version).Err(); err != nil { // as an earlier release asks
+			t.Fatal(err)
+		}
+		i.Control.Expire(ctx, i.Keys.Lower(), time.Hour)
+		for _, n := range nodes {
+			poll.Until(t, "the version to change", func() bool { return n.life.Load().versions.written() == version })
+		}
+	}
+
+	early := join(nodes[0], "early")
+	has(early, "teacher")
+	early.say(`{"type":"auth-refresh","token":"student"}`)
+	has(early, "student")
+
+	writes(format.Rules - 1)
+	late := join(nodes[1], "late")
+	if err := nodes[0].SetRole(ctx, "late", late.session.ID(), "guest"); !errors.Is(err, room.ErrUpgrading) {
+		t.Errorf("SetRole: %v", err)
+	}
+	if err := nodes[0].SetPermission(ctx, "late", late.session.ID(), room.ReadWrite); err != nil {
+		t.Fatal(err)
+	}
+	early.say(`{"type":"auth-refresh","token":"guest"}`)
+
+	writes(format.Newest)
+	has(early, "guest")
+	has(late, "teacher")
+	if err := nodes[0].SetRole(ctx, "late", late.session.ID(), ""); err != nil {
+		t.Fatal(err)
+	}
+	late.say(`{"type":"patch","messageId":"1","documentPatches":[{"a/b":{"_exists":true}}]}`)
+	late.gets(`"messageId":"1"`)
+	has(late, "")
+}
