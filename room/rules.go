@@ -2,8 +2,8 @@ package room
 
 import "github.com/weftsync/weft/internal/rules"
 
-// Rules says what a document may hold; see docs/rules.md. Package rulesfile reads them. They are safe for
-// concurrent use, and have one method:
+// Rules says what a document may hold and who may change it; see docs/rules.md. Package rulesfile reads
+// them. They are safe for concurrent use, and have one method:
 //
 //	// Replace puts other's rules in force, for all that is written from now on.
 //	Replace(other *Rules)

@@ -72,6 +72,7 @@ func (s *State) reconnect(w *write) {
 	if w.origin, w.since = fromOffline, since; since < float64(s.doc.noted().Cured) && !IsHidden(w.id) {
 		w.since = 0
 	}
+	replaced := replacedKeys(&w.Document)
 	if writes && !s.take(w) {
 		return
 	}
@@ -106,9 +107,9 @@ func (s *State) reconnect(w *write) {
 	x.back.owe(append(slices.Concat(w.Correct.Patches...), w.dropped...), w.CorrectAll)
 	if !writes {
 		x.back.owe(slices.Concat(w.Document.Patches...), false)
-		for _, p := range entries(&w.Document) {
-			x.back.noteDeleted(w, p, s.doc.liveComponent(p.Key))
-		}
+	}
+	if len(x.back.owed) > 0 || x.back.owedAll {
+		x.back.replaced = replaced
 	}
 	s.send(w.id, protocol.Synced(s.doc.timestamp))
 }

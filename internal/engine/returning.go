@@ -16,8 +16,9 @@ type returning struct {
 	void     []uint64 // hashes of the keys that are dropped from its next patch, in order
 	predates bool     // it was last here before the room was erased
 	stale    bool     // it came back with stale deltas
-	// deleted has the keys whose deletion was refused; see [State.remind]. No checkpoint has it.
-	deleted map[string]bool
+	// replaced has the keys that it has created or deleted offline, while it is owed any; see
+	// [State.remind]. No checkpoint has it.
+	replaced map[string]bool
 }
 
 // maxOwed limits [returning.owed], in bytes.
@@ -37,11 +38,14 @@ func (r *returning) owe(patch protocol.ComponentPatches, all bool) {
 	r.owedAll = r.owedAll || all || size > maxOwed
 }
 
-// noteDeleted notes an entry that was not applied, if it is an offline deletion of c, which may be nil.
-func (r *returning) noteDeleted(w *write, p *protocol.ComponentPatch, c *component) {
-	if w.origin == fromOffline && p.Exists == protocol.Deletes && c != nil {
-		r.deleted = with(r.deleted, p.Key)
+// replacedKeys returns the keys that a list creates or deletes.
+func replacedKeys(l *protocol.List) (keys map[string]bool) {
+	for _, p := range entries(l) {
+		if p.Exists != protocol.Updates {
+			keys = with(keys, p.Key)
+		}
 	}
+	return keys
 }
 
 // askOwed has the page sent what it is owed. Its patch shows that it is done with its offline edits; the
@@ -65,7 +69,7 @@ func (s *State) askOwed(w *write) {
 		w.askWhole(whole)
 		w.CorrectAll = w.CorrectAll || back.owedAll
 	}
-	back.owed, back.owedAll, back.deleted = nil, false, nil
+	back.owed, back.owedAll, back.replaced = nil, false, nil
 }
 
 // askWhole has components sent whole to the writer, after the answer to its message.

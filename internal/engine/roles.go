@@ -172,7 +172,6 @@ func (r *roleRefusals) refuse(p *protocol.ComponentPatch, c *component) (differs
 		r.w.dropped = appendUpdate(r.w.dropped, p.Key, wrong)
 	default:
 		r.w.askWhole(protocol.ComponentPatches{{Key: p.Key}})
-		r.w.by.back.noteDeleted(r.w, p, c)
 	}
 	r.distrust(p)
 	return wrong != nil

@@ -82,7 +82,7 @@ func (s *State) takeRefused(w *write) {
 
 // remind carries out an [AskRemind]. By now the page has most likely stopped ignoring its offline edits. In
 // case it has not, as in a hidden tab, it is still owed them, and gets updates: of a whole component it would
-// reset the fields that it ignores. Only what it has deleted must come whole.
+// reset the fields that it ignores. What it has created or deleted comes whole, since it ignores that too.
 func (s *State) remind(id string, limits *Limits, now int64) {
 	x := s.sessions[id]
 	if x == nil || x.excessBytes > mostAnswers {
@@ -95,7 +95,7 @@ func (s *State) remind(id string, limits *Limits, now int64) {
 		case c.kind != live && s.withhold(x, c.key):
 		case c.kind != live:
 			list = append(list, c)
-		case x.back.deleted[c.key]:
+		case x.back.replaced[c.key]:
 			list, deleted = append(list, c), withEntity(deleted, c.key)
 		default:
 			list = append(list, c.asUpdate())

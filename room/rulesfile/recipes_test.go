@@ -1,0 +1,150 @@
+package rulesfile
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/weftsync/weft/internal/poll"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/store"
+)
+
+// cooking is a server whose rules are those under a heading of docs/rules.md.
+type cooking struct {
+	*testing.T
+	rooms *room.Manager
+}
+
+func cook(t *testing.T, heading string) cooking {
+	manual, err := os.ReadFile("../../docs/rules.md")
+	found := regexp.MustCompile("(?s)### " + heading + "\n.*?```yaml\n(.*?)```").FindSubmatch(manual)
+	if found == nil {
+		t.Fatalf("there is no such recipe: %v", err)
+	}
+	loaded, err := Parse(found[1], "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := cooking{t, room.NewManager(room.Config{Storage: new(store.Memory), Rules: loaded})}
+	t.Cleanup(func() {
+		if err := c.rooms.CloseAll(context.Background(), protocol.CloseRestart); err != nil {
+			t.Error(err)
+		}
+	})
+	return c
+}
+
+type guest struct {
+	cooking
+	room.Session
+	room  string
+	mu    sync.Mutex
+	heard strings.Builder
+}
+
+func (g *guest) Close(protocol.Close) {}
+
+func (g *guest) Send(f protocol.Frame) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.heard.Write(f.Text())
+}
+
+func (c cooking) join(id, name, role string) *guest {
+	g := &guest{cooking: c, room: id}
+	grant := room.Grant{Permission: room.ReadWrite, Subject: name, Role: role, Claims: json.RawMessage(`{"name":"` + strings.ToUpper(name) + `"}`)}
+	var err error
+	g.Session, err = c.rooms.Connect(c.Context(), id, room.ConnectOptions{Socket: g, Client: name, Grant: grant, OnTokenRefresh: func(r room.TokenRefresh) (room.Grant, error) {
+		return room.Grant{Permission: room.ReadWrite, Subject: name, Claims: json.RawMessage(r.Token)}, nil
+	}})
+	if err != nil {
+		c.Fatal(err)
+	}
+	return g
+}
+
+// writes sends a patch, and checks whether the room takes it.
+func (g *guest) writes(taken bool, patch string) {
+	g.Helper()
+	timestamp := func() int64 {
+		s, err := g.rooms.Document(g.Context(), g.room)
+		if err != nil {
+			g.Fatal(err)
+		}
+		return s.Timestamp()
+	}
+	before := timestamp()
+	if g.Receive([]byte(`{"type":"patch","messageId":"1","documentPatches":[` + patch + `]}`)); (timestamp() != before) != taken {
+		g.Errorf("%s: taken is not %v", patch, taken)
+	}
+}
+
+func (g *guest) shows(presence string) {
+	g.Receive([]byte(`{"type":"patch","ephemeralPatches":[` + presence + `]}`))
+}
+
+func (g *guest) has(text string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return strings.Contains(g.heard.String(), text)
+}
+
+func (g *guest) hears(text string) {
+	g.Helper()
+	poll.Until(g.T, text, func() bool { return g.has(text) })
+}
+
+func TestClassroomRecipe(t *testing.T) {
+	c := cook(t, "A classroom")
+	ada, bob := c.join("r", "ada", "teacher"), c.join("r", "bob", "")
+	bob.writes(true, `{"s/block":{"_exists":true}}`)
+	ada.writes(true, `{"t/block":{"_exists":true,"rotateZ":1},"a/block":{"_exists":true},"a/connector":{"_exists":true,"endBlock":"s"}}`)
+	bob.writes(false, `{"t/block":{"rotateZ":2}}`)
+	bob.hears(`[{"t/block":{"rotateZ":1}}]`)
+	bob.writes(false, `{"t/block":{"_exists":false}}`)
+	bob.writes(true, `{"a/block":{"rotateZ":2}}`)
+	ada.writes(true, `{"s/block":{"_exists":false}}`)
+
+	bob.shows(`{"u/user":{"_exists":true,"name":"ADA","color":"red"}}`)
+	ada.hears(`{"_exists":true,"color":"red","userId":"bob","name":"BOB"}`)
+	bob.shows(`{"u/user":{"userId":"ada"}}`)
+	ada.hears(`{"u/user":{"userId":"bob"}}`)
+	bob.Receive([]byte(`{"type":"auth-refresh","token":"{\"name\":\"Robert\"}"}`))
+	poll.Until(t, "the name of the new token", func() bool {
+		bob.shows(`{"u/user":{"position":[1,1]}}`)
+		return ada.has(`"name":"Robert"`)
+	})
+}
+
+func TestReviewRecipe(t *testing.T) {
+	c := cook(t, "A review with comments only")
+	ada, bob, cy := c.join("r", "ada", "designer"), c.join("r", "bob", ""), c.join("r", "cy", "customer")
+	ada.writes(true, `{"t/block":{"_exists":true}}`)
+	bob.writes(true, `{"c/comment":{"_exists":true,"text":"Larger?"}}`)
+	bob.writes(false, `{"n/block":{"_exists":true},"t/comment":{"_exists":true},"c/block":{"_exists":true}}`)
+	cy.writes(false, `{"c/comment":{"text":"Perfect"}}`)
+	bob.writes(true, `{"c/comment":{"_exists":false}}`)
+}
+
+func TestTemplateRecipe(t *testing.T) {
+	c := cook(t, "A template with a locked background")
+	c.join("template", "ada", "designer").writes(true, `{"l/layer":{"_exists":true,"locked":true},"bg/block":{"_exists":true,"layerId":"l"},"n/block":{"_exists":true}}`)
+	template, err := c.rooms.Document(t.Context(), "template")
+	if err == nil {
+		_, err = c.rooms.Create(t.Context(), "r", template)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	bob := c.join("r", "bob", "")
+	bob.writes(false, `{"bg/block":{"rotateZ":1},"l/layer":{"locked":false},"n/block":{"layerId":"l"}}`)
+	bob.writes(false, `{"bg/block":{"_exists":false},"l/layer":{"_exists":false}}`)
+	bob.writes(true, `{"n/block":{"rotateZ":1}}`)
+	c.join("r", "ada", "designer").writes(true, `{"bg/block":{"rotateZ":1}}`)
+}
