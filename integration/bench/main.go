@@ -56,6 +56,7 @@ type options struct {
 	against     string
 	compression bool
 	rules       bool
+	roles       bool
 	skipPub     bool
 	skipWeft    bool
 }
@@ -73,12 +74,13 @@ func parse(args []string) (options, error) {
 	flags.StringVar(&o.against, "against", "", "another weft program, to be measured in the published server's place")
 	flags.BoolVar(&o.compression, "compression", false, "compare Weft with compression against Weft without it")
 	flags.BoolVar(&o.rules, "rules", false, "compare Weft with the editor's preset of rules against Weft without rules")
+	flags.BoolVar(&o.roles, "roles", false, "like --rules, and every user is a student in a classroom")
 	flags.BoolVar(&o.skipPub, "skip-published", false, "measure only Weft")
 	flags.BoolVar(&o.skipWeft, "skip-weft", false, "measure only the published server (needs --load or --weft)")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
-	switch {
+	switch o.rules = o.rules || o.roles; {
 	case flags.NArg() > 0:
 		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	case o.rounds < 1 || o.rounds > 100:
@@ -101,6 +103,12 @@ func parse(args []string) (options, error) {
 	}
 	return o, nil
 }
+
+// The rules of --rules, and what --roles adds.
+const (
+	preset    = "extends: woven-canvas\n"
+	classroom = "identity: {user.userId: sub, user.name: name}\ndefaultRole: student\nroles: {student: {create: true, change: own, delete: own}}\n"
+)
 
 // other returns the name of the server that Weft is compared with.
 func (o options) other() string {
@@ -151,7 +159,11 @@ func run(ctx context.Context, args []string) error {
 	}
 	if o.rules {
 		file := filepath.Join(dir, "rules.yaml")
-		if err := os.WriteFile(file, []byte("extends: woven-canvas\n"), 0o644); err != nil {
+		text := preset
+		if o.roles {
+			text += classroom
+		}
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			return err
 		}
 		servers = []server{weft{program: o.weft, label: o.other()}, weft{program: o.weft, label: "weft", args: []string{"--rules-file", file}}}

@@ -64,7 +64,7 @@ func latencyOf(sorted []time.Duration) Latency {
 // token returns a JWT that both servers accept.
 func token(room string) string {
 	encode := base64.RawURLEncoding.EncodeToString
-	claims := fmt.Appendf(nil, `{"roomId":%q,"canWrite":true,"exp":%d}`, room, time.Now().Add(2*time.Hour).Unix())
+	claims := fmt.Appendf(nil, `{"roomId":%q,"sub":"user of %[1]s","canWrite":true,"exp":%d}`, room, time.Now().Add(2*time.Hour).Unix())
 	text := encode([]byte(`{"alg":"HS256","typ":"JWT"}`)) + "." + encode(claims)
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write([]byte(text))

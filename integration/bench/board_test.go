@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"runtime"
+	"testing"
+
+	"github.com/weftsync/weft/integration/replay"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/protocol"
+	"github.com/weftsync/weft/room/rulesfile"
+)
+
+type silentSocket struct{}
+
+func (silentSocket) Send(protocol.Frame)  {}
+func (silentSocket) Close(protocol.Close) {}
+
+// BenchmarkBoardMemory weighs the board of 500 shapes after a page has drawn it: without rules or authors, and
+// in a classroom.
+func BenchmarkBoardMemory(b *testing.B) {
+	var board struct{ State json.RawMessage }
+	text, err := replay.Board()
+	if err == nil {
+		err = json.Unmarshal(text, &board)
+	}
+	rules, bad := rulesfile.Parse([]byte(preset+classroom), "")
+	if err != nil || bad != nil {
+		b.Fatal(err, bad)
+	}
+	message := fmt.Appendf(nil, `{"type":"patch","messageId":"1","documentPatches":[%s]}`, board.State)
+	for b.Loop() {
+		without, with := weigh(b, message, nil, ""), weigh(b, message, rules, replay.NewUUID())
+		b.ReportMetric(without/1000, "kB-without")
+		b.ReportMetric(with/1000, "kB-with")
+		b.ReportMetric(with/without, "ratio")
+	}
+}
+
+// weigh returns the heap that a room takes once a session has sent a message to it.
+func weigh(b *testing.B, message []byte, rules *room.Rules, subject string) float64 {
+	const boards = 100
+	heap := func() float64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.GC() // for the pools
+		runtime.ReadMemStats(&m)
+		return float64(m.HeapAlloc)
+	}
+	rooms, before := room.NewManager(room.Config{Rules: rules}), heap()
+	for i := range boards {
+		s, err := rooms.Connect(b.Context(), fmt.Sprint(i), room.ConnectOptions{Socket: silentSocket{}, Client: "c", Grant: room.Grant{Permission: room.ReadWrite, Subject: subject}})
+		if err != nil {
+			b.Fatal(err)
+		}
+		s.Receive(message)
+		if info, err := rooms.Info(b.Context(), fmt.Sprint(i)); err != nil || info.Keys < 1700 {
+			b.Fatalf("the room has %d components: %v", info.Keys, err)
+		}
+	}
+	after := heap()
+	if err := rooms.CloseAll(context.Background(), protocol.CloseRestart); err != nil {
+		b.Fatal(err)
+	}
+	return (after - before) / boards
+}
