@@ -116,3 +116,13 @@ func TestLoadSaysThatItsWritesAreRefused(t *testing.T) {
 		t.Errorf("status %d: %s", code, stderr)
 	}
 }
+
+func TestCommandsUnderRoles(t *testing.T) {
+	rules := clitest.WriteFile(t, "roles: {teacher: {create: true, change: all, delete: all}}")
+	url := "ws://" + weft.Start(t, clitest.WithSecret, "--store", "memory", "--rules-file", rules).Listen
+	for _, args := range [][]string{{"canary", url}, {"load", "--url", url, "--clients", "2", "--duration", "200ms", "--warmup", "0s"}} {
+		if code, out, stderr := weft.Run(t, clitest.WithSecret, append(args, "--role", "teacher")...); code != cli.ExitOK {
+			t.Errorf("%s: status %d: %s%s", args[0], code, out, stderr)
+		}
+	}
+}
