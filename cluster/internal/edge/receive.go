@@ -104,7 +104,6 @@ func (e *Edge) confirmedLocked(p *partition, b *replog.Bundle) bool {
 			if it.Session != "" && it.Kind != replog.ItemEdgeGone {
 				if s := p.subscriber(it.Room, it.Session); s != nil {
 					s.waiting.Add(-int64(n))
-					s.confirmedLocked(it)
 				}
 			}
 		}

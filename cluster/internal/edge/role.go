@@ -10,7 +10,7 @@ import (
 // A format version before [format.Rules] has no place for a role. While the cluster writes one, a
 // session's role is owed: only its edge knows it. When the version has risen, the edge offers the
 // role to the owner. Messages that were queued before then may be encoded in the new version too, so
-// each carries the same offer until the owner has confirmed it.
+// each carries the same offer. Later ones do not, since that would undo a change to the default role.
 
 // rolesTravel reports whether the version that this node writes has a place for roles.
 func (e *Edge) rolesTravel() bool { return e.config.Written() >= format.Rules }
@@ -30,12 +30,8 @@ func (e *Edge) VersionChanged() {
 }
 
 func (s *subscriber) offerRoleLocked() {
-	switch {
-	case !s.edge.rolesTravel():
-		s.owesRole = true
-	case s.grant.Role == "":
-		s.owesRole = false
-	case s.owesRole:
+	owed := s.owesRole
+	if s.owesRole = !s.edge.rolesTravel(); owed && !s.owesRole && s.grant.Role != "" {
 		s.edge.send(s.partition, s, replog.Item{
 			Kind: replog.ItemRegrant, Room: s.Room, Session: s.Session, Client: s.client,
 			Grant: room.Grant{Role: engine.SameRole}, Offer: s.grant.Role,
@@ -51,13 +47,6 @@ func (s *subscriber) addRoleLocked(it *replog.Item) {
 		s.grant.Role = it.Grant.Role
 	default:
 		it.Offer = s.grant.Role
-	}
-}
-
-// confirmedLocked is called for each of the session's items that the owner has applied.
-func (s *subscriber) confirmedLocked(it *replog.Item) {
-	if it.Kind == replog.ItemRegrant && it.Offer != "" {
-		s.owesRole = !s.edge.rolesTravel()
 	}
 }
 

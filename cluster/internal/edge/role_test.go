@@ -12,7 +12,7 @@ import (
 )
 
 // A message that was queued before the version rose may be encoded after it.
-func TestMessagesOfferTheRoleUntilTheOwnerHasIt(t *testing.T) {
+func TestMessagesOfferTheRoleWhileItIsOwed(t *testing.T) {
 	version := format.Rules - 1
 	e, _ := offline(t, func(c *Config) { c.Written = func() int { return version } })
 	s, err := e.admit("r", room.ConnectOptions{Socket: new(clustertest.RecordingSocket), Grant: room.Grant{Permission: room.ReadWrite, Role: "a", Claims: []byte(`{}`)}})
@@ -39,8 +39,9 @@ func TestMessagesOfferTheRoleUntilTheOwnerHasIt(t *testing.T) {
 	version++
 	offers("b")
 	e.VersionChanged()
-	offers("b")
-	e.confirmAll("r")
+	if queued := s.partition.sender.Waiting; len(queued) != 2 || queued[1].Offer != "b" {
+		t.Errorf("after the rise, the queue has %+v", queued)
+	}
 	offers("")
 }
 
