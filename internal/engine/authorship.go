@@ -8,7 +8,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// An entity's author is the subject that first wrote it. Each of its components and tombstones has the
+// An entity's author is the subject that first created it. Each of its components and tombstones has the
 // author, so that it goes wherever they go. Snapshots and pages list the authors under "authors", and a
 // change lists those that it gave. Pages are never sent them.
 
@@ -67,7 +67,7 @@ func (s *State) noteAuthors(w *write) {
 		}
 		entity, ok := entityOf(string(p.Key))
 		author, known := s.doc.indexAuthors()[entity]
-		if !known {
+		if !known && p.Exists == protocol.Creates {
 			author = subjectOf(w.author)
 		}
 		if ok && author != noAuthor && w.authors[entity] == noAuthor {

@@ -3,6 +3,7 @@ package engine
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -60,10 +61,25 @@ func (s *State) sendNamed(w *write, l *protocol.List, fields protocol.ComponentP
 		whole := keySet(l)
 		list = append(list, s.doc.fieldsOf(slices.DeleteFunc(slices.Clone(fields), func(p protocol.ComponentPatch) bool { return whole[string(p.Key)] }))...)
 	}
+	for i, part := range list {
+		if c := s.doc.liveComponent([]byte(part.key)); s.doc.outdated(c, w.limits) {
+			list[i] = c
+		}
+	}
 	list = slices.DeleteFunc(list, func(c *component) bool { return c.kind != live && s.withhold(x, c.key) })
 	if len(list) > 0 {
 		x.excessBytes = max(0, x.excessBytes+s.sendCorrection(w, list, deleted)-plainAnswer*size)
 	}
+}
+
+// outdated reports whether the rules know that c, which may be nil, is of an older version. A page migrates
+// only a whole component, and would show the old values of an update as they are.
+func (d *Document) outdated(c *component, l *Limits) bool {
+	if c == nil || l.rules == nil || len(l.rules.Latest) == 0 {
+		return false
+	}
+	latest, migrates := l.rules.Latest[c.key[strings.IndexByte(c.key, '/')+1:]]
+	return migrates && d.valueIn(c, []byte(versionName)).raw != latest
 }
 
 // fieldsOf returns only the fields that a patch names. Where the document has no value, that of the patch
@@ -93,8 +109,12 @@ func (d *Document) fieldsOf(patch protocol.ComponentPatches) []*component {
 // sendCorrection sends a writer components or parts of them, missing ones as deleted, and with them the
 // links to some entities. It returns their size.
 func (s *State) sendCorrection(w *write, list []*component, entities map[string]bool) (size int) {
+	unbound := s.doc.unboundIn(list, w.limits.follows())
 	if links := s.doc.linksTo(entities, s.doc.timestamp); links != nil {
 		list = append(append(list, nil), s.doc.named(listOf(links), false)...)
+	}
+	if unbound != nil {
+		list = append(append(list, nil), unbound...)
 	}
 	for _, c := range list {
 		if c != nil && c.kind == live && c.epoch != 0 && w.buffers() {

@@ -43,7 +43,7 @@
 //   - It cancels a deletion against a whole component that it has yet to show. So some deletions are
 //     sent twice (redelete.go).
 //
-// The last two concern all pages, and come at the end of the event.
+// The last two concern all pages, and come at the end of the event. So does unbind.go, under roles.
 //
 // The answer to a resync is not an edit but a page's memory of what the room has lost. It is sorted into
 // two writes first (resync.go, fill.go, credit.go). Creating a new room, deleting one and erasing one replace the

@@ -123,6 +123,25 @@ func (s *State) noteCrossed(w *write) {
 	}
 }
 
+// noteIgnored finds the fields in an entry of a page's answer to a resync that the page has just been sent.
+// It has ignored them, if the answer was on its way.
+func (s *State) noteIgnored(w *write, p *protocol.ComponentPatch) {
+	told, c := w.by.sight.told, s.doc.liveComponent(p.Key)
+	if told == nil || c == nil {
+		return
+	}
+	var fields []protocol.Field
+	for _, f := range p.Fields {
+		if isVersion(f) && !s.doc.valueIn(c, f.Name).looksLike(f.Value) {
+			return // the page has migrated it, so the room's values do not fit
+		}
+		if !isExists(f) && max(told[hashOf(p.Key, nil)], told[hashOf(p.Key, f.Name)]) > 0 {
+			fields = append(fields, protocol.Field{Name: f.Name})
+		}
+	}
+	w.crossed = appendUpdate(w.crossed, p.Key, fields)
+}
+
 // buffers reports whether the write comes from the published client, which numbers its messages so.
 func (w *write) buffers() bool {
 	quoted := w.by.client.quoted

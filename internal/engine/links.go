@@ -102,13 +102,20 @@ func (s *State) noteRevived(w *write) {
 			continue
 		}
 		switch c, own := s.doc.known(p.Key), w.origin&(fromEdit|fromOffline) != 0; {
-		case c == nil && !own, c != nil && c.kind != live:
+		case c == nil && (!own || w.limits.has(edition3) && s.doc.wasDeleted(p.Key)), c != nil && c.kind != live:
 			w.revived = withEntity(w.revived, string(p.Key))
 		case c != nil && (w.origin == fromOffline || own && w.buffers()):
 			undone = withEntity(undone, string(p.Key))
 		}
 	}
 	w.dropped = append(w.dropped, s.doc.linksTo(undone, s.doc.timestamp)...)
+}
+
+// wasDeleted reports whether the entity of a key has existed, and no longer does.
+func (d *Document) wasDeleted(key []byte) bool {
+	entity, _ := entityOf(string(key))
+	_, known := d.indexAuthors()[entity]
+	return known && d.indexEntities().parts[entity] == 0
 }
 
 func withEntity(set map[string]bool, key string) map[string]bool {

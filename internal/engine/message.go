@@ -104,6 +104,9 @@ func (s *State) reconnect(w *write) {
 	if s.catchUp(w.id, x, missed{w.since, expired, w.updated, returns && w.since > 0}) || writes {
 		s.correct(w)
 	}
+	if returns {
+		s.unbindMissed(w)
+	}
 	x.back.owe(append(slices.Concat(w.Correct.Patches...), w.dropped...), w.CorrectAll)
 	if !writes {
 		x.back.owe(slices.Concat(w.Document.Patches...), false)

@@ -78,6 +78,9 @@ func (s *State) takeAnswer(w *write) {
 	credited := len(back.resync.Own) < maxOwn && s.doc.credits(float64(back.resync.Saw), w.now)
 	back.resync = nil
 	for _, p := range entries(&w.Document) {
+		if w.limits.has(edition3) {
+			s.noteIgnored(w, p)
+		}
 		f.consider(p)
 	}
 	lost, own := w.part(fromAnswer, f.fill), w.part(fromAnswer, f.edits)
@@ -110,6 +113,9 @@ func (s *State) takeAnswer(w *write) {
 		}
 		back.owe(f.edits, false)
 		s.sendCorrection(w, list, whole)
+	}
+	if w.crossed != nil {
+		s.echo(w)
 	}
 	s.correct(w)
 }

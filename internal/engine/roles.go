@@ -86,26 +86,19 @@ func (s *State) obeyRole(w *write) {
 
 // judgeEntities judges the creations and deletions.
 func (r *roleRefusals) judgeEntities() {
-	revived := map[string]int64{} // when they were deleted
 	for _, p := range entries(&r.w.Document) {
 		if p.Exists == protocol.Updates {
 			continue
 		}
 		entity, ok := entityOf(string(p.Key))
-		switch c := r.doc.known(p.Key); {
+		switch c := r.doc.liveComponent(p.Key); {
 		case !ok:
 		case p.Exists == protocol.Creates && !r.lives(entity):
-			if r.refuseEntity(&r.unborn, entity, p, r.creation(entity, p)); c != nil {
-				revived[entity] = r.doc.writtenAt(c, existsTrue.Name)
-			}
-		case p.Exists == protocol.Deletes && c != nil && c.kind == live:
+			r.refuseEntity(&r.unborn, entity, p, r.creation(entity, p))
+		case p.Exists == protocol.Deletes && c != nil:
 			r.refuseEntity(&r.spared, entity, p, r.deletion(entity, c))
 		}
 	}
-	for entity := range r.unborn {
-		delete(revived, entity)
-	}
-	r.noteRebound(&r.w.Document, revived)
 }
 
 func (r *roleRefusals) refuseEntity(set *map[string]bool, entity string, p *protocol.ComponentPatch, rule string) {
@@ -151,7 +144,7 @@ func (r *roleRefusals) judge(p *protocol.ComponentPatch) (stays bool) {
 		r.refuse(&protocol.ComponentPatch{Key: p.Key, Fields: locked}, c)
 		p.Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return fieldIn(locked, f.Name) != nil })
 	}
-	if r.unbind(p); p.Exists == protocol.Creates && len(r.w.Document.Patches) > 1 {
+	if r.clearUnborn(p); p.Exists == protocol.Creates && len(r.w.Document.Patches) > 1 {
 		r.created = with(r.created, p.Key)
 	}
 	return len(p.Fields) > 0 || p.Exists != protocol.Updates
@@ -168,7 +161,7 @@ func (r *roleRefusals) refuse(p *protocol.ComponentPatch, c *component) (differs
 	}
 	switch {
 	case !r.w.mends():
-	case p.Exists == protocol.Updates:
+	case p.Exists == protocol.Updates && !slices.ContainsFunc(wrong, isVersion):
 		r.w.dropped = appendUpdate(r.w.dropped, p.Key, wrong)
 	default:
 		r.w.askWhole(protocol.ComponentPatches{{Key: p.Key}})
@@ -184,9 +177,8 @@ func (r *roleRefusals) distrust(p *protocol.ComponentPatch) {
 	}
 }
 
-// unbind clears the references that follow an entity whose creation is refused. Idle editors that have an
-// arrow to a missing shape may go on writing to it in turn.
-func (r *roleRefusals) unbind(p *protocol.ComponentPatch) {
+// clearUnborn clears the references that follow an entity whose creation is refused; unbind.go says why.
+func (r *roleRefusals) clearUnborn(p *protocol.ComponentPatch) {
 	for i := range r.rules.Follows {
 		spot := &r.rules.Follows[i]
 		if f := fieldIn(p.Fields, spot.Quoted); r.unborn != nil && r.w.mends() && f != nil && spot.In(p.Key) && r.unborn[entityIn(string(f.Value))] {

@@ -122,10 +122,15 @@ func TestArrowsFollowTheirShape(t *testing.T) {
 	s.breaks()
 	s.edits("bob", `{"z/arrow":{"to":"s"},"a/b":{"_exists":false}}`)
 	s.breaks("role", "role")
-	s.edits("bob", `{"s/b":{"_exists":false},"a/arrow":{"to":null}}`)
-	s.edits("bob", `{"s/b":{"_exists":true},"a/arrow":{"to":"s"},"z/arrow":{"to":"s"}}`) // an undo, and a grab
-	s.breaks("role")
-	s.has(`{"t/b":{"x":0},"s/b":{},"a/b":{"x":1},"a/arrow":{"to":"s"},"z/arrow":{"to":null}}`)
+	before := s.state.doc.timestamp
+	s.edits("bob", `{"s/b":{"_exists":false}}`)
+	s.hears("", `[{"a/arrow":{"to":null}}]`)
+	s.comes("cy", "student", before, `{"a/arrow":{"_exists":false}}`)
+	s.hears("cy", `{"a/arrow":{"_exists":true,"to":"s"}},{"a/arrow":{"to":null}}]`)
+	s.hears("cy", `[{"a/arrow":{"to":null}}]`)
+	s.edits("bob", `{"s/c":{"_exists":true}}`)
+	s.hears("", `[{"a/arrow":{"to":"s"}}]`)
+	s.has(`{"t/b":{"x":0},"s/c":{},"a/b":{"x":1},"a/arrow":{"to":"s"},"z/arrow":{"to":null}}`)
 
 	s.edits("ada", `{"t/b":{"_exists":false}}`)
 	s.edits("bob", `{"t/b":{"_exists":true},"n/arrow":{"_exists":true,"to":"t"}}`)
@@ -146,6 +151,22 @@ func TestReminderSendsOnlyDeletionsBackWhole(t *testing.T) {
 	s.comes("bob", "student", 1, `{"t/b":{"x":1},"u/b":{"_exists":false},"u/c":{"_exists":true}}`)
 	s.ask(&Request{Kind: AskRemind, Client: "bob"})
 	s.hears("bob", `[{"t/b":{"x":0},"u/b":{"_exists":true,"x":0},"u/c":{"_exists":false}}]`)
+}
+
+func TestOlderVersionIsCorrectedWhole(t *testing.T) {
+	s := classroom(t)
+	s.limits.rules = rules.LoggedOf(rules.New(rules.Config{Logged: school(), Schema: map[string]rules.Component{"b": {Versions: []string{"mm"}}}}))
+	s.edits("bob", `{"t/b":{"x":1}}`)
+	s.hears("bob", `[{"t/b":{"_exists":true,"x":0}}]`)
+}
+
+func TestCorrectionThatAnAnswerHidesIsSentAgain(t *testing.T) {
+	const delta = `{"t/b":{"x":{"__buf":1,"len":1,"runs":[[0,[3]]]}}}`
+	s := classroom(t)
+	s.crash()
+	s.comes("bob", "student", 5, delta)
+	s.answers("bob", delta)
+	s.hears("bob", `[{"t/b":{"x":0}}]`)
 }
 
 func TestAnswerIsExemptOnlyAfterALoss(t *testing.T) {

@@ -95,7 +95,7 @@ func (s *State) remind(id string, limits *Limits, now int64) {
 		case c.kind != live && s.withhold(x, c.key):
 		case c.kind != live:
 			list = append(list, c)
-		case x.back.replaced[c.key]:
+		case x.back.replaced[c.key], s.doc.outdated(c, limits):
 			list, deleted = append(list, c), withEntity(deleted, c.key)
 		default:
 			list = append(list, c.asUpdate())

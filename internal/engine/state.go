@@ -76,6 +76,7 @@ type State struct {
 
 	served    []stamp         // the server's latest changes; see echo.go
 	revived   map[string]bool // the entities that the current event has brought back
+	loose     map[string]bool // see unbind.go
 	sentWhole map[string]bool // see redelete.go
 	redeleted []string        // those of them that the current event deletes
 	history   *history
@@ -193,6 +194,7 @@ func (s *State) apply(e *Event) []Effect {
 	case Asked:
 		a := s.answer(e.Request, limits, e.Now)
 		s.relink(nil, before, e.Now)
+		s.unbind(limits, e.Now)
 		s.redelete("", e.Now)
 		if s.effects = append(s.effects, Effect{Answer: a}); s.violations != nil {
 			s.noteViolator(e, nil)
@@ -223,6 +225,7 @@ func (s *State) apply(e *Event) []Effect {
 		s.receive(&s.write)
 		s.write = write{}
 		s.relink(x, before, e.Now)
+		s.unbind(limits, e.Now)
 		if s.redelete(e.Session, e.Now); s.violations != nil {
 			s.noteViolator(e, x)
 		}

@@ -14,9 +14,8 @@ type warrant struct {
 	locks   []rules.Lock // those that bind the role
 	subject string
 
-	rebound map[string]bool // see [warrant.noteRebound]
-	alive   *entityIndex    // nil until it is needed
-	key     []byte          // a buffer
+	alive *entityIndex // nil until it is needed
+	key   []byte       // a buffer
 }
 
 // warrantOf returns the warrant of a write that has a role. It is valid until the next call.
@@ -93,8 +92,7 @@ func (a *warrant) change(key []byte, c *component) string {
 	return ""
 }
 
-// follows reports whether an entity follows one that the page may change. That may be gone, since the
-// reference has yet to be cleared then.
+// follows reports whether an entity follows one that the page may change. That may have been deleted.
 func (a *warrant) follows(entity string) bool {
 	for i := range a.rules.Follows {
 		target := entityIn(a.value(entity, &a.rules.Follows[i]))
@@ -102,27 +100,7 @@ func (a *warrant) follows(entity string) bool {
 			return true
 		}
 	}
-	return a.rebound[entity]
-}
-
-// noteRebound finds the entities that a list lets follow one that it brings back, and that followed it until
-// the change that deleted it. That is an undo. revived has the timestamps of those changes.
-func (a *warrant) noteRebound(l *protocol.List, revived map[string]int64) {
-	if len(revived) == 0 || a.role.Change == "" {
-		return
-	}
-	for _, p := range entries(l) {
-		for i := range a.rules.Follows {
-			spot := &a.rules.Follows[i]
-			c, f := a.doc.liveComponent(p.Key), fieldIn(p.Fields, spot.Quoted)
-			if c == nil || f == nil || !spot.In(p.Key) || a.doc.valueIn(c, spot.Quoted).raw != "null" {
-				continue
-			}
-			if deleted, ok := revived[entityIn(string(f.Value))]; ok && deleted == a.doc.writtenAt(c, spot.Quoted) {
-				a.rebound = with(a.rebound, []byte(groupOf(c.key)))
-			}
-		}
-	}
+	return false
 }
 
 // value returns the JSON of an entity's field, or "" if it has none.

@@ -89,6 +89,7 @@ var checks = [...]struct {
 	{fromEdit, edition1, false, (*State).noteCrossed},
 	{fromAnywhere, edition1, false, (*State).noteRevived},
 	{fromAnywhere, edition1, false, (*State).noteRewritten},
+	{fromAnywhere, edition3, true, (*State).noteLoose},
 	{fromAnywhere, edition3, false, (*State).noteAuthors},
 }
 

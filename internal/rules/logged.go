@@ -16,6 +16,9 @@ type Logged struct {
 	Report      bool   `json:"report,omitempty"`
 	MaxEntities int    `json:"max,omitempty"` // 0 means no limit
 	Trees       []Tree `json:"trees,omitempty"`
+	// Latest has the latest version of the components with migrations, by how their keys end after the slash.
+	// Both are canonical JSON.
+	Latest map[string]string `json:"latest,omitempty"`
 	Access
 
 	text, presenceText []byte

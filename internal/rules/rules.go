@@ -56,14 +56,18 @@ type field struct {
 // New returns rules that are in force until they are replaced.
 func New(c Config) *Rules {
 	s := &Set{Config: c, components: map[string]*component{}}
-	s.prepare()
+	s.Latest = map[string]string{}
 	for name, described := range c.Schema {
+		if n := len(described.Versions); n > 0 {
+			s.Latest[quoted(name)[1:]] = quoted(described.Versions[n-1])
+		}
 		of := s.component(name)
 		of.Component, of.described = described, true
 		for fieldName, def := range described.Fields {
 			s.field(Field{name, fieldName}).def = &def
 		}
 	}
+	s.prepare()
 	for _, f := range c.HTML {
 		s.field(f).html = true
 	}

@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/internal/yamlfile"
 )
@@ -18,8 +19,11 @@ func (r *reader) roles(f yamlfile.Field) error {
 	}
 	r.Roles = map[string]*rules.Role{}
 	for _, named := range list {
-		if named.Name == "" || strings.ContainsRune(named.Name, 0) {
+		if named.Name == "" {
 			return wrong(named.Line, "a role needs a name")
+		}
+		if err := rolename.Check(named.Name); err != nil {
+			return wrong(named.Line, "%w", err)
 		}
 		if r.Roles[named.Name], err = r.role(named); err != nil {
 			break

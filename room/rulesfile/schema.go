@@ -154,7 +154,7 @@ func readComponent(named yamlfile.Field) (c rules.Component, err error) {
 }
 
 var (
-	defKeys = []string{"type", "btype", "maxLength", "length", "size", "elementDef", "values", "default"}
+	defKeys = []string{"type", "btype", "maxLength", "length", "size", "elementDef", "values", "default", "schemaDefault"} // a World adds the last
 	types   = []string{"string", "number", "boolean", "binary", "enum", "ref", "array", "tuple", "buffer"}
 )
 
