@@ -6,6 +6,20 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { binaryPath } from './binary.js'
 
+/**
+ * npx and `npm run` start this command through a shell, and give their signals to that. Debian's shell dies of SIGTERM
+ * without passing it on, which would leave a server running. A script with `&` may mean to leave it.
+ */
+function whenNpmEnds(stop: () => void) {
+  if (!/^["']?weft\b[^&]*$/.test(process.env.npm_lifecycle_script ?? '')) return
+  const shell = process.ppid
+  const timer = setInterval(() => {
+    if (process.ppid === shell) return
+    clearInterval(timer)
+    stop()
+  }, 100)
+}
+
 /** Runs the program as if it were this process, and returns its exit code. */
 async function run(args: string[]): Promise<number> {
   // The program would warn that WEFT_BIN is not a setting.
@@ -14,6 +28,7 @@ async function run(args: string[]): Promise<number> {
   const windows = process.platform === 'win32'
   const signals: NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', windows ? 'SIGBREAK' : 'SIGQUIT']
   for (const signal of signals) process.on(signal, () => windows || child.kill(signal))
+  if (!windows) whenNpmEnds(() => child.killed || child.kill())
 
   const [code, signal] = (await once(child, 'exit')) as [number, NodeJS.Signals | null]
   if (!signal) return code
@@ -21,7 +36,8 @@ async function run(args: string[]): Promise<number> {
   return 128 + constants.signals[signal] // for a signal that Node ignores
 }
 
-const args = process.argv.slice(2)
+let args = process.argv.slice(2)
+if (args.join(' ') === 'help schema') args = ['schema', '--help']
 try {
   if (args[0] === 'schema') process.exit(await (await import('./schema.js')).schemaCommand(args.slice(1)))
   const code = await run(args)

@@ -1,6 +1,6 @@
 import { type Change, follow, type FollowInput } from './follow.js'
 import { type operations, routes } from './generated.js'
-import { call, type CallOptions, type ClientOptions } from './request.js'
+import { baseUrl, call, type CallOptions, type ClientOptions } from './request.js'
 
 /** The name of an operation, as `/v1/openapi.json` has it. */
 export type Operation = keyof typeof routes
@@ -33,6 +33,8 @@ export type Client = { [O in Operation]: (...args: Arguments<O>) => Promise<Outp
 
 /** Returns a client of Weft's HTTP API. It is for your backend: the key must never reach a browser. */
 export function createClient(client: ClientOptions = {}): Client {
+  if (typeof client !== 'object') throw new TypeError('createClient takes an object: createClient({ url, key })')
+  baseUrl(client) // a wrong address fails now, not at the first call
   type Untyped = Record<string, unknown>
   const methods = Object.entries(routes).map(([name, route]) => [name, (input?: Untyped, options?: CallOptions) => call(client, route, input, options)])
   return {

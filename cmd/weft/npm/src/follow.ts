@@ -1,6 +1,6 @@
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { type components, routes } from './generated.js'
-import { backOff, type CallOptions, type ClientOptions, isTransient, prepare, send } from './request.js'
+import { backOff, type CallOptions, type ClientOptions, isTransient, prepare, send, WeftError } from './request.js'
 
 /** A change to a document. After a `reset`, discard your copy: the room has gone back, and the next change has everything. */
 export type Change = ({ type: 'patch' } & components['schemas']['Event']) | { type: 'reset' }
@@ -13,6 +13,12 @@ export interface FollowInput {
 
 /** The server sends something every 15 seconds, so a connection that is silent for this long is dead. */
 const silence = 45_000
+
+/** Another server may answer with a page, in which no event would ever come. */
+function streamOf({ headers, body, status }: Response): ReadableStream<Uint8Array> {
+  if (body && headers.get('Content-Type')?.startsWith('text/event-stream')) return body
+  throw new WeftError("the answer is not a stream of events: is url that of Weft's API?", status)
+}
 
 /** Yields a stream's events until it ends, breaks or falls silent. */
 async function* events(body: ReadableStream<Uint8Array>, connection: AbortController): AsyncGenerator<EventSourceMessage> {
@@ -41,7 +47,7 @@ export async function* follow(client: ClientOptions, { room, since }: FollowInpu
     let retryAfter = 0
     try {
       const timer = setTimeout(abort, client.timeout ?? 60_000)
-      const body = await send(client, request, connection.signal, (response) => response.body!).finally(() => clearTimeout(timer))
+      const body = await send(client, request, connection.signal, streamOf).finally(() => clearTimeout(timer))
       ;[failures, retries] = [0, Infinity] // the address is right, so any outage will end
       for await (const { event, id, data } of events(body, connection)) {
         if (signal?.aborted) return

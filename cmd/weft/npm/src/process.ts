@@ -14,6 +14,7 @@ export const run = (...args: string[]) => promisify(execFile)(binaryPath(), args
 
 /** Starts `weft serve` on free loopback ports, and waits until it is ready. It ends when this process exits. */
 export async function serve(args: string[], log: (line: string) => void = () => {}) {
+  if (/--log-level[= ](warn|error)/i.test(args.join(' '))) throw new TypeError('args cannot have that --log-level, because the log says when Weft is ready: filter the lines in log instead')
   const child = spawn(binaryPath(), ['serve', '--listen=127.0.0.1:0', '--admin-listen=127.0.0.1:0', ...args], { env: environment(), stdio: ['ignore', 'ignore', 'pipe'] })
   const kill = () => void child.kill()
   process.once('exit', kill)

@@ -55,6 +55,18 @@ export interface Prepared {
   body?: string
 }
 
+/** Returns the API's address without a final slash, or throws if the options have none that can work. */
+export function baseUrl({ url = 'http://127.0.0.1:9090' }: ClientOptions): string {
+  if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) throw new TypeError("url must be the address of Weft's API, with http:// or https://, such as http://127.0.0.1:9090")
+  return url.replace(/(\/v1)?\/*$/, '')
+}
+
+/** JSON would turn NaN and Infinity into null, which in a list or a tuple freezes every page. */
+function finite(name: string, value: unknown): unknown {
+  if (typeof value === 'number' && !Number.isFinite(value)) throw new TypeError(`body has ${value} at "${name}", and JSON has no such number`)
+  return value
+}
+
 export function prepare(client: ClientOptions, route: Route, { body, ...input }: Record<string, unknown>): Prepared {
   const path = route.path.replace(/{(\w+)}/g, (_, name: string) => {
     const value = input[name]
@@ -63,7 +75,7 @@ export function prepare(client: ClientOptions, route: Route, { body, ...input }:
     delete input[name]
     return encodeURIComponent(value)
   })
-  const url = new URL((client.url ?? 'http://127.0.0.1:9090').replace(/(\/v1)?\/*$/, '') + path)
+  const url = new URL(baseUrl(client) + path)
   const headers = new Headers(client.key ? { Authorization: `Bearer ${client.key}` } : {})
   for (const [name, value] of Object.entries(input)) {
     const texts = [value ?? []].flat().map(String)
@@ -73,7 +85,7 @@ export function prepare(client: ClientOptions, route: Route, { body, ...input }:
   }
   if (route.headers.includes('Idempotency-Key') && !headers.has('Idempotency-Key') && client.retries !== 0) headers.set('Idempotency-Key', randomUUID())
   if (body !== undefined) headers.set('Content-Type', route.method === 'PATCH' && Array.isArray(body) ? 'application/json-patch+json' : 'application/json')
-  return { url, method: route.method, headers, body: JSON.stringify(body) }
+  return { url, method: route.method, headers, body: JSON.stringify(body, finite) }
 }
 
 /** Makes one attempt, and throws a WeftError unless it succeeds. */

@@ -109,6 +109,9 @@ export async function schemaCommand(args: string[]): Promise<number> {
   } else if (out === '-') {
     await print(format(components))
   } else {
+    // A schema with a merge conflict is no longer JSON, and may still be replaced.
+    const old = existsSync(out) ? readFileSync(out, 'utf8').trim() : ''
+    if (old && !/"components"\s*:/.test(old)) throw new Error(`${out} is not a schema, so it was left as it is: name another file with --out`)
     mkdirSync(dirname(out), { recursive: true })
     writeFileSync(out, format(components))
     console.error(`Wrote ${out} with ${[...components.keys()].join(', ')}.`)

@@ -40,6 +40,17 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   })
 }
 
+await test('SIGTERM to npx alone stops the server cleanly', { timeout: 60_000 }, async (t) => {
+  const npx = spawn('npx', ['--no', '@weftsync/weft', 'serve', '--dev', '--store=memory', '--listen=127.0.0.1:0', '--admin-listen=127.0.0.1:0'], { detached: true })
+  let log = ''
+  t.after(() => log.includes('shut down cleanly') || process.kill(-npx.pid!))
+  for await (const line of createInterface(npx.stderr)) {
+    log += line
+    if (line.includes('msg=ready')) npx.kill()
+  }
+  assert.match(log, /shut down cleanly/)
+})
+
 await test('the schema has what is synced, and --check notices a change', () => {
   mkdirSync('app')
   const define = (length: number) => writeFileSync('app/parts.ts', `
@@ -70,6 +81,9 @@ await test('the schema has what is synced, and --check notices a change', () => 
   define(20)
   fails(1, /out of date for label:/, ...args, '--check')
   fails(1, /two different components have the name "label"/, 'schema', 'app/index.ts', 'app/old.ts')
+  fails(1, /app\/old.ts is not a schema, so it was left/, 'schema', 'app/index.ts', '--out', 'app/old.ts')
+  writeFileSync('app/schema.json', `<<<<<<< HEAD\n${JSON.stringify(schema)}`)
+  fails(0, /Wrote/, ...args)
 })
 
 await test('a module that is of no use is named', () => {
@@ -79,4 +93,5 @@ await test('a module that is of no use is named', () => {
   fails(1, /empty.ts exports nothing/, 'schema', 'empty.ts')
   fails(1, /missing.ts cannot be loaded/, 'schema', 'missing.ts')
   fails(2, /Usage/, 'schema')
+  assert.match(weft('help', 'schema').stdout, /Usage: weft schema/)
 })

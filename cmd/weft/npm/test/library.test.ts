@@ -84,6 +84,15 @@ await test('a call ends at its time limit, or with its signal', async (t) => {
   await assert.rejects(createClient({ url }).listRooms({}, { signal: AbortSignal.timeout(20) }), { name: 'TimeoutError' })
 })
 
+await test('a wrong address, or a number that JSON lacks, fails at once', async (t) => {
+  for (const url of ['localhost:9090', '127.0.0.1:9090', 'ws://localhost:8080', 'http://', '']) assert.throws(() => createClient({ url }), /with http:\/\/ or https:\/\//)
+  assert.throws(() => createClient('http://127.0.0.1:1' as never), /takes an object/)
+  const weft = createClient({ url: await listen(t, (_, response) => response.end('<html>')) })
+  await assert.rejects(weft.listRooms(), /is url that of Weft's API/)
+  await assert.rejects(weft.follow({ room: 'r' }).next(), /is url that of Weft's API/)
+  await assert.rejects(weft.patchDocument({ room: 'r', body: { documentPatches: [{ 'a/note': { position: [0, NaN] } }] } }), /body has NaN/)
+})
+
 await test('the change stream outlasts a restart, and ends with its signal or its room', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'weft-test-'))
   let server = await start(t, { dir })
@@ -147,4 +156,5 @@ await test("Weft's webhooks are verified, and no others", async (t) => {
 
 await test('a server that cannot start says why', async () => {
   await assert.rejects(startServer({ args: ['--no-such-flag'] }), /no-such-flag/)
+  await assert.rejects(startServer({ args: ['--log-level', 'warn'] }), /the log says when Weft is ready/)
 })
