@@ -3,6 +3,7 @@ import type { Browser, Page } from 'playwright-core'
 import { eventually } from './eventually'
 import { type Components, installProbe } from './probe'
 
+export type Role = 'writer' | 'teacher' | 'student' | 'viewer' | 'unaware viewer'
 export type Point = [x: number, y: number]
 
 /** The positions of the toolbar's buttons, which have no names. */
@@ -16,6 +17,8 @@ export class Person {
   patient = false
   /** The number of sockets on which the server has answered. */
   connections = 0
+  /** The frames with document patches that the page has sent. */
+  readonly writes: string[] = []
   private unanswered = 0
 
   private constructor(
@@ -27,12 +30,13 @@ export class Person {
       this.unanswered = 0
       socket.once('framereceived', () => this.connections++)
       socket.on('framesent', ({ payload }) => (this.unanswered += Number(payload.includes('"messageId"'))))
+      socket.on('framesent', ({ payload }) => payload.includes('"documentPatches"') && this.writes.push(String(payload)))
       socket.on('framereceived', ({ payload }) => (this.unanswered -= Number(payload.includes('"messageId"'))))
     })
   }
 
   /** Logs in to the example at site. The page of an unaware viewer is told that it may write, which its token does not allow. */
-  static async open(browser: Browser, name: string, site: string, role: 'writer' | 'viewer' | 'unaware viewer', room = 'board'): Promise<Person> {
+  static async open(browser: Browser, name: string, site: string, role: Role, room = 'board'): Promise<Person> {
     const context = await browser.newContext({ viewport: { width: 1000, height: 700 } })
     context.setDefaultTimeout(60_000)
     await context.route((url) => url.origin !== site, (route) => route.abort()) // the editor asks for web fonts
@@ -46,7 +50,7 @@ export class Person {
     const person = new Person(name, await context.newPage())
     await person.page.goto(`${site}/login.html?room=${room}`)
     await person.page.getByLabel('Name').fill(name)
-    await person.page.getByRole('button', { name: role === 'writer' ? 'writer' : 'viewer' }).click()
+    await person.page.getByRole('button', { name: role.replace('unaware ', '') }).click()
     await person.loaded()
     return person
   }
@@ -69,6 +73,30 @@ export class Person {
       throw new Error(`the editor of ${this.name} has stopped: ${this.errors.join('\n')}`, { cause })
     })
     if (this.patient) await eventually(() => assert.equal(this.unanswered, 0, `${this.name} waits for an ack`))
+  }
+
+  /** Runs the editor until it has sent what it has to send, and has had the answers. */
+  async sendAll() {
+    await eventually(async () => {
+      await this.frames()
+      assert.equal(await this.page.evaluate(() => window.board!.store.websocketAdapter.documentSendBuffer.length), 0, `${this.name} has more to send`)
+    })
+    await eventually(() => assert.equal(this.unanswered, 0, `${this.name} waits for an ack`))
+  }
+
+  /** Ends a step of the undo history, for which the editor needs 60 quiet frames. */
+  async endStep() {
+    await this.page.evaluate(async () => {
+      for (let n = 0; n < 65; n++) await window.probe.frame()
+    })
+  }
+
+  /** Holds the keys down together. The editor reads them once in a frame, so it would miss a quick press. */
+  async press(...keys: string[]) {
+    for (const key of keys) await this.page.keyboard.down(key)
+    await this.frames()
+    for (const key of keys) await this.page.keyboard.up(key)
+    await this.frames()
   }
 
   async pick(tool: keyof typeof tools) {
@@ -103,9 +131,14 @@ export class Person {
 }
 
 /** The components that the editor's tools create. The store also holds presence and local state. */
-const documentKey = /\/(block|shape|text|color|verticalAlign|elbowArrow|connector|penStroke|image|asset|frame|embed|tape)$/
+const documentKey = /\/(block|shape|text|color|verticalAlign|elbowArrow|arcArrow|layer|connector|penStroke|image|asset|frame|embed|tape)$/
 
-/** Leaves out deleted components, and what is not part of the document. */
+/** Leaves out deleted components, and what is not part of the document. An arrow that is bound to a deleted shape is not bound. */
 export function shown(state: Components): Components {
-  return Object.fromEntries(Object.entries(state).filter(([key, data]) => documentKey.test(key) && data._exists !== false))
+  const document = Object.fromEntries(Object.entries(state).filter(([key, data]) => documentKey.test(key) && data._exists !== false))
+  const existing = (id: unknown) => (document[`${String(id)}/block`] ? id : null)
+  for (const [key, data] of Object.entries(document)) {
+    if (key.endsWith('/connector')) document[key] = { ...data, startBlock: existing(data.startBlock), endBlock: existing(data.endBlock) }
+  }
+  return document
 }

@@ -15,7 +15,7 @@ interface Store {
   connect(): Promise<void>
   disconnect(): void
   ecsAdapter: { entityToStableId: Map<number, string> }
-  websocketAdapter: { ws: WebSocket }
+  websocketAdapter: { ws: WebSocket; documentSendBuffer: unknown[] }
 }
 
 declare global {
@@ -42,7 +42,7 @@ export function installProbe() {
       const { store } = window.board!
       // After a partial update, the store reports a reference by the page's own entity number.
       const stable = (name: string, value: unknown) =>
-        /^(startBlock|endBlock|parentId)$/.test(name) && typeof value === 'number' ? store.ecsAdapter.entityToStableId.get(value) : value
+        /^(startBlock|endBlock|parentId|layerId)$/.test(name) && typeof value === 'number' ? store.ecsAdapter.entityToStableId.get(value) : value
       return JSON.parse(JSON.stringify(store.getState(), stable)) as Components
     },
   }

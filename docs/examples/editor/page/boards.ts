@@ -26,7 +26,7 @@ export async function boardList() {
     const about = [editedBy && `Last edited by ${editedBy}`, editedAt && when(editedAt)].filter(Boolean).join(' · ')
     return h('li', { key: board.room }, [
       h('a', { class: 'row', href: link(board) }, [avatar(editedBy || title), h('span', [h('b', title), h('small', about || 'Not edited yet')])]),
-      list.value.user.canWrite && !deleted && button('Delete', () => remove(board), { class: 'quiet', 'aria-label': `Delete ${title}` }),
+      list.value.user.canManage && !deleted && button('Delete', () => remove(board), { class: 'quiet', 'aria-label': `Delete ${title}` }),
     ])
   }
 
@@ -35,7 +35,7 @@ export async function boardList() {
     const [present, deleted] = [false, true].map((wanted) => boards.filter((board) => Boolean(board.deleted) === wanted))
     return h('main', [
       h('header', [h('h1', 'Boards'), h('a', { href: '/login.html', title: 'Log in as someone else' }, user.name)]),
-      user.canWrite && oneField('Title of a new board', 'Create', async (title) => location.assign(link(await call<Board>('/api/boards', 'POST', { title })))),
+      user.canManage && oneField('Title of a new board', 'Create', async (title) => location.assign(link(await call<Board>('/api/boards', 'POST', { title })))),
       present.length > 0 ? h('ul', present.map(row)) : h('p', 'There are no boards yet.'),
       deleted.length > 0 && [h('h2', 'Deleted'), h('ul', deleted.map(row))],
     ])
@@ -47,6 +47,6 @@ export function deletedBoard({ board, user }: Ticket) {
   return () =>
     h('main', [
       h('h1', `“${board.title}” has been deleted`),
-      h('p', { class: 'actions' }, [user.canWrite && button('Bring it back', undelete, { class: 'primary' }), h('a', { href: '/' }, 'All boards')]),
+      h('p', { class: 'actions' }, [user.canManage && button('Bring it back', undelete, { class: 'primary' }), h('a', { href: '/' }, 'All boards')]),
     ])
 }

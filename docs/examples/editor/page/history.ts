@@ -74,7 +74,7 @@ export function historyPanel({ board, user }: Ticket) {
     const restore = button('Restore this for everybody', () => change(`/history/${at}/restore`), { class: 'primary restore' })
     return h('li', { key: id }, [
       button(content, () => (chosen.value = pressed ? undefined : { at, row: id }), { class: 'row', 'aria-pressed': pressed }),
-      pressed && user.canWrite && h('p', { class: 'actions' }, [undo, restore]),
+      pressed && user.canManage && h('p', { class: 'actions' }, [undo, restore]),
     ])
   }
 
@@ -94,7 +94,7 @@ export function historyPanel({ board, user }: Ticket) {
 
   function panel({ items, next }: Output<'listHistory'>) {
     return h('aside', { 'aria-label': 'History' }, [
-      user.canWrite && oneField(chosen.value ? 'Name this moment' : 'Name the present state', 'Save', saveVersion),
+      user.canManage && oneField(chosen.value ? 'Name this moment' : 'Name the present state', 'Save', saveVersion),
       versions.value.length > 0 && [h('h2', 'Versions'), h('ul', versions.value.map(version))],
       h('ul', items.flatMap(moment)),
       next ? button('Earlier', () => load(next)) : items.length === 0 && h('p', 'Nothing has changed yet.'),
@@ -106,7 +106,7 @@ export function historyPanel({ board, user }: Ticket) {
     return [
       h('header', [
         h('a', { href: '/' }, '‹ Boards'),
-        h('input', { class: 'title', 'aria-label': 'Title', defaultValue: board.title, maxlength: 100, readonly: !user.canWrite, onChange: rename }),
+        h('input', { class: 'title', 'aria-label': 'Title', defaultValue: board.title, maxlength: 100, readonly: !user.canManage, onChange: rename }),
         at !== undefined && button('Back to now', () => (chosen.value = undefined), { class: 'primary' }),
         button('History', toggle, { 'aria-expanded': open.value }),
       ]),

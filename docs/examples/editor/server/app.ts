@@ -42,11 +42,13 @@ export interface Ticket {
 
 /** A room's name is also that of its folder of images. */
 const roomName = /^[a-z0-9_-]{1,64}$/
+const isImage = /^\/api\/rooms\/[^/]+\/images\//
 
 async function admit(c: Pick<Context, 'req' | 'header'>, room?: string): Promise<User> {
   const user = await identify(c.req.raw, room)
   if (!user) throw new HTTPException(401, { message: 'Log in first.' })
   if (c.req.method !== 'GET' && !user.canWrite) throw new HTTPException(403, { message: 'Only writers may do this.' })
+  if (c.req.method !== 'GET' && !user.canManage && !isImage.test(c.req.path)) throw new HTTPException(403, { message: 'Your role may not do this.' })
   c.header('Cache-Control', 'no-store')
   return user
 }
@@ -116,7 +118,8 @@ export function createApp(config: Config) {
     .get('/token', async (c) => {
       const { room, user } = c.var
       const seconds = config.tokenSeconds
-      const credentials = (await isDeleted(room)) ? undefined : mintToken({ secret: config.jwtSecret, room, subject: user.id, canWrite: user.canWrite, ttlSeconds: seconds })
+      const who = { subject: user.id, canWrite: user.canWrite, role: user.role, claims: { name: user.name } }
+      const credentials = (await isDeleted(room)) ? undefined : mintToken({ secret: config.jwtSecret, room, ...who, ttlSeconds: seconds })
       return c.json({ url: config.socketUrl, credentials, seconds, user, board: boards.get(room) } satisfies Ticket)
     })
     .put('/title', async (c) => c.json(boards.update(c.var.room, { title: await titleIn(c) })))

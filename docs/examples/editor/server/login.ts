@@ -6,10 +6,14 @@ import { setCookie } from 'hono/cookie'
 import { parse } from 'hono/utils/cookie'
 
 export interface User {
-  /** The author of this user's changes in the history. The editor takes up to 36 characters. */
+  /** The author of this user's shapes and changes. The editor takes up to 36 characters. */
   id: string
   name: string
   canWrite: boolean
+  /** One of the roles in rules.yaml. Without it, their default applies. */
+  role?: string
+  /** Whether they may create, rename, delete and restore boards. The backend does that with its key, which no role binds. */
+  canManage: boolean
 }
 
 /**
@@ -19,7 +23,9 @@ export interface User {
 export function identify(request: Request, room?: string): Promise<User | undefined> {
   void room // here everybody has the same role in every room
   const { name, role } = parse(request.headers.get('cookie') ?? '')
-  return Promise.resolve(name ? { id: name, name, canWrite: role === 'writer' } : undefined)
+  const canManage = role === 'writer' || role === 'teacher'
+  const user = { id: name, name, canWrite: canManage || role === 'student', canManage, role: role === 'teacher' || role === 'student' ? role : undefined }
+  return Promise.resolve(name ? user : undefined)
 }
 
 export const login = new Hono().post('/login', async (c) => {
