@@ -20,8 +20,8 @@ import (
 )
 
 // TestEditor runs editor/src/editor.test.ts: three people use docs/examples/editor in headless
-// Chromium, on two nodes. Beside it runs rules.test.ts. Both use the preset woven-canvas, and save
-// images to screenshots/.
+// Chromium, on two nodes. Beside it run rules.test.ts and roles.test.ts. All use the preset
+// woven-canvas, and save images to screenshots/.
 func TestEditor(t *testing.T) {
 	t.Parallel()
 	if *subjectFlag != "weft" {
@@ -55,7 +55,7 @@ func TestEditor(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	cluster, err := local.Start(t.Context(), local.Config{Weft: weft, Dir: t.TempDir(), Nodes: 2, Log: t.Output(), Args: []string{
-		"--auth-jwt-secret-file", file(secret), "--archive-url", archive.String(), "--rules-file", file("extends: woven-canvas"),
+		"--auth-jwt-secret-file", file(secret), "--archive-url", archive.String(), "--rules-file", "../docs/examples/editor/rules.yaml",
 		"--api-keys-file", file(fmt.Sprintf("- {id: backend, sha256: '%x', scopes: ['rooms:read', 'rooms:write', sessions]}", sha256.Sum256([]byte(apiKey)))),
 		"--webhook-url", "http://" + backend + "/webhook", "--webhook-secret-file", file(webhookSecret), "--webhook-allow-private", "--webhook-interval", "1s",
 	}})
@@ -77,7 +77,8 @@ func TestEditor(t *testing.T) {
 		t.Fatal(err)
 	}
 	runNode(t, 8*time.Minute, []string{"CHROMIUM=" + browser, "WEFT_SETUP=" + string(setup)},
-		"--test", "--test-force-exit", "--test-concurrency", "2", "--test-reporter", "spec", "../editor/dist/editor.test.js", "../editor/dist/rules.test.js")
+		"--test", "--test-force-exit", "--test-concurrency", "2", "--test-reporter", "spec",
+		"../editor/dist/editor.test.js", "../editor/dist/rules.test.js", "../editor/dist/roles.test.js")
 }
 
 // nodeControl lets the test kill and restart a node.

@@ -7,7 +7,7 @@ import { chromium } from 'playwright-core'
 import { startServer } from '../../../cmd/weft/npm/dist/testing'
 import { brokenRules, startBackend } from './backend'
 import { eventually } from './eventually'
-import { Person, type Role, shown } from './person'
+import { Person, shown } from './person'
 import type { Components } from './probe'
 
 export const keysOf = (document: Components, tag: string) => Object.keys(document).filter((key) => key.endsWith('/block') && document[key].tag === tag)
@@ -29,8 +29,8 @@ export async function startExample(t: TestContext, rules: string) {
 
   const broken = () => brokenRules(weft.apiUrl, weft.apiKey)
 
-  async function open(t: TestContext, name: string, room: string, role: Role = 'writer'): Promise<Person> {
-    const person = await Person.open(browser, name, site, role, room)
+  async function open(t: TestContext, name: string, room: string): Promise<Person> {
+    const person = await Person.open(browser, name, site, 'writer', room)
     t.after(async () => {
       await person.page.screenshot({ path: `../screenshots/rules-${room}-${name}.png`, timeout: 10_000 }).finally(() => person.page.context().close())
     })
@@ -50,5 +50,5 @@ export async function startExample(t: TestContext, rules: string) {
     return document
   }
 
-  return { weft, site, rulesFile, broken, open, agree }
+  return { weft, browser, site, rulesFile, broken, open, agree }
 }

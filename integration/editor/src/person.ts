@@ -3,7 +3,7 @@ import type { Browser, Page } from 'playwright-core'
 import { eventually } from './eventually'
 import { type Components, installProbe } from './probe'
 
-export type Role = 'writer' | 'teacher' | 'student' | 'viewer' | 'unaware viewer'
+type Role = 'writer' | 'teacher' | 'student' | 'viewer' | 'unaware viewer'
 export type Point = [x: number, y: number]
 
 /** The positions of the toolbar's buttons, which have no names. */
@@ -28,6 +28,7 @@ export class Person {
     page.on('pageerror', (error) => this.errors.push(error.stack ?? error.message))
     page.on('websocket', (socket) => {
       this.unanswered = 0
+      socket.on('close', () => (this.unanswered = 0))
       socket.once('framereceived', () => this.connections++)
       socket.on('framesent', ({ payload }) => (this.unanswered += Number(payload.includes('"messageId"'))))
       socket.on('framesent', ({ payload }) => payload.includes('"documentPatches"') && this.writes.push(String(payload)))

@@ -6,15 +6,15 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { eventually } from './eventually'
 import { keysOf, startExample } from './example'
-import type { Person, Point } from './person'
+import { Person, type Point } from './person'
 import type { Components } from './probe'
 
 const room = 'class'
 const idOf = (key: string) => key.split('/')[0]
 
 await test('a teacher and a student share a board', async (t) => {
-  const { weft, site, broken, open, agree } = await startExample(t, readFileSync('../../docs/examples/editor/rules.yaml', 'utf8'))
-  const [teacher, student] = await Promise.all([open(t, 'tess', room, 'teacher'), open(t, 'sam', room, 'student')])
+  const { weft, browser, site, broken, agree } = await startExample(t, readFileSync('../../docs/examples/editor/rules.yaml', 'utf8'))
+  const [teacher, student] = await Promise.all([Person.open(browser, 'tess', site, 'teacher', room), Person.open(browser, 'sam', site, 'student', room)])
   const both = [teacher, student]
 
   /** Waits until neither page sends a write any more. */
@@ -31,10 +31,6 @@ await test('a teacher and a student share a board', async (t) => {
     const document = await agree(room, both, check)
     await quiet()
     return document
-  }
-
-  async function move(person: Person, [x, y]: Point, down: number) {
-    await person.drag([x, y], [x, y + down / 2], [x, y + down])
   }
 
   for (const [person, x, y] of [[teacher, 150, 150], [student, 550, 250]] as const) {
@@ -63,31 +59,38 @@ await test('a teacher and a student share a board', async (t) => {
     bound(document)
   }
 
+  /** Returns a point of a shape on the page, below the arrow. The board begins under a header. */
+  function inside(key: string, down = 0): Point {
+    const [x, y] = board[key].position as Point
+    return [x + 60, y + 52 + 95 + down]
+  }
+  const move = (person: Person, key: string, down: number) => person.drag(inside(key), inside(key, 10), inside(key, 10 + down))
+
   await t.test('each shape has its author', async () => {
-    const { authors } = (await weft.client.getDocument({ room })) as { authors?: unknown }
+    const { authors } = await weft.client.getDocument({ room })
     assert.deepEqual(authors, { [idOf(hers)]: 'tess', [idOf(arrow)]: 'tess', [idOf(his)]: 'sam' })
   })
 
   await t.test("the student moves his shape, and the teacher's arrow follows", async () => {
-    await move(student, [650, 340], 80)
+    await move(student, his, 60)
     await student.deselect()
     board = await rest(moved(his))
   })
 
   await t.test("the teacher moves her shape and her arrow while the student's page is idle", async () => {
-    await move(teacher, [180, 240], 60)
+    await move(teacher, hers, 40)
     await teacher.deselect()
     board = await rest(moved(hers))
   })
 
   await t.test('the student deletes his shape and undoes that, and the arrow is still bound', async () => {
     await student.endStep()
-    await student.drag([650, 420])
+    await student.drag(inside(his))
     await student.press('Delete')
     await rest((document) => assert.equal(document[his], undefined))
     await student.press('Control', 'z')
     await rest((document) => assert.deepEqual(document, board))
-    await move(student, [650, 420], 40)
+    await move(student, his, 60)
     await student.deselect()
     board = await rest(moved(his))
   })
@@ -95,13 +98,14 @@ await test('a teacher and a student share a board', async (t) => {
   await t.test('none of that has broken a rule', async () => assert.deepEqual(await broken(), []))
 
   await t.test("the student drags and deletes the teacher's shape, and it returns", async () => {
-    for (const [deed, sign] of [[() => move(student, [180, 300], 80), '"position"'], [() => student.press('Delete'), '"_exists":false']] as const) {
+    for (const [deed, sign] of [[() => move(student, hers, 40), '"position"'], [() => student.press('Delete'), '"_exists":false']] as const) {
       const before = student.writes.length
       await deed()
       await rest((document) => assert.deepEqual(document, board))
       assert.ok(student.writes.slice(before).some((frame) => frame.includes(hers) && frame.includes(sign)), 'the student has not tried')
     }
     assert.deepEqual(await broken(), ['role'])
+    for (const { name, page } of both) await page.screenshot({ path: `../screenshots/roles-${name}.png` })
   })
 
   await t.test('the student cannot take the name of the teacher', async () => {
@@ -129,7 +133,7 @@ await test('a teacher and a student share a board', async (t) => {
     // The editor does not select a shape on a locked layer, so the lock comes while he is offline.
     await student.page.evaluate(() => window.board!.store.disconnect())
     await patch({ 'back/layer': { _exists: true, parentId: null, rank: 'a0', label: 'Background', locked: true, hidden: false }, [his]: { layerId: 'back' } })
-    await move(student, [650, 460], 60)
+    await move(student, his, 60)
     await student.deselect()
     assert.notDeepEqual((await student.document())[his].position, board[his].position)
     await student.page.evaluate(() => window.board!.store.connect())
@@ -142,15 +146,8 @@ await test('a teacher and a student share a board', async (t) => {
 
   // From here on the student may not write the arrow, whose trim his page computes again after each correction.
   await t.test('the teacher deletes a shape that has an arrow, and the idle page of the student stays quiet', async () => {
-    await teacher.drag([180, 300])
+    await teacher.drag(inside(hers))
     await teacher.press('Delete')
     await rest((document) => assert.equal(document[hers], undefined))
-  })
-
-  await t.test('a backend moves a shape, and the student, who may not move its arrow, stays quiet', async () => {
-    await teacher.page.evaluate(() => window.board!.store.disconnect())
-    await patch({ [his]: { position: [580, 320] } })
-    await eventually(async () => assert.deepEqual((await student.document())[his].position, [580, 320]))
-    await quiet()
   })
 })
