@@ -24,6 +24,13 @@ export const components: Record<string, AnyCanvasComponentDef> = {
   Pin: defineCanvasComponent({ name: 'Pin', sync: 'document' }, { to: field.ref(), text: field.string().max(16) }),
 }
 
+/** The stories with roles have these too: a layer, and the place of an entity in one. */
+export const allComponents: typeof components = {
+  ...components,
+  Layer: defineCanvasComponent({ name: 'Layer', sync: 'document' }, { locked: field.boolean(), text: field.string().max(16) }),
+  Place: defineCanvasComponent({ name: 'Place', sync: 'document' }, { to: field.ref(), x: field.float64() }),
+}
+
 export const Board = defineCanvasSingleton({ name: 'Board', sync: 'document' }, { text: field.string().max(16), x: field.float64() })
 export const boardKey = 'SINGLETON/Board'
 /** What a page shows of a board that nobody has set. */
@@ -50,7 +57,7 @@ export function fieldsOf({ schema }: { schema: unknown }): Record<string, Def> {
 export const idOf = (key: string) => key.slice(0, key.indexOf('/'))
 export const kindOf = (key: string) => key.slice(key.indexOf('/') + 1)
 
-export const hasEntity = (view: View, id: unknown) => typeof id === 'string' && Object.keys(components).some((kind) => `${id}/${kind}` in view)
+export const hasEntity = (view: View, id: unknown) => typeof id === 'string' && Object.keys(allComponents).some((kind) => `${id}/${kind}` in view)
 
 /** Returns a view in which a reference to an entity that is gone is none. */
 function resolved(view: View): View {
@@ -64,7 +71,7 @@ export function seen(key: string, { _exists, _version, ...fields }: Fields): Fie
 }
 
 export function viewOf(state: Patch): View {
-  const live = Object.entries(state).filter(([key, data]) => data._exists !== false && (key === boardKey || kindOf(key) in components))
+  const live = Object.entries(state).filter(([key, data]) => data._exists !== false && (key === boardKey || kindOf(key) in allComponents))
   return Object.fromEntries(live.map(([key, data]) => [key, seen(key, { ...(key === boardKey && blankBoard), ...data, _exists: true })]))
 }
 

@@ -8,6 +8,8 @@ import { until } from './wait'
 export interface Snapshot {
   timestamp: number
   state: Patch
+  /** Under roles, who first created each entity. */
+  authors?: Record<string, string>
 }
 
 /** Names a moment. */
@@ -80,6 +82,13 @@ export class Backend {
 
   async ban(clientId: string) {
     await this.#must('PUT', `/bans/${clientId}`, { ttl: '1h', reason: 'banned by the judge' })
+  }
+
+  /** Gives the latest session of a client another role. */
+  async setRole(clientId: string, role: string) {
+    const { items } = JSON.parse(await this.#must('GET', '/sessions')) as { items: { id: string; clientId: string }[] }
+    const { id } = items.findLast((session) => session.clientId === clientId)!
+    await this.#must('PATCH', `/sessions/${id}`, { role })
   }
 
   async createFrom(other: Backend) {

@@ -3,6 +3,9 @@ import { Batch, events, programme } from './events'
 import type { Played } from './events'
 import { historySteps } from './history'
 import { Random } from './random'
+import { playWithRoles, roleSites } from './roles/play'
+import { roleSteps } from './roles/steps'
+import { RoleStory } from './roles/story'
 import { playUnderRules, ruledEvents, ruledSites } from './rules/play'
 import { ruledSteps } from './rules/steps'
 import { RuledStory } from './rules/story'
@@ -38,9 +41,9 @@ const binary = process.env.WEFT_BIN || fail('WEFT_BIN must name the weft binary'
 const first = count('JUDGE_SEED', 0)
 const seeds = count('JUDGE_SEEDS', batchSize) || fail('JUDGE_SEEDS must be at least 1')
 const traced = count('JUDGE_TRACE', 0) > 0
-const known = [...allModes, ...ruledSites.keys()]
+const known = [...allModes, ...ruledSites.keys(), ...roleSites.keys()]
 const modes = names('JUDGE_MODE', known, known)
-const without = names('JUDGE_WITHOUT', Object.keys({ ...steps, ...historySteps, ...events, ...ruledSteps, ...ruledEvents }), [])
+const without = names('JUDGE_WITHOUT', Object.keys({ ...steps, ...historySteps, ...events, ...ruledSteps, ...ruledEvents, ...roleSteps }), [])
 
 async function play(batch: Batch, number: number) {
   const choice = batch.site.hasArchive ? { ...steps, ...historySteps } : steps
@@ -61,9 +64,10 @@ async function play(batch: Batch, number: number) {
 
 /** Runs seeds of one batch, and returns the stories. */
 function run(mode: string, from: number, to: number): Promise<Played[]> {
-  const site = new Site(binary, ruledSites.get(mode) ?? (mode as Mode))
+  const site = new Site(binary, ruledSites.get(mode) ?? roleSites.get(mode) ?? (mode as Mode))
   const [seeds, number] = [Array.from({ length: to - from }, (_, i) => from + i), Math.floor(from / batchSize)]
   if (ruledSites.has(mode)) return finish(new Batch(site, seeds.map((seed) => new RuledStory(site, seed, traced))), (batch) => playUnderRules(batch, number, without))
+  if (roleSites.has(mode)) return finish(new Batch(site, seeds.map((seed) => new RoleStory(site, seed, traced))), (batch) => playWithRoles(batch, number, without))
   return finish(new Batch(site, seeds.map((seed) => new Story(site, seed, traced))), (batch) => play(batch, number))
 }
 

@@ -122,6 +122,16 @@ export class Model {
     return this.#room
   }
 
+  /** The number of the latest edit. */
+  get edits(): number {
+    return this.#edits
+  }
+
+  /** Returns one of the outcomes of each component that may have changed since the room was judged. */
+  expected(): [string, Fields | undefined][] {
+    return [...this.#allowed].map(([key, [first]]) => [key, valuesOf(first)])
+  }
+
   #change(key: string, f: (c: Component) => Component[]) {
     this.#allowed.set(key, (this.#allowed.get(key) ?? [componentOf(this.#room, key)]).flatMap(f))
   }
@@ -131,6 +141,12 @@ export class Model {
     this.#latest?.push({ author, patch: structuredClone(patch) })
     const edit = ++this.#edits
     for (const [key, data] of Object.entries(patch)) this.#change(key, (c) => [edited(key, c, data, edit)])
+  }
+
+  /** An edit may have reached the server, or not. */
+  mayEdit(patch: Patch) {
+    const edit = ++this.#edits
+    for (const [key, data] of Object.entries(patch)) this.#change(key, (c) => [c, edited(key, c, data, edit)])
   }
 
   takeEdits(): Edit[] | undefined {

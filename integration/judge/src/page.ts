@@ -2,11 +2,11 @@
 import 'fake-indexeddb/auto'
 import { once } from 'node:events'
 import { CanvasStore, Synced } from '@woven-ecs/canvas-store'
-import { World, addComponent, createEntity, hasComponent, removeEntity } from '@woven-ecs/core'
+import { World, addComponent, createEntity, hasComponent, removeComponent, removeEntity } from '@woven-ecs/core'
 import type { AnyCanvasComponentDef } from '@woven-ecs/canvas-store'
 import type { Context } from '@woven-ecs/core'
 import { IDBFactory } from 'fake-indexeddb'
-import { Board, boardKey, components, fieldsOf, idOf, kindOf } from './app'
+import { Board, allComponents, boardKey, fieldsOf, idOf, kindOf } from './app'
 import type { Fields, Patch, View } from './app'
 import { token } from './site'
 import { taps } from './socket'
@@ -18,13 +18,15 @@ interface Insides {
   ecsAdapter: { stableIdToEntity: Map<string, number>; entityToStableId: Map<number, string> }
   historyAdapter: { undoStack: { inverse: Patch }[] }
   persistenceAdapter: { writeChain: Promise<void> } | null
-  websocketAdapter: { url: string; ws: Socket | null; isOnline: boolean; lastSendTime: number; offlineBuffer: Patch; inFlight: Map<string, Patch> }
+  websocketAdapter: { url: string; ws: Socket | null; isOnline: boolean; lastSendTime: number; lastTimestamp: number; offlineBuffer: Patch; inFlight: Map<string, Patch> }
 }
 
 export interface Traits {
   name: string
   writes: boolean
   persistent: boolean
+  /** The claim of its token. */
+  role?: string
   initialState?: Patch
   /** The components of its build, if they are not those of app.ts. */
   components?: Record<string, AnyCanvasComponentDef>
@@ -72,7 +74,11 @@ export class Page implements Tap {
   }
 
   get #components() {
-    return this.traits.components ?? components
+    return this.traits.components ?? allComponents
+  }
+
+  get #token() {
+    return token(this.room, this.traits.writes, this.name, this.traits.role)
   }
 
   get #insides() {
@@ -84,6 +90,11 @@ export class Page implements Tap {
     return this.#insides.websocketAdapter.offlineBuffer
   }
 
+  /** The timestamp with which it will return. */
+  get lastTimestamp(): number {
+    return this.#insides.websocketAdapter.lastTimestamp
+  }
+
   /** What an undo would write. */
   get nextUndo(): Patch | undefined {
     return this.#insides.historyAdapter.undoStack.at(-1)?.inverse
@@ -91,13 +102,13 @@ export class Page implements Tap {
 
   /** Loads the page, without connecting it: before its first frame, the client would answer a resync with nothing. */
   async open(initialState = this.traits.initialState) {
-    const { persistent, writes } = this.traits
+    const { persistent } = this.traits
     taps.set(this.clientId, this)
     this.#store = new CanvasStore({
       history: { commitCheckpointAfterFrames: 1 },
       persistence: persistent ? { documentId: this.room } : undefined,
       initialState: structuredClone(initialState),
-      websocket: { url: '', documentId: this.room, clientId: this.clientId, token: token(this.room, writes, this.name), startOffline: true },
+      websocket: { url: '', documentId: this.room, clientId: this.clientId, token: this.#token, startOffline: true },
     })
     globalThis.indexedDB = this.#database // every page is in a browser of its own; the client opens its databases at once
     await this.#store.initialize({ components: Object.values(this.#components), singletons: [Board] })
@@ -106,6 +117,7 @@ export class Page implements Tap {
   }
 
   async close() {
+    if (!this.#store) return // its site has failed to start
     await this.disconnect()
     await this.#insides.persistenceAdapter?.writeChain
     this.#store.close()
@@ -115,6 +127,12 @@ export class Page implements Tap {
   /** Clears the browser's storage of a closed page. */
   forget() {
     this.#database = new IDBFactory()
+  }
+
+  /** Gives the page a token with another role, which it sends at once if it is connected. */
+  renewToken(role: string | undefined) {
+    this.traits.role = role
+    this.#store.setToken(this.#token)
   }
 
   async connect(url: string, eager: boolean) {
@@ -232,10 +250,22 @@ export class Page implements Tap {
     return all
   }
 
-  add(key: string, fields: Fields) {
+  /** Creates an entity with one component, and perhaps more. */
+  add(key: string, fields: Fields, more?: Patch) {
     const entity = createEntity(this.#ctx)
     addComponent(this.#ctx, entity, Synced, { id: idOf(key) })
-    addComponent(this.#ctx, entity, this.#components[kindOf(key)], this.#inWorld(key, fields) as never)
+    this.attach({ [key]: fields, ...more }, entity)
+  }
+
+  /** Adds components to one entity. */
+  attach(parts: Patch, entity = this.#entity(Object.keys(parts)[0])) {
+    for (const [key, fields] of Object.entries(parts)) addComponent(this.#ctx, entity, this.#components[kindOf(key)], this.#inWorld(key, fields) as never)
+    this.#commit()
+  }
+
+  /** Removes one component, and leaves the others of its entity. */
+  detach(key: string) {
+    removeComponent(this.#ctx, this.#entity(key), this.#components[kindOf(key)])
     this.#commit()
   }
 

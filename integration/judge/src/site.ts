@@ -22,9 +22,9 @@ const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) 
 const [partitions, firstShare] = [271, 103]
 const loopback = (port: number) => `127.0.0.1:${port}`
 
-export function token(roomId: string, canWrite: boolean, sub?: string): string {
+export function token(roomId: string, canWrite: boolean, sub?: string, role?: string): string {
   const exp = Math.floor(Date.now() / 1000) + 3600
-  const body = [{ alg: 'HS256', typ: 'JWT' }, { roomId, canWrite, sub, exp }].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
+  const body = [{ alg: 'HS256', typ: 'JWT' }, { roomId, canWrite, sub, role, exp }].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
   return `${body}.${createHmac('sha256', secret).update(body).digest('base64url')}`
 }
 

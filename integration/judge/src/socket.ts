@@ -7,6 +7,7 @@ export interface Frame {
   messageId?: string
   timestamp?: number
   documentPatches?: Patch[]
+  ephemeralPatches?: Patch[]
 }
 
 export interface Tap {

@@ -1,5 +1,5 @@
 // The steps that concern one room. A step that is impossible at the moment does nothing. The story is checked after each.
-import { boardKey, components, idOf, kindOf, strokeLength, template, viewOf } from './app'
+import { allComponents, boardKey, components, idOf, kindOf, strokeLength, template, viewOf } from './app'
 import type { Fields, View } from './app'
 import { backendClient } from './backend'
 import { mayDelete, mayEdit, mayOutlive, mayUndo } from './clientfaults'
@@ -7,7 +7,7 @@ import { checkIsBack, undoing } from './laws'
 import type { Page } from './page'
 import type { Story } from './story'
 
-export type Step = (story: Story) => void | Promise<void>
+export type Step<S = Story> = (story: S) => void | Promise<void>
 
 const json = JSON.stringify
 export const anyPage = (story: Story, suits: (page: Page) => boolean = () => true) => story.random.pick(story.pages.filter(suits))
@@ -16,18 +16,19 @@ export const documentOf = (story: Story) => viewOf(story.now.snapshot.state)
 
 /** Returns a value for someone who sees `view`. */
 function newValue(story: Story, view: View, field: string): unknown {
+  if (field === 'locked') return story.random.oneIn(2)
   if (field === 'to') return story.random.pick(Object.keys(view).filter((key) => key !== boardKey).map(idOf).sort()) ?? null
   const n = story.serial()
   if (field === 'points') return Array.from({ length: strokeLength }, () => n)
   return field === 'text' ? `t${n}` : n
 }
 
-function newComponent(story: Story, view: View, key = `e${story.serial()}/${story.random.pick(Object.keys(components))}`): [string, Fields] {
-  return [key, Object.fromEntries(Object.keys(components[kindOf(key)].schema as Fields).map((field) => [field, newValue(story, view, field)]))]
+export function newComponent(story: Story, view: View, key = `e${story.serial()}/${story.random.pick(Object.keys(components))}`): [string, Fields] {
+  return [key, Object.fromEntries(Object.keys(allComponents[kindOf(key)].schema as Fields).map((field) => [field, newValue(story, view, field)]))]
 }
 
 /** Returns a change of one field, or of one point of a buffer. */
-function newUpdate(story: Story, view: View, key: string, writes = true): Fields | undefined {
+export function newUpdate(story: Story, view: View, key: string, writes = true): Fields | undefined {
   const fields = view[key]
   const field = story.random.pick(Object.keys(fields).sort().filter((name) => mayEdit(writes, story.model.room, key, name)))
   if (!field) return undefined
@@ -276,7 +277,7 @@ export function editEverywhere(story: Story) {
 }
 
 /** Takes a random one of these steps, other than those named, and checks the story. */
-export async function takeStep(story: Story, choice: typeof steps, without: string[]) {
+export async function takeStep<S extends Story>(story: S, choice: Record<string, [number, Step<S>]>, without: string[]) {
   const [name, [, step]] = story.random.pick(Object.entries(choice).flatMap((entry) => Array.from({ length: entry[1][0] }, () => entry)))!
   if (without.includes(name)) return
   story.backend.node = story.random.below(2)

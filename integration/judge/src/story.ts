@@ -8,7 +8,7 @@ import { Follower } from './follower'
 import { Model, emptyCopy } from './model'
 import type { Copy, Edit } from './model'
 import { Page, settle } from './page'
-import type { Traits } from './page'
+import type { Acknowledged, Traits } from './page'
 import { Random } from './random'
 import type { Site } from './site'
 import { until } from './wait'
@@ -37,8 +37,8 @@ export class Story {
   durable = 0
   failure?: Error
 
-  readonly #trace = (line: string) => void (this.traced && this.told.push(`      ${line}`))
-  readonly #follower = new Follower(this.#trace)
+  readonly trace = (line: string) => void (this.traced && this.told.push(`      ${line}`))
+  readonly #follower = new Follower(this.trace)
   /** The room as each page saw it last. */
   readonly #held = new Map<Page, Copy>()
   #serial = 10
@@ -58,7 +58,7 @@ export class Story {
       { name: 'Cleo', writes: true, persistent: true, initialState: template },
       { name: 'Viewer', writes: false, persistent: this.random.oneIn(2) },
     ]
-    this.pages = cast.map((traits) => new Page(this.backend.room, traits, this.#trace))
+    this.pages = cast.map((traits) => new Page(this.backend.room, traits, this.trace))
   }
 
   get checks(): number {
@@ -139,12 +139,22 @@ export class Story {
     const [node, eager] = [this.random.below(this.site.nodes.length), this.random.oneIn(2)]
     const unsent = Object.keys(page.unsent).length > 0 ? ` with ${JSON.stringify(page.unsent)}` : ''
     this.tell(`${page.name} connects to node ${node}${eager ? ', with a frame after every message' : ''}${unsent}`)
+    await this.connect(page, this.#held.get(page) ?? emptyCopy, this.site.socketURL(node), eager)
+    await this.check()
+  }
+
+  /** Connects a page, and tells the model what it brings. `held` is the room as the page saw it last. */
+  protected async connect(page: Page, held: Copy, url: string, eager: boolean) {
     if (page.traits.writes) {
-      this.model.fillIn(this.#held.get(page) ?? emptyCopy)
+      this.model.fillIn(held)
       this.model.edit(page.name, page.unsent)
     }
-    await page.connect(this.site.socketURL(node), eager)
-    await this.check()
+    await page.connect(url, eager)
+  }
+
+  /** Tells the model the edits that were acknowledged since the last check, in their order. */
+  protected takeEdits(edits: (Acknowledged & { page: Page })[]) {
+    for (const { page, patch } of edits) this.model.edit(page.name, patch)
   }
 
   /** Throws unless the document is what the edits allow, and everybody who is connected shows it. */
@@ -152,7 +162,7 @@ export class Story {
     const online = this.pages.filter((page) => page.online && !page.hidden)
     await settle(online)
     const edits = this.pages.flatMap((page) => page.takeAcknowledged().flatMap((edit) => (page.traits.writes ? [{ ...edit, page }] : [])))
-    for (const { page, patch } of edits.sort((a, b) => a.timestamp - b.timestamp)) this.model.edit(page.name, patch)
+    this.takeEdits(edits.sort((a, b) => a.timestamp - b.timestamp))
     for (const page of this.pages) {
       if (page.resent) this.model.loseTrack()
       page.resent = false
@@ -187,7 +197,7 @@ export class Story {
 
   /** Opens a new page in a room, and closes it after `meanwhile`. */
   async visit(room: string, meanwhile: (page: Page) => unknown) {
-    const page = new Page(room, { name: 'a new page', writes: true, persistent: false }, this.#trace)
+    const page = new Page(room, { name: 'a new page', writes: true, persistent: false }, this.trace)
     await page.open()
     try {
       await page.connect(this.site.socketURL(this.random.below(2)), false)
@@ -241,6 +251,6 @@ export class Story {
   }
 }
 
-function refute(difference: string) {
+export function refute(difference: string) {
   if (difference) throw new Error(difference)
 }

@@ -32,15 +32,21 @@ export const files = [
   { maxEntities: 11, unknown: 'refuse' },
 ]
 
-/** Writes the schema and the rules files into a folder, and returns the latter's names. */
-export function writeRules(folder: string): string[] {
+/** Returns the schema of some components and the board. It is a copy, because a world adds to the definitions. */
+export function schemaOf(defs: AnyCanvasComponentDef[]) {
   const described = (def: AnyCanvasComponentDef | typeof Board) => ({
     sync: def.sync,
     singleton: def === Board,
     versions: def.migrations.map(({ name }) => name),
     fields: fieldsOf(def),
   })
-  const schema = { components: Object.fromEntries([...Object.values(components), Board].map((def) => [def.name, described(def)])) }
+  return structuredClone({ components: Object.fromEntries([...defs, Board].map((def) => [def.name, described(def)])) })
+}
+
+const schema = schemaOf(Object.values(components))
+
+/** Writes the schema and the rules files into a folder, and returns the latter's names. */
+export function writeRules(folder: string): string[] {
   fs.writeFileSync(path.join(folder, 'schema.json'), JSON.stringify(schema))
   return files.map((own, i) => {
     const name = path.join(folder, `rules-${i}.yaml`)
