@@ -243,5 +243,5 @@ func (s *State) notice(e *Event, n Notice) {
 }
 
 func (x *session) info(id string) *SessionInfo {
-	return &SessionInfo{ID: id, Client: x.client.id, Permission: x.grant.Permission, Metadata: x.grant.Metadata, Role: x.grant.Role}
+	return &SessionInfo{ID: id, Client: x.client.id, Permission: x.grant.Permission, Metadata: x.grant.Metadata}
 }

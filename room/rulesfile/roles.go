@@ -23,7 +23,7 @@ func (r *reader) roles(f yamlfile.Field) error {
 			return wrong(named.Line, "a role needs a name")
 		}
 		if err := rolename.Check(named.Name); err != nil {
-			return wrong(named.Line, "%w", err)
+			return wrong(named.Line, "the name of a role %w", err)
 		}
 		if r.Roles[named.Name], err = r.role(named); err != nil {
 			break
