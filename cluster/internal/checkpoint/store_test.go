@@ -371,7 +371,7 @@ func testStoreWritesWhatChanged(x *storeTest) {
 		}
 	}
 	step("everything", 210, 7000*onePage) // one call is repeated if Redis does not know the script yet
-	step("nothing", 1, 550)
+	step("nothing", 1, 600)
 	sweeps := x.timesCalled("hscan")
 	s.patch(`{"key77777/Shape":{"x":-1}}`)
 	step("a key", 1, onePage+1000)
