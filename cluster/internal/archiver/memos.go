@@ -13,7 +13,7 @@ import (
 
 // tend watches the archive and, on one node, copies the memos to it.
 func (a *Archiver) tend(ctx context.Context, leads func() bool) {
-	copied, wentBack := "", a.config.Hold.Rollbacks().Last
+	copied, wentBack := "", time.Time{} // a partition may have been adopted before a rollback that is known by now
 	for flow.Every(ctx, time.Second, nil) {
 		if now := a.config.Hold.Rollbacks().Last; !now.Equal(wentBack) {
 			copied, wentBack = "", now
