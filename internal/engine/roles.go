@@ -49,6 +49,7 @@ func forbidden(key []byte, rule string) rules.Violation {
 // roleRefusals collects what a role takes out of a write.
 type roleRefusals struct {
 	*warrant
+	state          *State
 	w              *write
 	unborn, spared map[string]bool // the entities that may not be created, and deleted
 	created        map[string]bool // the keys that earlier patches of the list create
@@ -60,7 +61,7 @@ func (s *State) obeyRole(w *write) {
 	if w.role == nil || len(w.Document.Patches) == 0 {
 		return
 	}
-	r := roleRefusals{warrant: s.warrantOf(w), w: w}
+	r := roleRefusals{warrant: s.warrantOf(w), state: s, w: w}
 	r.judgeEntities()
 	patches := w.Document.Patches
 	for n, patch := range patches {
@@ -129,7 +130,7 @@ func (r *roleRefusals) judge(p *protocol.ComponentPatch) (stays bool) {
 	case c == nil && entity != "" && !r.lives(entity): // a part of a creation
 	default:
 		if rule := r.change(p.Key, c); rule != "" {
-			if r.refuse(p, c) {
+			if !r.state.insists(r.w, p) && r.refuse(p, c) {
 				r.w.found = append(r.w.found, forbidden(p.Key, rule))
 			}
 			return false

@@ -138,6 +138,26 @@ func TestArrowsFollowTheirShape(t *testing.T) {
 	s.hears("bob", `"n/arrow":{"to":null}`)
 }
 
+func TestRefusalStartsNoLoop(t *testing.T) {
+	for _, role := range []string{"student", "guest"} {
+		s := classroom(t)
+		s.edits("ada", `{"a/arrow":{"_exists":true,"to":"t","trim":0,"at":[0,0]}}`)
+		s.comes("bob", role, 0, ``)
+		for n := 1; n <= insistsAfter; n++ { // a person's edits always snap back
+			s.edits("bob", `{"a/arrow":{"at":[1,1]},"t/b":{"x":1}}`)
+			s.hears("bob", `"at":[0,0]`)
+			s.hears("bob", `"x":0`)
+			if s.edits("bob", `{"a/arrow":{"trim":1}}`); n < insistsAfter {
+				s.hears("bob", `"trim":0`)
+			}
+		}
+		s.nobodyHears("trim")
+		s.now += insistsWithin
+		s.edits("bob", `{"a/arrow":{"trim":1}}`)
+		s.hears("bob", `"trim":0`)
+	}
+}
+
 func TestCycleIsBrokenWhereTheRoleAllows(t *testing.T) {
 	s := classroom(t)
 	s.edits("ada", `{"t/b":{"parent":"s"}}`)

@@ -104,9 +104,10 @@ type session struct {
 	// suppressed means that the join notice was suppressed.
 	suppressed bool
 	// subject is the author of its edits; see [AuthorOf]. Only a new token changes it.
-	subject string
-	back    returning
-	sight   sight
+	subject  string
+	back     returning
+	sight    sight
+	repeated map[uint64]repetition // by the hash of a key; see insist.go
 	// holds is nil until it is needed; see withhold.go.
 	holds *holds
 }

@@ -83,6 +83,7 @@ var checks = [...]struct {
 	{fromOffline, edition1, false, (*State).oweLinks},
 	{fromEdit | fromOffline, edition1, false, (*State).dropStale},
 	{fromPage, edition3, true, (*State).obeyRole},
+	{fromReader, edition3, true, (*State).dropInsisted},
 	{fromPage | fromBackend, edition3, true, (*State).limitEntities},
 	{fromPage, edition3, true, (*State).limitPresence},
 	{fromAnywhere, edition3, true, (*State).breakCycles},
