@@ -25,13 +25,10 @@ func TestJudge(t *testing.T) {
 		t.Fatalf("cannot build the judge; run `make test-deps`: %v\n%s", err, out)
 	}
 	// The modes spend most of their time waiting for nodes, so they run side by side.
-	for mode := range strings.SplitSeq(cmp.Or(os.Getenv("JUDGE_MODE"), "single,cluster,archive"), ",") {
+	for mode := range strings.SplitSeq(cmp.Or(os.Getenv("JUDGE_MODE"), "single,cluster,archive,roles"), ",") {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			seeds := "8"
-			if mode == "archive" {
-				seeds = "3"
-			}
+			seeds := cmp.Or(map[string]string{"archive": "3", "roles": "2"}[mode], "8")
 			runNode(t, 15*time.Minute, []string{"JUDGE_SEEDS=" + cmp.Or(os.Getenv("JUDGE_SEEDS"), seeds), "JUDGE_MODE=" + mode}, "../judge/dist/main.js")
 		})
 	}
