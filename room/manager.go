@@ -137,6 +137,7 @@ type Manager struct {
 	history *history.History // nil without an archive
 	config  Config
 	inbound *driver.Inbound
+	started time.Time
 	stats   stats
 	cpu     *flow.CPU
 	// savers and flushers limit background saves, and saves that a caller waits for.
@@ -178,6 +179,7 @@ func NewManager(c Config) *Manager {
 	c.Journal.Note(journal.Entry{Kind: journal.Node, Cause: "joined"})
 	m := &Manager{
 		config:   c,
+		started:  time.Now(),
 		rooms:    map[string]*loading{},
 		cpu:      flow.NewCPU(flow.HalfOfProcessors()),
 		savers:   saveSlots(c.SavesAtOnce),
@@ -244,7 +246,7 @@ func (m *Manager) load(id string, l *loading) {
 	defer claim.Free() // the budget accounts for the room by then
 	var state *engine.State
 	if err == nil {
-		state = config.restore(id, snapshot) // outside the lock: slow for a large document
+		state = config.restore(id, m.opened(snapshot)) // outside the lock: slow for a large document
 	}
 	if err != nil && !errors.Is(err, ErrNoMemory) { // outside the lock: logging may be slow
 		failures := m.stats.loadFailures.Add(1)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/rules"
 )
 
 // NoticeLog stores the notices of a [Manager]'s rooms and outlives the process. A notice is
@@ -35,6 +36,14 @@ func (r *Room) keepAuthorsLocked() {
 	if log, ok := r.config.Notices.(markKeeper); ok && r.state.Unreported() {
 		log.KeepMark(r.id, r.state.Noticed())
 	}
+}
+
+// opened returns a room that has just been loaded. What it may have lost, it lost before the manager started.
+func (m *Manager) opened(s *Snapshot) *Snapshot {
+	if set := rules.Current(m.config.Rules); set == nil || set.Roles == nil {
+		return s
+	}
+	return engine.OpenedAfter(s, Clock(m.started), Clock(time.Now()))
 }
 
 // restore builds the state of a loaded room. Sessions that were open when the previous process

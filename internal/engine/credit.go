@@ -40,6 +40,33 @@ func (d *Document) doubt(from, now int64) {
 	}
 }
 
+// OpenedAfter returns a room that is opened now, after a loss at a time. If that was long ago, no page has
+// been waiting to supply anything, and one crash must not leave every stored room open to the next who asks.
+func OpenedAfter(s *Snapshot, lost, now int64) *Snapshot {
+	if s == nil || now < lost+creditFor {
+		return s
+	}
+	d := &Document{forgotten: s.forgotten, record: s.record}
+	d.doubt(0, now)
+	t := *s
+	t.record = d.record
+	return &t
+}
+
+// noteFounded doubts the loss of a room that a page begins anew while no page claims to know it. A node
+// cannot tell its first start from the loss of everything.
+func (s *State) noteFounded(w *write) {
+	if s.doc.timestamp > 0 || len(w.Document.Patches) == 0 || !w.limits.hasRoles() {
+		return
+	}
+	for _, x := range s.sessions {
+		if x.back.resync != nil {
+			return
+		}
+	}
+	s.doc.doubt(0, w.now)
+}
+
 // forgetFor records that a page may have seen timestamps which the room has yet to issue.
 func (d *Document) forgetFor(w *write) {
 	switch {

@@ -46,6 +46,24 @@ func forbidden(key []byte, rule string) rules.Violation {
 	return rules.NewViolation(string(key), "", rule, "may not be written by this session")
 }
 
+// keepPresenceApart leaves out presence that has a key of the document. Pages would show it as a change. A
+// schema refuses that earlier, but only for the components that it has.
+func (s *State) keepPresenceApart(w *write) {
+	if !w.limits.hasRoles() {
+		return
+	}
+	intrudes := func(p protocol.ComponentPatch) bool { return s.doc.known(p.Key) != nil }
+	before := len(w.found)
+	for _, p := range entries(&w.Presence) {
+		if intrudes(*p) {
+			w.found = append(w.found, rules.NewViolation(string(p.Key), "", rules.Place, "belongs in the document, not in presence"))
+		}
+	}
+	if len(w.found) > before && w.mends() {
+		omit(&w.Presence, intrudes)
+	}
+}
+
 // roleRefusals collects what a role takes out of a write.
 type roleRefusals struct {
 	*warrant

@@ -95,6 +95,26 @@ func TestReportModeOnlyCountsRefusals(t *testing.T) {
 	s.has(`{"t/b":{"x":1}}`)
 }
 
+func TestPresenceIsNoWayIntoTheDocument(t *testing.T) {
+	s := classroom(t)
+	s.says("bob", `{"type":"patch","ephemeralPatches":[{"t/b":{"_exists":false},"t/held":{"_exists":true}}]}`)
+	s.breaks(rules.Place)
+	s.hears("", `[{"t/held":{"_exists":true}}]`)
+}
+
+func TestNewRoomHasLostNothing(t *testing.T) {
+	for _, founded := range []bool{true, false} {
+		s := &story{T: t, state: NewState(nil, Limits{}), now: 1e14, limits: Limits{}.WithDefaults()}
+		if s.under(school()).crash(); founded {
+			s.comes("ada", "teacher", 0, `{"t/b":{"_exists":true}}`)
+		}
+		s.comes("bob", "commenter", 1, `{"c/comment":{"_exists":true}}`)
+		if s.answers("bob", `{"n/b":{"_exists":true}}`); (s.state.doc.known([]byte(`"n/b"`)) == nil) != founded {
+			t.Errorf("founded is %v, and the room has %s", founded, snapshotText(t, s.state.doc.Snapshot()))
+		}
+	}
+}
+
 func TestLocks(t *testing.T) {
 	s := classroom(t)
 	s.edits("bob", `{"l/layer":{"_exists":true,"locked":true},"s/b":{"layer":"l"},"free/b":{"_exists":true}}`)
@@ -196,11 +216,15 @@ func TestAnswerIsExemptOnlyAfterALoss(t *testing.T) {
 		offline string
 		exempt  bool
 	}{
-		"a claim":                 {before: func(*story) {}},
-		"a second claim":          {before: func(s *story) { s.comes("eve", "student", 9, ``); s.edits("ada", `{"t/b":{"y":0}}`) }},
-		"a crash":                 {before: (*story).crash, exempt: true},
-		"a crash, and a claim":    {before: func(s *story) { s.crash(); s.comes("eve", "student", s.now+5, ``) }, exempt: true},
-		"a crash long ago":        {before: func(s *story) { s.crash(); s.now += creditFor }},
+		"a claim":              {before: func(*story) {}},
+		"a second claim":       {before: func(s *story) { s.comes("eve", "student", 9, ``); s.edits("ada", `{"t/b":{"y":0}}`) }},
+		"a crash":              {before: (*story).crash, exempt: true},
+		"a crash, and a claim": {before: func(s *story) { s.crash(); s.comes("eve", "student", s.now+5, ``) }, exempt: true},
+		"a crash long ago":     {before: func(s *story) { s.crash(); s.now += creditFor }},
+		"a room opened long after": {before: func(s *story) {
+			s.crash()
+			s.state = NewState(OpenedAfter(s.state.doc.Snapshot(), s.now-creditFor, s.now), Limits{})
+		}},
 		"a crash, and a refusal":  {before: (*story).crash, offline: `{"t/b":{"x":7}}`},
 		"the teacher's word":      {before: func(s *story) { s.comes("eve", "student", 9, ``); s.comes("ada", "teacher", 4, ``) }, exempt: true},
 		"a copy of a sound board": {before: func(s *story) { s.isCopied() }},

@@ -83,6 +83,8 @@ var checks = [...]struct {
 	{fromOffline, edition1, false, (*State).oweLinks},
 	{fromEdit | fromOffline, edition1, false, (*State).dropStale},
 	{fromPage, edition3, true, (*State).obeyRole},
+	{fromPage, edition3, true, (*State).keepPresenceApart},
+	{fromEdit | fromOffline, edition3, true, (*State).noteFounded},
 	{fromReader, edition3, true, (*State).dropInsisted},
 	{fromPage | fromBackend, edition3, true, (*State).limitEntities},
 	{fromPage, edition3, true, (*State).limitPresence},

@@ -62,7 +62,7 @@ func (s *Set) judgeKey(p *protocol.ComponentPatch, slash int, c *component, pres
 	switch described := c != nil && c.described; {
 	case slash == 0 && inherited[string(p.Key)]:
 		return Place, "has a key that a page cannot hold"
-	case presence && c != nil && (c.Sync == "document" || c.tree && !described):
+	case presence && c != nil && (c.Sync == "document" || c.stored && !described):
 		return Place, "belongs in the document, not in presence"
 	case p.Exists == protocol.Deletes:
 	case slash == 0 && c != nil:

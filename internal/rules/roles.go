@@ -99,6 +99,22 @@ func (a *Access) prepare() {
 	}
 }
 
+// named returns the components that it names, which must be the document's.
+func (a *Access) named() (names []string) {
+	for _, r := range a.Roles {
+		names = append(names, r.Components...)
+	}
+	for _, lock := range a.Locks {
+		if names = append(names, lock.Component); lock.Covers != nil {
+			names = append(names, lock.Covers.Component)
+		}
+	}
+	for _, spot := range a.Follows {
+		names = append(names, spot.Component)
+	}
+	return names
+}
+
 // forPresence returns all that presence depends on: which roles there are.
 func (a *Access) forPresence() Access {
 	names := Access{DefaultRole: a.DefaultRole, Roles: map[string]*Role{}}

@@ -43,7 +43,7 @@ type Set struct {
 type component struct {
 	Component
 	described bool              // by the schema
-	tree      bool              // it has a field of a tree
+	stored    bool              // a tree, a role, a lock or follows names it
 	claimed   bool              // it has a field of the identity
 	fields    map[string]*field // by name, as canonical JSON
 }
@@ -75,7 +75,10 @@ func New(c Config) *Rules {
 		s.field(f).url = true
 	}
 	for _, t := range c.Trees {
-		s.component(t.Component).tree = true
+		s.component(t.Component).stored = true
+	}
+	for _, name := range s.named() {
+		s.component(name).stored = true
 	}
 	for i := range s.Identity {
 		s.Identity[i].prepare()

@@ -14,9 +14,6 @@ import (
 
 func (r *reader) roles(f yamlfile.Field) error {
 	list, err := entries(f.Value, "roles")
-	if err == nil && len(list) == 0 {
-		err = wrong(f.Line, "roles is empty, so nobody could write: add a role, or remove the key")
-	}
 	r.Roles = map[string]*rules.Role{}
 	for _, named := range list {
 		if named.Name == "" {
@@ -39,6 +36,9 @@ func (r *reader) role(f yamlfile.Field) (*rules.Role, error) {
 	}
 	names := []string{"create", "change", "delete", "unlock", "components"}
 	given, err := members(f.Value, "the role "+f.Name, names...)
+	if err == nil {
+		err = notEmpty(f.Value, "components", "list some, or remove the key to allow all")
+	}
 	for _, name := range names {
 		member, ok := given[name]
 		switch {
@@ -56,6 +56,16 @@ func (r *reader) role(f yamlfile.Field) (*rules.Role, error) {
 		}
 	}
 	return role, err
+}
+
+// notEmpty returns an error if a mapping has a key with nothing in it, whose absence would allow more.
+func notEmpty(n *yaml.Node, key, advice string) error {
+	for _, f := range yamlfile.Fields(n) {
+		if f.Name == key && (yamlfile.IsNull(f.Value) || f.Value.Kind != yaml.ScalarNode && len(f.Value.Content) == 0) {
+			return wrong(f.Line, "%s is empty: %s", key, advice)
+		}
+	}
+	return nil
 }
 
 func truth(f yamlfile.Field) (bool, error) {

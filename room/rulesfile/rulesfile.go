@@ -92,6 +92,9 @@ var keys = []struct {
 
 func (r *reader) read(root *yaml.Node, names []string) error {
 	given, err := members(root, "the file", names...)
+	if err == nil {
+		err = notEmpty(root, "roles", "add a role, or remove the key to let every writer do everything")
+	}
 	if err != nil {
 		return err
 	}

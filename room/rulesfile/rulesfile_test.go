@@ -83,6 +83,8 @@ func TestMistakesNameTheLineAndTheNearestName(t *testing.T) {
 		preset + "trees: [block.rank]":                "block.rank must have the type ref, but has the type string",
 		preset + "html: [text.fontSizePx]":            "must have the type string",
 		"roles: {}":                                   "line 1: roles is empty",
+		"roles:\n#  a: {}":                            "line 1: roles is empty",
+		"roles: {a: {components: []}}":                "components is empty",
 		"roles: [teacher]":                            "roles must be a mapping",
 		"roles:\n  a: {chnage: all}":                  `line 2: unknown key "chnage", did you mean change?`,
 		"roles: {a: {change: true}}":                  "choose from all, own, none",

@@ -1,6 +1,9 @@
 package replog
 
-import "github.com/weftsync/weft/room"
+import (
+	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/room"
+)
 
 // Archived is a room as the archive has it.
 type Archived struct {
@@ -25,6 +28,9 @@ func Thawed(was *Archived, before PartitionCheckpoint, now int64) (*room.Snapsho
 	}
 	if !was.SameLog || before.Lost.After(was.Position) {
 		s = s.Resume(max(now, before.Lost.clock()))
+		if before.Lost != (ID{}) {
+			s = engine.OpenedAfter(s, before.Lost.clock(), now)
+		}
 	}
 	return s, applied
 }
