@@ -150,4 +150,11 @@ await test('a teacher and a student share a board', async (t) => {
     await teacher.press('Delete')
     await rest((document) => assert.equal(document[hers], undefined))
   })
+
+  await t.test('a backend moves a shape, and the student, who may not move its arrow, stays quiet', async () => {
+    await teacher.page.evaluate(() => window.board!.store.disconnect())
+    await patch({ [his]: { position: [600, 320] } })
+    await eventually(async () => assert.deepEqual((await student.document())[his].position, [600, 320]))
+    await quiet()
+  })
 })
