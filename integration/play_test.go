@@ -108,7 +108,7 @@ func (p *play) step(s step) string {
 		got[1].frames[s.Slot] = withoutTruth(got[0].frames[s.Slot], got[1].frames[s.Slot])
 	}
 	for slot := range slots {
-		got[1].frames[slot] = withoutSecondDeletions(got[0].frames[slot], got[1].frames[slot])
+		got[1].frames[slot] = withoutRepeats(got[0].frames[slot], got[1].frames[slot])
 		allowOmittedUpdates(got[0].frames[slot], got[1].frames[slot])
 	}
 	if what := got[0].compare(got[1], p.sides[0].srv.name(), p.sides[1].srv.name()); what != "" {
@@ -193,11 +193,11 @@ func withoutTruth(published, weft []frame) (out []frame) {
 	return out
 }
 
-// withoutSecondDeletions removes the messages in which Weft repeats deletions that it has just passed on. It
-// does that for a component which it has sent whole, as in a correction.
-func withoutSecondDeletions(published, weft []frame) (out []frame) {
+// withoutRepeats removes the messages in which Weft repeats itself on purpose: a deletion of a component that
+// it has sent whole, and after an ack, an edit that may have crossed another value.
+func withoutRepeats(published, weft []frame) (out []frame) {
 	deleted := map[string]bool{}
-	for _, f := range weft {
+	for i, f := range weft {
 		patches, _ := f.value["documentPatches"].([]any)
 		repeats := f.value["clientId"] == "" && len(patches) > 0
 		for _, patch := range patches {
@@ -206,7 +206,8 @@ func withoutSecondDeletions(published, weft []frame) (out []frame) {
 				repeats, deleted[key] = repeats && deletes && deleted[key], deleted[key] || deletes
 			}
 		}
-		if !repeats || len(out) < len(published) && sameJS(published[len(out)].value, f.value) {
+		echoes := i > 0 && weft[i-1].kind() == "ack" && f.value["clientId"] == "" && f.value["ephemeralPatches"] == nil
+		if !repeats && !echoes || len(out) < len(published) && sameJS(published[len(out)].value, f.value) {
 			out = append(out, f)
 		}
 	}
