@@ -97,7 +97,7 @@ func TestMistakesNameTheLineAndTheNearestName(t *testing.T) {
 		preset + "roles: {a: {components: [blocks]}}": "did you mean block?",
 		preset + "locks: [{field: layer.label}]":      "must have the type boolean",
 		preset + "follows: [connector.startUv]":       "must have the type ref",
-		preset + "identity:\n  user.nmae: name":       `line 3: identity: user has no field "nmae", did you mean name?`,
+		preset + "identity:\n  user.userID: sub":      `line 3: identity: user has no field "userID", did you mean userId?`,
 		preset + "identity: {text.content: name}":     "only presence can be set from a token",
 		"\nschema: gone.json":                         `gone.json" cannot be read: `,
 		"schema: .":                                   "is not a file",
