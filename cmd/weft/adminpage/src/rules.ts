@@ -31,7 +31,7 @@ function note(event: RuleEvent) {
   if (event.author) line.append(', by ', isolated(event.author))
   if (event.subject) {
     const link = h('a', '', isolated(event.subject))
-    link.href = roomLink(event.subject.toWellFormed())
+    link.href = roomLink(event.subject)
     line.append(', in room ', link)
   }
   if (event.count > 1) line.append(h('span', 'quiet', ` (the last of ${event.count.toLocaleString('en')})`))
