@@ -221,6 +221,15 @@ test-deps: npm-packages ## install what the integration tests need: npm packages
 test-integration: test-deps build ## test against the published client and server, and in a browser
 	$(INTEGRATION_TEST) -skip $(ATTACKS) ./...
 
+.PHONY: test-judge
+test-judge: $(JUDGE)/node_modules/.package-lock.json ## play the judge's fixed stories on a simulated node
+	cd $(JUDGE) && npm run --silent test
+
+.PHONY: test-judge-long
+test-judge-long: build $(JUDGE)/node_modules/.package-lock.json ## play the judge's fixed stories on real processes, in every mode
+	$(INSTALL) redis-server
+	cd $(JUDGE) && WEFT_BIN='$(abspath $(BIN))' npm run --silent test:long
+
 .PHONY: test-platform
 test-platform: build ## run the settings of docs/deploy.md through overlapping deploys
 	$(INSTALL) postgres pgbouncer
