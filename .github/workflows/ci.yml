@@ -30,7 +30,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
           check-latest: true
           cache-dependency-path: '**/go.sum'
       - uses: actions/setup-node@v5
@@ -45,7 +45,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
           check-latest: true
           cache-dependency-path: '**/go.sum'
       - run: make vulncheck

@@ -18,7 +18,8 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true
           cache-dependency-path: '**/go.sum'
       - uses: actions/setup-node@v5
         with:
