@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,6 +21,9 @@ func TestSIGHUPIsIgnoredUnderNohup(t *testing.T) {
 	}
 	join(t, s, "r", "c").mustPatch(t, "m", `[{"k/A":{"_exists":true}}]`)
 
+	if runtime.GOOS != "linux" {
+		return // the rest reads /proc
+	}
 	// The edit could have outrun a shutdown, so also check that the kernel discards the signal.
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
 	if err != nil {

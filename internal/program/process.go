@@ -1,5 +1,5 @@
 // Package program starts Weft and its dependencies for tests and benchmarks, and queries Weft's
-// status. No child process outlives its parent.
+// status. On Linux, no child process outlives its parent.
 package program
 
 import (
@@ -41,7 +41,8 @@ func Start(name string, cmd *exec.Cmd) (*Process, error) {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
 	}
 	// Terminal interrupts should reach only this process, which passes them on.
-	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Pdeathsig = true, syscall.SIGKILL
+	cmd.SysProcAttr.Setpgid = true
+	dieWithParent(cmd.SysProcAttr)
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}

@@ -1,3 +1,5 @@
+//go:build linux
+
 package main
 
 // adminConf takes the node's address, the state directory and a token.

@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command withkube creates a single-node Kubernetes on the host, runs a command against it, and
 // exits with the command's status:
 //
