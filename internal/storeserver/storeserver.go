@@ -39,11 +39,7 @@ func find(t testing.TB, name, elsewhere, provider string) string {
 	if paths, _ := filepath.Glob(elsewhere); len(paths) > 0 {
 		return paths[len(paths)-1]
 	}
-	stop := t.Skipf
-	if os.Getenv("CI") != "" {
-		stop = t.Fatalf
-	}
-	stop("%s is missing: run integration/install.sh %s", name, provider)
+	program.Missing(t, provider)
 	return ""
 }
 

@@ -15,17 +15,13 @@ import (
 	"github.com/weftsync/weft/internal/program"
 )
 
-// RedisServer returns the path of redis-server. It skips the test if there is none, and under -short.
+// RedisServer returns the path of redis-server, as [program.Need] does. It skips the test under -short.
 func RedisServer(t testing.TB) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("needs redis-server")
 	}
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed, so this is not tested here but in integration/docker")
-	}
-	return path
+	return program.Need(t, "redis-server")
 }
 
 // StartRealRedis runs redis-server, or skips the test if there is none.

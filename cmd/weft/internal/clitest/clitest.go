@@ -231,7 +231,7 @@ func FreeAddr(t *testing.T) string {
 	return address
 }
 
-// StartRedis runs a Redis, or skips the test.
+// StartRedis runs a Redis, which it finds with [program.Need]. It skips the test under -short.
 func StartRedis(t *testing.T, args ...string) (url string) {
 	t.Helper()
 	return StartRedisAt(t, FreeAddr(t), args...)
@@ -243,10 +243,7 @@ func StartRedisAt(t *testing.T, address string, args ...string) (url string) {
 	if testing.Short() {
 		t.Skip("needs redis-server")
 	}
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed: integration/docker tests this, too")
-	}
+	path := program.Need(t, "redis-server")
 	_, port, _ := net.SplitHostPort(address)
 	args = append([]string{"--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir()}, args...)
 	// Not t.Context(), which ends before the cleanups stop the servers that use this Redis.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	testprogram "github.com/weftsync/weft/internal/program"
 )
 
 func TestSpellings(t *testing.T) {
@@ -101,9 +102,7 @@ func TestCompletions(t *testing.T) {
 
 // The script works in a bash that lacks the package bash-completion.
 func TestCompletionInBash(t *testing.T) {
-	if _, err := exec.LookPath("bash"); err != nil {
-		t.Skip("it needs bash")
-	}
+	testprogram.Need(t, "bash")
 	_, script, _ := weft.Run(t, nil, "completion", "bash")
 	path := filepath.Join(t.TempDir(), "weft.bash")
 	if err := os.WriteFile(path, []byte(script), 0o600); err != nil {
