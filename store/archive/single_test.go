@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weftsync/weft/room"
@@ -149,23 +150,25 @@ func TestSingleGoesOnAfterACleanStop(t *testing.T) {
 }
 
 func TestSecondSingleFencesTheFirst(t *testing.T) {
-	b := new(archivetest.Memory)
-	first := startOneNode(t, b, room.Config{})
-	first.add("r", "a")
-	first.must(first.Flush(t.Context(), "r"))
-	lost := map[string]int64{"r": first.add("r", "b"), "unsaved": first.add("unsaved", "a")}
+	synctest.Test(t, func(t *testing.T) {
+		b := new(archivetest.Memory)
+		first := startOneNode(t, b, room.Config{})
+		first.add("r", "a")
+		first.must(first.Flush(t.Context(), "r"))
+		lost := map[string]int64{"r": first.add("r", "b"), "unsaved": first.add("unsaved", "a")}
 
-	second := startOneNode(t, b, room.Config{})
-	if err := first.Flush(t.Context(), "r"); !errors.Is(err, archive.ErrFenced) || !errors.Is(<-first.fenced, archive.ErrFenced) {
-		t.Errorf("the first node saved with %v", err)
-	}
-	second.must(second.stop()) // a clean stop does not make up for the crash
-	third := startOneNode(t, b, room.Config{})
-	for id, issued := range lost {
-		if next := third.add(id, "c"); next <= issued {
-			t.Errorf("room %s issued timestamp %d again", id, next)
+		second := startOneNode(t, b, room.Config{})
+		if err := first.Flush(t.Context(), "r"); !errors.Is(err, archive.ErrFenced) || !errors.Is(<-first.fenced, archive.ErrFenced) {
+			t.Errorf("the first node saved with %v", err)
 		}
-	}
+		second.must(second.stop()) // a clean stop does not make up for the crash
+		third := startOneNode(t, b, room.Config{})
+		for id, issued := range lost {
+			if next := third.add(id, "c"); next <= issued {
+				t.Errorf("room %s issued timestamp %d again", id, next)
+			}
+		}
+	})
 }
 
 func TestSingleRefusesAClustersArchive(t *testing.T) {
@@ -179,22 +182,24 @@ func TestSingleRefusesAClustersArchive(t *testing.T) {
 }
 
 func TestSingleTakesALateWriteOfItsPredecessor(t *testing.T) {
-	b := new(archivetest.Memory)
-	first := startOneNode(t, b, room.Config{})
-	first.add("r", "a")
-	first.must(first.Flush(t.Context(), "r"))
-	first.add("r", "late")
-	late, err := first.Document(t.Context(), "r")
-	first.must(err)
+	synctest.Test(t, func(t *testing.T) {
+		b := new(archivetest.Memory)
+		first := startOneNode(t, b, room.Config{})
+		first.add("r", "a")
+		first.must(first.Flush(t.Context(), "r"))
+		first.add("r", "late")
+		late, err := first.Document(t.Context(), "r")
+		first.must(err)
 
-	second := startOneNode(t, b, room.Config{})
-	second.add("r", "b")
-	a := openForSingle(t, b)
-	second.must(a.Writer("r").Write(t.Context(), archive.Update{Snapshot: late}))
-	second.must(second.Flush(t.Context(), "r"))
-	if s, err := a.Load(t.Context(), "r"); err != nil || s.Len() != 3 {
-		t.Errorf("the archive lacks a component: %v", err)
-	}
+		second := startOneNode(t, b, room.Config{})
+		second.add("r", "b")
+		a := openForSingle(t, b)
+		second.must(a.Writer("r").Write(t.Context(), archive.Update{Snapshot: late}))
+		second.must(second.Flush(t.Context(), "r"))
+		if s, err := a.Load(t.Context(), "r"); err != nil || s.Len() != 3 {
+			t.Errorf("the archive lacks a component: %v", err)
+		}
+	})
 }
 
 func TestSingleWhileTheArchiveIsDown(t *testing.T) {

@@ -246,6 +246,7 @@ func TestFailingArchiveIsReported(t *testing.T) {
 }
 
 func TestClusterWithArchive(t *testing.T) {
+	t.Parallel()
 	redis := []string{"--redis-url", clitest.StartRedis(t)}
 	_, url := newArchive(t)
 	both := slices.Concat(redis, []string{"--archive-url", url})

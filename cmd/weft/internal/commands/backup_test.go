@@ -106,6 +106,7 @@ func servesFilledSite(t *testing.T, dir string) {
 }
 
 func TestExportThenImportGivesTheSameServer(t *testing.T) {
+	t.Parallel()
 	const exported = "rooms: 3 exported, 1 deleted; revocations: 1 exported\n"
 	backup := t.TempDir()
 	succeeds(t, exported, "export", "--dir", backup, "--api-url", filledSite(t).url)

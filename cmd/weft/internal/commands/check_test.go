@@ -78,6 +78,7 @@ func TestCheckWithoutRules(t *testing.T) {
 }
 
 func TestImportAndRestoreRepair(t *testing.T) {
+	t.Parallel()
 	file := clitest.WriteFile(t, enforced)
 	for name, place := range map[string]func(*testing.T) []string{
 		"folder": func(t *testing.T) []string { return append(places["folder"](t), "--rules-file", file) },

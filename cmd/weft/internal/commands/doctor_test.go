@@ -72,6 +72,7 @@ func TestDoctor(t *testing.T) {
 }
 
 func TestDoctorWithUnreachableTargets(t *testing.T) {
+	t.Parallel()
 	if code, out, _ := weft.Run(t, nil, "doctor", "--redis-url", "redis://"+clitest.FreeAddr(t)); code != 2 || !strings.Contains(out, "cannot be reached: check the address") {
 		t.Errorf("status %d, %s", code, out)
 	}

@@ -12,6 +12,7 @@ import (
 )
 
 func TestLostArchive(t *testing.T) {
+	t.Parallel()
 	const wayOut = "weft archive replace"
 	redis := []string{"--redis-url", clitest.StartRedis(t)}
 	with := func(url string, args ...string) []string {

@@ -58,10 +58,7 @@ func TestExceededLimitsAreCountedByLabel(t *testing.T) {
 
 // A client that was not upgraded must not be able to hold a file descriptor by staying silent.
 func TestIdleKeepAliveIsClosed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for seconds")
-	}
-	t.Parallel()
+	shortenTimeout(t, &nextRequestTimeout)
 	const upgrade = "Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
 	s, dev := weft.Start(t, clitest.WithSecret), weft.Start(t, nil, "--dev")
 	for _, c := range []struct {

@@ -27,10 +27,11 @@ const (
 	requestTimeout = 30 * time.Second
 	// answerTimeout leaves time for a profile.
 	answerTimeout = 5 * time.Minute
-	// nextRequestTimeout is how long a connection may stay idle after a response. It is longer than
-	// a browser needs to send its next request.
-	nextRequestTimeout = 5 * time.Second
 )
+
+// nextRequestTimeout is how long a connection may stay idle after a response. It is longer than
+// a browser needs to send its next request. Only tests change it.
+var nextRequestTimeout = 5 * time.Second
 
 // listen serves address behind the gate until the listener is closed. An empty address yields a
 // disabled listener.

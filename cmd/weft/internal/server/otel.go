@@ -38,8 +38,8 @@ type telemetry struct {
 	log   *slog.Logger
 }
 
-// lastTelemetry is how long shutdown waits for the final export.
-const lastTelemetry = 3 * time.Second
+// lastTelemetry is how long shutdown waits for the final export. Only tests change it.
+var lastTelemetry = 3 * time.Second
 
 // startTelemetry starts the configured exporters. Errors are only logged, since rooms work without
 // telemetry.

@@ -199,9 +199,7 @@ func TestClusterTelemetry(t *testing.T) {
 
 // Neither edits nor shutdown wait for a collector that accepts requests but never responds.
 func TestTelemetryWithoutCollector(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for seconds")
-	}
+	shortenTimeout(t, &lastTelemetry)
 	over := make(chan struct{})
 	hanging := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)

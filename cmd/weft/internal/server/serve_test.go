@@ -31,6 +31,13 @@ func TestMain(m *testing.M) {
 
 const beWeft = "WEFT_TEST_PROCESS"
 
+// shortenTimeout lowers a time-out until the test ends. The test must not be parallel, or have a server yet.
+func shortenTimeout(t *testing.T, timeout *time.Duration) {
+	usual := *timeout
+	*timeout = 100 * time.Millisecond
+	t.Cleanup(func() { *timeout = usual })
+}
+
 var weft = clitest.Weft(func(p *cli.Program) []cli.Command { return []cli.Command{Command(p)} })
 
 func TestServeLifecycle(t *testing.T) {
