@@ -14,22 +14,35 @@ import (
 // that Kubernetes can decode, or an error message from the schema or the chart.
 func TestOddValues(t *testing.T) {
 	odd := []any{nil, "", `no: "word" # {{é}}`, "1e3", true, false, 0, 1000000.0, []any{}, map[string]any{}}
+	schema := readChart(t, "values.schema.json")
+	// A schema without conditions judges each value alone, so its refusal holds for every base.
+	text, _ := json.Marshal(schema)
+	unconditional := !regexp.MustCompile(`"(if|not|dependen\w+)":`).Match(text)
+	refused, rendered := map[string]bool{}, map[string]bool{}
 	var stream bytes.Buffer
 	for base, v := range map[string]values{
 		"cluster":  merge(parse(t, plain), parse(t, everything), parse(t, "autoscaling: {enabled: true}")),
 		"embedded": parse(t, "{auth: {existingSecret: a}, redis: {embedded: {enabled: true}}}"),
 		"file":     parse(t, "{mode: file, auth: {existingSecret: a}}"),
 	} {
-		for _, path := range paths(readChart(t, "values.schema.json")) {
+		for _, path := range paths(schema) {
 			for _, o := range odd {
 				written, _ := json.Marshal(o)
-				name := fmt.Sprintf("%s with %s: %s", base, strings.Join(path, "."), written)
+				mistake := fmt.Sprintf("%s: %s", strings.Join(path, "."), written)
+				if refused[mistake] {
+					continue
+				}
+				name := base + " with " + mistake
 				r, err := install(merge(v, at(path, o)))
 				if err != nil && !inPlainWords(err) {
 					t.Errorf("%s: %v", name, err)
 				}
+				refused[mistake] = unconditional && err != nil && strings.Contains(err.Error(), "specifications of the schema")
 				for _, o := range r.objects {
-					fmt.Fprintf(&stream, "---\n# %s\n%s\n", name, o.text)
+					if !rendered[o.text] {
+						rendered[o.text] = true
+						fmt.Fprintf(&stream, "---\n# %s\n%s\n", name, o.text)
+					}
 				}
 			}
 		}
