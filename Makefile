@@ -7,7 +7,8 @@ SHELL := /bin/bash
 
 # Tests and linters compile as the release does, so that each package is compiled once for all of them.
 export CGO_ENABLED := 0
-export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+# `go vet` is among the linters, so `go test` does not repeat it.
+export GOFLAGS := $(filter-out -trimpath -vet=off,$(shell go env GOFLAGS)) -trimpath -vet=off
 # The linter caches findings with their paths, so a cache shared with another checkout reports excluded ones.
 export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
 
@@ -46,19 +47,25 @@ IMAGE_ARCH         = $(shell go env GOARCH)
 PLATFORMS         := linux-amd64 linux-arm64 darwin-arm64 darwin-amd64 windows-amd64
 program            = $(OUT)/$1/weft$(if $(filter windows-%,$1),.exe)
 
-# These tests run in `make test-long`, and all others of their modules in `make test`.
+# These patterns share the tests of a module among the stages.
+WITH_TOOLS := '^Test(AdminPage|Browser|Compression|Editor|Timeline|GeneratedSchemas|MakeCluster|QuickStart|Judge)'
+WITH_REDIS := '^Test(ClientOnThreeNodes|RestoreDrill|StoresOfReleases|WebhooksOutliveNodesAndRedis)$$'
+MACOS      := '^TestCompilesForMacOS'
+GO_INSTALL := '^TestWithoutACheckout'
 ATTACKS    := '^Test(Attacks|Memory|Unauthenticated)'
 FAULTS     := '^Test(Faults|Crowd|Herd|Drain|SharedRooms)'
 COMPOSE    := '^TestCompose'
 ODD_VALUES := '^TestOddValues'
 
+# Most tests wait more than they compute, so more of them run at once than there are cores.
+AT_ONCE          = $(shell echo $$(( 2 * $$(getconf _NPROCESSORS_ONLN) )))
 INTEGRATION_TEST = cd integration && WEFT_BIN=$(abspath $(BIN)) go test -count=1 -timeout 20m
 DOCKER_TEST      = cd $(DOCKER_TESTS) && WEFT_BIN=$(abspath $(BIN)) $(INSTALL) docker redis-server haproxy $(ALSO_NEEDS) -- ./with-docker.sh go test -count=1
 CHART_TEST       = cd $(CHART_TESTS) && $(INSTALL) helm helm-docs redis-server -- go test -count=1 -timeout 60m
 
 .PHONY: help
 help: ## list the targets
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
+	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
 
 # History needs an archive, so `make run` has one in ./archive unless a variable chooses the storage.
 OWN_STORAGE = $(WEFT_ARCHIVE_URL)$(WEFT_ARCHIVE_URL_FILE)$(WEFT_DATA_DIR)$(WEFT_STORE)$(WEFT_REDIS_URL)$(WEFT_REDIS_URL_FILE)$(WEFT_CONFIG)
@@ -110,22 +117,55 @@ $(OUT)/version: ALWAYS
 playground: $(PLAYGROUND)/dist/index.html ## build the playground and the admin page's timeline (Node, npm)
 
 $(PLAYGROUND)/dist/index.html: $(WEB_FILES)
-	TEST_LEFT_OUT= $(INSTALL) node npm
+	$(INSTALL) --check node npm
 	cd $(PLAYGROUND) && $(NPM_CI) && npm run --silent build
 	@touch $@
 
+# The stage of `make test` that runs a real cluster, if this machine can. In CI, a missing Redis fails the stage.
+CLUSTER_STAGE = $(shell if [ -n '$(CI)' ] || '$(INSTALL)' --check redis-server 2>/dev/null; then echo test-cluster; \
+  elif docker version >/dev/null 2>&1; then echo test-cluster-docker; fi)
+
 .PHONY: test
-test: ## run the linters and the tests, and say what was left out (installs what they need)
-	@integration/stages.sh 'build npm-packages' 'test-go test-integration test-docker' 'lint test-compat chart-test'
+test: ## run the Go tests, the published client, the judge and, with redis-server or Docker, a cluster (needs Go, Node)
+	@$(INSTALL) --check node npm
+	@cluster=$(CLUSTER_STAGE) status=0; \
+	integration/stages.sh "build test-short test-engine test-client $$cluster" test-judge || status=$$?; \
+	[ -n "$$cluster" ] || echo 'Left out: the tests of a real cluster, which need redis-server 6.2 or later, or Docker.'; \
+	exit $$status
+
+# The stages that wait most come first, while the programs of the later stages are compiled beside them.
+LONG_WAITING   := test-docker test-faults test-compose test-platform test-monitoring test-valkey test-seaweedfs test-judge-long \
+  test-race test-browser test-npm test-attacks test-benchmarks test-install test-clouds kube-test
+LONG_COMPUTING := build-race emulators test-reproducible lint test-compat test-macos
+LONG_CHECKING  := chart-test chart-test-odd test-simulator
 
 .PHONY: test-long
-test-long: ## run what CI adds to `make test`: every fault, the attacks, Valkey, SeaweedFS, the release, Kubernetes (needs root)
-	@integration/stages.sh 'build npm-packages' 'test-faults test-compose test-platform test-attacks test-valkey test-seaweedfs test-benchmarks test-npm kube-test' 'test-simulator test-release chart-test-odd'
+test-long: ## run everything that CI adds to `make test` (needs root, and installs programs)
+	@integration/stages.sh 'programs build-shared'
+	@integration/stages.sh '$(LONG_WAITING)' '$(LONG_COMPUTING)' '$(LONG_CHECKING)'
+
+KUBE_PROGRAMS := kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl helm coredns \
+  etcd containerd cni-plugins iptables ip redis-server
+
+.PHONY: programs
+programs: ## install the programs of `make test-long` from Debian and conda-forge
+	$(INSTALL) busybox chromium curl docker docker-compose gcc golangci-lint haproxy helm-docs openssl pgbouncer postgres \
+	  prometheus valkey-server weed $(KUBE_PROGRAMS)
+
+.PHONY: emulators
+emulators: ## install the servers that stand in for S3, GCS and Azure
+	$(INSTALL) versitygw fake-gcs-server azurite-blob
+
+# The files that stages of different lists need, and would otherwise write at the same time.
+.PHONY: build-shared
+build-shared: build npm-packages $(PLAYGROUND)/node_modules/.package-lock.json $(OUT)/linux-$(IMAGE_ARCH)/weft bin/ca-certificates.crt
+
+# These stages mostly compile, which takes less time with fewer garbage collections.
+build-race emulators lint-go test-macos test-reproducible test-install chart-test chart-test-odd: export GOGC := 300
 
 .PHONY: check
 check: lint-go ## run the Go linters and the short Go tests (needs only Go)
-	@# Most tests wait more than they compute, so run more packages at once than there are cores.
-	go test -short -p $$(( 2 * $$(getconf _NPROCESSORS_ONLN) )) ./...
+	go test -short -p $(AT_ONCE) ./...
 
 .PHONY: lint
 lint: lint-go npm-packages build $(PLAYGROUND)/node_modules/.package-lock.json ## run every linter
@@ -153,12 +193,42 @@ vulncheck: ## run govulncheck on every Go module (needs network access)
 	cd $(TOOLS) && go build -o $(abspath bin/govulncheck) golang.org/x/vuln/cmd/govulncheck
 	for module in $(GO_MODULES); do (cd $$module && $(abspath bin/govulncheck) ./...); done
 
+.PHONY: test-short
+test-short: ## run the Go tests that need no server, except the engine's
+	go test -short -shuffle=on -p $(AT_ONCE) -parallel $(AT_ONCE) $$(go list ./... | grep -v '/internal/engine$$')
+
+.PHONY: test-engine
+test-engine: ## run the engine's tests at full length; the long tests skip under the race detector
+	go test -shuffle=on ./internal/engine
+
+.PHONY: test-client
+test-client: build $(NODE_TESTS)/node_modules/.package-lock.json $(PLAYGROUND)/node_modules/.package-lock.json ## test the binary against the published client and server
+	$(INTEGRATION_TEST) -parallel $(AT_ONCE) -skip $(WITH_REDIS)'|'$(WITH_TOOLS)'|'$(ATTACKS) $$(go list ./... | grep -v '/monitoring$$')
+
+.PHONY: test-cluster
+test-cluster: build $(NODE_TESTS)/node_modules/.package-lock.json ## test clusters of real processes (needs redis-server)
+	$(INTEGRATION_TEST) -parallel $(AT_ONCE) -run $(WITH_REDIS) .
+
+.PHONY: test-cluster-docker
+test-cluster-docker: build $(NODE_TESTS)/node_modules/.package-lock.json ## test a cluster whose Redis is in a container (needs a Docker daemon)
+	cd $(DOCKER_TESTS) && WEFT_BIN='$(abspath $(BIN))' go test -count=1 -run '^TestClusterRooms$$' .
+
 .PHONY: test-go
-test-go: ## run the Go tests with the race detector (some use redis-server, Postgres and versitygw)
+test-go: test-race test-engine ## run test-race and test-engine
+
+.PHONY: build-race
+build-race:
+	CGO_ENABLED=1 go list -race -export -test -f '{{""}}' ./...
+
+.PHONY: test-race
+test-race: ## run all Go tests with the race detector (some use redis-server, Postgres and versitygw)
 	$(INSTALL) gcc redis-server postgres pgbouncer versitygw
-	$$(type -P gcc >/dev/null && echo env CGO_ENABLED=1 go test -race || echo go test) -shuffle=on -timeout 30m ./...
-	go test -shuffle=on ./internal/engine # its long tests skip under the race detector
-	cd $(KUBE_TESTS) && go test ./images ./withkube
+	CGO_ENABLED=1 go test -race -shuffle=on -timeout 30m ./...
+	cd $(KUBE_TESTS) && go test -count=1 ./images/... ./withkube/...
+
+.PHONY: test-macos
+test-macos: ## check that every module and its tests compile for macOS
+	cd $(TOOLS) && go test -count=1 -timeout 60m -run $(MACOS) .
 
 .PHONY: test-simulator
 test-simulator: ## run the cluster's simulator at full length, and its mutants
@@ -181,16 +251,21 @@ test-valkey: ## run the cluster's Go tests against Valkey
 test-seaweedfs: ## run the archive's S3 tests against SeaweedFS
 	$(INSTALL) weed -- go test -count=1 -run '^TestSeaweedFS$$' ./store/archive/s3 -seaweedfs
 
-# Not in CI, where building fake-gcs-server and installing Azurite would take minutes.
 .PHONY: test-clouds
 test-clouds: ## run the tests of gs:// and azblob:// against fake-gcs-server and Azurite
-	$(INSTALL) node npm fake-gcs-server
-	npm install --no-audit --no-fund --ignore-scripts --loglevel=error --prefix bin/packages/azurite azurite@3.35.0
-	PATH="$(abspath bin/packages/azurite/node_modules/.bin):$$PATH" CI=1 go test -count=1 ./store/archive/internal/gcs ./store/archive/internal/azblob -emulator
+	$(INSTALL) node npm fake-gcs-server azurite-blob -- \
+	  go test -count=1 -run '^Test(FakeGCS|Azurite)$$' ./store/archive/internal/gcs ./store/archive/internal/azblob -emulator
 
 .PHONY: test-release
-test-release: playground $(PLAYGROUND)/node_modules/.package-lock.json ## check that a release is correct and reproducible, and that go install and embedding work
-	cd $(TOOLS) && go test -count=1 -timeout 60m $$(go list ./... | grep -v /compat)
+test-release: test-reproducible test-install ## run test-reproducible and test-install
+
+.PHONY: test-reproducible
+test-reproducible: playground $(PLAYGROUND)/node_modules/.package-lock.json ## check that a release is correct and reproducible
+	cd $(TOOLS) && go test -count=1 -timeout 60m -skip $(MACOS)'|'$(GO_INSTALL) $$(go list ./... | grep -v /compat)
+
+.PHONY: test-install
+test-install: playground $(PLAYGROUND)/node_modules/.package-lock.json ## check that go install and embedding work
+	cd $(TOOLS) && go test -count=1 -timeout 20m -run $(GO_INSTALL) .
 
 .PHONY: test-npm
 test-npm: $(EDITOR_TEST)/node_modules/.package-lock.json ## install the npm package in an empty folder, follow docs/start.md, and test the package there
@@ -215,11 +290,19 @@ record-release: ## write the record that test-compat checks against (RELEASE=v1.
 
 .PHONY: test-deps
 test-deps: npm-packages ## install what the integration tests need: npm packages, Chromium, Redis, HAProxy, Prometheus
-	$(INSTALL) chromium curl redis-server prometheus
+	$(INSTALL) chromium curl haproxy redis-server prometheus
 
 .PHONY: test-integration
-test-integration: test-deps build ## test against the published client and server, and in a browser
-	$(INTEGRATION_TEST) -skip $(ATTACKS) ./...
+test-integration: test-deps test-client test-cluster test-browser test-monitoring ## run test-client, test-cluster, test-browser and test-monitoring
+
+.PHONY: test-browser
+test-browser: test-deps build ## test the pages in Chromium, the generated schemas and the README's commands
+	$(INTEGRATION_TEST) -run $(WITH_TOOLS) .
+
+.PHONY: test-monitoring
+test-monitoring: build ## test the chart's dashboard and alerts in Prometheus
+	$(INSTALL) redis-server prometheus
+	$(INTEGRATION_TEST) ./monitoring
 
 .PHONY: test-judge
 test-judge: $(JUDGE)/node_modules/.package-lock.json ## play the judge's fixed stories on a simulated node
@@ -238,7 +321,7 @@ test-platform: build ## run the settings of docs/deploy.md through overlapping d
 .PHONY: test-attacks
 test-attacks: build ## run the resource attacks briefly, and report their times in bin/attack-report.md
 	$(INSTALL) redis-server
-	$(INTEGRATION_TEST) -run $(ATTACKS) ./...
+	$(INTEGRATION_TEST) -run $(ATTACKS) .
 
 .PHONY: judge
 judge: build $(JUDGE)/node_modules/.package-lock.json ## play 200 random stories with whole clients, on one node and on clusters (needs redis-server)
@@ -290,8 +373,7 @@ KUBE_COMMAND = go test -count=1 -timeout 45m -v -run '^TestKubernetes$$' .
 kube-test: bin/ca-certificates.crt npm-packages ## test the chart in a local Kubernetes with 200 clients (needs root); see bin/kube-report.md
 	cd $(KUBE_TESTS) && go build -o $(abspath bin)/ ./withkube ./pause
 	cd $(KUBE_TESTS) && WEFT_KUBE_REPORT=$(abspath bin/kube-report.md) $(INSTALL) \
-	  kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl helm coredns \
-	  etcd containerd cni-plugins iptables ip redis-server -- $(abspath bin/withkube) $(KUBE_COMMAND)
+	  $(KUBE_PROGRAMS) -- $(abspath bin/withkube) $(KUBE_COMMAND)
 
 .PHONY: fuzz
 fuzz: ## fuzz every target for FUZZTIME (default 30s)

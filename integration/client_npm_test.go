@@ -13,7 +13,18 @@ import (
 // TestClient runs node/client.test.mjs: the published client's CanvasStore against Weft, one node or three.
 func TestClient(t *testing.T) {
 	t.Parallel()
-	runNode(t, 3*time.Minute, nil, "--test", "--test-force-exit", "--test-reporter", "spec", "client.test.mjs")
+	runClient(t)
+}
+
+// TestClientOnThreeNodes is [TestClient] with each room's clients on different nodes of a cluster.
+func TestClientOnThreeNodes(t *testing.T) {
+	t.Parallel()
+	runClient(t, "WEFT_TEST_REDIS=redis://"+launchRedis(t, t.TempDir()))
+}
+
+func runClient(t *testing.T, env ...string) {
+	t.Helper()
+	runNode(t, 3*time.Minute, env, "--test", "--test-force-exit", "--test-reporter", "spec", "client.test.mjs")
 }
 
 // runNode runs Node in the node directory, with Weft's binary in WEFT_BIN, and kills it after

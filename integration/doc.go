@@ -3,8 +3,7 @@
 //
 // It is a separate module because its tests need more than Go: Node 20 or later, the npm packages
 // pinned in node/package.json, Chromium, Redis and Prometheus. Run `make test-deps` in the
-// repository root to install them. A missing dependency fails the tests, except under `make test`
-// outside CI: see local.Need.
+// repository root to install them. A missing dependency fails the tests.
 //
 //	go test ./...                                  everything
 //	go test -run TestDifferential -args -seed 42   replay one random sequence, step by step

@@ -1,18 +1,19 @@
 #!/usr/bin/env bash
 # install.sh PROGRAM... [-- COMMAND...]: provides the programs, then runs the command with them in its PATH.
+# install.sh --check PROGRAM...: installs nothing, and fails if a program is missing or too old.
 #
 # A program in the PATH is used if its version fits. Otherwise it comes from Debian (as root), or from conda-forge
-# (with micromamba) into bin/tools. Nothing is started. If a program cannot be had, the script says what to install
-# and fails, unless TEST_LEFT_OUT names a file (see stages.sh): then it adds a line there and skips the command.
+# (with micromamba), Go or npm into bin/tools. Nothing is started. If a program cannot be had, the script says what to
+# install and fails.
 set -euo pipefail
 
 bin=$(cd "$(dirname "$0")/.." && pwd)/bin
 export PATH=$bin/tools:$PATH:/usr/sbin:/sbin
 
-# describe PROGRAM sets its Debian packages or its conda-forge package, and the oldest version that will do. An exact
+# describe PROGRAM sets its Debian, conda-forge or npm packages, and the oldest version that will do. An exact
 # version is for programs whose output changes between versions. A Go module is the last resort.
 describe() {
-  debian='' conda='' module='' least='' exact='' ask=--version digits='[0-9]+\.[0-9]+\.[0-9]+'
+  debian='' conda='' module='' npm='' least='' exact='' ask=--version digits='[0-9]+\.[0-9]+\.[0-9]+'
   case $1 in
   busybox | chromium | containerd | curl | git | haproxy | iptables | make | npm | openssl | pgbouncer | prometheus) debian=$1 ;;
   cni-plugins) debian=containernetworking-plugins ;;
@@ -24,6 +25,7 @@ describe() {
   postgres) debian=postgresql ;;
   redis-server) debian='redis-server redis-tools' least=6.2 ;;
   wine) debian='wine wine64' ;;
+  azurite-blob) npm=azurite exact=3.35.0 ;;
   coredns) conda=coredns least=1.8.4 ;;
   docker-compose) conda=docker-compose least=5.5 ask=version ;;
   fake-gcs-server) module=github.com/fsouza/fake-gcs-server exact=1.56.1 ask=-help ;;
@@ -60,12 +62,14 @@ fits() {
   local found
   # shellcheck disable=SC2086 # ask has several words
   found=$("$1" $ask 2>&1 | grep -oE "$digits" | sed -n 1p)
-  if [ -n "$exact" ]; then [ "$found" = "$exact" ]; else printf '%s\n' "$least" "$found" | sort -CV; fi && return
+  if [ -n "$exact" ]; then [ "$found" = "$exact" ]; else printf '%s\n' "$least" "$found" | sort -c -t . -k 1,1n -k 2,2n -k 3,3n 2>/dev/null; fi && return
   echo "$(type -P "$1") has version ${found:-unknown} and is not used: the tests need $wanted." >&2
   return 1
 }
 
+# from_debian PACKAGES
 from_debian() (
+  packages=$1
   [ "$(id -u)" -eq 0 ] && type -P apt-get >/dev/null || exit
   # Only the binaries are needed: keep apt from starting Redis, a load balancer or a daemon.
   policy=/usr/sbin/policy-rc.d
@@ -77,9 +81,9 @@ from_debian() (
   export DEBIAN_FRONTEND=noninteractive
   apt-get update -qq
   # Newer Debian releases package Docker's client separately.
-  if [ "$debian" = docker.io ] && apt-cache show docker-cli >/dev/null 2>&1; then debian+=' docker-cli'; fi
+  if [[ $packages == *docker.io* ]] && apt-cache show docker-cli >/dev/null 2>&1; then packages+=' docker-cli'; fi
   # shellcheck disable=SC2086 # a list of packages
-  apt-get install -y -qq --no-install-recommends $debian >/dev/null
+  apt-get install -y -qq --no-install-recommends $packages >/dev/null
 )
 
 from_conda() {
@@ -94,36 +98,48 @@ from_go() {
   GOBIN=$prefix/bin go install "$module@v$version"
 }
 
-provide() {
-  if [ -n "$debian" ]; then
-    advice="sudo apt-get install $debian"
-    fits "$1" || { from_debian && hash -r && fits "$1"; }
-    return
-  fi
-  advice="put it in the PATH, or install micromamba, which fetches $conda from conda-forge"
-  [ -n "$conda" ] || advice="put it in the PATH, or let Go download $module"
-  local prefix=$bin/packages/${conda:-$1}-$version
-  if [ ! -x "$prefix/bin/$1" ]; then
-    rm -f "$bin/tools/$1" # of an earlier version
-    if fits "$1"; then return; fi
-    from_conda || from_go || return
-  fi
-  [ "$bin/tools/$1" -ef "$prefix/bin/$1" ] || { mkdir -p "$bin/tools" && ln -sf "$prefix/bin/$1" "$bin/tools/"; }
+from_npm() {
+  [ -n "$npm" ] || return
+  echo "Installing $npm $version from npm" >&2
+  npm install --global --prefix "$prefix" --no-audit --no-fund --ignore-scripts --loglevel=error "$npm@$version" >/dev/null
 }
 
-missing=()
+# into_tools PROGRAM provides a program that is not Debian's.
+into_tools() (
+  prefix=$bin/packages/${conda:-$1}-$version
+  mkdir -p "$bin/packages" "$bin/tools"
+  # Stages that run side by side may ask for the same program.
+  if type -P flock >/dev/null; then exec 9>"$prefix.flock" && flock 9; fi
+  if [ ! -x "$prefix/bin/$1" ]; then
+    rm -f "$bin/tools/$1" # of an earlier version
+    if fits "$1"; then exit; fi
+    { from_conda || from_go || from_npm; } 9>&- || exit
+  fi
+  [ "$bin/tools/$1" -ef "$prefix/bin/$1" ] || ln -sf "$prefix/bin/$1" "$bin/tools/"
+)
+
+install=true
+if [ "${1:-}" = --check ]; then install=false && shift; fi
+
+programs='' lacking=''
 while [ $# -gt 0 ] && [ "$1" != -- ]; do
   describe "$1"
-  provide "$1" || missing+=("$wanted is missing: $advice")
+  programs+=" $1"
+  if $install && [ -n "$debian" ] && ! fits "$1"; then lacking+=" $debian"; fi
   shift
 done
-if [ ${#missing[@]} -eq 0 ]; then
-  hash -r
-  [ $# -eq 0 ] || exec "${@:2}"
-elif [ -n "${TEST_LEFT_OUT:-}" ]; then
-  [ $# -gt 0 ] || part='part of '
-  for line in "${missing[@]}"; do echo "${part:-}make $TEST_STAGE, because $line"; done >>"$TEST_LEFT_OUT"
-else
-  printf '%s\n' "${missing[@]}" >&2
-  exit 1
-fi
+[ -z "$lacking" ] || from_debian "$lacking" || true # the loop below names the programs that are still missing
+hash -r
+
+complete=true
+for program in $programs; do
+  describe "$program"
+  if $install && [ -z "$debian" ]; then into_tools "$program" && continue; else fits "$program" && continue; fi
+  advice="let Go or npm download $module$npm"
+  [ -z "$conda" ] || advice="install micromamba, which fetches $conda from conda-forge"
+  [ -z "$debian" ] || advice="on Debian: sudo apt-get install $debian"
+  echo "$wanted is missing: put it in the PATH, or $advice" >&2
+  complete=false
+done
+$complete || exit
+[ $# -eq 0 ] || exec "${@:2}"

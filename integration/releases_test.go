@@ -136,20 +136,25 @@ func archiveFlags(archiveURL string) []string {
 
 // serveCluster starts one node on a Redis that has loaded dump, or that is empty if dump is "".
 func serveCluster(t *testing.T, dump string, args ...string) *server {
-	if testing.Short() {
-		t.Skip("it needs redis-server and some seconds")
-	}
-	redis := local.Need(t, "redis-server")
-	dir, at := t.TempDir(), freeAddr(t)
+	dir := t.TempDir()
 	if dump != "" {
 		mustRun(t, "cp", dump, filepath.Join(dir, "dump.rdb"))
 	}
+	s := launchWeftIn(t, append(args, "--redis-url", "redis://"+launchRedis(t, dir), "--node-name", "checker", "--gossip-listen", freeAddr(t), "--peer-listen", "127.0.0.1:0")...)
+	awaitReady(t, s)
+	return s
+}
+
+// launchRedis starts a Redis on the data in dir, and returns its address.
+func launchRedis(t *testing.T, dir string) string {
+	if testing.Short() {
+		t.Skip("it needs redis-server and some seconds")
+	}
+	redis, at := local.Need(t, "redis-server"), freeAddr(t)
 	_, port, _ := strings.Cut(at, ":")
 	db := launch(t, "redis", exec.Command(redis, "--bind", "127.0.0.1", "--port", port, "--dir", dir, "--save", ""), "")
 	poll.Until(t, "Redis to load its data", func() bool { return strings.Contains(db.Log.String(), "Ready to accept") })
-	s := launchWeftIn(t, append(args, "--redis-url", "redis://"+at, "--node-name", "checker", "--gossip-listen", freeAddr(t), "--peer-listen", "127.0.0.1:0")...)
-	awaitReady(t, s)
-	return s
+	return at
 }
 
 // storedRooms is what the stores of a release hold.

@@ -1,50 +1,41 @@
 #!/usr/bin/env bash
-# stages.sh FIRST WAITING COMPUTING: runs three lists of make targets, and ends with each target's result and time.
+# stages.sh WAITING COMPUTING...: runs lists of make targets side by side, and ends with each target's result and time.
 #
-# FIRST builds what the others share. The WAITING targets have time-outs, so they run one at a time. The COMPUTING
-# targets have none, and run beside them at the lowest priority. Only a failure in FIRST stops the run.
+# The targets of a list run one at a time, and a failure stops none of them. The WAITING targets have time-outs. The
+# COMPUTING targets have none, and run at the lowest priority. Files that two lists need must be built beforehand.
 #
-# Unless CI is set, whatever lacks a program adds a line to the file TEST_LEFT_OUT instead of failing.
+# This script also runs on macOS, with bash 3.2.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 dir=$(mktemp -d)
 beside=''
-trap '[ -z "$beside" ] || kill -- "-$beside" 2>/dev/null; rm -rf "$dir"' EXIT
-unset TEST_LEFT_OUT
-[ -n "${CI:-}" ] || export TEST_LEFT_OUT=$dir/left-out
+trap 'for list in $beside; do kill -- "-$list" 2>/dev/null || true; done; rm -rf "$dir"' EXIT
 
-clock() { printf '%d min %02d s' $(($1 / 60)) $(($1 % 60)); }
+clock() { printf '%2d min %02d s' $(($1 / 60)) $(($1 % 60)); }
 
 # stage TARGET NICENESS
 stage() {
-  local began=$SECONDS result=ok
+  local result=ok TIMEFORMAT='%0R %0U %0S' real user system
   echo "=== make $1"
-  TEST_STAGE=$1 nice -n "$2" make --no-print-directory "$1" || result=FAILED
-  if [ $result = ok ] && grep -qs "^make $1," "$dir/left-out"; then result='left out'; fi
-  printf '=== %-18s %-9s %s\n' "$1" "$result" "$(clock $((SECONDS - began)))" | tee -a "$dir/results"
+  { time nice -n "$2" make --no-print-directory "$1" 2>&1; } 2>"$dir/$1.time" || result=FAILED
+  read -r real user system <<<"$(tail -n 1 "$dir/$1.time")"
+  printf '=== %-19s %-6s %s   (CPU %s)\n' "$1" $result "$(clock "$real")" "$(clock $((user + system)))" | tee -a "$dir/results"
 }
 
-for target in $1; do
-  stage "$target" 0
-  if grep -q FAILED "$dir/results"; then exit 1; fi
+set -m # a process group for each list, so that the trap can end all of it
+for targets in "${@:2}"; do
+  for target in $targets; do
+    stage "$target" 19 >"$dir/$target.output" 2>&1
+    cat "$dir/$target.output" # in one piece
+  done </dev/null &
+  beside="$beside $!"
 done
-
-set -m # a process group, so that the trap can end all of it
-for target in $3; do
-  stage "$target" 19 >"$dir/output" 2>&1
-  cat "$dir/output" # in one piece
-done </dev/null &
-beside=$!
 set +m
-for target in $2; do stage "$target" 0; done
-wait "$beside"
+for target in $1; do stage "$target" 0; done
+for list in $beside; do wait "$list"; done
 beside=''
 
 printf '\nFinished in %s:\n' "$(clock $SECONDS)"
 sed 's/^===/ /' "$dir/results"
-if [ -s "$dir/left-out" ]; then
-  printf '\nLeft out:\n'
-  sort -u "$dir/left-out" | sed 's/^/  /'
-fi
 ! grep -q FAILED "$dir/results"

@@ -12,19 +12,14 @@ fail() {
   echo "with-docker.sh: $*" >&2
   exit 1
 }
-# Fails, unless the command may be left out: see ../stages.sh.
-no_daemon() {
-  [ -n "${TEST_LEFT_OUT:-}" ] || fail "$*"
-  echo "make $TEST_STAGE, because $*" >>"$TEST_LEFT_OUT"
-  exit 0
-}
-answers() { timeout 10 docker version >/dev/null 2>&1; }
+timeout=$(type -P timeout || true) # macOS has none
+answers() { ${timeout:+"$timeout" 10} docker version >/dev/null 2>&1; }
 
 [ $# -gt 0 ] || fail "which command?"
 if answers; then exec "$@"; fi
-[ -z "${DOCKER_HOST:-}" ] || no_daemon "no Docker daemon answers at DOCKER_HOST=$DOCKER_HOST: start it, or unset DOCKER_HOST"
+[ -z "${DOCKER_HOST:-}" ] || fail "no Docker daemon answers at DOCKER_HOST=$DOCKER_HOST: start it, or unset DOCKER_HOST"
 if [ "$(id -u)" -ne 0 ] || ! command -v docker >/dev/null || ! command -v dockerd >/dev/null; then
-  no_daemon "no Docker daemon answers, and none can be started here. Start one that you may use, or install one: sudo apt-get install docker.io"
+  fail "no Docker daemon answers, and none can be started here. Start one that you may use, or install one: sudo apt-get install docker.io"
 fi
 
 exec 9>/run/weft-docker.lock
@@ -74,7 +69,7 @@ for _ in {1..300}; do
 done
 if ! answers; then
   tail -n 20 "$dir/log" >&2
-  no_daemon "dockerd does not start here, see above. The tests need a machine on which it does, or a daemon in DOCKER_HOST"
+  fail "dockerd does not start here, see above. The tests need a machine on which it does, or a daemon in DOCKER_HOST"
 fi
 
 "$@" 9>&- &

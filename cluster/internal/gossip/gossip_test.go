@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -232,6 +233,9 @@ func (d *dns) set(ips ...netip.Addr) {
 // Join names are resolved repeatedly, so a node is found even if its address appears later. Each
 // failure is logged once.
 func TestMemberDiscoveryRepeats(t *testing.T) {
+	if runtime.GOOS == "darwin" {
+		t.Skip("macOS has no loopback address 127.0.0.2")
+	}
 	clustertest.NoLeaks(t)
 	a := gossipNode(t, Config{Incarnation: "a.1", Listen: "127.0.0.2:0"})
 	resolver := &dns{asked: make(chan struct{}, 1)}
