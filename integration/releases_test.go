@@ -45,6 +45,14 @@ func TestStoresOfReleases(t *testing.T) {
 		{"78944b9", "redis-cold.rdb", serveColdRedis},
 		{"78944b9", "archive.tar.gz", serveArchive},
 		{"78944b9", "archive.tar.gz", serveCopyOfArchive},
+		{"868c752", "data.tar.gz", serveFolder},
+		{"868c752", "export.tar.gz", serveFolder},
+		{"868c752", "export.tar.gz", serveImport},
+		{"868c752", "redis-clean.rdb", serveRedis},
+		{"868c752", "redis-killed.rdb", serveRedis},
+		{"868c752", "redis-cold.rdb", serveColdRedis},
+		{"868c752", "archive.tar.gz", serveArchive},
+		{"868c752", "archive.tar.gz", serveCopyOfArchive},
 	} {
 		t.Run(c.release+"/"+c.store, func(t *testing.T) {
 			t.Parallel()
@@ -178,7 +186,7 @@ type storedHistory struct {
 }
 
 type historyItem struct {
-	Kind, ClientID            string
+	Kind, ClientID, Subject   string
 	From, To                  int64
 	StartedAt, EndedAt        time.Time
 	Created, Changed, Deleted int
@@ -187,7 +195,8 @@ type historyItem struct {
 type storedDocument struct {
 	Timestamp  float64
 	State      map[string]any
-	Timestamps map[string]any // nil if the release could not tell; State then has no tombstones
+	Timestamps map[string]any    // nil if the release could not tell; State then has no tombstones
+	Authors    map[string]string // from 0.4 on
 }
 
 func readStored(t *testing.T, dir string) (want storedRooms) {

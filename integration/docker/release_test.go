@@ -11,7 +11,7 @@ import (
 )
 
 // releasedFormat is the newest format version that the last release writes.
-const releasedFormat = 2
+const releasedFormat = 3
 
 // lastRelease builds the last release.
 func lastRelease(t *testing.T) build {

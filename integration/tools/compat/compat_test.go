@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 func must[T any](value T, err error) T {
@@ -80,12 +81,19 @@ func TestOtherChangesAreNoticed(t *testing.T) {
 		"responses":{"200":{"content":{"json":{"schema":{"$ref":"#/components/schemas/A"}}}}}}}},
 		"components":{"schemas":{"A":{"required":["n"],"properties":{"n":{"type":"integer"},"next":{"$ref":"#/components/schemas/A"}}}}}}`
 	chart := read(root, "helm/weft/values.schema.json")
+	const manifest = `{"name":"p","bin":{"weft":"dist/cli.js"},"exports":{"./testing":"./dist/a.js"}}`
+	const source = "export { type A, b, x as c } from './x.js'\nexport type {\n  D,\n} from './y.js'\nexport async function e() {}\nexport interface F {}"
+	npm := func(manifest, source string) facts {
+		return must(npmFacts(fstest.MapFS{"package.json": {Data: []byte(manifest)}, "src/a.ts": {Data: []byte(source)}}))
+	}
 	describe := map[string]func(string) facts{
 		help: func(text string) facts {
 			return must(commandFacts(func(...string) (string, error) { return text, nil }))
 		},
-		api:   func(text string) facts { return must(httpFacts([]byte(text))) },
-		chart: func(text string) facts { return must(chartFacts([]byte(text))) },
+		manifest: func(text string) facts { return npm(text, source) },
+		source:   func(text string) facts { return npm(manifest, text) },
+		api:      func(text string) facts { return must(httpFacts([]byte(text))) },
+		chart:    func(text string) facts { return must(chartFacts([]byte(text))) },
 	}
 	for _, c := range []struct{ text, from, to, want string }{
 		{help, "weft serve", "weft run", "weft serve: removed"},
@@ -102,6 +110,14 @@ func TestOtherChangesAreNoticed(t *testing.T) {
 		{api, `"next"`, `"other"`, "200 json $.next: removed"},
 		{api, `"integer"`, `"string"`, "$.n: integer: removed"},
 		{api, `["n"]`, `[]`, "$.n is always there: removed"},
+		{manifest, "./testing", "./test", "p/testing: removed"},
+		{manifest, "weft", "run", "the command weft: removed"},
+		{source, "type A, ", "", "exports A: removed"},
+		{source, " b,", " type b,", "exports b as a value: removed"},
+		{source, " as c", "", "exports c: removed"},
+		{source, "D,", "", "exports D: removed"},
+		{source, "export async", "async", "exports e: removed"},
+		{source, "export interface", "interface", "exports F: removed"},
 		{chart, `"repository": {`, `"name": {`, "values.image.repository: removed"},
 		{chart, `"file"`, `"disk"`, `values.mode = "file": removed`},
 	} {

@@ -1,6 +1,6 @@
 // Compat writes the record of what a release promises: its exported Go API, its commands with their
-// flags, variables and YAML keys, its HTTP API and its chart values. The tests of this package check
-// the checkout against every record; see docs/upgrading.md.
+// flags, variables and YAML keys, its HTTP API, its chart values, the npm package's exports and the keys
+// of the rules file. The tests of this package check the checkout against every record; see docs/upgrading.md.
 //
 // Run it in this folder, with the release's tag or commit as its argument.
 package main

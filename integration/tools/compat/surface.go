@@ -16,6 +16,8 @@ const (
 	commandsFile = "commands.txt"
 	httpFile     = "http.txt"
 	chartFile    = "chart.txt"
+	npmFile      = "npm.txt"
+	rulesFile    = "rules.txt"
 )
 
 // surface is what a version of Weft offers to programs.
@@ -38,7 +40,16 @@ func readSurface(source, scratch string) (*surface, error) {
 	if err != nil {
 		return nil, err
 	}
-	var http, chart facts
+	npm, err := npmFacts(os.DirFS(filepath.Join(source, "cmd/weft/npm")))
+	if err != nil {
+		return nil, err
+	}
+	var rules, http, chart facts
+	if slices.Contains(commands, "weft serve --rules-file") {
+		if rules, err = rulesFacts(weft); err != nil {
+			return nil, err
+		}
+	}
 	if slices.Contains(commands, "weft serve --api-listen") {
 		description, err := fetchOpenAPI(weft)
 		if err != nil {
@@ -57,6 +68,7 @@ func readSurface(source, scratch string) (*surface, error) {
 	}
 	return &surface{importer: importer, files: map[string]string{
 		goFile: declarations(public), commandsFile: commands.String(), httpFile: http.String(), chartFile: chart.String(),
+		npmFile: npm.String(), rulesFile: rules.String(),
 	}}, nil
 }
 
