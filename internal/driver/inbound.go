@@ -113,7 +113,7 @@ func (in *Inbound) skim(s InboundSession, parser *protocol.Parser, text []byte) 
 	if info, err := s.Info(); err != nil {
 		return nil // the session has left
 	} else if info.Permission == engine.ReadWrite {
-		return text
+		return in.withoutInternal(s, text)
 	}
 	if !in.isReader(s) {
 		s.Refuse(closeUnsure)
@@ -139,6 +139,8 @@ func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []by
 	parser := in.parsers.Get().(*protocol.Parser)
 	if len(text) > protocol.LongestParsed {
 		text = in.skim(s, parser, text)
+	} else {
+		text = in.withoutInternal(s, text)
 	}
 	m, err := in.parse(s, parser, text)
 	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -22,9 +23,14 @@ func KeysOnly(l *protocol.List) []byte {
 }
 
 // Rewrite returns m with its patches replaced. The new message makes the room send the sender the
-// actual state of everything named in the original or the replacement patches.
+// actual state of everything named in the original or the replacement patches. It may change the
+// parsed patches of both.
 func Rewrite(m *protocol.Message, patches *protocol.List) []byte {
 	named := slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches)
+	isMark := func(f protocol.Field) bool { return string(f.Name) == string(rules.OnlyFields.Name) }
+	for _, p := range entries(&protocol.List{Patches: named}) {
+		p.Fields = slices.DeleteFunc(p.Fields, isMark) // the room would take a page's field for the node's mark
+	}
 	return encodeMessage(m, patches.Raw, m.Presence.Raw, appendPatches(nil, named, false))
 }
 

@@ -27,8 +27,8 @@ type Message struct {
 	Document List
 	Presence List
 	// Correct lists components whose current state must be sent back to the sender, as patches whose
-	// values are ignored. Published clients do not send it; Weft adds it when it removes something
-	// from a message.
+	// values are ignored. Weft adds it when it removes something from a message, and ignores it
+	// in a message from a session.
 	Correct List
 	// CorrectAll asks for the whole document after a patch, because Correct would be too long.
 	CorrectAll bool

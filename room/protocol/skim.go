@@ -35,7 +35,7 @@ func (p *Parser) Skim(data []byte) []byte {
 			})
 		}
 		value, err := p.value()
-		if members[string(name)] != nil {
+		if members[string(name)] != nil && !bytes.HasPrefix(name, []byte(`"weft:`)) { // only a node may add those
 			kept[string(name)] = value // the last one counts
 		}
 		return err

@@ -82,7 +82,8 @@ func TestSecondCorrectionWaitsForTheFirst(t *testing.T) {
 		deliver(replog.Output{Joined: true})
 		deliver(replog.Output{Hold: true})
 		before := s.waiting.Load()
-		go s.Receive([]byte(`{"type":"patch","weft:tell":[{"k":{}}]}`))
+		s.owed = true // as after a reconnect with offline edits
+		go s.Receive([]byte(`{"type":"patch","documentPatches":[{"k":{}}]}`))
 		synctest.Wait()
 		if s.waiting.Load() > before {
 			t.Error("the message was forwarded before the diff arrived")
