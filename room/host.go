@@ -99,7 +99,8 @@ var (
 var ErrUpgrading = engine.ErrUpgrading
 
 // ErrDamaged is wrapped by the error of a call that needs a damaged or missing object of the archive.
-// Trying again does not help. Creating, restoring or erasing the room does, as does `weft archive repair`.
+// Trying again does not help. Restoring or erasing the room does, as does `weft archive repair`. The error
+// of an attempt to create the room also wraps [ErrExists].
 var ErrDamaged = engine.ErrDamaged
 
 // Info describes a room. Its fields are:

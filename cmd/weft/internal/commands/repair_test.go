@@ -96,12 +96,13 @@ func TestADamagedRoomHasAWayOut(t *testing.T) {
 				contains(t, string(text), content)
 			}
 			run("import", roomFile(t, "later-head", "earlier"), "--if-exists", "skip", place)
-			has("later-head", `"kept"`)
 			for _, kind := range kinds {
 				contains(t, fails(t, "export", "repair-"+kind, "--dir", t.TempDir(), place), "damaged", "weft archive repair")
 				run("restore", "restore-"+kind, "--file", roomFile(t, "any", "new"), place)
 				has("restore-"+kind, `"new"`)
-				run("import", roomFile(t, "import-"+kind, "new"), place)
+				contains(t, fails(t, "import", roomFile(t, "repair-"+kind, "new"), place), "--if-exists restore")
+				run("import", roomFile(t, "repair-"+kind, "new"), "--if-exists", "skip", place)
+				run("import", roomFile(t, "import-"+kind, "new"), "--if-exists", "restore", place)
 				has("import-"+kind, `"new"`)
 				if mode != "no server" {
 					contains(t, fails(t, "delete", "erase-"+kind, place), "weft archive repair")
@@ -114,6 +115,7 @@ func TestADamagedRoomHasAWayOut(t *testing.T) {
 			for _, kind := range kinds {
 				has("repair-"+kind, `"old"`)
 			}
+			has("later-head", `"kept"`)
 			run("archive", "verify", "--archive-url", url)
 		})
 	}

@@ -133,13 +133,17 @@ func (a *arrival) document(ctx context.Context) (Result, error) {
 // deletion imports a deleted room: it creates the room from its tombstones, which keep a page that
 // returns from bringing anything back, and deletes it again.
 func (a *arrival) deletion(ctx context.Context) (Result, error) {
-	if is, _ := a.to.Export(ctx, a.id); is != nil && is.Deleted() { // after an error, creating it tells more
+	is, unread := a.to.Export(ctx, a.id)
+	if is != nil && is.Deleted() { // after an error, creating it tells more
 		return Unchanged, nil
 	}
 	err := a.create(ctx)
 	if errors.Is(err, room.ErrExists) {
 		if err = nil; a.IfExists != IsRestored && !a.halfDeleted(ctx) {
 			return a.conflict()
+		}
+		if unread != nil && !a.DryRun { // a damaged room can be restored, but not deleted
+			_, _, err = Restore(ctx, a.to, a.id, room.Restore{Document: a.wanted})
 		}
 	}
 	if err != nil || a.DryRun {
