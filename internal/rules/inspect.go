@@ -152,7 +152,7 @@ func (s *Set) judgeField(c *component, p *protocol.ComponentPatch, i int, age ag
 // before it looks at its values, so those may be of any type, except what no migration expects.
 func (s *Set) judgeKnown(known *field, p *protocol.ComponentPatch, i int, age age) (v Violation, broken bool) {
 	f, d := &p.Fields[i], known.def
-	if d != nil && (age != older || f.Value[0] == 'n' && d.element() != nil) {
+	if d != nil && (age != older || f.Value[0] == 'n' && d.element() != nil || d.Preset != nil && d.Preset.judge(f) != "") {
 		if rule := d.judge(f); rule != "" {
 			v = violation(p, i, rule, "must be "+d.wanted()).instead(d.fallback())
 			if rule == Length && d.Type == "string" {

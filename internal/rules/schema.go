@@ -35,8 +35,11 @@ type Def struct {
 	ElementDef *Def            `json:"elementDef"`
 	Values     []string        `json:"values"` // of an enum
 	Default    json.RawMessage `json:"default"`
-	// Highest, unless it is 0, narrows the range of a whole number. Only a preset sets it.
+	// Highest, unless it is 0, narrows the range of a number. Only a preset sets it.
 	Highest float64 `json:"-"`
+	// Preset is the preset's definition, if an application's schema repeats the component. A value of an
+	// older version must fit either definition.
+	Preset *Def `json:"-"`
 }
 
 // What the client takes if a definition has no maxLength.
@@ -77,7 +80,7 @@ func (d *Def) Validate() error {
 // bounds returns the lowest and the highest value of a number.
 func (d *Def) bounds() [2]float64 {
 	r := ranges[d.Btype]
-	return [2]float64{r[0], cmp.Or(d.Highest, r[1])}
+	return [2]float64{r[0], min(r[1], cmp.Or(d.Highest, r[1]))}
 }
 
 // element returns the definition of a list's elements, or nil if d is no list.
@@ -170,7 +173,7 @@ func (d *Def) judgeNumber(v []byte) (rule string) {
 		return ""
 	case c != '-' && (c < '0' || c > '9'):
 		return Type
-	case !whole && len(v) < len("340282346638528859811704183484516925440") && bytes.IndexByte(v, 'e') < 0 && bytes.IndexByte(v, 'E') < 0:
+	case !whole && d.Highest == 0 && len(v) < len("340282346638528859811704183484516925440") && bytes.IndexByte(v, 'e') < 0 && bytes.IndexByte(v, 'E') < 0:
 		return "" // most numbers need no parsing
 	}
 	n, err := strconv.ParseFloat(string(v), 64)
@@ -274,6 +277,9 @@ func (d *Def) wanted() string {
 	case "number":
 		if r := d.bounds(); d.Btype[0] != 'f' {
 			return fmt.Sprintf("a whole number from %.0f to %.0f", r[0], r[1])
+		}
+		if d.Highest != 0 {
+			return fmt.Sprintf("a number of at most %.0f", d.Highest)
 		}
 		return "a number (" + d.Btype + ")"
 	case "boolean":

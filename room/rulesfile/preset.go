@@ -2,6 +2,7 @@ package rulesfile
 
 import (
 	_ "embed"
+	"slices"
 
 	"github.com/weftsync/weft/internal/rules"
 )
@@ -37,8 +38,40 @@ func wovenCanvas(c *rules.Config) error {
 		return err
 	}
 	// The editor counts up to this in every frame. Its own strokes have at most 256 points.
-	count := c.Schema["penStroke"].Fields["pointCount"]
-	count.Highest = 4096
-	c.Schema["penStroke"].Fields["pointCount"] = count
+	for _, name := range []string{"penStroke", "elbowArrow"} {
+		count := c.Schema[name].Fields["pointCount"]
+		count.Highest = 4096
+		c.Schema[name].Fields["pointCount"] = count
+	}
 	return nil
+}
+
+// extended returns an application's component with all that the preset guards in the component of that name.
+// A generated schema repeats the editor's components, and knows nothing of the guards.
+func extended(c *rules.Config, name string, app rules.Component) rules.Component {
+	preset, repeats := c.Schema[name]
+	if !repeats {
+		return app
+	}
+	app.Sync, app.Singleton = preset.Sync, preset.Singleton
+	for field, was := range preset.Fields {
+		def, given := app.Fields[field]
+		if !given || def.Type != was.Type && (was.Highest != 0 || needsType(c, rules.Field{Component: name, Name: field})) {
+			def = was
+		}
+		if def.Preset = &was; was.Highest != 0 { // the application may have made space for more points
+			def.Highest = max(was.Highest, float64(app.Fields["points"].Size/2))
+		}
+		app.Fields[field] = def
+	}
+	return app
+}
+
+// needsType reports whether a tree, a lock or follows depends on the type of a field.
+func needsType(c *rules.Config, f rules.Field) bool {
+	return slices.ContainsFunc(c.Trees, func(t rules.Tree) bool {
+		return t.Component == f.Component && (t.Name == f.Name || t.Position == f.Name)
+	}) ||
+		slices.ContainsFunc(c.Locks, func(l rules.Lock) bool { return l.Field == f || l.Covers != nil && l.Covers.Field == f }) ||
+		slices.ContainsFunc(c.Follows, func(s rules.Spot) bool { return s.Field == f })
 }

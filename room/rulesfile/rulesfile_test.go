@@ -40,7 +40,7 @@ func TestFiles(t *testing.T) {
 		"\ufeffmode: report\r\noldestBuild: '12'\r\nhtml: my.note.body\r\n": "0 true false 0 12 [] [{my.note body}] []",
 		"extends: woven-canvas": "17 false false 4800 0 [block.parentId@position layer.parentId@] [{text content}] [{embed embedUrl} {embed url}]",
 		"html: [note.body, text.content]\ntrees: [block.parentId, note.parent]\nmaxEntities: 9\nunknown: refuse\nschema: schema.json\nextends: woven-canvas": "18 false true 9 0 [block.parentId@position layer.parentId@ note.parent@] [{text content} {note body}] [{embed embedUrl} {embed url}]",
-		"extends: woven-canvas\nschema: {components: {layer: {sync: document}, block: {fields: {parentId: {type: ref}}}, camera: {sync: local}}}":            "17 false false 4800 0 [block.parentId@] [{text content}] [{embed embedUrl} {embed url}]",
+		"extends: woven-canvas\nschema: {components: {layer: {sync: document}, block: {fields: {parentId: {type: ref}}}, camera: {sync: local}}}":            "17 false false 4800 0 [block.parentId@position layer.parentId@] [{text content}] [{embed embedUrl} {embed url}]",
 	} {
 		if set, err := load(t, text, noteSchema); err != nil {
 			t.Errorf("%q: %v", text, err)

@@ -87,7 +87,7 @@ func (j *jsonNodes) next() *yaml.Node {
 	return n
 }
 
-// addSchema adds components, each in the place of any that has its name.
+// addSchema adds components. A component that the preset has too is [extended].
 func addSchema(c *rules.Config, n *yaml.Node) error {
 	given, err := members(n, "a schema", "components")
 	if err != nil {
@@ -109,11 +109,9 @@ func addSchema(c *rules.Config, n *yaml.Node) error {
 			return err
 		}
 		if component.Sync != "local" && component.Sync != "none" { // those never leave their page
-			c.Schema[f.Name] = component
+			c.Schema[f.Name] = extended(c, f.Name, component)
 		}
 	}
-	// A component that has replaced the preset's may lack what the preset's trees need.
-	c.Trees = slices.DeleteFunc(c.Trees, func(t rules.Tree) bool { return c.Schema[t.Component].Fields[t.Name].Type != "ref" })
 	for i, t := range c.Trees {
 		if c.Schema[t.Component].Fields[t.Position].Length != 2 {
 			c.Trees[i].Position = ""
