@@ -54,13 +54,15 @@ func OpenedAfter(s *Snapshot, lost, now int64) *Snapshot {
 }
 
 // noteFounded doubts the loss of a room that a page begins anew while no page claims to know it. A node
-// cannot tell its first start from the loss of everything.
+// cannot tell its first start from the loss of everything. The claim of a restricted page that only looks on
+// does not count.
 func (s *State) noteFounded(w *write) {
 	if s.doc.timestamp > 0 || len(w.Document.Patches) == 0 || !w.limits.hasRoles() {
 		return
 	}
 	for _, x := range s.sessions {
-		if x.back.resync != nil {
+		counts := x == w.by || !w.limits.has(edition4) || w.limits.rules.Frees(w.limits.rules.Role(x.grant.Role))
+		if x.back.resync != nil && counts {
 			return
 		}
 	}
@@ -73,9 +75,22 @@ func (d *Document) forgetFor(w *write) {
 	case w.role == nil:
 		d.forget(w.now)
 	case !d.passes() || !d.credits(float64(d.timestamp+1), w.now): // or it would cast doubt on a real loss
+		if r := d.noted(); d.passes() && w.limits.has(edition4) {
+			r.Stretched = d.next()
+			d.note(r)
+		}
 		d.forget(w.now)
 		d.doubt(d.next(), w.now)
 	}
+}
+
+// provesLoss reports whether a page that has seen a timestamp in a forgotten range is a witness of a loss at
+// the range's end. Restricted pages can widen a range in two ways, and so make a false witness of an honest page.
+// They can fill the list, after which any range but the last may be [joined] over timestamps that were never
+// lost. And they can stretch the range of an old loss up to the present.
+func (d *Document) provesLoss(timestamp float64) bool {
+	n := len(d.forgotten)
+	return (n < maxForgotten || timestamp > float64(d.forgotten[n-1].After)) && timestamp >= float64(d.noted().Stretched)
 }
 
 // believe ends the doubt about a range, because a page that may do everything has seen a part of it.

@@ -9,6 +9,7 @@ const (
 	edition1 edition = iota + 1 // releases 0.1 and 0.2
 	edition2                    // 0.3: guards, restores, erasure, the sorting of resyncs, and rewording
 	edition3                    // 0.4: restores of full rooms and of entities, and reverts that keep references; rules
+	edition4                    // 0.5: a restricted page's claims earn no credit
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

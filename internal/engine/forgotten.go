@@ -131,7 +131,7 @@ func (s *State) agree(w *write) (since float64, lost bool) {
 	if ahead && !w.reads && last >= float64(s.doc.next()) {
 		s.doc.forgetFor(w) // avoid reissuing these timestamps for other changes
 	}
-	if !w.reads && w.role == nil {
+	if !w.reads && w.role == nil && (!w.limits.has(edition4) || s.doc.provesLoss(last)) {
 		s.doc.believe(last, w.now)
 	}
 	since, lost = s.doc.agrees(last)

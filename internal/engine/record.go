@@ -29,6 +29,8 @@ type Record struct {
 	Cured int64 `json:"cured,omitempty"`
 	// Doubted has the ends of the recent [Forgotten] ranges that are no sign of a loss; see credit.go.
 	Doubted []int64 `json:"doubted,omitempty"`
+	// Stretched is where a [Forgotten] range ended before a restricted page's claim last made it longer.
+	Stretched int64 `json:"stretched,omitempty"`
 }
 
 // Ban keeps a client out of a room.

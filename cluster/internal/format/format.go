@@ -17,6 +17,8 @@
 //
 // In version 3, batches are applied in the engine's third edition, and may end with their edge's rules.
 // Every grant in a batch or a bundle has a role, and an item may be preceded by the offer of one.
+//
+// Version 4 has the encodings of version 3. Its batches are applied in the engine's fourth edition.
 package format
 
 import (
