@@ -28,7 +28,7 @@ type rollbacks interface {
 func (m *Manager) saveAllAgain() {
 	for _, r := range m.live() {
 		r.mu.Lock()
-		if !r.closed {
+		if !r.closed || m.ctx.Err() == nil && !r.mayLeaveLocked() { // a stop saves its closed rooms once more
 			r.saver.changed(nil)
 		}
 		r.mu.Unlock()

@@ -1,13 +1,18 @@
 package room
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -21,13 +26,17 @@ const (
 	lateness = time.Second
 	// shutPatience is how long saving waits for rooms that are busy with a message.
 	shutPatience = time.Second
+	// readBackFor is how long a stop begins to read saved rooms back, and readBackWithin when it gives up
+	// on the reads that are under way.
+	readBackFor, readBackWithin = time.Second, 3 * time.Second
+	readBacksAtOnce             = 4
 )
 
 // CloseAll closes every socket with c and then saves all rooms in parallel. A failed save does not
 // block the others and is retried until the context's deadline, if there is one: a disk may be full
 // only briefly, and closing sockets frees file descriptors. No message is applied once the sockets
 // close, so every acknowledged change is included in the save. Afterwards the manager accepts no
-// new sessions.
+// new sessions. Once the rooms are saved, it reads as many back from an [Archive] as a second allows.
 //
 // CloseAll returns at most one second after the context ends, whatever a room or storage does. It
 // returns the joined errors of the unsaved rooms, or an [ErrStillSaving]. It may be called again to
@@ -54,6 +63,7 @@ func (m *Manager) closeAll(ctx context.Context, c protocol.Close) error {
 	m.mu.Lock()
 	m.closed = true
 	m.mu.Unlock()
+	m.stopServing()
 	rooms := m.live()
 	var shuts, saves sync.WaitGroup
 	shut := make([]chan struct{}, len(rooms))
@@ -80,6 +90,17 @@ func (m *Manager) closeAll(ctx context.Context, c protocol.Close) error {
 		saves.Go(func() {
 			<-shut[i]
 			errs[i] = r.flushUntil(ctx)
+		})
+	}
+	saves.Wait()
+	if m.ctx.Err() == nil { // after an earlier call, the storage may be closed
+		m.readBackLatest(ctx, rooms)
+	}
+	for i, r := range rooms {
+		saves.Go(func() {
+			if errs[i] == nil { // it is unsaved again if the archive has turned out to have gone back in time
+				errs[i] = r.flushUntil(ctx)
+			}
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			m.stop(r.saver.timer)
@@ -94,15 +115,44 @@ func (m *Manager) closeAll(ctx context.Context, c protocol.Close) error {
 	return errors.Join(errs...)
 }
 
+// readBackLatest reads saved rooms back for a fixed time, however many there are. It begins with the latest
+// changes, because an archive that goes back in time loses those first.
+func (m *Manager) readBackLatest(ctx context.Context, rooms []*Room) {
+	changed := map[*Room]int64{}
+	for _, r := range rooms {
+		r.mu.Lock()
+		if r.savedLocked() && !r.mayLeaveLocked() {
+			changed[r] = engine.ChangedAt(r.state.Document().Snapshot())
+		}
+		r.mu.Unlock()
+	}
+	ctx, cancel := context.WithTimeout(ctx, readBackWithin)
+	defer cancel()
+	var reads errgroup.Group
+	reads.SetLimit(readBacksAtOnce)
+	began := time.Now()
+	for _, r := range slices.SortedFunc(maps.Keys(changed), func(a, b *Room) int { return cmp.Compare(changed[b], changed[a]) }) {
+		reads.Go(func() error {
+			if time.Since(began) >= readBackFor {
+				return nil
+			}
+			return r.readBack(ctx)
+		})
+	}
+	if err := reads.Wait(); err != nil {
+		m.config.Logger.Warn("a saved room could not be read back before the stop; `weft archive verify` checks all rooms", "error", err)
+	}
+}
+
 // flushUntil saves the room, retrying until the context's deadline.
 func (r *Room) flushUntil(ctx context.Context) error {
-	err := r.flushToLeave(ctx)
+	err := r.Flush(ctx)
 	if _, ends := ctx.Deadline(); !ends {
 		return err
 	}
 	backoff := flow.Backoff{First: 50 * time.Millisecond, Longest: time.Second}
 	for err != nil && backoff.Wait(ctx) {
-		if again := r.flushToLeave(ctx); again == nil || ctx.Err() == nil { // do not replace the real error with a timeout
+		if again := r.Flush(ctx); again == nil || ctx.Err() == nil { // do not replace the real error with a timeout
 			err = again
 		}
 	}

@@ -44,7 +44,8 @@ func (r *Room) idled() {
 	if r.SessionCount() > 0 {
 		return
 	}
-	if err := r.flushToLeave(r.manager.ctx); err == nil && r.manager.evict(r) {
+	// The saves of a stop must not wait behind rooms that are read back.
+	if m := r.manager; r.Flush(m.ctx) == nil && r.readBack(m.serving) == nil && m.evict(r) {
 		return
 	}
 	r.touch()

@@ -150,6 +150,9 @@ type Manager struct {
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup // goroutines and timers of the manager and its rooms
 
+	serving     context.Context // ends when the manager begins to close
+	stopServing context.CancelFunc
+
 	early       func(atMost time.Duration) time.Duration // jitter: how early a save starts
 	beforeApply func(*protocol.Message)                  // tests break the engine here
 
@@ -189,6 +192,7 @@ func NewManager(c Config) *Manager {
 	}
 	m.driven = driver.NewDriven(m.host)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.serving, m.stopServing = context.WithCancel(m.ctx)
 	m.inbound = driver.NewInbound(m.ctx, m.inboundConfig(c))
 	if c.Notices != nil {
 		m.tasks.Go(m.goOn)
@@ -363,7 +367,10 @@ func (m *Manager) CloseRoom(ctx context.Context, id string) error {
 		return nil
 	}
 	r.disconnectAll(protocol.CloseNormal)
-	if err := r.flushToLeave(ctx); err != nil {
+	if err := r.Flush(ctx); err != nil {
+		return err
+	}
+	if err := r.readBack(ctx); err != nil {
 		return err
 	}
 	m.evict(r)

@@ -152,6 +152,12 @@ func (s *saver) save(ctx context.Context, slots *flow.Limit, leaving bool) error
 	defer cancel()
 	start := time.Now()
 	p, at, err := s.write(ctx, leaving)
+	if err != nil && leaving && r.manager.serving.Err() != nil { // a stop does not depend on reading back
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		s.behind.Fail(time.Now(), saveAgain)
+		return err
+	}
 	s.finished(p, at, time.Since(start), err)
 	return err
 }
@@ -244,12 +250,11 @@ func (r *Room) Flush(ctx context.Context) error {
 	return nil
 }
 
-// flushToLeave is Flush for a room that is about to leave memory, and may be the only good copy. An
+// readBack follows Flush for a room that is about to leave memory, and may be the only good copy. An
 // archive must return it as it is, since that may have gone back in time or lost an object.
-func (r *Room) flushToLeave(ctx context.Context) error {
-	err := r.Flush(ctx)
-	if _, archived := r.config.Storage.(Archive); err != nil || !archived {
-		return err
+func (r *Room) readBack(ctx context.Context) error {
+	if _, archived := r.config.Storage.(Archive); !archived {
+		return nil
 	}
 	if err := r.saver.save(ctx, r.manager.flushers, true); err != nil {
 		return fmt.Errorf("compare room %q with the archive: %w", r.id, err)
@@ -257,7 +262,7 @@ func (r *Room) flushToLeave(ctx context.Context) error {
 	return nil
 }
 
-// mayLeaveLocked reports whether the room has not changed since flushToLeave. The caller holds r.mu.
+// mayLeaveLocked reports whether the room has not changed since readBack. The caller holds r.mu.
 func (r *Room) mayLeaveLocked() bool {
 	_, archived := r.config.Storage.(Archive)
 	return r.savedLocked() && (!archived || r.saver.behind.State() == writebehind.Verified)

@@ -190,7 +190,9 @@ func (s *Single) write(ctx context.Context, id string, u Update, write func(cont
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if delete(s.failures, id); err != nil {
+	if err == nil {
+		delete(s.failures, id)
+	} else if !u.leaving { // a room that leaves was saved before
 		s.failures[id] = true
 	}
 	return err
