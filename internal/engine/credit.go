@@ -29,7 +29,9 @@ func (d *Document) credits(timestamp float64, now int64) bool {
 // doubt notes that the ranges which end at or after a time are no sign of a loss.
 func (d *Document) doubt(from, now int64) {
 	r, had := d.noted(), d.noted().Doubted
-	r.Doubted = nil
+	if r.Doubted = nil; d.stretchedFrom() != 0 {
+		r.Doubted = []int64{had[0]}
+	}
 	for _, f := range d.forgotten {
 		if now < f.Before+creditFor && (f.Before >= from || slices.Contains(had, f.Before)) {
 			r.Doubted = append(r.Doubted, f.Before)
@@ -76,12 +78,20 @@ func (d *Document) forgetFor(w *write) {
 		d.forget(w.now)
 	case !d.passes() || !d.credits(float64(d.timestamp+1), w.now): // or it would cast doubt on a real loss
 		if r := d.noted(); d.passes() && w.limits.has(edition4) {
-			r.Stretched = d.next()
+			r.Doubted = append([]int64{-d.next()}, r.Doubted...) // doubt drops an earlier entry of this kind
 			d.note(r)
 		}
 		d.forget(w.now)
 		d.doubt(d.next(), w.now)
 	}
+}
+
+// stretchedFrom returns where a range ended before a restricted page's claim last made it longer, or 0.
+func (d *Document) stretchedFrom() int64 {
+	if list := d.noted().Doubted; len(list) > 0 {
+		return max(0, -list[0])
+	}
+	return 0
 }
 
 // provesLoss reports whether a page that has seen a timestamp in a forgotten range is a witness of a loss at
@@ -90,7 +100,7 @@ func (d *Document) forgetFor(w *write) {
 // lost. And they can stretch the range of an old loss up to the present.
 func (d *Document) provesLoss(timestamp float64) bool {
 	n := len(d.forgotten)
-	return (n < maxForgotten || timestamp > float64(d.forgotten[n-1].After)) && timestamp >= float64(d.noted().Stretched)
+	return (n < maxForgotten || timestamp > float64(d.forgotten[n-1].After)) && timestamp >= float64(d.stretchedFrom())
 }
 
 // believe ends the doubt about a range, because a page that may do everything has seen a part of it.

@@ -28,9 +28,8 @@ type Record struct {
 	// Cured is the timestamp of the latest repair. A page that was last here before it gets the whole document.
 	Cured int64 `json:"cured,omitempty"`
 	// Doubted has the ends of the recent [Forgotten] ranges that are no sign of a loss; see credit.go.
+	// A negative first entry is where a range ended before a restricted page's claim last made it longer.
 	Doubted []int64 `json:"doubted,omitempty"`
-	// Stretched is where a [Forgotten] range ended before a restricted page's claim last made it longer.
-	Stretched int64 `json:"stretched,omitempty"`
 }
 
 // Ban keeps a client out of a room.
