@@ -60,7 +60,11 @@ func (a *Archive) Hold(ctx context.Context, c writebehind.Claim) (*hold, error) 
 }
 
 func (a *Archive) newHold(ctx context.Context, c writebehind.Claim, on holdEvents) (*hold, error) {
-	h := &hold{archive: a, claim: c, on: on, stop: func() {}}
+	w, err := sharedWitness(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	h := &hold{archive: a, claim: c, on: on, stop: func() {}, witness: w}
 	return h, h.take(ctx, randomName())
 }
 

@@ -44,19 +44,15 @@ func (h *hold) check(ctx context.Context) error {
 	h.mu.Lock()
 	w, next := h.witness, h.latest
 	h.mu.Unlock()
-	var shared witness
-	if c := h.claim.Cluster; c != nil {
-		text, err := c.Witness(ctx)
-		if err != nil {
-			return err
-		}
-		_ = json.Unmarshal([]byte(text), &shared) // an empty text is no witness
-		w = latestOf(w, shared)
+	shared, err := sharedWitness(ctx, h.claim)
+	if err != nil {
+		return err
 	}
+	w = latestOf(w, shared)
 	confirmed := make(chan error, 1)
 	go func() { confirmed <- h.confirm(ctx) }()
 	missed, unread := h.misses(ctx, w)
-	err := <-confirmed
+	err = <-confirmed
 	if m, _ := h.state(); err == nil && missed && w.Saved > m.WentBack {
 		err = h.confirmPast(ctx, w)
 	}
@@ -72,6 +68,16 @@ func (h *hold) check(ctx context.Context) error {
 		return c.SetWitness(ctx, string(text))
 	}
 	return nil
+}
+
+// sharedWitness returns the witness that a cluster has in Redis. A single node has none.
+func sharedWitness(ctx context.Context, c writebehind.Claim) (w witness, err error) {
+	if c.Cluster == nil {
+		return w, nil
+	}
+	text, err := c.Cluster.Witness(ctx)
+	_ = json.Unmarshal([]byte(text), &w) // an empty text is no witness
+	return w, err
 }
 
 // misses reports whether the store lacks a write. A damaged head tells nothing.
@@ -130,6 +136,11 @@ func (h *hold) Writer(id string) func(context.Context, Update) error {
 		if m, _ := h.state(); m.WentBack != wentBack {
 			w.head, wentBack = nil, m.WentBack
 		}
+		h.mu.Lock()
+		if h.witness.Room == encodeID(id) { // the writer looks for the witness before it replaces that head
+			w.saved = max(w.saved, h.witness.Saved)
+		}
+		h.mu.Unlock()
 		if err := w.Write(ctx, u); err != nil {
 			return err
 		}
