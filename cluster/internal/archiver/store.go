@@ -3,8 +3,10 @@ package archiver
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -174,7 +176,7 @@ func (p *plain) Writer(id string) writer {
 				had = r.Snapshot
 			}
 		}
-		if had.SameAs(u.Snapshot) {
+		if had.SameAs(u.Snapshot) && (!u.Final || sameValues(had, u.Snapshot)) {
 			return nil
 		}
 		if err := u.Confirm(ctx); err != nil {
@@ -195,8 +197,23 @@ func (p *plain) Writer(id string) writer {
 // verify reads a room back.
 func (p *plain) verify(ctx context.Context, id string, want *room.Snapshot) error {
 	r, err := p.Fetch(ctx, id, nil)
-	if err == nil && (r == nil || !r.Snapshot.SameAs(want) || !bytes.Equal(room.Difference(r.Snapshot, want), room.Difference(want, want))) {
+	if err == nil && (r == nil || !r.Snapshot.SameAs(want) || !sameValues(r.Snapshot, want)) {
 		err = errors.New("the storage returns another document than it was given")
 	}
 	return err
+}
+
+// sameValues reports whether two documents have the same values. A storage may spell them differently,
+// as a JSON column does.
+func sameValues(a, b *room.Snapshot) bool {
+	if bytes.Equal(room.Difference(a, b), room.Difference(b, b)) {
+		return true
+	}
+	var docs [2]struct{ State any }
+	for i, s := range [...]*room.Snapshot{a, b} {
+		if text, err := s.MarshalJSON(); err != nil || json.Unmarshal(text, &docs[i]) != nil {
+			return false
+		}
+	}
+	return reflect.DeepEqual(docs[0], docs[1])
 }
