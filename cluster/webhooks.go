@@ -21,11 +21,11 @@ func (n *Node) lookAfterHooks() {
 		i := n.life.Load()
 		woken, err := hookqueue.Woken(n.ctx, i.Storing, n.config.Prefix)
 		woken = slices.DeleteFunc(woken, func(p int) bool { return !i.ownership.Owns(p) })
-		if err == nil && len(woken) > 0 {
-			err = hookqueue.Rest(n.ctx, i.Storing, n.config.Prefix, woken)
-		}
 		if err != nil {
 			continue // Redis is unavailable, which is reported elsewhere
+		}
+		if len(woken) > 0 {
+			_ = hookqueue.Rest(n.ctx, i.Storing, n.config.Prefix, woken) // it may have taken effect despite an error
 		}
 		i.ownership.LookForRefusals(n.ctx, woken)
 	}

@@ -7,14 +7,16 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
-	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -179,51 +181,62 @@ func TestWebhooksOutliveTheOwner(t *testing.T) {
 // Events queued by any node are sent as promptly as those queued by the owner.
 func TestWebhooksOfOtherNodes(t *testing.T) {
 	t.Parallel()
-	app, addr := newApplication(t), clustertest.StartRealRedis(t)
+	app, ctx := newApplication(t), t.Context()
 	sender := app.sender(t)
-	node := func(name string) *Node {
-		return startNode(t, addr, func(c *Config) { c.NodeName, c.Webhooks = name, sender })
-	}
-	nodes := []*Node{node("a"), node("b")}
-	// Each queue is also polled twice a minute, but this timeout is too short for that to cover
-	// them all.
-	ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second)
-	defer cancel()
-	await := func(id string, want string) {
-		t.Helper()
-		for {
-			app.mu.Lock()
-			got := strings.Join(app.lines[id], ", ")
-			app.mu.Unlock()
-			if got == want {
-				return
-			}
-			if !flow.Sleep(ctx, time.Millisecond, nil) {
-				t.Fatalf("the application received %q for %s, want %q", got, id, want)
-			}
-		}
-	}
-	desk := webhook.Desk{Sender: sender}
-	for n, id := range []string{"r", "other", "third", "fourth"} { // some are b's
+	sends := func(c *Config) { c.Webhooks = sender }
+	a, b, _ := pair(t, clustertest.StartRealRedis(t), sends, sends)
+	ofA, ofB := roomOf(a), roomOf(b)
+	rooms := []struct {
+		id               string
+		refuses, replays *Node
+	}{{ofA, b, b}, {ofB, a, a}, {roomOf(a, ofA), b, a}, {roomOf(b, ofB), a, b}}
+	for _, r := range rooms {
 		// Only one refusal: the owner might report two separately, the second a second later.
-		other := nodes[0]
-		if other.life.Load().ownership.Owns(replog.PartitionOf(id)) {
-			other = nodes[1]
-		}
-		if err := other.Refused(t.Context(), id, webhook.Refusals{Count: 1, Client: "dan"}); err != nil {
-			t.Error(err)
-		}
-		await(id, "session.refused dan")
-		desk.Queues = nodes[n%2].WebhookQueues
+		check(t, r.refuses.Refused(ctx, r.id, webhook.Refusals{Count: 1, Client: "dan"}))
+	}
+	for _, r := range rooms {
+		app.expectEvents(t, r.id, 0, "session.refused dan")
+		p := replog.PartitionOf(r.id)
+		// Each queue is also polled twice a minute, so the arrival alone does not show that its owner was told.
+		told := holdCommands(func(cmd redis.Cmder) bool { return takesWakeUps(cmd) && slices.Contains(cmd.Args(), any(p)) })
+		told.release()
+		a.clients.Storing.AddHook(told)
+		b.clients.Storing.AddHook(told)
+
 		given := webhook.Parked{State: webhook.Failed, Next: time.Now().Add(time.Hour), Event: webhook.Event{
-			Room: id, Notice: room.Notice{Kind: room.SessionLeft, Session: &room.SessionInfo{Client: "ada"}, Sequence: room.Clock(time.Now()) + 1_000_000},
+			Room: r.id, Notice: room.Notice{Kind: room.SessionLeft, Session: &room.SessionInfo{Client: "ada"}, Sequence: room.Clock(time.Now()) + 1_000_000},
 		}}
-		if err := nodes[0].WebhookQueues()[replog.PartitionOf(id)].Park(t.Context(), (&webhook.Endpoint{URL: app.URL}).Name(), given); err != nil {
-			t.Fatal(err)
-		}
-		if tried, err := desk.Replay(t.Context(), webhook.Which{}); tried != 1 || err != nil {
+		check(t, a.WebhookQueues()[p].Park(ctx, (&webhook.Endpoint{URL: app.URL}).Name(), given))
+		desk := webhook.Desk{Sender: sender, Queues: r.replays.WebhookQueues}
+		if tried, err := desk.Replay(ctx, webhook.Which{}); tried != 1 || err != nil {
 			t.Fatalf("%d were retried: %v", tried, err)
 		}
-		await(id, "session.refused dan, session.left ada")
+		poll.Receive(t, "the owner to be told", told.reached)
+		poll.Within(t, 25*time.Second, "the event, ahead of the next poll", func() bool {
+			app.mu.Lock()
+			defer app.mu.Unlock()
+			return len(app.lines[r.id]) > 1
+		})
+		app.expectEvents(t, r.id, 0, "session.refused dan", "session.left ada")
+	}
+}
+
+func takesWakeUps(cmd redis.Cmder) bool {
+	return cmd.Name() == "srem" && cmd.Args()[1] == siteKeys.HooksWoken()
+}
+
+func TestRefusalIsReportedAfterALostReply(t *testing.T) {
+	t.Parallel()
+	app, r := newApplication(t), clustertest.StartForgetfulRedis(t)
+	n := startNode(t, r.Addr, func(c *Config) { c.Webhooks = app.sender(t) })
+	check(t, n.Refused(t.Context(), "first", webhook.Refusals{Count: 1, Client: "dan"}))
+	app.expectEvents(t, "first", 0, "session.refused dan")
+
+	lost := holdCommands(func(cmd redis.Cmder) bool { return takesWakeUps(cmd) && r.Do(t.Context(), cmd.Args()...).Err() == nil })
+	lost.refused = io.EOF
+	n.clients.Storing.AddHook(lost)
+	for _, id := range []string{"second", "third"} { // a new owner looks at every queue once, and may find the second so
+		check(t, n.Refused(t.Context(), id, webhook.Refusals{Count: 1, Client: "dan"}))
+		app.expectEvents(t, id, 0, "session.refused dan")
 	}
 }
