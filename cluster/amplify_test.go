@@ -186,7 +186,9 @@ func untrimmed(t *testing.T, n *Node, name string) (size int) {
 func TestExpensiveRoomIsSavedAndEvictedWhenIdle(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
-	n := joinFor(t, addr, func(c *Config) { c.SaveInterval, c.RoomIdleTimeout = 20*time.Millisecond, 500*time.Millisecond })
+	n := joinFor(t, addr, func(c *Config) {
+		c.SaveInterval, c.RoomIdleTimeout, c.recentFor = 20*time.Millisecond, 500*time.Millisecond, always(0)
+	})
 	s, edit := dear(t, n)
 	edit(3)
 	saves := n.Stats().Saves
@@ -203,6 +205,7 @@ func TestExpensiveRoomIsSavedAndEvictedWhenIdle(t *testing.T) {
 
 // A partition's new owner does not have to replay a long log.
 func TestLongLogIsSavedBeforeHandover(t *testing.T) {
+	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	n := joinFor(t, addr, func(c *Config) { c.SaveInterval = 20 * time.Millisecond })
 	_, edit := dear(t, n)

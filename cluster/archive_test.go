@@ -89,7 +89,7 @@ func (s *site) config(name string, more ...func(*Config)) func(*Config) {
 	}
 }
 
-func cools(c *Config)       { c.ColdAfter = time.Millisecond }
+func cools(c *Config)       { c.ColdAfter, c.recentFor = time.Millisecond, always(100*time.Millisecond) }
 func neverWrites(c *Config) { c.ArchiveInterval = time.Hour }
 
 func (s *site) node(name string, more ...func(*Config)) *Node {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/archiver"
 	"github.com/weftsync/weft/cluster/internal/clustertest"
+	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -57,7 +58,14 @@ func TestTheArchiveGoesBackInTime(t *testing.T) {
 	check(t, n.SetMemo(ctx, "revoked", "yes"))
 	issued := map[string]int64{"cold": drawAndGo(t, n, "cold", "b/N", "c/N"), "new": drawAndGo(t, n, "new", "a/N")}
 	s.awaitCold("cold", "new")
+	// The stop closes the hot room's socket, and may last long enough for that room to go cold too.
+	cooling := holdCommands(func(cmd redis.Cmder) bool { return schema.CommandName(cmd) == "archive/cool.lua" })
+	cooling.refused = redis.Nil
+	n.clients.Storing.AddHook(cooling)
 	check(t, n.Leave(ctx, protocol.CloseRestart))
+	if !s.inRedis("hot") {
+		t.Fatal("the hot room has left Redis")
+	}
 
 	s.objects.Restore(earlier)
 	n = s.node("b")

@@ -189,8 +189,8 @@ type Config struct {
 	beforeApply func(engine.Event)
 	// stalledAfter is passed to [redishealth.HeadroomConfig]; tests change it.
 	stalledAfter time.Duration
-	// recentFor lets tests take their time over a handover of a room that was just used.
-	recentFor time.Duration
+	// recentFor is passed to [owner.Config]; tests change it.
+	recentFor func() time.Duration
 	// endless is the time limit for applying one item, in seconds; tests change it.
 	endless int
 }

@@ -72,6 +72,7 @@ func (s politeSocket) CloseGently(protocol.Close) {
 
 // Edits that clients send before they learn that their node is leaving are still applied.
 func TestEditSentDuringCloseIsApplied(t *testing.T) {
+	t.Parallel()
 	a, b := twoNodes(t)
 	rooms := []string{"one", "two", "three", "four"} // some are a's, some b's
 	for _, id := range rooms {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestDeprecatedGossipKey(t *testing.T) {
+	t.Parallel()
 	one, two := clustertest.GossipKey(1), clustertest.GossipKey(2)
 	c := joinConfig("127.0.0.1:1")
 	c.GossipKey, c.GossipKeys = one, []string{two, one}

@@ -20,6 +20,7 @@ import (
 
 // This tests package store, which cannot import the helper that starts Redis.
 func TestDeprecatedRedisStore(t *testing.T) {
+	t.Parallel()
 	ctx, client := t.Context(), redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
 	defer client.Close()
 	s, fence := store.NewRedis(store.RedisConfig{Client: client}), store.Fence{Partition: 7, Epoch: 2, Owner: "a"}

@@ -71,7 +71,7 @@ func TestEveryMomentIsExact(t *testing.T) {
 		node := func(i int) *Node { return c.hosts[i].(*Node) }
 		start := func() {
 			started++
-			name, more := fmt.Sprint("n", started), []func(*Config){cools}
+			name, more := fmt.Sprint("n", started), []func(*Config){func(c *Config) { c.ColdAfter = time.Millisecond }}
 			if len(c.hosts) > 0 {
 				more = append(more, joining(node(0), name))
 			}

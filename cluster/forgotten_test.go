@@ -16,6 +16,7 @@ import (
 
 // Checkpoints record which timestamps are forgotten.
 func TestForgottenRangesArePersisted(t *testing.T) {
+	t.Parallel()
 	options := &redis.UniversalOptions{Addrs: []string{clustertest.StartRealRedis(t)}}
 	live := func(last, wait string) {
 		n, err := Join(t.Context(), Config{Redis: options, NodeName: "a", GossipListen: "127.0.0.1:0", PeerListen: "127.0.0.1:0", SaveInterval: 50 * time.Millisecond})
@@ -52,6 +53,7 @@ func returns(t *testing.T, n *Node, roomID string, last int) *witness {
 // The owner dies while Redis loses a room's latest changes, or the whole room. New clients write as
 // many changes as were lost before any client that saw them reconnects.
 func TestLostTimestampsAreNotReused(t *testing.T) {
+	t.Parallel()
 	for name, kept := range map[string]int{"a part": 3, "the whole room": 0} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

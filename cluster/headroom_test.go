@@ -126,6 +126,7 @@ func TestSpikeThatFillsRedis(t *testing.T) {
 	const clients, messages, size = 8, 60, 100_000
 	for name, fits := range map[string]bool{"updates": true, "new components": false} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			addr := clustertest.StartRealRedis(t)
 			db := redis.NewClient(&redis.Options{Addr: addr})
 			defer db.Close()

@@ -15,6 +15,7 @@ import (
 
 // Every node reports the same sessions, bans and presence for a room.
 func TestSessionsAPIWorksOnAnyNode(t *testing.T) {
+	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
 	var nodes []*Node
 	var handlers []http.Handler

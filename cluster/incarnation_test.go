@@ -53,6 +53,7 @@ func TestNewIncarnationKeepsPortsAndKeys(t *testing.T) {
 // An owner and Redis both lose messages from another node's clients, so that node starts a new
 // incarnation. Redis has just lost data from that node's own partitions too.
 func TestNewIncarnationRestoresLostData(t *testing.T) {
+	t.Parallel()
 	r := clustertest.StartForgetfulRedis(t)
 	a, b, name := pair(t, r.Addr, func(c *Config) { c.SaveInterval = time.Hour }, nil)
 	w := visit(t, b, name, "w")

@@ -91,6 +91,7 @@ func joinConfig(addr string) Config {
 }
 
 func TestJoinWithFakeRedis(t *testing.T) {
+	clustertest.NoLeaks(t)
 	for _, c := range []struct {
 		name, first, then string
 		unfit             bool
@@ -102,7 +103,7 @@ func TestJoinWithFakeRedis(t *testing.T) {
 		{name: "is down", first: "-CLUSTERDOWN The cluster is down\r\n", then: "-MASTERDOWN Link with MASTER is down\r\n", want: "has lost its master"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			clustertest.NoLeaks(t)
+			t.Parallel()
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)
 			var attempts atomic.Int64
@@ -149,6 +150,7 @@ func TestJoinWithFakeRedis(t *testing.T) {
 
 // A certificate that is untrusted or has the wrong name needs an operator.
 func TestJoinWithUntrustedRedisCertificate(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
 	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, 0)
@@ -183,6 +185,7 @@ func TestJoinWithUntrustedRedisCertificate(t *testing.T) {
 
 // Join does not wait for a port that is in use.
 func TestJoinWithPortInUse(t *testing.T) {
+	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -238,6 +241,7 @@ func TestJoinWaitsForRedisToStart(t *testing.T) {
 
 // A user without access to Weft's keys, or a Redis that evicts rooms, needs an operator.
 func TestJoinWithUnfitRedis(t *testing.T) {
+	t.Parallel()
 	addr := clustertest.StartRealRedis(t, "--user", "weft", "on", ">secret", "~other:*", "+@all", "--maxmemory", "100mb")
 	admin := redis.NewClient(&redis.Options{Addr: addr})
 	defer admin.Close()

@@ -89,8 +89,9 @@ func TestSmallEditsOvertakeLargeMessage(t *testing.T) {
 
 // Five rooms of one partition get maximum-size messages at once, which wait first for Redis and
 // then for their owner. Small edits keep flowing, in that partition and in others.
+//
+// It runs alone: beside other tests, each of its thousands of round trips would wait for a processor.
 func TestFiveConcurrentMaxSizeMessages(t *testing.T) {
-	t.Parallel()
 	const size = 31 << 20 / clustertest.Smaller / clustertest.Smaller
 	r := clustertest.StartForgetfulRedis(t)
 	n := startNode(t, r.Addr, nil)

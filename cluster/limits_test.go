@@ -18,6 +18,7 @@ import (
 // A node with low limits takes over from one with high ones that has checkpointed
 // nothing.
 func TestTakeoverWithDifferentLimits(t *testing.T) {
+	t.Parallel()
 	options := &redis.UniversalOptions{Addrs: []string{clustertest.StartRealRedis(t)}}
 	join := func(name string, limits room.Limits, others ...string) *Node {
 		n, err := Join(t.Context(), Config{

@@ -12,6 +12,7 @@ import (
 )
 
 func TestLiving(t *testing.T) {
+	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	want := func(names ...string) {
 		t.Helper()

@@ -11,7 +11,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
-	"github.com/weftsync/weft/cluster/internal/redisx"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/poll"
@@ -52,6 +51,7 @@ func besides(roomID string) string {
 // A room goes quiet after an acknowledged edit. It is checkpointed and the log is trimmed, and
 // Redis loses both writes. After that only its neighbours are used.
 func TestRedisLosesCheckpoint(t *testing.T) {
+	t.Parallel()
 	for name, wait := range map[string]bool{"then another room is edited": false, "then all rooms stay idle": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -167,7 +167,9 @@ func trimmed(t *testing.T, r *clustertest.ForgetfulRedis, roomID string) {
 }
 
 // keepsRooms makes a room count as just used, however long a test takes.
-func keepsRooms(c *Config) { c.RoomIdleTimeout, c.recentFor = time.Hour, time.Hour }
+func keepsRooms(c *Config) { c.RoomIdleTimeout, c.recentFor = time.Hour, always(time.Hour) }
+
+func always(d time.Duration) func() time.Duration { return func() time.Duration { return d } }
 
 // A room is saved, its entries are trimmed and its partition is handed over. Then Redis loses all
 // of that.
@@ -211,24 +213,39 @@ func TestRestoredRoomIsListed(t *testing.T) {
 }
 
 // Redis loses an edit and its checkpoint, and is down for longer than the room may be idle.
+//
+// An owner keeps an unused room for some seconds only. Here that time grows with the time that the
+// test's own steps take, so that only the outage exceeds it.
 func TestRoomOutlastsRedisOutage(t *testing.T) {
+	t.Parallel()
 	for name, again := range map[string]bool{"one loss": false, "the restore is lost too": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := clustertest.StartForgetfulRedis(t)
-			n := startNode(t, r.Addr, nil)
+			var kept atomic.Pointer[func() time.Duration]
+			keepFor := func(d func() time.Duration) { kept.Store(&d) }
+			keepFor(always(time.Hour))
+			n := startNode(t, r.Addr, func(c *Config) { c.recentFor = func() time.Duration { return (*kept.Load())() } })
 			moment := r.Moment()
 			w := visit(t, n, "room", "w")
 			w.drawn("k1")
+			used := time.Now()
 			w.session.Leave()
+			neighbour := visit(t, n, besides("room"), "w")
+			neighbour.scrawl("long", 4000) // a short log is not worth a save
+			neighbour.gets(`"ack"`)
 			k, p := n.life.Load().Keys, replog.PartitionOf("room")
 			saved := func() bool {
-				return r.Exists(t.Context(), k.Partition(p, "r:room")).Val() == 1 && r.SCard(t.Context(), k.Partition(p, "live")).Val() == 0
+				return r.Exists(t.Context(), k.Partition(p, "r:room")).Val() == 1 && !r.SIsMember(t.Context(), k.Live(p), "room").Val()
 			}
 			poll.Until(t, "the room to be saved", saved)
 			trimmed(t, r, "room")
 			r.Server.Kill()
-			time.Sleep(redisx.LastingAfter + time.Second)
+			took := time.Since(used)
+			keepFor(always(took))
+			time.Sleep(took + n.config.LeaseTTL)
+			over := time.Now()
+			keepFor(func() time.Duration { return took + time.Since(over) })
 			r.Forget(moment)
 			if again {
 				poll.Until(t, "the room to be restored", saved)

@@ -164,6 +164,7 @@ func TestNodesMissingFromGossipAreReported(t *testing.T) {
 }
 
 func TestClustersHaveIDs(t *testing.T) {
+	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	startNode(t, addr, func(c *Config) { c.ClusterID = "" }) // like a node that predates cluster ids
 	startNode(t, addr, func(c *Config) { c.NodeName, c.ClusterID = "b", "maps" })
@@ -208,6 +209,7 @@ func TestUnencryptedGossipLogsWarning(t *testing.T) {
 
 // A leaving node waits out a Redis pause longer than the lease.
 func TestLeavingWaitsForTheLease(t *testing.T) {
+	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
 	n := startNode(t, addr, func(c *Config) { c.LeaseTTL = 300 * time.Millisecond })
 	poll.Until(t, "the node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })

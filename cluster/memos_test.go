@@ -8,6 +8,7 @@ import (
 )
 
 func TestMemosAreKnownToAllNodes(t *testing.T) {
+	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
 	a, b := startNode(t, redis, nil), startNode(t, redis, func(c *Config) { c.NodeName = "b" })
 	all, first, err := b.Memos(t.Context(), "")

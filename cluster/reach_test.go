@@ -29,6 +29,7 @@ func TestReach(t *testing.T) {
 }
 
 func TestExamine(t *testing.T) {
+	t.Parallel()
 	options := &redis.UniversalOptions{Addrs: []string{clustertest.StartRealRedis(t)}}
 	list, err := Examine(t.Context(), options)
 	if err != nil || len(list) != 1 {

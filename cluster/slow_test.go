@@ -85,7 +85,7 @@ func crash(n *Node) {
 
 // scrawl sends an edit with size bytes of text.
 func (w *witness) scrawl(key string, size int) {
-	w.say(`{"type":"patch","messageId":%q,"documentPatches":[{%q:{"_exists":true,"text":%q}}]}`, key, key, strings.Repeat("x", size))
+	w.say(`{"type":"patch","messageId":%q,"documentPatches":[{%q:{"_exists":true,"text":"%s"}}]}`, key, key, strings.Repeat("x", size))
 }
 
 // Redis stalls briefly. The whole backlog then arrives at once and takes the owner seconds to read.

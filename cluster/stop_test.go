@@ -91,6 +91,7 @@ func TestCheckpointsOfAnUnknownVersionStopTheirPartitions(t *testing.T) {
 		"of a partition": {"base", "edges", "\x09", "the start position of its log"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			addr := clustertest.StartRealRedis(t)
 			db := redis.NewClient(&redis.Options{Addr: addr})
 			defer db.Close()

@@ -22,10 +22,9 @@ import (
 	"github.com/weftsync/weft/room"
 )
 
-// TestStore runs all its subtests against one Redis, each under its own prefix.
+// TestStore gives each subtest its own Redis, which the subtest may fill or make forget its scripts.
 func TestStore(t *testing.T) {
 	t.Parallel()
-	server := clustertest.StartForgetfulRedis(t)
 	for name, test := range map[string]func(*storeTest){
 		"RoundTrip":             testStoreRoundTrip,
 		"RoomIDs":               testStoreRoomIDs,
@@ -48,7 +47,10 @@ func TestStore(t *testing.T) {
 		"Unreachable":           testStoreUnreachable,
 		"Random":                testStoreRandom,
 	} {
-		t.Run(name, func(t *testing.T) { test(newStoreTest(t, server, "test"+name+":")) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(newStoreTest(t, clustertest.StartForgetfulRedis(t), "test"+name+":"))
+		})
 	}
 }
 

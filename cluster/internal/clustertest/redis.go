@@ -30,6 +30,7 @@ func StartRealRedis(t *testing.T, args ...string) (addr string) {
 	path := RedisServer(t)
 	addr = FreeAddr(t)
 	RunRealRedis(t, path, addr, args...)
+	awaitListener(t, addr)
 	c := redis.NewClient(&redis.Options{Addr: addr})
 	defer func() { _ = c.Close() }()
 	poll.Until(t, "Redis to answer", func() bool {
@@ -37,6 +38,15 @@ func StartRealRedis(t *testing.T, args ...string) (addr string) {
 		return err == nil || redis.HasErrorPrefix(err, "NOAUTH")
 	})
 	return addr
+}
+
+// awaitListener spares a client the pause that it makes after a refused connection.
+func awaitListener(t testing.TB, addr string) {
+	t.Helper()
+	poll.Until(t, "Redis to listen", func() bool {
+		conn, err := net.Dial("tcp", addr)
+		return err == nil && conn.Close() == nil
+	})
 }
 
 // RunRealRedis runs a program as a redis-server until the test ends.
@@ -76,11 +86,13 @@ func StartForgetfulRedis(t testing.TB) *ForgetfulRedis {
 func (r *ForgetfulRedis) start() {
 	r.t.Helper()
 	host, port, _ := strings.Cut(r.Addr, ":")
-	cmd := exec.Command("redis-server", "--bind", host, "--port", port, "--dir", r.dir, "--save", "", "--appendonly", "yes", "--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0")
+	// With everysec, Redis postpones its writes while a slow disk syncs, and a moment would lack answered commands.
+	cmd := exec.Command("redis-server", "--bind", host, "--port", port, "--dir", r.dir, "--save", "", "--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0")
 	var err error
 	if r.Server, err = program.Start("redis", cmd); err != nil {
 		r.t.Fatal(err)
 	}
+	awaitListener(r.t, r.Addr)
 	poll.Until(r.t, "Redis to answer", func() bool { return r.Ping(context.Background()).Err() == nil })
 }
 

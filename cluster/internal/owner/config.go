@@ -63,9 +63,9 @@ type Config struct {
 	// Archiver is nil if there is no archive.
 	Archiver *archiver.Archiver
 
-	BeforeApply func(engine.Event) // breaks the engine, for tests
-	RecentFor   time.Duration      // how long a release names a room that was used, for tests
-	Endless     int                // time limit for applying one item, in seconds
+	BeforeApply func(engine.Event)   // breaks the engine, for tests
+	RecentFor   func() time.Duration // replaces redisx.LastingAfter as the time for which a used room is kept, for tests
+	Endless     int                  // time limit for applying one item, in seconds
 }
 
 // Edge is this node's edge.

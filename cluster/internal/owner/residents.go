@@ -26,6 +26,14 @@ func newResidents(t *tenure, f *replog.Replica) *residents {
 
 func (r *residents) use(name string, now time.Time) { r.lastUse[name] = now }
 
+// recentFor is how long after a room's use Redis could still lose its changes.
+func (r *residents) recentFor() time.Duration {
+	if r.config.RecentFor != nil {
+		return r.config.RecentFor()
+	}
+	return redisx.LastingAfter
+}
+
 // idle reports whether a room could be evicted once it is saved.
 func (r *residents) idle(name string) bool { return r.idleAt(name, time.Now()) }
 
@@ -35,7 +43,7 @@ func (r *residents) idleAt(name string, at time.Time) bool {
 	if r.config.Budget.Excess() > 0 {
 		timeout = 0
 	}
-	return len(r.replica.Rooms[name].EdgeOf) == 0 && at.Sub(r.lastUse[name]) > max(timeout, redisx.LastingAfter)
+	return len(r.replica.Rooms[name].EdgeOf) == 0 && at.Sub(r.lastUse[name]) > max(timeout, r.recentFor())
 }
 
 // evict unloads idle rooms that have no sessions and no unsaved changes. Time counts only up to the
@@ -56,7 +64,7 @@ func (r *residents) evict() {
 // been trimmed, the next owner would otherwise not load them, and could not restore them.
 func (r *residents) usedJustNow() (names []byte) {
 	for name, at := range r.lastUse {
-		if time.Since(at) < max(redisx.LastingAfter, r.config.RecentFor) && len(names) < maxJustUsed {
+		if time.Since(at) < r.recentFor() && len(names) < maxJustUsed {
 			names = replog.AppendText(names, name)
 		}
 	}
