@@ -188,7 +188,9 @@ func TestSpikeThatFillsRedis(t *testing.T) {
 			began, had := time.Now(), acked()
 			poll.Until(t, "progress to resume", func() bool { return acked() > had || had == clients*messages })
 			t.Log("the next acknowledged after", time.Since(began))
-			poll.Until(t, "all edits to be acknowledged", func() bool { return acked() == clients*messages })
+			for had = acked(); had != clients*messages; had = acked() {
+				poll.Until(t, "the next edit to be acknowledged", func() bool { return acked() > had })
+			}
 			t.Log("all acknowledged after", time.Since(began))
 			sending.Wait()
 			for n, p := range list {

@@ -91,7 +91,8 @@ func (w *witness) scrawl(key string, size int) {
 // Redis stalls briefly. The whole backlog then arrives at once and takes the owner seconds to read.
 func TestLargeBacklogOverSlowLink(t *testing.T) {
 	t.Parallel()
-	const rooms, messages, size, bytesPerSecond = 40, 9 / clustertest.Smaller, 110 << 10, 10_000_000 / clustertest.Smaller
+	const rooms = min(40, replog.Partitions/3)
+	const messages, size, bytesPerSecond = 360 / rooms / clustertest.Smaller, 110 << 10, 10_000_000 / clustertest.Smaller
 	r := clustertest.StartForgetfulRedis(t)
 	owner := startNode(t, slowLink(t, r.Addr, bytesPerSecond), nil)
 	poll.Until(t, "the only node to own all partitions", func() bool { return owner.Stats().OwnedPartitions == replog.Partitions })

@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
+	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/ring"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/poll"
@@ -36,7 +37,7 @@ func TestNodeWaitsForClusterDowngrade(t *testing.T) {
 	waits := 0
 	a := startNode(t, addr, func(c *Config) {
 		c.OnWait = func(err error) {
-			if waits++; waits == 1 && !strings.Contains(err.Error(), "partitions left: 1 of 271") {
+			if waits++; waits == 1 && !strings.Contains(err.Error(), "partitions left: 1 of "+strconv.Itoa(replog.Partitions)) {
 				t.Errorf("waiting because: %v", err)
 			}
 			asked, _ := db.HGet(t.Context(), k.Lower(), "since").Int64()

@@ -144,7 +144,7 @@ func TestClusterWebhooks(t *testing.T) {
 		t.Error(err)
 	}
 	app.expectEvents(t, "room0", 3, "room.created", "room.occupied", "session.joined ada", "session.joined ben", "session.joined cleo", "session.left cleo closed", "session.left ben node_died", "session.left ada kicked", "room.vacated")
-	if len(a.WebhookQueues()) != 271 {
+	if len(a.WebhookQueues()) != replog.Partitions {
 		t.Error("not all partitions have a queue")
 	}
 }

@@ -1,0 +1,5 @@
+//go:build !weftfew
+
+package replog
+
+const partitions = 271
