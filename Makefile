@@ -216,14 +216,24 @@ test-cluster-docker: build $(NODE_TESTS)/node_modules/.package-lock.json ## test
 .PHONY: test-go
 test-go: test-race test-engine ## run test-race and test-engine
 
+# Under the race detector, package cluster runs alone and with few partitions. test-valkey runs it with all of them.
+RACE_TEST      = CGO_ENABLED=1 go test -race -shuffle=on -timeout 30m
+SMALL_CLUSTER  = -tags weftfew ./cluster
+EXCEPT_CLUSTER = $$(go list ./... | grep -v '/cluster$$')
+
+# Fills the build cache for test-race, and links nothing.
 .PHONY: build-race
 build-race:
-	CGO_ENABLED=1 go list -race -export -test -f '{{""}}' ./...
+	CGO_ENABLED=1 go list -race -export -test -f '{{""}}' $(EXCEPT_CLUSTER)
+	CGO_ENABLED=1 go list -race -export -test -f '{{""}}' $(SMALL_CLUSTER)
 
 .PHONY: test-race
 test-race: ## run all Go tests with the race detector (some use redis-server, Postgres and versitygw)
 	$(INSTALL) gcc redis-server postgres pgbouncer versitygw
-	CGO_ENABLED=1 go test -race -shuffle=on -timeout 30m ./...
+	status=0; \
+	$(RACE_TEST) -p 3 -parallel 4 $(EXCEPT_CLUSTER) || status=1; \
+	$(RACE_TEST) -parallel 8 $(SMALL_CLUSTER) || status=1; \
+	exit $$status
 	cd $(KUBE_TESTS) && go test -count=1 ./images/... ./withkube/...
 
 .PHONY: test-macos
@@ -245,7 +255,7 @@ test-valkey: ## run the cluster's Go tests against Valkey
 	mkdir -p bin/as-redis
 	$(INSTALL) valkey-server -- $(SHELL) -ec 'ln -sf "$$(type -P valkey-server)" bin/as-redis/redis-server; \
 	  PATH="$(abspath bin/as-redis):$$PATH"; redis-server --version; \
-	  go test -count=1 -parallel 4 -timeout 15m $$(go list ./cluster/... | grep -v /replog)'
+	  go test -count=1 -parallel 8 -timeout 15m $$(go list ./cluster/... | grep -v /replog)'
 
 .PHONY: test-seaweedfs
 test-seaweedfs: ## run the archive's S3 tests against SeaweedFS
