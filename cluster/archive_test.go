@@ -340,7 +340,8 @@ func TestArchiveOutage(t *testing.T) {
 			if list, _, err := n.List(briefly, room.ListOptions{}); err == nil {
 				t.Errorf("the list is %v", list)
 			}
-			hot.drawn("still/N")
+			hot.scrawl("still/N", 4000) // a short log is not worth a save
+			hot.gets(`"ack","messageId":"still/N"`)
 			trimmed(t, s.redis, "cold")
 			poll.Until(t, "the status to show the outage", func() bool {
 				status, _ := n.ArchiveStatus()

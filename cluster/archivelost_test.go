@@ -80,6 +80,7 @@ func TestRedisIsEmptiedUnderAMixedCluster(t *testing.T) {
 	if v := visit(t, with, theirs, "v"); !v.has("kept/N") {
 		t.Errorf("the room is %q", v.frames)
 	}
+	crash(without) // a clean stop would wait for the lease that it no longer gets
 }
 
 // The node never looks at the field cold again, like one of an earlier release.

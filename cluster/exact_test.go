@@ -160,10 +160,15 @@ func (c *chronicle) play(events map[string]func()) {
 	events["an earlier moment is restored"] = func() {
 		c.edit(func() {
 			all := c.timestamps()
-			at := history.Timestamp(all[c.rand.IntN(len(all))])
+			at := all[c.rand.IntN(len(all))]
 			c.retry("a restore", func(h historian) error {
 				past, _ := h.History()
-				_, err := past.Restore(ctx, "room", history.Restore{At: at})
+				_, err := past.Restore(ctx, "room", history.Restore{At: history.Timestamp(at)})
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				if errors.Is(err, history.ErrNoTimestamp) && c.seen[at].kept < at { // a lost moment cannot be restored
+					at = all[c.rand.IntN(len(all))]
+				}
 				return err
 			})
 		})
