@@ -131,6 +131,7 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
   await bob.pick('shape')
   await bob.drag([600, 380], [660, 430], [760, 500])
   await bob.deselect()
+  await bob.persist()
   await bob.page.reload() // his shape has reached no server
   await bob.page.waitForFunction(() => window.board, null, { polling: 100 })
   await eventually(async () => assert.deepEqual(tags(await bob.document()), [...all, 'shape'].sort()))

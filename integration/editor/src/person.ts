@@ -85,6 +85,16 @@ export class Person {
     await eventually(() => assert.equal(this.unanswered, 0, `${this.name} waits for an ack`))
   }
 
+  /** Writes the page's edits to IndexedDB. The client does that on a timer, which a reload can outrun. */
+  async persist() {
+    await this.page.evaluate(async () => {
+      for (const { store } of window.board!.store.adapters) {
+        await store?.flush()
+        await store?.getAllEntries() // a read waits for the writes that the timer has begun
+      }
+    })
+  }
+
   /** Ends a step of the undo history, for which the editor needs 60 quiet frames. */
   async endStep() {
     await this.page.evaluate(async () => {

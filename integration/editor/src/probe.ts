@@ -8,12 +8,13 @@ export interface Probe {
   frame(): Promise<void>
 }
 
-/** The page's store, with two of its private parts. */
+/** The page's store, with some of its private parts. */
 interface Store {
   isSynced: boolean
   getState(): Components
   connect(): Promise<void>
   disconnect(): void
+  adapters: { store?: { flush(): Promise<void>; getAllEntries(): Promise<unknown> } }[]
   ecsAdapter: { entityToStableId: Map<number, string> }
   websocketAdapter: { ws: WebSocket; documentSendBuffer: unknown[] }
 }
