@@ -129,12 +129,14 @@ CLUSTER_STAGE = $(shell if [ -n '$(CI)' ] || '$(INSTALL)' --check redis-server 2
 test: ## run the Go tests, the published client, the judge and, with redis-server or Docker, a cluster (needs Go, Node)
 	@$(INSTALL) --check node npm
 	@cluster=$(CLUSTER_STAGE) status=0; \
-	integration/stages.sh "build test-short test-engine test-client $$cluster" test-judge || status=$$?; \
+	integration/stages.sh "build test-short test-engine test-client $$cluster" -- test-judge || status=$$?; \
 	[ -n "$$cluster" ] || echo 'Left out: the tests of a real cluster, which need redis-server 6.2 or later, or Docker.'; \
 	exit $$status
 
 # The stages that wait most come first, while the programs of the later stages are compiled beside them.
-LONG_WAITING   := test-docker test-faults test-compose test-platform test-monitoring test-valkey test-seaweedfs test-judge-long \
+# The light stages hardly load the machine, and run beside the first stage.
+LONG_LIGHT     := test-platform test-seaweedfs test-monitoring
+LONG_WAITING   := test-judge-long test-docker test-faults test-compose test-valkey \
   test-race test-browser test-npm test-attacks test-benchmarks test-install test-clouds kube-test
 LONG_COMPUTING := build-race emulators test-reproducible lint test-compat test-macos
 LONG_CHECKING  := chart-test chart-test-odd test-simulator
@@ -142,7 +144,7 @@ LONG_CHECKING  := chart-test chart-test-odd test-simulator
 .PHONY: test-long
 test-long: ## run everything that CI adds to `make test` (needs root, and installs programs)
 	@integration/stages.sh 'programs build-shared'
-	@integration/stages.sh '$(LONG_WAITING)' '$(LONG_COMPUTING)' '$(LONG_CHECKING)'
+	@integration/stages.sh '$(LONG_WAITING)' '$(LONG_LIGHT)' -- '$(LONG_COMPUTING)' '$(LONG_CHECKING)'
 
 KUBE_PROGRAMS := kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl helm coredns \
   etcd containerd cni-plugins iptables ip redis-server

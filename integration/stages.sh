@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# stages.sh WAITING COMPUTING...: runs lists of make targets side by side, and ends with each target's result and time.
+# stages.sh WAITING... [-- COMPUTING...]: runs lists of make targets side by side, and prints their results and times.
 #
 # The targets of a list run one at a time, and a failure stops none of them. The WAITING targets have time-outs. The
 # COMPUTING targets have none, and run at the lowest priority. Files that two lists need must be built beforehand.
@@ -24,9 +24,11 @@ stage() {
 }
 
 set -m # a process group for each list, so that the trap can end all of it
+niceness=0
 for targets in "${@:2}"; do
+  if [ "$targets" = -- ]; then niceness=19 && continue; fi
   for target in $targets; do
-    stage "$target" 19 >"$dir/$target.output" 2>&1
+    stage "$target" $niceness >"$dir/$target.output" 2>&1
     cat "$dir/$target.output" # in one piece
   done </dev/null &
   beside="$beside $!"
