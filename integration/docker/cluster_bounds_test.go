@@ -22,7 +22,10 @@ func TestClusterBounds(t *testing.T) {
 		"LargeMessageAmongSmallOnes": testLargeMessageAmongSmallOnes,
 		"UnreadStream":               testUnreadStream,
 	} {
-		t.Run(name, func(t *testing.T) { test(newNodes(t, server)) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(newNodes(t, server))
+		})
 	}
 }
 

@@ -35,7 +35,10 @@ func TestClusterRooms(t *testing.T) {
 		"Unreadable":   testClusterUnreadableCheckpoint,
 		"AllAtOnce":    testClusterAllAtOnce,
 	} {
-		t.Run(name, func(t *testing.T) { test(newNodes(t, server)) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(newNodes(t, server))
+		})
 	}
 }
 

@@ -18,7 +18,10 @@ func TestClusterStreams(t *testing.T) {
 		"LargeDiffs":                      testLargeDiffs,
 		"SlowRoom":                        testSlowRoom,
 	} {
-		t.Run(name, func(t *testing.T) { test(newNodes(t, server)) })
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(newNodes(t, server))
+		})
 	}
 }
 

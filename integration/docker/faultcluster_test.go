@@ -36,6 +36,7 @@ type faultCluster struct {
 	load      *faults.Load
 	loadConf  faults.LoadConfig
 	ownership *faults.Ownership // its clock reads 0 until the load begins
+	pollEvery time.Duration     // of ownership
 	mayClose  []faults.Window
 }
 
@@ -53,8 +54,9 @@ func (n *faultNode) peerPort() string { return n.Name + " peer" }
 // settling limits how long a cluster may take to settle after a fault.
 const settling = 90 * time.Second
 
-// lookEvery is the ownership poll interval, and so the resolution of claim times.
-const lookEvery = 20 * time.Millisecond
+// The intervals of the ownership poll, which takes a command for each partition. Only a test that times
+// or counts the claims needs the short interval.
+const lookEvery, glanceEvery = 20 * time.Millisecond, 200 * time.Millisecond
 
 // clusterSize is the initial number of nodes.
 const clusterSize = 3
@@ -80,7 +82,8 @@ func (c *faultCluster) startAll(t *testing.T) *faultCluster {
 	seed := uint64(time.Now().UnixNano())
 	c.random = rand.New(rand.NewPCG(seed, 0))
 	t.Logf("choices come from seed %d", seed)
-	c.ownership = faults.WatchOwnership(c.client, "weft:", lookEvery, func() time.Duration { return 0 })
+	c.pollEvery = lasts(t, glanceEvery, lookEvery)
+	c.ownership = faults.WatchOwnership(c.client, "weft:", c.pollEvery, func() time.Duration { return 0 })
 	t.Cleanup(func() { c.ownership.Close() })
 	for i := range clusterSize {
 		c.add(t, fmt.Sprintf("n%d", i+1))
@@ -238,7 +241,7 @@ func (c *faultCluster) begin(t *testing.T, load faults.LoadConfig) {
 // watch switches the ownership watcher to another Redis.
 func (c *faultCluster) watch(r redis.UniversalClient) {
 	c.ownership.Close()
-	c.ownership = faults.WatchOwnership(r, "weft:", lookEvery, c.load.Since)
+	c.ownership = faults.WatchOwnership(r, "weft:", c.pollEvery, c.load.Since)
 }
 
 // pass sleeps while the clients edit, during a fault or between two.

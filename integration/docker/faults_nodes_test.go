@@ -157,6 +157,7 @@ func faultStop(t *testing.T, r *report) {
 func faultJoinAndLeave(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.awaitRest(t)
+	c.pollEvery = lookEvery
 	guests := []*faultNode{c.add(t, "guest1"), c.add(t, "guest2")}
 	c.begin(t, c.usualLoad(t))
 	changes := times(t, 4, 20)

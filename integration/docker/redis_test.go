@@ -2,6 +2,7 @@ package docker
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -46,7 +47,7 @@ func startRedisOn(t testing.TB, network *testcontainers.DockerNetwork, name stri
 		network: network,
 		image:   needImage(t, redisImage),
 		// No password: it is reachable only from the test's network and the host's loopback.
-		cmd:   append([]string{"redis-server", "--protected-mode", "no", "--appendonly", "yes", "--save", ""}, args...),
+		cmd:   slices.Concat([]string{"redis-server", "--protected-mode", "no"}, keeps, args),
 		ports: []int{redisPort},
 		ready: wait.ForLog("Ready to accept connections"),
 	})

@@ -16,7 +16,6 @@ import (
 // Redis, with a room's clients on different nodes.
 var sharedTests = []string{
 	"TestDifferential",
-	"TestClient",
 	"TestBetterConcurrentFirstJoinsShareOneRoom",
 	"TestBetterHalfOpenSocketIsDropped",
 	"TestBetterLateCloseKeepsPresence",
@@ -28,9 +27,10 @@ var sharedTests = []string{
 	"TestRefusalsSayWhy",
 }
 
-// TestSharedRoomsBehaveLikeSingleNode runs sharedTests. It is not parallel, because it would hold up
-// other tests.
+// TestSharedRoomsBehaveLikeSingleNode runs sharedTests. The parent directory itself runs the published
+// client's tests on three nodes.
 func TestSharedRoomsBehaveLikeSingleNode(t *testing.T) {
+	t.Parallel()
 	r := startRedis(t)
 	program := filepath.Join(t.TempDir(), "integration.test")
 	build := exec.Command("go", "test", "-c", "-o", program, ".")
