@@ -118,7 +118,8 @@ func redisAway() (time.Duration, limits) {
 	case "strict":
 		return 2 * time.Minute, stays
 	}
-	return 2 * time.Minute, limits{reconnects: mostReconnects}
+	// A failing liveness probe restarts a container within 45 s, and an unanswered ping closes a socket within 35 s.
+	return time.Minute, limits{reconnects: mostReconnects}
 }
 
 // limits bounds the client disruption that a step may cause.
