@@ -351,7 +351,7 @@ pictures: test-deps build ## retake the README's screenshots of the admin page (
 
 .PHONY: test-docker
 test-docker: npm-packages build ## test with Redis, several nodes and a load balancer in containers
-	$(DOCKER_TEST) -timeout 20m -skip $(FAULTS)'|'$(COMPOSE) ./...
+	$(DOCKER_TEST) -parallel 6 -timeout 20m -skip $(FAULTS)'|'$(COMPOSE) ./...
 
 .PHONY: test-compose
 test-compose: ALSO_NEEDS = docker-compose postgres busybox openssl
@@ -360,7 +360,7 @@ test-compose: build ## test compose.yaml, with images made from this machine's p
 
 .PHONY: test-faults
 test-faults: npm-packages build ## test a cluster under every fault, and with crowds of clients (needs Docker)
-	$(DOCKER_TEST) -timeout 30m -run $(FAULTS) ./...
+	$(DOCKER_TEST) -parallel 6 -timeout 30m -run $(FAULTS) ./...
 
 .PHONY: chaos
 chaos: npm-packages build ## enforce the container tests' time bounds, run the faults at full load and length, and print the measurements
