@@ -136,7 +136,11 @@ func (m *Manager) readBackLatest(ctx context.Context, rooms []*Room) {
 			if time.Since(began) >= readBackFor {
 				return nil
 			}
-			return r.readBack(ctx)
+			err := r.readBack(ctx)
+			for b := (flow.Backoff{First: 50 * time.Millisecond, Longest: time.Second}); err != nil && b.Wait(ctx); {
+				err = r.readBack(ctx)
+			}
+			return err
 		})
 	}
 	if err := reads.Wait(); err != nil {
