@@ -48,7 +48,7 @@ PLATFORMS         := linux-amd64 linux-arm64 darwin-arm64 darwin-amd64 windows-a
 program            = $(OUT)/$1/weft$(if $(filter windows-%,$1),.exe)
 
 # These patterns share the tests of a module among the stages.
-WITH_TOOLS := '^Test(AdminPage|Browser|Compression|Editor|Timeline|GeneratedSchemas|MakeCluster|QuickStart|Judge)'
+WITH_TOOLS := '^Test(AdminPage|Browser|Compression|Editor|Timeline|GeneratedSchemas|MakeCluster|QuickStart)'
 WITH_REDIS := '^Test(ClientOnThreeNodes|RestoreDrill|StoresOfReleases|WebhooksOutliveNodesAndRedis)$$'
 MACOS      := '^TestCompilesForMacOS'
 GO_INSTALL := '^TestWithoutACheckout'
@@ -336,8 +336,8 @@ test-attacks: build ## run the resource attacks briefly, and report their times 
 	$(INTEGRATION_TEST) -run $(ATTACKS) .
 
 .PHONY: judge
-judge: build $(JUDGE)/node_modules/.package-lock.json ## play 200 random stories with whole clients, on one node and on clusters (needs redis-server)
-	cd $(JUDGE) && npm run --silent build && JUDGE_SEEDS=$${JUDGE_SEEDS:-200} WEFT_BIN=$${WEFT_BIN:-$(abspath $(BIN))} node dist/main.js
+judge: $(if $(JUDGE_MODE)$(JUDGE_STORY),build) $(JUDGE)/node_modules/.package-lock.json ## play 1000 stories from fresh seeds; integration/judge/README.md has the options
+	cd $(JUDGE) && WEFT_BIN=$${WEFT_BIN:-$(abspath $(BIN))} npm run --silent fresh
 
 .PHONY: attacks
 attacks: build ## run the resource attacks at full size with exact time bounds (needs redis-server, a quiet machine); see bin/attack-report.md

@@ -9,7 +9,6 @@
 //	go test -run TestDifferential -args -seed 42   replay one random sequence, step by step
 //	go test -run TestClient                        the npm client under Node
 //	go test -run TestBrowser                       the playground in Chromium
-//	go test -run TestJudge                         random stories with whole clients; see CONTRIBUTING.md
 //	WEFT_BIN=/path/to/weft go test ./...           use this binary instead of building ../cmd/weft
 //
 // Where to look:
@@ -23,7 +22,7 @@
 //   - generate_test.go, play_test.go, differential_test.go: random sequences on both servers
 //   - better_*_test.go: Weft's deliberate improvements; process_test.go: the command itself
 //   - monitoring/: the chart's dashboard and alerts, with a Prometheus that scrapes real nodes
-//   - judge/: the model-based test with whole clients, in TypeScript; start with src/main.ts
+//   - judge/: the model-based test with whole clients, in TypeScript; start with its README.md
 //   - node/: the published server, and the tests for the published client and the browser, all
 //     under Node
 package integration

@@ -40,7 +40,7 @@ var layers = []string{
 	"cluster/internal/ owner",
 	"cluster",
 
-	"internal/s3test",
+	"internal/ s3test simulator",
 
 	"cmd/weft/ adminpage playground cmd/weft/internal/ api canary load settings transfer",
 	"cmd/weft/internal/ cli doctor",

@@ -1,39 +1,60 @@
-// The application that every page runs: its components, its template, and what it shows of a stored document.
-import { isDeepStrictEqual } from 'node:util'
-import { defineCanvasComponent, defineCanvasSingleton, migrateComponentData } from '@woven-ecs/canvas-store'
+// The application that every page runs: its components, its template, and its rules.
+import { defineCanvasComponent, defineCanvasSingleton } from '@woven-ecs/canvas-store'
 import type { AnyCanvasComponentDef } from '@woven-ecs/canvas-store'
 import { field } from '@woven-ecs/core'
+import type { Mode } from './modes'
+import type { Fields, Patch } from './view'
 
-export type Fields = Record<string, unknown>
-/** Fields by key, with _exists and _version: a patch, or the state of a document. */
-export type Patch = Record<string, Fields>
-/** What a person sees: the components that exist and that the application knows, migrated, without _exists and _version. */
-export type View = Record<string, Fields>
+const text = () => field.string().max(16)
+const point = () => field.tuple(field.float64(), 2)
+const tags = () => field.array(field.string().max(8), 3)
+const frame = { parent: field.ref(), position: point(), level: field.uint8(), shape: field.enum({ Oval: 'oval', Square: 'square' }), name: text() }
 
-export const strokeLength = 8
-
+/** The components of the document, by kind. */
 export const components: Record<string, AnyCanvasComponentDef> = {
-  Note: defineCanvasComponent({ name: 'Note', sync: 'document' }, { x: field.float64(), y: field.float64(), text: field.string().max(16) }),
+  Note: defineCanvasComponent({ name: 'Note', sync: 'document' }, { x: field.float64(), y: field.float64(), text: text() }),
   // An older version of the application stored the width in centimetres.
   Box: defineCanvasComponent(
     { name: 'Box', sync: 'document', migrations: [{ name: 'mm', upgrade: (box) => ({ ...box, width: Number(box.width) * 10 }) }] },
-    { width: field.float64(), text: field.string().max(16) },
+    { width: field.float64(), text: text() },
   ),
-  Stroke: defineCanvasComponent({ name: 'Stroke', sync: 'document' }, { points: field.buffer(field.float64()).size(strokeLength), x: field.float64() }),
-  // In a view, a reference is the id of its entity.
-  Pin: defineCanvasComponent({ name: 'Pin', sync: 'document' }, { to: field.ref(), text: field.string().max(16) }),
-}
+  Stroke: defineCanvasComponent({ name: 'Stroke', sync: 'document' }, { points: field.buffer(field.float64()).size(8), x: field.float64() }),
+  Pin: defineCanvasComponent({ name: 'Pin', sync: 'document' }, { to: field.ref(), text: text() }),
 
-/** The stories with roles have these too: a layer, and the place of an entity in one. */
-export const allComponents: typeof components = {
-  ...components,
-  Layer: defineCanvasComponent({ name: 'Layer', sync: 'document' }, { locked: field.boolean(), text: field.string().max(16) }),
+  // For roles: a layer, and the place of an entity in a layer.
+  Layer: defineCanvasComponent({ name: 'Layer', sync: 'document' }, { locked: field.boolean(), text: text() }),
   Place: defineCanvasComponent({ name: 'Place', sync: 'document' }, { to: field.ref(), x: field.float64() }),
+
+  // For rules: a field of every type.
+  Frame: defineCanvasComponent({ name: 'Frame', sync: 'document' }, frame),
+  Card: defineCanvasComponent(
+    { name: 'Card', sync: 'document' },
+    { html: field.string().max(96), link: field.string().max(48), tags: tags(), points: field.buffer(field.float64()).size(4), done: field.boolean() },
+  ),
+  Badge: defineCanvasComponent({ name: 'Badge', sync: 'document', migrations: [{ name: 'same', upgrade: (badge) => badge }] }, { level: field.uint8() }),
 }
 
-export const Board = defineCanvasSingleton({ name: 'Board', sync: 'document' }, { text: field.string().max(16), x: field.float64() })
+/** A careless build of the application. Its world can hold values that the schema does not allow. */
+export const laxComponents: typeof components = {
+  ...components,
+  Frame: defineCanvasComponent({ name: 'Frame', sync: 'document' }, { ...frame, level: field.float64(), shape: text().default('oval'), name: field.string().max(64) }),
+}
+
+/** Values that break the rules, and that the careless build writes, by field. */
+export const laxValues: Record<string, unknown[]> = {
+  html: ['<img src=x onerror="alert(1)">kept', '<p onclick="alert(1)">kept</p>', '<script>alert(1)</script>', '<a href="javascript:alert(1)">kept</a>'],
+  link: ['javascript:alert(1)', ' Java\tScript:alert(1)', 'data:text/html,x'],
+  level: [-1, 0.5, 256],
+  shape: ['', 'star'],
+  name: ['x'.repeat(17), 'é'.repeat(20)],
+}
+
+export const Cursor = defineCanvasComponent({ name: 'Cursor', sync: 'ephemeral' }, { position: point(), tags: tags() })
+const User = defineCanvasComponent({ name: 'User', sync: 'ephemeral' }, { userId: text() })
+
+export const Board = defineCanvasSingleton({ name: 'Board', sync: 'document' }, { text: text(), x: field.float64() })
 export const boardKey = 'SINGLETON/Board'
-/** What a page shows of a board that nobody has set. */
+/** A page shows these values for a board that nobody has set. */
 export const blankBoard: Fields = { text: '', x: 0 }
 
 export const template: Patch = {
@@ -50,38 +71,43 @@ export interface Def {
   values?: string[]
 }
 
-export function fieldsOf({ schema }: { schema: unknown }): Record<string, Def> {
-  return Object.fromEntries(Object.entries(schema as Record<string, { def: Def }>).flatMap(([name, { def }]) => (name.startsWith('_') ? [] : [[name, def]])))
+function described(def: AnyCanvasComponentDef | typeof Board) {
+  const fields = Object.entries(def.schema as Record<string, { def: Def }>).flatMap(([name, { def }]) => (name.startsWith('_') ? [] : [[name, def] as const]))
+  return { sync: def.sync, singleton: def === Board, versions: def.migrations.map(({ name }) => name), fields: Object.fromEntries(fields) }
 }
 
-export const idOf = (key: string) => key.slice(0, key.indexOf('/'))
-export const kindOf = (key: string) => key.slice(key.indexOf('/') + 1)
+/** The schema, by kind. It is a copy, because a world adds to the definitions. */
+export const schema = structuredClone(Object.fromEntries([...Object.values(components), Cursor, User, Board].map((def) => [def.name, described(def)])))
 
-export const hasEntity = (view: View, id: unknown) => typeof id === 'string' && Object.keys(allComponents).some((kind) => `${id}/${kind}` in view)
-
-/** Returns a view in which a reference to an entity that is gone is none. */
-function resolved(view: View): View {
-  return Object.fromEntries(Object.entries(view).map(([key, fields]) => [key, 'to' in fields && !hasEntity(view, fields.to) ? { ...fields, to: null } : fields]))
+export interface Role {
+  create?: boolean
+  change?: 'all' | 'own'
+  delete?: 'all' | 'own'
+  unlock?: boolean
+  components?: string[]
 }
 
-/** Returns the fields of a component or an update as a person sees them. Only whole components are migrated. */
-export function seen(key: string, { _exists, _version, ...fields }: Fields): Fields {
-  if (_exists !== true) return fields
-  return migrateComponentData(fields, (_version ?? null) as string | null, components[kindOf(key)]?.migrations ?? []).data
+export const roles: Record<string, Role | undefined> = {
+  teacher: { create: true, change: 'all', delete: 'all', unlock: true },
+  student: { create: true, change: 'own', delete: 'own' },
+  commenter: { create: true, change: 'own', delete: 'own', components: ['Note'] },
+  assistant: { change: 'all', delete: 'own' },
+  cleaner: { create: true, delete: 'all' },
 }
+export const defaultRole = 'student'
 
-export function viewOf(state: Patch): View {
-  const live = Object.entries(state).filter(([key, data]) => data._exists !== false && (key === boardKey || kindOf(key) in allComponents))
-  return Object.fromEntries(live.map(([key, data]) => [key, seen(key, { ...(key === boardKey && blankBoard), ...data, _exists: true })]))
-}
+/** The rules in which the files of two nodes differ, as they do during a rollout. */
+export const ruleVariants = [
+  { maxEntities: 11, unknown: 'accept' },
+  { maxEntities: 14, unknown: 'refuse' },
+]
 
-export const show = (fields: Fields | undefined) => (fields ? JSON.stringify(fields, Object.keys(fields).sort()) : 'nothing')
-
-/** Describes how the view of `who` differs from the document's, or returns '' if it does not. */
-export function difference(who: string, view: View, document: View, other = 'the document has'): string {
-  const [a, b] = [view, document].map((v): View => ({ [boardKey]: blankBoard, ...resolved(v) }))
-  return Object.keys({ ...a, ...b })
-    .filter((key) => !isDeepStrictEqual(a[key], b[key]))
-    .map((key) => `${key}: ${who} shows ${show(a[key])}, ${other} ${show(b[key])}`)
-    .join('\n')
+/** Returns the content of a node's rules file, if the mode has one. */
+export function rulesFile(mode: Mode, variant: number): string | undefined {
+  if (!mode.rules && !mode.roles) return undefined
+  return JSON.stringify({
+    schema: { components: schema },
+    ...(mode.rules && { trees: ['Frame.parent'], html: ['Card.html'], urls: ['Card.link'], ...ruleVariants[variant] }),
+    ...(mode.roles && { roles, defaultRole, locks: [{ field: 'Layer.locked', covers: 'Place.to' }], follows: ['Pin.to'], identity: { 'User.userId': 'sub' } }),
+  })
 }

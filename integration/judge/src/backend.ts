@@ -1,15 +1,21 @@
 // A backend's calls for one room.
-import fs from 'node:fs'
-import path from 'node:path'
-import type { Patch } from './app'
-import type { Site } from './site'
-import { until } from './wait'
+import { Failure } from './failure'
+import type { Answer, Site } from './site/site'
+import type { Patch } from './view'
 
 export interface Snapshot {
   timestamp: number
   state: Patch
-  /** Under roles, who first created each entity. */
+  /** When each field was last written. */
+  timestamps?: Record<string, Record<string, number>>
+  /** Who first created each entity. */
   authors?: Record<string, string>
+}
+
+interface Session {
+  id: string
+  clientId: string
+  role?: string
 }
 
 /** Names a moment. */
@@ -19,6 +25,7 @@ export type When = { at: number } | { version: string }
 export interface Undone {
   timestamp: number
   skipped?: string[]
+  repairs?: { key: string }[]
 }
 
 /** The client id that the server gives a backend's changes. */
@@ -27,26 +34,19 @@ export const backendClient = 'server'
 export class Backend {
   /** The node that gets the calls. */
   node = 0
-  /** Set whenever the server has confirmed a change of the document. */
-  wrote = false
 
   constructor(
     readonly site: Site,
     readonly room: string,
   ) {}
 
-  #call(method: string, route: string, body?: unknown, type?: string) {
+  call(method: string, route: string, body?: unknown, type?: string): Promise<Answer> {
     return this.site.call(this.node, method, `/v1/rooms/${this.room}${route}`, typeof body === 'string' ? body : JSON.stringify(body), type)
   }
 
-  async #write(method: string, route: string, body?: unknown, type?: string) {
-    await this.#must(method, route, body, type)
-    this.wrote = true
-  }
-
   async #must(method: string, route: string, body?: unknown, type?: string): Promise<string> {
-    const { status, text } = await this.#call(method, route, body, type)
-    if (status >= 300) throw new Error(`${method} ${this.room}${route}: ${status} ${text}`)
+    const { status, text } = await this.call(method, route, body, type)
+    if (status >= 300) throw new Failure(`${method} answers ${status}`, `${method} ${this.room}${route}: ${status} ${text}`)
     return text
   }
 
@@ -60,20 +60,20 @@ export class Backend {
 
   /** Takes JSON text, as restore does, since JavaScript would round a 64-bit integer. */
   async patch(patch: string) {
-    await this.#write('PATCH', '/document', `{"documentPatches":[${patch}]}`)
+    await this.#must('PATCH', '/document', `{"documentPatches":[${patch}]}`)
   }
 
   async jsonPatch(operations: object[]) {
-    await this.#write('PATCH', '/document', operations, 'application/json-patch+json')
+    await this.#must('PATCH', '/document', operations, 'application/json-patch+json')
   }
 
   async create(snapshot?: Snapshot) {
-    await this.#write('PUT', '', snapshot)
+    await this.#must('PUT', snapshot && this.site.mode.rules ? '?repair=true' : '', snapshot)
   }
 
   /** Waits until the room does not exist. One that is empty exists until the server notices that its last visitor has left. */
   async gone() {
-    await until('the room is gone', async () => (await this.#call('GET', '')).status === 404)
+    if (!(await this.site.eventually(async () => (await this.call('GET', '')).status === 404))) throw new Error('the empty room stays')
   }
 
   async delete() {
@@ -84,16 +84,18 @@ export class Backend {
     await this.#must('PUT', `/bans/${clientId}`, { ttl: '1h', reason: 'banned by the judge' })
   }
 
-  /** Gives the latest session of a client another role. */
+  /** Returns the latest session of a client. */
+  async session(clientId: string): Promise<Session> {
+    const { items } = JSON.parse(await this.#must('GET', '/sessions')) as { items: Session[] }
+    return items.findLast((session) => session.clientId === clientId)!
+  }
+
   async setRole(clientId: string, role: string) {
-    const { items } = JSON.parse(await this.#must('GET', '/sessions')) as { items: { id: string; clientId: string }[] }
-    const { id } = items.findLast((session) => session.clientId === clientId)!
-    await this.#must('PATCH', `/sessions/${id}`, { role })
+    await this.#must('PATCH', `/sessions/${(await this.session(clientId)).id}`, { role })
   }
 
   async createFrom(other: Backend) {
     await other.#must('POST', '/copy', { to: this.room })
-    this.wrote = true
   }
 
   /** Copies the room to a new one, whose id ends with n. */
@@ -109,18 +111,10 @@ export class Backend {
 
   async undo(route: 'restore' | 'revert', request: object, dryRun = false): Promise<Undone> {
     const answer = await this.#must('POST', `/${route}`, { ...request, dryRun })
-    this.wrote ||= !dryRun
     return JSON.parse(answer) as Undone
   }
 
-  /** Restores by the route, or by the command if the server is a release that lacks the route. */
   async restore(document: string) {
-    const { status, text } = await this.#call('POST', '/restore', `{"document":${document},"dryRun":false}`)
-    this.wrote = true
-    if (status === 200) return
-    if (status !== 404) throw new Error(`POST ${this.room}/restore: ${status} ${text}`)
-    const file = path.join(this.site.newFolder(), 'room.json')
-    fs.writeFileSync(file, document)
-    await this.site.command('restore', this.room, '--file', file)
+    await this.#must('POST', '/restore', `{"document":${document},"dryRun":false}`)
   }
 }

@@ -1,43 +1,40 @@
 // A program that keeps a copy of a room from its change stream, as docs/api.md describes.
-import { once } from 'node:events'
-import http from 'node:http'
-import readline from 'node:readline'
 import { materializeFields } from '@woven-ecs/canvas-store'
-import type { Patch } from './app'
+import type { Backend } from './backend'
+import type { Patch } from './view'
 
 export class Follower {
   state: Patch = {}
+  /** The HTTP status with which the stream was refused, if it was. */
+  refused?: number
   #lastId = ''
-  #stream?: http.IncomingMessage
-
-  constructor(readonly trace: (line: string) => void) {}
+  #close?: () => void
+  #following = false
 
   get following(): boolean {
-    return this.#stream?.closed === false
+    return this.#following
   }
 
   /** Opens the stream, after the last event that it got. */
-  async follow(url: string) {
-    const headers = { accept: 'text/event-stream', ...(this.#lastId && { 'last-event-id': this.#lastId }) }
-    const [stream] = (await once(http.get(url, { agent: false, headers }), 'response')) as [http.IncomingMessage]
-    if (stream.statusCode !== 200) {
-      stream.destroy()
-      throw new Error(`GET ${url}: ${stream.statusCode}`)
-    }
-    this.#stream = stream
+  async follow({ site, node, room }: Backend): Promise<void> {
     let event: Record<string, string> = {}
-    const lines = readline.createInterface(stream).on('error', () => {}) // a killed node cuts the stream
-    lines.on('line', (line) => {
-      const [, name, value] = /^(\w+): ?(.*)/.exec(line) ?? []
-      if (name) event[name] = value
-      if (line !== '') return
-      if (event.event) this.#handle(event)
-      event = {}
+    this.#following = true
+    this.#close = await site.follow(node, `/v1/rooms/${room}/changes`, this.#lastId, {
+      text: (line) => {
+        const [, name, value] = /^(\w+): ?(.*)/.exec(line) ?? []
+        if (name) event[name] = value
+        if (line !== '') return
+        if (event.event) this.#handle(event)
+        event = {}
+      },
+      end: (status) => {
+        this.#following = false
+        if (status !== 200) this.refused = status
+      },
     })
   }
 
   #handle({ event, id, data }: Record<string, string>) {
-    this.trace(`the follower gets ${event} ${id} ${data}`)
     this.#lastId = id ?? this.#lastId
     if (event === 'reset') this.state = {}
     if (event !== 'patch') return
@@ -48,7 +45,7 @@ export class Follower {
   }
 
   stop() {
-    this.#stream?.destroy()
-    this.#stream = undefined
+    if (this.#following) this.#close?.()
+    this.#following = false
   }
 }

@@ -1,111 +1,119 @@
-// The judge: random stories of whole published clients and a backend, held against a model. CONTRIBUTING.md says how to run it.
-import { Batch, events, programme } from './events'
-import type { Played } from './events'
-import { historySteps } from './history'
-import { Random } from './random'
-import { playWithRoles, roleSites } from './roles/play'
-import { roleSteps } from './roles/steps'
-import { RoleStory } from './roles/story'
-import { playUnderRules, ruledEvents, ruledSites } from './rules/play'
-import { ruledSteps } from './rules/steps'
-import { RuledStory } from './rules/story'
-import { Site, allModes } from './site'
-import type { Mode } from './site'
-import { steps, takeStep } from './steps'
-import { Story } from './story'
+// The judge: stories of whole published clients and a backend, held against a model. README.md says how to run it.
+import { spawnSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import fs from 'node:fs'
+import os from 'node:os'
+import path from 'node:path'
+import { modeNamed, modes } from './modes'
+import type { Mode } from './modes'
+import { runAll } from './pool'
+import type { Play } from './pool'
+import { Report } from './report'
+import { parse } from './storyfile'
+import { table } from './table'
 
-/**
- * Seeds run in batches, each in a room of its own, and share the events of their site. The number of the batch
- * decides those, so a seed meets the same events when it runs alone.
- */
-const batchSize = 20
-/** The most steps between two events. */
-const mostSteps = 20
+type Task = (play: Play) => Promise<void>
 
-function fail(message: string): never {
-  console.error(message)
+const repository = path.join(import.meta.dirname, '../../..')
+const stories = 'integration/judge/stories'
+const read = (file: string) => fs.readFileSync(path.resolve(repository, file), 'utf8')
+const isSimulated = ({ site }: Mode) => site === 'simulated'
+const report = new Report()
+
+/** The suite is "test" for the simulator's fixed seeds, "test:long" for the fixed seeds of real processes, or "fresh". */
+const suite = process.argv[2] ?? 'fresh'
+const settings = suite === 'fresh' ? process.env : {}
+const list = (name: string) => settings[name]?.split(/[,\s]+/).filter(Boolean) ?? []
+
+function count(name: string, least: number): number | undefined {
+  const text = settings[name]
+  if (text && !(/^\d{1,9}$/.test(text) && Number(text) >= least)) throw new Error(`${name} must be a whole number from ${least} to 999999999, not "${text}"`)
+  return text ? Number(text) : undefined
+}
+
+const lifted = list('JUDGE_LIFT')
+const traced = !['', '0'].includes(settings.JUDGE_TRACE ?? '')
+
+/** One fault fails many seeds, so only the first failures are shrunk and printed. */
+const mostShrunk = 3
+
+function seedTask({ name: mode }: Mode, seed: number): Task {
+  return async (play) => {
+    const [began, shrink] = [Date.now(), report.failed < (count('JUDGE_SHRINK', 0) ?? mostShrunk)]
+    const result = await play({ source: { mode, seed }, lifted, traced, shrink })
+    const again = `To see every frame: make judge JUDGE_MODE=${mode} JUDGE_SEED=${seed} JUDGE_TRACE=1${lifted.length > 0 ? ` JUDGE_LIFT=${lifted.join()}` : ''}`
+    report.count(mode, result, Date.now() - began)
+    report.verdict(`${mode}, seed ${seed}`, result.failure?.message, shrink || traced ? result.text : undefined, shrink ? `To keep it as a test, save these lines as ${stories}/NAME.story\n${again}` : again)
+  }
+}
+
+/** A saved story must pass. The story of an allowance must also fail without that allowance. */
+function fileTask(file: string, allowance?: string): Task {
+  const source = { file, text: read(file) }
+  parse(file, source.text)
+  return async (play) => {
+    const began = Date.now()
+    const result = await play({ source, lifted, traced })
+    if (!allowance) report.count('saved stories', result, Date.now() - began)
+    if (result.failure || !allowance) return report.verdict(file, result.failure?.message, result.text)
+    const { failure } = await play({ source, lifted: [allowance] })
+    const obsolete = `this story passes without the allowance ${allowance}. Take that out of src/table.ts, and move the story up to ${stories}`
+    report.verdict(file, !failure ? obsolete : failure.unplayable ? failure.message : undefined)
+  }
+}
+
+/** Returns the saved stories of some modes, and checks that the table, its stories and the manual agree. */
+function savedTasks(chosen: Mode[]): Task[] {
+  const storyOf = (name: string) => `${stories}/allowances/${name}.story`
+  const entries = fs.readdirSync(path.join(repository, stories), { recursive: true, encoding: 'utf8' }).filter((name) => !path.basename(name).startsWith('.'))
+  const files = entries.map((name) => `${stories}/${name}`).filter((file) => fs.statSync(path.join(repository, file)).isFile()).sort()
+  const limits = read('docs/guarantees.md').split('\n## ').find((section) => section.startsWith('Limits of the published client'))
+  for (const [name, entry] of Object.entries(table)) {
+    if (!files.includes(storyOf(name))) report.verdict(name, `this allowance needs the story ${storyOf(name)}`)
+    if ('limit' in entry && !limits?.includes(`| ${entry.limit} |`)) report.verdict(name, `docs/guarantees.md lacks the limit of the published client "${entry.limit}"`)
+  }
+  return files.filter((file) => chosen.includes(parse(file, read(file)).mode)).map((file) => fileTask(file, Object.keys(table).find((name) => storyOf(name) === file)))
+}
+
+/** A seed must give the same frames every time, and its text must give them too. Shrinking relies on both. */
+function repeatTask({ name: mode }: Mode): Task {
+  const frames = (trace = '') => trace.match(/^#\s+\d+ ms: .*/gm)?.join('\n')
+  return async (play) => {
+    const job = { source: { mode, seed: 0 }, traced: true }
+    const [first, second] = [await play(job), await play(job)]
+    const replayed = await play({ source: { file: 'seed 0', text: first.plain }, traced: true })
+    report.verdict(`${mode}, seed 0, three times`, first.text === second.text && frames(first.text) === frames(replayed.text) ? undefined : 'the frames differ from one run to the next')
+  }
+}
+
+function needProcesses(chosen: Mode[]): void {
+  if (!chosen.every(isSimulated) && !fs.existsSync(process.env.WEFT_BIN ?? '')) throw new Error('WEFT_BIN must name the weft binary, which "make build" writes to bin/weft')
+  if (chosen.some(({ site }) => site === 'cluster') && spawnSync('redis-server', ['--version']).error) throw new Error("the cluster's modes need redis-server in the PATH")
+}
+
+async function main(): Promise<void> {
+  const unknown = lifted.find((name) => !Object.hasOwn(table, name))
+  if (unknown) throw new Error(`JUDGE_LIFT: there is no allowance "${unknown}"; the allowances are ${Object.keys(table).join(', ')}`)
+  const file = settings.JUDGE_STORY
+  const named = file ? [parse(file, read(file)).mode] : list('JUDGE_MODE').map(modeNamed)
+  const chosen = named.length > 0 ? named : modes.filter((mode) => isSimulated(mode) !== (suite === 'test:long'))
+  needProcesses(chosen)
+  if (file) return runAll(1, [fileTask(file)])
+
+  const first = suite === 'fresh' ? (count('JUDGE_SEED', 0) ?? randomInt(1000, 900_000_000)) : 0
+  const seedsOf = (mode: Mode) => (suite === 'fresh' ? (count('JUDGE_SEEDS', 1) ?? (settings.JUDGE_SEED ? 1 : isSimulated(mode) ? 200 : 6)) : mode.stories)
+  console.log(`# Seeds from ${first}: ${chosen.map((mode) => `${seedsOf(mode)} in ${mode.name}`).join(', ')}`)
+  const tasks = chosen.flatMap((mode) => Array.from({ length: seedsOf(mode) }, (_, i) => seedTask(mode, first + i)))
+  if (suite !== 'fresh') tasks.push(...savedTasks(chosen), ...chosen.filter(isSimulated).map(repeatTask))
+  // Real processes mostly wait.
+  await runAll(count('JUDGE_WORKERS', 1) ?? (chosen.every(isSimulated) ? Math.min(os.availableParallelism(), 8) : 6), tasks)
+}
+
+try {
+  await main()
+} catch (error) {
+  console.error(`judge: ${(error as Error).message}`)
   process.exit(2)
 }
-
-function count(name: string, fallback: number): number {
-  const text = process.env[name] || `${fallback}`
-  return /^\d{1,9}$/.test(text) ? Number(text) : fail(`${name} must be a whole number, not ${text}`)
-}
-
-function names<T extends string>(name: string, known: T[], fallback: T[]): T[] {
-  const list = process.env[name] ? (process.env[name].split(',') as T[]) : fallback
-  return list.every((item) => known.includes(item)) ? list : fail(`${name} must be a list of ${known.join(', ')}`)
-}
-
-const binary = process.env.WEFT_BIN || fail('WEFT_BIN must name the weft binary')
-const first = count('JUDGE_SEED', 0)
-const seeds = count('JUDGE_SEEDS', batchSize) || fail('JUDGE_SEEDS must be at least 1')
-const traced = count('JUDGE_TRACE', 0) > 0
-const known = [...allModes, ...ruledSites.keys(), ...roleSites.keys()]
-const modes = names('JUDGE_MODE', known, known)
-const without = names('JUDGE_WITHOUT', Object.keys({ ...steps, ...historySteps, ...events, ...ruledSteps, ...ruledEvents, ...roleSteps }), [])
-
-async function play(batch: Batch, number: number) {
-  const choice = batch.site.hasArchive ? { ...steps, ...historySteps } : steps
-  const walk = () =>
-    batch.each(async (story) => {
-      for (let n = story.random.below(mostSteps); n >= 0; n--) await takeStep(story, choice, without)
-    })
-  await batch.site.open()
-  await batch.each((story) => story.begin(!without.includes('follow')))
-  for (const name of ['restart', 'backUp', ...new Random(~number).shuffled(programme[batch.site.mode])] as const) {
-    if (batch.stories.every((story) => story.failure)) return
-    await walk()
-    if (!without.includes(name)) await events[name](batch)
-  }
-  await walk()
-  await batch.each((story) => story.end())
-}
-
-/** Runs seeds of one batch, and returns the stories. */
-function run(mode: string, from: number, to: number): Promise<Played[]> {
-  const site = new Site(binary, ruledSites.get(mode) ?? roleSites.get(mode) ?? (mode as Mode))
-  const [seeds, number] = [Array.from({ length: to - from }, (_, i) => from + i), Math.floor(from / batchSize)]
-  if (ruledSites.has(mode)) return finish(new Batch(site, seeds.map((seed) => new RuledStory(site, seed, traced))), (batch) => playUnderRules(batch, number, without))
-  if (roleSites.has(mode)) return finish(new Batch(site, seeds.map((seed) => new RoleStory(site, seed, traced))), (batch) => playWithRoles(batch, number, without))
-  return finish(new Batch(site, seeds.map((seed) => new Story(site, seed, traced))), (batch) => play(batch, number))
-}
-
-/** Plays a batch to its end, and closes its site. */
-async function finish<S extends Played>(batch: Batch<S>, play: (batch: Batch<S>) => Promise<void>): Promise<S[]> {
-  const { site } = batch
-  const close = () => site.close()
-  process.on('exit', close)
-  try {
-    await play(batch)
-  } catch (error) {
-    console.log(`The site failed. Its log ends:\n${site.log}`)
-    await batch.each(() => Promise.reject(error as Error))
-  }
-  await batch.each((story) => story.close())
-  process.off('exit', close)
-  close()
-  return batch.stories
-}
-
-function report(mode: string, { seed, told, failure }: Played) {
-  console.log(`\nFAILED: ${mode}, seed ${seed}\n${told.map((line) => `  ${line}\n`).join('')}${failure?.message.trim().replace(/^/gm, '  WRONG: ')}`)
-  const skipped = without.length > 0 ? ` JUDGE_WITHOUT=${without.join()}` : ''
-  console.log(`To run it alone, with every frame: make judge JUDGE_MODE=${mode} JUDGE_SEED=${seed} JUDGE_SEEDS=1 JUDGE_TRACE=1${skipped}`)
-}
-
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(2))
-
-let failures = 0
-for (const mode of modes) {
-  for (let from = first, to; from < first + seeds; from = to) {
-    to = Math.min(first + seeds, (Math.floor(from / batchSize) + 1) * batchSize)
-    const stories = await run(mode, from, to)
-    const failed = stories.filter((story) => story.failure)
-    for (const story of failed) report(mode, story)
-    failures += failed.length
-    const checks = stories.reduce((sum, story) => sum + story.checks, 0)
-    console.log(`${mode}, seeds ${from} to ${to - 1}: ${checks} checks passed, ${failed.length} seeds failed`)
-  }
-}
-process.exitCode = failures > 0 ? 1 : 0
+report.print()
+process.exitCode = report.failed > 0 ? 1 : 0

@@ -1,256 +1,262 @@
-// A story is what one seed does to one room: its pages, its backend, and the model that they are held against.
-import { difference, template, viewOf } from './app'
-import type { Patch } from './app'
+// A story is a list of moves in one room, with the pages, the backend and the oracles that they concern.
+import type { Allowances } from './allowances'
+import { template } from './app'
 import { Backend } from './backend'
-import type { Snapshot } from './backend'
-import { comparable, mayReturn, mayStartFromTemplate } from './clientfaults'
+import { clock } from './browser/clock'
+import { Network } from './browser/network'
+import { Page } from './browser/page'
+import type { Traits } from './browser/page'
+import { Failure, refute } from './failure'
 import { Follower } from './follower'
-import { Model, emptyCopy } from './model'
-import type { Copy, Edit } from './model'
-import { Page, settle } from './page'
-import type { Acknowledged, Traits } from './page'
-import { Random } from './random'
-import type { Site } from './site'
-import { until } from './wait'
+import type { Mode } from './modes'
+import { Impossible, nothing } from './moves/move'
+import type { Line } from './moves/move'
+import { RoomOracle } from './oracle/room'
+import { leaks, screenFindings } from './oracle/screen'
+import type { Moment } from './oracle/timeline'
+import type { Site } from './site/site'
+import { formatLine } from './storyfile'
+import { describe, differences, idOf, viewOf } from './view'
 
-/** The room after a step. */
-export interface Moment {
-  snapshot: Snapshot
-  copy: Copy
-  /** What has led here from the previous moment, unless that was more than edits. */
-  edits?: Edit[]
-  /** Whether an archive's history must have it. */
-  recorded: boolean
+/** The time from one frame of a page to the next, in milliseconds. */
+export const frameTime = 17
+/** How long an idle page may take to be corrected. */
+const correctedWithin = 2000
+/** How long pages and server may go on talking after a move. */
+const quietWithin = 60_000
+
+function castOf({ rules, roles }: Mode): Traits[] {
+  if (roles) {
+    return [
+      { name: 'Tess', persistent: true, role: 'teacher' },
+      { name: 'Sam', persistent: true, role: 'student' },
+      { name: 'Sue', persistent: false },
+      { name: 'Max', persistent: false, role: 'assistant', lax: rules },
+    ]
+  }
+  return [
+    { name: 'Ada', persistent: true },
+    { name: 'Bob', persistent: false },
+    { name: 'Cleo', persistent: true, initialState: template },
+    rules ? { name: 'Careless', persistent: false, lax: true } : { name: 'Viewer', persistent: false, readOnly: true },
+  ]
 }
 
 export class Story {
-  readonly random: Random
-  readonly model = new Model()
+  readonly mode: Mode
   readonly backend: Backend
-  readonly pages: Page[]
-  /** The steps so far, and with `traced` the frames too. */
-  readonly told: string[] = []
-  readonly moments: Moment[] = []
-  /** The named versions, by name and by id. */
-  readonly versions = new Map<string, Moment>()
-  /** The index of the earliest moment that the store may go back to. */
-  durable = 0
-  failure?: Error
+  readonly network: Network
+  readonly oracle: RoomOracle
+  readonly follower = new Follower()
+  readonly pages: Page[] = []
+  /** The moves so far. */
+  readonly lines: Line[] = []
+  /** The named versions, each with its id. */
+  readonly versions = new Map<string, { id: string; moment: Moment }>()
+  /** The latest export. */
+  backup?: { folder: string; moment: Moment }
+  /** Throws unless the clients that the backend has shut out are still refused. */
+  checkBarriers?: () => Promise<void>
 
-  readonly trace = (line: string) => void (this.traced && this.told.push(`      ${line}`))
-  readonly #follower = new Follower(this.trace)
-  /** The room as each page saw it last. */
-  readonly #held = new Map<Page, Copy>()
-  #serial = 10
-  /** The highest timestamp that the room has had, and the one that it has now. */
-  #timestamps = { highest: 0, current: 0 }
+  /** Whether there has been a move since the last check. */
+  #unchecked = false
+  /** The index of the moment at the last check. */
+  #checked = 0
 
+  /** `trace` gets every move and every frame. */
   constructor(
     readonly site: Site,
-    readonly seed: number,
-    readonly traced: boolean,
+    readonly allowances: Allowances,
+    readonly trace?: (line: string) => void,
   ) {
-    this.random = new Random(seed)
-    this.backend = new Backend(site, `seed-${seed}`)
-    const cast: Traits[] = [
-      { name: 'Ada', writes: true, persistent: true },
-      { name: 'Bob', writes: true, persistent: false },
-      { name: 'Cleo', writes: true, persistent: true, initialState: template },
-      { name: 'Viewer', writes: false, persistent: this.random.oneIn(2) },
-    ]
-    this.pages = cast.map((traits) => new Page(this.backend.room, traits, this.trace))
-  }
-
-  get checks(): number {
-    return this.moments.length
+    clock.reset()
+    this.mode = site.mode
+    this.backend = new Backend(site, 'board')
+    this.oracle = new RoomOracle(this.backend, allowances)
+    this.network = new Network(site, (...message) => this.oracle.handled(...message), trace && ((line) => trace(`#     ${clock.now} ms: ${line}`)))
   }
 
   get now(): Moment {
-    return this.moments.at(-1)!
+    return this.oracle.now
   }
 
-  tell(step: string) {
-    this.told.push(step)
+  get line(): number {
+    return this.oracle.timeline.line
   }
 
-  /** Returns a number that the story has not used, so that every value names its edit. */
-  serial(): number {
-    return ++this.#serial
+  /** Starts the site, and loads the pages. They are offline, and there is no room yet. */
+  async begin(): Promise<void> {
+    await this.site.start()
+    for (const traits of castOf(this.mode)) await this.#open(this.backend.room, traits)
   }
 
-  async begin(mayFollow: boolean) {
-    for (const page of this.pages) await page.open()
-    if (this.random.oneIn(4) && mayFollow) {
-      this.tell('somebody looks into the room before it exists, and a follower opens its change stream')
-      await this.visit(this.backend.room, () => this.follow())
-      await this.backend.gone()
+  async #open(room: string, traits: Traits): Promise<Page> {
+    const page = new Page(room, traits)
+    await page.load(traits.initialState)
+    page.frame()
+    this.network.clients.set(page.clientId, page)
+    this.pages.push(page)
+    return page
+  }
+
+  /** Plays a move. If the move is impossible now, it has no effect, and the result says why. */
+  async play(line: Line): Promise<Impossible | undefined> {
+    const waited = this.#unchecked
+    if (!waited) line = { ...line, after: undefined }
+    if (line.after === undefined) await this.check()
+    this.lines.push(line)
+    if (line.after !== undefined) await this.wait(line.after)
+    this.trace?.(formatLine(line))
+    this.oracle.timeline.line = line.number
+    this.backend.node = line.number % this.site.variants.length
+    try {
+      await line.move.play(this, line.args)
+      this.#unchecked = true
+    } catch (error) {
+      if (!(error instanceof Impossible)) throw error
+      this.trace?.(`#     not played: ${error.message}`)
+      this.lines.pop()
+      if (waited) this.lines.push({ ...line, move: nothing, args: [] })
+      this.#unchecked = waited
+      return error
     }
-    this.tell('the backend creates the room from the template')
-    await this.backend.create({ timestamp: 1, state: template })
-    this.model.create(viewOf(template))
-    await this.check()
-    for (const page of this.pages) await this.bringBack(page)
   }
 
-  /** Brings everybody back, and compares them with a new page. */
-  async end() {
-    for (const page of this.random.shuffled(this.pages)) if (!page.online) await this.bringBack(page)
-    await this.follow()
-    await this.check()
-    await this.checkNewPage(this.backend.room)
+  #advance(milliseconds: number): void {
+    clock.advance(milliseconds)
+    this.site.pass(milliseconds)
   }
 
-  async close() {
-    this.#follower.stop()
-    await Promise.all(this.pages.map((page) => page.close()))
-  }
-
-  async follow() {
-    if (!this.#follower.following) await this.#follower.follow(`${this.site.apiURL(this.seed)}/v1/rooms/${this.backend.room}/changes`)
-  }
-
-  /** Disconnects everybody, and returns the pages that were online. */
-  async disconnect(): Promise<Page[]> {
-    const online = this.pages.filter((page) => page.online)
-    this.#follower.stop()
-    await Promise.all(online.map((page) => page.disconnect()))
-    return online
-  }
-
-  /** Brings back most of these pages, in any order. The others stay away for now. */
-  async bringBackMost(pages: Page[]) {
-    for (const page of this.random.shuffled(pages)) if (!this.random.oneIn(3)) await this.bringBack(page)
-  }
-
-  async reload(page: Page, forget = false) {
-    await page.close()
-    if (forget) page.forget()
-    if (forget || !page.traits.persistent) this.#held.delete(page)
-    await page.open(mayStartFromTemplate(this.now.snapshot.state) ? undefined : {})
-  }
-
-  async startAfresh(page: Page) {
-    this.tell(`${page.name} starts afresh, to avoid a fault of the client`)
-    await this.reload(page, true)
-  }
-
-  async bringBack(page: Page) {
-    if (!mayReturn(page, this.#held.get(page) ?? emptyCopy, this.model.room)) await this.startAfresh(page)
-    const [node, eager] = [this.random.below(this.site.nodes.length), this.random.oneIn(2)]
-    const unsent = Object.keys(page.unsent).length > 0 ? ` with ${JSON.stringify(page.unsent)}` : ''
-    this.tell(`${page.name} connects to node ${node}${eager ? ', with a frame after every message' : ''}${unsent}`)
-    await this.connect(page, this.#held.get(page) ?? emptyCopy, this.site.socketURL(node), eager)
-    await this.check()
-  }
-
-  /** Connects a page, and tells the model what it brings. `held` is the room as the page saw it last. */
-  protected async connect(page: Page, held: Copy, url: string, eager: boolean) {
-    if (page.traits.writes) {
-      this.model.fillIn(held)
-      this.model.edit(page.name, page.unsent)
+  /** Runs the pages' frames, and delivers the messages between them, until a condition holds. */
+  async runUntil(holds: () => boolean): Promise<void> {
+    for (const deadline = clock.now + quietWithin; !holds(); ) {
+      if (clock.now > deadline) throw new Failure('pages come to rest', 'the pages and the server never come to rest')
+      if (this.network.due) await this.network.deliver()
+      this.#advance(frameTime)
+      for (const page of this.pages) if (page.busy) page.frame()
     }
-    await page.connect(url, eager)
   }
 
-  /** Tells the model the edits that were acknowledged since the last check, in their order. */
-  protected takeEdits(edits: (Acknowledged & { page: Page })[]) {
-    for (const { page, patch } of edits) this.model.edit(page.name, patch)
+  get #quiet(): boolean {
+    return this.network.idle && !this.pages.some((page) => page.busy)
   }
 
-  /** Throws unless the document is what the edits allow, and everybody who is connected shows it. */
-  async check() {
-    const online = this.pages.filter((page) => page.online && !page.hidden)
-    await settle(online)
-    const edits = this.pages.flatMap((page) => page.takeAcknowledged().flatMap((edit) => (page.traits.writes ? [{ ...edit, page }] : [])))
-    this.takeEdits(edits.sort((a, b) => a.timestamp - b.timestamp))
+  /** Lets time pass. While all is quiet, it passes in longer strides than a frame. */
+  async wait(milliseconds: number): Promise<void> {
+    for (const end = clock.now + milliseconds; clock.now < end; ) {
+      if (this.#quiet) this.#advance(Math.min(end - clock.now, 1000))
+      await this.site.drain()
+      await this.runUntil(() => this.#quiet || clock.now >= end)
+    }
+  }
+
+  /** Waits until no page has anything to send or to receive. It sends nothing in a page's name. */
+  async settle(): Promise<void> {
+    if (this.#quiet) await this.site.drain()
+    await this.runUntil(() => this.#quiet)
+    this.oracle.settle()
+  }
+
+  /** Throws unless everybody who is connected comes to show the room. Without `again`, a move is checked only once. */
+  async check(again = false): Promise<void> {
+    if (!this.#unchecked && !again) return
+    this.#unchecked = false
+    for (let round = 0; !(await this.#judgePages()); round++) if (round > this.pages.length) throw new Failure('remedies work', 'a page stays wrong after its remedy')
+
+    const { follower } = this
+    const behind = () => (follower.following ? differences(viewOf(follower.state), this.now.view) : [])
+    const findings = () => behind().map((found) => ({ ...found, room: this.now }))
+    await this.site.eventually(() => findings().every((found) => this.allowances.covering('follower', found)))
+    for (const found of findings()) this.allowances.excuse('follower', found, new Failure('the change stream', describe(found, 'the follower has', 'the room has')))
+    if (follower.refused) throw new Failure('the change stream', `the change stream is refused with ${follower.refused}`)
+  }
+
+  /** Judges the pages. If an allowance covers a wrong screen, it applies the remedy and returns false. */
+  async #judgePages(): Promise<boolean> {
+    const { allowances, oracle } = this
+    await this.settle()
+    const shown = this.pages.filter((page) => page.online && !page.hidden)
+    const look = () => shown.flatMap((page) => screenFindings(page, oracle.timeline, this.mode))
+    let findings = look()
+    if (findings.some((finding) => allowances.covering('screen', finding)?.remedy !== 'none')) {
+      await this.wait(correctedWithin)
+      await this.settle()
+      findings = look()
+    }
+
+    const remedies = new Map<Page, string>()
+    for (const finding of findings) {
+      const failure = () => new Failure('pages show the room', describe(finding, `${finding.page.name} shows`, 'the room has'))
+      const { remedy = 'start afresh' } = allowances.excuse('screen', finding, failure)
+      if (remedy !== 'none' && remedies.get(finding.page) !== 'move the cursor') remedies.set(finding.page, remedy)
+    }
     for (const page of this.pages) {
-      if (page.resent) this.model.loseTrack()
-      page.resent = false
+      if (page.cycles.size > 0) allowances.excuse('cycle', page, new Failure('no page hangs', `in a frame of ${page.name}, ${idOf([...page.cycles][0])} is its own ancestor`))
+      page.cycles.clear()
+      if (this.mode.roles) refute('refused values stay private', leaks(page, oracle.timeline.moments.slice(this.#checked), oracle.taken))
     }
-
-    const snapshot = await this.backend.document()
-    const document = viewOf(snapshot.state)
-    this.model.judge(document)
-    if (this.site.hasArchive) this.#checkTimestamps(edits.map(({ timestamp }) => timestamp), snapshot.timestamp)
-    const changed = snapshot.timestamp !== this.moments.at(-1)?.snapshot.timestamp
-    this.moments.push({ snapshot, copy: this.model.room, edits: this.model.takeEdits(), recorded: true })
-    // No client would resend a backend's change, so one node has it on disk before it answers.
-    if (this.backend.wrote && changed && this.site.single) this.stored()
-    this.backend.wrote = false
-    for (const page of online) {
-      refute(difference(page.name, comparable(page, document), document))
-      this.#held.set(page, this.model.room)
+    for (const page of shown) oracle.shows(page)
+    for (const [page, remedy] of remedies) {
+      this.trace?.(`#     the remedy for ${page.name}: ${remedy}`)
+      if (remedy === 'move the cursor') page.moveCursor()
+      else await this.startAfresh(page)
     }
-    const behind = () => (this.#follower.following ? difference('the follower', viewOf(this.#follower.state), document) : '')
-    await until(() => `the follower catches up\n${behind()}`, () => !behind())
+    if (remedies.size > 0) return false
+    for (const page of shown) page.unjudged = []
+    if (this.pages.some((page) => page.hidden)) return true
+    for (const page of this.pages) page.log = []
+    oracle.taken = []
+    this.#checked = this.now.index
+    return true
   }
 
-  /** Throws unless every timestamp since the last check is above all earlier ones, also those that the store has lost. */
-  #checkTimestamps(acknowledged: number[], current: number) {
-    let { highest } = this.#timestamps
-    for (const timestamp of current === this.#timestamps.current || acknowledged.includes(current) ? acknowledged : [...acknowledged, current]) {
-      if (timestamp <= highest) throw new Error(`timestamp ${timestamp} was issued after ${highest}`)
-      highest = timestamp
-    }
-    this.#timestamps = { highest, current }
+  /** Takes pages offline. Their last edits may be on their way, and go unacknowledged. */
+  async disconnect(pages: Page[]): Promise<void> {
+    const buffering = () => pages.some((page) => page.buffering)
+    if (buffering() && this.allowances.use('buffered-edit-overtaken')) await this.runUntil(() => !buffering())
+    for (const page of pages) page.disconnect()
+  }
+
+  /** Shows the hidden tabs, and checks them. */
+  async showTabs(): Promise<void> {
+    const hidden = this.pages.filter((page) => page.hidden)
+    for (const page of hidden) page.show()
+    if (hidden.length > 0) await this.check(true)
+  }
+
+  async everybodyLeaves(): Promise<void> {
+    await this.showTabs()
+    await this.disconnect(this.pages)
+    this.follower.stop()
+  }
+
+  /** Loads a page again. It is then offline, and has run no frame. */
+  async reload(page: Page, keep: Parameters<Page['unload']>[0]): Promise<void> {
+    page.disconnect()
+    await this.runUntil(() => this.network.idle)
+    await page.unload(keep)
+    const { initialState, persistent } = page.traits
+    const unfit = initialState && (!persistent || Object.keys(initialState).some((key) => !(key in this.now.snapshot.state)))
+    await page.load(unfit && this.allowances.use(persistent ? 'initial-state-unsent' : 'initial-state') ? undefined : initialState)
+  }
+
+  /** Reloads a page without its stored copy. */
+  async startAfresh(page: Page): Promise<void> {
+    const { online } = page
+    await this.reload(page, 'nothing')
+    page.frame()
+    if (online) page.connect()
   }
 
   /** Opens a new page in a room, and closes it after `meanwhile`. */
-  async visit(room: string, meanwhile: (page: Page) => unknown) {
-    const page = new Page(room, { name: 'a new page', writes: true, persistent: false }, this.trace)
-    await page.open()
-    try {
-      await page.connect(this.site.socketURL(this.random.below(2)), false)
-      await settle([page])
-      await meanwhile(page)
-    } finally {
-      await page.close()
-    }
+  async visit(room: string, meanwhile: () => Promise<void>): Promise<void> {
+    const page = await this.#open(room, { name: 'Newcomer', persistent: false })
+    page.route = { ...page.route, node: this.backend.node }
+    page.connect()
+    await this.settle()
+    await meanwhile()
+    page.disconnect()
+    await this.settle()
+    this.pages.pop()
   }
-
-  /** Throws unless a new page in this room shows the story's document. */
-  async checkNewPage(room: string) {
-    await this.visit(room, (page) => refute(difference(page.name, page.view(), viewOf(this.now.snapshot.state))))
-  }
-
-  /** Finds the moment that the store has gone back to. It throws if there is none that the guarantees allow. */
-  async findMoment() {
-    const { timestamp, state } = await this.backend.document()
-    const same = (other: Patch) => !difference('', viewOf(other), viewOf(state))
-    const moment = this.moments.slice(this.durable).findLast(({ snapshot }) => snapshot.timestamp === timestamp && same(snapshot.state))
-    if (!moment) throw new Error(`the room is back in a state that it has not had since it was last stored: timestamp ${timestamp}, ${JSON.stringify(state)}`)
-    this.tell(`the room is back at timestamp ${timestamp}, from ${this.now.snapshot.timestamp}`)
-    this.model.goBack(moment.copy)
-    this.mayLoseHistory(this.moments.indexOf(moment))
-    this.#timestamps.current = timestamp
-  }
-
-  /** Notes that the history may lack the moments after the one with this index. */
-  mayLoseHistory(after = this.durable) {
-    for (const moment of this.moments.slice(after + 1)) moment.recorded = false
-    this.model.loseTrack()
-  }
-
-  /** Waits until a room that Redis has rolled back has taken what it lacks from the archive. */
-  async awaitRecovery() {
-    this.model.loseTrack()
-    let lacking = ''
-    await until(
-      () => `the room has what the archive had\n${lacking}`,
-      async () => {
-        const { timestamp, state } = await this.backend.document()
-        this.#timestamps.current = timestamp
-        return !(lacking = difference('the room', viewOf(state), viewOf(this.now.snapshot.state)))
-      },
-    )
-  }
-
-  /** Notes that the store has the room as it is now. */
-  stored() {
-    this.durable = this.moments.length - 1
-  }
-}
-
-export function refute(difference: string) {
-  if (difference) throw new Error(difference)
 }

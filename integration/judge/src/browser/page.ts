@@ -1,0 +1,211 @@
+// A page: the whole published client, a CanvasStore on an ECS world. The judge reads its private state, and never writes it.
+import { CanvasStore } from '@woven-ecs/canvas-store'
+import { Board, Cursor, components, defaultRole, laxComponents } from '../app'
+import { Failure } from '../failure'
+import { token } from '../site/site'
+import type { Frame } from '../site/site'
+import { inCycles, isEmpty } from '../view'
+import type { Patch, View } from '../view'
+import { Canvas } from './canvas'
+import type { Ids } from './canvas'
+import { clock } from './clock'
+import type { Client, Route } from './network'
+import { useDatabases } from './storage'
+import type { Databases } from './storage'
+
+/** The private parts of canvas-store 2.0.1 that the judge reads. */
+interface Insides {
+  ecsAdapter: Ids
+  historyAdapter: { undoStack: { inverse: Patch }[]; dirty: boolean }
+  persistenceAdapter: { writeChain: Promise<void> } | null
+  websocketAdapter: {
+    isOnline: boolean
+    lastTimestamp: number
+    offlineBuffer: Patch
+    documentSendBuffer: Patch[]
+    ephemeralSendBuffer: Patch[]
+    pendingDocumentPatches: Patch[]
+    pendingEphemeralPatches: Patch[]
+  }
+}
+
+export interface Traits {
+  name: string
+  persistent: boolean
+  readOnly?: boolean
+  /** The claim of its token. */
+  role?: string
+  initialState?: Patch
+  /** Whether it runs the careless build. */
+  lax?: boolean
+}
+
+/** A frame that a page has sent or received. */
+export interface Logged extends Frame {
+  sent: boolean
+  /** The milliseconds since the page last sent a frame. */
+  silence: number
+  /** The offline edits that the page had not disposed of. */
+  unsent: Patch
+}
+
+export const isAnswer = ({ messageId }: Frame): boolean => messageId?.includes('-resync-') === true
+
+export class Page implements Client {
+  route: Route = { node: 0, delay: 0, spacing: 0 }
+  role = defaultRole
+  /** Whether the page is meant to be connected. If its socket closes meanwhile, the client reconnects by itself. */
+  online = false
+  /** Whether the page is in a hidden tab: its socket works, but it runs no frames, and so sends no edits. */
+  hidden = false
+  /** The frames since its screen was last judged. */
+  log: Logged[] = []
+  /** The keys of the frames that it has shown in a cycle since then. An editor hangs on a cycle. */
+  readonly cycles = new Set<string>()
+  /** The offline edits with which it has returned, until it sends its next patch. */
+  returnedWith: Patch = {}
+  /** The edits that were acknowledged just before its connection ended, so that its screen was not judged after them. */
+  unjudged: Patch[] = []
+
+  #sentAt = 0
+  #databases: Databases = new Map()
+  #store!: CanvasStore
+  #canvas!: Canvas
+
+  constructor(
+    readonly room: string,
+    readonly traits: Traits,
+  ) {}
+
+  get name(): string {
+    return this.traits.name
+  }
+
+  get clientId(): string {
+    return this.name.toLowerCase()
+  }
+
+  get writes(): boolean {
+    return !this.traits.readOnly
+  }
+
+  get view(): View {
+    return this.#canvas.view
+  }
+
+  get #token(): string {
+    return token(this.room, this.writes, this.name, this.traits.role)
+  }
+
+  get #insides(): Insides {
+    return this.#store as unknown as Insides
+  }
+
+  /** The edits that the page will send when it returns. */
+  get unsent(): Patch {
+    return this.#insides.websocketAdapter.offlineBuffer
+  }
+
+  /** The timestamp with which it will return. */
+  get lastTimestamp(): number {
+    return this.#insides.websocketAdapter.lastTimestamp
+  }
+
+  /** The patch that an undo would write. */
+  get nextUndo(): Patch | undefined {
+    return this.#insides.historyAdapter.undoStack.at(-1)?.inverse
+  }
+
+  /** Whether an edit waits for the client's send interval. */
+  get buffering(): boolean {
+    return this.online && this.#insides.websocketAdapter.documentSendBuffer.length > 0
+  }
+
+  /** Whether the page has anything left to show or to send, or has yet to reconnect. */
+  get busy(): boolean {
+    const { websocketAdapter: adapter, historyAdapter } = this.#insides
+    if (this.hidden) return false
+    if (historyAdapter.dirty || adapter.pendingDocumentPatches.length + adapter.pendingEphemeralPatches.length > 0) return true
+    return this.online && (!adapter.isOnline || this.buffering || adapter.ephemeralSendBuffer.length > 0 || !isEmpty(this.unsent))
+  }
+
+  /** Loads the page. It has run no frame yet, and is offline. */
+  async load(initialState?: Patch): Promise<void> {
+    const build = this.traits.lax ? laxComponents : components
+    this.#store = new CanvasStore({
+      history: { commitCheckpointAfterFrames: 1 },
+      persistence: this.traits.persistent ? { documentId: this.room } : undefined,
+      initialState: structuredClone(initialState),
+      websocket: { url: 'ws://127.0.0.1/', documentId: this.room, clientId: this.clientId, token: this.#token, startOffline: true },
+    })
+    useDatabases(this.#databases) // the client opens its databases at once
+    await this.#store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
+    this.#canvas = new Canvas(build, this.#insides.ecsAdapter)
+  }
+
+  /** Closes a page that is offline. Its browser keeps all writes to IndexedDB, only the finished writes, or nothing. */
+  async unload(keep: 'all' | 'finished' | 'nothing'): Promise<void> {
+    await this.#insides.persistenceAdapter?.writeChain
+    if (keep !== 'all') this.#databases = keep === 'finished' ? structuredClone(this.#databases) : new Map<never, never>()
+    this.#store.close()
+  }
+
+  /** Gives the page a token with another role, which it sends at once if it is connected. */
+  renewToken(role: string): void {
+    this.traits.role = role
+    this.#store.setToken(this.#token)
+  }
+
+  connect(): void {
+    this.online = true
+    this.#store.connect().catch(() => {}) // the client tries again
+  }
+
+  disconnect(): void {
+    const acknowledged = this.log.filter(({ messageId }) => this.log.some((ack) => ack.type === 'ack' && ack.messageId === messageId))
+    this.unjudged.push(...acknowledged.flatMap(({ documentPatches = [] }) => documentPatches))
+    this.online = false
+    this.#store.disconnect()
+  }
+
+  frame(): void {
+    if (this.hidden) return
+    try {
+      this.#store.sync(this.#canvas.ctx)
+      if (this.#canvas.draw() && !this.traits.lax) for (const key of inCycles(this.view)) this.cycles.add(key)
+    } catch (error) {
+      throw new Failure('no page throws', `${this.name} throws ${String(error)}`)
+    }
+  }
+
+  show(): void {
+    this.hidden = false
+    this.frame()
+  }
+
+  /** Makes an edit, and runs the frame that takes it. */
+  edit(change: (canvas: Canvas) => void): void {
+    change(this.#canvas)
+    this.frame()
+  }
+
+  undo(): void {
+    this.edit(() => this.#store.undo())
+  }
+
+  moveCursor(): void {
+    this.edit((canvas) => canvas.moveCursor(this.clientId))
+  }
+
+  sent(frame: Frame): void {
+    this.log.push({ ...frame, sent: true, silence: clock.now - this.#sentAt, unsent: this.unsent })
+    this.#sentAt = clock.now
+    if (frame.type !== 'patch') this.role = this.traits.role ?? defaultRole
+    if (frame.type === 'reconnect') this.returnedWith = frame.documentPatches?.[0] ?? {}
+    if (frame.type === 'patch' && !isAnswer(frame)) this.returnedWith = {}
+  }
+
+  received(frame: Frame): void {
+    this.log.push({ ...frame, sent: false, silence: clock.now - this.#sentAt, unsent: this.unsent })
+  }
+}

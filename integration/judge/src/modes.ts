@@ -1,0 +1,32 @@
+/** A way to run Weft, and with it a kind of story. */
+export interface Mode {
+  name: string
+  /** A simulated node, the binary as one node, or two nodes of the binary with a Redis. */
+  site: 'simulated' | 'binary' | 'cluster'
+  /** Whether there is an archive, and so a history. */
+  archive?: boolean
+  /** Whether rules check values, trees and the number of entities. */
+  rules?: boolean
+  roles?: boolean
+  /** How many stories CI plays, from seed 0 on. */
+  stories: number
+}
+
+export const modes: Mode[] = [
+  { name: 'single', site: 'simulated', stories: 40 },
+  { name: 'single-archive', site: 'simulated', archive: true, stories: 30 },
+  { name: 'rules', site: 'simulated', rules: true, stories: 30 },
+  { name: 'roles', site: 'simulated', roles: true, stories: 40 },
+  { name: 'all', site: 'simulated', archive: true, rules: true, roles: true, stories: 30 },
+  { name: 'archive', site: 'cluster', archive: true, stories: 3 },
+  { name: 'cluster', site: 'cluster', stories: 4 },
+  { name: 'rules-cluster', site: 'cluster', rules: true, stories: 2 },
+  { name: 'roles-cluster', site: 'cluster', roles: true, stories: 2 },
+  { name: 'binary', site: 'binary', stories: 2 },
+]
+
+export function modeNamed(name: string): Mode {
+  const mode = modes.find((mode) => mode.name === name)
+  if (!mode) throw new Error(`there is no mode "${name}"; the modes are ${modes.map((mode) => mode.name).join(', ')}`)
+  return mode
+}

@@ -1,0 +1,95 @@
+// The moves that need an archive: reading an earlier moment, going back to it, and undoing an author's changes.
+import { boardKey } from '../app'
+import { backendClient } from '../backend'
+import type { When } from '../backend'
+import { Failure } from '../failure'
+import { Revert } from '../oracle/revert'
+import type { Moment } from '../oracle/timeline'
+import type { Story } from '../story'
+import { describe, differences, equal, json, viewOf } from '../view'
+import { move, need } from './move'
+import { recreate, undoing } from './undoing'
+
+/** Names a moment for the API: by a version's name or id if it has one, or else by its timestamp. */
+function when({ mode, versions, line }: Story, moment: Moment): When {
+  const [name, version] = [...versions].find(([, version]) => version.moment === moment) ?? []
+  need(mode.archive && (version || moment.recorded), 'the history need not have that moment')
+  return version ? { version: line % 2 ? name! : version.id } : { at: moment.snapshot.timestamp }
+}
+
+export const lookBack = move('the backend reads the moment after line {moment}', async (story, moment) => {
+  const read = await story.backend.document(when(story, moment))
+  if (!equal(read, moment.snapshot)) throw new Failure('moments are exact', `it is ${json(read)}, and was ${json(moment.snapshot)}`)
+})
+
+export const saveVersion = move('the backend saves the moment after line {moment} as a version', async (story, moment) => {
+  const [name, past] = [`version-${story.line}`, when(story, moment)]
+  const { id } = await story.backend.saveVersion(name, moment === story.now ? undefined : past)
+  story.versions.set(name, { id, moment })
+})
+
+export const restoreMoment = move('the backend restores the moment after line {moment}', async (story, moment) => {
+  await undoing(story, 'restore', when(story, moment))
+  await story.oracle.changed('restore', (model) => model.restore(moment.view))
+})
+
+async function restorePart(story: Story, moment: Moment, keys: string[] | undefined, onlyDeleted: boolean): Promise<void> {
+  const [then, now] = [moment.view, story.now.view]
+  await undoing(story, 'restore', { ...when(story, moment), keys, onlyDeleted })
+  const restored = (keys ?? Object.keys(then)).filter((key) => (onlyDeleted ? !now[key] : key !== boardKey || then[key]))
+  await story.oracle.changed('restore', (model) => model.rewrite(restored, then))
+}
+
+export const restoreKeys = move('the backend restores {words} as after line {moment}', (story, keys, moment) => restorePart(story, moment, keys, false))
+export const undeleteKeys = move('the backend undeletes {words} as after line {moment}', (story, keys, moment) => restorePart(story, moment, keys, true))
+export const undeleteAll = move('the backend undeletes all that existed after line {moment}', (story, moment) => restorePart(story, moment, undefined, true))
+
+export const restoreDeletedRoom = move('the backend deletes the room and restores the moment after line {moment}', (story, moment) => {
+  const request = { ...when(story, moment), onlyDeleted: story.line % 2 === 0 }
+  return recreate(story, moment.view, () => story.backend.undo('restore', request))
+})
+
+/** Reverts an author's changes after `start` and up to `end`, and reports whether anything has changed. */
+async function revertSpan(story: Story, author: string, start: Moment, end: Moment): Promise<boolean> {
+  const { oracle, allowances, now } = story
+  const moments = oracle.timeline.revertible().filter(({ index }) => index >= start.index)
+  need(story.mode.archive && moments[0] === start, 'the history need not have that span')
+  need(start.snapshot.timestamp < end.snapshot.timestamp, 'the span is empty')
+  // Under roles, scripts write with the subjects of the pages.
+  const byClient = author === backendClient || (!story.mode.roles && story.line % 2 === 0)
+  const span = { from: start.snapshot.timestamp + 1, to: end === now ? undefined : end.snapshot.timestamp }
+  const { skipped = [], repairs = [] } = await undoing(story, 'revert', { ...span, ...(byClient ? { clientId: author.toLowerCase() } : { subject: author }) })
+
+  const revert = new Revert(moments, (moment) => moment.author === author && moment.index <= end.index)
+  await oracle.changed('revert', (model, { state }) => {
+    const after = viewOf(state)
+    for (const fault of revert.faults(after, skipped, repairs.map(({ key }) => key))) allowances.excuse('revert', ...fault)
+    model.rewrite(differences(after, now.view).map(({ key }) => key), after)
+  })
+  return story.now.snapshot.timestamp !== now.snapshot.timestamp
+}
+
+export const revert = move('the backend reverts {word} after line {moment} and up to line {moment}', revertSpan)
+
+/** More rounds than any span needs: each undoes at least the latest change that is left. */
+const mostRounds = 40
+
+/** Reverting every author of a span, until nothing changes, gives the state before it. Singletons lose no field. */
+export const revertEverybody = move('the backend reverts {words} after line {moment}, until nothing changes', async (story, authors, start) => {
+  const end = story.now
+  const span = story.oracle.timeline.moments.slice(start.index)
+  need(span.slice(1).every(({ author }) => !author || authors.includes(author)), 'the span has other authors too')
+  for (let round = 0, changed = true; changed; round++) {
+    if (round === mostRounds) throw new Failure('reverts end', 'the reverts never end')
+    changed = false
+    for (const author of authors) {
+      changed = (await revertSpan(story, author, start, end)) || changed
+      await story.check(true)
+    }
+  }
+  const whole = new Revert(span, () => true)
+  for (const found of differences(story.now.view, start.view)) {
+    if (found.key === boardKey && !(found.field in (start.snapshot.state[boardKey] ?? {}) && boardKey in start.view)) continue
+    story.allowances.excuse('revertAll', whole.contextOf(found.key), new Failure('reverting everybody', describe(found, 'after reverting everybody the room has', 'and it had')))
+  }
+})

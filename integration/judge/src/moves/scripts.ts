@@ -1,0 +1,55 @@
+// The moves of programs that speak the protocol themselves, in somebody's name and in any role.
+import { isBufferDelta } from '@woven-ecs/canvas-store'
+import { Socket } from '../browser/network'
+import type { Client } from '../browser/network'
+import { Failure } from '../failure'
+import { token } from '../site/site'
+import type { Frame } from '../site/site'
+import type { Story } from '../story'
+import { isEmpty, json } from '../view'
+import { move, need } from './move'
+
+/** Opens a socket, and sends each frame when the frame before it has been answered. The last must be acknowledged. */
+async function run(story: Story, writer: Pick<Client, 'name' | 'role' | 'reckless'>, ...frames: (Frame & { protocolVersion?: number })[]): Promise<void> {
+  const { room, node } = story.backend
+  let acknowledged = false
+  story.network.clients.set('script', {
+    ...writer,
+    clientId: 'script',
+    writes: true,
+    route: { node, delay: 0, spacing: 0 },
+    received({ type }) {
+      if (type === 'synced') socket.send(json(frames.shift()))
+      acknowledged ||= type === 'ack'
+    },
+  })
+  const query = new URLSearchParams({ roomId: room, clientId: 'script', token: token(room, true, writer.name, writer.role) })
+  const socket = new Socket(`ws://127.0.0.1/?${query.toString()}`)
+  socket.addEventListener('open', () => socket.send(json(frames.shift())))
+  await story.settle()
+  if (!acknowledged || socket.readyState !== Socket.OPEN) throw new Failure('sockets stay open', "the script's socket was closed, or its message was not acknowledged")
+  socket.close()
+}
+
+export const reckless = move('a reckless script sends {patch} with the presence {patch}', (story, patch, presence) => {
+  need(story.mode.rules, 'this mode has no rules')
+  const lacksFields = (key: string) => Object.keys(story.now.view[key] ?? {}).some((name) => !(name in patch[key]))
+  story.allowances.avoid('whole-component-incomplete', Object.keys(patch).some((key) => patch[key]._exists && (lacksFields(key) || Object.values(patch[key]).some(isBufferDelta))))
+  return run(story, { name: 'Script', role: 'teacher', reckless: true }, { type: 'patch', messageId: 'reckless', documentPatches: [patch], ephemeralPatches: [presence] })
+})
+
+/** The script also tries to appear as the principal. */
+export const wild = move('a script of {page} sends {patch} as {word}', (story, { name }, patch, role) => {
+  need(story.mode.roles, 'this mode has no roles')
+  const presence = { [`${name}/User`]: { _exists: true, userId: 'Principal' } }
+  return run(story, { name, role }, { type: 'patch', messageId: 'wild', documentPatches: [patch], ephemeralPatches: [presence] })
+})
+
+export const forge = move('a script of {page} claims to be {number} changes ahead, and answers the resync with {patch} as {word}', (story, { name }, ahead, patch, role) => {
+  need(story.mode.roles && isEmpty(story.oracle.permitted({ name, role, writes: true }, patch)), 'the role must forbid all of the answer')
+  const { moments } = story.oracle.timeline
+  const outage = moments.findLast(({ kind }) => kind === 'crash' || kind === 'import')
+  story.allowances.avoid('forged-resync-after-crash', outage?.snapshot.timestamp === story.now.snapshot.timestamp)
+  const claim = { type: 'reconnect', protocolVersion: 2, lastTimestamp: story.now.snapshot.timestamp + ahead }
+  return run(story, { name, role }, claim, { type: 'patch', messageId: 'script-resync-1', documentPatches: [patch], ephemeralPatches: [{}] })
+})

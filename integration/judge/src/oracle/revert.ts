@@ -1,0 +1,170 @@
+// The oracle of a revert, after docs/history.md. It works from the moments that the judge has seen, never from the server's history.
+import { blankBoard, boardKey } from '../app'
+import { Failure } from '../failure'
+import { describe, differences, equal, hasEntity, idOf, isLink, valueIn } from '../view'
+import type { Difference, Fields, View } from '../view'
+import type { Moment } from './timeline'
+
+/** The effect of one change on one component. Values are undefined while the component does not exist. */
+interface Effect {
+  moment: Moment
+  selected: boolean
+  fields: string[]
+  before?: Fields
+  after?: Fields
+}
+
+/** The history of a component, of the rest of its entity and of linked entities, since a span began. */
+export interface RevertContext {
+  /** Whether any work has been undone. */
+  undoneWork: boolean
+  /** Whether a link has been written. */
+  linked: boolean
+  /** How many changes there were. */
+  changes: number
+}
+
+/** An outcome of a revert that is not as the changes give it. */
+export interface RevertFinding extends RevertContext {
+  /** Whether the outcome has a value that the component has not had since then. */
+  invented: boolean
+}
+
+const linksOf = (fields: Fields = {}) => Object.keys(fields).flatMap((name) => (isLink(name) && fields[name] ? [fields[name] as string] : []))
+const isUndo = ({ kind }: Moment) => kind === 'restore' || kind === 'revert'
+const versionOf = ({ snapshot }: Moment, key: string) => snapshot.state[key]?._version ?? null
+
+/**
+ * Returns the values that a field may have once the selected effects are taken back, newest first, as far as no other
+ * work stands in the way. Undone work and its undoing are nobody's work, so the search goes on from the state that was
+ * brought back. Where several earlier states have that value, each gives an outcome.
+ */
+function outcomes(all: Effect[], field: string): unknown[] {
+  const valueOf = (state?: Fields) => (field === '_exists' ? state !== undefined : state?.[field])
+  const effects = all.filter(({ before, after }) => !equal(valueOf(before), valueOf(after)))
+  // results[i] is for the state after i effects.
+  const results = [[valueOf(all[0].before)]]
+  for (const [i, { selected, moment, after }] of effects.entries()) {
+    const broughtBack = effects.slice(0, i).flatMap((earlier, j) => {
+      const undoes = isUndo(moment) || earlier.moment.author === moment.author
+      return undoes && equal(valueOf(earlier.before), valueOf(after)) ? results[j] : []
+    })
+    results.push([...new Set([...(selected ? results[i] : broughtBack.length === 0 || moment.kind !== 'revert' ? [valueOf(after)] : []), ...broughtBack])])
+  }
+  return results.at(-1)!
+}
+
+/** Reports whether somebody else has edited a component since the author created it. */
+function adopted(effects: Effect[]): boolean {
+  return effects.slice(effects.findLastIndex(({ before }) => !before)).some(({ selected, after }) => !selected && after)
+}
+
+/** Reports whether an effect is a restore or a revert, or puts back an earlier value or absence. */
+function undoesWork({ moment, fields, before, after }: Effect, i: number, effects: Effect[]): boolean {
+  const isBack = (state?: Fields) => (before && after ? state && fields.some((name) => equal(state[name], after[name])) : !state === !after)
+  return isUndo(moment) || effects.slice(0, i).some((earlier) => isBack(earlier.before))
+}
+
+/** Reports whether somebody else has replaced a value that the author's last selected change had written. */
+function overwritten(effects: Effect[]): boolean {
+  const { moment, fields, before, after } = effects.findLast(({ selected }) => selected)!
+  const now = effects.at(-1)!.after
+  if (!before || !after || !now || effects.some((later) => later.moment.index > moment.index && later.moment.author === moment.author)) return false
+  return fields.some((name) => !equal(after[name], now[name]) && !equal(before[name], now[name]))
+}
+
+export class Revert {
+  readonly #effects = new Map<string, Effect[]>()
+
+  /** `moments` runs from the moment before the span to the present. */
+  constructor(
+    readonly moments: Moment[],
+    selects: (moment: Moment) => boolean,
+  ) {
+    for (const [i, moment] of moments.slice(1).entries()) {
+      const found = differences(moment.view, moments[i].view)
+      const recast = Object.keys(moment.view).filter((key) => versionOf(moment, key) !== versionOf(moments[i], key))
+      for (const key of new Set([...found.map(({ key }) => key), ...recast])) {
+        const fields = found.filter((difference) => difference.key === key).map(({ field }) => field)
+        const effect = { moment, selected: selects(moment), fields, before: moments[i].view[key], after: moment.view[key] }
+        this.#effects.set(key, [...(this.#effects.get(key) ?? []), effect])
+      }
+    }
+  }
+
+  /** Lists the fields of a document that are none of their outcomes. A singleton is never deleted, and loses no field. */
+  *#differences(after: View): Generator<Difference> {
+    const { view: before } = this.moments.at(-1)!
+    for (const key of new Set([...Object.keys({ ...before, ...after }), ...this.#effects.keys()])) {
+      const effects = this.#effects.get(key)
+      for (const field of ['_exists', ...Object.keys(after[key] ?? {})]) {
+        const [actual, had] = [valueIn(after, key, field), valueIn(before, key, field)]
+        let allowed = effects ? outcomes(effects, field) : [had]
+        if (key === boardKey && allowed.some((value) => !value)) allowed = field === '_exists' ? [had] : this.moments.map(({ view }) => view[key]?.[field])
+        if (field === '_exists' && had && effects && adopted(effects) && !effects.some(undoesWork)) allowed = [true]
+        // A link that would come back to an entity whose creation was reverted becomes null.
+        if (isLink(field) && allowed.some((id) => this.#goneByRevert(id, after))) allowed = [...allowed, null]
+        if (!allowed.some((value) => equal(value, actual))) yield { key, field, actual, expected: allowed[0] }
+      }
+    }
+  }
+
+  #goneByRevert(id: unknown, after: View): boolean {
+    return !hasEntity(after, id) && this.moments.findLast(({ parent }) => parent && hasEntity(parent.view, id))?.kind === 'revert'
+  }
+
+  /** Returns the effects on each component of a key's entity, and of the entities that links have tied to it. */
+  #related(key: string): Effect[][] {
+    const ids = new Set([idOf(key)])
+    const ties = this.moments.flatMap(({ view }) => Object.keys(view).flatMap((from) => linksOf(view[from]).map((to) => [idOf(from), to])))
+    for (const id of ids) for (const tie of ties) if (tie.includes(id)) ids.add(tie[0]).add(tie[1])
+    return [...this.#effects].flatMap(([other, effects]) => (ids.has(idOf(other)) ? [effects] : []))
+  }
+
+  /** Reports whether others have done later work that a key may have to stay for. */
+  #mayBeSkipped(key: string): boolean {
+    const related = this.#related(key).flat()
+    const first = Math.min(...related.filter(({ selected }) => selected).map(({ moment }) => moment.index))
+    return related.some(({ selected, moment }) => !selected && moment.index > first)
+  }
+
+  /** Reports whether a key's fields can be undone one by one: nothing is created, deleted, linked or migrated. */
+  #isPlain(key: string): boolean {
+    const plain = ({ before, after, fields }: Effect) => before && after && !fields.some(isLink)
+    return this.#related(key).flat().every(plain) && this.moments.every((moment) => versionOf(moment, key) === versionOf(this.moments[0], key))
+  }
+
+  contextOf(key: string): RevertContext {
+    const related = this.#related(key)
+    return {
+      undoneWork: related.some((effects) => effects.some(undoesWork)),
+      linked: related.flat().some(({ before, after }) => !equal(linksOf(before), linksOf(after))),
+      changes: new Set(related.flat().map(({ moment }) => moment)).size,
+    }
+  }
+
+  /** Lists the faults of a revert: each component must be right, or be listed as skipped for a reason. */
+  *faults(after: View, skipped: string[], repaired: string[]): Generator<[RevertFinding, Failure]> {
+    const fault = (key: string, message: string, invented = false): [RevertFinding, Failure] => [
+      { invented, ...this.contextOf(key) },
+      new Failure('a revert is right', message),
+    ]
+    const touched = (key: string) => this.#effects.get(key)?.some(({ selected }) => selected)
+    for (const difference of this.#differences(after)) {
+      const { key, field, actual } = difference
+      const had = (actual === null && isLink(field)) || this.moments.some(({ view }) => equal(valueIn({ [boardKey]: blankBoard, ...view }, key, field), actual))
+      if (repaired.map(idOf).includes(idOf(key)) || (had && touched(key) && skipped.includes(key) && !this.#isPlain(key))) continue
+      yield fault(key, describe(difference, 'the revert gives', 'and should give'), !had || !touched(key))
+    }
+    for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key)) yield fault(key, `${key} is listed as skipped, but nobody has built on it`)
+    for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(effects) && !skipped.includes(key)) yield fault(key, `${key} is not listed as skipped`)
+
+    const { view: before } = this.moments.at(-1)!
+    for (const key in after) {
+      const broken = linksOf(after[key]).find((id) => !hasEntity(after, id) && linksOf(before[key]).some((was) => hasEntity(before, was)))
+      // A link that has dangled before may dangle again.
+      const dangled = this.moments.some(({ view }) => linksOf(view[key]).includes(broken!) && !hasEntity(view, broken))
+      if (broken && !dangled) yield fault(key, `${key}: the revert has broken the link to ${broken}`)
+    }
+  }
+}

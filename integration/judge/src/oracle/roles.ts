@@ -1,0 +1,81 @@
+// Which part of a message its writer's role permits.
+import { roles } from '../app'
+import type { Role } from '../app'
+import { idOf, kindOf } from '../view'
+import type { Fields, Patch } from '../view'
+
+export interface Writer {
+  name: string
+  /** A role that the rules lack only reads. */
+  role: string
+}
+
+/** Judges by a document, with its tombstones and authors. */
+export class Permissions {
+  constructor(
+    readonly state: Patch,
+    readonly authors: Record<string, string> = {},
+  ) {}
+
+  live(key: string): Fields | undefined {
+    return this.state[key]?._exists === false ? undefined : this.state[key]
+  }
+
+  #keysOf(id: string): string[] {
+    return Object.keys(this.state).filter((key) => idOf(key) === id)
+  }
+
+  #lives(id: string): boolean {
+    return this.#keysOf(id).some((key) => this.live(key))
+  }
+
+  #isLocked(layer: unknown): boolean {
+    return typeof layer === 'string' && this.live(`${layer}/Layer`)?.locked === true
+  }
+
+  /** Returns what a writer may make of a patch. All of it is judged by the room as it is before. */
+  permitted(writer: Writer, patch: Patch): Patch {
+    const role = roles[writer.role]
+    if (!role) return {}
+    const taken: Patch = {}
+    const unborn = new Set<unknown>()
+    for (const id of new Set(Object.keys(patch).map(idOf))) {
+      const own = this.#permittedOf(id, writer.name, role, Object.entries(patch).filter(([key]) => idOf(key) === id))
+      if (!own) unborn.add(id)
+      for (const [key, data] of own ?? []) taken[key] = data
+    }
+    return Object.fromEntries(Object.entries(taken).map(([key, data]) => [key, kindOf(key) === 'Pin' && unborn.has(data.to) ? { ...data, to: null } : data]))
+  }
+
+  /** Does the same for the entries of one entity. It returns nothing if they create the entity, and may not. */
+  #permittedOf(id: string, name: string, role: Role, entries: [string, Fields][]): [string, Fields][] | undefined {
+    const reaches = (right: Role['change'], id: string) => right === 'all' || (right === 'own' && this.authors[id] === name)
+    const locked = (layer: unknown) => !role.unlock && this.#isLocked(layer)
+    const covered = (id: string) => locked(this.live(`${id}/Place`)?.to)
+    const listed = (key: string) => role.components?.includes(kindOf(key)) ?? true
+    const entersLock = ([key, data]: [string, Fields]) => kindOf(key) === 'Place' && locked(data.to)
+
+    // A tombstone for what is gone already changes nothing, so it spoils no deletion.
+    const removals = entries.filter(([, data]) => data._exists === false)
+    const mayRemove = ([key]: [string, Fields]) => reaches(role.delete, id) && listed(key) && !covered(id) && !(kindOf(key) === 'Layer' && locked(id))
+    const removed = id !== 'SINGLETON' && removals.every((entry) => !this.live(entry[0]) || mayRemove(entry)) ? removals.filter(mayRemove) : []
+
+    const writes = entries.filter(([, data]) => data._exists !== false)
+    const additions = writes.filter(([key, data]) => data._exists && !this.live(key))
+    if (id !== 'SINGLETON' && additions.length > 0 && !this.#lives(id)) {
+      const mayCreate = role.create && (this.#keysOf(id).length === 0 || this.authors[id] === name || role.change === 'all')
+      return mayCreate && additions.every((entry) => listed(entry[0]) && !entersLock(entry)) ? [...removed, ...writes] : undefined
+    }
+
+    const target = this.live(`${id}/Pin`)?.to
+    const follows = typeof target === 'string' && reaches(role.change, target) && !covered(target)
+    if (covered(id) || !(reaches(role.change, id) || follows)) return removed
+    const changes = writes.flatMap(([key, data]): [string, Fields][] => {
+      const barred = entersLock([key, data]) ? 'to' : kindOf(key) === 'Layer' && locked(id) && data.locked === false ? 'locked' : undefined
+      // An update loses only the field that runs into a lock.
+      const fields = Object.entries(data).filter(([name]) => name !== barred)
+      return !listed(key) || (barred && data._exists) || fields.length === 0 ? [] : [[key, Object.fromEntries(fields)]]
+    })
+    return [...removed, ...changes]
+  }
+}

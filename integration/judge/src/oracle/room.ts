@@ -1,0 +1,230 @@
+// The oracle of the stored room. It is told of every change, and judges the document after each.
+import { isBufferDelta } from '@woven-ecs/canvas-store'
+import type { Allowances } from '../allowances'
+import { boardKey, roles } from '../app'
+import { backendClient } from '../backend'
+import type { Backend, Snapshot } from '../backend'
+import type { Client } from '../browser/network'
+import { Page, isAnswer } from '../browser/page'
+import { Failure, refute } from '../failure'
+import type { Mode } from '../modes'
+import type { Frame } from '../site/site'
+import { describe, differences, equal, filtered, idOf, isEmpty, json, mapValues, valueIn, viewOf } from '../view'
+import type { Difference, Patch, View } from '../view'
+import { Model, emptyCopy } from './model'
+import type { Copy } from './model'
+import { Permissions } from './roles'
+import { RuledChange, asStored, isLax } from './rules'
+import { Timeline } from './timeline'
+import type { Cause, Moment } from './timeline'
+
+/** A page that has reconnected, until it has supplied the room's losses. */
+export interface Return {
+  page: Page
+  /** The room as the page saw it last. */
+  held?: Moment
+  /** The page's edits since then that the room has not taken whole: refused edits, deltas, and updates of missing components. */
+  pending: Patch
+  /** Those that its role or the rules have refused. */
+  refused: Patch
+}
+
+/** A field of the document that is not as the edits give it. */
+export interface RoomFinding extends Difference {
+  timeline: Timeline
+  before: Moment
+  cause: Cause
+  mode: Mode
+  /** Whether the field has kept its value. */
+  unchanged: boolean
+  /** Set if the change was a page's answer to a resync, or the lack of an answer. */
+  returned?: Return
+  answer?: Patch
+}
+
+export class RoomOracle {
+  readonly model = new Model()
+  readonly timeline = new Timeline()
+  /** The patches that the room has taken since the screens were last judged. */
+  taken: Patch[] = []
+  /** The room as each page showed it when it was last judged, and the page's timestamp then. */
+  readonly #shown = new Map<Page, { moment: Moment; lastTimestamp: number }>()
+  readonly #returns = new Map<Client, Return>()
+
+  constructor(
+    readonly backend: Backend,
+    readonly allowances: Allowances,
+  ) {}
+
+  get now(): Moment {
+    return this.timeline.now
+  }
+
+  /** Notes that a page shows the room. */
+  shows(page: Page): void {
+    this.#shown.set(page, { moment: this.now, lastTimestamp: page.lastTimestamp })
+  }
+
+  /** Returns the room as a page saw it last, if it ever did. */
+  heldBy(page: Page, lastTimestamp = page.lastTimestamp): Moment | undefined {
+    if (lastTimestamp === 0) return undefined
+    const shown = this.#shown.get(page)
+    return shown?.lastTimestamp === lastTimestamp ? shown.moment : this.timeline.moments.find(({ snapshot }) => snapshot.timestamp === lastTimestamp)
+  }
+
+  /** Returns the part of a patch that a client may write. */
+  permitted(client: Pick<Client, 'name' | 'role' | 'writes'>, patch: Patch, state = this.now.snapshot.state): Patch {
+    if (!client.writes) return {}
+    return this.backend.site.mode.roles ? new Permissions(state, this.now.snapshot.authors).permitted(client, patch) : patch
+  }
+
+  /** Judges the room after a client's message. */
+  async handled(client: Client, frame: Frame, answered: boolean): Promise<void> {
+    if (frame.type === 'reconnect' && client instanceof Page && client.writes && roles[client.role]) {
+      this.#returns.set(client, { page: client, held: this.heldBy(client, frame.lastTimestamp), pending: {}, refused: {} })
+    }
+    const [patch] = frame.documentPatches ?? []
+    if (!patch) return
+    const [after, returned] = [await this.backend.document(), this.#returns.get(client)]
+    if (!answered && after.timestamp === this.now.snapshot.timestamp) return
+    if (returned && isAnswer(frame)) return this.#takeAnswer(returned, patch, after)
+
+    const before = this.now
+    const taken = this.#edit(client, this.permitted(client, patch), after)
+    this.#judge(after, { kind: 'edit', author: client.name }, client.route.node)
+    if (!returned) return
+    for (const [key, data] of Object.entries(patch)) {
+      const missing = data._exists !== false && !(key in (data._exists ? this.now : before).view)
+      const rest = filtered(data, (value, name) => missing || isBufferDelta(value) || !equal(taken[key]?.[name], value))
+      const refused = filtered(data, (value, name) => !equal(taken[key]?.[name], value))
+      if (!isEmpty(refused)) returned.refused[key] = { ...returned.refused[key], ...refused }
+      if (!isEmpty(rest)) returned.pending[key] = { ...returned.pending[key], ...rest }
+    }
+  }
+
+  /** Gives the model a permitted patch. The rules decide the fate of a wrong value; right values beside it must be taken. */
+  #edit(client: Pick<Client, 'reckless'>, patch: Patch, after: Snapshot): Patch {
+    if (this.backend.site.mode.rules) {
+      const stored = asStored(patch, this.now.snapshot.timestamp, after)
+      const mend = (key: string) => ({ ...stored[key], ...filtered(patch[key], (value, name) => !isLax(name, value)) })
+      patch = client.reckless ? stored : mapValues(patch, (_, key) => mend(key))
+    }
+    this.model.edit(patch)
+    this.taken.push(patch)
+    return patch
+  }
+
+  /** The answer to a resync supplies the losses. It also repeats the pending edits, which are judged anew. */
+  #takeAnswer(returned: Return, answer: Patch, after: Snapshot): void {
+    const { page, held, pending } = returned
+    this.#returns.delete(page)
+    const { components, ...copy } = held?.copy ?? emptyCopy
+    // A refused tombstone for a missing component makes no difference now, but it would keep out another page's copy.
+    const refused = (key: string) => !components[key]!.values && !(key in after.state) && this.#distrusts(returned)
+    this.model.fillIn({ ...copy, components: filtered(components, (_, key) => !refused(key)) })
+    const filled = this.model.view
+    const state = { ...mapValues(this.now.snapshot.state, () => ({ _exists: false })), ...filled }
+    const repeated = mapValues(pending, (data, key) => {
+      const whole = data._exists === false || (data._exists && !filled[key])
+      return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || (name !== '_exists' && !equal(value, this.now.view[key]?.[name]))))
+    })
+    this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), state), after)
+    this.taken.push(answer)
+    this.#judge(after, { kind: 'resync', author: page.name, held, role: page.role }, page.route.node, { returned, answer })
+  }
+
+  /** Judges the pages that have returned without an answer to a resync: they must hold nothing that the room has lost. */
+  settle(): void {
+    for (const returned of this.#returns.values()) {
+      if (!returned.held?.lost) continue
+      this.model.fillIn(returned.held.copy)
+      this.#judge(this.now.snapshot, { kind: 'resync', author: returned.page.name, held: returned.held, role: returned.page.role }, returned.page.route.node, { returned })
+    }
+    this.#returns.clear()
+  }
+
+  /** Judges the room after a backend's change, of which `expect` tells the model. */
+  async changed(kind: Cause['kind'], expect: (model: Model, after: Snapshot) => void): Promise<void> {
+    const [before, after] = [this.now, await this.backend.document()]
+    expect(this.model, after)
+    this.#judge(after, { kind, author: backendClient }, this.backend.node)
+    // No client would resend a backend's change, so one node stores it before it answers.
+    if (after.timestamp !== before.snapshot.timestamp && this.backend.site.mode.site !== 'cluster') this.timeline.stored()
+  }
+
+  /** Judges the room after a backend's patch. A JSON Patch writes only its `changes`. */
+  patched(patch: Patch, manner?: 'reckless' | 'changes'): Promise<void> {
+    if (manner === 'changes') patch = mapValues(patch, (data, key) => ('_exists' in data ? data : filtered(data, (value, name) => !equal(value, this.now.snapshot.state[key][name]))))
+    return this.changed('edit', (_, after) => this.#edit({ reckless: manner === 'reckless' }, patch, after))
+  }
+
+  /** Reports whether a backend's patch of right values would make no cycle, and no entity too many. */
+  obeysRules(patch: Patch): boolean {
+    const [{ site, node }, { snapshot }] = [this.backend, this.now]
+    const state = { ...snapshot.state, ...mapValues(patch, (data, key) => ({ ...snapshot.state[key], ...data })) }
+    return !site.mode.rules || new RuledChange(site.variants[node], snapshot, { ...snapshot, state }).breaches(viewOf(state)).length === 0
+  }
+
+  /** Judges the room after an outage, which must have left it as it was at a moment. */
+  async reopened(moment = this.now, kind: Cause['kind'] = 'crash'): Promise<void> {
+    const after = await this.backend.document()
+    if (!equal(after.authors, moment.snapshot.authors)) throw new Failure('authors', `the authors are ${json(after.authors)}, and were ${json(moment.snapshot.authors)}`)
+    this.timeline.goBack(moment)
+    this.model.room = moment.copy
+    this.#judge(after, { kind }, 0)
+  }
+
+  /** Throws unless the document is the model's, and makes it the present moment. */
+  #judge(after: Snapshot, cause: Cause, node: number, context: Pick<RoomFinding, 'returned' | 'answer'> = {}): void {
+    const { mode, variants } = this.backend.site
+    const [before, view, expected] = [this.now, viewOf(after.state), this.model.view]
+    const anew = cause.kind === 'create' || cause.kind === 'import'
+    const rules = mode.rules && new RuledChange(variants[node % variants.length], anew ? { timestamp: 0, state: {} } : cause.author ? before.snapshot : after, after)
+    if (rules) refute('the room obeys the rules', rules.breaches(view))
+
+    const found = differences(view, expected)
+    for (const difference of found) {
+      if (rules && rules.callsFor(difference, expected, view)) continue
+      const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
+      if (context.returned && this.#distrusts(context.returned) && this.#isAsPermitted(context.returned.page, difference, expected)) continue
+      const message = describe(difference, 'the room has', 'the edits give')
+      this.allowances.excuse('room', { ...difference, ...context, timeline: this.timeline, before, cause, mode, unchanged }, new Failure(`the room is right after: ${cause.kind}`, message))
+    }
+    const sources: Copy[] = [before.copy, context.returned?.held?.copy ?? before.copy]
+    if (found.length > 0) this.model.rewrite(found.map(({ key }) => key), view, ...sources)
+    if (mode.roles && cause.author) this.#judgeAuthors(after, view, cause)
+    this.timeline.add(after, view, this.model.room, cause)
+  }
+
+  /** An import is no proof of a loss. A page then supplies only as much as its role permits, unless a teacher has reported the same loss. */
+  #distrusts({ page, held }: Return): boolean {
+    if (!this.backend.site.mode.roles || page.role === 'teacher') return false
+    const since = this.timeline.moments.slice(held?.index)
+    const imported = since.findLastIndex(({ kind }) => kind === 'import')
+    return imported >= 0 && !since.slice(imported).some((moment) => !moment.lost && moment.role === 'teacher' && moment.held === held)
+  }
+
+  /** Reports whether a field is as it would be if the page had supplied a view by an ordinary edit. */
+  #isAsPermitted(page: Page, { key, field, actual }: Difference, supplied: View): boolean {
+    const patch: Patch = {}
+    for (const { key, field, actual } of differences(supplied, this.now.view)) patch[key] = { ...patch[key], ...(field === '_exists' && supplied[key]), [field]: actual }
+    const permitted = this.permitted(page, patch)[key] ?? {}
+    return equal(actual, field in permitted ? permitted[field] : valueIn(this.now.view, key, field))
+  }
+
+  /** An entity belongs to the subject that first created it, for good. */
+  #judgeAuthors({ authors = {} }: Snapshot, view: View, { kind, author, held }: Cause): void {
+    const { state, authors: before = {} } = this.now.snapshot
+    const known = new Set(Object.keys(state).map(idOf))
+    for (const id of new Set([...Object.keys(view).map(idOf), ...Object.keys(before)])) {
+      let expected: string | undefined = before[id]
+      if (!known.has(id) && id !== idOf(boardKey) && kind === 'edit' && author !== backendClient) expected = author
+      if (!known.has(id) && kind === 'resync') expected = held?.snapshot.authors?.[id]
+      if (authors[id] === expected) continue
+      // A restored document names its authors.
+      if (!expected && (kind === 'restore' || kind === 'revert' || kind === 'create') && this.timeline.moments.some(({ snapshot }) => snapshot.authors?.[id] === authors[id])) continue
+      const failure = new Failure('authors', `${id} belongs to ${authors[id] ?? 'nobody'}, and was created by ${expected ?? 'nobody'}`)
+      this.allowances.excuse('author', { resent: kind === 'resync' && !known.has(id), actual: authors[id] }, failure)
+    }
+  }
+}

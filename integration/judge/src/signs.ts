@@ -1,0 +1,85 @@
+// The signs by which the table knows the cause of a wrong outcome. Most are in the frames that a page has exchanged since the last check.
+import { isBufferDelta } from '@woven-ecs/canvas-store'
+import { isAnswer } from './browser/page'
+import type { Logged, Page } from './browser/page'
+import type { RoomFinding } from './oracle/room'
+import type { ScreenFinding } from './oracle/screen'
+import type { Moment } from './oracle/timeline'
+import { equal, hasEntity, isLink, valueIn } from './view'
+
+/** Returns the frames that name the wrong field, each with its value. */
+function mentions({ page, key, field }: ScreenFinding): (Logged & { value: unknown })[] {
+  return page.log.flatMap((frame) => (frame.documentPatches ?? []).flatMap((patch) => (patch[key] && field in patch[key] ? [{ ...frame, value: patch[key][field] }] : [])))
+}
+
+const isFromPage = ({ sent, clientId }: Logged) => !sent && clientId !== '' && clientId !== 'server'
+
+/** The server sends a crossed edit back only after this many milliseconds of silence, so that drags do not jitter. */
+const echoesAfter = 200
+
+/** Another page's value arrived while the page's own edit waited for the send interval. */
+export function crossedInBuffer(finding: ScreenFinding): boolean {
+  const frames = mentions(finding)
+  const own = frames.findLastIndex(({ sent }) => sent)
+  return own > 0 && frames[own].silence <= echoesAfter && frames.slice(0, own).some((frame) => isFromPage(frame) && equal(frame.value, finding.actual))
+}
+
+/** Another page's value arrived while the page still ignored the fields of its offline edits. */
+export function maskedByOfflineEdit(finding: ScreenFinding): boolean {
+  const { key, field } = finding
+  return mentions(finding).some((frame) => isFromPage(frame) && frame.unsent[key] && (field in frame.unsent[key] || frame.unsent[key]._exists === false))
+}
+
+/** The page has sent a delta, and has also been sent a change of that buffer. */
+export function deltaMetOtherList(finding: ScreenFinding): boolean {
+  const frames = mentions(finding)
+  return frames.some(({ sent, value }) => sent && isBufferDelta(value)) && frames.some(({ sent }) => !sent)
+}
+
+/** The page was sent a component whole, in a diff or by another page, and then its deletion. */
+export function deletionCancelled(finding: ScreenFinding): boolean {
+  const frames = mentions(finding).filter(({ sent }) => !sent)
+  const returned = finding.page.log.some(({ type }) => type === 'reconnect')
+  return finding.field === '_exists' && frames.at(-1)?.value === false && frames.at(-2)?.value === true && (returned || isFromPage(frames.at(-2)!))
+}
+
+/** The page has sent one link of its cycle, and another page has sent another link. */
+export function linksCrossed({ log, cycles }: Page): boolean {
+  const links = log.filter(({ documentPatches = [] }) => documentPatches.some((patch) => [...cycles].some((key) => patch[key]?.parent)))
+  return links.some(({ sent }) => sent) && links.some(isFromPage)
+}
+
+/** The room has taken another page's answer, and there was a loss between the moments that the two pages had seen. */
+export function suppliedAfterTwoLosses({ key, field, actual, unchanged, returned, timeline: { moments } }: RoomFinding): boolean {
+  const held = returned?.held
+  if (!held || !(unchanged || equal(actual, valueIn(held.view, key, field)))) return false
+  const lossesUpTo = (index: number) => moments.slice(0, index + 1).filter(({ kind }) => kind === 'crash' || kind === 'import').length
+  return moments.slice(held.index + 1).some((other) => !other.lost && other.held?.snapshot.state[key] && lossesUpTo(other.held.index) !== lossesUpTo(held.index))
+}
+
+/** The room had the component at that moment, but no value for the field. */
+export const lacks = (moment: Moment | undefined, key: string, field: string): boolean => moment?.view[key] !== undefined && field !== '_exists' && !(field in moment.snapshot.state[key])
+
+/** The page has sent or received a whole component that lacks the field, as the undo of a deletion may. */
+export function gotIncompleteComponent({ page, key, field, timeline }: ScreenFinding): boolean {
+  return page.log.some(({ documentPatches = [] }) => documentPatches.some((patch) => patch[key]?._exists && !(field in patch[key]))) && timeline.moments.some((moment) => lacks(moment, key, field))
+}
+
+/** The page's answer has the component, and another page's change or a refusal has created or deleted the component meanwhile. */
+export function answerCrossedChange(finding: ScreenFinding): boolean {
+  const frames = mentions({ ...finding, field: '_exists' })
+  const answered = finding.page.log.some((frame) => isAnswer(frame) && frame.documentPatches?.[0][finding.key])
+  const edited = finding.page.log.some(({ unsent }) => finding.key in unsent)
+  return answered && frames.some((frame) => isFromPage(frame) || (!frame.sent && frame.value === false && edited))
+}
+
+/** The room had the link before it had any component of the entity. */
+export function entityCameAfterLink({ key, field, actual, expected, timeline }: ScreenFinding): boolean {
+  const created = timeline.moments.findLast(({ parent }) => parent && !hasEntity(parent.snapshot.state, expected))
+  return isLink(field) && actual === null && created?.kind === 'edit' && created.author !== 'server' && created.parent!.view[key]?.[field] === expected
+}
+
+/** The page has returned after a loss, or the room has not kept a link of the cycle that the page has written offline. */
+export function returnedIntoCycle({ log, cycles, view }: Page): boolean {
+  return log.some(({ type, unsent }) => type === 'resync' || [...cycles].some((key) => unsent[key]?.parent && unsent[key].parent !== view[key]?.parent))
+}

@@ -1,0 +1,134 @@
+// The table of allowances: every wrong outcome that the judge accepts, and every situation that it avoids.
+//
+// An entry is a limit of the published client, or a known fault of Weft. Each has a story in stories/allowances, which
+// must fail without the entry. An entry that tests no finding is used by name, in the move that it concerns.
+import { blankBoard, boardKey } from './app'
+import type { Page } from './browser/page'
+import type { RevertContext, RevertFinding } from './oracle/revert'
+import type { RoomFinding } from './oracle/room'
+import type { ScreenFinding } from './oracle/screen'
+import * as signs from './signs'
+import { equal, hasEntity, isLink, kindOf } from './view'
+
+/** The kinds of wrong outcome that an entry can cover. */
+export interface Findings {
+  room: RoomFinding
+  screen: ScreenFinding
+  follower: Pick<ScreenFinding, 'key' | 'field' | 'room'>
+  /** A page has shown a cycle. */
+  cycle: Page
+  /** An entity has the wrong author. */
+  author: { resent: boolean; actual?: string }
+  revert: RevertFinding
+  /** Reverting everybody has not given the state before. */
+  revertAll: RevertContext
+}
+
+export type Allowance = { [K in keyof Findings]?: (finding: Findings[K]) => unknown } & {
+  /** How a wrong screen is put right, after which it is judged again. By default, the page starts afresh. */
+  remedy?: 'none' | 'move the cursor'
+} & ({ /** The first cell of its row in docs/guarantees.md. */ limit: string } | { fault: string })
+
+export type Name = keyof typeof table
+
+export const table = {
+  'dangling-link': {
+    limit: 'a reference names an entity that is gone',
+    screen: ({ field, actual, expected, room }) => isLink(field) && !hasEntity(room.view, actual) && !hasEntity(room.view, expected),
+    remedy: 'none',
+  },
+  'deletion-cancelled': { limit: 'a page removes an entity whose creation was unacknowledged when its connection ended' },
+  'migrated-field': { limit: 'a page edits a component that is stored under an older `_version`' },
+  'undo-forgets-deletion': { limit: 'a page undoes its edit of a component that someone has deleted since' },
+  'undo-makes-cycle': { limit: 'a page undoes a move, and the earlier parent is now inside the frame' },
+  'initial-state': { limit: 'a page without persistence has an `initialState`' },
+  'initial-state-unsent': { limit: 'a page with persistence edits a component that it has only from `initialState`' },
+  'reload-loses-writes': { limit: 'a page with persistence is reloaded within a second of a change' },
+  'resync-before-first-frame': { limit: 'a page is asked to resync before its first frame' },
+  'buffered-edit-overtaken': { limit: 'the connection ends while an edit waits to be sent' },
+  'singleton-stays': {
+    limit: 'a page shows a singleton that the room lacks',
+    screen: ({ key, field, room }) => key === boardKey && !(field in (room.snapshot.state[key] ?? {})),
+    room: ({ key, field, expected, unchanged, before, cause }) => {
+      if (key !== boardKey || (cause.kind !== 'resync' && cause.kind !== 'restore')) return false
+      return field === '_exists' ? !expected : expected === blankBoard[field] && (unchanged || !(field in (before.snapshot.state[key] ?? {})))
+    },
+  },
+  'singleton-undone': {
+    limit: 'a page undoes its first edit of a singleton while it is offline',
+    room: ({ key, unchanged, returned }) => key === boardKey && unchanged && returned?.page.log.some(({ unsent }) => unsent[key]?._exists === false),
+  },
+  tug: { limit: 'two people change one field within a fifth of a second', screen: signs.crossedInBuffer },
+  'offline-edit-masks': { limit: 'someone changes a field just as a page returns that changed it offline', screen: signs.maskedByOfflineEdit },
+  'deltas-cross': { limit: 'two pages change one buffer, each before it has the change of the other', screen: signs.deltaMetOtherList },
+  'frames-cross': { limit: 'two live pages drag two frames into each other within one round trip', cycle: signs.linksCrossed },
+  'correction-cut-off': {
+    limit: 'the connection ends between the acknowledgement of an edit and its correction',
+    screen: ({ page, key }) => page.unjudged.some((patch) => key in patch),
+    room: ({ key, field, actual, returned, answer }) => returned?.page.unjudged.some((patch) => key in patch) && equal(actual, answer?.[key]?.[field]),
+  },
+  'acknowledged-edit-lost': { fault: 'One node acknowledges an edit before it stores it, so a crash loses the edit unless a page returns with it.' },
+  'export-of-lost-edits': { fault: 'An export holds edits that are not stored yet. If a crash loses those, pages differ from the room once the export is put back.' },
+  'forged-resync-after-crash': { fault: 'For ten minutes after a loss, the answer to a resync is taken from any role.' },
+  'resent-entity-has-no-author': { fault: "An entity that a page brings back after a loss is nobody's.", author: ({ resent, actual }) => resent && !actual },
+  'idle-page-uncorrected': {
+    fault: 'Without a rules file, a page that returns with offline edits is corrected only after its next message.',
+    screen: ({ page, key, field, expected, mode }) => !mode.rules && !mode.roles && (key in page.returnedWith || (isLink(field) && hasEntity(page.returnedWith, expected))),
+    remedy: 'move the cursor',
+  },
+  'deletion-after-whole': {
+    fault: 'A page keeps a component if it gets the component whole and then its deletion between two frames. Only after its own corrections does the server repeat the deletion.',
+    screen: signs.deletionCancelled,
+  },
+  'unset-field-uncorrected': {
+    fault: 'If the room has no value for a field, a refused offline edit of that field is corrected only after the next message of its page.',
+    screen: ({ page, key, field, room }) => page.returnedWith[key]?.[field] !== undefined && signs.lacks(room, key, field),
+    remedy: 'move the cursor',
+  },
+  'whole-component-incomplete': {
+    fault: "A socket's whole component that lacks a field, or has a delta, is passed on as it is. Pages then reset the field, or show NaN.",
+    screen: signs.gotIncompleteComponent,
+  },
+  'refused-edit-resent': {
+    fault: 'A lost component comes back with the offline edits of the page that supplies it, even if its role forbids them.',
+    room: ({ key, field, actual, before, returned, answer, mode }) => mode.roles && !before.view[key] && returned?.pending[key]?.[field] !== undefined && equal(actual, answer?.[key]?.[field]),
+  },
+  'refused-edit-hides-loss': {
+    fault: 'A page cannot supply a lost value that it has overwritten offline, so the value stays lost if that edit is refused.',
+    room: ({ key, field, actual, unchanged, before, returned }) => {
+      const refused = returned?.refused[key]
+      return refused && (field in refused || '_exists' in refused) && (unchanged || (!before.view[key] && !equal(actual, refused[field])))
+    },
+  },
+  'unbound-link-stored': {
+    fault: "Under roles, pages are sent null for an arrow's link to a deleted shape. After a loss they supply that null, and the room stores it.",
+    room: ({ key, field, actual, expected, returned, answer, mode }) =>
+      mode.roles && kindOf(key) === 'Pin' && field === 'to' && actual === null && answer?.[key]?.to === null && !hasEntity(returned?.held?.view ?? {}, expected),
+  },
+  'answer-crosses-change': {
+    fault: "If a component is created or deleted for a page while the page's answer to a resync is on its way, the page is not always corrected.",
+    screen: signs.answerCrossedChange,
+  },
+  'link-before-entity': {
+    fault: 'A link is not sent again when a page or a script creates its entity for the first time, so open pages keep null.',
+    screen: signs.entityCameAfterLink,
+  },
+  'cycle-on-return': {
+    fault: "A returning page may show a cycle of its own link and the room's links, until its correction takes effect.",
+    cycle: signs.returnedIntoCycle,
+  },
+  'two-losses': {
+    fault: 'If two pages supply one component after different losses, the older state may win.',
+    room: signs.suppliedAfterTwoLosses,
+  },
+  'removed-field-stays': {
+    fault: 'A restore or a loss can take a field from a component. A resync and the change stream cannot say so, and one side keeps the value.',
+    screen: ({ page, key, field, timeline }) => page.log.some(({ type }) => type === 'resync') && timeline.moments.some((moment) => signs.lacks(moment, key, field)),
+    follower: ({ key, field, room }) => signs.lacks(room, key, field),
+    room: ({ key, field, returned }) => signs.lacks(returned?.held, key, field),
+  },
+  'revert-all-incomplete': {
+    fault: 'Reverting every author of a span may not give the state before it, if the span has undone work or has written links.',
+    revertAll: ({ undoneWork, linked, changes }) => (undoneWork || linked) && changes >= 3,
+  },
+} satisfies Record<string, Allowance>

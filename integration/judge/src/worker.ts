@@ -1,0 +1,102 @@
+// A worker plays one story at a time, because the published client has one clock and one WebSocket for each process.
+import { Allowances } from './allowances'
+import { Failure } from './failure'
+import { modeNamed } from './modes'
+import type { Mode } from './modes'
+import type { Line } from './moves/move'
+import { shrink } from './shrink'
+import { ProcessSite } from './site/processes'
+import { SimulatedSite } from './site/simulated'
+import { improvise } from './steps/course'
+import { Story } from './story'
+import { format, parse } from './storyfile'
+
+export interface Job {
+  /** A seed of a mode, or a story's text. */
+  source: { mode: string; seed: number } | { file: string; text: string }
+  /** The allowances that do not apply. */
+  lifted?: string[]
+  shrink?: boolean
+  traced?: boolean
+}
+
+export interface Result {
+  moves: number
+  /** How often each allowance was used. */
+  used: Record<string, number>
+  /** `unplayable` means that the story is at fault, and not the server. */
+  failure?: { law: string; message: string; unplayable: boolean }
+  /** The story, if it has failed or was traced. It is shrunk if the job asks for that. */
+  text?: string
+  /** The story without frames. */
+  plain: string
+}
+
+interface Played {
+  story: Story
+  trace: string[]
+  failure?: Failure
+}
+
+const unplayable = 'the story can be played'
+/** Real processes are slow, so their stories are shrunk for this many milliseconds at most. */
+const shrinkRealFor = 180_000
+
+async function play(mode: Mode, { lifted = [], traced }: Omit<Job, 'source'>, moves: (story: Story) => Promise<void>): Promise<Played> {
+  const site = mode.site === 'simulated' ? new SimulatedSite(mode) : new ProcessSite(mode, process.env.WEFT_BIN!)
+  const [trace, close] = [[`mode ${mode.name}`], () => site.close()]
+  const note = traced ? (line: string) => void trace.push(line) : undefined
+  const story = new Story(site, new Allowances(lifted, note), note)
+  process.on('exit', close)
+  try {
+    await story.begin()
+    await moves(story)
+    await story.check()
+    return { story, trace }
+  } catch (error) {
+    const log = site instanceof ProcessSite ? `\nThe site's log ends:\n${site.log}` : ''
+    return { story, trace, failure: error instanceof Failure ? error : new Failure((error as Error).message.slice(0, 30), `${(error as Error).stack}${log}`) }
+  } finally {
+    process.off('exit', close)
+    close()
+  }
+}
+
+/** With `strict`, a move that is impossible fails the story, and a move that an allowance avoids ends it. */
+function replay(lines: Line[], strict = false) {
+  return async (story: Story) => {
+    for (const line of lines) {
+      const impossible = await story.play(line)
+      if (strict && story.allowances.avoided) return
+      if (impossible && strict) throw new Failure(unplayable, `line ${line.number} cannot be played: ${impossible.message}`)
+    }
+  }
+}
+
+async function shrunk(first: Played, job: Job): Promise<Played> {
+  const { mode } = first.story
+  const deadline = mode.site === 'simulated' ? Infinity : Date.now() + shrinkRealFor
+  let shortest = first
+  await shrink(first.story.lines, async (lines) => {
+    const played = Date.now() < deadline ? await play(mode, job, replay(lines)) : undefined
+    return played && played.failure?.law === first.failure!.law ? (shortest = played).story.lines : undefined
+  })
+  return shortest
+}
+
+async function work(job: Job): Promise<Result> {
+  const { source } = job
+  const plot = 'text' in source ? parse(source.file, source.text) : { mode: modeNamed(source.mode), seed: source.seed }
+  const first = await play(plot.mode, job, 'lines' in plot ? replay(plot.lines, true) : (story) => improvise(story, plot.seed))
+  const { story, trace, failure } = first.failure && job.shrink ? await shrunk(first, job) : first
+  return {
+    moves: first.story.lines.length,
+    used: first.story.allowances.used,
+    failure: failure && { law: failure.law, message: failure.message, unplayable: failure.law === unplayable },
+    plain: format(story),
+    text: job.traced ? trace.join('\n') : failure && format(story),
+  }
+}
+
+for (const event of ['SIGINT', 'SIGTERM', 'disconnect']) process.on(event, () => process.exit(0))
+process.on('message', (job: Job) => void work(job).then((result) => process.send!(result)))
