@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -121,7 +123,7 @@ func (s *State) take(w *write) bool {
 // answer does not say whose it was.
 func (w *write) part(from origin, patch protocol.ComponentPatches) *write {
 	part := &write{Message: new(protocol.Message), origin: from, limits: w.limits, now: w.now, id: w.id, by: w.by, role: w.role}
-	part.Document = *listOf(patch)
+	part.Document = *listOf(slices.Clone(patch)) // checks remove entries in place
 	part.Document.Raw = encodePatches(part.Document.Patches)
 	return part
 }
