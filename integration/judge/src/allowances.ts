@@ -4,7 +4,9 @@ import { need } from './moves/move'
 import { table } from './table'
 import type { Allowance, Findings, Name } from './table'
 
-const entries: (Allowance & { name: string })[] = Object.entries(table).map(([name, entry]) => ({ ...entry, name }))
+type Entry = Allowance & { name: Name }
+
+const entries: Entry[] = Object.entries(table).map(([name, entry]) => ({ ...entry, name: name as Name }))
 
 /** The allowances of one story. */
 export class Allowances {
@@ -35,15 +37,15 @@ export class Allowances {
   }
 
   /** Returns the first allowance that covers a finding, if any does. An allowance that applies comes before a lifted allowance. */
-  covering<K extends keyof Findings>(kind: K, finding: Findings[K]): (typeof entries)[number] | undefined {
+  covering<K extends keyof Findings>(kind: K, finding: Findings[K]): Entry | undefined {
     const covers = (entry: Allowance) => (entry[kind] as ((finding: Findings[K]) => unknown) | undefined)?.(finding)
     return entries.find((entry) => !this.lifted.includes(entry.name) && covers(entry)) ?? entries.find(covers)
   }
 
   /** Uses the allowance that covers a finding, or throws the failure. */
-  excuse<K extends keyof Findings>(kind: K, finding: Findings[K], failure: Failure | (() => Failure)): Allowance {
+  excuse<K extends keyof Findings>(kind: K, finding: Findings[K], failure: Failure | (() => Failure)): Entry {
     const entry = this.covering(kind, finding)
-    if (entry && this.use(entry.name as Name)) return entry
+    if (entry && this.use(entry.name)) return entry
     const { law, message } = failure instanceof Failure ? failure : failure()
     throw new Failure(entry?.name ?? law, message)
   }

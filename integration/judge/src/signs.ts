@@ -83,3 +83,15 @@ export function entityCameAfterLink({ key, field, actual, expected, timeline }: 
 export function returnedIntoCycle({ log, cycles, view }: Page): boolean {
   return log.some(({ type, unsent }) => type === 'resync' || [...cycles].some((key) => unsent[key]?.parent && unsent[key].parent !== view[key]?.parent))
 }
+
+/** On the way to this moment, the component has lost a field. For that, the room has deleted and created it. */
+export function lostAField(moment: Moment, key: string): boolean {
+  const { parent } = moment
+  return parent !== undefined && (Object.keys(parent.snapshot.state[key] ?? {}).some((field) => lacks(moment, key, field)) || lostAField(parent, key))
+}
+
+/** After its answer to a resync, the page was sent the component whole while it still had an offline edit of the field. */
+export function resetByWholeCorrection({ page: { log }, key, field }: ScreenFinding): boolean {
+  const acknowledged = log.findIndex((frame) => !frame.sent && isAnswer(frame))
+  return acknowledged >= 0 && log.slice(acknowledged).some(({ unsent, documentPatches = [] }) => unsent[key]?.[field] !== undefined && documentPatches.some((patch) => patch[key]?._exists))
+}

@@ -235,6 +235,7 @@ export class Story {
     page.disconnect()
     await this.runUntil(() => this.network.idle)
     await page.unload(keep)
+    if (keep === 'nothing') Object.assign(page, { log: [], unjudged: [] }) // no allowance follows a page that starts afresh
     const { initialState, persistent } = page.traits
     const unfit = initialState && (!persistent || Object.keys(initialState).some((key) => !(key in this.now.snapshot.state)))
     await page.load(unfit && this.allowances.use(persistent ? 'initial-state-unsent' : 'initial-state') ? undefined : initialState)

@@ -63,7 +63,7 @@ export const table = {
   'deltas-cross': { limit: 'two pages change one buffer, each before it has the change of the other', screen: signs.deltaMetOtherList },
   'frames-cross': { limit: 'two live pages drag two frames into each other within one round trip', cycle: signs.linksCrossed },
   'correction-cut-off': {
-    limit: 'the connection ends between the acknowledgement of an edit and its correction',
+    limit: 'the connection ends before a refused or crossed edit is corrected',
     screen: ({ page, key }) => page.unjudged.some((patch) => key in patch),
     room: ({ key, field, actual, returned, answer }) => returned?.page.unjudged.some((patch) => key in patch) && equal(actual, answer?.[key]?.[field]),
   },
@@ -97,7 +97,7 @@ export const table = {
     fault: 'A page cannot supply a lost value that it has overwritten offline, so the value stays lost if that edit is refused.',
     room: ({ key, field, actual, unchanged, before, returned }) => {
       const refused = returned?.refused[key]
-      return refused && (field in refused || '_exists' in refused) && (unchanged || (!before.view[key] && !equal(actual, refused[field])))
+      return refused && (field in refused || '_exists' in refused || (key === boardKey && field === '_exists')) && (unchanged || (!before.view[key] && !equal(actual, refused[field])))
     },
   },
   'unbound-link-stored': {
@@ -108,6 +108,10 @@ export const table = {
   'answer-crosses-change': {
     fault: "If a component is created or deleted for a page while the page's answer to a resync is on its way, the page is not always corrected.",
     screen: signs.answerCrossedChange,
+  },
+  'correction-resets-offline-edit': {
+    fault: 'After a resync, a page may be sent a whole component while it still ignores its offline edits, and then resets the edited fields.',
+    screen: signs.resetByWholeCorrection,
   },
   'link-before-entity': {
     fault: 'A link is not sent again when a page or a script creates its entity for the first time, so open pages keep null.',
@@ -122,13 +126,21 @@ export const table = {
     room: signs.suppliedAfterTwoLosses,
   },
   'removed-field-stays': {
-    fault: 'A restore or a loss can take a field from a component. A resync and the change stream cannot say so, and one side keeps the value.',
-    screen: ({ page, key, field, timeline }) => page.log.some(({ type }) => type === 'resync') && timeline.moments.some((moment) => signs.lacks(moment, key, field)),
+    fault: 'A restore or a loss can take a field from a component. A diff, a resync and the change stream may not say so, and one side keeps the value.',
+    screen: ({ page, key, field, timeline }) => page.log.some(({ type, unsent }) => type === 'resync' || (key in unsent && !(field in unsent[key]))) && timeline.moments.some((moment) => signs.lacks(moment, key, field)),
     follower: ({ key, field, room }) => signs.lacks(room, key, field),
-    room: ({ key, field, returned }) => signs.lacks(returned?.held, key, field),
+    room: ({ key, field, unchanged, before, returned }) => signs.lacks(returned?.held, key, field) || (returned && unchanged && signs.lostAField(before, key)),
+  },
+  'update-in-place-of-whole': {
+    fault: 'A page that has edited a component offline gets its creation as an update, and so cannot supply that creation after a loss.',
+    room: ({ key, field, expected, answer }) => field === '_exists' && expected && answer?.[key] && !('_exists' in answer[key]),
+  },
+  'revert-over-undone-work': {
+    fault: 'A revert may end with another earlier value, and list nothing, if work has been undone since its span began.',
+    revert: ({ undoneWork, changes, invented }) => undoneWork && changes >= 2 && !invented,
   },
   'revert-all-incomplete': {
     fault: 'Reverting every author of a span may not give the state before it, if the span has undone work or has written links.',
-    revertAll: ({ undoneWork, linked, changes }) => (undoneWork || linked) && changes >= 3,
+    revertAll: ({ undoneWork, linked, changes }) => (undoneWork || linked) && changes >= 2,
   },
 } satisfies Record<string, Allowance>

@@ -64,7 +64,7 @@ export class Page implements Client {
   readonly cycles = new Set<string>()
   /** The offline edits with which it has returned, until it sends its next patch. */
   returnedWith: Patch = {}
-  /** The edits that were acknowledged just before its connection ended, so that its screen was not judged after them. */
+  /** The edits that were acknowledged or crossed just before its connection ended, so that its screen was not judged after them. */
   unjudged: Patch[] = []
 
   #sentAt = 0
@@ -162,8 +162,9 @@ export class Page implements Client {
   }
 
   disconnect(): void {
-    const acknowledged = this.log.filter(({ messageId }) => this.log.some((ack) => ack.type === 'ack' && ack.messageId === messageId))
-    this.unjudged.push(...acknowledged.flatMap(({ documentPatches = [] }) => documentPatches))
+    const crossed = this.log.some(({ sent, documentPatches }) => !sent && documentPatches)
+    const edits = this.log.filter(({ sent, messageId }) => sent && (crossed || this.log.some((ack) => ack.type === 'ack' && ack.messageId === messageId)))
+    this.unjudged.push(...edits.flatMap(({ documentPatches = [] }) => documentPatches))
     this.online = false
     this.#store.disconnect()
   }

@@ -62,14 +62,14 @@ export const jsonPatch = move('the backend sends {patch} as a JSON Patch', async
     return Object.entries(data).map(([field, value]) => ({ op: field in story.now.snapshot.state[key] ? 'replace' : 'add', path: `${path}/${field}`, value }))
   })
   await story.backend.jsonPatch(operations)
-  await story.oracle.patched(patch, 'changes')
+  await story.oracle.patched(patch)
 })
 
 /** Such a patch is taken, or refused with 422 and without any effect. */
 export const recklessPatch = move('the backend recklessly patches {patch}', async ({ mode, backend, oracle, now }, patch) => {
   need(mode.rules, 'this mode has no rules')
   const { status, text } = await backend.call('PATCH', '/document', { documentPatches: [patch] })
-  await oracle.patched(patch, 'reckless')
+  await oracle.patched(patch, true)
   if (status >= 300 && (status !== 422 || !equal(oracle.now.snapshot.state, now.snapshot.state))) throw new Failure('a refusal has no effect', `the answer is ${status} ${text}`)
 })
 

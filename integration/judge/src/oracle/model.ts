@@ -11,7 +11,7 @@ import type { Fields, Patch, View } from '../view'
 interface Component {
   /** Nothing, if the component does not exist. */
   readonly values?: Fields
-  /** The number of the edit that wrote each field, and _exists. */
+  /** The number of the edit that wrote each field. Under _exists, it is the last edit that has named the component. */
   readonly edits: Readonly<Record<string, number>>
 }
 
@@ -36,7 +36,7 @@ function edited(key: string, c: Component, data: Fields, edit: number): Componen
   const fields = materializeFields(c.values ?? (key === boardKey ? blankBoard : {}), data)
   // A page migrates only a whole component.
   const values = seen(key, data._exists ? fields : { ...fields, _version: 'mm' })
-  return { values, edits: mapValues({ _exists: true, ...values }, (_, name) => (name in data ? edit : (c.edits[name] ?? 0))) }
+  return { values, edits: mapValues({ _exists: true, ...values }, (_, name) => (name in data || name === '_exists' ? edit : (c.edits[name] ?? 0))) }
 }
 
 /** Returns two versions of a component as one, with the later value of each field. */
@@ -83,9 +83,18 @@ export class Model {
     this.#change(Object.keys(held.components), (c, key) => (stale ? c : merged(c, componentOf(held, key))))
   }
 
-  /** Gives some components the values that they have in a view. Those values may stem from other copies. */
-  rewrite(keys: string[], view: View, ...others: Copy[]): void {
-    this.#change(keys, (c, key, edit) => rewritten(view[key], edit, [c, ...others.map((copy) => componentOf(copy, key))]))
+  /** Gives some components the values that they have in a view. */
+  rewrite(keys: string[], view: View): void {
+    this.#change(keys, (c, key, edit) => rewritten(view[key], edit, [c]))
+  }
+
+  /** Takes components as the room has them, against the model. A page's older value that has won counts as just later than the value that it replaced. */
+  adopt(keys: string[], view: View, before: Copy, held = before): void {
+    this.#change(keys, (c, key, edit) => {
+      const [was, supplied] = [componentOf(before, key), componentOf(held, key)]
+      const edits = mapValues(supplied.edits, (own, name) => Math.max(own, (name === '_exists' ? lastEdit(was) : (was.edits[name] ?? 0)) + 0.01))
+      return rewritten(view[key], edit, [c, was, { ...supplied, edits }])
+    })
   }
 
   /** The room was restored to a view. A singleton that the view lacks stays, since no page could remove it. */

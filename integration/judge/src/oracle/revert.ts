@@ -32,6 +32,7 @@ export interface RevertFinding extends RevertContext {
 
 const linksOf = (fields: Fields = {}) => Object.keys(fields).flatMap((name) => (isLink(name) && fields[name] ? [fields[name] as string] : []))
 const isUndo = ({ kind }: Moment) => kind === 'restore' || kind === 'revert'
+const storedFields = ({ snapshot }: Moment, key: string) => Object.keys(snapshot.state[key] ?? {}).sort()
 const versionOf = ({ snapshot }: Moment, key: string) => snapshot.state[key]?._version ?? null
 
 /**
@@ -66,11 +67,13 @@ function undoesWork({ moment, fields, before, after }: Effect, i: number, effect
 }
 
 /** Reports whether somebody else has replaced a value that the author's last selected change had written. */
-function overwritten(effects: Effect[]): boolean {
+function overwritten(key: string, effects: Effect[]): boolean {
   const { moment, fields, before, after } = effects.findLast(({ selected }) => selected)!
   const now = effects.at(-1)!.after
   if (!before || !after || !now || effects.some((later) => later.moment.index > moment.index && later.moment.author === moment.author)) return false
-  return fields.some((name) => !equal(after[name], now[name]) && !equal(before[name], now[name]))
+  // A singleton loses no field, and is not listed for that.
+  const undoable = fields.filter((name) => key !== boardKey || name in moment.parent!.snapshot.state[key])
+  return undoable.some((name) => !equal(after[name], now[name]) && !equal(before[name], now[name]))
 }
 
 export class Revert {
@@ -83,7 +86,7 @@ export class Revert {
   ) {
     for (const [i, moment] of moments.slice(1).entries()) {
       const found = differences(moment.view, moments[i].view)
-      const recast = Object.keys(moment.view).filter((key) => versionOf(moment, key) !== versionOf(moments[i], key))
+      const recast = Object.keys(moment.view).filter((key) => versionOf(moment, key) !== versionOf(moments[i], key) || !equal(storedFields(moment, key), storedFields(moments[i], key)))
       for (const key of new Set([...found.map(({ key }) => key), ...recast])) {
         const fields = found.filter((difference) => difference.key === key).map(({ field }) => field)
         const effect = { moment, selected: selects(moment), fields, before: moments[i].view[key], after: moment.view[key] }
@@ -157,7 +160,7 @@ export class Revert {
       yield fault(key, describe(difference, 'the revert gives', 'and should give'), !had || !touched(key))
     }
     for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key)) yield fault(key, `${key} is listed as skipped, but nobody has built on it`)
-    for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(effects) && !skipped.includes(key)) yield fault(key, `${key} is not listed as skipped`)
+    for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(key, effects) && !skipped.includes(key)) yield fault(key, `${key} is not listed as skipped`)
 
     const { view: before } = this.moments.at(-1)!
     for (const key in after) {

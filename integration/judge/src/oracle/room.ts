@@ -9,10 +9,10 @@ import { Page, isAnswer } from '../browser/page'
 import { Failure, refute } from '../failure'
 import type { Mode } from '../modes'
 import type { Frame } from '../site/site'
+import type { Name } from '../table'
 import { describe, differences, equal, filtered, idOf, isEmpty, json, mapValues, valueIn, viewOf } from '../view'
 import type { Difference, Patch, View } from '../view'
-import { Model, emptyCopy } from './model'
-import type { Copy } from './model'
+import { Model, emptyCopy, lastEdit } from './model'
 import { Permissions } from './roles'
 import { RuledChange, asStored, isLax } from './rules'
 import { Timeline } from './timeline'
@@ -50,6 +50,7 @@ export class RoomOracle {
   /** The room as each page showed it when it was last judged, and the page's timestamp then. */
   readonly #shown = new Map<Page, { moment: Moment; lastTimestamp: number }>()
   readonly #returns = new Map<Client, Return>()
+  readonly #wrongValues = new Map<string, Name>()
 
   constructor(
     readonly backend: Backend,
@@ -120,11 +121,14 @@ export class RoomOracle {
     this.#returns.delete(page)
     const { components, ...copy } = held?.copy ?? emptyCopy
     // A refused tombstone for a missing component makes no difference now, but it would keep out another page's copy.
-    const refused = (key: string) => !components[key]!.values && !(key in after.state) && this.#distrusts(returned)
-    this.model.fillIn({ ...copy, components: filtered(components, (_, key) => !refused(key)) })
+    const refused = (key: string) => !components[key]?.values && !(key in after.state) && this.#distrusts(returned)
+    // A page that has returned to a restored room was told to drop the components that the restore keeps out.
+    const dropped = mapValues(filtered(answer, ({ _exists }, key) => _exists === false && !(key in pending)), () => ({ edits: { _exists: copy.replaced } }))
+    this.model.fillIn({ ...copy, components: filtered({ ...dropped, ...filtered(components, (c) => lastEdit(c!) > 0) }, (_, key) => !refused(key)) })
     const filled = this.model.view
     const state = { ...mapValues(this.now.snapshot.state, () => ({ _exists: false })), ...filled }
     const repeated = mapValues(pending, (data, key) => {
+      if (key === boardKey && this.now.view[key] && !this.now.snapshot.state[key]._exists) return {} // an update has created it, and so was taken
       const whole = data._exists === false || (data._exists && !filled[key])
       return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || (name !== '_exists' && !equal(value, this.now.view[key]?.[name]))))
     })
@@ -152,10 +156,9 @@ export class RoomOracle {
     if (after.timestamp !== before.snapshot.timestamp && this.backend.site.mode.site !== 'cluster') this.timeline.stored()
   }
 
-  /** Judges the room after a backend's patch. A JSON Patch writes only its `changes`. */
-  patched(patch: Patch, manner?: 'reckless' | 'changes'): Promise<void> {
-    if (manner === 'changes') patch = mapValues(patch, (data, key) => ('_exists' in data ? data : filtered(data, (value, name) => !equal(value, this.now.snapshot.state[key][name]))))
-    return this.changed('edit', (_, after) => this.#edit({ reckless: manner === 'reckless' }, patch, after))
+  /** Judges the room after a backend's patch. */
+  patched(patch: Patch, reckless = false): Promise<void> {
+    return this.changed('edit', (_, after) => this.#edit({ reckless }, patch, after))
   }
 
   /** Reports whether a backend's patch of right values would make no cycle, and no entity too many. */
@@ -183,17 +186,26 @@ export class RoomOracle {
     if (rules) refute('the room obeys the rules', rules.breaches(view))
 
     const found = differences(view, expected)
+    const ruled = found.filter((difference) => rules && rules.callsFor(difference, expected, view))
     for (const difference of found) {
-      if (rules && rules.callsFor(difference, expected, view)) continue
+      const { returned } = context
+      if (ruled.includes(difference) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected))) continue
       const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
-      if (context.returned && this.#distrusts(context.returned) && this.#isAsPermitted(context.returned.page, difference, expected)) continue
-      const message = describe(difference, 'the room has', 'the edits give')
-      this.allowances.excuse('room', { ...difference, ...context, timeline: this.timeline, before, cause, mode, unchanged }, new Failure(`the room is right after: ${cause.kind}`, message))
+      this.#excuse({ ...difference, ...context, timeline: this.timeline, before, cause, mode, unchanged })
     }
-    const sources: Copy[] = [before.copy, context.returned?.held?.copy ?? before.copy]
-    if (found.length > 0) this.model.rewrite(found.map(({ key }) => key), view, ...sources)
+    if (found.length > 0) this.model.adopt(found.map(({ key }) => key), view, before.copy, cause.held?.copy)
+    for (const { key, field } of ruled) if (field === 'parent' && cause.kind === 'edit') this.model.edit({ [key]: { parent: null } })
     if (mode.roles && cause.author) this.#judgeAuthors(after, view, cause)
     this.timeline.add(after, view, this.model.room, cause)
+  }
+
+  /** A wrong value that the room has stored has no place in the order of edits, so its allowance also covers its fate in a later resync. */
+  #excuse(finding: RoomFinding): void {
+    const { key, field, actual, expected, unchanged, cause } = finding
+    const earlier = cause.kind === 'resync' && this.#wrongValues.get(json([key, field, expected]))
+    if (earlier && this.allowances.use(earlier)) return
+    const { name } = this.allowances.excuse('room', finding, new Failure(`the room is right after: ${cause.kind}`, describe(finding, 'the room has', 'the edits give')))
+    if (!unchanged && field !== '_exists') this.#wrongValues.set(json([key, field, actual]), name)
   }
 
   /** An import is no proof of a loss. A page then supplies only as much as its role permits, unless a teacher has reported the same loss. */
