@@ -73,8 +73,9 @@ export class Model {
     this.room = { ...this.room, components, latest }
   }
 
-  edit(patch: Patch): void {
-    this.#change(Object.keys(patch), (c, key, edit) => edited(key, c, patch[key], edit))
+  /** By default, an edit is later than all others. */
+  edit(patch: Patch, number?: number): void {
+    this.#change(Object.keys(patch), (c, key, edit) => edited(key, c, patch[key], number ?? edit))
   }
 
   /** A writer has returned with its copy. */

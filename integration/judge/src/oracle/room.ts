@@ -194,7 +194,7 @@ export class RoomOracle {
       this.#excuse({ ...difference, ...context, timeline: this.timeline, before, cause, mode, unchanged })
     }
     if (found.length > 0) this.model.adopt(found.map(({ key }) => key), view, before.copy, cause.held?.copy)
-    for (const { key, field } of ruled) if (field === 'parent' && cause.kind === 'edit') this.model.edit({ [key]: { parent: null } })
+    for (const { key, field } of ruled) if (field === 'parent') this.model.edit({ [key]: { parent: null } }, cause.held?.copy.latest)
     if (mode.roles && cause.author) this.#judgeAuthors(after, view, cause)
     this.timeline.add(after, view, this.model.room, cause)
   }
