@@ -12,8 +12,8 @@ const entries: Entry[] = Object.entries(table).map(([name, entry]) => ({ ...entr
 export class Allowances {
   /** How often each allowance has been used. */
   readonly used: Record<string, number> = {}
-  /** Whether a move has been left out. */
-  avoided = false
+  /** The allowance for which a move was last left out. */
+  avoided?: Name
 
   /** `lifted` names the allowances that do not apply. */
   constructor(
@@ -32,7 +32,7 @@ export class Allowances {
   /** Makes the current move impossible if it would run into an allowance's situation. */
   avoid(name: Name, runsIntoIt: boolean): void {
     const avoids = runsIntoIt && this.use(name)
-    this.avoided ||= avoids
+    if (avoids) this.avoided = name
     need(!avoids, `the judge avoids ${name}`)
   }
 

@@ -5,20 +5,18 @@ import type { Patch } from './view'
 
 export class Follower {
   state: Patch = {}
-  /** The HTTP status with which the stream was refused, if it was. */
-  refused?: number
+  /** Whether it is meant to follow. If the stream ends meanwhile, it must be opened again. */
+  following = false
+  /** The HTTP status of the stream, once the stream has ended. */
+  ended?: number
   #lastId = ''
   #close?: () => void
-  #following = false
-
-  get following(): boolean {
-    return this.#following
-  }
 
   /** Opens the stream, after the last event that it got. */
   async follow({ site, node, room }: Backend): Promise<void> {
     let event: Record<string, string> = {}
-    this.#following = true
+    this.following = true
+    this.ended = undefined
     this.#close = await site.follow(node, `/v1/rooms/${room}/changes`, this.#lastId, {
       text: (line) => {
         const [, name, value] = /^(\w+): ?(.*)/.exec(line) ?? []
@@ -27,10 +25,7 @@ export class Follower {
         if (event.event) this.#handle(event)
         event = {}
       },
-      end: (status) => {
-        this.#following = false
-        if (status !== 200) this.refused = status
-      },
+      end: (status) => (this.ended = status),
     })
   }
 
@@ -45,7 +40,7 @@ export class Follower {
   }
 
   stop() {
-    if (this.#following) this.#close?.()
-    this.#following = false
+    if (this.following && !this.ended) this.#close?.()
+    this.following = false
   }
 }

@@ -32,7 +32,7 @@ function count(name: string, least: number): number | undefined {
 }
 
 const lifted = list('JUDGE_LIFT')
-const traced = !['', '0'].includes(settings.JUDGE_TRACE ?? '')
+const traced = !['', '0', 'false', 'no'].includes(settings.JUDGE_TRACE ?? '')
 
 /** One fault fails many seeds, so only the first failures are shrunk and printed. */
 const mostShrunk = 3
@@ -43,7 +43,7 @@ function seedTask({ name: mode }: Mode, seed: number): Task {
     const result = await play({ source: { mode, seed }, lifted, traced, shrink })
     const again = `To see every frame: make judge JUDGE_MODE=${mode} JUDGE_SEED=${seed} JUDGE_TRACE=1${lifted.length > 0 ? ` JUDGE_LIFT=${lifted.join()}` : ''}`
     report.count(mode, result, Date.now() - began)
-    report.verdict(`${mode}, seed ${seed}`, result.failure?.message, shrink || traced ? result.text : undefined, shrink ? `To keep it as a test, save these lines as ${stories}/NAME.story\n${again}` : again)
+    report.verdict(`${mode}, seed ${seed}`, result.failure?.message, shrink || traced ? result.text : undefined, shrink && lifted.length === 0 ? `To keep it as a test, save these lines as ${stories}/NAME.story\n${again}` : again)
   }
 }
 
@@ -92,9 +92,13 @@ function needProcesses(chosen: Mode[]): void {
 }
 
 async function main(): Promise<void> {
+  const variables = ['MODE', 'SEED', 'SEEDS', 'STORY', 'TRACE', 'LIFT', 'SHRINK', 'WORKERS'].map((name) => `JUDGE_${name}`)
+  const misspelt = Object.keys(settings).find((name) => name.startsWith('JUDGE_') && !variables.includes(name))
+  if (misspelt) throw new Error(`there is no variable ${misspelt}; the variables are ${variables.join(', ')}`)
   const unknown = lifted.find((name) => !Object.hasOwn(table, name))
   if (unknown) throw new Error(`JUDGE_LIFT: there is no allowance "${unknown}"; the allowances are ${Object.keys(table).join(', ')}`)
   const file = settings.JUDGE_STORY
+  if (file && !fs.statSync(path.resolve(repository, file), { throwIfNoEntry: false })?.isFile()) throw new Error(`JUDGE_STORY: ${path.resolve(repository, file)} is not a file`)
   const named = file ? [parse(file, read(file)).mode] : list('JUDGE_MODE').map(modeNamed)
   const chosen = named.length > 0 ? named : modes.filter((mode) => isSimulated(mode) !== (suite === 'test:long'))
   needProcesses(chosen)

@@ -28,7 +28,7 @@ export class Report {
   }
 
   print(): void {
-    const row = (first: string, ...rest: (string | number)[]) => console.log(first.padEnd(36) + rest.map((cell) => String(cell).padStart(10)).join(''))
+    const row = (first: string, ...rest: (string | number)[]) => console.log(`# ${first}`.padEnd(38) + rest.map((cell) => String(cell).padStart(10)).join(''))
     for (const [kind, heading] of [['limit', 'limits of the published client'], ['fault', 'known faults of Weft']]) {
       console.log()
       row(heading, 'uses', 'stories')

@@ -5,7 +5,7 @@ import type { Logged, Page } from './browser/page'
 import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
-import { equal, hasEntity, isLink, valueIn } from './view'
+import { equal, hasEntity, idOf, isLink, valueIn } from './view'
 
 /** Returns the frames that name the wrong field, each with its value. */
 function mentions({ page, key, field }: ScreenFinding): (Logged & { value: unknown })[] {
@@ -81,7 +81,8 @@ export function entityCameAfterLink({ key, field, actual, expected, timeline }: 
 
 /** The page has returned after a loss, or the room has not kept a link of the cycle that the page has written offline. */
 export function returnedIntoCycle({ log, cycles, view }: Page): boolean {
-  return log.some(({ type, unsent }) => type === 'resync' || [...cycles].some((key) => unsent[key]?.parent && unsent[key].parent !== view[key]?.parent))
+  const cleared = (key: string) => log.some(({ documentPatches = [] }) => documentPatches.some((patch) => patch[key]?.parent === null))
+  return log.some(({ type, unsent }) => type === 'resync' || [...cycles].some((key) => unsent[key]?.parent && (unsent[key].parent !== view[key]?.parent || cleared(key))))
 }
 
 /** On the way to this moment, the component has lost a field. For that, the room has deleted and created it. */
@@ -94,4 +95,12 @@ export function lostAField(moment: Moment, key: string): boolean {
 export function resetByWholeCorrection({ page: { log }, key, field }: ScreenFinding): boolean {
   const acknowledged = log.findIndex((frame) => !frame.sent && isAnswer(frame))
   return acknowledged >= 0 && log.slice(acknowledged).some(({ unsent, documentPatches = [] }) => unsent[key]?.[field] !== undefined && documentPatches.some((patch) => patch[key]?._exists))
+}
+
+export const leftUnjudged = ({ unjudged }: Page, key: string, field: string): boolean => unjudged.some((patch) => key in patch && (field in patch[key] || '_exists' in patch[key]))
+
+/** The page shows no link, and has returned with the undoing of its target's deletion, or has supplied that deletion in vain. */
+export function returnedToOwnDeletion({ page, field, actual, expected }: ScreenFinding): boolean {
+  const brings = (frame: Logged, exists: boolean) => Object.entries(frame.documentPatches?.[0] ?? {}).some(([key, data]) => idOf(key) === expected && data._exists === exists)
+  return isLink(field) && actual === null && page.log.some((frame) => (frame.type === 'reconnect' ? brings(frame, true) : isAnswer(frame) && brings(frame, false)))
 }

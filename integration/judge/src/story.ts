@@ -162,13 +162,18 @@ export class Story {
     if (!this.#unchecked && !again) return
     this.#unchecked = false
     for (let round = 0; !(await this.#judgePages()); round++) if (round > this.pages.length) throw new Failure('remedies work', 'a page stays wrong after its remedy')
+    if (this.follower.following) await this.#judgeFollower()
+  }
 
+  async #judgeFollower(): Promise<void> {
     const { follower } = this
-    const behind = () => (follower.following ? differences(viewOf(follower.state), this.now.view) : [])
-    const findings = () => behind().map((found) => ({ ...found, room: this.now }))
-    await this.site.eventually(() => findings().every((found) => this.allowances.covering('follower', found)))
+    const findings = () => differences(viewOf(follower.state), this.now.view).map((found) => ({ ...found, room: this.now }))
+    await this.site.eventually(async () => {
+      if (follower.ended) await follower.follow(this.backend)
+      return !follower.ended && findings().every((found) => this.allowances.covering('follower', found))
+    })
     for (const found of findings()) this.allowances.excuse('follower', found, new Failure('the change stream', describe(found, 'the follower has', 'the room has')))
-    if (follower.refused) throw new Failure('the change stream', `the change stream is refused with ${follower.refused}`)
+    if (follower.ended) throw new Failure('the change stream', `the change stream keeps ending, with status ${follower.ended}`)
   }
 
   /** Judges the pages. If an allowance covers a wrong screen, it applies the remedy and returns false. */
@@ -235,7 +240,6 @@ export class Story {
     page.disconnect()
     await this.runUntil(() => this.network.idle)
     await page.unload(keep)
-    if (keep === 'nothing') Object.assign(page, { log: [], unjudged: [] }) // no allowance follows a page that starts afresh
     const { initialState, persistent } = page.traits
     const unfit = initialState && (!persistent || Object.keys(initialState).some((key) => !(key in this.now.snapshot.state)))
     await page.load(unfit && this.allowances.use(persistent ? 'initial-state-unsent' : 'initial-state') ? undefined : initialState)

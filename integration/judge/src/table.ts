@@ -1,4 +1,5 @@
-// The table of allowances: every wrong outcome that the judge accepts, and every situation that it avoids.
+// The table of allowances: every wrong outcome that the judge accepts, and every situation that it avoids
+// because the outcome would be wrong.
 //
 // An entry is a limit of the published client, or a known fault of Weft. Each has a story in stories/allowances, which
 // must fail without the entry. An entry that tests no finding is used by name, in the move that it concerns.
@@ -54,23 +55,24 @@ export const table = {
       return field === '_exists' ? !expected : expected === blankBoard[field] && (unchanged || !(field in (before.snapshot.state[key] ?? {})))
     },
   },
-  'singleton-undone': {
-    limit: 'a page undoes its first edit of a singleton while it is offline',
-    room: ({ key, unchanged, returned }) => key === boardKey && unchanged && returned?.page.log.some(({ unsent }) => unsent[key]?._exists === false),
-  },
+  'singleton-undone': { limit: 'a page undoes its first edit of a singleton while it is offline' },
   tug: { limit: 'two people change one field within a fifth of a second', screen: signs.crossedInBuffer },
   'offline-edit-masks': { limit: 'someone changes a field just as a page returns that changed it offline', screen: signs.maskedByOfflineEdit },
-  'deltas-cross': { limit: 'two pages change one buffer, each before it has the change of the other', screen: signs.deltaMetOtherList },
+  'deltas-cross': { limit: 'a page changes a buffer before it has the change that someone else has made', screen: signs.deltaMetOtherList },
   'frames-cross': { limit: 'two live pages drag two frames into each other within one round trip', cycle: signs.linksCrossed },
   'correction-cut-off': {
     limit: 'the connection ends before a refused or crossed edit is corrected',
-    screen: ({ page, key }) => page.unjudged.some((patch) => key in patch),
-    room: ({ key, field, actual, returned, answer }) => returned?.page.unjudged.some((patch) => key in patch) && equal(actual, answer?.[key]?.[field]),
+    screen: ({ page, key, field }) => signs.leftUnjudged(page, key, field),
+    room: ({ key, field, actual, returned, answer }) => returned && signs.leftUnjudged(returned.page, key, field) && equal(actual, answer?.[key]?.[field]),
   },
   'acknowledged-edit-lost': { fault: 'One node acknowledges an edit before it stores it, so a crash loses the edit unless a page returns with it.' },
   'export-of-lost-edits': { fault: 'An export holds edits that are not stored yet. If a crash loses those, pages differ from the room once the export is put back.' },
   'forged-resync-after-crash': { fault: 'For ten minutes after a loss, the answer to a resync is taken from any role.' },
   'resent-entity-has-no-author': { fault: "An entity that a page brings back after a loss is nobody's.", author: ({ resent, actual }) => resent && !actual },
+  'link-lost-on-return': {
+    fault: 'A page that deletes an entity loses its links to the entity. If the entity is back when the page returns, the links are not always sent again.',
+    screen: signs.returnedToOwnDeletion,
+  },
   'idle-page-uncorrected': {
     fault: 'Without a rules file, a page that returns with offline edits is corrected only after its next message.',
     screen: ({ page, key, field, expected, mode }) => !mode.rules && !mode.roles && (key in page.returnedWith || (isLink(field) && hasEntity(page.returnedWith, expected))),

@@ -9,7 +9,7 @@ import { ProcessSite } from './site/processes'
 import { SimulatedSite } from './site/simulated'
 import { improvise } from './steps/course'
 import { Story } from './story'
-import { format, parse } from './storyfile'
+import { format, formatLine, parse } from './storyfile'
 
 export interface Job {
   /** A seed of a mode, or a story's text. */
@@ -52,6 +52,7 @@ async function play(mode: Mode, { lifted = [], traced }: Omit<Job, 'source'>, mo
     await story.begin()
     await moves(story)
     await story.check()
+    await story.showTabs()
     return { story, trace }
   } catch (error) {
     const log = site instanceof ProcessSite ? `\nThe site's log ends:\n${site.log}` : ''
@@ -62,14 +63,17 @@ async function play(mode: Mode, { lifted = [], traced }: Omit<Job, 'source'>, mo
   }
 }
 
-/** With `strict`, a move that is impossible fails the story, and a move that an allowance avoids ends it. */
-function replay(lines: Line[], strict = false) {
-  return async (story: Story) => {
-    for (const line of lines) {
-      const impossible = await story.play(line)
-      if (strict && story.allowances.avoided) return
-      if (impossible && strict) throw new Failure(unplayable, `line ${line.number} cannot be played: ${impossible.message}`)
-    }
+/** Plays lines for the shrinker, which leaves out the moves that have become impossible. */
+const loosely = (lines: Line[]) => async (story: Story) => {
+  for (const line of lines) await story.play(line)
+}
+
+/** Plays a saved story, all of whose moves must be possible. Only an allowance's own story may end at the move that it avoids. */
+const strictly = (file: string, lines: Line[]) => async (story: Story) => {
+  for (const line of lines) {
+    const impossible = await story.play(line)
+    if (impossible && file.endsWith(`allowances/${story.allowances.avoided}.story`)) return
+    if (impossible) throw new Failure(unplayable, `"${formatLine(line)}" cannot be played: ${impossible.message}`)
   }
 }
 
@@ -78,7 +82,7 @@ async function shrunk(first: Played, job: Job): Promise<Played> {
   const deadline = mode.site === 'simulated' ? Infinity : Date.now() + shrinkRealFor
   let shortest = first
   await shrink(first.story.lines, async (lines) => {
-    const played = Date.now() < deadline ? await play(mode, job, replay(lines)) : undefined
+    const played = Date.now() < deadline ? await play(mode, job, loosely(lines)) : undefined
     return played && played.failure?.law === first.failure!.law ? (shortest = played).story.lines : undefined
   })
   return shortest
@@ -86,17 +90,17 @@ async function shrunk(first: Played, job: Job): Promise<Played> {
 
 async function work(job: Job): Promise<Result> {
   const { source } = job
-  const plot = 'text' in source ? parse(source.file, source.text) : { mode: modeNamed(source.mode), seed: source.seed }
-  const first = await play(plot.mode, job, 'lines' in plot ? replay(plot.lines, true) : (story) => improvise(story, plot.seed))
+  const plot = 'text' in source ? { ...source, ...parse(source.file, source.text) } : { mode: modeNamed(source.mode), seed: source.seed }
+  const first = await play(plot.mode, job, 'lines' in plot ? strictly(plot.file, plot.lines) : (story) => improvise(story, plot.seed))
   const { story, trace, failure } = first.failure && job.shrink ? await shrunk(first, job) : first
   return {
     moves: first.story.lines.length,
     used: first.story.allowances.used,
     failure: failure && { law: failure.law, message: failure.message, unplayable: failure.law === unplayable },
     plain: format(story),
-    text: job.traced ? trace.join('\n') : failure && format(story),
+    text: job.traced ? trace.join('\n') : failure && failure.law !== unplayable ? format(story) : undefined,
   }
 }
 
-for (const event of ['SIGINT', 'SIGTERM', 'disconnect']) process.on(event, () => process.exit(0))
+for (const event of ['SIGINT', 'SIGTERM', 'SIGHUP', 'disconnect']) process.on(event, () => process.exit(0))
 process.on('message', (job: Job) => void work(job).then((result) => process.send!(result)))

@@ -148,6 +148,11 @@ export class Page implements Client {
     await this.#insides.persistenceAdapter?.writeChain
     if (keep !== 'all') this.#databases = keep === 'finished' ? structuredClone(this.#databases) : new Map<never, never>()
     this.#store.close()
+    if (keep !== 'nothing') return
+    // No allowance follows a page that starts afresh.
+    this.log = []
+    this.unjudged = []
+    this.cycles.clear()
   }
 
   /** Gives the page a token with another role, which it sends at once if it is connected. */

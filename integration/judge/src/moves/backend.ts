@@ -3,9 +3,9 @@ import { boardKey, template } from '../app'
 import type { Snapshot } from '../backend'
 import { Failure, refute } from '../failure'
 import type { Story } from '../story'
-import { describe, differences, equal, json, valueIn, viewOf } from '../view'
+import { describe, differences, equal, isKnown, json, valueIn, viewOf } from '../view'
 import type { Patch } from '../view'
-import { move, need } from './move'
+import { move, need, needRole } from './move'
 import { recreate, undoing } from './undoing'
 
 const fromTemplate: Snapshot = { timestamp: 1, state: template }
@@ -139,9 +139,10 @@ export const recreateFromCopy = move('the backend copies the room, deletes it an
   await other.delete()
 })
 
-export const setRole = move('the backend makes the session of {page} a {word}', async ({ mode, backend }, page, role) => {
-  need(mode.roles && page.online && !page.hidden, `${page.name} has no session with a role`)
-  await backend.setRole(page.clientId, role)
+export const setRole = move('the backend makes the session of {page} a {word}', async (story, page, role) => {
+  needRole(story, role)
+  need(page.online && !page.hidden, `${page.name} has no session with a role`)
+  await story.backend.setRole(page.clientId, role)
   page.role = role
 })
 
@@ -153,5 +154,6 @@ export const follow = move('a follower opens the change stream', ({ follower, ba
 /** For stories that are written by hand. The model knows only the edits that pages have sent, and not the edits that a client has lost. */
 export const expect = move('the room must have {patch}', ({ now }, patch) => {
   const all = Object.entries(patch).flatMap(([key, fields]) => Object.entries(fields).map(([field, expected]) => ({ key, field, expected, actual: valueIn(now.view, key, field) })))
+  need(all.length > 0 && Object.keys(patch).every(isKnown), 'name fields of components that the application has')
   refute('the room is as the story says', all.filter(({ actual, expected }) => !equal(actual, expected)).map((found) => describe(found, 'the room has', 'and must have')))
 })

@@ -6,7 +6,7 @@ import { Failure } from '../failure'
 import { Revert } from '../oracle/revert'
 import type { Moment } from '../oracle/timeline'
 import type { Story } from '../story'
-import { describe, differences, equal, json, viewOf } from '../view'
+import { describe, differences, equal, filtered, json, viewOf } from '../view'
 import { move, need } from './move'
 import { recreate, undoing } from './undoing'
 
@@ -37,7 +37,11 @@ async function restorePart(story: Story, moment: Moment, keys: string[] | undefi
   const [then, now] = [moment.view, story.now.view]
   await undoing(story, 'restore', { ...when(story, moment), keys, onlyDeleted })
   const restored = (keys ?? Object.keys(then)).filter((key) => (onlyDeleted ? !now[key] : key !== boardKey || then[key]))
-  await story.oracle.changed('restore', (model) => model.rewrite(restored, then))
+  await story.oracle.changed('restore', (model) => {
+    model.rewrite(restored, then)
+    // A component that differs is written whole, so no lost edit comes back into it.
+    model.edit(filtered(then, (fields, key) => restored.includes(key) && !equal(fields, now[key])))
+  })
 }
 
 export const restoreKeys = move('the backend restores {words} as after line {moment}', (story, keys, moment) => restorePart(story, moment, keys, false))
@@ -54,6 +58,8 @@ async function revertSpan(story: Story, author: string, start: Moment, end: Mome
   const { oracle, allowances, now } = story
   const moments = oracle.timeline.revertible().filter(({ index }) => index >= start.index)
   need(story.mode.archive && moments[0] === start, 'the history need not have that span')
+  const authors = [backendClient, 'Script', ...story.pages.map(({ name }) => name)]
+  need(authors.includes(author), `the authors are ${authors.join(', ')}`)
   need(start.snapshot.timestamp < end.snapshot.timestamp, 'the span is empty')
   // Under roles, scripts write with the subjects of the pages.
   const byClient = author === backendClient || (!story.mode.roles && story.line % 2 === 0)

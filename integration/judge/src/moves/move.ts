@@ -1,4 +1,5 @@
 // A move is one line of a story. It makes no random choice, so its sentence says all that happens.
+import { roles } from '../app'
 import type { Page } from '../browser/page'
 import type { Moment } from '../oracle/timeline'
 import type { Story } from '../story'
@@ -42,6 +43,12 @@ export function need(condition: unknown, otherwise: string): asserts condition {
   if (!condition) throw new Impossible(otherwise)
 }
 
+/** A stranger has a role that the rules lack. */
+export function needRole({ mode }: Story, role: string): void {
+  const known = [...Object.keys(roles), 'stranger']
+  need(mode.roles && known.includes(role), mode.roles ? `the roles are ${known.join(', ')}` : 'this mode has no roles')
+}
+
 function stored(blank: Blank, value: unknown): unknown {
   if (blank === 'pages') return (value as Page[]).map(({ name }) => name)
   if (blank === 'page') return (value as Page).name
@@ -55,6 +62,7 @@ function resolved(story: Story, blank: Blank, arg: unknown): unknown {
     need(page, `the pages of this mode are ${story.pages.map(({ name }) => name).join(', ')}`)
     return page
   }
+  if (blank === 'patch') need(Object.values(arg as Fields).every((data) => data && typeof data === 'object'), 'a patch gives fields by key, as in {"title/Note":{"x":1}}')
   if (blank !== 'moment') return arg
   const moment = story.oracle.timeline.after(arg as number)
   need(moment.index > 0 && (arg as number) < story.line, `there is no moment after line ${arg as number}`)

@@ -4,7 +4,7 @@ import type { Page } from '../browser/page'
 import type { Story } from '../story'
 import { hasEntity, idOf, inCycles, isKnown, isLink, kindOf } from '../view'
 import type { Patch } from '../view'
-import { move, need } from './move'
+import { move, need, needRole } from './move'
 
 const needShown = (page: Page) => need(!page.hidden, `the tab of ${page.name} is hidden`)
 const needOnline = (page: Page) => need(page.online, `${page.name} is offline`)
@@ -28,10 +28,10 @@ function avoidCancelledDeletion({ allowances }: Story, page: Page, keys: string[
   allowances.avoid('deletion-cancelled', keys.some((key) => page.unsent[key]?._exists === true))
 }
 
-export const set = move('{page} sets {word} to {fields}', ({ allowances }, page, key, fields) => {
+export const set = move('{page} sets {word} to {fields}', ({ allowances, oracle }, page, key, fields) => {
   needComponent(page, key)
   needWritable(page, { [key]: fields })
-  allowances.avoid('migrated-field', kindOf(key) === 'Box' && 'width' in fields)
+  allowances.avoid('migrated-field', 'width' in fields && oracle.timeline.moments.some(({ view, snapshot }) => key in view && !snapshot.state[key]._version))
   page.edit((canvas) => canvas.set(key, fields))
 })
 
@@ -75,6 +75,7 @@ export const undo = move('{page} undoes', (story, page) => {
   avoidCancelledDeletion(story, page, keys.filter((key) => patch[key]._exists === false))
   story.allowances.avoid('undo-forgets-deletion', keys.some((key) => !('_exists' in patch[key]) && !(key in view)))
   story.allowances.avoid('undo-makes-cycle', inCycles({ ...view, ...Object.fromEntries(keys.map((key) => [key, { ...view[key], ...patch[key] }])) }).length > 0)
+  story.allowances.avoid('singleton-undone', !page.online && patch[boardKey]?._exists === false)
   page.undo()
 })
 
@@ -136,7 +137,7 @@ export const startAfresh = move('{page} starts afresh {word} persistence', (stor
 })
 
 export const renewToken = move('{page} gets a token as {word}', async (story, page, role) => {
-  need(story.mode.roles, 'this mode has no roles')
+  needRole(story, role)
   needShown(page)
   page.renewToken(role)
   await story.settle()

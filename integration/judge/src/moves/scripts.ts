@@ -7,7 +7,7 @@ import { token } from '../site/site'
 import type { Frame } from '../site/site'
 import type { Story } from '../story'
 import { isEmpty, json } from '../view'
-import { move, need } from './move'
+import { move, need, needRole } from './move'
 
 /** Opens a socket, and sends each frame when the frame before it has been answered. The last must be acknowledged. */
 async function run(story: Story, writer: Pick<Client, 'name' | 'role' | 'reckless'>, ...frames: (Frame & { protocolVersion?: number })[]): Promise<void> {
@@ -40,13 +40,14 @@ export const reckless = move('a reckless script sends {patch} with the presence 
 
 /** The script also tries to appear as the principal. */
 export const wild = move('a script of {page} sends {patch} as {word}', (story, { name }, patch, role) => {
-  need(story.mode.roles, 'this mode has no roles')
+  needRole(story, role)
   const presence = { [`${name}/User`]: { _exists: true, userId: 'Principal' } }
   return run(story, { name, role }, { type: 'patch', messageId: 'wild', documentPatches: [patch], ephemeralPatches: [presence] })
 })
 
 export const forge = move('a script of {page} claims to be {number} changes ahead, and answers the resync with {patch} as {word}', (story, { name }, ahead, patch, role) => {
-  need(story.mode.roles && isEmpty(story.oracle.permitted({ name, role, writes: true }, patch)), 'the role must forbid all of the answer')
+  needRole(story, role)
+  need(isEmpty(story.oracle.permitted({ name, role, writes: true }, patch)), 'the role must forbid all of the answer')
   const { moments } = story.oracle.timeline
   const outage = moments.findLast(({ kind }) => kind === 'crash' || kind === 'import')
   story.allowances.avoid('forged-resync-after-crash', outage?.snapshot.timestamp === story.now.snapshot.timestamp)

@@ -103,7 +103,7 @@ export class Revert {
       for (const field of ['_exists', ...Object.keys(after[key] ?? {})]) {
         const [actual, had] = [valueIn(after, key, field), valueIn(before, key, field)]
         let allowed = effects ? outcomes(effects, field) : [had]
-        if (key === boardKey && allowed.some((value) => !value)) allowed = field === '_exists' ? [had] : this.moments.map(({ view }) => view[key]?.[field])
+        if (key === boardKey && this.moments.some(({ view, snapshot }) => !view[key] || !(field in snapshot.state[key]))) allowed = field === '_exists' ? [had] : this.moments.map(({ view }) => view[key]?.[field])
         if (field === '_exists' && had && effects && adopted(effects) && !effects.some(undoesWork)) allowed = [true]
         // A link that would come back to an entity whose creation was reverted becomes null.
         if (isLink(field) && allowed.some((id) => this.#goneByRevert(id, after))) allowed = [...allowed, null]
@@ -156,7 +156,8 @@ export class Revert {
     for (const difference of this.#differences(after)) {
       const { key, field, actual } = difference
       const had = (actual === null && isLink(field)) || this.moments.some(({ view }) => equal(valueIn({ [boardKey]: blankBoard, ...view }, key, field), actual))
-      if (repaired.map(idOf).includes(idOf(key)) || (had && touched(key) && skipped.includes(key) && !this.#isPlain(key))) continue
+      const isRepair = repaired.map(idOf).includes(idOf(key)) && (field === '_exists' || field === 'parent') && !actual
+      if (isRepair || (had && touched(key) && skipped.includes(key) && !this.#isPlain(key))) continue
       yield fault(key, describe(difference, 'the revert gives', 'and should give'), !had || !touched(key))
     }
     for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key)) yield fault(key, `${key} is listed as skipped, but nobody has built on it`)

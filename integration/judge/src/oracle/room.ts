@@ -103,7 +103,7 @@ export class RoomOracle {
     }
   }
 
-  /** Gives the model a permitted patch. The rules decide the fate of a wrong value; right values beside it must be taken. */
+  /** Gives the model a permitted patch. The rules decide the fate of a page's wrong value, and of all that a reckless program writes. */
   #edit(client: Pick<Client, 'reckless'>, patch: Patch, after: Snapshot): Patch {
     if (this.backend.site.mode.rules) {
       const stored = asStored(patch, this.now.snapshot.timestamp, after)
