@@ -351,16 +351,17 @@ pictures: test-deps build ## retake the README's screenshots of the admin page (
 
 .PHONY: test-docker
 test-docker: npm-packages build ## test with Redis, several nodes and a load balancer in containers
-	$(DOCKER_TEST) -parallel 6 -timeout 20m -skip $(FAULTS)'|'$(COMPOSE) ./...
+	$(DOCKER_TEST) -parallel 4 -timeout 20m -skip $(FAULTS)'|'$(COMPOSE) ./...
 
 .PHONY: test-compose
 test-compose: ALSO_NEEDS = docker-compose postgres busybox openssl
 test-compose: build ## test compose.yaml, with images made from this machine's programs (needs Docker)
 	$(DOCKER_TEST) -timeout 15m -run $(COMPOSE) .
 
+# These tests put their clusters under load, so more than two at a time starve each other on two cores.
 .PHONY: test-faults
 test-faults: npm-packages build ## test a cluster under every fault, and with crowds of clients (needs Docker)
-	$(DOCKER_TEST) -parallel 6 -timeout 30m -run $(FAULTS) ./...
+	$(DOCKER_TEST) -parallel 2 -timeout 30m -run $(FAULTS) ./...
 
 .PHONY: chaos
 chaos: npm-packages build ## enforce the container tests' time bounds, run the faults at full load and length, and print the measurements

@@ -10,9 +10,6 @@ import (
 // at a time at full load and length, followed by a table of results. Both modes check documents and
 // ordering; only a long run enforces time limits.
 func TestFaults(t *testing.T) {
-	if !chaos(t) {
-		t.Parallel()
-	}
 	r := &report{}
 	t.Run("all", func(t *testing.T) {
 		for _, fault := range []struct {
