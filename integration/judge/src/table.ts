@@ -39,7 +39,11 @@ export const table = {
     remedy: 'none',
   },
   'deletion-cancelled': { limit: 'a page removes an entity whose creation was unacknowledged when its connection ended' },
-  'migrated-field': { limit: 'a page edits a component that is stored under an older `_version`' },
+  'migrated-field': {
+    limit: 'a page edits a component that is stored under an older `_version`',
+    room: ({ field, actual, expected, cause }) => field === 'width' && actual === Number(expected) * 10 && cause.kind === 'edit' && cause.author !== 'server',
+    screen: ({ field, actual, expected, room }) => field === 'width' && expected === Number(actual) * 10 && room.kind === 'edit' && room.author !== 'server',
+  },
   'undo-forgets-deletion': { limit: 'a page undoes its edit of a component that someone has deleted since' },
   'undo-makes-cycle': { limit: 'a page undoes a move, and the earlier parent is now inside the frame' },
   'initial-state': { limit: 'a page without persistence has an `initialState`' },
@@ -79,8 +83,9 @@ export const table = {
     remedy: 'move the cursor',
   },
   'deletion-after-whole': {
-    fault: 'A page keeps a component if it gets the component whole and then its deletion between two frames. Only after its own corrections does the server repeat the deletion.',
+    fault: 'A page ignores a deletion that follows the whole component between two frames, and cannot supply it after a loss. Only after its own corrections does the server repeat the deletion.',
     screen: signs.deletionCancelled,
+    room: ({ key, field, actual, unchanged, returned, answer }) => field === '_exists' && actual && unchanged && returned?.page.cancelled.has(key) && !answer?.[key],
   },
   'unset-field-uncorrected': {
     fault: 'If the room has no value for a field, a refused offline edit of that field is corrected only after the next message of its page.',
@@ -91,6 +96,7 @@ export const table = {
     fault: "A socket's whole component that lacks a field, or has a delta, is passed on as it is. Pages then reset the field, or show NaN.",
     screen: signs.gotIncompleteComponent,
   },
+  'delta-on-indexed-object': { fault: 'If a list is stored as an object of indices, the room applies a delta to an empty list, while pages apply it to the values.' },
   'refused-edit-resent': {
     fault: 'A lost component comes back with the offline edits of the page that supplies it, even if its role forbids them.',
     room: ({ key, field, actual, before, returned, answer, mode }) => mode.roles && !before.view[key] && returned?.pending[key]?.[field] !== undefined && equal(actual, answer?.[key]?.[field]),

@@ -66,6 +66,8 @@ export class Page implements Client {
   returnedWith: Patch = {}
   /** The edits that were acknowledged or crossed just before its connection ended, so that its screen was not judged after them. */
   unjudged: Patch[] = []
+  /** The keys whose deletion has arrived before a frame took their creation. */
+  readonly cancelled = new Set<string>()
 
   #sentAt = 0
   #databases: Databases = new Map()
@@ -153,6 +155,7 @@ export class Page implements Client {
     this.log = []
     this.unjudged = []
     this.cycles.clear()
+    this.cancelled.clear()
   }
 
   /** Gives the page a token with another role, which it sends at once if it is connected. */
@@ -212,6 +215,8 @@ export class Page implements Client {
   }
 
   received(frame: Frame): void {
+    const waiting = this.#insides.websocketAdapter.pendingDocumentPatches
+    for (const patch of frame.documentPatches ?? []) for (const key in patch) if (patch[key]._exists === false && waiting.some((earlier) => earlier[key]?._exists)) this.cancelled.add(key)
     this.log.push({ ...frame, sent: false, silence: clock.now - this.#sentAt, unsent: this.unsent })
   }
 }

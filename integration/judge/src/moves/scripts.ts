@@ -6,7 +6,7 @@ import { Failure } from '../failure'
 import { token } from '../site/site'
 import type { Frame } from '../site/site'
 import type { Story } from '../story'
-import { isEmpty, json } from '../view'
+import { filtered, isEmpty, json, mapValues } from '../view'
 import { move, need, needRole } from './move'
 
 /** Opens a socket, and sends each frame when the frame before it has been answered. The last must be acknowledged. */
@@ -35,6 +35,9 @@ export const reckless = move('a reckless script sends {patch} with the presence 
   need(story.mode.rules, 'this mode has no rules')
   const lacksFields = (key: string) => Object.keys(story.now.view[key] ?? {}).some((name) => !(name in patch[key]))
   story.allowances.avoid('whole-component-incomplete', Object.keys(patch).some((key) => patch[key]._exists && (lacksFields(key) || Object.values(patch[key]).some(isBufferDelta))))
+  const isIndexed = (value: unknown) => typeof value === 'object' && value !== null && !Array.isArray(value)
+  const meetsIndices = (key: string) => Object.keys(patch[key]).some((name) => isBufferDelta(patch[key][name]) && isIndexed(story.now.snapshot.state[key]?.[name]))
+  story.allowances.avoid('delta-on-indexed-object', Object.keys(patch).some(meetsIndices))
   return run(story, { name: 'Script', role: 'teacher', reckless: true }, { type: 'patch', messageId: 'reckless', documentPatches: [patch], ephemeralPatches: [presence] })
 })
 
@@ -47,7 +50,9 @@ export const wild = move('a script of {page} sends {patch} as {word}', (story, {
 
 export const forge = move('a script of {page} claims to be {number} changes ahead, and answers the resync with {patch} as {word}', (story, { name }, ahead, patch, role) => {
   needRole(story, role)
-  need(isEmpty(story.oracle.permitted({ name, role, writes: true }, patch)), 'the role must forbid all of the answer')
+  // In an answer, a component that the room has counts as an update.
+  const updates = mapValues(patch, (data, key) => filtered(data, (value, field) => !(key in story.now.view && field === '_exists' && value)))
+  need([patch, updates].every((either) => isEmpty(story.oracle.permitted({ name, role, writes: true }, either))), 'the role must forbid all of the answer')
   const { moments } = story.oracle.timeline
   const outage = moments.findLast(({ kind }) => kind === 'crash' || kind === 'import')
   story.allowances.avoid('forged-resync-after-crash', outage?.snapshot.timestamp === story.now.snapshot.timestamp)

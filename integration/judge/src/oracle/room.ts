@@ -12,7 +12,7 @@ import type { Frame } from '../site/site'
 import type { Name } from '../table'
 import { describe, differences, equal, filtered, idOf, isEmpty, json, mapValues, valueIn, viewOf } from '../view'
 import type { Difference, Patch, View } from '../view'
-import { Model, emptyCopy, lastEdit } from './model'
+import { Model, componentOf, emptyCopy, lastEdit } from './model'
 import { Permissions } from './roles'
 import { RuledChange, asStored, isLax } from './rules'
 import { Timeline } from './timeline'
@@ -123,7 +123,10 @@ export class RoomOracle {
     // A refused tombstone for a missing component makes no difference now, but it would keep out another page's copy.
     const refused = (key: string) => !components[key]?.values && !(key in after.state) && this.#distrusts(returned)
     // A page that has returned to a restored room was told to drop the components that the restore keeps out.
-    const dropped = mapValues(filtered(answer, ({ _exists }, key) => _exists === false && !(key in pending)), () => ({ edits: { _exists: copy.replaced } }))
+    // It also keeps a tombstone that the room has refused from it before.
+    const supplied = this.timeline.moments.flatMap((moment) => (moment.author === page.name && moment.held) || [])
+    const deleted = (key: string) => Math.max(0, ...supplied.map((earlier) => componentOf(earlier.copy, key)).filter((c) => !c.values).map(lastEdit))
+    const dropped = mapValues(filtered(answer, ({ _exists }, key) => _exists === false && !(key in pending)), (_, key) => ({ edits: { _exists: Math.max(copy.replaced, deleted(key)) } }))
     this.model.fillIn({ ...copy, components: filtered({ ...dropped, ...filtered(components, (c) => lastEdit(c!) > 0) }, (_, key) => !refused(key)) })
     const filled = this.model.view
     const state = { ...mapValues(this.now.snapshot.state, () => ({ _exists: false })), ...filled }
