@@ -35,6 +35,7 @@ async function survive(story: Story, kind: 'restart' | 'crash', fault: () => Pro
   if (kind === 'crash') story.oracle.timeline.loseHistory()
   await fault()
   await story.site.start()
+  if (kind === 'crash' && story.oracle.timeline.unstored) await clusterOf(story).rewritten()
   await story.oracle.reopened(story.now, kind)
   await store(story)
 }

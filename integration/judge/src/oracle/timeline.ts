@@ -71,6 +71,11 @@ export class Timeline {
     this.#durable = this.now.index
   }
 
+  /** Whether the room has changed since it was known to be stored. */
+  get unstored(): boolean {
+    return this.now.snapshot.timestamp !== this.moments[this.#durable].snapshot.timestamp
+  }
+
   /** Notes that the history may lack the moments that are not known to be stored. */
   loseHistory(): void {
     for (const moment of this.moments.slice(this.#durable + 1)) moment.recorded = false
