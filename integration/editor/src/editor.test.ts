@@ -75,7 +75,7 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
 
   await alice.pick('note')
   await alice.drag([200, 200])
-  await alice.page.locator('[contenteditable=true]').pressSequentially('Hello')
+  await alice.type('Hello')
   await alice.deselect()
   await bob.pick('shape')
   await bob.drag([550, 120], [620, 180], [720, 280])

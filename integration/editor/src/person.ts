@@ -110,6 +110,11 @@ export class Person {
     await this.frames()
   }
 
+  /** Types into the text that has just been opened. The editor takes two frames to place the caret and then the focus, and would move the caret in mid-word. */
+  async type(text: string) {
+    await this.page.locator('[contenteditable=true]:focus').pressSequentially(text)
+  }
+
   async pick(tool: keyof typeof tools) {
     await this.page.locator('.wov-toolbar > .wov-toolbar-button').nth(tools[tool]).click({ force: true })
     await this.frames()

@@ -34,7 +34,7 @@ await test('the editor under the preset', async (t) => {
   async function write(person: Person, tool: 'note' | 'text', at: Point, text: string) {
     await person.pick(tool)
     await person.drag(at)
-    await person.page.locator('[contenteditable=true]').pressSequentially(text)
+    await person.type(text)
   }
 
   /** Sends a patch on a second socket of a page, as a script could that somebody has pasted there. */
