@@ -57,6 +57,12 @@ export function suppliedAfterTwoLosses({ key, field, actual, unchanged, returned
   return moments.slice(held.index + 1).some((other) => !other.lost && other.held?.snapshot.state[key] && lossesUpTo(other.held.index) !== lossesUpTo(held.index))
 }
 
+/** The room's tombstone comes from the answer of a page, although the room had no such key when that page saw it last. */
+export function keptOutByCorrection({ key, field, expected, unchanged, returned, timeline: { moments } }: RoomFinding): boolean {
+  const first = moments.find(({ lost, snapshot }) => !lost && key in snapshot.state)
+  return Boolean(returned && field === '_exists' && expected && unchanged && first?.held && !first.view[key] && !(key in first.held.snapshot.state))
+}
+
 /** The room had the component at that moment, but no value for the field. */
 export const lacks = (moment: Moment | undefined, key: string, field: string): boolean => moment?.view[key] !== undefined && field !== '_exists' && !(field in moment.snapshot.state[key])
 

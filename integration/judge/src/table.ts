@@ -133,6 +133,15 @@ export const table = {
     fault: 'If two pages supply one component after different losses, the older state may win.',
     room: signs.suppliedAfterTwoLosses,
   },
+  'correction-resent-as-deletion': {
+    fault: 'A page that supplies a component in vain is sent its deletion. After another loss the page supplies that deletion, which keeps out the copies of other pages.',
+    room: signs.keptOutByCorrection,
+  },
+  'singleton-edit-unshown': {
+    fault: "A page that has stored a singleton's deletion forgets its offline edit of the singleton when it reloads. The room takes the edit, but does not always send it back.",
+    screen: ({ page, key, field, actual, expected, timeline }) =>
+      key === boardKey && actual === blankBoard[field] && equal(expected, page.returnedWith[key]?.[field]) && timeline.moments.some(({ snapshot }) => snapshot.state[key]?._exists === false),
+  },
   'removed-field-stays': {
     fault: 'A restore or a loss can take a field from a component. A diff, a resync and the change stream may not say so, and one side keeps the value.',
     screen: ({ page, key, field, timeline }) => page.log.some(({ type, unsent }) => type === 'resync' || (key in unsent && !(field in unsent[key]))) && timeline.moments.some((moment) => signs.lacks(moment, key, field)),
