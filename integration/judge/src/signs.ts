@@ -105,6 +105,19 @@ export function resetByWholeCorrection({ page: { log }, key, field }: ScreenFind
 
 export const leftUnjudged = ({ unjudged }: Page, key: string, field: string): boolean => unjudged.some((patch) => key in patch && (field in patch[key] || '_exists' in patch[key]))
 
+/** The room has taken a value from the page's answer, and the page's previous connection had ended before that value could be corrected. */
+export function suppliedUncorrectedEdit({ key, field, actual, returned, answer, timeline }: RoomFinding): boolean {
+  if (!returned || !equal(actual, answer?.[key]?.[field])) return false
+  const refusedOffline = equal(actual, returned.page.returnedEarlierWith[key]?.[field]) && !timeline.moments.some(({ view }) => equal(actual, valueIn(view, key, field)))
+  return refusedOffline || leftUnjudged(returned.page, key, field)
+}
+
+/** The room has just taken such a refused offline edit from the page's storage, while the correction had already reset the page's screen. */
+export function suppliedUnshownEdit({ page, key, field, expected, timeline }: ScreenFinding): boolean {
+  const first = timeline.moments.find(({ view }) => equal(expected, valueIn(view, key, field)))
+  return equal(expected, page.returnedEarlierWith[key]?.[field]) && first?.kind === 'resync' && first.author === page.name
+}
+
 /** The page shows no link, and has returned with the undoing of its target's deletion, or has supplied that deletion in vain. */
 export function returnedToOwnDeletion({ page, field, actual, expected }: ScreenFinding): boolean {
   const brings = (frame: Logged, exists: boolean) => Object.entries(frame.documentPatches?.[0] ?? {}).some(([key, data]) => idOf(key) === expected && data._exists === exists)

@@ -66,8 +66,8 @@ export const table = {
   'frames-cross': { limit: 'two live pages drag two frames into each other within one round trip', cycle: signs.linksCrossed },
   'correction-cut-off': {
     limit: 'the connection ends before a refused or crossed edit is corrected',
-    screen: ({ page, key, field }) => signs.leftUnjudged(page, key, field),
-    room: ({ key, field, actual, returned, answer }) => returned && signs.leftUnjudged(returned.page, key, field) && equal(actual, answer?.[key]?.[field]),
+    screen: (finding) => signs.leftUnjudged(finding.page, finding.key, finding.field) || signs.suppliedUnshownEdit(finding),
+    room: signs.suppliedUncorrectedEdit,
   },
   'acknowledged-edit-lost': { fault: 'One node acknowledges an edit before it stores it, so a crash loses the edit unless a page returns with it.' },
   'export-of-lost-edits': { fault: 'An export holds edits that are not stored yet. If a crash loses those, pages differ from the room once the export is put back.' },

@@ -64,6 +64,8 @@ export class Page implements Client {
   readonly cycles = new Set<string>()
   /** The offline edits with which it has returned, until it sends its next patch. */
   returnedWith: Patch = {}
+  /** The same for its previous connection, if that ended before a patch. */
+  returnedEarlierWith: Patch = {}
   /** The edits that were acknowledged or crossed just before its connection ended, so that its screen was not judged after them. */
   unjudged: Patch[] = []
   /** The keys whose deletion has arrived before a frame took their creation. */
@@ -210,7 +212,7 @@ export class Page implements Client {
     this.log.push({ ...frame, sent: true, silence: clock.now - this.#sentAt, unsent: this.unsent })
     this.#sentAt = clock.now
     if (frame.type !== 'patch') this.role = this.traits.role ?? defaultRole
-    if (frame.type === 'reconnect') this.returnedWith = frame.documentPatches?.[0] ?? {}
+    if (frame.type === 'reconnect') [this.returnedEarlierWith, this.returnedWith] = [this.returnedWith, frame.documentPatches?.[0] ?? {}]
     if (frame.type === 'patch' && !isAnswer(frame)) this.returnedWith = {}
   }
 
