@@ -89,7 +89,7 @@ func (m *Manager) closeAll(ctx context.Context, c protocol.Close) error {
 	for i, r := range rooms {
 		saves.Go(func() {
 			<-shut[i]
-			errs[i] = r.flushUntil(ctx)
+			errs[i] = retryUntilDeadline(ctx, r.Flush)
 		})
 	}
 	saves.Wait()
@@ -99,7 +99,7 @@ func (m *Manager) closeAll(ctx context.Context, c protocol.Close) error {
 	for i, r := range rooms {
 		saves.Go(func() {
 			if errs[i] == nil { // it is unsaved again if the archive has turned out to have gone back in time
-				errs[i] = r.flushUntil(ctx)
+				errs[i] = retryUntilDeadline(ctx, r.Flush)
 			}
 			r.mu.Lock()
 			defer r.mu.Unlock()
@@ -136,11 +136,7 @@ func (m *Manager) readBackLatest(ctx context.Context, rooms []*Room) {
 			if time.Since(began) >= readBackFor {
 				return nil
 			}
-			err := r.readBack(ctx)
-			for b := (flow.Backoff{First: 50 * time.Millisecond, Longest: time.Second}); err != nil && b.Wait(ctx); {
-				err = r.readBack(ctx)
-			}
-			return err
+			return retryUntilDeadline(ctx, r.readBack)
 		})
 	}
 	if err := reads.Wait(); err != nil {
@@ -148,15 +144,15 @@ func (m *Manager) readBackLatest(ctx context.Context, rooms []*Room) {
 	}
 }
 
-// flushUntil saves the room, retrying until the context's deadline.
-func (r *Room) flushUntil(ctx context.Context) error {
-	err := r.Flush(ctx)
+// retryUntilDeadline calls try until it succeeds. If the context has no deadline, it calls try only once.
+func retryUntilDeadline(ctx context.Context, try func(context.Context) error) error {
+	err := try(ctx)
 	if _, ends := ctx.Deadline(); !ends {
 		return err
 	}
 	backoff := flow.Backoff{First: 50 * time.Millisecond, Longest: time.Second}
 	for err != nil && backoff.Wait(ctx) {
-		if again := r.Flush(ctx); again == nil || ctx.Err() == nil { // do not replace the real error with a timeout
+		if again := try(ctx); again == nil || ctx.Err() == nil { // do not replace the real error with a timeout
 			err = again
 		}
 	}
