@@ -102,7 +102,8 @@ func sizeOfFiles(t *testing.T, dir string) (n int64) {
 func TestScatteredEditsOfALargeRoomAreCheap(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	addr := clustertest.StartRealRedis(t, "--dir", dir, "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
+	// With everysec, Redis postpones its writes while a slow disk syncs, and the first save would count as edits.
+	addr := clustertest.StartRealRedis(t, "--dir", dir, "--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0")
 	n := joinFor(t, addr, func(c *Config) { c.SaveInterval = 50 * time.Millisecond })
 	socket := &ackSocket{}
 	s, err := n.Connect(t.Context(), "large", room.ConnectOptions{Client: "c", Socket: socket, Grant: room.Grant{Permission: room.ReadWrite}})
