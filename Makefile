@@ -197,11 +197,11 @@ vulncheck: ## run govulncheck on every Go module (needs network access)
 
 .PHONY: test-short
 test-short: ## run the Go tests that need no server, except the engine's
-	go test -short -shuffle=on -p $(AT_ONCE) -parallel $(AT_ONCE) $$(go list ./... | grep -v '/internal/engine$$')
+	go test -short -shuffle=on -p $(AT_ONCE) -parallel $(AT_ONCE) $$(go list ./... | grep -v /internal/engine)
 
 .PHONY: test-engine
 test-engine: ## run the engine's tests at full length; the long tests skip under the race detector
-	go test -shuffle=on ./internal/engine
+	go test -shuffle=on ./internal/engine/...
 
 .PHONY: test-client
 test-client: build $(NODE_TESTS)/node_modules/.package-lock.json $(PLAYGROUND)/node_modules/.package-lock.json ## test the binary against the published client and server

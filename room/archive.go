@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room/history"
 )
@@ -25,15 +26,15 @@ import (
 //
 //	// Touched says what the change did to each component, by its key as a JSON string:
 //	// the sum of 1 for created, 2 for changed and 4 for deleted.
-//	Touched() (map[string]engine.Touch, error)
+//	Touched() (map[string]meta.Touch, error)
 //	// By reports whether the change's Subject or User is the given one.
 //	By(subject string) bool
 //	// Replaced counts the components that a change without patches has created and deleted.
 //	Replaced() (created, deleted int)
-type Change = engine.Change
+type Change = document.Change
 
 // ChangeKind says what made a change: "edit", "resent", "restore", "revert", "import", "delete" or "erase".
-type ChangeKind = engine.ChangeKind
+type ChangeKind = document.ChangeKind
 
 // Eraser is a [Host] that can remove a room's content for good. A [Manager] and a cluster node are Erasers.
 type Eraser interface {

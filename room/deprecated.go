@@ -7,6 +7,9 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -65,7 +68,7 @@ type DiffKind = engine.DiffKind
 // Document is what a room's clients edit.
 //
 // Deprecated: Use [Snapshot].
-type Document = engine.Document
+type Document = document.Handle
 
 // Effect is an action that a room takes in response to an event.
 //
@@ -105,7 +108,7 @@ type Intake = driver.Intake
 // KeyedWrite records a write so that a retry gets the same result.
 //
 // Deprecated: Use [Write].
-type KeyedWrite = engine.KeyedWrite
+type KeyedWrite = meta.KeyedWrite
 
 // NewBan returns a request to ban a client or lift its ban.
 //
@@ -155,7 +158,7 @@ func NewWrite(w Write, limits protocol.Limits) (*Request, error) {
 //
 // Deprecated: Use [Host.Write].
 func ParsePatches(text []byte, limits protocol.Limits) (*protocol.Message, error) {
-	return engine.ParsePatches(text, limits)
+	return patch.Parse(text, limits)
 }
 
 // ParseRequest parses the output of Request.Encode.
@@ -166,7 +169,7 @@ func ParseRequest(text []byte) (*Request, error) { return engine.ParseRequest(te
 // Record is the state a room keeps in addition to its document.
 //
 // Deprecated: Use [Snapshot].
-type Record = engine.Record
+type Record = meta.Record
 
 // Refresher reauthorizes one session.
 //

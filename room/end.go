@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -122,7 +122,7 @@ func (m *Manager) readBackLatest(ctx context.Context, rooms []*Room) {
 	for _, r := range rooms {
 		r.mu.Lock()
 		if r.savedLocked() && !r.mayLeaveLocked() {
-			changed[r] = engine.ChangedAt(r.state.Document().Snapshot())
+			changed[r] = document.ChangedAt(r.state.Document().Snapshot())
 		}
 		r.mu.Unlock()
 	}

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -216,7 +216,7 @@ func ack(timestamp string) string {
 	return `{"type":"ack","messageId":"m","timestamp":` + timestamp + `}`
 }
 
-func recordOf(s *Snapshot) (r engine.Record) {
+func recordOf(s *Snapshot) (r meta.Record) {
 	_ = json.Unmarshal(s.Record(), &r) // there may be none
 	return r
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -92,7 +94,7 @@ var (
 	ErrManyKeys  = engine.ErrManyKeys  // the room cannot remember another idempotency key yet
 	ErrTooLarge  = engine.ErrTooLarge  // the change exceeds the room's size limit
 	ErrNoSpace   = engine.ErrNoSpace   // the space left in storage is reserved for client edits
-	ErrBadPatch  = engine.ErrBadPatch  // malformed patches; the error that wraps it gives the location
+	ErrBadPatch  = patch.ErrMalformed  // malformed patches; the error that wraps it gives the location
 )
 
 // ErrUpgrading means that nothing was done, because the request needs a newer release on all nodes.
@@ -113,14 +115,14 @@ var ErrDamaged = engine.ErrDamaged
 //	LastChange *time.Time // when the document last changed; nil if unknown
 //	Owner      string     // the node that owns the room; empty if none, or if there is only one node
 //	Damaged    bool       // set by List if nothing else can be read of the room; see ErrDamaged
-type Info = engine.Info
+type Info = meta.Info
 
 // Ban keeps a client out of a room. Its fields are:
 //
 //	Client string
 //	Until  int64 // a Clock time
 //	Reason string
-type Ban = engine.Ban
+type Ban = meta.Ban
 
 // Write is a change to a document by a backend.
 type Write struct {

@@ -2,6 +2,7 @@ package room
 
 import (
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -22,10 +23,10 @@ type Notice = engine.Notice
 //
 //	List []Author // each author once, with the client used last; the last editor is first
 //	More bool     // there may have been others: the list was full, or they are not known
-type Authors = engine.Authors
+type Authors = meta.Authors
 
 // Author is who made a change. Its fields are the strings Subject, User and Client, as in a [Change].
-type Author = engine.Author
+type Author = meta.Author
 
 // NoticeKind is a string that names the type of a notice.
 type NoticeKind = engine.NoticeKind
@@ -45,7 +46,7 @@ const (
 
 // NoticeMark records a room's progress in producing notices. A [NoticeLog] stores it, as JSON for
 // example. The zero value means that the room has produced none.
-type NoticeMark = engine.NoticeMark
+type NoticeMark = meta.NoticeMark
 
 // Cause is a string that says why a session has left.
 type Cause = engine.Cause

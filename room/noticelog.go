@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -43,7 +44,7 @@ func (m *Manager) opened(s *Snapshot) *Snapshot {
 	if set := rules.Current(m.config.Rules); set == nil || set.Roles == nil {
 		return s
 	}
-	return engine.OpenedAfter(s, Clock(m.started), Clock(time.Now()))
+	return resync.OpenedAfter(s, Clock(m.started), Clock(time.Now()))
 }
 
 // restore builds the state of a loaded room. Sessions that were open when the previous process

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // Restorer is a [Host] that can put a room back to an earlier document. A [Manager] and a cluster node
@@ -42,4 +43,4 @@ func (m *Manager) Restore(ctx context.Context, id string, r Restore) (Restored, 
 //	Revived                   bool           // the room had been deleted
 //	From                      int64          // the timestamp of the moment that was restored from the history
 //	FromTime                  time.Time      // of the change that had led to that moment
-type Restored = engine.Restored
+type Restored = meta.Restored

@@ -4,7 +4,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // Snapshot is a document at one point in time. It is immutable and safe for concurrent use. The zero
@@ -13,7 +14,7 @@ import (
 //	{"timestamp":n,"state":{key:data},"timestamps":{key:{field:n}}}
 //
 // The member "forgotten" may follow, and in an export or a storage also "written" and "record".
-// [engine.Snapshot] explains each method in full. To read or store a document, use:
+// [document.Snapshot] explains each method in full. To read or store a document, use:
 //
 //	Timestamp() int64                       // the document's timestamp
 //	Len() int                               // the number of keys, tombstones included
@@ -57,28 +58,28 @@ import (
 //
 // The other methods serve Weft's own packages, and an embedder needs none of them: AsRead, Document,
 // Extras, WithExtras, WithWrittenOf, WithBooleanExists, Noticed, Unreported and WithoutNotices.
-type Snapshot = engine.Snapshot
+type Snapshot = document.Snapshot
 
 // ErrBadSnapshot is wrapped by the errors of [ParseSnapshot].
-var ErrBadSnapshot = engine.ErrBadSnapshot
+var ErrBadSnapshot = document.ErrBadSnapshot
 
 // ParseSnapshot parses a snapshot's JSON, in UTF-8 or UTF-16, with or without a byte order mark. It
 // does not retain data, and it ignores unknown members. If data has other bytes, the timestamp is
 // missing or a value has the wrong type, the error wraps [ErrBadSnapshot] and includes the line and
 // the byte offset.
-func ParseSnapshot(data []byte) (*Snapshot, error) { return engine.ParseSnapshot(data) }
+func ParseSnapshot(data []byte) (*Snapshot, error) { return document.ParseSnapshot(data) }
 
 // Difference returns a list of patches, for [Write], that turns the document from into the document
 // to. The patches are new edits, so connected clients follow them and reconnecting clients do not
 // undo them. Anything missing in to is deleted, except singletons and their fields, which a page
 // cannot lose. The list is [] if there is nothing to change.
-func Difference(from, to *Snapshot) json.RawMessage { return engine.Difference(from, to) }
+func Difference(from, to *Snapshot) json.RawMessage { return document.Difference(from, to) }
 
 // Page is a part of a snapshot: up to 16 keys that stay together for the life of the room, so that a
 // change can be saved without the rest.
 //
 //	AppendJSON(b []byte) []byte // appends {"state":{…},"timestamps":{…}}
-type Page = engine.Page
+type Page = document.Page
 
 // PageParser assembles a snapshot from its pages. The zero value is ready for the first page.
 //
@@ -86,17 +87,17 @@ type Page = engine.Page
 //	Snapshot(timestamp int64, forgotten ...Forgotten) (s *Snapshot, samePages bool)
 //
 // Unless samePages is true, all pages must be saved again.
-type PageParser = engine.PageParser
+type PageParser = document.PageParser
 
 // Forgotten is a range of timestamps, strictly between its fields After and Before, that a room may
 // have issued and then lost, for example in a crash.
-type Forgotten = engine.Forgotten
+type Forgotten = meta.Forgotten
 
 // Written records that everything up to the timestamp Upto was written before the [Clock] time Before.
-type Written = engine.Written
+type Written = document.Written
 
 // Clock converts t to the form in which rooms store times: units of 10 µs since 1970.
-func Clock(t time.Time) int64 { return engine.Clock(t) }
+func Clock(t time.Time) int64 { return meta.Clock(t) }
 
 // FromClock converts a [Clock] value to a time.
-func FromClock(c int64) time.Time { return engine.FromClock(c) }
+func FromClock(c int64) time.Time { return meta.FromClock(c) }

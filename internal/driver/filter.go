@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -22,8 +23,8 @@ func (in *Inbound) vet(s InboundSession, parser *protocol.Parser, text []byte, m
 	_, remote := s.(RemoteSession)
 	filtered := in.config.FilterPatch != nil && len(m.Document.Patches) > 0
 	if (filtered || remote && len(text) >= longMessage) && in.isReader(s) {
-		m.Presence.Raw = engine.KeysOnly(&m.Presence)
-		text = engine.Rewrite(m, &protocol.List{Raw: []byte("[]")})
+		m.Presence.Raw = patch.KeysOnly(&m.Presence)
+		text = patch.Rewrite(m, &protocol.List{Raw: []byte("[]")})
 		m, err := in.parse(s, parser, text)
 		return text, m, err
 	}
@@ -58,14 +59,14 @@ func (in *Inbound) filter(s InboundSession, parser *protocol.Parser, text []byte
 	instead := &protocol.List{Raw: []byte("[]")}
 	if err == nil && len(patches) > 0 {
 		var checked *protocol.Message
-		if checked, err = engine.ParsePatches(patches, in.config.Limits); err == nil {
+		if checked, err = patch.Parse(patches, in.config.Limits); err == nil {
 			instead = &checked.Document
 		}
 	}
 	if err != nil {
 		in.config.Logger.Info("a change was refused by the filter", "room", info.Room, "session", info.ID, "client", info.Client)
 	}
-	text = engine.Rewrite(m, instead)
+	text = patch.Rewrite(m, instead)
 	m, err = in.parse(s, parser, text)
 	return text, m, err
 }

@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/journal"
@@ -85,7 +87,7 @@ func (h Host) ask(ctx context.Context, room string, r *engine.Request, err error
 }
 
 // Document reads a document.
-func (h Host) Document(ctx context.Context, room string, keys []string) (*engine.Snapshot, error) {
+func (h Host) Document(ctx context.Context, room string, keys []string) (*document.Snapshot, error) {
 	a, err := h.ask(ctx, room, engine.NewRead(keys), nil)
 	return a.Snapshot, err
 }
@@ -105,7 +107,7 @@ func (h Host) Say(ctx context.Context, room string, event json.RawMessage) error
 }
 
 // Create creates a room.
-func (h Host) Create(ctx context.Context, room string, s *engine.Snapshot) (engine.Info, error) {
+func (h Host) Create(ctx context.Context, room string, s *document.Snapshot) (meta.Info, error) {
 	r, err := engine.NewCreate(s)
 	a, err := h.ask(ctx, room, r, err)
 	return a.Info, err
@@ -118,10 +120,10 @@ func (h Host) Delete(ctx context.Context, room string, closedFor time.Duration) 
 }
 
 // CreateGuarded is Create with a guard.
-func (h Host) CreateGuarded(ctx context.Context, room string, s *engine.Snapshot, g engine.Guard) (engine.Info, error) {
+func (h Host) CreateGuarded(ctx context.Context, room string, s *document.Snapshot, g engine.Guard) (meta.Info, error) {
 	r, err := engine.NewGuardedCreate(s, g)
 	if err != nil {
-		return engine.Info{}, err
+		return meta.Info{}, err
 	}
 	return engine.GuardedOutcome(h.send(ctx, room, r))
 }
@@ -133,17 +135,17 @@ func (h Host) DeleteGuarded(ctx context.Context, room string, closedFor time.Dur
 }
 
 // Restore puts a room back to an earlier document.
-func (h Host) Restore(ctx context.Context, room string, to engine.Restore) (engine.Restored, error) {
+func (h Host) Restore(ctx context.Context, room string, to engine.Restore) (meta.Restored, error) {
 	r, err := engine.NewRestore(to)
 	if err != nil {
-		return engine.Restored{}, err
+		return meta.Restored{}, err
 	}
 	done, _, err := h.Replace(ctx, room, r)
 	return done, err
 }
 
 // Replace sends a restore or a revert. skipped is [engine.Answer.Skipped].
-func (h Host) Replace(ctx context.Context, room string, r *engine.Request) (done engine.Restored, skipped []string, err error) {
+func (h Host) Replace(ctx context.Context, room string, r *engine.Request) (done meta.Restored, skipped []string, err error) {
 	a, err := h.ask(ctx, room, r, nil)
 	if err == nil {
 		done, err = a.Outcome()
@@ -152,7 +154,7 @@ func (h Host) Replace(ctx context.Context, room string, r *engine.Request) (done
 }
 
 // Recall returns the outcome of the restore or revert that had a key, or nil if the room remembers none.
-func (h Host) Recall(ctx context.Context, room, key, body string) (*engine.Restored, error) {
+func (h Host) Recall(ctx context.Context, room, key, body string) (*meta.Restored, error) {
 	a, err := h.ask(ctx, room, engine.NewRecall(key, body), nil)
 	if errors.Is(err, engine.ErrNoRoom) {
 		return nil, nil
@@ -167,7 +169,7 @@ func (h Host) Ban(ctx context.Context, room, client string, d time.Duration, rea
 }
 
 // Bans lists a room's bans. A room that does not exist can have some.
-func (h Host) Bans(ctx context.Context, room string) ([]engine.Ban, error) {
+func (h Host) Bans(ctx context.Context, room string) ([]meta.Ban, error) {
 	a, err := h.send(ctx, room, &engine.Request{Kind: engine.AskBans})
 	if a == nil || err != nil && !errors.Is(err, engine.ErrNoRoom) {
 		return nil, err
@@ -179,7 +181,7 @@ func (h Host) Bans(ctx context.Context, room string) ([]engine.Ban, error) {
 //
 // In a cluster that is being upgraded, the room's owner may not know [engine.Request.Whole]. It then
 // answers as to any read: with no record, or with a refusal that has no detail.
-func (h Host) Export(ctx context.Context, room string) (*engine.Snapshot, error) {
+func (h Host) Export(ctx context.Context, room string) (*document.Snapshot, error) {
 	a, err := h.send(ctx, room, &engine.Request{Kind: engine.AskRead, Whole: true})
 	if errors.Is(err, engine.ErrNoRoom) && a.Detail == "" {
 		return nil, fmt.Errorf("%w, and such nodes cannot export a deleted room", engine.ErrUpgrading)
@@ -227,7 +229,7 @@ var ErrNoSession = errors.New("no such session")
 func NoSession(id string) error { return fmt.Errorf("%w: %s", ErrNoSession, id) }
 
 // Erase asks a room to erase itself, and describes it afterwards.
-func (h Host) Erase(ctx context.Context, room string, closedFor time.Duration, g engine.Guard) (engine.Info, error) {
+func (h Host) Erase(ctx context.Context, room string, closedFor time.Duration, g engine.Guard) (meta.Info, error) {
 	r := engine.NewGuardedDelete(closedFor, g)
 	r.Kind = engine.AskErase
 	return engine.GuardedOutcome(h.send(ctx, room, r))

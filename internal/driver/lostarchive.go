@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 )
 
 // IfArchiveLost ends the errors that an operator meets when a cluster's archive is gone.
@@ -21,7 +21,7 @@ type AbsentArchive struct {
 }
 
 // Load fails.
-func (a AbsentArchive) Load(context.Context, string) (*engine.Snapshot, error) { return nil, a.Why }
+func (a AbsentArchive) Load(context.Context, string) (*document.Snapshot, error) { return nil, a.Why }
 
 // Save fails.
-func (a AbsentArchive) Save(context.Context, string, *engine.Snapshot) error { return a.Why }
+func (a AbsentArchive) Save(context.Context, string, *document.Snapshot) error { return a.Why }

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -34,7 +37,7 @@ func (in *Inbound) obey(s InboundSession, x *Intake, set *rules.Set, parser *pro
 	if !changed {
 		return text, m, nil
 	}
-	text = engine.Encode(m)
+	text = patch.EncodeMessage(m)
 	m, err := in.parse(s, parser, text)
 	return text, m, err
 }
@@ -77,15 +80,15 @@ func (h Host) obey(ctx context.Context, room string, r *engine.Request, set *rul
 	switch kind := r.Kind.Unguarded(); {
 	case len(text) == 0 || r.Cures:
 	case kind == engine.AskWrite:
-		found, refuses = engine.InspectPatches(text, set), true
+		found, refuses = policy.InspectPatches(text, set), true
 	case kind == engine.AskRevert:
-		text, found = engine.MendPlan(text, set)
+		text, found = policy.SanitizePlan(text, set)
 	case kind == engine.AskCreate || kind == engine.AskRestore:
-		s, bad := engine.ParseSnapshot(text)
+		s, bad := document.ParseSnapshot(text)
 		if bad != nil {
 			break // the room refuses it
 		}
-		repair := engine.NewRepair(s, set, r.Keys == nil && !r.OnlyDeleted)
+		repair := policy.NewRepair(s, set, r.Keys == nil && !r.OnlyDeleted)
 		if found, refuses = repair.Found, kind == engine.AskCreate && ctx.Value(repairsKey{}) == nil; found != nil {
 			text, err = repair.Snapshot().MarshalJSON()
 		}
@@ -132,17 +135,17 @@ func (h Host) Check(ctx context.Context, room string, repair bool) (c Checked, e
 	}
 	const tries = 5 // someone may be editing what is repaired
 	for range tries {
-		var s *engine.Snapshot
+		var s *document.Snapshot
 		if s, err = h.Document(ctx, room, nil); err != nil {
 			return c, err
 		}
-		r := engine.NewRepair(s, set, true)
+		r := policy.NewRepair(s, set, true)
 		c = Checked{Timestamp: s.Timestamp()}
 		if c.Add(r.Found, 0); !repair || r.Found == nil {
 			return c, nil
 		}
 		var a *engine.Answer
-		if a, err = h.send(ctx, room, r.Request()); err == nil {
+		if a, err = h.send(ctx, room, engine.NewRepair(r)); err == nil {
 			c.Timestamp, c.Repaired = a.Info.Timestamp, true
 		}
 		if !errors.Is(err, engine.ErrChanged) {

@@ -6,20 +6,24 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // With a TTL, a new client does not receive old tombstones. A returning client does, no matter how
 // long it was away.
 func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 	const ttl = 30 * 24 * time.Hour
-	at := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
-	later := func(d time.Duration) { at += inClock(d) }
+	at := meta.Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
+	later := func(d time.Duration) { at += meta.Ticks(d) }
 	limits := Limits{TombstoneTTL: ttl}
 	s := NewState(nil, limits)
 	for session, p := range map[string]Permission{"a": ReadWrite, "reader": ReadOnly} {
 		s.Apply(Event{Kind: Join, Session: session, Client: session, Grant: Grant{Permission: p}})
 	}
-	edit := func(patch string) { saysAt(t, s, "a", `{"type":"patch","documentPatches":[`+patch+`]}`, at) }
+	edit := func(entries string) { saysAt(t, s, "a", `{"type":"patch","documentPatches":[`+entries+`]}`, at) }
 	var create, remove []string
 	for i := range fewTombstones {
 		create = append(create, fmt.Sprintf(`"old%d":{"_exists":true,"x":1}`, i))
@@ -30,7 +34,7 @@ func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 	edit(`{` + strings.Join(remove, ",") + `}`) // timestamp 2
 	check := func(when string, newcomer, returning int) {
 		t.Helper()
-		snapshot := parseSnapshot(t, snapshotText(t, s.doc.Snapshot()))
+		snapshot := parseSnapshot(t, enginetest.JSON(t, s.doc.Snapshot()))
 		for name, s := range map[string]*State{"": s, ", from a file": RestoreState(snapshot, s.Checkpoint(), limits)} {
 			if name != "" && !reflect.DeepEqual(snapshot.Written(), s.doc.Snapshot().Written()) {
 				t.Errorf("%s%s it was written %v, want %v", when, name, s.doc.Snapshot().Written(), snapshot.Written())
@@ -55,7 +59,7 @@ func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 	check("after the time", 1, fewTombstones+1)
 	later(100 * ttl)
 	check("much later", 0, fewTombstones+1)
-	if n := len(s.doc.written); n > agingSteps+2 {
+	if n := len(s.doc.Snapshot().Written()) - 1; n > agingSteps+2 {
 		t.Errorf("%d notes", n)
 	}
 	edit(`{"old1":{"_exists":true}}`)
@@ -66,52 +70,27 @@ func TestOldTombstonesAreNotSentToNewClients(t *testing.T) {
 
 // A page with an initial state joins at timestamp 0, and only tombstones tell it what is gone.
 func TestAllTombstonesAreSentByDefault(t *testing.T) {
-	at := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
+	at := meta.Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
 	s := NewState(nil, Limits{})
 	s.Apply(Event{Kind: Join, Session: "a", Client: "a", Grant: Grant{Permission: ReadWrite}})
 	saysAt(t, s, "a", `{"type":"patch","documentPatches":[{"template/block":{"_exists":false}}]}`, at)
 	const day = 24 * time.Hour
-	if got := saysAt(t, s, "a", reconnectAt(0), at+inClock(3650*day)); !strings.Contains(got, "template/block") {
+	if got := saysAt(t, s, "a", reconnectAt(0), at+meta.Ticks(3650*day)); !strings.Contains(got, "template/block") {
 		t.Errorf("after ten years a new client received %s", got)
 	}
 	s = RestoreState(s.doc.Snapshot(), s.Checkpoint(), Limits{TombstoneTTL: 30 * day})
-	if got := saysAt(t, s, "a", reconnectAt(0), at+inClock(33*day)); strings.Contains(got, "template/block") {
+	if got := saysAt(t, s, "a", reconnectAt(0), at+meta.Ticks(33*day)); strings.Contains(got, "template/block") {
 		t.Errorf("with a TTL that was set later, a new client received %s", got)
 	}
 }
 
-// When in doubt, a tombstone counts as young: the room has no write times, the clock is unknown or
-// goes backwards, or the TTL changes.
-func TestAgeIsNotGuessed(t *testing.T) {
-	const ttl = time.Hour
-	d := parseSnapshot(t, `{"timestamp":7,"state":{},"timestamps":{}}`).Document()
-	now := Clock(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
-	if d.old(0, ttl) != 0 || d.old(now, ttl) != 0 || d.old(now+inClock(ttl)-1, ttl) != 0 {
-		t.Error("a new timestamp counts as old")
-	}
-	if got := d.old(now+inClock(ttl), ttl); got != 7 {
-		t.Errorf("after the time, %d is old", got)
-	}
-	for i := range int64(1000) {
-		d.age(now+i*i, time.Millisecond)
-		d.count()
-	}
-	if d.age(now-inClock(ttl), ttl); len(d.written) > maxWritten {
-		t.Errorf("%d notes", len(d.written))
-	}
-	d.timestamp = now + inClock(100*ttl) // resumed from a clock that was ahead
-	if got := d.Snapshot().Written(); got != nil {
-		t.Errorf("%v", got)
-	}
-	d.age(now+inClock(50*ttl), ttl)
-	parseSnapshot(t, snapshotText(t, d.Snapshot()))
-}
-
 // A new client is spared old tombstones. One that needs them must not be given its diff.
 func TestDiffsWithOtherTombstonesAreNotShared(t *testing.T) {
-	s := new(Snapshot)
-	spared, whole := &Diff{snapshot: s, missed: missed{expired: 1}}, &Diff{snapshot: s}
+	s := new(document.Snapshot)
+	spared, whole := &Diff{snapshot: s, catchUp: catchUp{Missed: document.Missed{Expired: 1}}}, &Diff{snapshot: s}
 	if spared.Same(whole) || !whole.Same(&Diff{snapshot: s}) {
 		t.Error("only diffs that leave out the same tombstones are the same")
 	}
 }
+
+const fewTombstones, agingSteps = 100, 16 // as in package document

@@ -3,13 +3,12 @@ package engine
 import (
 	"fmt"
 	"runtime"
-	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -41,14 +40,6 @@ func newSent(t testing.TB) *sent {
 		if x.before = heap(); x.before > before-1<<10 {
 			return x
 		}
-	}
-}
-
-// onlyComputes skips a long test of one goroutine under the race detector, which makes it ten times
-// slower and can find nothing in it. `make test` also runs this package without the detector.
-func onlyComputes(t testing.TB) {
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		t.Skip("runs only without the race detector")
 	}
 }
 
@@ -110,7 +101,7 @@ func (x *sent) check() {
 }
 
 // counted returns the size that the limits apply to.
-func (x *sent) counted() int { return x.s.doc.memory + x.s.presenceSize }
+func (x *sent) counted() int { return x.s.doc.Memory() + x.s.presence.size }
 
 // kept returns the room's heap use in bytes. It checks that this does not far exceed the bytes sent
 // or the bytes accounted for.
@@ -141,11 +132,13 @@ func each(part string) func(i int) string {
 
 var lists = []string{"documentPatches", "ephemeralPatches"}
 
-func patch(list, patches string) string { return `{"type":"patch","` + list + `":[` + patches + `]}` }
+func patchMessage(list, patches string) string {
+	return `{"type":"patch","` + list + `":[` + patches + `]}`
+}
 
 // Small messages that used to be amplified. Each is sent repeatedly.
 func TestSmallMessagesAreNotAmplified(t *testing.T) {
-	onlyComputes(t)
+	enginetest.OnlyComputes(t)
 	for _, list := range lists {
 		for name, next := range map[string]func(i int) string{
 			"long deltas": each(`{"k#":{"_exists":true,"f":{"__buf":1,"len":1000000,"runs":[]}}}`),
@@ -182,7 +175,7 @@ func TestSmallMessagesAreNotAmplified(t *testing.T) {
 			t.Run(list+"/"+name, func(t *testing.T) {
 				x := newSent(t)
 				for i := range 50 {
-					x.message("a", patch(list, next(i)))
+					x.message("a", patchMessage(list, next(i)))
 					x.check()
 				}
 				x.kept()
@@ -195,7 +188,7 @@ func TestSmallMessagesAreNotAmplified(t *testing.T) {
 // Accounted memory matches heap use within a factor of two, whatever the room holds or has
 // released.
 func TestAccountingMatchesMemoryUse(t *testing.T) {
-	onlyComputes(t)
+	enginetest.OnlyComputes(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -237,9 +230,9 @@ func TestAccountingMatchesMemoryUse(t *testing.T) {
 		} {
 			t.Run(of+"/"+name, func(t *testing.T) {
 				x := newSent(t)
-				x.message("a", patch(of, component(times(30, each(`"#":0`)))))
+				x.message("a", patchMessage(of, component(times(30, each(`"#":0`)))))
 				for i := range 16 {
-					x.message("a", patch(of, next(i)))
+					x.message("a", patchMessage(of, next(i)))
 				}
 				const alone = 256 << 10
 				if kept := x.kept(); x.counted() > 2*kept+alone {
@@ -263,13 +256,13 @@ func costlyMessages(try func(name, before, message string)) {
 		"deleted and recreated":      {`"f":` + text, ``, `{"k":{"_exists":false}},{"k":{"_exists":true}}`, ``},
 	} {
 		parts := strings.TrimSuffix(strings.Repeat(c.part+",", (1<<20)/(len(c.part)+1)), ",")
-		try(name, patch("documentPatches", `{"k":{"_exists":true,`+c.before+`}}`), patch("documentPatches", c.head+parts+c.tail))
+		try(name, patchMessage("documentPatches", `{"k":{"_exists":true,`+c.before+`}}`), patchMessage("documentPatches", c.head+parts+c.tail))
 	}
 }
 
 // They allocate up to 120 times their length. A copy for each part would be over 5,000 times.
 func TestMessageCostIsProportionalToLength(t *testing.T) {
-	onlyComputes(t)
+	enginetest.OnlyComputes(t)
 	costlyMessages(func(name, before, message string) {
 		x := newSent(t)
 		x.message("a", before)
@@ -303,12 +296,12 @@ func BenchmarkCostlyMessages(b *testing.B) {
 
 // megabyte builds a message that repeats the same patches, with either the same keys and fields or
 // new ones each time.
-func (d *dice) megabyte(list string) string {
-	what := d.patches(true)
+func megabyte(d *enginetest.Dice, list string) string {
+	what := d.Patches(true)
 	if what = what[1 : len(what)-1]; what == "" {
-		what = `{"a/B":{"_exists":true,"x":` + d.value() + `}}`
+		what = `{"a/B":{"_exists":true,"x":` + d.Value() + `}}`
 	}
-	keys, fields := pick(d, 1, 1, 30, 1<<20), pick(d, 1, 1, 30, 1<<20)
+	keys, fields := enginetest.Pick(d, 1, 1, 30, 1<<20), enginetest.Pick(d, 1, 1, 30, 1<<20)
 	var b strings.Builder
 	for i := 0; b.Len() < 1<<20; i++ {
 		if i > 0 {
@@ -317,30 +310,30 @@ func (d *dice) megabyte(list string) string {
 		field := strconv.Itoa(i % fields)
 		_, _ = strings.NewReplacer(`"a/B"`, `"a/`+strconv.Itoa(i%keys)+`"`, `"points"`, `"p`+field+`"`, `"x"`, `"x`+field+`"`).WriteString(&b, what)
 	}
-	return patch(list, b.String())
+	return patchMessage(list, b.String())
 }
 
 // FuzzAmplify sends arbitrary messages and checks the time taken, bytes stored and bytes sent
 // against the input size.
 func FuzzAmplify(f *testing.F) {
-	onlyComputes(f)
+	enginetest.OnlyComputes(f)
 	for seed := range uint64(10) {
-		f.Add(seeded(seed, 400).b)
+		f.Add(enginetest.Seeded(seed, 400).Take(400))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) > 4096 {
 			t.Skip()
 		}
-		x, d := newSent(t), &dice{b}
+		x, d := newSent(t), enginetest.From(b)
 		text := strings.Repeat("long text ", 50_000)
-		x.message("a", patch("documentPatches", `{"a/0":{"_exists":true,"p0":`+pick(d, `1`, `"`+text+`"`, `["`+text+`"]`, `[0`+strings.Repeat(",0", 250_000)+`]`)+`}}`))
-		x.message("b", d.megabyte(pick(d, lists...)))
-		for !d.over() {
-			session := pick(d, "a", "b")
-			if d.roll(4) == 0 {
-				x.message(session, patch(pick(d, lists...), fmt.Sprintf(`{"a/B":{"_exists":true,"x":{"__buf":1,"len":%d,"runs":[[%d,[1]]]}}}`, 1<<d.roll(20), 1<<d.roll(20))))
+		x.message("a", patchMessage("documentPatches", `{"a/0":{"_exists":true,"p0":`+enginetest.Pick(d, `1`, `"`+text+`"`, `["`+text+`"]`, `[0`+strings.Repeat(",0", 250_000)+`]`)+`}}`))
+		x.message("b", megabyte(d, enginetest.Pick(d, lists...)))
+		for !d.Over() {
+			session := enginetest.Pick(d, "a", "b")
+			if d.Roll(4) == 0 {
+				x.message(session, patchMessage(enginetest.Pick(d, lists...), fmt.Sprintf(`{"a/B":{"_exists":true,"x":{"__buf":1,"len":%d,"runs":[[%d,[1]]]}}}`, 1<<d.Roll(20), 1<<d.Roll(20))))
 			} else {
-				x.message(session, d.message())
+				x.message(session, d.Message())
 			}
 			x.check()
 		}

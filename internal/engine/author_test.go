@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -17,7 +19,7 @@ type authorsRoom struct {
 
 func newAuthorsRoom(t *testing.T) *authorsRoom {
 	r := &authorsRoom{t, NewState(nil, Limits{})}
-	r.s.Notify(NoticeMark{})
+	r.s.Notify(meta.NoticeMark{})
 	return r
 }
 
@@ -31,7 +33,7 @@ func (r *authorsRoom) edit(subject, client string, permission Permission) {
 	r.s.Apply(Event{Kind: Leave, Session: "s", Now: 1})
 }
 
-func (r *authorsRoom) report() Authors {
+func (r *authorsRoom) report() meta.Authors {
 	r.t.Helper()
 	list := noticed(r.s, Event{Kind: Asked, Request: &Request{Kind: AskNotice}, Now: 1})
 	if len(list) != 1 || list[0].Authors == nil {
@@ -40,7 +42,7 @@ func (r *authorsRoom) report() Authors {
 	return *list[0].Authors
 }
 
-func (r *authorsRoom) want(want Authors) {
+func (r *authorsRoom) want(want meta.Authors) {
 	r.t.Helper()
 	if got := r.report(); !reflect.DeepEqual(got, want) {
 		r.t.Errorf("the authors are %+v, want %+v", got, want)
@@ -56,12 +58,13 @@ func TestChangeNoticeNamesItsAuthors(t *testing.T) {
 	r.edit("ada", "tab-2", ReadWrite)
 	r.edit("viewer", "tab-3", ReadOnly)
 	r.s.Apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Subject: "refused", If: new(int64(1)), Text: []byte(`[{"k/N":{"x":2}}]`)}, Now: 1})
-	r.want(Authors{List: []Author{{"ada", "", "tab-2"}, {"key", "bob", "server"}, {Client: "guest-2"}, {Client: "guest-1"}}})
+	r.want(meta.Authors{List: []meta.Author{{Subject: "ada", Client: "tab-2"}, {Subject: "key", User: "bob", Client: "server"}, {Client: "guest-2"}, {Client: "guest-1"}}})
 	r.edit("cleo", "tab-4", ReadWrite)
-	r.want(Authors{List: []Author{{"cleo", "", "tab-4"}}})
+	r.want(meta.Authors{List: []meta.Author{{Subject: "cleo", Client: "tab-4"}}})
 }
 
 func TestAuthorsOfANoticeAreBounded(t *testing.T) {
+	const maxAuthors, maxAuthorBytes = 100, 32 << 10
 	for length, want := range map[int]int{4: maxAuthors, 1023: maxAuthorBytes / 1024, 2 * maxAuthorBytes: 1} {
 		r, name := newAuthorsRoom(t), ""
 		for n := range maxAuthors + 1 {
@@ -84,35 +87,35 @@ func TestNoticeSaysThatAuthorsAreUnknown(t *testing.T) {
 	}
 	r.edit("ada", "c", ReadWrite)
 	takeOver()
-	r.want(Authors{More: true})
+	r.want(meta.Authors{More: true})
 	r.edit("ada", "c", ReadWrite)
 	takeOver()
 	r.edit("bob", "c", ReadWrite)
-	r.want(Authors{List: []Author{{"bob", "", "c"}}, More: true})
+	r.want(meta.Authors{List: []meta.Author{{Subject: "bob", Client: "c"}}, More: true})
 }
 
 // Release 0.3 reads a stored change without unpacking its user.
 func TestStoredUserChangesNoCount(t *testing.T) {
 	patches := []byte(`[{"a/N":{"_exists":true},"b/N":{"x":1},"c/N":{"_exists":false},"d/N":{"x":1}}]`)
 	for _, user := range []string{"", "ada", "\x00\x01", "server for Zoë"} {
-		for _, c := range []Change{
-			{Kind: ChangeEdit, Client: "server for nobody", Patches: patches, Flips: []byte{0, 1}},
-			{Kind: ChangeRestore, Client: "server", Patches: patches},
-			{Kind: ChangeImport, Client: "server", Flips: []byte{0, 0, 0}},
-			{Kind: ChangeErase, Client: "server"},
+		for _, c := range []document.Change{
+			{Kind: document.ChangeEdit, Client: "server for nobody", Patches: patches, Flips: []byte{0, 1}},
+			{Kind: document.ChangeRestore, Client: "server", Patches: patches},
+			{Kind: document.ChangeImport, Client: "server", Flips: []byte{0, 0, 0}},
+			{Kind: document.ChangeErase, Client: "server"},
 		} {
 			c.Subject, c.User = "key", user
-			counts := func(c *Change) string {
+			counts := func(c *document.Change) string {
 				touched, err := c.Touched()
 				created, deleted := c.Replaced()
 				return fmt.Sprint(touched, err, created, deleted)
 			}
 			stored := c
-			stored.Client, stored.Flips = PackUser(&c)
+			stored.Client, stored.Flips = document.PackUser(&c)
 			if got, want := counts(&stored), counts(&c); got != want {
 				t.Errorf("%s for %q: an earlier release counts %s, want %s", c.Kind, user, got, want)
 			}
-			if UnpackUser(&stored); !reflect.DeepEqual(stored, c) {
+			if document.UnpackUser(&stored); !reflect.DeepEqual(stored, c) {
 				t.Errorf("%+v was read as %+v", c, stored)
 			}
 		}

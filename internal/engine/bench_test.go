@@ -8,12 +8,14 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 const dragged = `{"type":"patch","messageId":"3f0c3f52-7e0c-4c2f-9d8e-0c8a4b6f1d2e","documentPatches":[{"4f8b2c1a-93d7-4e7c-8a5d-2f6b1e9c0d3a/Block":{"position":[1204.5,-318.25],"size":[240,160],"rotateZ":0,"_version":"1"}}]}`
 
-func roomOf(b *testing.B, s *Snapshot, sessions int) *State {
+func roomOf(b *testing.B, s *document.Snapshot, sessions int) *State {
 	b.Helper()
 	state := NewState(s, Limits{})
 	for i := range sessions {
@@ -26,7 +28,7 @@ func roomOf(b *testing.B, s *Snapshot, sessions int) *State {
 func BenchmarkApplyPatch(b *testing.B) {
 	state, p := roomOf(b, nil, 50), protocol.NewParser(protocol.Limits{})
 	create := strings.Replace(dragged, `"position"`, `"_exists":true,"position"`, 1)
-	state.Apply(Event{Kind: Received, Session: "0", Message: parsed(b, create)})
+	state.Apply(Event{Kind: Received, Session: "0", Message: enginetest.Message(b, create)})
 	text := []byte(dragged)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -52,20 +54,20 @@ func BenchmarkAppendToStroke(b *testing.B) {
 			}
 			b.Run(name, func(b *testing.B) {
 				n := 2 * points // coordinates
-				doc := newDocument()
+				doc := document.New()
 				all := strings.TrimSuffix(strings.Repeat("1204.5,", n), ",")
 				edit(b, doc, `[{"s/Stroke":{"_exists":true,"points":[`+all+`]}}]`)
 				ten := strings.TrimSuffix(strings.Repeat("1204.5,", 20), ",")
-				grow := parsed(b, fmt.Sprintf(`{"type":"patch","documentPatches":[{"s/Stroke":{"points":{"__buf":1,"len":%d,"runs":[[%d,[%s]]]}}}]}`, n+20, n, ten)).Document.Patches[0]
-				truncate := parsed(b, fmt.Sprintf(`{"type":"patch","documentPatches":[{"s/Stroke":{"points":{"__buf":1,"len":%d,"runs":[]}}}]}`, n)).Document.Patches[0]
-				doc.apply(grow, 2) // the list is now split into elements
+				grow := enginetest.Message(b, fmt.Sprintf(`{"type":"patch","documentPatches":[{"s/Stroke":{"points":{"__buf":1,"len":%d,"runs":[[%d,[%s]]]}}}]}`, n+20, n, ten)).Document
+				truncate := enginetest.Message(b, fmt.Sprintf(`{"type":"patch","documentPatches":[{"s/Stroke":{"points":{"__buf":1,"len":%d,"runs":[]}}}]}`, n)).Document
+				doc.Apply(&grow, 2) // the list is now split into elements
 				b.ReportAllocs()
 				for b.Loop() {
 					if snapshot {
 						doc.Snapshot()
 					}
-					doc.apply(grow, 3)
-					doc.apply(truncate, 4)
+					doc.Apply(&grow, 3)
+					doc.Apply(&truncate, 4)
 				}
 			})
 		}
@@ -73,7 +75,7 @@ func BenchmarkAppendToStroke(b *testing.B) {
 }
 
 // hundred is a document of 100 000 components; the benchmarks share it.
-var hundred = sync.OnceValue(func() *Snapshot {
+var hundred = sync.OnceValue(func() *document.Snapshot {
 	var state, stamps strings.Builder
 	for i := range 100_000 {
 		if i > 0 {
@@ -84,7 +86,7 @@ var hundred = sync.OnceValue(func() *Snapshot {
 		fmt.Fprintf(&state, `%q:{"_exists":true,"_version":"1","position":[%d.5,-318.25],"size":[240,160],"rotateZ":0,"text":"a block with a line of text"}`, key, i)
 		fmt.Fprintf(&stamps, `%q:{"_exists":%[2]d,"_version":%[2]d,"position":%[2]d,"size":%[2]d,"rotateZ":%[2]d,"text":%[2]d}`, key, i+1)
 	}
-	s, err := ParseSnapshot([]byte(`{"timestamp":100000,"state":{` + state.String() + `},"timestamps":{` + stamps.String() + `}}`))
+	s, err := document.ParseSnapshot([]byte(`{"timestamp":100000,"state":{` + state.String() + `},"timestamps":{` + stamps.String() + `}}`))
 	if err != nil {
 		panic(err)
 	}
@@ -94,7 +96,7 @@ var hundred = sync.OnceValue(func() *Snapshot {
 func BenchmarkJoinDiff(b *testing.B) {
 	for name, since := range map[string]float64{"all": 0, "last-ten": 99_990} {
 		b.Run(name, func(b *testing.B) {
-			d := &Diff{snapshot: hundred(), missed: missed{since: since}}
+			d := diffSince(hundred(), since)
 			b.ReportAllocs()
 			for b.Loop() {
 				b.SetBytes(int64(d.Frame().Len()))
@@ -105,8 +107,8 @@ func BenchmarkJoinDiff(b *testing.B) {
 
 // What a save costs the room: the snapshot, plus copy-on-write in the edits that follow.
 func BenchmarkSnapshot(b *testing.B) {
-	doc := hundred().Document()
-	patch := parsed(b, `{"type":"patch","documentPatches":[{"00001000-93d7-4e7c-8a5d-2f6b1e9c0d3a/Block":{"position":[1,2]}}]}`).Document.Patches[0]
+	doc := document.Open(hundred())
+	entries := enginetest.Message(b, `{"type":"patch","documentPatches":[{"00001000-93d7-4e7c-8a5d-2f6b1e9c0d3a/Block":{"position":[1,2]}}]}`).Document
 	b.Run("take", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
@@ -117,13 +119,13 @@ func BenchmarkSnapshot(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
 			doc.Snapshot()
-			doc.apply(patch, 200_000)
+			doc.Apply(&entries, 200_000)
 		}
 	})
 	b.Run("edit", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			doc.apply(patch, 200_000)
+			doc.Apply(&entries, 200_000)
 		}
 	})
 	b.Run("write", func(b *testing.B) {
@@ -145,7 +147,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		b.SetBytes(int64(len(text)))
 		b.ReportAllocs()
 		for b.Loop() {
-			if _, err := ParseSnapshot(text); err != nil {
+			if _, err := document.ParseSnapshot(text); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -154,7 +156,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		s := doc.Snapshot()
 		b.ReportAllocs()
 		for b.Loop() {
-			s.Document()
+			document.Open(s)
 		}
 	})
 }

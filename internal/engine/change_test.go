@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/weftsync/weft/internal/engine/enginetest"
 )
 
 // full returns a room whose document has no space for another component.
@@ -23,7 +25,7 @@ func full(t *testing.T, most int, component string) (s *State, n int) {
 func TestFullDocumentCanBeEmptied(t *testing.T) {
 	for _, component := range []string{`{"_exists":true}`, `{"_exists":true,"x":"` + strings.Repeat("x", 300) + `"}`} {
 		s, n := full(t, 20_000, component)
-		size, timestamp := s.doc.memory, s.doc.timestamp
+		size, timestamp := s.doc.Memory(), s.doc.Timestamp()
 		s.Apply(Event{Kind: Leave, Session: "a"})
 		s.Apply(Event{Kind: Join, Session: "a", Client: "a", Grant: Grant{Permission: ReadWrite}})
 		recount(t, s.doc)
@@ -34,16 +36,16 @@ func TestFullDocumentCanBeEmptied(t *testing.T) {
 		for i := range n {
 			all = append(all, fmt.Sprintf(`"k%d":{"_exists":false}`, i))
 		}
-		for _, patch := range []string{
+		for _, entries := range []string{
 			`{"k1":{"_exists":false}}`,
 			`{` + strings.Join(all, ",") + `}`,
 		} {
-			if got := says(t, s, "a", `{"type":"patch","documentPatches":[`+patch+`]}`); !strings.Contains(got, `"ack"`) {
-				t.Errorf("%.100s: %s", patch, got)
+			if got := says(t, s, "a", `{"type":"patch","documentPatches":[`+entries+`]}`); !strings.Contains(got, `"ack"`) {
+				t.Errorf("%.100s: %s", entries, got)
 			}
 		}
-		if s.doc.memory > size {
-			t.Errorf("%d bytes were deleted, and %d are left", size, s.doc.memory)
+		if s.doc.Memory() > size {
+			t.Errorf("%d bytes were deleted, and %d are left", size, s.doc.Memory())
 		}
 	}
 }
@@ -65,15 +67,15 @@ func TestRefusedMessagesLeaveNoTrace(t *testing.T) {
 			points := strings.TrimSuffix(strings.Repeat("1,", 1900), ",")
 			says(t, s, "b", `{"type":"patch","documentPatches":[{"k":{"_exists":true,"x":1,"p":[`+points+`]},"gone":{"_exists":true}}],"ephemeralPatches":[{"c":{"_exists":true,"x":1}}]}`)
 			says(t, s, "b", `{"type":"patch","documentPatches":[{"k":{"p":{"__buf":1,"len":1900,"runs":[[0,[5]]]}}}]}`)
-			before, presence := snapshotText(t, s.doc.Snapshot()), string(s.Checkpoint()[0].Presence)
-			size, presenceSize := s.doc.memory, s.presenceSize
+			before, presence := enginetest.JSON(t, s.doc.Snapshot()), string(s.Checkpoint()[0].Presence)
+			size, presenceSize := s.doc.Memory(), s.presence.size
 			if got := says(t, s, "a", `{"type":"patch",`+message+`}`); !strings.HasPrefix(got, "close 1008") {
 				t.Errorf("received %s", got)
 			}
-			if got := snapshotText(t, s.doc.Snapshot()); got != before || s.doc.memory != size {
+			if got := enginetest.JSON(t, s.doc.Snapshot()); got != before || s.doc.Memory() != size {
 				t.Errorf("the document was\n%s\nand is\n%s", before, got)
 			}
-			if got := string(s.Checkpoint()[0].Presence); got != presence || s.presenceSize != presenceSize {
+			if got := string(s.Checkpoint()[0].Presence); got != presence || s.presence.size != presenceSize {
 				t.Errorf("presence was\n%s\nand is\n%s", presence, got)
 			}
 			recount(t, s.doc)
@@ -105,15 +107,15 @@ func TestPresenceOfARoomIsBounded(t *testing.T) {
 			t.Errorf("%s has no cursor: %s", id, got)
 		}
 	}
-	if refused != 46 || s.presenceSize > 6*most {
-		t.Errorf("%d were refused, and there are %d bytes", refused, s.presenceSize)
+	if refused != 46 || s.presence.size > 6*most {
+		t.Errorf("%d were refused, and there are %d bytes", refused, s.presence.size)
 	}
 	sum := 0
-	for _, c := range s.present {
-		sum += c.presence.memory
+	for _, c := range s.presence.clients {
+		sum += c.presence.Memory()
 	}
-	if sum != s.presenceSize {
-		t.Errorf("%d bytes are counted as %d", sum, s.presenceSize)
+	if sum != s.presence.size {
+		t.Errorf("%d bytes are counted as %d", sum, s.presence.size)
 	}
 }
 
@@ -125,7 +127,7 @@ func TestPresenceIsMergedOnceForAllJoins(t *testing.T) {
 	}
 	says(t, s, "a", `{"type":"patch","ephemeralPatches":[{"a":{"_exists":true}}]}`)
 	sentTo := func(id string) []byte {
-		m := parsed(t, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`)
+		m := enginetest.Message(t, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":0}`)
 		return s.Apply(Event{Kind: Received, Session: id, Message: m})[0].Frame.Text()
 	}
 	b, c := sentTo("b"), sentTo("c")

@@ -2,9 +2,11 @@ package engine
 
 import (
 	"encoding/json"
-	"maps"
-	"slices"
 
+	"github.com/weftsync/weft/internal/engine/clientview"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -37,16 +39,16 @@ type LaterState struct {
 	Subject string `json:"subject,omitempty"`
 	// Role is that of the session's grant, whose stored form has no place for it.
 	Role string `json:"role,omitempty"`
-	// Holds is set once the room keeps track of what the session holds.
-	Holds *Holds `json:"holds,omitempty"`
-	// Resync is set while the session owes the answer to a resync.
+	// Holds is set once the room tracks the session's selection.
+	Holds *clientview.Holds `json:"holds,omitempty"`
+	// Resync is set while the session has yet to answer a resync.
 	Resync *Resync `json:"resync,omitempty"`
 	// Whole lists the keys that the session is sent whole after its next patch, as canonical JSON
-	// strings; see [returning].
+	// strings.
 	Whole []string `json:"whole,omitempty"`
-	// Void holds hashes of the keys that are dropped from the session's next patch; see [State.dropErased].
+	// Void holds hashes of the keys that are dropped from the session's next patch; see [erasureFilter].
 	Void []uint64 `json:"void,omitempty"`
-	// Predates means that the session's page was last here before the room was erased.
+	// Predates means that the session's client was last here before the room was erased.
 	Predates bool `json:"predates,omitempty"`
 	// WholeAll means that there were more keys than Whole has.
 	WholeAll bool `json:"wholeAll,omitempty"`
@@ -55,99 +57,93 @@ type LaterState struct {
 	Heard int64 `json:"heard,omitempty"`
 }
 
+// Resync is a [resync.Pending] without its methods, which would otherwise become public API.
+type Resync resync.Pending
+
 // Checkpoint returns the sessions and their presence. Together with a document snapshot, they make
 // up the whole state. Clients with presence come first, in the order that decides which wins when
 // two have announced the same key.
 func (s *State) Checkpoint() []SessionState {
-	byClient := map[*client][]string{}
-	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
-		c := s.sessions[id].client
-		byClient[c] = append(byClient[c], id)
+	sessions, byClient := s.roster.sorted(), map[*client][]*session{}
+	for _, x := range sessions {
+		byClient[x.client] = append(byClient[x.client], x)
 	}
-	list := make([]SessionState, 0, len(s.sessions))
+	list := make([]SessionState, 0, len(sessions))
 	add := func(c *client, presence []byte) {
-		for _, id := range byClient[c] {
-			x := s.sessions[id].checkpoint()
-			x.ID, x.Presence = id, presence
-			list = append(list, x)
-			presence = nil
+		for _, x := range byClient[c] {
+			list, presence = append(list, x.checkpoint(presence)), nil
 		}
 		delete(byClient, c)
 	}
-	for _, c := range s.present {
-		b := []byte{'{'}
-		for _, p := range c.presence.pages {
-			b, _ = appendStates(b, p.components, len(b) == 1)
-		}
-		add(c, append(b, '}'))
+	for _, c := range s.presence.clients {
+		add(c, c.components().AppendState(nil))
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
-		add(s.sessions[id].client, nil)
+	for _, x := range sessions {
+		add(x.client, nil)
 	}
 	return list
 }
 
-func (x *session) checkpoint() SessionState {
-	kept := SessionState{Client: x.client.id, Grant: x.grant.whole(), ExcessBytes: x.excessBytes, Suppressed: x.suppressed, Stale: x.back.stale}
-	kept.Later = LaterState{
-		Subject: x.subject, Role: x.grant.Role, Holds: x.holds.checkpoint(),
-		Resync: x.back.resync, Whole: x.back.owed, Void: x.back.void, Predates: x.back.predates,
-		WholeAll: x.back.owedAll, Seen: x.sight.seen, Heard: x.sight.heard,
+func (x *session) checkpoint(presence []byte) SessionState {
+	view := x.view.Checkpoint()
+	stored := SessionState{
+		ID: x.id, Client: x.client.id, Grant: x.grant.whole(), Presence: presence,
+		ExcessBytes: x.excessBytes, Suppressed: x.suppressed, Stale: view.Stale,
+		Later: LaterState{
+			Subject: x.subject, Role: x.grant.Role, Resync: (*Resync)(x.resync), Void: x.erasure.toDrop, Predates: x.erasure.predates,
+			Holds: view.Selection, Whole: view.Pending, WholeAll: view.PendingAll, Seen: view.FlushedUpto, Heard: view.FlushedAt,
+		},
 	}
-	if x.keys != nil {
-		kept.Keys = append([]string{}, slices.Sorted(maps.Keys(x.keys))...)
+	if x.presenceKeys != nil {
+		stored.Keys = append([]string{}, patch.SortedKeys(x.presenceKeys)...)
 	}
-	return kept
+	return stored
 }
 
 // RestoreState rebuilds a state from a snapshot and a checkpoint. A nil snapshot means an empty
 // document.
-func RestoreState(snapshot *Snapshot, sessions []SessionState, limits Limits) *State {
+func RestoreState(snapshot *document.Snapshot, sessions []SessionState, limits Limits) *State {
 	s := NewState(snapshot, limits)
-	parser := protocol.NewParser(s.limits.Limits)
-	for _, x := range sessions {
-		x.Grant.Role = x.Later.Role
-		session := s.enter(x.ID, x.Client, x.Grant)
-		session.excessBytes, session.suppressed = x.ExcessBytes, x.Suppressed
-		session.subject, session.holds = x.Later.Subject, s.restoreHolds(x.Later.Holds)
-		session.back = returning{resync: x.Later.Resync, owed: x.Later.Whole, owedAll: x.Later.WholeAll, void: x.Later.Void, predates: x.Later.Predates, stale: x.Stale}
-		session.sight = sight{seen: x.Later.Seen, heard: x.Later.Heard}
-		if c := session.client; x.Presence != nil {
-			c.presence = restorePresence(parser, x.Presence)
-			s.present = append(s.present, c)
-			s.presenceSize += c.presence.memory
-			for component := range c.announced() {
-				if !shared(component.key) {
-					s.makers[component.key] = c
-				}
-			}
+	parser := protocol.NewParser(s.defaults.Limits)
+	for _, stored := range sessions {
+		later := stored.Later
+		stored.Grant.Role = later.Role
+		x := s.addSession(stored.ID, stored.Client, stored.Grant)
+		x.subject, x.excessBytes, x.suppressed = later.Subject, stored.ExcessBytes, stored.Suppressed
+		x.resync, x.erasure = (*resync.Pending)(later.Resync), erasureFilter{predates: later.Predates, toDrop: later.Void}
+		x.view.Restore(clientview.Checkpoint{
+			Selection: later.Holds, Pending: later.Whole, PendingAll: later.WholeAll, Stale: stored.Stale, FlushedUpto: later.Seen, FlushedAt: later.Heard,
+		})
+		if stored.Presence != nil {
+			s.presence.restore(x.client, parser, stored.Presence)
 		}
-		if x.Keys != nil {
-			session.keys = make(map[string]bool, len(x.Keys))
-			for _, key := range x.Keys {
-				session.keys[key] = true
+		if stored.Keys != nil {
+			x.presenceKeys = make(map[string]bool, len(stored.Keys))
+			for _, key := range stored.Keys {
+				x.presenceKeys[key] = true
 			}
 		}
 	}
 	return s
 }
 
-// restorePresence parses merged presence the way it arrived, as a patch. A component without
+// restore parses a client's merged presence the way it arrived, as a patch. A component without
 // _exists is treated as existing.
-func restorePresence(parser *protocol.Parser, presence []byte) *Document {
-	d := newPresence()
-	text := pieces.Append([]byte(`{"type":"patch","ephemeralPatches":[`), presence)
-	m, err := parser.Parse(append(text, "]}"...))
+func (p *presence) restore(c *client, parser *protocol.Parser, text []byte) {
+	p.open(c)
+	m, err := parser.Parse(append(pieces.Append([]byte(`{"type":"patch","ephemeralPatches":[`), text), "]}"...))
 	if err != nil {
-		return d // unreachable: Checkpoint wrote the text
+		return // unreachable: Checkpoint wrote the text
 	}
-	for _, p := range m.Presence.Patches {
-		for i := range p {
-			if p[i].Exists == protocol.Updates {
-				p[i].Exists = protocol.Creates
-			}
+	for _, entry := range patch.Entries(&m.Presence) {
+		if entry.Exists == protocol.Updates {
+			entry.Exists = protocol.Creates
 		}
-		d.apply(p, 0)
 	}
-	return d
+	p.apply(c, &m.Presence)
+	for component := range c.components().Live() {
+		if !patch.IsSingleton(component.Key) {
+			p.owners[component.Key] = c
+		}
+	}
 }

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -58,10 +61,10 @@ func describeEffects(effects []Effect) (list []string) {
 func TestRestoredSizes(t *testing.T) {
 	parser := protocol.NewParser(testLimits.Limits)
 	for seed := range uint64(60) {
-		d := seeded(seed, 4000)
+		d := enginetest.Seeded(seed, 4000)
 		s := NewState(nil, testLimits)
-		for i := 0; !d.over(); i++ {
-			h := d.happen()
+		for i := 0; !d.Over(); i++ {
+			h := happen(d)
 			e, ok := h.event(parser)
 			if !ok {
 				continue
@@ -70,19 +73,19 @@ func TestRestoredSizes(t *testing.T) {
 			if i%8 > 0 {
 				continue
 			}
-			snapshot, err := ParseSnapshot([]byte(snapshotText(t, s.doc.Snapshot())))
+			snapshot, err := document.ParseSnapshot([]byte(enginetest.JSON(t, s.doc.Snapshot())))
 			if err != nil {
 				t.Fatal(err)
 			}
 			restored := RestoreState(snapshot, s.Checkpoint(), testLimits)
-			if got, want := restored.doc.memory, s.doc.memory; got != want {
-				t.Fatalf("seed %d, event %d: a document of %d bytes is restored with %d: %s", seed, i, want, got, snapshotText(t, snapshot))
+			if got, want := restored.doc.Memory(), s.doc.Memory(); got != want {
+				t.Fatalf("seed %d, event %d: a document of %d bytes is restored with %d: %s", seed, i, want, got, enginetest.JSON(t, snapshot))
 			}
-			for id, c := range s.clients {
+			for id, c := range s.roster.clients {
 				if c.presence == nil {
 					continue
 				}
-				if got, want := restored.clients[id].presence.memory, c.presence.memory; got != want {
+				if got, want := restored.roster.clients[id].presence.Memory(), c.presence.Memory(); got != want {
 					t.Fatalf("seed %d, event %d: presence of %d bytes is restored with %d", seed, i, want, got)
 				}
 			}
@@ -107,7 +110,7 @@ func TestRestoredSessionKeepsItsCorrectionAllowance(t *testing.T) {
 // An extra notice in a replay would shift the sequence numbers of all later ones.
 func TestRestoredSessionStaysSuppressed(t *testing.T) {
 	s := NewState(nil, Limits{})
-	s.Notify(NoticeMark{Last: 1, Visits: 2 * visitsEver * visitTakes})
+	s.Notify(meta.NoticeMark{Last: 1, Visits: 2 * joinBurst * joinInterval})
 	s.Apply(Event{Kind: Join, Session: "s", Client: "c", Now: 1})
 	snapshot, err := NewState(nil, Limits{}).Document().Snapshot().WithRecord(s.Document().Snapshot().Record())
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/weftsync/weft/internal/engine/enginetest"
 )
 
 func TestRoomThatIsFullOfDeletionsCanBeRestored(t *testing.T) {
@@ -26,9 +28,9 @@ func TestRoomThatIsFullOfDeletionsCanBeRestored(t *testing.T) {
 		want  error
 	}{{100, ErrTooLarge}, {20, nil}} {
 		for _, dry := range []bool{true, false} {
-			before := snapshotText(t, s.state.doc.Snapshot())
+			before := enginetest.JSON(t, s.state.doc.Snapshot())
 			a := s.apply(Event{Kind: Asked, Request: &Request{Kind: AskRestore, DryRun: dry, Text: []byte(`{"timestamp":0,"state":` + notes("w", c.notes, note) + `}`)}})
-			if changed := snapshotText(t, s.state.doc.Snapshot()) != before; !errors.Is(a.Err(), c.want) || changed != (!dry && c.want == nil) {
+			if changed := enginetest.JSON(t, s.state.doc.Snapshot()) != before; !errors.Is(a.Err(), c.want) || changed != (!dry && c.want == nil) {
 				t.Errorf("%d notes, dry run %t: %v, changed %t", c.notes, dry, a.Err(), changed)
 			}
 		}

@@ -5,6 +5,9 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
 )
 
 // A read-only client whose small messages trigger large corrections gets reduced ones, and must
@@ -41,7 +44,7 @@ func TestCorrectionsAreNotAmplified(t *testing.T) {
 					t.Fatalf("received %.300s", answer)
 				}
 			}
-			if most := plainAnswer*sent + comes*(mostAnswers+2*len(long)); received > most {
+			if most := allowanceFactor*sent + comes*(maxExcess+2*len(long)); received > most {
 				t.Errorf("received %d bytes for %d in %d sessions", received, sent, comes)
 			}
 		})
@@ -50,23 +53,23 @@ func TestCorrectionsAreNotAmplified(t *testing.T) {
 
 // The cost of each requested field depends on its name, not on the length of its key.
 func TestCorrectionForManyFieldsOfLongKey(t *testing.T) {
-	d := newDocument()
+	d := document.New()
 	var fields []string
 	for i := range 3000 {
 		fields = append(fields, fmt.Sprintf(`"f%d":1`, i))
 	}
-	patch := `[{"` + strings.Repeat("k", 200<<10) + `":{` + strings.Join(fields, ",") + `}}]`
-	edit(t, d, strings.Replace(patch, `:{`, `:{"_exists":true,`, 1))
-	asked := parsed(t, `{"type":"patch","documentPatches":`+patch+`}`)
+	entries := `[{"` + strings.Repeat("k", 200<<10) + `":{` + strings.Join(fields, ",") + `}}]`
+	edit(t, d, strings.Replace(entries, `:{`, `:{"_exists":true,`, 1))
+	asked := enginetest.Message(t, `{"type":"patch","documentPatches":`+entries+`}`)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	named := d.named(&asked.Document, false)
+	named := document.Named(d, &asked.Document, false)
 	runtime.ReadMemStats(&after)
-	if len(named) != 1 || len(named[0].fields) != 3000 {
+	if len(named) != 1 || named[0].Len() != 3000 {
 		t.Fatalf("%d components were sent", len(named))
 	}
-	if took := after.TotalAlloc - before.TotalAlloc; took > 16*uint64(len(patch)) {
-		t.Errorf("a request of %d bytes uses %d", len(patch), took)
+	if took := after.TotalAlloc - before.TotalAlloc; took > 16*uint64(len(entries)) {
+		t.Errorf("a request of %d bytes uses %d", len(entries), took)
 	}
 }
 
@@ -91,7 +94,7 @@ func TestIgnoredPresenceIsCorrected(t *testing.T) {
 func TestPresenceCorrectionsAreNotAmplified(t *testing.T) {
 	s := stateWith(map[string]Permission{"a": ReadWrite, "b": ReadWrite})
 	says(t, s, "a", patchWith(`"ephemeralPatches":[{"n/held":{"_exists":true,"by":"`+strings.Repeat("a", 500_000)+`"}}]`))
-	for received := 0; received < 2*mostAnswers; {
+	for received := 0; received < 2*maxExcess; {
 		got := says(t, s, "b", patchWith(released))
 		if strings.Contains(got, "close 1013") {
 			return

@@ -1,54 +1,36 @@
 // Package engine is a room as a pure function.
 //
-// [State.Apply] takes an [Event] (a client joins, sends a message or leaves, or a backend makes a
-// [Request]) and returns the resulting [Effect] list, with the messages for each client. It starts no
-// goroutines, reads no clock, uses no randomness and does no I/O, so a room can be replayed, compared
-// and tested step by step. The data it changes is a [Document].
+// [State.Apply] takes an [Event] (a client joins, sends a message or leaves, or a backend makes a [Request]) and
+// returns the resulting [Effect] list, with the messages for each client. It starts no goroutines, reads no clock, uses
+// no randomness and does no I/O, so a room can be replayed, compared and tested step by step. The transcripts in
+// testdata show it at work. Two drivers feed it events and carry out its effects: room.Manager on one node, and
+// cluster.Node.
 //
-// Two drivers feed it events and carry out its effects: room.Manager on one node, and cluster.Node.
-// Package driver holds what they share.
+// This package has the sessions, and puts the packages in its folders together. Each may import only earlier lines:
 //
-// Package room has aliases for many of these types. Their exported fields and methods are therefore
-// public API, and the comment on an alias lists those that an application uses.
+//	patch, meta   keys and lists of patches; time, gaps and the room's record
+//	value         one field's value, and buffer deltas
+//	document      components, snapshots and the history of changes
+//	undo          what a revert changes and what it keeps        \
+//	resync        how lost changes are merged back                | these four do not
+//	policy        roles, locks, trees and the limit on entities   | import each other
+//	clientview    workarounds for the published client's habits  /
 //
 // # The path of a write
 //
-// Patches reach a document in one way only. They are put into a write, together with their origin: a
-// page's edit, the offline edits with which it returns, its answer to a resync, a backend's request, or
-// what the archive gives back after a loss. A page's write begins in State.receive, a backend's in
-// State.edit. Then State.take does the first two of three steps.
+// A client's write begins in message.go, and a backend's write in call.go. Every write then takes three steps:
 //
-// First the write is checked. The table in write.go lists every check in order, with the origins that it
-// is for. A check may leave a part of the write out or reword it, and notes in the verdict what must be
-// sent to whom because of that. No check changes the document. To add a check, add a row.
-// Those in meaning.go reword patches until they mean the same to a page as to the room. A reader's patch
-// is checked, but never committed. Those in roles.go, population.go and trees.go are for rooms with rules; the
-// rules about single values were applied before, by the node that received the write.
+//  1. Check (check.go). Parts of the write may be left out or reworded. No check changes a component.
+//  2. Commit (commit.go). The rest is applied as one change with one timestamp, and sent to everyone but the writer.
+//     If the result is over a limit, it is rolled back.
+//  3. Answer. A backend gets an [Answer]. A client gets an ack, or after a reconnect the changes that it has missed.
+//     Then it gets a correction with the room's state of the parts that were left out (correction.go).
 //
-// Then it is committed (commit.go). What is left is applied as one change with one timestamp, recorded
-// for the history, and sent to everyone but its writer. If the result is over a limit, it is rolled
-// back, and the writer is closed or gets an error.
+// Only creating, deleting and erasing a room bypass these steps (lifecycle.go).
 //
-// Last, the writer is answered (message.go): a patch with an ack, a reconnect with what the page has
-// missed. A page has applied its edit already, and will show it for good unless it is corrected
-// (correction.go). Five habits of the published client decide how:
+// # Compatibility
 //
-//   - It ignores a field until its own edit of it is acknowledged. So corrections follow the ack.
-//   - It holds edits back, and a value that arrives meanwhile replaces the edit on the page, but not in
-//     the room. So an edit that may have crossed one is sent back (echo.go).
-//   - After a reconnect it ignores the fields that it changed offline, until its next patch. So the room
-//     keeps what it owes a returning page, and sends it then (returning.go).
-//   - It resolves a link to an entity on arrival only. So links are sent again when their entity comes
-//     back (links.go).
-//   - It cancels a deletion against a whole component that it has yet to show. So some deletions are
-//     sent twice (redelete.go).
-//
-// The last two concern all pages, and come at the end of the event. So does unbind.go, under roles.
-//
-// The answer to a resync is not an edit but a page's memory of what the room has lost. It is sorted into
-// two writes first (resync.go, fill.go, credit.go). Creating a new room, deleting one and erasing one replace the
-// document instead of patching it.
-//
-// In a cluster, every node must get the same room from the same log, also while it is being upgraded. So
-// an event is applied in an edition (edition.go), and a check runs only from its own edition on.
+// In a cluster, every node must get the same room from the same log, also during an upgrade. So a change to what an
+// event does to a document needs a new edition (edition.go). Package room has aliases for many types of this package,
+// whose exported fields and methods are therefore public API.
 package engine

@@ -1,6 +1,10 @@
 package engine
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/weftsync/weft/internal/engine/meta"
+)
 
 func TestEditThatCrossesABackendWriteIsEchoed(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":true,"x":1,"y":1}}`)
@@ -9,11 +13,11 @@ func TestEditThatCrossesABackendWriteIsEchoed(t *testing.T) {
 	s.edits("ada", `{"a":{"y":3}}`)
 	s.nobodyHears(`ada||{"type":"patch"`)
 	for range 3 { // each echo may cross the next edit
-		s.now += arrivesIn / 2
+		s.now += maxLatency / 2
 		s.edits("ada", `{"a":{"x":4,"y":4}}`)
 		s.hears("ada", `[{"a":{"x":4}}]`)
 	}
-	s.now += 2 * arrivesIn
+	s.now += 2 * maxLatency
 	s.edits("ada", `{"a":{"y":4}}`) // it has emptied its buffer since
 	s.edits("ada", `{"a":{"x":5}}`)
 	s.nobodyHears(`ada||{"type":"patch"`)
@@ -24,7 +28,7 @@ func TestEditThatCrossesABackendWriteIsEchoed(t *testing.T) {
 }
 
 func TestEditIsEchoedHoweverLateItComes(t *testing.T) {
-	const hour = 3600 * clockSecond
+	const hour = 3600 * meta.Second
 	for name, meanwhile := range map[string]func(*story){
 		"a restore":    func(s *story) { s.restore(`{"a":{"x":1,"y":1}}`) },
 		"another page": func(s *story) { s.edits("bob", `{"a":{"x":7}}`) },
@@ -65,7 +69,7 @@ func TestEditsThatCrossNothingAreNotEchoed(t *testing.T) {
 	s.returns("bob", 1, ``)
 	for range 3 {
 		s.edits("bob", `{"a":{"y":3}}`)
-		s.now += arrivesIn
+		s.now += maxLatency
 		s.edits("ada", `{"a":{"x":4}}`)
 		s.nobodyHears(`ada||{"type":"patch"`)
 	}
@@ -81,4 +85,26 @@ func TestDeletionOfWhatWasSentWholeIsRepeated(t *testing.T) {
 	s.write(`{"a":{"_exists":true}}`)
 	s.restore(`{}`)
 	s.nobodyHears(again)
+}
+
+const maxLatency = 3 * meta.Second // as in package clientview
+
+func TestSessionWithoutAViewGetsNoWorkarounds(t *testing.T) {
+	s := tell(t, pinned)
+	s.returns("ada", 1, ``)
+	s.returns("bob", 1, `{"a/Note":{"_exists":false}}`)
+	ada := s.state.roster.sessions["ada"]
+	ada.view.Leave()
+	ada.view = nil
+	s.restore(pinned)
+	s.hears("bob", pinLink)
+	s.nobodyHears("ada|")
+	s.edits("ada", `{"a/Note":{"x":2}}`)
+	s.nobodyHears(`ada||{"type":"patch"`)
+	s.returns("ada", 2, ``)
+	s.nobodyHears("pin/Pin")
+
+	s.apply(Event{Kind: Regrant, Session: "ada", Grant: Grant{Permission: ReadOnly}})
+	s.edits("ada", `{"a/Note":{"_exists":false}}`)
+	s.hears("ada", `[{"a/Note":{"_exists":true,"x":2}}]`) // a plain correction
 }

@@ -5,11 +5,21 @@ package engine
 // know. A change to what an event does to a document needs a new edition.
 type edition int
 
+// Each behavior is listed with the first edition that has it. Releases 0.1 and 0.2 have edition 1.
 const (
-	edition1 edition = iota + 1 // releases 0.1 and 0.2
-	edition2                    // 0.3: guards, restores, erasure, the sorting of resyncs, and rewording
-	edition3                    // 0.4: restores of full rooms and of entities, and reverts that keep references; rules
-	edition4                    // 0.5: a restricted page's claims earn no credit
+	// Release 0.3.
+	withGuards      edition = 2 // conditions and idempotency keys on creations and deletions
+	withHistory     edition = 2 // subjects, restores, reverts, erasure, and recovery from the archive
+	withResyncMerge edition = 2 // an answer to a resync is merged, and not taken as an edit
+	withRewording   edition = 2 // see reword.go
+
+	// Release 0.4.
+	withRules        edition = 3 // package policy, repairs, and corrections of single fields
+	withAuthors      edition = 3 // entities have authors
+	withWideRestores edition = 3 // restores of full rooms and of entities, and reverts that keep references
+
+	// Release 0.5.
+	withStrictTrust edition = 4 // a restricted client cannot make its own resync trusted
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.
@@ -18,10 +28,5 @@ func InEdition(l Limits, n int) Limits {
 	return l
 }
 
-// has reports whether events get an edition's behavior.
-func (l *Limits) has(e edition) bool {
-	if l.FirstRules {
-		return e == edition1
-	}
-	return l.edition == 0 || l.edition >= e
-}
+// has reports whether events get a behavior.
+func (l *Limits) has(e edition) bool { return !l.FirstRules && (l.edition == 0 || l.edition >= e) }

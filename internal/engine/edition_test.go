@@ -6,22 +6,23 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // playStory applies a random story of writers, a reader and a backend, with crashes, resyncs, deletions and
 // erasures. It calls each after every event.
 func playStory(seed uint64, limits Limits, each func(*State, []Effect)) {
-	d, s, now := seeded(seed, 6000), NewState(nil, limits), int64(1e14)
+	d, s, now := enginetest.Seeded(seed, 6000), NewState(nil, limits), int64(1e14)
 	s.KeepChanges()
 	apply := func(e Event) {
-		now += int64(d.roll(200)) * 1000
+		now += int64(d.Roll(200)) * 1000
 		e.Now = now
 		each(s, s.Apply(e))
 	}
 	var seen [4]int64
-	for !d.over() {
-		n := d.roll(len(seen))
+	for !d.Over() {
+		n := d.Roll(len(seen))
 		id := fmt.Sprint("p", n)
 		says := func(format string, args ...any) {
 			if m, err := protocol.NewParser(protocol.Limits{}).Parse(fmt.Appendf(nil, format, args...)); err == nil {
@@ -29,25 +30,25 @@ func playStory(seed uint64, limits Limits, each func(*State, []Effect)) {
 			}
 		}
 		one := func() string {
-			return "[{" + strings.Join([]string{d.key() + ":" + d.component(false), d.key() + ":" + d.component(true)}[:1+d.roll(2)], ",") + "}]"
+			return "[{" + strings.Join([]string{d.Key() + ":" + d.Component(false), d.Key() + ":" + d.Component(true)}[:1+d.Roll(2)], ",") + "}]"
 		}
-		switch d.roll(16) {
+		switch d.Roll(16) {
 		case 0, 1, 2:
 			apply(Event{Kind: Leave, Session: id})
-			apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: pick(d, ReadWrite, ReadWrite, ReadWrite, ReadOnly)}})
-			says(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":%d,"documentPatches":%s}`, seen[n]+int64(d.roll(3)), one())
+			apply(Event{Kind: Join, Session: id, Client: id, Grant: Grant{Permission: enginetest.Pick(d, ReadWrite, ReadWrite, ReadWrite, ReadOnly)}})
+			says(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":%d,"documentPatches":%s}`, seen[n]+int64(d.Roll(3)), one())
 		case 3, 4:
 			says(`{"type":"patch","messageId":"%s-resync-1","documentPatches":%s}`, id, one())
 		case 5:
-			apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Text: []byte(d.patches(true))}})
+			apply(Event{Kind: Asked, Request: &Request{Kind: AskWrite, Text: []byte(d.Patches(true))}})
 		case 6:
-			kind := pick(d, AskRestore, AskRestore, AskCreate, AskRecover, AskDelete, AskErase)
+			kind := enginetest.Pick(d, AskRestore, AskRestore, AskCreate, AskRecover, AskDelete, AskErase)
 			text := fmt.Sprintf(`{"timestamp":%d,"state":%s}`, seen[n]+2, strings.Trim(one(), "[]"))
 			apply(Event{Kind: Asked, Request: &Request{Kind: kind, Text: []byte(text)}})
 		case 7:
 			s.Forget(now)
 		case 8, 9:
-			says("%s", d.message())
+			says("%s", d.Message())
 		default:
 			says(`{"type":"patch","messageId":"m","documentPatches":%s}`, one())
 			seen[n] = s.Document().Timestamp()

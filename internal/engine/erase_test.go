@@ -10,7 +10,7 @@ func erasedRoom(t *testing.T) *story {
 	return s
 }
 
-func TestErasureHoldsAfterThePageHasReconnected(t *testing.T) {
+func TestErasureHoldsAfterTheClientHasReconnected(t *testing.T) {
 	const content = `{"a":{"_exists":true,"x":"secret"},"new":{"_exists":true,"x":"secret"},"SINGLETON/s":{"x":"secret"}}`
 	for name, try := range map[string]func(*story){
 		"edits that it had yet to send": func(s *story) {
@@ -31,7 +31,7 @@ func TestErasureHoldsAfterThePageHasReconnected(t *testing.T) {
 			s.edits("ada", content)
 		},
 		"a socket lost in the middle of the correction": func(s *story) {
-			s.returns("ada", s.state.doc.timestamp, `{"a":{"_exists":true,"x":"secret"},"SINGLETON/s":{"x":"secret"}}`)
+			s.returns("ada", s.state.doc.Timestamp(), `{"a":{"_exists":true,"x":"secret"},"SINGLETON/s":{"x":"secret"}}`)
 		},
 		"a loss since": func(s *story) {
 			s.crash()
@@ -59,22 +59,6 @@ func TestErasureHoldsAfterThePageHasReconnected(t *testing.T) {
 
 func TestOfflineEditsAfterAnErasureAreKept(t *testing.T) {
 	s := erasedRoom(t)
-	s.returns("ada", s.state.doc.timestamp, `{"b":{"_exists":true},"SINGLETON/s":{"y":1}}`)
+	s.returns("ada", s.state.doc.Timestamp(), `{"b":{"_exists":true},"SINGLETON/s":{"y":1}}`)
 	s.has(`{"b":{},"SINGLETON/s":{"y":1}}`)
-}
-
-func TestResumeSkipsWhatMayHaveBeenIssued(t *testing.T) {
-	plain := &Snapshot{timestamp: 500}
-	for name, c := range map[string]struct {
-		from      *Snapshot
-		now, want int64
-	}{
-		"a clock that is ahead":            {plain, 900, 900},
-		"a clock behind the timestamp":     {plain, 100, 500 + resumeMargin},
-		"a clock behind a forgotten range": {plain.Forget(2000), 900, 2000 + resumeMargin},
-	} {
-		if got := c.from.Resume(c.now).Document().next(); got != c.want {
-			t.Errorf("%s: the next timestamp is %d, want %d", name, got, c.want)
-		}
-	}
 }

@@ -5,6 +5,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // now is a Clock value far beyond any timestamp a test room reaches.
@@ -20,15 +24,6 @@ func forgetful(t testing.TB) *State {
 	return s
 }
 
-func parseSnapshot(t testing.TB, text string) *Snapshot {
-	t.Helper()
-	s, err := ParseSnapshot([]byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
 // says sends a message and returns what the session receives.
 func says(t *testing.T, s *State, session, text string) string {
 	t.Helper()
@@ -38,7 +33,7 @@ func says(t *testing.T, s *State, session, text string) string {
 func saysAt(t *testing.T, s *State, session, text string, at int64) string {
 	t.Helper()
 	var received []string
-	for _, e := range effectsOf(s.Apply(Event{Kind: Received, Session: session, Message: parsed(t, text), Now: at})) {
+	for _, e := range effectsOf(s.Apply(Event{Kind: Received, Session: session, Message: enginetest.Message(t, text), Now: at})) {
 		if own, ok := strings.CutPrefix(e, session+"||"); ok {
 			received = append(received, own)
 		}
@@ -69,7 +64,7 @@ func TestForgottenTimestampsAreNotReused(t *testing.T) {
 	check(s, "a", `{"type":"patch","messageId":"new","documentPatches":[{"k/C":{"y":6}}]}`, `{"type":"ack","messageId":"new","timestamp":1000001}`)
 	for name, s := range map[string]*State{
 		"later":            s,
-		"after it is kept": RestoreState(parseSnapshot(t, snapshotText(t, s.doc.Snapshot())), s.Checkpoint(), Limits{}),
+		"after it is kept": RestoreState(parseSnapshot(t, enginetest.JSON(t, s.doc.Snapshot())), s.Checkpoint(), Limits{}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			all := `{"type":"patch","clientId":"","documentPatches":[{"k/C":{"x":5,"y":6}}],"timestamp":1000001}`
@@ -102,14 +97,14 @@ func TestTimestampsNeverIssued(t *testing.T) {
 	for _, c := range []struct {
 		last any
 		now  int64
-	}{{3.5, now}, {now, now}, {"1e300", now}, {"9007199254740993", now}, {5, 0}, {5, 5}, {5, 4}, {5, maxTimestamp}} {
+	}{{3.5, now}, {now, now}, {"1e300", now}, {"9007199254740993", now}, {5, 0}, {5, 5}, {5, 4}, {5, meta.MaxTimestamp}} {
 		s := forgetful(t)
 		got := saysAt(t, s, "a", reconnectAt(c.last), c.now)
 		if want := `{"type":"resync","since":3}` + "\n" + `{"type":"synced","timestamp":3}`; got != want {
 			t.Errorf("%v at %d gets\n%s\nwant\n%s", c.last, c.now, got, want)
 		}
-		if len(s.doc.forgotten) != 0 {
-			t.Errorf("%v at %d: %v", c.last, c.now, s.doc.forgotten)
+		if len(s.doc.Gaps) != 0 {
+			t.Errorf("%v at %d: %v", c.last, c.now, s.doc.Gaps)
 		}
 	}
 }
@@ -125,18 +120,18 @@ func TestForgottenRangesAreBounded(t *testing.T) {
 		}
 	}
 	edit(3)
-	crash := Forgotten{3, now}
-	for i := range int64(3 * maxForgotten) {
-		s.doc.forget(now*(i+2) - 5)
-		s.doc.forget(now * (i + 2)) // no change in between, so the same range
-		s.doc.forget(7)
-		if next := s.doc.next(); next != now*(i+2) {
+	crash := meta.Forgotten{After: 3, Before: now}
+	for i := range int64(3 * meta.MaxGaps) {
+		s.doc.AddGap(now*(i+2) - 5)
+		s.doc.AddGap(now * (i + 2)) // no change in between, so the same range
+		s.doc.AddGap(7)
+		if next := s.doc.Next(); next != now*(i+2) {
 			t.Fatalf("after %d ranges the next timestamp is %d", i, next)
 		}
 		edit(1)
 	}
-	list := s.doc.forgotten
-	if last := list[len(list)-1].Before; len(list) != maxForgotten || list[0] != crash || list[1] != (Forgotten{now + 2, 2 * now}) || last != (3*maxForgotten+1)*now {
+	list := s.doc.Gaps
+	if last := list[len(list)-1].Before; len(list) != meta.MaxGaps || list[0] != crash || list[1] != (meta.Forgotten{After: now + 2, Before: 2 * now}) || last != (3*meta.MaxGaps+1)*now {
 		t.Errorf("%d: %v", len(list), list)
 	}
 	for n := range len(list) - 1 {
@@ -145,10 +140,10 @@ func TestForgottenRangesAreBounded(t *testing.T) {
 		}
 	}
 	older := s.doc.Snapshot()
-	text := snapshotText(t, older)
-	s.doc.forget(5 * maxForgotten * now)
-	s.doc.forget(6 * maxForgotten * now)
-	if snapshotText(t, older) != text {
+	text := enginetest.JSON(t, older)
+	s.doc.AddGap(5 * meta.MaxGaps * now)
+	s.doc.AddGap(6 * meta.MaxGaps * now)
+	if enginetest.JSON(t, older) != text {
 		t.Error("a snapshot has changed")
 	}
 }
@@ -159,7 +154,7 @@ func TestReadersCannotForceTimestampJump(t *testing.T) {
 	s := forgetful(t)
 	backend := HiddenMark + "session"
 	s.Apply(Event{Kind: Join, Session: backend, Client: "backend", Grant: Grant{Permission: ReadOnly}})
-	before := snapshotText(t, s.doc.Snapshot())
+	before := enginetest.JSON(t, s.doc.Snapshot())
 	whole := `{"type":"patch","clientId":"","documentPatches":[{"k/C":{"_exists":true,"x":1,"y":3}}],"timestamp":3}` + "\n" + `{"type":"synced","timestamp":3}`
 	asked := `{"type":"resync","since":3}` + "\n"
 	for _, c := range []struct {
@@ -171,7 +166,7 @@ func TestReadersCannotForceTimestampJump(t *testing.T) {
 			t.Errorf("%s, who has %d, gets\n%s\nwant\n%s", c.session, c.last, got, c.want)
 		}
 	}
-	if after := snapshotText(t, s.doc.Snapshot()); after != before {
+	if after := enginetest.JSON(t, s.doc.Snapshot()); after != before {
 		t.Errorf("the room was %s and is %s", before, after)
 	}
 	if got, want := says(t, s, "a", `{"type":"patch","messageId":"m","documentPatches":[{"k/C":{"y":6}}]}`), `{"type":"ack","messageId":"m","timestamp":4}`; got != want {
@@ -183,21 +178,21 @@ func TestReadersCannotForceTimestampJump(t *testing.T) {
 // standard members.
 func TestForgottenRangesInSnapshot(t *testing.T) {
 	s := forgetful(t)
-	before := snapshotText(t, s.doc.Snapshot())
+	before := enginetest.JSON(t, s.doc.Snapshot())
 	says(t, s, "a", reconnectAt(5))
 	want := before[:len(before)-1] + `,"forgotten":[[3,1000000]]}`
-	text := snapshotText(t, s.doc.Snapshot())
+	text := enginetest.JSON(t, s.doc.Snapshot())
 	if text != want {
 		t.Errorf("\n got %s\nwant %s", text, want)
 	}
-	if again := snapshotText(t, parseSnapshot(t, text)); again != text {
+	if again := enginetest.JSON(t, parseSnapshot(t, text)); again != text {
 		t.Errorf("it is read as %s", again)
 	}
 	if !json.Valid([]byte(text)) {
 		t.Error("invalid JSON")
 	}
 	for _, bad := range []string{`7`, `[7]`, `[[1]]`, `[[1,2,3]]`, `[[2,2]]`, `[["a",2]]`, `[[1,2]`} {
-		if _, err := ParseSnapshot([]byte(`{"timestamp":3,"forgotten":` + bad + `}`)); err == nil {
+		if _, err := document.ParseSnapshot([]byte(`{"timestamp":3,"forgotten":` + bad + `}`)); err == nil {
 			t.Errorf("%s was accepted", bad)
 		}
 	}

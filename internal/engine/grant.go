@@ -3,6 +3,8 @@ package engine
 import (
 	"encoding/json"
 	"time"
+
+	"github.com/weftsync/weft/internal/jsonid"
 )
 
 // Permission says what a session may do to its room.
@@ -10,7 +12,7 @@ type Permission string
 
 const (
 	// ReadOnly sessions see everything. Their changes are acknowledged but not applied, and they
-	// are sent the actual state of what they tried to change.
+	// are sent the actual state of the components that they tried to change.
 	ReadOnly Permission = "readonly"
 	// ReadWrite sessions may change the document and announce presence.
 	ReadWrite Permission = "readwrite"
@@ -24,7 +26,7 @@ type Grant struct {
 	Permission Permission
 	// Metadata is whatever the application wants to know about the session,
 	// as JSON: a user id, a display name. Nil means none; on a refresh it
-	// means that the session keeps what it has.
+	// means that the session keeps its metadata.
 	Metadata json.RawMessage
 	// Expires is when the grant ends; zero means never. The socket handler closes the socket some
 	// time after that, unless the client has sent a newer token.
@@ -41,3 +43,33 @@ type Grant struct {
 
 // SameRole, as the role of a [Regrant], leaves the session's role as it is.
 const SameRole = "\x00"
+
+// granted is the part of a [Grant] that a room keeps. The rest is for the socket handler.
+type granted struct {
+	Permission Permission
+	Metadata   json.RawMessage
+	Role       string
+}
+
+func (g granted) whole() Grant {
+	return Grant{Permission: g.Permission, Metadata: g.Metadata, Role: g.Role}
+}
+
+// AuthorOf returns the author of the edits that are made under a grant: its subject, or else the user that
+// its metadata names.
+func AuthorOf(g Grant) string {
+	if g.Subject == "" && g.Metadata != nil {
+		g.Subject, _ = SubjectIn(g.Metadata)
+	}
+	return g.Subject
+}
+
+// SubjectIn returns the user that a session's metadata names, if it names one.
+func SubjectIn(metadata []byte) (subject string, ok bool) {
+	var has struct{ Subject, Sub json.RawMessage }
+	_ = json.Unmarshal(metadata, &has) // metadata may have any shape
+	if subject, ok = jsonid.Text(has.Subject); ok {
+		return subject, true
+	}
+	return jsonid.Text(has.Sub)
+}

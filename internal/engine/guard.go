@@ -1,76 +1,78 @@
 package engine
 
-// guarded maps each guarded kind of request to what it does. They are kinds of their own because an
-// earlier release would ignore the guard of a kind that it knows, and carry the request out.
-var guarded = map[RequestKind]RequestKind{AskGuardedCreate: AskCreate, AskGuardedDelete: AskDelete, AskErase: AskDelete}
+import (
+	"slices"
 
-// Unguarded returns the kind that has the same effect, without a [Guard].
-func (k RequestKind) Unguarded() RequestKind {
-	if plain, ok := guarded[k]; ok {
-		return plain
-	}
-	return k
-}
+	"github.com/weftsync/weft/internal/engine/meta"
+)
 
-// repeats reports whether the room remembers a request's key. If so, it fills in the answer.
-func (s *State) repeats(a *Answer, r *Request, now int64) bool {
-	if r.Key == "" {
+const (
+	// maxKeyed bounds the remembered requests with an idempotency key. The oldest request is evicted first.
+	maxKeyed = 4096
+	// keyedFor is how long a request is remembered, and keyedLeast is the minimum when there are
+	// many. It is better to refuse a new request than to forget a request that may still be retried.
+	keyedFor, keyedLeast = 24 * 3600 * meta.Second, 5 * 60 * meta.Second
+)
+
+// answerRetry reports whether the room remembers the request's idempotency key. If so, it fills in the earlier answer.
+func (c *call) answerRetry() bool {
+	a := c.answer
+	if c.Key == "" {
 		return false
 	}
-	for _, w := range s.doc.noted().Writes {
-		if w.Key != r.Key || w.Until <= now {
+	for _, w := range c.doc.Record().Writes {
+		if w.Key != c.Key || w.Until <= c.now {
 			continue
 		}
-		if w.Body != r.Body {
+		if w.Body != c.Body {
 			a.Refused = "key reused"
 		}
-		a.Info = s.info()
+		a.Info = c.room.info()
 		if w.Created != nil {
 			a.Info = *w.Created
 		}
-		a.Info.Timestamp, a.Restored, a.repeated = w.Timestamp, w.Restored, true
+		a.Info.Timestamp, a.Restored, c.repeated = w.Timestamp, w.Restored, true
 		return true
 	}
 	return false
 }
 
-// guard carries out a request that is no repeat by calling do, unless its key or its condition
-// stands in the way.
-func (s *State) guard(a *Answer, r *Request, now int64, do func()) {
-	switch record := s.doc.noted(); {
-	case r.Key != "" && !record.mayWrite(now):
-		a.Refused = "too many keys"
-	case r.If != nil && *r.If != s.doc.timestamp && (r.Kind != AskWrite || r.Keys == nil || s.doc.changedAfter(*r.If, r.Keys)):
-		a.Refused = "changed"
+// guard calls do, unless the request's condition fails or its idempotency key cannot be remembered.
+func (c *call) guard(do func()) {
+	switch keyed := c.doc.Record().Writes; {
+	case c.Key != "" && len(keyed) >= maxKeyed && keyed[0].Until-keyedFor+keyedLeast > c.now:
+		c.refuse("too many keys", "")
+	case !c.conditionHolds():
+		c.refuse("changed", "")
 	default:
-		if do(); a.Refused == "" {
-			s.remember(a, r, now)
+		if do(); c.answer.Refused == "" && c.Key != "" {
+			c.remember()
 		}
 	}
 }
 
-// remember keeps the outcome of a request that has a key.
-func (s *State) remember(a *Answer, r *Request, now int64) {
-	if r.Key == "" {
-		return
+// conditionHolds reports whether the document is as the request expects. A write that names keys only expects those
+// keys to be unchanged.
+func (c *call) conditionHolds() bool {
+	if c.If == nil || *c.If == c.doc.Timestamp() {
+		return true
 	}
-	w := KeyedWrite{Key: r.Key, Body: r.Body, Timestamp: s.doc.timestamp, Until: now + keyedFor, Restored: a.Restored}
-	if r.Kind == AskGuardedCreate {
-		info := s.info()
-		w.Created = &info
-	}
-	record := s.doc.noted()
-	record.written(w, now)
-	s.doc.note(record)
+	return c.Kind == AskWrite && c.Keys != nil && *c.If < c.doc.Timestamp() && !slices.ContainsFunc(c.Keys, func(key string) bool {
+		component := c.doc.Lookup([]byte(key))
+		return component != nil && component.WrittenAfter(*c.If)
+	})
 }
 
-// changedAfter reports whether any of keys was written after timestamp, or the document has not
-// reached timestamp.
-func (d *Document) changedAfter(timestamp int64, keys []string) bool {
-	for _, key := range keys {
-		if at, known := d.index[key]; known && d.at(at).changedAfter(timestamp) {
-			return true
-		}
+// remember keeps the outcome of the request under its idempotency key.
+func (c *call) remember() {
+	w := meta.KeyedWrite{Key: c.Key, Body: c.Body, Timestamp: c.doc.Timestamp(), Until: c.now + keyedFor, Restored: c.answer.Restored}
+	if c.Kind == AskGuardedCreate {
+		w.Created = new(c.room.info())
 	}
-	return timestamp > d.timestamp
+	r := c.doc.Record()
+	for len(r.Writes) > 0 && (len(r.Writes) >= maxKeyed || r.Writes[0].Until <= c.now) {
+		r.Writes = r.Writes[1:]
+	}
+	r.Writes = append(slices.Clone(r.Writes), w)
+	c.doc.SetRecord(r)
 }

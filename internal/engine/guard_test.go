@@ -5,6 +5,9 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // An earlier release does nothing with a guarded request, and forgets its keys with the room.
@@ -13,16 +16,16 @@ func TestGuardsUnderTheFirstRules(t *testing.T) {
 	s.limits.FirstRules = true
 	refused := func(r *Request) {
 		t.Helper()
-		before := snapshotText(t, s.state.doc.Snapshot())
+		before := enginetest.JSON(t, s.state.doc.Snapshot())
 		a := s.apply(Event{Kind: Asked, Request: r})
-		if _, err := GuardedOutcome(a, a.Err()); !errors.Is(err, ErrUpgrading) || snapshotText(t, s.state.doc.Snapshot()) != before {
+		if _, err := GuardedOutcome(a, a.Err()); !errors.Is(err, ErrUpgrading) || enginetest.JSON(t, s.state.doc.Snapshot()) != before {
 			t.Errorf("%s: %v", r.Kind, err)
 		}
 	}
 	refused(NewGuardedDelete(time.Hour, Guard{Key: "d"}))
 	s.ask(&Request{Kind: AskWrite, Key: "w", Text: []byte("[]")})
 	s.ask(NewDelete(time.Hour))
-	if keys := s.state.doc.noted().Writes; keys != nil {
+	if keys := s.state.doc.Record().Writes; keys != nil {
 		t.Errorf("the deleted room has the keys %v", keys)
 	}
 	refused(&Request{Kind: AskGuardedCreate, Key: "c"})
@@ -44,7 +47,7 @@ func TestKeysOutliveCheckpointsAndDeletions(t *testing.T) {
 
 func TestOnlyARealDeletionIsNoticed(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":true}}`)
-	s.state.Notify(NoticeMark{})
+	s.state.Notify(meta.NoticeMark{})
 	deletes := func(g Guard, want bool) {
 		t.Helper()
 		s.apply(Event{Kind: Asked, Request: NewGuardedDelete(0, g)})

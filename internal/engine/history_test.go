@@ -7,35 +7,38 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 // randomEvent returns an event of any kind that may change a document, or false if it is malformed.
-func (d *dice) randomEvent(s *State, earlier []*Snapshot) (Event, bool) {
+func randomEvent(d *enginetest.Dice, s *State, earlier []*document.Snapshot) (Event, bool) {
 	ask := func(r *Request, err error) (Event, bool) { return Event{Kind: Asked, Request: r}, err == nil }
-	patches := strings.ReplaceAll(d.patches(d.roll(2) == 0), "_Version", "_version")
-	page, text := pick(d, "ada", "bob"), ""
-	switch d.roll(24) {
+	patches := strings.ReplaceAll(d.Patches(d.Roll(2) == 0), "_Version", "_version")
+	page, text := enginetest.Pick(d, "ada", "bob"), ""
+	switch d.Roll(24) {
 	case 0:
 		return ask(NewDelete(0), nil)
 	case 1:
-		return ask(NewCreate(pick(d, earlier...)))
+		return ask(NewCreate(enginetest.Pick(d, earlier...)))
 	case 2:
-		return ask(NewRestore(Restore{Document: pick(d, earlier...)}))
+		return ask(NewRestore(Restore{Document: enginetest.Pick(d, earlier...)}))
 	case 3:
-		return ask(NewRecover(pick(d, earlier...)))
+		return ask(NewRecover(enginetest.Pick(d, earlier...)))
 	case 4:
-		return ask(&Request{Kind: pick(d, AskErase, AskInfo, AskInfo)}, nil)
+		return ask(&Request{Kind: enginetest.Pick(d, AskErase, AskInfo, AskInfo)}, nil)
 	case 5, 6, 7, 8:
 		return ask(&Request{Kind: AskWrite, Text: []byte(patches)}, nil)
 	case 9, 10:
-		return Event{Kind: pick(d, Join, Join, Regrant), Session: page, Client: page, Grant: Grant{Permission: ReadWrite}}, true
+		return Event{Kind: enginetest.Pick(d, Join, Join, Regrant), Session: page, Client: page, Grant: Grant{Permission: ReadWrite}}, true
 	case 11, 12, 13:
-		text = fmt.Sprintf(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":%d,"documentPatches":%s}`, s.doc.timestamp+int64(d.roll(3)), patches)
+		text = fmt.Sprintf(`{"type":"reconnect","protocolVersion":2,"lastTimestamp":%d,"documentPatches":%s}`, s.doc.Timestamp()+int64(d.Roll(3)), patches)
 	case 14, 15, 16:
 		text = fmt.Sprintf(`{"type":"patch","messageId":"a-resync-1","documentPatches":%s}`, patches)
 	case 17:
-		text = d.message()
+		text = d.Message()
 	default:
 		text = fmt.Sprintf(`{"type":"patch","documentPatches":%s}`, patches)
 	}
@@ -44,19 +47,19 @@ func (d *dice) randomEvent(s *State, earlier []*Snapshot) (Event, bool) {
 }
 
 func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
-	kinds := map[ChangeKind]int{}
+	kinds := map[document.ChangeKind]int{}
 	for seed := range uint64(15) {
-		d, now := seeded(seed, 12_000), int64(1e14)
-		s := NewState(nil, Limits{FirstRules: seed%5 == 0, MaxDocumentBytes: pick(d, 0, 0, 8000)})
+		d, now := enginetest.Seeded(seed, 12_000), int64(1e14)
+		s := NewState(nil, Limits{FirstRules: seed%5 == 0, MaxDocumentBytes: enginetest.Pick(d, 0, 0, 8000)})
 		s.KeepChanges()
-		earlier := []*Snapshot{s.doc.Snapshot()}
-		for !d.over() {
-			now += 10 * clockSecond
-			if d.roll(40) == 0 { // a crash
-				s = RestoreState(pick(d, earlier...).Forget(now-1), nil, s.limits)
+		earlier := []*document.Snapshot{s.doc.Snapshot()}
+		for !d.Over() {
+			now += 10 * meta.Second
+			if d.Roll(40) == 0 { // a crash
+				s = RestoreState(enginetest.Pick(d, earlier...).Forget(now-1), nil, s.defaults)
 				s.KeepChanges()
 			}
-			e, ok := d.randomEvent(s, earlier)
+			e, ok := randomEvent(d, s, earlier)
 			if !ok {
 				continue
 			}
@@ -69,13 +72,13 @@ func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
 				kinds[c.Kind]++
 			}
 			for _, c := range changes {
-				if c.State != nil && c.Timestamp == after.timestamp && snapshotText(t, c.State.AsRead(nil)) != snapshotText(t, after.AsRead(nil)) {
+				if c.State != nil && c.Timestamp == after.Timestamp() && enginetest.JSON(t, c.State.AsRead(nil)) != enginetest.JSON(t, after.AsRead(nil)) {
 					t.Fatalf("seed %d: %s carries another state than it left", seed, c.Kind)
 				}
 			}
 			got, err := before.Replay(changes)
-			if slices.ContainsFunc(changes, func(c Change) bool { return c.Patches == nil }) {
-				if k := changes[0].Kind; !errors.Is(err, ErrBadSnapshot) || k != ChangeErase && k != ChangeImport {
+			if slices.ContainsFunc(changes, func(c document.Change) bool { return c.Patches == nil }) {
+				if k := changes[0].Kind; !errors.Is(err, document.ErrBadSnapshot) || k != document.ChangeErase && k != document.ChangeImport {
 					t.Fatalf("seed %d: %s without patches: %v", seed, k, err)
 				}
 				continue
@@ -83,7 +86,7 @@ func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
 			if len(changes) == 1 {
 				checkTouched(t, &changes[0], before, after)
 			}
-			if len(changes) > 0 && len(before.forgotten) < maxForgotten {
+			if len(changes) > 0 && len(before.Forgotten()) < meta.MaxGaps {
 				checkReplayOfText(t, before, changes, after)
 			}
 			if err == nil {
@@ -92,8 +95,8 @@ func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
 			if err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
-			if got, want := snapshotText(t, got), snapshotText(t, after); got != want {
-				t.Fatalf("seed %d: from %s\nwith %+v\nto  %s\nnot %s", seed, snapshotText(t, before), changes, got, want)
+			if got, want := enginetest.JSON(t, got), enginetest.JSON(t, after); got != want {
+				t.Fatalf("seed %d: from %s\nwith %+v\nto  %s\nnot %s", seed, enginetest.JSON(t, before), changes, got, want)
 			}
 		}
 	}
@@ -103,39 +106,39 @@ func TestSnapshotPlusChangesIsTheNextSnapshot(t *testing.T) {
 }
 
 // checkReplayOfText replays changes as an archive does: from a snapshot's text.
-func checkReplayOfText(t *testing.T, before *Snapshot, changes []Change, after *Snapshot) {
+func checkReplayOfText(t *testing.T, before *document.Snapshot, changes []document.Change, after *document.Snapshot) {
 	t.Helper()
-	got, err := ParseSnapshot([]byte(snapshotText(t, before)))
+	got, err := document.ParseSnapshot([]byte(enginetest.JSON(t, before)))
 	if err == nil {
 		got, err = got.Replay(changes)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := snapshotText(t, got.AsRead(nil)), snapshotText(t, after.AsRead(nil)); got != want {
-		t.Fatalf("from %s\nwith %s\nto  %s\nnot %s", snapshotText(t, before), changes[0].Patches, got, want)
+	if got, want := enginetest.JSON(t, got.AsRead(nil)), enginetest.JSON(t, after.AsRead(nil)); got != want {
+		t.Fatalf("from %s\nwith %s\nto  %s\nnot %s", enginetest.JSON(t, before), changes[0].Patches, got, want)
 	}
 }
 
-func checkTouched(t *testing.T, c *Change, before, after *Snapshot) {
+func checkTouched(t *testing.T, c *document.Change, before, after *document.Snapshot) {
 	t.Helper()
 	touched, err := c.Touched()
 	if err != nil {
 		t.Fatal(err)
 	}
-	earlier := before.Document()
-	for _, now := range after.components() {
-		was, is, want := earlier.liveComponent([]byte(now.key)) != nil, now.kind == live, Touch(0)
+	earlier := document.Open(before)
+	for now := range document.ComponentsOf(after).All() {
+		was, is, want := earlier.Live([]byte(now.Key)) != nil, now.IsLive(), meta.Touch(0)
 		switch {
 		case is && !was:
-			want = TouchCreated
+			want = meta.TouchCreated
 		case was && !is:
-			want = TouchDeleted
-		case is && (now.changedAfter(before.timestamp) || touched[now.key] != 0): // an entry may have no fields
-			want = TouchChanged
+			want = meta.TouchDeleted
+		case is && (now.WrittenAfter(before.Timestamp()) || touched[now.Key] != 0): // an entry may have no fields
+			want = meta.TouchChanged
 		}
-		if touched[now.key] != want {
-			t.Fatalf("%s of %s is touched as %d, want %d", now.key, c.Patches, touched[now.key], want)
+		if touched[now.Key] != want {
+			t.Fatalf("%s of %s is touched as %d, want %d", now.Key, c.Patches, touched[now.Key], want)
 		}
 	}
 }
@@ -143,13 +146,13 @@ func checkTouched(t *testing.T, c *Change, before, after *Snapshot) {
 func TestReloadingKeepsThePlaceOfWhatHasNoValue(t *testing.T) {
 	const text = `{"timestamp":1,"state":{"a":{"y":1,"_exists":true},"c":{"_exists":true}},` +
 		`"timestamps":{"a":{"x":1,"y":1,"z":1,"_exists":1},"b":{"x":1},"c":{"_exists":1},"d":{"x":1}}}`
-	s, err := ParseSnapshot([]byte(text))
-	if err != nil || snapshotText(t, s) != text {
-		t.Fatalf("%s, %v", snapshotText(t, s), err)
+	s, err := document.ParseSnapshot([]byte(text))
+	if err != nil || enginetest.JSON(t, s) != text {
+		t.Fatalf("%s, %v", enginetest.JSON(t, s), err)
 	}
-	s, err = s.Replay([]Change{{Before: 1, Timestamp: 2, Patches: []byte(`[{"b":{"_exists":true},"a":{"z":2,"x":2}}]`)}})
-	if want := `"state":{"a":{"x":2,"y":1,"z":2,"_exists":true},"b":{"_exists":true},"c":`; err != nil || !strings.Contains(snapshotText(t, s), want) {
-		t.Errorf("%s, %v", snapshotText(t, s), err)
+	s, err = s.Replay([]document.Change{{Before: 1, Timestamp: 2, Patches: []byte(`[{"b":{"_exists":true},"a":{"z":2,"x":2}}]`)}})
+	if want := `"state":{"a":{"x":2,"y":1,"z":2,"_exists":true},"b":{"_exists":true},"c":`; err != nil || !strings.Contains(enginetest.JSON(t, s), want) {
+		t.Errorf("%s, %v", enginetest.JSON(t, s), err)
 	}
 }
 
@@ -184,12 +187,12 @@ func TestChangesNameTheirAuthors(t *testing.T) {
 
 func (s *story) keepsNo(text string) {
 	s.Helper()
-	if all := snapshotText(s, s.state.doc.Snapshot()); strings.Contains(all, text) {
+	if all := enginetest.JSON(s, s.state.doc.Snapshot()); strings.Contains(all, text) {
 		s.Errorf("the room has %s", all)
 	}
 }
 
-func TestNoPageBringsErasedContentBack(t *testing.T) {
+func TestNoClientBringsErasedContentBack(t *testing.T) {
 	const content = `{"a":{"_exists":true,"x":"secret"},"new":{"_exists":true,"x":"secret"},"SINGLETON/s":{"x":"secret"},"SINGLETON/t":{"x":"secret"}}`
 	for name, try := range map[string]func(*story){
 		"a patch on its way": func(s *story) { s.edits("present", content) },
@@ -279,11 +282,11 @@ func TestRecover(t *testing.T) {
 			a := s.ask(r)
 			s.has(c.want)
 			once := s.state.doc.Snapshot()
-			if a.Info.Timestamp <= lost.timestamp || once.Deleted() != c.deleted || len(a.Bans) != 1 || once.Erased() < lost.Erased() {
-				t.Errorf("%+v with %s", a, snapshotText(t, once))
+			if a.Info.Timestamp <= lost.Timestamp() || once.Deleted() != c.deleted || len(a.Bans) != 1 || once.Erased() < lost.Erased() {
+				t.Errorf("%+v with %s", a, enginetest.JSON(t, once))
 			}
 			if s.ask(r); !s.state.doc.Snapshot().SameAs(once) {
-				t.Errorf("a repeat changed %s to %s", snapshotText(t, once), snapshotText(t, s.state.doc.Snapshot()))
+				t.Errorf("a repeat changed %s to %s", enginetest.JSON(t, once), enginetest.JSON(t, s.state.doc.Snapshot()))
 			}
 		})
 	}

@@ -32,7 +32,7 @@ func TestLinksAreSentWhenTheirEntityComesBack(t *testing.T) {
 	}
 }
 
-func TestReturningPageGetsTheLinksToWhatCameBack(t *testing.T) {
+func TestReturningClientGetsTheLinksToWhatCameBack(t *testing.T) {
 	s := tell(t, pinned)
 	s.write(`{"a/Note":{"_exists":false}}`)
 	s.restore(pinned)
@@ -51,7 +51,7 @@ func TestOfflineLinkToWhatCameBackIsSentAfterTheNextPatch(t *testing.T) {
 	s.hears("ada", `{"pin/Pin":{"_exists":true,"to":"a"}}`)
 }
 
-func TestPageThatUndoesAnUnsentDeletionGetsItsLinks(t *testing.T) {
+func TestClientThatUndoesAnUnsentDeletionGetsItsLinks(t *testing.T) {
 	s := tell(t, pinned)
 	s.returns("ada", 1, ``)
 	s.edits("ada", `{"a/Note":{"_exists":true,"x":1}}`)

@@ -3,152 +3,171 @@ package engine
 import (
 	"slices"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// receive handles a page's patch or reconnect.
-func (s *State) receive(w *write) {
-	reconnects := w.Kind == protocol.Reconnect
+// receive handles a client's patch or reconnect.
+func (x *session) receive(m *protocol.Message) {
 	switch {
-	case reconnects && w.ProtocolVersion != protocol.Version:
-		s.send(w.id, protocol.VersionMismatch())
-	case reconnects || w.Kind == protocol.Patch:
-		s.takeRole(w)
-		ignored, due := s.foreignPresence(w.by.client, &w.Presence), s.trackHolds(w)
-		if reconnects {
-			s.reconnect(w)
-		} else if w.HasPatches() || len(w.Correct.Patches) > 0 {
-			s.patch(w)
-		}
-		if w.by.cause == "" { // the session is still open
-			s.sendSequel(w, ignored, due)
-		}
+	case m.Kind == protocol.Reconnect && m.ProtocolVersion != protocol.Version:
+		x.send(protocol.VersionMismatch())
+		return
+	case m.Kind != protocol.Reconnect && m.Kind != protocol.Patch:
+		return
 	}
+	w := &x.room.write
+	w.init(x, m)
+	foreign, released := x.room.presence.foreign(x.client, &m.Presence), x.view.Receive(&w.Write)
+	switch {
+	case m.Kind == protocol.Reconnect:
+		x.receiveReconnect(w)
+	case x.resync != nil && !w.ReadOnly && patch.AnswersResync(m) && len(m.Document.Patches) == 1 && x.room.limits.has(withResyncMerge):
+		x.receiveAnswer(w)
+	case m.HasPatches() || len(m.Correct.Patches) > 0:
+		x.receivePatch(w)
+	}
+	if x.cause == "" { // the session is still open
+		x.sendLastCorrections(w, released, foreign)
+	}
+	*w = write{} // it retains the message
 }
 
-// patch takes a page's patch. The ack comes first, and then the corrections.
-func (s *State) patch(w *write) {
-	writes, answers := !w.reads, answersResync(w.Message)
-	switch {
-	case !writes:
-		w.origin = fromReader
-		s.check(w)
-	case answers && w.limits.has(edition2) && w.by.back.resync != nil && len(w.Document.Patches) == 1:
-		s.takeAnswer(w)
-		return
-	default:
-		if w.origin = fromEdit; !s.take(w) {
-			return
-		}
+// receivePatch handles an edit. The ack comes before the corrections, because a client ignores a field until its
+// own edit of that field is acknowledged.
+func (x *session) receivePatch(w *write) {
+	if w.Origin = patch.Edit; w.ReadOnly {
+		w.Origin = patch.Reader
 	}
-	if !s.mayAsk(w) {
+	if w.check(); !w.ReadOnly && !w.commit() {
 		return
 	}
-	ack := protocol.Ack(w.ID, s.doc.timestamp)
+	if x.closeIfOverAllowance(w) {
+		return
+	}
+	ack := protocol.Ack(w.ID, x.room.doc.Timestamp())
 	if !w.IsEdit() {
 		ack = ack.AsSoft()
 	}
-	if s.send(w.id, ack); !answers { // an answer leaves the page's buffer as it is
-		s.hear(&w.by.sight, w.now)
-	}
-	if w.crossed != nil {
-		s.echo(w)
-	}
-	s.correct(w)
+	x.send(ack)
+	x.sendParts(x.view.Acknowledged(&w.Write))
+	x.correct(w)
 }
 
-// reconnect takes a page's offline edits, and sends it what it has missed.
-func (s *State) reconnect(w *write) {
-	x, before, writes := w.by, s.doc.timestamp, !w.reads
-	since, lost := s.agree(w)
-	ahead := writes && w.LastTimestamp > float64(before)
-	x.back.predates = s.doc.predates(w.LastTimestamp)
-	if writes && w.limits.has(edition2) {
-		x.back.resync = nil
-		if lost || ahead {
-			x.back.resync = &Resync{Saw: int64(min(w.LastTimestamp, float64(s.doc.next())))}
+// receiveReconnect takes a client's offline edits, and sends the client the changes that it has missed.
+func (x *session) receiveReconnect(w *write) {
+	s, before := x.room, x.room.doc.Timestamp()
+	claim := resync.Claim{Timestamp: w.LastTimestamp, Writer: !w.ReadOnly, Restricted: w.role != nil, Strict: s.limits.has(withStrictTrust)}
+	agreed, lost := resync.Reconnect(s.doc, claim, s.now)
+	ahead := !w.ReadOnly && w.LastTimestamp > float64(before)
+	x.erasure.reconnected(s.doc, w.LastTimestamp)
+	if !w.ReadOnly && s.limits.has(withResyncMerge) {
+		if x.resync = nil; lost || ahead {
+			x.resync = &resync.Pending{Saw: int64(min(w.LastTimestamp, float64(s.doc.Next())))}
 		}
 	}
-	if w.origin, w.since = fromOffline, since; since < float64(s.doc.noted().Cured) && !IsHidden(w.id) {
-		w.since = 0
+	missedRepair := agreed < float64(s.doc.Record().Cured) && !IsHidden(x.id)
+	if w.Origin, w.Since = patch.Offline, agreed; missedRepair || lost && w.ReadOnly {
+		w.Since = 0 // send the whole document
 	}
-	replaced := replacedKeys(&w.Document)
-	if writes && !s.take(w) {
-		return
+	if !w.ReadOnly {
+		if w.check(); !w.commit() {
+			return
+		}
 	}
-	// A client removes a component only when it is sent that key. So a reader is asked too: its answer
+	// A client removes a component only when it is sent that key. So a reader is asked to resync too: its answer
 	// changes nothing, and is corrected. A backend does not answer, but needs to know.
 	if lost {
-		s.send(w.id, protocol.Resync(int64(since)))
+		x.send(protocol.Resync(int64(agreed)))
 	} else if ahead {
-		s.send(w.id, protocol.Resync(before))
+		x.send(protocol.Resync(before))
 	}
-	if lost && !writes {
-		w.since = 0 // send the whole document
+	if !x.closeIfOverAllowance(w) {
+		x.answerReconnect(w, agreed)
 	}
-	if !s.mayAsk(w) {
+}
+
+// answerReconnect sends a client the changes that it has missed, its corrections, and the end of the reconnect.
+func (x *session) answerReconnect(w *write, agreed float64) {
+	s, c := x.room, catchUp{Missed: document.Missed{Since: w.Since}}
+	if !(w.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
+		c.Expired = s.doc.ExpiredUpTo(s.now, s.limits.TombstoneTTL)
+	}
+	c.AsUpdates, c.links = x.view.CatchUp(&w.Write, agreed)
+	// A reader that gets no diff sends its offline edits again at once, and is corrected then.
+	if x.sendCatchUp(&c) || !w.ReadOnly {
+		x.correct(w)
+	}
+	x.sendParts(x.view.CaughtUp(&w.Write, agreed))
+	x.send(protocol.Synced(s.doc.Timestamp()))
+}
+
+// receiveAnswer takes the answer to a resync as two writes: the state that the room had lost, and the client's own
+// edits of that state. Then it corrects the client, which has ignored the room's values for everything in its answer.
+func (x *session) receiveAnswer(w *write) {
+	s, pending := x.room, x.resync
+	if x.resync, w.Origin = nil, patch.Answer; s.limits.has(withRules) {
+		x.view.Prepare(&w.Write)
+	}
+	merge := resync.MergeAnswer(s.doc, pending, &w.Document)
+	lost, edits := w.merged(merge.Lost), w.merged(merge.Edits)
+	if lost.Presence = w.Presence; pending.Trusted(s.doc, s.now) {
+		lost.role = nil
+	}
+
+	s.doc.Journal.SetKind(document.ChangeResent)
+	lost.check()
+	accepted := lost.commit()
+	if accepted {
+		merge.Record(merge.Lost != nil && (w.role == nil || len(lost.Document.Patches) > 0))
+		s.doc.Journal.SetKind(document.ChangeEdit)
+		edits.check()
+		accepted = edits.commit()
+	}
+	w.Correct.Patches = slices.Concat(w.Correct.Patches, lost.Correct.Patches, edits.Correct.Patches)
+	w.CorrectFields = slices.Concat(lost.CorrectFields, edits.CorrectFields)
+	w.Document.Raw = patch.Encode(slices.Concat(lost.Document.Patches, edits.Document.Patches)) // for [State.Changed]
+	if !accepted || x.closeIfOverAllowance(w) {
 		return
 	}
-	expired := int64(0)
-	if !(w.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
-		expired = s.doc.old(w.now, w.limits.TombstoneTTL)
-	}
-	returns := since > 0 && !IsHidden(w.id)
-	if s.hear(&x.sight, w.now); returns { // its buffer may hold edits from before it lost its socket
-		x.sight.seen, x.sight.heard = int64(min(since, float64(before))), 0
-	}
-	if s.doc.timestamp != before {
-		x.sight.own = s.doc.timestamp
-	}
-	// A page that gets no diff sends its offline edits again at once.
-	if s.catchUp(w.id, x, missed{w.since, expired, w.updated, returns && w.since > 0}) || writes {
-		s.correct(w)
-	}
-	if returns {
-		s.unbindMissed(w)
-	}
-	x.back.owe(append(slices.Concat(w.Correct.Patches...), w.dropped...), w.CorrectAll)
-	if !writes {
-		x.back.owe(slices.Concat(w.Document.Patches...), false)
-	}
-	if len(x.back.owed) > 0 || x.back.owedAll {
-		x.back.replaced = replaced
-	}
-	s.send(w.id, protocol.Synced(s.doc.timestamp))
+
+	x.send(protocol.Ack(w.ID, s.doc.Timestamp()))
+	x.sendCorrection(x.view.AmendResync(merge.Edits, merge.Corrections))
+	x.sendParts(x.view.Acknowledged(&w.Write))
+	x.correct(w)
 }
 
-// sendAll sends a page the whole document.
-func (s *State) sendAll(id string, x *session, now int64) {
-	s.catchUp(id, x, missed{})
-	x.sight.toldAll, x.sight.toldAny = now+arrivesIn, now+arrivesIn
-}
+// maxInlineDiffs limits the inline diffs per session. A client normally asks once per connection, and
+// a client that asks in a loop must not block the others.
+const maxInlineDiffs = 8
 
-// smallDocument is the largest size for which a diff is built inline. A larger one would block the
-// room's other sessions.
-const smallDocument = 256 << 10
-
-// mostAnswered limits the inline diffs per session. A client normally asks once per connection, and
-// one that asks in a loop must not block the others.
-const mostAnswered = 8
-
-// catchUp sends a session what it has missed, and the other clients' presence. It reports whether
-// anything was written.
-func (s *State) catchUp(id string, x *session, m missed) (written bool) {
-	others := s.othersPresence(x.client)
-	if !s.doc.hasAfter(m.since) {
+// sendCatchUp sends the changes that c selects, and the other clients' presence. It reports whether the
+// document has any such change.
+func (x *session) sendCatchUp(c *catchUp) (changed bool) {
+	s := x.room
+	var others *Diff
+	if s.presence.size <= smallDocument { // a large presence is not repeated: the client got it when it joined
+		others = s.presence.ofOthers(x.client)
+	}
+	if !s.doc.Components().WrittenAfter(c.Since) {
 		if others != nil {
-			s.sendDiff(id, others, true)
+			x.send(others.Frame())
 		}
 		return false
 	}
-	presence := others.greeted()
-	if x.answered++; s.doc.size > smallDocument || x.answered > mostAnswered {
-		diff := &Diff{snapshot: s.doc.Snapshot(), missed: m, presence: presence}
-		s.sendDiff(id, diff, false)
-		return true
-	}
-	if f := diffFrame(s.doc.pages, s.doc.timestamp, 0, m, presence); !f.IsZero() {
-		s.send(id, f)
+	c.presence = others.presenceObject()
+	if x.diffs++; s.doc.Size() > smallDocument || x.diffs > maxInlineDiffs {
+		s.out = append(s.out, Effect{To: x.id, Diff: &Diff{snapshot: s.doc.Snapshot(), catchUp: *c}})
+	} else if f := c.frame(s.doc.Components(), s.doc.Timestamp(), 0); !f.IsZero() {
+		x.send(f)
 	}
 	return true
+}
+
+// sendDocument sends the whole document.
+func (x *session) sendDocument() {
+	x.sendCatchUp(new(catchUp))
+	x.view.SentAll()
 }

@@ -4,10 +4,8 @@ import (
 	"encoding/json"
 	"maps"
 	"math"
-	"reflect"
 	"slices"
 	"strings"
-	"testing"
 	"unicode/utf16"
 )
 
@@ -84,17 +82,6 @@ func newModel() *model {
 		state: map[string]map[string]any{}, stamps: map[string]map[string]int64{},
 		sessions: map[string]*modelSession{}, presence: map[string]map[string]map[string]any{},
 	}
-}
-
-func decode(t testing.TB, text []byte) any {
-	t.Helper()
-	d := json.NewDecoder(strings.NewReader(string(text)))
-	d.UseNumber()
-	var v any
-	if err := d.Decode(&v); err != nil {
-		t.Fatalf("%v in %.300s", err, text)
-	}
-	return v
 }
 
 func num(n int64) json.Number {
@@ -280,8 +267,8 @@ func (m *model) answer(id string, s *modelSession, message object) {
 		since, last := m.timestamp, float(message["lastTimestamp"])
 		var updated []string
 		if writes {
-			for _, patch := range list(message, "documentPatches") {
-				for key, data := range patch.(object) {
+			for _, entries := range list(message, "documentPatches") {
+				for key, data := range entries.(object) {
 					_, says := data.(object)["_exists"].(bool)
 					if was := m.state[key]; !says && was != nil && was["_exists"] != false && float64(m.stamps[key]["_exists"]) > last {
 						updated = append(updated, key)
@@ -410,8 +397,8 @@ func (m *model) change(id string, s *modelSession, message object) {
 	m.say("", id, broadcast)
 }
 
-func (m *model) apply(state map[string]map[string]any, patch object, changed func(string, object)) {
-	for key, v := range patch {
+func (m *model) apply(state map[string]map[string]any, entries object, changed func(string, object)) {
+	for key, v := range entries {
 		data := v.(object)
 		old, there := state[key]
 		there = there && old["_exists"] != false
@@ -499,14 +486,4 @@ func (m *model) snapshot() object {
 		stamps[key] = any(fields)
 	}
 	return object{"timestamp": num(m.timestamp), "state": state, "timestamps": stamps}
-}
-
-// compare reports where two decoded JSON values differ.
-func compare(t testing.TB, what string, got, want any) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		g, _ := json.Marshal(got)
-		w, _ := json.Marshal(want)
-		t.Fatalf("%s:\n got %s\nwant %s", what, g, w)
-	}
 }

@@ -7,6 +7,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/pieces"
 	"github.com/weftsync/weft/internal/usertext"
 	"github.com/weftsync/weft/room/protocol"
@@ -23,7 +27,7 @@ type Write struct {
 
 // Restore is converted from room.Restore.
 type Restore struct {
-	Document    *Snapshot
+	Document    *document.Snapshot
 	Keys        []string
 	OnlyDeleted bool
 	DryRun      bool
@@ -38,16 +42,16 @@ type Guard struct {
 	Key, Body string
 }
 
-// NewWrite returns the request for a write. The error wraps [ErrBadPatch] if the patches are
+// NewWrite returns the request for a write. The error wraps [patch.ErrMalformed] if the patches are
 // malformed or exceed the limits.
 func NewWrite(w Write, limits protocol.Limits) (*Request, error) {
 	if err := usertext.CheckUTF8(w.Patches); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadPatch, err)
+		return nil, fmt.Errorf("%w: %w", patch.ErrMalformed, err)
 	}
-	if _, err := ParsePatches(w.Patches, limits); err != nil {
+	if _, err := patch.Parse(w.Patches, limits); err != nil {
 		return nil, err
 	}
-	r := &Request{Kind: AskWrite, Client: w.Client, If: w.If, Keys: quotedKeys(w.Keys), Text: w.Patches}
+	r := &Request{Kind: AskWrite, Client: w.Client, If: w.If, Keys: patch.Quoted(w.Keys), Text: w.Patches}
 	if r.Client == "" {
 		r.Client = "server"
 	}
@@ -67,7 +71,7 @@ func (r *Request) setKey(key, body string) {
 			condition = fmt.Sprint(*r.If)
 		}
 		parts := []string{r.Client, condition, pieces.String(r.Text)}
-		if r.Kind != AskWrite { // whose digests are in rooms that earlier releases stored
+		if r.Kind != AskWrite { // a write's digest must match the digests that earlier releases stored
 			parts = append(parts, string(r.Kind), fmt.Sprint(r.For))
 		}
 		if r.Kind == AskRestore && (r.Keys != nil || r.OnlyDeleted) {
@@ -89,54 +93,42 @@ func digest(texts ...string) string {
 // NewSay returns a request to broadcast an event.
 func NewSay(event json.RawMessage) (*Request, error) {
 	if err := usertext.CheckUTF8(event); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadPatch, err)
+		return nil, fmt.Errorf("%w: %w", patch.ErrMalformed, err)
 	}
 	if !json.Valid(event) {
-		return nil, fmt.Errorf("%w: this is not JSON", ErrBadPatch)
+		return nil, fmt.Errorf("%w: this is not JSON", patch.ErrMalformed)
 	}
 	return &Request{Kind: AskSay, Text: event}, nil
 }
 
 // NewRead returns a request to read a document, or only the given keys.
 func NewRead(keys []string) *Request {
-	return &Request{Kind: AskRead, Keys: quotedKeys(keys)}
-}
-
-func quotedKeys(keys []string) (quoted []string) {
-	for _, key := range keys {
-		quoted = append(quoted, string(protocol.AppendQuoted(nil, key)))
-	}
-	return quoted
+	return &Request{Kind: AskRead, Keys: patch.Quoted(keys)}
 }
 
 // NewCreate returns a request to create a room from s, or an empty room if s is nil.
-func NewCreate(s *Snapshot) (*Request, error) {
+func NewCreate(s *document.Snapshot) (*Request, error) {
 	r := &Request{Kind: AskCreate}
 	if s == nil {
 		return r, nil
 	}
-	bare, err := s.WithRecord(nil)
-	if err == nil {
-		if s.record != nil { // this much of the record is about the document
-			bare.record = &Record{Superseded: s.record.Superseded}
-		}
-		r.Text, err = bare.MarshalJSON()
-	}
+	var err error
+	r.Text, err = document.WithRecord(s, meta.Record{Superseded: document.RecordOf(s).Superseded}).MarshalJSON() // the rest of the record is not about the document
 	return r, err
 }
 
 // NewBan returns a request to ban a client or lift its ban.
 func NewBan(client string, d time.Duration, reason string) *Request {
-	return &Request{Kind: AskBan, Client: client, For: inClock(d), Reason: protocol.CutReason(reason)}
+	return &Request{Kind: AskBan, Client: client, For: meta.Ticks(d), Reason: protocol.CutReason(reason)}
 }
 
 // NewDelete returns a request to delete a room.
 func NewDelete(closedFor time.Duration) *Request {
-	return &Request{Kind: AskDelete, For: inClock(closedFor)}
+	return &Request{Kind: AskDelete, For: meta.Ticks(closedFor)}
 }
 
 // NewGuardedCreate is [NewCreate] with a guard.
-func NewGuardedCreate(s *Snapshot, g Guard) (*Request, error) {
+func NewGuardedCreate(s *document.Snapshot, g Guard) (*Request, error) {
 	r, err := NewCreate(s)
 	r.Kind, r.If = AskGuardedCreate, g.If
 	r.setKey(g.Key, g.Body)
@@ -151,31 +143,20 @@ func NewGuardedDelete(closedFor time.Duration, g Guard) *Request {
 	return r
 }
 
-// GuardedOutcome returns the outcome of a guarded request, from the result of asking it.
-func GuardedOutcome(a *Answer, err error) (Info, error) {
-	switch {
-	case a != nil && a.Refused != RoomFailed && !a.Guarded:
-		return Info{}, ErrUpgrading
-	case err != nil:
-		return Info{}, err
-	}
-	return a.Info, nil
-}
-
 // NewRestore returns the request for a restore.
 func NewRestore(r Restore) (*Request, error) {
 	if r.Document == nil {
-		return nil, fmt.Errorf("%w: there is no document", ErrBadSnapshot)
+		return nil, fmt.Errorf("%w: there is no document", document.ErrBadSnapshot)
 	}
 	q := &Request{Kind: AskRestore, Client: r.Client, If: r.If, DryRun: r.DryRun, OnlyDeleted: r.OnlyDeleted}
-	q.Keys = withComponents(quotedKeys(r.Keys), r.Document)
+	q.Keys = document.WithComponents(patch.Quoted(r.Keys), r.Document)
 	switch {
 	case q.Keys != nil:
-		r.Document = r.Document.Document().only(q.Keys)
+		r.Document = document.Open(r.Document).Only(q.Keys)
 	case r.Keys != nil: // a request would take an empty list for all keys
-		r.Document, q.OnlyDeleted = new(Snapshot), true
+		r.Document, q.OnlyDeleted = new(document.Snapshot), true
 	}
-	q.Text = r.Document.wrapLive(`{"timestamp":0,"state":`, string(appendAllAuthors(nil, r.Document.pages))+"}")
+	q.Text = document.LiveJSON(r.Document)
 	if !r.DryRun {
 		q.setKey(r.Key, r.Body)
 	}
@@ -188,4 +169,26 @@ func NewRecall(key, body string) *Request {
 	r := &Request{Kind: AskInfo}
 	r.setKey(key, body)
 	return r
+}
+
+// NewRevert returns the request for a plan; see [undo.Planner.Plan].
+func NewRevert(plan []byte, past Past, client string, dryRun bool, g Guard) *Request {
+	r := &Request{Kind: AskRevert, Client: client, If: g.If, DryRun: dryRun, Past: &past, Text: plan}
+	if !dryRun {
+		r.setKey(g.Key, g.Body)
+	}
+	return r
+}
+
+// NewRecover returns the request that gives a room back its lost changes, from a snapshot that has them.
+func NewRecover(s *document.Snapshot) (*Request, error) {
+	text, err := s.MarshalJSON()
+	return &Request{Kind: AskRecover, Text: text}, err
+}
+
+// NewRepair returns the write that repairs a room. The write is refused if any component that it repairs has changed
+// since the document was checked.
+func NewRepair(r *policy.Repair) *Request {
+	l, timestamp := r.Patches()
+	return &Request{Kind: AskWrite, Client: "repair", Cures: true, If: &timestamp, Keys: patch.SortedKeys(patch.Keys(l)), Text: patch.Encode(l.Patches)}
 }

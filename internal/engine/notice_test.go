@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -44,7 +47,7 @@ func noticeLine(n Notice) string {
 
 func TestRoomEmitsNotices(t *testing.T) {
 	s := NewState(nil, Limits{MaxDocumentBytes: 2000})
-	s.Notify(NoticeMark{})
+	s.Notify(meta.NoticeMark{})
 	now := int64(1000)
 	expect := func(e Event, want ...string) {
 		t.Helper()
@@ -106,7 +109,7 @@ func TestRoomEmitsNotices(t *testing.T) {
 // A room that existed before notices were enabled is not reported as new, and its content is not
 // reported as a change.
 func TestNoticesStartFromCurrentState(t *testing.T) {
-	old, err := ParseSnapshot([]byte(`{"timestamp":3,"state":{"a":{"_exists":true}},"timestamps":{"a":{"_exists":3}}}`))
+	old, err := document.ParseSnapshot([]byte(`{"timestamp":3,"state":{"a":{"_exists":true}},"timestamps":{"a":{"_exists":3}}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +117,7 @@ func TestNoticesStartFromCurrentState(t *testing.T) {
 	if s.Apply(Event{Kind: Join, Session: "a"}); len(s.Notices()) > 0 {
 		t.Errorf("%v was reported although notices are off", s.Notices())
 	}
-	s.Notify(NoticeMark{})
+	s.Notify(meta.NoticeMark{})
 	if got := noticed(s, Event{Kind: Join, Session: "b"}); len(got) != 1 || got[0].Kind != SessionJoined || s.Unreported() {
 		t.Errorf("%+v", got)
 	}
@@ -124,19 +127,19 @@ func TestNoticesStartFromCurrentState(t *testing.T) {
 func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 	total := map[NoticeKind]int{}
 	for seed := range uint64(40) {
-		d, parser := seeded(seed, 6000), protocol.NewParser(testLimits.Limits)
+		d, parser := enginetest.Seeded(seed, 6000), protocol.NewParser(testLimits.Limits)
 		s := NewState(nil, testLimits)
-		s.Notify(NoticeMark{})
+		s.Notify(meta.NoticeMark{})
 		var again *State
 		last, now := int64(0), int64(0)
 		present, changed := map[string]bool{}, int64(0)
 		occupied, created := false, false
-		for i := 0; !d.over(); i++ {
-			now += int64(d.roll(3))
-			h := d.happen()
-			switch d.roll(12) {
+		for i := 0; !d.Over(); i++ {
+			now += int64(d.Roll(3))
+			h := happen(d)
+			switch d.Roll(12) {
 			case 0:
-				h.Event = Event{Kind: Asked, Request: &Request{Kind: pick(d, AskDelete, AskCreate, AskBan), Client: "bob", For: 3}}
+				h.Event = Event{Kind: Asked, Request: &Request{Kind: enginetest.Pick(d, AskDelete, AskCreate, AskBan), Client: "bob", For: 3}}
 			case 1, 2:
 				h.Event = Event{Kind: Asked, Request: &Request{Kind: AskNotice}}
 			}
@@ -153,7 +156,7 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 				switch n.Kind {
 				case RoomCreated, RoomDeleted:
 					good = good && created == (n.Kind == RoomDeleted) && (n.Kind == RoomCreated || !occupied)
-					created, changed = !created, s.doc.timestamp
+					created, changed = !created, s.doc.Timestamp()
 				case RoomOccupied, RoomVacated:
 					good = good && created && occupied == (n.Kind == RoomVacated) && len(present) == 0
 					occupied = !occupied
@@ -163,15 +166,15 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 						delete(present, n.Session.ID)
 					}
 				case DocumentChanged:
-					good = good && n.From == changed && n.To == s.doc.timestamp && n.To > n.From
+					good = good && n.From == changed && n.To == s.doc.Timestamp() && n.To > n.From
 					changed = n.To
 				}
-				if !good || n.Sessions != s.visible() && n.Cause == "" {
+				if !good || n.Sessions != s.roster.visible() && n.Cause == "" {
 					t.Fatalf("seed %d, event %d: %s %+v does not follow", seed, i, noticeLine(n), n)
 				}
 			}
-			if len(present) != s.visible() || occupied != (len(present) > 0) {
-				t.Fatalf("seed %d, event %d: %d are present, but %d were reported", seed, i, s.visible(), len(present))
+			if len(present) != s.roster.visible() || occupied != (len(present) > 0) {
+				t.Fatalf("seed %d, event %d: %d are present, but %d were reported", seed, i, s.roster.visible(), len(present))
 			}
 			if again != nil {
 				if e, _ = h.event(parser); !reflect.DeepEqual(noticed(again, e), got) {
@@ -180,7 +183,7 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 			}
 			if i%50 == 49 {
 				snapshot := s.doc.Snapshot()
-				kept, err := ParseSnapshot([]byte(snapshotText(t, snapshot)))
+				kept, err := document.ParseSnapshot([]byte(enginetest.JSON(t, snapshot)))
 				if err == nil {
 					kept, err = kept.WithRecord(snapshot.Record())
 				}
@@ -203,7 +206,7 @@ func TestNoticesAreAFunctionOfTheEvents(t *testing.T) {
 // join and the leave.
 func TestNoticesUnderSessionChurn(t *testing.T) {
 	s := NewState(nil, Limits{})
-	s.Notify(NoticeMark{})
+	s.Notify(meta.NoticeMark{})
 	const second = 100_000
 	now, unreported := int64(1000*second), 0
 	in, occupied := map[string]bool{}, false
@@ -260,7 +263,7 @@ func TestNoticesUnderSessionChurn(t *testing.T) {
 
 	// Many clients join at once and stay, as after a restart.
 	crowd := NewState(nil, Limits{})
-	crowd.Notify(NoticeMark{})
+	crowd.Notify(meta.NoticeMark{})
 	for i := range 5000 {
 		e := Event{Kind: Join, Session: fmt.Sprint(i), Client: fmt.Sprint(i), Grant: Grant{Permission: ReadWrite}, Now: now + int64(i)}
 		if len(noticed(crowd, e)) == 0 {

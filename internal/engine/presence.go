@@ -1,146 +1,134 @@
 package engine
 
 import (
-	"bytes"
+	"iter"
 	"slices"
-	"strings"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
 
+// presence is the cursors, selections and other passing state of a room's clients.
+//
 // Presence belongs to a client, not a session, and is removed when the client's last session
 // leaves. A key announced by only one of several sessions is removed with that session. A key
 // belongs to the client that created it until that client deletes it or leaves; patches to it from
 // other clients are ignored, and their senders are told its actual state.
-
-// client is the state shared by all sessions with the same clientId.
-type client struct {
-	id       string
-	quoted   []byte // as JSON
-	sessions []*session
-	presence *Document // nil until first announced
+type presence struct {
+	clients []*client          // the clients that have presence, in order of first announcement
+	owners  map[string]*client // by key; singletons have no owner
+	size    int                // in bytes
+	all     *Diff              // the presence of all clients, cached at the last join; nil if stale
 }
 
-// enter adds a session to its client, which may be new.
-func (s *State) enter(id, clientID string, grant Grant) *session {
-	c := s.clients[clientID]
-	if c == nil {
-		c = &client{id: clientID, quoted: protocol.AppendQuoted(nil, clientID)}
-		s.clients[clientID] = c
+// components returns the client's presence, including tombstones.
+func (c *client) components() document.Components {
+	if c.presence == nil {
+		return nil
 	}
-	x := &session{client: c, grant: granted{grant.Permission, grant.Metadata, grant.Role}}
+	return c.presence.Components()
+}
+
+// addSession adds a session. From the second session on, the client tracks which session has announced which key.
+func (c *client) addSession(x *session) {
 	if len(c.sessions) > 0 {
-		x.keys = map[string]bool{}
-		if first := c.sessions[0]; first.keys == nil {
-			first.keys = map[string]bool{}
-			for component := range c.announced() {
-				first.keys[component.key] = true
+		x.presenceKeys = map[string]bool{}
+		if first := c.sessions[0]; first.presenceKeys == nil {
+			first.presenceKeys = map[string]bool{}
+			for component := range c.components().Live() {
+				first.presenceKeys[component.Key] = true
 			}
 		}
 	}
 	c.sessions = append(c.sessions, x)
-	s.sessions[id] = x
-	if IsHidden(id) {
-		s.hidden++
-	}
-	if looksOn(id, x.grant) {
-		s.onlookers = append(s.onlookers, id)
-	}
-	return x
 }
 
-// announced yields what the client has announced and not deleted.
-func (c *client) announced() func(yield func(*component) bool) {
-	return func(yield func(*component) bool) {
-		if c.presence == nil {
-			return
-		}
-		for _, p := range c.presence.pages {
-			for _, component := range p.components {
-				if component.kind == live && !yield(component) {
-					return
-				}
+// open gives a client an empty presence, unless it has a presence already.
+func (p *presence) open(c *client) {
+	if c.presence == nil {
+		c.presence, p.clients = document.NewPresence(), append(p.clients, c)
+	}
+}
+
+// apply applies patches to a client's open presence. It returns false if a delta is rejected.
+func (p *presence) apply(c *client, l *protocol.List) bool {
+	before := c.presence.Memory()
+	ok := c.presence.Apply(l, 0)
+	p.size += c.presence.Memory() - before
+	return ok
+}
+
+// guaranteed returns a size that a client's open presence is certain to be allowed to reach.
+func (p *presence) guaranteed(c *client, l *Limits) int {
+	return min(l.MaxPresenceBytes, l.roomPresence()-p.size+c.presence.Memory())
+}
+
+// noteOwners records which client and session have announced the keys in a list that has been applied.
+func (p *presence) noteOwners(x *session, l *protocol.List) {
+	p.all = nil
+	for _, entry := range patch.Entries(l) {
+		switch c := x.client.presence.Lookup(entry.Key); {
+		case c == nil:
+		case c.IsLive():
+			if p.owners[c.Key] == nil && !patch.IsSingleton(c.Key) {
+				p.owners[c.Key] = x.client
+			}
+			if x.presenceKeys != nil {
+				x.presenceKeys[c.Key] = true
+			}
+		default:
+			if p.owners[c.Key] == x.client {
+				delete(p.owners, c.Key)
+			}
+			for _, other := range x.client.sessions {
+				delete(other.presenceKeys, c.Key)
 			}
 		}
 	}
 }
 
-// leave removes a session and any presence that only it announced.
-func (s *State) leave(id string, x *session) {
-	delete(s.sessions, id)
-	if IsHidden(id) {
-		s.hidden--
-		s.onlookers = slices.DeleteFunc(s.onlookers, func(other string) bool { return other == id })
-	}
-	if x.holds != nil {
-		s.holdsSize -= x.holds.size
-	}
+// remove removes the presence of a session that has left its client. It returns the deletions to broadcast.
+func (p *presence) remove(x *session) (gone protocol.ComponentPatches) {
 	c := x.client
-	c.sessions = slices.DeleteFunc(c.sessions, func(other *session) bool { return other == x })
-	if len(c.sessions) == 0 {
-		delete(s.clients, c.id)
-		s.farewell(c)
+	if c.presence == nil {
+		return nil
 	}
-	if c.presence != nil {
-		s.goodbye(c, x)
-	}
-	s.broadcastCount(id)
-}
-
-// goodbye deletes a departing session's presence.
-func (s *State) goodbye(c *client, x *session) {
-	s.greets = nil
-	var gone protocol.ComponentPatches
-	if len(c.sessions) == 0 {
-		s.present = slices.DeleteFunc(s.present, func(other *client) bool { return other == c })
-		s.presenceSize -= c.presence.memory
-		for _, p := range c.presence.pages {
-			for _, component := range p.components {
-				if maker := s.makers[component.key]; maker == nil || maker == c {
-					delete(s.makers, component.key)
-					gone = append(gone, deletion(component.key))
-				}
+	if p.all = nil; len(c.sessions) == 0 {
+		p.clients = slices.DeleteFunc(p.clients, func(other *client) bool { return other == c })
+		p.size -= c.presence.Memory()
+		for component := range c.components().All() {
+			if owner := p.owners[component.Key]; owner == nil || owner == c {
+				delete(p.owners, component.Key)
+				gone = append(gone, patch.Deletion(component.Key))
 			}
 		}
-	} else {
-		for component := range c.announced() {
-			if x.keys[component.key] && !slices.ContainsFunc(c.sessions, func(other *session) bool { return other.keys[component.key] }) {
-				delete(s.makers, component.key)
-				gone = append(gone, deletion(component.key))
-			}
-		}
-		if len(c.sessions) == 1 {
-			c.sessions[0].keys = nil
+		return gone
+	}
+	for component := range c.components().Live() {
+		if key := component.Key; x.presenceKeys[key] && !slices.ContainsFunc(c.sessions, func(other *session) bool { return other.presenceKeys[key] }) {
+			delete(p.owners, key)
+			gone = append(gone, patch.Deletion(key))
 		}
 	}
-	if len(gone) == 0 {
-		return
+	if len(c.sessions) == 1 {
+		c.sessions[0].presenceKeys = nil
 	}
-	b := append(protocol.BeginPatch(c.quoted, c.presence.size), `,"ephemeralPatches":`...)
-	s.broadcast("", protocol.Seal(append(appendPatches(b, listOf(gone).Patches, true), '}')))
-	if len(c.sessions) > 0 {
-		s.presenceSize -= c.presence.memory
-		c.presence.apply(gone, 0)
-		s.presenceSize += c.presence.memory
-	}
+	p.apply(c, patch.ListOf(gone))
+	return gone
 }
 
-var deleted = []protocol.Field{{Name: []byte(existsName), Value: []byte("false")}}
-
-// shared reports whether key is a singleton, which all clients share.
-func shared(key string) bool { return strings.HasPrefix(key, singletonPrefix) }
-
-// foreignPresence returns the other clients' components that l tries to change, without duplicates.
-func (s *State) foreignPresence(c *client, l *protocol.List) (list []*component) {
-	var seen map[*component]bool
-	for _, p := range entries(l) {
-		maker := s.makers[string(p.Key)]
-		if maker == nil || maker == c {
+// foreign returns the other clients' components that l tries to change, without duplicates.
+func (p *presence) foreign(c *client, l *protocol.List) (list document.Parts) {
+	var seen map[*document.Component]bool
+	for _, entry := range patch.Entries(l) {
+		owner := p.owners[string(entry.Key)]
+		if owner == nil || owner == c {
 			continue
 		}
-		if actual := maker.presence.liveComponent(p.Key); actual != nil && !seen[actual] {
+		if actual := owner.presence.Live(entry.Key); actual != nil && !seen[actual] {
 			if seen == nil {
-				seen = map[*component]bool{}
+				seen = map[*document.Component]bool{}
 			}
 			seen[actual] = true
 			list = append(list, actual)
@@ -149,112 +137,72 @@ func (s *State) foreignPresence(c *client, l *protocol.List) (list []*component)
 	return list
 }
 
-// withoutForeign removes changes to other clients' keys from l. It returns l's text, or nil if l
-// has no patches.
-func (s *State) withoutForeign(c *client, l *protocol.List) []byte {
-	foreign := func(p protocol.ComponentPatch) bool {
-		maker := s.makers[string(p.Key)]
-		return maker != nil && maker != c
+// dropForeign removes the changes to other clients' keys from l.
+func (p *presence) dropForeign(c *client, l *protocol.List) {
+	foreign := func(entry protocol.ComponentPatch) bool {
+		owner := p.owners[string(entry.Key)]
+		return owner != nil && owner != c
 	}
-	if slices.ContainsFunc(l.Patches, func(p protocol.ComponentPatches) bool { return slices.ContainsFunc(p, foreign) }) {
-		omit(l, foreign)
-	}
-	return l.RawOrNil()
-}
-
-// announced records which client and session announced the keys in l, and clears that for deleted
-// keys.
-func (s *State) announced(x *session, l *protocol.List) {
-	s.greets = nil
-	for _, p := range entries(l) {
-		at, known := x.client.presence.index[string(p.Key)]
-		if !known {
-			continue
-		}
-		component := x.client.presence.at(at)
-		if component.kind != live {
-			if s.makers[component.key] == x.client {
-				delete(s.makers, component.key)
-			}
-			for _, other := range x.client.sessions {
-				delete(other.keys, component.key)
-			}
-			continue
-		}
-		if s.makers[component.key] == nil && !shared(component.key) {
-			s.makers[component.key] = x.client
-		}
-		if x.keys != nil {
-			x.keys[component.key] = true
-		}
+	if slices.ContainsFunc(l.Patches, func(entries protocol.ComponentPatches) bool { return slices.ContainsFunc(entries, foreign) }) {
+		patch.Omit(l, foreign)
 	}
 }
 
-// greeting returns the message that gives a joining client the presence of all other clients, or
+// ofOthers returns the message that gives a client the presence of all other clients, or
 // nil if there is none. It is built once and shared by all clients with no presence of their own.
 // If two clients announced the same singleton, the later client wins.
-func (s *State) greeting(to *client) *Diff {
-	if to.presence == nil && s.greets != nil {
-		return s.greets
+func (p *presence) ofOthers(to *client) *Diff {
+	if to.presence == nil && p.all != nil {
+		return p.all
 	}
-	var shown []*component
-	var seen map[string]bool // keys that several clients may hold
-	for _, c := range slices.Backward(s.present) {
+	var shown document.Parts
+	seen := map[string]bool{} // the keys without an owner, which several clients may have
+	for _, c := range slices.Backward(p.clients) {
 		if c == to {
 			continue
 		}
-		for _, p := range c.presence.pages {
-			for _, component := range p.components {
-				if maker := s.makers[component.key]; maker == nil {
-					if seen[component.key] {
-						continue
-					}
-					if seen == nil {
-						seen = make(map[string]bool)
-					}
-					seen[component.key] = true
-				} else if maker != c {
-					continue // another client has recreated it
-				}
+		for component := range c.components().All() {
+			switch owner := p.owners[component.Key]; {
+			case owner == c:
 				shown = append(shown, component)
+			case owner == nil && !seen[component.Key]:
+				shown, seen[component.Key] = append(shown, component), true
 			}
 		}
 	}
 	if shown == nil {
 		return nil
 	}
-	d := s.presenceDiff(shown)
+	d := p.diff(shown)
 	if to.presence == nil {
-		s.greets = d
+		p.all = d
 	}
 	return d
 }
 
-// presenceDiff returns a message with the given components of the clients' presence.
-func (s *State) presenceDiff(components []*component) *Diff {
-	d := newCorrection(components, noTimestamp)
-	if d.Size() > smallDocument {
-		for _, c := range s.present {
-			c.presence.epoch++ // the diff's data must not be changed in place
+// diff returns a message with the given components of the clients' presence.
+func (p *presence) diff(components document.Parts) *Diff {
+	d := newPresenceDiff(components)
+	if !d.isSmall() {
+		for _, c := range p.clients {
+			c.presence.Freeze()
 		}
 	}
 	return d
 }
 
-// othersPresence returns the greeting again, for a reconnecting client. It returns nil if the
-// greeting is large: the client already received it on joining, along with every change since.
-func (s *State) othersPresence(but *client) *Diff {
-	if s.presenceSize > smallDocument {
-		return nil
-	}
-	return s.greeting(but)
-}
+// presenceKeys is the room's presence as [policy.PresenceKeys], for a session's write.
+type presenceKeys struct{ writer *session }
 
-// greeted returns a greeting's presence as a JSON object.
-func (d *Diff) greeted() []byte {
-	if d == nil {
-		return nil
+func (k presenceKeys) Len() int            { return len(k.writer.room.presence.owners) }
+func (k presenceKeys) Has(key []byte) bool { return k.writer.room.presence.owners[string(key)] != nil }
+
+func (k presenceKeys) All() iter.Seq2[string, bool] {
+	return func(yield func(string, bool) bool) {
+		for key, owner := range k.writer.room.presence.owners {
+			if !yield(key, owner == k.writer.client) {
+				return
+			}
+		}
 	}
-	text := d.Frame().Text()
-	return text[bytes.IndexByte(text, '[')+1 : len(text)-len("]}")]
 }

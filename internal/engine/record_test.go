@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/weftsync/weft/internal/engine/enginetest"
 )
 
 // A key that may still be retried is not evicted. New keys are refused instead.
 func TestManyWritesWithKeys(t *testing.T) {
-	onlyComputes(t)
+	enginetest.OnlyComputes(t)
 	s := NewState(nil, Limits{})
 	now := int64(1_000_000)
 	ask := func(r *Request) (int64, error) {

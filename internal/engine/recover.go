@@ -1,143 +1,82 @@
 package engine
 
-import "github.com/weftsync/weft/room/protocol"
+import (
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/resync"
+	"github.com/weftsync/weft/room/protocol"
+)
 
-// recover carries out an [AskRecover]. It applies no limit, because the room has accepted it all before.
-func (s *State) recover(a *Answer, r *Request, limits *Limits, now int64) {
-	lost, err := ParseSnapshot(r.Text)
-	if err != nil {
-		a.Refused, a.Detail = "bad snapshot", err.Error()
+// recover carries out an [AskRecover]: the archive has a state of the room with changes that the room has lost.
+func (c *call) recover() {
+	snapshot := c.snapshot()
+	if snapshot == nil {
 		return
 	}
-	theirs := lost.Document()
-	if lost.timestamp >= s.doc.next() {
-		s.doc.forget(max(now, theirs.next()))
+	lost := document.Open(snapshot)
+	if lost.Timestamp() >= c.doc.Next() {
+		c.doc.AddGap(max(c.now, lost.Next()))
 	}
-	switch {
-	case lost.Erased() > s.doc.noted().Erased:
-		s.erase(lost, lost.ClosedUntil(), now)
-		if !lost.Deleted() { // it was created anew
-			var patch protocol.ComponentPatches
-			for _, c := range lost.components() {
-				if c.kind == live {
-					patch = append(patch, theirs.asEntry(c))
-				}
-			}
-			authors, _ := s.doc.authorsIn(lost, true)
-			s.resend(nil, patch, authors, limits, now)
-		}
-	case !s.doc.Snapshot().Follows(lost.timestamp):
-		s.refill(theirs, limits, now)
-	case theirs.noted().Created && s.doc.timestamp == 0 && !s.doc.noted().Created:
-		record := s.doc.noted()
+	switch record := c.doc.Record(); {
+	case snapshot.Erased() > record.Erased:
+		c.recoverErasure(lost)
+	case !c.doc.Snapshot().Follows(lost.Timestamp()):
+		c.recoverChanges(lost)
+	case lost.Record().Created && c.doc.Timestamp() == 0 && !record.Created:
 		record.Created = true
-		s.doc.note(record)
+		c.doc.SetRecord(record)
 	}
-	for _, b := range lost.Bans() {
-		record := s.doc.noted()
-		if _, banned := record.ban(b.Client, now); !banned && b.Until > now {
-			s.ban(&Request{Client: b.Client, For: b.Until - now, Reason: b.Reason}, now)
+	for _, b := range snapshot.Bans() {
+		if _, banned := activeBan(c.doc, b.Client, c.now); !banned && b.Until > c.now {
+			c.ban(b)
 		}
 	}
 }
 
-// refill takes a lost document as it would the answer of a client that has seen it.
-func (s *State) refill(lost *Document, limits *Limits, now int64) {
-	f := newFiller(s.doc, &Resync{Saw: lost.timestamp})
-	if f.superseded {
+// recoverErasure repeats a lost erasure, and then the content that the room has got since.
+func (c *call) recoverErasure(lost *document.Document) {
+	closedUntil := lost.Record().Deleted
+	if c.erase(lost.Snapshot(), closedUntil); closedUntil != 0 {
 		return
 	}
-	var first protocol.ComponentPatches // deletions
-	for _, c := range lost.Snapshot().components() {
-		if c.kind == absent {
-			continue
-		}
-		p := lost.asEntry(c)
-		whole, removes := f.replaced(lost, c)
-		if removes {
-			first = append(first, deletion(c.key))
-		}
-		if whole {
-			f.fill = append(f.fill, p)
-		} else if !removes {
-			f.consider(&p)
-		}
+	var entries protocol.ComponentPatches
+	for component := range lost.Components().Live() {
+		entries = append(entries, document.AsEntry(lost, component))
 	}
-	theirs := lost.noted()
-	deletes := theirs.Deleted != 0 && !f.editedSince()
-	authors, differ := s.doc.authorsIn(lost.Snapshot(), true) // pages may have brought entities back as nobody's
-	if first != nil || f.fill != nil || differ || s.doc.timestamp < lost.timestamp {
-		s.resend(first, f.fill, authors, limits, now)
+	authors, _ := document.AuthorsIn(c.doc, lost.Snapshot(), true)
+	c.writeRecovered(&write{authors: authors}, entries)
+}
+
+// recoverChanges merges a lost state like the answer of a client that has seen it.
+func (c *call) recoverChanges(lost *document.Document) {
+	merge, removals := resync.MergeArchived(c.doc, lost)
+	if merge == nil {
+		return
 	}
-	f.fill = append(first, f.fill...)
-	f.record()
-	if f.edits != nil {
-		s.resend(nil, f.edits, nil, limits, now)
+	theirs := lost.Record()
+	deletes, writes := theirs.Deleted != 0 && !merge.EditedSince(), removals != nil || merge.Lost != nil
+	authors, differ := document.AuthorsIn(c.doc, lost.Snapshot(), true) // clients may have brought entities back without authors
+	if writes || differ || c.doc.Timestamp() < lost.Timestamp() {
+		c.writeRecovered(&write{removals: removals, authors: authors}, merge.Lost)
 	}
-	if record := s.doc.noted(); theirs.Superseded > record.Superseded {
+	if merge.Record(writes); merge.Edits != nil {
+		c.writeRecovered(new(write), merge.Edits)
+	}
+	if record := c.doc.Record(); theirs.Superseded > record.Superseded {
 		record.Superseded = theirs.Superseded
-		s.doc.note(record)
+		c.doc.SetRecord(record)
 	}
 	if deletes {
-		s.delete(&Request{For: theirs.Deleted - now}, limits, now)
+		c.delete(theirs.Deleted)
 	}
 }
 
-// replaced reports what a page's answer could not say about a component of a lost document, if the room
-// has nothing more recent of it. whole means that it was written whole, which makes pages migrate it.
-// removes means that it has lost fields, or is a singleton that went with its room.
-func (f *filler) replaced(lost *Document, c *component) (whole, removes bool) {
-	key := []byte(c.key)
-	mine := f.doc.liveComponent(key)
-	if mine == nil || lost.writtenAt(c, existsTrue.Name) <= f.since || f.anyStands(mine, key) {
-		return false, false
-	}
-	if c.kind != live { // no patch can leave a version in a tombstone; see [Document.revive]
-		return false, isSingleton(key) && sameVersion(f.doc.valueIn(mine, []byte(versionName)), value{})
-	}
-	_, lacks := c.compare(mine)
-	return true, lacks
-}
-
-// editedSince reports whether the room has anything more recent than what the answer has seen.
-func (f *filler) editedSince() bool {
-	for p := range pagesAfter(f.doc.pages, float64(f.saw)) {
-		for _, c := range p.components {
-			for i := range c.len() {
-				at := c.field(i).timestamp
-				if saw, filled := f.ages[at]; filled {
-					at = saw
-				}
-				if at > f.saw {
-					return true
-				}
-			}
-		}
-	}
-	return false
-}
-
-// asEntry returns the entry with which a page would send a component or a tombstone.
-func (d *Document) asEntry(c *component) protocol.ComponentPatch {
-	key := []byte(c.key)
-	switch {
-	case c.kind != live:
-		return deletion(c.key)
-	case isSingleton(key) && d.valueIn(c, existsTrue.Name).isZero(): // see [Document.revive]
-		return protocol.ComponentPatch{Key: key, Fields: c.asFields()[1:]}
-	}
-	return protocol.ComponentPatch{Key: key, Exists: protocol.Creates, Fields: c.asFields()}
-}
-
-// resend applies and broadcasts a patch that has no deltas, after deletions that spare no singleton.
-func (s *State) resend(deletions, patch protocol.ComponentPatches, authors authorship, limits *Limits, now int64) {
-	w := &write{Message: new(protocol.Message), origin: fromArchive, limits: limits, now: now, authors: authors}
-	l := &w.Document
-	l.Patches = []protocol.ComponentPatches{patch}
-	if s.check(w); deletions != nil {
-		l.Patches = []protocol.ComponentPatches{deletions, l.Patches[0]}
-	}
-	l.Raw = encodePatches(l.Patches)
-	s.history.as(ChangeResent)
-	s.commit(w)
+// writeRecovered checks and commits one patch without deltas as w.
+func (c *call) writeRecovered(w *write, entries protocol.ComponentPatches) {
+	w.Message, w.Origin, w.room = new(protocol.Message), patch.Recovered, c.room
+	w.Document.Patches = []protocol.ComponentPatches{entries}
+	patch.Reencode(&w.Document)
+	c.doc.Journal.SetKind(document.ChangeResent)
+	w.check()
+	w.commit()
 }

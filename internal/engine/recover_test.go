@@ -1,6 +1,10 @@
 package engine
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/weftsync/weft/internal/engine/enginetest"
+)
 
 func TestRecoverKeepsWhatWasWrittenWhole(t *testing.T) {
 	const first = `{"a":{"_exists":true,"x":0,"y":0},"SINGLETON/s":{"_exists":true,"x":0,"y":0}}`
@@ -39,7 +43,7 @@ func TestRecoverKeepsWhatWasWrittenWhole(t *testing.T) {
 			s.has(c.want)
 			once := s.state.doc.Snapshot()
 			if s.ask(r); !s.state.doc.Snapshot().SameAs(once) {
-				t.Errorf("a repeat changed %s to %s", snapshotText(t, once), snapshotText(t, s.state.doc.Snapshot()))
+				t.Errorf("a repeat changed %s to %s", enginetest.JSON(t, once), enginetest.JSON(t, s.state.doc.Snapshot()))
 			}
 		})
 	}

@@ -6,8 +6,8 @@ import (
 )
 
 // crashed returns a room that has lost everything after its first change.
-func crashed(t *testing.T, patch string) *story {
-	s := tell(t, patch)
+func crashed(t *testing.T, entries string) *story {
+	s := tell(t, entries)
 	s.handsOver = true
 	s.crash()
 	return s
@@ -84,7 +84,7 @@ func TestAnswerBringsNothingBackAfterRestoreOrDeletion(t *testing.T) {
 	}
 }
 
-func TestAnswerKeepsWhatPagesCannotHold(t *testing.T) {
+func TestAnswerKeepsWhatClientsCannotHold(t *testing.T) {
 	s := crashed(t, `{"link":{"_exists":true,"id":1285704473650888701},"box":{"_exists":true,"_version":null,"w":5}}`)
 	s.returns("ada", 3, ``)
 	s.answers("ada", `{"link":{"_exists":true,"id":1285704473650888700},"box":{"_exists":true,"_version":"renamed"}}`)
@@ -113,7 +113,7 @@ func TestFirstRulesTakeAnAnswerForAnEdit(t *testing.T) {
 	s.has(`{"a":{"x":1}}`)
 }
 
-func TestPageThatBringsAComponentBackGetsIt(t *testing.T) {
+func TestClientThatBringsAComponentBackGetsIt(t *testing.T) {
 	s := crashed(t, `{"a":{"_exists":true}}`)
 	s.returns("bob", 2, ``)
 	s.answers("bob", `{"a":{"_exists":false}}`)

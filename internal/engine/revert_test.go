@@ -3,13 +3,17 @@ package engine
 import (
 	"errors"
 	"testing"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/undo"
 )
 
 // revertOf returns the request that undoes the only change after from.
-func revertOf(t *testing.T, from *Snapshot, patch string) *Request {
-	u := NewUndo()
+func revertOf(t *testing.T, from *document.Snapshot, entries string) *Request {
+	u := undo.NewPlanner()
 	u.Jump(from, false)
-	c := Change{Before: from.timestamp, Timestamp: from.timestamp + 1, Patches: []byte("[" + patch + "]")}
+	c := document.Change{Before: from.Timestamp(), Timestamp: from.Timestamp() + 1, Patches: []byte("[" + entries + "]")}
 	if err := u.Follow(&c, true); err != nil {
 		t.Fatal(err)
 	}
@@ -17,7 +21,7 @@ func revertOf(t *testing.T, from *Snapshot, patch string) *Request {
 	return NewRevert(plan, Past{From: c.Timestamp, Upto: c.Timestamp}, "", false, Guard{})
 }
 
-func TestARevertMeansTheSameToAPage(t *testing.T) {
+func TestARevertMeansTheSameToAClient(t *testing.T) {
 	s := tell(t, `{"a":{"_exists":true,"_version":"1","x":0,"y":0}}`)
 	s.returns("ada", 0, `{"SINGLETON/s":{"x":0}}`) // the page has the other fields from its initial state
 	const patch = `{"a":{"x":1},"SINGLETON/s":{"x":1}}`
@@ -31,7 +35,7 @@ func TestARevertMeansTheSameToAPage(t *testing.T) {
 
 func TestARestoredRoomIsReportedAsCreated(t *testing.T) {
 	s := NewState(nil, Limits{})
-	s.Notify(NoticeMark{})
+	s.Notify(meta.NoticeMark{})
 	ask := func(r *Request) []Notice { return noticed(s, Event{Kind: Asked, Request: r, Now: 1000}) }
 	ask(&Request{Kind: AskCreate})
 	ask(&Request{Kind: AskDelete, For: 1000})

@@ -5,6 +5,10 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/rules"
 )
 
@@ -41,9 +45,9 @@ func classroom(t *testing.T) *story {
 	return s
 }
 
-func authorsOf(t *testing.T, s *Snapshot) map[string]string {
+func authorsOf(t *testing.T, s *document.Snapshot) map[string]string {
 	var doc struct{ Authors map[string]string }
-	if err := json.Unmarshal([]byte(snapshotText(t, s)), &doc); err != nil {
+	if err := json.Unmarshal([]byte(enginetest.JSON(t, s)), &doc); err != nil {
 		t.Fatal(err)
 	}
 	return doc.Authors
@@ -109,8 +113,8 @@ func TestNewRoomHasLostNothing(t *testing.T) {
 			s.comes("ada", "teacher", 0, `{"t/b":{"_exists":true}}`)
 		}
 		s.comes("bob", "commenter", 1, `{"c/comment":{"_exists":true}}`)
-		if s.answers("bob", `{"n/b":{"_exists":true}}`); (s.state.doc.known([]byte(`"n/b"`)) == nil) != founded {
-			t.Errorf("founded is %v, and the room has %s", founded, snapshotText(t, s.state.doc.Snapshot()))
+		if s.answers("bob", `{"n/b":{"_exists":true}}`); (s.state.doc.Get([]byte(`"n/b"`)) == nil) != founded {
+			t.Errorf("founded is %v, and the room has %s", founded, enginetest.JSON(t, s.state.doc.Snapshot()))
 		}
 	}
 }
@@ -119,12 +123,12 @@ func TestLocks(t *testing.T) {
 	s := classroom(t)
 	s.edits("bob", `{"l/layer":{"_exists":true,"locked":true},"s/b":{"layer":"l"},"free/b":{"_exists":true}}`)
 	const locked = `{"t/b":{"x":0},"s/b":{"x":0,"layer":"l"},"l/layer":{"locked":true},"free/b":{}}`
-	for _, patch := range []string{
+	for _, entries := range []string{
 		`{"s/b":{"x":1}}`, `{"s/b":{"layer":null}}`, `{"s/b":{"_exists":false}}`, `{"s/c":{"_exists":true}}`,
 		`{"n/b":{"_exists":true,"layer":"l"}}`, `{"free/b":{"layer":"\u006c"}}`,
 		`{"l/layer":{"locked":false}}`, `{"l/layer":{"_exists":true}}`, `{"l/layer":{"_exists":false}}`,
 	} {
-		s.edits("bob", patch)
+		s.edits("bob", entries)
 		s.breaks("lock")
 		s.has(locked)
 	}
@@ -142,7 +146,7 @@ func TestArrowsFollowTheirShape(t *testing.T) {
 	s.breaks()
 	s.edits("bob", `{"z/arrow":{"to":"s"},"a/b":{"_exists":false}}`)
 	s.breaks("role", "role")
-	before := s.state.doc.timestamp
+	before := s.state.doc.Timestamp()
 	s.edits("bob", `{"s/b":{"_exists":false}}`)
 	s.hears("", `[{"a/arrow":{"to":null}}]`)
 	s.comes("cy", "student", before, `{"a/arrow":{"_exists":false}}`)
@@ -163,16 +167,16 @@ func TestRefusalStartsNoLoop(t *testing.T) {
 		s := classroom(t)
 		s.edits("ada", `{"a/arrow":{"_exists":true,"to":"t","trim":0,"at":[0,0]}}`)
 		s.comes("bob", role, 0, ``)
-		for n := 1; n <= insistsAfter; n++ { // a person's edits always snap back
+		for n := 1; n <= loopAfter; n++ { // a person's edits always snap back
 			s.edits("bob", `{"a/arrow":{"at":[1,1]},"t/b":{"x":1}}`)
 			s.hears("bob", `"at":[0,0]`)
 			s.hears("bob", `"x":0`)
-			if s.edits("bob", `{"a/arrow":{"trim":1}}`); n < insistsAfter {
+			if s.edits("bob", `{"a/arrow":{"trim":1}}`); n < loopAfter {
 				s.hears("bob", `"trim":0`)
 			}
 		}
 		s.nobodyHears("trim")
-		s.now += insistsWithin
+		s.now += loopWithin
 		s.edits("bob", `{"a/arrow":{"trim":1}}`)
 		s.hears("bob", `"trim":0`)
 	}
@@ -220,10 +224,10 @@ func TestAnswerIsExemptOnlyAfterALoss(t *testing.T) {
 		"a second claim":       {before: func(s *story) { s.comes("eve", "student", 9, ``); s.edits("ada", `{"t/b":{"y":0}}`) }},
 		"a crash":              {before: (*story).crash, exempt: true},
 		"a crash, and a claim": {before: func(s *story) { s.crash(); s.comes("eve", "student", s.now+5, ``) }, exempt: true},
-		"a crash long ago":     {before: func(s *story) { s.crash(); s.now += creditFor }},
+		"a crash long ago":     {before: func(s *story) { s.crash(); s.now += resync.TrustFor }},
 		"a room opened long after": {before: func(s *story) {
 			s.crash()
-			s.state = NewState(OpenedAfter(s.state.doc.Snapshot(), s.now-creditFor, s.now), Limits{})
+			s.state = NewState(resync.OpenedAfter(s.state.doc.Snapshot(), s.now-resync.TrustFor, s.now), Limits{})
 		}},
 		"a crash, and a refusal":  {before: (*story).crash, offline: `{"t/b":{"x":7}}`},
 		"the teacher's word":      {before: func(s *story) { s.comes("eve", "student", 9, ``); s.comes("ada", "teacher", 4, ``) }, exempt: true},
@@ -236,9 +240,9 @@ func TestAnswerIsExemptOnlyAfterALoss(t *testing.T) {
 			s.comes("bob", "student", 5, c.offline)
 			s.hears("bob", `"resync"`)
 			s.answers("bob", answer)
-			x := func(key string) string { return s.state.doc.valueIn(s.state.doc.known([]byte(key)), []byte(`"x"`)).raw }
+			x := func(key string) string { return s.state.doc.Value(s.state.doc.Get([]byte(key)), []byte(`"x"`)).Raw() }
 			if x(`"s/b"`) != "7" || (x(`"t/b"`) == "7") != c.exempt {
-				t.Errorf("the room has %s", snapshotText(t, s.state.doc.Snapshot()))
+				t.Errorf("the room has %s", enginetest.JSON(t, s.state.doc.Snapshot()))
 			}
 			if !c.exempt {
 				s.hears("bob", `"t/b":{"x":0}`)
@@ -258,7 +262,7 @@ func TestAuthorsOutlastAllButAnErasure(t *testing.T) {
 	s := tell(t, `{"old/b":{"_exists":true}}`)
 	start := s.state.doc.Snapshot()
 	s.state.KeepChanges()
-	var changes []Change
+	var changes []document.Change
 	want := map[string]string{"t": "ada", "n": "cy"}
 	for _, step := range []func(){
 		func() { s.comes("ada", "", 0, `{"t/b":{"_exists":true},"old/c":{"_exists":true}}`) },
@@ -268,7 +272,7 @@ func TestAuthorsOutlastAllButAnErasure(t *testing.T) {
 		func() { s.comes("bob", "", 0, `{"t/b":{"_exists":false}}`) },
 		func() { s.edits("bob", `{"t/c":{"_exists":true}}`) },
 		func() {
-			from, _ := ParseSnapshot([]byte(`{"timestamp":1,"state":{"n/b":{},"old/b":{},"r/b":{}},"authors":{"n":"eve","r":"dan","old":"dan"}}`))
+			from, _ := document.ParseSnapshot([]byte(`{"timestamp":1,"state":{"n/b":{},"old/b":{},"r/b":{}},"authors":{"n":"eve","r":"dan","old":"dan"}}`))
 			r, _ := NewRestore(Restore{Document: from})
 			want["r"], want["old"], r.Past = "dan", "dan", &Past{}
 			s.ask(r)
@@ -279,23 +283,23 @@ func TestAuthorsOutlastAllButAnErasure(t *testing.T) {
 	}
 	s.credits(want)
 	now := s.state.doc.Snapshot()
-	if replayed, err := start.Replay(changes); err != nil || snapshotText(t, replayed) != snapshotText(t, now) {
-		t.Errorf("a replay gives %s, %v; want %s", snapshotText(t, replayed), err, snapshotText(t, now))
+	if replayed, err := start.Replay(changes); err != nil || enginetest.JSON(t, replayed) != enginetest.JSON(t, now) {
+		t.Errorf("a replay gives %s, %v; want %s", enginetest.JSON(t, replayed), err, enginetest.JSON(t, now))
 	}
-	var pages PageParser
+	var pages document.PageParser
 	for _, page := range now.Pages(-1) {
 		if err := pages.Parse(page.AppendJSON(nil)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if loaded, _ := pages.Snapshot(now.timestamp); !reflect.DeepEqual(authorsOf(t, loaded), want) {
+	if loaded, _ := pages.Snapshot(now.Timestamp()); !reflect.DeepEqual(authorsOf(t, loaded), want) {
 		t.Errorf("its pages have %v", authorsOf(t, loaded))
 	}
 	s.isCopied()
 	s.credits(want)
 
 	s.state = NewState(nil, Limits{}) // the store is lost, and a page is faster than the archive
-	s.comes("eve", "", now.timestamp, ``)
+	s.comes("eve", "", now.Timestamp(), ``)
 	s.answers("eve", `{"n/b":{"_exists":true}}`)
 	s.credits(nil)
 	lost, _ := NewRecover(now)
@@ -311,3 +315,5 @@ func TestHandWrittenRoomIsItsUsers(t *testing.T) {
 	s.ask(&Request{Kind: AskCreate, User: "ada", Text: []byte(`{"timestamp":0,"state":{"a/b":{},"SINGLETON/s":{}},"authors":["as","before"]}`)})
 	s.credits(map[string]string{"a": "ada"})
 }
+
+const loopAfter, loopWithin = 4, 5 * meta.Second / 2 // as in package clientview

@@ -5,6 +5,9 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
 )
 
 // Whatever a session does, the document's reported size stays under the limit.
@@ -14,8 +17,8 @@ func TestDocumentStaysWithinItsLimit(t *testing.T) {
 	s.Apply(Event{Kind: Join, Session: "1", Grant: Grant{Permission: ReadWrite}})
 	for i := range 100 {
 		// A delta on a non-list value fills with nulls, the longest filler.
-		s.Apply(Event{Kind: Received, Session: "1", Message: parsed(t, fmt.Sprintf(`{"type":"patch","documentPatches":[{"k%d":{"_exists":true,"x":true}}]}`, i))})
-		s.Apply(Event{Kind: Received, Session: "1", Message: parsed(t, fmt.Sprintf(`{"type":"patch","documentPatches":[{"k%d":{"x":{"__buf":1,"len":20000,"runs":[]}}}]}`, i))})
+		s.Apply(Event{Kind: Received, Session: "1", Message: enginetest.Message(t, fmt.Sprintf(`{"type":"patch","documentPatches":[{"k%d":{"_exists":true,"x":true}}]}`, i))})
+		s.Apply(Event{Kind: Received, Session: "1", Message: enginetest.Message(t, fmt.Sprintf(`{"type":"patch","documentPatches":[{"k%d":{"x":{"__buf":1,"len":20000,"runs":[]}}}]}`, i))})
 		if n := s.doc.Size(); n > most {
 			t.Fatalf("%d bytes after %d", n, i)
 		}
@@ -25,8 +28,8 @@ func TestDocumentStaysWithinItsLimit(t *testing.T) {
 // The limit bounds memory only if a short value does not retain a long, since removed value from
 // the same message.
 func TestShortValuesDoNotRetainLongOnes(t *testing.T) {
-	onlyComputes(t)
-	doc := newDocument()
+	enginetest.OnlyComputes(t)
+	doc := document.New()
 	long := strings.Repeat("x", 256<<10)
 	for i := range 100 {
 		edit(t, doc, fmt.Sprintf(`[{"k%d":{"_exists":true,"long":%q,"short":1}}]`, i, long))

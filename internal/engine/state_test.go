@@ -8,6 +8,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -35,31 +37,31 @@ func (h happening) event(p *protocol.Parser) (Event, bool) {
 }
 
 // happen generates the next event.
-func (d *dice) happen() happening {
-	session := fmt.Sprint("s", d.roll(5))
-	permission := pick(d, ReadWrite, ReadWrite, ReadOnly)
-	switch kind := d.roll(24); {
+func happen(d *enginetest.Dice) happening {
+	session := fmt.Sprint("s", d.Roll(5))
+	permission := enginetest.Pick(d, ReadWrite, ReadWrite, ReadOnly)
+	switch kind := d.Roll(24); {
 	case kind < 4:
-		client := pick(d, "alice", "bob", "c\"\n", "")
+		client := enginetest.Pick(d, "alice", "bob", "c\"\n", "")
 		return happening{Event: Event{Kind: Join, Session: session, Client: client, Grant: Grant{Permission: permission}}}
 	case kind == 4:
 		return happening{Event: Event{Kind: Leave, Session: session}}
 	case kind == 5:
 		grant := Grant{Permission: permission}
-		if d.roll(2) == 0 {
+		if d.Roll(2) == 0 {
 			grant.Metadata = json.RawMessage(`{"n":1}`)
 		}
 		return happening{Event: Event{Kind: Regrant, Session: session, Grant: grant}}
 	case kind == 6: // arbitrary bytes
-		return happening{Event{Kind: Received, Session: session}, string(d.take(d.roll(pick(d, 2, 16, 256))))}
+		return happening{Event{Kind: Received, Session: session}, string(d.Take(d.Roll(enginetest.Pick(d, 2, 16, 256))))}
 	case kind == 7: // a slightly corrupted message
-		text := []byte(d.message())
-		for range d.roll(3) {
-			text[(d.roll(256)*256+d.roll(256))%len(text)] = byte(d.roll(256))
+		text := []byte(d.Message())
+		for range d.Roll(3) {
+			text[(d.Roll(256)*256+d.Roll(256))%len(text)] = byte(d.Roll(256))
 		}
 		return happening{Event{Kind: Received, Session: session}, string(text)}
 	default:
-		return happening{Event{Kind: Received, Session: session}, d.message()}
+		return happening{Event{Kind: Received, Session: session}, d.Message()}
 	}
 }
 
@@ -91,45 +93,36 @@ func effectsOf(effects []Effect) (list []string) {
 	return list
 }
 
-func snapshotText(t testing.TB, s *Snapshot) string {
-	t.Helper()
-	text, err := s.MarshalJSON()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
-}
-
 // play runs the events from d against a State and the model, then replays the log on further
 // States. The model drops out at the first text it cannot handle, unless plainOnly skips such
 // texts. play returns how many events the model saw.
-func play(t testing.TB, d *dice, begin *Snapshot, plainOnly bool) (compared int) {
+func play(t testing.TB, d *enginetest.Dice, begin *document.Snapshot, plainOnly bool) (compared int) {
 	parser := protocol.NewParser(testLimits.Limits)
 	state, m := NewState(begin, testLimits), newModel()
 	if begin != nil {
-		m.timestamp = begin.timestamp
-		for key, data := range decode(t, []byte(snapshotText(t, begin))).(object)["state"].(object) {
+		m.timestamp = begin.Timestamp()
+		for key, data := range enginetest.Decode(t, []byte(enginetest.JSON(t, begin))).(object)["state"].(object) {
 			m.state[key] = data.(object)
 		}
-		for key, of := range decode(t, []byte(snapshotText(t, begin))).(object)["timestamps"].(object) {
+		for key, of := range enginetest.Decode(t, []byte(enginetest.JSON(t, begin))).(object)["timestamps"].(object) {
 			m.stamps[key] = map[string]int64{}
 			for name, n := range of.(object) {
 				m.stamps[key][name] = int64(float(n))
 			}
 		}
 	}
-	checkpointAt := d.roll(100)
-	var checkpoint *Snapshot
+	checkpointAt := d.Roll(100)
+	var checkpoint *document.Snapshot
 	var checkpointText string
 	var logged int // events covered by the checkpoint, which excludes sessions
 	var log []happening
 	var effects [][]string
-	for i := 0; !d.over(); i++ {
+	for i := 0; !d.Over(); i++ {
 		if i == checkpointAt {
 			checkpoint, logged = state.doc.Snapshot(), len(log)
-			checkpointText = snapshotText(t, checkpoint)
+			checkpointText = enginetest.JSON(t, checkpoint)
 		}
-		h := d.happen()
+		h := happen(d)
 		e, ok := h.event(parser)
 		if !ok || plainOnly && !plain(h.text) {
 			continue
@@ -152,16 +145,16 @@ func play(t testing.TB, d *dice, begin *Snapshot, plainOnly bool) (compared int)
 		case Regrant:
 			m.regrant(e.Session, e.Grant.Permission)
 		case Received:
-			m.receive(e.Session, decode(t, []byte(h.text)).(object))
+			m.receive(e.Session, enginetest.Decode(t, []byte(h.text)).(object))
 		}
 		compareEffects(t, fmt.Sprintf("event %d %d %s %s", i, e.Kind, e.Session, h.text), got, m.out)
 		if i%16 == 0 {
-			compare(t, "snapshot after "+h.text, decode(t, []byte(snapshotText(t, state.doc.Snapshot()))), any(m.snapshot()))
+			enginetest.Compare(t, "snapshot after "+h.text, enginetest.Decode(t, []byte(enginetest.JSON(t, state.doc.Snapshot()))), any(m.snapshot()))
 		}
 	}
-	final := snapshotText(t, state.doc.Snapshot())
+	final := enginetest.JSON(t, state.doc.Snapshot())
 	if m != nil {
-		compare(t, "the last snapshot", decode(t, []byte(final)), any(m.snapshot()))
+		enginetest.Compare(t, "the last snapshot", enginetest.Decode(t, []byte(final)), any(m.snapshot()))
 	}
 	recount(t, state.doc)
 
@@ -172,29 +165,29 @@ func play(t testing.TB, d *dice, begin *Snapshot, plainOnly bool) (compared int)
 			t.Fatalf("replay of event %d %s:\n got %q\nlive %q", i, h.text, got, effects[i])
 		}
 	}
-	if got := snapshotText(t, replay.doc.Snapshot()); got != final {
+	if got := enginetest.JSON(t, replay.doc.Snapshot()); got != final {
 		t.Fatalf("replay ends in\n%s\nlive in\n%s", got, final)
 	}
 	if checkpoint == nil {
 		return compared
 	}
-	if got := snapshotText(t, checkpoint); got != checkpointText {
+	if got := enginetest.JSON(t, checkpoint); got != checkpointText {
 		t.Fatalf("a snapshot changed from\n%s\nto\n%s", checkpointText, got)
 	}
-	restored, err := ParseSnapshot([]byte(checkpointText))
+	restored, err := document.ParseSnapshot([]byte(checkpointText))
 	if err != nil {
 		t.Fatalf("%v: %s", err, checkpointText)
 	}
-	for name, from := range map[string]*Snapshot{"the snapshot's text": restored, "the snapshot": checkpoint} {
+	for name, from := range map[string]*document.Snapshot{"the snapshot's text": restored, "the snapshot": checkpoint} {
 		after := NewState(from, testLimits)
 		for i, h := range log {
 			if e, _ := h.event(parser); i >= logged || e.Kind != Received {
 				after.Apply(e)
 			}
 		}
-		compare(t, "the log after "+name, decode(t, []byte(snapshotText(t, after.doc.Snapshot()))), decode(t, []byte(final)))
+		enginetest.Compare(t, "the log after "+name, enginetest.Decode(t, []byte(enginetest.JSON(t, after.doc.Snapshot()))), enginetest.Decode(t, []byte(final)))
 	}
-	if got := snapshotText(t, checkpoint); got != checkpointText {
+	if got := enginetest.JSON(t, checkpoint); got != checkpointText {
 		t.Fatalf("a snapshot changed when a document was made of it")
 	}
 	return compared
@@ -205,19 +198,19 @@ func compareEffects(t testing.TB, what string, got []string, want []said) {
 	var list []said
 	for _, text := range got {
 		parts := strings.SplitN(text, "|", 3)
-		list = append(list, said{parts[0], parts[1], decode(t, []byte(parts[2]))})
+		list = append(list, said{parts[0], parts[1], enginetest.Decode(t, []byte(parts[2]))})
 	}
-	compare(t, what, list, want)
+	enginetest.Compare(t, what, list, want)
 }
 
 func TestStateFollowsProtocol(t *testing.T) {
-	onlyComputes(t)
+	enginetest.OnlyComputes(t)
 	compared, seeds := 0, 40
 	if testing.Short() {
 		seeds = 8
 	}
 	for seed := range uint64(seeds) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { compared += play(t, seeded(seed, 15_000), nil, seed%4 > 0) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { compared += play(t, enginetest.Seeded(seed, 15_000), nil, seed%4 > 0) })
 	}
 	if compared < 100*seeds {
 		t.Errorf("the model was asked only %d times", compared)
@@ -228,27 +221,27 @@ func TestStateFollowsProtocol(t *testing.T) {
 func TestStateOnALargeDocument(t *testing.T) {
 	text := fmt.Sprintf(`{"timestamp":7,"state":{"a/B":{"_exists":true,"x":%q},"c/D":{"_exists":false},"old":{"_exists":true,"f1":1}},"timestamps":{"a/B":{"_exists":2,"x":7},"c/D":{"_exists":3,"x":3}}}`,
 		strings.Repeat("x", smallDocument))
-	begin, err := ParseSnapshot([]byte(text))
+	begin, err := document.ParseSnapshot([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for seed := range uint64(8) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { play(t, seeded(seed, 500), begin, true) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { play(t, enginetest.Seeded(seed, 500), begin, true) })
 	}
-	if got := snapshotText(t, begin); got != text {
+	if got := enginetest.JSON(t, begin); got != text {
 		t.Errorf("the initial document changed")
 	}
 }
 
 func FuzzApply(f *testing.F) {
 	for seed := range uint64(20) {
-		f.Add(seeded(seed, 400).b)
+		f.Add(enginetest.Seeded(seed, 400).Take(400))
 	}
 	f.Add([]byte("\x00\x00\x00\x00\x00\x01\x00\x00\x06\x50{\"type\":\"patch\",\"documentPatches\":[{\"a\":{\"_exists\":true}}]}"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) > 4096 {
 			t.Skip()
 		}
-		play(t, &dice{b}, nil, false)
+		play(t, enginetest.From(b), nil, false)
 	})
 }

@@ -4,9 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -22,10 +26,10 @@ type story struct {
 }
 
 // tell starts a story in a room whose first change is patch.
-func tell(t *testing.T, patch string) *story {
+func tell(t *testing.T, entries string) *story {
 	s := &story{T: t, state: NewState(nil, Limits{}), now: 1e14, limits: Limits{}.WithDefaults()}
 	s.ask(&Request{Kind: AskCreate})
-	s.write(patch)
+	s.write(entries)
 	return s
 }
 
@@ -40,7 +44,7 @@ func (s *story) apply(e Event) (a *Answer) {
 		}
 	}
 	if s.handsOver {
-		snapshot, err := ParseSnapshot([]byte(snapshotText(s, s.state.doc.Snapshot())))
+		snapshot, err := document.ParseSnapshot([]byte(enginetest.JSON(s, s.state.doc.Snapshot())))
 		if err != nil {
 			s.Fatal(err)
 		}
@@ -70,7 +74,7 @@ func (s *story) restore(state string) {
 
 // crash makes the room skip the timestamps that it may have lost.
 func (s *story) crash() {
-	s.now += 10 * clockSecond
+	s.now += 10 * meta.Second
 	s.state.Forget(s.now)
 }
 
@@ -90,14 +94,14 @@ func (s *story) returns(page string, last int64, offline string) {
 	s.says(page, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":%d,"documentPatches":[%s]}`, last, offline)
 }
 
-func (s *story) edits(page, patch string) {
+func (s *story) edits(page, entries string) {
 	s.Helper()
-	s.says(page, `{"type":"patch","messageId":"%s-1","documentPatches":[%s]}`, page, patch)
+	s.says(page, `{"type":"patch","messageId":"%s-1","documentPatches":[%s]}`, page, entries)
 }
 
-func (s *story) answers(page, patch string) {
+func (s *story) answers(page, entries string) {
 	s.Helper()
-	s.says(page, `{"type":"patch","messageId":"%s-resync-12","documentPatches":[%s]}`, page, patch)
+	s.says(page, `{"type":"patch","messageId":"%s-resync-12","documentPatches":[%s]}`, page, entries)
 }
 
 // hears checks that the last step sent text to a page, or to all if to is empty.
@@ -122,7 +126,7 @@ func (s *story) nobodyHears(text string) {
 func (s *story) has(state string) {
 	s.Helper()
 	var got, want map[string]map[string]any
-	text := s.state.doc.Snapshot().wrapLive("", "")
+	text := document.WrapLive(s.state.doc.Snapshot(), "", "")
 	if json.Unmarshal(text, &got) != nil || json.Unmarshal([]byte(state), &want) != nil {
 		s.Fatal("not JSON")
 	}
@@ -131,5 +135,39 @@ func (s *story) has(state string) {
 	}
 	if !reflect.DeepEqual(got, want) {
 		s.Errorf("the room has %s, want %s", text, state)
+	}
+}
+
+func parseSnapshot(t testing.TB, text string) *document.Snapshot {
+	t.Helper()
+	s, err := document.ParseSnapshot([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// edit commits a list of patches.
+func edit(t testing.TB, d *document.Document, patches string) {
+	d.Commit(&document.Edit{Patches: enginetest.Patches(t, patches[1:len(patches)-1])})
+}
+
+// recount checks a document's running totals and its indexes against its components.
+func recount(t testing.TB, d *document.Document) {
+	t.Helper()
+	all := slices.Collect(d.Components().All())
+	for _, c := range all {
+		part := document.NewPart(c.Key)
+		for f := range c.Fields() {
+			if part.AddToPart(*f); d.Value(c, []byte(f.Name)) != f.Value || f.Value.Len() != len(f.Value.AppendJSON(nil)) {
+				t.Fatalf("%s %s has the wrong index or length", c.Key, f.Name)
+			}
+		}
+		if d.Lookup([]byte(c.Key)) != c || part.TextSize() != c.TextSize() {
+			t.Fatalf("%s has the wrong index or size", c.Key)
+		}
+	}
+	if s := document.SnapshotOf(all); s.Len() != d.Len() || s.Size() != d.Size() || document.MemoryOf(s) != d.Memory() {
+		t.Fatalf("%d keys, %d and %d bytes; counted %d, %d and %d", d.Len(), d.Size(), d.Memory(), s.Len(), s.Size(), document.MemoryOf(s))
 	}
 }

@@ -12,6 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/undo"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -57,8 +61,8 @@ type player struct {
 	state    *State
 	limits   Limits
 	now      int64
-	first    *Snapshot // the document before the changes
-	changes  []Change
+	first    *document.Snapshot // the document before the changes
+	changes  []document.Change
 	messages int
 	verbose  bool
 	out      strings.Builder
@@ -96,7 +100,7 @@ func (p *player) command(name, args string) {
 	session, rest, _ := strings.Cut(args, " ")
 	switch name {
 	case "room":
-		p.first, p.changes = must(ParseSnapshot([]byte(cmp.Or(args, `{"timestamp":0}`)))), nil
+		p.first, p.changes = must(document.ParseSnapshot([]byte(cmp.Or(args, `{"timestamp":0}`)))), nil
 		p.state = NewState(p.first, Limits{})
 	case "edition":
 		p.limits = InEdition(p.limits, must(strconv.Atoi(args)))
@@ -111,7 +115,7 @@ func (p *player) command(name, args string) {
 	case "verbose":
 		p.verbose = true
 	case "wait":
-		p.now += inClock(must(time.ParseDuration(args)))
+		p.now += meta.Ticks(must(time.ParseDuration(args)))
 	case "crash":
 		p.state.Forget(p.now)
 	case "handover":
@@ -127,7 +131,7 @@ func (p *player) command(name, args string) {
 		kind := map[string]EventKind{"join": Join, "regrant": Regrant, "leave": Leave}[name]
 		p.apply(Event{Kind: kind, Session: session, Client: given.Client, Grant: given.Grant})
 	case "send":
-		p.apply(Event{Kind: Received, Session: session, Message: must(protocol.NewParser(noLimits).Parse([]byte(rest)))})
+		p.apply(Event{Kind: Received, Session: session, Message: must(protocol.NewParser(patch.NoLimits).Parse([]byte(rest)))})
 	case "edit", "presence", "answer":
 		p.messages++
 		format := map[string]string{"edit": `%d","document`, "presence": `%d","ephemeral`, "answer": `resync-%d","document`}[name]
@@ -151,7 +155,7 @@ func (p *player) command(name, args string) {
 
 // revert undoes a subject's changes with a plan that has not seen the last late changes.
 func (p *player) revert(subject string, late int) {
-	planner := NewUndo()
+	planner := undo.NewPlanner()
 	planner.Jump(p.first, false)
 	for _, c := range p.changes[:max(0, len(p.changes)-late)] {
 		if c.State != nil {
@@ -162,7 +166,7 @@ func (p *player) revert(subject string, late int) {
 	}
 	plan, kept := planner.Plan()
 	p.print("plan", fmt.Sprintf("%s, keeps %v", plan, kept))
-	past := Past{From: p.first.Timestamp(), Upto: planner.Timestamp(), Undoes: Selection{Subject: subject, Last: planner.Timestamp()}}
+	past := Past{From: p.first.Timestamp(), Upto: planner.Timestamp(), Undoes: meta.Selection{Subject: subject, Last: planner.Timestamp()}}
 	p.apply(Event{Kind: Asked, Request: NewRevert(plan, past, "", false, Guard{})})
 }
 

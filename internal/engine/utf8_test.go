@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -11,16 +13,16 @@ import (
 // for ever. These are all the ways in which a storage or a backend can give text to a room.
 func TestTextThatIsNotUTF8EntersNoRoom(t *testing.T) {
 	const state = "{\"a\":{\"_exists\":true,\"text\":\"Caf\xe9\"}}"
-	if _, err := ParseSnapshot([]byte(`{"timestamp":1,"state":` + state + `}`)); !errors.Is(err, ErrBadSnapshot) {
+	if _, err := document.ParseSnapshot([]byte(`{"timestamp":1,"state":` + state + `}`)); !errors.Is(err, document.ErrBadSnapshot) {
 		t.Errorf("snapshot: %v", err)
 	}
-	if err := new(PageParser).Parse([]byte(`{"state":` + state + `}`)); !errors.Is(err, ErrBadSnapshot) {
+	if err := new(document.PageParser).Parse([]byte(`{"state":` + state + `}`)); !errors.Is(err, document.ErrBadSnapshot) {
 		t.Errorf("page: %v", err)
 	}
-	if _, err := NewWrite(Write{Patches: []byte("[" + state + "]")}, protocol.Limits{}); !errors.Is(err, ErrBadPatch) {
+	if _, err := NewWrite(Write{Patches: []byte("[" + state + "]")}, protocol.Limits{}); !errors.Is(err, patch.ErrMalformed) {
 		t.Errorf("write: %v", err)
 	}
-	if _, err := NewSay([]byte(state)); !errors.Is(err, ErrBadPatch) {
+	if _, err := NewSay([]byte(state)); !errors.Is(err, patch.ErrMalformed) {
 		t.Errorf("event: %v", err)
 	}
 }

@@ -44,7 +44,7 @@ func TestWithheldDeletionsSurviveACheckpoint(t *testing.T) {
 	_, size := s.Memory()
 	s = RestoreState(s.doc.Snapshot(), s.Checkpoint(), Limits{})
 	if _, restored := s.Memory(); restored != size {
-		t.Errorf("the holds took %d bytes and now take %d", size, restored)
+		t.Errorf("the selections took %d bytes and now take %d", size, restored)
 	}
 	if got := says(t, s, "r", patchWith(`"documentPatches":[{"n/block":{"x":1}}]`)); strings.Contains(got, "n/block") {
 		t.Errorf("while it was held: %s", got)
@@ -54,7 +54,7 @@ func TestWithheldDeletionsSurviveACheckpoint(t *testing.T) {
 	}
 }
 
-func TestHoldsAreBounded(t *testing.T) {
+func TestSelectionsAreBounded(t *testing.T) {
 	s := NewState(nil, Limits{})
 	var keys []string
 	for i := range 200 {
@@ -75,8 +75,8 @@ func TestHoldsAreBounded(t *testing.T) {
 	if got := says(t, s, "modest", patchWith(released)); !strings.Contains(got, erased) {
 		t.Errorf("beside the others, a modest session received %s", got)
 	}
-	if _, size := s.Memory(); size < maxHolds || size > maxRoomHolds+len(ids)*leastHolds {
-		t.Errorf("the holds take %d bytes", size)
+	if _, size := s.Memory(); size < 4<<20 || size > 16<<20+len(ids)*4<<10 {
+		t.Errorf("the selections take %d bytes", size)
 	}
 	for _, id := range ids {
 		s.Apply(Event{Kind: Leave, Session: id})

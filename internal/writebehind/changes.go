@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 )
 
 // Bounds on the changes that wait for an archive, in bytes: of one room, and of a node. A room that
@@ -16,20 +16,20 @@ type Changes struct {
 	// Node counts the bytes that all rooms of the node hold. It must be set before the first change.
 	Node *atomic.Int64
 
-	list  []engine.Change // only appended to or replaced, so that a write can go on reading it
+	list  []document.Change // only appended to or replaced, so that a write can go on reading it
 	bytes int64
 }
 
-func weight(c *engine.Change) int64 {
+func weight(c *document.Change) int64 {
 	const itself = 144
 	return int64(itself + len(c.Client) + len(c.Subject) + len(c.User) + len(c.Flips) + len(c.Patches))
 }
 
 // Add keeps a change. An erasure drops all before it.
-func (b *Changes) Add(c engine.Change) {
+func (b *Changes) Add(c document.Change) {
 	w := weight(&c)
 	full := b.bytes+w > maxRoomBytes || b.Node.Load()+w > maxNodeBytes
-	if full || c.Kind == engine.ChangeErase {
+	if full || c.Kind == document.ChangeErase {
 		b.Clear()
 	}
 	if !full || c.Patches == nil {
@@ -39,8 +39,8 @@ func (b *Changes) Add(c engine.Change) {
 }
 
 // Split returns the changes up to a timestamp, and those after it. The caller must not modify them.
-func (b *Changes) Split(timestamp int64) (upto, after []engine.Change) {
-	n := slices.IndexFunc(b.list, func(c engine.Change) bool { return c.Timestamp > timestamp })
+func (b *Changes) Split(timestamp int64) (upto, after []document.Change) {
+	n := slices.IndexFunc(b.list, func(c document.Change) bool { return c.Timestamp > timestamp })
 	if n < 0 {
 		n = len(b.list)
 	}
@@ -48,7 +48,7 @@ func (b *Changes) Split(timestamp int64) (upto, after []engine.Change) {
 }
 
 // All returns the changes. The caller must not modify them.
-func (b *Changes) All() []engine.Change { return slices.Clip(b.list) }
+func (b *Changes) All() []document.Change { return slices.Clip(b.list) }
 
 // DropUpto forgets the changes up to a timestamp.
 func (b *Changes) DropUpto(timestamp int64) {
@@ -65,5 +65,5 @@ func (b *Changes) drop(n int) {
 		b.bytes -= w
 		b.Node.Add(-w)
 	}
-	b.list = append([]engine.Change(nil), b.list[n:]...)
+	b.list = append([]document.Change(nil), b.list[n:]...)
 }

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 const (
@@ -20,7 +21,7 @@ const (
 type burst struct {
 	Item
 	last              int64 // the number of its last change
-	touched, entities map[string]engine.Touch
+	touched, entities map[string]meta.Touch
 }
 
 // step is a change, with what a list has found out about it.
@@ -28,7 +29,7 @@ type step struct {
 	*Change
 	number int64
 	// touched is known for a change that is selected, or that has created or deleted something.
-	touched map[string]engine.Touch
+	touched map[string]meta.Touch
 	// opens and closes mark the first and the last change of something that is an item of its own.
 	opens, closes bool
 	item          *burst // nil unless the change is selected
@@ -74,7 +75,7 @@ func markEvents(steps []step) {
 		s := &steps[i]
 		n, r := count(s.touched), runs[s.author()]
 		switch {
-		case s.Kind != engine.ChangeEdit && s.Kind != engine.ChangeResent, n.Deleted >= massDeletion:
+		case s.Kind != document.ChangeEdit && s.Kind != document.ChangeResent, n.Deleted >= massDeletion:
 			s.opens, s.closes = true, true
 			clear(runs)
 		case n.Created > 0:
@@ -108,7 +109,7 @@ func (q *Query) bursts(steps []step) []*burst {
 		}
 		b := open[s.author()]
 		if b == nil || b.Kind != string(s.Kind) || s.when().Sub(b.EndedAt) >= pause {
-			b = &burst{touched: map[string]engine.Touch{}, entities: map[string]engine.Touch{}}
+			b = &burst{touched: map[string]meta.Touch{}, entities: map[string]meta.Touch{}}
 			b.Item = Item{Kind: string(s.Kind), From: s.Timestamp, StartedAt: s.when(), Client: s.Client, Subject: s.Subject, OnBehalfOf: s.User}
 			all = append(all, b)
 		}
@@ -136,7 +137,7 @@ func (b *burst) counted() Item {
 	return item
 }
 
-func count(touched map[string]engine.Touch) (n Counts) {
+func count(touched map[string]meta.Touch) (n Counts) {
 	for _, how := range touched {
 		how.Add(&n)
 	}

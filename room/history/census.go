@@ -4,7 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
 )
 
 // census finds out what items did to entities. A change does not say whether it gave an entity its first
@@ -34,7 +36,7 @@ func (c *census) count(ctx context.Context, steps []step, wanted []*burst) {
 		if s.Patches == nil {
 			if created, _ := s.Replaced(); created > 0 && wants[s.item] {
 				for entity := range c.sizes {
-					s.item.entities[entity] = engine.TouchCreated
+					s.item.entities[entity] = meta.TouchCreated
 				}
 			}
 			c.sizes = nil
@@ -60,13 +62,13 @@ func (c *census) read(ctx context.Context, timestamp int64) {
 	case s.Timestamp() != timestamp:
 		c.blindFrom, c.blindTo = s.Timestamp(), timestamp
 	default:
-		c.sizes = engine.Entities(s)
+		c.sizes = document.Entities(s)
 	}
 }
 
 // undo goes back over what one change did to an entity's components, and returns what that did to the
 // entity. Without a document, it assumes that the entity has no other components.
-func (c *census) undo(entity string, n Counts) engine.Touch {
+func (c *census) undo(entity string, n Counts) meta.Touch {
 	after := max(c.sizes[entity], n.Created+n.Changed)
 	before := after - n.Created + n.Deleted
 	if c.sizes != nil && before > 0 {
@@ -74,14 +76,14 @@ func (c *census) undo(entity string, n Counts) engine.Touch {
 	} else {
 		delete(c.sizes, entity)
 	}
-	return engine.TouchOf(before > 0, after > 0)
+	return meta.TouchOf(before > 0, after > 0)
 }
 
 // byEntity counts the touched components of each entity.
-func byEntity(touched map[string]engine.Touch) map[string]Counts {
+func byEntity(touched map[string]meta.Touch) map[string]Counts {
 	all := map[string]Counts{}
 	for key, how := range touched {
-		if entity, ok := engine.EntityOf(key); ok {
+		if entity, ok := patch.EntityOf(key); ok {
 			n := all[entity]
 			how.Add(&n)
 			all[entity] = n

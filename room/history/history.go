@@ -14,15 +14,16 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/budget"
 )
 
 // Snapshot is room.Snapshot.
-type Snapshot = engine.Snapshot
+type Snapshot = document.Snapshot
 
 // Change is room.Change.
-type Change = engine.Change
+type Change = document.Change
 
 // ErrNoHistory means that a host has no archive.
 var ErrNoHistory = errors.New("rooms have no history without an archive")

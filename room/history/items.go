@@ -8,7 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -28,7 +30,7 @@ type Item struct {
 }
 
 // Counts has the int fields Created, Changed and Deleted.
-type Counts = engine.Counts
+type Counts = meta.Counts
 
 // Query selects items. Empty fields select all.
 type Query struct {
@@ -126,15 +128,15 @@ func (t *task) withKey(ctx context.Context, o Outline, all []*burst, key string)
 	for _, b := range all {
 		has := false
 		for key := range b.touched {
-			has = has || engine.Names(name, key)
+			has = has || patch.Names(name, key)
 		}
 		if len(b.touched) == 0 && b.Created > 0 { // an import, whose keys are only in its snapshot
 			s, err := t.document(ctx, o, Timestamp(b.To), 1)
 			if err != nil {
 				return nil, err
 			}
-			for key, live := range engine.Keys(s) {
-				has = has || live && engine.Names(name, key)
+			for key, live := range document.Keys(s) {
+				has = has || live && patch.Names(name, key)
 			}
 		}
 		if has {

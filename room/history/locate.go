@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 )
 
 // ErrNoTimestamp means that nothing was done, because the room never had a timestamp. A read takes such
@@ -34,7 +34,7 @@ func (h *History) Locate(ctx context.Context, room string, at Moment) (Point, er
 }
 
 // PointOf returns the state that a document from [History.Document] shows.
-func PointOf(s *Snapshot) Point { return PointAt(s.Timestamp(), engine.ChangedAt(s)) }
+func PointOf(s *Snapshot) Point { return PointAt(s.Timestamp(), document.ChangedAt(s)) }
 
 // document reads a document. The claim then covers that many documents of its size, and nothing else,
 // since tasks that wait for more while they hold some could block each other.
@@ -135,7 +135,7 @@ func (t *task) had(ctx context.Context, o Outline, timestamps ...int64) error {
 }
 
 // unixTime reports whether a number is too large for a room that counts from 1, and too small for one
-// that has skipped to an [engine.Clock] value.
+// that has skipped to an [meta.Clock] value.
 func unixTime(n int64) bool { return n >= 1e9 && n < 1e14 }
 
 // guess says what a number that is no timestamp may have meant, if anything.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // Moment names a state of a room: the one after the last change up to a timestamp or a time, or a named
@@ -21,14 +21,14 @@ type unit int
 
 const (
 	timestamps unit = iota + 1
-	times           // [engine.Clock] values
+	times           // [meta.Clock] values
 )
 
 // Timestamp returns the moment at which a room had a timestamp.
 func Timestamp(n int64) Moment { return Moment{unit: timestamps, value: n} }
 
 // Time returns the moment at a time.
-func Time(t time.Time) Moment { return Moment{unit: times, value: engine.Clock(t)} }
+func Time(t time.Time) Moment { return Moment{unit: times, value: meta.Clock(t)} }
 
 // IsZero reports whether m is the zero Moment.
 func (m Moment) IsZero() bool { return m == Moment{} }
@@ -37,12 +37,12 @@ func (m Moment) isTime() bool { return m.unit == times }
 
 // Before reports whether m is a timestamp or a time that is earlier than p.
 func (m Moment) Before(p Point) bool {
-	return m.unit == timestamps && m.value < p.Timestamp || m.unit == times && m.value < engine.Clock(p.Time)
+	return m.unit == timestamps && m.value < p.Timestamp || m.unit == times && m.value < meta.Clock(p.Time)
 }
 
 // After reports whether m is a timestamp or a time that is later than p.
 func (m Moment) After(p Point) bool {
-	return m.unit == timestamps && m.value > p.Timestamp || m.unit == times && m.value > engine.Clock(p.Time)
+	return m.unit == timestamps && m.value > p.Timestamp || m.unit == times && m.value > meta.Clock(p.Time)
 }
 
 // after reports whether both moments have the same unit, and m is the later one.
@@ -55,7 +55,7 @@ type Point struct {
 }
 
 // PointAt returns the point with a timestamp and a room.Clock value.
-func PointAt(timestamp, clock int64) Point { return Point{timestamp, engine.FromClock(clock).UTC()} }
+func PointAt(timestamp, clock int64) Point { return Point{timestamp, meta.FromClock(clock).UTC()} }
 
 // GoneError means that a moment is older than what is kept.
 type GoneError struct{ Oldest Point }

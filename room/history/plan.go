@@ -8,9 +8,12 @@ import (
 	"sort"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/undo"
 )
 
-// plan is what a revert asks of its room; see [engine.Undo.Plan].
+// plan is what a revert asks of its room; see [undo.Planner.Plan].
 type plan struct {
 	text    []byte
 	skipped []string
@@ -23,7 +26,7 @@ type planner struct {
 	*task
 	Revert
 	outline  Outline
-	undo     *engine.Undo
+	undo     *undo.Planner
 	past     engine.Past
 	begun    bool    // the author has made a change
 	deletion *Change // of the room, if that is the last change so far
@@ -32,7 +35,7 @@ type planner struct {
 
 	// The author's changes up to the timestamp blind cannot be undone, for want of the state before them.
 	blind   int64
-	unknown map[string]engine.Touch // their keys
+	unknown map[string]meta.Touch // their keys
 }
 
 // planCopies is how many documents a planner may hold: the present one, the next, and the plan.
@@ -52,8 +55,8 @@ func (h *History) plan(ctx context.Context, room string, r Revert, upto Moment) 
 		return plan{}, err
 	}
 	defer t.end()
-	p := &planner{task: t, Revert: r, outline: o, undo: engine.NewUndo(), behind: true, past: engine.Past{From: o.Latest.Timestamp}}
-	p.unknown = map[string]engine.Touch{}
+	p := &planner{task: t, Revert: r, outline: o, undo: undo.NewPlanner(), behind: true, past: engine.Past{From: o.Latest.Timestamp}}
+	p.unknown = map[string]meta.Touch{}
 	if !o.unstored {
 		err = p.scan(ctx, upto)
 	}
@@ -121,7 +124,7 @@ func (p *planner) reaches(ctx context.Context, s Stretch) error {
 // selects reports whether a change is to be undone.
 func (r *Revert) selects(c *Change) bool {
 	switch c.Kind {
-	case engine.ChangeErase, KindGap:
+	case document.ChangeErase, KindGap:
 		return false
 	}
 	return r.Has(c) && (r.Subject == "" || c.By(r.Subject)) && (r.Author == "" || c.Client == r.Author)
@@ -140,7 +143,7 @@ func (p *planner) take(ctx context.Context, changes []Change) error {
 	p.note(c, authors)
 	var err error
 	if p.behind && authors || p.selects(c) && !authors {
-		var touched map[string]engine.Touch
+		var touched map[string]meta.Touch
 		touched, err = c.Touched()
 		maps.Copy(p.unknown, touched)
 	}
@@ -159,32 +162,32 @@ func (p *planner) take(ctx context.Context, changes []Change) error {
 
 // note keeps track of what the room must know of a plan, and of where one room ends and the next begins.
 func (p *planner) note(c *Change, authors bool) {
-	undoes := c.Kind == engine.ChangeRestore || c.Kind == engine.ChangeRevert
+	undoes := c.Kind == document.ChangeRestore || c.Kind == document.ChangeRevert
 	if p.deletion != nil && !undoes {
 		p.undo.EndRoom(p.deletion.Timestamp)
 	}
-	if p.deletion, p.past.Revives = nil, false; c.Kind == engine.ChangeDelete {
+	if p.deletion, p.past.Revives = nil, false; c.Kind == document.ChangeDelete {
 		p.deletion, p.past.Revives = c, authors && !p.behind
 	}
 	if authors && !p.begun {
 		p.begun, p.past.From = true, c.Timestamp
 	}
 	if authors {
-		p.past.Undoes = engine.Selection{Subject: p.Subject, Client: p.Author, Last: c.Timestamp, Redoes: undoes || p.past.Undoes.Redoes}
+		p.past.Undoes = meta.Selection{Subject: p.Subject, Client: p.Author, Last: c.Timestamp, Redoes: undoes || p.past.Undoes.Redoes}
 	}
 }
 
 // recovered reports whether a change may be the server's own, which gave a room back what it had lost.
 // It holds everybody's work.
 func recovered(c *Change) bool {
-	return c.Kind == engine.ChangeResent && c.Client == "server" && c.Subject == ""
+	return c.Kind == document.ChangeResent && c.Client == "server" && c.Subject == ""
 }
 
 // catchUp goes to the state before the first of a list of changes. Between a gap and the next snapshot,
 // the archive has no states. Then catchUp finds out how many of the changes that is true of.
 func (p *planner) catchUp(ctx context.Context, changes []Change) error {
 	c := &changes[0]
-	if c.Before == 0 && (p.outline.Whole || c.Kind == engine.ChangeImport) {
+	if c.Before == 0 && (p.outline.Whole || c.Kind == document.ChangeImport) {
 		p.undo.Jump(new(Snapshot), false)
 		p.behind = false
 		return nil

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // Restore says which moment to put a room back to.
@@ -24,7 +26,7 @@ type Restore struct {
 }
 
 // Restored is the outcome of a restore. It is room.Restored.
-type Restored = engine.Restored
+type Restored = meta.Restored
 
 // Restore puts a room back to a moment, as one new edit. That also brings back a deleted room, which
 // clients may then join at once. Singletons and their fields are never deleted. If the room is already
@@ -66,7 +68,7 @@ func (h *History) restoring(ctx context.Context, room string, r Restore) (*engin
 		Document: s, Keys: r.Keys, OnlyDeleted: r.OnlyDeleted, DryRun: r.DryRun, Client: r.Client, If: r.If, Key: r.Key, Body: r.Body,
 	})
 	if err == nil {
-		q.Past = &engine.Past{From: s.Timestamp(), Time: engine.ChangedAt(s), Revives: true}
+		q.Past = &engine.Past{From: s.Timestamp(), Time: document.ChangedAt(s), Revives: true}
 	}
 	return q, err
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
@@ -199,7 +199,7 @@ func TestRevertUndoesWhatTheAuthorHasResent(t *testing.T) {
 	s, by := newMeddledSite(t)
 	s.play(`b {"k":{+}}`, `a {"k":{-},"j":{+}}`)
 	by.edit = func(s *history.Stretch) bool {
-		s.Changes[1].Kind = engine.ChangeResent
+		s.Changes[1].Kind = document.ChangeResent
 		return true
 	}
 	s.tell("revert a")
@@ -263,8 +263,8 @@ func TestRevertOfAnImportAndAfterOne(t *testing.T) {
 }
 
 func TestRevertLeavesWhatHasNoKnownAuthor(t *testing.T) {
-	for _, kind := range []room.ChangeKind{engine.ChangeResent, history.KindGap} {
-		skipped := map[room.ChangeKind][]string{engine.ChangeResent: {"k", "l"}, history.KindGap: {"k"}}[kind]
+	for _, kind := range []room.ChangeKind{document.ChangeResent, history.KindGap} {
+		skipped := map[room.ChangeKind][]string{document.ChangeResent: {"k", "l"}, history.KindGap: {"k"}}[kind]
 		for _, last := range []string{"a", "b"} {
 			s, by := newMeddledSite(t)
 			s.play(`b {"k":{+,"x":0,"y":0}}`, `a {"k":{"x":1,"y":1}}`, `a {"k":{"y":2},"l":{+}}`, last+` {"m":{+}}`)

@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/near"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -98,7 +99,7 @@ func (t *task) seeKeys(ctx context.Context, o Outline, c *Change, search *near.S
 	}
 	if imported, _ := c.Replaced(); imported > 0 {
 		if s, err := t.document(ctx, o, Timestamp(c.Timestamp), 1); err == nil {
-			for key := range engine.Keys(s) {
+			for key := range document.Keys(s) {
 				seeKey(key, search)
 			}
 		}
@@ -111,7 +112,7 @@ func seeKey(quoted string, search *near.Search) {
 	if strings.Contains(key, `\`) {
 		_ = json.Unmarshal([]byte(quoted), &key) // the engine has made it
 	}
-	if _, ok := engine.EntityOf(quoted); ok && !strings.Contains(search.Typed, "/") {
+	if _, ok := patch.EntityOf(quoted); ok && !strings.Contains(search.Typed, "/") {
 		key, _, _ = strings.Cut(key, "/")
 	}
 	search.See(key)
@@ -123,9 +124,9 @@ const maxCompared = 10
 // UnmatchedKeys returns the keys, or ids of entities, that a document neither has nor has had.
 func UnmatchedKeys(keys []string, s *Snapshot) (all []Unmatched) {
 	known := map[string]bool{}
-	for key := range engine.Keys(s) {
+	for key := range document.Keys(s) {
 		known[key] = true
-		if entity, ok := engine.EntityOf(key); ok {
+		if entity, ok := patch.EntityOf(key); ok {
 			known[entity+`"`] = true
 		}
 	}
@@ -137,7 +138,7 @@ func UnmatchedKeys(keys []string, s *Snapshot) (all []Unmatched) {
 		known[quoted] = true // it may be repeated
 		search := near.Search{Typed: key}
 		if len(all) < maxCompared {
-			for key := range engine.Keys(s) {
+			for key := range document.Keys(s) {
 				seeKey(key, &search)
 			}
 		}

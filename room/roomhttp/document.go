@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/history"
@@ -85,7 +85,7 @@ func (a *api) deletedSingletons(patches []byte) (keys []string) {
 	if !bytes.Contains(patches, []byte("SINGLETON")) {
 		return nil
 	}
-	m, err := engine.ParsePatches(patches, a.config.Limits.Limits)
+	m, err := patch.Parse(patches, a.config.Limits.Limits)
 	if err != nil {
 		return nil
 	}

@@ -7,6 +7,9 @@ import (
 
 	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/budget"
 )
@@ -98,7 +101,7 @@ func (a *api) obeyInPresence(x *exchange, client string, patches []byte) error {
 	if set == nil || set.Report || patches == nil {
 		return nil
 	}
-	m, err := engine.ParsePatches(patches, a.config.Limits.Limits)
+	m, err := patch.Parse(patches, a.config.Limits.Limits)
 	if err != nil {
 		return nil //nolint:nilerr // the session says what is wrong
 	}
@@ -158,8 +161,8 @@ func (a *api) previewRepair(x *exchange) error {
 	if err := a.fits(len(text)); err != nil {
 		return err
 	}
-	var answer preview[*engine.Snapshot]
-	if r := engine.NewRepair(s, set, true); r.Found != nil {
+	var answer preview[*document.Snapshot]
+	if r := policy.NewRepair(s, set, true); r.Found != nil {
 		var found rules.List
 		found.Add(r.Found, 0)
 		answer.Document, answer.Repairs = r.Snapshot(), shownRepairs(&found)

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/net/html"
 )
 
-// policy allows what Tiptap makes of text: the editor's own marks, and those that applications add.
-var policy = sync.OnceValue(func() *bluemonday.Policy {
+// allowedHTML allows what Tiptap makes of text: the editor's own marks, and those that applications add.
+var allowedHTML = sync.OnceValue(func() *bluemonday.Policy {
 	p := bluemonday.NewPolicy()
 	p.AllowNoAttrs().OnElements(strings.Fields(`p div br hr h1 h2 h3 h4 h5 h6 blockquote pre ul ol li
 		a span strong b em i u s del ins mark code sub sup`)...)
@@ -41,7 +41,7 @@ func cleanHTML(text string) string {
 		return text
 	}
 	respelled, whole := respell(text)
-	if clean := policy().Sanitize(respelled); clean != respelled || !whole {
+	if clean := allowedHTML().Sanitize(respelled); clean != respelled || !whole {
 		return plainQuotes(clean)
 	}
 	return text

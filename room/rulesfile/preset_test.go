@@ -3,7 +3,7 @@ package rulesfile
 import (
 	"testing"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/policy"
 )
 
 func TestSchemaKeepsThePresetsGuards(t *testing.T) {
@@ -38,7 +38,7 @@ func TestSchemaKeepsThePresetsGuards(t *testing.T) {
 			t.Errorf("%s leaves %s", component, summary(set))
 		}
 		for fields, want := range map[string]int{c.refused: 1, c.accepted: 0} {
-			if found := engine.InspectPatches([]byte(`[{"e/`+c.name+`":{"_exists":true,`+fields+`}}]`), set); len(found) != want {
+			if found := policy.InspectPatches([]byte(`[{"e/`+c.name+`":{"_exists":true,`+fields+`}}]`), set); len(found) != want {
 				t.Errorf("with %s, %s has %d violations, want %d", component, fields, len(found), want)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 )
@@ -26,7 +26,7 @@ func (s *span) add(b []byte, c room.Change) []byte {
 	b = binary.AppendVarint(b, c.Time-s.End)
 	b = binary.AppendVarint(b, c.Before-s.To)
 	b = binary.AppendVarint(b, c.Timestamp-c.Before)
-	client, flips := engine.PackUser(&c)
+	client, flips := document.PackUser(&c)
 	b = appendText(appendText(appendText(b, string(c.Kind)), client), c.Subject)
 	if s.Changes == 0 {
 		s.From, s.Start = c.Before, c.Time
@@ -55,7 +55,7 @@ func parseChanges(text []byte, most int64) (changes []room.Change, err error) {
 		last.Timestamp = last.Before + r.number()
 		last.Kind, last.Client, last.Subject = room.ChangeKind(r.text()), string(r.text()), string(r.text())
 		last.Flips, last.Patches = r.text(), r.text()
-		engine.UnpackUser(&last)
+		document.UnpackUser(&last)
 		if r.bad || int64(len(changes)) >= most {
 			return nil, errChanges
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -148,13 +149,13 @@ func (s *salvager) asRemembered(doc *room.Snapshot) (_ *room.Snapshot, err error
 		state.Apply(engine.Event{Kind: engine.Asked, Request: engine.NewDelete(0), Now: now})
 		doc = state.Document().Snapshot()
 	}
-	var record engine.Record
+	var record meta.Record
 	_ = json.Unmarshal(known.Record(), &record)                  // it stays empty if there is none
 	if record.Erased < h.Erased && doc.Timestamp() == h.Erased { // release 0.3 did not put it in the snapshot
 		record.Deleted = 1
 	}
 	record.Fills, record.Erased, record.Superseded = nil, max(record.Erased, h.Erased), max(record.Superseded, h.Erased)
-	record.Writes = slices.DeleteFunc(record.Writes, func(w engine.KeyedWrite) bool { return w.Timestamp > doc.Timestamp() })
+	record.Writes = slices.DeleteFunc(record.Writes, func(w meta.KeyedWrite) bool { return w.Timestamp > doc.Timestamp() })
 	record.Created = record.Deleted == 0 && (record.Created || doc.Timestamp() == 0 && (h.Exists || s.headless))
 	text, _ := json.Marshal(record) // strings and numbers cannot fail
 	issued := h.Timestamp

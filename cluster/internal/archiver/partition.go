@@ -13,7 +13,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/checkpoint"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
@@ -225,7 +225,7 @@ func (p *Partition) Changed(id replog.ID, c *replog.Recorded) {
 		p.changedLocked(r, id, p.env.Lease.Age(id))
 	}
 	for _, change := range c.Changes {
-		r.tail.erased = r.tail.erased || change.Kind == engine.ChangeErase
+		r.tail.erased = r.tail.erased || change.Kind == document.ChangeErase
 		r.Changes.Add(change)
 	}
 	if c.Urgent {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/room"
 )
 
@@ -116,7 +116,7 @@ func appendChange(b []byte, c *room.Change) []byte {
 	for _, n := range [...]int64{c.Before, c.Timestamp, c.Time} {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
-	client, flips := engine.PackUser(c)
+	client, flips := document.PackUser(c)
 	for _, text := range [...]string{string(c.Kind), client, c.Subject} {
 		b = replog.AppendText(b, text)
 	}
@@ -137,7 +137,7 @@ func parseChanges(text []byte) (list []room.Change) {
 		if patches := r.Text(); len(patches) > 0 {
 			c.Patches = patches
 		}
-		engine.UnpackUser(&c)
+		document.UnpackUser(&c)
 		if state := r.Text(); len(state) > 0 {
 			c.State, _ = room.ParseSnapshot(state) // without it, the next snapshot is the end of the write
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/roomkey"
 	"github.com/weftsync/weft/room"
@@ -121,7 +122,7 @@ func (s *Stored) ID() string {
 
 // Unsaved estimates how many bytes of d Save would write. A nil s means that nothing is stored.
 // Counting stops once the result exceeds enough.
-func (s *Stored) Unsaved(d *engine.Document, enough int) int {
+func (s *Stored) Unsaved(d *document.Handle, enough int) int {
 	if s == nil || s.pages == nil || d.Timestamp() < s.timestamp {
 		return d.Size()
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/room"
 )
 
@@ -26,8 +27,8 @@ type Recorded struct {
 }
 
 // record reports an applied event that concerns the archive. was is the room's mark before it.
-func (r *RoomReplica) record(f *Replica, id ID, e *engine.Event, was engine.Mark) {
-	changed, erased := r.State.Mark() != was, e.Request != nil && e.Request.Kind == engine.AskErase
+func (r *RoomReplica) record(f *Replica, id ID, e *engine.Event, was document.Version) {
+	changed, erased := r.State.Version() != was, e.Request != nil && e.Request.Kind == engine.AskErase
 	urgent := erased || e.Request != nil && (e.Request.Kind == engine.AskArchive || e.Request.Kind == engine.AskRecover)
 	if erased || f.config.Record && (changed || urgent) {
 		f.config.OnRecorded(id, &Recorded{Room: r.name, Changed: changed, Changes: slices.Clone(r.State.Changes()), Urgent: urgent, Erased: erased})

@@ -246,13 +246,13 @@ func (r *RoomReplica) event(f *Replica, id ID, e engine.Event) []Output {
 	}
 	before := r.timestamp()
 	client, _, known := r.State.Session(e.Session)
-	mark := r.State.Mark()
+	version := r.State.Version()
 	effects := r.State.Apply(e)
 	if author, found := engine.Violations(r.State); found != nil && f.config.OnViolations != nil {
 		f.config.OnViolations(id, r.name, author, found)
 	}
 	if f.config.OnRecorded != nil {
-		r.record(f, id, &e, mark)
+		r.record(f, id, &e, version)
 	}
 	timestamp := r.timestamp()
 	if timestamp != before {

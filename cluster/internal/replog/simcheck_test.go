@@ -106,7 +106,7 @@ func (w *world) check() {
 		// A room notes a loss with its next item, which a checkpoint need not cover.
 		must(live.room(name)).passOver(live.Lost)
 		must(replay.room(name)).passOver(replay.Lost)
-		a, b := document(live, name), document(replay, name)
+		a, b := documentText(live, name), documentText(replay, name)
 		if a != b {
 			violated("%s differs after a replay\n owner: %s\nreplay: %s", name, a, b)
 		}
@@ -138,7 +138,7 @@ func (w *world) check() {
 	}
 }
 
-func document(f *Replica, name string) string {
+func documentText(f *Replica, name string) string {
 	r, err := f.room(name)
 	if err != nil {
 		return err.Error()

@@ -261,5 +261,5 @@ func (w *world) knownTo(r simRedis, name string, upto ID) string {
 	if err != nil {
 		return err.Error()
 	}
-	return fmt.Sprint(document(f, name), x.EdgeOf)
+	return fmt.Sprint(documentText(f, name), x.EdgeOf)
 }

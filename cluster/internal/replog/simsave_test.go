@@ -76,7 +76,7 @@ func (w *world) evict(n *node) {
 	f := n.own.replica
 	for _, name := range slices.Sorted(maps.Keys(f.Rooms)) {
 		r := f.Rooms[name]
-		if n.own.schedule.Idle(name) && (w.soleCopy != n || w.knownTo(w.simRedis, name, f.Position) == fmt.Sprint(document(f, name), r.EdgeOf)) && f.Evict(name) {
+		if n.own.schedule.Idle(name) && (w.soleCopy != n || w.knownTo(w.simRedis, name, f.Position) == fmt.Sprint(documentText(f, name), r.EdgeOf)) && f.Evict(name) {
 			w.note("%s evicts %s", n.id, name)
 		}
 	}

@@ -1,7 +1,7 @@
 package replog
 
 import (
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room"
 )
 
@@ -29,7 +29,7 @@ func Thawed(was *Archived, before PartitionCheckpoint, now int64) (*room.Snapsho
 	if !was.SameLog || before.Lost.After(was.Position) {
 		s = s.Resume(max(now, before.Lost.clock()))
 		if before.Lost != (ID{}) {
-			s = engine.OpenedAfter(s, before.Lost.clock(), now)
+			s = resync.OpenedAfter(s, before.Lost.clock(), now)
 		}
 	}
 	return s, applied

@@ -21,7 +21,7 @@ import (
 	"github.com/weftsync/weft/cmd/weft/internal/server"
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
 	"github.com/weftsync/weft/cmd/weft/internal/transfer"
-	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
@@ -201,7 +201,7 @@ func (p *place) destination(ctx context.Context, dryRun bool, stderr io.Writer) 
 		}
 	} else if set := rules.Current(p.rules); set != nil && !set.Report {
 		to.Preview = func(_ context.Context, s *room.Snapshot) (_ *room.Snapshot, found rules.List, _ error) {
-			if r := engine.NewRepair(s, set, true); r.Found != nil {
+			if r := policy.NewRepair(s, set, true); r.Found != nil {
 				found.Add(r.Found, 0)
 				s = r.Snapshot()
 			}

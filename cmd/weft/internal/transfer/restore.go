@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room"
 )
@@ -20,7 +22,7 @@ func Restore(ctx context.Context, to Rooms, id string, r room.Restore) (Result, 
 			info, err = to.Create(ctx, id, r.Document)
 		}
 		if !errors.Is(err, room.ErrExists) {
-			entities := engine.Counts{Created: len(engine.Entities(r.Document))}
+			entities := meta.Counts{Created: len(document.Entities(r.Document))}
 			return Created, room.Restored{Timestamp: info.Timestamp, Created: info.Keys, Entities: entities}, err
 		}
 		done, err = restore(ctx, to, id, r)
@@ -50,7 +52,7 @@ func restoreByWrite(ctx context.Context, to Rooms, id string, r room.Restore) (r
 		if err != nil {
 			return room.Restored{}, err
 		}
-		patches, done := engine.CountedDifference(is, r.Document)
+		patches, done := document.CountedDifference(is, r.Document)
 		at := is.Timestamp()
 		if done.Timestamp = at; r.DryRun || string(patches) == "[]" {
 			return done, nil

@@ -1,0 +1,146 @@
+package engine
+
+import (
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// call is a backend's request while the room carries it out.
+type call struct {
+	*Request
+	answer   *Answer
+	repeated bool // the answer is that of an earlier request with the same idempotency key
+
+	room   *State
+	doc    *document.Document
+	limits *Limits
+	now    int64
+}
+
+// ask carries out a request. The answer describes the room after the request.
+func (s *State) ask(e *Event) {
+	c := &call{Request: e.Request, answer: new(Answer), room: s, doc: s.doc, limits: s.limits, now: s.now}
+	c.dispatch()
+	if c.answer.Bans = activeBans(s.doc, "", s.now); !c.repeated {
+		c.answer.Info = s.info()
+	}
+	s.end(e, nil)
+	s.out = append(s.out, Effect{Answer: c.answer})
+}
+
+func (c *call) dispatch() {
+	kind := c.Kind
+	if c.limits.has(withGuards) {
+		kind = kind.Unguarded()
+	}
+	c.answer.Guarded = kind != c.Kind
+	switch exists := c.room.exists(); {
+	case !c.limits.has(withHistory) && (kind == AskErase || kind == AskRecover || kind == AskArchive || c.Past != nil):
+		c.refuse("upgrading", "")
+	case kind == AskArchive:
+	case kind == AskRemind:
+		if x := c.room.roster.sessions[c.Client]; x != nil {
+			x.charge(x.sendCorrection(x.view.Remind()), 0)
+		}
+	case kind == AskRecover:
+		c.recover()
+	case (exists || c.limits.has(withGuards)) && c.answerRetry():
+	case kind == AskCreate && exists:
+		c.refuse("exists", "")
+	case kind == AskCreate:
+		c.guard(c.create)
+	case kind == AskBan:
+		c.ban(meta.Ban{Client: c.Client, Until: c.now + c.For, Reason: c.Reason})
+	case kind == AskRead && c.Whole:
+		c.export()
+	case c.Kind == AskErase && (exists || c.doc.Timestamp() > 0):
+		c.guard(func() { c.erase(new(document.Snapshot), c.now+c.For) })
+	case c.Past != nil:
+		c.fromHistory()
+	case !exists:
+		c.refuse("no room", "")
+	case kind == AskWrite && c.Cures && c.limits.has(withRules):
+		c.guard(c.repair)
+	case kind == AskWrite:
+		c.guard(func() { c.write(&write{client: c.Client, author: c.User}, c.Text) })
+	case kind == AskRestore && c.limits.has(withHistory):
+		c.guard(c.restore)
+	case kind == AskSay:
+		c.room.out.broadcast("", protocol.Event(c.Text))
+	case kind == AskDelete:
+		c.guard(func() { c.delete(c.now + c.For) })
+	case kind == AskRead:
+		c.answer.Snapshot = c.doc.Only(c.Keys)
+	}
+}
+
+// refuse fails the request. reason is a key of [refusals].
+func (c *call) refuse(reason, detail string) { c.answer.Refused, c.answer.Detail = reason, detail }
+
+// snapshot parses the request's text. If that fails, it refuses the request and returns nil.
+func (c *call) snapshot() *document.Snapshot {
+	s, err := document.ParseSnapshot(c.Text)
+	if err != nil {
+		c.refuse("bad snapshot", err.Error())
+	}
+	return s
+}
+
+// write checks and commits a list of patches as w, and fills in the answer. It reports whether the room has accepted them.
+func (c *call) write(w *write, patches []byte) bool {
+	m, err := patch.Parse(patches, patch.NoLimits)
+	if err != nil {
+		c.refuse("bad patch", err.Error())
+		return false
+	}
+	w.Message, w.Origin, w.room = m, patch.Backend, c.room
+	w.check()
+	accepted := w.commit()
+	if w.violations != nil && !c.limits.rules.Report {
+		c.answer.Violations.Add(w.violations, 0)
+	}
+	switch {
+	case !accepted && c.answer.Violations.Items != nil && !w.restores:
+		c.refuse(breaksRules, w.refusal.Reason)
+	case !accepted:
+		c.refuse("too large", w.refusal.Reason)
+	case !w.DryRun:
+		c.answer.Patches = m.Document.RawOrNil()
+	}
+	return accepted
+}
+
+// repair carries out a write that repairs a room. A client that has thrown on a bad value has lost everything in the
+// same message, so every client gets the whole document: ahead of the repair's own patch, or when the client returns.
+func (c *call) repair() {
+	s := c.room
+	if !c.write(&write{client: c.Client, restores: true, repairs: true}, c.Text) {
+		return
+	}
+	record := c.doc.Record()
+	record.Cured = c.doc.Timestamp()
+	c.doc.SetRecord(record)
+	broadcast := s.out
+	s.out = nil
+	for _, x := range s.roster.sorted() {
+		if !IsHidden(x.id) {
+			x.sendDocument()
+		}
+	}
+	s.out = append(s.out, broadcast...)
+}
+
+// export answers a read of the whole room. The record is never empty; see driver.Export.
+func (c *call) export() {
+	r := c.doc.Record()
+	if r.Created, r.Bans, r.Writes = c.room.exists(), activeBans(c.doc, "", c.now), nil; r.Created {
+		r.Deleted = 0
+	}
+	if !r.Created && r.Deleted == 0 && len(r.Bans) == 0 {
+		c.refuse("no room", "nothing is stored for it")
+		return
+	}
+	c.answer.Snapshot = document.WithRecord(c.doc.Snapshot(), r)
+}

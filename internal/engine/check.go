@@ -1,0 +1,127 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// check decides how much of a write is applied, and notes the corrections that the writer needs for the rest. Each
+// step sees the patches as the earlier steps have left them.
+func (w *write) check() {
+	d, l, x := w.room.doc, w.room.limits, w.session
+	if w.From(patch.OwnEdit) {
+		if l.has(withHistory) {
+			x.erasure.filter(d, &w.Write)
+		}
+		if l.has(withRules) && len(w.Correct.Patches) > 0 {
+			adoptRefusedFields(d, &w.Write)
+		}
+		if l.has(withResyncMerge) {
+			x.resync = x.resync.WithEdits(d, &w.Document)
+		}
+	}
+	if l.has(withRewording) && !w.ReadOnly {
+		if !w.repairs {
+			keepSingletons(d, &w.Write)
+		}
+		if w.From(patch.Backend) {
+			partsAsUpdates(d, &w.Write)
+		}
+	}
+	if !x.viewOrNil().Prepare(&w.Write) {
+		w.refusal = &closeOverAllowance
+	}
+	if l.rules != nil && l.has(withRules) && !w.ReadOnly {
+		w.enforceRules()
+	}
+}
+
+// enforceRules asks package policy for a verdict, and carries it out. A backend's new write fails as a whole, because
+// the backend can be told why. Any other write only loses the parts that break a rule.
+func (w *write) enforceRules() {
+	s, set := w.room, w.room.limits.rules
+	input := policy.Write{
+		Document: &w.Document, Presence: &w.Presence, Role: w.role, Recovered: w.From(patch.Recovered),
+		Sanitize: !set.Report && (!w.From(patch.Backend) || w.restores),
+	}
+	if w.session != nil {
+		input.Subject, input.Present = w.session.subject, presenceKeys{w.session}
+	}
+	if s.checker == nil {
+		s.checker = new(policy.Checker)
+	}
+	verdict := s.checker.Check(s.doc, set, &input)
+	w.Document, w.Presence, w.excessEntities = *verdict.Document, *verdict.Presence, verdict.ExcessEntities
+	for i := range verdict.Refusals {
+		w.noteRefusal(&verdict.Refusals[i], input.Sanitize)
+	}
+	if w.violations == nil {
+		return
+	}
+	if !w.DryRun {
+		s.violations = append(s.violations, w.violations...)
+	}
+	if !input.Sanitize && !set.Report {
+		w.refusal = new(protocol.PolicyViolation(rules.ErrBroken.Error()))
+	}
+}
+
+// noteRefusal reports a refusal. If its part was left out of the write, the writer will be corrected.
+func (w *write) noteRefusal(r *policy.Refusal, leftOut bool) {
+	if r.ReadOnly && w.session.view.Loops(r.Forbidden) {
+		return
+	}
+	if r.Violation != nil {
+		w.violations = append(w.violations, *r.Violation)
+	}
+	if !leftOut {
+		return
+	}
+	if r.Whole {
+		w.CorrectWhole(protocol.ComponentPatch{Key: r.Key})
+	} else {
+		w.CorrectFields = patch.AppendUpdate(w.CorrectFields, r.Key, r.Fields)
+	}
+	if r.Forbidden != nil {
+		w.session.resync = w.session.resync.WithForbidden(r.Forbidden)
+	}
+}
+
+// adoptRefusedFields handles the fields that the client's own node has left out because their values break the
+// rules. It moves them from the message's list of corrections to w.CorrectFields. Other clients would reset such a
+// field if a whole component lacked it, so a whole component gets the document's value instead.
+func adoptRefusedFields(d *document.Document, w *patch.Write) {
+	refused := map[string][]protocol.Field{}
+	for _, p := range patch.Entries(&w.Correct) {
+		if len(p.Fields) > 1 && string(p.Fields[0].Name) == string(rules.OnlyFields.Name) {
+			w.CorrectFields = append(w.CorrectFields, protocol.ComponentPatch{Key: p.Key, Fields: p.Fields[1:]})
+			refused[string(p.Key)], p.Key = p.Fields[1:], nil
+		}
+	}
+	if len(refused) == 0 {
+		return
+	}
+	patch.Omit(&w.Correct, func(p protocol.ComponentPatch) bool { return p.Key == nil })
+	for _, p := range patch.Entries(&w.Document) {
+		c, fields := d.Live(p.Key), refused[string(p.Key)]
+		if c == nil || p.Exists != protocol.Creates || fields == nil {
+			continue
+		}
+		has := map[string]bool{}
+		for _, f := range p.Fields {
+			has[string(f.Name)] = true
+		}
+		for _, f := range fields {
+			if v := d.Value(c, f.Name); !has[string(f.Name)] && !v.IsZero() && v.Len() <= maxCopied {
+				p.Fields = append(slices.Clip(p.Fields), protocol.Field{Name: f.Name, Value: v.AppendJSON(nil)})
+			}
+		}
+		delete(refused, string(p.Key))
+	}
+	patch.Reencode(&w.Document)
+}

@@ -1,0 +1,262 @@
+package clientview
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// View is the room's guess about one session's client. For a message, the engine calls Receive and then Prepare.
+// After the commit it calls Acknowledged for a patch, or CatchUp and CaughtUp for a reconnect. Every correction
+// passes through Amend or AmendResync.
+type View struct {
+	room    *Room
+	session Session
+
+	inFlight  inFlight
+	pending   pending
+	stale     bool                  // the client reconnected with stale deltas
+	selection *selection            // nil until it is needed
+	rejected  map[uint64]repetition // by the hash of a key
+}
+
+// Session is what a view needs to know of its session.
+type Session interface {
+	// QuotedClient returns the client's id as JSON.
+	QuotedClient() []byte
+	MayWrite() bool
+	// PresenceKeys yields the presence keys that the session has announced.
+	PresenceKeys() iter.Seq[string]
+	// OverAllowance reports whether the session has been sent too many corrections.
+	OverAllowance() bool
+	// InlineDiffsLeft returns how many more reconnects of the session may scan the document. It may be negative.
+	InlineDiffsLeft() int
+}
+
+// Join returns the view for a new session. Only a visible session is sent follow-ups.
+func (r *Room) Join(s Session, visible bool) *View {
+	v := &View{room: r, session: s}
+	if v.markFlushed(); visible {
+		r.visible[v] = true
+	}
+	return v
+}
+
+// Leave releases the view.
+func (v *View) Leave() {
+	if v == nil {
+		return
+	}
+	if delete(v.room.visible, v); v.selection != nil {
+		v.room.selectionSize -= v.selection.size
+	}
+}
+
+// Receive looks at a message as it arrived. It returns the withheld deletions that the client can now take, which the
+// engine sends as a correction after its answer.
+func (v *View) Receive(w *patch.Write) (released protocol.ComponentPatches) {
+	if v == nil {
+		return nil
+	}
+	if w.Kind == protocol.Reconnect {
+		v.room.replaced = replacedKeys(&w.Document)
+	}
+	if v.selection == nil && !w.ReadOnly {
+		return nil
+	}
+	return v.trackSelection(&w.Presence)
+}
+
+// Prepare looks at a write before the rules do. It adds the corrections that were waiting for this write, and may
+// remove stale deltas and a reader's loops. It returns false if the session needs corrections beyond its allowance.
+func (v *View) Prepare(w *patch.Write) (ok bool) {
+	if v == nil {
+		return true
+	}
+	switch w.Origin {
+	case patch.Edit:
+		v.pending.flushInto(w)
+		if v.stale {
+			if v.session.OverAllowance() {
+				return false
+			}
+			dropStaleDeltas(v.room.doc, w)
+		}
+	case patch.Offline:
+		v.findRecreated(w)
+		v.deferOfflineLinks(w)
+		v.stale = dropStaleDeltas(v.room.doc, w)
+	case patch.Reader:
+		v.pending.flushInto(w)
+		v.dropLoops(w)
+	case patch.Answer:
+		for _, p := range patch.Entries(&w.Document) {
+			v.findIgnored(p)
+		}
+	}
+	return true
+}
+
+// Loops notes an entry that was refused because its component is read-only for the client. It reports whether the
+// client is in a loop, in which case the entry must be neither corrected nor reported.
+func (v *View) Loops(p *protocol.ComponentPatch) bool {
+	return v != nil && v.countRejected(p) >= loopAfter
+}
+
+// Acknowledged notes that a patch has got its ack, and returns the echo to send, if any.
+func (v *View) Acknowledged(w *patch.Write) document.Parts {
+	if v == nil {
+		return nil
+	}
+	if !patch.AnswersResync(w.Message) { // an answer leaves the client's buffer as it is
+		v.markFlushed()
+	}
+	if v.room.echoes == nil {
+		return nil
+	}
+	return v.echo(w)
+}
+
+// CatchUp notes that a reconnecting client is about to be sent the changes that it has missed. agreed is the timestamp
+// up to which it agrees with the room. CatchUp returns the keys to send as updates, and whether the diff needs [AppendLinks].
+func (v *View) CatchUp(w *patch.Write, agreed float64) (asUpdates map[string]bool, links bool) {
+	if v == nil {
+		return nil, false
+	}
+	if v.markFlushed(); v.returns(agreed) { // the buffer may hold edits from before the client lost its socket
+		v.inFlight.flushedUpto, v.inFlight.flushedAt = int64(min(agreed, float64(v.room.before))), 0
+	}
+	if timestamp := v.room.doc.Timestamp(); timestamp != v.room.before {
+		v.inFlight.offlineEdits = timestamp
+	}
+	return v.room.asUpdates, v.returns(agreed) && w.Since > 0
+}
+
+// CaughtUp notes that a reconnecting client has been sent its diff and its corrections, and returns one more patch
+// to send, if any.
+func (v *View) CaughtUp(w *patch.Write, agreed float64) document.Parts {
+	if v == nil {
+		return nil
+	}
+	v.deferCorrections(w)
+	if !v.returns(agreed) || v.session.InlineDiffsLeft() < 0 {
+		return nil
+	}
+	return v.room.danglingAfter(v.room.doc.Components().OnPagesAfter(w.Since))
+}
+
+// returns reports whether a reconnecting session is a browser that already has a state of the room.
+func (v *View) returns(agreed float64) bool { return agreed > 0 && v.room.visible[v] }
+
+// Amend turns a correction into the patches to send, which may be none. refused has the entries that are corrected.
+func (v *View) Amend(w *patch.Write, refused *protocol.List, parts document.Parts) []document.Parts {
+	if v == nil {
+		return v.complete(w.ID, parts, nil)
+	}
+	for i, part := range parts {
+		if c := v.room.doc.Live([]byte(part.Key)); v.room.needsMigration(c) {
+			parts[i] = c
+		}
+	}
+	parts = slices.DeleteFunc(parts, func(c *document.Component) bool { return !c.IsLive() && v.withhold(c.Key) })
+	return v.complete(w.ID, parts, deletedInVain(v.room.doc, refused))
+}
+
+// AmendResync is Amend for the correction of an answer to a resync. edits has the client's own edits in the answer.
+// corrections returns the correction, given the sorted keys that the client cannot take whole yet.
+func (v *View) AmendResync(edits protocol.ComponentPatches, corrections func(notWhole []string) document.Parts) []document.Parts {
+	if v == nil {
+		return v.complete(nil, corrections(nil), nil)
+	}
+	parts := corrections(v.pending.keys)
+	var whole map[string]bool
+	for _, c := range parts {
+		if c.IsWhole() {
+			whole = patch.WithEntity(whole, c.Key)
+		}
+	}
+	if parts != nil {
+		v.pending.add(edits, false)
+	}
+	return v.complete(nil, parts, whole)
+}
+
+// Remind returns the pending corrections for a client that has sent no patch since its reconnect.
+func (v *View) Remind() []document.Parts {
+	if v == nil || v.session.OverAllowance() {
+		return nil
+	}
+	parts, whole := v.reminder()
+	return v.complete(nil, parts, whole)
+}
+
+// SentAll notes that the client is being sent the whole document.
+func (v *View) SentAll() {
+	if v != nil {
+		v.inFlight.allArrived, v.inFlight.lastArrival = v.room.Now+maxLatency, v.room.Now+maxLatency
+	}
+}
+
+// complete returns a correction together with the links that it affects, and notes that all of it is being sent.
+// regained has the entities that the client may get back. messageID is that of the message being answered, or nil.
+func (v *View) complete(messageID []byte, parts document.Parts, regained map[string]bool) []document.Parts {
+	if len(parts) == 0 {
+		return nil
+	}
+	if v == nil {
+		return []document.Parts{parts}
+	}
+	r := v.room
+	nulls := r.danglingAfter(slices.Values(parts))
+	patches := slices.DeleteFunc([]document.Parts{parts, linksTo(r.doc, regained, r.doc.Timestamp()), nulls}, func(p document.Parts) bool { return p == nil })
+	all := slices.Concat(patches...)
+	if v.isBuffered(messageID) {
+		for _, c := range all {
+			if c.IsLive() && c.IsWhole() {
+				r.noteSentWhole(c.Key)
+			}
+		}
+	}
+	if v.session.MayWrite() {
+		v.inFlight.markSent(r.Now, all)
+	}
+	return patches
+}
+
+// needsMigration reports whether the rules know that c, which may be nil, is of an older schema version. A client
+// migrates only a whole component, and would show the old values of an update as they are.
+func (r *Room) needsMigration(c *document.Component) bool {
+	if c == nil || r.Rules == nil || len(r.Rules.Latest) == 0 {
+		return false
+	}
+	latest, migrates := r.Rules.Latest[c.Key[strings.IndexByte(c.Key, '/')+1:]]
+	return migrates && r.doc.Value(c, []byte(patch.VersionName)).Raw() != latest
+}
+
+// Checkpoint is the part of a view that survives a change of the room's owner.
+type Checkpoint struct {
+	Selection              *Holds
+	Pending                []string
+	PendingAll, Stale      bool
+	FlushedUpto, FlushedAt int64
+}
+
+// Checkpoint returns the view's lasting state.
+func (v *View) Checkpoint() Checkpoint {
+	if v == nil {
+		return Checkpoint{}
+	}
+	return Checkpoint{v.selection.checkpoint(), v.pending.keys, v.pending.all, v.stale, v.inFlight.flushedUpto, v.inFlight.flushedAt}
+}
+
+// Restore gives a new view the state of a checkpoint.
+func (v *View) Restore(c Checkpoint) {
+	if v != nil {
+		v.selection, v.stale = restoreSelection(c.Selection, &v.room.selectionSize), c.Stale
+		v.pending, v.inFlight = pending{keys: c.Pending, all: c.PendingAll}, inFlight{flushedUpto: c.FlushedUpto, flushedAt: c.FlushedAt}
+	}
+}

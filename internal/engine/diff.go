@@ -1,0 +1,182 @@
+package engine
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+
+	"github.com/weftsync/weft/internal/engine/clientview"
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Diff is a patch message too large to build inline: everything written after a timestamp. The code
+// that carries out effects builds it without blocking other sessions, and queues the same session's
+// later messages behind it.
+type Diff struct {
+	kind DiffKind
+
+	// These are for DiffDocument.
+	snapshot *document.Snapshot
+	catchUp  catchUp
+	whole    bool // build the snapshot's JSON instead of a message
+
+	// These are for the other kinds.
+	size, parts int
+	frame       func() protocol.Frame // builds the message once for all recipients
+}
+
+// smallDocument is the largest size for which a diff is built inline. A larger diff would block the
+// room's other sessions.
+const smallDocument = 256 << 10
+
+// WholeDiff returns a Diff for a snapshot's JSON, so that it is built the same way as large diffs.
+func WholeDiff(s *document.Snapshot) *Diff { return &Diff{snapshot: s, whole: true} }
+
+// DiffKind is the purpose of a [Diff]. A client that joins may need one of each kind.
+type DiffKind uint8
+
+// The kinds of diffs.
+const (
+	DiffDocument   DiffKind = iota // the changes that the client has missed, or the whole document
+	DiffPresence                   // the other clients' presence
+	DiffCorrection                 // the actual state of the components that the client was not allowed to change
+)
+
+// Kind returns the diff's purpose.
+func (d *Diff) Kind() DiffKind { return d.kind }
+
+// Frame builds the message. It returns the zero Frame if there is nothing to send.
+func (d *Diff) Frame() protocol.Frame {
+	switch s := d.snapshot; {
+	case d.kind != DiffDocument:
+		return d.frame()
+	case d.whole:
+		return protocol.Seal(document.AppendJSON(protocol.Begin(s.Size()+64), s))
+	default:
+		return d.catchUp.frame(document.ComponentsOf(s), s.Timestamp(), document.DiffSize(s, d.catchUp.Since))
+	}
+}
+
+// Size estimates the message's size in bytes. It may overestimate.
+func (d *Diff) Size() int {
+	if d.kind != DiffDocument || d.whole {
+		return d.Bound()
+	}
+	return max(1, document.DiffSize(d.snapshot, d.catchUp.Since)+len(d.catchUp.presence))
+}
+
+// Bound is like Size, but takes no time and may overestimate by far.
+func (d *Diff) Bound() int {
+	if d.kind != DiffDocument {
+		return d.size
+	}
+	return d.snapshot.Size() + len(d.catchUp.presence)
+}
+
+// Same reports whether another diff of the same room yields the same message, so that it need only
+// be built once.
+func (d *Diff) Same(other *Diff) bool {
+	switch a, b := &d.catchUp, &other.catchUp; {
+	case d.kind != DiffDocument, other.kind != DiffDocument, d.whole != other.whole, a.AsUpdates != nil, b.AsUpdates != nil:
+		return d == other
+	case d.whole:
+		return d.snapshot == other.snapshot
+	default:
+		return d.snapshot.Timestamp() == other.snapshot.Timestamp() && a.Since == b.Since && a.Expired == b.Expired && a.links == b.links &&
+			bytes.Equal(a.presence, b.presence)
+	}
+}
+
+func (d *Diff) isSmall() bool { return d.Size() <= smallDocument }
+
+// retained estimates the memory that the diff does not share with the room.
+func (d *Diff) retained() int {
+	const itself, pointer = 512, 8
+	if d.kind != DiffDocument {
+		return itself + pointer*d.parts
+	}
+	return itself + len(d.catchUp.presence) + pointer*len(document.ComponentsOf(d.snapshot))
+}
+
+// catchUp selects the content of the message that answers a reconnect.
+type catchUp struct {
+	document.Missed
+	links    bool   // see [clientview.AppendLinks]
+	presence []byte // an object, or nil
+}
+
+// frame builds the message. size is the expected size of its document patch.
+func (c *catchUp) frame(components document.Components, timestamp int64, size int) protocol.Frame {
+	b := protocol.BeginPatch(serverID, size+size/16+len(c.presence)) // headroom avoids a copy for the last few bytes
+	empty := len(b)
+	b = append(b, `,"documentPatches":[`...)
+	b, some := components.AppendDiff(b, c.Missed)
+	if some && c.links {
+		b = clientview.AppendLinks(b, components, c.Since)
+	}
+	if some {
+		b = append(b, ']')
+		b = protocol.AppendTimestamp(b, timestamp)
+	} else {
+		b = b[:empty]
+		if c.presence == nil {
+			return protocol.Frame{}
+		}
+	}
+	if c.presence != nil {
+		b = append(b, `,"ephemeralPatches":[`...)
+		b = append(pieces.Append(b, c.presence), ']')
+	}
+	return seal(append(b, '}'))
+}
+
+// newCorrection returns a message with the state of some components of the document.
+func newCorrection(timestamp int64, patches ...document.Parts) *Diff {
+	return newPartsDiff(DiffCorrection, `,"documentPatches":[`, timestamp, patches)
+}
+
+// newPresenceDiff returns a message with the state of some components of presence.
+func newPresenceDiff(parts document.Parts) *Diff {
+	return newPartsDiff(DiffPresence, `,"ephemeralPatches":[`, 0, []document.Parts{parts})
+}
+
+func newPartsDiff(kind DiffKind, member string, timestamp int64, patches []document.Parts) *Diff {
+	d := &Diff{kind: kind, parts: len(patches) - 1}
+	for _, parts := range patches {
+		d.size, d.parts = d.size+parts.Size(), d.parts+len(parts)
+	}
+	d.frame = sync.OnceValue(func() protocol.Frame {
+		b := append(protocol.BeginPatch(serverID, d.size), member...)
+		for i, parts := range patches {
+			b = parts.AppendJSON(patch.Comma(b, i == 0))
+		}
+		if b = append(b, ']'); kind == DiffCorrection {
+			b = protocol.AppendTimestamp(b, timestamp)
+		}
+		return seal(append(b, '}'))
+	})
+	return d
+}
+
+// presenceObject returns the patch of a [DiffPresence] as a JSON object, or nil if d is nil.
+func (d *Diff) presenceObject() []byte {
+	if d == nil {
+		return nil
+	}
+	text := d.Frame().Text()
+	return text[bytes.IndexByte(text, '[')+1 : len(text)-len("]}")]
+}
+
+var serverID = []byte(`""`) // the clientId of the server's own messages
+
+// seal turns b into a frame. It copies b if much of its capacity is unused, because the frame may
+// be queued for a slow socket.
+func seal(b []byte) protocol.Frame {
+	if cap(b) > 2*len(b)+4096 {
+		b = slices.Clone(b)
+	}
+	return protocol.Seal(b)
+}

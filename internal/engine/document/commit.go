@@ -1,0 +1,131 @@
+package document
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Edit is a list of patches to apply as one change.
+type Edit struct {
+	Patches      *protocol.List
+	Now          int64
+	TombstoneTTL time.Duration
+	// Authors has the authors of the entities that get new components. With Reassigns, they also replace the
+	// authors of existing components.
+	Authors   Authors
+	Reassigns bool
+}
+
+// Commit applies an edit under the next timestamp, and records it in the journal. It removes updates to deleted
+// components from the list, because a client would let such an update undo the deletion. It returns false if a
+// delta is rejected, in which case the document must be rolled back; see [Document.MayExceed].
+func (d *Document) Commit(e *Edit) bool {
+	before, first := d.timestamp, d.Len()
+	d.noteWriteTime(e.Now, e.TombstoneTTL)
+	d.timestamp, d.updatedDead = d.Next(), false
+	d.Journal.beginChange()
+	if !d.Apply(e.Patches, d.timestamp) {
+		return false
+	}
+	if e.Reassigns {
+		first = 0
+	}
+	if authors := d.assignAuthors(e.Authors, first, d.timestamp); d.Journal != nil {
+		d.Journal.applied(d, before, e.Patches, authors)
+	}
+	if d.updatedDead {
+		omitDeadUpdates(d, e.Patches)
+	}
+	d.changed = e.Now
+	d.undelete()
+	return true
+}
+
+// Apply applies a list of patches and stamps its fields with timestamp, without counting a change. It is for
+// presence and for copies of a document. It stops and returns false at a delta that is rejected.
+func (d *Document) Apply(l *protocol.List, timestamp int64) bool {
+	for _, p := range l.Patches {
+		if !d.apply(p, timestamp) {
+			return false
+		}
+	}
+	return true
+}
+
+// apply applies one patch and stamps its fields with timestamp. It stops and returns false at a
+// delta that [component.set] rejects, in which case the document must be rolled back.
+func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) bool {
+	for i := range entries {
+		p := &entries[i]
+		at, known := d.index[string(p.Key)]
+		was := absent
+		if known {
+			was = d.at(at).kind
+		}
+		if was != live && p.Exists == protocol.Updates {
+			d.updatedDead = d.updatedDead || was == tombstone
+			if d.Journal != nil {
+				d.Journal.dropped[p] = true
+			}
+			continue // drop an update to a missing component
+		}
+		if d.Journal != nil {
+			d.Journal.flips.note((was == live) == (p.Exists == protocol.Deletes))
+		}
+		c := d.writable(at, known, p.Key, timestamp)
+		if p.Exists == protocol.Deletes {
+			c.delete(d, p.Fields, timestamp)
+			continue
+		}
+		if was != live {
+			c.dropValues(d)
+			c.dropUnwritten(d)
+			c.kind = live
+		}
+		if !c.merge(d, p.Fields, timestamp) {
+			return false
+		}
+	}
+	return true
+}
+
+// omitDeadUpdates takes the updates to deleted components out of a list that has been applied.
+func omitDeadUpdates(d *Document, l *protocol.List) {
+	patch.Omit(l, func(p protocol.ComponentPatch) bool {
+		c := d.Get(p.Key)
+		return p.Exists == protocol.Updates && c != nil && c.kind == tombstone
+	})
+}
+
+// undelete clears the mark of a deleted room, because any change brings the room back.
+func (d *Document) undelete() {
+	if r := d.Record(); r.Deleted != 0 {
+		r.Deleted = 0
+		d.SetRecord(r)
+	}
+}
+
+// ResendWhole extends the latest change, whose text is list, by a patch that writes the given components whole.
+// It returns the new text. The fields get the change's timestamp, so that a returning client gets them too.
+func (d *Document) ResendWhole(list []byte, keys []string) []byte {
+	entries := []byte("{")
+	for _, key := range keys {
+		if d.Live([]byte(key)) == nil {
+			continue
+		}
+		c := d.writable(d.index[key], true, nil, d.timestamp)
+		c.set(d, &patch.ExistsTrue, d.timestamp)
+		for i := range c.Len() {
+			c.change(d, i, d.timestamp).Timestamp = d.timestamp
+		}
+		entries = c.appendWhole(patch.Comma(entries, len(entries) == 1))
+	}
+	if len(entries) == 1 {
+		return list
+	}
+	d.Journal.resentWhole(d, keys)
+	return slices.Concat(list[:len(list)-1], []byte(","), entries, []byte("}]"))
+}

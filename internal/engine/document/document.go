@@ -1,0 +1,232 @@
+package document
+
+import (
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/value"
+)
+
+// Document is what a room's clients edit: components by key, with a timestamp for every field. It
+// is not safe for concurrent use; a [Snapshot] of it is.
+//
+// Components are stored in pages, in the order their keys first appeared, and are never removed: a
+// deleted component leaves a tombstone. The page is the unit of sharing. A snapshot references the
+// current pages, and the document copies a page, component or array before changing one that a
+// snapshot might see. A snapshot therefore costs one pointer per pageLen keys, however large the
+// document is, and a room keeps running while its snapshot is saved or sent. Each page records its
+// latest timestamp, so changes after a given timestamp can be found without scanning the other
+// pages.
+type Document struct {
+	Gaps    meta.Gaps
+	Noticed meta.NoticeMark
+	Journal *Journal // nil unless the room keeps a history
+
+	timestamp int64
+	// written records when the document reached which timestamp. The whole document was written
+	// before writtenBefore, which is 0 if unknown. See aging.go.
+	written       []Written // shared with snapshots
+	writtenBefore int64
+	changed       int64        // [meta.Clock] time of the last write; 0 if unknown
+	record        *meta.Record // nil if none
+	epoch         uint64       // data from this epoch may be changed in place; see Snapshot
+	index         map[string]uint32
+	pages         Components
+	shared        []*page // the last snapshot's pages; nil if they have changed since
+	size          int     // approximate JSON size in bytes
+	memory        int     // approximate memory use in bytes
+	names         map[string]string
+	presence      bool // keeps no timestamps, and tombstones keep no field names
+	owner         *owner
+	entities      *EntityIndex // nil until it is needed
+	links         *linkIndex   // nil until it is needed
+	authors       authorIndex
+
+	updatedDead bool // the last change had an update to a deleted component
+
+	inSavepoint bool    // may be rolled back
+	steps       int     // work since the savepoint; see charge
+	added       []added // fields added since the savepoint to components with many fields
+}
+
+const (
+	// pageLen is small because a checkpoint rewrites a whole page for each edit.
+	pageLen = 16
+	// PerField is a field's approximate JSON size, excluding its value and the two copies of its
+	// name.
+	PerField = 16
+	// maxNames and maxNameLen bound the interned field names.
+	maxNames, maxNameLen = 1024, 64
+	// Approximate memory overhead in bytes, excluding text. Fields are indexed if their component
+	// has many.
+	memoryPerKey, memoryPerField, memoryPerIndexed = 112, 56, 40
+)
+
+type page struct {
+	epoch      uint64
+	latest     int64 // timestamp of the last change to the page
+	components []*Component
+}
+
+// New returns an empty document.
+func New() *Document {
+	return &Document{epoch: 1, index: map[string]uint32{}, owner: new(owner)}
+}
+
+// NewPresence returns a document for a client's presence. Its state is fully determined by what
+// other clients can see, because that is all a checkpoint stores.
+func NewPresence() *Document {
+	d := New()
+	d.presence = true
+	return d
+}
+
+// Timestamp returns the timestamp of the latest change.
+func (d *Document) Timestamp() int64 { return d.timestamp }
+
+// Next is the timestamp of the next change.
+func (d *Document) Next() int64 {
+	if d.SkipsAhead() {
+		return d.Gaps[len(d.Gaps)-1].Before
+	}
+	return d.timestamp + 1
+}
+
+// SkipsAhead reports whether the next change skips timestamps, because a gap begins at the current timestamp.
+func (d *Document) SkipsAhead() bool {
+	n := len(d.Gaps)
+	return n > 0 && d.Gaps[n-1].After == d.timestamp
+}
+
+// AddGap records that all timestamps between the current timestamp and now may already have been issued.
+func (d *Document) AddGap(now int64) { d.Gaps = d.Gaps.With(d.timestamp, now) }
+
+// Len is the number of keys, tombstones included.
+func (d *Document) Len() int { return len(d.index) }
+
+// Size returns the approximate length of the document's JSON, in bytes.
+func (d *Document) Size() int { return d.size }
+
+// Memory estimates the document's memory use in bytes.
+func (d *Document) Memory() int { return d.memory }
+
+// Components returns the document's components. The result is valid until the document changes.
+func (d *Document) Components() Components { return d.pages }
+
+// Lookup returns whatever the document has under a key, even if that is only timestamps, or else nil.
+func (d *Document) Lookup(key []byte) *Component {
+	if at, known := d.index[string(key)]; known {
+		return d.at(at)
+	}
+	return nil
+}
+
+// Get returns the component or tombstone with the given key, or nil.
+func (d *Document) Get(key []byte) *Component {
+	if c := d.Lookup(key); c != nil && c.kind != absent {
+		return c
+	}
+	return nil
+}
+
+// Live returns the component with the given key, or nil if it does not exist.
+func (d *Document) Live(key []byte) *Component {
+	if c := d.Get(key); c != nil && c.kind == live {
+		return c
+	}
+	return nil
+}
+
+// Value returns a field's value, or the zero value if c is nil or lacks the field.
+func (d *Document) Value(c *Component, name []byte) value.Value {
+	if c != nil {
+		if i := c.find(d, name); i >= 0 {
+			return c.field(i).Value
+		}
+	}
+	return value.Value{}
+}
+
+// WrittenAt returns the timestamp of a field, or NoTimestamp.
+func (d *Document) WrittenAt(c *Component, name []byte) int64 {
+	if i := c.find(d, name); i >= 0 {
+		return c.field(i).Timestamp
+	}
+	return NoTimestamp
+}
+
+// Snapshot returns the document's current state. It is cheap: nothing is copied until the document
+// changes. Until then all snapshots also share one page list, because the list is long and many
+// clients may be waiting for a large document.
+func (d *Document) Snapshot() *Snapshot {
+	d.epoch++
+	if d.shared == nil {
+		d.shared = slices.Clone(d.pages)
+	}
+	return &Snapshot{
+		timestamp: d.timestamp, gaps: d.Gaps, written: d.written, writtenBefore: d.writtenBefore,
+		changed: d.changed, record: d.record, noticed: d.Noticed,
+		epoch: d.epoch - 1, pages: d.shared, size: d.size, memory: d.memory,
+	}
+}
+
+// Freeze keeps all components that have been read so far from being changed in place, as a snapshot does.
+func (d *Document) Freeze() { d.epoch++ }
+
+// intern returns d's shared string for a name.
+func (d *Document) intern(name []byte) string {
+	if s, ok := d.names[string(name)]; ok {
+		return s
+	}
+	s := string(name)
+	if len(d.names) < maxNames && len(name) <= maxNameLen {
+		if d.names == nil {
+			d.names = make(map[string]string)
+		}
+		d.names[s] = s
+	}
+	return s
+}
+
+func (d *Document) at(i uint32) *Component {
+	return d.pages[i/pageLen].components[i%pageLen]
+}
+
+// writable returns the component at the given position, or a new one, ready to be changed at
+// timestamp.
+func (d *Document) writable(at uint32, known bool, key []byte, timestamp int64) *Component {
+	if !known {
+		return d.insert(string(key), timestamp)
+	}
+	p := d.writablePage(int(at/pageLen), timestamp)
+	c := p.components[at%pageLen]
+	if c.epoch != d.epoch {
+		c = c.clone(d)
+		p.components[at%pageLen] = c
+	}
+	return c
+}
+
+func (d *Document) insert(key string, timestamp int64) *Component {
+	n := len(d.index)
+	if n%pageLen == 0 {
+		d.pages, d.shared = append(d.pages, &page{epoch: d.epoch}), nil
+	}
+	p := d.writablePage(n/pageLen, timestamp)
+	c := &Component{epoch: d.epoch, Key: key, whole: true}
+	p.components = append(p.components, c)
+	d.index[key] = uint32(n)
+	d.size += c.TextSize()
+	d.memory += memoryPerKey + len(key)
+	return c
+}
+
+func (d *Document) writablePage(i int, timestamp int64) *page {
+	p := d.pages[i]
+	if p.epoch != d.epoch {
+		p = &page{epoch: d.epoch, latest: p.latest, components: slices.Clone(p.components)}
+		d.pages[i], d.shared = p, nil
+	}
+	p.latest = max(p.latest, timestamp)
+	return p
+}

@@ -1,0 +1,285 @@
+package document
+
+import (
+	"encoding/json"
+	"io"
+	"iter"
+	"strconv"
+
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/pieces"
+)
+
+// Snapshot is a document at one point in time. It is immutable, shares memory with the document it
+// came from, and is safe for concurrent use.
+//
+// It uses the published server's JSON format:
+//
+//	{"timestamp":n,"state":{key:data},"timestamps":{key:{field:n}}}
+//
+// Tombstones are included. Up to four more members follow: "authors":{entity:subject} if any entity has
+// one, "forgotten":[[n,n],…] if there are [meta.Forgotten] ranges,
+// "written":[[n,n],…] if there are many tombstones (see [Written]), and
+// "record":{…} if the room has a [meta.Record]. The zero Snapshot is an empty document.
+type Snapshot struct {
+	timestamp int64
+	gaps      meta.Gaps
+	epoch     uint64 // latest epoch that created anything in pages
+	pages     Components
+	size      int
+	memory    int
+
+	written       []Written
+	writtenBefore int64
+	changed       int64
+	record        *meta.Record
+	noticed       meta.NoticeMark
+}
+
+// Timestamp is the document's timestamp.
+func (s *Snapshot) Timestamp() int64 { return s.timestamp }
+
+// Len is the number of keys, tombstones included.
+func (s *Snapshot) Len() int {
+	if len(s.pages) == 0 {
+		return 0
+	}
+	last := len(s.pages) - 1
+	return last*pageLen + len(s.pages[last].components)
+}
+
+// Size returns the approximate length of the JSON, in bytes.
+func (s *Snapshot) Size() int { return s.size }
+
+// MemoryOf estimates the memory that a document made from s would use, in bytes.
+func MemoryOf(s *Snapshot) int { return s.memory }
+
+// Document returns a new document initialized from the snapshot.
+func (s *Snapshot) Document() *Handle { return HandleOf(Open(s)) }
+
+// Open returns a new document initialized from the snapshot.
+func Open(s *Snapshot) *Document {
+	d := New()
+	d.timestamp, d.Gaps, d.epoch = s.timestamp, s.gaps, s.epoch+1
+	d.size, d.memory = s.size, s.memory
+	d.written, d.writtenBefore = s.written, s.writtenBefore
+	d.changed, d.record, d.Noticed = s.changed, s.record, s.noticed
+	d.pages = append(d.pages, s.pages...)
+	d.index = s.positions()
+	return d
+}
+
+// SnapshotOf returns a snapshot with the given components, at timestamp 0.
+func SnapshotOf(components []*Component) *Snapshot {
+	s := new(Snapshot)
+	for _, c := range components {
+		s.add(c)
+	}
+	return s
+}
+
+// AsRead returns what a read of the given keys would have returned when the document was s.
+func (s *Snapshot) AsRead(keys []string) *Snapshot { return Open(s).Only(patch.Quoted(keys)) }
+
+// Only returns a snapshot of the given keys, without the record. Nil means all keys.
+func (d *Document) Only(keys []string) *Snapshot {
+	s := d.Snapshot()
+	s.record = nil
+	if d.SkipsAhead() { // no change has followed this gap yet, and a room that is created from s skips ahead anyway
+		s.gaps = s.gaps[:len(s.gaps)-1]
+	}
+	if keys == nil {
+		return s
+	}
+	s.pages, s.size, s.memory = nil, 0, 0
+	for _, key := range keys {
+		if at, known := d.index[key]; known {
+			s.add(d.at(at))
+		}
+	}
+	return s
+}
+
+// MarshalJSON returns the JSON in a single buffer.
+func (s *Snapshot) MarshalJSON() ([]byte, error) {
+	return AppendJSON(make([]byte, 0, s.size+64), s), nil
+}
+
+// AppendJSON appends the JSON of s.
+func AppendJSON(b []byte, s *Snapshot) []byte {
+	w := appender{b}
+	_, _ = s.WriteTo(&w) // writing to memory cannot fail
+	return w.b
+}
+
+type appender struct{ b []byte }
+
+func (a *appender) Write(p []byte) (int, error) {
+	a.b = pieces.Append(a.b, p)
+	return len(p), nil
+}
+
+// positions maps each key to its position.
+func (s *Snapshot) positions() map[string]uint32 {
+	at := make(map[string]uint32, s.Len())
+	for i, c := range s.components() {
+		at[c.Key] = uint32(i)
+	}
+	return at
+}
+
+func (s *Snapshot) components() iter.Seq2[int, *Component] {
+	return func(yield func(int, *Component) bool) {
+		for i, p := range s.pages {
+			for j, c := range p.components {
+				if !yield(i*pageLen+j, c) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// WithoutTombstones returns the document without its deleted components, for a room that no client
+// has seen.
+func (s *Snapshot) WithoutTombstones() *Snapshot {
+	t := *s
+	t.pages, t.size, t.memory = nil, 0, 0
+	for _, c := range s.components() {
+		if c.kind == live {
+			t.add(c)
+		}
+	}
+	return &t
+}
+
+// add adds a component to a snapshot under construction.
+func (s *Snapshot) add(c *Component) {
+	if s.Len()%pageLen == 0 {
+		s.pages = append(s.pages, &page{epoch: s.epoch})
+	}
+	p := s.pages[len(s.pages)-1]
+	p.components = append(p.components, c)
+	for fields := range c.all() {
+		for i := range fields {
+			p.latest = max(p.latest, fields[i].Timestamp)
+		}
+	}
+	s.size += c.TextSize()
+	s.memory += c.memory()
+}
+
+// Page is a part of a snapshot: up to 16 keys that stay together for the life
+// of the room, so that a change can be saved without the rest.
+type Page struct{ p *page }
+
+// AppendJSON appends the page as {"state":{…},"timestamps":{…}}, with "authors" if it has any.
+func (p Page) AppendJSON(b []byte) []byte {
+	size := 0
+	for _, c := range p.p.components {
+		size += c.TextSize()
+	}
+	b = pieces.Grow(b, size+size/8+64) // headroom avoids a copy for the last few bytes
+	b = append(b, `{"state":{`...)
+	b, _ = appendStates(b, p.p.components, true)
+	b = append(b, `},"timestamps":{`...)
+	b, _ = appendAllTimestamps(b, p.p.components, true)
+	return append(appendAllAuthors(append(b, '}'), []*page{p.p}), '}')
+}
+
+// Pages yields the number and the content of every page that changed after the
+// timestamp; -1 yields all.
+func (s *Snapshot) Pages(after int64) iter.Seq2[int, Page] {
+	return func(yield func(int, Page) bool) {
+		for i, p := range s.pages {
+			if p.latest > after && !yield(i, Page{p}) {
+				return
+			}
+		}
+	}
+}
+
+// WriteTo writes the JSON one component at a time, so the full text of a large document is never
+// held in memory.
+func (s *Snapshot) WriteTo(w io.Writer) (int64, error) {
+	out := &counter{w: w}
+	b := make([]byte, 0, 64<<10)
+	b = append(b, `{"timestamp":`...)
+	b = strconv.AppendInt(b, s.timestamp, 10)
+	b = append(b, `,"state":{`...)
+	b = s.writePages(out, b, appendStates)
+	b = append(b, `},"timestamps":{`...)
+	b = s.writePages(out, b, appendAllTimestamps)
+	b = appendAuthors(append(b, '}'), s.pages, func(b []byte, add appendComponents) []byte { return s.writePages(out, b, add) })
+	e := s.extras()
+	if e.Changed = 0; !s.hasTombstones(fewTombstones) {
+		e.Written = nil
+	}
+	if record, _ := json.Marshal(e.Record); string(record) == "{}" {
+		e.Record = nil
+	}
+	text, _ := json.Marshal(e) // strings and numbers cannot fail
+	out.write(append(patch.Comma(b, len(text) == len("{}")), text[1:]...))
+	return out.n, out.err
+}
+
+type appendComponents func(b []byte, list []*Component, first bool) ([]byte, bool)
+
+func (s *Snapshot) writePages(out *counter, b []byte, each appendComponents) []byte {
+	first := true
+	for _, p := range s.pages {
+		for i := range p.components { // a page with a few long strings can be as large as a whole document
+			b, first = each(b, p.components[i:i+1], first)
+			if len(b) >= 48<<10 {
+				out.write(b)
+				b = b[:0]
+			}
+		}
+	}
+	return b
+}
+
+func appendStates(b []byte, list []*Component, first bool) ([]byte, bool) {
+	for _, c := range list {
+		if c.kind != absent {
+			b = append(append(patch.Comma(b, first), c.Key...), ':')
+			b, first = c.AppendState(b), false
+		}
+	}
+	return b, first
+}
+
+func appendAllTimestamps(b []byte, list []*Component, first bool) ([]byte, bool) {
+	for _, c := range list {
+		if c.hasTimestamps() {
+			b = append(append(patch.Comma(b, first), c.Key...), ':')
+			b, first = c.appendTimestamps(b), false
+		}
+	}
+	return b, first
+}
+
+// UnmarshalJSON parses data into s; see [ParseSnapshot].
+func (s *Snapshot) UnmarshalJSON(data []byte) error {
+	parsed, err := ParseSnapshot(data)
+	if err == nil {
+		*s = *parsed
+	}
+	return err
+}
+
+// counter writes until the first error.
+type counter struct {
+	w   io.Writer
+	n   int64
+	err error
+}
+
+func (c *counter) write(b []byte) {
+	if c.err == nil {
+		var n int
+		n, c.err = c.w.Write(b)
+		c.n += int64(n)
+	}
+}

@@ -1,0 +1,69 @@
+// Package enginetest has the helpers that the tests of the engine's packages share.
+package enginetest
+
+import (
+	"encoding/json"
+	"reflect"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// OnlyComputes skips a long test of one goroutine under the race detector, which makes it ten times
+// slower and can find nothing in it. `make test` also runs this package without the detector.
+func OnlyComputes(t testing.TB) {
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		t.Skip("runs only without the race detector")
+	}
+}
+
+// Message parses a message.
+func Message(t testing.TB, text string) *protocol.Message {
+	t.Helper()
+	m, err := protocol.NewParser(protocol.Limits{}).Parse([]byte(text))
+	if err != nil {
+		t.Fatalf("%.200s: %v", text, err)
+	}
+	return m
+}
+
+// Patches parses patches that are separated by commas.
+func Patches(t testing.TB, text string) *protocol.List {
+	t.Helper()
+	return &Message(t, `{"type":"patch","documentPatches":[`+text+`]}`).Document
+}
+
+// JSON returns the JSON of a snapshot.
+func JSON(t testing.TB, s json.Marshaler) string {
+	t.Helper()
+	text, err := s.MarshalJSON()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// Decode decodes JSON, and keeps the text of its numbers.
+func Decode(t testing.TB, text []byte) any {
+	t.Helper()
+	d := json.NewDecoder(strings.NewReader(string(text)))
+	d.UseNumber()
+	var v any
+	if err := d.Decode(&v); err != nil {
+		t.Fatalf("%v in %.300s", err, text)
+	}
+	return v
+}
+
+// Compare ends the test unless two values are deeply equal.
+func Compare(t testing.TB, what string, got, want any) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		g, _ := json.Marshal(got)
+		w, _ := json.Marshal(want)
+		t.Fatalf("%s:\n got %s\nwant %s", what, g, w)
+	}
+}

@@ -1,0 +1,99 @@
+package engine
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/rules"
+)
+
+// Document returns the room's document. The caller must not modify or retain it.
+func (s *State) Document() *document.Handle { return s.handle }
+
+// Version returns the room's current version.
+func (s *State) Version() document.Version { return document.VersionOf(s.doc) }
+
+// Mark is a [document.Version] that does not show its timestamp.
+type Mark struct{ version document.Version }
+
+// Mark returns the room's current mark.
+//
+// Deprecated: Use [State.Version].
+func (s *State) Mark() Mark { return Mark{s.Version()} }
+
+// Memory estimates the memory used by the document and by presence, in bytes.
+func (s *State) Memory() (document, presence int) {
+	return s.doc.Memory(), s.presence.size + s.views.Memory()
+}
+
+// Sessions is the number of sessions.
+func (s *State) Sessions() int { return len(s.roster.sessions) }
+
+// Session returns a session's client and grant. The grant omits the fields meant for the socket
+// handler.
+func (s *State) Session(id string) (client string, grant Grant, ok bool) {
+	if x, ok := s.roster.sessions[id]; ok {
+		return x.client.id, x.grant.whole(), true
+	}
+	return "", Grant{}, false
+}
+
+// Changes returns the changes of the last Apply, in order. The caller may keep their Patches, but not
+// the slice.
+func (s *State) Changes() []document.Change { return s.doc.Journal.Changes() }
+
+// Violations returns the violations that the last event has had, and its author.
+func Violations(s *State) (author string, found []rules.Violation) { return s.violator, s.violations }
+
+// DocumentPatch is a change that has been applied to a document.
+type DocumentPatch struct {
+	Room      string
+	Session   string // empty for a backend write
+	Client    string
+	Timestamp int64
+	// Patches is the JSON list of patches, as received.
+	Patches json.RawMessage
+}
+
+// Changed describes the document change made by an event that was just applied. If the event was a
+// request, answer is its answer.
+func (s *State) Changed(room string, e Event, answer *Answer) DocumentPatch {
+	p := DocumentPatch{Room: room, Session: e.Session, Timestamp: s.doc.Timestamp()}
+	if e.Request == nil {
+		p.Client, _, _ = s.Session(e.Session)
+		p.Patches = slices.Clone(e.Message.Document.Raw)
+		return p
+	}
+	p.Client, p.Patches = cmp.Or(e.Request.Client, "server"), answer.Patches
+	if p.Patches == nil { // the room was created or deleted
+		m := document.Missed{Since: document.NoTimestamp}
+		if e.Request.Kind.Unguarded() == AskDelete {
+			m.Since = float64(s.doc.Timestamp() - 1)
+		}
+		entries, _ := s.doc.Components().AppendDiff([]byte("["), m)
+		p.Patches = slices.Concat(entries, []byte("]"))
+	}
+	return p
+}
+
+// info describes the room.
+func (s *State) info() meta.Info {
+	i := s.doc.Info()
+	i.Sessions = s.roster.visible()
+	return i
+}
+
+// StoredInfo describes a room that is not in memory, and reports whether it exists from a backend's
+// point of view.
+func StoredInfo(s *document.Snapshot, sessions []SessionState) (meta.Info, bool) {
+	i := document.InfoOf(s)
+	for _, x := range sessions {
+		if !IsHidden(x.ID) {
+			i.Sessions++
+		}
+	}
+	return i, isStored(document.RecordOf(s), s.Timestamp()) || i.Sessions > 0
+}

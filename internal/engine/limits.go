@@ -1,0 +1,75 @@
+package engine
+
+import (
+	"math"
+	"time"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Limits bounds what one room may hold. The zero value means the defaults.
+type Limits struct {
+	protocol.Limits
+	// MaxDocumentBytes is the approximate limit on a document's memory use. A patch that exceeds it
+	// closes its sender with 1008. Default 256 MiB.
+	MaxDocumentBytes int
+	// MaxPresenceBytes is the same for the presence of one client. Default 4 MiB.
+	MaxPresenceBytes int
+	// MaxSessions limits the number of sessions in a room. Default 10,000.
+	MaxSessions int
+	// TombstoneTTL is how long a deleted component's tombstone is still sent to clients new to the
+	// room. Returning clients receive it no matter how long they were away. By default every client
+	// receives every tombstone. Set it only if no client starts with components of its own
+	// (initialState): such a client keeps showing the components whose deletion it is not sent.
+	TombstoneTTL time.Duration
+	// FirstRules applies events as releases 0.1 and 0.2 did.
+	//
+	// Deprecated: Leave it unset. A cluster that is being upgraded chooses by itself.
+	FirstRules bool
+
+	edition edition       // 0 means the newest
+	rules   *rules.Logged // nil if there are none
+}
+
+// WithDefaults returns l with its zero fields replaced.
+func (l Limits) WithDefaults() Limits {
+	l.Limits = l.Limits.WithDefaults()
+	if l.MaxDocumentBytes <= 0 {
+		l.MaxDocumentBytes = 256 << 20
+	}
+	if l.MaxPresenceBytes <= 0 {
+		l.MaxPresenceBytes = 4 << 20
+	}
+	if l.MaxSessions <= 0 {
+		l.MaxSessions = 10_000
+	}
+	if l.TombstoneTTL <= 0 {
+		l.TombstoneTTL = document.Forever
+	}
+	return l
+}
+
+// UnderRules returns limits under which events are checked against rules, which may be nil.
+func UnderRules(l Limits, r *rules.Logged) Limits {
+	l.rules = r
+	return l
+}
+
+// hasRoles reports whether events are checked against roles.
+func (l *Limits) hasRoles() bool { return l.rules != nil && l.rules.Roles != nil && l.has(withRules) }
+
+// fits reports whether a document that uses the given memory is within the limit. Tombstones are never dropped, and
+// must not keep earlier work from coming back. So after a restore, tombstones may take as much memory again.
+func (l *Limits) fits(components document.Components, memory int, restores bool) bool {
+	if memory > l.MaxDocumentBytes && memory/2 <= l.MaxDocumentBytes && restores && l.has(withWideRestores) {
+		memory -= components.TombstoneMemory()
+	}
+	return memory <= l.MaxDocumentBytes
+}
+
+// roomPresence returns the byte limit for the combined presence of a room's clients. Above it, only
+// clients using less than their share may add presence, so no client can crowd out the others'
+// cursors.
+func (l *Limits) roomPresence() int { return 4 * min(l.MaxPresenceBytes, math.MaxInt/4) }

@@ -1,0 +1,78 @@
+package engine
+
+import (
+	"encoding/json"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// observers is a list of hidden read-only sessions: programs that follow a room. An observer receives membership
+// updates in order with its other messages, so it can attribute every change, even if the client
+// left right after making it:
+//
+//	{"type":"sessions","joined":[{"clientId":"…","metadata":…}]}
+//	{"type":"sessions","left":"…"}
+//
+// When the observer joins, the first message lists every session that has metadata. It is also sent
+// when a session joins with metadata or its metadata changes (null if cleared). The second is sent
+// when a client's last session leaves.
+type observers []*session
+
+func (x *session) observes() bool { return IsHidden(x.id) && x.grant.Permission == ReadOnly }
+
+// sendJoined tells the observers about some sessions.
+func (to observers) sendJoined(out *outbox, others ...*session) {
+	if len(to) == 0 || len(others) == 0 {
+		return
+	}
+	b := append(protocol.Begin(256), `{"type":"sessions","joined":[`...)
+	for i, x := range others {
+		b = append(append(patch.Comma(b, i == 0), `{"clientId":`...), x.client.quoted...)
+		b = append(b, `,"metadata":`...)
+		if json.Valid(x.grant.Metadata) && utf8.Valid(x.grant.Metadata) { // the application may have supplied anything
+			b = append(b, x.grant.Metadata...)
+		} else {
+			b = append(b, "null"...)
+		}
+		b = append(b, '}')
+	}
+	frame := protocol.Seal(append(b, "]}"...))
+	for _, x := range to {
+		out.send(x.id, frame)
+	}
+}
+
+// sendLeft tells the observers that a client has left.
+func (to observers) sendLeft(out *outbox, c *client) {
+	if len(to) == 0 {
+		return
+	}
+	b := append(protocol.Begin(len(c.quoted)+32), `{"type":"sessions","left":`...)
+	frame := protocol.Seal(append(append(b, c.quoted...), '}'))
+	for _, x := range to {
+		out.send(x.id, frame)
+	}
+}
+
+// announceJoin tells the observers about a new session, and a new observer about the existing sessions.
+func (r *roster) announceJoin(out *outbox, x *session) {
+	if x.grant.Metadata != nil {
+		slices.DeleteFunc(slices.Clone(r.observers), func(other *session) bool { return other == x }).sendJoined(out, x)
+	}
+	if !x.observes() {
+		return
+	}
+	var others []*session
+	for _, c := range r.clients {
+		for _, other := range c.sessions {
+			if other.grant.Metadata != nil {
+				others = append(others, other)
+			}
+		}
+	}
+	slices.SortStableFunc(others, func(a, b *session) int { return slices.Compare(a.client.quoted, b.client.quoted) }) // keep replays deterministic
+	observers{x}.sendJoined(out, others...)
+}

@@ -1,0 +1,75 @@
+package patch
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/weftsync/weft/internal/pieces"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// KeysOnly returns the text of l without any field but _exists, or nil if l has no patches. That is
+// all that the room needs of a reader's presence.
+func KeysOnly(l *protocol.List) []byte {
+	if len(l.Patches) == 0 {
+		return nil
+	}
+	for _, p := range Entries(l) {
+		p.Fields = slices.DeleteFunc(p.Fields, func(f protocol.Field) bool { return p.Exists == protocol.Updates || !IsExists(f) })
+	}
+	return Encode(l.Patches)
+}
+
+// Rewrite returns m with its patches replaced. The new message makes the room send the sender the
+// actual state of everything named in the original or the replacement patches. It may change the
+// parsed patches of both.
+func Rewrite(m *protocol.Message, patches *protocol.List) []byte {
+	named := slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches)
+	isMark := func(f protocol.Field) bool { return string(f.Name) == string(rules.OnlyFields.Name) }
+	for _, p := range Entries(&protocol.List{Patches: named}) {
+		p.Fields = slices.DeleteFunc(p.Fields, isMark) // the room would take a client's field for the node's mark
+	}
+	return encodeMessage(m, patches.Raw, m.Presence.Raw, appendPatches(nil, named, false))
+}
+
+// EncodeMessage returns the text of a message whose lists were changed after parsing. Document patches that have no
+// entries left are no change.
+func EncodeMessage(m *protocol.Message) []byte {
+	doc := NonEmpty(slices.Clone(m.Document.Patches)...)
+	return encodeMessage(m, Encode(doc), Encode(m.Presence.Patches), Encode(m.Correct.Patches))
+}
+
+func encodeMessage(m *protocol.Message, doc, presence, correct []byte) []byte {
+	b := pieces.Make(len(doc) + len(presence) + len(correct) + 256)
+	if m.Kind == protocol.Reconnect {
+		b = append(b, `{"type":"reconnect"`...)
+		b = appendNumber(b, "lastTimestamp", m.LastTimestamp)
+		b = appendNumber(b, "protocolVersion", m.ProtocolVersion)
+	} else {
+		b = append(b, `{"type":"patch"`...)
+		if m.ID != nil {
+			b = append(append(b, `,"messageId":`...), m.ID...)
+		}
+	}
+	b = pieces.Append(append(b, `,"documentPatches":`...), doc)
+	if presence != nil {
+		b = pieces.Append(append(b, `,"ephemeralPatches":`...), presence)
+	}
+	if m.CorrectAll {
+		b = append(b, correctAll...)
+	}
+	return append(pieces.Append(append(b, `,"weft:tell":`...), correct), '}')
+}
+
+func appendNumber(b []byte, name string, n float64) []byte {
+	if math.IsNaN(n) {
+		return b
+	}
+	b = append(append(append(b, `,"`...), name...), `":`...)
+	return strconv.AppendFloat(b, n, 'f', -1, 64)
+}
+
+// correctAll is the member that sets [protocol.Message.CorrectAll].
+const correctAll = `,"weft:tellAll":true`

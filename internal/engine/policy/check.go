@@ -1,0 +1,124 @@
+// Package policy enforces the rules that need the document: roles, locks, the number of entities, and trees. It reads
+// a document and a [Write], changes neither, and returns a [Verdict]. It knows no session and sends nothing.
+//
+// The rules about single values, such as types, bounds and HTML, need no document. They are in internal/rules, and the
+// node that receives a write applies them before the room gets it.
+//
+//	check.go        the list of checks, and the verdict
+//	permissions.go  what a role may do to one component, given authors, locks and followed entities
+//	roles.go        which entries of a write a role loses
+//	entities.go     the limit on the number of entities
+//	trees.go        cycles of parents
+//	repair.go       the same checks for a stored document
+//
+// To add a rule, add its setting to rules.Logged, read the setting in room/rulesfile, write a check that appends a
+// [Refusal] for each violation, and list the check in [checks]. [Checker.limitEntities] is a short example. A node
+// of an earlier release would ignore the new setting, so a cluster also needs a new edition; see the engine's edition.go.
+package policy
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// checks lists the checks in order. Each sees the patches as the earlier checks have left them, and nothing else of their work.
+var checks = [...]func(*Checker){
+	(*Checker).enforceRole,
+	(*Checker).keepPresenceApart,
+	(*Checker).limitEntities,
+	(*Checker).limitPresence,
+	(*Checker).breakCycles,
+}
+
+// Write is the input of the checks.
+type Write struct {
+	Document, Presence *protocol.List
+
+	Role    *rules.Role // nil unless a role restricts the writer
+	Subject string      // the writer, who owns the entities of which it is the author
+	// Present is the room's presence. It may be nil if the write has no presence.
+	Present PresenceKeys
+	// Sanitize asks for patches without the violations. Otherwise violations are only reported.
+	Sanitize bool
+	// Recovered means that the room had accepted the write before and lost it, so no limit applies.
+	Recovered bool
+}
+
+// PresenceKeys is the presence keys that a room's clients have created.
+type PresenceKeys interface {
+	Len() int
+	Has(key []byte) bool
+	// All yields each key, and whether the writer's client has created it.
+	All() iter.Seq2[string, bool]
+}
+
+// Verdict is the result of the checks.
+type Verdict struct {
+	// Document and Presence are the patches to apply. They are the write's own lists if nothing had to change.
+	Document, Presence *protocol.List
+	Refusals           []Refusal
+	// ExcessEntities is the number of new entities that were left out because the room is full.
+	ExcessEntities int
+}
+
+// Refusal is a part of a write that breaks a rule. If the write is not sanitized, only Violation counts.
+type Refusal struct {
+	// Violation is nil if another refusal reports the violation, or if the part would have changed nothing.
+	Violation *rules.Violation
+	// Key, if set, is a component that the writer now shows wrongly: all of it if Whole is set, or else Fields.
+	Key    []byte
+	Whole  bool
+	Fields []protocol.Field
+	// Forbidden, if set, is the entry or the part of an entry that the writer's role forbids.
+	Forbidden *protocol.ComponentPatch
+	// ReadOnly means that the role may not change the component of Forbidden at all.
+	ReadOnly bool
+}
+
+// Checker runs the checks. The zero value is ready for use. A room reuses its checker, so that a write without
+// violations allocates nothing.
+type Checker struct {
+	doc     *document.Document
+	rules   *rules.Logged
+	write   Write
+	may     permissions // of write.Role
+	verdict Verdict
+}
+
+// Check judges a write against the document as it is before the write.
+func (c *Checker) Check(d *document.Document, r *rules.Logged, w *Write) Verdict {
+	c.doc, c.rules, c.write, c.verdict = d, r, *w, Verdict{Document: w.Document, Presence: w.Presence}
+	if w.Role != nil {
+		c.may.reset(d, r, w.Role, w.Subject)
+	}
+	for _, check := range checks {
+		check(c)
+	}
+	verdict := c.verdict
+	c.write, c.verdict = Write{}, Verdict{} // they retain the message
+	return verdict
+}
+
+func (c *Checker) refuse(r Refusal) { c.verdict.Refusals = append(c.verdict.Refusals, r) }
+
+// report adds a refusal that calls for no correction.
+func (c *Checker) report(v rules.Violation) { c.refuse(Refusal{Violation: &v}) }
+
+// withPatches returns a copy of a list with other patches.
+func withPatches(l *protocol.List, patches []protocol.ComponentPatches) *protocol.List {
+	return &protocol.List{Patches: patches, Raw: patch.Encode(patches), Deltas: l.Deltas}
+}
+
+// clone returns a copy of a list from which entries may be removed in place.
+func clone(l *protocol.List) *protocol.List {
+	copied := &protocol.List{Raw: l.Raw, Deltas: l.Deltas}
+	for _, entries := range l.Patches {
+		copied.Patches = append(copied.Patches, slices.Clone(entries))
+	}
+	return copied
+}

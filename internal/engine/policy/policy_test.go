@@ -1,0 +1,41 @@
+package policy
+
+import (
+	"cmp"
+	"testing"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+func TestVerdicts(t *testing.T) {
+	set, err := rules.ParseLogged([]byte(`{"max":4,"trees":[{"c":"b","f":"parent"}],"locks":[{"c":"b","f":"locked"}],"roles":{"student":{"n":true,"c":"own","d":"own"}}}`))
+	room, err2 := document.ParseSnapshot([]byte(`{"timestamp":1,"authors":{"hers":"ada","his":"bob","done":"bob"},
+		"state":{"hers/b":{"x":1},"his/b":{"x":1},"done/b":{"locked":true}}}`))
+	if err != nil || err2 != nil {
+		t.Fatal(err, err2)
+	}
+	for name, c := range map[string]struct{ write, left, broken string }{
+		"allowed":   {`{"his/b":{"x":2}}`, `{"his/b":{"x":2}}`, ""},
+		"role":      {`{"hers/b":{"x":2},"his/b":{"x":2}}`, `{"his/b":{"x":2}}`, rules.ByRole},
+		"no change": {`{"hers/b":{"x":1}}`, ``, ""},
+		"lock":      {`{"done/b":{"_exists":false}}`, ``, rules.ByLock},
+		"count":     {`{"m/b":{"_exists":true},"n/b":{"_exists":true}}`, `{"m/b":{"_exists":true}}`, rules.MaxEntities},
+		"cycle":     {`{"his/b":{"parent":"his"}}`, `{"his/b":{"parent":"his"}},{"his/b":{"parent":null}}`, rules.Cycle},
+	} {
+		for sanitize, left := range map[bool]string{true: c.left, false: c.write} {
+			d, l := document.Open(room), enginetest.Patches(t, c.write)
+			v := new(Checker).Check(d, set, &Write{Document: l, Presence: new(protocol.List), Role: set.Role("student"), Subject: "bob", Sanitize: sanitize})
+			broken := ""
+			for _, r := range v.Refusals {
+				broken += cmp.Or(r.Violation, new(rules.Violation)).Rule
+			}
+			enginetest.Compare(t, name, []string{string(v.Document.Raw), broken}, []string{"[" + left + "]", c.broken})
+			enginetest.Compare(t, name+": the write", string(patch.Encode(l.Patches)), "["+c.write+"]")
+			enginetest.Compare(t, name+": the document", enginetest.JSON(t, d.Snapshot()), enginetest.JSON(t, room))
+		}
+	}
+}

@@ -1,0 +1,245 @@
+package resync
+
+import (
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+const (
+	// maxFills bounds [meta.Record.Fills]. The values from an evicted answer count as edits, so no later
+	// answer overrides them.
+	maxFills = 64
+	// maxSame bounds [meta.Fill.Same].
+	maxSame = 128
+)
+
+// Merge is an answer, sorted. The room takes a value only if its own value is older than the timestamp that the
+// client saw. So an answer never overrides a later edit or deletion, and of two answers the answer that saw more
+// wins, in either order.
+//
+// The room commits Lost, calls [Merge.Record], commits Edits, and sends the client [Merge.Corrections].
+type Merge struct {
+	Lost  protocol.ComponentPatches // the state that the room had lost
+	Edits protocol.ComponentPatches // the client's own edits of that state; see [Pending.Own]
+
+	doc   *document.Document
+	saw   int64
+	since int64 // the client agrees with the room up to here
+	own   map[uint64]bool
+	sawOf map[int64]int64 // for the timestamp of each earlier merge, the timestamp that its client had seen
+
+	superseded bool // the room has been restored or deleted since the client saw it
+	erased     bool // the room has been erased since, so it takes nothing at all
+
+	// These describe the earlier answers about the same gap.
+	outranked    bool            // an earlier answer saw at least as much
+	confirmed    map[uint32]bool // the fields in which an answer that saw more agreed with the room
+	allConfirmed bool            // such an answer agreed in too many fields to list
+
+	same       []uint32 // the fields in which this answer agrees with the room
+	mismatches []mismatch
+}
+
+// mismatch is a component of which the client may show another state than the room has.
+type mismatch struct {
+	key    []byte
+	whole  bool
+	fields [][]byte // the rejected fields; any field written after Merge.since is corrected too
+}
+
+// MergeAnswer sorts a client's answer. It may change the answer's entries.
+func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List) *Merge {
+	m := newMerge(d, r)
+	for _, p := range patch.Entries(answer) {
+		m.add(p)
+	}
+	return m
+}
+
+func newMerge(d *document.Document, r *Pending) *Merge {
+	since, _ := d.Gaps.Agreed(float64(r.Saw))
+	record := d.Record()
+	m := &Merge{doc: d, saw: r.Saw, since: min(int64(since), r.Saw-1), own: map[uint64]bool{}, sawOf: map[int64]int64{}, confirmed: map[uint32]bool{}}
+	m.superseded, m.erased = r.Saw < record.Superseded, r.Saw < record.Erased
+	for _, h := range r.Own {
+		m.own[h] = true
+	}
+	for _, earlier := range record.Fills {
+		if earlier.At != 0 {
+			m.sawOf[earlier.At] = earlier.Saw
+		}
+		if theirs, _ := d.Gaps.Agreed(float64(earlier.Saw)); theirs == since && earlier.Saw >= r.Saw {
+			m.outranked, m.allConfirmed = true, m.allConfirmed || earlier.All && earlier.Saw > r.Saw
+			for _, h := range earlier.Same {
+				m.confirmed[h] = m.confirmed[h] || earlier.Saw > r.Saw
+			}
+		}
+	}
+	return m
+}
+
+// recency returns how recent a value is that the room wrote at a timestamp. A value from an earlier merge is only
+// as recent as the state that its client saw.
+func (m *Merge) recency(timestamp int64) int64 {
+	if saw, merged := m.sawOf[timestamp]; merged {
+		return saw
+	}
+	return timestamp
+}
+
+// roomWins reports whether a field that the room wrote at timestamp wins against the answer.
+func (m *Merge) roomWins(key, field []byte, timestamp int64) bool {
+	return m.superseded || m.recency(timestamp) >= m.saw || m.allConfirmed || m.confirmed[uint32(patch.Hash(key, field))]
+}
+
+// roomWinsAny reports whether any field of a component wins against the answer.
+func (m *Merge) roomWinsAny(c *document.Component, key []byte) bool {
+	for field := range c.Fields() {
+		if m.roomWins(key, []byte(field.Name), field.Timestamp) {
+			return true
+		}
+	}
+	return false
+}
+
+// noteEqual notes that the answer has the room's value for a field.
+func (m *Merge) noteEqual(key, field []byte) {
+	if len(m.same) <= maxSame {
+		m.same = append(m.same, uint32(patch.Hash(key, field)))
+	}
+}
+
+// mayReplace reports whether the answer may create or delete a component. c is nil if the room has
+// never had it.
+func (m *Merge) mayReplace(c *document.Component, key []byte) bool {
+	if patch.IsSingleton(key) { // a restore deletes no singleton, so it does not explain why this singleton is missing
+		return c == nil || m.doc.WrittenAt(c, patch.ExistsTrue.Name) < m.saw
+	}
+	if c == nil {
+		return !m.superseded
+	}
+	return !m.roomWinsAny(c, key)
+}
+
+// add sorts one entry of the answer.
+func (m *Merge) add(p *protocol.ComponentPatch) {
+	c, singleton := m.doc.Get(p.Key), patch.IsSingleton(p.Key)
+	alive := c != nil && c.IsLive()
+	p.Fields = slices.DeleteFunc(p.Fields, patch.IsDelta) // deltas are unacknowledged edits, which the client also sends separately
+	switch {
+	case m.erased:
+		if alive || !singleton {
+			m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
+		}
+	case alive && singleton && p.Exists == protocol.Creates && m.doc.Value(c, patch.ExistsTrue.Name).IsZero():
+		m.completeSingleton(c, p)
+	case alive && p.Exists != protocol.Deletes:
+		m.mergeFields(c, p)
+	case p.Exists == protocol.Deletes && singleton:
+		if alive {
+			m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
+		}
+	case p.Exists == protocol.Deletes && c != nil && !alive:
+		m.noteEqual(p.Key, patch.ExistsTrue.Name)
+	case p.Exists != protocol.Updates && m.own[patch.Hash(p.Key, nil)]:
+		m.Edits = append(m.Edits, *p)
+	case m.mayReplace(c, p.Key) && (p.Exists != protocol.Updates || singleton):
+		m.Lost = append(m.Lost, *p)
+		m.Edits = patch.AppendUpdate(m.Edits, p.Key, slices.DeleteFunc(slices.Clone(p.Fields), func(field protocol.Field) bool {
+			return !m.own[patch.Hash(p.Key, field.Name)]
+		}))
+		if c != nil && !alive && c.WrittenAfter(m.since) { // the client has just been sent the tombstone
+			m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
+		}
+	case !singleton && (c != nil || p.Exists == protocol.Creates):
+		m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
+	}
+}
+
+// completeSingleton takes a whole singleton of which the room has only some later edits, and keeps those edits.
+func (m *Merge) completeSingleton(c *document.Component, p *protocol.ComponentPatch) {
+	edits := c.AsFields()[1:]
+	p.Fields = slices.DeleteFunc(p.Fields, func(field protocol.Field) bool { return !m.doc.Value(c, field.Name).IsZero() })
+	m.Lost = append(m.Lost, protocol.ComponentPatch{Key: p.Key, Exists: protocol.Creates, Fields: slices.Concat(p.Fields, edits)})
+	m.Edits = patch.AppendUpdate(m.Edits, p.Key, edits)
+	m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
+}
+
+// mergeFields sorts the fields of a component that both the room and the answer have.
+func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
+	var lost, edits []protocol.Field
+	created := m.doc.WrittenAt(c, patch.ExistsTrue.Name)
+	wrong := mismatch{key: p.Key, whole: created > m.since}
+	for _, field := range p.Fields {
+		at := m.doc.WrittenAt(c, field.Name)
+		if at == document.NoTimestamp {
+			at = created
+		}
+		switch {
+		case patch.IsExists(field) || m.doc.Value(c, field.Name).EqualInJS(field.Value):
+			m.noteEqual(p.Key, field.Name)
+			wrong.whole = wrong.whole && !patch.IsVersion(field) // nothing to migrate
+		case m.own[patch.Hash(p.Key, field.Name)]:
+			edits = append(edits, field)
+		case patch.IsSingleton(p.Key) && m.doc.Value(c, field.Name).IsZero(): // no correction can remove a singleton's field
+			lost = append(lost, field)
+		case m.roomWins(p.Key, field.Name, at):
+			wrong.whole, wrong.fields = wrong.whole || patch.IsVersion(field), append(wrong.fields, field.Name)
+		case patch.IsVersion(field) && p.Exists == protocol.Creates && !document.NamesAllFields(m.doc, p, c):
+			// The client has migrated the component, and the answer lacks the fields that have a new name.
+		default:
+			lost = append(lost, field)
+		}
+	}
+	if wrong.fields != nil || edits != nil || c.WrittenAfter(m.since) {
+		m.mismatches = append(m.mismatches, wrong)
+	}
+	m.Lost, m.Edits = patch.AppendUpdate(m.Lost, p.Key, lost), patch.AppendUpdate(m.Edits, p.Key, edits)
+}
+
+// Record adds the answer to the room's record, so that later answers are ranked against it. wrote says whether
+// the document's latest change is the commit of Lost.
+func (m *Merge) Record(wrote bool) {
+	r, fill := m.doc.Record(), meta.Fill{Saw: m.saw, Same: m.same}
+	if len(m.same) > maxSame {
+		fill.Same, fill.All = nil, true
+	}
+	if wrote {
+		fill.At = m.doc.Timestamp()
+	} else if m.superseded || m.outranked {
+		return
+	}
+	r.Fills = append(slices.Clone(r.Fills[max(0, len(r.Fills)+1-maxFills):]), fill)
+	m.doc.SetRecord(r)
+}
+
+// Corrections returns the state to send to the client once the answer has been committed. notWhole has the sorted
+// keys of the components that must be sent as updates.
+func (m *Merge) Corrections(notWhole []string) (list document.Parts) {
+	for _, wrong := range m.mismatches {
+		c := m.doc.Live(wrong.key)
+		_, edited := slices.BinarySearch(notWhole, string(wrong.key))
+		switch {
+		case c == nil:
+			c = document.Missing(string(wrong.key))
+		case !wrong.whole || edited:
+			refused := map[string]bool{}
+			for _, name := range wrong.fields {
+				refused[string(name)] = true
+			}
+			part := document.NewPart(c.Key)
+			for field := range c.Values() {
+				if field.Timestamp > m.since || refused[field.Name] {
+					part.AddToPart(*field)
+				}
+			}
+			c = part
+		}
+		list = append(list, c)
+	}
+	return list
+}

@@ -1,0 +1,78 @@
+// Package resync gets back the changes that a room has lost, as in a crash. It knows the document, but no session
+// and no role.
+//
+// A room that may have lost changes has a gap in its timestamps. A client that reconnects with a timestamp in the
+// gap is asked to resync. Its answer is not an edit: it is the state that the client saw at that timestamp, often
+// the whole document, and it may come days later. So the room merges the answer, and takes only values that are
+// newer than its own.
+//
+//	trust.go     Reconnect: whether a client has seen lost changes, and whether its answer may bypass its role
+//	pending.go   what the room remembers while it waits for an answer
+//	merge.go     which values of an answer the room takes, and which the client must be corrected about
+//	archived.go  the same merge, for a lost state that the archive supplies
+//
+// The package changes only a document's gaps and record. It returns patches, which the room checks and commits
+// like any other write.
+package resync
+
+import (
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Pending is a resync that a client has yet to answer. It is immutable, because a checkpoint may share it. A nil
+// Pending means that no answer is expected.
+type Pending struct {
+	// Saw is the timestamp with which the client reconnected.
+	Saw int64 `json:"saw"`
+	// Own has hashes of the fields whose values in the answer will be the client's own edits, and not its memory of the room.
+	Own []uint64 `json:"own,omitempty"`
+}
+
+// maxOwn bounds [Pending.Own]. Further fields are treated like the rest of the answer.
+const maxOwn = 4096
+
+// WithEdits notes the client's edits that may have no effect yet, because they build on lost state: deltas, and
+// updates to missing components. The answer will have their results.
+func (r *Pending) WithEdits(d *document.Document, l *protocol.List) *Pending {
+	if r == nil {
+		return nil
+	}
+	own := slices.Clip(r.Own)
+	for _, p := range patch.Entries(l) {
+		missing := d.Live(p.Key) == nil
+		for _, f := range p.Fields {
+			if p.Exists != protocol.Updates || !missing && !f.IsDelta || len(own) == maxOwn {
+				continue
+			}
+			if h := patch.Hash(p.Key, f.Name); !slices.Contains(own, h) {
+				own = append(own, h)
+			}
+		}
+	}
+	return &Pending{r.Saw, own}
+}
+
+// WithForbidden notes an edit that the client's role forbids, so that the edit cannot come back as lost state.
+func (r *Pending) WithForbidden(p *protocol.ComponentPatch) *Pending {
+	if r == nil || len(r.Own) == maxOwn {
+		return r
+	}
+	own := slices.Clip(r.Own)
+	if p.Exists != protocol.Updates {
+		own = append(own, patch.Hash(p.Key, nil))
+	}
+	for _, f := range p.Fields {
+		own = append(own, patch.Hash(p.Key, f.Name))
+	}
+	return &Pending{r.Saw, own[:min(len(own), maxOwn)]}
+}
+
+// Trusted reports whether the lost state in the answer is exempt from the client's role. It is not if the room
+// has lost count of the client's own edits.
+func (r *Pending) Trusted(d *document.Document, now int64) bool {
+	return len(r.Own) < maxOwn && inTrustedGap(d, float64(r.Saw), now)
+}

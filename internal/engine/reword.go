@@ -1,0 +1,116 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// A client does not read a patch quite as the document does:
+//
+//   - It takes an entry with _exists: true for a whole component. It resets the fields that the entry
+//     lacks, migrates the entry from its _version, and expands no delta in it.
+//   - It takes any other entry for an update, and never migrates that.
+//   - It ignores the deletion of a singleton, and goes on sending updates to it.
+//
+// So patches are reworded, before they are applied, until they mean the same to both. The result is stored and
+// broadcast, so unlike the workarounds of package clientview, rewording cannot differ between sessions.
+
+// maxCopied limits the bytes of a stored component or value that are copied into a client's write.
+const maxCopied = 64 << 10
+
+// keepSingletons rewords a write so that it deletes no singleton, and so that an update creates a singleton that is
+// missing. The writer may then show those singletons wrongly, so it is sent them.
+func keepSingletons(d *document.Document, w *patch.Write) {
+	l, byClient := &w.Document, !w.From(patch.Backend)
+	var reworded protocol.ComponentPatches
+	var created map[string]bool // by an earlier patch of the list
+	deletes := false
+	for _, p := range patch.Entries(l) {
+		if !patch.IsSingleton(p.Key) {
+			continue
+		}
+		c, was := d.Get(p.Key), p.Exists
+		missing := (c == nil || !c.IsLive()) && !created[string(p.Key)]
+		switch {
+		case was == protocol.Updates && missing && len(p.Fields) > 0:
+			createSingleton(d, p, c, byClient)
+		case was != protocol.Deletes:
+		case byClient && !missing && len(l.Patches) == 1 && c.FieldsSize() <= maxCopied:
+			p.Exists, p.Fields = protocol.Creates, c.AsFields() // a client's undo deletes singletons, and stores the tombstone
+		default:
+			deletes = true
+		}
+		if p.Exists == protocol.Creates {
+			created = patch.With(created, p.Key)
+		}
+		if p.Exists != was {
+			reworded = append(reworded, protocol.ComponentPatch{Key: p.Key})
+		}
+	}
+	if deletes {
+		patch.Omit(l, func(p protocol.ComponentPatch) bool { return p.Exists == protocol.Deletes && patch.IsSingleton(p.Key) })
+	} else if reworded != nil {
+		patch.Reencode(l)
+	}
+	if w.From(patch.OwnEdit) {
+		w.CorrectWhole(reworded...)
+	}
+}
+
+// createSingleton makes an update create its singleton. dead is the singleton's tombstone, or nil.
+func createSingleton(d *document.Document, p *protocol.ComponentPatch, dead *document.Component, byClient bool) {
+	p.Exists, p.Fields = protocol.Creates, slices.DeleteFunc(p.Fields, patch.IsExists)
+	if (dead == nil || d.IsErased(dead)) && byClient {
+		return // clients have the singleton from their initial state, and would migrate it again if it had _exists
+	}
+	p.Fields = append(p.Fields, patch.ExistsTrue)
+	if v := d.Value(dead, []byte(patch.VersionName)); !v.IsZero() && !slices.ContainsFunc(p.Fields, patch.IsVersion) {
+		p.Fields = append(p.Fields, protocol.Field{Name: []byte(patch.VersionName), Value: v.AppendJSON(nil)})
+	}
+}
+
+// partsAsUpdates rewords a backend's write: an entry that creates only a part of an existing component becomes an
+// update. Clients still need the whole component if the write sets its version, or creates it with a delta.
+func partsAsUpdates(d *document.Document, w *patch.Write) {
+	l := &w.Document
+	repeated := repeatedKeys(l)
+	exists := map[string]bool{} // of the repeated keys, after the earlier patches of the list
+	needed := map[string]bool{}
+	reworded := false
+	for _, p := range patch.Entries(l) {
+		key, c := string(p.Key), d.Live(p.Key)
+		alive, seen := exists[key]
+		alive = alive || !seen && c != nil
+		deltas := slices.ContainsFunc(p.Fields, patch.IsDelta)
+		if p.Exists == protocol.Creates && alive && (deltas || repeated[key] || !document.NamesAllFields(d, p, c)) {
+			p.Exists, p.Fields, reworded = protocol.Updates, slices.DeleteFunc(p.Fields, patch.IsExists), true
+		}
+		switch {
+		case needed[key]:
+		case p.Exists == protocol.Creates && deltas, p.Exists == protocol.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion):
+			needed[key], w.ResendWhole = true, append(w.ResendWhole, key)
+		}
+		if p.Exists != protocol.Updates && repeated[key] {
+			exists[key] = p.Exists == protocol.Creates
+		}
+	}
+	if reworded {
+		patch.Reencode(l)
+	}
+}
+
+// repeatedKeys maps each key in l to whether several patches name it.
+func repeatedKeys(l *protocol.List) map[string]bool {
+	if len(l.Patches) < 2 {
+		return nil
+	}
+	repeated := map[string]bool{}
+	for _, p := range patch.Entries(l) {
+		_, seen := repeated[string(p.Key)]
+		repeated[string(p.Key)] = seen
+	}
+	return repeated
+}

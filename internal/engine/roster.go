@@ -1,0 +1,126 @@
+package engine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// roster is the sessions of a room.
+type roster struct {
+	sessions  map[string]*session
+	clients   map[string]*client
+	hidden    int // the number of hidden sessions; see [IsHidden]
+	observers observers
+}
+
+// client is the state shared by all sessions with the same clientId.
+type client struct {
+	id       string
+	quoted   []byte // as JSON
+	sessions []*session
+	presence *document.Document // nil until first announced
+}
+
+// visible is the number of sessions that clients see.
+func (r *roster) visible() int { return len(r.sessions) - r.hidden }
+
+// sorted returns the sessions by id, so that effects have the same order in every replay.
+func (r *roster) sorted() []*session {
+	return slices.SortedFunc(maps.Values(r.sessions), func(a, b *session) int { return strings.Compare(a.id, b.id) })
+}
+
+// kick closes the sessions that match.
+func (r *roster) kick(matches func(*session) bool, why protocol.Close) {
+	for _, x := range r.sorted() {
+		if matches(x) {
+			x.cause = CauseKicked
+			x.close(why)
+		}
+	}
+}
+
+func (s *State) join(e *Event) {
+	if len(s.roster.sessions) >= s.limits.MaxSessions {
+		s.out.close(e.Session, protocol.CloseRoomFull)
+		return
+	}
+	if why := s.Bars(e.Client, e.Now); why != nil {
+		s.out.close(e.Session, *why)
+		return
+	}
+	x := s.addSession(e.Session, e.Client, e.Grant)
+	if s.limits.has(withHistory) {
+		x.subject = AuthorOf(e.Grant)
+	}
+	if d := s.presence.ofOthers(x.client); d != nil {
+		s.out.sendDiff(x.id, d)
+	}
+	s.broadcastCount(x)
+	s.roster.announceJoin(&s.out, x)
+}
+
+// addSession adds a session to its client, which may be new. It sends nothing.
+func (s *State) addSession(id, clientID string, grant Grant) *session {
+	r := &s.roster
+	c := r.clients[clientID]
+	if c == nil {
+		c = &client{id: clientID, quoted: protocol.AppendQuoted(nil, clientID)}
+		r.clients[clientID] = c
+	}
+	x := &session{id: id, room: s, client: c, grant: granted{grant.Permission, grant.Metadata, grant.Role}}
+	x.view = s.views.Join(x, !IsHidden(id))
+	c.addSession(x)
+	if r.sessions[id] = x; IsHidden(id) {
+		r.hidden++
+	}
+	if x.observes() {
+		r.observers = append(r.observers, x)
+	}
+	return x
+}
+
+func (s *State) leave(x *session) {
+	r, c, leaves := &s.roster, x.client, func(other *session) bool { return other == x }
+	if delete(r.sessions, x.id); IsHidden(x.id) {
+		r.hidden, r.observers = r.hidden-1, slices.DeleteFunc(r.observers, leaves)
+	}
+	x.view.Leave()
+	if c.sessions = slices.DeleteFunc(c.sessions, leaves); len(c.sessions) == 0 {
+		delete(r.clients, c.id)
+		r.observers.sendLeft(&s.out, c)
+	}
+	if gone := s.presence.remove(x); gone != nil {
+		// Unlike other presence, this frame must not be delayed or dropped, so it is not built by protocol.Broadcast.
+		text := patch.Encode(patch.ListOf(gone).Patches)
+		b := append(protocol.BeginPatch(c.quoted, len(text)), `,"ephemeralPatches":`...)
+		s.out.broadcast("", protocol.Seal(append(append(b, text...), '}')))
+	}
+	s.broadcastCount(x)
+}
+
+func (s *State) regrant(x *session, g *Grant) {
+	x.grant.Permission, x.subject = g.Permission, cmp.Or(g.Subject, x.subject)
+	if g.Role != SameRole {
+		x.grant.Role = g.Role
+	}
+	if g.Metadata != nil {
+		if x.grant.Metadata = g.Metadata; len(g.Metadata) == 0 {
+			x.grant.Metadata = nil
+		}
+		s.roster.observers.sendJoined(&s.out, x)
+	}
+}
+
+// broadcastCount broadcasts the session count after a session joins or leaves, unless that session is
+// hidden.
+func (s *State) broadcastCount(x *session) {
+	if !IsHidden(x.id) {
+		s.out.broadcast("", protocol.ClientCount(s.roster.visible()))
+	}
+}

@@ -1,0 +1,41 @@
+package undo
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/enginetest"
+)
+
+// room/history has the laws of reverts, on random histories.
+func TestWhatARevertOfBobKeeps(t *testing.T) {
+	const note, arrow = `{"a/b":{"_exists":true,"x":1}}`, `{"arrow/b":{"_exists":true,"to":"a"}}`
+	for name, c := range map[string]struct {
+		history       []string
+		patches, kept string
+	}{
+		"an edit":           {[]string{"ada" + note, `bob{"a/b":{"x":2}}`}, note, ""},
+		"an overwritten":    {[]string{"ada" + note, `bob{"a/b":{"x":2}}`, `ada{"a/b":{"x":3}}`}, "", `"a/b"`},
+		"a deletion":        {[]string{"ada" + note, `bob{"a/b":{"_exists":false}}`}, note, ""},
+		"a creation":        {[]string{"bob" + note, `ada{"other/b":{"_exists":true}}`}, `{"a/b":{"_exists":false}}`, ""},
+		"an adopted entity": {[]string{"bob" + note, `ada{"a/b":{"x":3}}`}, "", `"a/b"`},
+		"a linked entity":   {[]string{"bob" + note, "ada" + arrow}, "", `"a/b"`},
+	} {
+		for _, late := range []bool{false, true} { // whether Ada's last change comes after the plan
+			d, planner := document.New(), NewPlanner()
+			for i, line := range c.history {
+				change := &document.Change{Before: int64(i), Timestamp: int64(i + 1), Kind: document.ChangeEdit, Subject: line[:3], Patches: []byte("[" + line[3:] + "]")}
+				enginetest.Compare(t, name, d.Replay(change), nil)
+				if !late || i == 0 || change.By("bob") {
+					enginetest.Compare(t, name, planner.Follow(change, change.By("bob")), nil)
+				}
+			}
+			plan, kept := planner.Plan()
+			r, err := Rebase(d, plan, Options{Upto: planner.Timestamp(), KeepReferences: true})
+			got := []any{err, string(document.Difference(r.From, r.To)), strings.Join(append(kept, r.Skipped...), "")}
+			enginetest.Compare(t, fmt.Sprint(name, ", late: ", late), got, []any{nil, "[" + c.patches + "]", c.kept})
+		}
+	}
+}
