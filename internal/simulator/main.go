@@ -20,7 +20,10 @@ package main
 
 import (
 	"bufio"
+	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -85,21 +88,29 @@ func serveStory(n *node, commands *bufio.Scanner) bool {
 // events collects the output. It is safe for concurrent use.
 type events struct {
 	mu    sync.Mutex
-	lines []byte
+	lines map[string][]byte // by ID
 }
 
-func (e *events) add(words ...string) {
+func (e *events) add(kind, id string, words ...string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.lines = append(append(e.lines, strings.ReplaceAll(strings.Join(words, "\t"), "\n", " ")...), '\n')
+	if e.lines == nil {
+		e.lines = map[string][]byte{}
+	}
+	e.lines[id] = fmt.Appendf(e.lines[id], "%s\t%s\t%s\n", kind, id, strings.ReplaceAll(strings.Join(words, "\t"), "\n", " "))
 }
 
+// flush writes the events sorted by ID. The order between two sockets would otherwise depend on the scheduler and on
+// the order of maps.
 func (e *events) flush() {
-	e.add(".")
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	must(os.Stdout.Write(e.lines))
-	e.lines = e.lines[:0]
+	var text []byte
+	for _, id := range slices.Sorted(maps.Keys(e.lines)) {
+		text = append(text, e.lines[id]...)
+	}
+	must(os.Stdout.Write(append(text, ".\n"...)))
+	clear(e.lines)
 }
 
 // check ends the program on an error. The judge reports that as a failure of the story.
