@@ -43,6 +43,24 @@ export function deletionCancelled(finding: ScreenFinding): boolean {
   return finding.field === '_exists' && frames.at(-1)?.value === false && frames.at(-2)?.value === true && (returned || isFromPage(frames.at(-2)!))
 }
 
+/** The page lacks a component whose deletion the room has lost, and has no tombstone with which to answer the resync. */
+export function cancelledDeletionLost({ page, key, field, expected }: ScreenFinding): boolean {
+  return field === '_exists' && expected === true && page.cancelled.has(key) && page.log.some(({ type }) => type === 'resync')
+}
+
+/** After its answer to a resync, the page was sent null for a parent that it had set offline. */
+export function ignoredClearedLink(finding: ScreenFinding): boolean {
+  const { page, key, field, actual, expected } = finding
+  const ignored = mentions(finding).some(({ sent, value, unsent }) => !sent && value === null && unsent[key]?.parent === actual)
+  return field === 'parent' && expected === null && ignored && page.log.some(isAnswer)
+}
+
+/** The page lacks a component, of which it was sent an update before it answered a resync with that update. */
+export function answeredWithUpdateOfDeleted({ page: { log }, key, field, expected }: ScreenFinding): boolean {
+  const updates = log.filter(({ documentPatches = [] }) => documentPatches.some((patch) => patch[key] && !('_exists' in patch[key])))
+  return field === '_exists' && expected === true && updates.some(isAnswer) && !updates[0].sent
+}
+
 /** The page has sent one link of its cycle, and another page has sent another link. */
 export function linksCrossed({ log, cycles }: Page): boolean {
   const links = log.filter(({ documentPatches = [] }) => documentPatches.some((patch) => [...cycles].some((key) => patch[key]?.parent)))

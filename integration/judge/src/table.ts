@@ -44,6 +44,7 @@ export const table = {
     room: ({ field, actual, expected, cause }) => field === 'width' && actual === Number(expected) * 10 && cause.kind === 'edit' && cause.author !== 'server',
     screen: ({ field, actual, expected, room }) => field === 'width' && expected === Number(actual) * 10 && room.kind === 'edit' && room.author !== 'server',
   },
+  'older-version-unchecked': { limit: 'a component of an older `_version` has a value outside its type' },
   'undo-forgets-deletion': { limit: 'a page undoes its edit of a component that someone has deleted since' },
   'undo-makes-cycle': { limit: 'a page undoes a move, and the earlier parent is now inside the frame' },
   'initial-state': { limit: 'a page without persistence has an `initialState`' },
@@ -84,7 +85,7 @@ export const table = {
   },
   'deletion-after-whole': {
     fault: 'A page ignores a deletion that follows the whole component between two frames, and cannot supply it after a loss. Only after its own corrections does the server repeat the deletion.',
-    screen: signs.deletionCancelled,
+    screen: (finding) => signs.deletionCancelled(finding) || signs.cancelledDeletionLost(finding),
     room: ({ key, field, actual, unchanged, returned, answer }) => field === '_exists' && actual && unchanged && returned?.page.cancelled.has(key) && !answer?.[key],
   },
   'unset-field-uncorrected': {
@@ -120,6 +121,14 @@ export const table = {
   'correction-resets-offline-edit': {
     fault: 'After a resync, a page may be sent a whole component while it still ignores its offline edits, and then resets the edited fields.',
     screen: signs.resetByWholeCorrection,
+  },
+  'answer-correction-ignored': {
+    fault: "If a page's answer to a resync closes a cycle with its own offline edit, the page ignores the correction, which is not sent again.",
+    screen: signs.ignoredClearedLink,
+  },
+  'update-hides-deletion': {
+    fault: 'A returning page may get an update of a component whose deletion the room has lost. It then neither supplies the deletion nor is sent the component.',
+    screen: signs.answeredWithUpdateOfDeleted,
   },
   'link-before-entity': {
     fault: 'A link is not sent again when a page or a script creates its entity for the first time, so open pages keep null.',

@@ -3,7 +3,7 @@ import { boardKey, template } from '../app'
 import type { Snapshot } from '../backend'
 import { Failure, refute } from '../failure'
 import type { Story } from '../story'
-import { describe, differences, equal, isKnown, json, valueIn, viewOf } from '../view'
+import { describe, differences, equal, isKnown, json, kindOf, valueIn, viewOf } from '../view'
 import type { Patch } from '../view'
 import { move, need, needRole } from './move'
 import { recreate, undoing } from './undoing'
@@ -74,10 +74,11 @@ export const recklessPatch = move('the backend recklessly patches {patch}', asyn
 })
 
 /** The rules decide how the patched components are repaired on their way. No other component may change. */
-export const recklessRestore = move('the backend restores the room with the reckless changes {patch}', async ({ mode, backend, oracle, now }, patch) => {
+export const recklessRestore = move('the backend restores the room with the reckless changes {patch}', async ({ allowances, mode, backend, oracle, now }, patch) => {
   need(mode.rules, 'this mode has no rules')
   const state = { ...now.snapshot.state }
   for (const [key, fields] of Object.entries(patch)) state[key] = fields._exists === false ? fields : { ...state[key], ...fields }
+  allowances.avoid('older-version-unchecked', Object.keys(patch).some((key) => kindOf(key) === 'Badge' && 'level' in state[key] && !state[key]._version))
   await backend.restore(json({ timestamp: 1, state }))
   await oracle.changed('restore', (model, after) => {
     const [repaired, view] = [viewOf(after.state), { ...now.view }]

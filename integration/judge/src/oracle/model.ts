@@ -36,7 +36,9 @@ function edited(key: string, c: Component, data: Fields, edit: number): Componen
   const fields = materializeFields(c.values ?? (key === boardKey ? blankBoard : {}), data)
   // A page migrates only a whole component.
   const values = seen(key, data._exists ? fields : { ...fields, _version: 'mm' })
-  return { values, edits: mapValues({ _exists: true, ...values }, (_, name) => (name in data || name === '_exists' ? edit : (c.edits[name] ?? 0))) }
+  // A creation also writes the defaults of the fields that it lacks. A singleton has had its defaults since its deletion.
+  const unnamed = c.values ? 0 : key === boardKey ? c.edits._exists : edit
+  return { values, edits: mapValues({ _exists: true, ...values }, (_, name) => (name in data || name === '_exists' ? edit : (c.edits[name] ?? unnamed))) }
 }
 
 /** Returns two versions of a component as one, with the later value of each field. */

@@ -72,7 +72,11 @@ function overwritten(key: string, effects: Effect[]): boolean {
   const now = effects.at(-1)!.after
   if (!before || !after || !now || effects.some((later) => later.moment.index > moment.index && later.moment.author === moment.author)) return false
   // A singleton loses no field, and is not listed for that.
-  const undoable = fields.filter((name) => key !== boardKey || name in moment.parent!.snapshot.state[key])
+  const startOfRun = (name: string) => {
+    const writes = effects.filter((effect) => effect.moment.index <= moment.index && (effect.selected || effect.fields.includes(name)))
+    return writes[writes.findLastIndex(({ selected }) => !selected) + 1].moment.parent!
+  }
+  const undoable = fields.filter((name) => key !== boardKey || storedFields(startOfRun(name), key).includes(name))
   return undoable.some((name) => !equal(after[name], now[name]) && !equal(before[name], now[name]))
 }
 

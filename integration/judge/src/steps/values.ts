@@ -118,8 +118,7 @@ export function recklessPatch(author: Author): Patch {
       return random.pick(random.oneIn(3) && !oddNames.includes(name) ? rightValues(author, view, like, name) : anything)
     }
     patch[key] = Object.fromEntries([...(creates ? [['_exists', true]] : []), ...names.map((name) => [name, value(name)])]) as Fields
-    // The schema does not describe the values of an older version.
-    if (creates && kindOf(key) === 'Badge') patch[key]._version = random.pick(['same', 'newer', 7])
+    if (creates && kindOf(key) === 'Badge' && author.story.allowances.use('older-version-unchecked')) patch[key]._version = random.pick(['same', 'newer', 7])
   }
   return patch
 }
