@@ -5,7 +5,7 @@ import type { Logged, Page } from './browser/page'
 import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
-import { equal, hasEntity, idOf, isLink, valueIn } from './view'
+import { equal, hasEntity, idOf, isEmpty, isLink, valueIn } from './view'
 
 /** Returns the frames that name the wrong field, each with its value. */
 function mentions({ page, key, field }: ScreenFinding): (Logged & { value: unknown })[] {
@@ -61,10 +61,23 @@ export function answeredWithUpdateOfDeleted({ page: { log }, key, field, expecte
   return field === '_exists' && expected === true && updates.some(isAnswer) && !updates[0].sent
 }
 
-/** The page has sent one link of its cycle, and another page has sent another link. */
+/** The page has supplied a deletion in vain, and the last frame with the component that it has got since is only an update. */
+export function gotUpdateOfDeleted({ page: { log, returnedWith }, key, field, expected }: ScreenFinding): boolean {
+  const last = log.flatMap(({ sent, documentPatches = [] }) => (sent ? [] : documentPatches)).findLast((patch) => key in patch)
+  const supplied = log.some((frame) => isAnswer(frame) && frame.documentPatches?.[0][key]?._exists === false)
+  return field === '_exists' && expected === true && supplied && !isEmpty(returnedWith) && last !== undefined && !('_exists' in last[key])
+}
+
+/** A restricted page that had seen more, and had seen the component, has answered before and has left the room's tombstone. */
+export function deletionConfirmed({ key, field, expected, unchanged, returned, timeline, mode }: RoomFinding): boolean {
+  const confirms = ({ lost, role, held, snapshot }: Moment) => !lost && role !== 'teacher' && held?.view[key] && held.index > (returned?.held?.index ?? Infinity) && snapshot.state[key]?._exists === false
+  return Boolean(mode.roles && field === '_exists' && expected && unchanged && timeline.moments.some(confirms))
+}
+
+/** The page has sent one link of its cycle, and another page or the backend has sent another link. */
 export function linksCrossed({ log, cycles }: Page): boolean {
   const links = log.filter(({ documentPatches = [] }) => documentPatches.some((patch) => [...cycles].some((key) => patch[key]?.parent)))
-  return links.some(({ sent }) => sent) && links.some(isFromPage)
+  return links.some(({ sent }) => sent) && links.some(({ sent, clientId }) => !sent && clientId !== '')
 }
 
 /** The room has taken another page's answer, and there was a loss between the moments that the two pages had seen. */

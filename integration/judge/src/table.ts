@@ -64,7 +64,7 @@ export const table = {
   tug: { limit: 'two people change one field within a fifth of a second', screen: signs.crossedInBuffer },
   'offline-edit-masks': { limit: 'someone changes a field just as a page returns that changed it offline', screen: signs.maskedByOfflineEdit },
   'deltas-cross': { limit: 'a page changes a buffer before it has the change that someone else has made', screen: signs.deltaMetOtherList },
-  'frames-cross': { limit: 'two live pages drag two frames into each other within one round trip', cycle: signs.linksCrossed },
+  'frames-cross': { limit: 'two pages, or a page and a backend, put two frames into each other within one round trip', cycle: signs.linksCrossed },
   'correction-cut-off': {
     limit: 'the connection ends before a refused or crossed edit is corrected',
     screen: (finding) => signs.leftUnjudged(finding.page, finding.key, finding.field) || signs.suppliedUnshownEdit(finding),
@@ -129,6 +129,15 @@ export const table = {
   'update-hides-deletion': {
     fault: 'A returning page may get an update of a component whose deletion the room has lost. It then neither supplies the deletion nor is sent the component.',
     screen: signs.answeredWithUpdateOfDeleted,
+  },
+  'pending-component-as-update': {
+    fault: 'A component with a pending correction is sent as an update after a resync, even to a page that lacks it. The page gets it whole only after its next message.',
+    screen: signs.gotUpdateOfDeleted,
+    remedy: 'move the cursor',
+  },
+  'refused-deletion-confirms': {
+    fault: "A refused offline deletion in a page's answer counts as confirming the room's older tombstone, so a page that saw less cannot supply the component.",
+    room: signs.deletionConfirmed,
   },
   'link-before-entity': {
     fault: 'A link is not sent again when a page or a script creates its entity for the first time, so open pages keep null.',

@@ -110,7 +110,9 @@ export class RoomOracle {
       const mend = (key: string) => ({ ...stored[key], ...filtered(patch[key], (value, name) => !isLax(name, value)) })
       patch = client.reckless ? stored : mapValues(patch, (_, key) => mend(key))
     }
-    this.model.edit(patch)
+    // A whole component also writes the default of each field that neither it nor the room has.
+    const defaults = (key: string) => filtered(this.now.view[key] ?? {}, (_, name) => key !== boardKey && !(name in (after.state[key] ?? {})))
+    this.model.edit(mapValues(patch, (data, key) => (data._exists ? { ...defaults(key), ...data } : data)))
     this.taken.push(patch)
     return patch
   }
