@@ -250,6 +250,7 @@ test-simulator: ## run the cluster's simulator at full length, and its mutants
 test-benchmarks: ## run every Go benchmark once
 	$(INSTALL) redis-server -- go test -run '^$$' -bench . -benchtime 1x -timeout 10m \
 	  $(sort $(dir $(addprefix ./,$(shell git grep -l '^func Benchmark' -- '*_test.go' ':!integration'))))
+	cd integration && go test -run '^$$' -bench . -benchtime 1x ./bench
 
 # The tests start whatever is called redis-server. The simulator (replog) starts none.
 .PHONY: test-valkey
@@ -398,11 +399,11 @@ fuzz: ## fuzz every target for FUZZTIME (default 30s)
 
 .PHONY: bench
 bench: build test-deps ## benchmark Weft against the published server (BENCH='--rounds 1' for options)
-	cd integration && go run ./bench --weft $(abspath $(BIN)) $(BENCH)
+	cd integration && go run ./bench node --weft $(abspath $(BIN)) $(BENCH)
 
 .PHONY: size
 size: build ## measure the cost of sockets, rooms and edits, for capacity planning (3 min)
-	cd integration && go run ./size --weft $(abspath $(BIN))
+	cd integration && go run ./bench size --weft $(abspath $(BIN))
 
 .PHONY: cluster
 cluster: build ## run Redis, three nodes and a load balancer locally, with the playground (needs redis-server, haproxy)
@@ -426,15 +427,15 @@ compose: image .env ## start compose.yaml: two nodes, a load balancer, Redis and
 
 .PHONY: bench-cluster
 bench-cluster: build ## benchmark three nodes that share a Redis (BENCH='--rounds 1' for options)
-	cd integration && go run ./benchcluster --weft $(abspath $(BIN)) $(BENCH)
+	cd integration && go run ./bench cluster --weft $(abspath $(BIN)) $(BENCH)
 
 .PHONY: bench-archive
 bench-archive: build ## benchmark a cluster with and without an archive (BENCH='--help' for options)
-	cd integration && go run ./bencharchive --weft $(abspath $(BIN)) $(BENCH)
+	cd integration && go run ./bench archive --weft $(abspath $(BIN)) $(BENCH)
 
 .PHONY: bench-history
 bench-history: ## measure the size of history and the time to read it (needs only Go)
-	cd integration && go run ./bencharchive --history $(BENCH)
+	cd integration && go run ./bench history $(BENCH)
 
 .PHONY: image
 image: bin/linux-$(IMAGE_ARCH)/weft bin/ca-certificates.crt ## build the container image weft:VERSION and weft:latest, also as bin/weft-image.tar

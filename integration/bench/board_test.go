@@ -13,12 +13,7 @@ import (
 	"github.com/weftsync/weft/room/rulesfile"
 )
 
-type silentSocket struct{}
-
-func (silentSocket) Send(protocol.Frame)  {}
-func (silentSocket) Close(protocol.Close) {}
-
-// BenchmarkBoardMemory weighs the board of 500 shapes after a page has drawn it: without rules or authors, and
+// BenchmarkBoardMemory weighs the board of 500 shapes after a client has drawn it: without rules or authors, and
 // in a classroom.
 func BenchmarkBoardMemory(b *testing.B) {
 	var board struct{ State json.RawMessage }

@@ -173,6 +173,19 @@ func NewSingle(weft, dir string, args ...string) (*Node, error) {
 	return n, nil
 }
 
+// NewPublished returns the published server, which a script runs under Node with its rooms in dir. Its only address is Addr.
+func NewPublished(script, dir string, args ...string) (*Node, error) {
+	addr, err := program.FreeAddr()
+	if err != nil {
+		return nil, err
+	}
+	_, port, _ := net.SplitHostPort(addr) // program.FreeAddr returns a valid address
+	n := &Node{Program: Program{Name: "published"}, Addr: addr}
+	n.args = append([]string{"node", script, "--port", port, "--data", dir}, args...)
+	n.ready = func(context.Context) bool { return strings.Contains(n.Log.String(), "listening on "+port) }
+	return n, nil
+}
+
 func newRedis(dir string, logs *logs) (*Redis, error) {
 	path, err := find("redis-server")
 	if err != nil {

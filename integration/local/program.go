@@ -16,6 +16,7 @@ import (
 type Program struct {
 	// Fixed after construction.
 	Name  string
+	Env   []string // added to the environment; set it before Start
 	args  []string // including the program
 	out   io.Writer
 	ready func(context.Context) bool
@@ -31,6 +32,7 @@ const (
 // Start starts the process and waits until it is ready. On error it is not left running.
 func (p *Program) Start(ctx context.Context) (err error) {
 	cmd := exec.Command(p.args[0], p.args[1:]...)
+	cmd.Env = program.Environment(p.Env...)
 	if p.out != nil {
 		cmd.Stdout = p.out
 	}
