@@ -3,4 +3,8 @@ import ts from 'typescript-eslint'
 
 export default ts.config(js.configs.recommended, ts.configs.recommendedTypeChecked, {
   languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: `${import.meta.dirname}/..` } },
+}, {
+  // The scene and the views import the connection, so an import in the other direction would close a cycle.
+  files: ['playground/src/{session,wire,past}.ts'],
+  rules: { 'no-restricted-imports': ['error', { patterns: ['./*', '!./components', '!./past', '!./place', '!./token', '!./wire'] }] },
 })

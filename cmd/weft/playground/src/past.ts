@@ -1,11 +1,12 @@
 // Reads a room's earlier moments from the server that served the page.
-import { Scene } from './scene'
 
 export interface Moment {
   timestamp: number
   /** In milliseconds; within a burst of work, an estimate. */
   time: number
 }
+
+type State = Record<string, Record<string, unknown>>
 
 interface Page {
   items: { kind: string; from: number; to: number; startedAt: string; endedAt: string }[]
@@ -55,8 +56,8 @@ export class Past {
     return Array.from(times, ([timestamp, time]) => ({ timestamp, time })).sort((a, b) => a.timestamp - b.timestamp).slice(0, -1)
   }
 
-  async scene({ timestamp }: Moment): Promise<Scene> {
-    return Scene.of((await this.read<{ state: Record<string, Record<string, unknown>> }>(`document?at=${timestamp}`)).state)
+  async state({ timestamp }: Moment): Promise<State> {
+    return (await this.read<{ state: State }>(`document?at=${timestamp}`)).state
   }
 
   private async read<T>(route: string): Promise<T> {

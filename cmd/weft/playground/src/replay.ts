@@ -3,7 +3,7 @@
 import type { Painter } from './paint'
 import { type Moment, Past } from './past'
 import type { Place } from './place'
-import type { Scene } from './scene'
+import { Scene } from './scene'
 import type { Selection } from './selection'
 import type { Session } from './session'
 import type { Tool, Tools } from './tools'
@@ -88,7 +88,7 @@ export class Replay {
       const wanted = moments[slider.valueAsNumber]
       if (!wanted) return this.leave()
       if (wanted !== this.shown) {
-        const scene = await this.past.scene(wanted)
+        const scene = Scene.of(await this.past.state(wanted))
         if (this.moments === moments) this.show(scene, wanted)
       } else if (this.playing) {
         await new Promise((resolve) => setTimeout(resolve, stepTime))
