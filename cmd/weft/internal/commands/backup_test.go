@@ -34,11 +34,7 @@ func must(t *testing.T, errs ...error) {
 // fails runs a command that must exit with 1, and returns what it prints.
 func fails(t *testing.T, args ...string) string {
 	t.Helper()
-	code, out, stderr := weft.Run(t, nil, args...)
-	if code != cli.ExitFailed {
-		t.Errorf("%q: status %d, %q, %q", args, code, out, stderr)
-	}
-	return out + stderr
+	return exits(t, cli.ExitFailed, args...)
 }
 
 // site is a server for a test to back up or to import to.

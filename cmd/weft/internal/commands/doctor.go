@@ -15,7 +15,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/authz/jwtauth"
-	"github.com/weftsync/weft/cluster"
 	client "github.com/weftsync/weft/cmd/weft/internal/api"
 	"github.com/weftsync/weft/cmd/weft/internal/canary"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
@@ -60,7 +59,7 @@ func (o *doctorOptions) table() settings.Table {
 		{Name: "token", FlagOnly: true, Kind: settings.Text(&o.token, "TOKEN"), Secret: true, Usage: "token for that room; by default one is signed with the server's secret"},
 		{Name: "client", FlagOnly: true, Kind: settings.Filled(&o.client, "ID"), Default: "weft-doctor", Usage: "client that the token is for, if the server checks it: see auth-client-claim"},
 	}}, o.server.group(), {Heading: "Server settings", Settings: append([]*settings.Setting{
-		{Name: "redis-url", Kind: settings.Parsed(&c.Redis, "URL", redisOrNone), Secret: true, Usage: "Redis of the cluster"},
+		{Name: "redis-url", Kind: settings.Parsed(&c.Redis, "URL", settings.RedisOrNone), Secret: true, Usage: "Redis of the cluster"},
 		{Name: "redis-url-file", Kind: settings.Text(&o.redisFile, "FILE"), Usage: "file with the redis-url"},
 		{Name: "redis-ca-file", Kind: settings.Text(&o.caFile, "FILE"), Usage: "CA certificates (PEM) for verifying Redis"},
 		{Name: "redis-cert-file", Kind: settings.Text(&o.cert.CertFile, "FILE"), Usage: settings.RedisCertUsage},
@@ -74,13 +73,6 @@ func (o *doctorOptions) table() settings.Table {
 		{Name: "max-connections", Kind: settings.Count(&o.connections, 0), Default: "0", Usage: "maximum total sockets; each needs a file descriptor"},
 		{Name: "archive-interval", Kind: settings.Duration(&o.archiveInterval, time.Millisecond), Default: "10s", Usage: "time within which a change should reach the archive"},
 	}, o.archive.Settings("archive-url", "archive of the server")...)}, o.auth.MintGroup("the server's secret, which signs the token (HS256)")}
-}
-
-func redisOrNone(text string) (*redis.UniversalOptions, error) {
-	if text == "" {
-		return nil, nil
-	}
-	return cluster.ParseRedisURL(text)
 }
 
 func (p program) doctor() cli.Command {

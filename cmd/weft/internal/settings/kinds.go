@@ -121,12 +121,15 @@ func Address(p *string) Kind {
 }
 
 // AddressOrNone is a listen address or the empty string.
-func AddressOrNone(p *string) Kind {
-	k := Address(p)
+func AddressOrNone(p *string) Kind { return orNone(p, Address(p)) }
+
+// orNone makes a kind accept an empty text, which sets *p to its zero value.
+func orNone[T any](p *T, k Kind) Kind {
 	set := k.set
 	k.set = func(text string) error {
 		if tidy(text) == "" {
-			*p = ""
+			var zero T
+			*p = zero
 			return nil
 		}
 		return set(text)
@@ -233,18 +236,7 @@ func Size(p *int, least int) Kind {
 }
 
 // SizeOrNone is a Size, or 0 if the text is empty.
-func SizeOrNone(p *int, least int) Kind {
-	k := Size(p, least)
-	set := k.set
-	k.set = func(text string) error {
-		if tidy(text) == "" {
-			*p = 0
-			return nil
-		}
-		return set(text)
-	}
-	return k
-}
+func SizeOrNone(p *int, least int) Kind { return orNone(p, Size(p, least)) }
 
 // shortSize formats n as a user would write it, such as 8MiB.
 func shortSize(n int) string {

@@ -114,7 +114,7 @@ func (o *Server) Table() Table {
 				Usage: "how long after its last use a room leaves Redis, and is only in the archive"},
 		)},
 		{"Cluster", []*Setting{
-			{Name: "redis-url", Kind: Parsed(&shared.Redis, "URL", parseRedisURL), Secret: true, Field: "cluster.Config.Redis",
+			{Name: "redis-url", Kind: Parsed(&shared.Redis, "URL", RedisOrNone), Secret: true, Field: "cluster.Config.Redis",
 				Usage: "share rooms with other nodes through this Redis, which also stores them: redis://user:password@host:6379/0, rediss:// with TLS (valkey:// and valkeys:// are the same), redis://host1,host2,host3 for a Redis Cluster (one host is enough with ?cluster=true), redis+sentinel://host1,host2/mymaster through Sentinels, unix:///run/redis.sock"},
 			{Name: "redis-url-file", Kind: Text(&o.files.redisURL, "FILE"), Field: "cluster.Config.Redis",
 				Usage: "file with the redis-url. Reloaded when it changes: new connections use the new user and password; nothing else in the URL may change"},
@@ -239,7 +239,8 @@ func (o *Server) Table() Table {
 	}
 }
 
-func parseRedisURL(text string) (*redis.UniversalOptions, error) {
+// RedisOrNone parses a Redis URL, and returns nil for an empty text.
+func RedisOrNone(text string) (*redis.UniversalOptions, error) {
 	if text == "" {
 		return nil, nil
 	}
