@@ -17,16 +17,10 @@ import (
 // their clients reconnect.
 func TestClusterBounds(t *testing.T) {
 	t.Parallel()
-	server := startRedis(t)
-	for name, test := range map[string]func(*nodes){
+	runOnSharedRedis(t, map[string]func(*nodes){
 		"LargeMessageAmongSmallOnes": testLargeMessageAmongSmallOnes,
 		"UnreadStream":               testUnreadStream,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(newNodes(t, server))
-		})
-	}
+	})
 }
 
 // While Redis is down, a session stops reading at its bound and loses nothing.
@@ -35,8 +29,7 @@ func TestClusterReadingStopsWhileRedisIsDown(t *testing.T) {
 	server := startRedis(t)
 	c := newNodes(t, server)
 	a := c.join("a", func(config *cluster.Config) { config.MaxSessionBytes = 100 << 10 })
-	p := c.visit(a, "room", "p")
-	p.enter(0)
+	p := c.enter(a, "room", "p")
 	server.Pause(t)
 	const edits = 200
 	var received atomic.Int64
@@ -80,10 +73,8 @@ func testLargeMessageAmongSmallOnes(c *nodes) {
 	a := c.join("a", bound)
 	b := c.join("b", bound)
 	c.settle(a, b)
-	small := c.visit(a, "room", "small")
-	small.enter(0)
-	large := c.visit(b, "room", "large")
-	large.enter(0)
+	small := c.enter(a, "room", "small")
+	large := c.enter(b, "room", "large")
 	stop := make(chan struct{})
 	var busy sync.WaitGroup
 	busy.Go(func() {
@@ -107,32 +98,8 @@ func testLargeMessageAmongSmallOnes(c *nodes) {
 // 1013, and reconnecting clients get everything.
 func testUnreadStream(c *nodes) {
 	bound := func(config *cluster.Config) { config.MaxOutBytes = 200 << 10 }
-	a := c.join("a", bound)
-	b := c.join("b", bound)
-	c.settle(a, b)
-	busy, roomID := c.roomOf(a, "busy"), c.roomOf(a, "room")
-	for partitionOf(busy) == partitionOf(roomID) {
-		roomID = c.roomOf(a, roomID+"x")
-	}
-	stuck := c.visit(b, busy, "stuck")
-	stuck.enter(0)
-	other := c.visit(a, busy, "other")
-	other.enter(0)
-	reader := c.visit(b, roomID, "reader")
-	reader.enter(0)
-	writer := c.visit(a, roomID, "writer")
-	writer.enter(0)
-	let := make(chan struct{})
-	var once sync.Once
-	blocked := make(chan struct{})
-	stuck.mu.Lock()
-	stuck.onSend = func() {
-		once.Do(func() { close(blocked) })
-		<-let
-	}
-	stuck.mu.Unlock()
-	other.point("x")
-	<-blocked
+	a, b, roomID := c.pair(bound)
+	reader, writer, resume := c.stallStream(a, b, roomID)
 	long := strings.Repeat("x", 1000)
 	for i := range 3000 {
 		writer.say(fmt.Sprintf(`{"type":"patch","messageId":"m%d","documentPatches":[{"k%d":{"_exists":true,"x":%q}}]}`, i, i, long))
@@ -148,7 +115,7 @@ func testUnreadStream(c *nodes) {
 	if err != nil || memory > 1400<<10 {
 		c.Errorf("the stream takes %d bytes, %v", memory, err)
 	}
-	close(let)
+	resume()
 	reader.isClosed(1013)
 	writer.isOpen()
 	if got := len(c.document(b, roomID)); got != 3000 {

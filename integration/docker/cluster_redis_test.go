@@ -32,8 +32,7 @@ func TestClusterRedisIsEmptied(t *testing.T) {
 	if err := c.db.FlushAll(t.Context()).Err(); err != nil {
 		t.Fatal(err)
 	}
-	again := c.visit(a, roomID, "again")
-	again.enter(0)
+	again := c.enter(a, roomID, "again")
 	again.drawn("after")
 	for _, n := range []*cluster.Node{a, b} {
 		if got := c.document(n, roomID); len(got) != 3 {
@@ -56,8 +55,7 @@ func TestClusterLostTailOfIdleRoom(t *testing.T) {
 	server := startRedis(t)
 	c := newNodes(t, server)
 	a, b, roomID := c.pair(func(config *cluster.Config) { config.SaveInterval = time.Hour })
-	p := c.visit(b, roomID, "p")
-	p.enter(0)
+	p := c.enter(b, roomID, "p")
 	for i := range 5 {
 		p.drawn(fmt.Sprint("k", i))
 	}
@@ -101,21 +99,19 @@ func TestClusterNodeIsIsolated(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
 	c := newNodes(t, server)
-	wire := startPipe(t, server.addr(redisPort))
+	wire := startProxy(t, server)
 	a := c.join("a", nil)
 	direct := c.url
-	c.url = "redis://" + wire.listener.Addr().String()
+	c.url = "redis://" + wire.Addr()
 	b := c.join("b", nil)
 	c.url = direct
 	c.settle(a, b)
 	roomID := c.roomOf(b, "room")
-	pb := c.visit(b, roomID, "pb")
-	pb.enter(0)
+	pb := c.enter(b, roomID, "pb")
 	pb.drawn("k")
 	pb.point("here")
 	pb.gets(`"ack","messageId":"here"`)
-	pa := c.visit(a, roomID, "pa")
-	pa.enter(0)
+	pa := c.enter(a, roomID, "pa")
 	pa.gets(`"k"`)
 	before := b.Stats().Node
 	wire.Sever()
@@ -128,6 +124,7 @@ func TestClusterNodeIsIsolated(t *testing.T) {
 	if pb.count(`"later"`) != 0 { // it may still forward what arrives over links
 		t.Errorf("the isolated node sent %q", pb.all())
 	}
+	wire.Redirect(server.addr(redisPort)) // closes the stalled connections, so that their data is lost
 	wire.Heal()
 	pb.isClosed(1012)
 	poll.Until(t, "the node to start a new incarnation", func() bool { return b.Stats().Node != before && b.Ready() })
@@ -144,8 +141,8 @@ func TestClusterLeaveWhileRejoining(t *testing.T) {
 	t.Parallel()
 	server := startRedis(t)
 	c := newNodes(t, server)
-	wire := startPipe(t, server.addr(redisPort))
-	c.url = "redis://" + wire.listener.Addr().String()
+	wire := startProxy(t, server)
+	c.url = "redis://" + wire.Addr()
 	var failed atomic.Bool
 	a := c.join("a", func(config *cluster.Config) {
 		config.Logger = slog.New(slog.NewTextHandler(testLog{t}, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
@@ -158,8 +155,7 @@ func TestClusterLeaveWhileRejoining(t *testing.T) {
 			return a
 		}}))
 	})
-	p := c.visit(a, "room", "p")
-	p.enter(0)
+	p := c.enter(a, "room", "p")
 	if err := c.db.ZAdd(t.Context(), c.key("leases"), redis.Z{Score: 1, Member: "!" + a.Stats().Node}).Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -215,8 +211,7 @@ func TestClusterLeavesNothingBehind(t *testing.T) {
 		a, b := c.join("a", nil), c.join("b", nil)
 		c.settle(a, b)
 		for i := range 50 {
-			p := c.visit(a, fmt.Sprint("room", i), "p")
-			p.enter(0)
+			p := c.enter(a, fmt.Sprint("room", i), "p")
 			p.drawn("k")
 		}
 		for _, n := range []*cluster.Node{a, b} {

@@ -20,8 +20,7 @@ import (
 // A room behaves the same on several nodes as on one.
 func TestClusterRooms(t *testing.T) {
 	t.Parallel()
-	server := startRedis(t)
-	for name, test := range map[string]func(*nodes){
+	runOnSharedRedis(t, map[string]func(*nodes){
 		"Presence":     testClusterPresence,
 		"Order":        testClusterOrder,
 		"Readonly":     testClusterReadonly,
@@ -34,12 +33,7 @@ func TestClusterRooms(t *testing.T) {
 		"Resync":       testClusterResync,
 		"Unreadable":   testClusterUnreadableCheckpoint,
 		"AllAtOnce":    testClusterAllAtOnce,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(newNodes(t, server))
-		})
-	}
+	})
 }
 
 // pair starts two nodes and finds a room that the first one owns.
@@ -52,8 +46,7 @@ func (c *nodes) pair(change func(*cluster.Config)) (a, b *cluster.Node, roomID s
 
 func testClusterPresence(c *nodes) {
 	a, b, roomID := c.pair(nil)
-	alice := c.visit(a, roomID, "alice")
-	alice.enter(0)
+	alice := c.enter(a, roomID, "alice")
 	alice.point("here")
 	alice.gets(`"ack","messageId":"here"`)
 	bob := c.visit(b, roomID, "bob")
@@ -68,8 +61,7 @@ func testClusterPresence(c *nodes) {
 	alice.gets(`{"type":"clientCount","count":1}`)
 
 	// A whole node leaves, in this case the room's owner.
-	carol := c.visit(b, roomID, "carol")
-	carol.enter(0)
+	carol := c.enter(b, roomID, "carol")
 	carol.point("everywhere")
 	carol.gets(`"ack"`)
 	carol.forget()
@@ -131,8 +123,7 @@ func testClusterOrder(c *nodes) {
 
 func testClusterReadonly(c *nodes) {
 	a, b, roomID := c.pair(nil)
-	writer := c.visit(a, roomID, "writer")
-	writer.enter(0)
+	writer := c.enter(a, roomID, "writer")
 	reader := c.visitAs(b, roomID, room.ConnectOptions{Client: "reader", Grant: room.Grant{Permission: room.ReadOnly}})
 	reader.enter(0)
 	reader.drawn("no")
@@ -161,8 +152,7 @@ func testClusterSessions(c *nodes) {
 	meta := json.RawMessage(`{"name":"Ada"}`)
 	ada := c.visitAs(a, roomID, room.ConnectOptions{Client: "ada", Grant: room.Grant{Permission: room.ReadWrite, Metadata: meta}})
 	ada.enter(0)
-	bob := c.visit(b, roomID, "bob")
-	bob.enter(0)
+	bob := c.enter(b, roomID, "bob")
 	for _, n := range []*cluster.Node{a, b, d} {
 		list, err := n.Sessions(c.Context(), roomID)
 		if err != nil || len(list) != 2 {
@@ -279,16 +269,14 @@ func testClusterRoomFull(c *nodes) {
 	}
 	second.session.Leave()
 	first.gets(`{"type":"clientCount","count":1}`)
-	fourth := c.visit(b, roomID, "fourth")
-	fourth.enter(0)
+	c.enter(b, roomID, "fourth")
 	first.isOpen()
 }
 
 // An empty room is unloaded and stays in Redis until it is used again.
 func testClusterIdleRooms(c *nodes) {
 	a, b, roomID := c.pair(func(config *cluster.Config) { config.RoomIdleTimeout = 100 * time.Millisecond })
-	p := c.visit(b, roomID, "p")
-	p.enter(0)
+	p := c.enter(b, roomID, "p")
 	p.drawn("k")
 	poll.Until(c, "the room to be counted", func() bool { return a.Stats().Rooms+b.Stats().Rooms == 1 })
 	p.session.Leave()
@@ -297,8 +285,7 @@ func testClusterIdleRooms(c *nodes) {
 		n, err := c.db.XLen(c.Context(), c.key("{p%d}:log", partitionOf(roomID))).Result()
 		return err == nil && n == 0
 	})
-	again := c.visit(a, roomID, "again")
-	again.enter(0)
+	again := c.enter(a, roomID, "again")
 	again.gets(`"k":{"_exists":true}`)
 	again.drawn("k2")
 	again.gets(`"timestamp":2`)
@@ -331,11 +318,9 @@ func testClusterOddNames(c *nodes) {
 // sockets.
 func testClusterSameName(c *nodes) {
 	a := c.join("same", nil)
-	pa := c.visit(a, "room", "pa")
-	pa.enter(0)
+	pa := c.enter(a, "room", "pa")
 	b := c.join("same", nil)
-	pb := c.visit(b, "room", "pb")
-	pb.enter(0)
+	pb := c.enter(b, "room", "pb")
 	poll.Until(c, "one of them to own everything", func() bool {
 		return a.Stats().OwnedPartitions+b.Stats().OwnedPartitions == 271 && (a.Stats().OwnedPartitions == 0 || b.Stats().OwnedPartitions == 0)
 	})
@@ -363,8 +348,7 @@ func testClusterResync(c *nodes) {
 // unaffected.
 func testClusterUnreadableCheckpoint(c *nodes) {
 	a, b, roomID := c.pair(func(config *cluster.Config) { config.RoomIdleTimeout = 100 * time.Millisecond })
-	p := c.visit(b, roomID, "p")
-	p.enter(0)
+	p := c.enter(b, roomID, "p")
 	p.drawn("k")
 	p.session.Leave()
 	poll.Until(c, "the room to leave memory", func() bool { return a.Stats().Rooms+b.Stats().Rooms == 0 && a.Stats().Saves > 0 })
@@ -410,8 +394,7 @@ func testClusterAllAtOnce(c *nodes) {
 	all.Wait()
 	c.gossip = nil
 	d := c.join("d", nil)
-	p := c.visit(d, roomID, "p")
-	p.enter(0)
+	p := c.enter(d, roomID, "p")
 	p.gets(`"k0":`)
 	p.gets(`"k1":`)
 	poll.Until(c, "the departed sessions to be removed", func() bool {

@@ -3,6 +3,7 @@ package docker
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/weftsync/weft/cluster"
@@ -12,52 +13,40 @@ import (
 // Nodes communicate through Redis streams, which are bounded and may be read late.
 func TestClusterStreams(t *testing.T) {
 	t.Parallel()
-	server := startRedis(t)
-	for name, test := range map[string]func(*nodes){
+	runOnSharedRedis(t, map[string]func(*nodes){
 		"OwnerChangesWhileTheStreamWaits": testOwnerChangesWhileTheStreamWaits,
 		"LargeDiffs":                      testLargeDiffs,
 		"SlowRoom":                        testSlowRoom,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(newNodes(t, server))
-		})
+	})
+}
+
+// stallStream connects a writer to a room's owner and a reader to the edge node. It then blocks a socket
+// of another partition, so that the edge does not read its stream until resume is called.
+func (c *nodes) stallStream(owner, edge *cluster.Node, roomID string) (reader, writer *person, resume func()) {
+	c.Helper()
+	busy := c.roomOf(owner, "busy")
+	for partitionOf(busy) == partitionOf(roomID) {
+		busy = c.roomOf(owner, busy+"x")
 	}
+	stuck, other := c.enter(edge, busy, "stuck"), c.enter(owner, busy, "other")
+	reader, writer = c.enter(edge, roomID, "reader"), c.enter(owner, roomID, "writer")
+	blocked, resumed := make(chan struct{}), make(chan struct{})
+	stuck.mu.Lock()
+	stuck.onSend = sync.OnceFunc(func() {
+		close(blocked)
+		<-resumed
+	})
+	stuck.mu.Unlock()
+	other.point("x")
+	<-blocked
+	return reader, writer, func() { close(resumed) }
 }
 
 // A node that takes over a partition sends to its own sockets directly. Outputs of the previous
 // owner that are still in the node's stream must arrive first.
 func testOwnerChangesWhileTheStreamWaits(c *nodes) {
-	a := c.join("a", nil)
-	b := c.join("b", nil)
-	c.settle(a, b)
-	busy, roomID := c.roomOf(a, "busy"), c.roomOf(a, "room")
-	for partitionOf(busy) == partitionOf(roomID) {
-		roomID = c.roomOf(a, roomID+"x")
-	}
-
-	stuck := c.visit(b, busy, "stuck")
-	stuck.enter(0)
-	other := c.visit(a, busy, "other")
-	other.enter(0)
-	reader := c.visit(b, roomID, "reader")
-	reader.enter(0)
-	writer := c.visit(a, roomID, "writer")
-	writer.enter(0)
-
-	let := make(chan struct{})
-	blocked := make(chan struct{}, 1)
-	stuck.mu.Lock()
-	stuck.onSend = func() {
-		select {
-		case blocked <- struct{}{}:
-		default:
-		}
-		<-let
-	}
-	stuck.mu.Unlock()
-	other.point("x") // from here on b's stream is not read
-	<-blocked
+	a, b, roomID := c.pair(nil)
+	reader, writer, resume := c.stallStream(a, b, roomID)
 	for i := range 20 {
 		writer.point(fmt.Sprint("p", i))
 		writer.gets(fmt.Sprintf(`"ack","messageId":"p%d"`, i))
@@ -75,7 +64,7 @@ func testOwnerChangesWhileTheStreamWaits(c *nodes) {
 		}
 	}()
 	poll.Until(c, "b to admit its third session", func() bool { return b.Stats().Sessions == 3 })
-	close(let)
+	resume()
 	third := <-thirds
 	if third == nil {
 		return
@@ -101,8 +90,7 @@ func testLargeDiffs(c *nodes) {
 	b := c.join("b", bound)
 	c.settle(a, b)
 	roomID := c.roomOf(a, "large")
-	writer := c.visit(a, roomID, "writer")
-	writer.enter(0)
+	writer := c.enter(a, roomID, "writer")
 	long := strings.Repeat("x", 1<<20)
 	for i := range 12 {
 		writer.say(fmt.Sprintf(`{"type":"patch","messageId":"m%d","documentPatches":[{"k%d":{"_exists":true,"x":%q}}]}`, i, i, long))
@@ -136,8 +124,7 @@ func testSlowRoom(c *nodes) {
 	a := c.join("a", nil)
 	readers := c.watchReads(a)
 	reading := func(argument string) bool { hot, cold := readers.mention(argument); return hot || cold }
-	writer := c.visit(a, "slow", "writer")
-	writer.enter(0)
+	writer := c.enter(a, "slow", "writer")
 	let := make(chan struct{})
 	blocked := make(chan struct{}, 1)
 	writer.mu.Lock()

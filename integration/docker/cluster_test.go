@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/cluster"
+	"github.com/weftsync/weft/integration/docker/faults"
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -157,6 +157,14 @@ func (c *nodes) visit(n *cluster.Node, roomID, client string) *person {
 	return c.visitAs(n, roomID, room.ConnectOptions{Client: client, Grant: room.Grant{Permission: room.ReadWrite}})
 }
 
+// enter is like visit, and also waits until the client has received the room.
+func (c *nodes) enter(n *cluster.Node, roomID, client string) *person {
+	c.Helper()
+	p := c.visit(n, roomID, client)
+	p.enter(0)
+	return p
+}
+
 // tryToVisit is like visit but returns the error.
 func (c *nodes) tryToVisit(n *cluster.Node, roomID, client string) (*person, error) {
 	p := &person{TB: c.TB}
@@ -296,101 +304,23 @@ func (c *nodes) document(n *cluster.Node, roomID string) map[string]json.RawMess
 	return keys
 }
 
-// pipe is a TCP proxy. Once it is cut, existing and new connections hang in both directions.
-type pipe struct {
-	listener net.Listener
-	to       string
-	mu       sync.Mutex
-	severed  bool
-	conns    []net.Conn
-	running  sync.WaitGroup
+// runOnSharedRedis runs subtests in parallel, each with a cluster of its own in the same Redis.
+func runOnSharedRedis(t *testing.T, tests map[string]func(*nodes)) {
+	server := startRedis(t)
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(newNodes(t, server))
+		})
+	}
 }
 
-func startPipe(t testing.TB, to string) *pipe {
+func startProxy(t testing.TB, to *redisServer) *faults.RedisProxy {
 	t.Helper()
-	l, err := net.Listen("tcp", loopback+":0")
+	proxy, err := faults.NewRedisProxy(to.addr(redisPort))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &pipe{listener: l, to: to}
-	p.running.Go(p.accept)
-	t.Cleanup(func() {
-		l.Close()
-		p.mu.Lock()
-		for _, c := range p.conns {
-			c.Close()
-		}
-		p.mu.Unlock()
-		p.running.Wait()
-	})
-	return p
-}
-
-// Sever silently stops all traffic through the pipe.
-func (p *pipe) Sever() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.severed = true
-}
-
-// Heal lets new connections through; those that hung are closed.
-func (p *pipe) Heal() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.severed = false
-	for _, c := range p.conns {
-		c.Close()
-	}
-	p.conns = nil
-}
-
-func (p *pipe) isSevered() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.severed
-}
-
-func (p *pipe) accept() {
-	for {
-		in, err := p.listener.Accept()
-		if err != nil {
-			return
-		}
-		p.mu.Lock()
-		p.conns = append(p.conns, in)
-		severed := p.severed
-		p.mu.Unlock()
-		if severed {
-			continue
-		}
-		out, err := net.Dial("tcp", p.to)
-		if err != nil {
-			in.Close()
-			continue
-		}
-		p.mu.Lock()
-		p.conns = append(p.conns, out)
-		p.mu.Unlock()
-		p.running.Go(func() { p.carry(in, out) })
-		p.running.Go(func() { p.carry(out, in) })
-	}
-}
-
-func (p *pipe) carry(from, to net.Conn) {
-	defer func() {
-		if !p.isSevered() { // or the other end would notice
-			from.Close()
-			to.Close()
-		}
-	}()
-	b := make([]byte, 64<<10)
-	for {
-		n, err := from.Read(b)
-		if err != nil || p.isSevered() {
-			return
-		}
-		if _, err := to.Write(b[:n]); err != nil {
-			return
-		}
-	}
+	t.Cleanup(proxy.Close)
+	return proxy
 }

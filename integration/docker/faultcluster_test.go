@@ -82,7 +82,7 @@ func (c *faultCluster) startAll(t *testing.T) *faultCluster {
 	seed := uint64(time.Now().UnixNano())
 	c.random = rand.New(rand.NewPCG(seed, 0))
 	t.Logf("choices come from seed %d", seed)
-	c.pollEvery = lasts(t, glanceEvery, lookEvery)
+	c.pollEvery = shortOrLong(t, glanceEvery, lookEvery)
 	c.ownership = faults.WatchOwnership(c.client, "weft:", c.pollEvery, func() time.Duration { return 0 })
 	t.Cleanup(func() { c.ownership.Close() })
 	for i := range clusterSize {

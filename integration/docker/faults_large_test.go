@@ -24,7 +24,7 @@ func faultAOFTruncated(t *testing.T, r *report) {
 	c.begin(t, load)
 	// An edge closes sockets on a gap that it cannot fill, as after a failover.
 	c.mayClose = append(c.mayClose, faults.Window{To: time.Hour})
-	for range times(t, 2, 10) {
+	for range shortOrLong(t, 2, 10) {
 		file := redis.appendOnlyFile(t)
 		then, err := os.Stat(file)
 		if err != nil {
@@ -56,7 +56,7 @@ func faultLostTogether(t *testing.T, r *report) {
 		urls = append(urls, "ws://"+n.Addr+"/")
 	}
 	people := startClients(t, 10*time.Minute, "clients/crowd.mjs", "WEFT_URL="+strings.Join(urls, ","), "CROWD_CLIENTS=60", "CROWD_ROOMS=10")
-	for range times(t, 2, 10) {
+	for range shortOrLong(t, 2, 10) {
 		people.say(t, "mark")
 		file := redis.appendOnlyFile(t)
 		then, err := os.Stat(file)
@@ -118,7 +118,7 @@ func faultLargeMessages(t *testing.T, r *report) {
 	}
 	c.begin(t, c.usualLoad(t))
 	large, conf := c.beginLarge(t, 2<<20)
-	c.pass(t, lasts(t, 10*time.Second, time.Minute))
+	c.pass(t, shortOrLong(t, 10*time.Second, time.Minute))
 	if chaos(t) {
 		c.sendLargest(t, r)
 	}
@@ -193,7 +193,7 @@ func faultLargeJoins(t *testing.T, r *report) {
 	quiet, joining := c.joinTenAtOnce(t)
 	large, conf := c.beginLarge(t, 6<<20)
 	c.pass(t, 7*time.Second) // until every client has sent a message
-	for range times(t, 2, 20) {
+	for range shortOrLong(t, 2, 20) {
 		ctx, cancel := context.WithTimeout(t.Context(), settling)
 		var joins sync.WaitGroup
 		for _, n := range c.nodes {
@@ -224,13 +224,13 @@ func (c *faultCluster) joinTenAtOnce(t *testing.T) (quiet, joining faults.Window
 	t.Helper()
 	const room = "joined"
 	quiet.From = c.load.Since()
-	c.pass(t, lasts(t, time.Second, 10*time.Second))
+	c.pass(t, shortOrLong(t, time.Second, 10*time.Second))
 	quiet.To = c.load.Since()
 	fillRoom(t, c.ownerOf(t, room), room, 45, 1<<20)
-	c.pass(t, lasts(t, 0, 10*time.Second)) // keep the room's save out of the measurement
+	c.pass(t, shortOrLong(t, 0, 10*time.Second)) // keep the room's save out of the measurement
 	edge := c.edgeOf(t, room)
 	joining.From = c.load.Since()
-	for range times(t, 1, 10) {
+	for range shortOrLong(t, 1, 10) {
 		ctx, cancel := context.WithTimeout(t.Context(), settling)
 		var joins sync.WaitGroup
 		for i := range 10 {

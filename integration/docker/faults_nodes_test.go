@@ -11,17 +11,8 @@ import (
 	"github.com/weftsync/weft/internal/poll"
 )
 
-// times picks a fault's repeat count for a short or a long run.
-func times(t *testing.T, short, long int) int {
-	t.Helper()
-	if chaos(t) {
-		return long
-	}
-	return short
-}
-
-// lasts is like times, for durations.
-func lasts(t *testing.T, short, long time.Duration) time.Duration {
+// shortOrLong picks a fault's repeat count or duration for a short or a long run.
+func shortOrLong[T any](t *testing.T, short, long T) T {
 	t.Helper()
 	if chaos(t) {
 		return long
@@ -43,7 +34,7 @@ func faultKill(t *testing.T, r *report) {
 	c.begin(t, c.usualLoad(t))
 	var down []faults.Window
 	var takeovers faults.Waits
-	for range times(t, 3, 12) {
+	for range shortOrLong(t, 3, 12) {
 		n := c.nodes[c.random.IntN(clusterSize)]
 		owned := c.partitionsOf(n)
 		from := c.load.Since()
@@ -69,7 +60,7 @@ func faultKillTwo(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
 	var down []faults.Window
-	for i := range times(t, 2, 10) {
+	for i := range shortOrLong(t, 2, 10) {
 		owner := c.ownerOf(t, faults.RoomName("", i))
 		edge := c.nodes[(slices.Index(c.nodes, owner)+1+c.random.IntN(clusterSize-1))%clusterSize]
 		from := c.load.Since()
@@ -95,16 +86,11 @@ func faultRollingRestart(t *testing.T, r *report) {
 	c.begin(t, c.usualLoad(t))
 	var down []faults.Window
 	var ends faults.Waits
-	for range times(t, 1, 10) {
+	for range shortOrLong(t, 1, 10) {
 		for _, n := range c.nodes {
 			from := c.load.Since()
 			signal(t, n, syscall.SIGTERM)
-			ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
-			err := n.Wait(ctx)
-			cancel()
-			if err != nil {
-				t.Fatalf("%s after SIGTERM: %v", n.Name, err)
-			}
+			c.awaitEnd(t, n)
 			ends = append(ends, c.load.Since()-from)
 			c.restart(t, n, from)
 			poll.Until(t, "every node to own its part", func() bool { return c.isSpread(c.nodes) })
@@ -128,7 +114,7 @@ func faultStop(t *testing.T, r *report) {
 	var down []faults.Window
 	var takeovers faults.Waits
 	saves := watchSaves(t, c)
-	for i := range times(t, 1, 6) {
+	for i := range shortOrLong(t, 1, 6) {
 		n := c.ownerOf(t, faults.RoomName("", i))
 		owned := c.partitionsOf(n)
 		from := c.load.Since()
@@ -160,7 +146,7 @@ func faultJoinAndLeave(t *testing.T, r *report) {
 	c.pollEvery = lookEvery
 	guests := []*faultNode{c.add(t, "guest1"), c.add(t, "guest2")}
 	c.begin(t, c.usualLoad(t))
-	changes := times(t, 4, 20)
+	changes := shortOrLong(t, 4, 20)
 	var at []time.Duration
 	var leaving []*faultNode
 	for i := range changes {

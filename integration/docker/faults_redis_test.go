@@ -19,7 +19,7 @@ import (
 func faultRedisKilled(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
-	for range times(t, 1, 5) {
+	for range shortOrLong(t, 1, 5) {
 		c.redis.Kill(t)
 		c.backAgain(t, r, "until all was acked that had waited for Redis")
 		c.pass(t, 5*time.Second)
@@ -32,7 +32,7 @@ func faultRedisAway(t *testing.T, r *report) {
 	c := startFaultCluster(t)
 	c.begin(t, c.usualLoad(t))
 	c.redis.Kill(t)
-	c.pass(t, lasts(t, 5*time.Second, 30*time.Second))
+	c.pass(t, shortOrLong(t, 5*time.Second, 30*time.Second))
 	c.backAgain(t, r, "until all was acked that had waited for Redis")
 	c.finish(t, r)
 }
@@ -73,7 +73,7 @@ func faultReplica(t *testing.T, r *report) {
 	}
 	// An edge may close sockets on a gap that it cannot fill.
 	c.mayClose = append(c.mayClose, faults.Window{From: from, To: time.Hour})
-	c.pass(t, lasts(t, 4*time.Second, 20*time.Second))
+	c.pass(t, shortOrLong(t, 4*time.Second, 20*time.Second))
 	run := c.finish(t, r)
 	closed := faults.Closes(run.Recordings, nil)
 	r.note(t, "sockets closed", closed)
@@ -103,7 +103,7 @@ func faultDemoted(t *testing.T, r *report) {
 	if err := old.ReplicaOf(t.Context(), "127.0.0.1", "1").Err(); err != nil { // nothing listens there
 		t.Fatal(err)
 	}
-	c.pass(t, lasts(t, 5*time.Second, 20*time.Second))
+	c.pass(t, shortOrLong(t, 5*time.Second, 20*time.Second))
 	r.none(t, "nodes' connections left on the old master", connectionsOfNodes(t, old))
 
 	n := c.ownerOf(t, faults.RoomName("", 0))
@@ -139,18 +139,18 @@ func faultIsolatedFromRedis(t *testing.T, r *report) {
 	c.begin(t, c.usualLoad(t))
 	var takeovers faults.Waits
 	var down []faults.Window
-	for i := range times(t, 1, 3) {
+	for i := range shortOrLong(t, 1, 3) {
 		n := c.ownerOf(t, faults.RoomName("", i))
 		owned := c.partitionsOf(n)
 		from := c.load.Since()
 		n.proxy.Sever()
 		takeovers = append(takeovers, c.takeover(t, n, owned, from))
-		c.pass(t, lasts(t, 6*time.Second, 10*time.Second)-(c.load.Since()-from))
+		c.pass(t, shortOrLong(t, 6*time.Second, 10*time.Second)-(c.load.Since()-from))
 		to := c.load.Since()
 		n.proxy.Heal()
 		c.mayClose = append(c.mayClose, faults.Window{Node: n.Name, From: from, To: to + 10*time.Second})
 		down = append(down, faults.Window{Node: n.Name, From: from, To: to})
-		c.pass(t, lasts(t, 3*time.Second, 10*time.Second))
+		c.pass(t, shortOrLong(t, 3*time.Second, 10*time.Second))
 	}
 	run := c.finish(t, r)
 	r.waits(t, run, down)
@@ -168,7 +168,7 @@ func faultIsolatedFromGossip(t *testing.T, r *report) {
 	c.gossip.Sever(n.Name)
 	poll.Until(t, "the others to miss "+n.Name, func() bool { return c.members(t, 1, 2, n) })
 	r.note(t, "until the nodes had missed each other", c.load.Since()-from)
-	c.pass(t, lasts(t, 3*time.Second, 60*time.Second-(c.load.Since()-from)))
+	c.pass(t, shortOrLong(t, 3*time.Second, 60*time.Second-(c.load.Since()-from)))
 	to := c.load.Since()
 	forced := 0
 	for _, claim := range c.ownership.Claims() {
@@ -208,7 +208,7 @@ func faultNodesApart(t *testing.T, r *report) {
 		c.gossip.Sever(n.Name)
 	}
 	poll.Until(t, "outputs to go through Redis", func() bool { return emitted() > before })
-	c.pass(t, lasts(t, 3*time.Second, 30*time.Second))
+	c.pass(t, shortOrLong(t, 3*time.Second, 30*time.Second))
 	cut := faults.Window{From: from, To: c.load.Since(), Node: "nobody"}
 	w := faults.WaitsDuring(c.finish(t, r).Recordings, []faults.Window{cut})
 	r.note(t, "wait for an ack during the cut, p50", w.Percentile(50))
@@ -238,7 +238,7 @@ func faultLostReplies(t *testing.T, r *report) {
 		n.proxy.Lose(0.2, faults.IsAppend)
 	}
 	c.begin(t, c.usualLoad(t))
-	c.pass(t, lasts(t, 8*time.Second, 60*time.Second))
+	c.pass(t, shortOrLong(t, 8*time.Second, 60*time.Second))
 	lost := 0
 	for _, n := range c.nodes {
 		lost += n.proxy.Lost()
@@ -263,8 +263,8 @@ func faultStalled(t *testing.T, r *report) {
 	// Disable links, over which other nodes would send it their appends.
 	c := startFaultCluster(t, "--max-log-bytes", strconv.Itoa(maxLog), "--peer-advertise", "127.0.0.1:1")
 	load := c.usualLoad(t)
-	load.Rooms, load.ClientsPerRoom, load.PatchesPerSecond = 4, 30, times(t, 600, 2000) // with few clients, session bounds would keep the logs from filling
-	load.Pad = times(t, 3000, 1000)
+	load.Rooms, load.ClientsPerRoom, load.PatchesPerSecond = 4, 30, shortOrLong(t, 600, 2000) // with few clients, session bounds would keep the logs from filling
+	load.Pad = shortOrLong(t, 3000, 1000)
 	c.begin(t, load)
 	n := c.ownerOf(t, faults.RoomName("", 0))
 	stalled := c.partitionsOf(n)
@@ -272,7 +272,7 @@ func faultStalled(t *testing.T, r *report) {
 	from := c.load.Since()
 	n.proxy.Hold(faults.IsLogRead)
 	var most, longest int64
-	for c.load.Since() < from+lasts(t, 8*time.Second, 30*time.Second) {
+	for c.load.Since() < from+shortOrLong(t, 8*time.Second, 30*time.Second) {
 		most = max(most, c.usedMemory(t))
 		for _, p := range stalled {
 			size, err := c.redis.Client().MemoryUsage(t.Context(), fmt.Sprintf("weft:{p%d}:log", p), 0).Result()
@@ -313,10 +313,10 @@ func faultRedisFull(t *testing.T, r *report) {
 	}
 	limit(3 * c.usedMemory(t))
 	load := c.usualLoad(t)
-	load.Rooms, load.PatchesPerSecond, load.Pad = 4, times(t, 60, 240), 100_000
+	load.Rooms, load.PatchesPerSecond, load.Pad = 4, shortOrLong(t, 60, 240), 100_000
 	c.begin(t, load)
 	full, seen := func() bool { return c.metric(t, "weft_cluster_redis_full") > 0 }, 0
-	for range times(t, 1, 5) {
+	for range shortOrLong(t, 1, 5) {
 		for spike := c.load.Since() + 3*time.Second; c.load.Since() < spike; c.pass(t, 100*time.Millisecond) {
 			if full() {
 				seen++
@@ -324,7 +324,7 @@ func faultRedisFull(t *testing.T, r *report) {
 		}
 		limit(1)
 		poll.Until(t, "the nodes to notice", full)
-		c.pass(t, lasts(t, 4*time.Second, 20*time.Second))
+		c.pass(t, shortOrLong(t, 4*time.Second, 20*time.Second))
 		for _, n := range c.nodes {
 			poll.Until(t, n.Name+" to have a lease", func() bool {
 				valid, err := n.Metric(t.Context(), "weft_cluster_lease_valid")

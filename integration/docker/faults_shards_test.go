@@ -20,12 +20,12 @@ import (
 func faultReshard(t *testing.T, r *report) {
 	nodes := startRedisCluster(t, time.Minute)
 	c := startFaultClusterOn(t, nodes.url(), nodes.client)
-	load, slots := c.usualLoad(t), times(t, 1000, 5000)
+	load, slots := c.usualLoad(t), shortOrLong(t, 1000, 5000)
 	load.RoomPrefix = nodes.prefixWithin(t, load.Rooms, slots)
 	c.begin(t, load)
 	masters := nodes.masters(t)
 	from := c.load.Since()
-	for i := range times(t, 1, 6) { // redis-cli moves a master's lowest slots first
+	for i := range shortOrLong(t, 1, 6) { // redis-cli moves a master's lowest slots first
 		poll.Until(t, "the Redis nodes to agree on their slots", func() bool {
 			return exec.CommandContext(t.Context(), "redis-cli", "--cluster", "check", masters[0].addr).Run() == nil
 		})
@@ -85,7 +85,7 @@ func faultMasterStands(t *testing.T, r *report) {
 	there := faults.RoomName(prefixWith(1, 1, func(partition string) bool { return nodes.masterOf(t, partition) == stands }), 0)
 	c.begin(t, load)
 	from := c.load.Since()
-	for range times(t, 1, 3) {
+	for range shortOrLong(t, 1, 3) {
 		signal(t, stands.process, syscall.SIGSTOP)
 		var waiting sync.WaitGroup
 		for _, n := range c.nodes {
@@ -95,7 +95,7 @@ func faultMasterStands(t *testing.T, r *report) {
 				}
 			})
 		}
-		c.pass(t, lasts(t, 2*time.Second, 5*time.Second))
+		c.pass(t, shortOrLong(t, 2*time.Second, 5*time.Second))
 		ctx, cancel := context.WithTimeout(t.Context(), settling)
 		err := c.load.AwaitAcked(ctx)
 		cancel()
@@ -115,7 +115,7 @@ func faultSlotsOpen(t *testing.T, r *report) {
 	nodes := startRedisCluster(t, time.Minute)
 	c := startFaultClusterOn(t, nodes.url(), nodes.client)
 	c.begin(t, c.usualLoad(t))
-	for range times(t, 1, 3) {
+	for range shortOrLong(t, 1, 3) {
 		source := nodes.masterOf(t, "weft:leases")
 		masters := nodes.masters(t)
 		at := slices.IndexFunc(masters, func(m redisMaster) bool { return m.redisProcess == source })
@@ -132,7 +132,7 @@ func faultSlotsOpen(t *testing.T, r *report) {
 			}
 			r.within(t, "until somebody was in a new room", c.load.Since()-began, 300*time.Millisecond)
 		}
-		c.pass(t, lasts(t, 3*time.Second, 10*time.Second))
+		c.pass(t, shortOrLong(t, 3*time.Second, 10*time.Second))
 		move.finish(t)
 		r.note(t, "slots moved for", c.load.Since()-from)
 	}
@@ -218,7 +218,7 @@ func faultShard(t *testing.T, r *report) {
 	c := startFaultClusterOn(t, nodes.url(), nodes.client)
 	c.begin(t, c.usualLoad(t))
 	from := c.load.Since()
-	for range times(t, 1, 4) {
+	for range shortOrLong(t, 1, 4) {
 		master := nodes.masterOf(t, "weft:leases")
 		c.failover(t, r, master, func() bool {
 			now, err := nodes.client.MasterForKey(t.Context(), "weft:leases")
@@ -256,5 +256,5 @@ func (c *faultCluster) failover(t *testing.T, r *report, master *redisProcess, o
 	// Unreplicated writes may leave a gap that an edge cannot fill.
 	c.mayClose = append(c.mayClose, faults.Window{From: from, To: time.Hour})
 	master.start(t)
-	c.pass(t, lasts(t, 2*time.Second, 10*time.Second))
+	c.pass(t, shortOrLong(t, 2*time.Second, 10*time.Second))
 }

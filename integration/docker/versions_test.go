@@ -74,7 +74,7 @@ func upgradeAndRollBack(t *testing.T, r *report, older, newer build, archiveURL 
 	}
 	visitIdleRooms()
 	var down []faults.Window
-	for range times(t, 1, 3) {
+	for range shortOrLong(t, 1, 3) {
 		for _, build := range []build{newer, older} {
 			if archiveURL != "" {
 				poll.Within(t, settling, "the idle rooms to go cold", func() bool { return idleRoomsInRedis(t, c.client) == 0 })
@@ -82,12 +82,7 @@ func upgradeAndRollBack(t *testing.T, r *report, older, newer build, archiveURL 
 			for _, n := range c.nodes {
 				from := c.load.Since()
 				signal(t, n, syscall.SIGTERM)
-				ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
-				err := n.Wait(ctx)
-				cancel()
-				if err != nil {
-					t.Fatalf("%s after SIGTERM: %v", n.Name, err)
-				}
+				c.awaitEnd(t, n)
 				n.SetBinary(build.path)
 				c.restart(t, n, from)
 				poll.Until(t, "every node to own its part", func() bool { return c.isSpread(c.nodes) })
