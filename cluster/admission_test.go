@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/poll"
@@ -77,8 +75,7 @@ func storeLargeRooms(t *testing.T, addr string, size int, names ...string) {
 func leaveUnused(t *testing.T, addr string, n *Node, names ...string) {
 	t.Helper()
 	leave(t, n)
-	db := redis.NewClient(&redis.Options{Addr: addr})
-	defer db.Close()
+	db := clustertest.Dial(t, addr)
 	for _, name := range names { // or the next owner would load them as recently used
 		db.HDel(t.Context(), n.life.Load().Keys.Own(replog.PartitionOf(name)), "recent")
 	}

@@ -24,8 +24,7 @@ func TestASecondWriterIsRefused(t *testing.T) {
 	_, marker, err := s.objects.Get(ctx, "archive", 1<<16)
 	check(t, err)
 
-	other := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
-	defer other.Close()
+	other := clustertest.Dial(t, clustertest.StartRealRedis(t))
 	take := func() (archiver.Hold, error) {
 		return archiver.Take(ctx, archiver.StoreOf(s.direct), other, siteKeys, "staging", production.config.ClusterID, func() bool { return false })
 	}

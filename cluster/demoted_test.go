@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/poll"
 )
@@ -24,8 +22,7 @@ func TestFailoverBehindOneAddress(t *testing.T) {
 	first := clustertest.StartRealRedis(t, "--repl-diskless-sync-delay", "0")
 	host, port, _ := net.SplitHostPort(first)
 	second := clustertest.StartRealRedis(t, "--replicaof", host, port)
-	old := redis.NewClient(&redis.Options{Addr: first})
-	defer old.Close()
+	old := clustertest.Dial(t, first)
 	await := func(state string) {
 		t.Helper()
 		poll.Until(t, state, func() bool { return strings.Contains(old.Info(ctx, "replication").Val(), state) })

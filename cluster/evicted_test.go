@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -17,8 +15,7 @@ import (
 func TestKeysEvictedByRedisAreRewritten(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
-	db := redis.NewClient(&redis.Options{Addr: addr})
-	defer db.Close()
+	db := clustertest.Dial(t, addr)
 	setPolicy := func(policy string) {
 		t.Helper()
 		if err := db.ConfigSet(t.Context(), "maxmemory-policy", policy).Err(); err != nil {

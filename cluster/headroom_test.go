@@ -34,8 +34,7 @@ func setMaxMemory(t *testing.T, db *redis.Client, bytes int64) {
 func TestFullRedisRejectsOnlyAppends(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
-	db := redis.NewClient(&redis.Options{Addr: addr})
-	defer db.Close()
+	db := clustertest.Dial(t, addr)
 	k := schema.Keys{Prefix: "weft:"}
 	gossip := clustertest.FreeAddr(t)
 	a := startNode(t, addr, func(c *Config) { c.GossipListen, c.SaveInterval = gossip, time.Hour })
@@ -128,8 +127,7 @@ func TestSpikeThatFillsRedis(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			addr := clustertest.StartRealRedis(t)
-			db := redis.NewClient(&redis.Options{Addr: addr})
-			defer db.Close()
+			db := clustertest.Dial(t, addr)
 			gossip := clustertest.FreeAddr(t)
 			a := startNode(t, addr, func(c *Config) { c.GossipListen = gossip })
 			b := startNode(t, addr, func(c *Config) { c.NodeName, c.Join = "b", []string{gossip} })

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/edge"
-	"github.com/weftsync/weft/cluster/internal/lease"
+	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/poll"
@@ -26,9 +26,8 @@ func TestNewIncarnationKeepsPortsAndKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := a.Stats().Node
-	admin := redis.NewClient(&redis.Options{Addr: redisAddr})
-	defer admin.Close()
-	if err := admin.ZAdd(t.Context(), schema.Keys{Prefix: "weft:"}.Leases(), redis.Z{Score: 1, Member: lease.Tombstone(first)}).Err(); err != nil {
+	admin := clustertest.Dial(t, redisAddr)
+	if err := admin.ZAdd(t.Context(), schema.Keys{Prefix: "weft:"}.Leases(), redis.Z{Score: 1, Member: liveness.TombstonePrefix + first}).Err(); err != nil {
 		t.Fatal(err)
 	}
 	poll.Until(t, "a new incarnation", func() bool { return a.Stats().Rebirths == 1 && a.Ready() && a.Stats().Node != first })

@@ -243,8 +243,7 @@ func TestJoinWaitsForRedisToStart(t *testing.T) {
 func TestJoinWithUnfitRedis(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t, "--user", "weft", "on", ">secret", "~other:*", "+@all", "--maxmemory", "100mb")
-	admin := redis.NewClient(&redis.Options{Addr: addr})
-	defer admin.Close()
+	admin := clustertest.Dial(t, addr)
 	config := joinConfig(addr)
 	config.Redis.Username, config.Redis.Password = "weft", "secret"
 	if _, err := Join(t.Context(), config); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "~weft:*") {

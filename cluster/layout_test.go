@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -20,8 +18,7 @@ func TestOldRoomsAreNeverMissing(t *testing.T) {
 	}
 	t.Parallel()
 	ctx, addr, k := t.Context(), clustertest.StartRealRedis(t), schema.Keys{Prefix: "weft:"}
-	db := redis.NewClient(&redis.Options{Addr: addr})
-	defer db.Close()
+	db := clustertest.Dial(t, addr)
 	db.HSet(ctx, k.Cfg(), "schema", 1)
 	for id, page := range map[string]string{"good": `{"state":{"a/N":{"_exists":true}},"timestamps":{"a/N":{"_exists":4}}}`, "bad": "{"} {
 		n := replog.PartitionOf(id)

@@ -25,8 +25,7 @@ func TestLiving(t *testing.T) {
 	n := startNode(t, addr, func(c *Config) { c.NodeName = "a.b" })
 	want("a.b")
 	// A killed node leaves a lease that is never renewed.
-	c := redis.NewClient(&redis.Options{Addr: addr})
-	defer c.Close()
+	c := clustertest.Dial(t, addr)
 	if err := c.ZAdd(t.Context(), "weft:leases", redis.Z{Member: "killed.1", Score: float64(time.Now().Add(300 * time.Millisecond).UnixMilli())}).Err(); err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/gossip"
-	"github.com/weftsync/weft/cluster/internal/lease"
+	"github.com/weftsync/weft/cluster/internal/liveness"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/poll"
@@ -84,16 +84,15 @@ func TestForgedGossipLeavesNoTombstones(t *testing.T) {
 	poll.Until(t, "the unknown node to appear in the gossip", func() bool { return len(i.gossip.Members()) == 2 })
 	i.ownership.Alone() // ensures that the node has read the gossip
 
-	r := redis.NewClient(&redis.Options{Addr: addr})
-	defer r.Close()
+	r := clustertest.Dial(t, addr)
 	leases := schema.Keys{Prefix: "weft:"}.Leases()
 	if err := r.ZAdd(t.Context(), leases, redis.Z{Score: 1, Member: "dead.1"}).Err(); err != nil {
 		t.Fatal(err)
 	}
 	poll.Until(t, "a node with an expired lease to be declared dead", func() bool {
-		return r.ZScore(t.Context(), leases, lease.Tombstone("dead.1")).Err() == nil
+		return r.ZScore(t.Context(), leases, liveness.TombstonePrefix+"dead.1").Err() == nil
 	})
-	if err := r.ZScore(t.Context(), leases, lease.Tombstone("stranger.1")).Err(); !errors.Is(err, redis.Nil) {
+	if err := r.ZScore(t.Context(), leases, liveness.TombstonePrefix+"stranger.1").Err(); !errors.Is(err, redis.Nil) {
 		t.Errorf("the unknown node has a tombstone: %v", err)
 	}
 }
@@ -213,8 +212,7 @@ func TestLeavingWaitsForTheLease(t *testing.T) {
 	addr := clustertest.StartRealRedis(t)
 	n := startNode(t, addr, func(c *Config) { c.LeaseTTL = 300 * time.Millisecond })
 	poll.Until(t, "the node to own all partitions", func() bool { return n.Stats().OwnedPartitions == replog.Partitions })
-	r := redis.NewClient(&redis.Options{Addr: addr})
-	defer r.Close()
+	r := clustertest.Dial(t, addr)
 	if err := r.Do(t.Context(), "CLIENT", "PAUSE", 1000, "ALL").Err(); err != nil {
 		t.Fatal(err)
 	}

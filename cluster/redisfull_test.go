@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
@@ -23,8 +21,7 @@ import (
 func TestOperatorCanFreeSpaceInFullRedis(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
-	db := redis.NewClient(&redis.Options{Addr: addr})
-	defer db.Close()
+	db := clustertest.Dial(t, addr)
 	gossip := clustertest.FreeAddr(t)
 	a := startNode(t, addr, func(c *Config) { c.GossipListen = gossip })
 	b := startNode(t, addr, func(c *Config) { c.NodeName, c.Join = "b", []string{gossip} })
@@ -80,8 +77,7 @@ func TestOperatorCanFreeSpaceInFullRedis(t *testing.T) {
 func TestRoomsDoNotFillRedis(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
-	db := redis.NewClient(&redis.Options{Addr: addr})
-	defer db.Close()
+	db := clustertest.Dial(t, addr)
 	n := startNode(t, addr, nil)
 	w := visit(t, n, "small", "w")
 	w.drawn("before")

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/poll"
 )
@@ -21,8 +19,7 @@ func TestStalledAppendsAreReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			addr := clustertest.StartRealRedis(t)
-			db := redis.NewClient(&redis.Options{Addr: addr})
-			defer db.Close()
+			db := clustertest.Dial(t, addr)
 			n := startNode(t, addr, func(c *Config) { c.stalledAfter = 2 * time.Second })
 			w := visit(t, n, "room", "w")
 			var err error

@@ -41,8 +41,7 @@ func otherPartition(roomID string) string {
 func TestUnknownEntryVersionStopsOnlyItsPartition(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
-	db := redis.NewClient(&redis.Options{Addr: addr})
-	defer db.Close()
+	db := clustertest.Dial(t, addr)
 	k := schema.Keys{Prefix: "weft:"}
 	a := startNode(t, addr, func(c *Config) { c.SaveInterval = 50 * time.Millisecond })
 	w, other := visit(t, a, "r", "w"), visit(t, a, otherPartition("r"), "o")
@@ -93,8 +92,7 @@ func TestCheckpointsOfAnUnknownVersionStopTheirPartitions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			addr := clustertest.StartRealRedis(t)
-			db := redis.NewClient(&redis.Options{Addr: addr})
-			defer db.Close()
+			db := clustertest.Dial(t, addr)
 			a := startNode(t, addr, func(c *Config) { c.SaveInterval = 50 * time.Millisecond })
 			w := visit(t, a, "r", "w")
 			w.drawn("saved")

@@ -22,8 +22,7 @@ import (
 func TestNodeWaitsForClusterDowngrade(t *testing.T) {
 	t.Parallel()
 	addr := clustertest.StartRealRedis(t)
-	db := redis.NewClient(&redis.Options{Addr: addr})
-	defer db.Close()
+	db := clustertest.Dial(t, addr)
 	k := schema.Keys{Prefix: "weft:"}
 	for name, value := range ring.Parameters(format.Newest + 1) {
 		if err := db.HSet(t.Context(), k.Cfg(), name, value).Err(); err != nil {

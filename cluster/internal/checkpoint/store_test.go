@@ -69,8 +69,7 @@ type storeTest struct {
 func newStoreTest(t *testing.T, server *clustertest.ForgetfulRedis, prefix string) *storeTest {
 	x := &storeTest{T: t, ctx: t.Context(), prefix: prefix, db: server.Client, spy: &spy{}, fence: Fence{Partition: 7}}
 	x.claim(1, "n.1")
-	client := redis.NewClient(&redis.Options{Addr: server.Addr})
-	t.Cleanup(func() { client.Close() })
+	client := clustertest.Dial(t, server.Addr)
 	client.AddHook(x.spy)
 	x.store = New(Config{Client: client, Prefix: prefix})
 	return x

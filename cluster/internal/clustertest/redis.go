@@ -136,6 +136,13 @@ func (r *ForgetfulRedis) Restart() {
 	r.start()
 }
 
+// Dial returns a Redis client that is closed when the test ends.
+func Dial(t testing.TB, addr string) *redis.Client {
+	client := redis.NewClient(&redis.Options{Addr: addr})
+	t.Cleanup(func() { _ = client.Close() })
+	return client
+}
+
 // FreeAddr returns an unused local address that stays available for listening later, or again; see
 // [program.FreeAddr].
 func FreeAddr(t testing.TB) string {

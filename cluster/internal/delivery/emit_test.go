@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 )
 
@@ -15,8 +13,7 @@ func TestBacklogOfBrokenLinkIsEmittedTogether(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs redis-server")
 	}
-	client := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
-	defer client.Close()
+	client := clustertest.Dial(t, clustertest.StartRealRedis(t))
 	o, _, _ := offline(t)
 	o.env.Emitting = client
 	const first, count, size, fitting = 50, 2 * maxEmitted, 10, 20

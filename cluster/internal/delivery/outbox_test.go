@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
@@ -88,8 +86,7 @@ func TestLargeBundlesAreSplitAndYieldToSmallOnes(t *testing.T) {
 // A node that does not get its lease must leave nothing permanent in Redis.
 func TestStreamOfANodeWithoutALeaseExpires(t *testing.T) {
 	_, x, _ := offline(t)
-	x.env.Control = redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
-	t.Cleanup(func() { x.env.Control.Close() })
+	x.env.Control = clustertest.Dial(t, clustertest.StartRealRedis(t))
 	if err := x.Open(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -69,8 +69,7 @@ func of(id string, sequence int64) webhook.Event {
 }
 
 func TestQueue(t *testing.T) {
-	db := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
-	defer db.Close()
+	db := clustertest.Dial(t, clustertest.StartRealRedis(t))
 	t.Run("Suite", func(t *testing.T) {
 		queuetest.Run(t, func(t *testing.T) queuetest.Queue {
 			o := newOwned(t, db)

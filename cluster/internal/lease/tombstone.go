@@ -43,9 +43,6 @@ func (l *Lease) GiveUp(ctx context.Context) error {
 // tombstone prefixes the entry of a node that was declared dead.
 const tombstone = liveness.TombstonePrefix
 
-// Tombstone returns the member of the lease set that marks an incarnation as dead.
-func Tombstone(incarnation string) string { return tombstone + incarnation }
-
 // List returns the incarnations that hold a lease, with its expiry in ms by Redis's clock.
 func List(ctx context.Context, client redis.UniversalClient, key string) (map[string]float64, error) {
 	clock := clockOf(ctx, key, true) // right for any Redis

@@ -50,8 +50,7 @@ func virtual(t *testing.T, test func(*testing.T, *tenure)) {
 // owning returns a tenure that a real Redis confirms.
 func owning(t *testing.T) (*tenure, *redis.Client) {
 	t.Helper()
-	r := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
-	t.Cleanup(func() { _ = r.Close() })
+	r := clustertest.Dial(t, clustertest.StartRealRedis(t))
 	x := offlineTenure(t)
 	x.env.Clients = redisx.Clients{Appending: r, Emitting: r, Storing: r, Reading: r, Control: r}
 	if err := r.HSet(t.Context(), x.env.Keys.Own(1), "epoch", 1, "owner", x.env.ID).Err(); err != nil {
@@ -63,8 +62,7 @@ func owning(t *testing.T) (*tenure, *redis.Client) {
 // giveLease lets an offline Ownership send outputs.
 func giveLease(t *testing.T, o *Ownership) {
 	t.Helper()
-	client := redis.NewClient(&redis.Options{Addr: clustertest.StartRealRedis(t)})
-	defer client.Close()
+	client := clustertest.Dial(t, clustertest.StartRealRedis(t))
 	l := o.env
 	l.Lease = lease.New(lease.Config{ID: l.ID, TTL: time.Hour, Control: client, Keys: l.Keys, Logger: l.Log, Trouble: l.Trouble, Owner: o})
 	if err := l.Lease.Renew(t.Context()); err != nil {

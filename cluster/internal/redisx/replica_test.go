@@ -47,8 +47,7 @@ func TestReplicaIsNotBelieved(t *testing.T) {
 		t.Skip("needs redis-server")
 	}
 	addr := clustertest.StartRealRedis(t, "--replica-read-only", "no", "--user", "weft", "on", ">"+testPassword, "~*", "+@all", "-@dangerous", "-@connection")
-	admin := redis.NewClient(&redis.Options{Addr: addr})
-	defer admin.Close()
+	admin := clustertest.Dial(t, addr)
 	ctx := t.Context()
 	inPipeline := func(p redis.Pipeliner) error {
 		p.Exists(ctx, "k")

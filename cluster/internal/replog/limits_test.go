@@ -14,9 +14,6 @@ import (
 func limitsLog() *memoryLog {
 	strict := room.Limits{MaxDocumentBytes: 3000, MaxPresenceBytes: 2000, MaxSessions: 3}
 	generous := room.Limits{}.WithDefaults()
-	join := func(session string) Item {
-		return Item{Kind: ItemJoin, Room: "r", Session: session, Client: session, Grant: roomWriter}
-	}
 	patch := func(session, id, members string) Item {
 		return Item{Kind: ItemMessage, Room: "r", Session: session, Text: []byte(`{"type":"patch","messageId":"` + id + `",` + members + `}`)}
 	}
@@ -28,9 +25,9 @@ func limitsLog() *memoryLog {
 	add := func(edge string, limits room.Limits, number uint64, items ...Item) {
 		log.entries = append(log.entries, &Batch{Edge: edge, Number: number, limits: limits, Items: items})
 	}
-	add("generous", generous, 1, join("a"), join("b"))
-	add("strict", strict, 1, join("c"), join("full"))
-	add("generous", generous, 2, join("d"), document("a", "first"), document("a", "second"), document("a", "third"),
+	add("generous", generous, 1, writerJoins("a"), writerJoins("b"))
+	add("strict", strict, 1, writerJoins("c"), writerJoins("full"))
+	add("generous", generous, 2, writerJoins("d"), document("a", "first"), document("a", "second"), document("a", "third"),
 		patch("b", "presence", fmt.Sprintf(`"ephemeralPatches":[{"k":{"_exists":true,"x":%q}},{"k":{"_exists":false,%q:1}}]`, long, long)),
 		patch("b", "buffer", `"documentPatches":[{"buffer":{"_exists":true,"x":{"__buf":1,"len":1000,"runs":[]}}}]`))
 	add("strict", strict, 2, document("c", "refused"))

@@ -13,15 +13,12 @@ import (
 // A room that has lost timestamps skips them the same way at every owner, and no edge mistakes that
 // for a gap.
 func TestForgottenTimestampsAreNoGap(t *testing.T) {
-	join := func(session string) Item {
-		return Item{Kind: ItemJoin, Room: "r", Session: session, Client: session, Grant: roomWriter}
-	}
 	says := func(session, text string) Item {
 		return Item{Kind: ItemMessage, Room: "r", Session: session, Text: []byte(text)}
 	}
 	log := &memoryLog{rooms: map[string]*RoomCheckpoint{}, entries: []*Batch{
-		{Edge: "e1", Number: 1, Items: []Item{join("a"), patchItem("a", "one")}},
-		{Edge: "e2", Number: 1, Items: []Item{join("b")}},
+		{Edge: "e1", Number: 1, Items: []Item{writerJoins("a"), patchItem("a", "one")}},
+		{Edge: "e2", Number: 1, Items: []Item{writerJoins("b")}},
 		{Edge: "e1", Number: 2, Items: []Item{says("a", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":5}`)}},
 		{Edge: "e1", Number: 3, Items: []Item{patchItem("a", "two"), patchItem("a", "three")}},
 		{Edge: "e2", Number: 2, Items: []Item{says("b", `{"type":"reconnect","protocolVersion":2,"lastTimestamp":4}`)}},
@@ -148,12 +145,9 @@ func TestRoomsPassOverWhatRedisMayHaveLost(t *testing.T) {
 // then dies, and its successor applies neither. The successor must not reuse the timestamps that
 // clients saw for them.
 func TestRoomsPassOverWhatAPreviousOwnerKnew(t *testing.T) {
-	join := func(session string) Item {
-		return Item{Kind: ItemJoin, Room: "r", Session: session, Client: session, Grant: roomWriter}
-	}
 	all := []*Batch{
-		{Edge: "e", Number: 1, Items: []Item{join("a")}},
-		{Edge: "f", Number: 1, Items: []Item{join("b")}},
+		{Edge: "e", Number: 1, Items: []Item{writerJoins("a")}},
+		{Edge: "f", Number: 1, Items: []Item{writerJoins("b")}},
 		{Edge: "e", Number: 2, Items: []Item{patchItem("a", "lost")}},
 		{Edge: "e", Number: 3, Items: []Item{patchItem("a", "next")}, Lossy: true},
 		{Edge: "f", Number: 2, Items: []Item{patchItem("b", "other")}},

@@ -7,9 +7,6 @@ func TestOnlyPresenceMayWait(t *testing.T) {
 	message := func(members string) Item {
 		return Item{Kind: ItemMessage, Room: "r", Session: "a", Text: []byte(`{"type":"patch","messageId":"m",` + members + `}`)}
 	}
-	join := func(session string) Item {
-		return Item{Kind: ItemJoin, Room: "r", Session: session, Client: session, Grant: roomWriter}
-	}
 	for name, c := range map[string]struct {
 		items []Item
 		waits bool
@@ -18,11 +15,11 @@ func TestOnlyPresenceMayWait(t *testing.T) {
 		"an edit":              {[]Item{message(edit)}, false},
 		"both in one message":  {[]Item{message(cursor + "," + edit)}, false},
 		"an edit after cursor": {[]Item{message(cursor), message(edit)}, false},
-		"a join after cursor":  {[]Item{message(cursor), join("c")}, false},
+		"a join after cursor":  {[]Item{message(cursor), writerJoins("c")}, false},
 	} {
 		log := &memoryLog{entries: []*Batch{
-			{Edge: "e1", Number: 1, Items: []Item{join("a")}},
-			{Edge: "e2", Number: 1, Items: []Item{join("b")}},
+			{Edge: "e1", Number: 1, Items: []Item{writerJoins("a")}},
+			{Edge: "e2", Number: 1, Items: []Item{writerJoins("b")}},
 			{Edge: "e1", Number: 2, Items: c.items},
 		}}
 		r := NewReplica(PartitionCheckpoint{}, log, ReplicaConfig{})
@@ -42,4 +39,8 @@ func TestOnlyPresenceMayWait(t *testing.T) {
 			}
 		}
 	}
+}
+
+func writerJoins(session string) Item {
+	return Item{Kind: ItemJoin, Room: "r", Session: session, Client: session, Grant: roomWriter}
 }
