@@ -1,14 +1,11 @@
 package wsconn_test
 
 import (
-	"bufio"
 	"bytes"
 	"compress/flate"
 	"fmt"
 	"io"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -39,22 +36,11 @@ func offer(t testing.TB, server *wsconn.Server, lines ...string) (*client, strin
 func offerAs(t testing.TB, server *wsconn.Server, agent string, lines ...string) (*client, string) {
 	t.Helper()
 	near, far := net.Pipe()
-	t.Cleanup(func() { near.Close() })
 	near.SetDeadline(time.Now().Add(time.Minute))
 	r := upgradeRequest(who)
 	r.Header["Sec-Websocket-Extensions"] = lines
 	r.Header.Set("User-Agent", agent)
-	go server.ServeHTTP(&hijacker{ResponseRecorder: httptest.NewRecorder(), conn: far}, r)
-	buffered := bufio.NewReader(near)
-	response, err := http.ReadResponse(buffered, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusSwitchingProtocols {
-		t.Fatal(response.Status)
-	}
-	return &client{t: t, Conn: near, reader: buffered}, response.Header.Get("Sec-WebSocket-Extensions")
+	return upgradePipe(t, server, near, far, r)
 }
 
 // meetCompressing returns a client that has negotiated compression, and its session.

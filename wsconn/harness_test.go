@@ -178,8 +178,15 @@ func plug(t testing.TB, server *wsconn.Server, query string, wrap ...func(net.Co
 	for _, w := range wrap {
 		far = w(far)
 	}
+	c, _ := upgradePipe(t, server, near, far, upgradeRequest(query))
+	return c
+}
+
+// upgradePipe serves a request on the far end of a pipe. It returns the near end's client and the accepted extensions.
+func upgradePipe(t testing.TB, server *wsconn.Server, near, far net.Conn, r *http.Request) (*client, string) {
+	t.Helper()
 	t.Cleanup(func() { near.Close() })
-	go server.ServeHTTP(&hijacker{ResponseRecorder: httptest.NewRecorder(), conn: far}, upgradeRequest(query))
+	go server.ServeHTTP(&hijacker{ResponseRecorder: httptest.NewRecorder(), conn: far}, r)
 	buffered := bufio.NewReader(near)
 	response, err := http.ReadResponse(buffered, nil)
 	if err != nil {
@@ -188,7 +195,7 @@ func plug(t testing.TB, server *wsconn.Server, query string, wrap ...func(net.Co
 	if response.StatusCode != http.StatusSwitchingProtocols {
 		t.Fatal(response.Status)
 	}
-	return &client{t: t, Conn: near, reader: buffered}
+	return &client{t: t, Conn: near, reader: buffered}, response.Header.Get("Sec-WebSocket-Extensions")
 }
 
 func upgradeRequest(query string) *http.Request {
