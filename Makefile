@@ -147,7 +147,7 @@ test-long: ## run everything that CI adds to `make test` (needs root, and instal
 	@integration/stages.sh '$(LONG_WAITING)' '$(LONG_LIGHT)' -- '$(LONG_COMPUTING)' '$(LONG_CHECKING)'
 
 KUBE_PROGRAMS := kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl helm coredns \
-  etcd containerd cni-plugins iptables ip redis-server
+  etcd containerd cni-plugins iptables ip redis-server curl docker openssl
 
 .PHONY: programs
 programs: ## install the programs of `make test-long` from Debian and conda-forge
@@ -236,7 +236,6 @@ test-race: ## run all Go tests with the race detector (some use redis-server, Po
 	$(RACE_TEST) -p 3 -parallel 4 $(EXCEPT_CLUSTER) || status=1; \
 	$(RACE_TEST) -parallel 8 $(SMALL_CLUSTER) || status=1; \
 	exit $$status
-	cd $(KUBE_TESTS) && go test -count=1 ./images/... ./withkube/...
 
 .PHONY: test-macos
 test-macos: ## check that every module and its tests compile for macOS
@@ -385,9 +384,11 @@ KUBE_COMMAND = go test -count=1 -timeout 45m -v -run '^TestKubernetes$$' .
 
 .PHONY: kube-test
 kube-test: bin/ca-certificates.crt npm-packages ## test the chart in a local Kubernetes with 200 clients (needs root); see bin/kube-report.md
-	cd $(KUBE_TESTS) && go build -o $(abspath bin)/ ./withkube ./pause
+	$(INSTALL) $(KUBE_PROGRAMS) -- $(DOCKER_TESTS)/with-docker.sh $(KUBE_TESTS)/images.sh $(abspath bin/kube-images.tar)
+	@# The cluster's network has no way out, so the test's modules are fetched first.
+	cd $(KUBE_TESTS) && go mod download
 	cd $(KUBE_TESTS) && WEFT_KUBE_REPORT=$(abspath bin/kube-report.md) $(INSTALL) \
-	  $(KUBE_PROGRAMS) -- $(abspath bin/withkube) $(KUBE_COMMAND)
+	  $(KUBE_PROGRAMS) -- ./with-kube.sh $(abspath bin/kube-images.tar) $(KUBE_COMMAND)
 
 .PHONY: fuzz
 fuzz: ## fuzz every target for FUZZTIME (default 30s)

@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/weftsync/weft/integration/kube/images"
 	"github.com/weftsync/weft/internal/poll"
 )
 
@@ -25,17 +23,6 @@ const (
 	// patience is the default timeout for one operation.
 	patience = 5 * time.Minute
 )
-
-// importer returns the program that imports images into the cluster. It skips the test if there is
-// none.
-func importer(t testing.TB) string {
-	t.Helper()
-	program := os.Getenv("WEFT_KUBE_IMPORT")
-	if program == "" {
-		t.Skip("there is no cluster: run `make kube-test`")
-	}
-	return program
-}
 
 // run runs a program, and returns its output. If it fails, so does the test.
 func run(t testing.TB, in *bytes.Buffer, program string, args ...string) string {
@@ -71,16 +58,6 @@ func kubectl(t testing.TB, args ...string) string {
 func helm(t testing.TB, args ...string) string {
 	t.Helper()
 	return run(t, nil, "helm", append([]string{"--namespace", namespace}, args...)...)
-}
-
-// give imports an image into the cluster.
-func give(t testing.TB, image *images.Image) {
-	t.Helper()
-	var archive bytes.Buffer
-	if err := image.Write(&archive); err != nil {
-		t.Fatal(err)
-	}
-	run(t, &archive, importer(t))
 }
 
 // pod holds the pod fields that the tests read.

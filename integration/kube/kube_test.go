@@ -4,14 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/weftsync/weft/integration/docker/faults"
-	"github.com/weftsync/weft/integration/kube/images"
 	"github.com/weftsync/weft/internal/poll"
 )
 
@@ -19,9 +17,7 @@ const (
 	weftPods  = "app.kubernetes.io/instance=" + release + ",app.kubernetes.io/component=server"
 	redisPods = "app.kubernetes.io/instance=" + release + ",app.kubernetes.io/component=redis"
 
-	redisImage = "localhost/weft-kube-redis:1"
-	firstTag   = "first"
-	secondTag  = "second" // the same program, under another version
+	secondTag = "second" // images.sh builds the same program under this version too
 )
 
 // Limits on client disruption when pods are replaced with surge.
@@ -41,7 +37,9 @@ type kubeTest struct {
 }
 
 func TestKubernetes(t *testing.T) {
-	importer(t)
+	if os.Getenv("WEFT_KUBE_CLUSTER") == "" {
+		t.Skip("there is no cluster: run `make kube-test`")
+	}
 	k := &kubeTest{report: &report{begin: time.Now()}}
 	t.Cleanup(func() { k.report.write(t) })
 	t.Cleanup(func() {
@@ -181,51 +179,14 @@ func (k *kubeTest) settled(t *testing.T, n int) []pod {
 // chart is the folder of the chart.
 var chart = filepath.Join("..", "..", "helm", "weft")
 
-// prepare imports the images and creates the prerequisites for installing the chart.
+// prepare creates the prerequisites for installing the chart.
 func (k *kubeTest) prepare(t *testing.T) {
 	t.Helper()
-	redis, err := images.Redis(redisImage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	give(t, redis)
-	for _, tag := range []string{firstTag, secondTag} {
-		give(t, weftImage(t, tag))
-	}
 	run(t, nil, "kubectl", "create", "namespace", namespace)
 	// Enforce the strictest Pod Security Standard.
 	run(t, nil, "kubectl", "label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted")
 	kubectl(t, "create", "secret", "generic", "weft-auth", "--from-literal=jwt-secret="+secret)
 	kubectl(t, "create", "secret", "generic", "weft-gossip", "--from-literal=gossip-key=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
-}
-
-// weftImage builds the Dockerfile's image with a locally built binary.
-func weftImage(t *testing.T, version string) *images.Image {
-	t.Helper()
-	const root = "../.."
-	folder := t.TempDir()
-	bin := filepath.Join(folder, "bin")
-	if err := os.MkdirAll(filepath.Join(bin, "data"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X main.version="+version+" -X main.commit=none", "-o", filepath.Join(bin, "weft"), "./cmd/weft")
-	build.Dir = root
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building weft: %v\n%s", err, out)
-	}
-	certificates, err := os.ReadFile(filepath.Join(root, "bin", "ca-certificates.crt"))
-	if err == nil {
-		err = os.WriteFile(filepath.Join(bin, "ca-certificates.crt"), certificates, 0o644)
-	}
-	if err != nil {
-		t.Fatalf("%v: run `make kube-test`", err)
-	}
-	image, err := images.FromDockerfile("localhost/weft:"+version, folder, filepath.Join(root, "Dockerfile"), map[string]string{"VERSION": version})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return image
 }
 
 func (k *kubeTest) install(t *testing.T) {

@@ -46,7 +46,7 @@ spec:
       dnsPolicy: Default
       containers:
       - name: coredns
-        image: IMAGE
+        image: localhost/weft-kube-coredns:1
         imagePullPolicy: Never
         args: [-conf, /etc/coredns/Corefile]
         readinessProbe: {httpGet: {path: /ready, port: 8181}, periodSeconds: 1}
@@ -59,7 +59,7 @@ apiVersion: v1
 kind: Service
 metadata: {name: kube-dns, namespace: kube-system}
 spec:
-  clusterIP: ADDRESS
+  clusterIP: 10.96.0.10
   selector: {app: coredns}
   ports:
   - {name: dns, port: 53, protocol: UDP}
@@ -81,4 +81,4 @@ spec:
   storageClassName: folder
   capacity: {storage: 10Gi}
   accessModes: [ReadWriteOnce]
-  hostPath: {path: FOLDER}
+  hostPath: {path: /var/lib/weft-kube/volume}
