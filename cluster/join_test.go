@@ -21,6 +21,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/cluster/internal/redishealth"
+	"github.com/weftsync/weft/internal/redistest"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -208,7 +209,7 @@ func TestJoinWithPortInUse(t *testing.T) {
 // A node started before its Redis joins once Redis is up. New connections use the current password.
 func TestJoinWaitsForRedisToStart(t *testing.T) {
 	clustertest.NoLeaks(t)
-	path := clustertest.RedisServer(t)
+	redistest.Need(t)
 	addr := clustertest.FreeAddr(t)
 	config := joinConfig(addr)
 	config.Redis.Password = "old"
@@ -220,7 +221,7 @@ func TestJoinWaitsForRedisToStart(t *testing.T) {
 				t.Error(err)
 			}
 			credentials.Set("", "new")
-			clustertest.RunRealRedis(t, path, addr, "--requirepass", "new")
+			t.Cleanup(redistest.Start(t, addr, t.TempDir(), "--requirepass", "new").Kill)
 		}
 	}
 	node, err := Join(t.Context(), config)

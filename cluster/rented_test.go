@@ -15,12 +15,13 @@ import (
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/cluster/internal/schema"
 	"github.com/weftsync/weft/internal/poll"
+	"github.com/weftsync/weft/internal/redistest"
 	"github.com/weftsync/weft/room/protocol"
 )
 
 func rentedRedis(t *testing.T, args ...string) (addr string, db *redis.Client) {
 	t.Helper()
-	clustertest.RedisServer(t)
+	redistest.Need(t)
 	t.Parallel()
 	addr = clustertest.StartRealRedis(t, args...)
 	db = redis.NewClient(&redis.Options{Addr: addr, PoolSize: 1})

@@ -13,7 +13,7 @@ const module = "github.com/weftsync/weft/"
 // A name that ends in a slash is the folder of the names that follow it on its line.
 var layers = []string{
 	"internal/ canvas flow histogram jsonequal jsonid near osfile pieces poll program rawtcp rollback roomkey usertext",
-	"internal/ rolename storeserver yamlfile room/ budget journal protocol span trace",
+	"internal/ redistest rolename storeserver yamlfile room/ budget journal protocol span trace",
 	"internal/rules",
 	"internal/engine/ enginetest meta patch",
 	"internal/engine/ value",

@@ -2,13 +2,15 @@ package clustertest
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"net"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/weftsync/weft/internal/redistest"
 )
 
 // FakeRedis answers commands by calling a function, which returns a reply in Redis's wire format.
@@ -30,36 +32,37 @@ func StartFakeRedis(t *testing.T, answer func(command []string) string) *FakeRed
 // StartFakeRedisAt is like StartFakeRedis but listens on addr.
 func StartFakeRedisAt(t *testing.T, addr string, answer func(command []string) string) *FakeRedis {
 	t.Helper()
+	f := &FakeRedis{Answer: answer, seen: map[string]int{}}
+	f.Addr = listen(t, addr, f.serve)
+	return f
+}
+
+// listen serves each connection in its own goroutine, and returns its address. When the test ends, it
+// closes the connections and waits for the goroutines.
+func listen(t *testing.T, addr string, serve func(net.Conn)) string {
+	t.Helper()
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := &FakeRedis{Addr: l.Addr().String(), Answer: answer, seen: map[string]int{}}
-	var conns sync.WaitGroup
-	var mu sync.Mutex
-	var open []net.Conn
-	conns.Go(func() {
+	ctx, hangUp := context.WithCancel(context.Background())
+	var tasks sync.WaitGroup
+	tasks.Go(func() {
 		for {
 			c, err := l.Accept()
 			if err != nil {
 				return
 			}
-			mu.Lock()
-			open = append(open, c)
-			mu.Unlock()
-			conns.Go(func() { f.serve(c) })
+			context.AfterFunc(ctx, func() { c.Close() })
+			tasks.Go(func() { serve(c) })
 		}
 	})
 	t.Cleanup(func() {
 		l.Close()
-		mu.Lock()
-		for _, c := range open {
-			c.Close()
-		}
-		mu.Unlock()
-		conns.Wait()
+		hangUp()
+		tasks.Wait()
 	})
-	return f
+	return l.Addr().String()
 }
 
 // Count returns how often a command, given in upper case, was received.
@@ -90,35 +93,16 @@ func (f *FakeRedis) serve(c net.Conn) {
 	}
 }
 
-func readCommand(r *bufio.Reader) ([]string, error) {
-	n, err := readLength(r, '*')
-	if err != nil || n < 1 {
+func readCommand(r *bufio.Reader) (command []string, err error) {
+	// An inline command is refused, so that a TLS handshake ends the connection.
+	words, raw, err := redistest.ReadCommand(r)
+	if len(words) == 0 || raw[0] != '*' {
 		return nil, fmt.Errorf("no command: %w", err)
 	}
-	command := make([]string, n)
-	for i := range command {
-		size, err := readLength(r, '$')
-		if err != nil {
-			return nil, err
-		}
-		text := make([]byte, size+2)
-		if _, err := io.ReadFull(r, text); err != nil {
-			return nil, err
-		}
-		command[i] = string(text[:size])
+	for _, word := range words {
+		command = append(command, string(word))
 	}
 	return command, nil
-}
-
-func readLength(r *bufio.Reader, kind byte) (int, error) {
-	line, err := r.ReadString('\n')
-	if err != nil {
-		return 0, err
-	}
-	if line[0] != kind {
-		return 0, fmt.Errorf("%q instead of %q", line, kind)
-	}
-	return strconv.Atoi(strings.TrimSpace(line[1:]))
 }
 
 // Bulk encodes text as a bulk string reply.

@@ -2,9 +2,7 @@ package clustertest
 
 import (
 	"context"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,52 +11,15 @@ import (
 
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
+	"github.com/weftsync/weft/internal/redistest"
 )
-
-// RedisServer returns the path of redis-server, as [program.Need] does. It skips the test under -short.
-func RedisServer(t testing.TB) string {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("needs redis-server")
-	}
-	return program.Need(t, "redis-server")
-}
 
 // StartRealRedis runs redis-server, or skips the test if there is none.
 func StartRealRedis(t *testing.T, args ...string) (addr string) {
 	t.Helper()
-	path := RedisServer(t)
 	addr = FreeAddr(t)
-	RunRealRedis(t, path, addr, args...)
-	awaitListener(t, addr)
-	c := redis.NewClient(&redis.Options{Addr: addr})
-	defer func() { _ = c.Close() }()
-	poll.Until(t, "Redis to answer", func() bool {
-		err := c.Ping(t.Context()).Err()
-		return err == nil || redis.HasErrorPrefix(err, "NOAUTH")
-	})
+	t.Cleanup(redistest.Start(t, addr, t.TempDir(), args...).Kill)
 	return addr
-}
-
-// awaitListener spares a client the pause that it makes after a refused connection.
-func awaitListener(t testing.TB, addr string) {
-	t.Helper()
-	poll.Until(t, "Redis to listen", func() bool {
-		conn, err := net.Dial("tcp", addr)
-		return err == nil && conn.Close() == nil
-	})
-}
-
-// RunRealRedis runs a program as a redis-server until the test ends.
-func RunRealRedis(t *testing.T, path, addr string, args ...string) {
-	t.Helper()
-	host, port, _ := net.SplitHostPort(addr)
-	cmd := exec.Command(path, append([]string{"--bind", host, "--port", port, "--dir", t.TempDir(), "--save", "", "--appendonly", "no"}, args...)...)
-	server, err := program.Start("redis", cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(server.Kill)
 }
 
 // ForgetfulRedis is a redis-server that can be rolled back to an earlier moment by truncating its
@@ -74,7 +35,6 @@ type ForgetfulRedis struct {
 // StartForgetfulRedis starts a ForgetfulRedis, or skips the test if there is no redis-server.
 func StartForgetfulRedis(t testing.TB) *ForgetfulRedis {
 	t.Helper()
-	RedisServer(t)
 	r := &ForgetfulRedis{t: t, Addr: FreeAddr(t), dir: t.TempDir()}
 	r.Client = redis.NewClient(&redis.Options{Addr: r.Addr, MaxRetries: -1})
 	t.Cleanup(func() { _ = r.Close() })
@@ -85,15 +45,9 @@ func StartForgetfulRedis(t testing.TB) *ForgetfulRedis {
 
 func (r *ForgetfulRedis) start() {
 	r.t.Helper()
-	host, port, _ := strings.Cut(r.Addr, ":")
 	// With everysec, Redis postpones its writes while a slow disk syncs, and a moment would lack answered commands.
-	cmd := exec.Command("redis-server", "--bind", host, "--port", port, "--dir", r.dir, "--save", "", "--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0")
-	var err error
-	if r.Server, err = program.Start("redis", cmd); err != nil {
-		r.t.Fatal(err)
-	}
-	awaitListener(r.t, r.Addr)
-	poll.Until(r.t, "Redis to answer", func() bool { return r.Ping(context.Background()).Err() == nil })
+	r.Server = redistest.Start(r.t, r.Addr, r.dir, "--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0")
+	poll.Until(r.t, "the client to reconnect", func() bool { return r.Ping(context.Background()).Err() == nil })
 }
 
 func (r *ForgetfulRedis) kill() { r.Server.Kill() }

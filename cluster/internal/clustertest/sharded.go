@@ -23,32 +23,22 @@ type ShardedProxy struct {
 	Refused   atomic.Int64 // commands with keys in several slots
 }
 
-// StartShardedProxy relays to the Redis at addr until the test ends. Its clients must have closed
-// their connections by then.
+// StartShardedProxy relays to the Redis at addr until the test ends.
 func StartShardedProxy(t *testing.T, addr string) *ShardedProxy {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &ShardedProxy{Addr: l.Addr().String()}
-	var tasks sync.WaitGroup
-	tasks.Go(func() {
-		for {
-			client, err := l.Accept()
-			if err != nil {
-				return
-			}
-			server, err := net.Dial("tcp", addr)
-			if err != nil {
-				client.Close()
-				continue
-			}
-			tasks.Go(func() { _, _ = io.Copy(client, server); client.Close() })
-			tasks.Go(func() { p.relay(bufio.NewReader(client), server); server.Close() })
+	p := &ShardedProxy{}
+	p.Addr = listen(t, "127.0.0.1:0", func(client net.Conn) {
+		server, err := net.Dial("tcp", addr)
+		if err != nil {
+			client.Close()
+			return
 		}
+		var replies sync.WaitGroup
+		replies.Go(func() { _, _ = io.Copy(client, server); client.Close() })
+		p.relay(bufio.NewReader(client), server)
+		server.Close()
+		replies.Wait()
 	})
-	t.Cleanup(func() { l.Close(); tasks.Wait() })
 	return p
 }
 

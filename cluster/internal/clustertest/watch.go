@@ -5,11 +5,12 @@ import (
 	"encoding/base64"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/weftsync/weft/internal/program"
 )
 
 // NoLeaks fails the test if a goroutine started during the test is still running shortly after it
@@ -29,33 +30,14 @@ func NoLeaks(t *testing.T) {
 }
 
 // Log is a log buffer that can be read while it is being written.
-type Log struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *Log) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(b)
-}
+type Log struct{ program.Log }
 
 // Count returns the number of occurrences of s in the log.
-func (l *Log) Count(s string) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return strings.Count(l.buf.String(), s)
-}
+func (l *Log) Count(s string) int { return strings.Count(l.String(), s) }
 
 // Logger returns a logger that writes all levels to l.
 func (l *Log) Logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelDebug}))
-}
-
-func (l *Log) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.String()
 }
 
 // GossipKey returns a distinct base64 key for each n.

@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/weftsync/weft/internal/redistest"
 )
 
 // RedisProxy sits between one node and Redis. Initially it forwards everything.
@@ -184,7 +186,7 @@ func (l *redisLink) requests(lose func()) error {
 	in, out := bufio.NewReaderSize(l.node, 64<<10), bufio.NewWriterSize(paced{l.up, &l.proxy.pace.up}, 64<<10)
 	appends := false
 	for {
-		words, raw, err := readCommand(in)
+		words, raw, err := redistest.ReadCommand(in)
 		if err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/program"
+	"github.com/weftsync/weft/internal/redistest"
 )
 
 // patience bounds every wait in these tests. Only a failing test waits this long.
@@ -42,7 +43,7 @@ func newFakeRedis(t *testing.T) *fakeRedis {
 				defer conn.Close()
 				in := bufio.NewReader(conn)
 				for {
-					words, _, err := readCommand(in)
+					words, _, err := redistest.ReadCommand(in)
 					if err != nil {
 						return
 					}
@@ -185,14 +186,6 @@ func TestCommandsAreClassified(t *testing.T) {
 	}
 	if IsAppend(nil) || IsLogRead(nil) {
 		t.Error("an empty command was recognized")
-	}
-}
-
-func TestBrokenCommandsAreErrors(t *testing.T) {
-	for _, text := range []string{"*x\r\n", "*-1\r\n", "*1\r\n+OK\r\n", "*1\r\n$-1\r\n", "*1\r\n$999999999999\r\n", "*1\r\n$5\r\nab", "*2\r\n$1\r\na\r\n"} {
-		if words, _, err := readCommand(bufio.NewReader(strings.NewReader(text))); err == nil {
-			t.Errorf("%q is %q", text, words)
-		}
 	}
 }
 

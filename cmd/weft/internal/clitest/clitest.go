@@ -6,22 +6,19 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/weftsync/weft/authz/jwtauth"
 	"github.com/weftsync/weft/cmd/weft/internal/cli"
 	"github.com/weftsync/weft/internal/canvas"
 	"github.com/weftsync/weft/internal/poll"
 	"github.com/weftsync/weft/internal/program"
+	"github.com/weftsync/weft/internal/redistest"
 )
 
 // The secrets that sign tokens and webhooks in tests.
@@ -240,19 +237,7 @@ func StartRedis(t *testing.T, args ...string) (url string) {
 // StartRedisAt is [StartRedis] at a given loopback address.
 func StartRedisAt(t *testing.T, address string, args ...string) (url string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs redis-server")
-	}
-	path := program.Need(t, "redis-server")
-	_, port, _ := net.SplitHostPort(address)
-	args = append([]string{"--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir()}, args...)
-	// Not t.Context(), which ends before the cleanups stop the servers that use this Redis.
-	server, err := program.Start("redis", exec.CommandContext(context.Background(), path, args...))
-	must(t, err)
-	t.Cleanup(server.Kill)
-	c := redis.NewClient(&redis.Options{Addr: address})
-	defer func() { _ = c.Close() }()
-	poll.Until(t, "Redis to answer", func() bool { return c.Ping(t.Context()).Err() == nil })
+	t.Cleanup(redistest.Start(t, address, t.TempDir(), args...).Kill)
 	return "redis://" + address
 }
 
