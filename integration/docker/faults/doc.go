@@ -12,7 +12,8 @@
 //
 //   - client.go, load.go: the clients; record.go: their recordings
 //   - check.go, replay.go, measure.go: analysis of the recordings
-//   - proxy.go, resp.go, gossip.go: the proxies between the nodes and Redis, and among the nodes
+//   - proxy.go, resp.go, gossip.go: the proxies between the nodes and Redis, and among the nodes;
+//     relay.go: the connections of both
 //   - node.go: the processes; ownership.go: partition ownership, read from Redis
 //
 // No privileges are needed, because the proxies simulate network faults.

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -18,11 +19,8 @@ import (
 // source port, which is that node's listen port. The sender on a connection is identified by the
 // process that holds the other end, but only while a node is isolated.
 type GossipNet struct {
-	running sync.WaitGroup
-
-	mu    sync.Mutex
-	ports map[string]*gossipPort // by node
-	links map[*gossipLink]bool
+	*relay
+	ports map[string]*gossipPort // by node; guarded by mu
 }
 
 // gossipPort is the address that a node advertises.
@@ -36,15 +34,9 @@ type gossipPort struct {
 	severed bool
 }
 
-type gossipLink struct {
-	to   string // node
-	a, b net.Conn
-	gate gate
-}
-
 // NewGossipNet returns a net without nodes. The caller closes it.
 func NewGossipNet() *GossipNet {
-	return &GossipNet{ports: map[string]*gossipPort{}, links: map[*gossipLink]bool{}}
+	return &GossipNet{relay: newRelay(), ports: map[string]*gossipPort{}}
 }
 
 // Add registers a node that listens on a loopback address and returns the address it should
@@ -65,8 +57,9 @@ func (g *GossipNet) Add(node, listen string) (advertise string, err error) {
 	g.mu.Lock()
 	g.ports[node] = p
 	g.mu.Unlock()
+	context.AfterFunc(g.ctx, func() { _ = p.udp.Close() })
 	g.running.Go(p.packets)
-	g.running.Go(p.accept)
+	g.running.Go(func() { g.accept(p.tcp, p.admitLocked, p.forward) })
 	return advertise, nil
 }
 
@@ -107,27 +100,13 @@ func (g *GossipNet) set(node string, severed bool) {
 }
 
 // adjustLocked blocks a link if either end is isolated, and opens it otherwise.
-func (g *GossipNet) adjustLocked(l *gossipLink) {
-	l.gate.set(g.ports[l.to].severed || g.isolatedSenderLocked(l.a) != "")
+func (g *GossipNet) adjustLocked(l *link) {
+	l.stall(g.ports[l.to].severed || g.isolatedSenderLocked(l.down) != "")
 }
 
 func (g *GossipNet) isSeveredLocked(from, to string) bool {
 	a, b := g.ports[from], g.ports[to]
 	return a != nil && a.severed || b != nil && b.severed
-}
-
-// Close shuts down the net and closes all connections.
-func (g *GossipNet) Close() {
-	g.mu.Lock()
-	for _, p := range g.ports {
-		_ = p.tcp.Close()
-		_ = p.udp.Close()
-	}
-	for l := range g.links {
-		l.close()
-	}
-	g.mu.Unlock()
-	g.running.Wait()
 }
 
 func (p *gossipPort) packets() {
@@ -160,52 +139,25 @@ func (g *GossipNet) listeningLocked(addr string) string {
 	return ""
 }
 
-func (p *gossipPort) accept() {
-	for {
-		conn, err := p.tcp.Accept()
-		if err != nil {
-			return
-		}
-		g := p.net
-		l := &gossipLink{to: p.node, a: conn, gate: newGate()}
-		g.mu.Lock()
-		g.adjustLocked(l)
-		g.links[l] = true
-		g.mu.Unlock()
-		g.running.Go(func() { l.run(g, p.listen) })
-	}
+func (p *gossipPort) admitLocked(l *link) {
+	l.to = p.node
+	p.net.adjustLocked(l)
 }
 
-func (l *gossipLink) run(g *GossipNet, listen string) {
-	defer func() {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		delete(g.links, l)
-		l.close()
-	}()
-	if !l.gate.pass() {
-		return
-	}
-	b, err := net.Dial("tcp", listen)
-	if err != nil {
+func (p *gossipPort) forward(l *link) {
+	if l.dial(l.ctx, p.listen) != nil {
 		return // closing stands in for a refused connection
 	}
-	g.mu.Lock()
-	l.b = b
-	g.mu.Unlock()
-	back := make(chan struct{})
-	go func() {
-		defer close(back)
-		l.pump(l.a, l.b)
-	}()
-	l.pump(l.b, l.a)
-	<-back
+	var back sync.WaitGroup
+	back.Go(func() { l.pump(l.down, l.up) })
+	l.pump(l.up, l.down)
+	back.Wait()
 }
 
 // pump forwards data and EOF in one direction.
-func (l *gossipLink) pump(to, from net.Conn) {
-	_, err := io.Copy(gated{to, l.gate}, from)
-	if !l.gate.pass() {
+func (l *link) pump(to, from net.Conn) {
+	_, err := io.Copy(gated{to, l}, from)
+	if !l.pass() {
 		return
 	}
 	if c, ok := to.(*net.TCPConn); ok && err == nil {
@@ -217,23 +169,14 @@ func (l *gossipLink) pump(to, from net.Conn) {
 
 type gated struct {
 	w    io.Writer
-	gate gate
+	link *link
 }
 
 func (g gated) Write(b []byte) (int, error) {
-	if !g.gate.pass() {
+	if !g.link.pass() {
 		return 0, net.ErrClosed
 	}
 	return g.w.Write(b)
-}
-
-// close is called with the net's mu held.
-func (l *gossipLink) close() {
-	l.gate.close()
-	_ = l.a.Close()
-	if l.b != nil {
-		_ = l.b.Close()
-	}
 }
 
 // isolatedSenderLocked returns the isolated node whose process holds the other end of conn, or "".

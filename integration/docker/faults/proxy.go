@@ -2,6 +2,7 @@ package faults
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -13,27 +14,17 @@ import (
 
 // RedisProxy sits between one node and Redis. Initially it forwards everything.
 type RedisProxy struct {
+	*relay
 	listener net.Listener
-	running  sync.WaitGroup
 
-	mu      sync.Mutex
+	// Guarded by mu.
 	target  string
-	links   map[*redisLink]bool
 	severed bool
 	pace    pace
 	holds   func(words [][]byte) bool // a matching command stalls its connection
 	loses   func(words [][]byte) bool // some replies to matching commands are dropped
 	share   float64
 	lost    int
-	closed  bool
-}
-
-// redisLink pairs a connection from the node with its upstream connection.
-type redisLink struct {
-	proxy    *RedisProxy
-	node, up net.Conn
-	gate     gate
-	held     bool // guarded by the proxy's mu
 }
 
 // NewRedisProxy listens on a free port of the loopback interface. The caller closes it.
@@ -42,8 +33,9 @@ func NewRedisProxy(target string) (*RedisProxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &RedisProxy{listener: l, target: target, links: map[*redisLink]bool{}}
-	p.running.Go(p.accept)
+	p := &RedisProxy{relay: newRelay(), listener: l, target: target}
+	admit := func(l *link) { l.stall(p.severed) }
+	p.running.Go(func() { p.accept(l, admit, p.forward) })
 	return p, nil
 }
 
@@ -101,101 +93,52 @@ func (p *RedisProxy) Redirect(target string) {
 // connections stay where they are.
 func (p *RedisProxy) Repoint(target string) { p.set(func() { p.target = target }) }
 
-// Close stops the proxy and closes all connections.
-func (p *RedisProxy) Close() {
-	p.mu.Lock()
-	p.closed = true
-	_ = p.listener.Close()
-	for l := range p.links {
-		l.close()
-	}
-	p.mu.Unlock()
-	p.running.Wait()
-}
-
 func (p *RedisProxy) set(change func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	change()
 	for l := range p.links {
-		l.gate.set(p.severed || l.held)
+		l.stall(p.severed || l.held)
 	}
 }
 
-func (p *RedisProxy) accept() {
-	for {
-		conn, err := p.listener.Accept()
-		if err != nil {
-			return
-		}
-		l := &redisLink{proxy: p, node: conn, gate: newGate()}
-		p.mu.Lock()
-		if p.closed {
-			_ = conn.Close()
-		} else {
-			l.gate.set(p.severed)
-			p.links[l] = true
-			p.running.Go(l.run)
-		}
-		p.mu.Unlock()
-	}
+func (p *RedisProxy) currentTarget() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.target
 }
 
-func (l *redisLink) run() {
-	defer func() {
-		l.proxy.mu.Lock()
-		defer l.proxy.mu.Unlock()
-		delete(l.proxy.links, l)
-		l.close()
-	}()
-	if !l.gate.pass() {
+func (p *RedisProxy) forward(l *link) {
+	ctx, cancel := context.WithTimeout(l.ctx, time.Second)
+	defer cancel()
+	if target := p.currentTarget(); l.dial(ctx, target) != nil || p.currentTarget() != target {
 		return
 	}
-	l.proxy.mu.Lock()
-	target := l.proxy.target
-	l.proxy.mu.Unlock()
-	up, err := net.DialTimeout("tcp", target, time.Second)
-	if err != nil {
-		return
-	}
-	l.proxy.mu.Lock()
-	l.up = up
-	stale := l.proxy.closed || l.proxy.target != target
-	l.proxy.mu.Unlock()
-	if stale {
-		return
-	}
-	replies := make(chan struct{})
-	var lose sync.Once
 	losing := make(chan struct{})
-	go func() {
-		defer close(replies)
-		l.replies(losing)
-	}()
-	if l.requests(func() { lose.Do(func() { close(losing) }) }) != nil {
-		l.proxy.mu.Lock()
+	var replies sync.WaitGroup
+	replies.Go(func() { p.replies(l, losing) })
+	if p.requests(l, func() { close(losing) }) != nil {
 		l.close()
-		l.proxy.mu.Unlock()
 	}
-	<-replies
+	replies.Wait()
 }
 
 // requests forwards commands until EOF, or until a reply is picked to be dropped. In that case it
 // forwards the rest of the pipeline and signals EOF to Redis, whose replies are discarded.
-func (l *redisLink) requests(lose func()) error {
-	in, out := bufio.NewReaderSize(l.node, 64<<10), bufio.NewWriterSize(paced{l.up, &l.proxy.pace.up}, 64<<10)
+func (p *RedisProxy) requests(l *link, lose func()) error {
+	in, out := bufio.NewReaderSize(l.down, 64<<10), bufio.NewWriterSize(paced{l.up, &p.pace.up}, 64<<10)
 	appends := false
 	for {
 		words, raw, err := redistest.ReadCommand(in)
 		if err != nil {
 			return err
 		}
-		appends = l.proxy.sees(l, words) || appends
-		if !l.gate.pass() {
+		appends = p.sees(l, words) || appends
+		if !l.pass() {
 			return net.ErrClosed
 		}
 		last := in.Buffered() == 0
-		losing := last && appends && l.proxy.chance()
+		losing := last && appends && p.chance()
 		if losing {
 			lose() // before Redis can answer
 		}
@@ -217,21 +160,21 @@ func (l *redisLink) requests(lose func()) error {
 
 // replies forwards replies until Redis closes the connection. Once losing is closed it discards
 // them.
-func (l *redisLink) replies(losing <-chan struct{}) {
-	defer l.node.Close()
+func (p *RedisProxy) replies(l *link, losing <-chan struct{}) {
+	defer l.down.Close()
 	b := make([]byte, 64<<10)
 	for {
 		n, err := l.up.Read(b)
-		if err != nil || !l.gate.pass() {
+		if err != nil || !l.pass() {
 			return
 		}
-		l.proxy.pace.down.wait(n)
+		p.pace.down.wait(n)
 		select {
 		case <-losing:
 			continue
 		default:
 		}
-		if _, err := l.node.Write(b[:n]); err != nil {
+		if _, err := l.down.Write(b[:n]); err != nil {
 			_, _ = io.Copy(io.Discard, l.up) // keep Redis from blocking; requests notices and closes
 			return
 		}
@@ -239,12 +182,12 @@ func (l *redisLink) replies(losing <-chan struct{}) {
 }
 
 // sees applies the proxy's rules to a command and reports whether its reply may be dropped.
-func (p *RedisProxy) sees(l *redisLink, words [][]byte) bool {
+func (p *RedisProxy) sees(l *link, words [][]byte) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.holds != nil && p.holds(words) {
 		l.held = true
-		l.gate.set(true)
+		l.stall(true)
 	}
 	return p.loses != nil && p.loses(words)
 }
@@ -257,60 +200,4 @@ func (p *RedisProxy) chance() bool {
 	}
 	p.lost++
 	return true
-}
-
-// close is called with the proxy's mu held, or before the link is shared.
-func (l *redisLink) close() {
-	l.gate.close()
-	_ = l.node.Close()
-	if l.up != nil {
-		_ = l.up.Close()
-	}
-}
-
-// gate blocks callers while it is shut. newGate returns an open gate.
-type gate struct{ state *gateState }
-
-type gateState struct {
-	mu     sync.Mutex
-	shut   chan struct{} // nil while open; closed when it opens
-	closed bool
-}
-
-func newGate() gate { return gate{&gateState{}} }
-
-func (g gate) set(shut bool) {
-	g.state.mu.Lock()
-	defer g.state.mu.Unlock()
-	switch {
-	case shut && g.state.shut == nil && !g.state.closed:
-		g.state.shut = make(chan struct{})
-	case !shut && g.state.shut != nil:
-		close(g.state.shut)
-		g.state.shut = nil
-	}
-}
-
-// close releases all waiters and makes pass return false from then on.
-func (g gate) close() {
-	g.set(false)
-	g.state.mu.Lock()
-	defer g.state.mu.Unlock()
-	g.state.closed = true
-}
-
-// pass waits until the gate is open. It returns false after close.
-func (g gate) pass() bool {
-	for {
-		g.state.mu.Lock()
-		shut, closed := g.state.shut, g.state.closed
-		g.state.mu.Unlock()
-		if closed {
-			return false
-		}
-		if shut == nil {
-			return true
-		}
-		<-shut
-	}
 }
