@@ -1,19 +1,24 @@
 // Package archive keeps rooms and their history in a bucket, a database or a folder.
 //
-// Each room has one small head, which is replaced only by compare-and-swap and never deleted. Its
-// snapshots and segments are immutable, and count only if the head names them. docs/archive-format.md
-// describes the objects.
+// Each room has one small head, which is replaced only by compare-and-swap and never deleted. Its snapshots and
+// segments are immutable, and count only if the head references them. One lease record, which messages call the marker,
+// identifies the archive and names the node or cluster that writes it. docs/archive-format.md describes the objects.
+//
+// This package decides what a write stores and how long history is kept. It builds on the internal packages format
+// (keys and bytes), objects and rooms (reads and writes), lease, repair and backup.
 package archive
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive/internal/format"
+	"github.com/weftsync/weft/store/archive/internal/objects"
+	"github.com/weftsync/weft/store/archive/internal/rooms"
 )
 
 // Config configures an [Archive]. Only Backend is required.
@@ -22,26 +27,23 @@ type Config struct {
 	// Location names the archive in errors. It must not contain a password.
 	Location string
 	Logger   *slog.Logger
-	// Retention is how long every change is kept. After that a state a day is, and after a year one a month.
-	// Zero means [DefaultRetention]; see also [OnlyPresent] and [Forever]. Give all servers of an archive the same.
+	// Retention is how long every change is kept. Older history keeps one state a day, and after a year one a month.
+	// Zero means [DefaultRetention]; see also [OnlyPresent] and [Forever]. Use one value on all servers.
 	Retention time.Duration
 }
 
-// ErrUnfit is wrapped by errors that need an operator: the location has no marker, belongs to another
+// ErrUnfit is wrapped by errors that need an operator: the location has no lease record, belongs to another
 // cluster, has a later format, or ignores conditional writes. The message says what to do.
-var ErrUnfit = errors.New("the archive cannot be used")
+var ErrUnfit = objects.ErrUnfit
 
 // Archive holds rooms. It is safe for concurrent use.
 type Archive struct {
-	backend  Backend
-	location string
-	log      *slog.Logger
-	id       string
-	checker  *checker
+	store   *rooms.Store
+	checker *checker
 
 	retention time.Duration
 	now       func() time.Time
-	thinning  chan struct{} // full while a room is thinned, which takes a document's memory
+	thinning  chan struct{} // a semaphore of one, because thinning a room holds its document in memory
 }
 
 var _ interface {
@@ -49,100 +51,81 @@ var _ interface {
 	room.Lister
 } = (*Archive)(nil)
 
-const (
-	// attempts bounds how often a call starts again because someone else has changed an object.
-	attempts = 32
-	// page is how many keys one request lists.
-	page = 1000
-	// requestsAtOnce bounds the parallel requests of a call that has many small ones to make.
-	requestsAtOnce = 32
-)
-
-func newArchive(c Config) (*Archive, error) {
+func newStore(c Config) (*rooms.Store, error) {
 	if c.Backend == nil {
 		return nil, errors.New("archive: Config.Backend is nil")
 	}
-	return &Archive{
-		backend: c.Backend, checker: newChecker(), location: cmp.Or(c.Location, "the archive"), log: cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
-		retention: cmp.Or(c.Retention, DefaultRetention), now: time.Now, thinning: make(chan struct{}, 1),
-	}, nil
+	log := cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	return &rooms.Store{Store: &objects.Store{Backend: c.Backend, Location: cmp.Or(c.Location, "the archive"), Log: log}}, nil
 }
 
-// Open reads the marker. It writes nothing, so commands may use the result beside running nodes.
+// Init creates the lease record that makes a location an archive, and reports whether the record was missing. It
+// refuses a backend that ignores conditional writes.
+func Init(ctx context.Context, c Config) (created bool, err error) {
+	st, err := newStore(c)
+	if err != nil {
+		return false, err
+	}
+	if err := st.CheckConditionalWrites(ctx); err != nil {
+		return false, err
+	}
+	err = st.PutLeaseRecord(ctx, format.LeaseRecord{ID: format.RandomName(), Format: format.Version}, "")
+	if errors.Is(err, ErrConflict) {
+		_, _, err = st.ReadLeaseRecord(ctx)
+		return false, err
+	}
+	return err == nil, err
+}
+
+// Open reads the lease record. It writes nothing, so commands may use the result beside running nodes.
 func Open(ctx context.Context, c Config) (*Archive, error) {
-	a, err := newArchive(c)
+	st, err := newStore(c)
 	if err != nil {
 		return nil, err
 	}
-	m, _, err := a.readMarker(ctx)
+	rec, _, err := st.ReadLeaseRecord(ctx)
 	if err != nil {
 		return nil, err
 	}
-	a.id = m.ID
-	return a, nil
+	st.ID = rec.ID
+	return &Archive{store: st, checker: newChecker(), retention: cmp.Or(c.Retention, DefaultRetention), now: time.Now, thinning: make(chan struct{}, 1)}, nil
 }
 
-// ID is the random id in the marker. A copy has the id of its original.
-func (a *Archive) ID() string { return a.id }
+// ID returns the archive's random id. A copy has the id of its original.
+func (a *Archive) ID() string { return a.store.ID }
 
-// again repeats do for as long as it loses a race.
-func again(do func() error) (err error) {
-	for range attempts {
-		if err = do(); !errors.Is(err, ErrConflict) {
-			break
-		}
-	}
-	return err
+// Memos returns the metadata entries: small named texts that belong to no room, such as revocations.
+func (a *Archive) Memos(ctx context.Context) (map[string]string, error) { return a.store.Metadata(ctx) }
+
+// UpdateMemos lets change edit the metadata entries, and stores them if they differ. It may call change again.
+func (a *Archive) UpdateMemos(ctx context.Context, change func(memos map[string]string)) error {
+	return a.store.UpdateMetadata(ctx, a.store.CheckPresent, objects.WithTombstones(a.now(), change))
 }
 
-func (a *Archive) get(ctx context.Context, key string, most int64) ([]byte, Tag, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, "", err
-	}
-	body, tag, err := a.backend.Get(ctx, key, most)
-	if errors.Is(err, ErrTooLarge) {
-		return nil, "", a.damaged(key, ErrTooLarge)
-	}
-	return body, tag, a.failed("read", key, err)
+// Backend stores named objects. The packages folder, s3 and postgres implement it, and archivetest tests any
+// implementation. A key consists of lower-case letters, digits and "._-/". It has at most 900 bytes, at most
+// 255 between slashes, and at most 220 after the last. No part is empty, "." or "..", and no key is a
+// folder of another. The methods are safe for concurrent use, also by several processes.
+type Backend interface {
+	// Get returns an object and its tag. The error wraps [ErrNotFound] only if the location exists and
+	// lacks the key, and [ErrTooLarge] if the object has more than most bytes.
+	Get(ctx context.Context, key string, most int64) (body []byte, tag Tag, err error)
+	// Put stores an object durably if the key now has the tag was, or does not exist if was is empty.
+	// Otherwise the error wraps [ErrConflict]. After any other error, the object may have been stored.
+	Put(ctx context.Context, key string, body []byte, was Tag) (Tag, error)
+	// List returns the keys that start with prefix and sort after the key after, in bytewise order. It returns
+	// fewer than limit only if there are no more.
+	List(ctx context.Context, prefix, after string, limit int) ([]string, error)
+	// Delete removes an object. A key that does not exist is no error.
+	Delete(ctx context.Context, key string) error
 }
 
-func (a *Archive) put(ctx context.Context, key string, body []byte, was Tag) (Tag, error) {
-	if err := ctx.Err(); err != nil {
-		return "", err
-	}
-	tag, err := a.backend.Put(ctx, key, body, was)
-	return tag, a.failed("write", key, err)
-}
+// Tag is a string type that identifies an object's content. A tag is never empty, and differs when the content does.
+type Tag = format.Tag
 
-func (a *Archive) list(ctx context.Context, prefix, after string, limit int) ([]string, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	keys, err := a.backend.List(ctx, prefix, after, limit)
-	return keys, a.failed("list", prefix, err)
-}
-
-// eachPage calls do with all keys that have a prefix, a page at a time.
-func (a *Archive) eachPage(ctx context.Context, prefix string, do func(keys []string) error) error {
-	for after := ""; ; {
-		keys, err := a.list(ctx, prefix, after, page)
-		if err != nil || len(keys) == 0 {
-			return err
-		}
-		after = keys[len(keys)-1]
-		if err := do(keys); err != nil || len(keys) < page {
-			return err
-		}
-	}
-}
-
-func (a *Archive) failed(verb, key string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("cannot %s %s in %s: %w", verb, key, a.location, err)
-}
-
-func unfit(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrUnfit, fmt.Sprintf(format, args...))
-}
+// Errors of a [Backend].
+var (
+	ErrNotFound = objects.ErrNotFound // the object does not exist
+	ErrConflict = objects.ErrConflict // the object was changed by someone else
+	ErrTooLarge = format.ErrTooLarge  // the object is too large
+)

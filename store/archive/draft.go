@@ -10,52 +10,50 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive/internal/format"
+	"github.com/weftsync/weft/store/archive/internal/rooms"
 )
 
 const (
-	// sealAt is the size at which the inline changes become a segment.
+	// sealAt is the size in bytes at which the inline changes become a segment.
 	sealAt = 256 << 10
-	// leastWeight is the size of the changes that outweigh a small snapshot. Without it, a small room
-	// would get a snapshot with nearly every write.
-	leastWeight = 1 << 20
-	// snapshotEvery is the age at which a snapshot of a room that is being edited is followed by another.
+	// minWeight is the least size of changes that causes a new snapshot by outweighing the last snapshot. Without it, a
+	// small room would get a snapshot with nearly every write.
+	minWeight = 1 << 20
+	// snapshotEvery is the age of the latest snapshot at which an edit causes a new snapshot.
 	snapshotEvery = 24 * time.Hour
-	// maxSegmentsBehind bounds the segments that opening a room reads.
-	maxSegmentsBehind = 64
-
-	kindSaved, kindRecovered = "saved", "recovered"
+	// A head that lists more than maxListed snapshots and segments spills all but about keepListed to a volume.
+	maxListed, keepListed = 192, 64
 )
 
-// draft is the next head of a room, and what must be stored before it.
+// draft is the next head of a room, with the objects that must be uploaded before the head is stored.
 type draft struct {
-	head
+	format.Head
 	uploads []upload
 	erases  bool
-	shelved listing // what it has moved to a volume
+	spilled format.Listing // the index entries that this draft has moved to a volume
 }
 
 type upload struct {
 	content io.WriterTo
-	named   *object // in the head
+	entry   *format.Object // the head's reference, which is set after the upload
 }
 
-// newDraft decides what follows the head was. changes lead to the update's snapshot. lost is the room
-// of was if that was ahead.
-func newDraft(was *head, u Update, m mode, changes []room.Change, lost *Room) *draft {
+// newDraft builds the successor of the head was, without I/O. changes lead to the update's snapshot. lost is the stored
+// room if was is ahead of the update, and otherwise nil.
+func newDraft(was *format.Head, u Update, m mode, changes []room.Change, lost *Room) *draft {
 	s := u.Snapshot
-	d := &draft{head: *was, erases: s.Erased() > was.Erased}
-	d.Snapshots, d.Segments, d.Pins, d.inline = slices.Clone(d.Snapshots), slices.Clone(d.Segments), slices.Clone(d.Pins), slices.Clip(d.inline)
+	d := &draft{Head: *was.Clone(), erases: s.Erased() > was.Erased}
 	if was.Timestamp == 0 && was.Keys == 0 { // a document with timestamp 0 is imported without a change
 		d.Snapshots = nil
 	}
-	d.describe(s, u.Place)
+	d.Describe(s, u.Place.Born, u.Place.Position)
 	now, from := cmp.Or(d.Changed, d.Saved), s.Timestamp()
 	if d.erases {
 		changes, lost = d.erase(s.Erased(), changes), nil
 	} else {
-		d.shelve()
+		d.spillIndex()
 	}
 	began := now
 	if len(changes) > 0 {
@@ -63,90 +61,113 @@ func newDraft(was *head, u Update, m mode, changes []room.Change, lost *Room) *d
 	}
 	switch {
 	case d.erases:
-	case m == replace && len(d.Snapshots) > 0 && d.latest().Seq == d.Seq && d.latest().Kind == kindSaved: // one gap for all
+	case m == replace && len(d.Snapshots) > 0 && d.Latest().Seq == d.Seq && d.Latest().Kind == format.KindSaved: // consecutive saves share one gap
 	case from != was.Timestamp || lost != nil || m == diverge || m == replace:
-		changes = slices.Insert(changes, 0, room.Change{Before: was.Timestamp, Timestamp: from, Time: began, Kind: changeGap})
+		changes = slices.Insert(changes, 0, room.Change{Before: was.Timestamp, Timestamp: from, Time: began, Kind: format.ChangeGap})
 	}
 	if was.Seq == 0 {
-		d.Origin = was.Keys == 0 && (len(changes) > 0 && changes[0].Kind != changeGap || len(changes) == 0 && s.Len() == 0)
+		d.Origin = was.Keys == 0 && (len(changes) > 0 && changes[0].Kind != format.ChangeGap || len(changes) == 0 && s.Len() == 0)
 	}
 	d.Origin = d.Origin && !d.erases
-	d.record(changes)
+	d.Append(changes)
 
-	seal := len(d.inline) >= sealAt || u.Final && len(d.inline) > 0
+	seal := len(d.InlineData) >= sealAt || u.Final && len(d.InlineData) > 0
 	if seal {
-		d.Segments = append(d.Segments, segment{Seq: d.Seq, span: d.Inline})
+		d.Segments = append(d.Segments, format.Segment{Seq: d.Seq, Span: d.Inline})
 	}
 	snap := m != extend || len(d.Snapshots) == 0 || needsSnapshot(changes) || d.snapshotDue(u.Final, now)
 	if snap {
-		d.Snapshots = slices.DeleteFunc(d.Snapshots, func(s snapshot) bool { return s.Seq == d.Seq })
-		next := snapshot{Seq: d.Seq, Timestamp: s.Timestamp(), Time: now}
+		d.Snapshots = slices.DeleteFunc(d.Snapshots, func(s format.Snapshot) bool { return s.Seq == d.Seq })
+		next := format.Snapshot{Seq: d.Seq, Timestamp: s.Timestamp(), Time: now}
 		if m == replace {
-			next.Kind = kindSaved
+			next.Kind = format.KindSaved
 		}
 		d.Snapshots, d.Weight = append(d.Snapshots, next), 0
 	}
 
 	if seal {
-		d.uploads = append(d.uploads, upload{bytes.NewReader(d.inline), &d.Segments[len(d.Segments)-1].object})
-		d.Inline, d.inline = span{}, nil
+		d.uploads = append(d.uploads, upload{bytes.NewReader(d.InlineData), &d.Segments[len(d.Segments)-1].Object})
+		d.Inline, d.InlineData = format.Span{}, nil
 	}
 	if snap {
-		d.uploads = append(d.uploads, upload{s, &d.Snapshots[len(d.Snapshots)-1].object})
+		d.uploads = append(d.uploads, upload{s, &d.Snapshots[len(d.Snapshots)-1].Object})
 	}
 	d.uploadStates(changes)
 	if lost != nil {
-		d.uploads = append(d.uploads, upload{lost.Snapshot, d.pinRecovered(was)})
+		d.uploads = append(d.uploads, upload{lost.Snapshot, d.PinRecovered(was)})
 	}
 	return d
 }
 
-// describe makes the head say what the room is now.
-func (d *draft) describe(s *room.Snapshot, at Place) {
-	info, exists := engine.StoredInfo(s, nil)
-	d.Saved = max(room.Clock(time.Now()), d.Saved+1) // it only grows, whatever the clocks say; see [witness]
-	d.Born, d.Position = at.Born, at.Position
-	d.Timestamp, d.Record, d.extras = s.Timestamp(), recordSum(s), s.Extras()
-	d.Exists, d.Keys, d.Bytes, d.Changed = exists, info.Keys, info.Bytes, 0
-	if info.LastChange != nil {
-		d.Changed = room.Clock(*info.LastChange)
-	}
-}
-
 // erase drops all history up to a timestamp, and returns the changes that are left.
 func (d *draft) erase(at int64, changes []room.Change) []room.Change {
-	d.Erased, d.Erasing, d.Volumes, d.Thinned = at, true, nil, thinning{}
-	d.Snapshots, d.Segments, d.Pins, d.Inline, d.inline = nil, nil, nil, span{}, nil
+	d.Erased, d.Erasing, d.Volumes, d.Thinned = at, true, nil, format.Thinning{}
+	d.Snapshots, d.Segments, d.Pins, d.Inline, d.InlineData = nil, nil, nil, format.Span{}, nil
 	changes = slices.DeleteFunc(changes, func(c room.Change) bool { return c.Timestamp < at })
 	if len(changes) > 0 && changes[0].Timestamp == at {
-		if changes[0].Patches = nil; changes[0].State != nil { // so that the erasure is known even if the head is lost
-			changes[0].State, _ = changes[0].State.WithRecord(erasedRecord(at)) // the text is valid
+		if changes[0].Patches = nil; changes[0].State != nil { // the snapshot records the erasure too, in case the head is lost
+			changes[0].State, _ = changes[0].State.WithRecord(format.ErasedRecord(at)) // this record is always valid
 		}
 	}
 	return changes
 }
 
-func (d *draft) record(changes []room.Change) {
-	for _, c := range changes {
-		before := len(d.inline)
-		d.inline = d.Inline.add(d.inline, c)
-		d.Seq, d.Weight = d.Seq+1, d.Weight+int64(len(d.inline)-before)
-		if c.State != nil { // see uploadStates
-			d.Snapshots, d.Weight = append(d.Snapshots, snapshot{Seq: d.Seq, Timestamp: c.Timestamp, Time: c.Time}), 0
+// needsSnapshot reports whether a replay cannot reach the document after the changes.
+func needsSnapshot(changes []room.Change) bool {
+	for _, c := range slices.Backward(changes) {
+		if c.State != nil || format.Unreplayable(c) {
+			return c.State == nil
+		}
+	}
+	return false
+}
+
+func (d *draft) snapshotDue(final bool, now int64) bool {
+	latest := d.Latest()
+	return latest.Seq < d.Seq && (final || d.Weight > max(latest.Size, minWeight) ||
+		len(d.SegmentsAfter(latest.Seq)) > rooms.MaxSegmentsBehind || room.FromClock(now).Sub(room.FromClock(latest.Time)) >= snapshotEvery)
+}
+
+// uploadStates adds the uploads for the changes that carry their resulting document. The uploads point into
+// d.Snapshots, which must not change afterwards.
+func (d *draft) uploadStates(changes []room.Change) {
+	first := d.Seq - int64(len(changes)) + 1
+	for i := range d.Snapshots {
+		s := &d.Snapshots[i]
+		if s.Seq < first || slices.ContainsFunc(d.uploads, func(u upload) bool { return u.entry == &s.Object }) {
+			continue
+		}
+		if state := changes[s.Seq-first].State; state != nil {
+			d.uploads = append(d.uploads, upload{content: state, entry: &s.Object})
 		}
 	}
 }
 
-func (d *draft) snapshotDue(final bool, now int64) bool {
-	latest := d.latest()
-	return latest.Seq < d.Seq && (final || d.Weight > max(latest.Size, leastWeight) ||
-		len(d.segmentsAfter(latest.Seq)) > maxSegmentsBehind || room.FromClock(now).Sub(room.FromClock(latest.Time)) >= snapshotEvery)
+// spillIndex moves the oldest index entries to a new volume if the head lists too many.
+func (d *draft) spillIndex() {
+	if len(d.Snapshots)+len(d.Segments) <= maxListed {
+		return
+	}
+	for _, s := range slices.Backward(d.Snapshots) {
+		older, rest := d.Split(s.Seq)
+		if len(older.Snapshots) > 0 && len(rest.Snapshots)+len(rest.Segments) >= keepListed {
+			v, content := older.AsVolume(s.Seq)
+			d.Listing, d.spilled, d.Volumes = rest, older, append(slices.Clip(d.Volumes), v)
+			d.uploads = append(d.uploads, upload{content: content, entry: &d.Volumes[len(d.Volumes)-1].Object})
+			return
+		}
+	}
+}
+
+// keys returns the keys of the head's objects, including the entries that the draft has spilled to a volume.
+func (d *draft) keys(id string) []string {
+	return append(d.Head.ObjectKeys(id), format.KeysOf(id, d.spilled.Objects())...)
 }
 
 // store writes the new objects in parallel, and then the head.
 func (d *draft) store(ctx context.Context, a *Archive, id string) error {
-	if d.tag == "" {
-		return a.asFirstWrite(ctx, id, func() error { return d.storeAll(ctx, a, id) })
+	if d.Tag == "" {
+		return a.store.FirstWrite(ctx, id, func() error { return d.storeAll(ctx, a, id) })
 	}
 	return d.storeAll(ctx, a, id)
 }
@@ -154,13 +175,13 @@ func (d *draft) store(ctx context.Context, a *Archive, id string) error {
 func (d *draft) storeAll(ctx context.Context, a *Archive, id string) error {
 	g, uploading := errgroup.WithContext(ctx)
 	for _, u := range d.uploads {
-		g.Go(func() (err error) { *u.named, err = a.upload(uploading, id, u.content); return err })
+		g.Go(func() (err error) { *u.entry, err = a.store.Upload(uploading, id, u.content); return err })
 	}
 	if d.erases {
-		g.Go(func() error { return a.noteErasure(uploading, id, d.Erased) })
+		g.Go(func() error { return a.store.NoteErasure(uploading, id, d.Erased) })
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	return a.swap(ctx, id, &d.head)
+	return a.store.SwapHead(ctx, id, &d.Head)
 }

@@ -2,19 +2,20 @@ package archive
 
 import (
 	"context"
-	"errors"
 	"math"
-	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive/internal/format"
+	"github.com/weftsync/weft/store/archive/internal/objects"
 )
 
-// Place says which state of a room the archive has, in the terms of whoever wrote it.
+// Place locates a room's archived state in the log of the node or cluster that wrote it.
 type Place struct {
 	Born     string // identifies a partition's log, or the time between two crashes of a single node
-	Position string // in that log
+	Position string // the position in that log
 }
 
 // Room is a room as the archive has it.
@@ -22,7 +23,7 @@ type Room struct {
 	Snapshot *room.Snapshot
 	Place    Place
 
-	saved int64 // of its head
+	saved int64 // the time at which the room's head was saved
 }
 
 // Load implements [room.Storage].
@@ -34,14 +35,14 @@ func (a *Archive) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	return r.Snapshot, nil
 }
 
-// Fetch reads a room, in at most three round trips in sequence. It returns nil only if the marker is
-// readable and the room has neither a head nor data. afford, if not nil, is called with the document's size before that
-// is read, and its error ends the call. The error for a damaged or missing object names it and wraps
+// Fetch reads a room, in at most three round trips in sequence. It returns nil only if the lease record is readable and
+// the room has neither a head nor data. reserve, if not nil, is called with the document's size before the document is
+// read, and its error ends the call. The error for a damaged or missing object names the object and wraps
 // [room.ErrDamaged] and [room.ErrBadSnapshot].
-func (a *Archive) Fetch(ctx context.Context, id string, afford func(bytes int) error) (r *Room, err error) {
-	err = a.withHead(ctx, id, func(h *head) (err error) {
-		if afford != nil {
-			if err := afford(int(min(h.latest().Size+h.Weight, math.MaxInt32))); err != nil {
+func (a *Archive) Fetch(ctx context.Context, id string, reserve func(bytes int) error) (r *Room, err error) {
+	err = a.store.WithHead(ctx, id, func(h *format.Head) (err error) {
+		if reserve != nil {
+			if err := reserve(int(min(h.Latest().Size+h.Weight, math.MaxInt32))); err != nil {
 				return err
 			}
 		}
@@ -51,61 +52,86 @@ func (a *Archive) Fetch(ctx context.Context, id string, afford func(bytes int) e
 	return r, err
 }
 
-// withHead calls read with a room's head, if it has one. If read misses an object and the head has
-// changed meanwhile, it starts again.
-func (a *Archive) withHead(ctx context.Context, id string, read func(*head) error) error {
-	var last Tag
-	var missed error
-	for range attempts {
-		h, err := a.readHead(ctx, id)
-		switch {
-		case err != nil:
-			return err
-		case h == nil && missed == nil:
-			if err := a.absent(ctx, id); !errors.Is(err, ErrConflict) {
-				return err
-			}
-			continue
-		case h == nil || h.tag == last:
-			return missed
-		}
-		if last, missed = h.tag, read(h); !errors.Is(missed, errMissing) {
-			return missed
-		}
-	}
-	return a.failed("read", headKey(id), ErrConflict)
-}
-
-// readRoom reads the latest snapshot and the changes after it, in parallel.
-func (a *Archive) readRoom(ctx context.Context, id string, h *head) (*Room, error) {
-	var doc *room.Snapshot
-	var parts [][]room.Change
-	latest := h.latest()
-	runs := append(slices.Clip(h.segmentsAfter(latest.Seq)), segment{span: h.Inline})
-	g, reading := errgroup.WithContext(ctx)
-	g.Go(func() (err error) { doc, err = a.readSnapshot(reading, id, latest); return err })
-	g.Go(func() (err error) { parts, err = a.readRuns(reading, id, h, runs); return err })
-	err := g.Wait()
+func (a *Archive) readRoom(ctx context.Context, id string, h *format.Head) (*Room, error) {
+	doc, err := a.store.ReadDocument(ctx, id, h)
 	if err != nil {
 		return nil, err
 	}
-	changes := slices.Concat(parts...)
-	if behind := int(h.Seq - latest.Seq); behind > 0 {
-		if doc, err = doc.Replay(changes[len(changes)-behind:]); err != nil { // err may quote them
-			doc = nil
-		}
-	}
-	return a.complete(id, h, doc)
+	return &Room{Snapshot: doc, Place: Place{Born: h.Born, Position: h.Position}, saved: h.Saved}, nil
 }
 
-// complete adds what only the head has to the result of replaying its changes, which is nil if that failed.
-func (a *Archive) complete(id string, h *head, doc *room.Snapshot) (*Room, error) {
-	if doc == nil || doc.Timestamp() != h.Timestamp {
-		return nil, a.damaged(headKey(id), errors.New("its changes do not lead from its snapshot to its timestamp"))
+// Summary describes a room from its head alone, without reading the document.
+type Summary struct {
+	Info   room.Info // Timestamp is set even if the room is deleted
+	Exists bool      // whether the room exists for an application's backend; false after a deletion
+}
+
+// Summaries reads the heads of the given rooms in parallel. A room without a head is left out. A room with a damaged
+// head counts as existing, and has only its id and [room.Info.Damaged].
+func (a *Archive) Summaries(ctx context.Context, ids []string) (map[string]Summary, error) {
+	var mu sync.Mutex
+	all := make(map[string]Summary, len(ids))
+	err := a.eachHead(ctx, ids, func(i int, h *format.Head, err error) error {
+		s := Summary{Info: room.Info{ID: ids[i], Damaged: true}, Exists: true}
+		if h != nil {
+			s = Summary{Info: room.Info{ID: ids[i], Timestamp: h.Timestamp, Keys: h.Keys, Bytes: h.Bytes}, Exists: h.Exists}
+			if h.Changed > 0 {
+				s.Info.LastChange = new(room.FromClock(h.Changed))
+			}
+		} else if !objects.IsDamage(err) {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		all[ids[i]] = s
+		return nil
+	})
+	if err == nil && len(all) < len(ids) {
+		err = a.store.CheckPresent(ctx)
 	}
-	doc, err := doc.WithExtras(h.extras)
 	if err != nil {
-		return nil, a.damaged(headKey(id), errors.New("its record is invalid"))
+		return nil, err
 	}
-	return &Room{Snapshot: doc, Place: Place{Born: h.Born, Position: h.Position}, saved: h.Saved}, nil
+	return all, nil
+}
+
+// eachHead calls take in parallel with the result of reading each head.
+func (a *Archive) eachHead(ctx context.Context, ids []string, take func(i int, h *format.Head, err error) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(objects.RequestsAtOnce)
+	for i, id := range ids {
+		g.Go(func() error {
+			h, err := a.store.ReadHead(ctx, id)
+			return take(i, h, err)
+		})
+	}
+	return g.Wait()
+}
+
+// IDs lists the rooms that have a head, including deleted rooms, in bytewise order. It returns fewer than
+// o.Limit only if there are no more.
+func (a *Archive) IDs(ctx context.Context, o room.ListOptions) (ids []string, err error) {
+	return a.store.IDs(ctx, o)
+}
+
+// ListRooms implements [room.Lister]. A room whose head is damaged is listed without a time.
+func (a *Archive) ListRooms(ctx context.Context, prefix, after string, limit int) ([]room.Stored, error) {
+	ids, err := a.store.IDs(ctx, room.ListOptions{Prefix: prefix, After: after, Limit: limit})
+	if err != nil {
+		return nil, err
+	}
+	rooms := make([]room.Stored, len(ids))
+	err = a.eachHead(ctx, ids, func(i int, h *format.Head, err error) error {
+		if rooms[i].ID = ids[i]; h != nil {
+			rooms[i].Changed = room.FromClock(h.Saved)
+		}
+		if objects.IsDamage(err) {
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return rooms, nil
 }

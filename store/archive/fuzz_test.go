@@ -6,30 +6,32 @@ import (
 
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
+	. "github.com/weftsync/weft/store/archive/internal/fixture"
+	"github.com/weftsync/weft/store/archive/internal/format"
 )
 
 // FuzzReaders puts the input in place of each kind of object, as it is and with a valid checksum. The
 // changes in a head have the format of a segment.
 func FuzzReaders(f *testing.F) {
-	seeds := newSite(f)
-	seeds.owner("r", nil).edit("a").erase().edit("b").write().edit("c").final().edit("d").write()
-	succeeds(f, seeds.UpdateMemos(f.Context(), func(m map[string]string) { m["a"] = "b" }))
-	keys, bodies := seeds.keys(""), map[string][]byte{}
+	seeds := NewSite(f)
+	seeds.Owner("r", nil).Edit("a").Erase().Edit("b").Write().Edit("c").Final().Edit("d").Write()
+	Succeeds(f, seeds.UpdateMemos(f.Context(), func(m map[string]string) { m["a"] = "b" }))
+	keys, bodies := seeds.Keys(""), map[string][]byte{}
 	for i, key := range keys {
-		bodies[key] = seeds.body(key)
-		content, _ := archive.Expand(bodies[key])
+		bodies[key] = seeds.Body(key)
+		content, _ := format.Decompress(bodies[key], format.MaxObject)
 		f.Add(uint8(i), false, bodies[key])
 		f.Add(uint8(i), true, content)
 	}
 	f.Fuzz(func(t *testing.T, which uint8, compress bool, input []byte) {
-		s := emptySite(t)
+		s := EmptySite(t)
 		for key, body := range bodies {
-			s.set(key, body)
+			s.Set(key, body)
 		}
 		if compress {
-			input = archive.Compress(input)
+			input = Compress(input)
 		}
-		s.open().set(keys[int(which)%len(keys)], append([]byte{}, input...))
+		s.Open().Set(keys[int(which)%len(keys)], append([]byte{}, input...))
 		got, err := s.Load(t.Context(), "r")
 		if got == nil && !errors.Is(err, room.ErrBadSnapshot) {
 			t.Fatalf("the room is missing, with the error %v", err)

@@ -1,12 +1,16 @@
 package archive
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"math"
 	"time"
 
 	"github.com/weftsync/weft/room"
-	"github.com/weftsync/weft/room/history"
+	"github.com/weftsync/weft/store/archive/internal/format"
+	"github.com/weftsync/weft/store/archive/internal/objects"
 )
 
 // Values of [Config.Retention].
@@ -20,29 +24,11 @@ const (
 
 const (
 	day, year = 24 * time.Hour, 365 * day
-	// thinWithin bounds the thinning that follows a write.
-	thinWithin = 2 * time.Second
-	// leastSlack is the least time between two thinnings of a room that nobody has asked for, since each
-	// stores a snapshot.
-	leastSlack = 10 * time.Minute
+	// thinTimeout bounds the thinning that follows a write.
+	thinTimeout = 2 * time.Second
+	// minThinInterval is the least time between background thinnings of a room, as each stores a snapshot.
+	minThinInterval = 10 * time.Minute
 )
-
-// mark is a timestamp with its [room.Clock] time.
-type mark struct {
-	Timestamp int64 `json:"timestamp"`
-	Time      int64 `json:"time"`
-}
-
-func (m mark) point() history.Point { return history.PointAt(m.Timestamp, m.Time) }
-
-// thinning says how far a room's history has been thinned.
-type thinning struct {
-	Seq  int64 `json:"seq"` // the last change that was dropped
-	mark       // of that change
-	At   int64 `json:"at"` // when that was done
-	// Daily is the time of the oldest state that is not the last of its month, or 0.
-	Daily int64 `json:"daily,omitempty"`
-}
 
 // horizon returns the time from which every change is kept.
 func (a *Archive) horizon(now time.Time) int64 {
@@ -52,22 +38,22 @@ func (a *Archive) horizon(now time.Time) int64 {
 	return room.Clock(now.Add(-a.retention))
 }
 
-// due reports whether a room has had something to drop for some time.
-func (a *Archive) due(h *head, now time.Time) bool {
-	return a.expired(h, now.Add(-min(max(a.retention/4, leastSlack), day)))
+// thinningDue reports whether a room's history expired long enough ago. The delay lets thinning work in batches.
+func (a *Archive) thinningDue(h *format.Head, now time.Time) bool {
+	return a.expired(h, now.Add(-min(max(a.retention/4, minThinInterval), day)))
 }
 
-// visiblyDue reports whether a retention is so short that a reader would notice the wait until a room is due.
-func (a *Archive) visiblyDue(h *head, now time.Time) bool {
+// visiblyDue is a stricter thinningDue for retentions under a day, where a reader would notice the usual delay.
+func (a *Archive) visiblyDue(h *format.Head, now time.Time) bool {
 	if a.retention < 0 {
-		return len(h.runs()) > 0 || a.expired(h, now)
+		return len(h.Runs()) > 0 || a.expired(h, now)
 	}
 	return a.retention < day && a.expired(h, now.Add(-a.retention/10))
 }
 
-// expired reports whether a room had something to drop at a time.
-func (a *Archive) expired(h *head, at time.Time) bool {
-	first, has := h.firstRun()
+// expired reports whether any of a room's history had expired at the given time.
+func (a *Archive) expired(h *format.Head, at time.Time) bool {
+	first, has := h.FirstRun()
 	switch {
 	case a.retention == Forever:
 		return false
@@ -79,33 +65,11 @@ func (a *Archive) expired(h *head, at time.Time) bool {
 	return h.Thinned.Daily != 0 && h.Thinned.Daily < room.Clock(at.Add(-year))
 }
 
-// firstRun returns a span that begins with the oldest change that is kept.
-func (h *head) firstRun() (span, bool) {
-	for _, v := range h.Volumes {
-		if v.Span.Changes > 0 {
-			return v.Span, true
-		}
-	}
-	if len(h.Segments) > 0 {
-		return h.Segments[0].span, true
-	}
-	return h.Inline, h.Inline.Changes > 0
-}
-
-// lacks returns a [history.GoneError] if changes from a moment on have been thinned away.
-func (h *head) lacks(from history.Moment) error {
-	last := h.Thinned
-	if last.Seq == 0 || from.After(last.point()) {
-		return nil
-	}
-	return &history.GoneError{Oldest: mark{last.Timestamp + 1, last.Time + 1}.point()}
-}
-
-// thin takes one step after a write, if the room is due and no other is being thinned. A failure is not
-// the write's: [Archive.Tend] makes up for it.
+// thin takes one thinning step after a write, if the room is due and no other room is being thinned. A failure does not
+// fail the write, because [Archive.Tend] thins the room later.
 func (w *Writer) thin(ctx context.Context, final bool) {
 	a, now := w.archive, w.archive.now()
-	due := func(h *head) bool { return a.due(h, now) || final && a.visiblyDue(h, now) }
+	due := func(h *format.Head) bool { return a.thinningDue(h, now) || final && a.visiblyDue(h, now) }
 	if w.head == nil || !due(w.head) || now.Before(w.thinAfter) {
 		return
 	}
@@ -115,27 +79,108 @@ func (w *Writer) thin(ctx context.Context, final bool) {
 	default:
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, thinWithin)
+	ctx, cancel := context.WithTimeout(ctx, thinTimeout)
 	defer cancel()
 	w.head = nil
 	if _, err := a.thinStep(ctx, w.id, now, due); err != nil {
-		w.thinAfter = now.Add(leastSlack)
-		a.log.Warn("a room's history was not thinned; this will be retried", "room", w.id, "error", err)
+		w.thinAfter = now.Add(minThinInterval)
+		a.store.Log.Warn("a room's history was not thinned; this will be retried", "room", w.id, "error", err)
 	}
 }
 
 // thinAll thins a room for as long as it is due, and returns the number of steps that it has finished.
-func (a *Archive) thinAll(ctx context.Context, id string, now time.Time, due func(*head, time.Time) bool) (steps int, err error) {
+func (a *Archive) thinAll(ctx context.Context, id string, now time.Time, due func(*format.Head, time.Time) bool) (steps int, err error) {
 	for more := true; more; steps++ {
 		select {
 		case a.thinning <- struct{}{}:
 		case <-ctx.Done():
 			return steps, ctx.Err()
 		}
-		more, err = a.thinStep(ctx, id, now, func(h *head) bool { return due(h, now) })
+		more, err = a.thinStep(ctx, id, now, func(h *format.Head) bool { return due(h, now) })
 		if <-a.thinning; err != nil {
 			return steps, err
 		}
 	}
 	return steps, nil
+}
+
+// round is the stored progress of a periodic pass through all heads, which thins idle rooms.
+type round struct {
+	Began    int64  `json:"began"`           // when this round began, as a [room.Clock] time
+	Previous int64  `json:"previous"`        // when the previous round began
+	After    string `json:"after,omitempty"` // the key of the last head that was visited
+	Done     bool   `json:"done,omitempty"`
+}
+
+const (
+	maxRound = 4 << 10
+	// batchTimeout bounds one call of continueRound, which also stops after a page of heads.
+	batchTimeout = time.Minute
+)
+
+// continueRound visits the next heads, one at a time, if a round is under way or due.
+func (a *Archive) continueRound(ctx context.Context, now time.Time) error {
+	if a.retention == Forever { // a round that thins nothing would make the servers skip the rooms that it has passed
+		return nil
+	}
+	body, tag, err := a.store.Get(ctx, format.RoundKey, maxRound)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	var r round
+	if json.Unmarshal(body, &r) != nil {
+		r = round{Done: true}
+	}
+	if r.Done {
+		if now.Sub(room.FromClock(r.Began)).Abs() < min(max(a.retention/4, time.Hour), 7*day) {
+			return nil
+		}
+		r = round{Began: room.Clock(now), Previous: r.Began}
+	}
+	keys, err := a.store.List(ctx, format.HeadsPrefix, r.After, objects.PageSize)
+	if err != nil || len(keys) == 0 && tag == "" {
+		return err
+	}
+	timeout := batchTimeout
+	if deadline, has := ctx.Deadline(); has { // the remaining time is for storing the progress
+		timeout = min(timeout, time.Until(deadline)*2/3)
+	}
+	batch, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var failure error // a room that fails does not stop the others
+	r.Done = len(keys) < objects.PageSize
+	for i, key := range keys {
+		steps, err := a.visit(batch, key, now, r.Previous)
+		if err != nil && batch.Err() != nil && (i > 0 || steps > 0) { // the next call begins with this room
+			r.Done = false
+			break
+		}
+		r.After, failure = key, cmp.Or(failure, err)
+	}
+	body, _ = json.Marshal(r)                                                               // encoding strings and numbers cannot fail
+	if _, err = a.store.Put(ctx, format.RoundKey, body, tag); errors.Is(err, ErrConflict) { // another node has taken over
+		err = nil
+	}
+	return cmp.Or(failure, err)
+}
+
+// visit thins a room if it is due. It sweeps a room that any node has thinned after the time since, because a failed
+// thinning step leaves unreferenced objects.
+func (a *Archive) visit(ctx context.Context, key string, now time.Time, since int64) (steps int, err error) {
+	id, ok := format.RoomOf(key)
+	if !ok {
+		return 0, nil
+	}
+	h, err := a.store.ReadHead(ctx, id)
+	switch {
+	case h == nil:
+		return 0, err
+	case a.thinningDue(h, now):
+		if steps, err = a.thinAll(ctx, id, now, a.thinningDue); err != nil {
+			return steps, err
+		}
+	case h.Thinned.At <= since:
+		return 0, nil
+	}
+	return steps, a.store.Sweep(ctx, id)
 }

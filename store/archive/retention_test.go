@@ -12,34 +12,22 @@ import (
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
 	"github.com/weftsync/weft/store/archive"
+	. "github.com/weftsync/weft/store/archive/internal/fixture"
+	"github.com/weftsync/weft/store/archive/internal/format"
 )
 
 const day = 24 * time.Hour
 
-var newYear = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
-
 // retaining returns the owner of the room "r". The archive goes by its clock.
-func retaining(t *testing.T, retention time.Duration) (*site, *owner) {
-	s := newSite(t)
-	s.config.Retention = retention
-	o := s.open().owner("r", nil).at(time.Hour)
-	s.SetClock(o.time)
+func retaining(t *testing.T, retention time.Duration) (*Site, *Owner) {
+	s := NewSite(t)
+	s.Config.Retention = retention
+	o := s.Open().Owner("r", nil).At(time.Hour)
+	s.SetClock(o.Time)
 	return s, o
 }
 
-func (o *owner) time() time.Time { return room.FromClock(o.now) }
-
-func (o *owner) at(sinceNewYear time.Duration) *owner {
-	o.now = room.Clock(newYear.Add(sinceNewYear))
-	return o
-}
-
-func (o *owner) tend() {
-	o.site.t.Helper()
-	succeeds(o.site.t, o.site.Tend(o.site.t.Context(), o.time()))
-}
-
-func when(sinceNewYear time.Duration) history.Moment { return history.Time(newYear.Add(sinceNewYear)) }
+func when(sinceEpoch time.Duration) history.Moment { return history.Time(Epoch.Add(sinceEpoch)) }
 
 func wantGone(t testing.TB, err error) history.Point {
 	t.Helper()
@@ -50,15 +38,15 @@ func wantGone(t testing.TB, err error) history.Point {
 	return gone.Oldest
 }
 
-func (s *site) gone(at history.Moment) history.Point {
-	s.t.Helper()
-	_, err := s.DocumentAt(s.t.Context(), "r", at, nil)
-	return wantGone(s.t, err)
+func goneAt(s *Site, at history.Moment) history.Point {
+	s.T.Helper()
+	_, err := s.DocumentAt(s.T.Context(), "r", at, nil)
+	return wantGone(s.T, err)
 }
 
-// scan returns the timestamps of the changes in the stretches, in order.
-func (s *site) scan(scan history.Scan) (all []int64, err error) {
-	for stretch, err := range s.Stretches(s.t.Context(), "r", scan) {
+// scanTimestamps returns the timestamps of the changes in the stretches, in order.
+func scanTimestamps(s *Site, scan history.Scan) (all []int64, err error) {
+	for stretch, err := range s.Stretches(s.T.Context(), "r", scan) {
 		if err != nil {
 			return all, err
 		}
@@ -70,160 +58,160 @@ func (s *site) scan(scan history.Scan) (all []int64, err error) {
 	return all, nil
 }
 
-// tidy checks that the archive is sound, and has no object that a sweep would delete.
-func (s *site) tidy() {
-	s.t.Helper()
-	s.sound()
-	before := len(s.keys("data/"))
-	succeeds(s.t, s.Sweep(s.t.Context(), "r"))
-	equals(s.t, "objects after a sweep", len(s.keys("data/")), before)
+// wantTidy checks that the archive is intact, and has no object that a sweep would delete.
+func wantTidy(s *Site) {
+	s.T.Helper()
+	s.WantIntact()
+	before := len(s.Keys("data/"))
+	Succeeds(s.T, s.Sweep(s.T.Context(), "r"))
+	Equals(s.T, "objects after a sweep", len(s.Keys("data/")), before)
 }
 
 func TestChangesBecomeDailyAndThenMonthlyStates(t *testing.T) {
-	for name, write := range map[string]func(*owner) *owner{"inline": (*owner).write, "segments": (*owner).final} {
+	for name, write := range map[string]func(*Owner) *Owner{"inline": (*Owner).Write, "segments": (*Owner).Final} {
 		t.Run(name, func(t *testing.T) {
 			s, o := retaining(t, 0)
 			var noon, evening []*room.Snapshot
 			for n := range time.Duration(20) { // every other day, with a write only after the next morning's edit
-				write(o.at(2*n*day + time.Hour).edit("morning"))
-				noon = append(noon, o.at(2*n*day+11*time.Hour).edit("noon").snapshot())
-				evening = append(evening, o.at(2*n*day+20*time.Hour).edit("evening").snapshot())
+				write(o.At(2*n*day + time.Hour).Edit("morning"))
+				noon = append(noon, o.At(2*n*day+11*time.Hour).Edit("noon").Snapshot())
+				evening = append(evening, o.At(2*n*day+20*time.Hour).Edit("evening").Snapshot())
 			}
 			write(o)
-			s.had(when(12*time.Hour+2*day), evening[0]) // thinned by the writes alone
-			v := s.pin("kept", when(20*day+12*time.Hour))
+			wantDocumentAt(s, when(12*time.Hour+2*day), evening[0]) // thinned by the writes alone
+			v := s.SaveVersion("kept", when(20*day+12*time.Hour))
 
-			o.at(60*day + 12*time.Hour).tend() // every change since noon of day 30 is kept
-			equals(t, "oldest", s.gone(when(12*time.Hour)).Timestamp, evening[0].Timestamp())
+			o.At(60*day + 12*time.Hour).Tend() // every change since noon of day 30 is kept
+			Equals(t, "oldest", goneAt(s, when(12*time.Hour)).Timestamp, evening[0].Timestamp())
 			for n := 1; n < 20; n++ {
 				want := noon[n]
 				if n < 15 {
 					want = evening[n-1]
 				}
-				s.had(history.Timestamp(noon[n].Timestamp()), want)
-				s.had(when(time.Duration(2*n+1)*day), evening[n])
+				wantDocumentAt(s, history.Timestamp(noon[n].Timestamp()), want)
+				wantDocumentAt(s, when(time.Duration(2*n+1)*day), evening[n])
 			}
-			_, err := s.scan(history.Scan{Forward: true, Span: history.Span{From: when(29 * day)}})
+			_, err := scanTimestamps(s, history.Scan{Forward: true, Span: history.Span{From: when(29 * day)}})
 			begins := wantGone(t, err)
-			equals(t, "full history begins", begins.Timestamp, evening[15].Timestamp())
-			kept, err := s.scan(history.Scan{Forward: true, Span: history.Span{From: history.Time(begins.Time)}})
-			succeeds(t, err)
-			equals(t, "changes", len(kept), 13)
-			equals(t, "whole", s.outline().Whole, false)
-			s.tidy()
+			Equals(t, "full history begins", begins.Timestamp, evening[15].Timestamp())
+			kept, err := scanTimestamps(s, history.Scan{Forward: true, Span: history.Span{From: history.Time(begins.Time)}})
+			Succeeds(t, err)
+			Equals(t, "changes", len(kept), 13)
+			Equals(t, "whole", outline(s).Whole, false)
+			wantTidy(s)
 
-			o.at(100 * day).tend()
-			equals(t, "states", len(s.head("r").Snapshots), 20)
-			o.at(500 * day).tend()
-			equals(t, "objects", len(s.keys("data/")), 3)
-			s.had(when(35*day), evening[15])
-			s.had(history.Moment{Version: v.ID}, noon[10])
-			o.archived()
-			o.edit("back").write().archived()
-			s.tidy()
+			o.At(100 * day).Tend()
+			Equals(t, "states", len(s.Head("r").Snapshots), 20)
+			o.At(500 * day).Tend()
+			Equals(t, "objects", len(s.Keys("data/")), 3)
+			wantDocumentAt(s, when(35*day), evening[15])
+			wantDocumentAt(s, history.Moment{Version: v.ID}, noon[10])
+			o.WantArchived()
+			o.Edit("back").Write().WantArchived()
+			wantTidy(s)
 		})
 	}
 }
 
 func TestShortRetention(t *testing.T) {
 	s, o := retaining(t, 5*time.Second)
-	first := o.edit("a").write().snapshot()
-	s.requests()
+	first := o.Edit("a").Write().Snapshot()
+	s.Requests()
 	for n := range time.Duration(50) {
-		o.at(time.Hour + (n+1)*10*time.Second).edit("b").write()
+		o.At(time.Hour + (n+1)*10*time.Second).Edit("b").Write()
 	}
-	s.wantRequests(0, 50, 0)
-	before := o.snapshot()
-	o.at(time.Hour + 510*time.Second).edit("c").write()
-	equals(t, "oldest", s.outline().Oldest.Timestamp, before.Timestamp())
-	s.gone(history.Timestamp(first.Timestamp()))
-	s.had(history.Timestamp(before.Timestamp()), before)
-	equals(t, "history", s.kinds("r"), "edit")
-	o.at(2 * time.Hour).tend()
-	equals(t, "history", s.kinds("r"), "")
-	o.archived()
-	s.tidy()
+	s.WantRequests(0, 50, 0)
+	before := o.Snapshot()
+	o.At(time.Hour + 510*time.Second).Edit("c").Write()
+	Equals(t, "oldest", outline(s).Oldest.Timestamp, before.Timestamp())
+	goneAt(s, history.Timestamp(first.Timestamp()))
+	wantDocumentAt(s, history.Timestamp(before.Timestamp()), before)
+	Equals(t, "history", s.Kinds("r"), "edit")
+	o.At(2 * time.Hour).Tend()
+	Equals(t, "history", s.Kinds("r"), "")
+	o.WantArchived()
+	wantTidy(s)
 }
 
 func TestLongRetentionsThinNothing(t *testing.T) {
 	for _, retention := range []time.Duration{archive.Forever, 100 * 365 * day} {
 		s, o := retaining(t, retention)
-		first := o.edit("a").write().snapshot()
-		o.edit("b").write().at(1000 * day).edit("c").write().edit("d").final().tend()
-		s.outline()
-		equals(t, "history", s.kinds("r"), "edit edit edit edit")
-		s.had(history.Timestamp(first.Timestamp()), first)
-		equals(t, "a round has begun", s.body("thinning") != nil, retention != archive.Forever)
+		first := o.Edit("a").Write().Snapshot()
+		o.Edit("b").Write().At(1000 * day).Edit("c").Write().Edit("d").Final().Tend()
+		outline(s)
+		Equals(t, "history", s.Kinds("r"), "edit edit edit edit")
+		wantDocumentAt(s, history.Timestamp(first.Timestamp()), first)
+		Equals(t, "a round has begun", s.Body("thinning") != nil, retention != archive.Forever)
 	}
 }
 
 func TestOnlyPresent(t *testing.T) {
 	s, o := retaining(t, archive.OnlyPresent)
-	named := o.edit("named").write().snapshot()
-	s.pin("v", history.Moment{})
-	o.at(3 * day).patch(`{"a/note":{"_exists":true,"text":"secret"}}`).write().patch(`{"a/note":{"text":""}}`).write()
-	now := o.snapshot().Timestamp()
-	equals(t, "oldest", s.outline().Oldest.Timestamp, now)
-	equals(t, "oldest", s.gone(history.Timestamp(now-1)).Timestamp, now)
-	equals(t, "content remains", s.mentions("secret"), false)
-	s.had(history.Moment{Version: "v"}, named)
-	s.requests()
-	s.outline()
-	s.wantRequests(1, 0, 0)
-	o.edit("b").final().archived()
-	equals(t, "objects", len(s.keys("data/")), 2)
-	s.tidy()
+	named := o.Edit("named").Write().Snapshot()
+	s.SaveVersion("v", history.Moment{})
+	o.At(3 * day).Patch(`{"a/note":{"_exists":true,"text":"secret"}}`).Write().Patch(`{"a/note":{"text":""}}`).Write()
+	now := o.Snapshot().Timestamp()
+	Equals(t, "oldest", outline(s).Oldest.Timestamp, now)
+	Equals(t, "oldest", goneAt(s, history.Timestamp(now-1)).Timestamp, now)
+	Equals(t, "content remains", s.Mentions("secret"), false)
+	wantDocumentAt(s, history.Moment{Version: "v"}, named)
+	s.Requests()
+	outline(s)
+	s.WantRequests(1, 0, 0)
+	o.Edit("b").Final().WantArchived()
+	Equals(t, "objects", len(s.Keys("data/")), 2)
+	wantTidy(s)
 }
 
 func TestThinningAcrossAGap(t *testing.T) {
 	s, o := retaining(t, day)
-	first := o.edit("a").write().snapshot()
-	o.at(2 * time.Hour).edit("lost").changes = nil
-	o.at(3 * time.Hour).edit("b").at(day + 5*time.Hour).edit("c").write()
-	o.at(2 * day).tend()
-	s.had(when(day), first)
-	o.at(9 * day).tend()
-	o.archived()
-	s.tidy()
+	first := o.Edit("a").Write().Snapshot()
+	o.At(2 * time.Hour).Edit("lost").Changes = nil
+	o.At(3 * time.Hour).Edit("b").At(day + 5*time.Hour).Edit("c").Write()
+	o.At(2 * day).Tend()
+	wantDocumentAt(s, when(day), first)
+	o.At(9 * day).Tend()
+	o.WantArchived()
+	wantTidy(s)
 }
 
 func TestThinningUnderOthers(t *testing.T) {
-	prepare := func(t *testing.T) (*site, *owner, *room.Snapshot) {
+	prepare := func(t *testing.T) (*Site, *Owner, *room.Snapshot) {
 		s, o := retaining(t, 0)
 		for range 8 {
-			o.edit("a").final()
+			o.Edit("a").Final()
 		}
-		return s, o, o.snapshot()
+		return s, o, o.Snapshot()
 	}
 	t.Run("a reader", func(t *testing.T) {
 		s, o, first := prepare(t)
-		o.at(day + time.Hour).edit("b").edit("b").final().at(90 * day)
-		s.before("get", "data/", o.tend)
-		s.had(history.Timestamp(first.Timestamp()+1), first)
+		o.At(day + time.Hour).Edit("b").Edit("b").Final().At(90 * day)
+		s.Before("get", "data/", o.Tend)
+		wantDocumentAt(s, history.Timestamp(first.Timestamp()+1), first)
 	})
 	t.Run("a scan", func(t *testing.T) {
 		s, o, _ := prepare(t)
 		var last error
 		for _, last = range s.Stretches(t.Context(), "r", history.Scan{Forward: true}) {
-			o.at(90 * day).tend()
+			o.At(90 * day).Tend()
 		}
 		wantGone(t, last)
 	})
 	t.Run("a copy", func(t *testing.T) {
 		s, o, first := prepare(t)
-		s.before("get", "data/", o.at(90*day).tend)
-		target := emptySite(t)
-		succeeds(t, s.Copy(t.Context(), target.config, nil))
-		target.open().holds("r", first)
-		target.tidy()
+		s.Before("get", "data/", o.At(90*day).Tend)
+		target := EmptySite(t)
+		Succeeds(t, s.Copy(t.Context(), target.Config, nil))
+		target.Open().WantRoom("r", first)
+		wantTidy(target)
 	})
 	t.Run("a write", func(t *testing.T) {
 		s, o, _ := prepare(t)
-		s.before("put", "heads/", func() { o.edit("b").write() })
-		o.at(90 * day).tend()
-		o.archived()
-		equals(t, "history", s.kinds("r"), "edit")
-		s.tidy()
+		s.Before("put", "heads/", func() { o.Edit("b").Write() })
+		o.At(90 * day).Tend()
+		o.WantArchived()
+		Equals(t, "history", s.Kinds("r"), "edit")
+		wantTidy(s)
 	})
 }
 
@@ -231,21 +219,21 @@ func TestRoundIsResumed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, o := retaining(t, 0)
 		for n := range 6 {
-			s.owner(fmt.Sprint("r", n), nil).at(time.Hour).edit("a").write()
+			s.Owner(fmt.Sprint("r", n), nil).At(time.Hour).Edit("a").Write()
 		}
-		s.set(archive.HeadKey("r0"), []byte("damaged"))
-		s.before("get", archive.HeadKey("r3"), func() { time.Sleep(2 * time.Minute) })
-		failsWith(t, s.Tend(t.Context(), o.at(40*day).time()), room.ErrBadSnapshot)
-		equals(t, "history after a damaged room", s.kinds("r2"), "")
-		equals(t, "history beyond the time of one call", s.kinds("r4"), "edit")
+		s.Set(format.HeadKey("r0"), []byte("damaged"))
+		s.Before("get", format.HeadKey("r3"), func() { time.Sleep(2 * time.Minute) })
+		FailsWith(t, s.Tend(t.Context(), o.At(40*day).Time()), room.ErrBadSnapshot)
+		Equals(t, "history after a damaged room", s.Kinds("r2"), "")
+		Equals(t, "history beyond the time of one call", s.Kinds("r4"), "edit")
 
-		s.open() // after a restart, it does not come to the damaged room again
-		o.tend()
-		equals(t, "history", s.kinds("r3")+s.kinds("r5"), "")
-		s.requests()
-		o.at(41 * day).tend()
-		s.wantRequests(1, 0, 1)
-		failsWith(t, s.Tend(t.Context(), o.at(48*day).time()), room.ErrBadSnapshot)
+		s.Open() // after a restart, it does not come to the damaged room again
+		o.Tend()
+		Equals(t, "history", s.Kinds("r3")+s.Kinds("r5"), "")
+		s.Requests()
+		o.At(41 * day).Tend()
+		s.WantRequests(1, 0, 1)
+		FailsWith(t, s.Tend(t.Context(), o.At(48*day).Time()), room.ErrBadSnapshot)
 	})
 }
 
@@ -257,14 +245,14 @@ func TestVolumes(t *testing.T) {
 	s, o := retaining(t, 0)
 	var states []*room.Snapshot
 	for n := range time.Duration(writes) {
-		states = append(states, o.at(n*time.Hour).edit("secret").snapshot())
-		o.edit("secret").final()
+		states = append(states, o.At(n*time.Hour).Edit("secret").Snapshot())
+		o.Edit("secret").Final()
 	}
-	h := s.head("r")
+	h := s.Head("r")
 	if n := len(h.Snapshots) + len(h.Segments); n > archive.MaxListed+2 || len(h.Volumes) < 3 {
 		t.Fatalf("the head lists %d objects and %d volumes", n, len(h.Volumes))
 	}
-	s.intercept(func(_, key string, call func() error) error {
+	s.Intercept(func(_, key string, call func() error) error {
 		for _, v := range h.Volumes {
 			if strings.HasSuffix(key, v.Name) {
 				t.Error("a volume is read")
@@ -272,37 +260,37 @@ func TestVolumes(t *testing.T) {
 		}
 		return call()
 	})
-	equals(t, "oldest", s.outline().Oldest.Timestamp, 0)
-	s.had(history.Timestamp(states[writes-9].Timestamp()), states[writes-9])
+	Equals(t, "oldest", outline(s).Oldest.Timestamp, 0)
+	wantDocumentAt(s, history.Timestamp(states[writes-9].Timestamp()), states[writes-9])
 	for _, err := range s.Stretches(t.Context(), "r", history.Scan{}) {
-		succeeds(t, err)
+		Succeeds(t, err)
 		break
 	}
-	s.intercept(nil)
+	s.Intercept(nil)
 
 	check := func(from int) {
 		t.Helper()
 		for n := from; n < writes; n += 13 {
-			s.had(history.Timestamp(states[n].Timestamp()), states[n])
+			wantDocumentAt(s, history.Timestamp(states[n].Timestamp()), states[n])
 		}
 		for _, forward := range []bool{false, true} {
-			all, err := s.scan(history.Scan{Forward: forward, Span: history.Span{From: history.Timestamp(states[from].Timestamp())}})
-			succeeds(t, err)
-			equals(t, "changes", len(all), 2*(writes-from))
+			all, err := scanTimestamps(s, history.Scan{Forward: forward, Span: history.Span{From: history.Timestamp(states[from].Timestamp())}})
+			Succeeds(t, err)
+			Equals(t, "changes", len(all), 2*(writes-from))
 		}
-		s.tidy()
+		wantTidy(s)
 	}
 	check(0)
-	target := emptySite(t)
-	succeeds(t, s.Copy(t.Context(), target.config, nil))
-	equals(t, "copied objects", len(target.keys("data/")), len(s.keys("data/")))
+	target := EmptySite(t)
+	Succeeds(t, s.Copy(t.Context(), target.Config, nil))
+	Equals(t, "copied objects", len(target.Keys("data/")), len(s.Keys("data/")))
 	for _, from := range []int{30, 200, 290} {
-		s.set("thinning", nil)
-		o.at(30*day + time.Duration(from)*time.Hour).tend()
+		s.Set("thinning", nil)
+		o.At(30*day + time.Duration(from)*time.Hour).Tend()
 		check(from)
-		equals(t, "oldest", s.outline().Oldest.Timestamp, states[23].Timestamp()+1)
+		Equals(t, "oldest", outline(s).Oldest.Timestamp, states[23].Timestamp()+1)
 	}
-	o.erase().write()
-	equals(t, "content remains", s.mentions("secret"), false)
-	equals(t, "objects", len(s.keys("data/")), 1)
+	o.Erase().Write()
+	Equals(t, "content remains", s.Mentions("secret"), false)
+	Equals(t, "objects", len(s.Keys("data/")), 1)
 }

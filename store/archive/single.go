@@ -14,15 +14,16 @@ import (
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
+	"github.com/weftsync/weft/store/archive/internal/lease"
 )
 
 // SingleConfig configures a [Single]. Its callbacks must not wait for the Single.
 type SingleConfig struct {
-	// Name names the node in the marker, and in the errors of others that want the archive.
+	// Name names the node in the lease record, and in the errors of other nodes that want the archive.
 	Name string
 	// OnAsked, if set, is called while another single node asks for the archive, as in a deploy. The
-	// node should close its rooms and then the Single; the other waits for that. Without OnAsked, the
-	// other fences this node after four seconds, and what is not saved by then is lost.
+	// node should close its rooms and then the Single; the successor waits for that. Without OnAsked, the
+	// successor fences this node after four seconds, and changes that are not saved by then are lost.
 	OnAsked func(successor string)
 	// OnFenced, if set, is called once if another node or a cluster has taken the archive over. The node
 	// should stop, since it can no longer load or save.
@@ -31,30 +32,30 @@ type SingleConfig struct {
 
 // Errors of a [Single].
 var (
-	ErrFenced = errors.New("this node no longer holds the archive")
-	ErrClosed = errors.New("the archive is closed")
+	ErrFenced = lease.ErrFenced // this node no longer holds the archive
+	ErrClosed = lease.ErrClosed // the archive is closed
 )
 
 // Single is an archive that one node uses as its [room.Storage]. A [room.Manager] also passes it the
 // changes of its rooms. It is safe for concurrent use.
 //
-// The marker names the node. Its Born identifies the time since the last node that did not stop
-// cleanly. Pages may have seen more of a room than a head from before that time has, so such a room
-// resumes its timestamps from the clock; see [room.Forgotten].
+// The lease record names the node and its incarnation ([Place.Born]), which changes after every unclean stop. A head
+// from an earlier incarnation may lack changes that clients have seen, so such a room resumes its timestamps from the
+// clock; see [room.Forgotten].
 type Single struct {
-	archive *Archive
-	hold    *hold
-	born    string
-	running sync.WaitGroup  // calls
-	setting *flow.Semaphore // held while the memos are stored
+	archive     *Archive
+	holder      *leaseholder
+	incarnation string
+	running     sync.WaitGroup  // the loads and saves in progress
+	storing     *flow.Semaphore // held while the metadata is being stored
 
 	mu         sync.Mutex
-	writers    map[string]func(context.Context, Update) error // of the rooms in a manager's memory
-	memos      map[string]string                              // replaced, never changed
-	version    int                                            // of memos
+	writers    map[string]func(context.Context, Update) error // a writer for each room in a manager's memory
+	metadata   map[string]string                              // the map is replaced, and never changed in place
+	version    int                                            // counts the changes to metadata
 	onRollback func()
 	closed     bool
-	unclean    bool            // see NotAllSaved
+	unclean    bool            // NotAllSaved was called
 	failures   map[string]bool // rooms whose last save has failed
 }
 
@@ -67,39 +68,42 @@ var _ interface {
 // is fenced if it does not answer for four seconds. The error wraps [ErrUnfit] if a cluster uses the
 // archive. The caller must close the result.
 func (a *Archive) Single(ctx context.Context, c SingleConfig) (*Single, error) {
-	// What can fail comes first, so that a node that cannot start disturbs nobody.
-	if err := a.checkConditions(ctx); err != nil {
+	// These checks come before the takeover, so that a node that cannot start does not displace a running node.
+	if err := a.store.CheckConditionalWrites(ctx); err != nil {
 		return nil, err
 	}
-	if _, err := a.Memos(ctx); err != nil {
+	if _, err := a.store.Metadata(ctx); err != nil {
 		return nil, err
 	}
-	s := &Single{archive: a, setting: flow.NewSemaphore(1), writers: map[string]func(context.Context, Update) error{}, failures: map[string]bool{}}
-	on := holdEvents{asked: c.OnAsked, fenced: c.OnFenced, wentBack: s.wentBack, mend: func(ctx context.Context) error { return s.storeMemos(ctx, nil) }}
+	s := &Single{archive: a, storing: flow.NewSemaphore(1), writers: map[string]func(context.Context, Update) error{}, failures: map[string]bool{}}
+	config := lease.Config{
+		Claim: writebehind.Claim{Node: c.Name}, OnHandover: c.OnAsked, OnFenced: c.OnFenced, OnRollback: s.notifyRollback,
+		RewriteMetadata: func(ctx context.Context) error { return s.storeMetadata(ctx, nil) },
+	}
 	var err error
-	if s.hold, err = a.newHold(ctx, writebehind.Claim{Node: c.Name}, on); err != nil {
+	if s.holder, err = a.acquire(ctx, config); err != nil {
 		return nil, err
 	}
-	m, _ := s.hold.state()
-	s.born = m.Holder.Born
-	if s.memos, err = a.Memos(ctx); err != nil { // the previous node may have changed them until now
-		return nil, errors.Join(err, s.hold.Close(ctx, true))
+	rec, _ := s.holder.lease.State()
+	s.incarnation = rec.Holder.Born
+	if s.metadata, err = a.store.Metadata(ctx); err != nil { // the previous node may have changed the metadata before it handed over
+		return nil, errors.Join(err, s.holder.lease.Close(ctx, true))
 	}
-	s.hold.start(ctx)
+	s.holder.lease.Start(ctx)
 	return s, nil
 }
 
-// Rollbacks lets a [room.Manager] learn that the store has gone back in time; other programs cannot call it.
+// Rollbacks lets a [room.Manager] learn of rollbacks of the store; other programs cannot call it.
 func (s *Single) Rollbacks(notify writebehind.Notify) writebehind.Rollbacks {
 	if notify.WentBack != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.onRollback = notify.WentBack
 	}
-	return s.hold.Rollbacks()
+	return s.holder.lease.Rollbacks()
 }
 
-func (s *Single) wentBack() {
+func (s *Single) notifyRollback() {
 	s.mu.Lock()
 	notify := s.onRollback
 	s.mu.Unlock()
@@ -108,9 +112,9 @@ func (s *Single) wentBack() {
 	}
 }
 
-// begin must be followed by s.running.Done unless there is an error.
+// begin registers a call that Close must wait for. Unless it fails, the caller must call s.running.Done.
 func (s *Single) begin(ctx context.Context) error {
-	_, lost := s.hold.state()
+	_, lost := s.holder.lease.State()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -126,24 +130,24 @@ func (s *Single) begin(ctx context.Context) error {
 }
 
 // Load implements [room.Storage]. After a crash, a room that the archive lacks is an empty snapshot
-// which says that it may have existed.
+// with a timestamp gap, because clients may have seen changes that were never saved.
 func (s *Single) Load(ctx context.Context, id string) (*room.Snapshot, error) {
 	return s.LoadAfforded(ctx, id, nil)
 }
 
 // LoadAfforded implements [room.Archive].
-func (s *Single) LoadAfforded(ctx context.Context, id string, afford func(bytes int) error) (*room.Snapshot, error) {
+func (s *Single) LoadAfforded(ctx context.Context, id string, reserve func(bytes int) error) (*room.Snapshot, error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
 	defer s.running.Done()
-	r, err := s.hold.Fetch(ctx, id, afford)
+	r, err := s.holder.Fetch(ctx, id, reserve)
 	switch {
-	case err != nil, r == nil && strings.HasPrefix(s.born, firstBorn):
+	case err != nil, r == nil && strings.HasPrefix(s.incarnation, lease.FirstIncarnation):
 		return nil, err
 	case r == nil:
 		r = &Room{Snapshot: new(room.Snapshot)}
-	case r.Place.Born == s.born:
+	case r.Place.Born == s.incarnation:
 		return r.Snapshot, nil
 	}
 	return r.Snapshot.Resume(room.Clock(time.Now())), nil
@@ -156,24 +160,24 @@ func (s *Single) Save(ctx context.Context, id string, snapshot *room.Snapshot) e
 	})
 }
 
-// SaveProgress implements [room.Archive]. The archive is ahead if the last write of the previous node
-// arrived after this one had loaded the room.
+// SaveProgress implements [room.Archive]. The archive is ahead if the last write of the previous node arrived after
+// this node had loaded the room.
 func (s *Single) SaveProgress(ctx context.Context, id string, p room.Progress) (*room.Snapshot, error) {
 	s.mu.Lock()
 	write := s.writers[id]
 	if write == nil {
-		write = s.hold.Writer(id)
+		write = s.holder.Writer(id)
 		s.writers[id] = write
 	}
 	s.mu.Unlock()
 	changes := func(context.Context, int64) ([]room.Change, error) { return slices.Clone(p.Changes), nil }
-	err := s.write(ctx, id, Update{Snapshot: p.Snapshot, Changes: changes, Recovered: p.Recovered, leaving: p.Leaving}, write)
+	err := s.write(ctx, id, Update{Snapshot: p.Snapshot, Changes: changes, Recovered: p.Recovered, evicting: p.Leaving}, write)
 	if ahead, is := errors.AsType[*AheadError](err); is {
-		if err = s.hold.confirm(ctx); err == nil { // otherwise the next node wrote it
+		if err = s.holder.lease.Confirm(ctx); err == nil { // if the lease is lost, the newer head is the successor's
 			return ahead.Room.Snapshot, nil
 		}
 	}
-	if p.Leaving && (err == nil || errors.Is(err, ErrFenced)) { // the room is saved, and now another node's
+	if p.Leaving && (err == nil || errors.Is(err, ErrFenced)) { // the room was saved before, so even a fenced node may evict it
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.writers, id)
@@ -185,14 +189,14 @@ func (s *Single) SaveProgress(ctx context.Context, id string, p room.Progress) (
 func (s *Single) write(ctx context.Context, id string, u Update, write func(context.Context, Update) error) (err error) {
 	if err = s.begin(ctx); err == nil {
 		defer s.running.Done()
-		u.Place, u.Confirm = Place{Born: s.born}, s.hold.confirm
+		u.Place, u.Confirm = Place{Born: s.incarnation}, s.holder.lease.Confirm
 		err = write(ctx, u)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil {
 		delete(s.failures, id)
-	} else if !u.leaving { // a room that leaves was saved before
+	} else if !u.evicting { // a room that is being evicted was saved before
 		s.failures[id] = true
 	}
 	return err
@@ -200,6 +204,9 @@ func (s *Single) write(ctx context.Context, id string, u Update, write func(cont
 
 // Purge implements [room.Purger].
 func (s *Single) Purge(ctx context.Context, id string) error { return s.archive.Sweep(ctx, id) }
+
+// Salvage is [Archive.Salvage].
+func (s *Single) Salvage(ctx context.Context, id string) error { return s.archive.Salvage(ctx, id) }
 
 // ListRooms implements [room.Lister].
 func (s *Single) ListRooms(ctx context.Context, prefix, after string, limit int) ([]room.Stored, error) {
@@ -210,7 +217,7 @@ func (s *Single) ListRooms(ctx context.Context, prefix, after string, limit int)
 func (s *Single) Record() history.Record { return s.archive }
 
 // DueCheck implements [room.Archive].
-func (s *Single) DueCheck() func(ctx context.Context, afford func(bytes int) error) {
+func (s *Single) DueCheck() func(ctx context.Context, reserve func(bytes int) error) {
 	return s.archive.DueCheck()
 }
 
@@ -233,14 +240,14 @@ func (s *Single) Describe(ctx context.Context, ids []string) (map[string]room.In
 }
 
 // Memos returns the small named strings stored alongside the rooms, and their version. The map is nil
-// if the version equals known. It does no I/O, so revocations hold while the archive is down.
+// if the version equals known. It does no I/O, so revocations apply while the archive is down.
 func (s *Single) Memos(_ context.Context, known string) (all map[string]string, version string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if version = strconv.Itoa(s.version); version == known {
 		return nil, version, nil
 	}
-	return maps.Clone(s.memos), version, nil
+	return maps.Clone(s.metadata), version, nil
 }
 
 // SetMemo stores a string alongside the rooms. Empty text removes the memo.
@@ -249,34 +256,34 @@ func (s *Single) SetMemo(ctx context.Context, name, text string) error {
 		return err
 	}
 	defer s.running.Done()
-	return s.storeMemos(ctx, func(memos map[string]string) {
-		if memos[name] = text; text == "" {
-			delete(memos, name)
+	return s.storeMetadata(ctx, func(entries map[string]string) {
+		if entries[name] = text; text == "" {
+			delete(entries, name)
 		}
 	})
 }
 
-// storeMemos makes the archive's memos equal to this node's, after change, which may be nil.
-func (s *Single) storeMemos(ctx context.Context, change func(map[string]string)) error {
-	if err := s.setting.Acquire(ctx); err != nil {
+// storeMetadata applies change, which may be nil, to this node's metadata, and overwrites the archive's with it.
+func (s *Single) storeMetadata(ctx context.Context, change func(map[string]string)) error {
+	if err := s.storing.Acquire(ctx); err != nil {
 		return err
 	}
-	defer s.setting.Release()
-	if err := s.hold.confirm(ctx); err != nil {
+	defer s.storing.Release()
+	if err := s.holder.lease.Confirm(ctx); err != nil {
 		return err
 	}
 	all, _, _ := s.Memos(ctx, "")
 	if change != nil {
 		change(all)
 	}
-	err := s.archive.UpdateMemos(ctx, func(memos map[string]string) {
-		clear(memos)
-		maps.Copy(memos, all)
+	err := s.archive.UpdateMemos(ctx, func(entries map[string]string) {
+		clear(entries)
+		maps.Copy(entries, all)
 	})
 	if err == nil && change != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.memos, s.version = all, s.version+1
+		s.metadata, s.version = all, s.version+1
 	}
 	return err
 }
@@ -289,7 +296,7 @@ func (s *Single) NotAllSaved() {
 	s.unclean = true
 }
 
-// Close waits for loads and saves in progress, bounded by their contexts, and gives the archive up. The
+// Close waits for loads and saves in progress, bounded by their contexts, and releases the lease. The
 // stop counts as clean unless a room's last save failed; see also [Single.NotAllSaved]. Afterwards loads
 // and saves fail with [ErrClosed], but Close may be called again.
 func (s *Single) Close(ctx context.Context) error {
@@ -300,5 +307,5 @@ func (s *Single) Close(ctx context.Context) error {
 	s.mu.Lock()
 	clean := !s.unclean && len(s.failures) == 0
 	s.mu.Unlock()
-	return s.hold.Close(ctx, clean)
+	return s.holder.lease.Close(ctx, clean)
 }

@@ -4,62 +4,63 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/store/archive/internal/format"
+	"github.com/weftsync/weft/store/archive/internal/objects"
 )
 
-// One step of thinning ends after so many days or runs of changes.
+// One thinning step covers at most this many days and runs of changes, so that it stays short.
 const daysPerStep, runsPerStep = 8, 256
 
-// thinStep drops the oldest of what has expired in a room, if that is due, and reports whether more may
-// be left. Anyone may call it at any time. What a failed attempt leaves behind is for a sweep.
-func (a *Archive) thinStep(ctx context.Context, id string, now time.Time, due func(*head) bool) (more bool, err error) {
-	err = again(func() error {
-		return a.withHead(ctx, id, func(h *head) error {
+// thinStep drops the oldest part of a room's expired history if due returns true, and reports whether more may be left.
+// It needs no ownership of the room. A later sweep deletes the uploads of a failed attempt.
+func (a *Archive) thinStep(ctx context.Context, id string, now time.Time, due func(*format.Head) bool) (more bool, err error) {
+	err = objects.Retry(func() error {
+		return a.store.WithHead(ctx, id, func(h *format.Head) error {
 			if more = false; !due(h) {
 				return nil
 			}
-			was, err := a.whole(ctx, id, h)
+			was, err := a.store.Expand(ctx, id, h)
 			if err != nil {
 				return err
 			}
-			t := thinner{head: *was, archive: a, id: id, was: was}
+			t := thinner{Head: *was, archive: a, id: id, was: was}
 			if more, err = t.thin(ctx, now); err != nil {
 				return err
 			}
-			kept := keysOf(id, t.listing.objects())
+			kept := format.KeysOf(id, t.Listing.Objects())
 			if err := t.repack(ctx); err != nil {
 				return err
 			}
-			if err := a.swap(ctx, id, &t.head); err != nil {
+			if err := a.store.SwapHead(ctx, id, &t.Head); err != nil {
 				return err
 			}
-			return a.remove(ctx, without(was.keys(id), append(kept, t.keys(id)...)))
+			return a.store.Remove(ctx, format.Without(was.ObjectKeys(id), append(kept, t.ObjectKeys(id)...)))
 		})
 	})
 	return more, err
 }
 
-// thinner makes the head that follows was, which is whole.
+// thinner builds the thinned successor of the expanded head was.
 type thinner struct {
-	head
+	format.Head
 	archive *Archive
 	id      string
-	was     *head
+	was     *format.Head
 }
 
-// end is a change after which the state is kept.
-type end struct {
+// dayEnd is the last expired change of a day. The state after that change is kept as a snapshot.
+type dayEnd struct {
 	seq int64
-	mark
+	format.Mark
 }
 
-// thin stores the states that replace the expired changes, and takes what has expired off the lists.
+// thin uploads the snapshots that replace the expired changes, and removes the expired entries from the index.
 func (t *thinner) thin(ctx context.Context, now time.Time) (more bool, err error) {
-	ends, more, err := t.ends(ctx, t.archive.horizon(now))
+	ends, more, err := t.dayEnds(ctx, t.archive.horizon(now))
 	if err != nil {
 		return false, err
 	}
@@ -78,8 +79,8 @@ func (t *thinner) thin(ctx context.Context, now time.Time) (more bool, err error
 		}
 	}
 	t.dropStates(now)
-	if !t.consistent() {
-		return false, t.archive.damaged(headKey(t.id), errors.New("its changes do not lead from its snapshot to its timestamp"))
+	if !t.Consistent() {
+		return false, t.archive.store.Damaged(format.HeadKey(t.id), format.ErrBrokenChain)
 	}
 	return more, nil
 }
@@ -93,9 +94,9 @@ func sameMonth(a, b int64) bool {
 	return x.Year() == y.Year() && x.Month() == y.Month()
 }
 
-// ends returns the last change of each day before the horizon, as far as one step goes.
-func (t *thinner) ends(ctx context.Context, horizon int64) (ends []end, more bool, err error) {
-	add := func(e end) bool {
+// dayEnds returns the last change of each day before the horizon, within the limits of one step.
+func (t *thinner) dayEnds(ctx context.Context, horizon int64) (ends []dayEnd, more bool, err error) {
+	add := func(e dayEnd) bool {
 		if n := len(ends); n > 0 && sameDay(ends[n-1].Time, e.Time) {
 			ends = ends[:n-1]
 		} else if n == daysPerStep {
@@ -104,7 +105,7 @@ func (t *thinner) ends(ctx context.Context, horizon int64) (ends []end, more boo
 		ends = append(ends, e)
 		return true
 	}
-	for i, s := range t.was.runs() {
+	for i, s := range t.was.Runs() {
 		if s.Start >= horizon {
 			break
 		}
@@ -112,17 +113,17 @@ func (t *thinner) ends(ctx context.Context, horizon int64) (ends []end, more boo
 			return ends, true, nil
 		}
 		if s.End < horizon && sameDay(s.Start, s.End) {
-			if !add(end{s.Seq, mark{s.To, s.End}}) {
+			if !add(dayEnd{s.Seq, format.Mark{Timestamp: s.To, Time: s.End}}) {
 				return ends, true, nil
 			}
 			continue
 		}
-		changes, err := t.archive.readRun(ctx, t.id, t.was, s)
+		changes, err := t.archive.store.ReadRun(ctx, t.id, t.was, s)
 		if err != nil {
 			return nil, false, err
 		}
 		for n, c := range changes {
-			if c.Time >= horizon || !add(end{s.after() + int64(n) + 1, mark{c.Timestamp, c.Time}}) {
+			if c.Time >= horizon || !add(dayEnd{s.After() + int64(n) + 1, format.Mark{Timestamp: c.Timestamp, Time: c.Time}}) {
 				return ends, c.Time < horizon, nil
 			}
 		}
@@ -130,63 +131,62 @@ func (t *thinner) ends(ctx context.Context, horizon int64) (ends []end, more boo
 	return ends, false, nil
 }
 
-// keepState makes sure of a snapshot after a change, or of the nearest earlier state that can be had.
+// keepState ensures that there is a snapshot after the change seq, or as close before it as a replay gets.
 func (t *thinner) keepState(ctx context.Context, seq int64) error {
-	at, found := slices.BinarySearchFunc(t.Snapshots, seq, func(s snapshot, seq int64) int { return cmp.Compare(s.Seq, seq) })
-	var base snapshot // the empty room
+	at, found := slices.BinarySearchFunc(t.Snapshots, seq, func(s format.Snapshot, seq int64) int { return cmp.Compare(s.Seq, seq) })
+	var base format.Snapshot // the empty room
 	if at > 0 {
 		base = t.Snapshots[at-1]
 	}
-	if found || at == 0 && !t.was.Origin || base.Seq < t.was.dropped() {
+	if found || at == 0 && !t.was.Origin || base.Seq < t.was.ListedAfter() {
 		return nil
 	}
-	doc, s, err := t.archive.replay(ctx, t.id, t.was, base, seq, nil)
+	doc, s, err := t.archive.store.Replay(ctx, t.id, t.was, base, seq, nil)
 	if err != nil || s.Seq == base.Seq {
 		return err
 	}
-	if s.object, err = t.archive.upload(ctx, t.id, doc); err == nil {
+	if s.Object, err = t.archive.store.Upload(ctx, t.id, doc); err == nil {
 		t.Snapshots = slices.Insert(t.Snapshots, at, s)
 	}
 	return err
 }
 
-// dropChanges drops the changes up to one, and writes the rest of its run anew.
-func (t *thinner) dropChanges(ctx context.Context, last end) error {
-	t.Thinned.Seq, t.Thinned.mark, t.Segments = last.seq, last.mark, slices.Clone(t.segmentsAfter(last.seq))
+// dropChanges drops the changes up to last. If last lies within a run, the rest of that run is written anew.
+func (t *thinner) dropChanges(ctx context.Context, last dayEnd) error {
+	t.Thinned.Seq, t.Thinned.Mark, t.Segments = last.seq, last.Mark, slices.Clone(t.SegmentsAfter(last.seq))
 	if last.seq == t.Seq {
-		t.Inline, t.inline = span{}, nil
+		t.Inline, t.InlineData = format.Span{}, nil
 	}
-	if runs := t.runs(); len(runs) > 0 && runs[0].after() < last.seq {
-		changes, err := t.archive.readRun(ctx, t.id, t.was, runs[0])
+	if runs := t.Runs(); len(runs) > 0 && runs[0].After() < last.seq {
+		changes, err := t.archive.store.ReadRun(ctx, t.id, t.was, runs[0])
 		if err != nil {
 			return err
 		}
-		var rest span
+		var rest format.Span
 		var text []byte
-		for _, c := range changes[last.seq-runs[0].after():] {
-			text = rest.add(text, c)
+		for _, c := range changes[last.seq-runs[0].After():] {
+			text = rest.Add(text, c)
 		}
 		if len(t.Segments) == 0 {
-			t.Inline, t.inline = rest, text
+			t.Inline, t.InlineData = rest, text
 		} else {
-			t.Segments[0].span = rest
-			if t.Segments[0].object, err = t.archive.upload(ctx, t.id, bytes.NewReader(text)); err != nil {
+			t.Segments[0].Span = rest
+			if t.Segments[0].Object, err = t.archive.store.Upload(ctx, t.id, bytes.NewReader(text)); err != nil {
 				return err
 			}
 		}
 	}
 	var left int64
-	for _, s := range t.runs() {
+	for _, s := range t.Runs() {
 		left += s.Size
 	}
 	t.Weight = min(t.Weight, left)
 	return nil
 }
 
-// dropStates keeps, of the snapshots in thinned history, the last of each day, and after a year the last
-// of each month.
+// dropStates reduces the snapshots in thinned history to the last of each day, and after a year of each month.
 func (t *thinner) dropStates(now time.Time) {
-	all, dropped, monthly := t.Snapshots, t.dropped(), room.Clock(now.Add(-year))
+	all, dropped, monthly := t.Snapshots, t.ListedAfter(), room.Clock(now.Add(-year))
 	t.Snapshots, t.Thinned.Daily = nil, 0
 	for i, s := range all {
 		if i+1 < len(all) && all[i+1].Seq <= dropped {
@@ -202,10 +202,10 @@ func (t *thinner) dropStates(now time.Time) {
 	}
 }
 
-// repack moves entries back to volumes. The volumes that thinning has reached become one.
+// repack moves the older index entries back to volumes. The volumes that thinning has changed are merged.
 func (t *thinner) repack(ctx context.Context) error {
 	volumes, reached := t.Volumes, 0
-	if t.Volumes, t.inlined = nil, false; len(volumes) == 0 {
+	if t.Volumes, t.Expanded = nil, false; len(volumes) == 0 {
 		return nil
 	}
 	// Thinning may have changed entries up to the end of the first run that is left.
@@ -217,18 +217,18 @@ func (t *thinner) repack(ctx context.Context) error {
 		reached++
 	}
 	last := volumes[len(volumes)-1].Seq
-	older, _ := t.split(volumes[reached].Seq)
+	older, _ := t.Split(volumes[reached].Seq)
 	for len(older.Snapshots) == 0 && reached < len(volumes)-1 {
 		reached++
-		older, _ = t.split(volumes[reached].Seq)
+		older, _ = t.Split(volumes[reached].Seq)
 	}
-	if len(older.Snapshots) == 0 { // the head has all that is left
+	if len(older.Snapshots) == 0 { // all remaining entries belong in the head
 		return nil
 	}
-	v, content := older.volume(volumes[reached].Seq)
+	v, content := older.AsVolume(volumes[reached].Seq)
 	var err error
-	v.object, err = t.archive.upload(ctx, t.id, content)
-	t.Volumes = append([]volume{v}, volumes[reached+1:]...)
-	_, t.listing = t.split(last)
+	v.Object, err = t.archive.store.Upload(ctx, t.id, content)
+	t.Volumes = append([]format.Volume{v}, volumes[reached+1:]...)
+	_, t.Listing = t.Split(last)
 	return err
 }

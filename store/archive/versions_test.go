@@ -2,96 +2,91 @@ package archive_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
-	"github.com/weftsync/weft/store/archive"
+	. "github.com/weftsync/weft/store/archive/internal/fixture"
+	"github.com/weftsync/weft/store/archive/internal/format"
 )
 
-func (s *site) pin(name string, at history.Moment) history.Version {
-	s.t.Helper()
-	v, err := s.Pin(s.t.Context(), "r", name, at, nil)
-	succeeds(s.t, err)
-	return v
-}
-
-func (s *site) outline() history.Outline {
-	s.t.Helper()
-	o, err := s.Outline(s.t.Context(), "r")
-	succeeds(s.t, err)
+func outline(s *Site) history.Outline {
+	s.T.Helper()
+	o, err := s.Outline(s.T.Context(), "r")
+	Succeeds(s.T, err)
 	return o
 }
 
-// had checks the document of the room "r" at a moment.
-func (s *site) had(at history.Moment, want *room.Snapshot) {
-	s.t.Helper()
-	got, err := s.DocumentAt(s.t.Context(), "r", at, nil)
-	succeeds(s.t, err)
-	equals(s.t, "timestamp", got.Timestamp(), want.Timestamp())
-	equals(s.t, "difference", string(room.Difference(got, want)), "[]")
+// wantDocumentAt checks the document of the room "r" at a moment.
+func wantDocumentAt(s *Site, at history.Moment, want *room.Snapshot) {
+	s.T.Helper()
+	got, err := s.DocumentAt(s.T.Context(), "r", at, nil)
+	Succeeds(s.T, err)
+	Equals(s.T, "timestamp", got.Timestamp(), want.Timestamp())
+	Equals(s.T, "difference", string(room.Difference(got, want)), "[]")
 }
 
 func TestVersionsOutliveTheOwnersWrites(t *testing.T) {
-	s := newSite(t)
-	o := s.owner("r", nil).edit("a")
-	first := o.snapshot()
-	o.edit("b").write()
-	v := s.pin("first", history.Timestamp(first.Timestamp()))
-	o.large().write().edit("c").final().archived()
-	succeeds(t, s.Sweep(t.Context(), "r"))
-	s.had(history.Moment{Version: v.ID}, first)
-	s.had(history.Moment{Version: "first"}, first)
-	equals(t, "version", s.outline().Versions[0], v)
+	s := NewSite(t)
+	o := s.Owner("r", nil).Edit("a")
+	first := o.Snapshot()
+	o.Edit("b").Write()
+	v := s.SaveVersion("first", history.Timestamp(first.Timestamp()))
+	o.LargeEdit().Write().Edit("c").Final().WantArchived()
+	Succeeds(t, s.Sweep(t.Context(), "r"))
+	wantDocumentAt(s, history.Moment{Version: v.ID}, first)
+	wantDocumentAt(s, history.Moment{Version: "first"}, first)
+	Equals(t, "version", outline(s).Versions[0], v)
 
-	s.pin("second", history.Moment{})
-	objects := len(s.keys("data/"))
-	s.once("put", "heads/", func(call func() error) error { call(); return call() })
-	succeeds(t, s.Unpin(t.Context(), "r", v.ID))
-	failsWith(t, s.Unpin(t.Context(), "r", v.ID), history.ErrNoVersion)
-	equals(t, "objects", len(s.keys("data/")), objects-1)
-	o.edit("d").write()
-	equals(t, "versions", len(s.outline().Versions), 1)
-	s.sound()
+	s.SaveVersion("second", history.Moment{})
+	objects := len(s.Keys("data/"))
+	s.Once("put", "heads/", func(call func() error) error { call(); return call() })
+	Succeeds(t, s.Unpin(t.Context(), "r", v.ID))
+	FailsWith(t, s.Unpin(t.Context(), "r", v.ID), history.ErrNoVersion)
+	Equals(t, "objects", len(s.Keys("data/")), objects-1)
+	o.Edit("d").Write()
+	Equals(t, "versions", len(outline(s).Versions), 1)
+	s.WantIntact()
 }
 
 func TestPinIsStoredOnce(t *testing.T) {
-	for name, fault := range map[string]func(o *owner, call func() error) error{
-		"no reply":         func(_ *owner, call func() error) error { return errors.Join(call(), errInjected) },
-		"stored, repeated": func(_ *owner, call func() error) error { call(); return call() },
-		"a write":          func(o *owner, call func() error) error { o.edit("b").write(); return call() },
-		"a sweep":          func(o *owner, call func() error) error { o.site.Sweep(t.Context(), "r"); return call() },
+	for name, fault := range map[string]func(o *Owner, call func() error) error{
+		"no reply":         func(_ *Owner, call func() error) error { return errors.Join(call(), ErrInjected) },
+		"stored, repeated": func(_ *Owner, call func() error) error { call(); return call() },
+		"a write":          func(o *Owner, call func() error) error { o.Edit("b").Write(); return call() },
+		"a sweep":          func(o *Owner, call func() error) error { o.Site.Sweep(t.Context(), "r"); return call() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t)
-			o := s.owner("r", nil).edit("a").write()
-			want := o.snapshot()
-			s.once("put", "heads/", func(call func() error) error { return fault(o, call) })
-			s.had(history.Moment{Version: s.pin("v", history.Moment{}).ID}, want)
-			equals(t, "versions", len(s.outline().Versions), 1)
-			equals(t, "objects", len(s.keys("data/")), 2)
+			s := NewSite(t)
+			o := s.Owner("r", nil).Edit("a").Write()
+			want := o.Snapshot()
+			s.Once("put", "heads/", func(call func() error) error { return fault(o, call) })
+			wantDocumentAt(s, history.Moment{Version: s.SaveVersion("v", history.Moment{}).ID}, want)
+			Equals(t, "versions", len(outline(s).Versions), 1)
+			Equals(t, "objects", len(s.Keys("data/")), 2)
 		})
 	}
 }
 
 func TestErasureWinsOverAPin(t *testing.T) {
-	s := newSite(t)
-	o := s.owner("r", nil).edit("secret").write()
-	at := history.Timestamp(o.snapshot().Timestamp())
-	s.pin("earlier", at)
-	s.before("put", "data/", func() { o.erase().write() })
+	s := NewSite(t)
+	o := s.Owner("r", nil).Edit("secret").Write()
+	at := history.Timestamp(o.Snapshot().Timestamp())
+	s.SaveVersion("earlier", at)
+	s.Before("put", "data/", func() { o.Erase().Write() })
 	_, err := s.Pin(t.Context(), "r", "late", at, nil)
 	wantGone(t, err)
-	equals(t, "versions", len(s.outline().Versions), 0)
-	equals(t, "content remains", s.mentions("secret"), false)
+	Equals(t, "versions", len(outline(s).Versions), 0)
+	Equals(t, "content remains", s.Mentions("secret"), false)
 }
 
 func TestVersionsAreBounded(t *testing.T) {
-	s := newSite(t)
-	s.owner("r", nil).edit("a").write()
-	s.pin("v", history.Moment{})
-	succeeds(t, s.RepeatPin(t.Context(), "r", archive.MaxVersions-1))
-	s.pin("the last", history.Moment{})
+	s := NewSite(t)
+	s.Owner("r", nil).Edit("a").Write()
+	s.SaveVersion("v", history.Moment{})
+	Succeeds(t, s.Store.UpdateHead(t.Context(), "r", func(h *format.Head) bool { h.Pins = slices.Repeat(h.Pins, format.MaxVersions-1); return true }))
+	s.SaveVersion("the last", history.Moment{})
 	_, err := s.Pin(t.Context(), "r", "one more", history.Moment{}, nil)
-	failsWith(t, err, history.ErrManyVersions)
+	FailsWith(t, err, history.ErrManyVersions)
 }

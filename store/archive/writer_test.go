@@ -14,67 +14,69 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive"
+	. "github.com/weftsync/weft/store/archive/internal/fixture"
+	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/storetest"
 )
 
 func TestArchiveIsAStorage(t *testing.T) {
-	storetest.Run(t, func(t *testing.T) room.Storage { return newSite(t).Archive })
+	storetest.Run(t, func(t *testing.T) room.Storage { return NewSite(t).Archive })
 }
 
 func TestSaveKeepsOneSnapshot(t *testing.T) {
-	s := newSite(t)
-	o := s.owner("r", nil).edit("a").write()
+	s := NewSite(t)
+	o := s.Owner("r", nil).Edit("a").Write()
 	for range 5 {
-		succeeds(t, s.Save(t.Context(), "r", o.edit("b").snapshot()))
+		Succeeds(t, s.Save(t.Context(), "r", o.Edit("b").Snapshot()))
 	}
-	equals(t, "objects", len(s.keys("data/")), 2)
-	o.edit("c").write().archived()
-	equals(t, "history", s.kinds("r"), "edit gap edit")
-	s.sound()
+	Equals(t, "objects", len(s.Keys("data/")), 2)
+	o.Edit("c").Write().WantArchived()
+	Equals(t, "history", s.Kinds("r"), "edit gap edit")
+	s.WantIntact()
 }
 
 func TestRequestsOfAWriter(t *testing.T) {
-	s := newSite(t)
-	o := s.owner("r", nil).write().final()
-	equals(t, "puts for a room without content", s.requests()["put"], 0)
-	o.edit("a").write()
-	equals(t, "requests", fmt.Sprint(s.requests()), "map[delete:1 get:2 list:1 put:3]") // head and marker; "first", snapshot and head
-	o.edit("b").edit("c").write()
-	s.wantRequests(0, 1, 0)
-	o.write()
-	s.wantRequests(0, 0, 0)
-	o.successor().write()
-	s.wantRequests(1, 0, 0)
-	o.ask(engine.NewBan("mallory", time.Hour, "")).write()
-	s.wantRequests(0, 1, 0)
-	o.final()
-	s.wantRequests(3, 3, 0)
-	o.final()
-	s.wantRequests(3, 0, 0)
-	o.archived()
-	s.wantRequests(2, 0, 0)
-	if n := len(s.body(archive.HeadKey("r"))); n > 1000 {
+	s := NewSite(t)
+	o := s.Owner("r", nil).Write().Final()
+	Equals(t, "puts for a room without content", s.Requests()["put"], 0)
+	o.Edit("a").Write()
+	Equals(t, "requests", fmt.Sprint(s.Requests()), "map[delete:1 get:2 list:1 put:3]") // head and lease record; "first", snapshot and head
+	o.Edit("b").Edit("c").Write()
+	s.WantRequests(0, 1, 0)
+	o.Write()
+	s.WantRequests(0, 0, 0)
+	o.Successor().Write()
+	s.WantRequests(1, 0, 0)
+	o.Ask(engine.NewBan("mallory", time.Hour, "")).Write()
+	s.WantRequests(0, 1, 0)
+	o.Final()
+	s.WantRequests(3, 3, 0)
+	o.Final()
+	s.WantRequests(3, 0, 0)
+	o.WantArchived()
+	s.WantRequests(2, 0, 0)
+	if n := len(s.Body(format.HeadKey("r"))); n > 1000 {
 		t.Errorf("a final head has %d bytes", n)
 	}
 }
 
 func board500(t *testing.T) *room.Snapshot {
 	f, err := os.Open("testdata/board500.json.gz")
-	succeeds(t, err)
+	Succeeds(t, err)
 	defer f.Close()
 	z, err := gzip.NewReader(f)
-	succeeds(t, err)
+	Succeeds(t, err)
 	text, err := io.ReadAll(z)
-	succeeds(t, err)
+	Succeeds(t, err)
 	board, err := room.ParseSnapshot(text)
-	succeeds(t, err)
+	Succeeds(t, err)
 	return board
 }
 
 func TestSizeOfABoard(t *testing.T) {
-	s := newSite(t)
-	s.owner("board", board500(t)).write().final().archived()
-	if t.Logf("%d bytes", s.bytes()); s.bytes() > 120_000 {
+	s := NewSite(t)
+	s.Owner("board", board500(t)).Write().Final().WantArchived()
+	if t.Logf("%d bytes", s.Bytes()); s.Bytes() > 120_000 {
 		t.Error("the board takes more than 120 kB")
 	}
 }
@@ -82,138 +84,138 @@ func TestSizeOfABoard(t *testing.T) {
 // Someone drags a shape of the board without a pause, and the room is written every 10 s.
 func TestCostOfADrag(t *testing.T) {
 	const intervals, edits = 30, 220
-	s := newSite(t)
-	o := s.owner("board", board500(t)).write()
-	s.requests()
-	before, largest := s.bytes(), 0
+	s := NewSite(t)
+	o := s.Owner("board", board500(t)).Write()
+	s.Requests()
+	before, largest := s.Bytes(), 0
 	for i := range intervals * edits {
-		o.patch(`{"eabdf9fe-d7fa-487d-a9b0-a39502c3e3f4/block":{"position":[%v,%v]}}`, float64(i*7919%100003)/37, float64(i*104729%99991)/41)
+		o.Patch(`{"eabdf9fe-d7fa-487d-a9b0-a39502c3e3f4/block":{"position":[%v,%v]}}`, float64(i*7919%100003)/37, float64(i*104729%99991)/41)
 		if (i+1)%edits == 0 {
-			o.write()
-			largest = max(largest, len(s.body(archive.HeadKey("board"))))
+			o.Write()
+			largest = max(largest, len(s.Body(format.HeadKey("board"))))
 		}
 	}
-	requests, perEdit := s.requests(), (s.bytes()-before)/(intervals*edits)
+	requests, perEdit := s.Requests(), (s.Bytes()-before)/(intervals*edits)
 	t.Logf("%v in %d intervals, %d bytes per edit, largest head %d bytes", requests, intervals, perEdit, largest)
 	if len(requests) != 1 || requests["put"] > intervals*6/5 || perEdit > 100 {
 		t.Error("that is too much")
 	}
-	o.archived()
-	s.sound()
+	o.WantArchived()
+	s.WantIntact()
 }
 
 func TestChangesAreRecordedInOrder(t *testing.T) {
-	s := newSite(t)
-	o := s.owner("r", nil).edit("a").large().edit("b").ask(engine.NewDelete(0)).edit("c")
-	want, u := slices.Clone(o.changes), o.update()
-	o.edit("beyond")
+	s := NewSite(t)
+	o := s.Owner("r", nil).Edit("a").LargeEdit().Edit("b").Ask(engine.NewDelete(0)).Edit("c")
+	want, u := slices.Clone(o.Changes), o.Update()
+	o.Edit("beyond")
 	superseded := want[0]
 	superseded.Client = "an earlier one with the same timestamp"
-	slices.Reverse(o.changes)
-	o.changes = slices.Concat([]room.Change{superseded}, o.changes, o.changes)
-	succeeds(t, o.writer.Write(t.Context(), u))
-	if got, err := s.History(t.Context(), "r"); err != nil || !reflect.DeepEqual(got, want) {
-		t.Fatalf("the history is %s, %v", s.kinds("r"), err)
+	slices.Reverse(o.Changes)
+	o.Changes = slices.Concat([]room.Change{superseded}, o.Changes, o.Changes)
+	Succeeds(t, o.Writer.Write(t.Context(), u))
+	if !reflect.DeepEqual(s.History("r"), want) {
+		t.Fatalf("the history is %s", s.Kinds("r"))
 	}
-	h, last := s.head("r"), want[len(want)-1]
+	h, last := s.Head("r"), want[len(want)-1]
 	if g := h.Segments[0]; g.From != 0 || g.To != last.Timestamp || g.Start != want[0].Time || g.End != last.Time || h.Snapshots[0].Time != last.Time {
 		t.Errorf("the head has %+v and %+v", g, h.Snapshots)
 	}
-	o.write().ask(engine.NewDelete(0)).write().archived()
-	equals(t, "snapshots", len(s.head("r").Snapshots), 1)
-	o.final()
-	s.sound()
+	o.Write().Ask(engine.NewDelete(0)).Write().WantArchived()
+	Equals(t, "snapshots", len(s.Head("r").Snapshots), 1)
+	o.Final()
+	s.WantIntact()
 }
 
 func TestWhenASnapshotIsWritten(t *testing.T) {
 	for name, test := range map[string]struct {
-		do        func(*owner)
+		do        func(*Owner)
 		snapshots int
 		history   string
 	}{
-		"an edit":           {func(o *owner) { o.edit("b") }, 1, "edit edit"},
-		"a segment":         {func(o *owner) { o.large() }, 1, "edit edit"},
-		"heavy changes":     {func(o *owner) { o.large().write().large().large().large() }, 2, "edit edit edit edit edit"},
-		"the next day":      {func(o *owner) { o.now += room.Clock(time.Unix(24*3600, 0)); o.edit("b") }, 2, "edit edit"},
-		"a lost change":     {func(o *owner) { o.edit("b").edit("c").edit("d").changes[1] = room.Change{} }, 2, "edit gap edit"},
-		"all changes lost":  {func(o *owner) { o.edit("b").changes = nil }, 2, "edit gap"},
-		"no patches":        {func(o *owner) { o.edit("b").edit("c").changes[0].Patches = nil }, 2, "edit edit edit"},
-		"a forgotten range": {func(o *owner) { o.state.Forget(o.now); o.edit("b") }, 1, "edit edit"},
+		"an edit":           {func(o *Owner) { o.Edit("b") }, 1, "edit edit"},
+		"a segment":         {func(o *Owner) { o.LargeEdit() }, 1, "edit edit"},
+		"heavy changes":     {func(o *Owner) { o.LargeEdit().Write().LargeEdit().LargeEdit().LargeEdit() }, 2, "edit edit edit edit edit"},
+		"the next day":      {func(o *Owner) { o.Now += room.Clock(time.Unix(24*3600, 0)); o.Edit("b") }, 2, "edit edit"},
+		"a lost change":     {func(o *Owner) { o.Edit("b").Edit("c").Edit("d").Changes[1] = room.Change{} }, 2, "edit gap edit"},
+		"all changes lost":  {func(o *Owner) { o.Edit("b").Changes = nil }, 2, "edit gap"},
+		"no patches":        {func(o *Owner) { o.Edit("b").Edit("c").Changes[0].Patches = nil }, 2, "edit edit edit"},
+		"a forgotten range": {func(o *Owner) { o.State.Forget(o.Now); o.Edit("b") }, 1, "edit edit"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t)
-			o := s.owner("r", nil).edit("a").write()
+			s := NewSite(t)
+			o := s.Owner("r", nil).Edit("a").Write()
 			test.do(o)
-			o.write().archived()
-			equals(t, "snapshots", len(s.head("r").Snapshots), test.snapshots)
-			equals(t, "history", s.kinds("r"), test.history)
-			o.edit("z").write().archived()
-			s.sound()
+			o.Write().WantArchived()
+			Equals(t, "snapshots", len(s.Head("r").Snapshots), test.snapshots)
+			Equals(t, "history", s.Kinds("r"), test.history)
+			o.Edit("z").Write().WantArchived()
+			s.WantIntact()
 		})
 	}
 }
 
 func TestImportWithoutATimestamp(t *testing.T) {
 	doc, err := room.ParseSnapshot([]byte(`{"timestamp":0,"state":{"a/note":{"_exists":true}}}`))
-	succeeds(t, err)
+	Succeeds(t, err)
 	create, err := engine.NewCreate(doc)
-	succeeds(t, err)
-	s := newSite(t)
-	s.owner("r", nil).ask(engine.NewBan("mallory", time.Hour, "")).write().ask(create).edit("a").write().archived()
-	s.sound()
+	Succeeds(t, err)
+	s := NewSite(t)
+	s.Owner("r", nil).Ask(engine.NewBan("mallory", time.Hour, "")).Write().Ask(create).Edit("a").Write().WantArchived()
+	s.WantIntact()
 }
 
 func TestPausedOwnerCannotOverwrite(t *testing.T) {
-	for name, prepare := range map[string]func(*owner){
-		"first write": func(*owner) {},
-		"own tag":     func(o *owner) { o.edit("first").write() },
-		"read tag":    func(o *owner) { o.successor().edit("first").write(); o.edit("first") },
+	for name, prepare := range map[string]func(*Owner){
+		"first write": func(*Owner) {},
+		"own tag":     func(o *Owner) { o.Edit("first").Write() },
+		"read tag":    func(o *Owner) { o.Successor().Edit("first").Write(); o.Edit("first") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t)
-			a := s.owner("r", nil)
+			s := NewSite(t)
+			a := s.Owner("r", nil)
 			prepare(a)
-			b := a.edit("a").successor()
-			s.before("put", "heads/", func() { a.deposed = true; b.edit("b").final() })
-			wantAhead(t, a.try())
-			b.archived()
+			b := a.Edit("a").Successor()
+			s.Before("put", "heads/", func() { a.Deposed = true; b.Edit("b").Final() })
+			wantAhead(t, a.TryWrite())
+			b.WantArchived()
 		})
 	}
 }
 
 func TestOwnershipIsConfirmedAfterEveryRead(t *testing.T) {
-	s := newSite(t)
-	a := s.owner("r", nil).edit("a").write()
-	b := a.successor()
-	a.edit("stale").edit("stale") // by its timestamp alone, it would follow b's head
-	s.before("put", "heads/", func() {
-		b.edit("b").write()
-		s.before("get", "heads/", func() { a.deposed = true })
+	s := NewSite(t)
+	a := s.Owner("r", nil).Edit("a").Write()
+	b := a.Successor()
+	a.Edit("stale").Edit("stale") // by its timestamp alone, it would follow b's head
+	s.Before("put", "heads/", func() {
+		b.Edit("b").Write()
+		s.Before("get", "heads/", func() { a.Deposed = true })
 	})
-	failsWith(t, a.try(), errNotOwner)
-	b.archived()
-	s.requests()
-	failsWith(t, a.tryFinal(), errNotOwner)
-	s.wantRequests(1, 0, 0) // not even an upload
+	FailsWith(t, a.TryWrite(), ErrNotOwner)
+	b.WantArchived()
+	s.Requests()
+	FailsWith(t, a.TryFinal(), ErrNotOwner)
+	s.WantRequests(1, 0, 0) // not even an upload
 }
 
 func TestWriteAfterAFailure(t *testing.T) {
 	for name, fault := range map[string]func(func() error) error{
-		"refused":          func(func() error) error { return errInjected },
-		"no reply":         func(call func() error) error { return errors.Join(call(), errInjected) },
+		"refused":          func(func() error) error { return ErrInjected },
+		"no reply":         func(call func() error) error { return errors.Join(call(), ErrInjected) },
 		"stored, repeated": func(call func() error) error { call(); return call() },
 	} {
 		for _, prefix := range []string{"heads/", "data/"} {
 			t.Run(name+" "+prefix, func(t *testing.T) {
-				s := newSite(t)
-				o := s.owner("r", nil).edit("a").write().large()
-				s.once("put", prefix, fault)
-				if err := o.try(); name != "stored, repeated" {
-					failsWith(t, err, errInjected, prefix)
+				s := NewSite(t)
+				o := s.Owner("r", nil).Edit("a").Write().LargeEdit()
+				s.Once("put", prefix, fault)
+				if err := o.TryWrite(); name != "stored, repeated" {
+					FailsWith(t, err, ErrInjected, prefix)
 				}
-				o.edit("b").write().archived()
-				equals(t, "history", s.kinds("r"), "edit edit edit")
-				equals(t, "objects", len(s.keys("data/")), 2)
+				o.Edit("b").Write().WantArchived()
+				Equals(t, "history", s.Kinds("r"), "edit edit edit")
+				Equals(t, "objects", len(s.Keys("data/")), 2)
 			})
 		}
 	}
@@ -229,74 +231,126 @@ func wantAhead(t *testing.T, err error) *archive.Room {
 }
 
 func TestHeadThatIsAhead(t *testing.T) {
-	s := newSite(t)
-	a := s.owner("r", nil).edit("a").write()
-	b := a.successor() // as after a rollback of Redis
-	a.edit("lost").write()
-	wantAhead(t, b.try())
-	b.state.Forget(b.now)
-	lost := wantAhead(t, b.patch(`{"b/note":{"_exists":true}}`).try())
-	a.archived()
-	equals(t, "place", lost.Place, archive.Place{Born: "born", Position: "3-0"})
+	s := NewSite(t)
+	a := s.Owner("r", nil).Edit("a").Write()
+	b := a.Successor() // as after a rollback of Redis
+	a.Edit("lost").Write()
+	wantAhead(t, b.TryWrite())
+	b.State.Forget(b.Now)
+	lost := wantAhead(t, b.Patch(`{"b/note":{"_exists":true}}`).TryWrite())
+	a.WantArchived()
+	Equals(t, "place", lost.Place, archive.Place{Born: "born", Position: "3-0"})
 
 	r, err := engine.NewRecover(lost.Snapshot)
-	succeeds(t, err)
-	u := b.ask(r).update()
+	Succeeds(t, err)
+	u := b.Ask(r).Update()
 	u.Recovered = lost.Snapshot.Timestamp() + 1
-	wantAhead(t, b.writer.Write(t.Context(), u))
+	wantAhead(t, b.Writer.Write(t.Context(), u))
 	u.Recovered--
-	succeeds(t, b.writer.Write(t.Context(), u))
-	b.archived()
-	equals(t, "history", s.kinds("r"), "edit edit gap edit resent")
-	succeeds(t, s.Sweep(t.Context(), "r"))
-	pinned, err := s.Pinned(t.Context(), "r", s.head("r"), 0)
-	succeeds(t, err)
-	equals(t, "difference from the pin", string(room.Difference(pinned, a.snapshot())), "[]")
-	s.sound()
+	Succeeds(t, b.Writer.Write(t.Context(), u))
+	b.WantArchived()
+	Equals(t, "history", s.Kinds("r"), "edit edit gap edit resent")
+	Succeeds(t, s.Sweep(t.Context(), "r"))
+	pinned, err := s.Store.ReadSnapshot(t.Context(), "r", s.Head("r").Pins[0].Snapshot)
+	Succeeds(t, err)
+	Equals(t, "difference from the pin", string(room.Difference(pinned, a.Snapshot())), "[]")
+	s.WantIntact()
 
-	b.erase().write()
-	equals(t, "lost content remains", s.mentions("lost"), false)
+	b.Erase().Write()
+	Equals(t, "lost content remains", s.Mentions("lost"), false)
 }
 
 func TestRecordThatIsAhead(t *testing.T) {
-	s := newSite(t)
-	a := s.owner("r", nil).edit("a").write()
-	b := a.successor()
-	a.entry = 9 // "10-0" is later than "9-0"
-	a.ask(engine.NewBan("mallory", time.Hour, "")).write()
-	u := b.update()
+	s := NewSite(t)
+	a := s.Owner("r", nil).Edit("a").Write()
+	b := a.Successor()
+	a.Entry = 9 // "10-0" is later than "9-0"
+	a.Ask(engine.NewBan("mallory", time.Hour, "")).Write()
+	u := b.Update()
 	u.Place.Position = "9-0"
-	equals(t, "bans", len(wantAhead(t, b.writer.Write(t.Context(), u)).Snapshot.Bans()), 1)
+	Equals(t, "bans", len(wantAhead(t, b.Writer.Write(t.Context(), u)).Snapshot.Bans()), 1)
 	u.Place.Born = "another log" // whose positions say nothing
-	succeeds(t, b.writer.Write(t.Context(), u))
-	b.archived()
+	Succeeds(t, b.Writer.Write(t.Context(), u))
+	b.WantArchived()
 }
 
 func TestFinalRewritesABadSnapshot(t *testing.T) {
-	for name, spoil := range map[string]func(s *site, key string){
-		"missing": func(s *site, key string) { s.set(key, nil) },
-		"damaged": func(s *site, key string) { s.set(key, s.body(key)[1:]) },
-		"another document": func(s *site, _ string) {
-			succeeds(s.t, s.Save(s.t.Context(), "r", s.owner("r", nil).edit("other").snapshot()))
+	for name, spoil := range map[string]func(s *Site, key string){
+		"missing": func(s *Site, key string) { s.Set(key, nil) },
+		"damaged": func(s *Site, key string) { s.Set(key, s.Body(key)[1:]) },
+		"another document": func(s *Site, _ string) {
+			Succeeds(s.T, s.Save(s.T.Context(), "r", s.Owner("r", nil).Edit("other").Snapshot()))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t)
-			o := s.owner("r", nil).edit("a").final()
-			spoil(s, archive.DataPrefix("r")+s.head("r").Snapshots[0].Name)
-			o.final().archived()
-			s.sound()
+			s := NewSite(t)
+			o := s.Owner("r", nil).Edit("a").Final()
+			spoil(s, format.DataPrefix("r")+s.Head("r").Snapshots[0].Name)
+			o.Final().WantArchived()
+			s.WantIntact()
 		})
 	}
 }
 
 func TestFinalFailsIfUploadsVanish(t *testing.T) {
-	s := newSite(t)
-	s.intercept(func(op, key string, call func() error) error {
-		if op == "put" && key != archive.HeadKey("r") {
+	s := NewSite(t)
+	s.Intercept(func(op, key string, call func() error) error {
+		if op == "put" && key != format.HeadKey("r") {
 			return nil
 		}
 		return call()
 	})
-	failsWith(t, s.owner("r", nil).edit("a").tryFinal(), room.ErrBadSnapshot, archive.DataPrefix("r"))
+	FailsWith(t, s.Owner("r", nil).Edit("a").TryFinal(), room.ErrBadSnapshot, format.DataPrefix("r"))
+}
+
+func TestErasure(t *testing.T) {
+	s := NewSite(t)
+	neighbour := s.Owner("r2", nil).Edit("stays").Final()
+	o := s.Owner("r", nil).Edit("secret").Final().Edit("secret").Write()
+	stale := o.Successor().Edit("secret")
+	for i := range 1200 { // more than a page
+		s.Set(format.DataPrefix("r")+"litter"+time.Duration(i).String(), []byte("x"))
+	}
+	o.Edit("secret").Erase().Edit("anew")
+	s.Once("delete", "data/", func(func() error) error { return ErrInjected })
+	FailsWith(t, o.TryWrite(), ErrInjected)
+	o = o.Successor().Write() // finds the head written, and still sweeps
+	o.WantArchived()
+	neighbour.WantArchived()
+	Equals(t, "content remains", s.Mentions("secret"), false)
+	Equals(t, "objects", len(s.Keys(format.DataPrefix("r"))), 1)
+	Equals(t, "history", s.Kinds("r"), "erase import edit")
+	s.WantIntact()
+
+	u := stale.Update()
+	wantAhead(t, stale.Writer.Write(t.Context(), u))
+	u.Recovered = o.Snapshot().Timestamp()
+	wantAhead(t, stale.Writer.Write(t.Context(), u))
+	if s.Save(t.Context(), "r", u.Snapshot) == nil {
+		t.Error("a late save succeeded")
+	}
+	Equals(t, "content is back", s.Mentions("secret"), false)
+}
+
+func TestSecondSweepCatchesALateUpload(t *testing.T) {
+	s := NewSite(t)
+	stale := s.Owner("r", nil).Edit("secret").Write()
+	o := stale.Successor()
+	s.Before("put", "data/", func() { o.Erase().Write() })
+	stale.Edit("secret").Changes = nil // so that it uploads a snapshot
+	wantAhead(t, stale.TryWrite())
+	Equals(t, "the upload has arrived", s.Mentions("secret"), true)
+
+	Succeeds(t, s.Tend(t.Context(), time.Now()))
+	s.Requests()
+	Succeeds(t, s.Tend(t.Context(), time.Now().Add(23*time.Hour)))
+	s.WantRequests(1, 0, 1)
+	s.Set("erased/000000000001-damaged", []byte("x"))
+	if s.Tend(t.Context(), time.Now().Add(25*time.Hour)) == nil {
+		t.Error("a damaged note is not reported")
+	}
+	Equals(t, "content remains", s.Mentions("secret"), false)
+	Equals(t, "notes", len(s.Keys("erased/")), 1)
+	Equals(t, "flagged", s.Head("r").Erasing, false)
+	o.WantArchived()
 }

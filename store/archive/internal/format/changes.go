@@ -1,0 +1,101 @@
+package format
+
+import (
+	"encoding/binary"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
+)
+
+// ChangeGap is the kind of a placeholder for changes that were lost or never recorded.
+const ChangeGap room.ChangeKind = history.KindGap
+
+// Unreplayable reports whether a change has no patches to apply, as with a gap, an import or an erasure.
+func Unreplayable(c room.Change) bool { return len(c.Patches) == 0 }
+
+// Span describes consecutive changes.
+type Span struct {
+	Changes int64 `json:"changes"`
+	From    int64 `json:"from"`  // the timestamp before the first change
+	To      int64 `json:"to"`    // the timestamp after the last change
+	Start   int64 `json:"start"` // the time of the first change
+	End     int64 `json:"end"`   // the time of the last change
+}
+
+// First returns a point that is not after the span's first change.
+func (s Span) First() history.Point { return history.PointAt(s.From, s.Start) }
+
+// Last returns the point after the span's last change.
+func (s Span) Last() history.Point { return history.PointAt(s.To, s.End) }
+
+// Add extends the span by a change, and appends the change to b, which holds the span's encoded changes. Numbers are
+// encoded relative to the previous change to keep them short.
+func (s *Span) Add(b []byte, c room.Change) []byte {
+	b = binary.AppendVarint(b, c.Time-s.End)
+	b = binary.AppendVarint(b, c.Before-s.To)
+	b = binary.AppendVarint(b, c.Timestamp-c.Before)
+	client, flips := document.PackUser(&c)
+	b = appendText(appendText(appendText(b, string(c.Kind)), client), c.Subject)
+	if s.Changes == 0 {
+		s.From, s.Start = c.Before, c.Time
+	}
+	s.Changes, s.To, s.End = s.Changes+1, c.Timestamp, c.Time
+	return appendText(appendText(b, flips), c.Patches)
+}
+
+// Parse decodes changes, and checks that they match the span. Their patches share memory with text.
+func (s Span) Parse(text []byte) ([]room.Change, error) {
+	changes, err := ParseChanges(text, s.Changes)
+	if n := len(changes); err != nil || int64(n) != s.Changes || n > 0 && changes[n-1].Timestamp != s.To || n == 0 && s.To != 0 {
+		return nil, ErrChanges
+	}
+	return changes, nil
+}
+
+// ParseChanges decodes changes, and fails if there are more than limit.
+func ParseChanges(text []byte, limit int64) (changes []room.Change, err error) {
+	var last room.Change
+	for r := (reader{rest: text}); len(r.rest) > 0; changes = append(changes, last) {
+		last.Time += r.number()
+		last.Before = last.Timestamp + r.number()
+		last.Timestamp = last.Before + r.number()
+		last.Kind, last.Client, last.Subject = room.ChangeKind(r.text()), string(r.text()), string(r.text())
+		last.Flips, last.Patches = r.text(), r.text()
+		document.UnpackUser(&last)
+		if r.bad || int64(len(changes)) >= limit {
+			return nil, ErrChanges
+		}
+	}
+	return changes, nil
+}
+
+func appendText[T string | []byte](b []byte, text T) []byte {
+	return append(binary.AppendVarint(b, int64(len(text))), text...)
+}
+
+// reader decodes varints and length-prefixed texts. After invalid input it sets bad and returns zero values.
+type reader struct {
+	rest []byte
+	bad  bool
+}
+
+func (r *reader) number() int64 {
+	v, n := binary.Varint(r.rest)
+	if n <= 0 {
+		*r = reader{bad: true}
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return v
+}
+
+// text returns nil for an empty text.
+func (r *reader) text() (text []byte) {
+	if n := r.number(); n < 0 || n > int64(len(r.rest)) {
+		*r = reader{bad: true}
+	} else if n > 0 {
+		text, r.rest = r.rest[:n:n], r.rest[n:]
+	}
+	return text
+}
