@@ -139,6 +139,14 @@ export const table = {
     fault: "A refused offline deletion in a page's answer counts as confirming the room's older tombstone, so a page that saw less cannot supply the component.",
     room: signs.deletionConfirmed,
   },
+  'locked-edit-hides-entity': {
+    fault: 'If a page has put a lost entity on a locked layer offline, and its role applies to its answer, the whole entity is refused and not only that edit.',
+    room: signs.suppliedIntoLock,
+  },
+  'revert-hides-loss': {
+    fault: 'A revert writes each component whole, so a page can no longer supply a lost value of a field that the revert has not changed.',
+    room: signs.revertedSinceLoss,
+  },
   'link-before-entity': {
     fault: 'A link is not sent again when a page or a script creates its entity for the first time, so open pages keep null.',
     screen: signs.entityCameAfterLink,
