@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/weftsync/weft/internal/engine/enginetest"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -188,7 +189,7 @@ func TestLargeDiffsUnderLoad(t *testing.T) {
 				s.Leave()
 				last, diffed := int64(0), false
 				for _, text := range socket.take() {
-					message := decode(t, []byte(text)).(object)
+					message := enginetest.Decode(t, []byte(text)).(object)
 					at := int64(0)
 					if n, ok := message["timestamp"]; ok {
 						at = int64(float(n))

@@ -1,10 +1,14 @@
-// Package near finds the names that a mistyped one may have meant.
+// Package near finds the names that a mistyped name may have meant. [Suggest] picks from a short list, such as
+// the flags. [Search] allows fewer typos, because it goes through the many names in a room.
 package near
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/agnivade/levenshtein"
 )
 
 const (
@@ -68,3 +72,25 @@ func within(a, b []byte, typos int) bool {
 	swapped := len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0]
 	return within(a[1:], b, typos-1) || within(a, b[1:], typos-1) || within(a[1:], b[1:], typos-1) || swapped && within(a[2:], b[2:], typos-1)
 }
+
+// Suggest returns ", did you mean x?" for the name in known closest to text, or "" if none is
+// close. All names start with prefix.
+func Suggest(prefix, text string, known []string) string {
+	text = strings.TrimPrefix(text, prefix)
+	if len(text) > maxSuggested {
+		return ""
+	}
+	best, nearest := (len(text)+2)/3+1, ""
+	for _, k := range known {
+		if d := levenshtein.ComputeDistance(text, strings.TrimPrefix(k, prefix)); d < best {
+			best, nearest = d, k
+		}
+	}
+	if nearest == "" {
+		return ""
+	}
+	return fmt.Sprintf(", did you mean %s?", nearest)
+}
+
+// maxSuggested limits the input length in bytes, to bound the work. No name is that long.
+const maxSuggested = 100

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/near"
 )
 
 // tree is the commands as cobra knows them. Cobra finds the command and completes command lines. It
@@ -123,5 +124,5 @@ func (t *tree) unknown(n *cobra.Command, word string) error {
 		names = append(names, c.Name)
 	}
 	called := settings.Truncate(strings.TrimPrefix(n.CommandPath()+" "+word, "weft "), 100)
-	return settings.Misused("there is no command %q%s: see weft --help", called, settings.Suggest("", called, names))
+	return settings.Misused("there is no command %q%s: see weft --help", called, near.Suggest("", called, names))
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/weftsync/weft/internal/near"
 )
 
 // ErrHelp is what [Table.Read] returns when the arguments ask for help.
@@ -167,7 +169,7 @@ func (t Table) flagError(command string, err error) error {
 		for _, s := range t.All() {
 			names = append(names, "--"+s.Name)
 		}
-		return Misused("there is no flag --%s%s: see %s --help", Truncate(name, maxShown), Suggest("--", name, names), command)
+		return Misused("there is no flag --%s%s: see %s --help", Truncate(name, maxShown), near.Suggest("--", name, names), command)
 	}
 	if bare, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		return Misused("--%s needs a value", bare.GetSpecifiedName())
@@ -195,7 +197,7 @@ func (t Table) UnknownVariables(env map[string]string) []Unknown {
 	var list []Unknown
 	for name, value := range env {
 		if strings.HasPrefix(name, envPrefix) && !orchestrated(name, value) && !slices.Contains(known, name) {
-			list = append(list, Unknown{name, Suggest(envPrefix, name, known)})
+			list = append(list, Unknown{name, near.Suggest(envPrefix, name, known)})
 		}
 	}
 	slices.SortFunc(list, func(a, b Unknown) int { return strings.Compare(a.Name, b.Name) })

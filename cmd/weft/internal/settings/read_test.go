@@ -257,18 +257,3 @@ func TestWriteYAML(t *testing.T) {
 		})
 	}
 }
-
-func TestSuggest(t *testing.T) {
-	known := []string{"listen", "admin-listen", "max-connections", "dev"}
-	for text, want := range map[string]string{
-		"lisen": "listen", "max-conections": "max-connections", "admin-lsten": "admin-listen", "deb": "dev", "lisetn": "listen",
-		"": "", "tape": "", "listen-where": "", "maximum": "",
-	} {
-		if want != "" {
-			want = ", did you mean " + want + "?"
-		}
-		if got := Suggest("", text, known); got != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
-		}
-	}
-}
