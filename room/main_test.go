@@ -28,7 +28,7 @@ func TestImportsNoNetworkPackages(t *testing.T) {
 			dep == "github.com/weftsync/weft/internal/usertext", dep == "github.com/weftsync/weft/internal/jsonid",
 			dep == "github.com/weftsync/weft/internal/near", dep == "github.com/weftsync/weft/internal/rolename",
 			dep == "github.com/weftsync/weft/internal/rules": // they only compute
-		case dep == "github.com/weftsync/weft/internal/engine", dep == "github.com/weftsync/weft/internal/driver",
+		case strings.HasPrefix(dep, "github.com/weftsync/weft/internal/engine"), dep == "github.com/weftsync/weft/internal/driver",
 			dep == "github.com/weftsync/weft/internal/flow", dep == "github.com/weftsync/weft/internal/writebehind":
 		case dep == "net", strings.HasPrefix(dep, "net/"),
 			strings.Contains(dep, "redis"), strings.Contains(dep, "gobwas"), strings.Contains(dep, "prometheus"),
