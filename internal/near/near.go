@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/agnivade/levenshtein"
 )
 
 const (
@@ -53,24 +51,41 @@ func (s *Search) Near() (names []string) {
 
 // distance ranks a name that has a typo or two before one of which only a part was typed.
 func distance(typed, name string) (d int, near bool) {
-	for typos := range min(2, len(typed)/least) + 1 {
-		if typed == name || len(typed) <= longest && within([]byte(typed), []byte(name), typos) {
-			return typos, true
+	if typed == name {
+		return 0, true
+	}
+	if tooMany := min(2, len(typed)/least) + 1; len(typed) <= longest {
+		if d = typos([]byte(typed), []byte(name), true, tooMany); d < tooMany {
+			return d, true
 		}
 	}
 	return 3, len(typed) >= least && strings.Contains(name, typed)
 }
 
-// within reports whether so many insertions, deletions, replacements or swaps turn a into b.
-func within(a, b []byte, typos int) bool {
-	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
-		a, b = a[1:], b[1:]
+// typos counts the insertions, deletions and replacements that turn a into b. With swaps, exchanging two neighbors
+// counts as one typo. The count stops at limit.
+func typos[T comparable](a, b []T, swaps bool, limit int) int {
+	if max(len(a)-len(b), len(b)-len(a)) >= limit {
+		return limit
 	}
-	if len(a) == 0 || len(b) == 0 || typos == 0 {
-		return len(a)+len(b) <= typos
+	// Each row has the counts from one prefix of a to every prefix of b.
+	older, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
 	}
-	swapped := len(a) > 1 && len(b) > 1 && a[0] == b[1] && a[1] == b[0]
-	return within(a[1:], b, typos-1) || within(a, b[1:], typos-1) || within(a[1:], b[1:], typos-1) || swapped && within(a[2:], b[2:], typos-1)
+	for i := 0; i < len(a) && slices.Min(row) < limit; i++ {
+		older, last, row = last, row, older
+		row[0] = i + 1
+		for j := range b {
+			row[j+1] = 1 + min(row[j], last[j], last[j+1])
+			if a[i] == b[j] {
+				row[j+1] = last[j]
+			} else if swaps && i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
+				row[j+1] = min(row[j+1], older[j-1]+1)
+			}
+		}
+	}
+	return min(row[len(b)], limit)
 }
 
 // Suggest returns ", did you mean x?" for the name in known closest to text, or "" if none is
@@ -82,7 +97,7 @@ func Suggest(prefix, text string, known []string) string {
 	}
 	best, nearest := (len(text)+2)/3+1, ""
 	for _, k := range known {
-		if d := levenshtein.ComputeDistance(text, strings.TrimPrefix(k, prefix)); d < best {
+		if d := typos([]rune(text), []rune(strings.TrimPrefix(k, prefix)), false, best); d < best {
 			best, nearest = d, k
 		}
 	}
