@@ -76,7 +76,7 @@ func (c *call) dispatch() {
 	}
 }
 
-// refuse fails the request. reason is a key of [refusals].
+// refuse fails the request. reason is a key of [refusals], or breaksRules.
 func (c *call) refuse(reason, detail string) { c.answer.Refused, c.answer.Detail = reason, detail }
 
 // snapshot parses the request's text. If that fails, it refuses the request and returns nil.

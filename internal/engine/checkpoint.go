@@ -28,11 +28,11 @@ type SessionState struct {
 	// Stale means that the session reconnected with deltas for a list that has since been cut. Such
 	// deltas are dropped instead of closing it.
 	Stale bool
-	// Later is the state that the first releases did not have.
+	// Later is the state that releases 0.1 and 0.2 did not have.
 	Later LaterState
 }
 
-// LaterState is part of a session's state. A checkpoint stores it as JSON, unless the first releases
+// LaterState is part of a session's state. A checkpoint stores it as JSON, unless releases 0.1 and 0.2
 // must be able to read that checkpoint. Its members are replaced, never changed in place.
 type LaterState struct {
 	// Subject is the author of the session's edits; see [AuthorOf]. Only a new token changes it.

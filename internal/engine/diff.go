@@ -12,7 +12,7 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Diff is a patch message too large to build inline: everything written after a timestamp. The code
+// Diff is a message too large to build inline: missed changes, presence or a correction. The code
 // that carries out effects builds it without blocking other sessions, and queues the same session's
 // later messages behind it.
 type Diff struct {

@@ -2,7 +2,8 @@ package engine
 
 // edition says which release's behavior an event gets. Every owner in a cluster must get the same room
 // from the same log, so a log entry is applied in the edition of its format version, which all nodes
-// know. A change to what an event does to a document needs a new edition.
+// know. A change to what an event does to a document needs a new edition, and with it a new format
+// version in cluster/internal/format.
 type edition int
 
 // Each behavior is listed with the first edition that has it. Releases 0.1 and 0.2 have edition 1.
@@ -11,7 +12,7 @@ const (
 	withGuards      edition = 2 // conditions and idempotency keys on creations and deletions
 	withHistory     edition = 2 // subjects, restores, reverts, erasure, and recovery from the archive
 	withResyncMerge edition = 2 // an answer to a resync is merged, and not taken as an edit
-	withRewording   edition = 2 // see reword.go
+	withRewording   edition = 2 // no singleton is deleted, and a backend's partial creations become updates
 
 	// Release 0.4.
 	withRules        edition = 3 // package policy, repairs, and corrections of single fields

@@ -45,7 +45,7 @@ func (s *State) Session(id string) (client string, grant Grant, ok bool) {
 // the slice.
 func (s *State) Changes() []document.Change { return s.doc.Journal.Changes() }
 
-// Violations returns the violations that the last event has had, and its author.
+// Violations returns the violations that the last event has had, and its author if there are any.
 func Violations(s *State) (author string, found []rules.Violation) { return s.violator, s.violations }
 
 // DocumentPatch is a change that has been applied to a document.
@@ -54,7 +54,7 @@ type DocumentPatch struct {
 	Session   string // empty for a backend write
 	Client    string
 	Timestamp int64
-	// Patches is the JSON list of patches, as received.
+	// Patches is the JSON list of patches, after the room's checks.
 	Patches json.RawMessage
 }
 

@@ -79,7 +79,7 @@ func CauseOf(c protocol.Close) Cause {
 }
 
 // Notify enables notices from the next event on, continuing from the given mark. Until it is
-// called, the room produces no notices and pays nothing for them. [Snapshot.Noticed] returns a
+// called, the room produces no notices and pays nothing for them. [document.Snapshot.Noticed] returns a
 // checkpoint's mark.
 func (s *State) Notify(after meta.NoticeMark) {
 	if after.Last == 0 {

@@ -42,7 +42,7 @@ type Request struct {
 	Cures bool `json:"cures,omitempty"`
 	// Past is set if Text comes from the room's history.
 	Past *Past `json:"past,omitempty"`
-	// Text holds the patches to write or a new room's initial snapshot, if any.
+	// Text is patches, a snapshot, the plan of a revert or an event, depending on Kind.
 	Text []byte `json:"-"`
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -33,7 +34,7 @@ func TestTranscripts(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
-			want := string(must(os.ReadFile(file)))
+			want := strings.TrimSpace(strings.ReplaceAll(string(must(os.ReadFile(file))), "\r", "")) + "\n"
 			got := newPlayer().play(t, want)
 			if *update {
 				must(0, os.WriteFile(file, []byte(got), 0o644))
@@ -74,6 +75,8 @@ func newPlayer() *player {
 	return p
 }
 
+var outputLine = regexp.MustCompile(`^\s+(to|violation|notice|snapshot|plan|refused|skipped|answer|changes|sessions|extras|memory)\b[^{]*?: `)
+
 // play returns the transcript with the room's output in place of its indented lines.
 func (p *player) play(t *testing.T, text string) string {
 	n := 0
@@ -84,13 +87,13 @@ func (p *player) play(t *testing.T, text string) string {
 	}()
 	p.out.Reset()
 	for line := range strings.Lines(text) {
-		if n++; line[0] == ' ' {
+		if n++; outputLine.MatchString(line) {
 			continue
 		}
-		line = strings.TrimSpace(line)
+		line = strings.TrimSpace(strings.ReplaceAll(line, "\t", " "))
 		p.out.WriteString(line + "\n")
 		if name, rest, _ := strings.Cut(line, " "); name != "" && name[0] != '#' {
-			p.command(name, rest)
+			p.command(name, strings.TrimSpace(rest))
 		}
 	}
 	return p.out.String()
@@ -106,10 +109,11 @@ func (p *player) command(name, args string) {
 		p.limits = InEdition(p.limits, must(strconv.Atoi(args)))
 	case "rules":
 		if p.limits.rules = nil; args != "" {
+			decodeStrictly(args, new(rules.Logged))
 			p.limits.rules = must(rules.ParseLogged([]byte(args)))
 		}
 	case "limits":
-		must(0, json.Unmarshal([]byte(args), &p.limits))
+		decodeStrictly(args, &p.limits)
 	case "notify":
 		p.state.Notify(p.state.Noticed())
 	case "verbose":
@@ -127,10 +131,13 @@ func (p *player) command(name, args string) {
 			Client string
 			Grant
 		}{session, Grant{Permission: ReadWrite, Subject: session}}
-		must(0, json.Unmarshal([]byte(cmp.Or(rest, "{}")), &given))
+		if decodeStrictly(cmp.Or(rest, "{}"), &given); !given.Permission.Valid() {
+			panic("the permission must be readonly or readwrite")
+		}
 		kind := map[string]EventKind{"join": Join, "regrant": Regrant, "leave": Leave}[name]
 		p.apply(Event{Kind: kind, Session: session, Client: given.Client, Grant: given.Grant})
 	case "send":
+		decodeStrictly(rest, new(json.RawMessage))
 		p.apply(Event{Kind: Received, Session: session, Message: must(protocol.NewParser(patch.NoLimits).Parse([]byte(rest)))})
 	case "edit", "presence", "answer":
 		p.messages++
@@ -140,9 +147,8 @@ func (p *player) command(name, args string) {
 		last, offline, _ := strings.Cut(rest, " ")
 		p.command("send", fmt.Sprintf(`%s {"type":"reconnect","protocolVersion":2,"lastTimestamp":%s,"documentPatches":[%s]}`, session, last, offline))
 	case "ask":
-		r, dec := new(Request), json.NewDecoder(strings.NewReader(args))
-		must(0, dec.Decode(r))
-		r.Text = []byte(strings.TrimSpace(args[dec.InputOffset():]))
+		r := new(Request)
+		r.Text = []byte(decodeStrictly(args, r))
 		p.apply(Event{Kind: Asked, Request: r})
 	case "write":
 		p.command("ask", `{"kind":"write"} [`+args+`]`)
@@ -151,6 +157,14 @@ func (p *player) command(name, args string) {
 	default:
 		panic("unknown command " + name)
 	}
+}
+
+// decodeStrictly decodes the JSON value at the start of text, and returns the rest. It panics on an unknown member.
+func decodeStrictly(text string, into any) (rest string) {
+	dec := json.NewDecoder(strings.NewReader(text))
+	dec.DisallowUnknownFields()
+	must(0, dec.Decode(into))
+	return strings.TrimSpace(text[dec.InputOffset():])
 }
 
 // revert undoes a subject's changes with a plan that has not seen the last late changes.
@@ -171,6 +185,9 @@ func (p *player) revert(subject string, late int) {
 }
 
 func (p *player) apply(e Event) {
+	if _, _, joined := p.state.Session(e.Session); !joined && e.Kind != Join && e.Kind != Asked {
+		panic(fmt.Sprintf("the session %q has not joined", e.Session))
+	}
 	e.Now, e.Limits = p.now, &p.limits
 	p.state.KeepChanges()
 	for _, effect := range p.state.Apply(e) {

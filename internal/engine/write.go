@@ -24,13 +24,13 @@ type write struct {
 	client   string                    // the client id that the broadcast shows
 	restores bool                      // it puts back earlier work, so violations are removed and do not fail it
 	repairs  bool                      // it repairs the room, and may delete a singleton to remove a field
-	removals protocol.ComponentPatches // see [resync.MergeArchived]
+	removals protocol.ComponentPatches // unchecked deletions to apply first, so that recovered components lose fields
 
 	author  string           // of the entities that it creates, or empty
 	authors document.Authors // authors from an earlier state, which replace the room's authors
 
 	// These are results.
-	refusal        *protocol.Close // unless it is nil, nothing is applied, and the session is closed
+	refusal        *protocol.Close // unless it is nil, nothing is applied, and the session is closed or the request fails
 	violations     []rules.Violation
 	excessEntities int // the number of new entities that were left out
 }

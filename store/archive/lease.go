@@ -63,7 +63,10 @@ func (a *Archive) Hold(ctx context.Context, c writebehind.Claim) (*leaseholder, 
 func (a *Archive) acquire(ctx context.Context, c lease.Config) (*leaseholder, error) {
 	c.Store, c.Heads, c.Maintain = a.store.Store, a.store, a.Tend
 	l, err := lease.Acquire(ctx, c)
-	return &leaseholder{archive: a, lease: l}, err
+	if err != nil {
+		return nil, err
+	}
+	return &leaseholder{archive: a, lease: l}, nil
 }
 
 // leaseholder loads and writes rooms under a lease. The lease is not embedded, as its methods would become public.

@@ -15,7 +15,7 @@ type Room struct {
 	doc           *document.Document
 	visible       map[*View]bool  // the views of the sessions that are sent follow-ups
 	serverChanges []delivery      // the latest changes that came from no client; see echo.go
-	sentWhole     map[string]bool // see redelete.go
+	sentWhole     map[string]bool // the keys that were sent whole, whose deletion must be sent twice
 	selectionSize int             // of all sessions, in bytes; see withhold.go
 	event
 }
@@ -91,7 +91,7 @@ func (r *Room) AfterCommit(w *patch.Write, applied bool) {
 type FollowUp struct {
 	Parts        document.Parts
 	ExceptWriter bool
-	// Prompted, unless it is 0, has the patch charged to the writer like the correction of that many bytes.
+	// If Prompted is not 0, the patch counts against the writer's allowance as if a message of that size had caused it.
 	Prompted int
 }
 

@@ -11,8 +11,8 @@ import (
 )
 
 // View is the room's guess about one session's client. For a message, the engine calls Receive and then Prepare.
-// After the commit it calls Acknowledged for a patch, or CatchUp and CaughtUp for a reconnect. Every correction
-// passes through Amend or AmendResync.
+// After the commit it calls Acknowledged for a patch, or CatchUp and CaughtUp for a reconnect. The correction of a
+// refused edit passes through Amend or AmendResync.
 type View struct {
 	room    *Room
 	session Session
@@ -127,13 +127,13 @@ func (v *View) CatchUp(w *patch.Write, agreed float64) (asUpdates map[string]boo
 	if v == nil {
 		return nil, false
 	}
-	if v.markFlushed(); v.returns(agreed) { // the buffer may hold edits from before the client lost its socket
+	if v.markFlushed(); v.isReturningBrowser(agreed) { // the buffer may hold edits from before the client lost its socket
 		v.inFlight.flushedUpto, v.inFlight.flushedAt = int64(min(agreed, float64(v.room.before))), 0
 	}
 	if timestamp := v.room.doc.Timestamp(); timestamp != v.room.before {
 		v.inFlight.offlineEdits = timestamp
 	}
-	return v.room.asUpdates, v.returns(agreed) && w.Since > 0
+	return v.room.asUpdates, v.isReturningBrowser(agreed) && w.Since > 0
 }
 
 // CaughtUp notes that a reconnecting client has been sent its diff and its corrections, and returns one more patch
@@ -143,14 +143,14 @@ func (v *View) CaughtUp(w *patch.Write, agreed float64) document.Parts {
 		return nil
 	}
 	v.deferCorrections(w)
-	if !v.returns(agreed) || v.session.InlineDiffsLeft() < 0 {
+	if !v.isReturningBrowser(agreed) || v.session.InlineDiffsLeft() < 0 {
 		return nil
 	}
 	return v.room.danglingAfter(v.room.doc.Components().OnPagesAfter(w.Since))
 }
 
-// returns reports whether a reconnecting session is a browser that already has a state of the room.
-func (v *View) returns(agreed float64) bool { return agreed > 0 && v.room.visible[v] }
+// isReturningBrowser reports whether a reconnecting session is a browser that already has a state of the room.
+func (v *View) isReturningBrowser(agreed float64) bool { return agreed > 0 && v.room.visible[v] }
 
 // Amend turns a correction into the patches to send, which may be none. refused has the entries that are corrected.
 func (v *View) Amend(w *patch.Write, refused *protocol.List, parts document.Parts) []document.Parts {

@@ -14,7 +14,7 @@ type Edit struct {
 	Now          int64
 	TombstoneTTL time.Duration
 	// Authors has the authors of the entities that get new components. With Reassigns, they also replace the
-	// authors of existing components.
+	// authors of existing components, which the replay of a ChangeEdit would not do.
 	Authors   Authors
 	Reassigns bool
 }
@@ -56,7 +56,7 @@ func (d *Document) Apply(l *protocol.List, timestamp int64) bool {
 }
 
 // apply applies one patch and stamps its fields with timestamp. It stops and returns false at a
-// delta that [component.set] rejects, in which case the document must be rolled back.
+// delta that [Component.set] rejects, in which case the document must be rolled back.
 func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) bool {
 	for i := range entries {
 		p := &entries[i]

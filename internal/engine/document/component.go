@@ -206,7 +206,7 @@ func (c *Component) dropValues(d *Document) {
 	}
 }
 
-// merge writes a patch's fields over the component's. It stops and returns false if [component.set]
+// merge writes a patch's fields over the component's. It stops and returns false if [Component.set]
 // rejects a field.
 func (c *Component) merge(d *Document, fields []protocol.Field, timestamp int64) bool {
 	if c.fields == nil {
@@ -283,7 +283,7 @@ func (c *Component) appendDiff(b []byte, since float64, first, update bool) (_ [
 	return b, some
 }
 
-// sizeAfter estimates how many bytes [component.appendDiff] appends. It may overestimate.
+// sizeAfter estimates how many bytes [Component.appendDiff] appends. It may overestimate.
 func (c *Component) sizeAfter(since float64) (size int) {
 	for fields := range c.after(since) {
 		for i := range fields {

@@ -4,7 +4,7 @@
 // memory, and is safe for concurrent use. A [Change] is one step from a snapshot to the next.
 //
 // A room changes its document with [Document.Commit], inside a [Savepoint] if the change might exceed a limit.
-// The only other changes are those of lifecycle.go.
+// Its components change otherwise only through [Document.ResendWhole] and lifecycle.go.
 //
 //	document.go, component.go, fields.go   the copy-on-write storage, and reading it
 //	commit.go, savepoint.go                applying patches, and rolling them back

@@ -12,7 +12,7 @@ func HandleOf(d *Document) *Handle { return &Handle{doc: d} }
 
 func (h *Handle) document() *Document {
 	if h.doc == nil {
-		h.doc = New()
+		return New()
 	}
 	return h.doc
 }

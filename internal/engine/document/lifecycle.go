@@ -9,14 +9,14 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// Import makes an empty document equal to s. If s is not blank, the document gets at least timestamp 1,
+// Import makes an empty document equal to s. Unless keepZero is set, the document gets at least timestamp 1,
 // because timestamp 0 means the empty room.
-func (d *Document) Import(s *Snapshot, blank bool, now int64) {
+func (d *Document) Import(s *Snapshot, keepZero bool, now int64) {
 	was := *d
 	*d = *Open(s)
 	complete(d)
 	d.changed, d.Noticed, d.Journal = now, was.Noticed, was.Journal
-	if !blank {
+	if !keepZero {
 		d.timestamp = max(1, d.timestamp)
 	}
 	if d.timestamp > 0 {

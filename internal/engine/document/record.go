@@ -22,7 +22,7 @@ func (d *Document) Record() meta.Record {
 // SetRecord replaces the record.
 func (d *Document) SetRecord(r meta.Record) { d.record = &r }
 
-// Version changes whenever anything that a room stores changes. Versions can be compared with ==.
+// Version changes whenever a room's timestamp or record changes. Versions can be compared with ==.
 type Version struct {
 	Timestamp int64
 	record    *meta.Record

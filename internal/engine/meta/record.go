@@ -13,7 +13,8 @@ package meta
 import "time"
 
 // Record is the state a room keeps in addition to its document. It travels with the document's
-// snapshots and is immutable: a room updates it by replacing it. All times are [Clock] values.
+// snapshots and is immutable: a room updates it by replacing it. All times are [Clock] values,
+// while Superseded, Erased and Cured are timestamps.
 type Record struct {
 	// Created indicates that the room was created but has no document yet.
 	Created bool `json:"created,omitempty"`

@@ -29,7 +29,7 @@ func Rewrite(m *protocol.Message, patches *protocol.List) []byte {
 	named := slices.Concat(m.Document.Patches, patches.Patches, m.Correct.Patches)
 	isMark := func(f protocol.Field) bool { return string(f.Name) == string(rules.OnlyFields.Name) }
 	for _, p := range Entries(&protocol.List{Patches: named}) {
-		p.Fields = slices.DeleteFunc(p.Fields, isMark) // the room would take a client's field for the node's mark
+		p.Fields = slices.DeleteFunc(p.Fields, isMark) // a client's field of this name would mean "correct only these fields"
 	}
 	return encodeMessage(m, patches.Raw, m.Presence.Raw, appendPatches(nil, named, false))
 }

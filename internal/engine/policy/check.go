@@ -11,9 +11,16 @@
 //	trees.go        cycles of parents
 //	repair.go       the same checks for a stored document
 //
-// To add a rule, add its setting to rules.Logged, read the setting in room/rulesfile, write a check that appends a
-// [Refusal] for each violation, and list the check in [checks]. [Checker.limitEntities] is a short example. A node
-// of an earlier release would ignore the new setting, so a cluster also needs a new edition; see the engine's edition.go.
+// To add a rule:
+//
+//  1. Add its setting to rules.Logged or rules.Role, and read the setting in room/rulesfile. A setting of a role must
+//     also make rules.Access.Frees false, or the checks never see that role. Its resyncs then count as restricted.
+//  2. Add its name to rules.Names, and to the API's description in room/roomhttp/rules.go.
+//  3. Write a check and list it in [checks]. It adds a [Refusal] for each violation, and under [Write.Sanitize] also
+//     replaces the verdict's patches. [Checker.limitEntities] is a short example.
+//  4. Check what [NewRepair] makes of it: a repair deletes every component that is refused whole.
+//  5. Nodes of an earlier release would ignore the setting. So add an edition to the engine's edition.go, and have
+//     the engine's check.go turn the rule on through a field of [Write].
 package policy
 
 import (
@@ -39,7 +46,7 @@ var checks = [...]func(*Checker){
 type Write struct {
 	Document, Presence *protocol.List
 
-	Role    *rules.Role // nil unless a role restricts the writer
+	Role    *rules.Role // nil for a backend, for a role that forbids nothing, and for trusted lost state
 	Subject string      // the writer, who owns the entities of which it is the author
 	// Present is the room's presence. It may be nil if the write has no presence.
 	Present PresenceKeys
@@ -59,7 +66,7 @@ type PresenceKeys interface {
 
 // Verdict is the result of the checks.
 type Verdict struct {
-	// Document and Presence are the patches to apply. They are the write's own lists if nothing had to change.
+	// Document and Presence are the patches to apply. They may be the write's own lists.
 	Document, Presence *protocol.List
 	Refusals           []Refusal
 	// ExcessEntities is the number of new entities that were left out because the room is full.

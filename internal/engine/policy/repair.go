@@ -37,7 +37,7 @@ func NewRepair(s *document.Snapshot, set *rules.Set, whole bool) *Repair {
 			sanitized = append(sanitized, *p)
 		}
 		if whole && p.Fields != nil {
-			all = append(all, shapeOf(p, set))
+			all = append(all, treeFieldsOf(p, set))
 		}
 	}
 	// The other checks see the document as one write to an empty room.
@@ -57,16 +57,16 @@ func NewRepair(s *document.Snapshot, set *rules.Set, whole bool) *Repair {
 	return r
 }
 
-// shapeOf returns an entry with only the fields that the trees need, so that no second document is held.
-func shapeOf(p *protocol.ComponentPatch, set *rules.Set) protocol.ComponentPatch {
-	shape := protocol.ComponentPatch{Key: p.Key, Exists: p.Exists}
+// treeFieldsOf returns an entry with only the fields that the trees need, so that no second document is held.
+func treeFieldsOf(p *protocol.ComponentPatch, set *rules.Set) protocol.ComponentPatch {
+	entry := protocol.ComponentPatch{Key: p.Key, Exists: p.Exists}
 	for i := range set.Trees {
 		_, name, _ := set.Trees[i].Quoted()
 		if at := slices.IndexFunc(p.Fields, func(f protocol.Field) bool { return string(f.Name) == string(name) }); at >= 0 {
-			shape.Fields = append(shape.Fields, p.Fields[at])
+			entry.Fields = append(entry.Fields, p.Fields[at])
 		}
 	}
-	return shape
+	return entry
 }
 
 // Snapshot returns the repaired document, at its own timestamp.

@@ -17,8 +17,10 @@ const (
 	maxSame = 128
 )
 
-// Merge is an answer, sorted. The room takes a value only if its own value is older than the timestamp that the
-// client saw. So an answer never overrides a later edit or deletion, and of two answers the answer that saw more
+// Merge is an answer, split into lost state, the client's own edits, and mismatches.
+//
+// The room takes a value only if its own value is older than the timestamp that the client saw.
+// So an answer never overrides a later edit or deletion, and of two answers the answer that saw more
 // wins, in either order.
 //
 // The room commits Lost, calls [Merge.Record], commits Edits, and sends the client [Merge.Corrections].
@@ -51,7 +53,7 @@ type mismatch struct {
 	fields [][]byte // the rejected fields; any field written after Merge.since is corrected too
 }
 
-// MergeAnswer sorts a client's answer. It may change the answer's entries.
+// MergeAnswer splits a client's answer. It may change the answer's entries.
 func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List) *Merge {
 	m := newMerge(d, r)
 	for _, p := range patch.Entries(answer) {
@@ -125,7 +127,7 @@ func (m *Merge) mayReplace(c *document.Component, key []byte) bool {
 	return !m.roomWinsAny(c, key)
 }
 
-// add sorts one entry of the answer.
+// add splits one entry of the answer.
 func (m *Merge) add(p *protocol.ComponentPatch) {
 	c, singleton := m.doc.Get(p.Key), patch.IsSingleton(p.Key)
 	alive := c != nil && c.IsLive()
@@ -169,7 +171,7 @@ func (m *Merge) completeSingleton(c *document.Component, p *protocol.ComponentPa
 	m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
 }
 
-// mergeFields sorts the fields of a component that both the room and the answer have.
+// mergeFields splits the fields of a component that both the room and the answer have.
 func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 	var lost, edits []protocol.Field
 	created := m.doc.WrittenAt(c, patch.ExistsTrue.Name)

@@ -13,6 +13,7 @@
 //	references.go  what a revert keeps so that no reference between entities breaks
 //	rebase.go      what a revert keeps because of changes after the plan
 //
-// To change what a revert keeps, change the pins in plan.go or references.go, and the same rule in rebase.go.
-// The plan travels in a cluster's log, so only a change to rebase.go needs a new edition of the engine.
+// A pin is the timestamp up to which a component keeps its selected writes. To change what a revert keeps, change the
+// pins in plan.go or references.go, and the same rule in rebase.go. The plan travels in a cluster's log, so other pins
+// need no new edition of the engine. A change to Rebase does, also through the function references, which Rebase calls.
 package undo

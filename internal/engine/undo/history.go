@@ -26,8 +26,8 @@ type revision struct {
 	// restoredBy is a linked list of the restores and reverts that have brought the revision back, newest first.
 	// Each has the revision that it replaced below it, so that it can be undone too.
 	restoredBy *revision
-	// links lists the existing entities that the overwritten value referred to. Only selected revisions have it.
-	links []string
+	// targets lists the existing entities that the overwritten value referred to. Only selected revisions have it.
+	targets []string
 
 	// The other fields are for a revision of existence, whose value is true or none.
 

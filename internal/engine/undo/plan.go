@@ -61,22 +61,22 @@ func (p *plan) floorOf(e *trackedEntity) int64 {
 // that a selected change created stays if others have written to it, and so does the rest of its entity. An entity
 // that others have removed stays removed.
 func (p *plan) pinWritten(e *trackedEntity) {
-	var created, adopted, removed int64
+	var created, builtOn, removed int64 // timestamps
 	for key, h := range e.existence {
-		l, pin := h.top(), p.floorOf(e)
-		for w := l.selectedAfter(0); w != nil; l, w = w.below, w.below.selectedAfter(0) {
-			if first, _ := l.incarnation.foreignWrites(w.first); first != pinAll {
-				pin, adopted = max(pin, first), max(adopted, first)
+		rev, pin := h.top(), p.floorOf(e)
+		for w := rev.selectedAfter(0); w != nil; rev, w = w.below, w.below.selectedAfter(0) {
+			if first, _ := rev.incarnation.foreignWrites(w.first); first != pinAll {
+				pin, builtOn = max(pin, first), max(builtOn, first)
 			}
-			if l.incarnation != nil && w.wholeEntity {
+			if rev.incarnation != nil && w.wholeEntity {
 				created = w.first
 			}
 		}
-		for l.start != nil {
-			l = l.start
+		for rev.start != nil {
+			rev = rev.start
 		}
-		if l.incarnation == nil && l.wholeEntity {
-			removed = max(removed, l.last)
+		if rev.incarnation == nil && rev.wholeEntity {
+			removed = max(removed, rev.last)
 		}
 		p.pins[key] = pin
 	}
@@ -87,14 +87,14 @@ func (p *plan) pinWritten(e *trackedEntity) {
 		}
 	}
 	if joined != pinAll {
-		adopted = max(adopted, joined)
+		builtOn = max(builtOn, joined)
 	}
 	for key, h := range e.existence { // no client must get half an entity
 		if p.pins[key] = max(p.pins[key], removed); h.createdBySelected() {
-			p.pins[key] = max(p.pins[key], adopted)
+			p.pins[key] = max(p.pins[key], builtOn)
 		}
-		l, _ := p.incarnationAfter(key)
-		p.pins[key] = max(p.pins[key], l.versionPin(p.pins[key]))
+		inc, _ := p.incarnationAfter(key)
+		p.pins[key] = max(p.pins[key], inc.versionPin(p.pins[key]))
 	}
 }
 

@@ -181,7 +181,7 @@ func (u *Planner) noteComponent(change *changeInfo, key string, t *componentChan
 		for _, field := range replaced {
 			for target := range references(u.valueOf(t.before, field), fieldRef{key, field}) {
 				if did, touched := lived[target]; change.selected && (did || !touched && u.liveCount[target] > 0) {
-					w.links = append(w.links, target)
+					w.targets = append(w.targets, target)
 				}
 			}
 		}

@@ -98,26 +98,26 @@ func (p *plan) keepTargets(inc *incarnation, at fieldRef) {
 	}
 }
 
-// restoredLinks returns the undone write that had overwritten a field's wanted value, and the entities in that
+// restoredTargets returns the undone write that had overwritten a field's wanted value, and the entities in that
 // value which existed at the time. The write is nil if the revert does not change the field.
-func (p *plan) restoredLinks(inc *incarnation, deletion *revision, at fieldRef) (w *revision, links []string) {
+func (p *plan) restoredTargets(inc *incarnation, deletion *revision, at fieldRef) (w *revision, targets []string) {
 	v, w := p.wanted(inc, at)
 	if w == nil {
 		w = deletion
 	}
 	for name := range references(v, at) {
-		if w != nil && slices.Contains(w.links, name) {
-			links = append(links, name)
+		if w != nil && slices.Contains(w.targets, name) {
+			targets = append(targets, name)
 		}
 	}
-	return w, links
+	return w, targets
 }
 
 // pinDangling pins a field that would get back a reference to an entity which others have deleted since. The
 // component's other fields of the same write stay too, because a position only makes sense with its parent.
 func (p *plan) pinDangling(e *trackedEntity, inc *incarnation, deletion *revision, at fieldRef) {
-	w, links := p.restoredLinks(inc, deletion, at)
-	for _, name := range links {
+	w, targets := p.restoredTargets(inc, deletion, at)
+	for _, name := range targets {
 		switch {
 		case p.survives(name):
 			if p.dependents[name] == nil {
@@ -142,8 +142,8 @@ func (p *plan) pinDangling(e *trackedEntity, inc *incarnation, deletion *revisio
 // creation was reverted earlier, and references from a singleton to an entity that this revert deletes.
 func (p *plan) finalValue(inc *incarnation, deletion *revision, at fieldRef) value.Value {
 	v, _ := p.wanted(inc, at)
-	_, links := p.restoredLinks(inc, deletion, at)
-	for _, name := range links {
+	_, targets := p.restoredTargets(inc, deletion, at)
+	for _, name := range targets {
 		if by := p.reverted[name]; by != nil && (by.source == nil || !by.source.Redoes) && !p.survives(name) {
 			v = v.WithoutReference(name)
 		}

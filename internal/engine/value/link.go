@@ -12,7 +12,7 @@ import (
 
 // The server knows no schema, so it takes any string that equals an entity's id to name that entity.
 //
-// A link is a field whose whole value is such a string. A client resolves only links to its own entities.
+// A link is a field whose whole value is such a string. A client resolves links, but no deeper references.
 // A reference is such a string at any depth of a value. A revert respects all references, because an
 // application may resolve them itself.
 
