@@ -127,6 +127,7 @@ CLUSTER_STAGE = $(shell if [ -n '$(CI)' ] || '$(INSTALL)' --check redis-server 2
 
 .PHONY: test
 test: ## run the Go tests, the published client, the judge and, with redis-server or Docker, a cluster (needs Go, Node)
+	@command -v go >/dev/null || { echo 'Go 1.26 or later is needed in the PATH.' >&2; exit 1; }
 	@$(INSTALL) --check node npm
 	@cluster=$(CLUSTER_STAGE) status=0; \
 	integration/stages.sh "build test-short test-engine test-client $$cluster" -- test-judge || status=$$?; \

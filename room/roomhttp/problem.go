@@ -73,7 +73,7 @@ var problems = []struct {
 }{
 	{room.ErrNoRoom, http.StatusNotFound, "create it with PUT"},
 	{room.ErrNoSession, http.StatusNotFound, "it may have left; GET the sessions"},
-	{room.ErrExists, http.StatusConflict, "DELETE it first, or PATCH its document"},
+	{room.ErrExists, http.StatusConflict, "DELETE it first, or PATCH its document; if it is damaged, run `weft archive repair`"},
 	{room.ErrDeleted, http.StatusNotFound, "PUT recreates it"},
 	{room.ErrBanned, http.StatusForbidden, "DELETE the ban first"},
 	{room.ErrChanged, http.StatusPreconditionFailed, "GET it again, and send what still applies with the new ETag"},
