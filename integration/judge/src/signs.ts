@@ -86,6 +86,12 @@ export function suppliedIntoLock({ key, field, expected, unchanged, returned, be
   return Boolean(mode.roles && field === '_exists' && expected && unchanged && typeof layer === 'string' && before.view[`${layer}/Layer`]?.locked)
 }
 
+/** An answer has overwritten an edit that was the room's latest change when an earlier answer wrote nothing. */
+export function editTakenForAnswer({ key, field, actual, expected, answer, timeline: { moments }, mode }: RoomFinding): boolean {
+  const edit = moments.findLast(({ kind, view, parent }) => kind === 'edit' && equal(valueIn(view, key, field), expected) && !equal(valueIn(parent!.view, key, field), expected))
+  return Boolean(mode.rules && answer && equal(actual, answer[key]?.[field]) && moments.some(({ kind, snapshot }) => kind === 'resync' && snapshot.timestamp === edit?.snapshot.timestamp))
+}
+
 /** The page has sent one link of its cycle, and another page or the backend has sent another link. */
 export function linksCrossed({ log, cycles }: Page): boolean {
   const links = log.filter(({ documentPatches = [] }) => documentPatches.some((patch) => [...cycles].some((key) => patch[key]?.parent)))

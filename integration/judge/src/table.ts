@@ -147,6 +147,10 @@ export const table = {
     fault: 'A revert writes each component whole, so a page can no longer supply a lost value of a field that the revert has not changed.',
     room: signs.revertedSinceLoss,
   },
+  'edit-taken-for-answer': {
+    fault: 'If the limit on entities refuses all of an answer to a resync, the room records its latest edit as that answer, and a later answer may overwrite the edit.',
+    room: signs.editTakenForAnswer,
+  },
   'link-before-entity': {
     fault: 'A link is not sent again when a page or a script creates its entity for the first time, so open pages keep null.',
     screen: signs.entityCameAfterLink,
