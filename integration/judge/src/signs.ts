@@ -92,6 +92,18 @@ export function editTakenForAnswer({ key, field, actual, expected, answer, timel
   return Boolean(mode.rules && answer && equal(actual, answer[key]?.[field]) && moments.some(({ kind, snapshot }) => kind === 'resync' && snapshot.timestamp === edit?.snapshot.timestamp))
 }
 
+/** A restricted page has supplied a value that the room has never had, for a field that the component once lacked. */
+export function suppliedRefusedNewField({ key, field, actual, returned, answer, timeline: { moments }, mode }: RoomFinding): boolean {
+  if (!mode.roles || !returned || returned.page.role === 'teacher' || !equal(actual, answer?.[key]?.[field])) return false
+  return moments.some((moment) => lacks(moment, key, field)) && !moments.some(({ view }) => equal(actual, valueIn(view, key, field)))
+}
+
+/** The page shows the room as it was before it supplied such a value. */
+export function hidesRefusedNewField({ page, key, field, actual, expected, timeline: { moments }, mode }: ScreenFinding): boolean {
+  const first = moments.find(({ view }) => equal(expected, valueIn(view, key, field)))
+  return Boolean(mode.roles && first?.author === page.name && first.held && equal(actual, valueIn(first.held.view, key, field)) && moments.some((moment) => lacks(moment, key, field)))
+}
+
 /** The page has sent one link of its cycle, and another page or the backend has sent another link. */
 export function linksCrossed({ log, cycles }: Page): boolean {
   const links = log.filter(({ documentPatches = [] }) => documentPatches.some((patch) => [...cycles].some((key) => patch[key]?.parent)))

@@ -151,6 +151,11 @@ export const table = {
     fault: 'If the limit on entities refuses all of an answer to a resync, the room records its latest edit as that answer, and a later answer may overwrite the edit.',
     room: signs.editTakenForAnswer,
   },
+  'refused-new-field-resent': {
+    fault: "If the room has no value for a refused field, the correction resets the screen but not the page's stored copy. After a loss, the page may supply the refused value.",
+    room: signs.suppliedRefusedNewField,
+    screen: signs.hidesRefusedNewField,
+  },
   'link-before-entity': {
     fault: 'A link is not sent again when a page or a script creates its entity for the first time, so open pages keep null.',
     screen: signs.entityCameAfterLink,
