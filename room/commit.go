@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/wal"
@@ -25,6 +26,9 @@ func (r *Room) settle(ctx context.Context, q *engine.Request, a *engine.Answer) 
 	r.mu.Lock()
 	last := r.log.Last()
 	r.mu.Unlock()
+	if q.Whole && a.Err() == nil {
+		r.storeExported(ctx, last)
+	}
 	if !commits(q, a) {
 		if err := r.log.AwaitSafe(ctx, last); err != nil {
 			return &NotAsked{fmt.Errorf("wait for the write-ahead log: %w", err)}
@@ -40,6 +44,17 @@ func (r *Room) settle(ctx context.Context, q *engine.Request, a *engine.Answer) 
 		return fmt.Errorf("%w: %w", ErrNotSaved, err)
 	}
 	return nil
+}
+
+// storeExported makes the changes in an export durable. If a crash lost them, pages would differ from the room once the
+// export is put back. An export is also the rescue of a room that cannot be saved, so it goes on after a failure.
+func (r *Room) storeExported(ctx context.Context, last int64) {
+	const patience = 2 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if errors.Is(r.log.Sync(ctx, last), wal.ErrMissed) {
+		_ = r.commit(ctx) // the saver reports failures
+	}
 }
 
 // commit returns once the room's current state is saved. Callers that arrive during a save share the

@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/engine"
-	"github.com/weftsync/weft/internal/engine/resync"
-	"github.com/weftsync/weft/internal/rules"
 )
 
 // NoticeLog stores the notices of a [Manager]'s rooms and outlives the process. A notice is
@@ -37,18 +35,6 @@ func (r *Room) keepAuthorsLocked() {
 	if log, ok := r.config.Notices.(markKeeper); ok && r.state.Unreported() {
 		log.KeepMark(r.id, r.state.Noticed())
 	}
-}
-
-// opened returns a room that has just been loaded. What it may have lost, it lost before the manager started.
-// whole means that the write-ahead log shows that it has lost nothing.
-func (m *Manager) opened(s *Snapshot, whole bool) *Snapshot {
-	if set := rules.Current(m.config.Rules); set == nil || set.Roles == nil {
-		return s
-	}
-	if whole {
-		return resync.OpenedWhole(s, Clock(time.Now()))
-	}
-	return resync.OpenedAfter(s, Clock(m.started), Clock(time.Now()))
 }
 
 // restore builds the state of a loaded room. Sessions that were open when the previous process

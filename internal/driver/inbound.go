@@ -127,7 +127,7 @@ func (in *Inbound) skim(s InboundSession, parser *protocol.Parser, text []byte) 
 type Intake struct {
 	Refresher
 	// The session's reader owns these.
-	reminded   bool
+	reminder   reminder
 	identified identified
 }
 
@@ -160,7 +160,7 @@ func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []by
 	case m.Kind == protocol.AuthRefresh:
 		x.refresh(in, s, m.Token)
 	case m.Kind != protocol.Ignored:
-		if s.Handle(m, came) {
+		if x.reminder.note(s, m); s.Handle(m, came) {
 			taken = text
 		}
 	}

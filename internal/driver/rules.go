@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
@@ -19,9 +18,6 @@ import (
 // the session may be a writer by the time it reaches the room.
 func (in *Inbound) obey(s InboundSession, x *Intake, set *rules.Set, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
 	document, presence := in.inspect(s, set, m, len(text))
-	if m.Kind == protocol.Reconnect && len(m.Document.Patches)+len(m.Correct.Patches) > 0 && !set.Report {
-		x.remindLater(s)
-	}
 	if document != nil && !set.Report {
 		m.Correct.Patches = append(m.Correct.Patches, set.LeaveOut(&m.Document, document)...)
 	}
@@ -47,20 +43,6 @@ func (in *Inbound) inspect(s InboundSession, set *rules.Set, m *protocol.Message
 		defer in.turn(s, size)()
 	}
 	return set.Inspect(&m.Document, false), set.Inspect(&m.Presence, true)
-}
-
-// remindAfter is when a page that has returned with offline edits is corrected once more; see [engine.AskRemind].
-const remindAfter = time.Second
-
-// remindLater does that once for a session, as a page reconnects once.
-func (x *Intake) remindLater(s InboundSession) {
-	_, session, _ := s.Describe()
-	if room, ok := s.(Teller); ok && !x.reminded {
-		x.reminded = true
-		time.AfterFunc(remindAfter, func() {
-			s.Go(func() { room.Tell(&engine.Request{Kind: engine.AskRemind, Client: session}) })
-		})
-	}
 }
 
 type repairsKey struct{}

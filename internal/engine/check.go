@@ -39,6 +39,11 @@ func (w *write) check() {
 	if l.rules != nil && l.has(withRules) && !w.ReadOnly {
 		w.enforceRules()
 	}
+	if l.rules != nil && !l.rules.Report && l.has(withPlainWrites) && !w.ReadOnly {
+		if expandDeltasOnObjects(d, &w.Document); w.From(patch.OwnEdit) {
+			clientPartsAsUpdates(d, &w.Write)
+		}
+	}
 }
 
 // enforceRules asks package policy for a verdict, and carries it out. A backend's new write fails as a whole, because
@@ -47,7 +52,8 @@ func (w *write) enforceRules() {
 	s, set := w.room, w.room.limits.rules
 	input := policy.Write{
 		Document: &w.Document, Presence: &w.Presence, Role: w.role, Recovered: w.From(patch.Recovered),
-		Sanitize: !set.Report && (!w.From(patch.Backend) || w.restores),
+		KeepsRepeatedLinks: s.limits.has(withExactMerges),
+		Sanitize:           !set.Report && (!w.From(patch.Backend) || w.restores),
 	}
 	if w.session != nil {
 		input.Subject, input.Present = w.session.subject, presenceKeys{w.session}
@@ -89,6 +95,8 @@ func (w *write) noteRefusal(r *policy.Refusal, leftOut bool) {
 	}
 	if r.Forbidden != nil {
 		w.session.resync = w.session.resync.WithForbidden(r.Forbidden)
+	} else if r.Whole && w.From(patch.OwnEdit) && w.room.limits.has(withExactMerges) { // an entity too many
+		w.session.resync = w.session.resync.WithForbidden(&protocol.ComponentPatch{Key: r.Key, Exists: protocol.Creates})
 	}
 }
 

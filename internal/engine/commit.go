@@ -60,6 +60,9 @@ func (w *write) commitForClient() (applied bool) {
 	if len(w.Presence.Patches) > 0 {
 		s.presence.noteOwners(x, &w.Presence)
 	}
+	if w.ResendWhole != nil {
+		w.Document.Raw = s.doc.ResendWhole(w.Document.Raw, w.ResendWhole)
+	}
 	s.out.broadcast(x.id, protocol.Broadcast(x.client.quoted, w.Document.RawOrNil(), w.Presence.RawOrNil(), s.doc.Timestamp()))
 	return true
 }
@@ -67,9 +70,10 @@ func (w *write) commitForClient() (applied bool) {
 func (w *write) commitForServer() (applied bool) {
 	s, l := w.room, &w.Document
 	if w.removals != nil {
-		// Only the first patch is kept, so a patch that the checks have added to break a cycle is lost. Every edition
-		// so far behaves like this.
-		l.Patches = []protocol.ComponentPatches{w.removals, l.Patches[0]}
+		if !s.limits.has(withExactMerges) {
+			l.Patches = l.Patches[:1] // earlier editions lose the patch that breaks a cycle
+		}
+		l.Patches = append([]protocol.ComponentPatches{w.removals}, l.Patches...)
 		patch.Reencode(l)
 	}
 	if !w.applyWithinLimits() {

@@ -59,8 +59,21 @@ func (x *session) correctNamed(w *write, l *protocol.List, fields protocol.Compo
 		fields = slices.DeleteFunc(slices.Clone(fields), func(p protocol.ComponentPatch) bool { return named[string(p.Key)] })
 		parts = append(parts, document.NamedFields(x.room.doc, fields)...)
 	}
-	if patches := x.view.Amend(&w.Write, l, parts); patches != nil {
+	patches := x.view.Amend(&w.Write, l, parts)
+	if patches != nil {
 		x.charge(x.sendCorrection(patches), prompted)
+	}
+	if patches != nil && w.From(patch.Answer) {
+		x.unstamp(patches[0])
+	}
+}
+
+// unstamp repeats the deletions of components that the room has never had, with timestamp 0. Such a deletion is no change
+// of the room. The client must not supply it after another loss, since it would keep out the copies of other clients.
+func (x *session) unstamp(sent document.Parts) {
+	known := func(c *document.Component) bool { return x.room.doc.Get([]byte(c.Key)) != nil }
+	if unknown := slices.DeleteFunc(slices.Clone(sent), known); len(unknown) > 0 {
+		x.room.out.sendDiff(x.id, newCorrection(0, unknown))
 	}
 }
 

@@ -22,6 +22,8 @@ const (
 	// Release 0.5.
 	withStrictTrust   edition = 4 // a restricted client cannot make its own resync trusted
 	withRankedAnswers edition = 4 // an import keeps the record of answers, and a refused answer counts as writing nothing
+	withExactMerges   edition = 4 // answers are ranked across losses and mend more, and a recovery breaks cycles
+	withPlainWrites   edition = 4 // under rules, a client's partial creations and its deltas on objects are reworded
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -77,6 +78,9 @@ func (x *session) receiveReconnect(w *write) {
 			return
 		}
 	}
+	if x.resync != nil {
+		x.resync = &resync.Pending{Saw: x.resync.Saw, Own: x.resync.Own, Asked: s.doc.Timestamp()}
+	}
 	// A client removes a component only when it is sent that key. So a reader is asked to resync too: its answer
 	// changes nothing, and is corrected. A backend does not answer, but needs to know.
 	if lost {
@@ -111,7 +115,10 @@ func (x *session) receiveAnswer(w *write) {
 	if x.resync, w.Origin = nil, patch.Answer; s.limits.has(withRules) {
 		x.view.Prepare(&w.Write)
 	}
-	merge := resync.MergeAnswer(s.doc, pending, &w.Document)
+	merge := resync.MergeAnswer(s.doc, pending, &w.Document, resync.Sender{Subject: x.subject, Restricted: w.role != nil, Exact: s.limits.has(withExactMerges)})
+	if w.role != nil && !s.limits.rules.Report && s.limits.has(withExactMerges) {
+		policy.OmitLockedEdits(s.doc, s.limits.rules, w.role, merge.Lost, merge.Edits)
+	}
 	lost, edits := w.merged(merge.Lost), w.merged(merge.Edits)
 	if lost.Presence = w.Presence; pending.Trusted(s.doc, s.now) {
 		lost.role = nil
@@ -134,7 +141,7 @@ func (x *session) receiveAnswer(w *write) {
 	}
 
 	x.send(protocol.Ack(w.ID, s.doc.Timestamp()))
-	x.sendCorrection(x.view.AmendResync(merge.Edits, merge.Corrections))
+	x.sendCorrection(x.view.AmendResync(merge.Edits, merge.Corrections()))
 	x.sendParts(x.view.Acknowledged(&w.Write))
 	x.correct(w)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -98,6 +99,79 @@ func partsAsUpdates(d *document.Document, w *patch.Write) {
 		}
 	}
 	if reworded {
+		patch.Reencode(l)
+	}
+}
+
+// clientPartsAsUpdates is partsAsUpdates for a client's write. The writer has taken a reworded entry for all of the
+// component, so it is sent the component. A short message must not send much to everyone, so other clients get an
+// existing component whole only if it is small and its version changes.
+func clientPartsAsUpdates(d *document.Document, w *patch.Write) {
+	l := &w.Document
+	repeated := repeatedKeys(l)
+	var exists map[string]bool // of the repeated keys, after the earlier patches of the list
+	var reworded protocol.ComponentPatches
+	for _, p := range patch.Entries(l) {
+		if p.Exists == protocol.Updates {
+			continue
+		}
+		c := d.Live(p.Key)
+		alive, seen := exists[string(p.Key)]
+		if alive = alive || !seen && c != nil; repeated[string(p.Key)] {
+			exists = patch.With(exists, p.Key)
+			exists[string(p.Key)] = p.Exists == protocol.Creates
+		}
+		partial := alive && (repeated[string(p.Key)] || !document.NamesAllFields(d, p, c))
+		if p.Exists == protocol.Deletes || !partial && !slices.ContainsFunc(p.Fields, patch.IsDelta) {
+			continue
+		}
+		version := patch.FieldIn(p.Fields, []byte(patch.VersionName))
+		migrates := version != nil && !value.SameVersion(d.Value(c, version.Name), value.Of(string(version.Value)))
+		if !alive || migrates && (c == nil || c.FieldsSize() <= maxCopied) {
+			w.ResendWhole = append(w.ResendWhole, string(p.Key))
+		}
+		if reworded = append(reworded, protocol.ComponentPatch{Key: p.Key}); alive {
+			p.Exists, p.Fields = protocol.Updates, slices.DeleteFunc(p.Fields, patch.IsExists)
+		}
+	}
+	if reworded != nil {
+		slices.Sort(w.ResendWhole)
+		w.ResendWhole = slices.Compact(w.ResendWhole)
+		w.CorrectWhole(reworded...)
+		patch.Reencode(l)
+	}
+}
+
+// expandDeltasOnObjects replaces a delta by its result if the delta's list is stored as an object of indices. A client
+// applies such a delta to the object's values, and the document to an empty list.
+func expandDeltasOnObjects(d *document.Document, l *protocol.List) {
+	if l.Deltas == 0 {
+		return
+	}
+	repeated, written, expanded := repeatedKeys(l), map[string]map[string][]byte{}, false
+	for _, p := range patch.Entries(l) {
+		earlier := written[string(p.Key)] // the values from the earlier patches of the list
+		if repeated[string(p.Key)] && (earlier == nil || p.Exists == protocol.Deletes) {
+			earlier = map[string][]byte{}
+			written[string(p.Key)] = earlier
+		}
+		for i := range p.Fields {
+			f := &p.Fields[i]
+			if f.IsDelta {
+				base := d.Value(d.Live(p.Key), f.Name)
+				if text, ok := earlier[string(f.Name)]; ok {
+					base = value.Of(string(text))
+				}
+				if list, ok := base.ApplyToObject(&f.Delta); ok {
+					*f, expanded = protocol.Field{Name: f.Name, Value: list}, true
+				}
+			}
+			if earlier != nil {
+				earlier[string(f.Name)] = f.Value
+			}
+		}
+	}
+	if expanded {
 		patch.Reencode(l)
 	}
 }

@@ -91,7 +91,7 @@ func (s *State) begin(e *Event, x *session) {
 		s.doc.Journal.Begin(e.author(x), e.Now)
 	}
 	l := s.limits
-	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, NewKeysRevive: l.has(withAuthors)})
+	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, NewKeysRevive: l.has(withAuthors), MarksDangling: l.has(withExactMerges)})
 }
 
 // end finishes an event that may have written. writer is the event's session, or nil.

@@ -19,6 +19,8 @@ type Logged struct {
 	// Latest has the latest version of the components with migrations, by how their keys end after the slash.
 	// Both are canonical JSON.
 	Latest map[string]string `json:"latest,omitempty"`
+	// Typed means that there is a schema. It tells the room that rules are in force, even if none needs the document.
+	Typed bool `json:"typed,omitempty"`
 	Access
 
 	text, presenceText []byte

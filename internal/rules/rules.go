@@ -69,6 +69,7 @@ func New(c Config) *Rules {
 			s.field(Field{name, fieldName}).def = &def
 		}
 	}
+	s.Typed = len(c.Schema) > 0
 	s.prepare()
 	for _, f := range c.HTML {
 		s.field(f).html = true

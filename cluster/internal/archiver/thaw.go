@@ -41,6 +41,7 @@ func (p *Partition) Enter(name string) {
 // before the first item that waits for the room. An error that does not wrap [ErrNotFetched] is from
 // afford or from Redis.
 func (p *Partition) Thaw(ctx context.Context, name string, before replog.PartitionCheckpoint, afford func(int) error) (*checkpoint.Checkpoint, *checkpoint.Stored, error) {
+	began := room.Clock(time.Now())
 	cold, err := p.Fetch(ctx, name, afford)
 	if err != nil {
 		return nil, nil, err
@@ -56,6 +57,11 @@ func (p *Partition) Thaw(ctx context.Context, name string, before replog.Partiti
 		p.config.Counts.Fetched.Add(1)
 		position, _ := replog.ParseID(cold.Place.Position) // zero if a single node wrote it
 		was = &replog.Archived{Snapshot: cold.Snapshot, Position: position, SameLog: cold.Place.Born == born}
+		gaps := cold.Snapshot.Forgotten()
+		was.Stale = len(gaps) > 0 && gaps[len(gaps)-1].Before >= began
+		if at := p.config.Hold.Rollbacks().Last; !at.IsZero() {
+			was.WentBack = room.Clock(at)
+		}
 	}
 	now := max(room.Clock(time.Now()), p.env.Lease.Now()/10)
 	snapshot, applied := replog.Thawed(was, before, now)

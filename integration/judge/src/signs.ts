@@ -6,7 +6,8 @@ import type { Logged, Page } from './browser/page'
 import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
-import { equal, hasEntity, idOf, isEmpty, isLink, valueIn } from './view'
+import type { Findings } from './table'
+import { equal, hasEntity, idOf, isLink, valueIn } from './view'
 
 /** Returns the frames that name the wrong field, each with its value. */
 function mentions({ page, key, field }: ScreenFinding): (Logged & { value: unknown })[] {
@@ -39,23 +40,9 @@ export function deltaMetOtherList(finding: ScreenFinding): boolean {
   return frames.some(({ sent, value }) => sent && isBufferDelta(value)) && frames.some(({ sent }) => !sent)
 }
 
-/** The page was sent a component whole, in a diff or by another page, and then its deletion. */
-export function deletionCancelled(finding: ScreenFinding): boolean {
-  const frames = mentions(finding).filter(({ sent }) => !sent)
-  const returned = finding.page.log.some(({ type }) => type === 'reconnect')
-  return finding.field === '_exists' && frames.at(-1)?.value === false && frames.at(-2)?.value === true && (returned || isFromPage(frames.at(-2)!))
-}
-
 /** The page lacks a component whose deletion the room has lost, and has no tombstone with which to answer the resync. */
 export function cancelledDeletionLost({ page, key, field, expected }: ScreenFinding): boolean {
   return field === '_exists' && expected === true && page.cancelled.has(key) && page.log.some(({ type }) => type === 'resync')
-}
-
-/** After its answer to a resync, the page was sent null for a parent that it had set offline. */
-export function ignoredClearedLink(finding: ScreenFinding): boolean {
-  const { page, key, field, actual, expected } = finding
-  const ignored = mentions(finding).some(({ sent, value, unsent }) => !sent && value === null && unsent[key]?.parent === actual)
-  return field === 'parent' && expected === null && ignored && page.log.some(isAnswer)
 }
 
 /** The page lacks a component, of which it was sent an update before it answered a resync with that update. */
@@ -64,29 +51,10 @@ export function answeredWithUpdateOfDeleted({ page: { log }, key, field, expecte
   return field === '_exists' && expected === true && updates.some(isAnswer) && !updates[0].sent
 }
 
-/** The page has supplied a deletion in vain, and the last frame with the component that it has got since is only an update. */
-export function gotUpdateOfDeleted({ page: { log, returnedWith }, key, field, expected }: ScreenFinding): boolean {
-  const last = log.flatMap(({ sent, documentPatches = [] }) => (sent ? [] : documentPatches)).findLast((patch) => key in patch)
-  const supplied = log.some((frame) => isAnswer(frame) && frame.documentPatches?.[0][key]?._exists === false)
-  return field === '_exists' && expected === true && supplied && !isEmpty(returnedWith) && last !== undefined && !('_exists' in last[key])
-}
-
-/** A restricted page that had seen more, and had seen the component, has answered before and has left the room's tombstone. */
-export function deletionConfirmed({ key, field, expected, unchanged, returned, timeline, mode }: RoomFinding): boolean {
-  const confirms = ({ lost, role, held, snapshot }: Moment) => !lost && role !== 'teacher' && held?.view[key] && held.index > (returned?.held?.index ?? Infinity) && snapshot.state[key]?._exists === false
-  return Boolean(mode.roles && field === '_exists' && expected && unchanged && timeline.moments.some(confirms))
-}
-
 /** Since the loss, a revert has changed another field of the component. */
 export function revertedSinceLoss({ key, field, unchanged, returned, timeline }: RoomFinding): boolean {
   const since = timeline.moments.slice(returned?.held?.index ?? Infinity)
   return unchanged && field !== '_exists' && since.some(({ kind, lost, view, parent }) => kind === 'revert' && !lost && !equal(view[key], parent?.view[key]))
-}
-
-/** The page has put a lost entity on a locked layer while it was offline, so its answer would create the entity there. */
-export function suppliedIntoLock({ key, field, expected, unchanged, returned, before, mode }: RoomFinding): boolean {
-  const layer = returned?.pending[`${idOf(key)}/Place`]?.to
-  return Boolean(mode.roles && field === '_exists' && expected && unchanged && typeof layer === 'string' && before.view[`${layer}/Layer`]?.locked)
 }
 
 /** A restricted page has supplied a value that the room has never had, for a field that the component once lacked. */
@@ -102,7 +70,7 @@ export function hidesRefusedNewField({ page, key, field, actual, expected, timel
 }
 
 /** The page has sent one link of its cycle, and another page or the backend has sent another link. */
-export function linksCrossed({ log, cycles }: Page): boolean {
+export function linksCrossed({ page: { log, cycles } }: Findings['cycle']): boolean {
   const links = log.filter(({ documentPatches = [] }) => documentPatches.some((patch) => [...cycles].some((key) => patch[key]?.parent)))
   return links.some(({ sent }) => sent) && links.some(({ sent, clientId }) => !sent && clientId !== '')
 }
@@ -115,50 +83,25 @@ export function suppliedAfterTwoLosses({ key, field, actual, unchanged, returned
   return moments.slice(held.index + 1).some((other) => !other.lost && other.held?.snapshot.state[key] && lossesUpTo(other.held.index) !== lossesUpTo(held.index))
 }
 
-/** The room's tombstone comes from the answer of a page, although the room had no such key when that page saw it last. */
-export function keptOutByCorrection({ key, field, expected, unchanged, returned, timeline: { moments } }: RoomFinding): boolean {
-  const first = moments.find(({ lost, snapshot }) => !lost && key in snapshot.state)
-  return Boolean(returned && field === '_exists' && expected && unchanged && first?.held && !first.view[key] && !(key in first.held.snapshot.state))
-}
-
 /** The room had the component at that moment, but no value for the field. */
 export const lacks = (moment: Moment | undefined, key: string, field: string): boolean => moment?.view[key] !== undefined && field !== '_exists' && !(field in moment.snapshot.state[key])
 
-/** The page has sent or received a whole component that lacks the field, as the undo of a deletion may. */
-export function gotIncompleteComponent({ page, key, field, timeline }: ScreenFinding): boolean {
-  return page.log.some(({ documentPatches = [] }) => documentPatches.some((patch) => patch[key]?._exists && !(field in patch[key]))) && timeline.moments.some((moment) => lacks(moment, key, field))
+/** The page has returned after a loss, or its role has not let it keep a link of the cycle that it has written offline. */
+export function returnedIntoCycle({ page: { log, cycles, view }, mode: { roles } }: Findings['cycle']): boolean {
+  return log.some(({ type, unsent }) => type === 'resync' || (roles && [...cycles].some((key) => unsent[key]?.parent && unsent[key].parent !== view[key]?.parent)))
 }
 
-/** The page's answer has the component, and another page's change or a refusal has created or deleted the component meanwhile. */
-export function answerCrossedChange(finding: ScreenFinding): boolean {
-  const frames = mentions({ ...finding, field: '_exists' })
-  const answered = finding.page.log.some((frame) => isAnswer(frame) && frame.documentPatches?.[0][finding.key])
-  const edited = finding.page.log.some(({ unsent }) => finding.key in unsent)
-  return answered && frames.some((frame) => isFromPage(frame) || (!frame.sent && frame.value === false && edited))
-}
-
-/** The room had the link before it had any component of the entity. */
-export function entityCameAfterLink({ key, field, actual, expected, timeline }: ScreenFinding): boolean {
-  const created = timeline.moments.findLast(({ parent }) => parent && !hasEntity(parent.snapshot.state, expected))
-  return isLink(field) && actual === null && created?.kind === 'edit' && created.author !== 'server' && created.parent!.view[key]?.[field] === expected
-}
-
-/** The page has returned after a loss, or the room has not kept a link of the cycle that the page has written offline. */
-export function returnedIntoCycle({ log, cycles, view }: Page): boolean {
-  const cleared = (key: string) => log.some(({ documentPatches = [] }) => documentPatches.some((patch) => patch[key]?.parent === null))
-  return log.some(({ type, unsent }) => type === 'resync' || [...cycles].some((key) => unsent[key]?.parent && (unsent[key].parent !== view[key]?.parent || cleared(key))))
+/** The page has returned with an update of a component, and shows a field that the room lacks, or a value that only a schema shows to be old. */
+export function gotReplacementAsUpdate({ page, key, field, actual, expected, room, mode }: ScreenFinding): boolean {
+  const edit = page.returnedWith[key]
+  if (!page.writes || !edit || '_exists' in edit) return false
+  return (lacks(room, key, field) && !(field in edit)) || (!mode.rules && !mode.roles && field === 'width' && expected === Number(actual) * 10)
 }
 
 /** On the way to this moment, the component has lost a field. For that, the room has deleted and created it. */
 export function lostAField(moment: Moment, key: string): boolean {
   const { parent } = moment
   return parent !== undefined && (Object.keys(parent.snapshot.state[key] ?? {}).some((field) => lacks(moment, key, field)) || lostAField(parent, key))
-}
-
-/** After its answer to a resync, the page was sent the component whole while it still had an offline edit of the field. */
-export function resetByWholeCorrection({ page: { log }, key, field }: ScreenFinding): boolean {
-  const acknowledged = log.findIndex((frame) => !frame.sent && isAnswer(frame))
-  return acknowledged >= 0 && log.slice(acknowledged).some(({ unsent, documentPatches = [] }) => unsent[key]?.[field] !== undefined && documentPatches.some((patch) => patch[key]?._exists))
 }
 
 export const leftUnjudged = ({ unjudged }: Page, key: string, field: string): boolean => unjudged.some((patch) => key in patch && (field in patch[key] || '_exists' in patch[key]))
@@ -174,12 +117,6 @@ export function suppliedUncorrectedEdit({ key, field, actual, returned, answer, 
 export function suppliedUnshownEdit({ page, key, field, expected, timeline }: ScreenFinding): boolean {
   const first = timeline.moments.find(({ view }) => equal(expected, valueIn(view, key, field)))
   return equal(expected, page.returnedEarlierWith[key]?.[field]) && first?.kind === 'resync' && first.author === page.name
-}
-
-/** The page shows no link, and has returned with the undoing of its target's deletion, or has supplied that deletion in vain. */
-export function returnedToOwnDeletion({ page, field, actual, expected }: ScreenFinding): boolean {
-  const brings = (frame: Logged, exists: boolean) => Object.entries(frame.documentPatches?.[0] ?? {}).some(([key, data]) => idOf(key) === expected && data._exists === exists)
-  return isLink(field) && actual === null && page.log.some((frame) => (frame.type === 'reconnect' ? brings(frame, true) : isAnswer(frame) && brings(frame, false)))
 }
 
 /** The page has overwritten the lost value with an offline edit that was refused. */

@@ -167,12 +167,12 @@ export class Story {
 
   async #judgeFollower(): Promise<void> {
     const { follower } = this
-    const findings = () => differences(viewOf(follower.state), this.now.view).map((found) => ({ ...found, room: this.now }))
+    const findings = () => differences(viewOf(follower.state), this.now.view)
     await this.site.eventually(async () => {
       if (follower.ended) await follower.follow(this.backend)
-      return !follower.ended && findings().every((found) => this.allowances.covering('follower', found))
+      return !follower.ended && findings().length === 0
     })
-    for (const found of findings()) this.allowances.excuse('follower', found, new Failure('the change stream', describe(found, 'the follower has', 'the room has')))
+    refute('the change stream', findings().map((found) => describe(found, 'the follower has', 'the room has')))
     if (follower.ended) throw new Failure('the change stream', `the change stream keeps ending, with status ${follower.ended}`)
   }
 
@@ -196,7 +196,7 @@ export class Story {
       if (remedy !== 'none' && remedies.get(finding.page) !== 'move the cursor') remedies.set(finding.page, remedy)
     }
     for (const page of this.pages) {
-      if (page.cycles.size > 0) allowances.excuse('cycle', page, new Failure('no page hangs', `in a frame of ${page.name}, ${idOf([...page.cycles][0])} is its own ancestor`))
+      if (page.cycles.size > 0) allowances.excuse('cycle', { page, mode: this.mode }, new Failure('no page hangs', `in a frame of ${page.name}, ${idOf([...page.cycles][0])} is its own ancestor`))
       page.cycles.clear()
       if (this.mode.roles) refute('refused values stay private', leaks(page, oracle.timeline.moments.slice(this.#checked), oracle.taken))
     }

@@ -5,19 +5,19 @@
 // must fail without the entry. An entry that tests no finding is used by name, in the move that it concerns.
 import { blankBoard, boardKey } from './app'
 import type { Page } from './browser/page'
+import type { Mode } from './modes'
 import type { RevertContext, RevertFinding } from './oracle/revert'
 import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import * as signs from './signs'
-import { equal, hasEntity, isLink, kindOf } from './view'
+import { equal, hasEntity, isLink } from './view'
 
 /** The kinds of wrong outcome that an entry can cover. */
 export interface Findings {
   room: RoomFinding
   screen: ScreenFinding
-  follower: Pick<ScreenFinding, 'key' | 'field' | 'room'>
   /** A page has shown a cycle. */
-  cycle: Page
+  cycle: { page: Page; mode: Mode }
   /** An entity has the wrong author. */
   author: { resent: boolean; actual?: string }
   revert: RevertFinding
@@ -43,6 +43,11 @@ export const table = {
     limit: 'a page edits a component that is stored under an older `_version`',
     room: ({ field, actual, expected, cause }) => field === 'width' && actual === Number(expected) * 10 && cause.kind === 'edit' && cause.author !== 'server',
     screen: ({ field, actual, expected, room }) => field === 'width' && expected === Number(actual) * 10 && room.kind === 'edit' && room.author !== 'server',
+  },
+  'offline-edit-of-replaced': {
+    limit: 'a page edits a component offline, which is put back in an older `_version` or with fewer fields',
+    screen: signs.gotReplacementAsUpdate,
+    remedy: 'move the cursor',
   },
   'older-version-unchecked': { limit: 'a component of an older `_version` has a value outside its type' },
   'undo-forgets-deletion': { limit: 'a page undoes its edit of a component that someone has deleted since' },
@@ -70,114 +75,46 @@ export const table = {
     screen: (finding) => signs.leftUnjudged(finding.page, finding.key, finding.field) || signs.suppliedUnshownEdit(finding),
     room: signs.suppliedUncorrectedEdit,
   },
-  'export-of-lost-edits': { fault: 'Without a write-ahead log, an export holds edits that are not stored yet. If a crash loses those, pages differ from the room once the export is put back.' },
-  'forged-resync-after-crash': { fault: 'For ten minutes after a loss, the answer to a resync is taken from any role.' },
-  'resent-entity-has-no-author': { fault: "An entity that a page brings back after a loss is nobody's.", author: ({ resent, actual }) => resent && !actual },
-  'link-lost-on-return': {
-    fault: 'A page that deletes an entity loses its links to the entity. If the entity is back when the page returns, the links are not always sent again.',
-    screen: signs.returnedToOwnDeletion,
-  },
-  'idle-page-uncorrected': {
-    fault: 'Without a rules file, a page that returns with offline edits is corrected only after its next message.',
-    screen: ({ page, key, field, expected, mode }) => !mode.rules && !mode.roles && (key in page.returnedWith || (isLink(field) && hasEntity(page.returnedWith, expected))),
-    remedy: 'move the cursor',
-  },
-  'deletion-after-whole': {
-    fault: 'A page ignores a deletion that follows the whole component between two frames, and cannot supply it after a loss. Only after its own corrections does the server repeat the deletion.',
-    screen: (finding) => signs.deletionCancelled(finding) || signs.cancelledDeletionLost(finding),
+  'export-of-lost-edits': { limit: 'an export is put back that has edits which Redis lost right after the export' },
+  'forged-resync-after-crash': { limit: 'a program invents its answer to a `resync` within ten minutes of a loss' },
+  'resent-entity-has-no-author': { limit: 'a page resends an entity that the room has lost', author: ({ resent, actual }) => resent && !actual },
+  'deletion-unseen': {
+    limit: 'a page gets a component and its deletion between two frames, and the room then loses the deletion',
+    screen: signs.cancelledDeletionLost,
     room: ({ key, field, actual, unchanged, returned, answer }) => field === '_exists' && actual && unchanged && returned?.page.cancelled.has(key) && !answer?.[key],
   },
-  'unset-field-uncorrected': {
-    fault: 'If the room has no value for a field, a refused offline edit of that field is corrected only after the next message of its page.',
-    screen: ({ page, key, field, room }) => page.returnedWith[key]?.[field] !== undefined && signs.lacks(room, key, field),
-    remedy: 'move the cursor',
-  },
-  'whole-component-incomplete': {
-    fault: "A socket's whole component that lacks a field, or has a delta, is passed on as it is. Pages then reset the field, or show NaN.",
-    screen: signs.gotIncompleteComponent,
-  },
-  'delta-on-indexed-object': { fault: 'If a list is stored as an object of indices, the room applies a delta to an empty list, while pages apply it to the values.' },
   'refused-edit-resent': {
-    fault: 'A lost component comes back with the offline edits of the page that supplies it, even if its role forbids them.',
+    limit: 'a page resends a lost component that it has also edited offline',
     room: ({ key, field, actual, before, returned, answer, mode }) => mode.roles && !before.view[key] && returned?.pending[key]?.[field] !== undefined && equal(actual, answer?.[key]?.[field]),
   },
   'refused-edit-hides-loss': {
-    fault: 'A page cannot supply a lost value that it has overwritten offline, so the value stays lost if that edit is refused.',
+    limit: 'a page has overwritten a lost value with an offline edit that is refused',
     room: (finding) => signs.hiddenByRefusedEdit(finding) || signs.hiddenInEarlierAnswer(finding),
   },
-  'unbound-link-stored': {
-    fault: "Under roles, pages are sent null for an arrow's link to a deleted shape. After a loss they supply that null, and the room stores it.",
-    room: ({ key, field, actual, expected, before, returned, answer, mode }) =>
-      mode.roles && kindOf(key) === 'Pin' && field === 'to' && actual === null && answer?.[key]?.to === null && ![returned?.held?.view ?? {}, before.view].every((view) => hasEntity(view, expected)),
-  },
-  'answer-crosses-change': {
-    fault: "If a component is created or deleted for a page while the page's answer to a resync is on its way, the page is not always corrected.",
-    screen: signs.answerCrossedChange,
-  },
-  'correction-resets-offline-edit': {
-    fault: 'After a resync, a page may be sent a whole component while it still ignores its offline edits, and then resets the edited fields.',
-    screen: signs.resetByWholeCorrection,
-  },
-  'answer-correction-ignored': {
-    fault: "If a page's answer to a resync closes a cycle with its own offline edit, the page ignores the correction, which is not sent again.",
-    screen: signs.ignoredClearedLink,
-  },
   'update-hides-deletion': {
-    fault: 'A returning page may get an update of a component whose deletion the room has lost. It then neither supplies the deletion nor is sent the component.',
+    limit: 'a returning page gets an update of a component just before it is asked for the lost deletion',
     screen: signs.answeredWithUpdateOfDeleted,
-  },
-  'pending-component-as-update': {
-    fault: 'A component with a pending correction is sent as an update after a resync, even to a page that lacks it. The page gets it whole only after its next message.',
-    screen: signs.gotUpdateOfDeleted,
-    remedy: 'move the cursor',
-  },
-  'refused-deletion-confirms': {
-    fault: "A refused offline deletion in a page's answer counts as confirming the room's older tombstone, so a page that saw less cannot supply the component.",
-    room: signs.deletionConfirmed,
-  },
-  'locked-edit-hides-entity': {
-    fault: 'If a page has put a lost entity on a locked layer offline, and its role applies to its answer, the whole entity is refused and not only that edit.',
-    room: signs.suppliedIntoLock,
   },
   'revert-hides-loss': {
     fault: 'A revert writes each component whole, so a page can no longer supply a lost value of a field that the revert has not changed.',
     room: signs.revertedSinceLoss,
   },
   'refused-new-field-resent': {
-    fault: "If the room has no value for a refused field, the correction resets the screen but not the page's stored copy. After a loss, the page may supply the refused value.",
+    limit: 'an edit of a field that the room has no value for is refused, and the room then loses changes',
     room: signs.suppliedRefusedNewField,
     screen: signs.hidesRefusedNewField,
   },
-  'link-before-entity': {
-    fault: 'A link is not sent again when a page or a script creates its entity for the first time, so open pages keep null.',
-    screen: signs.entityCameAfterLink,
-  },
   'cycle-on-return': {
-    fault: "A returning page may show a cycle of its own link and the room's links, until its correction takes effect.",
+    limit: "a page returns with a parent that is lost or refused, and that forms a cycle with the room's links",
     cycle: signs.returnedIntoCycle,
   },
   'two-losses': {
-    fault: 'If two pages supply one component after different losses, the older state may win.',
+    limit: 'two pages resend one component after different losses',
     room: signs.suppliedAfterTwoLosses,
   },
-  'correction-resent-as-deletion': {
-    fault: 'A page that supplies a component in vain is sent its deletion. After another loss the page supplies that deletion, which keeps out the copies of other pages.',
-    room: signs.keptOutByCorrection,
-  },
-  'singleton-edit-unshown': {
-    fault: "A page that has stored a singleton's deletion forgets its offline edit of the singleton when it reloads. The room takes the edit, but does not always send it back.",
-    screen: ({ page, key, field, actual, expected, timeline }) =>
-      key === boardKey && actual === blankBoard[field] && equal(expected, page.returnedWith[key]?.[field]) && timeline.moments.some(({ snapshot }) => snapshot.state[key]?._exists === false),
-  },
   'removed-field-stays': {
-    fault: 'A restore or a loss can take a field from a component. A diff, a resync and the change stream may not say so, and one side keeps the value.',
-    screen: ({ page, key, field, timeline }) => page.log.some(({ type, unsent }) => type === 'resync' || (key in unsent && !(field in unsent[key]))) && timeline.moments.some((moment) => signs.lacks(moment, key, field)),
-    follower: ({ key, field, room }) => signs.lacks(room, key, field),
+    limit: 'a restore takes a field from a component, and the room then loses changes',
     room: ({ key, field, unchanged, before, returned }) => signs.lacks(returned?.held, key, field) || (returned && unchanged && signs.lostAField(before, key)),
-  },
-  'update-in-place-of-whole': {
-    fault: 'A page that has edited a component offline gets its creation as an update, and so cannot supply that creation after a loss.',
-    room: ({ key, field, expected, answer }) => field === '_exists' && expected && answer?.[key] && !('_exists' in answer[key]),
   },
   'revert-over-undone-work': {
     fault: 'A revert may end with another earlier value, and list nothing, if work has been undone since its span began.',

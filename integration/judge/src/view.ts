@@ -29,6 +29,9 @@ export function filtered<T>(record: Readonly<Record<string, T>>, keep: (value: T
   return Object.fromEntries(Object.entries(record).filter(([name, value]) => keep(value, name)))
 }
 
+/** Returns a frame's text without the marks that make pages resolve an arrow's link to a deleted shape as null. */
+export const unmarked = (text: string): string => text.replaceAll('"to":"weft:deleted:', '"to":"')
+
 /** Compares JSON values. It is several times faster than isDeepStrictEqual. */
 export function equal(a: unknown, b: unknown): boolean {
   if (a === b) return true

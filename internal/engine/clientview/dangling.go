@@ -1,6 +1,7 @@
 package clientview
 
 import (
+	"bytes"
 	"iter"
 	"slices"
 
@@ -13,8 +14,27 @@ import (
 
 // A client that is sent the deletion of a shape goes on resolving links to the shape, while the deleter and new clients
 // get null. So they compute an arrow that is bound to the shape differently, and overwrite each other for ever. Under
-// roles, a single client does that against its own corrections. So clients are sent null for the links that follow
-// a deleted entity. The document keeps the links, and they are sent again if the entity comes back.
+// roles, a single client does that against its own corrections. So the links that follow a deleted entity are
+// sent with a mark before the id, which a client resolves to null. Null itself would replace the link in the client's
+// copy, and come back in an answer to a resync. The document keeps the links, and they are sent again if the entity comes back.
+
+// danglingMark begins the JSON of a marked link.
+const danglingMark = `"weft:deleted:`
+
+// unmarkDangling takes the marks off the links that a client sends back.
+func (r *Room) unmarkDangling(l *protocol.List) {
+	if r.Rules == nil || !r.MarksDangling || !bytes.Contains(l.Raw, []byte(danglingMark)) {
+		return
+	}
+	for _, p := range patch.Entries(l) {
+		for _, link := range r.Rules.Follows {
+			if f := patch.FieldIn(p.Fields, link.Quoted); f != nil && link.In(p.Key) && bytes.HasPrefix(f.Value, []byte(danglingMark)) {
+				f.Value = append([]byte{'"'}, f.Value[len(danglingMark):]...)
+			}
+		}
+	}
+	patch.Reencode(l)
+}
 
 // findDangling finds the entities that a write may delete, and the entities that it makes other entities follow.
 func (r *Room) findDangling(w *patch.Write) {
@@ -34,15 +54,15 @@ func (r *Room) findDangling(w *patch.Write) {
 	}
 }
 
-// clearDangling returns null for the links that the event has left dangling.
+// clearDangling returns, marked, the links that the event has left dangling.
 func (r *Room) clearDangling() FollowUp {
 	if len(r.visible) == 0 {
 		return FollowUp{}
 	}
-	return FollowUp{Parts: r.nullLinks(r.dangling)}
+	return FollowUp{Parts: r.markedLinks(r.dangling)}
 }
 
-// danglingAfter returns null for the links that would dangle in a client that is sent the given components.
+// danglingAfter returns, marked, the links that would dangle in a client that is sent the given components.
 func (r *Room) danglingAfter(sent iter.Seq[*document.Component]) document.Parts {
 	d, follows := r.doc, r.follows()
 	if follows == nil {
@@ -59,11 +79,11 @@ func (r *Room) danglingAfter(sent iter.Seq[*document.Component]) document.Parts 
 			}
 		}
 	}
-	return r.nullLinks(targets)
+	return r.markedLinks(targets)
 }
 
-// nullLinks returns null for each link that follows a deleted entity among the given entities. It modifies the set.
-func (r *Room) nullLinks(entities map[string]bool) (list document.Parts) {
+// markedLinks returns, marked, each link that follows a deleted entity among the given entities. It modifies the set.
+func (r *Room) markedLinks(entities map[string]bool) (list document.Parts) {
 	d, follows := r.doc, r.follows()
 	if entities == nil {
 		return nil
@@ -82,7 +102,11 @@ func (r *Room) nullLinks(entities map[string]bool) (list document.Parts) {
 		if list == nil || list[len(list)-1].Key != string(p.Key) {
 			list = append(list, document.NewPart(string(p.Key)))
 		}
-		list[len(list)-1].AddToPart(document.Field{Name: string(name), Value: value.Of("null")})
+		marked := "null"
+		if r.MarksDangling {
+			marked = danglingMark + d.Value(d.Live(p.Key), name).Raw()[1:]
+		}
+		list[len(list)-1].AddToPart(document.Field{Name: string(name), Value: value.Of(marked)})
 	}
 	return list
 }

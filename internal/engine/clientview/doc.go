@@ -7,7 +7,7 @@
 //	reconnect.go  After a reconnect it ignores the fields that it changed offline, until its next patch.
 //	              So corrections of those fields are sent again then. It also resends a refused delta for ever.
 //	links.go      It resolves a link only on arrival. So links are sent again when their entity comes back.
-//	dangling.go   It goes on resolving links to a deleted entity. So under roles it is sent null for them.
+//	dangling.go   It goes on resolving links to a deleted entity. So under roles it is sent an id that resolves to null.
 //	redelete.go   It cancels a deletion against a whole component that it has yet to show.
 //	              So some deletions are sent twice.
 //	withhold.go   Its editor freezes if a selected shape is deleted. So such deletions wait for the selection's end.

@@ -18,31 +18,29 @@ func linksTo(d *document.Document, entities map[string]bool, upto int64) documen
 	return document.Named(d, patch.ListOf(d.LinksTo(entities, upto)), false)
 }
 
-// findRevived finds the entities that a write may bring back. A client's new entities are left out: they are many,
+// findRevived finds the entities that a write may bring back. The new entities in a page's patch are left out: they are many,
 // and nothing links to them yet.
 func (r *Room) findRevived(w *patch.Write, writer *View) {
-	var undone map[string]bool // the writer may have deleted these entities and undone that, before it sent either
 	for _, p := range patch.Entries(&w.Document) {
 		if p.Exists != protocol.Creates {
 			continue
 		}
 		switch c := r.doc.Get(p.Key); {
-		case c == nil && (!w.From(patch.OwnEdit) || r.NewKeysRevive && wasDeleted(r.doc, p.Key)), c != nil && !c.IsLive():
+		case c == nil && (!w.From(patch.OwnEdit) || r.NewKeysRevive && r.mayBeAwaited(w, writer, p.Key)), c != nil && !c.IsLive():
 			r.reviving = patch.WithEntity(r.reviving, string(p.Key))
 		case c != nil && writer != nil && (w.From(patch.Offline) || w.From(patch.Edit) && writer.isBuffered(w.ID)):
-			undone = patch.WithEntity(undone, string(p.Key))
+			r.undone = patch.WithEntity(r.undone, string(p.Key))
 		}
-	}
-	if undone != nil {
-		w.CorrectFields = append(w.CorrectFields, r.doc.LinksTo(undone, r.doc.Timestamp())...)
 	}
 }
 
-// wasDeleted reports whether the entity of a key has existed, and no longer does.
-func wasDeleted(d *document.Document, key []byte) bool {
+// mayBeAwaited reports whether the entity of a new key is missing, and may have links to it.
+func (r *Room) mayBeAwaited(w *patch.Write, writer *View, key []byte) bool {
 	entity, _ := patch.EntityOf(string(key))
-	_, known := d.Authors()[entity]
-	return known && d.Entities().Components(entity) == 0
+	if _, known := r.doc.Authors()[entity]; known {
+		return r.doc.Entities().Components(entity) == 0
+	}
+	return writer == nil || !writer.isBuffered(w.ID)
 }
 
 // resendLinks returns the links to the entities that the event has brought back. They count towards the writer's
@@ -57,7 +55,7 @@ func (r *Room) resendLinks(writer *View) FollowUp {
 // deletedInVain returns the entities that the refused entries may have deleted in the client, but that still exist.
 func deletedInVain(d *document.Document, refused *protocol.List) (entities map[string]bool) {
 	for _, p := range patch.Entries(refused) {
-		if (len(p.Fields) == 0 || slices.ContainsFunc(p.Fields, patch.IsExists)) && p.Exists != protocol.Creates && d.Live(p.Key) != nil {
+		if (len(p.Fields) == 0 || slices.ContainsFunc(p.Fields, patch.IsExists)) && d.Live(p.Key) != nil {
 			entities = patch.WithEntity(entities, string(p.Key))
 		}
 	}

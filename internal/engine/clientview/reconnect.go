@@ -1,6 +1,7 @@
 package clientview
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
@@ -14,12 +15,19 @@ import (
 type pending struct {
 	keys []string // of the components to send whole, sorted; never changed in place, because a checkpoint may share it
 	all  bool     // there were too many keys, so the client is sent the whole document
-	// replaced has the keys that the client created or deleted offline. Only a reminder needs it, and no checkpoint has it.
-	replaced map[string]bool
+
+	// No checkpoint has these.
+	offline  map[string]bool // the keys of the offline edits
+	ignored  map[uint64]bool // the hashes of the fields that those edits update
+	replaced map[string]bool // the keys that no update can correct, as when the client created or deleted them
+	relinked map[string]bool // the entities to which the client may have lost its links
 }
 
 // maxPending limits [pending.keys], in bytes.
 const maxPending = 16 << 10
+
+// maxIgnored bounds [pending.ignored].
+const maxIgnored = 1 << 14
 
 func (p *pending) isEmpty() bool { return len(p.keys) == 0 && !p.all }
 
@@ -39,10 +47,11 @@ func (p *pending) add(entries protocol.ComponentPatches, all bool) {
 
 // flushInto adds the pending corrections to those of a patch. A patch shows that the client has stopped ignoring its
 // offline edits. An answer to a resync does not show that.
-func (p *pending) flushInto(w *patch.Write) {
-	if p.isEmpty() || patch.AnswersResync(w.Message) {
+func (p *pending) flushInto(d *document.Document, w *patch.Write) {
+	if p.isEmpty() && p.offline == nil || patch.AnswersResync(w.Message) {
 		return
 	}
+	w.CorrectFields = append(w.CorrectFields, d.LinksTo(p.relinked, d.Timestamp())...)
 	corrected := patch.Keys(&w.Correct)
 	if w.From(patch.Reader) {
 		corrected = patch.Keys(&protocol.List{Patches: slices.Concat(w.Correct.Patches, w.Document.Patches)})
@@ -60,38 +69,86 @@ func (p *pending) flushInto(w *patch.Write) {
 	*p = pending{}
 }
 
-// deferCorrections has the corrections of a reconnect sent again after the client's next patch.
-func (v *View) deferCorrections(w *patch.Write) {
-	v.pending.add(append(slices.Concat(w.Correct.Patches...), w.CorrectFields...), w.CorrectAll)
-	if w.ReadOnly {
-		v.pending.add(slices.Concat(w.Document.Patches...), false)
+// noteOffline notes the edits of a reconnect. A creation may be the undo of a deletion that the client never sent.
+func (p *pending) noteOffline(l *protocol.List) {
+	if p.offline, p.ignored, p.replaced, p.relinked = patch.Keys(l), nil, nil, nil; p.offline != nil {
+		p.ignored = map[uint64]bool{}
 	}
-	if !v.pending.isEmpty() {
-		v.pending.replaced = v.room.replaced
-	}
-}
-
-// replacedKeys returns the keys that a list creates or deletes.
-func replacedKeys(l *protocol.List) (keys map[string]bool) {
-	for _, p := range patch.Entries(l) {
-		if p.Exists != protocol.Updates {
-			keys = patch.With(keys, p.Key)
-		}
-	}
-	return keys
-}
-
-// reminder returns the pending corrections for an idle client, and the entities that it gets whole. The client has
-// most likely stopped ignoring its offline edits by now, but a hidden tab has not. So the corrections stay pending, and
-// are sent as updates: in a whole component, the client would reset the fields that it ignores. A component that the
-// client created or deleted is sent whole, because the client takes or ignores all of it.
-func (v *View) reminder() (parts document.Parts, whole map[string]bool) {
-	add := func(c *document.Component) {
-		if v.pending.replaced[c.Key] || v.room.needsMigration(c) {
-			parts, whole = append(parts, c), patch.WithEntity(whole, c.Key)
+	for _, entry := range patch.Entries(l) {
+		if entry.Exists != protocol.Updates || len(p.ignored)+len(entry.Fields) > maxIgnored {
+			p.replaced = patch.With(p.replaced, entry.Key)
 		} else {
-			parts = append(parts, c.AsUpdate())
+			for _, f := range entry.Fields {
+				p.ignored[patch.Hash(entry.Key, f.Name)] = true
+			}
 		}
+		if entry.Exists == protocol.Creates {
+			p.relinked = patch.WithEntity(p.relinked, string(entry.Key))
+		}
+	}
+}
+
+// relink has the links to some entities sent again later, if the client may still ignore them.
+func (p *pending) relink(entities map[string]bool) {
+	if p.offline != nil && len(p.relinked) < maxTracked {
+		for entity := range entities {
+			p.relinked = patch.With(p.relinked, []byte(entity))
+		}
+	}
+}
+
+// deferCorrections has the corrections of a reconnect or of an answer sent again after the client's next patch.
+func (v *View) deferCorrections(w *patch.Write) {
+	d, entries := v.room.doc, append(slices.Concat(w.Correct.Patches...), w.CorrectFields...)
+	if w.ReadOnly {
+		entries = append(entries, slices.Concat(w.Document.Patches...)...)
+	}
+	if w.From(patch.Answer) {
+		entries = slices.DeleteFunc(entries, func(p protocol.ComponentPatch) bool { return !v.pending.offline[string(p.Key)] })
+	}
+	v.pending.add(entries, w.CorrectAll)
+	for _, p := range entries {
+		c := d.Live(p.Key)
+		unset := func(f protocol.Field) bool { return !patch.IsVersion(f) && d.Value(c, f.Name).IsZero() }
+		if v.pending.offline[string(p.Key)] && (c == nil || slices.ContainsFunc(p.Fields, unset)) {
+			v.pending.replaced = patch.With(v.pending.replaced, p.Key)
+		}
+	}
+}
+
+// deferAnswered has the whole components that correct an answer sent again later, if they have offline edits. Until then, a
+// component that the client has only updated is sent as an update, or the client would reset the fields that it ignores.
+func (p *pending) deferAnswered(parts document.Parts) {
+	var later protocol.ComponentPatches
+	for i, c := range parts {
+		if !p.offline[c.Key] || !c.IsWhole() {
+			continue
+		}
+		if later = append(later, protocol.ComponentPatch{Key: []byte(c.Key)}); !p.replaced[c.Key] {
+			parts[i], p.replaced = c.AsUpdate(), patch.With(p.replaced, []byte(c.Key))
+		}
+	}
+	p.add(later, false)
+}
+
+// reminder returns the pending corrections for an idle client, and the entities whose links it needs. The client has
+// most likely stopped ignoring its offline edits by now, but a hidden tab has not. So the corrections stay pending. Of a
+// component that a writer has only updated, it is sent the updated fields: in a whole component, it would reset the fields
+// that it ignores, and could store that.
+func (v *View) reminder() (parts document.Parts, whole map[string]bool) {
+	whole = maps.Clone(v.pending.relinked)
+	add := func(c *document.Component) {
+		if !v.session.MayWrite() || !v.pending.offline[c.Key] || v.pending.replaced[c.Key] || v.room.needsMigration(c) {
+			parts, whole = append(parts, c), patch.WithEntity(whole, c.Key)
+			return
+		}
+		part := document.NewPart(c.Key)
+		for f := range c.Values() {
+			if v.pending.ignored[patch.Hash([]byte(c.Key), []byte(f.Name))] {
+				part.AddToPart(*f)
+			}
+		}
+		parts = append(parts, part)
 	}
 	for _, key := range v.pending.keys {
 		switch c := v.room.doc.Live([]byte(key)); {
@@ -111,22 +168,23 @@ func (v *View) reminder() (parts document.Parts, whole map[string]bool) {
 
 // findRecreated finds the components that the client has updated offline, and that were created again meanwhile. The
 // client must get them as updates: it removes its own fields from an incoming entry, and would reset those fields if
-// the rest were a whole component. A component that may need migrating follows whole after the next patch.
+// the rest were a whole component. A component that may need migrating follows whole after the next patch, and so does
+// a singleton, whose edit a client that has stored its deletion forgets.
 func (v *View) findRecreated(w *patch.Write) {
-	var versioned protocol.ComponentPatches
+	var recreated protocol.ComponentPatches
 	for _, p := range patch.Entries(&w.Document) {
 		c := v.room.doc.Live(p.Key)
-		if c == nil && patch.IsSingleton(p.Key) && !v.room.replaced[string(p.Key)] { // the client's own update creates it again
+		if c == nil && patch.IsSingleton(p.Key) && !v.pending.replaced[string(p.Key)] { // the client's own update creates it again
 			v.room.asUpdates = patch.With(v.room.asUpdates, p.Key)
 		}
 		if c == nil || p.Exists != protocol.Updates || !(float64(v.room.doc.WrittenAt(c, patch.ExistsTrue.Name)) > w.Since) {
 			continue
 		}
-		if v.room.asUpdates = patch.With(v.room.asUpdates, p.Key); !v.room.doc.Value(c, []byte(patch.VersionName)).IsZero() {
-			versioned = append(versioned, *p)
+		if v.room.asUpdates = patch.With(v.room.asUpdates, p.Key); v.room.hasVersion(c) || patch.IsSingleton(p.Key) {
+			recreated = append(recreated, *p)
 		}
 	}
-	v.pending.add(versioned, false)
+	v.pending.add(recreated, false)
 }
 
 // dropStaleDeltas leaves out the deltas whose list has been cut so short that they would exceed [value.MaxUnwritten],

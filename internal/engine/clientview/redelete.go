@@ -1,6 +1,8 @@
 package clientview
 
 import (
+	"slices"
+
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
@@ -8,7 +10,7 @@ import (
 
 // A client takes a component that arrives whole for a new component. If the component's deletion arrives before the
 // client's next frame, as in a hidden tab, the two cancel out, and the client keeps the component that it had. So the
-// deletion of a component that the server has sent whole is sent twice.
+// deletion of a component that was sent whole is sent twice.
 
 // maxSentWhole bounds [Room.sentWhole].
 const maxSentWhole = 1 << 16
@@ -20,19 +22,31 @@ func (r *Room) noteSentWhole(key string) {
 	}
 }
 
-// findRedeleted notes the existing components that the server's write sends whole, and finds the deletions of such
-// components in any write.
-func (r *Room) findRedeleted(w *patch.Write) {
-	if !w.From(patch.Server) && len(r.sentWhole) == 0 {
-		return
+// setReturning notes whether a client has a diff that it may have yet to show. Any component in the diff may be whole.
+func (v *View) setReturning(returning bool) {
+	if v.returning {
+		v.room.returning--
 	}
+	if v.returning = returning; returning {
+		v.room.returning++
+	}
+}
+
+// findRedeleted notes the components that a write sends whole to clients that may have them, and finds the deletions to
+// send twice. A room of other programs gets few repeats: it has no rules, and its components have no version.
+func (r *Room) findRedeleted(w *patch.Write) {
 	for _, key := range w.ResendWhole {
 		r.noteSentWhole(key)
 	}
 	for _, p := range patch.Entries(&w.Document) {
-		if p.Exists == protocol.Deletes && r.sentWhole[string(p.Key)] {
+		if p.Exists == protocol.Updates {
+			continue
+		}
+		c := r.doc.Live(p.Key)
+		switch shown := c != nil && (r.Rules != nil || r.hasVersion(c)); {
+		case p.Exists == protocol.Deletes && (r.sentWhole[string(p.Key)] || shown && r.returning > 0):
 			r.redeleted = append(r.redeleted, string(p.Key))
-		} else if p.Exists == protocol.Creates && w.From(patch.Server) && r.doc.Live(p.Key) != nil {
+		case p.Exists == protocol.Creates && (shown || c != nil && w.From(patch.Server) || w.From(patch.Merged|patch.Recovered)):
 			r.noteSentWhole(string(p.Key))
 		}
 	}
@@ -41,8 +55,9 @@ func (r *Room) findRedeleted(w *patch.Write) {
 // repeatDeletions returns the deletions to send a second time. Their writer does not need them.
 func (r *Room) repeatDeletions() FollowUp {
 	f := FollowUp{ExceptWriter: true}
-	for _, key := range r.redeleted {
-		if r.sentWhole[key] && r.doc.Live([]byte(key)) == nil {
+	slices.Sort(r.redeleted)
+	for _, key := range slices.Compact(r.redeleted) {
+		if r.doc.Live([]byte(key)) == nil {
 			f.Parts = append(f.Parts, document.Missing(key))
 			delete(r.sentWhole, key)
 		}

@@ -16,6 +16,7 @@ type Room struct {
 	visible       map[*View]bool  // the views of the sessions that are sent follow-ups
 	serverChanges []delivery      // the latest changes that came from no client; see echo.go
 	sentWhole     map[string]bool // the keys that were sent whole, whose deletion must be sent twice
+	returning     int             // the number of views that are returning; see redelete.go
 	selectionSize int             // of all sessions, in bytes; see withhold.go
 	event
 }
@@ -28,6 +29,8 @@ type Settings struct {
 	RolesEnforced bool
 	// NewKeysRevive means that a deleted entity also comes back through a component that it never had. Earlier editions lack it.
 	NewKeysRevive bool
+	// MarksDangling means that a dangling link is sent marked, and not as null. Earlier editions lack it.
+	MarksDangling bool
 }
 
 // event is the state that lasts from [Room.Begin] to [Room.End].
@@ -37,14 +40,14 @@ type event struct {
 	// These concern the client whose message is being handled.
 	echoes    protocol.ComponentPatches // the fields to send back after the ack
 	asUpdates map[string]bool           // the keys that its catch-up must send as updates
-	replaced  map[string]bool           // the keys that its reconnect creates or deletes
+	undone    map[string]bool           // the entities that it may have deleted and brought back, before it sent either
 
 	// These concern all clients.
 	before    int64           // the document's timestamp before the event
 	reviving  map[string]bool // the entities that the current write brings back, if it is applied
 	revived   map[string]bool // the entities that the event has brought back
 	dangling  map[string]bool // the entities to which links may now dangle
-	redeleted []string        // the keys in sentWhole that the event deletes
+	redeleted []string        // the keys whose deletion by the event must be sent twice
 }
 
 // NewRoom returns the state for a room with the given document.
@@ -82,6 +85,7 @@ func (r *Room) AfterCommit(w *patch.Write, applied bool) {
 	default:
 		maps.Copy(r.revived, r.reviving)
 	}
+	w.CorrectFields, r.undone = append(w.CorrectFields, r.doc.LinksTo(r.undone, r.doc.Timestamp())...), nil
 	if applied && w.From(patch.Server) {
 		r.noteServerChange()
 	}
@@ -104,11 +108,17 @@ func (r *Room) End(writer *View) (list []FollowUp) {
 		for v := range r.visible {
 			if v != writer || !f.ExceptWriter {
 				v.inFlight.markSent(r.Now, f.Parts)
+				v.pending.relink(r.revived)
 			}
 		}
 	}
 	r.event = event{}
 	return list
+}
+
+// hasVersion reports whether a component has the field _version, as all that the published client has created do.
+func (r *Room) hasVersion(c *document.Component) bool {
+	return !r.doc.Value(c, []byte(patch.VersionName)).IsZero()
 }
 
 // follows returns the links by which one entity follows another, or nil unless roles are enforced.

@@ -2,6 +2,7 @@ package clientview
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +21,7 @@ type View struct {
 	inFlight  inFlight
 	pending   pending
 	stale     bool                  // the client reconnected with stale deltas
+	returning bool                  // the client had a state of the room, and has sent no patch since its reconnect
 	selection *selection            // nil until it is needed
 	rejected  map[uint64]repetition // by the hash of a key
 }
@@ -51,6 +53,7 @@ func (v *View) Leave() {
 	if v == nil {
 		return
 	}
+	v.setReturning(false)
 	if delete(v.room.visible, v); v.selection != nil {
 		v.room.selectionSize -= v.selection.size
 	}
@@ -62,8 +65,8 @@ func (v *View) Receive(w *patch.Write) (released protocol.ComponentPatches) {
 	if v == nil {
 		return nil
 	}
-	if w.Kind == protocol.Reconnect {
-		v.room.replaced = replacedKeys(&w.Document)
+	if v.room.unmarkDangling(&w.Document); w.Kind == protocol.Reconnect {
+		v.pending.noteOffline(&w.Document)
 	}
 	if v.selection == nil && !w.ReadOnly {
 		return nil
@@ -79,7 +82,7 @@ func (v *View) Prepare(w *patch.Write) (ok bool) {
 	}
 	switch w.Origin {
 	case patch.Edit:
-		v.pending.flushInto(w)
+		v.pending.flushInto(v.room.doc, w)
 		if v.room.RolesEnforced {
 			v.findUnchanged(w)
 		}
@@ -94,7 +97,7 @@ func (v *View) Prepare(w *patch.Write) (ok bool) {
 		v.deferOfflineLinks(w)
 		v.stale = dropStaleDeltas(v.room.doc, w)
 	case patch.Reader:
-		v.pending.flushInto(w)
+		v.pending.flushInto(v.room.doc, w)
 		v.dropLoops(w)
 	case patch.Answer:
 		for _, p := range patch.Entries(&w.Document) {
@@ -117,6 +120,9 @@ func (v *View) Acknowledged(w *patch.Write) document.Parts {
 	}
 	if !patch.AnswersResync(w.Message) { // an answer leaves the client's buffer as it is
 		v.markFlushed()
+		v.setReturning(false)
+	} else if v.pending.offline != nil && !w.ReadOnly {
+		v.deferCorrections(w)
 	}
 	if v.room.echoes == nil {
 		return nil
@@ -146,6 +152,7 @@ func (v *View) CaughtUp(w *patch.Write, agreed float64) document.Parts {
 		return nil
 	}
 	v.deferCorrections(w)
+	v.setReturning(w.LastTimestamp > 0 && v.room.visible[v])
 	if !v.isReturningBrowser(agreed) || v.session.InlineDiffsLeft() < 0 {
 		return nil
 	}
@@ -172,22 +179,20 @@ func (v *View) Amend(w *patch.Write, refused *protocol.List, parts document.Part
 }
 
 // AmendResync is Amend for the correction of an answer to a resync. edits has the client's own edits in the answer.
-// corrections returns the correction, given the sorted keys that the client cannot take whole yet.
-func (v *View) AmendResync(edits protocol.ComponentPatches, corrections func(notWhole []string) document.Parts) []document.Parts {
+func (v *View) AmendResync(edits protocol.ComponentPatches, parts document.Parts) []document.Parts {
 	if v == nil {
-		return v.complete(nil, corrections(nil), nil)
+		return v.complete(nil, parts, nil)
 	}
-	parts := corrections(v.pending.keys)
-	var whole map[string]bool
+	regained := maps.Clone(v.pending.relinked) // the answer may have brought links to them
 	for _, c := range parts {
 		if c.IsWhole() {
-			whole = patch.WithEntity(whole, c.Key)
+			regained = patch.WithEntity(regained, c.Key)
 		}
 	}
-	if parts != nil {
+	if v.pending.deferAnswered(parts); parts != nil {
 		v.pending.add(edits, false)
 	}
-	return v.complete(nil, parts, whole)
+	return v.complete(nil, parts, regained)
 }
 
 // Remind returns the pending corrections for a client that has sent no patch since its reconnect.
@@ -209,15 +214,18 @@ func (v *View) SentAll() {
 // complete returns a correction together with the links that it affects, and notes that all of it is being sent.
 // regained has the entities that the client may get back. messageID is that of the message being answered, or nil.
 func (v *View) complete(messageID []byte, parts document.Parts, regained map[string]bool) []document.Parts {
-	if len(parts) == 0 {
+	if len(parts) == 0 && regained == nil {
 		return nil
 	}
 	if v == nil {
 		return []document.Parts{parts}
 	}
 	r := v.room
-	nulls := r.danglingAfter(slices.Values(parts))
-	patches := slices.DeleteFunc([]document.Parts{parts, linksTo(r.doc, regained, r.doc.Timestamp()), nulls}, func(p document.Parts) bool { return p == nil })
+	dangling := r.danglingAfter(slices.Values(parts))
+	patches := slices.DeleteFunc([]document.Parts{parts, linksTo(r.doc, regained, r.doc.Timestamp()), dangling}, func(p document.Parts) bool { return len(p) == 0 })
+	if v.pending.relink(regained); len(patches) == 0 {
+		return nil
+	}
 	all := slices.Concat(patches...)
 	if v.isBuffered(messageID) {
 		for _, c := range all {

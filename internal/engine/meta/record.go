@@ -66,6 +66,9 @@ type Fill struct {
 	// and changed back, so an answer that saw less must leave them alone. All stands for too many.
 	Same []uint32 `json:"same,omitempty"`
 	All  bool     `json:"all,omitempty"`
+	// Again holds hashes of those fields and components that were surely written again, and not only sent to the
+	// client. They also win against the answers about earlier losses.
+	Again []uint32 `json:"again,omitempty"`
 }
 
 // Info describes a room.

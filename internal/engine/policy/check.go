@@ -54,6 +54,8 @@ type Write struct {
 	Sanitize bool
 	// Recovered means that the room had accepted the write before and lost it, so no limit applies.
 	Recovered bool
+	// KeepsRepeatedLinks breaks a cycle at a link that the write does not name, if it can. Earlier editions lack it.
+	KeepsRepeatedLinks bool
 }
 
 // PresenceKeys is the presence keys that a room's clients have created.

@@ -27,7 +27,7 @@ func (c *Checker) breakCyclesOf(t *tree, starts []string) {
 	}
 	var cleared protocol.ComponentPatches
 	for _, cycle := range t.cycles(starts) {
-		p := t.clearing(cycle, mayChange)
+		p := t.clearing(c.candidates(t, cycle, mayChange), mayChange)
 		key := string(p.Key)
 		if cleared = append(cleared, p); !c.write.Sanitize { // the writer wants to know which of its own links is wrong
 			key = cycle[slices.IndexFunc(cycle, t.isNew)] + t.suffix
@@ -39,6 +39,16 @@ func (c *Checker) breakCyclesOf(t *tree, starts []string) {
 	if l := c.verdict.Document; cleared != nil && c.write.Sanitize {
 		c.verdict.Document = withPatches(l, append(slices.Clip(l.Patches), cleared))
 	}
+}
+
+// candidates returns the entities of a cycle whose link may be cleared. A returning client ignores the correction of a
+// link that it has written too, even with the same value, so other links come first.
+func (c *Checker) candidates(t *tree, cycle []string, mayChange func(*document.Component) bool) []string {
+	unwritten := slices.DeleteFunc(slices.Clone(cycle), func(entity string) bool { return t.written[entity] != "" || !mayChange(t.component(entity)) })
+	if len(unwritten) > 0 && c.write.KeepsRepeatedLinks {
+		return unwritten
+	}
+	return cycle
 }
 
 // shallow is the depth up to which a tree is climbed without asking the index of links.

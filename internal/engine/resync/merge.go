@@ -13,7 +13,7 @@ const (
 	// maxFills bounds [meta.Record.Fills]. The values from an evicted answer count as edits, so no later
 	// answer overrides them.
 	maxFills = 64
-	// maxSame bounds [meta.Fill.Same].
+	// maxSame bounds [meta.Fill.Same] and [meta.Fill.Again].
 	maxSame = 128
 )
 
@@ -30,6 +30,7 @@ type Merge struct {
 
 	doc   *document.Document
 	saw   int64
+	asked int64 // see [Pending.Asked]
 	since int64 // the client agrees with the room up to here
 	own   map[uint64]bool
 	sawOf map[int64]int64 // for the timestamp of each earlier merge, the timestamp that its client had seen
@@ -42,6 +43,8 @@ type Merge struct {
 	confirmed    map[uint32]bool // the fields in which an answer that saw more agreed with the room
 	allConfirmed bool            // such an answer agreed in too many fields to list
 
+	exact      bool     // see [Sender.Exact]
+	again      []uint32 // see rewritten.go
 	same       []uint32 // the fields in which this answer agrees with the room
 	mismatches []mismatch
 }
@@ -53,9 +56,20 @@ type mismatch struct {
 	fields [][]byte // the rejected fields; any field written after Merge.since is corrected too
 }
 
+// Sender describes the client that has sent an answer.
+type Sender struct {
+	Subject    string
+	Restricted bool // its role forbids something
+	// Exact tells the client's refused edits and its rewritten values from the rest. Earlier editions lack it.
+	Exact bool
+}
+
 // MergeAnswer splits a client's answer. It may change the answer's entries.
-func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List) *Merge {
+func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List, from Sender) *Merge {
 	m := newMerge(d, r)
+	if m.exact = from.Exact; m.exact {
+		m.again = m.rewritten(answer, from)
+	}
 	for _, p := range patch.Entries(answer) {
 		m.add(p)
 	}
@@ -65,7 +79,7 @@ func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List) *Merge
 func newMerge(d *document.Document, r *Pending) *Merge {
 	since, _ := d.Gaps.Agreed(float64(r.Saw))
 	record := d.Record()
-	m := &Merge{doc: d, saw: r.Saw, since: min(int64(since), r.Saw-1), own: map[uint64]bool{}, sawOf: map[int64]int64{}, confirmed: map[uint32]bool{}}
+	m := &Merge{doc: d, saw: r.Saw, asked: r.Asked, since: min(int64(since), r.Saw-1), own: map[uint64]bool{}, sawOf: map[int64]int64{}, confirmed: map[uint32]bool{}}
 	m.superseded, m.erased = r.Saw < record.Superseded, r.Saw < record.Erased
 	for _, h := range r.Own {
 		m.own[h] = true
@@ -73,6 +87,9 @@ func newMerge(d *document.Document, r *Pending) *Merge {
 	for _, earlier := range record.Fills {
 		if earlier.At != 0 {
 			m.sawOf[earlier.At] = earlier.Saw
+		}
+		for _, h := range earlier.Again {
+			m.confirmed[h] = m.confirmed[h] || earlier.Saw > r.Saw
 		}
 		if theirs, _ := d.Gaps.Agreed(float64(earlier.Saw)); theirs == since && earlier.Saw >= r.Saw {
 			m.outranked, m.allConfirmed = true, m.allConfirmed || earlier.All && earlier.Saw > r.Saw
@@ -95,7 +112,7 @@ func (m *Merge) recency(timestamp int64) int64 {
 
 // roomWins reports whether a field that the room wrote at timestamp wins against the answer.
 func (m *Merge) roomWins(key, field []byte, timestamp int64) bool {
-	return m.superseded || m.recency(timestamp) >= m.saw || m.allConfirmed || m.confirmed[uint32(patch.Hash(key, field))]
+	return m.superseded || m.recency(timestamp) >= m.saw || m.allConfirmed || m.confirmed[uint32(patch.Hash(key, field))] || m.confirmed[uint32(patch.Hash(key, nil))]
 }
 
 // roomWinsAny reports whether any field of a component wins against the answer.
@@ -108,9 +125,9 @@ func (m *Merge) roomWinsAny(c *document.Component, key []byte) bool {
 	return false
 }
 
-// noteEqual notes that the answer has the room's value for a field.
+// noteEqual notes that the answer has the room's value for a field. A refused edit says nothing about the lost state.
 func (m *Merge) noteEqual(key, field []byte) {
-	if len(m.same) <= maxSame {
+	if len(m.same) <= maxSame && !(m.exact && m.own[patch.Hash(key, field)]) {
 		m.same = append(m.same, uint32(patch.Hash(key, field)))
 	}
 }
@@ -132,6 +149,9 @@ func (m *Merge) add(p *protocol.ComponentPatch) {
 	c, singleton := m.doc.Get(p.Key), patch.IsSingleton(p.Key)
 	alive := c != nil && c.IsLive()
 	p.Fields = slices.DeleteFunc(p.Fields, patch.IsDelta) // deltas are unacknowledged edits, which the client also sends separately
+	if m.exact && !alive && !singleton && m.isWholeAsUpdate(p) {
+		p.Exists, p.Fields = protocol.Creates, append([]protocol.Field{patch.ExistsTrue}, p.Fields...)
+	}
 	switch {
 	case m.erased:
 		if alive || !singleton {
@@ -162,6 +182,13 @@ func (m *Merge) add(p *protocol.ComponentPatch) {
 	}
 }
 
+// isWholeAsUpdate reports whether an update stands for a whole component. A client that has edited a component offline
+// is sent the component's creation as an update, which differs from other updates by its version.
+func (m *Merge) isWholeAsUpdate(p *protocol.ComponentPatch) bool {
+	return p.Exists == protocol.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion) && !slices.ContainsFunc(p.Fields, patch.IsExists) &&
+		!m.own[patch.Hash(p.Key, []byte(patch.VersionName))]
+}
+
 // completeSingleton takes a whole singleton of which the room has only some later edits, and keeps those edits.
 func (m *Merge) completeSingleton(c *document.Component, p *protocol.ComponentPatch) {
 	edits := c.AsFields()[1:]
@@ -175,7 +202,7 @@ func (m *Merge) completeSingleton(c *document.Component, p *protocol.ComponentPa
 func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 	var lost, edits []protocol.Field
 	created := m.doc.WrittenAt(c, patch.ExistsTrue.Name)
-	wrong := mismatch{key: p.Key, whole: created > m.since}
+	wrong := mismatch{key: p.Key, whole: m.needsWhole(c, p, created)}
 	for _, field := range p.Fields {
 		at := m.doc.WrittenAt(c, field.Name)
 		if at == document.NoTimestamp {
@@ -184,35 +211,47 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 		switch {
 		case patch.IsExists(field) || m.doc.Value(c, field.Name).EqualInJS(field.Value):
 			m.noteEqual(p.Key, field.Name)
-			wrong.whole = wrong.whole && !patch.IsVersion(field) // nothing to migrate
 		case m.own[patch.Hash(p.Key, field.Name)]:
 			edits = append(edits, field)
 		case patch.IsSingleton(p.Key) && m.doc.Value(c, field.Name).IsZero(): // no correction can remove a singleton's field
 			lost = append(lost, field)
 		case m.roomWins(p.Key, field.Name, at):
-			wrong.whole, wrong.fields = wrong.whole || patch.IsVersion(field), append(wrong.fields, field.Name)
+			wrong.whole = wrong.whole || patch.IsVersion(field) || m.doc.Value(c, field.Name).IsZero()
+			wrong.fields = append(wrong.fields, field.Name)
 		case patch.IsVersion(field) && p.Exists == protocol.Creates && !document.NamesAllFields(m.doc, p, c):
 			// The client has migrated the component, and the answer lacks the fields that have a new name.
 		default:
 			lost = append(lost, field)
 		}
 	}
-	if wrong.fields != nil || edits != nil || c.WrittenAfter(m.since) {
+	if wrong.whole || wrong.fields != nil || edits != nil || c.WrittenAfter(m.since) {
 		m.mismatches = append(m.mismatches, wrong)
 	}
 	m.Lost, m.Edits = patch.AppendUpdate(m.Lost, p.Key, lost), patch.AppendUpdate(m.Edits, p.Key, edits)
 }
 
+// needsWhole reports whether no update can correct the client's copy of a component.
+func (m *Merge) needsWhole(c *document.Component, p *protocol.ComponentPatch, created int64) bool {
+	version := patch.FieldIn(p.Fields, []byte(patch.VersionName))
+	switch migrated := version != nil && !m.doc.Value(c, version.Name).EqualInJS(version.Value); {
+	case created > m.asked: // the client may have taken a deletion, and ignored the creation
+		return true
+	case migrated || p.Exists != protocol.Creates:
+		return created > m.since
+	}
+	return !document.NamesAllFields(m.doc, p, c) || version == nil && created > m.since
+}
+
 // Record adds the answer to the room's record, so that later answers are ranked against it. wrote says whether
 // the document's latest change is the commit of Lost.
 func (m *Merge) Record(wrote bool) {
-	r, fill := m.doc.Record(), meta.Fill{Saw: m.saw, Same: m.same}
+	r, fill := m.doc.Record(), meta.Fill{Saw: m.saw, Same: m.same, Again: m.again}
 	if len(m.same) > maxSame {
 		fill.Same, fill.All = nil, true
 	}
 	if wrote {
 		fill.At = m.doc.Timestamp()
-	} else if m.superseded || m.outranked {
+	} else if m.superseded || m.outranked && m.again == nil {
 		return
 	}
 	r.Fills = append(slices.Clone(r.Fills[max(0, len(r.Fills)+1-maxFills):]), fill)
@@ -221,19 +260,17 @@ func (m *Merge) Record(wrote bool) {
 
 // ImportedFills returns the answers that an export records, within the bounds of a room's record.
 func ImportedFills(fills []meta.Fill) []meta.Fill {
-	return slices.DeleteFunc(slices.Clone(fills[max(0, len(fills)-maxFills):]), func(f meta.Fill) bool { return len(f.Same) > maxSame })
+	return slices.DeleteFunc(slices.Clone(fills[max(0, len(fills)-maxFills):]), func(f meta.Fill) bool { return max(len(f.Same), len(f.Again)) > maxSame })
 }
 
-// Corrections returns the state to send to the client once the answer has been committed. notWhole has the sorted
-// keys of the components that must be sent as updates.
-func (m *Merge) Corrections(notWhole []string) (list document.Parts) {
+// Corrections returns the state to send to the client once the answer has been committed.
+func (m *Merge) Corrections() (list document.Parts) {
 	for _, wrong := range m.mismatches {
 		c := m.doc.Live(wrong.key)
-		_, edited := slices.BinarySearch(notWhole, string(wrong.key))
 		switch {
 		case c == nil:
 			c = document.Missing(string(wrong.key))
-		case !wrong.whole || edited:
+		case !wrong.whole:
 			refused := map[string]bool{}
 			for _, name := range wrong.fields {
 				refused[string(name)] = true

@@ -9,6 +9,7 @@
 //	trust.go     Reconnect: whether a client has seen lost changes, and whether its answer may bypass its role
 //	pending.go   what the room remembers while it waits for an answer
 //	merge.go     which values of an answer the room takes, and which the client must be corrected about
+//	rewritten.go which values of an answer are later work, although the room has the same values
 //	archived.go  the same merge, for a lost state that the archive supplies
 //
 // The package changes only a document's gaps and record. It returns patches, which the room checks and commits
@@ -30,6 +31,8 @@ type Pending struct {
 	Saw int64 `json:"saw"`
 	// Own has hashes of the fields whose values in the answer will be the client's own edits, and not its memory of the room.
 	Own []uint64 `json:"own,omitempty"`
+	// Asked is the room's timestamp when the client was asked. Later changes cross the answer.
+	Asked int64 `json:"asked,omitempty"`
 }
 
 // maxOwn bounds [Pending.Own]. Further fields are treated like the rest of the answer.
@@ -53,10 +56,10 @@ func (r *Pending) WithEdits(d *document.Document, l *protocol.List) *Pending {
 			}
 		}
 	}
-	return &Pending{r.Saw, own}
+	return &Pending{r.Saw, own, r.Asked}
 }
 
-// WithForbidden notes an edit that the client's role forbids, so that the edit cannot come back as lost state.
+// WithForbidden notes an edit that the rules refuse, so that the edit cannot come back as lost state.
 func (r *Pending) WithForbidden(p *protocol.ComponentPatch) *Pending {
 	if r == nil || len(r.Own) == maxOwn {
 		return r
@@ -68,7 +71,7 @@ func (r *Pending) WithForbidden(p *protocol.ComponentPatch) *Pending {
 	for _, f := range p.Fields {
 		own = append(own, patch.Hash(p.Key, f.Name))
 	}
-	return &Pending{r.Saw, own[:min(len(own), maxOwn)]}
+	return &Pending{r.Saw, own[:min(len(own), maxOwn)], r.Asked}
 }
 
 // Trusted reports whether the lost state in the answer is exempt from the client's role. It is not if the room

@@ -20,9 +20,9 @@ func TestMergeSortsAnAnswer(t *testing.T) {
 	d.AddGap(now)
 	commit(t, d, `{"a":{"y":7}}`)
 	pending := (&Pending{Saw: 5}).WithEdits(d, enginetest.Patches(t, `{"b":{"z":9}}`))
-	m := MergeAnswer(d, pending, enginetest.Patches(t, `{"a":{"x":5,"y":5},"b":{"_exists":true,"z":9}}`))
+	m := MergeAnswer(d, pending, enginetest.Patches(t, `{"a":{"x":5,"y":5},"b":{"_exists":true,"z":9}}`), Sender{Exact: true})
 	enginetest.Compare(t, "lost state and edits", string(patch.Encode(patch.NonEmpty(m.Lost, m.Edits))), `[{"a":{"x":5},"b":{"_exists":true,"z":9}},{"b":{"z":9}}]`)
-	enginetest.Compare(t, "corrections", string(m.Corrections(nil).AppendJSON(nil)), `{"a":{"y":7}}`)
+	enginetest.Compare(t, "corrections", string(m.Corrections().AppendJSON(nil)), `{"a":{"y":7}}`)
 }
 
 func TestGapIsTrustedOnlyWithEvidenceAndForATime(t *testing.T) {

@@ -1,7 +1,9 @@
 package value
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"iter"
 	"slices"
 	"strconv"
@@ -43,6 +45,23 @@ func (v Value) ApplyDelta(d *protocol.Delta, maxUnwritten int, epoch uint64) (_ 
 		old = &array{epoch: epoch}
 	}
 	return fromArray(old.apply(d, v.filler(), epoch)), true
+}
+
+// ApplyToObject returns the JSON of the list that results if v is an object with the members "0", "1" and so on, which is
+// how JSON encodes a typed array. Otherwise ok is false.
+func (v Value) ApplyToObject(d *protocol.Delta) (list []byte, ok bool) {
+	var members map[int]json.RawMessage
+	if !strings.HasPrefix(v.raw, "{") || json.Unmarshal([]byte(v.raw), &members) != nil {
+		return nil, false
+	}
+	items := make([][]byte, len(members))
+	for i := range items {
+		if items[i] = members[i]; items[i] == nil {
+			return nil, false
+		}
+	}
+	v, ok = Of("["+string(bytes.Join(items, []byte(",")))+"]").ApplyDelta(d, MaxUnwritten, 0)
+	return v.AppendJSON(nil), ok
 }
 
 // Accepts reports whether d adds no more than the given number of unwritten elements to v.

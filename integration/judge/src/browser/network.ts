@@ -2,6 +2,7 @@
 // They reach the server one by one, so the judge knows their order and can read the room after each.
 import { Failure } from '../failure'
 import type { Frame, Link, Site } from '../site/site'
+import { unmarked } from '../view'
 import { clock } from './clock'
 
 /** A client's way to the site. */
@@ -91,7 +92,7 @@ const blaming = [1002, 1003, 1007, 1008, 1009]
 
 function parse(text: string): Frame {
   try {
-    return JSON.parse(text) as Frame
+    return JSON.parse(unmarked(text)) as Frame
   } catch {
     throw new Failure('messages are JSON', `the server has sent text that is not JSON: ${text}`)
   }
@@ -129,7 +130,7 @@ export class Socket {
   }
 
   send(text: string): void {
-    const frame = JSON.parse(text) as Frame
+    const frame = JSON.parse(unmarked(text)) as Frame
     this.#network.trace?.(`${this.#client.name} sends ${frame.type === 'auth-refresh' ? 'a new token' : text}`)
     this.#client.sent?.(frame)
     this.#toServer(async () => this.#network.handled(this.#client, frame, await this.#link!.send(text)))

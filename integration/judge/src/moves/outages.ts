@@ -75,6 +75,7 @@ export const crashAndClockStep = move('every process is killed, and finds its fi
 export const backUp = move('the room is exported', async (story) => {
   story.backup = { folder: story.site.newFolder(), moment: story.now }
   await story.site.export(story.backend.room, story.backup.folder)
+  if (story.mode.site !== 'cluster') story.oracle.timeline.stored()
 })
 
 /** Replaces the store by an empty store, which `recover` fills from the latest export. */

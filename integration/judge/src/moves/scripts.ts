@@ -1,5 +1,4 @@
 // The moves of programs that speak the protocol themselves, in somebody's name and in any role.
-import { isBufferDelta } from '@woven-ecs/canvas-store'
 import { Socket } from '../browser/network'
 import type { Client } from '../browser/network'
 import { Failure } from '../failure'
@@ -33,11 +32,6 @@ async function run(story: Story, writer: Pick<Client, 'name' | 'role' | 'reckles
 
 export const reckless = move('a reckless script sends {patch} with the presence {patch}', (story, patch, presence) => {
   need(story.mode.rules, 'this mode has no rules')
-  const lacksFields = (key: string) => Object.keys(story.now.view[key] ?? {}).some((name) => !(name in patch[key]))
-  story.allowances.avoid('whole-component-incomplete', Object.keys(patch).some((key) => patch[key]._exists && (lacksFields(key) || Object.values(patch[key]).some(isBufferDelta))))
-  const isIndexed = (value: unknown) => typeof value === 'object' && value !== null && !Array.isArray(value)
-  const meetsIndices = (key: string) => Object.keys(patch[key]).some((name) => isBufferDelta(patch[key][name]) && isIndexed(story.now.snapshot.state[key]?.[name]))
-  story.allowances.avoid('delta-on-indexed-object', Object.keys(patch).some(meetsIndices))
   return run(story, { name: 'Script', role: 'teacher', reckless: true }, { type: 'patch', messageId: 'reckless', documentPatches: [patch], ephemeralPatches: [presence] })
 })
 

@@ -3,7 +3,7 @@ import { isBufferDelta } from '@woven-ecs/canvas-store'
 import { blankBoard, boardKey } from '../app'
 import type { Page } from '../browser/page'
 import type { Mode } from '../modes'
-import { differences, equal, hasEntity, idOf, isKnown, json, kindOf } from '../view'
+import { differences, equal, idOf, isKnown, json, kindOf } from '../view'
 import type { Difference, Patch } from '../view'
 import type { Moment, Timeline } from './timeline'
 
@@ -27,8 +27,8 @@ export function leaks(page: Page, recent: Moment[], taken: Patch[]): string[] {
     if (field === '_version' || sources.some((patch) => equal(patch[key]?.[field], value))) return true
     if (isBufferDelta(value) && taken.some((patch) => patch[key]?.[field])) return true
     if (field === '_exists') return recent.some(({ view }) => key in view === value)
-    // An update of a missing component shows nothing, and an arrow whose target is gone is sent as null.
-    return recent.some(({ view }) => !view[key] || !(field in view[key]) || (kindOf(key) === 'Pin' && value === null && !hasEntity(view, view[key].to)))
+    // An update of a missing component shows nothing.
+    return recent.some(({ view }) => !view[key] || !(field in view[key]))
   }
   const found: string[] = []
   for (const { sent, documentPatches = [], ephemeralPatches = [] } of page.log) {

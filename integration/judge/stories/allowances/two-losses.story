@@ -1,13 +1,12 @@
 mode single
 1. the node runs without a write-ahead log
 2. the backend creates the room from the template
-3. Ada connects
-4. Ada deletes title
-5. every process is killed and started
-6. the backend patches {"line/Stroke":{"x":5}}
-7. Bob connects
-8. Bob deletes title
-9. Bob undoes
-10. every process is killed and started
-11. Bob connects
-12. Ada connects
+3. Ada, Bob connect at the same time
+4. Ada sets title/Note to {"x":5}
+5. Bob goes offline
+6. Ada sets title/Note to {"x":6}
+7. every process is killed and started
+8. Bob connects
+9. every process is killed and started
+10. Bob connects
+11. Ada connects

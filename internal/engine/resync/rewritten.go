@@ -1,0 +1,70 @@
+package resync
+
+import (
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// An answer has a value of the room for one of two reasons. Someone has written the value again, as by an undo, so it is
+// later than the work of any earlier loss. Or the client has merely got the value in a diff, so it must keep nothing out.
+// A diff has all values from some timestamp on. So a value was written again if the answer lacks a value that is as recent.
+
+// maxScanned bounds the number of fields that are searched for such a value.
+const maxScanned = 1 << 16
+
+// rewritten returns hashes of the fields and whole components that were written again with the room's value. A restricted
+// client counts only for its own entities, because the correction of a refused edit looks the same.
+func (m *Merge) rewritten(answer *protocol.List, from Sender) (hashes []uint32) {
+	if len(m.doc.Gaps) == 0 || m.doc.Gaps[0].After >= m.since { // there is no earlier loss
+		return nil
+	}
+	upto, author := m.latestUnnamed(answer), document.AuthorNamed(from.Subject)
+	for _, p := range patch.Entries(answer) {
+		c := m.doc.Get(p.Key)
+		if c == nil || from.Restricted && (author == document.NoAuthor || c.Author() != author) {
+			continue
+		}
+		fields := p.Fields
+		if exists := patch.FieldIn(fields, patch.ExistsTrue.Name); exists != nil {
+			fields = []protocol.Field{*exists}
+		}
+		for _, f := range fields {
+			if len(hashes) == maxSame || m.own[patch.Hash(p.Key, f.Name)] || m.doc.WrittenAt(c, f.Name) > upto || !m.doc.Value(c, f.Name).EqualInJS(f.Value) {
+				continue
+			}
+			if patch.IsExists(f) {
+				f.Name = nil
+			}
+			hashes = append(hashes, uint32(patch.Hash(p.Key, f.Name)))
+		}
+	}
+	return hashes
+}
+
+// latestUnnamed returns the timestamp of the latest value from before the loss that the answer lacks.
+func (m *Merge) latestUnnamed(answer *protocol.List) (latest int64) {
+	named := map[uint64]bool{}
+	for _, p := range patch.Entries(answer) {
+		named[patch.Hash(p.Key, nil)] = p.Exists != protocol.Updates
+		for _, f := range p.Fields {
+			named[patch.Hash(p.Key, f.Name)] = true
+		}
+	}
+	scanned := 0
+	for c := range m.doc.Components().All() {
+		key := []byte(c.Key)
+		if scanned += c.Len(); scanned > maxScanned {
+			break
+		}
+		if !c.IsLive() || named[patch.Hash(key, nil)] {
+			continue
+		}
+		for f := range c.Values() {
+			if latest < f.Timestamp && f.Timestamp <= m.since && !named[patch.Hash(key, []byte(f.Name))] {
+				latest = f.Timestamp
+			}
+		}
+	}
+	return latest
+}
