@@ -6,6 +6,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/room/protocol"
@@ -50,6 +51,12 @@ func (w *write) beginsRoom() bool {
 
 func (w *write) commitForClient() (applied bool) {
 	s, x := w.room, w.session
+	if x.dropForbiddenHolds(&w.Presence); !w.HasPatches() {
+		return true
+	}
+	if policy.AffectsHolds(s.limits.rules, &w.Document) {
+		s.holds.current = false
+	}
 	if len(w.Presence.Patches) > 0 {
 		s.presence.dropForeign(x.client, &w.Presence)
 		s.presence.open(x.client)

@@ -22,6 +22,8 @@ const (
 	// Release 0.5.
 	withStrictTrust   edition = 4 // a restricted client cannot make its own resync trusted
 	withRankedAnswers edition = 4 // an import keeps the record of answers, and a refused answer counts as writing nothing
+	withStrictRoles   edition = 4 // a lock covers its own entity, and following a shape gives no right to an arrow's bindings
+	withRightfulHolds edition = 4 // a session has presence only on entities that it may change
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

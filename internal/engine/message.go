@@ -40,6 +40,7 @@ func (x *session) receive(m *protocol.Message) {
 func (x *session) receivePatch(w *write) {
 	if w.Origin = patch.Edit; w.ReadOnly {
 		w.Origin = patch.Reader
+		x.letGo(&w.Presence)
 	}
 	if w.check(); !w.ReadOnly && !w.commit() {
 		return

@@ -193,6 +193,40 @@ func (m *model) truth(id string, message object) {
 func (m *model) regrant(id string, p Permission) {
 	if s := m.sessions[id]; s != nil {
 		s.permission = p
+		m.endHolds()
+	}
+}
+
+// endHolds takes from each reader its presence on the document's entities.
+func (m *model) endHolds() {
+	for _, id := range slices.Sorted(maps.Keys(m.sessions)) {
+		if s := m.sessions[id]; s.permission == ReadOnly {
+			m.withdraw(id, func(key string) bool {
+				entity, _, _ := strings.Cut(key, "/")
+				return slices.ContainsFunc(slices.Collect(maps.Keys(m.state)), func(k string) bool { return strings.HasPrefix(k, entity+"/") }) &&
+					entity != key && entity != "SINGLETON"
+			})
+		}
+	}
+}
+
+// withdraw takes the matching presence keys from a session, whose client goes on believing in them.
+func (m *model) withdraw(id string, matches func(key string) bool) {
+	s, gone := m.sessions[id], object{}
+	for key := range s.keys {
+		if !matches(key) {
+			continue
+		}
+		if s.held == nil {
+			s.held = maps.Clone(s.keys)
+		}
+		delete(s.keys, key)
+		if !slices.ContainsFunc(slices.Collect(maps.Values(m.sessions)), func(o *modelSession) bool { return o.client == s.client && o.keys[key] }) {
+			gone[key], m.presence[s.client][key] = object{"_exists": false}, object{"_exists": false}
+		}
+	}
+	if len(gone) > 0 {
+		m.say("", id, object{"type": "patch", "clientId": s.client, "ephemeralPatches": []any{gone}})
 	}
 }
 
@@ -233,6 +267,7 @@ func (m *model) receive(id string, message object) {
 	if len(ignored) > 0 {
 		m.say(id, "", object{"type": "patch", "clientId": "", "ephemeralPatches": []any{ignored}})
 	}
+	m.endHolds()
 }
 
 func (m *model) answer(id string, s *modelSession, message object) {
@@ -245,6 +280,13 @@ func (m *model) answer(id string, s *modelSession, message object) {
 		}
 		if writes {
 			m.change(id, s, message)
+		} else {
+			m.withdraw(id, func(key string) bool {
+				return m.maker(key) != "" && slices.ContainsFunc(list(message, "ephemeralPatches"), func(p any) bool {
+					data, _ := p.(object)[key].(object)
+					return data["_exists"] == false
+				})
+			})
 		}
 		ack := object{"type": "ack", "timestamp": num(m.timestamp)}
 		if messageID, ok := message["messageId"]; ok {

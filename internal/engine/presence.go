@@ -105,17 +105,38 @@ func (p *presence) remove(x *session) (gone protocol.ComponentPatches) {
 		}
 		return gone
 	}
-	for component := range c.components().Live() {
-		if key := component.Key; x.presenceKeys[key] && !slices.ContainsFunc(c.sessions, func(other *session) bool { return other.presenceKeys[key] }) {
+	gone = p.withdraw(x, slices.Collect(x.PresenceKeys()))
+	if len(c.sessions) == 1 {
+		c.sessions[0].presenceKeys = nil
+	}
+	return gone
+}
+
+// withdraw takes keys from a session, and deletes the keys that no other session of its client has announced. It
+// returns the deletions to broadcast.
+func (p *presence) withdraw(x *session, keys []string) (gone protocol.ComponentPatches) {
+	for _, key := range keys {
+		delete(x.presenceKeys, key)
+		if !slices.ContainsFunc(x.client.sessions, func(other *session) bool { return other.presenceKeys[key] }) {
 			delete(p.owners, key)
 			gone = append(gone, patch.Deletion(key))
 		}
 	}
-	if len(c.sessions) == 1 {
-		c.sessions[0].presenceKeys = nil
+	if gone != nil {
+		p.all = nil
+		p.apply(x.client, patch.ListOf(gone))
 	}
-	p.apply(c, patch.ListOf(gone))
 	return gone
+}
+
+// broadcastGone sends the deletions of a session's presence, if there are any. Unlike other presence, they must not be
+// delayed or dropped, so the frame is not built by protocol.Broadcast.
+func (s *State) broadcastGone(x *session, gone protocol.ComponentPatches, except string) {
+	if gone != nil {
+		text := patch.Encode(patch.ListOf(gone).Patches)
+		b := append(protocol.BeginPatch(x.client.quoted, len(text)), `,"ephemeralPatches":`...)
+		s.out.broadcast(except, protocol.Seal(append(append(b, text...), '}')))
+	}
 }
 
 // foreign returns the other clients' components that l tries to change, without duplicates.

@@ -25,7 +25,8 @@ func school() rules.Logged {
 			"commenter": {Create: true, Change: rules.Own, Delete: rules.Own, Components: []string{"comment"}},
 		},
 		Locks:   []rules.Lock{{Spot: spot("layer", "locked"), Covers: new(spot("b", "layer"))}},
-		Follows: []rules.Spot{spot("arrow", "to")},
+		Follows: []rules.Spot{spot("arrow", "to"), spot("arrow", "from")},
+		Anchors: []rules.Spot{spot("arrow", "anchor")},
 	}}
 }
 
@@ -101,9 +102,9 @@ func TestReportModeOnlyCountsRefusals(t *testing.T) {
 
 func TestPresenceIsNoWayIntoTheDocument(t *testing.T) {
 	s := classroom(t)
-	s.says("bob", `{"type":"patch","ephemeralPatches":[{"t/b":{"_exists":false},"t/held":{"_exists":true}}]}`)
+	s.says("bob", `{"type":"patch","ephemeralPatches":[{"t/b":{"_exists":false},"s/held":{"_exists":true}}]}`)
 	s.breaks(rules.Place)
-	s.hears("", `[{"t/held":{"_exists":true}}]`)
+	s.hears("", `[{"s/held":{"_exists":true}}]`)
 }
 
 func TestNewRoomHasLostNothing(t *testing.T) {
@@ -126,14 +127,17 @@ func TestLocks(t *testing.T) {
 	for _, entries := range []string{
 		`{"s/b":{"x":1}}`, `{"s/b":{"layer":null}}`, `{"s/b":{"_exists":false}}`, `{"s/c":{"_exists":true}}`,
 		`{"n/b":{"_exists":true,"layer":"l"}}`, `{"free/b":{"layer":"\u006c"}}`,
-		`{"l/layer":{"locked":false}}`, `{"l/layer":{"_exists":true}}`, `{"l/layer":{"_exists":false}}`,
+		`{"l/layer":{"locked":false}}`, `{"l/layer":{"_exists":true,"name":"x"}}`, `{"l/layer":{"_exists":false}}`,
+		`{"l/layer":{"hidden":true}}`, `{"l/c":{"_exists":true}}`,
 	} {
 		s.edits("bob", entries)
 		s.breaks("lock")
 		s.has(locked)
 	}
+	s.limits = InEdition(s.limits, 3) // release 0.4 left the layer's other fields open
 	s.edits("bob", `{"l/layer":{"locked":false,"name":"mine"}},{"s/b":{"x":1}}`)
 	s.hears("", `[{"l/layer":{"name":"mine"}}]`)
+	s.limits = InEdition(s.limits, 4)
 	s.edits("ada", `{"s/b":{"x":2},"l/layer":{"locked":false}}`)
 	s.edits("bob", `{"s/b":{"x":3}}`)
 	s.breaks()
@@ -160,6 +164,22 @@ func TestArrowsFollowTheirShape(t *testing.T) {
 	s.edits("bob", `{"t/b":{"_exists":true},"n/arrow":{"_exists":true,"to":"t"}}`)
 	s.hears("", `[{"n/arrow":{"_exists":true,"to":null}}]`)
 	s.hears("bob", `"n/arrow":{"to":null}`)
+}
+
+func TestFollowingGivesNoRightToBindings(t *testing.T) {
+	s := classroom(t)
+	s.edits("ada", `{"a/arrow":{"_exists":true,"to":"s","anchor":[1,1]}}`)
+	s.edits("bob", `{"a/arrow":{"_exists":true,"to":"s","from":null,"anchor":[1,1.0],"x":1}}`)
+	s.breaks()
+	for _, fields := range []string{`"to":null,"x":2`, `"to":"t"`, `"from":"s"`, `"anchor":[0,0]`, `"_exists":true,"anchor":[1,1],"x":3`} {
+		s.edits("bob", `{"a/arrow":{`+fields+`}}`)
+		s.breaks("role")
+		s.hears("bob", `"a/arrow"`)
+		s.has(`{"t/b":{"x":0},"s/b":{"x":0},"a/arrow":{"to":"s","from":null,"anchor":[1,1],"x":2}}`)
+	}
+	s.limits = InEdition(s.limits, 3)
+	s.edits("bob", `{"a/arrow":{"to":null}}`)
+	s.breaks()
 }
 
 func TestRefusalStartsNoLoop(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -95,12 +94,7 @@ func (s *State) leave(x *session) {
 		delete(r.clients, c.id)
 		r.observers.sendLeft(&s.out, c)
 	}
-	if gone := s.presence.remove(x); gone != nil {
-		// Unlike other presence, this frame must not be delayed or dropped, so it is not built by protocol.Broadcast.
-		text := patch.Encode(patch.ListOf(gone).Patches)
-		b := append(protocol.BeginPatch(c.quoted, len(text)), `,"ephemeralPatches":`...)
-		s.out.broadcast("", protocol.Seal(append(append(b, text...), '}')))
-	}
+	s.broadcastGone(x, s.presence.remove(x), "")
 	s.broadcastCount(x)
 }
 

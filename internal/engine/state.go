@@ -19,6 +19,7 @@ type State struct {
 	handle   *document.Handle // of doc
 	roster   roster
 	presence presence
+	holds    holdReview
 	views    *clientview.Room
 	notifier notifier
 
@@ -73,6 +74,7 @@ func (s *State) apply(e *Event) []Effect {
 		s.leave(x)
 	case e.Kind == Regrant:
 		s.regrant(x, &e.Grant)
+		s.end(e, nil)
 	case e.Kind == Received:
 		x.receive(e.Message)
 		s.end(e, x)
@@ -94,10 +96,16 @@ func (s *State) begin(e *Event, x *session) {
 	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, NewKeysRevive: l.has(withAuthors)})
 }
 
-// end finishes an event that may have written. writer is the event's session, or nil.
+// end finishes an event that may have written, or changed a grant. writer is the event's session, or nil.
 func (s *State) end(e *Event, writer *session) {
 	for _, f := range s.views.End(writer.viewOrNil()) {
 		s.sendFollowUp(f, writer)
+	}
+	if e.Kind == Received {
+		s.reviewHolds()
+	} else if e.Kind == Regrant || !e.Request.Kind.Reads() {
+		s.holds.current = false
+		s.reviewHolds()
 	}
 	if s.violations != nil {
 		a := e.author(writer)

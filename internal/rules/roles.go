@@ -1,14 +1,21 @@
 package rules
 
-import "bytes"
+import (
+	"bytes"
+	"iter"
+	"maps"
+)
 
 // Access says who may change what. Without roles, every writer may do everything.
 type Access struct {
 	Roles       map[string]*Role `json:"roles,omitempty"`
 	DefaultRole string           `json:"default,omitempty"`
 	Locks       []Lock           `json:"locks,omitempty"`
-	// Follows has references. Whoever may change the entity that one refers to may change the entity that has it.
+	// Follows has references. Whoever may change the entity that such a field refers to may change the entity that has
+	// the field, except for its bindings: these references, and the Anchors.
 	Follows []Spot `json:"follows,omitempty"`
+	// Anchors has the fields that say where on its shape an arrow is attached. Only a preset sets it.
+	Anchors []Spot `json:"anchors,omitempty"`
 }
 
 // Role is what a session may do to a document.
@@ -32,10 +39,10 @@ const (
 	All Reach = "all"
 )
 
-// Lock is a field that protects entities while it is true.
+// Lock is a field that protects its entity while it is true.
 type Lock struct {
 	Spot
-	// Covers is the reference by which an entity comes under the lock. If it is nil, the lock covers its own entity.
+	// Covers is the reference by which other entities come under the lock, or nil.
 	Covers *Spot `json:"covers,omitempty"`
 }
 
@@ -77,6 +84,9 @@ func (a *Access) Frees(r *Role) bool {
 // Writes reports whether the component with a key is among those of the role.
 func (r *Role) Writes(key []byte) bool { return r.suffixes == nil || r.suffixes[string(suffixIn(key))] }
 
+// Suffixes yields how the keys of the role's Components end; see [Spot].
+func (r *Role) Suffixes() iter.Seq[string] { return maps.Keys(r.suffixes) }
+
 func (a *Access) prepare() {
 	if len(a.Roles) == 0 {
 		*a = Access{}
@@ -97,6 +107,9 @@ func (a *Access) prepare() {
 	for i := range a.Follows {
 		a.Follows[i].prepare()
 	}
+	for i := range a.Anchors {
+		a.Anchors[i].prepare()
+	}
 }
 
 // named returns the components that it names, which must be the document's.
@@ -115,11 +128,7 @@ func (a *Access) named() (names []string) {
 	return names
 }
 
-// forPresence returns all that presence depends on: which roles there are.
+// forPresence returns all that presence depends on.
 func (a *Access) forPresence() Access {
-	names := Access{DefaultRole: a.DefaultRole, Roles: map[string]*Role{}}
-	for name := range a.Roles {
-		names.Roles[name] = new(Role)
-	}
-	return names
+	return Access{Roles: a.Roles, DefaultRole: a.DefaultRole, Locks: a.Locks}
 }

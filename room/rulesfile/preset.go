@@ -34,6 +34,7 @@ func (r *reader) wovenCanvas() error {
 	}
 	c.Locks = []rules.Lock{{Spot: spot("layer", "locked"), Covers: new(spot("block", "layerId"))}}
 	c.Follows = []rules.Spot{spot("connector", "startBlock"), spot("connector", "endBlock")}
+	c.Anchors = []rules.Spot{spot("connector", "startBlockUv"), spot("connector", "endBlockUv")}
 	if err := r.addSchemaFile(wovenCanvasSchema); err != nil {
 		return err
 	}

@@ -54,6 +54,15 @@ func (v *View) selected() *selection {
 	return v.selection
 }
 
+// KeepSelection must be called before the room drops any presence of the session, because the selection cannot be
+// derived afterwards. unapplied has the presence patches of the current message that the room has yet to apply.
+func (v *View) KeepSelection(unapplied *protocol.List) {
+	if v != nil && v.selection == nil {
+		v.selected()
+		v.trackSelection(unapplied)
+	}
+}
+
 // trackSelection records the keys that a list of presence patches creates and deletes. It returns the deletions that
 // no longer have to wait.
 func (v *View) trackSelection(presence *protocol.List) (released protocol.ComponentPatches) {

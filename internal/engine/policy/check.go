@@ -7,6 +7,7 @@
 //	check.go        the list of checks, and the verdict
 //	permissions.go  what a role may do to one component, given authors, locks and followed entities
 //	roles.go        which entries of a write a role loses
+//	holds.go        on which entities a role may have presence
 //	entities.go     the limit on the number of entities
 //	trees.go        cycles of parents
 //	repair.go       the same checks for a stored document
@@ -54,6 +55,8 @@ type Write struct {
 	Sanitize bool
 	// Recovered means that the room had accepted the write before and lost it, so no limit applies.
 	Recovered bool
+	// Strict means that a lock covers its own entity, and that following gives no right to bindings. Earlier editions lack it.
+	Strict bool
 }
 
 // PresenceKeys is the presence keys that a room's clients have created.
@@ -101,7 +104,7 @@ type Checker struct {
 func (c *Checker) Check(d *document.Document, r *rules.Logged, w *Write) Verdict {
 	c.doc, c.rules, c.write, c.verdict = d, r, *w, Verdict{Document: w.Document, Presence: w.Presence}
 	if w.Role != nil {
-		c.may.reset(d, r, w.Role, w.Subject)
+		c.may.reset(d, r, w)
 	}
 	for _, check := range checks {
 		check(c)

@@ -1,8 +1,11 @@
 package policy
 
 import (
+	"cmp"
+
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -15,13 +18,14 @@ type permissions struct {
 	role    *rules.Role
 	locks   []rules.Lock // the locks that apply to the role
 	subject string
+	strict  bool // see [Write.Strict]
 
 	entities *document.EntityIndex // nil until it is needed
 	key      []byte                // a buffer
 }
 
-func (a *permissions) reset(d *document.Document, r *rules.Logged, role *rules.Role, subject string) {
-	if *a = (permissions{doc: d, rules: r, role: role, subject: subject, key: a.key}); !role.Unlock {
+func (a *permissions) reset(d *document.Document, r *rules.Logged, w *Write) {
+	if *a = (permissions{doc: d, rules: r, role: w.Role, subject: w.Subject, strict: w.Strict, key: a.key}); r != nil && !w.Role.Unlock {
 		a.locks = r.Locks
 	}
 }
@@ -102,6 +106,27 @@ func (a *permissions) follows(entity string) bool {
 	return false
 }
 
+// rebindings returns the fields by which an entry would change what its entity follows, or where it is attached. A
+// whole component changes the fields that it lacks too. c is the entry's component, or nil.
+func (a *permissions) rebindings(p *protocol.ComponentPatch, c *document.Component) (fields []protocol.Field) {
+	for _, bindings := range [...][]rules.Spot{a.rules.Follows, a.rules.Anchors} {
+		for i := range bindings {
+			binding := &bindings[i]
+			f := patch.FieldIn(p.Fields, binding.Quoted)
+			if !binding.In(p.Key) || f == nil && p.Exists == protocol.Updates {
+				continue
+			}
+			if f == nil {
+				f = &protocol.Field{Name: binding.Quoted, Value: []byte("null")}
+			}
+			if was := cmp.Or(a.doc.Value(c, f.Name), value.Of("null")); f.IsDelta || !was.EqualInJS(f.Value) {
+				fields = append(fields, *f)
+			}
+		}
+	}
+	return fields
+}
+
 // value returns the JSON of an entity's field, or "" if it has none.
 func (a *permissions) value(entity string, field *rules.Spot) string {
 	if entity == "" {
@@ -111,14 +136,14 @@ func (a *permissions) value(entity string, field *rules.Spot) string {
 	return a.doc.Value(a.doc.Live(a.key), field.Quoted).Raw()
 }
 
-// isLocked reports whether an entity is under a lock that is set.
+// isLocked reports whether an entity has or is under a lock that is set.
 func (a *permissions) isLocked(entity string) bool {
 	for i := range a.locks {
 		lock, lockEntity := &a.locks[i], entity
 		if lock.Covers != nil {
 			lockEntity = patch.EntityIn(a.value(entity, lock.Covers))
 		}
-		if a.value(lockEntity, &lock.Spot) == "true" {
+		if a.value(lockEntity, &lock.Spot) == "true" || a.strict && a.value(entity, &lock.Spot) == "true" {
 			return true
 		}
 	}

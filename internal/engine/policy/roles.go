@@ -10,7 +10,8 @@ import (
 )
 
 // A write loses the parts that its role forbids. Creations and deletions are refused for a whole entity, and changes
-// for a whole component. A single field is refused only if that field alone conflicts with a lock.
+// for a whole component. A single field is refused only if that field alone conflicts with a lock, or is a binding of an
+// entity that the writer may only move.
 
 // Forbidden returns the violation of a session that may not write a component.
 func Forbidden(key []byte, rule string) rules.Violation {
@@ -114,8 +115,12 @@ func (r *roleCheck) allows(p *protocol.ComponentPatch) bool {
 			r.reject(*p, c, rule)
 			return false
 		}
+		onlyFollows := r.may.strict && !r.may.inScope(r.may.role.Change, author)
+		if onlyFollows && !r.rejectFields(p, c, r.may.rebindings(p, c), rules.ByRole) {
+			return false
+		}
 	}
-	if locked := r.may.lockedFields(p, c); locked != nil && !r.rejectLocked(p, c, locked) {
+	if !r.rejectFields(p, c, r.may.lockedFields(p, c), rules.ByLock) {
 		return false
 	}
 	if r.rejectedCreates != nil {
@@ -144,16 +149,19 @@ func (r *roleCheck) reject(p protocol.ComponentPatch, c *document.Component, rul
 	r.checker.refuse(refusal)
 }
 
-// rejectLocked refuses the fields of an update that conflict with a lock, or all of any other entry. It reports
+// rejectFields refuses some fields of an update, or all of any other entry that has such fields. It reports
 // whether the rest of the entry stays.
-func (r *roleCheck) rejectLocked(p *protocol.ComponentPatch, c *document.Component, locked []protocol.Field) (stays bool) {
-	r.checker.report(Forbidden(p.Key, rules.ByLock))
+func (r *roleCheck) rejectFields(p *protocol.ComponentPatch, c *document.Component, fields []protocol.Field, rule string) (stays bool) {
+	if fields == nil {
+		return true
+	}
+	r.checker.report(Forbidden(p.Key, rule))
 	if p.Exists != protocol.Updates {
 		r.reject(*p, c, "")
 		return false
 	}
-	r.reject(protocol.ComponentPatch{Key: p.Key, Fields: locked}, c, "")
-	p.Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return patch.FieldIn(locked, f.Name) != nil })
+	r.reject(protocol.ComponentPatch{Key: p.Key, Fields: fields}, c, "")
+	p.Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return patch.FieldIn(fields, f.Name) != nil })
 	return true
 }
 

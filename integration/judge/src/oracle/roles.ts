@@ -51,13 +51,13 @@ export class Permissions {
   #permittedOf(id: string, name: string, role: Role, entries: [string, Fields][]): [string, Fields][] | undefined {
     const reaches = (right: Role['change'], id: string) => right === 'all' || (right === 'own' && this.authors[id] === name)
     const locked = (layer: unknown) => !role.unlock && this.#isLocked(layer)
-    const covered = (id: string) => locked(this.live(`${id}/Place`)?.to)
+    const covered = (id: string) => locked(id) || locked(this.live(`${id}/Place`)?.to)
     const listed = (key: string) => role.components?.includes(kindOf(key)) ?? true
     const entersLock = ([key, data]: [string, Fields]) => kindOf(key) === 'Place' && locked(data.to)
 
     // A tombstone for what is gone already changes nothing, so it spoils no deletion.
     const removals = entries.filter(([, data]) => data._exists === false)
-    const mayRemove = ([key]: [string, Fields]) => reaches(role.delete, id) && listed(key) && !covered(id) && !(kindOf(key) === 'Layer' && locked(id))
+    const mayRemove = ([key]: [string, Fields]) => reaches(role.delete, id) && listed(key) && !covered(id)
     const removed = id !== 'SINGLETON' && removals.every((entry) => !this.live(entry[0]) || mayRemove(entry)) ? removals.filter(mayRemove) : []
 
     const writes = entries.filter(([, data]) => data._exists !== false)
@@ -70,9 +70,10 @@ export class Permissions {
     const target = this.live(`${id}/Pin`)?.to
     const follows = typeof target === 'string' && reaches(role.change, target) && !covered(target)
     if (covered(id) || !(reaches(role.change, id) || follows)) return removed
+    const rebinds = ([key, data]: [string, Fields]) => kindOf(key) === 'Pin' && !reaches(role.change, id) && ('to' in data || data._exists) && data.to !== target
     const changes = writes.flatMap(([key, data]): [string, Fields][] => {
-      const barred = entersLock([key, data]) ? 'to' : kindOf(key) === 'Layer' && locked(id) && data.locked === false ? 'locked' : undefined
-      // An update loses only the field that runs into a lock.
+      const barred = entersLock([key, data]) || rebinds([key, data]) ? 'to' : undefined
+      // An update loses only the field that runs into a lock, or that binds another person's arrow.
       const fields = Object.entries(data).filter(([name]) => name !== barred)
       return !listed(key) || (barred && data._exists) || fields.length === 0 ? [] : [[key, Object.fromEntries(fields)]]
     })

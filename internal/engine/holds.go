@@ -1,0 +1,103 @@
+package engine
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// A hold is presence on an entity of the document. The editor marks a selected shape with a hold, and then lets nobody
+// else select the shape. So a session has holds only on entities that it may change. Its own page is never told that a
+// hold was dropped, and goes on reporting its selection, which package clientview needs.
+
+// holdReview says when all holds must be looked at again. An extra review changes nothing, so no checkpoint has this state.
+type holdReview struct {
+	current bool   // no grant, lock or entity has changed since the last review
+	rules   []byte // of the last review
+}
+
+// holder returns the session's right to hold entities. limited is false if it may hold them all.
+func (x *session) holder() (h policy.Holder, limited bool) {
+	l, role := x.room.limits, rules.Reader
+	if x.MayWrite() {
+		if !l.hasRoles() || l.rules.Report || IsBackend(x.id) {
+			return h, false
+		}
+		if role = l.rules.Role(x.grant.Role); l.rules.Frees(role) {
+			return h, false
+		}
+	}
+	return policy.NewHolder(x.room.doc, l.rules, role, x.subject), l.has(withRightfulHolds)
+}
+
+// dropForbiddenHolds removes the holds that a writer may not have from its presence patches. They count as no
+// violation, because the editor lets everybody select every shape.
+func (x *session) dropForbiddenHolds(l *protocol.List) {
+	h, limited := x.holder()
+	if !limited {
+		return
+	}
+	forbidden := func(key []byte) bool { return !policy.MayHold(&h, key) }
+	for _, p := range patch.Entries(l) {
+		if forbidden(p.Key) {
+			x.view.KeepSelection(l)
+			patch.TakeOut(l, forbidden)
+			return
+		}
+	}
+}
+
+// reviewHolds ends the holds to which sessions have lost the right.
+func (s *State) reviewHolds() {
+	text := s.limits.rules.Text(true)
+	if s.holds.current && bytes.Equal(s.holds.rules, text) && s.limits.has(withRightfulHolds) {
+		return
+	}
+	s.holds = holdReview{current: s.limits.has(withRightfulHolds), rules: text}
+	if !s.holds.current {
+		return
+	}
+	var losers []*session
+	lost := map[*session][]string{}
+	for _, c := range s.presence.clients {
+		for _, x := range c.sessions {
+			if keys := x.forbiddenHolds(); keys != nil {
+				losers, lost[x] = append(losers, x), keys
+			}
+		}
+	}
+	slices.SortFunc(losers, func(a, b *session) int { return strings.Compare(a.id, b.id) }) // the same order in every replay
+	for _, x := range losers {
+		x.view.KeepSelection(new(protocol.List))
+		s.broadcastGone(x, s.presence.withdraw(x, lost[x]), x.id)
+	}
+}
+
+func (x *session) forbiddenHolds() (keys []string) {
+	if h, limited := x.holder(); limited {
+		for key := range x.PresenceKeys() {
+			if !policy.MayHold(&h, key) {
+				keys = append(keys, key)
+			}
+		}
+	}
+	return keys
+}
+
+// letGo carries out a reader's deletions of the presence that it announced while it could write.
+func (x *session) letGo(l *protocol.List) {
+	s := x.room
+	var keys []string
+	for _, p := range patch.Entries(l) {
+		if p.Exists == protocol.Deletes && s.presence.owners[string(p.Key)] == x.client && s.limits.has(withRightfulHolds) {
+			keys = append(keys, string(p.Key))
+		}
+	}
+	slices.Sort(keys)
+	s.broadcastGone(x, s.presence.withdraw(x, slices.Compact(keys)), x.id)
+}
