@@ -28,7 +28,7 @@ func (c *Config) Extend(name string, app Component) {
 		def, given := app.Fields[field]
 		if f := (Field{name, field}); !given {
 			def = was
-		} else if was.Highest != 0 || c.guards(f) {
+		} else if was.Highest != 0 || was.Rank || c.guards(f) {
 			def = c.guarded(f, def, was)
 		}
 		def.Preset = &was
@@ -44,7 +44,7 @@ func (c *Config) guarded(f Field, app, preset Def) Def {
 			f.Component, f.Name, preset.wanted())
 		return preset
 	}
-	if app.Highest = preset.Highest; len(app.Default) > 0 && !c.admitsDefault(f, &app) {
+	if app.Highest, app.Rank = preset.Highest, preset.Rank; len(app.Default) > 0 && !c.admitsDefault(f, &app) {
 		c.warn("the schema's default for %s.%s breaks the preset's guard: it is never stored, but pages show it where the field is missing; change the default in the app",
 			f.Component, f.Name)
 		app.Default = preset.Default

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -36,7 +37,7 @@ func (s *Set) Identify(l *protocol.List, claim func(name string) string, renew b
 					switch sent := p.Fields[at].Value; {
 					case sent[0] == '"' && string(protocol.Canonical(sent)) == string(right.Value):
 						continue
-					case string(sent) != `""`:
+					case sent[0] != '"' || len(sent) > len(`""`) && !s.isCut(c.Field, string(textOf(sent)), claim(c.Claim)):
 						found = append(found, violation(p, at, Identity, "is not what the session's token says"))
 					}
 				}
@@ -47,4 +48,14 @@ func (s *Set) Identify(l *protocol.List, claim func(name string) string, renew b
 		}
 	}
 	return found, met, changed
+}
+
+// isCut reports whether sent is as much of a claim as the client's field holds. Half a character arrives as U+FFFD. If
+// the schema does not give the field's size, any beginning of the claim may be that much.
+func (s *Set) isCut(f Field, sent, claim string) bool {
+	sent = strings.TrimSuffix(sent, "\uFFFD")
+	if def, described := s.Schema[f.Component].Fields[f.Name]; described {
+		return sent == cut(claim, def.most())
+	}
+	return strings.HasPrefix(claim, sent)
 }

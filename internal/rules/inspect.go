@@ -155,7 +155,9 @@ func (s *Set) judgeKnown(known *field, p *protocol.ComponentPatch, i int, age ag
 	if d != nil && (age != older || f.Value[0] == 'n' && d.element() != nil || d.Preset != nil && d.Preset.judge(f) != "") {
 		if rule := d.judge(f); rule != "" {
 			v = violation(p, i, rule, "must be "+d.wanted()).instead(d.fallback())
-			if rule == Length && d.Type == "string" {
+			if d.Rank && f.Value[0] == '"' {
+				v.Example, v.better = []byte(`"a1"`), []byte(quoted(nearestRank(string(textOf(f.Value)), d.most())))
+			} else if rule == Length && d.Type == "string" {
 				if text, ok := s.safe(known, cut(string(textOf(f.Value)), d.most())); ok {
 					v.better = []byte(quoted(text))
 				}

@@ -130,7 +130,7 @@ func (r *Rules) Replace(other *Rules) {
 	}
 }
 
-// Warnings returns a sentence for each part of the schema that contradicts the preset and is overruled. r may be nil.
+// Warnings returns a sentence for each part of the rules that has no effect, or that the preset overrules. r may be nil.
 func (r *Rules) Warnings() []string {
 	if s := Current(r); s != nil {
 		return slices.Clone(s.Warnings)

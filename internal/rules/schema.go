@@ -37,6 +37,8 @@ type Def struct {
 	Default    json.RawMessage `json:"default"`
 	// Highest, unless it is 0, makes a number of any btype a count: a whole number from 0 to Highest. Only a preset sets it.
 	Highest float64 `json:"-"`
+	// Rank makes a string a fractional index; see rank.go. Only a preset sets it.
+	Rank bool `json:"-"`
 	// Preset is the preset's definition, if an application's schema repeats the component. A value of an
 	// older version must fit either definition.
 	Preset *Def `json:"-"`
@@ -150,7 +152,7 @@ func (d *Def) judgeValue(v []byte, most int) (rule string) {
 	case "string":
 		if c == '"' && !fits(v, most) {
 			return Length
-		} else if c == '"' {
+		} else if c == '"' && (!d.Rank || isRank(textOf(v))) {
 			return ""
 		}
 	case "enum":
@@ -288,6 +290,9 @@ func (d *Def) wanted() string {
 	case "boolean":
 		return "true or false"
 	case "string":
+		if d.Rank {
+			return fmt.Sprintf("empty, or a fractional index of at most %d letters and digits: a0 to az, then b00 to bzz, and so on", d.most())
+		}
 		return fmt.Sprintf("a string of at most %d bytes", d.most())
 	case "ref":
 		return "an entity's id or null"

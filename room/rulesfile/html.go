@@ -4,17 +4,23 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/microcosm-cc/bluemonday"
 	"golang.org/x/net/html"
 )
 
-// allowedHTML allows what Tiptap makes of text: the editor's own marks, and those that applications add.
-var allowedHTML = sync.OnceValue(func() *bluemonday.Policy {
+// formatting has the elements that Tiptap makes of text: the editor's own marks, and those that applications add.
+var formatting = strings.Fields("p div br hr h1 h2 h3 h4 h5 h6 blockquote pre ul ol li a span strong b em i u s del ins mark code sub sup")
+
+// cleaner removes from HTML all but text and its formatting.
+type cleaner struct {
+	policy *bluemonday.Policy
+	own    []string // the elements that the application has added to the policy
+}
+
+func newCleaner() *cleaner {
 	p := bluemonday.NewPolicy()
-	p.AllowNoAttrs().OnElements(strings.Fields(`p div br hr h1 h2 h3 h4 h5 h6 blockquote pre ul ol li
-		a span strong b em i u s del ins mark code sub sup`)...)
+	p.AllowNoAttrs().OnElements(formatting...)
 	p.AllowElementsContent("object", "frame", "frameset", "nostyle") // left open, they would take all later words with them
 
 	// A link has one of Tiptap's schemes, or none. The library's own check would rewrite it, and refuse a space.
@@ -31,20 +37,20 @@ var allowedHTML = sync.OnceValue(func() *bluemonday.Policy {
 		"font-family", "font-size", "font-style", "font-weight").MatchingHandler(func(value string) bool {
 		return plain.MatchString(value) && !strings.Contains(value, "url(") && !strings.Contains(value, "expression(")
 	}).Globally()
-	return p
-})
+	return &cleaner{policy: p}
+}
 
-// cleanHTML is [rules.Config.CleanHTML]. The sanitizer spells quotes, entities and styles differently from
+// clean is [rules.Config.CleanHTML]. The sanitizer spells quotes, entities and styles differently from
 // a browser, so it is given its own spelling: if that comes back unchanged, there was nothing to remove.
-func cleanHTML(text string) string {
+func (c *cleaner) clean(text string) string {
 	if !strings.Contains(text, "<") {
 		return text
 	}
-	respelled, whole := respell(text)
-	if clean := allowedHTML().Sanitize(respelled); clean != respelled || !whole {
-		return plainQuotes(clean)
+	if respelled, whole := c.respell(text); whole && c.policy.Sanitize(respelled) == respelled {
+		return text
 	}
-	return text
+	respelled, _ := c.respell(escapeWords(text, c.own))
+	return plainQuotes(c.policy.Sanitize(respelled))
 }
 
 // plainQuotes spells the quotes in the sanitizer's text as a browser does. Otherwise it could grow too long for
@@ -66,7 +72,7 @@ var separating = strings.Fields("td th dt dd caption figcaption section article 
 
 // respell returns text as the sanitizer would write it. whole is false if that lacks a part, such as half a
 // tag at the end, or an attribute that is repeated or in an end tag.
-func respell(text string) (_ string, whole bool) {
+func (c *cleaner) respell(text string) (_ string, whole bool) {
 	var out strings.Builder
 	read, whole := 0, true
 	for z := html.NewTokenizer(strings.NewReader(text)); z.Next() != html.ErrorToken; {
@@ -88,12 +94,9 @@ func respell(text string) (_ string, whole bool) {
 			}
 		}
 		token.Attr = attrs
-		if out.WriteString(token.String()); token.Type == html.EndTagToken && slices.Contains(separating, token.Data) {
+		if out.WriteString(token.String()); token.Type == html.EndTagToken && slices.Contains(separating, token.Data) && !slices.Contains(c.own, token.Data) {
 			out.WriteString(" ")
 		}
-	}
-	if rest := text[read:]; !strings.Contains(rest, "=") { // no tag, but words such as "x<y"
-		out.WriteString(html.EscapeString(rest))
 	}
 	return out.String(), whole && read == len(text)
 }

@@ -10,6 +10,8 @@ import (
 	"golang.org/x/net/html/atom"
 )
 
+var cleanHTML = newCleaner().clean
+
 var honestHTML = []string{
 	"", "1 < 2 & 3 > 2", `<p style="text-align: center;"></p>`, "<P>one<br/>two\r\n</P>",
 	`<p style="text-align: left;">It's "so"&nbsp;&amp; &lt;script&gt; é 🎨 <strong><em><u>all</u></em></strong></p>`,
@@ -40,7 +42,9 @@ var harmfulHTML = map[string]string{
 	`<object>a<frame>b`:                                                       "ab",
 	`<noscript><p title="</noscript><img src=x onerror=x()>">`:                `"&gt;`,
 	`<svg><style><a title="</style><img src=x onerror=x()>">`:                 `"&gt;`,
-	`<math><mtext><table><mglyph><style><img src=x onerror=x()>`:              "",
+	`<math><mtext><table><mglyph><style><img src=x onerror=x()>`:              "&lt;style&gt;",
+	`<p>n<k holds</p><p>a<b and c>d <b>e</b></p>`:                             "<p>n&lt;k holds</p><p>a&lt;b and c&gt;d <b>e</b></p>",
+	`<o:p>a</o:p><x-y z>b</x-y><k onclick=x()>`:                               "ab",
 	`<<script></script>img src=x onerror=x()>`:                                "&lt;img src=x onerror=x()&gt;",
 }
 
@@ -56,6 +60,38 @@ func TestHarmfulHTMLKeepsItsWords(t *testing.T) {
 	for text, want := range harmfulHTML {
 		if got := cleanHTML(text); got != want {
 			t.Errorf("%s\nbecame %s\nwant   %s", text, got, want)
+		}
+	}
+}
+
+func TestPlainTextKeepsEveryCharacter(t *testing.T) {
+	for _, text := range []string{
+		"when n<k holds, the sum = 0 and we are done", "a<b for all c>d", "i<n; i=i+1", "a<b c=1 and so on", `x<y and s = "a" or y>z`, "List<String> names",
+		"Ada <ada@example.com> wrote", "see <https://example.com/?a=1> too", "I </3 you", "a <? b", "a <!-- b", "the <title> tag", "1<x<y<2", "a<b",
+	} {
+		if got := cleanHTML(text); html.UnescapeString(got) != text || strings.Contains(got, "<") {
+			t.Errorf("%s\nbecame %s", text, got)
+		}
+	}
+}
+
+func TestApplicationAllowsItsOwnHTML(t *testing.T) {
+	const own = `<span class="mention" data-id="7">@Ada</span><my-formula data-tex="a<b"></my-formula><math><mi>x</mi></math><table><td>1</td></table>`
+	for attributes, other := range map[string]string{"data-id, data-tex": "", "data-*": ` data-x="1"`} {
+		set, err := load(t, "extends: woven-canvas\nallowHtml: [my-formula, math, mi, table, td, class, "+attributes+"]", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := set.CleanHTML(own); got != own || cleanHTML(own) == own {
+			t.Errorf("with %s, it became %s", attributes, got)
+		}
+		if got := set.CleanHTML(`<my-formula data-x="1" onclick="x()">a<script>x()</script></my-formula>`); got != "<my-formula"+other+">a</my-formula>" {
+			t.Errorf("with %s, a script became %s", attributes, got)
+		}
+	}
+	for name := range strings.FieldsSeq("script style iframe img image svg object embed form link meta base template textarea xmp noscript plaintext onclick onpointerdown src href '*'") {
+		if _, err := load(t, "allowHtml: ["+name+"]", ""); err == nil {
+			t.Errorf("%s can be allowed", name)
 		}
 	}
 }

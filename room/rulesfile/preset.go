@@ -44,5 +44,9 @@ func (r *reader) wovenCanvas() error {
 		count.Highest = 4096
 		c.Schema[name].Fields["pointCount"] = count
 	}
+	// The editor derives new ranks from those of blocks. It only compares the ranks of layers.
+	rank := c.Schema["block"].Fields["rank"]
+	rank.Rank = true
+	c.Schema["block"].Fields["rank"] = rank
 	return nil
 }

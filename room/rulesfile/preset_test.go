@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/policy"
+	"github.com/weftsync/weft/internal/rules"
 )
 
 func TestSchemaKeepsThePresetsGuards(t *testing.T) {
@@ -34,6 +36,8 @@ func TestSchemaKeepsThePresetsGuards(t *testing.T) {
 		{"frame", "versions: [v1], fields: {label: {type: boolean}}", `"_version":null,"label":7`, `"_version":null,"label":"old"`},
 		{"block", "fields: {mine: {type: boolean}}", `"position":null`, `"mine":true`},
 		{"block", "sync: ephemeral, singleton: true, fields: {parentId: {type: boolean}, position: {type: ref}}", `"position":null`, `"parentId":"a"`},
+		{"block", "fields: {rank: {type: string, maxLength: 99, default: b1}}", `"rank":"b1"`, `"rank":"b10"`},
+		{"block", "versions: [v1], fields: {rank: {type: ref}}", `"_version":null,"rank":"b1"`, `"rank":"a1"`},
 		{"layer", "fields: {locked: {type: string}}", `"locked":"yes"`, `"locked":true`},
 		{"connector", "fields: {endBlock: {type: boolean}}", `"endBlock":true`, `"endBlock":"a"`},
 		{"text", "fields: {content: {type: string}}", `"content":"<img onerror=x>"`, `"content":"<p>x</p>"`},
@@ -92,6 +96,43 @@ func TestRepairsUseNoDefaultThatBreaksAGuard(t *testing.T) {
 		found := policy.InspectPatches([]byte(`[{"e/`+c.name+`":{"`+c.field+`":true}}]`), set)
 		if len(found) != 1 || string(found[0].Example) != c.want || len(set.Warnings) != c.warnings {
 			t.Errorf("%s gives %+v and the warnings %q, want the value %s", c.definition, found, set.Warnings, c.want)
+		}
+	}
+}
+
+func TestRanksAreRepairedInPlace(t *testing.T) {
+	set, err := load(t, "extends: woven-canvas", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for rank, want := range map[string]string{
+		"": "", "a0": "a0", "aA4LI": "aA4LI", "Zz9x": "Zz9x", "b00": "b00",
+		"b1": "b10", "a": "a0", "Y1": "Y10", "12": "Z012", "A1": "Z0A1", "a0.5": "a05", "é": "Z0",
+		"zz": "yzz" + strings.Repeat("0", 23), strings.Repeat("1", 40): "Z0" + strings.Repeat("1", 34),
+	} {
+		m, _ := patch.Parse([]byte(`[{"e/block":{"rank":"`+rank+`"}}]`), patch.NoLimits)
+		found := set.Inspect(&m.Document, false)
+		rules.Mend(found)
+		if got := string(m.Document.Patches[0][0].Fields[0].Value); got != `"`+want+`"` || (found == nil) != (rank == want) || set.Inspect(&m.Document, false) != nil {
+			t.Errorf("%q became %s after %v, want %q", rank, got, found, want)
+		}
+	}
+}
+
+func TestClaimThatTheClientHasCutIsNoForgery(t *testing.T) {
+	set, err := load(t, "extends: woven-canvas\nidentity: {user.userId: sub}", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := strings.Repeat("a", 35) // the field has 36 bytes
+	for _, c := range []struct {
+		claim, sent string
+		forged      bool
+	}{{"bcd", "b", false}, {"éd", "\uFFFD", false}, {"éd", "", false}, {"bcd", "c", true}, {"bcd", "", true}, {"b", "", true}} {
+		m, _ := patch.Parse([]byte(`[{"e/user":{"userId":"`+start+c.sent+`"}}]`), patch.NoLimits)
+		found, _, _ := set.Identify(&m.Document, func(string) string { return start + c.claim }, false)
+		if got := string(m.Document.Patches[0][0].Fields[0].Value); (found != nil) != c.forged || got != `"`+start+c.claim+`"` {
+			t.Errorf("%+v gives %s and %v", c, got, found)
 		}
 	}
 }

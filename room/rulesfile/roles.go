@@ -96,6 +96,7 @@ func (r *reader) components(f yamlfile.Field) (names []string, err error) {
 		case !described && r.misspelt(name) != "":
 			return nil, wrong(item.Line, "components: the schema has no component %.50q, did you mean %s? If not, add it to the schema", name, r.misspelt(name))
 		}
+		r.warnOfComponent(item.Line, name)
 		names = append(names, name)
 	}
 	return names, nil

@@ -43,12 +43,14 @@ func Parse(text []byte, dir string) (*room.Rules, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := reader{dir: dir, Config: rules.Config{CleanHTML: cleanHTML}}
+	r := reader{dir: dir, Config: rules.Config{CleanHTML: newCleaner().clean}}
 	if root != nil {
 		if err := r.read(root, names); err != nil {
 			return nil, fmt.Errorf("has a mistake in %w", err)
 		}
+		r.warnOfKeys(root)
 	}
+	r.warnIfIdle()
 	return rules.New(r.Config), nil
 }
 
@@ -67,6 +69,7 @@ var keys = []struct {
 	read func(*reader, yamlfile.Field) error
 }{
 	{"extends", (*reader).extends},
+	{"allowHtml", (*reader).allowHTML},
 	{"schema", (*reader).schema},
 	{"mode", func(r *reader, f yamlfile.Field) error {
 		mode, err := oneOf(f, "enforce", "report")

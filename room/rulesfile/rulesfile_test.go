@@ -66,7 +66,7 @@ func TestMistakesNameTheLineAndTheNearestName(t *testing.T) {
 	for text, want := range map[string]string{
 		"\ntres: []":                                  `line 2: unknown key "tres", did you mean trees?`,
 		"max_entities: 1":                             "did you mean maxEntities?",
-		"colour: red":                                 "choose from extends, schema, mode",
+		"colour: red":                                 "choose from extends, allowHtml, schema, mode",
 		"extends: woven":                              `line 1: extends cannot be "woven", did you mean woven-canvas?`,
 		"mode: reprot":                                "did you mean report?",
 		"mode: [report]":                              "mode must be one word: enforce or report",
@@ -82,6 +82,8 @@ func TestMistakesNameTheLineAndTheNearestName(t *testing.T) {
 		preset + "urls: [embed.embedURL]":             `line 2: urls: embed has no field "embedURL", did you mean embedUrl?`,
 		preset + "trees: [block.rank]":                "block.rank must have the type ref, but has the type string",
 		preset + "html: [text.fontSizePx]":            "must have the type string",
+		"allowHtml:\n- data-id\n- SCRIPT":             `line 3: allowHtml cannot allow "script"`,
+		"allowHtml: {elements: [x]}":                  "allowHtml must be a list",
 		"roles: {}":                                   "line 1: roles is empty",
 		"roles:\n#  a: {}":                            "line 1: roles is empty",
 		"roles: {a: {components: []}}":                "components is empty",
@@ -126,6 +128,38 @@ func TestMistakesInASchemaNameItsOwnLine(t *testing.T) {
 		_, err := load(t, "schema: schema.json", strings.Replace(noteSchema, c.old, c.new, 1))
 		if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "schema.json") {
 			t.Errorf("%s: %v, want %s", c.new, err, c.want)
+		}
+	}
+}
+
+func TestRulesThatMissTheirAimLoadWithAWarning(t *testing.T) {
+	const preset, role = "extends: woven-canvas\n", "roles: {a: {change: all, components: "
+	for text, want := range map[string]string{
+		"":                                       "the rules are empty",
+		"# extends: woven-canvas\nmode: enforce": "the rules are empty",
+		preset + "identity:":                     "line 2: identity has no value",
+		preset + "html: []":                      "the preset's list still holds",
+		`html: ["*.content"]`:                    `line 1: html: "*.content" is taken as the name of one field`,
+		`urls: [embed.*]`:                        "there are no patterns",
+		preset + "locks: {field: layer.hidden}":  "line 2: locks have no effect without roles",
+		"allowHtml: data-id":                     "no field is cleaned",
+		role + "all}}":                           "remove the key to allow all",
+		role + "['*']}}":                         "remove the key to allow all",
+		preset + role + "[text.content]}}":       "list each component",
+		preset + role + "[penStrok]}}":           "did you mean penStroke?",
+		preset + role + "[held]}}":               "held is presence",
+		"roles: {a: {unlock: true}}":             "the role a only reads",
+		"roles: {default: {create: true}}":       `add defaultRole: "default"`,
+		"schema: {components: {a: {sync: ephemeral, fields: {b: {type: ref}}}}}\ntrees: a.b": "a is presence or a singleton",
+		preset + role + "[comment, reaction, textNote, note, vote, pin, text]}, viewer: }":   "",
+		"html: [text.content]\nurls: []": "",
+	} {
+		set, err := load(t, text, "")
+		if err != nil {
+			t.Fatalf("%q: %v", text, err)
+		}
+		if got := strings.Join(set.Warnings, "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q: the warnings are %q, want %q", text, got, want)
 		}
 	}
 }

@@ -127,5 +127,6 @@ func (r *reader) field(n *yaml.Node, key, wantedType string) (rules.Field, error
 	case def.Type != wantedType && r.declared[f.Component].Fields[f.Name].Type != wantedType:
 		return f, wrong(n.Line, "%s: %s must have the type %s, but has the type %s", key, text, wantedType, def.Type)
 	}
+	r.warnOfField(n.Line, key, f)
 	return f, nil
 }

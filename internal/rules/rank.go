@@ -1,0 +1,45 @@
+package rules
+
+import (
+	"bytes"
+	"strings"
+)
+
+// The editor stacks its shapes by fractional indexes in base 62, and throws when it derives a rank from any other
+// text. The first letter gives the least length: 2 for a and Z, 3 for b and Y, and so on. After z and A, ranks would
+// outgrow their field.
+
+// rankLength returns the least length of a rank that begins with head, or 0 if no rank does.
+func rankLength(head byte) int {
+	switch {
+	case head >= 'a' && head < 'z':
+		return 2 + int(head-'a')
+	case head > 'A' && head <= 'Z':
+		return 2 + int('Z'-head)
+	}
+	return 0
+}
+
+func notBase62(r rune) bool {
+	return (r < '0' || r > '9') && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z')
+}
+
+// isRank accepts the empty text too, for which the editor chooses a rank.
+func isRank(text []byte) bool {
+	return len(text) == 0 || rankLength(text[0]) > 0 && len(text) >= rankLength(text[0]) && !bytes.ContainsFunc(text, notBase62)
+}
+
+// nearestRank returns a rank of at most so many bytes, which sorts about where text does.
+func nearestRank(text string, most int) string {
+	switch text = strings.Join(strings.FieldsFunc(cut(text, most), notBase62), ""); {
+	case text == "" || text[0] <= 'A':
+		text = "Z0" + text
+	case text[0] == 'z':
+		text = "y" + text
+	}
+	least := rankLength(text[0])
+	if least > most {
+		return ""
+	}
+	return cut(text+strings.Repeat("0", max(0, least-len(text))), most)
+}
