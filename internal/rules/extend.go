@@ -28,7 +28,7 @@ func (c *Config) Extend(name string, app Component) {
 		def, given := app.Fields[field]
 		if f := (Field{name, field}); !given {
 			def = was
-		} else if was.Highest != 0 || was.Rank || c.guards(f) {
+		} else if was.Highest != 0 || was.Within != nil || was.Rank || c.guards(f) {
 			def = c.guarded(f, def, was)
 		}
 		def.Preset = &was
@@ -44,7 +44,10 @@ func (c *Config) guarded(f Field, app, preset Def) Def {
 			f.Component, f.Name, preset.wanted())
 		return preset
 	}
-	if app.Highest, app.Rank = preset.Highest, preset.Rank; len(app.Default) > 0 && !c.admitsDefault(f, &app) {
+	if app = app.Bounded(preset.Within); len(app.Default) == 0 && !c.admits(f, &app, app.fallback()) {
+		app.Default = preset.Default
+	}
+	if app.Highest, app.Rank = preset.Highest, preset.Rank; len(app.Default) > 0 && !c.admits(f, &app, app.Default) {
 		c.warn("the schema's default for %s.%s breaks the preset's guard: it is never stored, but pages show it where the field is missing; change the default in the app",
 			f.Component, f.Name)
 		app.Default = preset.Default
@@ -60,16 +63,16 @@ func sameShape(a, b *Def) bool {
 	return a.Type == b.Type && a.Length == b.Length && sameShape(a.ElementDef, b.ElementDef)
 }
 
-// admitsDefault reports whether a field's default, which repairs store, would pass as a value.
-func (c *Config) admitsDefault(f Field, d *Def) bool {
+// admits reports whether a field's default, which repairs store, would pass as a value.
+func (c *Config) admits(f Field, d *Def, value []byte) bool {
 	switch {
-	case d.judgeValue(d.Default, d.most()) != "":
+	case d.judgeValue(value, d.most()) != "":
 		return false
 	case slices.Contains(c.HTML, f):
-		text := string(textOf(d.Default))
+		text := string(textOf(value))
 		return c.CleanHTML(text) == text
 	}
-	return !slices.Contains(c.URLs, f) || isSafeURL(string(textOf(d.Default)))
+	return !slices.Contains(c.URLs, f) || isSafeURL(string(textOf(value)))
 }
 
 // guards reports whether a rule beyond the schema depends on the type of a field.

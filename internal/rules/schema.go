@@ -37,6 +37,8 @@ type Def struct {
 	Default    json.RawMessage `json:"default"`
 	// Highest, unless it is 0, makes a number of any btype a count: a whole number from 0 to Highest. Only a preset sets it.
 	Highest float64 `json:"-"`
+	// Within, unless it is nil, has the lowest and the highest value of a number. Only a preset sets it.
+	Within *[2]float64 `json:"-"`
 	// Rank makes a string a fractional index; see rank.go. Only a preset sets it.
 	Rank bool `json:"-"`
 	// Preset is the preset's definition, if an application's schema repeats the component. A value of an
@@ -85,7 +87,19 @@ func (d *Def) bounds() [2]float64 {
 	if d.Highest != 0 {
 		return [2]float64{0, min(r[1], d.Highest)}
 	}
+	if d.Within != nil {
+		return [2]float64{max(r[0], d.Within[0]), min(r[1], d.Within[1])}
+	}
 	return r
+}
+
+// Bounded returns d with a range for its number, or for its elements.
+func (d *Def) Bounded(within *[2]float64) Def {
+	bounded := *d
+	if bounded.Within = within; d.ElementDef != nil {
+		bounded.ElementDef = new(d.ElementDef.Bounded(within))
+	}
+	return bounded
 }
 
 // whole reports whether a number may have no fraction.
@@ -173,15 +187,17 @@ func (d *Def) judgeValue(v []byte, most int) (rule string) {
 	return Type
 }
 
-// judgeNumber accepts null, which is how NaN travels.
+// judgeNumber accepts null, which is how NaN travels, unless a page must not take it for 0.
 func (d *Def) judgeNumber(v []byte) (rule string) {
 	whole := d.whole()
 	switch c := v[0]; {
+	case c == 'n' && d.Within != nil && d.Within[0] > 0:
+		return Range
 	case c == 'n':
 		return ""
 	case c != '-' && (c < '0' || c > '9'):
 		return Type
-	case !whole && len(v) < len("340282346638528859811704183484516925440") && bytes.IndexByte(v, 'e') < 0 && bytes.IndexByte(v, 'E') < 0:
+	case !whole && d.Within == nil && len(v) < len("340282346638528859811704183484516925440") && bytes.IndexByte(v, 'e') < 0 && bytes.IndexByte(v, 'E') < 0:
 		return "" // most numbers need no parsing
 	}
 	n, err := strconv.ParseFloat(string(v), 64)
@@ -284,7 +300,9 @@ func (d *Def) wanted() string {
 	switch d.Type {
 	case "number":
 		if r := d.bounds(); d.whole() {
-			return fmt.Sprintf("a whole number from %.0f to %.0f", r[0], r[1])
+			return fmt.Sprintf("a whole number from %.0f to %.0f", math.Ceil(r[0]), r[1])
+		} else if d.Within != nil {
+			return fmt.Sprintf("a number from %s to %.0f", strconv.FormatFloat(r[0], 'f', -1, 64), r[1])
 		}
 		return "a number (" + d.Btype + ")"
 	case "boolean":

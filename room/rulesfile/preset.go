@@ -2,6 +2,7 @@ package rulesfile
 
 import (
 	_ "embed"
+	"strings"
 
 	"github.com/weftsync/weft/internal/rules"
 )
@@ -38,15 +39,29 @@ func (r *reader) wovenCanvas() error {
 	if err := r.addSchemaFile(wovenCanvasSchema); err != nil {
 		return err
 	}
-	// The editor counts up to this in every frame. Its own strokes have at most 256 points.
-	for _, name := range []string{"penStroke", "elbowArrow"} {
-		count := c.Schema[name].Fields["pointCount"]
-		count.Highest = 4096
-		c.Schema[name].Fields["pointCount"] = count
-	}
-	// The editor derives new ranks from those of blocks. It only compares the ranks of layers.
-	rank := c.Schema["block"].Fields["rank"]
-	rank.Rank = true
-	c.Schema["block"].Fields["rank"] = rank
+	r.guardEditorValues()
 	return nil
+}
+
+// guardEditorValues rules out the values that have the right type and still stop the editor.
+func (r *reader) guardEditorValues() {
+	guard := func(fields string, change func(*rules.Def)) {
+		for field := range strings.FieldsSeq(fields) {
+			component, name, _ := strings.Cut(field, ".")
+			def := r.Schema[component].Fields[name]
+			change(&def)
+			r.Schema[component].Fields[name] = def
+		}
+	}
+	within := func(lowest, highest float64) func(*rules.Def) {
+		return func(d *rules.Def) { *d = d.Bounded(&[2]float64{lowest, highest}) }
+	}
+	// The editor counts up to this in every frame. Its own strokes have at most 256 points.
+	guard("penStroke.pointCount elbowArrow.pointCount", func(d *rules.Def) { d.Highest = 4096 })
+	// It derives new ranks from those of blocks, and only compares the ranks of layers.
+	guard("block.rank", func(d *rules.Def) { d.Rank = true })
+	// To see whether a selection box touches a line, it walks along the line in steps of the line's thickness.
+	guard("penStroke.thickness", within(0.001, 1e9))
+	guard("block.position block.size penStroke.points", within(-1e9, 1e9))
+	guard("connector.startBlockUv connector.endBlockUv elbowArrow.points", within(-1e6, 1e6)) // in multiples of a block's size
 }

@@ -38,6 +38,11 @@ func TestSchemaKeepsThePresetsGuards(t *testing.T) {
 		{"block", "sync: ephemeral, singleton: true, fields: {parentId: {type: boolean}, position: {type: ref}}", `"position":null`, `"parentId":"a"`},
 		{"block", "fields: {rank: {type: string, maxLength: 99, default: b1}}", `"rank":"b1"`, `"rank":"b10"`},
 		{"block", "versions: [v1], fields: {rank: {type: ref}}", `"_version":null,"rank":"b1"`, `"rank":"a1"`},
+		{"penStroke", "", `"thickness":0`, `"thickness":0.5`},
+		{"penStroke", "fields: {thickness: {type: number, btype: float64}}", `"thickness":null`, `"thickness":16`},
+		{"penStroke", "fields: {points: {type: buffer, size: 9, elementDef: {type: number, btype: float64}}}", `"points":{"0":1e12}`, `"points":[-1e6,null]`},
+		{"block", "", `"size":[1,1700000000000]`, `"size":[0,null],"position":[-1e9,1e-20]`},
+		{"connector", "", `"endBlockUv":[-1e12,0]`, `"endBlockUv":[-0.2,1.5]`},
 		{"layer", "fields: {locked: {type: string}}", `"locked":"yes"`, `"locked":true`},
 		{"connector", "fields: {endBlock: {type: boolean}}", `"endBlock":true`, `"endBlock":"a"`},
 		{"text", "fields: {content: {type: string}}", `"content":"<img onerror=x>"`, `"content":"<p>x</p>"`},
@@ -86,6 +91,7 @@ func TestRepairsUseNoDefaultThatBreaksAGuard(t *testing.T) {
 	}{
 		{"penStroke", "pointCount", "number, btype: uint32, default: 4000000000", `0`, 1},
 		{"text", "content", "string, default: '<img onerror=x>'", `""`, 1},
+		{"penStroke", "thickness", "number, btype: float32", `8`, 0},
 		{"embed", "url", "string, default: 'javascript:x'", `""`, 1},
 		{"text", "content", "string, default: Hello", `"Hello"`, 0},
 	} {

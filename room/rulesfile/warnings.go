@@ -22,7 +22,7 @@ func (r *reader) warn(line int, format string, args ...any) {
 // warnIfIdle looks at the finished rules.
 func (r *reader) warnIfIdle() {
 	if len(r.Schema)+len(r.Trees)+len(r.HTML)+len(r.URLs)+len(r.Identity)+len(r.Roles) == 0 && r.MaxEntities == 0 && r.OldestBuild == 0 {
-		r.Warnings = append(r.Warnings, "the rules are empty, so they protect nothing; for the Woven Canvas editor, write extends: woven-canvas")
+		r.Warnings = append(r.Warnings, "the rules are empty or have no effect, so nothing is protected; for the Woven Canvas editor, write extends: woven-canvas")
 	}
 }
 

@@ -95,6 +95,14 @@ await test('a teacher and a student share a board', async (t) => {
     board = await rest(moved(his))
   })
 
+  await t.test('the student selects everything, and holds only his own shape', async () => {
+    await student.press('Control', 'a')
+    const held = async ({ page }: Person) => Object.entries(await page.evaluate(() => window.probe.state())).flatMap(([key, data]) => (key.endsWith('/held') && data._exists ? [idOf(key)] : []))
+    await eventually(async () => assert.deepEqual(await held(teacher), [idOf(his)]))
+    assert.ok((await held(student)).includes(idOf(hers)))
+    await student.deselect()
+  })
+
   await t.test('none of that has broken a rule', async () => assert.deepEqual(await broken(), []))
 
   await t.test("the student drags and deletes the teacher's shape, and it returns", async () => {
