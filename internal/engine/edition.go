@@ -24,6 +24,8 @@ const (
 	withRankedAnswers edition = 4 // an import keeps the record of answers, and a refused answer counts as writing nothing
 	withExactMerges   edition = 4 // answers are ranked across losses and mend more, and a recovery breaks cycles
 	withPlainWrites   edition = 4 // under rules, a client's partial creations and its deltas on objects are reworded
+	withStrictRoles   edition = 4 // a lock covers its own entity, and following a shape gives no right to an arrow's bindings
+	withRightfulHolds edition = 4 // a session has presence only on entities that it may change
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

@@ -13,7 +13,7 @@ import (
 // removes the fields by which those edits move an entity under a lock, so that only the edit is refused, and not the entity.
 func OmitLockedEdits(d *document.Document, r *rules.Logged, role *rules.Role, lost, edits protocol.ComponentPatches) {
 	var may permissions
-	may.reset(d, r, role, "")
+	may.reset(d, r, &Write{Role: role})
 	locked := map[uint64]bool{}
 	for i := range edits {
 		for _, f := range may.lockedFields(&edits[i], nil) {
