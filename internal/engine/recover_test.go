@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/rules"
 )
 
 func TestRecoverKeepsWhatWasWrittenWhole(t *testing.T) {
@@ -47,4 +48,17 @@ func TestRecoverKeepsWhatWasWrittenWhole(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRecoveryThatRemovesAFieldBreaksItsCycle(t *testing.T) {
+	original := tell(t, frames)
+	original.restore(`{"a/b":{"_exists":true,"parent":"b"},"b/b":{"_exists":true,"at":[100,100]}}`)
+	r, err := NewRecover(original.state.doc.Snapshot())
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := crashed(t, frames).under(rules.Logged{Trees: blockTree})
+	s.write(`{"b/b":{"parent":"a"}}`)
+	s.ask(r)
+	s.has(`{"a/b":{"parent":"b"},"b/b":{"parent":null,"at":[110,110]}}`)
 }

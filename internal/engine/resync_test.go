@@ -163,3 +163,24 @@ func TestRestoreDoesNotKeepALostSingletonOut(t *testing.T) {
 	s.answers("ada", `{"SINGLETON/s":{"_exists":true,"x":2}}`)
 	s.has(`{"a":{},"SINGLETON/s":{"x":2}}`)
 }
+
+// After the second loss, Bob's answer agrees with the room. Then Ada supplies her edit from the first loss.
+func TestOnlyRewrittenValuesWinAgainstAnEarlierLoss(t *testing.T) {
+	for name, c := range map[string]struct{ answer, want string }{
+		"a deletion was undone":         {`{"a":{"_exists":true,"x":0}}`, `0`},
+		"an edit was undone":            {`{"a":{"x":0}}`, `0`},
+		"the page has loaded the room":  {`{"a":{"_exists":true,"x":0},"b":{"_exists":true,"x":1}}`, `5`},
+		"the page has other components": {`{"b":{"x":1}}`, `5`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := crashed(t, `{"a":{"_exists":true,"x":0},"b":{"_exists":true,"x":0}}`)
+			s.write(`{"b":{"x":1}}`)
+			s.crash()
+			s.returns("bob", s.state.doc.Timestamp()+2, ``)
+			s.answers("bob", c.answer)
+			s.returns("ada", 2, ``)
+			s.answers("ada", `{"a":{"x":5}}`)
+			s.has(`{"a":{"x":` + c.want + `},"b":{"x":1}}`)
+		})
+	}
+}

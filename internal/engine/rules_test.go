@@ -123,3 +123,21 @@ func TestRepairCuresClients(t *testing.T) {
 		}
 	}
 }
+
+func TestClientsWriteMeansTheSameToPagesUnderRules(t *testing.T) {
+	const delta = `{"__buf":1,"len":2,"runs":[[1,[5]]]}`
+	for name, c := range map[string]struct{ patches, heard, want string }{
+		"a part of a component":      {`{"a":{"_exists":true,"x":1}}`, `[{"a":{"x":1}}]`, `{"x":1,"at":[1,2]}`},
+		"a delta in a component":     {`{"a":{"_exists":true,"x":1,"at":` + delta + `}}`, `[{"a":{"x":1,"at":{`, `{"x":1,"at":[1,5]}`},
+		"a delta in a new component": {`{"a":{"_exists":false}},{"a":{"_exists":true,"at":` + delta + `}}`, `{"a":{"_exists":true,"at":[0,5]}}]`, `{"at":[0,5]}`},
+		"a delta on an object":       {`{"a":{"at":{"0":3,"1":4}}},{"a":{"at":` + delta + `}}`, `{"a":{"at":[3,5]}}]`, `{"x":0,"at":[3,5]}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := tell(t, `{"a":{"_exists":true,"x":0,"at":[1,2]}}`).under(rules.Logged{Trees: blockTree})
+			s.returns("ada", 1, ``)
+			s.edits("ada", c.patches)
+			s.hears("", c.heard)
+			s.has(`{"a":` + c.want + `}`)
+		})
+	}
+}

@@ -3,6 +3,8 @@ package replog
 import (
 	"testing"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room"
 )
 
@@ -34,6 +36,19 @@ func TestThawed(t *testing.T) {
 		forgotten := s.Forgotten()
 		if applied != at(c.applied) || (len(forgotten) == 0) != (c.resumes == 0) || c.resumes != 0 && forgotten[0].Before < c.resumes {
 			t.Errorf("%s: at %v, with %v forgotten", name, applied, forgotten)
+		}
+	}
+}
+
+func TestThawedRoomTrustsResyncsOnlyJustAfterARollback(t *testing.T) {
+	const now = 100 * resync.TrustFor
+	for _, sameLog := range []bool{true, false} {
+		for ago, want := range map[int64]bool{resync.TrustFor / 2: true, 2 * resync.TrustFor: false} {
+			was := &Archived{Snapshot: new(room.Snapshot).Forget(now - 5), Position: ID{MS: 20}, SameLog: sameLog, Stale: true, WentBack: now - ago}
+			s, _ := Thawed(was, PartitionCheckpoint{Position: ID{MS: 50}, Lost: ID{MS: 10}}, now)
+			if got := (&resync.Pending{Saw: 1}).Trusted(document.Open(s), now); got != want {
+				t.Errorf("%d after the rollback, in the same log: %v; trusted: %v", ago, sameLog, got)
+			}
 		}
 	}
 }
