@@ -22,6 +22,7 @@ const (
 	// Release 0.5.
 	withStrictTrust   edition = 4 // a restricted client cannot make its own resync trusted
 	withRankedAnswers edition = 4 // an import keeps the record of answers, and a refused answer counts as writing nothing
+	withNarrowReverts edition = 4 // a revert hides no lost edit of another field, and records several authors
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

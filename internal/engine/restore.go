@@ -13,7 +13,11 @@ func (c *call) fromHistory() {
 	if c.Kind == AskRevert { // a revert undoes a room's deletion only if its plan has seen that deletion
 		do, revives = c.revert, revives && c.doc.Timestamp() <= c.Past.Upto
 	}
-	c.doc.Journal.SetSource(meta.Source{From: c.Past.From, Selection: c.Past.Undoes})
+	source := meta.Source{From: c.Past.From, Selection: c.Past.Undoes}
+	if !c.limits.has(withNarrowReverts) {
+		source.Authors = nil
+	}
+	c.doc.Journal.SetSource(source)
 	switch gone := !c.room.exists() || record.Deleted > c.now; {
 	case c.Past.From < record.Erased:
 		c.refuse("erased", "")
@@ -71,6 +75,9 @@ func (c *call) revert() {
 // accepted the change.
 func (c *call) replace(kind document.ChangeKind, from, to *document.Snapshot) bool {
 	patches, n := document.CountedDifference(from, to)
+	if kind == document.ChangeRevert && n.Changed > 0 && c.limits.has(withNarrowReverts) {
+		patches = undo.AsUpdates(c.doc, patches)
+	}
 	revives := c.Past != nil && c.Past.Revives && c.doc.Record().Deleted != 0
 	if revives && n == (meta.Restored{}) {
 		patches = []byte("[{}]") // any change brings a room back

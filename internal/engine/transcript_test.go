@@ -169,7 +169,7 @@ func decodeStrictly(text string, into any) (rest string) {
 
 // revert undoes a subject's changes with a plan that has not seen the last late changes.
 func (p *player) revert(subject string, late int) {
-	planner := undo.NewPlanner()
+	planner := undo.NewPlanner(nil)
 	planner.Jump(p.first, false)
 	for _, c := range p.changes[:max(0, len(p.changes)-late)] {
 		if c.State != nil {

@@ -22,6 +22,7 @@ type Config struct {
 	RefuseUnknown bool
 	OldestBuild   int
 	HTML, URLs    []Field
+	Chosen        []Field // only people change them: no editor recomputes them for an arrow
 	Identity      []Claimed
 	Warnings      []string // see [Rules.Warnings]
 	// CleanHTML returns text without what could run in a page. If there is nothing of the kind, it returns
@@ -53,6 +54,7 @@ type component struct {
 type field struct {
 	def       *Def // nil if the schema lacks it
 	html, url bool
+	chosen    bool
 }
 
 // New returns rules that are in force until they are replaced.
@@ -75,6 +77,9 @@ func New(c Config) *Rules {
 	}
 	for _, f := range c.URLs {
 		s.field(f).url = true
+	}
+	for _, f := range c.Chosen {
+		s.field(f).chosen = true
 	}
 	for _, t := range c.Trees {
 		s.component(t.Component).stored = true

@@ -13,14 +13,18 @@ import (
 	"github.com/weftsync/weft/room/history"
 )
 
-var seeds = flag.Uint64("seeds", 30, "how many random stories TestRevertsObeyTheLaws plays")
+var (
+	seeds     = flag.Uint64("seeds", 100, "how many random stories TestRevertsObeyTheLaws plays")
+	firstSeed = flag.Uint64("seed", 0, "the seed of its first story")
+)
 
 // tale is a random history with few keys and values, so that they meet often.
 type tale struct {
 	*site
 	*rand.Rand
-	now  int64
-	told []string
+	now     int64
+	told    []string
+	skipped []string // by the latest revert
 	// old has the references, as "key field entity", that were there before their entity last came or went.
 	old  map[string]bool
 	seen map[string]bool
@@ -49,22 +53,6 @@ func (doc components) references() map[string]bool {
 		}
 	}
 	return all
-}
-
-// asShown clears the references that dangle, as a page does.
-func (doc components) asShown() components {
-	for _, c := range doc {
-		if entity, _ := c["to"].(string); !doc.has(entity) {
-			c["to"] = nil
-		}
-		list, _ := c["list"].([]any)
-		for i := range list {
-			if entity, _ := list[i].(string); !doc.has(entity) {
-				list[i] = nil
-			}
-		}
-	}
-	return doc
 }
 
 func (s *tale) note(format string, args ...any) {
@@ -119,18 +107,27 @@ func (s *tale) edit(who string) {
 	s.note("%s writes %s", who, text)
 }
 
-// revert checks that a dry run gives the same answer, and that no reference breaks. It reports a change.
-func (s *tale) revert(by, whom string, from, to int64) bool {
-	r := history.Revert{Span: history.Span{From: history.Timestamp(from), To: history.Timestamp(to)}, Subject: whom, Client: by + "-tab", DryRun: true}
+// revert checks that a dry run gives the same answer, that a repetition changes nothing, and that no reference breaks.
+// It reports a change.
+func (s *tale) revert(by string, whom []string, from, to int64) bool {
+	r := history.Revert{Span: history.Span{From: history.Timestamp(from), To: history.Timestamp(to)}, Client: by + "-tab", DryRun: true}
 	ctx, before, was := history.WithSubject(s.ctx, by), s.doc().references(), s.now
-	dry := must(s.Revert(ctx, "r", r))
+	var authors []history.Author
+	for _, subject := range whom {
+		authors = append(authors, history.Author{Subject: subject})
+	}
+	dry := must(s.RevertAuthors(ctx, "r", r, authors...))
 	r.DryRun = false
-	done := must(s.Revert(ctx, "r", r))
+	done := must(s.RevertAuthors(ctx, "r", r, authors...))
+	s.skipped = done.Skipped
 	if dry.Timestamp, s.now = done.Timestamp, done.Timestamp; !reflect.DeepEqual(dry, done) {
 		s.fail("the dry run said %+v, the revert %+v", dry, done)
 	}
 	old := maps.Clone(s.old)
 	s.note("%s reverts %s from %d to %d, and skips %v", by, whom, from, to, done.Skipped)
+	if s.now = must(s.RevertAuthors(ctx, "r", r, authors...)).Timestamp; s.now != done.Timestamp {
+		s.fail("repeating the revert gives %s", s.live())
+	}
 	for reference, whole := range s.doc().references() {
 		if !whole && before[reference] && !old[reference] {
 			s.fail("the reference %s is broken", reference)
@@ -149,14 +146,14 @@ func (s *tale) restore(by string, at int64) bool {
 // undo makes a restore or a revert, and sometimes takes it back.
 func (s *tale) undo(by string, authors []string) {
 	before, at := s.live(), 1+s.Int64N(s.now)
-	changed := s.IntN(2) == 0 && s.restore(by, at) || s.revert(by, s.pick(authors...), at, s.now)
+	changed := s.IntN(2) == 0 && s.restore(by, at) || s.revert(by, []string{s.pick(authors...), s.pick(authors...)}[s.IntN(2):], at, s.now)
 	switch n := s.IntN(3); {
 	case !changed, n == 0:
 		return
 	case n == 1:
 		s.restore(by, s.now-1)
 	default:
-		s.revert(by, by, s.now, s.now)
+		s.revert(by, []string{by}, s.now, s.now)
 	}
 	if s.live() != before {
 		s.fail("taking it back does not give %s", before)
@@ -165,36 +162,24 @@ func (s *tale) undo(by string, authors []string) {
 
 func TestRevertsObeyTheLaws(t *testing.T) {
 	for seed := range *seeds {
+		seed += *firstSeed
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := &tale{site: newSite(t), Rand: rand.New(rand.NewPCG(seed, 1)), old: map[string]bool{}, seen: map[string]bool{}}
 			authors := []string{"a", "b", "c", "d"}
 			for range 1 + s.IntN(6) {
 				s.edit(s.pick(authors...))
 			}
-			// A reference that dangles now would hold a new entity with that id, if it were written again.
-			s.now = s.write("a", "%s", must(json.Marshal(s.doc().asShown())))
 			from, before := s.now+1, s.doc()
 			s.edit("a")
-			for range s.IntN(14) {
-				if s.IntN(6) == 0 {
+			for range s.IntN(24) {
+				if s.IntN(4) == 0 {
 					s.undo(s.pick("c", "d"), authors)
 				} else {
 					s.edit(s.pick("a", "b", "c"))
 				}
 			}
-			to := s.now
-			for rounds, changed := 0, true; changed; rounds++ {
-				if rounds > 12 {
-					s.fail("the reverts do not end")
-				}
-				s.Shuffle(len(authors), reflect.Swapper(authors))
-				changed = false
-				for _, author := range authors {
-					changed = s.revert("admin", author, from, to) || changed
-				}
-			}
-			if !reflect.DeepEqual(s.doc().asShown(), before.asShown()) {
-				s.fail("after all reverts from %d, the room does not have %s", from, must(json.Marshal(before)))
+			if s.revert("admin", authors, from, s.now); !reflect.DeepEqual(s.doc(), before) || len(s.skipped) > 0 {
+				s.fail("after the revert of everybody from %d, the room does not have %s", from, must(json.Marshal(before)))
 			}
 		})
 	}

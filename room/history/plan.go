@@ -11,6 +11,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/undo"
+	"github.com/weftsync/weft/internal/rules"
 )
 
 // plan is what a revert asks of its room; see [undo.Planner.Plan].
@@ -18,13 +19,16 @@ type plan struct {
 	text    []byte
 	skipped []string
 	past    engine.Past
+	absent  []Author
 }
 
 // planner replays a room's history for a revert. It reads no document before the author's first change,
 // and after a change that cannot be replayed, none before the author's next one.
 type planner struct {
 	*task
-	Revert
+	Span
+	authors  meta.Selection
+	absent   []Author // those of several authors who have made no change so far
 	outline  Outline
 	undo     *undo.Planner
 	past     engine.Past
@@ -42,10 +46,10 @@ type planner struct {
 const planCopies = 3
 
 // plan works out a revert from the history up to a moment.
-func (h *History) plan(ctx context.Context, room string, r Revert, upto Moment) (plan, error) {
+func (h *History) plan(ctx context.Context, room string, span Span, authors []Author, upto Moment) (plan, error) {
 	o, err := h.outline(ctx, room, upto)
 	if err == nil {
-		r.Span, err = o.resolve(r.Span)
+		span, err = o.resolve(span)
 	}
 	if err != nil {
 		return plan{}, err
@@ -55,8 +59,11 @@ func (h *History) plan(ctx context.Context, room string, r Revert, upto Moment) 
 		return plan{}, err
 	}
 	defer t.end()
-	p := &planner{task: t, Revert: r, outline: o, undo: undo.NewPlanner(), behind: true, past: engine.Past{From: o.Latest.Timestamp}}
-	p.unknown = map[string]meta.Touch{}
+	p := &planner{task: t, Span: span, authors: selectionOf(authors...), outline: o, behind: true, past: engine.Past{From: o.Latest.Timestamp}}
+	p.undo, p.unknown = undo.NewPlanner(rules.Current(h.config.Rooms.Rules)), map[string]meta.Touch{}
+	if len(authors) > 1 {
+		p.absent = slices.Clone(authors)
+	}
 	if !o.unstored {
 		err = p.scan(ctx, upto)
 	}
@@ -71,7 +78,7 @@ func (h *History) plan(ctx context.Context, room string, r Revert, upto Moment) 
 	}
 	p.past.Upto = p.undo.Timestamp()
 	text, skipped := p.undo.Plan()
-	return plan{text, slices.AppendSeq(skipped, maps.Keys(p.unknown)), p.past}, nil
+	return plan{text, slices.AppendSeq(skipped, maps.Keys(p.unknown)), p.past, p.absent}, nil
 }
 
 // scan takes the changes from the span's beginning on.
@@ -122,12 +129,16 @@ func (p *planner) reaches(ctx context.Context, s Stretch) error {
 }
 
 // selects reports whether a change is to be undone.
-func (r *Revert) selects(c *Change) bool {
+func (p *planner) selects(c *Change) bool {
 	switch c.Kind {
 	case document.ChangeErase, KindGap:
 		return false
 	}
-	return r.Has(c) && (r.Subject == "" || c.By(r.Subject)) && (r.Author == "" || c.Client == r.Author)
+	return p.Has(c) && p.authors.Names(authorOf(c))
+}
+
+func authorOf(c *Change) meta.Author {
+	return meta.Author{Subject: c.Subject, User: c.User, Client: c.Client}
 }
 
 // take takes the first of a list of changes.
@@ -170,10 +181,11 @@ func (p *planner) note(c *Change, authors bool) {
 		p.deletion, p.past.Revives = c, authors && !p.behind
 	}
 	if authors && !p.begun {
-		p.begun, p.past.From = true, c.Timestamp
+		p.begun, p.past.From, p.past.Undoes = true, c.Timestamp, p.authors
 	}
 	if authors {
-		p.past.Undoes = meta.Selection{Subject: p.Subject, Client: p.Author, Last: c.Timestamp, Redoes: undoes || p.past.Undoes.Redoes}
+		p.absent = slices.DeleteFunc(p.absent, func(a Author) bool { return selectionOf(a).Names(authorOf(c)) })
+		p.past.Undoes.Last, p.past.Undoes.Redoes = c.Timestamp, undoes || p.past.Undoes.Redoes
 	}
 }
 
@@ -231,6 +243,10 @@ func (p *planner) reach(ctx context.Context, s *Snapshot, authors bool) error {
 func (p *planner) grow(ctx context.Context) error {
 	document, earlier := p.undo.Size()
 	if earlier > p.config.MaxDocumentBytes {
+		p.undo.Shrink()
+		_, earlier = p.undo.Size()
+	}
+	if earlier/2 > p.config.MaxDocumentBytes { // enough for a full room that was emptied, and then filled with deletions
 		return engine.ErrTooLarge
 	}
 	if size := document + earlier; size > p.afforded {

@@ -1,7 +1,6 @@
 package roomhttp
 
 import (
-	"cmp"
 	"net/http"
 	"time"
 
@@ -35,7 +34,7 @@ func (a *api) historyOperations() []operation {
 		},
 		{
 			method: "POST", path: "/v1/rooms/{room}/revert", id: "revertChanges", scope: RoomsWrite,
-			does:   "Undoes what one author did in a span, as one new change, and keeps every later change by others.",
+			does:   "Undoes what one author or several did in a span, as one new change, and keeps every later change by others.",
 			params: conditionHeaders,
 			takes:  asJSON(Revert{}),
 			status: http.StatusOK, gives: asJSON(Reverted{}),
@@ -91,6 +90,14 @@ type Revert struct {
 	Subject  string `json:"subject,omitempty" doc:"The author's token subject or API key, or the subject on whose behalf a backend has acted."`
 	ClientID string `json:"clientId,omitempty" doc:"The author's client. With subject, both must match."`
 	DryRun   bool   `json:"dryRun,omitempty" doc:"Only count what would change."`
+
+	Authors *[]Author `json:"authors,omitempty" nullable:"false" minItems:"1" maxItems:"1000" doc:"Several authors, instead of subject and clientId. Naming all authors since a moment gives the state at that moment, singletons aside."`
+}
+
+// Author is one of the authors of a [Revert].
+type Author struct {
+	Subject  string `json:"subject,omitempty" doc:"The author's token subject or API key, or the subject on whose behalf a backend has acted."`
+	ClientID string `json:"clientId,omitempty" doc:"The author's client. With subject, both must match."`
 }
 
 // Reverted is the outcome of a revert.
@@ -189,28 +196,60 @@ func unlessEmpty(s string) *string {
 	return &s
 }
 
+// revertBody is a [Revert] in which ids may be numbers too.
+type revertBody struct {
+	Revert
+	Subject  jsonid.ID `json:"subject"`
+	ClientID jsonid.ID `json:"clientId"`
+	Authors  []struct {
+		Subject  jsonid.ID `json:"subject"`
+		ClientID jsonid.ID `json:"clientId"`
+	} `json:"authors"`
+}
+
+// maxAuthors bounds the authors of a revert, and maxSearched those for whom the history is searched for near names.
+const maxAuthors, maxSearched = 1000, 10
+
+func (b *revertBody) authors() (all []history.Author, err error) {
+	switch single := b.Subject != "" || b.ClientID != ""; {
+	case single && len(b.Authors) > 0:
+		return nil, problem(http.StatusBadRequest, "authors cannot be combined with subject or clientId; put every author into authors")
+	case single:
+		return []history.Author{{Subject: string(b.Subject), Client: string(b.ClientID)}}, nil
+	case len(b.Authors) == 0:
+		return nil, problem(http.StatusBadRequest, "subject or clientId is missing, or authors for several: whose changes to undo; GET the room's history to see the authors")
+	case len(b.Authors) > maxAuthors:
+		return nil, problem(http.StatusBadRequest, "authors may have %d items; to undo everybody's changes, restore the room", maxAuthors)
+	}
+	for i, a := range b.Authors {
+		if a.Subject == "" && a.ClientID == "" {
+			return nil, problem(http.StatusBadRequest, "/authors/%d names nobody; give it a subject or a clientId", i)
+		}
+		all = append(all, history.Author{Subject: string(a.Subject), Client: string(a.ClientID)})
+	}
+	return all, nil
+}
+
 func (a *api) revertChanges(x *exchange) error {
 	text, free, err := a.bodies.read(x, smallBody)
 	defer free()
 	if err != nil {
 		return err
 	}
-	var body struct {
-		Revert
-		Subject  jsonid.ID `json:"subject"`
-		ClientID jsonid.ID `json:"clientId"`
-	}
+	var body revertBody
 	if err := decodeStrictly(text, &body); err != nil {
 		return err
 	}
-	r := history.Revert{Subject: string(body.Subject), Author: string(body.ClientID), DryRun: body.DryRun}
+	r := history.Revert{DryRun: body.DryRun}
 	switch r.Span, err = spanOf(body.From, body.To); {
 	case err != nil:
 		return err
 	case r.From.IsZero():
 		return problem(http.StatusBadRequest, "from is missing: the timestamp or the time from which to undo changes")
-	case cmp.Or(r.Subject, r.Author) == "":
-		return problem(http.StatusBadRequest, "subject or clientId is missing: whose changes to undo; GET the room's history to see the authors")
+	}
+	authors, err := body.authors()
+	if err != nil {
+		return err
 	}
 	h, err := a.history()
 	if err != nil {
@@ -221,7 +260,7 @@ func (a *api) revertChanges(x *exchange) error {
 	var done history.Reverted
 	err = a.conditionally(x, func(must *int64) (err error) {
 		r.If = must
-		done, err = h.Revert(x.r.Context(), x.room, r)
+		done, err = h.RevertAuthors(x.r.Context(), x.room, r, authors...)
 		return err
 	})
 	if err != nil {
@@ -229,10 +268,15 @@ func (a *api) revertChanges(x *exchange) error {
 	}
 	x.w.Header().Set("ETag", etag(done.Timestamp))
 	shown := Reverted{x.shownRestored(done.Restored), append([]string{}, done.Skipped...)}
-	if done.Created+done.Changed+done.Deleted+len(done.Skipped) == 0 {
-		if all := x.unmatched(h, history.Query{Span: r.Span, Subject: r.Subject, Client: r.Author}); all != nil {
-			shown.Unmatched = &all
-		}
+	if len(authors) == 1 && done.Created+done.Changed+done.Deleted+len(done.Skipped) == 0 {
+		done.Absent = authors
+	}
+	var unmatched []Unmatched
+	for _, author := range done.Absent[:min(len(done.Absent), maxSearched)] {
+		unmatched = append(unmatched, x.unmatched(h, history.Query{Span: r.Span, Subject: author.Subject, Client: author.Client})...)
+	}
+	if unmatched != nil {
+		shown.Unmatched = &unmatched
 	}
 	return x.send(http.StatusOK, shown)
 }

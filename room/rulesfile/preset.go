@@ -2,6 +2,7 @@ package rulesfile
 
 import (
 	_ "embed"
+	"slices"
 
 	"github.com/weftsync/weft/internal/rules"
 )
@@ -18,6 +19,13 @@ var wovenCanvasSchema []byte
 // wovenCanvasEntities leaves 200 of the 5000 slots of the editor's world free. Each person in the room takes
 // one, as does each of the page's own handles, pointers and commands, and a new shape until it is refused.
 const wovenCanvasEntities = 4800
+
+// wovenCanvasGeometry has the fields of an arrow that the editor recomputes by itself.
+var wovenCanvasGeometry = map[string][]string{
+	"block":      {"position", "size"},
+	"arcArrow":   {"value", "trimStart", "trimEnd"},
+	"elbowArrow": {"points", "pointCount", "trimStart", "trimEnd"},
+}
 
 func (r *reader) wovenCanvas() error {
 	c := &r.Config
@@ -36,6 +44,13 @@ func (r *reader) wovenCanvas() error {
 	c.Follows = []rules.Spot{spot("connector", "startBlock"), spot("connector", "endBlock")}
 	if err := r.addSchemaFile(wovenCanvasSchema); err != nil {
 		return err
+	}
+	for component, described := range c.Schema {
+		for name := range described.Fields {
+			if !slices.Contains(wovenCanvasGeometry[component], name) {
+				c.Chosen = append(c.Chosen, rules.Field{Component: component, Name: name})
+			}
+		}
 	}
 	// The editor counts up to this in every frame. Its own strokes have at most 256 points.
 	for _, name := range []string{"penStroke", "elbowArrow"} {

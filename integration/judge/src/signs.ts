@@ -77,12 +77,6 @@ export function deletionConfirmed({ key, field, expected, unchanged, returned, t
   return Boolean(mode.roles && field === '_exists' && expected && unchanged && timeline.moments.some(confirms))
 }
 
-/** Since the loss, a revert has changed another field of the component. */
-export function revertedSinceLoss({ key, field, unchanged, returned, timeline }: RoomFinding): boolean {
-  const since = timeline.moments.slice(returned?.held?.index ?? Infinity)
-  return unchanged && field !== '_exists' && since.some(({ kind, lost, view, parent }) => kind === 'revert' && !lost && !equal(view[key], parent?.view[key]))
-}
-
 /** The page has put a lost entity on a locked layer while it was offline, so its answer would create the entity there. */
 export function suppliedIntoLock({ key, field, expected, unchanged, returned, before, mode }: RoomFinding): boolean {
   const layer = returned?.pending[`${idOf(key)}/Place`]?.to

@@ -5,7 +5,6 @@
 // must fail without the entry. An entry that tests no finding is used by name, in the move that it concerns.
 import { blankBoard, boardKey } from './app'
 import type { Page } from './browser/page'
-import type { RevertContext, RevertFinding } from './oracle/revert'
 import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import * as signs from './signs'
@@ -20,9 +19,6 @@ export interface Findings {
   cycle: Page
   /** An entity has the wrong author. */
   author: { resent: boolean; actual?: string }
-  revert: RevertFinding
-  /** Reverting everybody has not given the state before. */
-  revertAll: RevertContext
 }
 
 export type Allowance = { [K in keyof Findings]?: (finding: Findings[K]) => unknown } & {
@@ -139,10 +135,6 @@ export const table = {
     fault: 'If a page has put a lost entity on a locked layer offline, and its role applies to its answer, the whole entity is refused and not only that edit.',
     room: signs.suppliedIntoLock,
   },
-  'revert-hides-loss': {
-    fault: 'A revert writes each component whole, so a page can no longer supply a lost value of a field that the revert has not changed.',
-    room: signs.revertedSinceLoss,
-  },
   'refused-new-field-resent': {
     fault: "If the room has no value for a refused field, the correction resets the screen but not the page's stored copy. After a loss, the page may supply the refused value.",
     room: signs.suppliedRefusedNewField,
@@ -178,17 +170,5 @@ export const table = {
   'update-in-place-of-whole': {
     fault: 'A page that has edited a component offline gets its creation as an update, and so cannot supply that creation after a loss.',
     room: ({ key, field, expected, answer }) => field === '_exists' && expected && answer?.[key] && !('_exists' in answer[key]),
-  },
-  'revert-over-undone-work': {
-    fault: 'A revert may end with another earlier value, and list nothing, if work has been undone since its span began.',
-    revert: ({ undoneWork, changes, invented }) => undoneWork && changes >= 2 && !invented,
-  },
-  'revert-mixes-versions': {
-    fault: "A revert over undone work may take a component's version from one state and its values from another, so that pages migrate those values again.",
-    revert: ({ undoneWork, migratedWrongly }) => undoneWork && migratedWrongly,
-  },
-  'revert-all-incomplete': {
-    fault: 'Reverting every author of a span may not give the state before it, if the span has undone work or has written links.',
-    revertAll: ({ undoneWork, linked, changes }) => (undoneWork || linked) && changes >= 2,
   },
 } satisfies Record<string, Allowance>

@@ -1,6 +1,9 @@
 package meta
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Restored is the outcome of a restore. It counts components.
 type Restored struct {
@@ -66,6 +69,16 @@ type Selection struct {
 	Client  string `json:"client,omitempty"`
 	Last    int64  `json:"last,omitempty"`   // the timestamp of the last of them
 	Redoes  bool   `json:"redoes,omitempty"` // one of them is a restore or a revert
+	// Authors takes the place of Subject and Client if there are several authors. The pointer keeps a Selection comparable.
+	Authors *[]Selection `json:"authors,omitempty"`
+}
+
+// Names reports whether an author is among those of the selection.
+func (s Selection) Names(by Author) bool {
+	if s.Authors != nil {
+		return slices.ContainsFunc(*s.Authors, func(one Selection) bool { return one.Names(by) })
+	}
+	return (s.Subject == "" || s.Subject == by.Subject || s.Subject == by.User) && (s.Client == "" || s.Client == by.Client)
 }
 
 // Source says where in the history a restore or a revert took its values from. A later revert needs that: if a

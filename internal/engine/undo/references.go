@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
 )
@@ -26,154 +27,110 @@ func references(v value.Value, at fieldRef) iter.Seq[string] {
 	}
 }
 
-// pinReferences raises pins until no reference would break.
-func (p *plan) pinReferences(names []string) {
-	for _, name := range names {
-		for at, when := range p.entities[name].referrers {
-			if e := p.entities[patch.GroupOf(at.key)]; e != nil && e.existence[at.key] != nil {
-				continue // the referrer is tracked, so settle checks it
-			}
-			if slices.Contains(slices.Collect(references(p.valueOf(p.doc.Live([]byte(at.key)), at.field), at)), name) {
-				p.keep(name, when)
-			}
-		}
-	}
-	p.settle(names, false) // first find the entities that stay, because references to them can be restored
-	p.settle(names, true)
+// settling raises pins until no reference breaks and no versions mix. Pins only rise, so that ends.
+type settling struct {
+	*Planner
+	queue      []*component             // to be checked
+	dependents map[*entity][]*component // to be checked again when a pin of the entity rises
 }
 
-// settle checks the references of the given entities, and again those of any entity whose pins rise. With
-// restored, it also checks the references that the revert would restore.
-func (p *plan) settle(names []string, restored bool) {
-	for p.queue = slices.Clone(names); len(p.queue) > 0; {
-		e := p.entities[p.queue[0]]
-		p.queue = p.queue[1:]
-		for _, key := range patch.SortedKeys(e.existence) {
-			inc, deletion := p.incarnationAfter(key)
-			for _, field := range inc.names() {
-				if p.keepTargets(inc, fieldRef{key, field}); restored {
-					p.pinDangling(e, inc, deletion, fieldRef{key, field})
-				}
+func (u *Planner) settle(all []*component) {
+	s := settling{Planner: u, dependents: map[*entity][]*component{}}
+	for _, givesUp := range [...]bool{false, true} { // first find the entities that stay, because references to them can come back
+		for s.queue = slices.Clone(all); len(s.queue) > 0; s.queue = s.queue[1:] {
+			if c := s.queue[0]; c.lives() && !s.raise(c, u.versionPin(c)) {
+				s.checkReferences(c, givesUp)
 			}
 		}
 	}
 }
 
-func (p *plan) raise(key string, pin int64) {
-	if name := patch.GroupOf(key); pin > p.pins[key] {
-		p.pins[key], p.queue = pin, append(append(p.queue, name), patch.SortedKeys(p.dependents[name])...)
+func (s *settling) raise(c *component, pin int64) bool {
+	if pin <= c.pin {
+		return false
+	}
+	c.pin, s.queue = pin, append(append(s.queue, c), s.dependents[c.entity]...)
+	delete(s.dependents, c.entity)
+	return true
+}
+
+func (s *settling) checkReferences(c *component, givesUp bool) {
+	for _, field := range c.names() {
+		r := s.resultOf(c, field)
+		for name := range references(r.value, fieldRef{c.key, field}) {
+			target := s.entities[name]
+			if target == nil {
+				continue
+			}
+			s.dependents[target] = append(s.dependents[target], c)
+			if r.origin.first > 0 && (!r.origin.by.selected || !patch.IsSingleton(c.key)) {
+				s.keep(target, r.origin)
+			}
+			if givesUp && target.fateAfter(r.undone) == deleted {
+				s.giveUp(c, r.undone)
+				return
+			}
+		}
 	}
 }
 
-// keep pins, at a timestamp, the components of an entity that selected changes have created. If the revert would
-// still delete the entity, keep pins those components as they are now.
-func (p *plan) keep(name string, timestamp int64) {
-	for _, pin := range [...]int64{timestamp, pinAll} {
-		for key, h := range p.entities[name].existence {
-			if h.createdBySelected() {
-				p.raise(key, pin)
+// keep pins the new components of an entity as they were when a reference to it was written.
+func (s *settling) keep(target *entity, reference *write) {
+	if !reference.by.selected && !target.existence.at(reference.last).isSet() {
+		return
+	}
+	for _, pin := range [...]int64{reference.last, pinAll} {
+		if reference.by.selected && target.survives() {
+			return
+		}
+		for _, key := range patch.SortedKeys(target.components) {
+			if c := target.components[key]; c.isNew() {
+				s.raise(c, pin)
 			}
 		}
-		if p.liveCount[name] == 0 || p.survives(name) {
+		if target.live == 0 || target.survives() {
 			return
 		}
 	}
 }
 
-// keepTargets keeps the entities that a field refers to after the revert, unless the reference is older than the
-// selected work.
-func (p *plan) keepTargets(inc *incarnation, at fieldRef) {
-	v, _ := p.wanted(inc, at)
-	selected := p.entities[patch.GroupOf(at.key)].existence[at.key].createdBySelected()
-	if h := inc.fields[at.field]; h != nil {
-		rest, _ := h.top().without(p.pins[at.key])
-		selected = rest.selectedAfter(0) != nil || selected && rest.by == unknownChange
+// giveUp keeps a write that has removed a reference. The component's other fields stay too, because a position only
+// makes sense with its parent. If the write is a deletion, the rest of the entity stays deleted.
+func (s *settling) giveUp(c *component, w *write) {
+	if s.raise(c, w.last); c.lives() {
+		return
 	}
-	for name := range references(v, at) {
-		if e := p.entities[name]; e != nil {
-			if when, foreign := e.referrers[at]; foreign || selected && !patch.IsSingleton(at.key) {
-				p.keep(name, when)
-			}
+	for _, key := range patch.SortedKeys(c.entity.components) {
+		if other := c.entity.components[key]; !other.existence.isSet() {
+			s.raise(other, w.last)
 		}
 	}
 }
 
-// restoredTargets returns the undone write that had overwritten a field's wanted value, and the entities in that
-// value which existed at the time. The write is nil if the revert does not change the field.
-func (p *plan) restoredTargets(inc *incarnation, deletion *revision, at fieldRef) (w *revision, targets []string) {
-	v, w := p.wanted(inc, at)
-	if w == nil {
-		w = deletion
-	}
-	for name := range references(v, at) {
-		if w != nil && slices.Contains(w.targets, name) {
-			targets = append(targets, name)
-		}
-	}
-	return w, targets
-}
+// fate says why the target of a reference that comes back is missing.
+type fate int
 
-// pinDangling pins a field that would get back a reference to an entity which others have deleted since. The
-// component's other fields of the same write stay too, because a position only makes sense with its parent.
-func (p *plan) pinDangling(e *trackedEntity, inc *incarnation, deletion *revision, at fieldRef) {
-	w, targets := p.restoredTargets(inc, deletion, at)
-	for _, name := range targets {
-		switch {
-		case p.survives(name):
-			if p.dependents[name] == nil {
-				p.dependents[name] = map[string]bool{}
-			}
-			p.dependents[name][patch.GroupOf(at.key)] = true
-		case p.liveCount[name] > 0, p.reverted[name] != nil: // this revert or an earlier revert removes the target, not a foreign deletion
-		case w != deletion:
-			p.raise(at.key, w.last)
-		default:
-			for key, h := range e.existence {
-				if h.top().incarnation == nil {
-					p.raise(key, w.last)
-				}
-			}
-			p.raise(at.key, w.last)
-		}
-	}
-}
+const (
+	intact   fate = iota // the target is there, or the reference has dangled before
+	deleted              // the reference does not come back
+	reverted             // an earlier revert has undone the target's creation, so the reference becomes null
+)
 
-// finalValue is the wanted value with null for the references that no pin can save: references to an entity whose
-// creation was reverted earlier, and references from a singleton to an entity that this revert deletes.
-func (p *plan) finalValue(inc *incarnation, deletion *revision, at fieldRef) value.Value {
-	v, _ := p.wanted(inc, at)
-	_, targets := p.restoredTargets(inc, deletion, at)
-	for _, name := range targets {
-		if by := p.reverted[name]; by != nil && (by.source == nil || !by.source.Redoes) && !p.survives(name) {
-			v = v.WithoutReference(name)
-		}
+// fateAfter returns the entity's fate since the write that has removed a reference to it, which may be nil.
+func (e *entity) fateAfter(w *write) fate {
+	if w == nil || !e.existence.at(w.first-1).isSet() || e.survives() {
+		return intact
 	}
-	if !patch.IsSingleton(at.key) {
-		return v
+	rest, _ := e.existence.without(0)
+	removal := rest.origin()
+	switch {
+	case rest.isSet():
+		return deleted
+	case rest.first < w.first:
+		return intact
+	case removal.first < w.first && rest.by.kind == document.ChangeRevert,
+		removal.by.kind == document.ChangeRevert && (removal.by.source == nil || !removal.by.source.Redoes):
+		return reverted
 	}
-	if v.IsZero() {
-		v = p.valueOf(inc.component, at.field)
-	}
-	for name := range references(v, at) {
-		if p.liveCount[name] > 0 && !p.survives(name) {
-			v = v.WithoutReference(name)
-		}
-	}
-	return v
-}
-
-// survives reports whether an entity has a component after the revert.
-func (p *plan) survives(name string) bool {
-	n := p.liveCount[name]
-	if e := p.entities[name]; e != nil {
-		for key, h := range e.existence {
-			if inc, _ := p.incarnationAfter(key); inc != nil {
-				return true
-			}
-			if h.top().incarnation != nil {
-				n--
-			}
-		}
-	}
-	return n > 0
+	return deleted
 }

@@ -24,7 +24,7 @@ func TestWhatARevertOfBobKeeps(t *testing.T) {
 		"a linked entity":   {[]string{"bob" + note, "ada" + arrow}, "", `"a/b"`},
 	} {
 		for _, late := range []bool{false, true} { // whether Ada's last change comes after the plan
-			d, planner := document.New(), NewPlanner()
+			d, planner := document.New(), NewPlanner(nil)
 			for i, line := range c.history {
 				change := &document.Change{Before: int64(i), Timestamp: int64(i + 1), Kind: document.ChangeEdit, Subject: line[:3], Patches: []byte("[" + line[3:] + "]")}
 				enginetest.Compare(t, name, d.Replay(change), nil)

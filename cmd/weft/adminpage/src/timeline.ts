@@ -6,7 +6,7 @@ import { labelOf, whoOf } from './kinds'
 import { Losses } from './losses'
 import { button, byId, clock, counted, when } from './parts'
 import { chosenSpan } from './span'
-import { offer, restoreAll, restoreDeleted, revert, type Way } from './undo'
+import { offer, restoreAll, restoreDeleted, revert, revertSeveral, type Way } from './undo'
 
 /** One load stops after this many items or requests; pages may be short. */
 const itemsAtOnce = 1000
@@ -112,7 +112,10 @@ export class Timeline {
     const { from, to, author } = chosenSpan()
     if (!from) return
     const restores: [Way, Way] = [restoreDeleted({ at: from }), restoreAll({ at: from })]
-    this.offer([`Go back to ${when(from)}`], author ? [revert(author, from, to, to ? `from then until ${when(to)}` : 'since then'), ...restores] : restores)
+    const which = to ? `from then until ${when(to)}` : 'since then'
+    const authors = new Map(this.items.flatMap((item) => authorsOf(item).slice(0, 1)).map((one) => [JSON.stringify(one), one]))
+    const several = authors.size > 1 ? [revertSeveral([...authors.values()], from, to, which)] : []
+    this.offer([`Go back to ${when(from)}`], author ? [revert(author, from, to, which), ...restores] : [...restores, ...several])
   }
 
   draw(): void {

@@ -8,10 +8,16 @@ export interface Way {
   body: object
   label: Child[]
   effect: string
+  /** The authors among whom to choose. */
+  authors?: Author[]
 }
 
 export function revert(author: Author, from: Moment, to: Moment | undefined, which: string): Way {
   return { route: 'revert', body: { ...author, from, to }, label: ['Revert what ', isolated(nameOf(author)), ` did ${which}`], effect: 'Later changes by others stay.' }
+}
+
+export function revertSeveral(authors: Author[], from: Moment, to: Moment | undefined, which: string): Way {
+  return { route: 'revert', body: { from, to }, authors, label: [`Revert what several authors did ${which}`], effect: 'Later changes by others stay.' }
 }
 
 export type Target = { at: Moment } | { version: string }
@@ -32,10 +38,18 @@ const go = byId<HTMLButtonElement>('undo-go')
 
 /** Offers the ways, with the first one chosen. done gets a sentence about the outcome. */
 export function offer(room: Room, title: Child[], ways: [Way, ...Way[]], done: (sentence: string) => void): void {
-  const choices = ways.map((way, at) => {
+  const choices = ways.flatMap((way, at) => {
     const radio = Object.assign(h('input'), { type: 'radio', name: 'way', checked: at === 0 })
-    radio.addEventListener('change', () => void rehearse(room, way, done))
-    return h('label', '', radio, h('span', '', ...way.label, h('span', 'quiet small', way.effect)))
+    const boxes = (way.authors ?? []).map((author) => ({ author, box: Object.assign(h('input'), { type: 'checkbox', checked: true }) }))
+    const choose = () => {
+      const ticked = boxes.filter(({ box }) => box.checked)
+      for (const { box } of boxes) box.disabled = box.checked && ticked.length === 1 // a revert needs an author
+      radio.checked = true
+      void rehearse(room, way.authors ? { ...way, body: { ...way.body, authors: ticked.map(({ author }) => author) } } : way, done)
+    }
+    for (const input of [radio, ...boxes.map(({ box }) => box)]) input.addEventListener('change', choose)
+    const label = h('label', '', radio, h('span', '', ...way.label, h('span', 'quiet small', way.effect)))
+    return [label, ...boxes.map(({ author, box }) => h('label', 'author', box, isolated(nameOf(author))))]
   })
   set(byId('undo-title'), ...title)
   byId('undo-ways').replaceChildren(...choices)

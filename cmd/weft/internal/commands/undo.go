@@ -47,41 +47,60 @@ func stateTaken(at roomhttp.Point) string {
 
 func (p program) revert() cli.Command {
 	var (
-		r               remote
-		since, until    moment
-		subject, author string
-		dryRun          bool
+		r                 remote
+		since, until      moment
+		subjects, clients []string
+		dryRun            bool
 	)
 	own := []*settings.Setting{
-		{Name: "subject", FlagOnly: true, Kind: words(&subject, "SUBJECT"), Usage: "the token subject or API key whose changes to undo, with those made on its behalf"},
-		{Name: "client", FlagOnly: true, Kind: words(&author, "CLIENT"), Usage: "the client whose changes to undo; with subject, both must match"},
+		{Name: "subject", FlagOnly: true, Kind: settings.Repeated(&subjects, "SUBJECT"), Usage: "the token subject or API key whose changes to undo, with those made on its behalf; repeat it for more"},
+		{Name: "client", FlagOnly: true, Kind: settings.Repeated(&clients, "CLIENT"), Usage: "the client whose changes to undo; repeat it for more; with one subject, both must match"},
 		since.setting("since", "the first moment whose change is undone: "+momentForms),
 		until.setting("until", "the last one, instead of now"),
 		dryRunSwitch(&dryRun),
 		r.onBehalfOf(),
 	}
-	return p.remote("revert", "ROOM", "undo one author's changes, and keep those that others have made since", own, &r, func(ctx context.Context, args []string) error {
+	return p.remote("revert", "ROOM", "undo the changes of one author or several, and keep those that others have made since", own, &r, func(ctx context.Context, args []string) error {
 		switch err := noneEmpty(own); {
 		case err != nil:
 			return err
-		case subject == "" && author == "":
+		case len(subjects)+len(clients) == 0:
 			return settings.Misused("an author is required: --subject SUBJECT or --client CLIENT, as weft history lists them")
+		case len(subjects) > 0 && len(clients) > 0 && len(subjects)+len(clients) > 2:
+			return settings.Misused("name several authors either all with --subject or all with --client; together, the two flags mean one client of one subject")
 		case since.typed == "":
 			return settings.Wrong("since", "is required, as in --since 1h")
 		}
-		since.widenToItem(ctx, &r, args[0], queryOf("subject", subject, "clientId", author))
+		body, who := revertOf(subjects, clients)
+		since.widenToItem(ctx, &r, args[0], queryOf("subject", body.Subject, "clientId", body.ClientID))
 		p.sayHowRead(r.asJSON, since, until)
-		body := roomhttp.Revert{From: roomhttp.Moment(since.String()), To: roomhttp.Moment(until.String()), Subject: subject, ClientID: author, DryRun: dryRun}
+		body.From, body.To, body.DryRun = roomhttp.Moment(since.String()), roomhttp.Moment(until.String()), dryRun
 		var done roomhttp.Reverted
 		return p.askHistory(ctx, &r, post(client.Path("rooms", args[0], "revert"), body), &done, func() error {
-			who := "subject " + printable(subject)
-			if subject == "" {
-				who = "client " + printable(author)
-			}
 			changes := "the changes by " + who + " in room " + printable(args[0])
 			return p.sayUndone(ctx, &r, args[0], done, dryRun, changes+" would be reverted", changes+" are reverted")
 		})
 	})
+}
+
+// revertOf returns a request that names the authors, and a phrase for them. A single author is named in the way that
+// servers of every version know.
+func revertOf(subjects, clients []string) (body roomhttp.Revert, who string) {
+	if len(subjects) == 1 {
+		return roomhttp.Revert{Subject: subjects[0], ClientID: strings.Join(clients, "")}, "subject " + printable(subjects[0])
+	}
+	if len(clients) == 1 {
+		return roomhttp.Revert{ClientID: clients[0]}, "client " + printable(clients[0])
+	}
+	var authors []roomhttp.Author
+	var names []string
+	for _, subject := range subjects {
+		authors, names = append(authors, roomhttp.Author{Subject: subject}), append(names, "subject "+printable(subject))
+	}
+	for _, id := range clients {
+		authors, names = append(authors, roomhttp.Author{ClientID: id}), append(names, "client "+printable(id))
+	}
+	return roomhttp.Revert{Authors: &authors}, strings.Join(names, ", ")
 }
 
 // maxSkippedShown is how many skipped keys are printed without --json.

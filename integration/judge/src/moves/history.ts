@@ -53,49 +53,36 @@ export const restoreDeletedRoom = move('the backend deletes the room and restore
   return recreate(story, moment.view, () => story.backend.undo('restore', request))
 })
 
-/** Reverts an author's changes after `start` and up to `end`, and reports whether anything has changed. */
-async function revertSpan(story: Story, author: string, start: Moment, end: Moment): Promise<boolean> {
-  const { oracle, allowances, now } = story
+/** Reverts the changes of some authors after `start` and up to `end`, in one call. */
+async function revertSpan(story: Story, authors: string[], start: Moment, end: Moment): Promise<void> {
+  const { oracle, now } = story
   const moments = oracle.timeline.revertible().filter(({ index }) => index >= start.index)
   need(story.mode.archive && moments[0] === start, 'the history need not have that span')
-  const authors = [backendClient, 'Script', ...story.pages.map(({ name }) => name)]
-  need(authors.includes(author), `the authors are ${authors.join(', ')}`)
+  const known = [backendClient, 'Script', ...story.pages.map(({ name }) => name)]
+  need(authors.length > 0 && authors.every((author) => known.includes(author)), `the authors are ${known.join(', ')}`)
   need(start.snapshot.timestamp < end.snapshot.timestamp, 'the span is empty')
   // Under roles, scripts write with the subjects of the pages.
-  const byClient = author === backendClient || (!story.mode.roles && story.line % 2 === 0)
+  const named = authors.map((author) => (author === backendClient || (!story.mode.roles && story.line % 2 === 0) ? { clientId: author.toLowerCase() } : { subject: author }))
   const span = { from: start.snapshot.timestamp + 1, to: end === now ? undefined : end.snapshot.timestamp }
-  const { skipped = [], repairs = [] } = await undoing(story, 'revert', { ...span, ...(byClient ? { clientId: author.toLowerCase() } : { subject: author }) })
+  const { skipped = [], repairs = [] } = await undoing(story, 'revert', { ...span, ...(named.length > 1 ? { authors: named } : named[0]) })
 
-  const revert = new Revert(moments, (moment) => moment.author === author && moment.index <= end.index)
+  const revert = new Revert(moments, ({ author, index }) => authors.includes(author!) && index <= end.index)
   await oracle.changed('revert', (model, { state }) => {
     const after = viewOf(state)
-    for (const fault of revert.faults(after, skipped, repairs.map(({ key }) => key))) allowances.excuse('revert', ...fault)
+    const [fault] = revert.faults(after, skipped, repairs.map(({ key }) => key))
+    if (fault) throw new Failure('a revert is right', fault)
     model.rewrite(differences(after, now.view).map(({ key }) => key), after)
   })
-  return story.now.snapshot.timestamp !== now.snapshot.timestamp
 }
 
-export const revert = move('the backend reverts {word} after line {moment} and up to line {moment}', revertSpan)
+export const revert = move('the backend reverts {words} after line {moment} and up to line {moment}', revertSpan)
 
-/** More rounds than any span needs: each undoes at least the latest change that is left. */
-const mostRounds = 40
-
-/** Reverting every author of a span, until nothing changes, gives the state before it. Singletons lose no field. */
-export const revertEverybody = move('the backend reverts {words} after line {moment}, until nothing changes', async (story, authors, start) => {
-  const end = story.now
-  const span = story.oracle.timeline.moments.slice(start.index)
-  need(span.slice(1).every(({ author }) => !author || authors.includes(author)), 'the span has other authors too')
-  for (let round = 0, changed = true; changed; round++) {
-    if (round === mostRounds) throw new Failure('reverts end', 'the reverts never end')
-    changed = false
-    for (const author of authors) {
-      changed = (await revertSpan(story, author, start, end)) || changed
-      await story.check(true)
-    }
-  }
-  const whole = new Revert(span, () => true)
+/** Naming all authors of a span gives the state before it. Singletons lose no field. */
+export const revertEverybody = move('the backend undoes the work of all authors after line {moment}', async (story, start) => {
+  const authors = new Set(story.oracle.timeline.moments.slice(start.index + 1).flatMap(({ author }) => author ?? []))
+  await revertSpan(story, [...authors], start, story.now)
   for (const found of differences(story.now.view, start.view)) {
     if (found.key === boardKey && !(found.field in (start.snapshot.state[boardKey] ?? {}) && boardKey in start.view)) continue
-    story.allowances.excuse('revertAll', whole.contextOf(found.key), new Failure('reverting everybody', describe(found, 'after reverting everybody the room has', 'and it had')))
+    throw new Failure('reverting everybody', describe(found, 'after reverting everybody the room has', 'and it had'))
   }
 })

@@ -1,6 +1,5 @@
 // The oracle of a revert, after docs/history.md. It works from the moments that the judge has seen, never from the server's history.
 import { blankBoard, boardKey } from '../app'
-import { Failure } from '../failure'
 import { describe, differences, equal, hasEntity, idOf, isLink, valueIn } from '../view'
 import type { Difference, Fields, View } from '../view'
 import type { Moment } from './timeline'
@@ -12,24 +11,6 @@ interface Effect {
   fields: string[]
   before?: Fields
   after?: Fields
-}
-
-/** The history of a component, of the rest of its entity and of linked entities, since a span began. */
-export interface RevertContext {
-  /** Whether any work has been undone. */
-  undoneWork: boolean
-  /** Whether a link has been written. */
-  linked: boolean
-  /** How many changes there were. */
-  changes: number
-}
-
-/** An outcome of a revert that is not as the changes give it. */
-export interface RevertFinding extends RevertContext {
-  /** Whether the outcome has a value that the component has not had since then. */
-  invented: boolean
-  /** Whether the outcome is an earlier width with one migration too many or too few. */
-  migratedWrongly: boolean
 }
 
 const linksOf = (fields: Fields = {}) => Object.keys(fields).flatMap((name) => (isLink(name) && fields[name] ? [fields[name] as string] : []))
@@ -145,39 +126,25 @@ export class Revert {
     return this.#related(key).flat().every(plain) && this.moments.every((moment) => versionOf(moment, key) === versionOf(this.moments[0], key))
   }
 
-  contextOf(key: string): RevertContext {
-    const related = this.#related(key)
-    return {
-      undoneWork: related.some((effects) => effects.some(undoesWork)),
-      linked: related.flat().some(({ before, after }) => !equal(linksOf(before), linksOf(after))),
-      changes: new Set(related.flat().map(({ moment }) => moment)).size,
-    }
-  }
-
   /** Lists the faults of a revert: each component must be right, or be listed as skipped for a reason. */
-  *faults(after: View, skipped: string[], repaired: string[]): Generator<[RevertFinding, Failure]> {
-    const fault = (key: string, message: string, invented = false, migratedWrongly = false): [RevertFinding, Failure] => [
-      { invented, migratedWrongly, ...this.contextOf(key) },
-      new Failure('a revert is right', message),
-    ]
+  *faults(after: View, skipped: string[], repaired: string[]): Generator<string> {
     const touched = (key: string) => this.#effects.get(key)?.some(({ selected }) => selected)
     for (const difference of this.#differences(after)) {
       const { key, field, actual } = difference
       const had = (actual === null && isLink(field)) || this.moments.some(({ view }) => equal(valueIn({ [boardKey]: blankBoard, ...view }, key, field), actual))
       const isRepair = repaired.map(idOf).includes(idOf(key)) && (field === '_exists' || field === 'parent') && !actual
       if (isRepair || (had && touched(key) && skipped.includes(key) && !this.#isPlain(key))) continue
-      const widths = field === 'width' && touched(key) ? this.moments.map(({ view }) => Number(view[key]?.width)) : []
-      yield fault(key, describe(difference, 'the revert gives', 'and should give'), !had || !touched(key), widths.some((width) => actual === width * 10 || actual === width / 10))
+      yield describe(difference, 'the revert gives', 'and should give')
     }
-    for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key)) yield fault(key, `${key} is listed as skipped, but nobody has built on it`)
-    for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(key, effects) && !skipped.includes(key)) yield fault(key, `${key} is not listed as skipped`)
+    for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key)) yield `${key} is listed as skipped, but nobody has built on it`
+    for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(key, effects) && !skipped.includes(key)) yield `${key} is not listed as skipped`
 
     const { view: before } = this.moments.at(-1)!
     for (const key in after) {
       const broken = linksOf(after[key]).find((id) => !hasEntity(after, id) && linksOf(before[key]).some((was) => hasEntity(before, was)))
       // A link that has dangled before may dangle again.
       const dangled = this.moments.some(({ view }) => linksOf(view[key]).includes(broken!) && !hasEntity(view, broken))
-      if (broken && !dangled) yield fault(key, `${key}: the revert has broken the link to ${broken}`)
+      if (broken && !dangled) yield `${key}: the revert has broken the link to ${broken}`
     }
   }
 }

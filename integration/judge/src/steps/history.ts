@@ -31,11 +31,12 @@ const quarrel: Step = async (author) => {
   }
 }
 
-/** Reverts one of the authors since a moment. */
+/** Reverts one or two of the authors since a moment. */
 function revertSince(author: Author, start: Moment): Promise<void> {
   const { random, story } = author
   const since = story.oracle.timeline.moments.slice(start.index + 1)
-  return author.play(history.revert, random.pick(since)?.author, start, random.oneIn(3) ? random.pick(since) : story.now)
+  const authors = new Set([random.pick(since), random.oneIn(3) ? random.pick(since) : undefined].flatMap((moment) => moment?.author ?? []))
+  return author.play(history.revert, authors.size > 0 ? [...authors] : undefined, start, random.oneIn(3) ? random.pick(since) : story.now)
 }
 
 const revert: Step = async (author) => {
@@ -46,12 +47,11 @@ const revert: Step = async (author) => {
 /** Returns a step that takes another step, and then reverts all of its authors. */
 function revertedWhole(step: (author: Author, start: Moment) => unknown): Step {
   return async (author) => {
-    const { random, story } = author
+    const { story } = author
     const start = story.now
     await step(author, start)
     await story.check()
-    const authors = new Set(story.oracle.timeline.moments.slice(start.index + 1).flatMap(({ author }) => author ?? []))
-    if (authors.size > 0) await author.play(history.revertEverybody, random.shuffled([...authors]), start)
+    await author.play(history.revertEverybody, start)
   }
 }
 

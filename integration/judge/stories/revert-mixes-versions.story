@@ -7,4 +7,4 @@ mode single-archive
 6. Cleo deletes frame
 7. Cleo undoes
 8. the backend restores frame/Box as after line 3
-9. the backend reverts Cleo, server after line 3, until nothing changes
+9. the backend undoes the work of all authors after line 3

@@ -5,4 +5,4 @@ mode all
 4. Max sets card/Card to {"done":false}
 5. Tess sets card/Card to {"done":true}
 6. the backend restores the moment after line 3
-7. the backend reverts Tess, server after line 4, until nothing changes
+7. the backend undoes the work of all authors after line 4

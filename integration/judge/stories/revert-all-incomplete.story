@@ -4,4 +4,4 @@ mode single-archive
 3. Bob adds {"note/Note":{"x":1,"y":2,"text":"new"}}
 4. Bob adds {"arrow/Pin":{"to":"note","text":"arrow"}}
 5. Ada sets arrow/Pin to {"to":null}
-6. the backend reverts Bob, Ada after line 2, until nothing changes
+6. the backend undoes the work of all authors after line 2

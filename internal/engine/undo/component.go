@@ -1,0 +1,117 @@
+package undo
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/value"
+)
+
+// component has the histories of one key. Its fields outlast a deletion, so that undoing the deletion brings them back.
+type component struct {
+	key       string
+	entity    *entity
+	existence *write
+	base      *document.Component // the values with which the histories begin; nil after [Planner.Shrink]
+	fields    map[string]*write   // only the fields that have changed
+	size      int                 // of the fields' earlier values
+	pin       int64
+}
+
+// history returns the latest write to a field.
+func (u *Planner) history(c *component, field string) *write {
+	if w := c.fields[field]; w != nil {
+		return w
+	}
+	return &write{by: unknownChange, value: u.valueOf(c.base, field), version: u.valueOf(c.base, patch.VersionName)}
+}
+
+// names returns the fields that have or had a value, in order.
+func (c *component) names() []string {
+	return sortedSet(slices.AppendSeq(fieldNames(c.base), maps.Keys(c.fields)))
+}
+
+// record adds a change of a component to its histories.
+func (u *Planner) record(c *component, t *touch, by *change) {
+	if t.flips() {
+		u.recordExistence(c, t, by)
+	}
+	if t.after == nil {
+		return
+	}
+	// A migration writes every field, because the same number may mean something else in another version.
+	fields, version := t.changed, u.valueOf(t.after, patch.VersionName)
+	if t.flips() || slices.Contains(fields, patch.VersionName) {
+		fields = sortedSet(append(c.names(), fields...))
+	}
+	for _, field := range fields {
+		top := u.history(c, field)
+		w := top.then(by, u.valueOf(t.after, field), version)
+		if reset := t.flips() && top.previous != nil && top.by == c.existence.previous.by; !reset && w.equals(top) {
+			continue
+		}
+		if by.continues(top.by) && top.first > c.entity.sealed {
+			w.first, w.previous = top.first, top.previous
+		} else {
+			u.grow(c, document.PerField+top.value.Len())
+		}
+		if c.fields == nil {
+			c.fields = map[string]*write{}
+		}
+		w.back, c.fields[field] = w.broughtBack(u.gone), w
+	}
+}
+
+func (u *Planner) recordExistence(c *component, t *touch, by *change) {
+	w := c.existence.then(by, existence(t.after != nil), value.Value{})
+	if by.undoes() || c.existence.first > u.floor {
+		w.back = w.broughtBack(u.gone)
+	}
+	c.existence, u.size = w, u.size+document.PerField
+	if c.base == nil {
+		c.base = t.after
+	}
+	if t.after != nil {
+		return
+	}
+	if u.grow(c, t.before.TextSize()); w.back == nil {
+		return
+	}
+	for field, top := range c.fields { // undoing a creation undoes the edits since
+		if then := top.at(w.back.first); then != top {
+			c.fields[field] = top.then(by, then.value, then.version)
+			c.fields[field].back = then
+			u.grow(c, document.PerField)
+		}
+	}
+}
+
+func (u *Planner) grow(c *component, bytes int) { c.size, u.size = c.size+bytes, u.size+bytes }
+
+func existence(live bool) value.Value {
+	if live {
+		return exists
+	}
+	return value.Value{}
+}
+
+func (u *Planner) valueOf(c *document.Component, field string) value.Value {
+	return u.doc.Value(c, []byte(field))
+}
+
+// fieldNames returns the fields that have a value, without _exists. c may be nil.
+func fieldNames(c *document.Component) (names []string) {
+	if c != nil {
+		for f := range c.Values() {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+func sortedSet(names []string) []string {
+	slices.Sort(names)
+	return slices.Compact(names)
+}
