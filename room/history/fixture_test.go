@@ -28,13 +28,16 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func newSite(t *testing.T) *site {
+func newSite(t *testing.T) *site { return newSiteWith(t, room.Config{}) }
+
+func newSiteWith(t *testing.T, c room.Config) *site {
 	ctx, config := t.Context(), archive.Config{Backend: new(archivetest.Memory)}
 	if _, err := archive.Init(ctx, config); err != nil {
 		t.Fatal(err)
 	}
 	storage := must(must(archive.Open(ctx, config)).Single(ctx, archive.SingleConfig{}))
-	host := room.NewManager(room.Config{Storage: storage})
+	c.Storage = storage
+	host := room.NewManager(c)
 	t.Cleanup(func() {
 		host.CloseAll(context.Background(), protocol.Close{})
 		storage.Close(context.Background())

@@ -154,6 +154,47 @@ func TestUndoneWorkIsNobodysLaterChange(t *testing.T) {
 	}
 }
 
+func TestNoRevertIsBlockedForGood(t *testing.T) {
+	for _, story := range []string{
+		`b {"f/N":{+}}; b {"g/N":{+,"to":"f"}}; a {"g/N":{"to":null}}; revert b; revert a; revert b`,
+		`b {"f/N":{+}}; b {"g/N":{+,"to":"f"}}; a {"g/N":{"to":"box"}}; revert b; revert a; revert b`,
+		`b {"arrow/N":{-}}; revert b; admin {"arrow/N":{-}}; revert b`,
+		`c {"arrow/N":{-}}; b {"box/N":{-}}; a {"arrow/N":{+,"to":null}}; a {"box/N":{+}}; revert a; revert c; revert b; revert c`,
+	} {
+		t.Run(story, func(t *testing.T) {
+			s := newSite(t)
+			s.tell(`owner {"box/N":{+},"arrow/N":{+,"to":"box"}}; ` + story)
+			s.holds(`{"arrow/N":{"to":"box"},"box/N":{}}`)
+		})
+	}
+}
+
+func TestRevertListsALostReference(t *testing.T) {
+	s := newSite(t)
+	s.tell(`b {"f/N":{+}}; c {"n/N":{+,"in":"f"}}; a {"n/N":{-}}; revert b`)
+	if done := must(s.Revert(s.ctx, "r", history.Revert{Subject: "a"})); !slices.Equal(done.Skipped, []string{"n/N"}) {
+		t.Errorf("%+v", done)
+	}
+	s.holds(`{"n/N":{"in":null}}`)
+}
+
+func TestRevertInARoomThatIsFullOfDeletions(t *testing.T) {
+	s := newSiteWith(t, room.Config{Limits: room.Limits{MaxDocumentBytes: 128 << 10}})
+	note := `{"_exists":true,"text":"` + strings.Repeat("x", 1000) + `"}`
+	s.write("b", "%s", each(80, note))
+	before := s.live()
+	s.play("a " + each(80, "{-}"))
+	for round, full := 0, false; !full; round++ {
+		for _, fields := range []string{note, `{"_exists":false}`} {
+			junk := strings.ReplaceAll(each(10, fields), "/", fmt.Sprintf(".%d/", round))
+			_, err := s.host.Write(history.WithSubject(s.ctx, "a"), "r", room.Write{Patches: []byte("[" + junk + "]")})
+			full = full || err != nil
+		}
+	}
+	s.tell("revert a")
+	s.holds(before)
+}
+
 // tell is like play, but also knows "restore TIMESTAMP", "revert WHOM [FROM]", "delete WHO" and "create".
 func (s *site) tell(story string) {
 	admin := history.WithSubject(s.ctx, "admin")

@@ -70,3 +70,26 @@ func TestBadUserIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestRevertOfSeveralAuthors(t *testing.T) {
+	p := startPast(t)
+	p.do("PUT", "/v1/rooms/r2", "")
+	for _, user := range []string{"ada", "7", "cleo"} {
+		p.do("PATCH", "/v1/rooms/r2/document", `{"clientId":"tab-`+user+`","documentPatches":[{"a/N":{"_exists":true,"by":"`+user+`"}}]}`, onBehalfOf, user)
+	}
+	for members, want := range map[string]string{
+		`"authors":[]`:                                  "is missing",
+		`"authors":["ada"]`:                             "/authors/0 has the wrong type",
+		`"authors":[{"subject":"ada"},{}]`:              "/authors/1 names nobody",
+		`"authors":[{"subject":"ada"}],"subject":"bob"`: "cannot be combined",
+	} {
+		if a := p.do("POST", "/v1/rooms/r2/revert", `{"from":0,`+members+`}`); a.status != 400 || !strings.Contains(a.body, want) {
+			t.Errorf("%s: %d %s", members, a.status, a.body)
+		}
+	}
+	var done Reverted
+	p.do("POST", "/v1/rooms/r2/revert", `{"from":0,"authors":[{"subject":"ada"},{"subject":7},{"clientId":"tab-cleo"},{"subject":"eve"}]}`).decode(&done)
+	if done.Deleted != 1 || done.Unmatched == nil || len(*done.Unmatched) != 1 || (*done.Unmatched)[0].Name != "eve" {
+		t.Errorf("%+v", done)
+	}
+}

@@ -91,11 +91,11 @@ type Revert struct {
 	ClientID string `json:"clientId,omitempty" doc:"The author's client. With subject, both must match."`
 	DryRun   bool   `json:"dryRun,omitempty" doc:"Only count what would change."`
 
-	Authors *[]Author `json:"authors,omitempty" nullable:"false" minItems:"1" maxItems:"1000" doc:"Several authors, instead of subject and clientId. Naming all authors since a moment gives the state at that moment, singletons aside."`
+	Authors *[]RevertAuthor `json:"authors,omitempty" nullable:"false" minItems:"1" maxItems:"1000" doc:"Several authors, instead of subject and clientId. Naming all authors since a moment gives the state at that moment, singletons aside."`
 }
 
-// Author is one of the authors of a [Revert].
-type Author struct {
+// RevertAuthor is one of the authors of a [Revert].
+type RevertAuthor struct {
 	Subject  string `json:"subject,omitempty" doc:"The author's token subject or API key, or the subject on whose behalf a backend has acted."`
 	ClientID string `json:"clientId,omitempty" doc:"The author's client. With subject, both must match."`
 }

@@ -239,6 +239,20 @@ await test('history in the pages', async (t) => {
     await desk.close()
   })
 
+  await t.test('several authors of a span are reverted at once', async () => {
+    await api('PUT', 'trio')
+    for (const name of ['ada', 'bob', 'cleo']) await api('PATCH', 'trio/document', { documentPatches: [{ [`${name}/Text`]: { _exists: true } }] }, { 'Weft-On-Behalf-Of': name })
+    const desk = await open(`${admin}/#room=trio`)
+    await desk.getByRole('button', { name: 'Last hour' }).click()
+    await desk.getByRole('button', { name: 'Undo this span…' }).click()
+    await desk.getByRole('checkbox', { name: 'cleo' }).uncheck()
+    await desk.getByText('Dry run: 2 shapes deleted').waitFor()
+    await pictures(desk, 'timeline-several')
+    await desk.getByRole('button', { name: 'Revert', exact: true }).click()
+    await desk.getByText('Reverted: 2 shapes deleted').waitFor()
+    await desk.close()
+  })
+
   await t.test('a key that only reads is offered nothing that writes', async () => {
     const desk = await open(`${admin}/#room=gone`, (page) => page.route('**/v1/me', (route) => route.fulfill({ json: { scopes: ['rooms:read'] } })))
     await desk.getByRole('button', { name: 'Last hour' }).click()

@@ -43,7 +43,8 @@ type result struct {
 }
 
 func (u *Planner) resultOf(c *component, field string) result {
-	rest, undone := u.history(c, field).without(c.pin)
+	top := u.history(c, field)
+	rest, undone := top.without(c.pin)
 	creation, deletion := c.existence.without(c.pin)
 	r := result{rest.value, rest.origin(), undone}
 	if creation = creation.origin(); creation.first > r.origin.first {
@@ -51,6 +52,8 @@ func (u *Planner) resultOf(c *component, field string) result {
 	}
 	if !c.existence.isSet() && (undone == nil || deletion.first < undone.first) {
 		r.undone = deletion
+	} else if c.existence.isSet() && rest.equals(top) {
+		r.undone = nil
 	}
 	return r
 }

@@ -68,6 +68,8 @@ func TestHistoryCommands(t *testing.T) {
 
 	contains(t, asks(t, url, 0, "revert", "r", "--subject", "bob\n", "--since", "1h", "--dry-run"), "nothing was changed", "1 created, 0 changed", "on them: 1\n  b,c/N\n")
 	holds("<nil> 3")
+	contains(t, asks(t, url, 0, "revert", "r", "--subject", "bob\n", "--subject", "ada", "--subject", "eve", "--since", "1h", "--dry-run"),
+		"subject ada, subject eve", "0 created, 0 changed, 1 deleted", "--subject eve matches nothing")
 	answer := asks(t, url, 0, "revert", "r", "--subject", "bob\n", "--since", "1h")
 	holds("1 3")
 	undo(answer)
@@ -162,26 +164,27 @@ func TestHistoryFollowsShortPages(t *testing.T) {
 func TestHistoryCommandsRefuse(t *testing.T) {
 	_, url := serveRooms(t)
 	for line, want := range map[string]string{
-		"history r --since soon":                   "is not a moment",
-		"history r --since 1h ago":                 "put quotes",
-		"restore r":                                "--at MOMENT, --version NAME or --file FILE",
-		"restore r --at=":                          "at: is empty",
-		"restore r --at 2999-01-01":                "in the future",
-		"restore r --at 1 --version v":             "together with version",
-		"restore r --at 1 --file f":                "together with at",
-		"restore r --at 1 --key a --key=":          "empty",
-		"restore r --at 1 --data-dir d":            "running server",
-		"restore r --file f --only-deleted":        "need --at",
-		"revert r --since 1h":                      "an author is required",
-		"revert r --subject s":                     "--since 1h",
-		"revert r --subject= --client c --since 1": "subject: is empty",
-		"revert r --subject s --since 1 --until=":  "until: is empty",
-		"versions r --save=":                       "save: is empty",
-		"versions r --save caf\xe9":                "UTF-8",
-		"versions r --at 1":                        "--save NAME",
-		"versions r --save a --delete b":           "together with delete",
-		"export --dir d --at 1h":                   "name the rooms",
-		"export r --dir d --at 1 --data-dir e":     "running server",
+		"history r --since soon":                     "is not a moment",
+		"history r --since 1h ago":                   "put quotes",
+		"restore r":                                  "--at MOMENT, --version NAME or --file FILE",
+		"restore r --at=":                            "at: is empty",
+		"restore r --at 2999-01-01":                  "in the future",
+		"restore r --at 1 --version v":               "together with version",
+		"restore r --at 1 --file f":                  "together with at",
+		"restore r --at 1 --key a --key=":            "empty",
+		"restore r --at 1 --data-dir d":              "running server",
+		"restore r --file f --only-deleted":          "need --at",
+		"revert r --since 1h":                        "an author is required",
+		"revert r --subject s --client c --client d": "either all with",
+		"revert r --subject s":                       "--since 1h",
+		"revert r --subject= --client c --since 1":   "subject: is empty",
+		"revert r --subject s --since 1 --until=":    "until: is empty",
+		"versions r --save=":                         "save: is empty",
+		"versions r --save caf\xe9":                  "UTF-8",
+		"versions r --at 1":                          "--save NAME",
+		"versions r --save a --delete b":             "together with delete",
+		"export --dir d --at 1h":                     "name the rooms",
+		"export r --dir d --at 1 --data-dir e":       "running server",
 	} {
 		contains(t, asks(t, url, cli.ExitSetting, strings.Fields(line)...), want)
 	}

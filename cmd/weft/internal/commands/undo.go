@@ -92,13 +92,13 @@ func revertOf(subjects, clients []string) (body roomhttp.Revert, who string) {
 	if len(clients) == 1 {
 		return roomhttp.Revert{ClientID: clients[0]}, "client " + printable(clients[0])
 	}
-	var authors []roomhttp.Author
+	var authors []roomhttp.RevertAuthor
 	var names []string
 	for _, subject := range subjects {
-		authors, names = append(authors, roomhttp.Author{Subject: subject}), append(names, "subject "+printable(subject))
+		authors, names = append(authors, roomhttp.RevertAuthor{Subject: subject}), append(names, "subject "+printable(subject))
 	}
 	for _, id := range clients {
-		authors, names = append(authors, roomhttp.Author{ClientID: id}), append(names, "client "+printable(id))
+		authors, names = append(authors, roomhttp.RevertAuthor{ClientID: id}), append(names, "client "+printable(id))
 	}
 	return roomhttp.Revert{Authors: &authors}, strings.Join(names, ", ")
 }

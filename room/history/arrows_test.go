@@ -1,0 +1,58 @@
+package history_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weftsync/weft/room"
+	"github.com/weftsync/weft/room/history"
+	"github.com/weftsync/weft/room/rulesfile"
+)
+
+func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
+	const (
+		drawing = ` {"m/block":{+,"position":[0,0]},"n/block":{+},"r/block":{+,"size":[1,1]},"r/color":{+,"red":0},` +
+			`"r/elbowArrow":{+,"points":[0,0],"trimEnd":0},"r/connector":{+,"startBlock":"m","endBlock":"n"}}`
+		routed  = ` {"r/block":{"size":[9,4]},"r/elbowArrow":{"points":{"__buf":1,"len":2,"runs":[[1,[0.5]]]}}}`
+		trimmed = ` {"r/elbowArrow":{"trimEnd":0.25}}`
+		dragged = `b {"r/block":{"size":[2,2]}}; b {"r/block":{"size":[3,3]}}; b {"r/block":{"size":[4,4]}}; b {"r/block":{"size":[5,5]}}`
+		moved   = ` {"m/block":{"position":[5,5]}}`
+	)
+	for name, c := range map[string]struct{ before, story, skipped string }{
+		"two idle editors":          {story: "a" + drawing + "; b" + routed + "; c" + trimmed},
+		"an editor that opens late": {story: "a" + drawing + "; wait; b" + routed + "; b" + trimmed},
+		"a move":                    {before: "b" + drawing, story: "a" + moved + "; b" + routed + "; c" + trimmed},
+		"an editor that lags":       {before: "c" + drawing, story: "a" + moved + "; " + dragged},
+		"a move by somebody else":   {story: "a" + drawing + "; b" + moved + "; b" + routed, skipped: "m"},
+		"a drag of the arrow":       {story: "a" + drawing + "; wait; " + dragged, skipped: "mnr"},
+		"a new colour":              {story: "a" + drawing + `; b {"r/color":{"red":9}}`, skipped: "mnr"},
+		"a new binding":             {story: "a" + drawing + `; b {"r/connector":{"endBlock":null}}`, skipped: "mr"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSiteWith(t, room.Config{Rules: must(rulesfile.Parse([]byte("extends: woven-canvas"), ""))})
+				if c.before != "" {
+					s.play(c.before)
+				}
+				before := s.live()
+				for part := range strings.SplitSeq(c.story, "; wait; ") {
+					s.tell(part)
+					time.Sleep(time.Minute)
+				}
+				var entities []string
+				for _, key := range must(s.Revert(s.ctx, "r", history.Revert{Subject: "a"})).Skipped {
+					entities = append(entities, key[:1])
+				}
+				if got := strings.Join(slices.Compact(entities), ""); got != c.skipped {
+					t.Errorf("skipped %q, want %q", got, c.skipped)
+				}
+				if c.skipped == "" {
+					s.holds(before)
+				}
+			})
+		})
+	}
+}
