@@ -11,7 +11,7 @@ import (
 
 // revertOf returns the request that undoes the only change after from.
 func revertOf(t *testing.T, from *document.Snapshot, entries string) *Request {
-	u := undo.NewPlanner()
+	u := undo.NewPlanner(nil)
 	u.Jump(from, false)
 	c := document.Change{Before: from.Timestamp(), Timestamp: from.Timestamp() + 1, Patches: []byte("[" + entries + "]")}
 	if err := u.Follow(&c, true); err != nil {

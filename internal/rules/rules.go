@@ -39,6 +39,7 @@ type Field struct {
 // Set is a Config that is ready for use. It never changes.
 type Set struct {
 	Config
+	Ends       []Spot                // [Access.Follows] for reverts, which need no roles
 	components map[string]*component // by name, as the end of a key: canonical JSON without its first quote
 }
 
@@ -59,7 +60,7 @@ type field struct {
 
 // New returns rules that are in force until they are replaced.
 func New(c Config) *Rules {
-	s := &Set{Config: c, components: map[string]*component{}}
+	s := &Set{Config: c, Ends: prepared(c.Follows), components: map[string]*component{}}
 	s.Latest = map[string]string{}
 	for name, described := range c.Schema {
 		if n := len(described.Versions); n > 0 {

@@ -271,6 +271,9 @@ func (a *api) revertChanges(x *exchange) error {
 	if len(authors) == 1 && done.Created+done.Changed+done.Deleted+len(done.Skipped) == 0 {
 		done.Absent = authors
 	}
+	if r.To.IsZero() && !r.DryRun && done.Created+done.Changed+done.Deleted > 0 {
+		r.To = history.Timestamp(done.Timestamp - 1) // the revert itself is no match
+	}
 	var unmatched []Unmatched
 	for _, author := range done.Absent[:min(len(done.Absent), maxSearched)] {
 		unmatched = append(unmatched, x.unmatched(h, history.Query{Span: r.Span, Subject: author.Subject, Client: author.Client})...)

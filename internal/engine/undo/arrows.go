@@ -31,7 +31,7 @@ func (u *Planner) endsOf(name string) (ends []string) {
 	if u.rules == nil {
 		return nil
 	}
-	for _, link := range u.rules.Follows {
+	for _, link := range u.rules.Ends {
 		if end, ok := u.doc.Value(u.doc.Live([]byte(name+link.Suffix)), link.Quoted).Link(); ok && end != name && u.entities[end] != nil {
 			ends = append(ends, end)
 		}

@@ -177,7 +177,7 @@ func TestHistoryCommandsRefuse(t *testing.T) {
 		"revert r --since 1h":                        "an author is required",
 		"revert r --subject s --client c --client d": "either all with",
 		"revert r --subject s":                       "--since 1h",
-		"revert r --subject= --client c --since 1":   "subject: is empty",
+		"revert r --subject= --client c --since 1":   "is empty, or is not UTF-8 (from --subject)",
 		"revert r --subject s --since 1 --until=":    "until: is empty",
 		"versions r --save=":                         "save: is empty",
 		"versions r --save caf\xe9":                  "UTF-8",

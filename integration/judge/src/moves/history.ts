@@ -66,7 +66,7 @@ async function revertSpan(story: Story, authors: string[], start: Moment, end: M
   const span = { from: start.snapshot.timestamp + 1, to: end === now ? undefined : end.snapshot.timestamp }
   const { skipped = [], repairs = [] } = await undoing(story, 'revert', { ...span, ...(named.length > 1 ? { authors: named } : named[0]) })
 
-  const revert = new Revert(moments, ({ author, index }) => authors.includes(author!) && index <= end.index)
+  const revert = new Revert(moments, ({ author, index }) => authors.includes(author!) && index <= end.index, Boolean(story.mode.roles))
   await oracle.changed('revert', (model, { state }) => {
     const after = viewOf(state)
     const [fault] = revert.faults(after, skipped, repairs.map(({ key }) => key))

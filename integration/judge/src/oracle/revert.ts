@@ -1,5 +1,6 @@
 // The oracle of a revert, after docs/history.md. It works from the moments that the judge has seen, never from the server's history.
 import { blankBoard, boardKey } from '../app'
+import { backendClient } from '../backend'
 import { describe, differences, equal, hasEntity, idOf, isLink, valueIn } from '../view'
 import type { Difference, Fields, View } from '../view'
 import type { Moment } from './timeline'
@@ -8,6 +9,8 @@ import type { Moment } from './timeline'
 interface Effect {
   moment: Moment
   selected: boolean
+  /** The change looks like geometry that an editor has recomputed. Whether it counts as such depends on its timing. */
+  geometry: boolean
   fields: string[]
   before?: Fields
   after?: Fields
@@ -20,6 +23,13 @@ const storedFields = ({ snapshot }: Moment, key: string) => Object.keys(snapshot
 const shapeOf = (moment: Moment, key: string) => storedFields(moment, key).map((name) => [name, moment.snapshot.state[key][name] === null])
 const versionOf = ({ snapshot }: Moment, key: string) => snapshot.state[key]?._version ?? null
 
+/** Reports whether a client's edit has changed nothing but numbers in an entity that is bound by the rules' follows. */
+function movesArrow({ kind, author, snapshot: { state } }: Moment, earlier: Moment, id: string): boolean {
+  const was = earlier.snapshot.state
+  const onlyNumbers = (key: string) => Object.entries(state[key]).every(([name, value]) => equal(value, was[key]?.[name]) || [value].flat().every((part) => typeof part === 'number'))
+  return kind === 'edit' && author !== backendClient && Boolean(state[`${id}/Pin`]?.to) && Object.keys(state).every((key) => idOf(key) !== id || onlyNumbers(key))
+}
+
 /**
  * Returns the values that a field may have once the selected effects are taken back, newest first, as far as no other
  * work stands in the way. Undone work and its undoing are nobody's work, so the search goes on from the state that was
@@ -30,19 +40,19 @@ function outcomes(all: Effect[], field: string): unknown[] {
   const effects = all.filter(({ before, after }) => !equal(valueOf(before), valueOf(after)))
   // results[i] is for the state after i effects.
   const results = [[valueOf(all[0].before)]]
-  for (const [i, { selected, moment, after }] of effects.entries()) {
+  for (const [i, { selected, geometry, moment, after }] of effects.entries()) {
     const broughtBack = effects.slice(0, i).flatMap((earlier, j) => {
       const undoes = isUndo(moment) || earlier.moment.author === moment.author
       return undoes && equal(valueOf(earlier.before), valueOf(after)) ? results[j] : []
     })
-    results.push([...new Set([...(selected ? results[i] : broughtBack.length === 0 || moment.kind !== 'revert' ? [valueOf(after)] : []), ...broughtBack])])
+    results.push([...new Set([...(selected ? results[i] : broughtBack.length === 0 || moment.kind !== 'revert' ? [valueOf(after)] : []), ...broughtBack, ...(geometry ? results[i] : [])])])
   }
   return results.at(-1)!
 }
 
 /** Reports whether somebody else has edited a component since the author created it. */
 function adopted(effects: Effect[]): boolean {
-  return effects.slice(effects.findLastIndex(({ before }) => !before)).some(({ selected, after }) => !selected && after)
+  return effects.slice(effects.findLastIndex(({ before }) => !before)).some(({ selected, geometry, after }) => !selected && !geometry && after)
 }
 
 /** Reports whether an effect is a restore or a revert, or puts back an earlier value or absence. */
@@ -53,9 +63,9 @@ function undoesWork({ moment, fields, before, after }: Effect, i: number, effect
 
 /** Reports whether somebody else has replaced a value that the author's last selected change had written. */
 function overwritten(key: string, effects: Effect[]): boolean {
-  const { moment, fields, before, after } = effects.findLast(({ selected }) => selected)!
+  const { moment, geometry, fields, before, after } = effects.findLast(({ selected }) => selected)!
   const now = effects.at(-1)!.after
-  if (!before || !after || !now || effects.some((later) => later.moment.index > moment.index && later.moment.author === moment.author)) return false
+  if (geometry || !before || !after || !now || effects.some((later) => later.moment.index > moment.index && later.moment.author === moment.author)) return false
   // A singleton loses no field, and is not listed for that.
   const startOfRun = (name: string) => {
     const writes = effects.filter((effect) => effect.moment.index <= moment.index && (effect.selected || effect.fields.includes(name)))
@@ -72,13 +82,14 @@ export class Revert {
   constructor(
     readonly moments: Moment[],
     selects: (moment: Moment) => boolean,
+    follows: boolean,
   ) {
     for (const [i, moment] of moments.slice(1).entries()) {
       const found = differences(moment.view, moments[i].view)
       const recast = Object.keys(moment.view).filter((key) => versionOf(moment, key) !== versionOf(moments[i], key) || !equal(shapeOf(moment, key), shapeOf(moments[i], key)))
       for (const key of new Set([...found.map(({ key }) => key), ...recast])) {
         const fields = found.filter((difference) => difference.key === key).map(({ field }) => field)
-        const effect = { moment, selected: selects(moment), fields, before: moments[i].view[key], after: moment.view[key] }
+        const effect = { moment, selected: selects(moment), geometry: follows && movesArrow(moment, moments[i], idOf(key)), fields, before: moments[i].view[key], after: moment.view[key] }
         this.#effects.set(key, [...(this.#effects.get(key) ?? []), effect])
       }
     }
