@@ -26,6 +26,7 @@ const (
 	withPlainWrites   edition = 4 // under rules, a client's partial creations and its deltas on objects are reworded
 	withStrictRoles   edition = 4 // a lock covers its own entity, and following a shape gives no right to an arrow's bindings
 	withRightfulHolds edition = 4 // a session has presence only on entities that it may change
+	withNarrowReverts edition = 4 // a revert hides no lost edit of another field, and records several authors
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

@@ -22,6 +22,7 @@ type Config struct {
 	RefuseUnknown bool
 	OldestBuild   int
 	HTML, URLs    []Field
+	Chosen        []Field // only people change them: no editor recomputes them for an arrow
 	Identity      []Claimed
 	Warnings      []string // see [Rules.Warnings]
 	// CleanHTML returns text without what could run in a page. If there is nothing of the kind, it returns
@@ -38,6 +39,7 @@ type Field struct {
 // Set is a Config that is ready for use. It never changes.
 type Set struct {
 	Config
+	Ends       []Spot                // [Access.Follows] for reverts, which need no roles
 	components map[string]*component // by name, as the end of a key: canonical JSON without its first quote
 }
 
@@ -53,11 +55,12 @@ type component struct {
 type field struct {
 	def       *Def // nil if the schema lacks it
 	html, url bool
+	chosen    bool
 }
 
 // New returns rules that are in force until they are replaced.
 func New(c Config) *Rules {
-	s := &Set{Config: c, components: map[string]*component{}}
+	s := &Set{Config: c, Ends: prepared(c.Follows), components: map[string]*component{}}
 	s.Latest = map[string]string{}
 	for name, described := range c.Schema {
 		if n := len(described.Versions); n > 0 {
@@ -76,6 +79,9 @@ func New(c Config) *Rules {
 	}
 	for _, f := range c.URLs {
 		s.field(f).url = true
+	}
+	for _, f := range c.Chosen {
+		s.field(f).chosen = true
 	}
 	for _, t := range c.Trees {
 		s.component(t.Component).stored = true

@@ -51,12 +51,6 @@ export function answeredWithUpdateOfDeleted({ page: { log }, key, field, expecte
   return field === '_exists' && expected === true && updates.some(isAnswer) && !updates[0].sent
 }
 
-/** Since the loss, a revert has changed another field of the component. */
-export function revertedSinceLoss({ key, field, unchanged, returned, timeline }: RoomFinding): boolean {
-  const since = timeline.moments.slice(returned?.held?.index ?? Infinity)
-  return unchanged && field !== '_exists' && since.some(({ kind, lost, view, parent }) => kind === 'revert' && !lost && !equal(view[key], parent?.view[key]))
-}
-
 /** A restricted page has supplied a value that the room has never had, for a field that the component once lacked. */
 export function suppliedRefusedNewField({ key, field, actual, returned, answer, timeline: { moments }, mode }: RoomFinding): boolean {
   if (!mode.roles || !returned || returned.page.role === 'teacher' || !equal(actual, answer?.[key]?.[field])) return false

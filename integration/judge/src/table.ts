@@ -6,7 +6,6 @@
 import { blankBoard, boardKey } from './app'
 import type { Page } from './browser/page'
 import type { Mode } from './modes'
-import type { RevertContext, RevertFinding } from './oracle/revert'
 import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import * as signs from './signs'
@@ -20,9 +19,6 @@ export interface Findings {
   cycle: { page: Page; mode: Mode }
   /** An entity has the wrong author. */
   author: { resent: boolean; actual?: string }
-  revert: RevertFinding
-  /** Reverting everybody has not given the state before. */
-  revertAll: RevertContext
 }
 
 export type Allowance = { [K in keyof Findings]?: (finding: Findings[K]) => unknown } & {
@@ -95,10 +91,6 @@ export const table = {
     limit: 'a returning page gets an update of a component just before it is asked for the lost deletion',
     screen: signs.answeredWithUpdateOfDeleted,
   },
-  'revert-hides-loss': {
-    fault: 'A revert writes each component whole, so a page can no longer supply a lost value of a field that the revert has not changed.',
-    room: signs.revertedSinceLoss,
-  },
   'refused-new-field-resent': {
     limit: 'an edit of a field that the room has no value for is refused, and the room then loses changes',
     room: signs.suppliedRefusedNewField,
@@ -115,17 +107,5 @@ export const table = {
   'removed-field-stays': {
     limit: 'a restore takes a field from a component, and the room then loses changes',
     room: ({ key, field, unchanged, before, returned }) => signs.lacks(returned?.held, key, field) || (returned && unchanged && signs.lostAField(before, key)),
-  },
-  'revert-over-undone-work': {
-    fault: 'A revert may end with another earlier value, and list nothing, if work has been undone since its span began.',
-    revert: ({ undoneWork, changes, invented }) => undoneWork && changes >= 2 && !invented,
-  },
-  'revert-mixes-versions': {
-    fault: "A revert over undone work may take a component's version from one state and its values from another, so that pages migrate those values again.",
-    revert: ({ undoneWork, migratedWrongly }) => undoneWork && migratedWrongly,
-  },
-  'revert-all-incomplete': {
-    fault: 'Reverting every author of a span may not give the state before it, if the span has undone work or has written links.',
-    revertAll: ({ undoneWork, linked, changes }) => (undoneWork || linked) && changes >= 2,
   },
 } satisfies Record<string, Allowance>

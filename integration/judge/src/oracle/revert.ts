@@ -1,6 +1,6 @@
 // The oracle of a revert, after docs/history.md. It works from the moments that the judge has seen, never from the server's history.
 import { blankBoard, boardKey } from '../app'
-import { Failure } from '../failure'
+import { backendClient } from '../backend'
 import { describe, differences, equal, hasEntity, idOf, isLink, valueIn } from '../view'
 import type { Difference, Fields, View } from '../view'
 import type { Moment } from './timeline'
@@ -9,27 +9,11 @@ import type { Moment } from './timeline'
 interface Effect {
   moment: Moment
   selected: boolean
+  /** The change looks like geometry that an editor has recomputed. Whether it counts as such depends on its timing. */
+  geometry: boolean
   fields: string[]
   before?: Fields
   after?: Fields
-}
-
-/** The history of a component, of the rest of its entity and of linked entities, since a span began. */
-export interface RevertContext {
-  /** Whether any work has been undone. */
-  undoneWork: boolean
-  /** Whether a link has been written. */
-  linked: boolean
-  /** How many changes there were. */
-  changes: number
-}
-
-/** An outcome of a revert that is not as the changes give it. */
-export interface RevertFinding extends RevertContext {
-  /** Whether the outcome has a value that the component has not had since then. */
-  invented: boolean
-  /** Whether the outcome is an earlier width with one migration too many or too few. */
-  migratedWrongly: boolean
 }
 
 const linksOf = (fields: Fields = {}) => Object.keys(fields).flatMap((name) => (isLink(name) && fields[name] ? [fields[name] as string] : []))
@@ -38,6 +22,13 @@ const storedFields = ({ snapshot }: Moment, key: string) => Object.keys(snapshot
 /** The parts of a stored component that a view hides: a missing field, and null for a number, which is shown as 0. */
 const shapeOf = (moment: Moment, key: string) => storedFields(moment, key).map((name) => [name, moment.snapshot.state[key][name] === null])
 const versionOf = ({ snapshot }: Moment, key: string) => snapshot.state[key]?._version ?? null
+
+/** Reports whether a client's edit has changed nothing but numbers in an entity that is bound by the rules' follows. */
+function movesArrow({ kind, author, snapshot: { state } }: Moment, earlier: Moment, id: string): boolean {
+  const was = earlier.snapshot.state
+  const onlyNumbers = (key: string) => Object.entries(state[key]).every(([name, value]) => equal(value, was[key]?.[name]) || [value].flat().every((part) => typeof part === 'number'))
+  return kind === 'edit' && author !== backendClient && Boolean(state[`${id}/Pin`]?.to) && Object.keys(state).every((key) => idOf(key) !== id || onlyNumbers(key))
+}
 
 /**
  * Returns the values that a field may have once the selected effects are taken back, newest first, as far as no other
@@ -49,19 +40,19 @@ function outcomes(all: Effect[], field: string): unknown[] {
   const effects = all.filter(({ before, after }) => !equal(valueOf(before), valueOf(after)))
   // results[i] is for the state after i effects.
   const results = [[valueOf(all[0].before)]]
-  for (const [i, { selected, moment, after }] of effects.entries()) {
+  for (const [i, { selected, geometry, moment, after }] of effects.entries()) {
     const broughtBack = effects.slice(0, i).flatMap((earlier, j) => {
       const undoes = isUndo(moment) || earlier.moment.author === moment.author
       return undoes && equal(valueOf(earlier.before), valueOf(after)) ? results[j] : []
     })
-    results.push([...new Set([...(selected ? results[i] : broughtBack.length === 0 || moment.kind !== 'revert' ? [valueOf(after)] : []), ...broughtBack])])
+    results.push([...new Set([...(selected ? results[i] : broughtBack.length === 0 || moment.kind !== 'revert' ? [valueOf(after)] : []), ...broughtBack, ...(geometry ? results[i] : [])])])
   }
   return results.at(-1)!
 }
 
 /** Reports whether somebody else has edited a component since the author created it. */
 function adopted(effects: Effect[]): boolean {
-  return effects.slice(effects.findLastIndex(({ before }) => !before)).some(({ selected, after }) => !selected && after)
+  return effects.slice(effects.findLastIndex(({ before }) => !before)).some(({ selected, geometry, after }) => !selected && !geometry && after)
 }
 
 /** Reports whether an effect is a restore or a revert, or puts back an earlier value or absence. */
@@ -72,9 +63,9 @@ function undoesWork({ moment, fields, before, after }: Effect, i: number, effect
 
 /** Reports whether somebody else has replaced a value that the author's last selected change had written. */
 function overwritten(key: string, effects: Effect[]): boolean {
-  const { moment, fields, before, after } = effects.findLast(({ selected }) => selected)!
+  const { moment, geometry, fields, before, after } = effects.findLast(({ selected }) => selected)!
   const now = effects.at(-1)!.after
-  if (!before || !after || !now || effects.some((later) => later.moment.index > moment.index && later.moment.author === moment.author)) return false
+  if (geometry || !before || !after || !now || effects.some((later) => later.moment.index > moment.index && later.moment.author === moment.author)) return false
   // A singleton loses no field, and is not listed for that.
   const startOfRun = (name: string) => {
     const writes = effects.filter((effect) => effect.moment.index <= moment.index && (effect.selected || effect.fields.includes(name)))
@@ -91,13 +82,14 @@ export class Revert {
   constructor(
     readonly moments: Moment[],
     selects: (moment: Moment) => boolean,
+    follows: boolean,
   ) {
     for (const [i, moment] of moments.slice(1).entries()) {
       const found = differences(moment.view, moments[i].view)
       const recast = Object.keys(moment.view).filter((key) => versionOf(moment, key) !== versionOf(moments[i], key) || !equal(shapeOf(moment, key), shapeOf(moments[i], key)))
       for (const key of new Set([...found.map(({ key }) => key), ...recast])) {
         const fields = found.filter((difference) => difference.key === key).map(({ field }) => field)
-        const effect = { moment, selected: selects(moment), fields, before: moments[i].view[key], after: moment.view[key] }
+        const effect = { moment, selected: selects(moment), geometry: follows && movesArrow(moment, moments[i], idOf(key)), fields, before: moments[i].view[key], after: moment.view[key] }
         this.#effects.set(key, [...(this.#effects.get(key) ?? []), effect])
       }
     }
@@ -145,39 +137,25 @@ export class Revert {
     return this.#related(key).flat().every(plain) && this.moments.every((moment) => versionOf(moment, key) === versionOf(this.moments[0], key))
   }
 
-  contextOf(key: string): RevertContext {
-    const related = this.#related(key)
-    return {
-      undoneWork: related.some((effects) => effects.some(undoesWork)),
-      linked: related.flat().some(({ before, after }) => !equal(linksOf(before), linksOf(after))),
-      changes: new Set(related.flat().map(({ moment }) => moment)).size,
-    }
-  }
-
   /** Lists the faults of a revert: each component must be right, or be listed as skipped for a reason. */
-  *faults(after: View, skipped: string[], repaired: string[]): Generator<[RevertFinding, Failure]> {
-    const fault = (key: string, message: string, invented = false, migratedWrongly = false): [RevertFinding, Failure] => [
-      { invented, migratedWrongly, ...this.contextOf(key) },
-      new Failure('a revert is right', message),
-    ]
+  *faults(after: View, skipped: string[], repaired: string[]): Generator<string> {
     const touched = (key: string) => this.#effects.get(key)?.some(({ selected }) => selected)
     for (const difference of this.#differences(after)) {
       const { key, field, actual } = difference
       const had = (actual === null && isLink(field)) || this.moments.some(({ view }) => equal(valueIn({ [boardKey]: blankBoard, ...view }, key, field), actual))
       const isRepair = repaired.map(idOf).includes(idOf(key)) && (field === '_exists' || field === 'parent') && !actual
       if (isRepair || (had && touched(key) && skipped.includes(key) && !this.#isPlain(key))) continue
-      const widths = field === 'width' && touched(key) ? this.moments.map(({ view }) => Number(view[key]?.width)) : []
-      yield fault(key, describe(difference, 'the revert gives', 'and should give'), !had || !touched(key), widths.some((width) => actual === width * 10 || actual === width / 10))
+      yield describe(difference, 'the revert gives', 'and should give')
     }
-    for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key)) yield fault(key, `${key} is listed as skipped, but nobody has built on it`)
-    for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(key, effects) && !skipped.includes(key)) yield fault(key, `${key} is not listed as skipped`)
+    for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key)) yield `${key} is listed as skipped, but nobody has built on it`
+    for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(key, effects) && !skipped.includes(key)) yield `${key} is not listed as skipped`
 
     const { view: before } = this.moments.at(-1)!
     for (const key in after) {
       const broken = linksOf(after[key]).find((id) => !hasEntity(after, id) && linksOf(before[key]).some((was) => hasEntity(before, was)))
       // A link that has dangled before may dangle again.
       const dangled = this.moments.some(({ view }) => linksOf(view[key]).includes(broken!) && !hasEntity(view, broken))
-      if (broken && !dangled) yield fault(key, `${key}: the revert has broken the link to ${broken}`)
+      if (broken && !dangled) yield `${key}: the revert has broken the link to ${broken}`
     }
   }
 }
