@@ -31,7 +31,8 @@ export class Report {
     const row = (first: string, ...rest: (string | number)[]) => console.log(`# ${first}`.padEnd(38) + rest.map((cell) => String(cell).padStart(10)).join(''))
     for (const [kind, heading] of [['limit', 'limits of the published client'], ['fault', 'known faults of Weft']]) {
       console.log()
-      row(heading, 'uses', 'stories')
+      if (Object.values(table).some((entry) => kind in entry)) row(heading, 'uses', 'stories')
+      else console.log(`# no ${heading}`)
       for (const [name, entry] of Object.entries(table)) if (kind in entry) row(`  ${name}`, this.#used.get(name)?.times ?? 0, this.#used.get(name)?.stories ?? 0)
     }
     console.log()

@@ -8,6 +8,7 @@
 //	permissions.go  what a role may do to one component, given authors, locks and followed entities
 //	roles.go        which entries of a write a role loses
 //	holds.go        on which entities a role may have presence
+//	resent.go       which of its own edits a client's lost components lose
 //	entities.go     the limit on the number of entities
 //	trees.go        cycles of parents
 //	repair.go       the same checks for a stored document

@@ -234,7 +234,7 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 func (m *Merge) needsWhole(c *document.Component, p *protocol.ComponentPatch, created int64) bool {
 	version := patch.FieldIn(p.Fields, []byte(patch.VersionName))
 	switch migrated := version != nil && !m.doc.Value(c, version.Name).EqualInJS(version.Value); {
-	case created > m.asked: // the client may have taken a deletion, and ignored the creation
+	case created > max(m.asked, m.since): // the client may have taken a deletion, and ignored the creation
 		return true
 	case migrated || p.Exists != protocol.Creates:
 		return created > m.since
