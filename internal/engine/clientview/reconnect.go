@@ -69,13 +69,14 @@ func (p *pending) flushInto(d *document.Document, w *patch.Write) {
 	*p = pending{}
 }
 
-// noteOffline notes the edits of a reconnect. A creation may be the undo of a deletion that the client never sent.
+// noteOffline notes the edits of a reconnect, including those that its node has left out already.
+// A creation may be the undo of a deletion that the client never sent.
 func (p *pending) noteOffline(l *protocol.List) {
 	if p.offline, p.ignored, p.replaced, p.relinked = patch.Keys(l), nil, nil, nil; p.offline != nil {
 		p.ignored = map[uint64]bool{}
 	}
 	for _, entry := range patch.Entries(l) {
-		if entry.Exists != protocol.Updates || len(p.ignored)+len(entry.Fields) > maxIgnored {
+		if len(entry.Fields) == 0 || slices.ContainsFunc(entry.Fields, patch.IsExists) || len(p.ignored)+len(entry.Fields) > maxIgnored {
 			p.replaced = patch.With(p.replaced, entry.Key)
 		} else {
 			for _, f := range entry.Fields {

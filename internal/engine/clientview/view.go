@@ -66,7 +66,7 @@ func (v *View) Receive(w *patch.Write) (released protocol.ComponentPatches) {
 		return nil
 	}
 	if v.room.unmarkDangling(&w.Document); w.Kind == protocol.Reconnect {
-		v.pending.noteOffline(&w.Document)
+		v.pending.noteOffline(&protocol.List{Patches: slices.Concat(w.Document.Patches, w.Correct.Patches)})
 	}
 	if v.selection == nil && !w.ReadOnly {
 		return nil

@@ -149,7 +149,7 @@ func (m *Merge) add(p *protocol.ComponentPatch) {
 	c, singleton := m.doc.Get(p.Key), patch.IsSingleton(p.Key)
 	alive := c != nil && c.IsLive()
 	p.Fields = slices.DeleteFunc(p.Fields, patch.IsDelta) // deltas are unacknowledged edits, which the client also sends separately
-	if m.exact && !alive && !singleton && m.isWholeAsUpdate(p) {
+	if m.exact && c != nil && !alive && !singleton && !c.WrittenAfter(m.since) && m.isWholeAsUpdate(p) {
 		p.Exists, p.Fields = protocol.Creates, append([]protocol.Field{patch.ExistsTrue}, p.Fields...)
 	}
 	switch {
@@ -182,7 +182,7 @@ func (m *Merge) add(p *protocol.ComponentPatch) {
 	}
 }
 
-// isWholeAsUpdate reports whether an update stands for a whole component. A client that has edited a component offline
+// isWholeAsUpdate reports whether an update of a deleted component stands for a whole component. A client that has edited a component offline
 // is sent the component's creation as an update, which differs from other updates by its version.
 func (m *Merge) isWholeAsUpdate(p *protocol.ComponentPatch) bool {
 	return p.Exists == protocol.Updates && slices.ContainsFunc(p.Fields, patch.IsVersion) && !slices.ContainsFunc(p.Fields, patch.IsExists) &&
