@@ -158,6 +158,7 @@ func TestNoRevertIsBlockedForGood(t *testing.T) {
 	for _, story := range []string{
 		`b {"f/N":{+}}; b {"g/N":{+,"to":"f"}}; a {"g/N":{"to":null}}; revert b; revert a; revert b`,
 		`b {"f/N":{+}}; b {"g/N":{+,"to":"f"}}; a {"g/N":{"to":"box"}}; revert b; revert a; revert b`,
+		`a {"g/N":{+,"x":1}}; c {"g/N":{-}}; b {"g/N":{+,"x":2}}; revert b; revert c; revert a`,
 		`b {"arrow/N":{-}}; revert b; admin {"arrow/N":{-}}; revert b`,
 		`c {"arrow/N":{-}}; b {"box/N":{-}}; a {"arrow/N":{+,"to":null}}; a {"box/N":{+}}; revert a; revert c; revert b; revert c`,
 	} {
@@ -167,6 +168,12 @@ func TestNoRevertIsBlockedForGood(t *testing.T) {
 			s.holds(`{"arrow/N":{"to":"box"},"box/N":{}}`)
 		})
 	}
+}
+
+func TestRevertKeepsTheRestOfAnEntityThatIsReferredTo(t *testing.T) {
+	s := newSite(t)
+	s.tell(`c {"f/B":{+},"g/B":{+},"n/B":{+,"in":"f"}}; a {"f/C":{+},"g/C":{+}}; b {"f/B":{-},"g/B":{-}}; revert a`)
+	s.holds(`{"f/C":{},"n/B":{"in":"f"}}`)
 }
 
 func TestRevertListsALostReference(t *testing.T) {

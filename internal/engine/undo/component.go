@@ -49,6 +49,7 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 	for _, field := range fields {
 		top := u.history(c, field)
 		w := top.then(by, u.valueOf(t.after, field), version)
+		// If the deletion has reset a field, undoing the deletion undoes that too, even where the value is the same.
 		if reset := t.flips() && top.previous != nil && top.by == c.existence.previous.by; !reset && w.equals(top) {
 			continue
 		}
@@ -60,14 +61,15 @@ func (u *Planner) record(c *component, t *touch, by *change) {
 		if c.fields == nil {
 			c.fields = map[string]*write{}
 		}
-		w.back, c.fields[field] = w.broughtBack(u.gone), w
+		w.findBack(u.gone)
+		c.fields[field] = w
 	}
 }
 
 func (u *Planner) recordExistence(c *component, t *touch, by *change) {
 	w := c.existence.then(by, existence(t.after != nil), value.Value{})
 	if by.undoes() || c.existence.first > u.floor {
-		w.back = w.broughtBack(u.gone)
+		w.findBack(u.gone)
 	}
 	c.existence, u.size = w, u.size+document.PerField
 	if c.base == nil {

@@ -115,11 +115,17 @@ func (w *write) at(timestamp int64) *write {
 func (w *write) until(timestamp int64, then *write) *write {
 	part := *w
 	part.last, part.value = timestamp, then.value
-	part.back = part.ownUndo()
+	part.findBack(nil)
 	return &part
 }
 
-// broughtBack finds [write.back] for a new write. gone reports whether an entity is missing.
+// findBack sets [write.back] in a new write. gone reports whether an entity is missing; only a revert's write needs it.
+func (w *write) findBack(gone func(entity string) bool) {
+	if w.back = w.broughtBack(gone); w.back == nil && w.previous.equals(w) {
+		w.back = w.previous
+	}
+}
+
 func (w *write) broughtBack(gone func(entity string) bool) *write {
 	source := w.by.source
 	switch {
@@ -134,12 +140,23 @@ func (w *write) broughtBack(gone func(entity string) bool) *write {
 	case w.by.kind == document.ChangeRevert:
 		return w.revertedTo(source, gone)
 	}
-	if then := w.previous.at(source.From); then.last > source.From {
+	then := w.previous.at(source.From)
+	switch {
+	case then.last > source.From:
 		return then.until(source.From, w)
-	} else if then.equals(w) {
+	case then.equals(w):
 		return then
 	}
-	return nil
+	return w.over(then)
+}
+
+// over is [write.back] for a write that has undone the work after rest, but whose value the history does not have.
+// That value is older than the history, or was repaired, and counts as new work.
+func (w *write) over(rest *write) *write {
+	if rest == w.previous {
+		return nil
+	}
+	return rest.then(w.by, w.value, w.version)
 }
 
 // ownUndo returns an earlier write with w's value, if only w's author has worked on the field since.
@@ -153,29 +170,27 @@ func (w *write) ownUndo() *write {
 			break
 		}
 	}
-	if w.previous.equals(w) { // merged edits that end where they began
-		return w.previous
-	}
 	return nil
 }
 
 // revertedTo retraces the way of the revert that has made w.
 func (w *write) revertedTo(s *meta.Source, gone func(entity string) bool) *write {
-	var exact, likely *write
-	for undone := range w.previous.takeBack(func(w *write) bool {
+	gives := func(then *write) bool { return then.equals(w) || w.value.IsClearedFrom(then.value, gone) }
+	var pinned *write // an edit on the way, at which a pin may have stopped the revert
+	rest := w.previous
+	for undone := range rest.takeBack(func(w *write) bool {
 		return w.last >= s.From && (w.by.recomputed || w.first <= s.Last && s.Names(w.by.Author))
 	}) {
-		switch {
-		case undone.first < s.From:
+		if undone.first < s.From {
 			return undone.until(s.From-1, w)
-		case undone.previous.equals(w), w.value.IsClearedFrom(undone.previous.value, gone):
-			exact = undone.previous
-		case undone.first < undone.last:
-			likely = undone.until(undone.first, w)
 		}
+		if !undone.by.undoes() && gives(undone) {
+			pinned = undone
+		}
+		rest = undone.previous
 	}
-	if exact == nil && w.value.IsClearedFrom(w.previous.value, gone) {
-		return w.previous
+	if gives(rest) {
+		return rest
 	}
-	return cmp.Or(exact, likely)
+	return cmp.Or(pinned, w.over(rest))
 }

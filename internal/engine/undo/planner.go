@@ -174,7 +174,7 @@ func (u *Planner) noteExistence(name string, parts []*touch, by *change) {
 			u.size += document.PerField
 		}
 		if e.existence = e.existence.then(by, existence(lives), value.Value{}); by.undoes() {
-			e.existence.back = e.existence.broughtBack(u.gone)
+			e.existence.findBack(u.gone)
 		}
 	}
 }

@@ -36,6 +36,7 @@ type settling struct {
 
 func (u *Planner) settle(all []*component) {
 	s := settling{Planner: u, dependents: map[*entity][]*component{}}
+	s.keepRemnants()
 	for _, givesUp := range [...]bool{false, true} { // first find the entities that stay, because references to them can come back
 		for s.queue = slices.Clone(all); len(s.queue) > 0; s.queue = s.queue[1:] {
 			if c := s.queue[0]; c.lives() && !s.raise(c, u.versionPin(c)) {
@@ -43,6 +44,34 @@ func (u *Planner) settle(all []*component) {
 			}
 		}
 	}
+}
+
+// keepRemnants keeps an older entity of which others have left only new components, if anything refers to it.
+func (s *settling) keepRemnants() {
+	remnants := map[string]*entity{}
+	for name, e := range s.entities {
+		if e.live > 0 && !e.survives() && e.existence.standing().isSet() {
+			remnants[name] = e
+		}
+	}
+	for c := range s.doc.Components().All() {
+		if len(remnants) == 0 {
+			return
+		}
+		for _, field := range fieldNames(c) {
+			for name := range references(s.valueOf(c, field), fieldRef{c.Key, field}) {
+				if e := remnants[name]; e != nil && c.IsLive() && s.stays(fieldRef{c.Key, field}) {
+					s.keep(e, e.existence)
+				}
+			}
+		}
+	}
+}
+
+// stays reports whether the revert leaves a field of the document as it is.
+func (u *Planner) stays(at fieldRef) bool {
+	c := u.entities[patch.GroupOf(at.key)].components[at.key]
+	return c == nil || c.lives() && u.resultOf(c, at.field).undone == nil
 }
 
 func (s *settling) raise(c *component, pin int64) bool {
@@ -129,7 +158,7 @@ func (e *entity) fateAfter(w *write) fate {
 	case rest.first < w.first:
 		return intact
 	case removal.first < w.first && rest.by.kind == document.ChangeRevert,
-		removal.by.kind == document.ChangeRevert && (removal.by.source == nil || !removal.by.source.Redoes):
+		removal.by.kind == document.ChangeRevert && removal.previous.origin().first < w.first && (removal.by.source == nil || !removal.by.source.Redoes):
 		return reverted
 	}
 	return deleted

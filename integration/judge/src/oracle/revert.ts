@@ -12,6 +12,8 @@ interface Effect {
   /** The change looks like geometry that an editor has recomputed. Whether it counts as such depends on its timing. */
   geometry: boolean
   fields: string[]
+  /** The fields that were added, removed, or set to or from null. A view may hide that. */
+  reshaped: string[]
   before?: Fields
   after?: Fields
 }
@@ -20,7 +22,7 @@ const linksOf = (fields: Fields = {}) => Object.keys(fields).flatMap((name) => (
 const isUndo = ({ kind }: Moment) => kind === 'restore' || kind === 'revert'
 const storedFields = ({ snapshot }: Moment, key: string) => Object.keys(snapshot.state[key] ?? {}).sort()
 /** The parts of a stored component that a view hides: a missing field, and null for a number, which is shown as 0. */
-const shapeOf = (moment: Moment, key: string) => storedFields(moment, key).map((name) => [name, moment.snapshot.state[key][name] === null])
+const shapeOf = (moment: Moment, key: string) => storedFields(moment, key).map((name) => [name, moment.snapshot.state[key][name] === null] as const)
 const versionOf = ({ snapshot }: Moment, key: string) => snapshot.state[key]?._version ?? null
 
 /** Reports whether a client's edit has changed nothing but numbers in an entity that is bound by the rules' follows. */
@@ -37,7 +39,7 @@ function movesArrow({ kind, author, snapshot: { state } }: Moment, earlier: Mome
  */
 function outcomes(all: Effect[], field: string): unknown[] {
   const valueOf = (state?: Fields) => (field === '_exists' ? state !== undefined : state?.[field])
-  const effects = all.filter(({ before, after }) => !equal(valueOf(before), valueOf(after)))
+  const effects = all.filter(({ before, after, reshaped }) => !equal(valueOf(before), valueOf(after)) || (field !== '_exists' && reshaped.includes(field)))
   // results[i] is for the state after i effects.
   const results = [[valueOf(all[0].before)]]
   for (const [i, { selected, geometry, moment, after }] of effects.entries()) {
@@ -89,7 +91,9 @@ export class Revert {
       const recast = Object.keys(moment.view).filter((key) => versionOf(moment, key) !== versionOf(moments[i], key) || !equal(shapeOf(moment, key), shapeOf(moments[i], key)))
       for (const key of new Set([...found.map(({ key }) => key), ...recast])) {
         const fields = found.filter((difference) => difference.key === key).map(({ field }) => field)
-        const effect = { moment, selected: selects(moment), geometry: follows && movesArrow(moment, moments[i], idOf(key)), fields, before: moments[i].view[key], after: moment.view[key] }
+        const [was, is] = [moments[i], moment].map((side) => Object.fromEntries(shapeOf(side, key)))
+        const reshaped = Object.keys({ ...was, ...is }).filter((name) => was[name] !== is[name])
+        const effect = { moment, selected: selects(moment), geometry: follows && movesArrow(moment, moments[i], idOf(key)), fields, reshaped, before: moments[i].view[key], after: moment.view[key] }
         this.#effects.set(key, [...(this.#effects.get(key) ?? []), effect])
       }
     }
