@@ -99,6 +99,7 @@ func (s *State) leave(x *session) {
 }
 
 func (s *State) regrant(x *session, g *Grant) {
+	s.holds.current = false
 	x.grant.Permission, x.subject = g.Permission, cmp.Or(g.Subject, x.subject)
 	if g.Role != SameRole {
 		x.grant.Role = g.Role

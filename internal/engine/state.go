@@ -101,9 +101,9 @@ func (s *State) end(e *Event, writer *session) {
 	for _, f := range s.views.End(writer.viewOrNil()) {
 		s.sendFollowUp(f, writer)
 	}
-	if e.Kind == Received {
+	if e.Kind != Asked {
 		s.reviewHolds()
-	} else if e.Kind == Regrant || !e.Request.Kind.Reads() {
+	} else if !e.Request.Kind.Reads() {
 		s.holds.current = false
 		s.reviewHolds()
 	}

@@ -38,8 +38,6 @@ func (r *reader) warnOfKeys(root *yaml.Node) {
 		case empty:
 		case f.Name == "locks" && r.Roles == nil:
 			r.warn(f.Line, "locks have no effect without roles; add roles: {writer: {create: true, change: all, delete: all}} and defaultRole: writer")
-		case f.Name == "follows" && r.Roles == nil:
-			r.warn(f.Line, "follows limits nobody without roles, since every writer may change everything; add roles")
 		case f.Name == "allowHtml" && len(r.HTML) == 0:
 			r.warn(f.Line, "allowHtml has no effect, because no field is cleaned; list your fields in html")
 		case f.Name == "roles":
