@@ -28,9 +28,10 @@ type play struct {
 	identity [slots]string // connected client id or ""; same on both sides
 	canWrite [slots]bool
 	// hasRead is set for a session that has been read-only. It may still be owed a correction.
-	hasRead  [slots]bool
-	presence map[string]bool // which clients may have presence
-	ts       float64         // the room's timestamp, as seen in frames
+	hasRead   [slots]bool
+	presence  map[string]bool // which clients may have presence
+	announced [slots]bool     // which sessions have sent presence as writers
+	ts        float64         // the room's timestamp, as seen in frames
 }
 
 func newPlay(room string, a, b *nodes) *play {
@@ -93,6 +94,9 @@ func (p *play) step(s step) string {
 	if ends && p.hasTwinWithPresence(s.Slot) {
 		return "" // Weft keeps the presence for the other session, on purpose
 	}
+	if present && s.Presence && !p.canWrite[s.Slot] && p.announced[s.Slot] {
+		return "" // Weft lets a former writer delete its presence, on purpose
+	}
 	var got [2]*outcome
 	client, reads := p.identity[s.Slot], !p.canWrite[s.Slot]
 	if s.Kind == stepJoin {
@@ -122,12 +126,13 @@ func (p *play) step(s step) string {
 func (p *play) note(s step, got *outcome, ends bool) {
 	switch {
 	case s.Kind == stepJoin && s.Defect == "":
-		p.identity[s.Slot], p.canWrite[s.Slot] = s.Client, s.Write
+		p.identity[s.Slot], p.canWrite[s.Slot], p.announced[s.Slot] = s.Client, s.Write, false
 	case s.Kind == stepRefresh && !ends:
 		p.canWrite[s.Slot] = s.Write
 	}
 	if s.Presence && p.identity[s.Slot] != "" {
 		p.presence[p.identity[s.Slot]] = true
+		p.announced[s.Slot] = p.announced[s.Slot] || p.canWrite[s.Slot]
 	}
 	for slot := range slots {
 		if p.identity[slot] != "" && got.closed[slot] != nil {
