@@ -206,6 +206,7 @@ func TestRedisIsReplacedWithAnEmptyOne(t *testing.T) {
 	s, ctx := newSite(t), t.Context()
 	a := s.node("a")
 	drawAndGo(t, a, "room", "kept/N")
+	check(t, a.Moderate(ctx, "room", room.Measure{Subject: "bob", Permission: room.ReadOnly}, time.Hour))
 	check(t, errors.Join(a.Ban(ctx, "room", "troll", time.Hour, ""), a.SetMemo(ctx, "revoked", "yes")))
 	s.awaitArchived("room", "troll")
 	poll.Until(t, "the memo to be archived", func() bool { memos, _ := s.direct.Memos(ctx); return memos["revoked"] == "yes" })
@@ -221,8 +222,8 @@ func TestRedisIsReplacedWithAnEmptyOne(t *testing.T) {
 	if memos, _, err := b.Memos(ctx, ""); err != nil || len(memos) != 1 || memos["revoked"] != "yes" {
 		t.Errorf("the memos are %v, %v", memos, err)
 	}
-	if bans, err := b.Bans(ctx, "room"); err != nil || len(bans) != 1 {
-		t.Errorf("the bans are %v, %v", bans, err)
+	if bans, err := b.Measures(ctx, "room"); err != nil || len(bans) != 2 {
+		t.Errorf("the bans and grants are %v, %v", bans, err)
 	}
 	visit(t, b, "room", "v").gets(`"kept/N"`)
 	for id, last := range issued {

@@ -19,8 +19,9 @@ import (
 )
 
 var (
-	_ room.Host    = (*Node)(nil)
-	_ room.Guarder = (*Node)(nil)
+	_ room.Host      = (*Node)(nil)
+	_ room.Moderator = (*Node)(nil)
+	_ room.Guarder   = (*Node)(nil)
 )
 
 // Requests reach a room's owner through the log, like session messages, so an acknowledged change
@@ -61,7 +62,7 @@ func (n *Node) request(ctx context.Context, id string, q *engine.Request) (*engi
 func ask(ctx context.Context, via func() *edge.Edge, id string, q *engine.Request) (*engine.Answer, error) {
 	it := replog.Item{Kind: replog.ItemRequest, Room: id, Text: q.Encode(), Begins: q.Begins()}
 	it.Urgent = !q.Kind.Adds() && q.Kind != engine.AskRecover && it.Size() < longRequest
-	again := q.Kind.Reads() && q.Kind != engine.AskSay || q.Kind == engine.AskBan || q.Key != "" || q.DryRun
+	again := q.Kind.Reads() && q.Kind != engine.AskSay || engine.Moderates(q) || q.Key != "" || q.DryRun
 	for asked := false; ; {
 		r, err := via().Question(ctx, it, q.Kind == engine.AskRead)
 		switch {
@@ -199,6 +200,16 @@ func (n *Node) DeleteGuarded(ctx context.Context, id string, closedFor time.Dura
 // Ban implements [room.Host].
 func (n *Node) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
 	return n.host().Ban(ctx, id, client, d, reason)
+}
+
+// Moderate implements [room.Moderator].
+func (n *Node) Moderate(ctx context.Context, id string, m room.Measure, d time.Duration) error {
+	return n.host().Moderate(ctx, id, m, d)
+}
+
+// Measures implements [room.Moderator].
+func (n *Node) Measures(ctx context.Context, id string) ([]room.Measure, error) {
+	return n.host().Measures(ctx, id)
 }
 
 // Bans implements [room.Host].

@@ -57,9 +57,9 @@ type Host interface {
 	// The client reconnects at once; to keep it out, use [Host.Ban].
 	Disconnect(ctx context.Context, room, session string, c protocol.Close) error
 	// Ban closes a client's sessions and keeps it out of the room for d, on every node. A zero
-	// duration lifts the ban.
+	// duration lifts the ban. A page gets another client id when it reloads, so ban a person with [Moderator].
 	Ban(ctx context.Context, room, client string, d time.Duration, reason string) error
-	// Bans lists a room's bans.
+	// Bans lists a room's bans of clients.
 	Bans(ctx context.Context, room string) ([]Ban, error)
 	// Flush returns once the room's current state is stored where it outlives the process.
 	Flush(ctx context.Context, room string) error

@@ -150,7 +150,7 @@ func (r *Room) Connect(o ConnectOptions) (Session, error) {
 		return nil, ErrFull
 	}
 	now := Clock(time.Now())
-	if why := r.state.Bars(o.Client, now); why != nil {
+	if why := engine.Bars(r.state, o.Client, engine.AuthorOf(o.Grant), now); why != nil {
 		return nil, engine.Barred(*why)
 	}
 	r.subscribers[s.Session] = s
@@ -316,11 +316,12 @@ func (r *Room) Session(id string) (SessionInfo, error) {
 }
 
 func (r *Room) infoLocked(id string) (SessionInfo, error) {
-	client, grant, ok := r.state.Session(id)
+	info, ok := engine.Describe(r.state, id, Clock(time.Now()))
 	if !ok {
 		return SessionInfo{}, driver.NoSession(id)
 	}
-	return SessionInfo{Room: r.id, ID: id, Client: client, Permission: grant.Permission, Role: grant.Role, Metadata: grant.Metadata}, nil
+	info.Room = r.id
+	return info, nil
 }
 
 // SetPermission changes what a session may do, starting with its next message. It may return
@@ -342,7 +343,7 @@ func (r *Room) regrant(id string, change Grant) error {
 		return driver.NoSession(id)
 	}
 	change.Permission = cmp.Or(change.Permission, grant.Permission)
-	r.applyLocked(&engine.Event{Kind: engine.Regrant, Session: id, Grant: change})
+	r.applyLocked(&engine.Event{Kind: engine.Regrant, Session: id, Grant: change, Now: Clock(time.Now())})
 	return nil
 }
 

@@ -31,7 +31,8 @@ func NewSessionID() string {
 
 // NewHiddenSessionID is like NewSessionID, but for a session that clients do not count, such as a
 // program observing the room. The flag is part of the id, so it applies wherever the id is used. A
-// hidden read-only session receives membership updates as messages of type "sessions".
+// hidden read-only session receives membership updates as messages of type "sessions", and the subject
+// of a change in a message of type "author" before it.
 func NewHiddenSessionID() string { return engine.HiddenMark + NewSessionID() }
 
 // SessionBegan returns the start time encoded in a session id, or the zero time if there is none.
@@ -106,7 +107,7 @@ func (s *localSession) Regrant(g Grant) bool {
 	if !s.hereLocked() {
 		return false
 	}
-	s.room.applyLocked(&engine.Event{Kind: engine.Regrant, Session: s.subscriber.Session, Grant: g})
+	s.room.applyLocked(&engine.Event{Kind: engine.Regrant, Session: s.subscriber.Session, Grant: g, Now: Clock(time.Now())})
 	return s.hereLocked()
 }
 
@@ -152,6 +153,7 @@ type SessionRemoved struct {
 // SessionInfo describes a session. Its fields are:
 //
 //	Room, ID, Client string
+//	Subject          string // of its grant, or else the subject or sub in that grant's metadata; may be empty
 //	Permission       Permission
 //	Role             string // as it was granted; empty stands for the rules' default role
 //	Metadata         json.RawMessage

@@ -30,7 +30,7 @@ import (
 //
 //	Bans() []Ban              // including those that have expired
 //	WithBans([]Ban) *Snapshot // a copy with other bans
-//	OnlyBans() bool           // the room never existed, but clients were banned from it
+//	OnlyBans() bool           // the room never existed, but it has bans or grants
 //	ClosedUntil() int64       // the Clock time until which a deleted room refuses joins, or 0
 //	Erased() int64            // the timestamp of the latest erasure, or 0
 //

@@ -162,21 +162,6 @@ func (h Host) Recall(ctx context.Context, room, key, body string) (*meta.Restore
 	return a.Restored, err
 }
 
-// Ban bans a client or lifts its ban.
-func (h Host) Ban(ctx context.Context, room, client string, d time.Duration, reason string) error {
-	_, err := h.send(ctx, room, engine.NewBan(client, d, reason))
-	return err
-}
-
-// Bans lists a room's bans. A room that does not exist can have some.
-func (h Host) Bans(ctx context.Context, room string) ([]meta.Ban, error) {
-	a, err := h.send(ctx, room, &engine.Request{Kind: engine.AskBans})
-	if a == nil || err != nil && !errors.Is(err, engine.ErrNoRoom) {
-		return nil, err
-	}
-	return a.Bans, nil
-}
-
 // Export reads all that is stored for a room.
 //
 // In a cluster that is being upgraded, the room's owner may not know [engine.Request.Whole]. It then

@@ -22,6 +22,11 @@ func (in *Inbound) Granted(r *Refresher, g engine.Grant) {
 	if in.config.Rules == nil {
 		return
 	}
+	if err := CheckRole(in.config.Rules, g.Role); err != nil {
+		in.unknownRoles.Do(func() {
+			in.config.Logger.Warn("a session was authorized with an unknown role, so enforced rules let it only read", "error", err)
+		})
+	}
 	b := &bearer{engine.AuthorOf(g), g.Claims, g.Metadata}
 	if was := r.bearer.Load(); was != nil {
 		if b.subject = cmp.Or(b.subject, was.subject); b.metadata == nil {

@@ -25,9 +25,9 @@ type Inbound struct {
 	ctx     context.Context
 	config  InboundConfig
 	parsers sync.Pool
-	// misfits and refusals rate-limit the logging of malformed messages and refused tokens, because
+	// These rate-limit the logging of malformed messages, refused tokens and unknown roles, because
 	// clients reconnect and send them again.
-	misfits, refusals rate.Sometimes
+	misfits, refusals, unknownRoles rate.Sometimes
 }
 
 // InboundConfig configures an [Inbound]. All fields are required unless noted.
@@ -81,6 +81,7 @@ func NewInbound(ctx context.Context, c InboundConfig) *Inbound {
 	}
 	in := &Inbound{ctx: ctx, config: c}
 	in.misfits, in.refusals = rate.Sometimes{First: 5, Interval: time.Second}, rate.Sometimes{First: 5, Interval: time.Second}
+	in.unknownRoles = rate.Sometimes{First: 5, Interval: time.Minute}
 	in.parsers.New = func() any { return protocol.NewParser(c.Limits) }
 	return in
 }

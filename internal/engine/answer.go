@@ -18,13 +18,15 @@ type Answer struct {
 	Detail  string     `json:"detail,omitempty"`
 	Info    meta.Info  `json:"info"`
 	Bans    []meta.Ban `json:"bans,omitempty"`
+	// Subjects has the measures about subjects, in the answer to an [AskBans].
+	Subjects []meta.Measure `json:"subjects,omitempty"`
 	// Restored is set if a restore or a revert was carried out.
 	Restored *meta.Restored `json:"restored,omitempty"`
 	// Skipped lists the keys, as canonical JSON strings, that a revert left because of changes after [Past.Upto].
 	Skipped []string `json:"skipped,omitempty"`
 	// Violations has the violations for which the request was refused, or which the room has repaired.
 	Violations rules.List `json:"violations,omitzero"`
-	// Guarded is set if the room knew the guarded request; see [GuardedOutcome].
+	// Guarded is set if the room knew the guarded request or the [AskModerate]; see [GuardedOutcome].
 	Guarded bool `json:"guarded,omitempty"`
 	// Snapshot is the result of a read, and Patches is the patches that a write has applied.
 	Snapshot *document.Snapshot `json:"-"`

@@ -1,53 +1,37 @@
 package engine
 
 import (
-	"slices"
+	"strings"
 
-	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// maxBans bounds a room's bans. The oldest ban is evicted first.
-const maxBans = 1000
+// Bars returns why a client without a subject may not join, or nil if it may.
+func (s *State) Bars(client string, now int64) *protocol.Close { return Bars(s, client, "", now) }
 
-// Bars returns why a client may not join, or nil if it may.
-func (s *State) Bars(client string, now int64) *protocol.Close {
-	if until := s.doc.Record().Deleted; until != 0 && until > now {
+// Bars returns why a client may not join, or nil if it may. Its subject may be empty.
+func Bars(s *State, client, subject string, now int64) *protocol.Close {
+	r := s.doc.Record()
+	if r.Deleted != 0 && r.Deleted > now {
 		return &protocol.CloseRoomDeleted
 	}
-	if ban, banned := activeBan(s.doc, client, now); banned {
-		return new(banClose(ban.Reason))
+	for _, m := range r.Subjects {
+		if m.Ban && m.Subject == subject && m.Until > now {
+			return new(banClose(m.Reason))
+		}
+	}
+	for _, b := range r.Bans {
+		if isClient(b.Client, client, subject) && b.Until > now {
+			return new(banClose(b.Reason))
+		}
 	}
 	return nil
 }
 
-// ban replaces a client's ban, and closes its sessions. A ban that has already ended only lifts the earlier ban.
-func (c *call) ban(b meta.Ban) {
-	r := c.doc.Record()
-	if r.Bans = activeBans(c.doc, b.Client, c.now); b.Until > c.now {
-		if len(r.Bans) >= maxBans {
-			r.Bans = r.Bans[1:]
-		}
-		r.Bans = append(r.Bans, b)
-		c.room.roster.kick(func(x *session) bool { return x.client.id == b.Client }, banClose(b.Reason))
-	}
-	c.doc.SetRecord(r)
-}
-
-// activeBan returns the client's active ban, if any.
-func activeBan(d *document.Document, client string, now int64) (meta.Ban, bool) {
-	for _, b := range d.Record().Bans {
-		if b.Client == client && b.Until > now {
-			return b, true
-		}
-	}
-	return meta.Ban{}, false
-}
-
-// activeBans returns the active bans, excluding the given client's.
-func activeBans(d *document.Document, but string, now int64) []meta.Ban {
-	return slices.DeleteFunc(slices.Clone(d.Record().Bans), func(b meta.Ban) bool { return b.Client == but || b.Until <= now })
+// isClient reports whether the ban of a client covers a session. A token that binds the client's id to its subject
+// lets the client "alice" call its tabs "alice:1" and "alice:2", so these ids are the same client.
+func isClient(banned, client, subject string) bool {
+	return client == banned || subject != "" && subject == banned && strings.HasPrefix(client, banned+":")
 }
 
 func banClose(reason string) protocol.Close {

@@ -23,7 +23,10 @@ type call struct {
 func (s *State) ask(e *Event) {
 	c := &call{Request: e.Request, answer: new(Answer), room: s, doc: s.doc, limits: s.limits, now: s.now}
 	c.dispatch()
-	if c.answer.Bans = activeBans(s.doc, "", s.now); !c.repeated {
+	if c.answer.Bans = inEffect(meta.Record{Bans: s.doc.Record().Bans}, s.now).Bans; c.Kind == AskBans {
+		c.answer.Subjects = inEffect(s.doc.Record(), s.now).Subjects
+	}
+	if !c.repeated {
 		c.answer.Info = s.info()
 	}
 	s.end(e, nil)
@@ -52,7 +55,9 @@ func (c *call) dispatch() {
 	case kind == AskCreate:
 		c.guard(c.create)
 	case kind == AskBan:
-		c.ban(meta.Ban{Client: c.Client, Until: c.now + c.For, Reason: c.Reason})
+		c.impose(meta.Measure{Client: c.Client, Ban: true, Until: c.now + c.For, Reason: c.Reason})
+	case kind == AskModerate:
+		c.moderate()
 	case kind == AskRead && c.Whole:
 		c.export()
 	case c.Kind == AskErase && (exists || c.doc.Timestamp() > 0):
@@ -134,11 +139,11 @@ func (c *call) repair() {
 
 // export answers a read of the whole room. The record is never empty; see driver.Export.
 func (c *call) export() {
-	r := c.doc.Record()
-	if r.Created, r.Bans, r.Writes = c.room.exists(), activeBans(c.doc, "", c.now), nil; r.Created {
+	r := inEffect(c.doc.Record(), c.now)
+	if r.Created, r.Writes = c.room.exists(), nil; r.Created {
 		r.Deleted = 0
 	}
-	if !r.Created && r.Deleted == 0 && len(r.Bans) == 0 {
+	if !r.Created && r.Deleted == 0 && len(r.Bans)+len(r.Subjects) == 0 {
 		c.refuse("no room", "nothing is stored for it")
 		return
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/clientview"
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/pieces"
@@ -39,6 +40,8 @@ type LaterState struct {
 	Subject string `json:"subject,omitempty"`
 	// Role is that of the session's grant, whose stored form has no place for it.
 	Role string `json:"role,omitempty"`
+	// Measure is the grant to the session's subject, as the room last applied it.
+	Measure *meta.Measure `json:"measure,omitempty"`
 	// Holds is set once the room tracks the session's selection.
 	Holds *clientview.Holds `json:"holds,omitempty"`
 	// Resync is set while the session has yet to answer a resync.
@@ -87,10 +90,10 @@ func (s *State) Checkpoint() []SessionState {
 func (x *session) checkpoint(presence []byte) SessionState {
 	view := x.view.Checkpoint()
 	stored := SessionState{
-		ID: x.id, Client: x.client.id, Grant: x.grant.whole(), Presence: presence,
+		ID: x.id, Client: x.client.id, Grant: x.ownGrant(), Presence: presence,
 		ExcessBytes: x.excessBytes, Suppressed: x.suppressed, Stale: view.Stale,
 		Later: LaterState{
-			Subject: x.subject, Role: x.grant.Role, Resync: (*Resync)(x.resync), Void: x.erasure.toDrop, Predates: x.erasure.predates,
+			Subject: x.subject, Role: x.own.Role, Measure: x.measure, Resync: (*Resync)(x.resync), Void: x.erasure.toDrop, Predates: x.erasure.predates,
 			Holds: view.Selection, Whole: view.Pending, WholeAll: view.PendingAll, Seen: view.FlushedUpto, Heard: view.FlushedAt,
 		},
 	}
@@ -110,6 +113,7 @@ func RestoreState(snapshot *document.Snapshot, sessions []SessionState, limits L
 		stored.Grant.Role = later.Role
 		x := s.addSession(stored.ID, stored.Client, stored.Grant)
 		x.subject, x.excessBytes, x.suppressed = later.Subject, stored.ExcessBytes, stored.Suppressed
+		x.setMeasure(later.Measure)
 		x.resync, x.erasure = (*resync.Pending)(later.Resync), erasureFilter{predates: later.Predates, toDrop: later.Void}
 		x.view.Restore(clientview.Checkpoint{
 			Selection: later.Holds, Pending: later.Whole, PendingAll: later.WholeAll, Stale: stored.Stale, FlushedUpto: later.Seen, FlushedAt: later.Heard,

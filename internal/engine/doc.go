@@ -29,8 +29,8 @@
 // Only creating, deleting and erasing a room bypass these steps (lifecycle.go).
 //
 // Sessions are in roster.go, session.go, presence.go, holds.go, observer.go and checkpoint.go. Requests are defined in request.go,
-// newrequest.go and answer.go, and carried out in call.go, guard.go, ban.go, restore.go and recover.go. The events for
-// webhooks come from notifier.go.
+// newrequest.go and answer.go, and carried out in call.go, guard.go, restore.go and recover.go. Bans and grants
+// are in moderation.go and ban.go. The events for webhooks come from notifier.go.
 //
 // # Compatibility
 //

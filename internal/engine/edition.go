@@ -27,6 +27,7 @@ const (
 	withStrictRoles   edition = 4 // a lock covers its own entity, and following a shape gives no right to an arrow's bindings
 	withRightfulHolds edition = 4 // a session has presence only on entities that it may change
 	withNarrowReverts edition = 4 // a revert hides no lost edit of another field, and records several authors
+	withSubjects      edition = 4 // bans and grants of subjects, and observers learn who has made a change
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

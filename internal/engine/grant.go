@@ -4,22 +4,18 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/jsonid"
 )
 
 // Permission says what a session may do to its room.
-type Permission string
+type Permission = meta.Permission
 
+// The permissions.
 const (
-	// ReadOnly sessions see everything. Their changes are acknowledged but not applied, and they
-	// are sent the actual state of the components that they tried to change.
-	ReadOnly Permission = "readonly"
-	// ReadWrite sessions may change the document and announce presence.
-	ReadWrite Permission = "readwrite"
+	ReadOnly  = meta.ReadOnly
+	ReadWrite = meta.ReadWrite
 )
-
-// Valid reports whether p is one of the two permissions.
-func (p Permission) Valid() bool { return p == ReadOnly || p == ReadWrite }
 
 // Grant is what an authorizer lets a session do, and for how long.
 type Grant struct {
@@ -46,13 +42,8 @@ const SameRole = "\x00"
 
 // granted is the part of a [Grant] that a room keeps. The rest is for the socket handler.
 type granted struct {
-	Permission Permission
-	Metadata   json.RawMessage
-	Role       string
-}
-
-func (g granted) whole() Grant {
-	return Grant{Permission: g.Permission, Metadata: g.Metadata, Role: g.Role}
+	rights
+	Metadata json.RawMessage
 }
 
 // AuthorOf returns the author of the edits that are made under a grant: its subject, or else the user that

@@ -35,13 +35,26 @@ func (s *State) Memory() (document, presence int) {
 // Sessions is the number of sessions.
 func (s *State) Sessions() int { return len(s.roster.sessions) }
 
-// Session returns a session's client and grant. The grant omits the fields meant for the socket
-// handler.
+// Session returns a session's client and its own grant, over which a measure may take precedence. The grant omits the
+// fields meant for the socket handler.
 func (s *State) Session(id string) (client string, grant Grant, ok bool) {
 	if x, ok := s.roster.sessions[id]; ok {
-		return x.client.id, x.grant.whole(), true
+		return x.client.id, x.ownGrant(), true
 	}
 	return "", Grant{}, false
+}
+
+// Describe returns a session with the rights that it has at a time. The caller fills in its room and node.
+func Describe(s *State, id string, now int64) (info SessionInfo, ok bool) {
+	x := s.roster.sessions[id]
+	if x == nil {
+		return info, false
+	}
+	r := x.own
+	if x.measure != nil && x.measure.Until > now {
+		r = r.under(x.measure)
+	}
+	return SessionInfo{ID: id, Client: x.client.id, Subject: x.subject, Permission: r.Permission, Role: r.Role, Metadata: x.grant.Metadata}, true
 }
 
 // Changes returns the changes of the last Apply, in order. The caller may keep their Patches, but not

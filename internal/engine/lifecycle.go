@@ -75,7 +75,7 @@ func (c *call) erase(other *document.Snapshot, closedUntil int64) {
 	}
 	c.doc.Erase(other, closedUntil, c.now)
 	for _, x := range c.room.roster.sessions { // their patches may be on the way
-		x.grant.Permission = ReadOnly
+		x.grant.Permission, x.own.Permission = ReadOnly, ReadOnly
 	}
 	c.room.roster.kick(everyone, protocol.CloseRoomDeleted)
 }

@@ -123,6 +123,12 @@ func NewBan(client string, d time.Duration, reason string) *Request {
 	return &Request{Kind: AskBan, Client: client, For: meta.Ticks(d), Reason: protocol.CutReason(reason)}
 }
 
+// NewModerate returns a request to impose a measure about a subject, or to lift it.
+func NewModerate(m meta.Measure, d time.Duration) *Request {
+	m.Reason = protocol.CutReason(m.Reason)
+	return &Request{Kind: AskModerate, Measure: &m, For: meta.Ticks(d)}
+}
+
 // NewDelete returns a request to delete a room.
 func NewDelete(closedFor time.Duration) *Request {
 	return &Request{Kind: AskDelete, For: meta.Ticks(closedFor)}

@@ -3,8 +3,10 @@ package engine
 import (
 	"encoding/json"
 	"slices"
+	"strconv"
 	"unicode/utf8"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -15,10 +17,11 @@ import (
 //
 //	{"type":"sessions","joined":[{"clientId":"…","metadata":…}]}
 //	{"type":"sessions","left":"…"}
+//	{"type":"author","subject":"…","onBehalfOf":"…","timestamp":…}
 //
 // When the observer joins, the first message lists every session that has metadata. It is also sent
 // when a session joins with metadata or its metadata changes (null if cleared). The second is sent
-// when a client's last session leaves.
+// when a client's last session leaves. The third precedes the changes up to its timestamp, if they have a subject.
 type observers []*session
 
 func (x *session) observes() bool { return IsHidden(x.id) && x.grant.Permission == ReadOnly }
@@ -43,6 +46,21 @@ func (to observers) sendJoined(out *outbox, others ...*session) {
 	for _, x := range to {
 		out.send(x.id, frame)
 	}
+}
+
+// sendAuthor tells the observers who has made the current event's changes, ahead of those changes.
+func (to observers) sendAuthor(out *outbox, a meta.Author, timestamp int64) {
+	if a.Subject == "" && a.User == "" {
+		return
+	}
+	b := protocol.AppendQuoted(append(protocol.Begin(128), `{"type":"author","subject":`...), a.Subject)
+	b = protocol.AppendQuoted(append(b, `,"onBehalfOf":`...), a.User)
+	frame := protocol.Seal(append(strconv.AppendInt(append(b, `,"timestamp":`...), timestamp, 10), '}'))
+	first := make(outbox, 0, len(to))
+	for _, x := range to {
+		first.send(x.id, frame)
+	}
+	*out = slices.Insert(*out, 0, first...)
 }
 
 // sendLeft tells the observers that a client has left.

@@ -26,11 +26,7 @@ func (c *call) recover() {
 		record.Created = true
 		c.doc.SetRecord(record)
 	}
-	for _, b := range snapshot.Bans() {
-		if _, banned := activeBan(c.doc, b.Client, c.now); !banned && b.Until > c.now {
-			c.ban(b)
-		}
-	}
+	c.recoverMeasures(lost.Record())
 }
 
 // recoverErasure repeats a lost erasure, and then the content that the room has got since.

@@ -29,6 +29,8 @@ type Request struct {
 	// from the time of the room's event, because the requester's clock may be wrong.
 	For    int64  `json:"for,omitempty"`
 	Reason string `json:"reason,omitempty"`
+	// Measure is the measure to impose or lift.
+	Measure *meta.Measure `json:"measure,omitempty"`
 	// Keys lists the keys to read or restore, or the keys that must be unchanged for a write, as
 	// canonical JSON strings; nil means all.
 	Keys []string `json:"keys,omitempty"`
@@ -92,6 +94,12 @@ const (
 // is the session's id. It changes nothing.
 const AskRemind RequestKind = "remind"
 
+// AskModerate imposes a measure about a subject: Measure, For. A zero For lifts it.
+const AskModerate RequestKind = "moderate"
+
+// Moderates reports whether a request imposes or lifts a measure. Such a request may be repeated.
+func Moderates(r *Request) bool { return r.Kind == AskBan || r.Kind == AskModerate }
+
 // guarded maps each guarded kind of request to its plain kind. They are kinds of their own because an
 // earlier release would ignore the guard of a kind that it knows, and carry the request out.
 var guarded = map[RequestKind]RequestKind{AskGuardedCreate: AskCreate, AskGuardedDelete: AskDelete, AskErase: AskDelete}
@@ -117,7 +125,7 @@ func (k RequestKind) Adds() bool {
 
 // Begins reports whether a request may leave something stored for a room that does not exist.
 func (r *Request) Begins() bool {
-	return r.Kind.Unguarded() == AskCreate || r.Kind == AskBan || r.Kind == AskRecover || r.Past != nil && r.Past.Revives && !r.DryRun
+	return r.Kind.Unguarded() == AskCreate || Moderates(r) || r.Kind == AskRecover || r.Past != nil && r.Past.Revives && !r.DryRun
 }
 
 // Reads reports whether a request changes nothing.

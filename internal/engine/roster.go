@@ -49,14 +49,16 @@ func (s *State) join(e *Event) {
 		s.out.close(e.Session, protocol.CloseRoomFull)
 		return
 	}
-	if why := s.Bars(e.Client, e.Now); why != nil {
+	subject := AuthorOf(e.Grant)
+	if why := Bars(s, e.Client, s.moderated(subject), e.Now); why != nil {
 		s.out.close(e.Session, *why)
 		return
 	}
 	x := s.addSession(e.Session, e.Client, e.Grant)
 	if s.limits.has(withHistory) {
-		x.subject = AuthorOf(e.Grant)
+		x.subject = subject
 	}
+	s.bind(x)
 	if d := s.presence.ofOthers(x.client); d != nil {
 		s.out.sendDiff(x.id, d)
 	}
@@ -72,7 +74,8 @@ func (s *State) addSession(id, clientID string, grant Grant) *session {
 		c = &client{id: clientID, quoted: protocol.AppendQuoted(nil, clientID)}
 		r.clients[clientID] = c
 	}
-	x := &session{id: id, room: s, client: c, grant: granted{grant.Permission, grant.Metadata, grant.Role}}
+	own := rights{grant.Permission, grant.Role}
+	x := &session{id: id, room: s, client: c, grant: granted{own, grant.Metadata}, own: own}
 	x.view = s.views.Join(x, !IsHidden(id))
 	c.addSession(x)
 	if r.sessions[id] = x; IsHidden(id) {
@@ -98,11 +101,14 @@ func (s *State) leave(x *session) {
 	s.broadcastCount(x)
 }
 
+// regrant changes a session's own grant. The measures about its subject, which may be new, take precedence.
 func (s *State) regrant(x *session, g *Grant) {
-	x.grant.Permission, x.subject = g.Permission, cmp.Or(g.Subject, x.subject)
+	x.own.Permission, x.subject = g.Permission, cmp.Or(g.Subject, x.subject)
 	if g.Role != SameRole {
-		x.grant.Role = g.Role
+		x.own.Role = g.Role
 	}
+	x.setMeasure(x.measure) // first, so that [Regranted] lists only the effect of another measure
+	s.bind(x)
 	if g.Metadata != nil {
 		if x.grant.Metadata = g.Metadata; len(g.Metadata) == 0 {
 			x.grant.Metadata = nil

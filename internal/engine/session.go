@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weftsync/weft/internal/engine/clientview"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -16,8 +17,11 @@ type session struct {
 	id      string
 	room    *State
 	client  *client
-	grant   granted
-	subject string // the author of its edits; see [AuthorOf]. Only a new token changes it.
+	grant   granted // in effect
+	subject string  // the author of its edits; see [AuthorOf]. Only a new token changes it.
+
+	own     rights        // from its token, or from a change of this session alone
+	measure *meta.Measure // the grant to its subject, or nil
 
 	// presenceKeys has the presence keys that the session has announced. It is tracked only while the client
 	// has several sessions; nil means all keys.
@@ -70,6 +74,7 @@ type SessionInfo struct {
 	Room       string          `json:"-"`
 	ID         string          `json:"sessionId"`
 	Client     string          `json:"clientId"`
+	Subject    string          `json:"subject,omitempty"`
 	Permission Permission      `json:"permissions"`
 	Role       string          `json:"role,omitempty"`
 	Metadata   json.RawMessage `json:"metadata,omitempty"`
@@ -80,7 +85,12 @@ type SessionInfo struct {
 func (i SessionInfo) Hidden() bool { return IsHidden(i.ID) }
 
 func (x *session) info() *SessionInfo {
-	return &SessionInfo{ID: x.id, Client: x.client.id, Permission: x.grant.Permission, Metadata: x.grant.Metadata}
+	return &SessionInfo{ID: x.id, Client: x.client.id, Subject: x.subject, Permission: x.grant.Permission, Metadata: x.grant.Metadata}
+}
+
+// ownGrant returns the session's grant without the measure about its subject.
+func (x *session) ownGrant() Grant {
+	return Grant{Permission: x.own.Permission, Metadata: x.grant.Metadata, Role: x.own.Role}
 }
 
 // HiddenMark begins the id of a session that clients neither see nor count.

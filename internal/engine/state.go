@@ -23,9 +23,12 @@ type State struct {
 	views    *clientview.Room
 	notifier notifier
 
+	moderation moderation
+
 	// These belong to the current event.
 	limits     *Limits
 	now        int64
+	before     int64 // the document's timestamp
 	out        outbox
 	violations []rules.Violation
 	violator   string
@@ -49,7 +52,7 @@ func NewState(s *document.Snapshot, limits Limits) *State {
 }
 
 // Apply applies an event and returns the effects to carry out, in order. They are valid until the
-// next call. Events from unknown sessions are ignored.
+// next call. An event from an unknown session only tells the room the time.
 func (s *State) Apply(e Event) []Effect { return s.Handle(&e) }
 
 // Handle is Apply without the copy. A socket's reader calls it, and must get by with 4 KiB of stack:
@@ -69,7 +72,6 @@ func (s *State) apply(e *Event) []Effect {
 	case e.Kind == Join && x == nil:
 		s.join(e)
 	case x == nil:
-		return nil
 	case e.Kind == Leave:
 		s.leave(x)
 	case e.Kind == Regrant:
@@ -94,6 +96,9 @@ func (s *State) begin(e *Event, x *session) {
 	}
 	l := s.limits
 	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, NewKeysRevive: l.has(withAuthors), MarksDangling: l.has(withExactMerges)})
+	if s.before, s.moderation.regranted = s.doc.Timestamp(), nil; s.measuresAreStale(e) {
+		s.enforceMeasures()
+	}
 }
 
 // end finishes an event that may have written, or changed a grant. writer is the event's session, or nil.
@@ -106,6 +111,9 @@ func (s *State) end(e *Event, writer *session) {
 	} else if e.Kind == Regrant || !e.Request.Kind.Reads() {
 		s.holds.current = false
 		s.reviewHolds()
+	}
+	if len(s.roster.observers) > 0 && s.doc.Timestamp() != s.before && s.limits.has(withSubjects) {
+		s.roster.observers.sendAuthor(&s.out, e.author(writer), s.doc.Timestamp())
 	}
 	if s.violations != nil {
 		a := e.author(writer)

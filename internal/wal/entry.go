@@ -105,8 +105,8 @@ type fingerprint struct{ timestamp, sum, bans int64 }
 
 func fingerprintOf(s *document.Snapshot, files bool) fingerprint {
 	f := fingerprint{timestamp: s.Timestamp()}
-	for _, b := range s.Bans() {
-		f.bans += int64(crc32.Checksum(varint.Append([]byte(b.Client), b.Until), castagnoli))
+	for _, m := range document.MeasuresOf(s) {
+		f.bans += int64(crc32.Checksum(varint.Append([]byte(m.Client+m.Subject), m.Until), castagnoli))
 	}
 	if files {
 		var b []byte

@@ -54,7 +54,9 @@ func (t tail) replay(stored *document.Snapshot, files, whole bool) Replayed {
 		out.Lost = cmp.Or(out.Lost, errHole)
 	}
 	if found.bans != 0 && !slices.ContainsFunc(known, func(f fingerprint) bool { return f.bans == found.bans }) {
-		keepBans(d, base.Bans())
+		// Another node, or a save that the log has missed, has stored bans or grants. They leave the timestamp as it is,
+		// so the tail still applies, and would lift them.
+		d.SetRecord(meta.AddMeasures(d.Record(), document.MeasuresOf(base)))
 	}
 	resume := max(meta.Clock(time.Now()), end+1)
 	for _, gap := range base.Forgotten() { // the storage may know that the clock was set back
@@ -93,17 +95,6 @@ func continues(known []fingerprint, stored fingerprint, whole bool) bool {
 	alike := func(f fingerprint) bool { return f.timestamp == stored.timestamp }
 	return slices.ContainsFunc(known, func(f fingerprint) bool { return alike(f) && f.sum == stored.sum }) ||
 		(!whole || len(known) == 0) && !slices.ContainsFunc(known, alike)
-}
-
-// keepBans adds the bans that another node, or a save that the log has missed, has stored. A ban leaves the timestamp
-// as it is, so the tail still applies, and would lift the ban.
-func keepBans(d *document.Document, stored []meta.Ban) {
-	r := d.Record()
-	r.Bans = slices.DeleteFunc(slices.Clone(r.Bans), func(b meta.Ban) bool {
-		return slices.ContainsFunc(stored, func(s meta.Ban) bool { return s.Client == b.Client })
-	})
-	r.Bans = append(r.Bans, stored...)
-	d.SetRecord(r)
 }
 
 // apply applies every entry that begins where the document is. The other entries are in base already, or follow a hole.

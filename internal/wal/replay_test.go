@@ -12,6 +12,7 @@ import (
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/enginetest"
+	"github.com/weftsync/weft/internal/engine/meta"
 )
 
 // essence is a room without its gaps, of which every replay adds one.
@@ -48,6 +49,8 @@ func TestRandomStoriesSurviveKills(t *testing.T) {
 					must(t, n.trim(t.Context(), dice.Roll(2) == 0))
 				case roll < 13:
 					ask(engine.Request{Kind: engine.AskWrite, Text: []byte(dice.Patches(true)), Key: fmt.Sprint(life, "-", step)})
+				case roll == 13:
+					ask(engine.Request{Kind: engine.AskModerate, Measure: &meta.Measure{Subject: "troll", Ban: true}, For: int64(dice.Roll(2))})
 				case roll < 16:
 					ask(engine.Request{Kind: engine.AskBan, Client: fmt.Sprint(dice.Roll(3)), For: int64(dice.Roll(2))})
 				case roll < 20:
@@ -197,13 +200,15 @@ func TestLaterFormatIsRefused(t *testing.T) {
 }
 
 func TestReplayKeepsABanThatTheLogDoesNotKnow(t *testing.T) {
-	n := newNode(t).start()
-	n.room("a").add(1).save()
-	n.room("a").add(1)
-	n.kill()
-	n.files["a"] = strings.TrimSuffix(n.files["a"], "}") + `,"record":{"bans":[{"clientId":"vandal","until":1}]}}`
-	if bans := n.start().room("a").want(2, nil).snapshot().Bans(); len(bans) != 1 {
-		t.Errorf("the bans are %v", bans)
+	for _, record := range []string{`{"bans":[{"clientId":"vandal","until":1}]}`, `{"subjects":[{"subject":"vandal","ban":true,"until":1}]}`} {
+		n := newNode(t).start()
+		n.room("a").add(1).save()
+		n.room("a").add(1)
+		n.kill()
+		n.files["a"] = strings.TrimSuffix(n.files["a"], "}") + `,"record":` + record + "}"
+		if bans := document.MeasuresOf(n.start().room("a").want(2, nil).snapshot()); len(bans) != 1 {
+			t.Errorf("the bans are %v", bans)
+		}
 	}
 }
 

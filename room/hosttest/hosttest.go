@@ -38,6 +38,8 @@ func Run(t *testing.T, start func(t *testing.T, app *App) []room.Host) {
 		{"a deleted room that is made anew", testDeletedAndRecreated},
 		{"creating and deleting with a guard", testGuards},
 		{"banning", testBan},
+		{"banning a subject", testSubjectBan},
+		{"a grant to a subject", testSubjectGrant},
 		{"sessions", testSessions},
 		{"every member of a session", testSessionMembers},
 		{"every member of a room", testRoomMembers},

@@ -23,12 +23,12 @@ func (x *x) same(got, want any) {
 	}
 }
 
-// filled checks that no member of a struct is zero, except Damaged and Role. The member node, which names a node,
+// filled checks that no member of a struct is zero, except Damaged, Role and Subject. The member node, which names a node,
 // must be set only if there are several hosts.
 func (x *x) filled(v any, node string) {
 	x.Helper()
 	for member, value := range reflect.ValueOf(v).Fields() {
-		if value.IsZero() && member.Name != "Damaged" && member.Name != "Role" && (member.Name != node || len(x.hosts) > 1) {
+		if value.IsZero() && member.Name != "Damaged" && member.Name != "Role" && member.Name != "Subject" && (member.Name != node || len(x.hosts) > 1) {
 			x.Errorf("%s is empty in %+v", member.Name, v)
 		}
 	}

@@ -64,6 +64,13 @@ var rights = map[string]struct {
 	"exportRoom": {RoomsRead, aboutRoom},
 	"ban":        {Sessions, aboutRoom},
 
+	"listSubjects":     {Sessions, aboutRoom},
+	"getSubject":       {Sessions, aboutRoom},
+	"banSubject":       {Sessions, aboutRoom},
+	"liftSubjectBan":   {Sessions, aboutRoom},
+	"grantSubject":     {Sessions, aboutRoom},
+	"liftSubjectGrant": {Sessions, aboutRoom},
+
 	"getArchive":  {Nodes, false},
 	"warmArchive": {Nodes, false},
 	"coolArchive": {Nodes, false},
@@ -118,7 +125,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 				continue
 			}
 			at := func(room string) string {
-				to := strings.NewReplacer("{room}", room, "{session}", "s", "{client}", "c", "{node}", "none", "{id}", "jti:none").Replace(path)
+				to := strings.NewReplacer("{room}", room, "{session}", "s", "{client}", "c", "{subject}", "u", "{node}", "none", "{id}", "jti:none").Replace(path)
 				for _, p := range o.Parameters {
 					if p.In == "query" && p.Name == "room" {
 						to += "?room=" + room

@@ -105,14 +105,15 @@ func (everybody) May(string, string) bool                    { return true }
 
 // api is the handler.
 type api struct {
-	config   Config
-	driven   driver.Host // zero, and so without rules, unless the host is one of Weft's
-	mux      *http.ServeMux
-	spec     *huma.OpenAPI
-	bodies   *bodies
-	agents   agents
-	receipts receipts
-	began    time.Time
+	config    Config
+	moderator room.Moderator // nil if the host is none
+	driven    driver.Host    // zero, and so without rules, unless the host is one of Weft's
+	mux       *http.ServeMux
+	spec      *huma.OpenAPI
+	bodies    *bodies
+	agents    agents
+	receipts  receipts
+	began     time.Time
 
 	metrics *metrics
 }
@@ -136,6 +137,7 @@ func New(c Config) (http.Handler, error) {
 	if a.receipts, _ = c.Host.(receipts); a.receipts == nil {
 		a.receipts = new(ownReceipts)
 	}
+	a.moderator, _ = c.Host.(room.Moderator)
 	a.driven, _ = driver.HostOf(c.Host)
 	var err error
 	if a.metrics, err = newMetrics(c.Registerer, a.driven.Rules); err != nil {
@@ -192,6 +194,6 @@ func nothing(w http.ResponseWriter, _ *http.Request) {
 // operations returns all API operations.
 func (a *api) operations() []operation {
 	return slices.Concat(a.roomOperations(), a.exportOperations(), a.documentOperations(), a.changeOperations(), a.historyOperations(), a.versionOperations(), a.ruleOperations(),
-		a.sessionOperations(), a.banOperations(), a.presenceOperations(), a.sayOperations(), a.nodeOperations(), a.eventOperations(), a.traceOperations(),
+		a.sessionOperations(), a.banOperations(), a.subjectOperations(), a.presenceOperations(), a.sayOperations(), a.nodeOperations(), a.eventOperations(), a.traceOperations(),
 		a.revocationOperations(), a.webhookOperations(), a.partitionOperations(), a.archiveOperations(), a.meOperations())
 }

@@ -24,7 +24,7 @@ func (a *api) banOperations() []operation {
 		},
 		{
 			method: "DELETE", path: "/v1/rooms/{room}/bans", id: "liftBans", scope: Sessions,
-			does:   "Lifts all bans in a room.",
+			does:   "Lifts all bans of clients in a room.",
 			status: http.StatusNoContent,
 			do:     a.liftBans,
 		},
@@ -36,7 +36,7 @@ func (a *api) banOperations() []operation {
 		},
 		{
 			method: "PUT", path: "/v1/rooms/{room}/bans/{client}", id: "ban", scope: Sessions,
-			does:  "Bans a client from a room, whether or not it is connected, and replaces any ban that it has.",
+			does:  "Bans a client from a room, whether or not it is connected, and replaces any ban that it has. To ban a person, ban the subject.",
 			takes: asJSON(Banning{}), status: http.StatusNoContent,
 			do: a.setBan,
 		},
@@ -56,7 +56,7 @@ type Ban struct {
 	Reason   string    `json:"reason" doc:"The reason sent to the client."`
 }
 
-// Banning is a request to ban a client.
+// Banning is a request to ban a client or a subject.
 type Banning struct {
 	TTL    string `json:"ttl" doc:"For how long, such as 10m."`
 	Reason string `json:"reason,omitempty" doc:"The reason sent to the client."`

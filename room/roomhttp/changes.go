@@ -51,10 +51,11 @@ type Changes struct {
 
 // Event is one change to a document.
 type Event struct {
-	Timestamp int64     `json:"timestamp"`
-	Time      time.Time `json:"time"`
-	ClientID  string    `json:"clientId" doc:"The client that made the change; empty for the first event, which has all earlier changes."`
-	Subject   *string   `json:"subject" doc:"The subject in the metadata of the client's session; null if that is not known."`
+	Timestamp  int64     `json:"timestamp"`
+	Time       time.Time `json:"time"`
+	ClientID   string    `json:"clientId" doc:"The client that made the change; empty for the first event, which has all earlier changes."`
+	Subject    *string   `json:"subject" doc:"The subject of the client's token, or the id of the API key, as in the history; null if that is not known."`
+	OnBehalfOf string    `json:"onBehalfOf,omitempty" doc:"The subject for which a backend has acted, if it named a subject."`
 	// DocumentPatches must come last. It is written out without being parsed.
 	DocumentPatches []Patch `json:"documentPatches" nullable:"false" doc:"The patches as the client sent them."`
 }
@@ -222,6 +223,11 @@ type stream struct {
 	who    subjects
 	last   room.Info // the room before the stream began
 	synced bool      // the initial diff has been sent
+	// author has made the changes up to its timestamp.
+	author struct {
+		Subject, OnBehalfOf string
+		Timestamp           int64
+	}
 }
 
 // sendChange writes the event for a frame, if the frame is a change.
@@ -237,14 +243,19 @@ func (s *stream) sendChange(frame protocol.Frame) error {
 		s.synced = true
 	case "sessions":
 		return s.who.learn(frame.Text())
+	case "author":
+		return stdjson.Unmarshal(frame.Text(), &s.author)
 	}
 	if t.patches == nil || !s.synced && t.client != "" { // the initial diff includes this change
 		return nil
 	}
 	e := Event{Timestamp: t.timestamp, Time: time.Now().UTC(), ClientID: t.client}
-	if s.synced {
+	switch {
+	case s.synced && t.timestamp <= s.author.Timestamp:
+		e.Subject, e.OnBehalfOf = unlessEmpty(s.author.Subject), s.author.OnBehalfOf
+	case s.synced:
 		e.Subject = s.who[t.client]
-	} else if s.last.LastChange != nil && s.last.Timestamp == t.timestamp {
+	case s.last.LastChange != nil && s.last.Timestamp == t.timestamp:
 		e.Time = *s.last.LastChange
 	}
 	head, err := stdjson.Marshal(e)
@@ -265,8 +276,8 @@ func (s *stream) sendChange(frame protocol.Frame) error {
 	return nil
 }
 
-// subjects maps the clients now in a room to their subjects, based on the messages the room sends
-// to onlookers.
+// subjects maps the clients now in a room to the subjects in their metadata. They stand in if the room names no
+// author, as in a cluster with a node of release 0.4.
 type subjects map[string]*string
 
 // subjectIn returns the subject that a session's metadata names, or nil.

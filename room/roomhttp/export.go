@@ -8,6 +8,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 )
@@ -30,8 +32,8 @@ func (a *api) exportOperations() []operation {
 		},
 		{
 			method: "GET", path: "/v1/rooms/{room}/export", id: "exportRoom", scope: RoomsRead,
-			does: "Returns a room as a data folder holds it: its document, and a member record with its bans and its deletion, if any. " +
-				"Without the scope sessions the bans are left out, and the header Weft-Left-Out says so if there are any.",
+			does: "Returns a room as a data folder holds it: its document, and a member record with its bans, grants and deletion, if any. " +
+				"Without the scope sessions the bans and grants are left out, and the header Weft-Left-Out says so if there are any.",
 			status: http.StatusOK, gives: asJSON(Snapshot{}), errors: []int{http.StatusNotFound, http.StatusInternalServerError},
 			do: func(x *exchange) error { return a.exportRoom(x, host) },
 		},
@@ -125,12 +127,12 @@ func (a *api) exportRoom(x *exchange, host room.Exporter) error {
 	if err != nil {
 		return a.archiveUnread(err, "the room is not in Redis, and the archive cannot be read")
 	}
-	if len(s.Bans()) > 0 && !x.caller.May(Sessions, x.room) {
+	if len(document.MeasuresOf(s)) > 0 && !x.caller.May(Sessions, x.room) {
 		if s.OnlyBans() {
 			return x.may(Sessions, x.room)
 		}
 		x.w.Header().Set("Weft-Left-Out", "bans")
-		s = s.WithBans(nil)
+		s = document.WithRecord(s, meta.WithMeasures(document.RecordOf(s), nil))
 	}
 	x.w.Header().Set("Content-Type", "application/json")
 	_, _ = s.WriteTo(x.w) // the caller may be gone

@@ -39,6 +39,7 @@ func TestExportShowsBansOnlyWithTheirScope(t *testing.T) {
 	}
 	x.do("PUT", "/v1/rooms/a/bans/c", `{"ttl":"1h","reason":"spam"}`).is(204, "")
 	x.get("/v1/rooms/a/export").is(200, `{"timestamp":0,"state":{},"timestamps":{},"record":{"created":true,"bans":[{"clientId":"c","until":"*","reason":"spam"}]}}`)
+	x.do("PUT", "/v1/rooms/a/subjects/u/ban", `{"ttl":"1h"}`).is(204, "")
 
 	reader := serve(t, x.host, func(c *Config) { c.Access = bearer{} })
 	got := reader.get("/v1/rooms/a/export", "Authorization", "Bearer "+RoomsRead).is(200, `{"timestamp":0,"state":{},"timestamps":{},"record":{"created":true}}`)

@@ -151,9 +151,9 @@ func (x *exchange) name() string {
 	return x.op.id
 }
 
-// about returns the session, client, node or revocation named in the path, if any.
+// about returns the session, client, subject, node or revocation named in the path, if any.
 func (x *exchange) about() string {
-	return cmp.Or(x.r.PathValue("session"), x.r.PathValue("client"), x.r.PathValue("node"), x.r.PathValue("id"))
+	return cmp.Or(x.r.PathValue("session"), x.r.PathValue("client"), x.r.PathValue("subject"), x.r.PathValue("node"), x.r.PathValue("id"))
 }
 
 // callerGone is the status used in logs and metrics when the caller did not wait for the response.

@@ -118,6 +118,7 @@ func (a *api) obeyInPresence(x *exchange, client string, patches []byte) error {
 // ruleStatus describes a node's rules.
 type ruleStatus struct {
 	Mode   string           `json:"mode" enum:"none,enforce,report" doc:"none means that the node has no rules."`
+	Roles  []string         `json:"roles,omitempty" nullable:"false" doc:"The names of the roles."`
 	Counts map[string]int64 `json:"counts,omitempty" doc:"With the scope nodes: the violations that this node has found since it started, by rule."`
 }
 
@@ -126,7 +127,7 @@ func (a *api) getRules(x *exchange) error {
 	if set == nil {
 		return x.send(http.StatusOK, ruleStatus{Mode: "none"})
 	}
-	status := ruleStatus{Mode: "enforce", Counts: map[string]int64{}}
+	status := ruleStatus{Mode: "enforce", Roles: driver.RoleNames(a.driven.Rules), Counts: map[string]int64{}}
 	if set.Report {
 		status.Mode = "report"
 	}

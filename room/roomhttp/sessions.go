@@ -12,6 +12,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/weftsync/weft/internal/driver"
 	"github.com/weftsync/weft/internal/rolename"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
@@ -28,8 +29,8 @@ func (a *api) sessionOperations() []operation {
 		},
 		{
 			method: "PATCH", path: "/v1/rooms/{room}/sessions/{session}", id: "changeSession", scope: Sessions,
-			does:  "Changes a session's permissions, role and metadata. A new token from its client overrides them.",
-			takes: asJSON(Regrant{}), status: http.StatusOK, gives: asJSON(Session{}), errors: []int{http.StatusNotFound},
+			does:  "Changes a session's permissions, role and metadata. A new token from its client overrides them. To change them for a person, give the subject a grant.",
+			takes: asJSON(Regrant{}), status: http.StatusOK, gives: asJSON(Session{}), errors: []int{http.StatusNotFound, http.StatusConflict},
 			do: a.changeSession,
 		},
 		{
@@ -49,17 +50,19 @@ func (a *api) sessionOperations() []operation {
 type Session struct {
 	ID          string          `json:"id"`
 	ClientID    string          `json:"clientId"`
+	Subject     *string         `json:"subject" doc:"The person, as in the history; null if the token names nobody."`
 	Permissions room.Permission `json:"permissions" enum:"readonly,readwrite"`
 	Role        string          `json:"role,omitempty" doc:"The session's role under the rules. Absent if it was given none, so that their default role applies."`
 	Metadata    json.RawMessage `json:"metadata" doc:"Metadata from the token or the webhook; null if there is none."`
 	Node        string          `json:"node" doc:"The name of the node that holds the session's socket."`
 	ConnectedAt *time.Time      `json:"connectedAt" doc:"null if it is not known."`
+	Warning     string          `json:"warning,omitempty" doc:"Names the session's role if the rules lack it. Enforced rules let such a session only read."`
 }
 
 // Regrant is a change to a session. Omitted fields are left unchanged.
 type Regrant struct {
 	Permissions *room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
-	Role        *string          `json:"role,omitempty" nullable:"true" doc:"The name of one of the rules' roles; with any other name the session only reads. null or an empty string selects their default role."`
+	Role        *string          `json:"role,omitempty" nullable:"true" doc:"The name of one of the rules' roles; with any other name the session only reads, and has a warning. null or an empty string selects their default role."`
 	Metadata    json.RawMessage  `json:"metadata,omitempty" doc:"Replaces the metadata; null clears it."`
 }
 
@@ -78,6 +81,10 @@ func (a *api) sessions(x *exchange) ([]Session, error) {
 			continue
 		}
 		s := Session{ID: i.ID, ClientID: i.Client, Permissions: i.Permission, Role: i.Role, Metadata: i.Metadata, Node: cmp.Or(i.Node, a.config.Node)}
+		s.Subject = unlessEmpty(i.Subject)
+		if err := driver.CheckRole(a.driven.Rules, i.Role); err != nil {
+			s.Warning = err.Error()
+		}
 		if at := room.SessionBegan(i.ID).UTC(); !at.IsZero() {
 			s.ConnectedAt = &at
 		}
@@ -127,9 +134,19 @@ func (a *api) session(x *exchange) (Session, error) {
 	return list[at], nil
 }
 
+// omittedRole is a request's role before its body is decoded. JSON cannot spell it, and null makes the pointer nil.
+const omittedRole = "\xff"
+
+// givenRole returns the role that a decoded request names, or nil if it names none.
+func givenRole(decoded *string) *string {
+	if role := cmp.Or(decoded, new("")); *role != omittedRole {
+		return role
+	}
+	return nil
+}
+
 func (a *api) changeSession(x *exchange) error {
-	const omitted = "\xff" // JSON cannot spell this, and null makes the pointer nil
-	change := Regrant{Role: new(omitted)}
+	change := Regrant{Role: new(omittedRole)}
 	if err := a.bodies.decode(x, &change); err != nil {
 		return err
 	}
@@ -137,8 +154,12 @@ func (a *api) changeSession(x *exchange) error {
 	if p := change.Permissions; p != nil && !p.Valid() {
 		return problem(http.StatusBadRequest, "permissions must be %s or %s", room.ReadOnly, room.ReadWrite)
 	}
-	if role := *cmp.Or(change.Role, new("")); role != omitted { // first, since its refusal says that nothing has changed
-		if err := a.setRole(x, id, role); err != nil {
+	role := givenRole(change.Role)
+	if err := a.checkAgainstGrant(x, change.Permissions, role); err != nil {
+		return err
+	}
+	if role != nil { // first, since its refusal says that nothing has changed
+		if err := a.setRole(x, id, *role); err != nil {
 			return err
 		}
 	}

@@ -82,7 +82,7 @@ func TestSessions(t *testing.T) {
 		ada, bob, one, two = bob, ada, two, one
 	}
 	name := func(c *client) string { i, _ := c.session.Info(); return i.Client }
-	first := `{"id":"` + one + `","clientId":"` + name(ada) + `","permissions":"readwrite","metadata":{"sub":"` + name(ada) + `"},"node":"n1","connectedAt":"*"}`
+	first := `{"id":"` + one + `","clientId":"` + name(ada) + `","subject":"` + name(ada) + `","permissions":"readwrite","metadata":{"sub":"` + name(ada) + `"},"node":"n1","connectedAt":"*"}`
 	second := strings.ReplaceAll(strings.ReplaceAll(first, one, two), name(ada), name(bob))
 	x.get(path).is(http.StatusOK, `{"items":[`+first+`,`+second+`],"next":null}`)
 	x.get(path+"?limit=1").is(http.StatusOK, `{"items":[`+first+`],"next":"`+one+`"}`)
@@ -98,8 +98,8 @@ func TestSessions(t *testing.T) {
 		patch(`{"role":`+none+`}`, 200, first)
 	}
 	patch(`{"permissions":"readonly"}`, 200, strings.Replace(first, "readwrite", "readonly", 1))
-	patch(`{"metadata":{"n":12345678901234567890}}`, 200, `{"id":"`+one+`","clientId":"`+name(ada)+`","permissions":"readonly","metadata":{"n":12345678901234567890},"node":"n1","connectedAt":"*"}`)
-	patch(`{"metadata":null,"permissions":"readwrite"}`, 200, `{"id":"`+one+`","clientId":"`+name(ada)+`","permissions":"readwrite","metadata":null,"node":"n1","connectedAt":"*"}`)
+	patch(`{"metadata":{"n":12345678901234567890}}`, 200, `{"id":"`+one+`","clientId":"`+name(ada)+`","subject":"*","permissions":"readonly","metadata":{"n":12345678901234567890},"node":"n1","connectedAt":"*"}`)
+	patch(`{"metadata":null,"permissions":"readwrite"}`, 200, `{"id":"`+one+`","clientId":"`+name(ada)+`","subject":"*","permissions":"readwrite","metadata":null,"node":"n1","connectedAt":"*"}`)
 	for _, body := range []string{`{"role":7}`, `{"role":"\u0000"}`, `{"permissions":"all"}`, `{"permission":"readonly"}`, `[]`, `{`, ``} {
 		patch(body, 400, `{"title":"Bad Request","status":400,"detail":"*"}`)
 	}

@@ -54,6 +54,7 @@ type PayloadData struct {
 	Unreported  int             `json:"untold,omitempty" doc:"The number of earlier joins that got no event because there were too many."`
 	Session     string          `json:"sessionId,omitempty"`
 	Client      *string         `json:"clientId,omitempty" doc:"The session's client, or the last one that was refused."`
+	Subject     string          `json:"subject,omitempty" doc:"The session's subject, as in the history. Absent if it has none."`
 	Permission  room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
 	Metadata    json.RawMessage `json:"metadata,omitempty" doc:"What the authorizer granted the session, if anything."`
 	Cause       room.Cause      `json:"cause,omitempty" doc:"Why the session left: closed, kicked, refused, timeout, limit, drained or node_died."`
@@ -106,6 +107,7 @@ func (e *Event) Payload() ([]byte, error) {
 	}
 	if s := e.Session; s != nil {
 		p.Data.Session, p.Data.Client, p.Data.Permission, p.Data.Metadata = s.ID, &s.Client, s.Permission, s.Metadata
+		p.Data.Subject = s.Subject
 	}
 	return json.Marshal(p)
 }

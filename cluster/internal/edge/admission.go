@@ -36,7 +36,7 @@ func needsAdmission(it *replog.Item) bool {
 		return false
 	case it.Kind == replog.ItemRequest && it.Urgent: // short, so cheap to parse
 		q, err := engine.ParseRequest(it.Text)
-		return err != nil || q.Kind.Unguarded() != engine.AskDelete && q.Kind != engine.AskBan
+		return err != nil || q.Kind.Unguarded() != engine.AskDelete && !engine.Moderates(q)
 	}
 	return it.Kind != replog.ItemDisconnect && it.Kind != replog.ItemRegrant
 }

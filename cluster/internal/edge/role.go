@@ -1,6 +1,8 @@
 package edge
 
 import (
+	"cmp"
+
 	"github.com/weftsync/weft/cluster/internal/format"
 	"github.com/weftsync/weft/cluster/internal/replog"
 	"github.com/weftsync/weft/internal/engine"
@@ -55,5 +57,6 @@ func (s *subscriber) regrantedLocked(g room.Grant) {
 	if s.owesRole || g.Role == engine.SameRole {
 		g.Role = s.grant.Role
 	}
+	g.Subject = cmp.Or(g.Subject, s.grant.Subject)
 	s.grant = g
 }

@@ -60,7 +60,7 @@ type held struct {
 
 func newSubscriber(e *Edge, p *partition, roomID string, o room.ConnectOptions) *subscriber {
 	s := &subscriber{edge: e, partition: p, client: o.Client, entered: make(chan error, 1), grant: o.Grant}
-	s.grant.Claims = nil
+	s.grant.Claims, s.grant.Subject = nil, engine.AuthorOf(o.Grant)
 	s.Room, s.Session, s.Socket, s.Sending = roomID, cmp.Or(o.ID, room.NewSessionID()), o.Socket, &e.sending
 	s.Intake.Authorize = o.OnTokenRefresh
 	e.inbound.Granted(&s.Intake.Refresher, o.Grant)
@@ -78,7 +78,7 @@ func (s *subscriber) Info() (room.SessionInfo, error) {
 	}
 	return room.SessionInfo{
 		Room: s.Room, ID: s.Session, Client: s.client, Permission: s.grant.Permission, Role: s.grant.Role, Metadata: s.grant.Metadata,
-		Node: gossip.NameOf(s.edge.env.ID),
+		Subject: s.grant.Subject, Node: gossip.NameOf(s.edge.env.ID),
 	}, nil
 }
 
@@ -213,8 +213,8 @@ func (s *subscriber) Handle(m *protocol.Message, came time.Time) bool {
 	return true
 }
 
-// SyncGrant implements [driver.RemoteSession]. It asks to change the grant of no session, which does
-// nothing, but is answered after all earlier changes.
+// SyncGrant implements [driver.RemoteSession]. It asks to change the grant of no session, which only
+// tells the room the time, and is answered after all earlier changes.
 func (s *subscriber) SyncGrant(ctx context.Context) error {
 	_, err := s.askBriefly(ctx, replog.Item{Kind: replog.ItemRegrant, Room: s.Room, Client: s.client, Grant: room.Grant{Role: engine.SameRole}})
 	return err

@@ -18,7 +18,7 @@
 // In version 3, batches are applied in the engine's third edition, and may end with their edge's rules.
 // Every grant in a batch or a bundle has a role, and an item may be preceded by the offer of one.
 //
-// Version 4 has the encodings of version 3. Its batches are applied in the engine's fourth edition.
+// In version 4, batches are applied in the engine's fourth edition, and a grant in a bundle is followed by its subject.
 package format
 
 import (
@@ -39,6 +39,9 @@ const Cold = 2
 
 // Rules is the first version whose batches carry rules and roles.
 const Rules = 3
+
+// Subjects is the first version whose bundles carry subjects.
+const Subjects = 4
 
 // LookInterval is how often a node checks which version to write.
 const LookInterval = time.Second

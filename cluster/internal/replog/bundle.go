@@ -73,7 +73,7 @@ func appendOutput(b []byte, o *Output, version int) []byte {
 		b = appendClose(b, *o.Close)
 	}
 	if o.Grant != nil {
-		b = appendGrant(b, *o.Grant, version)
+		b = appendOutputGrant(b, *o.Grant, version)
 	}
 	if o.Reply != nil {
 		b = appendReply(b, o.Reply, version)
@@ -117,9 +117,16 @@ func appendReply(b []byte, r *Reply, version int) []byte {
 	for _, s := range r.Sessions {
 		b = AppendText(b, s.ID)
 		b = AppendText(b, s.Client)
-		b = appendGrant(b, room.Grant{Permission: s.Permission, Role: s.Role, Metadata: s.Metadata}, version)
+		b = appendOutputGrant(b, room.Grant{Subject: s.Subject, Permission: s.Permission, Role: s.Role, Metadata: s.Metadata}, version)
 	}
 	return AppendText(b, r.Answer)
+}
+
+func appendOutputGrant(b []byte, g room.Grant, version int) []byte {
+	if version < format.Subjects {
+		return appendGrant(b, g, version)
+	}
+	return appendAuthored(b, g, version)
 }
 
 func appendID(b []byte, id ID) []byte {
@@ -208,7 +215,7 @@ func (r *Reader) output(version int) (o Output) {
 		o.Close = &c
 	}
 	if has&outGrant != 0 {
-		g := r.grant(version)
+		g := r.outputGrant(version)
 		if version < format.Rules {
 			g.Role = engine.SameRole
 		}
@@ -224,13 +231,20 @@ func (r *Reader) output(version int) (o Output) {
 	return o
 }
 
+func (r *Reader) outputGrant(version int) room.Grant {
+	if version < format.Subjects {
+		return r.grant(version)
+	}
+	return r.authored(version)
+}
+
 func (r *Reader) reply(version int) *Reply {
 	x := &Reply{Ask: r.Uint(), Found: r.Byte() == 1}
 	n := r.Uint()
 	for i := uint64(0); i < n && r.Err == nil; i++ {
 		s := room.SessionInfo{ID: string(r.Text()), Client: string(r.Text())}
-		g := r.grant(version)
-		s.Permission, s.Role, s.Metadata = g.Permission, g.Role, g.Metadata
+		g := r.outputGrant(version)
+		s.Subject, s.Permission, s.Role, s.Metadata = g.Subject, g.Permission, g.Role, g.Metadata
 		x.Sessions = append(x.Sessions, s)
 	}
 	if text := r.Text(); len(text) > 0 {

@@ -115,7 +115,7 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 	r.passOver(b.lost)
 	edge := b.Edge
 	if it.Kind == ItemSessions {
-		list := r.sessions()
+		list := r.sessions(id.clock())
 		return []Output{r.reply(id, edge, &Reply{Ask: it.Ask, Found: true, Sessions: list, Answer: r.edgesOf(list)})}
 	}
 	if it.Kind == ItemEdgeGone {
@@ -146,6 +146,9 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 		return r.event(f, id, e)
 	case ItemRegrant, ItemDisconnect:
 		var out []Output
+		if it.Session == "" && engine.DocumentOf(r.State).Record().Subjects != nil { // an edge asks whether its grants are current
+			out = r.event(f, id, engine.Event{Kind: engine.Regrant, Limits: &b.limits})
+		}
 		if it.Ask != 0 {
 			out = append(out, r.reply(id, edge, &Reply{Ask: it.Ask, Found: known}))
 		}
@@ -162,9 +165,7 @@ func (r *RoomReplica) item(f *Replica, id ID, b *Batch, it *Item) []Output {
 			e.Grant.Permission = grant.Permission
 		}
 		e.Kind = engine.Regrant
-		out = append(out, r.event(f, id, e)...)
-		_, grant, _ = r.State.Session(it.Session)
-		return append(out, Output{ID: id, Edge: r.EdgeOf[it.Session], Room: r.name, To: it.Session, Grant: &grant, timestamp: r.timestamp()})
+		return r.appendGrants(append(out, r.event(f, id, e)...), id, it.Session)
 	default: // ItemMessage
 		if !known {
 			// The session was removed by a node that declared its edge dead. The client will
@@ -218,12 +219,23 @@ func (r *RoomReplica) close(id ID, edge, session string, why *protocol.Close) Ou
 	return Output{ID: id, Edge: edge, Room: r.name, To: session, Close: why, timestamp: r.timestamp()}
 }
 
+// appendGrants appends the outputs that tell the sessions' edges which grants are in effect.
+func (r *RoomReplica) appendGrants(out []Output, id ID, sessions ...string) []Output {
+	for _, session := range sessions {
+		if s, known := engine.Describe(r.State, session, id.clock()); known {
+			grant := &room.Grant{Subject: s.Subject, Permission: s.Permission, Role: s.Role, Metadata: s.Metadata}
+			out = append(out, Output{ID: id, Edge: r.EdgeOf[session], Room: r.name, To: session, Grant: grant, timestamp: r.timestamp()})
+		}
+	}
+	return out
+}
+
 // sessions lists the sessions, sorted by their ids.
-func (r *RoomReplica) sessions() []room.SessionInfo {
+func (r *RoomReplica) sessions(now int64) []room.SessionInfo {
 	list := make([]room.SessionInfo, 0, len(r.EdgeOf))
 	for _, id := range slices.Sorted(maps.Keys(r.EdgeOf)) {
-		client, grant, _ := r.State.Session(id)
-		list = append(list, room.SessionInfo{ID: id, Client: client, Permission: grant.Permission, Role: grant.Role, Metadata: grant.Metadata})
+		info, _ := engine.Describe(r.State, id, now)
+		list = append(list, info)
 	}
 	return list
 }
@@ -290,6 +302,7 @@ func (r *RoomReplica) event(f *Replica, id ID, e engine.Event) []Output {
 			out = append(out, o)
 		}
 	}
+	out = r.appendGrants(out, id, engine.Regranted(r.State)...)
 	if f.config.OnEvent != nil {
 		r.report(f, id, e, client, known, timestamp != before)
 	}

@@ -1,5 +1,5 @@
 // Package adminpage serves the on-call page, a live view of nodes, rooms and people. The page is
-// index.html, which gets all its data from the HTTP API at the same address. A room's timeline and the
+// index.html, which gets all its data from the HTTP API at the same address. A room's timeline, its moderation and the
 // panel of the rules are in src. `make build` bundles them into dist with the playground's tools; without that,
 // the page says that the timeline is missing. [Handler] is the only entry point.
 package adminpage

@@ -264,6 +264,30 @@ await test('history in the pages', async (t) => {
     await desk.close()
   })
 
+  await t.test('a person stays read-only after a reload, is banned, and comes back', async () => {
+    const pupil = await open(`${playgrounds[1]}/?room=lesson`)
+    await drag(pupil, 'pen', [300, 200], [600, 200])
+    await eventually(async () => assert.equal((await stored('lesson')).keys, 1))
+    const sessions = async () => (await api<{ items: { permissions: string }[] }>('GET', 'lesson/sessions')).items.map(({ permissions }) => permissions)
+    const desk = await open(`${admin}/#room=lesson`)
+    await desk.getByRole('button', { name: 'Moderate…' }).click()
+    await desk.getByLabel('Permissions').selectOption('read-only')
+    await desk.getByRole('button', { name: 'Apply' }).click()
+    await desk.locator('#measure-list').getByText('read-only').waitFor()
+    await pupil.reload()
+    await pupil.waitForFunction(() => typeof weft === 'object' && weft.synced())
+    await eventually(async () => assert.deepEqual(await sessions(), ['readonly']))
+    await pictures(desk, 'moderation')
+
+    await desk.getByRole('button', { name: 'Moderate…' }).click()
+    await desk.getByLabel('Action').selectOption('ban')
+    await desk.getByRole('button', { name: 'Apply' }).click()
+    await desk.locator('#nobody').waitFor()
+    for (const name of ['Lift grant', 'Lift ban']) await desk.getByRole('button', { name }).click()
+    await eventually(async () => assert.deepEqual(await sessions(), ['readwrite']))
+    await Promise.all([desk.close(), pupil.close()])
+  })
+
   await t.test('without an archive, the timeline names the setting', async () => {
     const desk = await open(`${admin}/#room=gone`, (page) => page.route('**/history?*', (route) => route.fulfill({ status: 501, json: {} })))
     await desk.getByText('--archive-url').waitFor()

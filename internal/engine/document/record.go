@@ -108,11 +108,13 @@ func (s *Snapshot) WithBans(bans []meta.Ban) *Snapshot {
 	return WithRecord(s, r)
 }
 
-// OnlyBans reports whether the snapshot is of a room that never existed, but from which clients were
-// banned.
+// MeasuresOf returns the measures of s, including any that have ended.
+func MeasuresOf(s *Snapshot) []meta.Measure { return meta.Measures(RecordOf(s), 0) }
+
+// OnlyBans reports whether the snapshot is of a room that never existed, but which has bans or grants.
 func (s *Snapshot) OnlyBans() bool {
 	r := s.record
-	return r != nil && len(r.Bans) > 0 && !r.Created && r.Deleted == 0 && s.timestamp == 0 && s.Len() == 0
+	return r != nil && len(r.Bans)+len(r.Subjects) > 0 && !r.Created && r.Deleted == 0 && s.timestamp == 0 && s.Len() == 0
 }
 
 // ChangedAt returns the time of the last change of s as a [meta.Clock] value, or 0 if that is not known.

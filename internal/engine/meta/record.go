@@ -3,6 +3,7 @@
 //	clock.go    the unit of time
 //	gaps.go     the ranges of timestamps that a room may have issued and then lost
 //	record.go   the Record: bans, idempotency keys, and marks of deletions, erasures and resyncs
+//	measure.go  bans and grants that hold for a time
 //	outcome.go  what a restore or a revert has changed, and where it took its values from
 //	authors.go  who made a change, and how far changes have been reported to the backend
 //
@@ -22,6 +23,8 @@ type Record struct {
 	// deleted or has been recreated.
 	Deleted int64 `json:"deleted,omitempty"`
 	Bans    []Ban `json:"bans,omitempty"`
+	// Subjects lists the measures about subjects, oldest first; see [Measures].
+	Subjects []Measure `json:"subjects,omitempty"`
 	// Writes lists the writes that had an idempotency key, oldest first.
 	Writes []KeyedWrite `json:"writes,omitempty"`
 	// Fills lists the latest answers to a resync, oldest first.

@@ -1,5 +1,6 @@
-// The timeline on a room's page, and the panel of the rules. This file connects the timeline to the page and its controls.
+// The timeline and the moderation on a room's page, and the panel of the rules. This file connects the timeline to the page and its controls.
 import { onDrag } from './chart'
+import './moderation'
 import { byId } from './parts'
 import './rules'
 import { chooseEverything, chooseSpan } from './span'

@@ -14,6 +14,8 @@ declare function clock(time: string): string
 declare function day(time: string): string
 declare function roomLink(id: string): string
 declare function cut(text: string): string
+/** A button that reports the failure of its action, and then polls. */
+declare function press(text: string, act: () => Promise<unknown>): HTMLButtonElement
 /** Polls now. */
 declare function look(): Promise<void>
 declare function may(scope: string): boolean
@@ -38,6 +40,12 @@ interface RuleEvent {
 }
 
 interface Window {
+  moderation?: {
+    /** Called before each poll, with null on the overview. */
+    show(room: string | null): void
+    /** A button that opens the dialog for a subject. */
+    button(subject: string): HTMLButtonElement
+  }
   rulesPanel?: {
     /** Called after each poll of the overview. */
     refresh(): void

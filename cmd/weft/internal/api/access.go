@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -23,13 +24,63 @@ func (c *Client) Bans(ctx context.Context, id string) (bans []room.Ban, err erro
 	return bans, err
 }
 
-// Ban bans a client, as [room.Host] does, for a positive duration.
-func (c *Client) Ban(ctx context.Context, id, client string, d time.Duration, reason string) error {
-	err := c.set(ctx, http.MethodPut, Path("rooms", id, "bans", client), map[string]string{"ttl": d.String(), "reason": reason})
-	if lacking(err) {
-		return errors.New("the server runs an earlier version, which can ban only clients that are connected: upgrade it, or stop it and import into its storage")
+// Measures implements [room.Moderator].
+func (c *Client) Measures(ctx context.Context, id string) ([]room.Measure, error) {
+	bans, err := c.Bans(ctx, id)
+	if err != nil {
+		return nil, err
 	}
-	return err
+	type measure struct {
+		Until       time.Time
+		Reason      string
+		Permissions room.Permission
+		Role        *string
+	}
+	subjects, err := all[struct {
+		Subject    string
+		Ban, Grant *measure
+	}](ctx, c, Path("rooms", id, "subjects"))
+	if err != nil && !lacking(err) { // releases before 0.5 ban only clients
+		return nil, err
+	}
+	list := meta.Measures(meta.Record{Bans: bans}, 0)
+	for _, s := range subjects {
+		for _, m := range []*measure{s.Ban, s.Grant} {
+			if m != nil {
+				list = append(list, room.Measure{Subject: s.Subject, Ban: m == s.Ban, Reason: m.Reason, Permission: m.Permissions, Role: m.Role, Until: room.Clock(m.Until)})
+			}
+		}
+	}
+	return list, nil
+}
+
+// Moderate implements [room.Moderator], except that lifting a measure that the room lacks is an error.
+func (c *Client) Moderate(ctx context.Context, id string, m room.Measure, d time.Duration) (err error) {
+	path, body := Path("rooms", id, "subjects", m.Subject, "grant"), map[string]string{"ttl": d.String()}
+	if m.Ban {
+		path, body["reason"] = Path("rooms", id, "subjects", m.Subject, "ban"), m.Reason
+	}
+	if m.Client != "" {
+		path = Path("rooms", id, "bans", m.Client)
+	}
+	if m.Permission != "" {
+		body["permissions"] = string(m.Permission)
+	}
+	if m.Role != nil {
+		body["role"] = *m.Role
+	}
+	if d > 0 {
+		err = c.set(ctx, http.MethodPut, path, body)
+	} else {
+		_, err = c.JSON(ctx, Request{Method: http.MethodDelete, Path: path}, nil)
+	}
+	switch {
+	case !lacking(err):
+		return meaning(err, map[int]error{http.StatusBadRequest: room.ErrBadMeasure})
+	case m.Client == "":
+		return errors.New("the server runs an earlier version, which has no bans and grants of subjects: upgrade it")
+	}
+	return errors.New("the server runs an earlier version, which can ban only clients that are connected: upgrade it, or stop it and import into its storage")
 }
 
 // set sends a change that is safe to repeat.

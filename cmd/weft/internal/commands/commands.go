@@ -1,5 +1,5 @@
 // Package commands has every command of weft except serve: its flags and its output. Those in
-// rooms.go, check.go, history.go, nodes.go and webhooks.go call a running server through remote.go. Those in
+// rooms.go, moderation.go, check.go, history.go, nodes.go and webhooks.go call a running server through remote.go. Those in
 // transfer.go also work on a server's storage, through location.go. Those in archive.go look after the archive.
 package commands
 
@@ -31,10 +31,14 @@ func All(in *cli.Program) []cli.Command {
 			shown(p.rooms(), "weft rooms", "weft rooms --prefix team/ --json", "weft rooms --api-url http://10.0.0.5:9090"),
 			shown(p.room(), "weft room sketch"),
 			shown(p.sessions(), "weft sessions sketch"),
-			shown(p.kick(), "weft kick sketch bob --ban 10m --reason 'no spam here'"),
 			shown(p.patch(), "weft patch sketch --file change.json"),
 			shown(p.check(), "weft check", "weft check sketch --repair --dry-run"),
 			shown(p.delete(), "weft delete sketch", "weft delete sketch --erase")),
+		task("Moderate a room",
+			shown(p.ban(), "weft ban sketch bob --for 10m --reason 'no spam here'", "weft ban sketch bob --lift"),
+			shown(p.grant(), "weft grant sketch bob --for 10m --permissions readonly", "weft grant sketch ada --for 1h --role teacher", "weft grant sketch ada --lift"),
+			shown(p.subjects(), "weft subjects sketch"),
+			shown(p.kick(), "weft kick sketch bob --ban 10m --reason 'no spam here'")),
 		task("Go back in a room's history",
 			shown(p.history(), "weft history sketch --since 1h", "weft history sketch --subject bob"),
 			shown(p.versions(), "weft versions sketch", "weft versions sketch --save Before"),

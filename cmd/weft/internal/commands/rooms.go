@@ -2,6 +2,7 @@ package commands
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -68,11 +69,13 @@ func (p program) room() cli.Command {
 type session struct {
 	ID          string          `json:"id"`
 	ClientID    string          `json:"clientId"`
+	Subject     *string         `json:"subject"`
 	Permissions string          `json:"permissions"`
 	Role        string          `json:"role"`
 	Metadata    json.RawMessage `json:"metadata"`
 	Node        string          `json:"node"`
 	ConnectedAt *time.Time      `json:"connectedAt"`
+	Warning     string          `json:"warning,omitempty"`
 }
 
 func (p program) sessions() cli.Command {
@@ -82,12 +85,19 @@ func (p program) sessions() cli.Command {
 		if err != nil {
 			return err
 		}
-		return printList(p, &r, sessions, []string{"CLIENT", "PERMISSIONS", "CONNECTED", "NODE", "ROLE", "METADATA"}, rowOf(func(s session) []cell {
+		return printList(p, &r, sessions, []string{"CLIENT", "PERMISSIONS", "CONNECTED", "NODE", "SUBJECT", "ROLE", "METADATA"}, rowOf(func(s session) []cell {
 			metadata := string(s.Metadata)
 			if metadata == "null" {
 				metadata = ""
 			}
-			return []cell{{text: printable(s.ClientID)}, {text: s.Permissions}, {text: ago(s.ConnectedAt)}, {text: s.Node}, {text: printable(s.Role)}, {text: settings.Truncate(metadata, 200)}}
+			role := printable(s.Role)
+			if s.Warning != "" {
+				role += " (not in the rules)"
+			}
+			return []cell{
+				{text: printable(s.ClientID)}, {text: s.Permissions}, {text: ago(s.ConnectedAt)}, {text: s.Node},
+				{text: printable(*cmp.Or(s.Subject, new("")))}, {text: role}, {text: settings.Truncate(metadata, 200)},
+			}
 		}))
 	})
 }
@@ -99,7 +109,7 @@ func (p program) kick() cli.Command {
 		reason string
 	)
 	own := []*settings.Setting{
-		{Name: "ban", FlagOnly: true, Kind: settings.Duration(&ban, 0), Default: "0s", Usage: "how long to ban the client, on all nodes; by default it can reconnect immediately"},
+		{Name: "ban", FlagOnly: true, Kind: settings.Duration(&ban, 0), Default: "0s", Usage: "how long to ban the client, on all nodes; by default it can reconnect immediately. To ban a person, use weft ban"},
 		{Name: "reason", FlagOnly: true, Kind: settings.Text(&reason, "TEXT"), Usage: "reason sent to the client"},
 	}
 	return p.remote("kick", "ROOM CLIENT", "disconnect all of a client's sessions from a room", own, &r, func(ctx context.Context, args []string) error {

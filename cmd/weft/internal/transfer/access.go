@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -35,42 +38,41 @@ func missing(wanted, held map[string]time.Time, from time.Time) map[string]time.
 	return lacks
 }
 
-// missingBans returns the bans of s that are in effect at the time from and that a room lacks.
-func missingBans(ctx context.Context, to Rooms, id string, s *room.Snapshot, from time.Time) (lacks []room.Ban, err error) {
-	wanted := missing(ends(s.Bans()), nil, from)
+// missingMeasures is [missing] for bans and grants. A grant that is in effect is never replaced, since it may be the
+// later decision.
+func missingMeasures(wanted, held []room.Measure, from time.Time) []room.Measure {
+	bySlot := meta.BySlot(held)
+	return slices.DeleteFunc(slices.Clone(wanted), func(m room.Measure) bool {
+		has := bySlot[meta.SlotOf(m)]
+		return m.Until <= room.Clock(from) || has != nil && (m.Until-has.Until <= meta.Ticks(slack) || !m.Ban && has.Until > room.Clock(time.Now()))
+	})
+}
+
+// measuresToImport returns the bans and grants of s that are in effect at the time from and that a room lacks.
+func measuresToImport(ctx context.Context, to Rooms, id string, s *room.Snapshot, from time.Time) ([]room.Measure, error) {
+	wanted := missingMeasures(document.MeasuresOf(s), nil, from)
 	if len(wanted) == 0 {
 		return nil, nil
 	}
-	held, err := to.Bans(ctx, id)
-	wanted = missing(wanted, ends(held), from)
-	for _, b := range s.Bans() {
-		if _, ok := wanted[b.Client]; ok {
-			lacks = append(lacks, b)
-		}
-	}
-	return lacks, err
+	held, err := to.Measures(ctx, id)
+	return missingMeasures(wanted, held, from), err
 }
 
-func ends(bans []room.Ban) map[string]time.Time {
-	ends := make(map[string]time.Time, len(bans))
-	for _, b := range bans {
-		ends[b.Client] = room.FromClock(b.Until)
-	}
-	return ends
-}
-
-// importBans gives a room the bans of s, and reports whether it lacked any.
-func importBans(ctx context.Context, to Rooms, id string, s *room.Snapshot, dryRun bool) (lacked bool, err error) {
-	bans, err := missingBans(ctx, to, id, s, time.Now())
-	for _, b := range bans {
-		if left := time.Until(room.FromClock(b.Until)); err == nil && !dryRun && left > 0 {
-			err = to.Ban(ctx, id, b.Client, left, b.Reason)
+// importMeasures gives a room the bans and grants of s, and reports whether it lacked any.
+func importMeasures(ctx context.Context, to Rooms, id string, s *room.Snapshot, dryRun bool) (lacked bool, err error) {
+	lacks, err := measuresToImport(ctx, to, id, s, time.Now())
+	var refused error // a grant whose role the rules lack must not cost the other measures
+	for _, m := range lacks {
+		if left := time.Until(room.FromClock(m.Until)); err == nil && !dryRun && left > 0 {
+			if err = to.Moderate(ctx, id, m, left); errors.Is(err, room.ErrBadMeasure) {
+				refused, err = fmt.Errorf("a ban or grant of %q is left out: %w", m.Client+m.Subject, err), nil
+			}
 		}
 	}
 	if err != nil {
 		return false, fmt.Errorf("its bans are left out: %w", err)
 	}
-	return len(bans) > 0, nil
+	return len(lacks) > 0, refused
 }
 
 // importRevocations adds the revocations of one list to another, and returns how many it lacked.

@@ -16,12 +16,11 @@ import (
 type Rooms interface {
 	room.Exporter
 	room.Restorer
+	room.Moderator
 	Document(ctx context.Context, room string, keys ...string) (*room.Snapshot, error)
 	Write(ctx context.Context, room string, w room.Write) (timestamp int64, err error)
 	Create(ctx context.Context, room string, s *room.Snapshot) (room.Info, error)
 	Delete(ctx context.Context, room string, closedFor time.Duration) error
-	Ban(ctx context.Context, room, client string, d time.Duration, reason string) error
-	Bans(ctx context.Context, room string) ([]room.Ban, error)
 }
 
 // Destination is where rooms are imported to.
@@ -100,7 +99,7 @@ func (a *arrival) bring(ctx context.Context) (result Result, err error) {
 	if err != nil || result == Skipped {
 		return result, err
 	}
-	lacked, err := importBans(ctx, a.to, a.id, a.file, a.DryRun)
+	lacked, err := importMeasures(ctx, a.to, a.id, a.file, a.DryRun)
 	if a.DryRun && result != Unchanged && errors.Is(err, room.ErrDamaged) { // the real run has restored the room by now
 		return result, nil
 	}
@@ -202,9 +201,9 @@ func (a *arrival) verify(ctx context.Context) error {
 	case !sameContent(is, a.wanted):
 		return errors.New("its document differs from its file; someone may have edited it")
 	}
-	lacks, err := missingBans(ctx, a.to, a.id, a.file, time.Now().Add(slack))
+	lacks, err := measuresToImport(ctx, a.to, a.id, a.file, time.Now().Add(slack))
 	if err == nil && len(lacks) > 0 {
-		err = errors.New("it lacks bans that its file has")
+		err = errors.New("it lacks bans or grants that its file has")
 	}
 	return err
 }

@@ -3,9 +3,10 @@ package transfer
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 )
 
@@ -31,33 +32,26 @@ func (j *Job) TakeOver(ctx context.Context, from Source, to room.Storage, revoca
 		case follows(held, file):
 			return Unchanged, nil
 		case follows(file, held):
-			return Restored, to.Save(ctx, id, withBansOf(file, held))
+			return Restored, to.Save(ctx, id, withMeasuresOf(file, held))
 		case !sameContent(held, file):
 			return "", ErrDiverged
 		case held.Timestamp() == file.Timestamp() && file.ClosedUntil() > held.ClosedUntil():
-			return Restored, to.Save(ctx, id, withBansOf(file, held))
+			return Restored, to.Save(ctx, id, withMeasuresOf(file, held))
 		}
-		if more := withBansOf(held, file); more != held {
+		if more := withMeasuresOf(held, file); more != held {
 			return Restored, to.Save(ctx, id, more)
 		}
 		return Unchanged, nil
 	})
 }
 
-// withBansOf adds to s the bans of other that are in effect. It returns s itself if it lacks none.
-func withBansOf(s, other *room.Snapshot) *room.Snapshot {
-	lacks := missing(ends(other.Bans()), ends(s.Bans()), time.Now())
+// withMeasuresOf adds to s the bans and grants of other that are in effect. It returns s itself if it lacks none.
+func withMeasuresOf(s, other *room.Snapshot) *room.Snapshot {
+	lacks := missingMeasures(document.MeasuresOf(other), document.MeasuresOf(s), time.Now())
 	if len(lacks) == 0 {
 		return s
 	}
-	lacked := func(b room.Ban) bool { return !lacks[b.Client].IsZero() }
-	bans := slices.DeleteFunc(s.Bans(), lacked)
-	for _, b := range other.Bans() {
-		if lacked(b) {
-			bans = append(bans, b)
-		}
-	}
-	return s.WithBans(bans)
+	return document.WithRecord(s, meta.AddMeasures(document.RecordOf(s), lacks))
 }
 
 // follows reports whether s is a later state of the room than earlier, and has all of its changes.

@@ -39,7 +39,7 @@ ${routes.join('\n')}
 } as const
 
 type Data = components['schemas']['Payload']['data']
-type Payload<Type, Members extends keyof Data> = { type: Type; timestamp: string; data: Required<Pick<Data, Members>> & Pick<Data, 'untold'> }
+type Payload<Type, Members extends keyof Data> = { type: Type; timestamp: string; data: Required<Pick<Data, Exclude<Members, 'subject'>>> & Pick<Data, Members | 'untold'> }
 export type WebhookPayload =
 ${events.join('\n')}
 `)

@@ -1,0 +1,137 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	client "github.com/weftsync/weft/cmd/weft/internal/api"
+	"github.com/weftsync/weft/cmd/weft/internal/cli"
+	"github.com/weftsync/weft/cmd/weft/internal/settings"
+	"github.com/weftsync/weft/internal/near"
+	"github.com/weftsync/weft/room"
+)
+
+func (p program) ban() cli.Command {
+	var reason string
+	own := []*settings.Setting{
+		{Name: "reason", FlagOnly: true, Kind: settings.Text(&reason, "TEXT"), Usage: "reason sent to the subject's clients"},
+	}
+	return p.moderate("ban", "keep a person out of a room, in all tabs and on all nodes", own, func() room.Measure {
+		return room.Measure{Ban: true, Reason: reason}
+	})
+}
+
+func (p program) grant() cli.Command {
+	var permissions, role string
+	own := []*settings.Setting{
+		{Name: "permissions", FlagOnly: true, Kind: settings.Text(&permissions, "readonly|readwrite"), Usage: "permissions to give; by default the subject's tokens decide"},
+		{Name: "role", FlagOnly: true, Kind: settings.Text(&role, "NAME"), Usage: "role to give, from the rules; by default the subject's tokens decide"},
+	}
+	return p.moderate("grant", "give a person other permissions or another role in a room, whatever their tokens say", own, func() room.Measure {
+		m := room.Measure{Permission: room.Permission(permissions)}
+		if role != "" {
+			m.Role = &role
+		}
+		return m
+	})
+}
+
+// moderate builds a command that imposes or lifts a kind of measure. fromFlags returns the measure without its subject.
+func (p program) moderate(kind, usage string, own []*settings.Setting, fromFlags func() room.Measure) cli.Command {
+	var (
+		r    remote
+		ttl  time.Duration
+		lift bool
+	)
+	own = append(own,
+		&settings.Setting{Name: "for", FlagOnly: true, Kind: settings.Retention(&ttl), Default: "0s", Usage: "how long the " + kind + " lasts"},
+		&settings.Setting{Name: "lift", FlagOnly: true, Kind: settings.Switch(&lift), Default: "false", Usage: "end the " + kind + " now"})
+	return p.remote(kind, "ROOM SUBJECT", usage, own, &r, func(ctx context.Context, args []string) error {
+		if err := noneEmpty(own); err != nil {
+			return err
+		}
+		m, id, subject := fromFlags(), args[0], args[1]
+		switch bare := m == (room.Measure{Ban: m.Ban}); {
+		case lift == (ttl > 0):
+			return settings.Misused("give either --for with a duration such as 10m, or --lift")
+		case lift && !bare:
+			return settings.Misused("--lift ends the whole %s: leave out the flags that describe it", kind)
+		case m.Permission != "" && !m.Permission.Valid():
+			return settings.Misused("--permissions must be %s or %s", room.ReadOnly, room.ReadWrite)
+		case !lift && !m.Ban && bare:
+			return settings.Misused("give --permissions, --role or both")
+		}
+		outcome := "is lifted"
+		if !lift {
+			outcome = "lasts for " + settings.ShortDuration(ttl) + absence(ctx, &r, id, subject)
+		}
+		m.Subject = subject
+		if err := r.Moderate(ctx, id, m, ttl); err != nil {
+			return err
+		}
+		if r.asJSON {
+			_, err := p.call(ctx, &r, get(client.Path("rooms", id, "subjects", subject)), nil)
+			return err
+		}
+		_, err := fmt.Fprintf(p.Stdout, "the %s of %s in room %s %s\n", kind, printable(subject), printable(id), outcome)
+		return err
+	})
+}
+
+// absence returns a remark if a subject is not in a room, since a measure succeeds for a misspelt name too.
+func absence(ctx context.Context, r *remote, id, subject string) string {
+	sessions, err := listAll[session](ctx, r, client.Path("rooms", id, "sessions"), url.Values{}, 0)
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound {
+		return "; there is no such room yet"
+	}
+	var present []string
+	for _, s := range sessions.Items {
+		if s.Subject != nil {
+			present = append(present, printable(*s.Subject))
+		}
+	}
+	if err != nil || slices.Contains(present, printable(subject)) {
+		return ""
+	}
+	return "; no session has that subject now" + near.Suggest("", subject, present)
+}
+
+// moderatedSubject is a subject as the API returns it.
+type moderatedSubject struct {
+	Subject    string
+	Ban, Grant struct {
+		Until               time.Time
+		Reason, Permissions string
+		Role                *string
+	}
+}
+
+func (p program) subjects() cli.Command {
+	var r remote
+	return p.remote("subjects", "ROOM", "list the people who have a ban or a grant in a room", nil, &r, func(ctx context.Context, args []string) error {
+		subjects, err := listAll[json.RawMessage](ctx, &r, client.Path("rooms", args[0], "subjects"), url.Values{}, 0)
+		if err != nil {
+			return err
+		}
+		end := func(until time.Time) cell {
+			if until.IsZero() {
+				return cell{}
+			}
+			return cell{text: until.Format(time.RFC3339)}
+		}
+		return printList(p, &r, subjects, []string{"SUBJECT", "PERMISSIONS", "ROLE", "GRANTED UNTIL", "BANNED UNTIL", "REASON"}, rowOf(func(s moderatedSubject) []cell {
+			var role cell
+			if s.Grant.Role != nil {
+				role.text = printable(cmp.Or(*s.Grant.Role, "(default)"))
+			}
+			return []cell{{text: printable(s.Subject)}, {text: s.Grant.Permissions}, role, end(s.Grant.Until), end(s.Ban.Until), {text: printable(s.Ban.Reason)}}
+		}))
+	})
+}
