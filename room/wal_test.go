@@ -20,9 +20,14 @@ import (
 type database struct {
 	fakeStorage
 	table
+	wal.Housed
 }
 
-func (d *database) WAL() wal.Home { return wal.Home{Segments: &d.table} }
+func newDatabase() *database {
+	d := new(database)
+	d.Housed = wal.NewHoused(func(string) wal.Home { return wal.Home{Segments: &d.table} })
+	return d
+}
 
 // afterKill returns the database as the next process would find it.
 func (d *database) afterKill() *database {
@@ -30,7 +35,9 @@ func (d *database) afterKill() *database {
 	defer d.lock.Unlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return &database{fakeStorage{rooms: maps.Clone(d.rooms), busy: map[string]bool{}}, table{rows: maps.Clone(d.rows)}}
+	after := newDatabase()
+	after.rooms, after.busy, after.rows = maps.Clone(d.rooms), map[string]bool{}, maps.Clone(d.rows)
+	return after
 }
 
 type table struct {
@@ -90,7 +97,7 @@ func (t *table) has(text string) (found bool) {
 }
 
 func TestClientsHearOnlyCommittedChanges(t *testing.T) {
-	db := new(database)
+	db := newDatabase()
 	managed(t, Config{Storage: db, WAL: WALInStorage}, func(t *testing.T, m *Manager) {
 		ada, adas := connect(t, m, "r", "ada", ReadWrite)
 		cy, _ := connect(t, m, "r", "cy", ReadWrite)
@@ -147,7 +154,7 @@ func TestClientsHearOnlyCommittedChanges(t *testing.T) {
 }
 
 func TestWaitingForTheLogIsBounded(t *testing.T) {
-	db := new(database)
+	db := newDatabase()
 	managed(t, Config{Storage: db, WAL: WALInStorage, MaxWaitingBytes: 1000}, func(t *testing.T, m *Manager) {
 		ada, adas := connect(t, m, "r", "ada", ReadWrite)
 		db.away.Store(true)
@@ -181,7 +188,7 @@ func TestWaitingForTheLogIsBounded(t *testing.T) {
 
 func TestCheckpointsWithALog(t *testing.T) {
 	for interval, want := range map[time.Duration]time.Duration{0: time.Minute, 5 * time.Second: 5 * time.Second} {
-		db := new(database)
+		db := newDatabase()
 		managed(t, Config{Storage: db, WAL: WALInStorage, SaveInterval: interval}, func(t *testing.T, m *Manager) {
 			connect(t, m, "r", "ada", ReadWrite)
 			if _, err := m.Write(t.Context(), "r", Write{Patches: []byte(`[{"a":{"_exists":true}}]`)}); err != nil || !db.has("_exists") {
@@ -199,7 +206,7 @@ func TestCheckpointsWithALog(t *testing.T) {
 
 // crashed returns a database whose log has one change of each of ten rooms.
 func crashed(t *testing.T) (after *database) {
-	db := new(database)
+	db := newDatabase()
 	managed(t, Config{Storage: db, WAL: WALInStorage}, func(t *testing.T, m *Manager) {
 		for n := range 10 {
 			s, _ := connect(t, m, fmt.Sprint(n), "ada", ReadWrite)
@@ -288,7 +295,7 @@ func TestErasureFindsRowsThatAFailoverHasBroughtBack(t *testing.T) {
 }
 
 func TestRoomsAreSavedBeforeTheFirstAckAfterAFailover(t *testing.T) {
-	db := new(database)
+	db := newDatabase()
 	managed(t, Config{Storage: db, WAL: WALInStorage}, func(t *testing.T, m *Manager) {
 		ada, adas := connect(t, m, "r", "ada", ReadWrite)
 		receive(ada, put)

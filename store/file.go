@@ -13,6 +13,7 @@ import (
 
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/roomfile"
+	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 )
 
@@ -80,6 +81,8 @@ var errLocked = errors.New("locked")
 // Only one process may use a folder at a time. NewFile locks .weft.lock and records in it that the
 // folder is in use.
 type File struct {
+	housed
+
 	// fixed after construction
 	dir      string
 	absolute string      // of dir
@@ -121,6 +124,7 @@ func NewFile(dir string) (*File, error) {
 		return nil, errors.New("the data folder has no name")
 	}
 	f := &File{dir: dir}
+	f.housed = wal.NewHoused(f.walHome)
 	f.disk = osDisk.with(&f.spare)
 	f.spare.restore()
 	if err := f.open(); err != nil {

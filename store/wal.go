@@ -7,8 +7,10 @@ import (
 	"github.com/weftsync/weft/internal/wal"
 )
 
-// WAL tells a [room.Manager] where its write-ahead log may be; other programs cannot use it.
-func (f *File) WAL() wal.Home {
+type housed = wal.Housed
+
+// walHome tells a [room.Manager] where its write-ahead log may be.
+func (f *File) walHome(string) wal.Home {
 	return wal.Home{Segments: logIn(f.dir), ID: url.PathEscape(f.absolute), Location: f.absolute, Files: true}
 }
 

@@ -50,10 +50,22 @@ type Home struct {
 	Files bool
 }
 
+// Housed lets Weft's own packages reach the [Home] of a storage or an archive's backend, which embeds it, without
+// adding to that type's exported methods. The pointer keeps that type comparable.
+type Housed struct{ find *func(token string) Home }
+
+// NewHoused returns a Housed for a function that returns the home; see [HomeUnder].
+func NewHoused(find func(token string) Home) Housed { return Housed{&find} }
+
+func (h Housed) housed() Housed { return h }
+
 // HomeOf returns the home of a storage, or the zero Home.
-func HomeOf(storage any) Home {
-	if s, ok := storage.(interface{ WAL() Home }); ok {
-		return s.WAL()
+func HomeOf(storage any) Home { return HomeUnder(storage, "") }
+
+// HomeUnder is [HomeOf] for a backend that accepts writes only while the archive's lease has a token.
+func HomeUnder(backend any, token string) Home {
+	if b, ok := backend.(interface{ housed() Housed }); ok && b.housed().find != nil {
+		return (*b.housed().find)(token)
 	}
 	return Home{}
 }

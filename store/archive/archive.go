@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/store/archive/internal/format"
 	"github.com/weftsync/weft/store/archive/internal/objects"
@@ -38,6 +39,8 @@ var ErrUnfit = objects.ErrUnfit
 
 // Archive holds rooms. It is safe for concurrent use.
 type Archive struct {
+	housed
+
 	store   *rooms.Store
 	checker *checker
 
@@ -88,7 +91,9 @@ func Open(ctx context.Context, c Config) (*Archive, error) {
 		return nil, err
 	}
 	st.ID = rec.ID
-	return &Archive{store: st, checker: newChecker(), retention: cmp.Or(c.Retention, DefaultRetention), now: time.Now, thinning: make(chan struct{}, 1)}, nil
+	a := &Archive{store: st, checker: newChecker(), retention: cmp.Or(c.Retention, DefaultRetention), now: time.Now, thinning: make(chan struct{}, 1)}
+	a.housed = wal.NewHoused(a.walHome)
+	return a, nil
 }
 
 // ID returns the archive's random id. A copy has the id of its original.
@@ -108,7 +113,8 @@ func (a *Archive) UpdateMemos(ctx context.Context, change func(memos map[string]
 // folder of another. The methods are safe for concurrent use, also by several processes.
 //
 // A backend whose reads are metered should also have the method Tag(ctx context.Context, key string) (Tag, error), which
-// returns an object's tag without its body. After an error or an empty tag, the archive calls Get.
+// returns an object's tag without its body. After an error or an empty tag, the archive calls Get. A backend with a pool
+// of connections may have the method FreeConnections(), which a [Single] calls as it closes, for the sake of its successor.
 type Backend interface {
 	// Get returns an object and its tag. The error wraps [ErrNotFound] only if the location exists and
 	// lacks the key, and [ErrTooLarge] if the object has more than most bytes.

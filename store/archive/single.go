@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weftsync/weft/internal/flow"
+	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/internal/writebehind"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/history"
@@ -46,6 +47,8 @@ var (
 // from an earlier incarnation may lack changes that clients have seen, so such a room resumes its timestamps from the
 // clock; see [room.Forgotten].
 type Single struct {
+	housed
+
 	archive     *Archive
 	holder      *leaseholder
 	incarnation string
@@ -79,6 +82,7 @@ func (a *Archive) Single(ctx context.Context, c SingleConfig) (*Single, error) {
 		return nil, err
 	}
 	s := &Single{archive: a, storing: flow.NewSemaphore(1), writers: map[string]func(context.Context, Update) error{}, failures: map[string]bool{}}
+	s.housed = wal.NewHoused(func(string) wal.Home { return s.holder.walHome() })
 	config := lease.Config{
 		Claim: writebehind.Claim{Node: c.Name}, Yield: c.Yield, OnHandover: c.OnAsked, OnFenced: c.OnFenced, OnRollback: s.notifyRollback,
 		RewriteMetadata: func(ctx context.Context) error { return s.storeMetadata(ctx, nil) },

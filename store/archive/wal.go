@@ -10,11 +10,8 @@ import (
 	"github.com/weftsync/weft/store/archive/internal/format"
 )
 
-// WALSegments lets Weft's commands read a single node's write-ahead log; other programs cannot use it.
-func (a *Archive) WALSegments() wal.Segments { return a.walHome("").Segments }
-
-// WAL tells a [room.Manager] where its write-ahead log may be; other programs cannot use it.
-func (s *Single) WAL() wal.Home { return s.holder.walHome() }
+// housed lets Weft's commands read the write-ahead log of an Archive, and a [room.Manager] write that of a Single.
+type housed = wal.Housed
 
 func (h *leaseholder) walHome() wal.Home {
 	rec, _ := h.lease.State()
@@ -24,11 +21,7 @@ func (h *leaseholder) walHome() wal.Home {
 }
 
 func (a *Archive) walHome(token string) wal.Home {
-	home := wal.Home{ID: a.ID(), Location: a.store.Location}
-	if b, ok := a.store.Backend.(interface{ WALSegments(string) wal.Segments }); ok {
-		home.Segments = b.WALSegments(token)
-	}
-	return home
+	return wal.Home{Segments: wal.HomeUnder(a.store.Backend, token).Segments, ID: a.ID(), Location: a.store.Location}
 }
 
 // drainWAL saves the changes that a crashed single node has left in its log, for the cluster that follows it.

@@ -18,11 +18,14 @@ import (
 	"syscall"
 
 	"github.com/weftsync/weft/internal/osfile"
+	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/store/archive"
 )
 
 // Backend is an [archive.Backend]. The tag of an object is the hash of its content.
 type Backend struct {
+	housed
+
 	dir    string
 	tidied atomic.Int64 // when leftovers were last removed, in Unix seconds
 	kept   atomic.Pointer[listing]
@@ -35,6 +38,7 @@ func Open(dir string) (*Backend, error) {
 		return nil, err
 	}
 	b := &Backend{dir: dir}
+	b.housed = wal.NewHoused(b.walHome)
 	if err := b.in(context.Background(), func(*os.Root) error { return nil }); err != nil {
 		return nil, err
 	}

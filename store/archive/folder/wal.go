@@ -6,7 +6,9 @@ import (
 	"github.com/weftsync/weft/internal/wal"
 )
 
-// WALSegments gives package archive the subfolder for a single node's write-ahead log; other programs cannot use it.
-func (b *Backend) WALSegments(string) wal.Segments {
-	return wal.NewFolder(filepath.Join(b.dir, wal.FolderName))
+type housed = wal.Housed
+
+// walHome gives package archive the subfolder for a single node's write-ahead log.
+func (b *Backend) walHome(string) wal.Home {
+	return wal.Home{Segments: wal.NewFolder(filepath.Join(b.dir, wal.FolderName))}
 }

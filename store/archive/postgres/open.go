@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/weftsync/weft/internal/wal"
 	"github.com/weftsync/weft/store/archive"
 )
 
@@ -128,6 +129,7 @@ func newBackend(ctx context.Context, l Location) (*Backend, error) {
 		delete(conn.RuntimeParams, name)
 	}
 	b := &Backend{settings: &map[string]string{}}
+	b.housed = wal.NewHoused(b.walHome)
 	for _, name := range []string{"search_path", "statement_timeout"} { // a pooler refuses these when a client connects
 		if value, ok := conn.RuntimeParams[name]; ok {
 			(*b.settings)[name] = value

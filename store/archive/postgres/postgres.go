@@ -17,6 +17,8 @@ import (
 
 // Backend is an [archive.Backend]. Each write draws a random tag, so that none recurs after a delete.
 type Backend struct {
+	housed
+
 	pool     *pgxpool.Pool
 	settings *map[string]string // of the server, for each transaction; a pointer keeps Backend comparable
 }

@@ -52,10 +52,11 @@ BEGIN
 END $$`
 )
 
-// WALSegments gives package archive the table weft_wal; other programs cannot use it. Writes succeed only while the
-// lease record has the token.
-func (b *Backend) WALSegments(token string) wal.Segments {
-	return logTable{b, token, new(atomic.Value)}
+type housed = wal.Housed
+
+// walHome gives package archive the table weft_wal. Writes succeed only while the lease record has the token.
+func (b *Backend) walHome(token string) wal.Home {
+	return wal.Home{Segments: logTable{b, token, new(atomic.Value)}}
 }
 
 // logTable implements [wal.Segments].

@@ -25,11 +25,11 @@ func TestLogTable(t *testing.T) {
 	must(t, err)
 	refused := func(advice string) {
 		t.Helper()
-		if err := limited.WALSegments("").Prepare(ctx); !errors.Is(err, wal.ErrUnfit) || !strings.Contains(err.Error(), advice) {
+		if err := wal.HomeOf(limited).Segments.Prepare(ctx); !errors.Is(err, wal.ErrUnfit) || !strings.Contains(err.Error(), advice) {
 			t.Errorf("got %v, want %q", err, advice)
 		}
 	}
-	log := b.WALSegments("first")
+	log := wal.HomeUnder(b, "first").Segments
 	holds := func(want ...string) {
 		t.Helper()
 		numbers, err := log.List(ctx)
@@ -69,7 +69,7 @@ func TestLogTable(t *testing.T) {
 	if err := log.Append(ctx, 4, 0, []byte("y")); !errors.Is(err, wal.ErrMayHaveLost) || log.Append(ctx, 4, 0, []byte("y")) != nil {
 		t.Errorf("after a restart, got %v", err)
 	}
-	must(t, wal.Rehearse(ctx, b.WALSegments(""), "id"))
+	must(t, wal.Rehearse(ctx, wal.HomeOf(b).Segments, "id"))
 	if _, err := wal.Read(ctx, log); !errors.Is(err, wal.ErrUnreadable) || !strings.Contains(err.Error(), "was rebuilt") {
 		t.Errorf("with a damaged page, got %v", err)
 	}
@@ -85,7 +85,7 @@ func TestLogTable(t *testing.T) {
 	go func() { late <- log.Append(ctx, 1, 1, []byte("late")) }()
 	poll.Until(t, "the commit to wait", func() bool { return ask(t, b, `SELECT count(*)::text FROM pg_locks WHERE NOT granted`) != "0" })
 	must(t, takeover.Commit(ctx))
-	for _, err := range []error{<-late, log.Replace(ctx, 1, nil), log.Replace(ctx, 1, []byte("e")), b.WALSegments("").Replace(ctx, 1, nil)} {
+	for _, err := range []error{<-late, log.Replace(ctx, 1, nil), log.Replace(ctx, 1, []byte("e")), wal.HomeOf(b).Segments.Replace(ctx, 1, nil)} {
 		if !errors.Is(err, archive.ErrFenced) {
 			t.Errorf("got %v", err)
 		}

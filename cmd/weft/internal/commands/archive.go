@@ -47,7 +47,7 @@ func openArchive(ctx context.Context, url string) (a *archive.Archive, close fun
 
 // mentionWAL is for a command that reads a room's history, which gets the changes in the log only when a node saves them.
 func mentionWAL(ctx context.Context, a *archive.Archive, to io.Writer) {
-	if tails, err := wal.Read(ctx, a.WALSegments()); err != nil {
+	if tails, err := wal.Read(ctx, wal.HomeOf(a).Segments); err != nil {
 		fmt.Fprintf(to, "weft: %s\n", cli.OneLine(err))
 	} else if len(tails.Rooms()) > 0 {
 		fmt.Fprintf(to, "weft: the latest changes of some rooms (%d) are only in the write-ahead log, and are left out; "+

@@ -16,7 +16,7 @@ import (
 // prepareWAL creates and reads the log's folder or table. It comes before the archive is taken, so that a node whose log
 // cannot work displaces no running node.
 func (s *server) prepareWAL(ctx context.Context, a *archive.Archive) error {
-	segments := a.WALSegments()
+	segments := wal.HomeOf(a).Segments
 	switch place := s.settings.Rooms.WAL; place {
 	case "":
 		s.log.Info("this node has no write-ahead log, so a crash loses the edits of the last archive-interval: set --wal to postgres or to a folder")

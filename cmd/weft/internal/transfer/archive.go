@@ -34,7 +34,7 @@ type archiveLog struct {
 
 // tails reads the log once, and before any room: a running node removes changes from the log as it saves them.
 func (a archived) tails(ctx context.Context) (*wal.Tails, error) {
-	a.log.once.Do(func() { a.log.tails, a.log.err = wal.Read(ctx, a.archive.WALSegments()) })
+	a.log.once.Do(func() { a.log.tails, a.log.err = wal.Read(ctx, wal.HomeOf(a.archive).Segments) })
 	return a.log.tails, a.log.err
 }
 
