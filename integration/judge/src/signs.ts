@@ -7,7 +7,7 @@ import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
 import type { Findings } from './table'
-import { equal, hasEntity, idOf, isLink, valueIn } from './view'
+import { equal, valueIn } from './view'
 
 /** Returns the frames that name the wrong field, each with its value. */
 function mentions({ page, key, field }: ScreenFinding): (Logged & { value: unknown })[] {
@@ -26,11 +26,9 @@ export function crossedInBuffer(finding: ScreenFinding): boolean {
   return own > 0 && frames[own].silence <= echoesAfter && frames.slice(0, own).some((frame) => isFromPage(frame) && equal(frame.value, finding.actual))
 }
 
-/** Another page's value arrived while the page still ignored the fields of its offline edits. A link to an ignored entity is null. */
+/** Another page's value arrived while the page still ignored the fields of its offline edits. */
 export function maskedByOfflineEdit(finding: ScreenFinding): boolean {
-  const { page, key, field, actual, expected } = finding
-  const targets = isLink(field) && actual === null && !hasEntity(page.view, expected) ? Object.keys(page.returnedWith).filter((other) => idOf(other) === expected) : []
-  if (targets.some((target) => maskedByOfflineEdit({ ...finding, key: target, field: '_exists' }))) return true
+  const { key, field } = finding
   return mentions(finding).some((frame) => isFromPage(frame) && frame.unsent[key] && (field in frame.unsent[key] || frame.unsent[key]._exists === false))
 }
 

@@ -161,6 +161,15 @@ func (v *View) findIgnored(p *protocol.ComponentPatch) {
 	v.room.echoes = patch.AppendUpdate(v.room.echoes, p.Key, fields)
 }
 
+// dropEchoesOfWhole drops the echoes of components that are being sent whole. The client would not migrate an echo.
+func (v *View) dropEchoesOfWhole(parts document.Parts) {
+	whole := map[string]bool{}
+	for _, c := range parts {
+		whole[c.Key] = c.IsWhole()
+	}
+	v.room.echoes = slices.DeleteFunc(v.room.echoes, func(p protocol.ComponentPatch) bool { return whole[string(p.Key)] })
+}
+
 // isBuffered reports whether a message id has the form CLIENT-NUMBER, as the published client's buffered patches do.
 func (v *View) isBuffered(messageID []byte) bool {
 	quoted := v.session.QuotedClient()

@@ -181,7 +181,7 @@ func (v *View) findRecreated(w *patch.Write) {
 		if c == nil || p.Exists != protocol.Updates || !(float64(v.room.doc.WrittenAt(c, patch.ExistsTrue.Name)) > w.Since) {
 			continue
 		}
-		if v.room.asUpdates = patch.With(v.room.asUpdates, p.Key); v.room.hasVersion(c) || patch.IsSingleton(p.Key) {
+		if v.room.asUpdates = patch.With(v.room.asUpdates, p.Key); v.room.isForPages(c) || patch.IsSingleton(p.Key) {
 			recreated = append(recreated, *p)
 		}
 	}

@@ -33,7 +33,7 @@ func (v *View) setReturning(returning bool) {
 }
 
 // findRedeleted notes the components that a write sends whole to clients that may have them, and finds the deletions to
-// send twice. A room of other programs gets few repeats: it has no rules, and its components have no version.
+// send twice.
 func (r *Room) findRedeleted(w *patch.Write) {
 	for _, key := range w.ResendWhole {
 		r.noteSentWhole(key)
@@ -43,7 +43,7 @@ func (r *Room) findRedeleted(w *patch.Write) {
 			continue
 		}
 		c := r.doc.Live(p.Key)
-		switch shown := c != nil && (r.Rules != nil || r.hasVersion(c)); {
+		switch shown := c != nil && r.isForPages(c); {
 		case p.Exists == protocol.Deletes && (r.sentWhole[string(p.Key)] || shown && r.returning > 0):
 			r.redeleted = append(r.redeleted, string(p.Key))
 		case p.Exists == protocol.Creates && (shown || c != nil && w.From(patch.Server) || w.From(patch.Merged|patch.Recovered)):

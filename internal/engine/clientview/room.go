@@ -116,9 +116,10 @@ func (r *Room) End(writer *View) (list []FollowUp) {
 	return list
 }
 
-// hasVersion reports whether a component has the field _version, as all that the published client has created do.
-func (r *Room) hasVersion(c *document.Component) bool {
-	return !r.doc.Value(c, []byte(patch.VersionName)).IsZero()
+// isForPages reports whether pages may show a component: the room has rules, or the component has the field _version,
+// as all that the published client creates do. Rooms of other programs are spared some repeats.
+func (r *Room) isForPages(c *document.Component) bool {
+	return r.Rules != nil || !r.doc.Value(c, []byte(patch.VersionName)).IsZero()
 }
 
 // follows returns the links by which one entity follows another, or nil unless roles are enforced.

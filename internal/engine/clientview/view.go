@@ -18,12 +18,13 @@ type View struct {
 	room    *Room
 	session Session
 
-	inFlight  inFlight
-	pending   pending
-	stale     bool                  // the client reconnected with stale deltas
-	returning bool                  // the client had a state of the room, and has sent no patch since its reconnect
-	selection *selection            // nil until it is needed
-	rejected  map[uint64]repetition // by the hash of a key
+	inFlight    inFlight
+	pending     pending
+	stale       bool                  // the client reconnected with stale deltas
+	returning   bool                  // the client had a state of the room, and may have yet to show its diff
+	diffArrived int64                 // the time by which it has that diff
+	selection   *selection            // nil until it is needed
+	rejected    map[uint64]repetition // by the hash of a key
 }
 
 // Session is what a view needs to know of its session.
@@ -120,7 +121,7 @@ func (v *View) Acknowledged(w *patch.Write) document.Parts {
 	}
 	if !patch.AnswersResync(w.Message) { // an answer leaves the client's buffer as it is
 		v.markFlushed()
-		v.setReturning(false)
+		v.setReturning(v.returning && v.room.Now < v.diffArrived)
 	} else if v.pending.offline != nil && !w.ReadOnly {
 		v.deferCorrections(w)
 	}
@@ -153,6 +154,7 @@ func (v *View) CaughtUp(w *patch.Write, agreed float64) document.Parts {
 	}
 	v.deferCorrections(w)
 	v.setReturning(w.LastTimestamp > 0 && v.room.visible[v])
+	v.diffArrived = v.room.Now + maxLatency
 	if !v.isReturningBrowser(agreed) || v.session.InlineDiffsLeft() < 0 {
 		return nil
 	}
@@ -192,6 +194,7 @@ func (v *View) AmendResync(edits protocol.ComponentPatches, parts document.Parts
 	if v.pending.deferAnswered(parts); parts != nil {
 		v.pending.add(edits, false)
 	}
+	v.dropEchoesOfWhole(parts)
 	return v.complete(nil, parts, regained)
 }
 

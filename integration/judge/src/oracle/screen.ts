@@ -3,7 +3,7 @@ import { isBufferDelta } from '@woven-ecs/canvas-store'
 import { blankBoard, boardKey } from '../app'
 import type { Page } from '../browser/page'
 import type { Mode } from '../modes'
-import { differences, equal, idOf, isKnown, json, kindOf } from '../view'
+import { differences, equal, hasEntity, idOf, isKnown, isLink, json, kindOf } from '../view'
 import type { Difference, Patch } from '../view'
 import type { Moment, Timeline } from './timeline'
 
@@ -17,7 +17,10 @@ export interface ScreenFinding extends Difference {
 
 export function screenFindings(page: Page, timeline: Timeline, mode: Mode): ScreenFinding[] {
   const room = timeline.now
-  return differences(page.view, { [boardKey]: blankBoard, ...room.view }).map((difference) => ({ ...difference, page, room, timeline, mode }))
+  // A missing entity is a finding of its own, and no page can link to it.
+  const followsFromMissing = ({ field, actual, expected }: Difference) => isLink(field) && actual === null && hasEntity(room.view, expected) && !hasEntity(page.view, expected)
+  const found = differences(page.view, { [boardKey]: blankBoard, ...room.view }).filter((difference) => !followsFromMissing(difference))
+  return found.map((difference) => ({ ...difference, page, room, timeline, mode }))
 }
 
 /** Describes the values in a page's log that no recent state of the room and no taken patch has, and forged presence. */
