@@ -16,7 +16,7 @@ func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
 	const (
 		drawing = ` {"m/block":{+,"position":[0,0]},"n/block":{+},"r/block":{+,"size":[1,1]},"r/color":{+,"red":0},` +
 			`"r/elbowArrow":{+,"points":[0,0],"trimEnd":0},"r/connector":{+,"startBlock":"m","endBlock":"n"}}`
-		routed  = ` {"r/block":{"size":[9,4]},"r/elbowArrow":{"points":{"__buf":1,"len":2,"runs":[[1,[0.5]]]}}}`
+		routed  = ` {"r/block":{"size":[9,4],"flip":[false,false],"resizeMode":"default","parentId":null,"_version":null},"r/elbowArrow":{"points":{"__buf":1,"len":2,"runs":[[1,[0.5]]]}}}`
 		trimmed = ` {"r/elbowArrow":{"trimEnd":0.25}}`
 		dragged = `b {"r/block":{"size":[2,2]}}; b {"r/block":{"size":[3,3]}}; b {"r/block":{"size":[4,4]}}; b {"r/block":{"size":[5,5]}}`
 		moved   = ` {"m/block":{"position":[5,5]}}`
@@ -28,6 +28,7 @@ func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
 		"an editor that lags":       {before: "c" + drawing, story: "a" + moved + "; " + dragged},
 		"a move by somebody else":   {story: "a" + drawing + "; b" + moved + "; b" + routed, skipped: "m"},
 		"a drag of the arrow":       {story: "a" + drawing + "; wait; " + dragged, skipped: "mnr"},
+		"a new thickness":           {story: "a" + drawing + `; b {"r/elbowArrow":{"thickness":9,"trimStart":0}}`, skipped: "mnr"},
 		"a new colour":              {story: "a" + drawing + `; b {"r/color":{"red":9}}`, skipped: "mnr"},
 		"a new binding":             {story: "a" + drawing + `; b {"r/connector":{"endBlock":null}}`, skipped: "mr"},
 	} {

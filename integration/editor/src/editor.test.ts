@@ -242,29 +242,6 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     await panel.getByRole('button', { name: /alice undid someone's changes: 2 shapes removed/ }).waitFor()
   })
 
-  await t.test("an agent's arrow is reverted although idle editors have recomputed it", async () => {
-    const before = await agree(() => {})
-    const asAgent = async (method: string, path: string, body: object) => {
-      const headers = { Authorization: `Bearer ${setup.env.API_KEY}`, 'Weft-On-Behalf-Of': 'Planner' }
-      const response = await fetch(`${setup.env.API_URL}/v1/rooms/board/${path}`, { method, headers, body: JSON.stringify(body) })
-      assert.equal(response.status, 200)
-      return (await response.json()) as { timestamp: number; skipped?: string[] }
-    }
-    const block = (tag: string, x: number, y: number) => ({ _exists: true, tag, position: [x, y], size: [90, 90], rank: 'a1' })
-    const note = (id: string, x: number, y: number) => ({ [`${id}/block`]: block('sticky-note', x, y), [`${id}/color`]: { _exists: true }, [`${id}/text`]: { _exists: true }, [`${id}/verticalAlign`]: { _exists: true } })
-    const arrow = {
-      'arrow/block': block('elbow-arrow', 0, 0),
-      'arrow/color': { _exists: true },
-      'arrow/elbowArrow': { _exists: true, points: [0, 0, 1, 1], pointCount: 2 },
-      'arrow/connector': { _exists: true, startBlock: 'from', startBlockUv: [0.5, 0.5], endBlock: 'to', endBlockUv: [0.5, 0.5] },
-    }
-    const { timestamp } = await asAgent('PATCH', 'document', { documentPatches: [{ ...note('from', 80, 380), ...note('to', 400, 480), ...arrow }] })
-    await eventually(async () => assert.ok((await asAgent('POST', 'revert', { subject: 'Planner', from: timestamp, dryRun: true })).timestamp > timestamp))
-    await agree(() => {})
-    assert.deepEqual((await asAgent('POST', 'revert', { subject: 'Planner', from: timestamp })).skipped, [])
-    await agree((document) => assert.deepEqual(document, before))
-  })
-
   await t.test('the first page lists the board, and a deleted board says so and comes back', async () => {
     const before = await agree(() => {})
     await alice.page.getByLabel('Title').fill('Plan <b>')

@@ -152,6 +152,24 @@ await test('a teacher and a student share a board', async (t) => {
     assert.ok((await broken()).includes('lock'))
   })
 
+  await t.test("an agent's arrow is reverted although idle editors have recomputed it", async () => {
+    const before = await agree(room, both)
+    const block = (tag: string, x: number, y: number) => ({ _exists: true, tag, position: [x, y], size: [90, 90], rank: 'a1' })
+    const blank = { _exists: true }
+    const note = (id: string, x: number, y: number) => ({ [`${id}/block`]: block('sticky-note', x, y), [`${id}/color`]: blank, [`${id}/text`]: blank, [`${id}/verticalAlign`]: blank })
+    const arrow = {
+      'arrow/block': block('elbow-arrow', 0, 0),
+      'arrow/color': blank,
+      'arrow/elbowArrow': { _exists: true, points: [0, 0, 1, 1], pointCount: 2 },
+      'arrow/connector': { _exists: true, startBlock: 'from', startBlockUv: [0.5, 0.5], endBlock: 'to', endBlockUv: [0.5, 0.5] },
+    }
+    const { timestamp } = await weft.client.patchDocument({ room, body: { clientId: 'agent', documentPatches: [{ ...note('from', 80, 380), ...note('to', 400, 480), ...arrow }] } })
+    await agree(room, both, (document) => assert.notDeepEqual(document['arrow/block'].position, [0, 0]))
+    await quiet()
+    assert.deepEqual((await weft.client.revertChanges({ room, body: { authors: [{ clientId: 'agent' }], from: timestamp } })).skipped, [])
+    await agree(room, both, (document) => assert.deepEqual(document, before))
+  })
+
   // From here on the student may not write the arrow, whose trim his page computes again after each correction.
   await t.test('the teacher deletes a shape that has an arrow, and the idle page of the student stays quiet', async () => {
     await teacher.drag(inside(hers))

@@ -7,6 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/value"
 )
 
 // An arrow is an entity that is bound to its ends by the rules' follows. When the arrow or an end changes, every open
@@ -64,18 +65,21 @@ func (u *Planner) attribute(by *change, arrow *entity, parts []*touch, ends []st
 	return &recomputed
 }
 
-// onlyGeometry reports whether a change has only set numbers and lists of numbers, none of which is known to be a choice.
-func (u *Planner) onlyGeometry(parts []*touch) bool {
+// onlyGeometry reports whether a change has only set numbers and lists of numbers, none of which is known to be a
+// choice. A client's first edit of a component also sends the defaults of the fields that the component lacks.
+func (u *Planner) onlyGeometry(parts []*touch) (moves bool) {
 	for _, t := range parts {
-		if t.flips() {
+		if t.flips() || !value.SameVersion(u.valueOf(t.before, patch.VersionName), u.valueOf(t.after, patch.VersionName)) {
 			return false
 		}
 		for _, field := range t.changed {
 			text := u.valueOf(t.after, field).AppendJSON(nil)
-			if len(text) == 0 || len(bytes.Trim(text, "0123456789.eE+-[], \t\r\n")) > 0 || field == patch.VersionName || u.rules.IsChosen(t.key, field) {
+			if len(text) > 0 && len(bytes.Trim(text, "0123456789.eE+-[], \t\r\n")) == 0 && !u.rules.IsChosen(t.key, field) {
+				moves = true
+			} else if !u.valueOf(t.before, field).IsZero() || !u.rules.MayBeDefault(t.key, field, text) {
 				return false
 			}
 		}
 	}
-	return true
+	return moves
 }

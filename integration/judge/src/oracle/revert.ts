@@ -25,10 +25,10 @@ const storedFields = ({ snapshot }: Moment, key: string) => Object.keys(snapshot
 const shapeOf = (moment: Moment, key: string) => storedFields(moment, key).map((name) => [name, moment.snapshot.state[key][name] === null] as const)
 const versionOf = ({ snapshot }: Moment, key: string) => snapshot.state[key]?._version ?? null
 
-/** Reports whether a client's edit has changed nothing but numbers in an entity that is bound by the rules' follows. */
+/** Reports whether a client's edit has changed nothing but numbers, and filled in defaults, in an entity that is bound by the rules' follows. */
 function movesArrow({ kind, author, snapshot: { state } }: Moment, earlier: Moment, id: string): boolean {
   const was = earlier.snapshot.state
-  const onlyNumbers = (key: string) => Object.entries(state[key]).every(([name, value]) => equal(value, was[key]?.[name]) || [value].flat().every((part) => typeof part === 'number'))
+  const onlyNumbers = (key: string) => Object.entries(state[key]).every(([name, value]) => equal(value, was[key]?.[name]) || (was[key]?._exists && !(name in was[key]) && !value) || [value].flat().every((part) => typeof part === 'number'))
   return kind === 'edit' && author !== backendClient && Boolean(state[`${id}/Pin`]?.to) && Object.keys(state).every((key) => idOf(key) !== id || onlyNumbers(key))
 }
 
