@@ -12,7 +12,7 @@ interface Effect {
   /** The change looks like geometry that an editor has recomputed. Whether it counts as such depends on its timing. */
   geometry: boolean
   fields: string[]
-  /** The fields that were added, removed, or set to or from null. A view may hide that. */
+  /** The fields whose stored value has changed. A view may hide that, as for a default or a migration. */
   reshaped: string[]
   before?: Fields
   after?: Fields
@@ -91,8 +91,8 @@ export class Revert {
       const recast = Object.keys(moment.view).filter((key) => versionOf(moment, key) !== versionOf(moments[i], key) || !equal(shapeOf(moment, key), shapeOf(moments[i], key)))
       for (const key of new Set([...found.map(({ key }) => key), ...recast])) {
         const fields = found.filter((difference) => difference.key === key).map(({ field }) => field)
-        const [was, is] = [moments[i], moment].map((side) => Object.fromEntries(shapeOf(side, key)))
-        const reshaped = Object.keys({ ...was, ...is }).filter((name) => was[name] !== is[name])
+        const [was, is] = [moments[i], moment].map(({ snapshot }) => snapshot.state[key] ?? {})
+        const reshaped = Object.keys({ ...was, ...is }).filter((name) => !equal(was[name], is[name]))
         const effect = { moment, selected: selects(moment), geometry: follows && movesArrow(moment, moments[i], idOf(key)), fields, reshaped, before: moments[i].view[key], after: moment.view[key] }
         this.#effects.set(key, [...(this.#effects.get(key) ?? []), effect])
       }
