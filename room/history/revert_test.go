@@ -89,6 +89,9 @@ func TestRevert(t *testing.T) {
 		"migrated since": {
 			[]string{`b {"k":{+,"_version":"1","x":0}}`, `a {"k":{"x":1}}`, `b {"k":{+,"_version":"2","x":1}}`}, `{"k":{"_version":"2","x":1}}`, "k",
 		},
+		"migrated between two edits": {
+			[]string{`b {"k":{+,"_version":"1","x":0}}`, `a {"k":{"x":1}}`, `b {"k":{+,"_version":"2","x":1}}`, `a {"k":{"x":2}}`}, `{"k":{"_version":"2","x":1}}`, "k",
+		},
 		"edited since the author's migration": {
 			[]string{`b {"k":{+,"_version":"1","x":0}}`, `a {"k":{+,"_version":"2","x":0}}`, `b {"k":{"x":2}}`}, `{"k":{"_version":"2","x":2}}`, "k",
 		},

@@ -142,6 +142,12 @@ func (u *Planner) skips(c *component) bool {
 		if w := top.latestWork(floor); w != nil && !w.by.recomputed && misses(field, w.previous) {
 			return true
 		}
+		// A foreign migration may have carried a selected value over.
+		for w := top.standing(); w.previous != nil && w.value.Identical(w.previous.value); w = w.previous.standing() {
+			if before, undone := w.previous.without(floor); undone != nil && misses(field, before) {
+				return true
+			}
+		}
 	}
 	return false
 }
