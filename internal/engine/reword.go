@@ -111,6 +111,7 @@ func clientPartsAsUpdates(d *document.Document, w *patch.Write) {
 	repeated := repeatedKeys(l)
 	var exists map[string]bool // of the repeated keys, after the earlier patches of the list
 	var reworded protocol.ComponentPatches
+	filled := 0 // the bytes of the lists that deltas fill with zeros
 	for _, p := range patch.Entries(l) {
 		if p.Exists == protocol.Updates {
 			continue
@@ -127,7 +128,12 @@ func clientPartsAsUpdates(d *document.Document, w *patch.Write) {
 		}
 		version := patch.FieldIn(p.Fields, []byte(patch.VersionName))
 		migrates := version != nil && !value.SameVersion(d.Value(c, version.Name), value.Of(string(version.Value)))
-		if !alive || migrates && (c == nil || c.FieldsSize() <= maxCopied) {
+		for i := range p.Fields {
+			if f := &p.Fields[i]; f.IsDelta && !d.Value(c, f.Name).Accepts(&f.Delta, value.FewUnwritten) {
+				filled += f.Delta.Len * len("0,")
+			}
+		}
+		if filled <= maxCopied && (!alive || migrates && (c == nil || c.FieldsSize() <= maxCopied)) {
 			w.ResendWhole = append(w.ResendWhole, string(p.Key))
 		}
 		if reworded = append(reworded, protocol.ComponentPatch{Key: p.Key}); alive {

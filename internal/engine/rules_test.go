@@ -141,3 +141,14 @@ func TestClientsWriteMeansTheSameToPagesUnderRules(t *testing.T) {
 		})
 	}
 }
+
+func TestRewordingDoesNotMultiplyAMessage(t *testing.T) {
+	var fields strings.Builder
+	for i := range 100 {
+		fmt.Fprintf(&fields, `,"f%d":{"__buf":1,"len":1000,"runs":[]}`, i)
+	}
+	s := tell(t, ``).under(rules.Logged{Trees: blockTree})
+	s.returns("ada", 0, ``)
+	s.edits("ada", `{"a":{"_exists":true`+fields.String()+`}}`)
+	s.hears("", `"runs":[]}}}],"timestamp"`)
+}

@@ -113,7 +113,11 @@ func (s *State) end(e *Event, writer *session) {
 		s.reviewHolds()
 	}
 	if len(s.roster.observers) > 0 && s.doc.Timestamp() != s.before && s.limits.has(withSubjects) {
-		s.roster.observers.sendAuthor(&s.out, e.author(writer), s.doc.Timestamp())
+		a := e.author(writer)
+		if writer == nil {
+			a.Subject = "" // the change stream names no backend
+		}
+		s.roster.observers.sendAuthor(&s.out, a, s.doc.Timestamp())
 	}
 	if s.violations != nil {
 		a := e.author(writer)

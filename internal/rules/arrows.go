@@ -1,11 +1,18 @@
 package rules
 
-import "github.com/weftsync/weft/internal/jsonequal"
+import (
+	"bytes"
 
-// IsChosen reports whether a field is among [Config.Chosen]. The key and the name are canonical JSON.
-func (s *Set) IsChosen(key, name string) bool {
+	"github.com/weftsync/weft/internal/jsonequal"
+)
+
+// IsChosen reports whether only a person changes a field in this way; see [Config.Chosen]. The key and the name are canonical JSON.
+func (s *Set) IsChosen(key, name string, before, after []byte) bool {
+	last := func(list []byte) []byte {
+		return bytes.TrimSuffix(list[bytes.LastIndexAny(list, "[,")+1:], []byte("]"))
+	}
 	f := s.fieldAt(key, name)
-	return f != nil && f.chosen
+	return f != nil && (f.chosen || f.chosenLast && bytes.HasSuffix(before, []byte("]")) && !jsonequal.Values(last(before), last(after)))
 }
 
 // MayBeDefault reports whether a value is a field's default, or the schema lacks the field.

@@ -23,6 +23,7 @@ type Config struct {
 	OldestBuild   int
 	HTML, URLs    []Field
 	Chosen        []Field // only people change them: no editor recomputes them for an arrow
+	ChosenLast    []Field // lists of which that holds only for the last element
 	Identity      []Claimed
 	Warnings      []string // see [Rules.Warnings]
 	// CleanHTML returns text without what could run in a page. If there is nothing of the kind, it returns
@@ -53,9 +54,9 @@ type component struct {
 }
 
 type field struct {
-	def       *Def // nil if the schema lacks it
-	html, url bool
-	chosen    bool
+	def                *Def // nil if the schema lacks it
+	html, url          bool
+	chosen, chosenLast bool
 }
 
 // New returns rules that are in force until they are replaced.
@@ -79,6 +80,9 @@ func New(c Config) *Rules {
 	}
 	for _, f := range c.URLs {
 		s.field(f).url = true
+	}
+	for _, f := range c.ChosenLast {
+		s.field(f).chosenLast = true
 	}
 	for _, f := range c.Chosen {
 		s.field(f).chosen = true

@@ -17,6 +17,7 @@ func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
 		drawing = ` {"m/block":{+,"position":[0,0]},"n/block":{+},"r/block":{+,"size":[1,1]},"r/color":{+,"red":0},` +
 			`"r/elbowArrow":{+,"points":[0,0],"trimEnd":0},"r/connector":{+,"startBlock":"m","endBlock":"n"}}`
 		routed  = ` {"r/block":{"size":[9,4],"flip":[false,false],"resizeMode":"default","parentId":null,"_version":null},"r/elbowArrow":{"points":{"__buf":1,"len":2,"runs":[[1,[0.5]]]}}}`
+		arc     = `; a {"r/arcArrow":{+,"value":[0,0,1,1,2,2,4]}}`
 		trimmed = ` {"r/elbowArrow":{"trimEnd":0.25}}`
 		dragged = `b {"r/block":{"size":[2,2]}}; b {"r/block":{"size":[3,3]}}; b {"r/block":{"size":[4,4]}}; b {"r/block":{"size":[5,5]}}`
 		moved   = ` {"m/block":{"position":[5,5]}}`
@@ -29,6 +30,8 @@ func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
 		"a move by somebody else":   {story: "a" + drawing + "; b" + moved + "; b" + routed, skipped: "m"},
 		"a drag of the arrow":       {story: "a" + drawing + "; wait; " + dragged, skipped: "mnr"},
 		"a new thickness":           {story: "a" + drawing + `; b {"r/elbowArrow":{"thickness":9,"trimStart":0}}`, skipped: "mnr"},
+		"a recomputed arc":          {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,2,2,3,3,4]}}`},
+		"a thicker arc":             {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,1,1,2,2,12]}}`, skipped: "mnr"},
 		"a new colour":              {story: "a" + drawing + `; b {"r/color":{"red":9}}`, skipped: "mnr"},
 		"a new binding":             {story: "a" + drawing + `; b {"r/connector":{"endBlock":null}}`, skipped: "mr"},
 	} {

@@ -54,7 +54,7 @@ type Event struct {
 	Timestamp  int64     `json:"timestamp"`
 	Time       time.Time `json:"time"`
 	ClientID   string    `json:"clientId" doc:"The client that made the change; empty for the first event, which has all earlier changes."`
-	Subject    *string   `json:"subject" doc:"The subject of the client's token, or the id of the API key, as in the history; null if that is not known."`
+	Subject    *string   `json:"subject" doc:"The subject in the metadata of the client's session, or else that of its token; null for a backend, or if it is not known."`
 	OnBehalfOf string    `json:"onBehalfOf,omitempty" doc:"The subject for which a backend has acted, if it named a subject."`
 	// DocumentPatches must come last. It is written out without being parsed.
 	DocumentPatches []Patch `json:"documentPatches" nullable:"false" doc:"The patches as the client sent them."`
@@ -252,7 +252,7 @@ func (s *stream) sendChange(frame protocol.Frame) error {
 	e := Event{Timestamp: t.timestamp, Time: time.Now().UTC(), ClientID: t.client}
 	switch {
 	case s.synced && t.timestamp <= s.author.Timestamp:
-		e.Subject, e.OnBehalfOf = unlessEmpty(s.author.Subject), s.author.OnBehalfOf
+		e.Subject, e.OnBehalfOf = cmp.Or(s.who[t.client], unlessEmpty(s.author.Subject)), s.author.OnBehalfOf
 	case s.synced:
 		e.Subject = s.who[t.client]
 	case s.last.LastChange != nil && s.last.Timestamp == t.timestamp:
@@ -276,8 +276,7 @@ func (s *stream) sendChange(frame protocol.Frame) error {
 	return nil
 }
 
-// subjects maps the clients now in a room to the subjects in their metadata. They stand in if the room names no
-// author, as in a cluster with a node of release 0.4.
+// subjects maps the clients now in a room to the subjects in their metadata. They come before the subjects of their tokens.
 type subjects map[string]*string
 
 // subjectIn returns the subject that a session's metadata names, or nil.

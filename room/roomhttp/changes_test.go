@@ -126,12 +126,11 @@ func TestFollowChanges(t *testing.T) {
 		passer.session.Leave()
 		e.next(fmt.Sprint(n), `{"timestamp":"*","time":"*","clientId":"`+name+`","subject":"user-`+name+`","documentPatches":[{"a":{"x":5}}]}`)
 	}
-	// As in the history, only a new token changes the subject.
 	if err := x.host.SetMetadata(t.Context(), "r", c.session.ID(), json.RawMessage(`{"sub":"another"}`)); err != nil {
 		t.Fatal(err)
 	}
 	c.session.Receive([]byte(`{"type":"patch","messageId":"10","documentPatches":[{"a":{"x":5}}]}`))
-	e.next("10", `{"timestamp":10,"time":"*","clientId":"ada","subject":"user-ada","documentPatches":[{"a":{"x":5}}]}`)
+	e.next("10", `{"timestamp":10,"time":"*","clientId":"ada","subject":"another","documentPatches":[{"a":{"x":5}}]}`)
 
 	again := x.follow(changes+"?since=1", "Last-Event-ID", "3")
 	again.next("10", `{"timestamp":10,"time":"*","clientId":"","subject":null,"documentPatches":[{"a":{"x":5}}]}`)

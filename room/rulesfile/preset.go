@@ -48,6 +48,7 @@ func (r *reader) wovenCanvas() error {
 		return err
 	}
 	r.guardEditorValues()
+	c.ChosenLast = []rules.Field{{Component: "arcArrow", Name: "value"}} // three points, and the thickness
 	for component, described := range c.Schema {
 		for name := range described.Fields {
 			if !slices.Contains(wovenCanvasGeometry[component], name) {

@@ -20,6 +20,7 @@ var (
 // These match the text after a tag's name.
 var (
 	noAttributes   = regexp.MustCompile(`^[\s/]*>`)
+	handler        = regexp.MustCompile(`[\s/]on[a-z]{3,}\s*=`)
 	firstAttribute = regexp.MustCompile(`^[\s/]+([a-z]+)=`)
 	surelyMarkup   = regexp.MustCompile(`^[\s/]+(?:data-|[a-z-]+=["'])|^[^>]*(?:[a-z]=["']|[\s/]on[a-z]{3,}\s*=)[^>]*>|^\s*/>`)
 )
@@ -59,6 +60,8 @@ func beginsMarkup(part string, own []string, closed map[string]bool) bool {
 		return ends
 	case slices.Contains(swallowing, name):
 		return closed[name]
+	case !ends && strings.Count(rest, `"`)%2 == 0 && !handler.MatchString(rest): // no tag ends here, and no value has a <
+		return false
 	case surelyMarkup.MatchString(rest), ends && closed[name] && len(name) > 1: // a single letter may be a variable too
 		return true
 	case noAttributes.MatchString(rest):

@@ -124,3 +124,10 @@ export function hiddenInEarlierAnswer({ key, field, actual, returned, timeline }
   if (!own || !equal(actual, valueIn(own.view, key, field))) return false
   return timeline.moments.some(({ lost, held, refused }) => !lost && held && held.index > own.index && refused?.[key] && (field in refused[key] || '_exists' in refused[key]))
 }
+
+/** The page shows a field as it was when the room lacked the field, and has supplied the value that its copy could not forget. */
+export function resentRemovedField(finding: ScreenFinding): boolean {
+  const { key, field, actual, expected, timeline } = finding
+  const supplied = mentions(finding).some((frame) => isAnswer(frame) && equal(frame.value, expected))
+  return supplied && timeline.moments.some((moment) => lacks(moment, key, field) && equal(actual, valueIn(moment.view, key, field)))
+}

@@ -73,14 +73,14 @@ export const table = {
   },
   'export-of-lost-edits': { limit: 'an export is put back that has edits which Redis lost right after the export' },
   'forged-resync-after-crash': { limit: 'a program invents its answer to a `resync` within ten minutes of a loss' },
-  'resent-entity-has-no-author': { limit: 'a page resends an entity that the room has lost', author: ({ resent, actual }) => resent && !actual },
+  'resent-entity-has-no-author': { fault: 'An entity that a page brings back after a loss has no author.', author: ({ resent, actual }) => resent && !actual },
   'deletion-unseen': {
     limit: 'a page gets a component and its deletion between two frames, and the room then loses the deletion',
     screen: signs.cancelledDeletionLost,
     room: ({ key, field, actual, unchanged, returned, answer }) => field === '_exists' && actual && unchanged && returned?.page.cancelled.has(key) && !answer?.[key],
   },
   'refused-edit-resent': {
-    limit: 'a page resends a lost component that it has also edited offline',
+    fault: 'A lost component comes back with the offline edits of the page that supplies it, even if its role forbids them.',
     room: ({ key, field, actual, before, returned, answer, mode }) => mode.roles && !before.view[key] && returned?.pending[key]?.[field] !== undefined && equal(actual, answer?.[key]?.[field]),
   },
   'refused-edit-hides-loss': {
@@ -88,11 +88,11 @@ export const table = {
     room: (finding) => signs.hiddenByRefusedEdit(finding) || signs.hiddenInEarlierAnswer(finding),
   },
   'update-hides-deletion': {
-    limit: 'a returning page gets an update of a component just before it is asked for the lost deletion',
+    fault: 'A follow-up can reach a returning page before its resync, and replace a tombstone that the room has lost.',
     screen: signs.answeredWithUpdateOfDeleted,
   },
   'refused-new-field-resent': {
-    limit: 'an edit of a field that the room has no value for is refused, and the room then loses changes',
+    fault: 'If the room has no value for a refused field, the correction resets the screen but not the stored copy, which may be supplied after a loss.',
     room: signs.suppliedRefusedNewField,
     screen: signs.hidesRefusedNewField,
   },
@@ -101,11 +101,12 @@ export const table = {
     cycle: signs.returnedIntoCycle,
   },
   'two-losses': {
-    limit: 'two pages resend one component after different losses',
+    fault: 'If two pages supply one component after different losses, the older state may win.',
     room: signs.suppliedAfterTwoLosses,
   },
   'removed-field-stays': {
     limit: 'a restore takes a field from a component, and the room then loses changes',
+    screen: signs.resentRemovedField,
     room: ({ key, field, unchanged, before, returned }) => signs.lacks(returned?.held, key, field) || (returned && unchanged && signs.lostAField(before, key)),
   },
 } satisfies Record<string, Allowance>

@@ -6,6 +6,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -233,7 +234,7 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 // needsWhole reports whether no update can correct the client's copy of a component.
 func (m *Merge) needsWhole(c *document.Component, p *protocol.ComponentPatch, created int64) bool {
 	version := patch.FieldIn(p.Fields, []byte(patch.VersionName))
-	switch migrated := version != nil && !m.doc.Value(c, version.Name).EqualInJS(version.Value); {
+	switch migrated := version != nil && !value.SameVersion(m.doc.Value(c, version.Name), value.Of(string(version.Value))); {
 	case created > max(m.asked, m.since): // the client may have taken a deletion, and ignored the creation
 		return true
 	case migrated || p.Exists != protocol.Creates:

@@ -47,6 +47,9 @@ func (v Value) ApplyDelta(d *protocol.Delta, maxUnwritten int, epoch uint64) (_ 
 	return fromArray(old.apply(d, v.filler(), epoch)), true
 }
 
+// FewUnwritten is MaxUnwritten for a delta whose result is sent to everyone in its place.
+const FewUnwritten = 16
+
 // ApplyToObject returns the JSON of the list that results if v is an object with the members "0", "1" and so on, which is
 // how JSON encodes a typed array. Otherwise ok is false.
 func (v Value) ApplyToObject(d *protocol.Delta) (list []byte, ok bool) {
@@ -60,7 +63,7 @@ func (v Value) ApplyToObject(d *protocol.Delta) (list []byte, ok bool) {
 			return nil, false
 		}
 	}
-	v, ok = Of("["+string(bytes.Join(items, []byte(",")))+"]").ApplyDelta(d, MaxUnwritten, 0)
+	v, ok = Of("["+string(bytes.Join(items, []byte(",")))+"]").ApplyDelta(d, FewUnwritten, 0)
 	return v.AppendJSON(nil), ok
 }
 
