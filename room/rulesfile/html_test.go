@@ -39,10 +39,11 @@ var harmfulHTML = map[string]string{
 	`a<!-- --!><img src=x onerror=x()> -->`:                                   "a --&gt;",
 	`<td title="it's">it's</td><td>"so"</td>`:                                 `it's "so" `,
 	`if x<y then stop`:                                                        "if x&lt;y then stop",
-	`<object>a<frame>b`:                                                       "ab",
+	`<table><tr><td>a<wbr>b</table>`:                                          "ab",
+	`<object id="x">a<frame src="y">b`:                                        "ab",
 	`<noscript><p title="</noscript><img src=x onerror=x()>">`:                `"&gt;`,
-	`<svg><style><a title="</style><img src=x onerror=x()>">`:                 `"&gt;`,
-	`<math><mtext><table><mglyph><style><img src=x onerror=x()>`:              "&lt;style&gt;",
+	`<svg><style><a title="</style><img src=x onerror=x()>">`:                 `&lt;svg&gt;"&gt;`,
+	`<math><mtext><table><mglyph><style><img src=x onerror=x()>`:              "&lt;math&gt;&lt;mtext&gt;&lt;table&gt;&lt;mglyph&gt;&lt;style&gt;",
 	`<p>n<k holds</p><p>a<b and c>d <b>e</b></p>`:                             "<p>n&lt;k holds</p><p>a&lt;b and c&gt;d <b>e</b></p>",
 	`<o:p>a</o:p><x-y z>b</x-y><k onclick=x()>`:                               "ab",
 	`<<script></script>img src=x onerror=x()>`:                                "&lt;img src=x onerror=x()&gt;",
@@ -67,6 +68,7 @@ func TestHarmfulHTMLKeepsItsWords(t *testing.T) {
 func TestPlainTextKeepsEveryCharacter(t *testing.T) {
 	for _, text := range []string{
 		"when n<k holds, the sum = 0 and we are done", "a<b for all c>d", "i<n; i=i+1", "a<b c=1 and so on", `x<y and s = "a" or y>z`, "List<String> names",
+		"List<Object> x", "Promise<Data> and Vec<Option<Input>>", "press <Select> now", "cp <source> <target>", "the <td> tag",
 		"Ada <ada@example.com> wrote", "see <https://example.com/?a=1> too", "I </3 you", "a <? b", "a <!-- b", "the <title> tag", "1<x<y<2", "a<b",
 	} {
 		if got := cleanHTML(text); html.UnescapeString(got) != text || strings.Contains(got, "<") {
@@ -78,7 +80,7 @@ func TestPlainTextKeepsEveryCharacter(t *testing.T) {
 func TestApplicationAllowsItsOwnHTML(t *testing.T) {
 	const own = `<span class="mention" data-id="7">@Ada</span><my-formula data-tex="a<b"></my-formula><math><mi>x</mi></math><table><td>1</td></table>`
 	for attributes, other := range map[string]string{"data-id, data-tex": "", "data-*": ` data-x="1"`} {
-		set, err := load(t, "extends: woven-canvas\nallowHtml: [my-formula, math, mi, table, td, class, "+attributes+"]", "")
+		set, err := load(t, "extends: woven-canvas\nallowHtml: [<my-formula>, math, mi, table, td, class, "+attributes+"]", "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,7 +91,7 @@ func TestApplicationAllowsItsOwnHTML(t *testing.T) {
 			t.Errorf("with %s, a script became %s", attributes, got)
 		}
 	}
-	for name := range strings.FieldsSeq("script style iframe img image svg object embed form link meta base template textarea xmp noscript plaintext onclick onpointerdown src href '*'") {
+	for name := range strings.FieldsSeq("script <script> style iframe img image svg object embed form link meta base template textarea xmp noscript plaintext onclick onpointerdown src href '*'") {
 		if _, err := load(t, "allowHtml: ["+name+"]", ""); err == nil {
 			t.Errorf("%s can be allowed", name)
 		}

@@ -28,6 +28,9 @@ var (
 // swallowing has the elements whose content is removed with them. Without an end tag, that would be all later words.
 var swallowing = strings.Fields("script style title iframe noscript noembed noframes")
 
+// tableParts has the elements of a table that need no end tag.
+var tableParts = strings.Fields("caption col colgroup thead tbody tfoot tr td th")
+
 func isStandard(name string) bool { return atom.Lookup([]byte(name)) != 0 }
 
 // escapeWords escapes each < that seems to begin no markup. own has the application's elements.
@@ -65,7 +68,9 @@ func beginsMarkup(part string, own []string, closed map[string]bool) bool {
 	case surelyMarkup.MatchString(rest), ends && closed[name] && len(name) > 1: // a single letter may be a variable too
 		return true
 	case noAttributes.MatchString(rest):
-		return isStandard(name) || closed[name] || slices.Contains(own, name)
+		// A lone tag that the sanitizer would remove is more likely a word, as in List<Object>.
+		return closed[name] || slices.Contains(formatting, name) || slices.Contains(own, name) || name == "wbr" ||
+			closed["table"] && slices.Contains(tableParts, name)
 	}
 	first := firstAttribute.FindStringSubmatch(rest)
 	return first != nil && isStandard(name) && isStandard(first[1])
