@@ -147,7 +147,7 @@ func (p *presence) restore(c *client, parser *protocol.Parser, text []byte) {
 	p.apply(c, &m.Presence)
 	for component := range c.components().Live() {
 		if !patch.IsSingleton(component.Key) {
-			p.owners[component.Key] = c
+			p.own(component.Key, c)
 		}
 	}
 }

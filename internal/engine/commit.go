@@ -6,7 +6,6 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/room/protocol"
@@ -27,6 +26,7 @@ func (w *write) commit() bool {
 	default:
 		s.views.AfterCommit(&w.Write, w.commitForServer())
 	}
+	w.doubtHolds()
 	if w.refusal != nil && w.session != nil {
 		w.session.close(*w.refusal)
 	}
@@ -53,9 +53,6 @@ func (w *write) commitForClient() (applied bool) {
 	s, x := w.room, w.session
 	if x.dropForbiddenHolds(&w.Presence); !w.HasPatches() {
 		return true
-	}
-	if policy.AffectsHolds(s.limits.rules, &w.Document) {
-		s.holds.current = false
 	}
 	if len(w.Presence.Patches) > 0 {
 		s.presence.dropForeign(x.client, &w.Presence)

@@ -15,10 +15,43 @@ import (
 // else select the shape. So a session has holds only on entities that it may change. Its own page is never told that a
 // hold was dropped, and goes on reporting its selection, which package clientview needs.
 
-// holdReview says when all holds must be looked at again. An extra review changes nothing, so no checkpoint has this state.
+// holdReview says which holds must be looked at again. An extra review changes nothing, so no checkpoint has this state.
 type holdReview struct {
-	current bool   // no grant, lock or entity has changed since the last review
+	current bool // only the doubted clients can have lost a right since the last review
+	doubted []*client
 	rules   []byte // of the last review
+}
+
+func (r *holdReview) doubt(c *client) {
+	if !slices.Contains(r.doubted, c) {
+		r.doubted = append(r.doubted, c)
+	}
+}
+
+// doubtHolds notes the clients that a committed write may have cost a hold. It looks only at the write's own entities.
+func (w *write) doubtHolds() {
+	s := w.room
+	if w.authors != nil {
+		s.holds.current = false
+	}
+	for _, p := range patch.Entries(&w.Document) {
+		if own, others := policy.AffectsHolds(s.limits.rules, p); others {
+			s.holds.current = false
+		} else if own && s.holds.current {
+			s.doubtHolders(p.Key)
+		}
+	}
+}
+
+// doubtHolders notes the clients that hold a key's entity, and may not.
+func (s *State) doubtHolders(key []byte) {
+	for _, held := range s.presence.holders[string(key[:max(0, bytes.IndexByte(key, '/'))])] {
+		for _, x := range held.client.sessions {
+			if h, limited := x.holder(); limited && !policy.MayHold(&h, key) {
+				s.holds.doubt(held.client)
+			}
+		}
+	}
 }
 
 // holder returns the session's right to hold entities. limited is false if it may hold them all.
@@ -54,17 +87,17 @@ func (x *session) dropForbiddenHolds(l *protocol.List) {
 
 // reviewHolds ends the holds to which sessions have lost the right.
 func (s *State) reviewHolds() {
-	text := s.limits.rules.Text(true)
-	if s.holds.current && bytes.Equal(s.holds.rules, text) && s.limits.has(withRightfulHolds) {
-		return
+	text, clients := s.limits.rules.Text(true), s.presence.clients
+	if s.holds.current && bytes.Equal(s.holds.rules, text) {
+		clients = s.holds.doubted
 	}
 	s.holds = holdReview{current: s.limits.has(withRightfulHolds), rules: text}
-	if !s.holds.current {
+	if !s.holds.current || len(clients) == 0 {
 		return
 	}
 	var losers []*session
 	lost := map[*session][]string{}
-	for _, c := range s.presence.clients {
+	for _, c := range clients {
 		for _, x := range c.sessions {
 			if keys := x.forbiddenHolds(); keys != nil {
 				losers, lost[x] = append(losers, x), keys

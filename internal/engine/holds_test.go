@@ -106,3 +106,18 @@ func TestDroppedHoldStillWithholdsADeletion(t *testing.T) {
 		s.hears("bob", `"t/c":{"_exists":false}`)
 	}
 }
+
+func TestWriteReviewsOnlyTheHoldsOnItsEntities(t *testing.T) {
+	s := classroom(t)
+	s.selects("bob", "s", true)
+	s.state.roster.sessions["bob"].subject = "eve" // without an event, so that the hold ends when the room looks at it
+	s.edits("ada", `{"n/b":{"_exists":true,"layer":"l"},"l/layer":{"_exists":true,"locked":false},"t/b":{"_exists":false}}`)
+	s.nobodyHears("held")
+	s.ask(&Request{Kind: AskWrite, User: "cy", Text: []byte(`[{"m/b":{"_exists":true}}]`)})
+	s.nobodyHears("held")
+	s.edits("ada", `{"s/c":{"_exists":true}}`)
+	s.hears("", `[{"s/held":{"_exists":false}}]`)
+	if left := s.state.presence.holders; len(left) > 0 {
+		t.Errorf("the index still has %v", left)
+	}
+}

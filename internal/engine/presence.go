@@ -16,10 +16,42 @@ import (
 // belongs to the client that created it until that client deletes it or leaves; patches to it from
 // other clients are ignored, and their senders are told its actual state.
 type presence struct {
-	clients []*client          // the clients that have presence, in order of first announcement
-	owners  map[string]*client // by key; singletons have no owner
-	size    int                // in bytes
-	all     *Diff              // the presence of all clients, cached at the last join; nil if stale
+	clients []*client            // the clients that have presence, in order of first announcement
+	owners  map[string]*client   // by key; singletons have no owner
+	holders map[string][]holding // the owners, by entity
+	size    int                  // in bytes
+	all     *Diff                // the presence of all clients, cached at the last join; nil if stale
+}
+
+// holding counts the keys that a client owns on an entity.
+type holding struct {
+	client *client
+	keys   int
+}
+
+func (p *presence) own(key string, c *client) {
+	p.disown(key)
+	p.owners[key] = c
+	p.count(patch.GroupOf(key), c, 1)
+}
+
+func (p *presence) disown(key string) {
+	if c := p.owners[key]; c != nil {
+		delete(p.owners, key)
+		p.count(patch.GroupOf(key), c, -1)
+	}
+}
+
+func (p *presence) count(entity string, c *client, keys int) {
+	list := p.holders[entity]
+	if i := slices.IndexFunc(list, func(h holding) bool { return h.client == c }); i < 0 {
+		list = append(list, holding{c, keys})
+	} else if list[i].keys += keys; list[i].keys == 0 {
+		list = slices.Delete(list, i, i+1)
+	}
+	if p.holders[entity] = list; len(list) == 0 {
+		delete(p.holders, entity)
+	}
 }
 
 // components returns the client's presence, including tombstones.
@@ -72,14 +104,14 @@ func (p *presence) noteOwners(x *session, l *protocol.List) {
 		case c == nil:
 		case c.IsLive():
 			if p.owners[c.Key] == nil && !patch.IsSingleton(c.Key) {
-				p.owners[c.Key] = x.client
+				p.own(c.Key, x.client)
 			}
 			if x.presenceKeys != nil {
 				x.presenceKeys[c.Key] = true
 			}
 		default:
 			if p.owners[c.Key] == x.client {
-				delete(p.owners, c.Key)
+				p.disown(c.Key)
 			}
 			for _, other := range x.client.sessions {
 				delete(other.presenceKeys, c.Key)
@@ -99,7 +131,7 @@ func (p *presence) remove(x *session) (gone protocol.ComponentPatches) {
 		p.size -= c.presence.Memory()
 		for component := range c.components().All() {
 			if owner := p.owners[component.Key]; owner == nil || owner == c {
-				delete(p.owners, component.Key)
+				p.disown(component.Key)
 				gone = append(gone, patch.Deletion(component.Key))
 			}
 		}
@@ -118,7 +150,7 @@ func (p *presence) withdraw(x *session, keys []string) (gone protocol.ComponentP
 	for _, key := range keys {
 		delete(x.presenceKeys, key)
 		if !slices.ContainsFunc(x.client.sessions, func(other *session) bool { return other.presenceKeys[key] }) {
-			delete(p.owners, key)
+			p.disown(key)
 			gone = append(gone, patch.Deletion(key))
 		}
 	}

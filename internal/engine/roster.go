@@ -103,7 +103,7 @@ func (s *State) leave(x *session) {
 
 // regrant changes a session's own grant. The measures about its subject, which may be new, take precedence.
 func (s *State) regrant(x *session, g *Grant) {
-	s.holds.current = false
+	s.holds.doubt(x.client)
 	x.own.Permission, x.subject = g.Permission, cmp.Or(g.Subject, x.subject)
 	if g.Role != SameRole {
 		x.own.Role = g.Role

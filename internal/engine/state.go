@@ -46,7 +46,7 @@ func NewState(s *document.Snapshot, limits Limits) *State {
 		doc:      doc,
 		handle:   document.HandleOf(doc),
 		roster:   roster{sessions: map[string]*session{}, clients: map[string]*client{}},
-		presence: presence{owners: map[string]*client{}},
+		presence: presence{owners: map[string]*client{}, holders: map[string][]holding{}},
 		views:    clientview.NewRoom(doc),
 	}
 }
@@ -106,9 +106,9 @@ func (s *State) end(e *Event, writer *session) {
 	for _, f := range s.views.End(writer.viewOrNil()) {
 		s.sendFollowUp(f, writer)
 	}
-	if e.Kind != Asked {
+	if e.Kind != Asked || e.Request.Kind == AskWrite || e.Request.Kind == AskNotice {
 		s.reviewHolds()
-	} else if !e.Request.Kind.Reads() {
+	} else if !e.Request.Kind.Reads() { // it may have replaced the document
 		s.holds.current = false
 		s.reviewHolds()
 	}

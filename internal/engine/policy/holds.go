@@ -42,18 +42,16 @@ func (h *Holder) mayWrite(entity string) bool {
 	return len(a.role.Components) == 0
 }
 
-// AffectsHolds reports whether a client's patches can change an answer of [MayHold]. r may be nil.
-func AffectsHolds(r *rules.Logged, l *protocol.List) bool {
-	for _, p := range patch.Entries(l) {
-		writes := func(s *rules.Spot) bool { return s != nil && s.In(p.Key) && patch.FieldIn(p.Fields, s.Quoted) != nil }
-		if p.Exists != protocol.Updates {
-			return true
+// AffectsHolds reports whether an entry can end the right to hold its own entity, and the right to hold other entities.
+// r may be nil.
+func AffectsHolds(r *rules.Logged, p *protocol.ComponentPatch) (own, others bool) {
+	own = p.Exists != protocol.Updates
+	for i := 0; r != nil && i < len(r.Locks); i++ {
+		lock := &r.Locks[i]
+		if f := patch.FieldIn(p.Fields, lock.Quoted); f != nil && lock.In(p.Key) && string(f.Value) == "true" {
+			own, others = true, others || lock.Covers != nil
 		}
-		for i := 0; r != nil && i < len(r.Locks); i++ {
-			if writes(&r.Locks[i].Spot) || writes(r.Locks[i].Covers) {
-				return true
-			}
-		}
+		own = own || lock.Covers != nil && lock.Covers.In(p.Key) && patch.FieldIn(p.Fields, lock.Covers.Quoted) != nil
 	}
-	return false
+	return own, others
 }
