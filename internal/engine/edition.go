@@ -24,7 +24,7 @@ const (
 	withRankedAnswers edition = 4 // an import keeps the record of answers, and a refused answer counts as writing nothing
 	withExactMerges   edition = 4 // answers are ranked across losses and mend more, and a recovery breaks cycles
 	withPlainWrites   edition = 4 // under rules, a client's partial creations and its deltas on objects are reworded
-	withStrictRoles   edition = 4 // a lock covers its own entity, and following a shape gives no right to an arrow's bindings
+	withStrictRoles   edition = 4 // a lock covers its own entity, and following a shape gives only the right to move an arrow
 	withRightfulHolds edition = 4 // a session has presence only on entities that it may change
 	withNarrowReverts edition = 4 // a revert hides no lost edit of another field, and records several authors
 	withSubjects      edition = 4 // bans and grants of subjects, and observers learn who has made a change

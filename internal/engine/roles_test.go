@@ -26,7 +26,6 @@ func school() rules.Logged {
 		},
 		Locks:   []rules.Lock{{Spot: spot("layer", "locked"), Covers: new(spot("b", "layer"))}},
 		Follows: []rules.Spot{spot("arrow", "to"), spot("arrow", "from")},
-		Anchors: []rules.Spot{spot("arrow", "anchor")},
 	}}
 }
 
@@ -171,7 +170,7 @@ func TestFollowingGivesNoRightToBindings(t *testing.T) {
 	s.edits("ada", `{"a/arrow":{"_exists":true,"to":"s","anchor":[1,1]}}`)
 	s.edits("bob", `{"a/arrow":{"_exists":true,"to":"s","from":null,"anchor":[1,1.0],"x":1}}`)
 	s.breaks()
-	for _, fields := range []string{`"to":null,"x":2`, `"to":"t"`, `"from":"s"`, `"anchor":[0,0]`, `"_exists":true,"anchor":[1,1],"x":3`} {
+	for _, fields := range []string{`"to":null,"x":2`, `"to":"t"`, `"from":"s"`, `"from":1`, `"label":"x"`, `"_version":"v2","label":"x","x":3`, `"_exists":true,"anchor":[1,1],"x":3`} {
 		s.edits("bob", `{"a/arrow":{`+fields+`}}`)
 		s.breaks("role")
 		s.hears("bob", `"a/arrow"`)

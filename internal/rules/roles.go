@@ -11,11 +11,11 @@ type Access struct {
 	Roles       map[string]*Role `json:"roles,omitempty"`
 	DefaultRole string           `json:"default,omitempty"`
 	Locks       []Lock           `json:"locks,omitempty"`
-	// Follows has references. Whoever may change the entity that such a field refers to may change the entity that has
-	// the field, except for its bindings: these references, and the Anchors.
+	// Follows has references. Whoever may change the entity that such a field refers to may move the entity that has
+	// the field.
 	Follows []Spot `json:"follows,omitempty"`
-	// Anchors has the fields that say where on its shape an arrow is attached. Only a preset sets it.
-	Anchors []Spot `json:"anchors,omitempty"`
+	// Styles is [Config.Chosen] for the log, by component. A component without any geometry has an empty style.
+	Styles map[string]Style `json:"styles,omitempty"`
 }
 
 // Role is what a session may do to a document.
@@ -106,9 +106,6 @@ func (a *Access) prepare() {
 	}
 	for i := range a.Follows {
 		a.Follows[i].prepare()
-	}
-	for i := range a.Anchors {
-		a.Anchors[i].prepare()
 	}
 }
 

@@ -24,6 +24,8 @@ type Config struct {
 	HTML, URLs    []Field
 	Chosen        []Field // only people change them: no editor recomputes them for an arrow
 	ChosenLast    []Field // lists of which that holds only for the last element
+	Turns         []Field // chosen fields that count as moving an entity
+	Anchors       []Field // other chosen fields that decide where an arrow is attached
 	Identity      []Claimed
 	Warnings      []string // see [Rules.Warnings]
 	// CleanHTML returns text without what could run in a page. If there is nothing of the kind, it returns
@@ -41,6 +43,7 @@ type Field struct {
 type Set struct {
 	Config
 	Ends       []Spot                // [Access.Follows] for reverts, which need no roles
+	rerouting  map[string]bool       // links, turns and anchors, by [Spot.Suffix] and [Spot.Quoted]
 	components map[string]*component // by name, as the end of a key: canonical JSON without its first quote
 }
 
@@ -61,7 +64,7 @@ type field struct {
 
 // New returns rules that are in force until they are replaced.
 func New(c Config) *Rules {
-	s := &Set{Config: c, Ends: prepared(c.Follows), components: map[string]*component{}}
+	s := &Set{Config: c, Ends: prepared(c.Follows), rerouting: map[string]bool{}, components: map[string]*component{}}
 	s.Latest = map[string]string{}
 	for name, described := range c.Schema {
 		if n := len(described.Versions); n > 0 {
@@ -73,7 +76,7 @@ func New(c Config) *Rules {
 			s.field(Field{name, fieldName}).def = &def
 		}
 	}
-	s.Typed = len(c.Schema) > 0
+	s.Typed, s.Styles = len(c.Schema) > 0, c.styles()
 	s.prepare()
 	for _, f := range c.HTML {
 		s.field(f).html = true
@@ -87,7 +90,14 @@ func New(c Config) *Rules {
 	for _, f := range c.Chosen {
 		s.field(f).chosen = true
 	}
+	for _, f := range slices.Concat(c.Turns, c.Anchors) {
+		s.rerouting[suffixOf(f.Component)+quoted(f.Name)] = true
+	}
+	for _, link := range s.Ends {
+		s.rerouting[link.Suffix+string(link.Quoted)] = true
+	}
 	for _, t := range c.Trees {
+		s.rerouting[suffixOf(t.Component)+quoted(t.Name)] = true
 		s.component(t.Component).stored = true
 	}
 	for _, name := range s.named() {

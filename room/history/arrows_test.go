@@ -20,20 +20,25 @@ func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
 		arc     = `; a {"r/arcArrow":{+,"value":[0,0,1,1,2,2,4]}}`
 		trimmed = ` {"r/elbowArrow":{"trimEnd":0.25}}`
 		dragged = `b {"r/block":{"size":[2,2]}}; b {"r/block":{"size":[3,3]}}; b {"r/block":{"size":[4,4]}}; b {"r/block":{"size":[5,5]}}`
+		nudged  = ` {"r/block":{"size":[2,2]}}`
 		moved   = ` {"m/block":{"position":[5,5]}}`
 	)
 	for name, c := range map[string]struct{ before, story, skipped string }{
-		"two idle editors":          {story: "a" + drawing + "; b" + routed + "; c" + trimmed},
-		"an editor that opens late": {story: "a" + drawing + "; wait; b" + routed + "; b" + trimmed},
-		"a move":                    {before: "b" + drawing, story: "a" + moved + "; b" + routed + "; c" + trimmed},
-		"an editor that lags":       {before: "c" + drawing, story: "a" + moved + "; " + dragged},
-		"a move by somebody else":   {story: "a" + drawing + "; b" + moved + "; b" + routed, skipped: "m"},
-		"a drag of the arrow":       {story: "a" + drawing + "; wait; " + dragged, skipped: "mnr"},
-		"a new thickness":           {story: "a" + drawing + `; b {"r/elbowArrow":{"thickness":9,"trimStart":0}}`, skipped: "mnr"},
-		"a recomputed arc":          {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,2,2,3,3,4]}}`},
-		"a thicker arc":             {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,1,1,2,2,12]}}`, skipped: "mnr"},
-		"a new colour":              {story: "a" + drawing + `; b {"r/color":{"red":9}}`, skipped: "mnr"},
-		"a new binding":             {story: "a" + drawing + `; b {"r/connector":{"endBlock":null}}`, skipped: "mr"},
+		"two idle editors":                     {story: "a" + drawing + "; b" + routed + "; c" + trimmed},
+		"an editor that opens late":            {story: "a" + drawing + "; wait; b" + routed + "; b" + trimmed},
+		"a move":                               {before: "b" + drawing, story: "a" + moved + "; b" + routed + "; c" + trimmed},
+		"an editor that lags":                  {before: "c" + drawing, story: "a" + moved + "; " + dragged},
+		"a move by somebody else":              {story: "a" + drawing + "; b" + moved + "; b" + routed, skipped: "m"},
+		"a drag of the arrow":                  {story: "a" + drawing + "; wait; " + dragged, skipped: "mnr"},
+		"a short drag after the recomputation": {story: "a" + drawing + "; c" + routed + "; wait; b" + nudged, skipped: "mnr"},
+		"a late rounding error":                {story: "a" + drawing + "; c" + routed + `; wait; b {"r/block":{"size":[9.000000000001,4]}}`},
+		"a turn":                               {before: "c" + drawing, story: `a {"m/block":{"rotateZ":1}}; wait; b` + routed},
+		"a new frame":                          {before: "c" + drawing, story: `a {"m/block":{"parentId":"n"}}; wait; b` + routed},
+		"a new thickness":                      {story: "a" + drawing + `; b {"r/elbowArrow":{"thickness":9,"trimStart":0}}`, skipped: "mnr"},
+		"a recomputed arc":                     {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,2,2,3,3,4]}}`},
+		"a thicker arc":                        {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,1,1,2,2,12]}}`, skipped: "mnr"},
+		"a new colour":                         {story: "a" + drawing + `; b {"r/color":{"red":9}}`, skipped: "mnr"},
+		"a new binding":                        {story: "a" + drawing + `; b {"r/connector":{"endBlock":null}}`, skipped: "mr"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -57,6 +62,24 @@ func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
 					s.holds(before)
 				}
 			})
+		})
+	}
+}
+
+func TestDragOutlastsTheRevertOfAnEditThatLeftNothingToRecompute(t *testing.T) {
+	for _, edit := range []string{
+		`{"m/text":{"content":"y"}}`, `{"m/text":{"fontSizePx":9}}`, `{"m/block":{"rank":"a2"}}`, `{"r/color":{"red":9}}`,
+		`{"m/block":{"rotateZ":1},"r/block":{"size":[7,7]}}`,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSiteWith(t, room.Config{Rules: must(rulesfile.Parse([]byte("extends: woven-canvas"), ""))})
+			s.play(`c {"m/block":{+,"rank":"a1","rotateZ":0},"m/text":{+,"content":"x","fontSizePx":8},"r/block":{+,"size":[2,2]},"r/color":{+,"red":0},"r/connector":{+,"startBlock":"m"}}`)
+			want := s.live()
+			s.tell(`c {"r/block":{"size":[1,1]}}; a ` + edit)
+			time.Sleep(time.Minute)
+			s.tell(`b {"r/block":{"size":[2,2]}}`)
+			must(s.Revert(s.ctx, "r", history.Revert{Subject: "a"}))
+			s.holds(want)
 		})
 	}
 }

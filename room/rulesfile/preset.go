@@ -43,7 +43,8 @@ func (r *reader) wovenCanvas() error {
 	}
 	c.Locks = []rules.Lock{{Spot: spot("layer", "locked"), Covers: new(spot("block", "layerId"))}}
 	c.Follows = []rules.Spot{spot("connector", "startBlock"), spot("connector", "endBlock")}
-	c.Anchors = []rules.Spot{spot("connector", "startBlockUv"), spot("connector", "endBlockUv")}
+	c.Turns = []rules.Field{{Component: "block", Name: "rotateZ"}}
+	c.Anchors = []rules.Field{{Component: "connector", Name: "startBlockUv"}, {Component: "connector", Name: "endBlockUv"}, {Component: "block", Name: "flip"}}
 	if err := r.addSchemaFile(wovenCanvasSchema); err != nil {
 		return err
 	}

@@ -122,6 +122,34 @@ func TestClassroomRecipe(t *testing.T) {
 	})
 }
 
+func TestStudentOnlyMovesTheTeachersArrow(t *testing.T) {
+	c := cook(t, "A classroom")
+	ada, bob := c.join("r", "ada", "teacher"), c.join("r", "bob", "")
+	bob.writes(true, `{"s/block":{"_exists":true},"l/layer":{"_exists":true,"hidden":true}}`)
+	ada.writes(true, `{"a/block":{"_exists":true,"tag":"arc-arrow"},"a/connector":{"_exists":true,"endBlock":"s"},"a/color":{"_exists":true,"red":1},`+
+		`"a/arcArrow":{"_exists":true},"a/elbowArrow":{"_exists":true},"a/own":{"_exists":true,"label":"x"}}`)
+	refused := func() {
+		for _, entry := range []string{
+			`block":{"layerId":"l"`, `block":{"tag":"text"`, `block":{"rank":"a0"`, `block":{"parentId":"s","position":[1,1]`, `block":{"_exists":true`,
+			`text":{"_exists":true`, `color":{"red":2`, `color":{"alpha":0`, `connector":{"endBlockUv":[1,1]`, `own":{"label":1`,
+			`elbowArrow":{"thickness":0`, `elbowArrow":{"endArrowHead":"none"`, `arcArrow":{"value":[0,0,1,1,2,2,40]`,
+		} {
+			bob.writes(false, `{"a/`+entry+`}}`)
+		}
+	}
+	refused()
+	for _, entry := range []string{ // with the defaults that a page's first edit sends
+		`block":{"position":[1,2],"size":[3,4],"rotateZ":0,"flip":[false,false],"resizeMode":"default","parentId":null,"layerId":null,"_version":null`,
+		`elbowArrow":{"points":[0,0,1,1],"pointCount":2,"thickness":4,"endArrowHead":"v","trimEnd":null`,
+		`elbowArrow":{"points":{"__buf":1,"len":4,"runs":[[1,[0.5]]]},"trimEnd":0.5`, `elbowArrow":{"points":{"0":1,"1":1e-7}`,
+		`arcArrow":{"value":[0,0,1,1,2,2,4],"trimStart":0.1`, `arcArrow":{"value":[0,0,3,3,2,2,4]`, `own":{"bend":3`,
+	} {
+		bob.writes(true, `{"a/`+entry+`}}`)
+		ada.hears(`{"a/` + entry + `}}`)
+	}
+	refused()
+}
+
 func TestReviewRecipe(t *testing.T) {
 	c := cook(t, "A review with comments only")
 	ada, bob, cy := c.join("r", "ada", "designer"), c.join("r", "bob", ""), c.join("r", "cy", "customer")

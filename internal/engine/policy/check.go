@@ -5,7 +5,8 @@
 // node that receives a write applies them before the room gets it.
 //
 //	check.go        the list of checks, and the verdict
-//	permissions.go  what a role may do to one component, given authors, locks and followed entities
+//	permissions.go  what a role may do to one component, given authors and locks
+//	follows.go      how far a role may change another person's arrow
 //	roles.go        which entries of a write a role loses
 //	holds.go        on which entities a role may have presence
 //	resent.go       which of its own edits a client's lost components lose

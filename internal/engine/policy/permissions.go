@@ -1,11 +1,8 @@
 package policy
 
 import (
-	"cmp"
-
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -86,45 +83,12 @@ func (a *permissions) forbidsDeletion(entity string, c *document.Component) stri
 // forbidsChange checks a write to a singleton, or to an entity that exists. c is nil if the write adds the component.
 func (a *permissions) forbidsChange(key []byte, c *document.Component) string {
 	switch entity, author := a.entity(key, c); {
-	case !a.role.Writes(key), !a.inScope(a.role.Change, author) && !a.follows(entity):
+	case !a.role.Writes(key), !a.inScope(a.role.Change, author) && (a.strict && c == nil || !a.follows(entity)):
 		return rules.ByRole
 	case a.isLocked(entity):
 		return rules.ByLock
 	}
 	return ""
-}
-
-// follows reports whether an entity follows another entity that the writer may change, as an arrow follows its
-// shape. The other entity may have been deleted.
-func (a *permissions) follows(entity string) bool {
-	for i := range a.rules.Follows {
-		target := patch.EntityIn(a.value(entity, &a.rules.Follows[i]))
-		if target != "" && a.inScope(a.role.Change, a.doc.Authors()[target]) && !a.isLocked(target) {
-			return true
-		}
-	}
-	return false
-}
-
-// rebindings returns the fields by which an entry would change what its entity follows, or where it is attached. A
-// whole component changes the fields that it lacks too. c is the entry's component, or nil.
-func (a *permissions) rebindings(p *protocol.ComponentPatch, c *document.Component) (fields []protocol.Field) {
-	for _, bindings := range [...][]rules.Spot{a.rules.Follows, a.rules.Anchors} {
-		for i := range bindings {
-			binding := &bindings[i]
-			f := patch.FieldIn(p.Fields, binding.Quoted)
-			if !binding.In(p.Key) || f == nil && p.Exists == protocol.Updates {
-				continue
-			}
-			if f == nil {
-				f = &protocol.Field{Name: binding.Quoted, Value: []byte("null")}
-			}
-			if was := cmp.Or(a.doc.Value(c, f.Name), value.Of("null")); f.IsDelta || !was.EqualInJS(f.Value) {
-				fields = append(fields, *f)
-			}
-		}
-	}
-	return fields
 }
 
 // value returns the JSON of an entity's field, or "" if it has none.

@@ -10,7 +10,7 @@ import (
 )
 
 // A write loses the parts that its role forbids. Creations and deletions are refused for a whole entity, and changes
-// for a whole component. A single field is refused only if that field alone conflicts with a lock, or is a binding of an
+// for a whole component. A single field is refused only if that field alone conflicts with a lock, or is no geometry of an
 // entity that the writer may only move.
 
 // Forbidden returns the violation of a session that may not write a component.
@@ -115,8 +115,7 @@ func (r *roleCheck) allows(p *protocol.ComponentPatch) bool {
 			r.reject(*p, c, rule)
 			return false
 		}
-		onlyFollows := r.may.strict && !r.may.inScope(r.may.role.Change, author)
-		if onlyFollows && !r.rejectFields(p, c, r.may.rebindings(p, c), rules.ByRole) {
+		if r.may.mayOnlyMove(author) && !r.rejectFields(p, c, r.may.beyondMoving(p, c), rules.ByRole) {
 			return false
 		}
 	}
@@ -161,7 +160,11 @@ func (r *roleCheck) rejectFields(p *protocol.ComponentPatch, c *document.Compone
 		return false
 	}
 	r.reject(protocol.ComponentPatch{Key: p.Key, Fields: fields}, c, "")
-	p.Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return patch.FieldIn(fields, f.Name) != nil })
+	var refused map[string]bool
+	for _, f := range fields {
+		refused = patch.With(refused, f.Name)
+	}
+	p.Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return refused[string(f.Name)] })
 	return true
 }
 

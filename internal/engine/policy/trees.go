@@ -23,7 +23,7 @@ func (c *Checker) breakCycles() {
 
 func (c *Checker) breakCyclesOf(t *tree, starts []string) {
 	mayChange := func(child *document.Component) bool {
-		return c.write.Role == nil || c.may.forbidsChange([]byte(child.Key), child) == ""
+		return c.write.Role == nil || c.may.forbidsChange([]byte(child.Key), child) == "" && !c.may.mayOnlyMove(child.Author())
 	}
 	var cleared protocol.ComponentPatches
 	for _, cycle := range t.cycles(starts) {

@@ -2,6 +2,9 @@ package undo
 
 import (
 	"bytes"
+	"encoding/json"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/weftsync/weft/internal/engine/document"
@@ -10,21 +13,23 @@ import (
 	"github.com/weftsync/weft/internal/engine/value"
 )
 
-// An arrow is an entity that is bound to its ends by the rules' follows. When the arrow or an end changes, every open
+// An arrow is an entity that is bound to its ends by the rules' follows. When the arrow or an end moves, every open
 // editor may recompute the arrow's geometry, and sends that like an edit. Such an edit is undone with its cause, and
 // keeps nothing from being undone.
 //
-// A person can drag the same fields. So an edit is a recomputation only if it comes promptly, or is among its client's
-// first edits since the cause, as from a tab that was hidden or closed.
+// A person can drag the same fields. So an edit is a recomputation only if it comes promptly. A tab that was hidden or
+// closed comes late, but once any editor has recomputed the arrow, that tab finds nothing to change but rounding errors.
+// Until then, a client's first few edits count too, if they come together.
 const (
 	promptly   = 2 * time.Second
 	firstEdits = 3
+	rounding   = 1e-6
 )
 
 // recomputation counts each client's edits of an arrow's geometry since their cause.
 type recomputation struct {
-	cause *change
-	edits map[string]int
+	cause, first *change
+	edits        map[string]int
 }
 
 // endsOf returns the entities that an entity follows.
@@ -45,24 +50,70 @@ func (u *Planner) attribute(by *change, arrow *entity, parts []*touch, ends []st
 	if ends == nil || by.kind != document.ChangeEdit || by.Client == "server" || !u.onlyGeometry(parts) {
 		return by
 	}
-	cause, byHand := arrow.edited, arrow.edited.Client == by.Client
+	cause, byHand := arrow.moved, arrow.edited.Client == by.Client
 	for _, end := range ends {
-		if touched[end] != nil {
-			cause, byHand = by, false
-		} else if edited := u.entities[end].edited; edited.timestamp > cause.timestamp {
-			cause, byHand = edited, false
+		moved := u.entities[end].moved
+		if u.reroutes(touched[end]) {
+			moved = by
+		}
+		if moved.timestamp > cause.timestamp {
+			cause, byHand = moved, byHand && arrow.edited.timestamp >= moved.timestamp
 		}
 	}
 	if arrow.recomputed == nil || arrow.recomputed.cause != cause {
-		arrow.recomputed = &recomputation{cause, map[string]int{}}
+		arrow.recomputed = &recomputation{cause, by, map[string]int{}}
 	}
-	arrow.recomputed.edits[by.Client]++
-	if byHand || arrow.recomputed.edits[by.Client] > firstEdits && meta.FromClock(by.time).Sub(meta.FromClock(cause.time)) > promptly {
+	r := arrow.recomputed
+	r.edits[by.Client]++
+	expected := by.soonAfter(cause) || by.soonAfter(r.first) && r.edits[by.Client] <= firstEdits
+	if byHand || !expected && !u.onlyRounds(parts) {
 		return by
 	}
 	recomputed := *by
 	recomputed.recomputed, recomputed.selected = true, by.selected || cause.selected
 	return &recomputed
+}
+
+func (c *change) soonAfter(earlier *change) bool {
+	return meta.FromClock(c.time).Sub(meta.FromClock(earlier.time)) <= promptly
+}
+
+// reroutes reports whether a change of an arrow or of an end gives editors a reason to recompute the arrow.
+func (u *Planner) reroutes(parts []*touch) bool {
+	if u.rules == nil || u.rules.Ends == nil {
+		return false
+	}
+	for _, t := range parts {
+		if t.flips() || t.whole && t.changed == nil { // a jump names no fields
+			return true
+		}
+		for _, field := range t.changed {
+			// A long list has no raw text, and so counts as numbers.
+			if after := u.valueOf(t.after, field); field != patch.VersionName && u.rules.Reroutes(t.key, field, []byte(after.Raw())) && !after.Identical(u.valueOf(t.before, field)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// onlyRounds reports whether a change has left all numbers nearly as they were.
+func (u *Planner) onlyRounds(parts []*touch) bool {
+	numbers := func(v value.Value) (list []float64) {
+		if json.Unmarshal([]byte("["+string(bytes.Trim(v.AppendJSON(nil), "[]"))+"]"), &list) != nil {
+			return []float64{math.NaN()} // which is near no number
+		}
+		return list
+	}
+	near := func(a, b float64) bool { return math.Abs(a-b) <= rounding }
+	for _, t := range parts {
+		for _, field := range t.changed {
+			if !slices.EqualFunc(numbers(u.valueOf(t.before, field)), numbers(u.valueOf(t.after, field)), near) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // onlyGeometry reports whether a change has only set numbers and lists of numbers, none of which is known to be a

@@ -29,6 +29,7 @@ type entity struct {
 	components map[string]*component // those that have histories, by key
 
 	edited     *change        // the latest change, other than a recomputation
+	moved      *change        // the latest of those changes that can reroute an arrow
 	recomputed *recomputation // nil unless the entity is an arrow
 	sealed     int64          // no edit is merged into a write up to this timestamp, because a pin may fall between them
 	restored   int64          // the planner's floor, if a restore has brought the entity over from the earlier room
@@ -137,10 +138,10 @@ func (u *Planner) note(by *change, touches map[string]*touch, refers bool) {
 	for _, name := range patch.SortedKeys(touched) {
 		e, parts, ends := u.entities[name], touched[name], u.endsOf(name)
 		if !by.selected && !refers && e.components == nil && ends == nil {
-			e.edited = by
+			u.noteEdit(e, parts, by)
 			continue
 		}
-		if parts = slices.DeleteFunc(parts, func(t *touch) bool { return !u.compare(t) }); len(parts) == 0 {
+		if parts = slices.DeleteFunc(slices.Clone(parts), func(t *touch) bool { return !u.compare(t) }); len(parts) == 0 {
 			continue
 		}
 		by := u.attribute(by, e, parts, ends, touched)
@@ -148,7 +149,7 @@ func (u *Planner) note(by *change, touches map[string]*touch, refers bool) {
 			if !by.continues(e.edited) {
 				e.sealed = by.timestamp - 1
 			}
-			e.edited = by
+			u.noteEdit(e, parts, by)
 		}
 		if by.selected || refers && u.noteReferences(parts, by) || e.components != nil {
 			u.noteComponents(e, parts, by)
@@ -156,10 +157,16 @@ func (u *Planner) note(by *change, touches map[string]*touch, refers bool) {
 	}
 }
 
+func (u *Planner) noteEdit(e *entity, parts []*touch, by *change) {
+	if e.edited = by; u.reroutes(parts) {
+		e.moved = by
+	}
+}
+
 func (u *Planner) noteExistence(name string, parts []*touch, by *change) {
 	e := u.entities[name]
 	if e == nil {
-		e = &entity{existence: absent, edited: unknownChange}
+		e = &entity{existence: absent, edited: unknownChange, moved: unknownChange}
 		u.entities[name] = e
 	}
 	for _, t := range parts {

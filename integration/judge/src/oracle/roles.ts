@@ -1,13 +1,27 @@
 // Which part of a message its writer's role permits.
 import { roles } from '../app'
 import type { Role } from '../app'
-import { idOf, kindOf } from '../view'
+import { equal, idOf, kindOf } from '../view'
 import type { Fields, Patch } from '../view'
 
 export interface Writer {
   name: string
   /** A role that the rules lack only reads. */
   role: string
+}
+
+/** Reports whether a value has only numbers, as a buffer's delta does too. NaN travels as null. */
+function isNumeric(value: unknown): boolean {
+  return value === null || typeof value === 'number' || (typeof value === 'object' && Object.values(value).every(isNumeric))
+}
+
+/** Returns the fields of an entry that are refused if its writer may only change numbers, and fill in blanks. */
+function beyondMoving(stored: Fields, data: Fields): string[] {
+  const moves = (name: string) => (name in stored ? equal(stored[name], data[name]) || isNumeric([stored[name], data[name]]) : !data[name] || isNumeric(data[name]))
+  const barred = Object.keys(data).filter((name) => !name.startsWith('_') && !moves(name))
+  const migrates = '_version' in data && data._version !== (stored._version ?? null)
+  const resets = data._exists && Object.keys(stored).some((name) => !(name in data))
+  return resets || (migrates && barred.length > 0) ? Object.keys(data) : barred
 }
 
 /** Judges by a document, with its tombstones and authors. */
@@ -70,12 +84,14 @@ export class Permissions {
     const target = this.live(`${id}/Pin`)?.to
     const follows = typeof target === 'string' && reaches(role.change, target) && !covered(target)
     if (covered(id) || !(reaches(role.change, id) || follows)) return removed
-    const rebinds = ([key, data]: [string, Fields]) => kindOf(key) === 'Pin' && !reaches(role.change, id) && ('to' in data || data._exists) && data.to !== target
+    const onlyMoves = !reaches(role.change, id)
     const changes = writes.flatMap(([key, data]): [string, Fields][] => {
-      const barred = entersLock([key, data]) || rebinds([key, data]) ? 'to' : undefined
-      // An update loses only the field that runs into a lock, or that binds another person's arrow.
-      const fields = Object.entries(data).filter(([name]) => name !== barred)
-      return !listed(key) || (barred && data._exists) || fields.length === 0 ? [] : [[key, Object.fromEntries(fields)]]
+      const stored = this.live(key)
+      if (onlyMoves && !stored) return []
+      const barred = [...(entersLock([key, data]) ? ['to'] : []), ...(onlyMoves && stored ? beyondMoving(stored, data) : [])]
+      // An update loses only the fields that run into a lock, or that do more than move another person's arrow.
+      const fields = Object.entries(data).filter(([name]) => !barred.includes(name))
+      return !listed(key) || (barred.length > 0 && data._exists) || fields.length === 0 ? [] : [[key, Object.fromEntries(fields)]]
     })
     return [...removed, ...changes]
   }
