@@ -115,3 +115,18 @@ func TestRefusalsAreReportedOnceASecond(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusalNamesTheSubject(t *testing.T) {
+	for _, grant := range []room.Grant{{Subject: "bob"}, {Metadata: []byte(`{"sub":"bob"}`)}} {
+		synctest.Test(t, func(t *testing.T) {
+			rooms, reported := newLobby(), make(chan wsconn.Refusals, 1)
+			rooms.connect = func(context.Context) error { return room.ErrBanned }
+			grant.Permission = room.ReadWrite
+			allow := authz.AuthorizerFunc(func(context.Context, authz.Info) (room.Grant, error) { return grant, nil })
+			knock(newServer(t, wsconn.Config{Rooms: rooms, Authorizer: allow, OnRefused: func(r wsconn.Refusals) { reported <- r }}), upgradeRequest(who))
+			if got := <-reported; got.Subject != "bob" || got.Reason != "banned" {
+				t.Errorf("reported %+v", got)
+			}
+		})
+	}
+}

@@ -33,7 +33,8 @@ type target struct {
 type admission struct {
 	target
 	token   string
-	refresh bool // a connected client has sent a new token
+	subject string // empty until the token is accepted
+	refresh bool   // a connected client has sent a new token
 }
 
 // ParseURL returns the query parameters of a connect URL, or of its path and

@@ -149,7 +149,7 @@ func refusalForCloser(why protocol.Close, err error) *refusal {
 func (s *Server) refuse(w http.ResponseWriter, no *refusal, t admission) {
 	s.metrics.refusals[no.reason].Inc()
 	s.entrance.refusals.note(no, t)
-	s.refused.note(no, t.target)
+	s.refused.note(no, t)
 	row := refusalTable[no.reason]
 	h := w.Header()
 	body := no.text + "\n"

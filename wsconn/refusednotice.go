@@ -7,10 +7,11 @@ import (
 
 // Refusals summarizes the clients refused from a room since the previous report.
 type Refusals struct {
-	Room   string
-	Count  int
-	Reason string // the latest reason, as labeled in weft_upgrades_refused_total
-	Client string // the latest client
+	Room    string
+	Count   int
+	Reason  string // the latest reason, as labeled in weft_upgrades_refused_total
+	Client  string // the latest client
+	Subject string // of the latest client, if the authorizer has accepted its token
 }
 
 // refusalNotices reports refusals to the application, at most once a second per room. None is lost,
@@ -34,7 +35,7 @@ const (
 )
 
 // note reports a refusal, or counts it toward the next report.
-func (n *refusalNotices) note(no *refusal, t target) {
+func (n *refusalNotices) note(no *refusal, t admission) {
 	if n.notify == nil || t.room == "" || t.fits() != nil {
 		return
 	}
@@ -52,7 +53,7 @@ func (n *refusalNotices) note(no *refusal, t target) {
 		r = &roomRefusals{}
 		n.rooms[t.room] = r
 	}
-	r.Refusals = Refusals{Room: t.room, Count: r.Count + 1, Reason: refusalTable[no.reason].label, Client: t.client}
+	r.Refusals = Refusals{Room: t.room, Count: r.Count + 1, Reason: refusalTable[no.reason].label, Client: t.client, Subject: t.subject}
 	due := !now.Before(r.next)
 	summary := r.Refusals
 	if due {

@@ -17,7 +17,9 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/rawtcp"
+	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -118,7 +120,8 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, t admission, fr
 
 	c := s.newConn()
 	c.address = from
-	err := s.join(ctx, c, t, r)
+	var granted atomic.Pointer[room.Grant]
+	err := s.join(ctx, c, t, r, &granted)
 	if r.Context().Err() != nil {
 		c.abandon()
 		s.arrived()
@@ -145,6 +148,9 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, t admission, fr
 		s.arrived()
 	}
 	if no != nil {
+		if grant := granted.Load(); grant != nil {
+			t.subject = engine.AuthorOf(*grant)
+		}
 		s.refuse(w, no, t)
 	}
 }
@@ -172,14 +178,13 @@ var closedChannel = func() chan struct{} { c := make(chan struct{}); close(c); r
 
 // join authorizes a client and adds it to its room. It returns when the context ends, even if the
 // authorizer or the room has not. Their goroutine then counts as a connection until it exits, so
-// the connection limit also bounds such goroutines.
-func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request) error {
-	var granted atomic.Bool
+// the connection limit also bounds such goroutines. It stores the authorizer's grant in granted.
+func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request, granted *atomic.Pointer[room.Grant]) error {
 	result := make(chan error, 1)
 	s.asks.Go(func() {
 		err := errors.New("the authorizer or the room exited its goroutine")
 		defer func() { result <- err }()
-		err = s.ask(ctx, c, t, r, &granted)
+		err = s.ask(ctx, c, t, r, granted)
 	})
 	select {
 	case err := <-result:
@@ -193,14 +198,14 @@ func (s *Server) join(ctx context.Context, c *conn, t admission, r *http.Request
 		<-result // nobody waits for it any more
 		s.arrived()
 	})
-	if !granted.Load() {
+	if granted.Load() == nil {
 		return &errAuthorization{ctx.Err()}
 	}
 	return ctx.Err()
 }
 
 // ask calls the authorizer and then the room, recovering from their panics.
-func (s *Server) ask(ctx context.Context, c *conn, t admission, r *http.Request, granted *atomic.Bool) (err error) {
+func (s *Server) ask(ctx context.Context, c *conn, t admission, r *http.Request, granted *atomic.Pointer[room.Grant]) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			s.config.Logger.Error("a room panicked while a client was joining", "room", truncate(t.room, maxLogged), "panic", fmt.Sprintf("%T", p))
@@ -211,7 +216,7 @@ func (s *Server) ask(ctx context.Context, c *conn, t admission, r *http.Request,
 	if err != nil {
 		return err
 	}
-	granted.Store(true)
+	granted.Store(&grant)
 	if err := s.enroll(&c.part, t.target, grant.Subject); err != nil {
 		return err
 	}

@@ -119,6 +119,17 @@ func TestNewRoomHasLostNothing(t *testing.T) {
 	}
 }
 
+func TestNoticesNameTheRole(t *testing.T) {
+	s := classroom(t).state
+	s.Notify(meta.NoticeMark{})
+	for _, e := range []Event{{Kind: Join, Session: "cy", Client: "cy", Grant: Grant{Permission: ReadWrite, Role: "editor"}}, {Kind: Leave, Session: "cy"}} {
+		s.Apply(e)
+		if got := s.Notices(); len(got) != 1 || got[0].Session.Role != "editor" {
+			t.Errorf("the notices are %+v", got)
+		}
+	}
+}
+
 func TestLocks(t *testing.T) {
 	s := classroom(t)
 	s.edits("bob", `{"l/layer":{"_exists":true,"locked":true},"s/b":{"layer":"l"},"free/b":{"_exists":true}}`)

@@ -85,7 +85,7 @@ type SessionInfo struct {
 func (i SessionInfo) Hidden() bool { return IsHidden(i.ID) }
 
 func (x *session) info() *SessionInfo {
-	return &SessionInfo{ID: x.id, Client: x.client.id, Subject: x.subject, Permission: x.grant.Permission, Metadata: x.grant.Metadata}
+	return &SessionInfo{ID: x.id, Client: x.client.id, Subject: x.subject, Permission: x.grant.Permission, Role: x.grant.Role, Metadata: x.grant.Metadata}
 }
 
 // ownGrant returns the session's grant without the measure about its subject.

@@ -13,7 +13,8 @@ import (
 
 // Unmatched is a subject, a client or a key that nothing has.
 type Unmatched struct {
-	Kind string // "subject", "clientId" or "key"
+	// Kind is "subject", "clientId" or "key". It is "pair" for a client that has changes, but none by the given subject.
+	Kind string
 	Name string
 	// Near has a few names that may have been meant. It has Name itself if a subject was given as a
 	// client, or a client as a subject; then NearKind is the other kind.
@@ -41,7 +42,9 @@ func (h *History) Unmatched(ctx context.Context, room string, q Query) ([]Unmatc
 	defer t.end()
 	subject, client, key := near.Search{Typed: q.Subject}, near.Search{Typed: q.Client}, near.Search{Typed: q.Key}
 	subjectAsClient, clientAsSubject := subject, client
+	paired := q.Subject == "" || q.Client == ""
 	whole, err := t.eachChange(ctx, o, q.Span, func(c *Change) {
+		paired = paired || c.Client == q.Client && (c.Subject == q.Subject || c.User == q.Subject)
 		subject.See(c.Subject)
 		subject.See(c.User)
 		client.See(c.Client)
@@ -67,6 +70,9 @@ func (h *History) Unmatched(ctx context.Context, room string, q Query) ([]Unmatc
 		default:
 			all = append(all, Unmatched{one.kind, name, one.own.Near(), one.kind})
 		}
+	}
+	if !paired && subject.Found && client.Found {
+		all = append(all, Unmatched{Kind: "pair", Name: q.Client, NearKind: "pair"})
 	}
 	return all, nil
 }

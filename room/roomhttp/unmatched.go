@@ -7,7 +7,7 @@ import (
 
 // Unmatched is an author or a key of a request that matches nothing.
 type Unmatched struct {
-	Kind     string   `json:"kind" doc:"subject, clientId or key."`
+	Kind     string   `json:"kind" doc:"subject, clientId or key; or pair for a client that has changes, but none by the given subject."`
 	Name     string   `json:"name"`
 	Near     []string `json:"near" nullable:"false" doc:"A few names that may have been meant, if the caller may read the room."`
 	NearKind string   `json:"nearKind" doc:"The kind of the near names. It differs if a client was given as a subject, or the reverse."`

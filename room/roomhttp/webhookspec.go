@@ -19,12 +19,12 @@ var webhookEvents = []struct {
 }{
 	{room.RoomCreated, "Someone has joined or created a room that did not exist.", "sessions"},
 	{room.RoomOccupied, "The first session has joined.", "sessions"},
-	{room.SessionJoined, "A session has joined.", "sessions sessionId clientId subject permissions metadata"},
+	{room.SessionJoined, "A session has joined.", "sessions sessionId clientId subject permissions role metadata"},
 	{room.DocumentChanged, "The document has changed.", "from to authors moreAuthors"},
-	{room.SessionLeft, "A session has left.", "sessions sessionId clientId subject permissions metadata cause"},
+	{room.SessionLeft, "A session has left.", "sessions sessionId clientId subject permissions role metadata cause"},
 	{room.RoomVacated, "The last session has left.", "sessions"},
 	{room.RoomDeleted, "The application has deleted the room.", "sessions"},
-	{webhook.SessionRefused, "Clients were refused.", "count clientId reason"},
+	{webhook.SessionRefused, "Clients were refused.", "count clientId subject reason"},
 	{webhook.Tested, "Someone has asked for a test event. Its room is empty.", "sessions"},
 }
 

@@ -28,9 +28,10 @@ var Kinds = []room.NoticeKind{
 
 // Refusals summarizes the clients that were refused entry to a room.
 type Refusals struct {
-	Count  int    `json:"count"`
-	Reason string `json:"reason"`   // of the last refusal
-	Client string `json:"clientId"` // the last client refused
+	Count   int    `json:"count"`
+	Reason  string `json:"reason"`            // of the last refusal
+	Client  string `json:"clientId"`          // the last client refused
+	Subject string `json:"subject,omitempty"` // of that client, if it was authorized
 }
 
 // ID uniquely identifies the event. It is the same on every delivery attempt.
@@ -54,8 +55,9 @@ type PayloadData struct {
 	Unreported  int             `json:"untold,omitempty" doc:"The number of earlier joins that got no event because there were too many."`
 	Session     string          `json:"sessionId,omitempty"`
 	Client      *string         `json:"clientId,omitempty" doc:"The session's client, or the last one that was refused."`
-	Subject     string          `json:"subject,omitempty" doc:"The session's subject, as in the history. Absent if it has none."`
+	Subject     string          `json:"subject,omitempty" doc:"The subject of the session or of the last refused client, as in the history. Absent if it has none, or its token was refused."`
 	Permission  room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
+	Role        string          `json:"role,omitempty" doc:"The session's role. Absent if it has the default role."`
 	Metadata    json.RawMessage `json:"metadata,omitempty" doc:"What the authorizer granted the session, if anything."`
 	Cause       room.Cause      `json:"cause,omitempty" doc:"Why the session left: closed, kicked, refused, timeout, limit, drained or node_died."`
 	From        *int64          `json:"from,omitempty" doc:"The document's timestamp before the changes."`
@@ -101,13 +103,14 @@ func (e *Event) Payload() ([]byte, error) {
 	case SessionRefused:
 		if e.Refused != nil {
 			p.Data.Client, p.Data.Count, p.Data.Reason = &e.Refused.Client, e.Refused.Count, e.Refused.Reason
+			p.Data.Subject = e.Refused.Subject
 		}
 	default:
 		p.Data.Sessions = &e.Sessions
 	}
 	if s := e.Session; s != nil {
 		p.Data.Session, p.Data.Client, p.Data.Permission, p.Data.Metadata = s.ID, &s.Client, s.Permission, s.Metadata
-		p.Data.Subject = s.Subject
+		p.Data.Subject, p.Data.Role = s.Subject, s.Role
 	}
 	return json.Marshal(p)
 }

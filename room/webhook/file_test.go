@@ -233,3 +233,14 @@ func TestClockGoesBackwards(t *testing.T) {
 	happen(q, "r", 2)
 	wantEvents(t, q, "room.created", "session.refused", "document.changed 0-1", "document.changed 1-2")
 }
+
+func TestPayloadNamesRoleAndRefusedSubject(t *testing.T) {
+	for want, e := range map[string]Event{
+		`"role":"teacher"`: {Notice: room.Notice{Kind: room.SessionLeft, Session: &room.SessionInfo{Role: "teacher"}}},
+		`"subject":"bob"`:  {Notice: room.Notice{Kind: SessionRefused}, Refused: &Refusals{Subject: "bob"}},
+	} {
+		if body, err := e.Payload(); err != nil || !strings.Contains(string(body), want) {
+			t.Errorf("%s lacks %s: %v", body, want, err)
+		}
+	}
+}

@@ -84,6 +84,7 @@ func TestHistoryCommands(t *testing.T) {
 	}
 	contains(t, asks(t, url, 0, "restore", "r", "--at", "now", "--key", "A"), "--key A matches nothing then or now; did you mean --key a?")
 	contains(t, asks(t, url, 0, "revert", "r", "--subject", "Ada", "--since", "1h"), "--subject Ada matches nothing", "did you mean --subject ada?")
+	contains(t, asks(t, url, 0, "revert", "r", "--subject", "ada", "--client", "server", "--since", "1h"), "--client server matches nothing by that subject")
 	contains(t, asks(t, url, 0, "history", "r", "--client", "ada"), "did you mean --subject ada?")
 	contains(t, asks(t, url, 0, "restore", "r", "--at", "now"), "no component had to change")
 

@@ -70,7 +70,11 @@ func (p program) moderate(kind, usage string, own []*settings.Setting, fromFlags
 		}
 		outcome := "is lifted"
 		if !lift {
-			outcome = "lasts for " + settings.ShortDuration(ttl) + absence(ctx, &r, id, subject)
+			outcome = "lasts for " + settings.ShortDuration(ttl)
+			if !m.Ban {
+				outcome += " and gives " + rightsOf(m) + replacement(ctx, &r, id, subject)
+			}
+			outcome += absence(ctx, &r, id, subject)
 		}
 		m.Subject = subject
 		if err := r.Moderate(ctx, id, m, ttl); err != nil {
@@ -83,6 +87,29 @@ func (p program) moderate(kind, usage string, own []*settings.Setting, fromFlags
 		_, err := fmt.Fprintf(p.Stdout, "the %s of %s in room %s %s\n", kind, printable(subject), printable(id), outcome)
 		return err
 	})
+}
+
+// rightsOf describes a grant.
+func rightsOf(m room.Measure) string {
+	permissions, role := "the token's permissions", "the token's role"
+	if m.Permission != "" {
+		permissions = printable(string(m.Permission)) + " permissions"
+	}
+	if m.Role != nil {
+		role = "the role " + printable(cmp.Or(*m.Role, "(default)"))
+	}
+	return permissions + " with " + role
+}
+
+// replacement returns a remark if a subject has a grant, since a new grant keeps nothing of it.
+func replacement(ctx context.Context, r *remote, id, subject string) string {
+	measures, _ := r.Measures(ctx, id) // the remark is only advice
+	for _, m := range measures {
+		if m.Subject == subject && !m.Ban {
+			return "; it replaces a grant of " + rightsOf(m)
+		}
+	}
+	return ""
 }
 
 // absence returns a remark if a subject is not in a room, since a measure succeeds for a misspelt name too.

@@ -20,7 +20,9 @@ func TestBanAndGrant(t *testing.T) {
 	contains(t, asks(t, url, 2, "ban", "r", "robert"), "--for")
 	contains(t, asks(t, url, 2, "grant", "r", "robert", "--for", "1h"), "--permissions, --role or both")
 	contains(t, asks(t, url, 0, "ban", "r", "robret", "--for", "1h"), "no session has that subject now, did you mean robert?")
-	contains(t, asks(t, url, 0, "grant", "r", "robert", "--for", "1h", "--permissions", "readonly"), "the grant of robert in room r lasts for 1h\n")
+	contains(t, asks(t, url, 0, "grant", "r", "robert", "--for", "1h", "--permissions", "readwrite"), "lasts for 1h and gives readwrite permissions with the token's role\n")
+	contains(t, asks(t, url, 0, "grant", "r", "robert", "--for", "1h", "--permissions", "readonly"),
+		"gives readonly permissions with the token's role; it replaces a grant of readwrite permissions with the token's role\n")
 	contains(t, asks(t, url, 0, "sessions", "r"), "readonly", "robert")
 	contains(t, asks(t, url, 0, "ban", "r", "robert", "--for", "10m", "--reason", "no spam", "--json"), `"reason":"no spam"`)
 	if end := clitest.AwaitClose(t, tab); end != (canvas.End{Code: 1008, Reason: "no spam"}) {

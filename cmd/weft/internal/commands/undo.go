@@ -87,7 +87,10 @@ func (p program) revert() cli.Command {
 // servers of every version know.
 func revertOf(subjects, clients []string) (body roomhttp.Revert, who string) {
 	if len(subjects) == 1 {
-		return roomhttp.Revert{Subject: subjects[0], ClientID: strings.Join(clients, "")}, "subject " + printable(subjects[0])
+		if who = "subject " + printable(subjects[0]); len(clients) == 1 {
+			who = "client " + printable(clients[0]) + " of " + who
+		}
+		return roomhttp.Revert{Subject: subjects[0], ClientID: strings.Join(clients, "")}, who
 	}
 	if len(clients) == 1 {
 		return roomhttp.Revert{ClientID: clients[0]}, "client " + printable(clients[0])
@@ -187,6 +190,10 @@ func unmatchedLines(all []roomhttp.Unmatched, where string) (lines string) {
 		return "--" + printable(strings.TrimSuffix(kind, "Id")) + " " + name
 	}
 	for _, u := range all {
+		if u.Kind == "pair" {
+			lines += flag("client", u.Name) + " matches nothing by that subject " + where + "; a change must match both flags, so leave out --subject or --client\n"
+			continue
+		}
 		lines += flag(u.Kind, u.Name) + " matches nothing " + where
 		var near []string
 		for _, name := range u.Near {

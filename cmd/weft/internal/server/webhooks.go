@@ -184,7 +184,7 @@ func sharedWebhooks(sender *webhook.Sender, node *cluster.Node) (w *webhooks, en
 }
 
 func refusalsOf(r wsconn.Refusals) webhook.Refusals {
-	return webhook.Refusals{Count: r.Count, Reason: r.Reason, Client: r.Client}
+	return webhook.Refusals{Count: r.Count, Reason: r.Reason, Client: r.Client, Subject: r.Subject}
 }
 
 // lastWebhooks is how long shutdown waits to deliver its final events. The rest stay in the queue.
