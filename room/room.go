@@ -196,6 +196,7 @@ func (r *Room) applyLocked(e *engine.Event) {
 	}
 	if after := r.state.Version(); after != before {
 		r.saver.changed(r.state.Changes())
+		r.saver.hurryAfterLoss(before.Timestamp)
 		if after.Timestamp != before.Timestamp && r.config.OnDocumentPatch != nil {
 			r.reportPatchLocked(e)
 		}

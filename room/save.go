@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/flow"
 	"github.com/weftsync/weft/internal/writebehind"
 )
@@ -31,6 +32,7 @@ type saver struct {
 	room     *Room
 	busy     *flow.Semaphore // held during a save
 	archived bool
+	resumed  int64 // the timestamp at which the room was opened after a possible loss, or 0
 
 	// guarded by room.mu
 	behind  writebehind.Room[revision]
@@ -62,6 +64,9 @@ var saveAgain = flow.Backoff{First: time.Second, Longest: 30 * time.Second}
 func (s *saver) init(r *Room) {
 	s.room, s.behind.Changes.Node = r, &r.manager.stats.changeBytes
 	s.busy = flow.NewSemaphore(1)
+	if d := engine.DocumentOf(r.state); d.SkipsAhead() {
+		s.resumed = d.Timestamp()
+	}
 	if _, s.archived = r.config.Storage.(Archive); s.archived || r.log != nil {
 		r.state.KeepChanges()
 	}
@@ -109,10 +114,22 @@ func (s *saver) rest() time.Duration {
 
 // hurry saves the room without waiting for the save interval.
 func (s *saver) hurry() {
-	r := s.room
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if s.timer != nil && !s.hurried && !r.closed && s.behind.State() == writebehind.Waiting && s.timer.Stop() {
+	s.room.mu.Lock()
+	defer s.room.mu.Unlock()
+	s.hurryLocked()
+}
+
+// hurryAfterLoss hurries the save of resent work, and of the first change after a loss. If a second crash lost those
+// changes too, the room could not tell which client has the later copy. before is the timestamp before the last event.
+// The caller holds the room's lock.
+func (s *saver) hurryAfterLoss(before int64) {
+	if s.room.log == nil && (engine.Merged(s.room.state) || before > 0 && before == s.resumed) {
+		s.hurryLocked()
+	}
+}
+
+func (s *saver) hurryLocked() {
+	if s.timer != nil && !s.hurried && !s.room.closed && s.behind.State() == writebehind.Waiting && s.timer.Stop() {
 		s.hurried = true
 		s.timer.Reset(s.rest())
 	}

@@ -88,9 +88,12 @@ func (w *write) noteRefusal(r *policy.Refusal, leftOut bool) {
 	if !leftOut {
 		return
 	}
-	if r.Whole {
+	switch {
+	case r.Whole:
 		w.CorrectWhole(protocol.ComponentPatch{Key: r.Key})
-	} else {
+	case r.Key == nil && r.Forbidden != nil && w.room.limits.has(withExactMerges):
+		w.voidDeletions = append(w.voidDeletions, document.Missing(string(r.Forbidden.Key)))
+	default:
 		w.CorrectFields = patch.AppendUpdate(w.CorrectFields, r.Key, r.Fields)
 	}
 	if r.Forbidden != nil {

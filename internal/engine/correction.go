@@ -48,6 +48,9 @@ func (x *session) correct(w *write) {
 	if len(w.Correct.Patches) > 0 || w.CorrectFields != nil {
 		x.correctNamed(w, &w.Correct, w.CorrectFields, max(len(w.Correct.Raw), w.size))
 	}
+	if w.Kind == protocol.Patch {
+		x.unstamp(w.voidDeletions)
+	}
 }
 
 // correctNamed corrects the components that l names, and single fields of other components. Sending those components
@@ -61,7 +64,7 @@ func (x *session) correctNamed(w *write, l *protocol.List, fields protocol.Compo
 	}
 	patches := x.view.Amend(&w.Write, l, parts)
 	if patches != nil {
-		x.charge(x.sendCorrection(patches), prompted)
+		x.charge(x.sendCorrection(x.view.ForgetRefused(&w.Write, patches)), prompted)
 	}
 	if patches != nil && w.From(patch.Answer) {
 		x.unstamp(patches[0])
@@ -118,7 +121,8 @@ func (x *session) sendLastCorrections(w *write, released protocol.ComponentPatch
 }
 
 // sendFollowUp sends a follow-up to the sessions that need workarounds. Hidden sessions are left out, because to a
-// change stream a follow-up would look like a change. writer may be nil.
+// change stream a follow-up would look like a change. So are silent sessions: their diff is yet to come, and a follow-up
+// could replace a lost deletion that they have yet to supply. writer may be nil.
 func (s *State) sendFollowUp(f clientview.FollowUp, writer *session) {
 	frame, except := newCorrection(s.doc.Timestamp(), f.Parts).Frame(), ""
 	if writer != nil && f.ExceptWriter {
@@ -127,7 +131,7 @@ func (s *State) sendFollowUp(f clientview.FollowUp, writer *session) {
 	if writer != nil && f.Prompted > 0 {
 		writer.charge(frame.Len(), f.Prompted)
 	}
-	receivers := slices.DeleteFunc(s.roster.sorted(), func(x *session) bool { return x.view == nil || IsHidden(x.id) })
+	receivers := slices.DeleteFunc(s.roster.sorted(), func(x *session) bool { return x.view == nil || IsHidden(x.id) || x.silent })
 	if len(receivers) == len(s.roster.sessions) {
 		s.out.broadcast(except, frame)
 		return

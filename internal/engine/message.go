@@ -19,6 +19,7 @@ func (x *session) receive(m *protocol.Message) {
 	case m.Kind != protocol.Reconnect && m.Kind != protocol.Patch:
 		return
 	}
+	x.silent = false
 	w := &x.room.write
 	w.init(x, m)
 	foreign, released := x.room.presence.foreign(x.client, &m.Presence), x.view.Receive(&w.Write)
@@ -79,9 +80,7 @@ func (x *session) receiveReconnect(w *write) {
 			return
 		}
 	}
-	if x.resync != nil {
-		x.resync = &resync.Pending{Saw: x.resync.Saw, Own: x.resync.Own, Asked: s.doc.Timestamp()}
-	}
+	x.resync = x.resync.AskedAt(s.doc.Timestamp())
 	// A client removes a component only when it is sent that key. So a reader is asked to resync too: its answer
 	// changes nothing, and is corrected. A backend does not answer, but needs to know.
 	if lost {
@@ -116,15 +115,16 @@ func (x *session) receiveAnswer(w *write) {
 	if x.resync, w.Origin = nil, patch.Answer; s.limits.has(withRules) {
 		x.view.Prepare(&w.Write)
 	}
-	merge := resync.MergeAnswer(s.doc, pending, &w.Document, resync.Sender{Subject: x.subject, Restricted: w.role != nil, Exact: s.limits.has(withExactMerges)})
+	merge := resync.MergeAnswer(s.doc, pending, &w.Document, resync.Sender{Subject: x.subject, Role: w.role, Exact: s.limits.has(withExactMerges)})
 	if w.role != nil && !s.limits.rules.Report && s.limits.has(withExactMerges) {
-		policy.OmitLockedEdits(s.doc, s.limits.rules, w.role, merge.Lost, merge.Edits)
+		policy.OmitForbiddenEdits(s.doc, s.limits.rules, &policy.Write{Role: w.role, Subject: x.subject, Strict: true}, merge.Lost, merge.Edits)
 	}
 	lost, edits := w.merged(merge.Lost), w.merged(merge.Edits)
 	if lost.Presence = w.Presence; pending.Trusted(s.doc, s.now) {
 		lost.role = nil
 	}
 
+	s.merged = true
 	s.doc.Journal.SetKind(document.ChangeResent)
 	lost.check()
 	accepted := lost.commit()
@@ -135,7 +135,7 @@ func (x *session) receiveAnswer(w *write) {
 		accepted = edits.commit()
 	}
 	w.Correct.Patches = slices.Concat(w.Correct.Patches, lost.Correct.Patches, edits.Correct.Patches)
-	w.CorrectFields = slices.Concat(lost.CorrectFields, edits.CorrectFields)
+	w.CorrectFields, w.voidDeletions = slices.Concat(lost.CorrectFields, edits.CorrectFields), edits.voidDeletions
 	w.Document.Raw = patch.Encode(slices.Concat(lost.Document.Patches, edits.Document.Patches)) // for [State.Changed]
 	if !accepted || x.closeIfOverAllowance(w) {
 		return

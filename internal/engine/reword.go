@@ -149,7 +149,8 @@ func clientPartsAsUpdates(d *document.Document, w *patch.Write) {
 }
 
 // expandDeltasOnObjects replaces a delta by its result if the delta's list is stored as an object of indices. A client
-// applies such a delta to the object's values, and the document to an empty list.
+// applies such a delta to the object's values, and the document to an empty list. The same goes for a missing list, for
+// which a client has a default or a refused value.
 func expandDeltasOnObjects(d *document.Document, l *protocol.List) {
 	if l.Deltas == 0 {
 		return
@@ -167,6 +168,9 @@ func expandDeltasOnObjects(d *document.Document, l *protocol.List) {
 				base := d.Value(d.Live(p.Key), f.Name)
 				if text, ok := earlier[string(f.Name)]; ok {
 					base = value.Of(string(text))
+				}
+				if base.IsZero() && p.Exists == protocol.Updates && d.Live(p.Key) != nil {
+					base = value.Of("{}")
 				}
 				if list, ok := base.ApplyToObject(&f.Delta); ok {
 					*f, expanded = protocol.Field{Name: f.Name, Value: list}, true

@@ -31,6 +31,7 @@ type session struct {
 	erasure      erasureFilter
 
 	diffs       int   // the number of catch-up diffs so far; see maxInlineDiffs
+	silent      bool  // the client has sent no message yet
 	excessBytes int   // of corrections beyond the session's allowance; see allowanceFactor
 	cause       Cause // why the room itself has closed the session
 	suppressed  bool  // the notice of its join was suppressed

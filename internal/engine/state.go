@@ -32,6 +32,7 @@ type State struct {
 	out        outbox
 	violations []rules.Violation
 	violator   string
+	merged     bool // the event was the answer to a resync
 
 	// These are reused for each message, to save allocations and stack.
 	write   write
@@ -87,7 +88,7 @@ func (s *State) apply(e *Event) []Effect {
 // begin resets the state that belongs to one event. x is the event's session, or nil.
 func (s *State) begin(e *Event, x *session) {
 	clear(s.out)
-	s.out, s.violations, s.limits, s.now = s.out[:0], nil, e.Limits, e.Now
+	s.out, s.violations, s.limits, s.now, s.merged = s.out[:0], nil, e.Limits, e.Now, false
 	if s.limits == nil {
 		s.limits = &s.defaults
 	}
@@ -95,7 +96,7 @@ func (s *State) begin(e *Event, x *session) {
 		s.doc.Journal.Begin(e.author(x), e.Now)
 	}
 	l := s.limits
-	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, NewKeysRevive: l.has(withAuthors), MarksDangling: l.has(withExactMerges)})
+	s.views.Begin(clientview.Settings{Now: e.Now, Rules: l.rules, RolesEnforced: l.hasRoles() && !l.rules.Report, NewKeysRevive: l.has(withAuthors), Exact: l.has(withExactMerges)})
 	if s.before, s.moderation.regranted = s.doc.Timestamp(), nil; s.measuresAreStale(e) {
 		s.enforceMeasures()
 	}
@@ -138,6 +139,9 @@ func isStored(r meta.Record, timestamp int64) bool {
 // Forget records that the room may have issued and lost timestamps, all of them lower than now, a
 // [meta.Clock] value.
 func (s *State) Forget(now int64) { s.doc.AddGap(now) }
+
+// Merged reports whether the last event was a client's answer to a resync.
+func Merged(s *State) bool { return s.merged }
 
 // UseRules sets the rules for events that have no limits of their own.
 func UseRules(s *State, r *rules.Logged) { s.defaults.rules = r }

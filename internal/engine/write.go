@@ -32,7 +32,8 @@ type write struct {
 	// These are results.
 	refusal        *protocol.Close // unless it is nil, nothing is applied, and the session is closed or the request fails
 	violations     []rules.Violation
-	excessEntities int // the number of new entities that were left out
+	voidDeletions  document.Parts // the refused deletions of components that the room lacks
+	excessEntities int            // the number of new entities that were left out
 }
 
 // init makes w the write of a client's message, and looks up the session's role. Under roles, a writer without a

@@ -7,7 +7,7 @@ import type { RoomFinding } from './oracle/room'
 import type { ScreenFinding } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
 import type { Findings } from './table'
-import { equal, valueIn } from './view'
+import { equal, idOf, valueIn } from './view'
 
 /** Returns the frames that name the wrong field, each with its value. */
 function mentions({ page, key, field }: ScreenFinding): (Logged & { value: unknown })[] {
@@ -43,22 +43,11 @@ export function cancelledDeletionLost({ page, key, field, expected }: ScreenFind
   return field === '_exists' && expected === true && page.cancelled.has(key) && page.log.some(({ type }) => type === 'resync')
 }
 
-/** The page lacks a component, of which it was sent an update before it answered a resync with that update. */
-export function answeredWithUpdateOfDeleted({ page: { log }, key, field, expected }: ScreenFinding): boolean {
-  const updates = log.filter(({ documentPatches = [] }) => documentPatches.some((patch) => patch[key] && !('_exists' in patch[key])))
-  return field === '_exists' && expected === true && updates.some(isAnswer) && !updates[0].sent
-}
-
-/** A restricted page has supplied a value that the room has never had, for a field that the component once lacked. */
-export function suppliedRefusedNewField({ key, field, actual, returned, answer, timeline: { moments }, mode }: RoomFinding): boolean {
-  if (!mode.roles || !returned || returned.page.role === 'teacher' || !equal(actual, answer?.[key]?.[field])) return false
-  return moments.some((moment) => lacks(moment, key, field)) && !moments.some(({ view }) => equal(actual, valueIn(view, key, field)))
-}
-
-/** The page shows the room as it was before it supplied such a value. */
-export function hidesRefusedNewField({ page, key, field, actual, expected, timeline: { moments }, mode }: ScreenFinding): boolean {
-  const first = moments.find(({ view }) => equal(expected, valueIn(view, key, field)))
-  return Boolean(mode.roles && first?.author === page.name && first.held && equal(actual, valueIn(first.held.view, key, field)) && moments.some((moment) => lacks(moment, key, field)))
+/** The field has its value from a page's edit. */
+export function writtenByPage(moment: Moment, key: string, field: string): boolean {
+  const { parent, snapshot, kind, author } = moment
+  if (parent && parent.snapshot.timestamps?.[key]?.[field] === snapshot.timestamps?.[key]?.[field]) return writtenByPage(parent, key, field)
+  return kind === 'edit' && author !== 'server'
 }
 
 /** The page has sent one link of its cycle, and another page or the backend has sent another link. */
@@ -77,6 +66,9 @@ export function suppliedAfterTwoLosses({ key, field, actual, unchanged, returned
 
 /** The room had the component at that moment, but no value for the field. */
 export const lacks = (moment: Moment | undefined, key: string, field: string): boolean => moment?.view[key] !== undefined && field !== '_exists' && !(field in moment.snapshot.state[key])
+
+/** The room knew nothing of the key's entity at that moment, and so not its author. */
+export const lacksEntityOf = ({ snapshot, view }: Moment, key: string): boolean => (key === boardKey ? !view[key] : !Object.keys(snapshot.state).some((other) => idOf(other) === idOf(key)))
 
 /** The page has returned after a loss, or its role has not let it keep a link of the cycle that it has written offline. */
 export function returnedIntoCycle({ page: { log, cycles, view }, mode: { roles } }: Findings['cycle']): boolean {

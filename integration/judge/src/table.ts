@@ -38,7 +38,7 @@ export const table = {
   'migrated-field': {
     limit: 'a page edits a component that is stored under an older `_version`',
     room: ({ field, actual, expected, cause }) => field === 'width' && actual === Number(expected) * 10 && cause.kind === 'edit' && cause.author !== 'server',
-    screen: ({ field, actual, expected, room }) => field === 'width' && expected === Number(actual) * 10 && room.kind === 'edit' && room.author !== 'server',
+    screen: ({ key, field, actual, expected, room }) => field === 'width' && expected === Number(actual) * 10 && signs.writtenByPage(room, key, field),
   },
   'offline-edit-of-replaced': {
     limit: 'a page edits a component offline, which is put back in an older `_version` or with fewer fields',
@@ -81,20 +81,11 @@ export const table = {
   },
   'refused-edit-resent': {
     fault: 'A lost component comes back with the offline edits of the page that supplies it, even if its role forbids them.',
-    room: ({ key, field, actual, before, returned, answer, mode }) => mode.roles && !before.view[key] && returned?.pending[key]?.[field] !== undefined && equal(actual, answer?.[key]?.[field]),
+    room: ({ key, field, actual, before, returned, answer, mode }) => mode.roles && signs.lacksEntityOf(before, key) && returned?.pending[key]?.[field] !== undefined && equal(actual, answer?.[key]?.[field]),
   },
   'refused-edit-hides-loss': {
     limit: 'a page has overwritten a lost value with an offline edit that is refused',
     room: (finding) => signs.hiddenByRefusedEdit(finding) || signs.hiddenInEarlierAnswer(finding),
-  },
-  'update-hides-deletion': {
-    fault: 'A follow-up can reach a returning page before its resync, and replace a tombstone that the room has lost.',
-    screen: signs.answeredWithUpdateOfDeleted,
-  },
-  'refused-new-field-resent': {
-    fault: 'If the room has no value for a refused field, the correction resets the screen but not the stored copy, which may be supplied after a loss.',
-    room: signs.suppliedRefusedNewField,
-    screen: signs.hidesRefusedNewField,
   },
   'cycle-on-return': {
     limit: "a page returns with a parent that is lost or refused, and that forms a cycle with the room's links",

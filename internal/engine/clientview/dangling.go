@@ -23,7 +23,7 @@ const danglingMark = `"weft:deleted:`
 
 // unmarkDangling takes the marks off the links that a client sends back.
 func (r *Room) unmarkDangling(l *protocol.List) {
-	if r.Rules == nil || !r.MarksDangling || !bytes.Contains(l.Raw, []byte(danglingMark)) {
+	if r.Rules == nil || !r.Exact || !bytes.Contains(l.Raw, []byte(danglingMark)) {
 		return
 	}
 	for _, p := range patch.Entries(l) {
@@ -103,7 +103,7 @@ func (r *Room) markedLinks(entities map[string]bool) (list document.Parts) {
 			list = append(list, document.NewPart(string(p.Key)))
 		}
 		marked := "null"
-		if r.MarksDangling {
+		if r.Exact {
 			marked = danglingMark + d.Value(d.Live(p.Key), name).Raw()[1:]
 		}
 		list[len(list)-1].AddToPart(document.Field{Name: string(name), Value: value.Of(marked)})

@@ -11,6 +11,8 @@
 //	redelete.go   It cancels a deletion against a whole component that it has yet to show.
 //	              So some deletions are sent twice.
 //	withhold.go   Its editor freezes if a selected shape is deleted. So such deletions wait for the selection's end.
+//	answer.go     Its answer to a resync has all that it was sent, and it ignores those fields until the ack.
+//	              So refused values are kept out of the answer, and ignored values are sent again.
 //	loops.go      Its editor recomputes an arrow after every correction. So such a loop is left uncorrected.
 //
 // The package reads the document and returns patches to send. It changes no document and sends nothing itself.

@@ -142,25 +142,6 @@ func (v *View) findUnchanged(w *patch.Write) {
 	}
 }
 
-// findIgnored finds the fields of an entry in an answer to a resync that were corrected recently. The client has
-// ignored those corrections if its answer was not yet acknowledged, so they are echoed.
-func (v *View) findIgnored(p *protocol.ComponentPatch) {
-	sent, c := v.inFlight.sent, v.room.doc.Live(p.Key)
-	if sent == nil || c == nil {
-		return
-	}
-	var fields []protocol.Field
-	for _, f := range p.Fields {
-		if patch.IsVersion(f) && !v.room.doc.Value(c, f.Name).EqualInJS(f.Value) {
-			return // the client has migrated the component, so the room's values do not fit
-		}
-		if !patch.IsExists(f) && max(sent[patch.Hash(p.Key, nil)], sent[patch.Hash(p.Key, f.Name)]) > 0 {
-			fields = append(fields, protocol.Field{Name: f.Name})
-		}
-	}
-	v.room.echoes = patch.AppendUpdate(v.room.echoes, p.Key, fields)
-}
-
 // dropEchoesOfWhole drops the echoes of components that are being sent whole. The client would not migrate an echo.
 func (v *View) dropEchoesOfWhole(parts document.Parts) {
 	whole := map[string]bool{}

@@ -20,6 +20,7 @@ type View struct {
 
 	inFlight    inFlight
 	pending     pending
+	agreed      float64               // the timestamp after which its last diff began
 	stale       bool                  // the client reconnected with stale deltas
 	returning   bool                  // the client had a state of the room, and may have yet to show its diff
 	diffArrived int64                 // the time by which it has that diff
@@ -104,6 +105,7 @@ func (v *View) Prepare(w *patch.Write) (ok bool) {
 		for _, p := range patch.Entries(&w.Document) {
 			v.findIgnored(p)
 		}
+		v.findIgnoredLinks(&w.Document)
 	}
 	return true
 }
@@ -154,7 +156,7 @@ func (v *View) CaughtUp(w *patch.Write, agreed float64) document.Parts {
 	}
 	v.deferCorrections(w)
 	v.setReturning(w.LastTimestamp > 0 && v.room.visible[v])
-	v.diffArrived = v.room.Now + maxLatency
+	v.agreed, v.diffArrived = agreed, v.room.Now+maxLatency
 	if !v.isReturningBrowser(agreed) || v.session.InlineDiffsLeft() < 0 {
 		return nil
 	}

@@ -9,20 +9,27 @@ import (
 	"github.com/weftsync/weft/room/protocol"
 )
 
-// OmitLockedEdits changes the lost components that a client supplies, which include the client's own edits of them. It
-// removes the fields by which those edits move an entity under a lock, so that only the edit is refused, and not the entity.
-func OmitLockedEdits(d *document.Document, r *rules.Logged, role *rules.Role, lost, edits protocol.ComponentPatches) {
+// OmitForbiddenEdits changes the lost components that a client supplies, which include the client's own edits of them. It
+// removes the edited fields that the client's role may forbid, so that they are judged only as edits. If an entity's author
+// is lost too, the client may be that author, so the edits that an author may make stay.
+func OmitForbiddenEdits(d *document.Document, r *rules.Logged, w *Write, lost, edits protocol.ComponentPatches) {
 	var may permissions
-	may.reset(d, r, &Write{Role: role})
-	locked := map[uint64]bool{}
-	for i := range edits {
-		for _, f := range may.lockedFields(&edits[i], nil) {
-			locked[patch.Hash(edits[i].Key, f.Name)] = true
+	may.reset(d, r, w)
+	omitted := map[uint64]bool{}
+	for i, p := range edits {
+		fields := may.lockedFields(&edits[i], nil)
+		entity, author := may.entity(p.Key, nil)
+		_, known := d.Authors()[entity]
+		if entity != "" && (!w.Role.Writes(p.Key) || w.Role.Change == "" || known && !may.inScope(w.Role.Change, author) || may.isLocked(entity)) {
+			fields = p.Fields
+		}
+		for _, f := range fields {
+			omitted[patch.Hash(p.Key, f.Name)] = !patch.IsExists(f) && !patch.IsVersion(f)
 		}
 	}
 	for i, p := range lost {
-		if len(locked) > 0 && p.Exists == protocol.Creates {
-			lost[i].Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return locked[patch.Hash(p.Key, f.Name)] })
+		if len(omitted) > 0 && p.Exists == protocol.Creates {
+			lost[i].Fields = slices.DeleteFunc(slices.Clone(p.Fields), func(f protocol.Field) bool { return omitted[patch.Hash(p.Key, f.Name)] })
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
+	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -59,8 +60,8 @@ type mismatch struct {
 
 // Sender describes the client that has sent an answer.
 type Sender struct {
-	Subject    string
-	Restricted bool // its role forbids something
+	Subject string
+	Role    *rules.Role // nil unless it forbids something
 	// Exact tells the client's refused edits and its rewritten values from the rest. Earlier editions lack it.
 	Exact bool
 }
@@ -201,23 +202,27 @@ func (m *Merge) completeSingleton(c *document.Component, p *protocol.ComponentPa
 
 // mergeFields splits the fields of a component that both the room and the answer have.
 func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
-	var lost, edits []protocol.Field
+	var lost, edits, equal []protocol.Field
 	created := m.doc.WrittenAt(c, patch.ExistsTrue.Name)
 	wrong := mismatch{key: p.Key, whole: m.needsWhole(c, p, created)}
 	for _, field := range p.Fields {
-		at := m.doc.WrittenAt(c, field.Name)
+		at, absent := m.doc.WrittenAt(c, field.Name), m.doc.Value(c, field.Name).IsZero()
 		if at == document.NoTimestamp {
 			at = created
 		}
 		switch {
 		case patch.IsExists(field) || m.doc.Value(c, field.Name).EqualInJS(field.Value):
-			m.noteEqual(p.Key, field.Name)
+			if m.noteEqual(p.Key, field.Name); !patch.IsExists(field) && !m.roomWins(p.Key, field.Name, at) {
+				equal = append(equal, field)
+			}
 		case m.own[patch.Hash(p.Key, field.Name)]:
 			edits = append(edits, field)
-		case patch.IsSingleton(p.Key) && m.doc.Value(c, field.Name).IsZero(): // no correction can remove a singleton's field
+		case patch.IsSingleton(p.Key) && absent: // no correction can remove a singleton's field
 			lost = append(lost, field)
-		case m.roomWins(p.Key, field.Name, at):
-			wrong.whole = wrong.whole || patch.IsVersion(field) || m.doc.Value(c, field.Name).IsZero()
+		case m.exact && !m.superseded && m.sawOf[created] == m.saw && absent && !patch.IsVersion(field):
+			lost = append(lost, field) // the client that supplied the component had a forbidden edit in this field
+		case m.roomWins(p.Key, field.Name, at), m.exact && absent && m.roomWins(p.Key, patch.ExistsTrue.Name, at):
+			wrong.whole = wrong.whole || patch.IsVersion(field) || absent
 			wrong.fields = append(wrong.fields, field.Name)
 		case patch.IsVersion(field) && p.Exists == protocol.Creates && !document.NamesAllFields(m.doc, p, c):
 			// The client has migrated the component, and the answer lacks the fields that have a new name.
@@ -225,22 +230,30 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 			lost = append(lost, field)
 		}
 	}
+	if m.exact && m.migrates(c, lost) {
+		lost = append(lost, equal...) // other clients show these values as migrated from the old version
+	}
 	if wrong.whole || wrong.fields != nil || edits != nil || c.WrittenAfter(m.since) {
 		m.mismatches = append(m.mismatches, wrong)
 	}
 	m.Lost, m.Edits = patch.AppendUpdate(m.Lost, p.Key, lost), patch.AppendUpdate(m.Edits, p.Key, edits)
 }
 
+// migrates reports whether the fields give a component another version.
+func (m *Merge) migrates(c *document.Component, fields []protocol.Field) bool {
+	version := patch.FieldIn(fields, []byte(patch.VersionName))
+	return version != nil && !value.SameVersion(m.doc.Value(c, version.Name), value.Of(string(version.Value)))
+}
+
 // needsWhole reports whether no update can correct the client's copy of a component.
 func (m *Merge) needsWhole(c *document.Component, p *protocol.ComponentPatch, created int64) bool {
-	version := patch.FieldIn(p.Fields, []byte(patch.VersionName))
-	switch migrated := version != nil && !value.SameVersion(m.doc.Value(c, version.Name), value.Of(string(version.Value))); {
+	switch {
 	case created > max(m.asked, m.since): // the client may have taken a deletion, and ignored the creation
 		return true
-	case migrated || p.Exists != protocol.Creates:
+	case m.migrates(c, p.Fields) || p.Exists != protocol.Creates:
 		return created > m.since
 	}
-	return !document.NamesAllFields(m.doc, p, c) || version == nil && created > m.since
+	return !document.NamesAllFields(m.doc, p, c) || !slices.ContainsFunc(p.Fields, patch.IsVersion) && created > m.since
 }
 
 // Record adds the answer to the room's record, so that later answers are ranked against it. wrote says whether

@@ -38,6 +38,14 @@ type Pending struct {
 // maxOwn bounds [Pending.Own]. Further fields are treated like the rest of the answer.
 const maxOwn = 4096
 
+// AskedAt notes the room's timestamp at which the client is asked.
+func (r *Pending) AskedAt(timestamp int64) *Pending {
+	if r == nil {
+		return nil
+	}
+	return &Pending{r.Saw, r.Own, timestamp}
+}
+
 // WithEdits notes the client's edits that may have no effect yet, because they build on lost state: deltas, and
 // updates to missing components. The answer will have their results.
 func (r *Pending) WithEdits(d *document.Document, l *protocol.List) *Pending {

@@ -96,7 +96,7 @@ export class Model {
     this.#change(keys, (c, key, edit) => {
       const [was, supplied] = [componentOf(before, key), componentOf(held, key)]
       const edits = mapValues(supplied.edits, (own, name) => Math.max(own, (name === '_exists' ? lastEdit(was) : (was.edits[name] ?? 0)) + 0.01))
-      return rewritten(view[key], edit, [c, was, { ...supplied, edits }])
+      return rewritten(view[key], held === before ? edit : held.latest, [c, was, { ...supplied, edits }])
     })
   }
 

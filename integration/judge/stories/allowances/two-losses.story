@@ -1,12 +1,12 @@
 mode single
-1. the node runs without a write-ahead log
-2. the backend creates the room from the template
+1. the backend creates the room from the template
+2. the room is exported
 3. Ada, Bob connect at the same time
 4. Ada sets title/Note to {"x":5}
 5. Bob goes offline
 6. Ada sets title/Note to {"x":6}
-7. every process is killed and started
+7. the store is lost, and the export is imported
 8. Bob connects
-9. every process is killed and started
-10. Bob connects
-11. Ada connects
+9. the store is lost, and the export is imported
+10. Ada connects
+11. Bob connects
