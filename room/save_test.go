@@ -371,6 +371,32 @@ func TestSavesContinueFromWhatWasLoaded(t *testing.T) {
 }
 
 // Rooms that changed together are not saved together, and none is saved late.
+func TestChangesThatFollowALossAreSavedAtOnce(t *testing.T) {
+	begin, err := ParseSnapshot([]byte(`{"timestamp":41,"state":{"a":{"_exists":true}},"timestamps":{"a":{"_exists":41}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	storage := &fakeStorage{rooms: map[string]*Snapshot{"r": begin.Forget(100)}, busy: map[string]bool{}}
+	managed(t, Config{Storage: storage, SaveInterval: time.Hour}, func(t *testing.T, m *Manager) {
+		s, _ := connect(t, m, "r", "c", ReadWrite)
+		for _, step := range []struct {
+			message string
+			saved   int64
+		}{
+			{put, 100},
+			{put, 100},
+			{`{"type":"reconnect","protocolVersion":2,"lastTimestamp":50}`, 100},
+			{`{"type":"patch","messageId":"c-resync-1","documentPatches":[{"b":{"_exists":true}}]}`, 102},
+			{put, 102},
+		} {
+			receive(s, step.message)
+			if pass(time.Second); storage.saved("r") != step.saved {
+				t.Fatalf("after %s the storage has %d, want %d", step.message, storage.saved("r"), step.saved)
+			}
+		}
+	})
+}
+
 func TestSavesAreSpread(t *testing.T) {
 	storage := &fakeStorage{}
 	managed(t, Config{Storage: storage, SaveInterval: 8 * time.Second}, func(t *testing.T, m *Manager) {

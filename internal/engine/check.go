@@ -52,8 +52,8 @@ func (w *write) enforceRules() {
 	s, set := w.room, w.room.limits.rules
 	input := policy.Write{
 		Document: &w.Document, Presence: &w.Presence, Role: w.role, Recovered: w.From(patch.Recovered),
-		KeepsRepeatedLinks: s.limits.has(withExactMerges),
-		Sanitize:           !set.Report && (!w.From(patch.Backend) || w.restores), Strict: s.limits.has(withStrictRoles),
+		KeepsRepeatedLinks: s.limits.has(withExactMerges), Resent: w.resent,
+		Sanitize: !set.Report && (!w.From(patch.Backend) || w.restores), Strict: s.limits.has(withStrictRoles),
 	}
 	if w.session != nil {
 		input.Subject, input.Present = w.session.subject, presenceKeys{w.session}

@@ -115,12 +115,13 @@ func (x *session) receiveAnswer(w *write) {
 	if x.resync, w.Origin = nil, patch.Answer; s.limits.has(withRules) {
 		x.view.Prepare(&w.Write)
 	}
-	merge := resync.MergeAnswer(s.doc, pending, &w.Document, resync.Sender{Subject: x.subject, Role: w.role, Exact: s.limits.has(withExactMerges)})
-	if w.role != nil && !s.limits.rules.Report && s.limits.has(withExactMerges) {
-		policy.OmitForbiddenEdits(s.doc, s.limits.rules, &policy.Write{Role: w.role, Subject: x.subject, Strict: true}, merge.Lost, merge.Edits)
+	from := resync.Sender{Subject: x.subject, Restricted: w.role != nil, Trusted: pending.Trusted(s.doc, s.now), Exact: s.limits.has(withExactMerges)}
+	merge := resync.MergeAnswer(s.doc, pending, &w.Document, from)
+	if from.Restricted && from.Exact && !s.limits.rules.Report {
+		policy.OmitForbiddenEdits(s.doc, s.limits.rules, w.role, merge.Lost, merge.Edits)
 	}
 	lost, edits := w.merged(merge.Lost), w.merged(merge.Edits)
-	if lost.Presence = w.Presence; pending.Trusted(s.doc, s.now) {
+	if lost.Presence, lost.resent = w.Presence, from.Exact; from.Trusted {
 		lost.role = nil
 	}
 

@@ -18,6 +18,7 @@ type write struct {
 	// These are for a client's write.
 	session *session
 	role    *rules.Role // nil unless the session's role restricts it
+	resent  bool        // see [policy.Write.Resent]
 	size    int         // of the document patches as they arrived, in bytes
 
 	// These are for the server's write.

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"os"
 	"time"
@@ -42,7 +44,7 @@ func newNode(ctx context.Context) *node {
 }
 
 func (n *node) start(folder, rulesFile, log string) {
-	config := room.Config{WAL: log, SaveInterval: never, IdleTimeout: never}
+	config := room.Config{WAL: log, SaveInterval: never, IdleTimeout: never, Logger: slog.New(slog.NewTextHandler(panics{}, &slog.HandlerOptions{Level: slog.LevelError}))}
 	if rulesFile != "" {
 		config.Rules = must(rulesfile.Load(rulesFile))
 	}
@@ -58,6 +60,17 @@ func (n *node) start(folder, rulesFile, log string) {
 	n.rooms = room.NewManager(config)
 	check(n.rooms.OpenWAL(n.ctx))
 	n.api = must(roomhttp.New(roomhttp.Config{Host: n.rooms}))
+}
+
+// panics is a log that ends the program if the node has recovered from a panic, so that the judge shows the stack.
+type panics struct{}
+
+func (panics) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("panic")) {
+		_, _ = os.Stderr.Write(bytes.ReplaceAll(line, []byte(`\n`), []byte("\n")))
+		os.Exit(1)
+	}
+	return len(line), nil
 }
 
 func (n *node) stop() error {

@@ -68,7 +68,7 @@ export function suppliedAfterTwoLosses({ key, field, actual, unchanged, returned
 export const lacks = (moment: Moment | undefined, key: string, field: string): boolean => moment?.view[key] !== undefined && field !== '_exists' && !(field in moment.snapshot.state[key])
 
 /** The room knew nothing of the key's entity at that moment, and so not its author. */
-export const lacksEntityOf = ({ snapshot, view }: Moment, key: string): boolean => (key === boardKey ? !view[key] : !Object.keys(snapshot.state).some((other) => idOf(other) === idOf(key)))
+export const lacksEntityOf = ({ snapshot }: Moment, key: string): boolean => key !== boardKey && !Object.keys(snapshot.state).some((other) => idOf(other) === idOf(key))
 
 /** The page has returned after a loss, or its role has not let it keep a link of the cycle that it has written offline. */
 export function returnedIntoCycle({ page: { log, cycles, view }, mode: { roles } }: Findings['cycle']): boolean {
@@ -104,7 +104,8 @@ export function suppliedUnshownEdit({ page, key, field, expected, timeline }: Sc
 }
 
 /** The page has overwritten the lost value with an offline edit that was refused. */
-export function hiddenByRefusedEdit({ key, field, actual, unchanged, before, returned }: RoomFinding): boolean {
+export function hiddenByRefusedEdit({ key, field, actual, unchanged, before, after, returned }: RoomFinding): boolean {
+  if (!before.view[key] && returned?.pending[key]?.[field] !== undefined && after.state[key]?._exists && !(field in after.state[key])) return true
   const refused = returned?.refused[key]
   if (!refused || !(field in refused || '_exists' in refused || (key === boardKey && field === '_exists'))) return false
   return unchanged || (!before.view[key] && !equal(actual, refused[field]))

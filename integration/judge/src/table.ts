@@ -73,14 +73,14 @@ export const table = {
   },
   'export-of-lost-edits': { limit: 'an export is put back that has edits which Redis lost right after the export' },
   'forged-resync-after-crash': { limit: 'a program invents its answer to a `resync` within ten minutes of a loss' },
-  'resent-entity-has-no-author': { fault: 'An entity that a page brings back after a loss has no author.', author: ({ resent, actual }) => resent && !actual },
+  'resent-entity-has-no-author': { limit: 'a page resends an entity that the room has lost', author: ({ resent, actual }) => resent && !actual },
   'deletion-unseen': {
     limit: 'a page gets a component and its deletion between two frames, and the room then loses the deletion',
     screen: signs.cancelledDeletionLost,
     room: ({ key, field, actual, unchanged, returned, answer }) => field === '_exists' && actual && unchanged && returned?.page.cancelled.has(key) && !answer?.[key],
   },
   'refused-edit-resent': {
-    fault: 'A lost component comes back with the offline edits of the page that supplies it, even if its role forbids them.',
+    limit: 'a page resends a lost entity that it has also edited offline',
     room: ({ key, field, actual, before, returned, answer, mode }) => mode.roles && signs.lacksEntityOf(before, key) && returned?.pending[key]?.[field] !== undefined && equal(actual, answer?.[key]?.[field]),
   },
   'refused-edit-hides-loss': {
@@ -92,7 +92,7 @@ export const table = {
     cycle: signs.returnedIntoCycle,
   },
   'two-losses': {
-    fault: 'If two pages supply one component after different losses, the older state may win.',
+    limit: 'two pages resend one component after different losses',
     room: signs.suppliedAfterTwoLosses,
   },
   'removed-field-stays': {

@@ -57,6 +57,8 @@ type Write struct {
 	Sanitize bool
 	// Recovered means that the room had accepted the write before and lost it, so no limit applies.
 	Recovered bool
+	// Resent means that a client supplies lost state. Its links to refused entities stay, since others may supply those entities.
+	Resent bool
 	// KeepsRepeatedLinks breaks a cycle at a link that the write does not name, if it can. Earlier editions lack it.
 	KeepsRepeatedLinks bool
 	// Strict means that a lock covers its own entity, and that following gives no right to bindings. Earlier editions lack it.

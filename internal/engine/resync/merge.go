@@ -7,7 +7,6 @@ import (
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
-	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -60,8 +59,9 @@ type mismatch struct {
 
 // Sender describes the client that has sent an answer.
 type Sender struct {
-	Subject string
-	Role    *rules.Role // nil unless it forbids something
+	Subject    string
+	Restricted bool // its role forbids something
+	Trusted    bool // see [Pending.Trusted]
 	// Exact tells the client's refused edits and its rewritten values from the rest. Earlier editions lack it.
 	Exact bool
 }
@@ -173,15 +173,18 @@ func (m *Merge) add(p *protocol.ComponentPatch) {
 		m.Edits = append(m.Edits, *p)
 	case m.mayReplace(c, p.Key) && (p.Exists != protocol.Updates || singleton):
 		m.Lost = append(m.Lost, *p)
-		m.Edits = patch.AppendUpdate(m.Edits, p.Key, slices.DeleteFunc(slices.Clone(p.Fields), func(field protocol.Field) bool {
-			return !m.own[patch.Hash(p.Key, field.Name)]
-		}))
+		m.Edits = patch.AppendUpdate(m.Edits, p.Key, m.ownFields(p))
 		if c != nil && !alive && c.WrittenAfter(m.since) { // the client has just been sent the tombstone
 			m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
 		}
 	case !singleton && (c != nil || p.Exists == protocol.Creates):
 		m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
 	}
+}
+
+// ownFields returns the fields of an entry that are the client's own edits.
+func (m *Merge) ownFields(p *protocol.ComponentPatch) []protocol.Field {
+	return slices.DeleteFunc(slices.Clone(p.Fields), func(field protocol.Field) bool { return !m.own[patch.Hash(p.Key, field.Name)] })
 }
 
 // isWholeAsUpdate reports whether an update of a deleted component stands for a whole component. A client that has edited a component offline
@@ -196,6 +199,9 @@ func (m *Merge) completeSingleton(c *document.Component, p *protocol.ComponentPa
 	edits := c.AsFields()[1:]
 	p.Fields = slices.DeleteFunc(p.Fields, func(field protocol.Field) bool { return !m.doc.Value(c, field.Name).IsZero() })
 	m.Lost = append(m.Lost, protocol.ComponentPatch{Key: p.Key, Exists: protocol.Creates, Fields: slices.Concat(p.Fields, edits)})
+	if m.exact {
+		edits = append(edits, m.ownFields(p)...)
+	}
 	m.Edits = patch.AppendUpdate(m.Edits, p.Key, edits)
 	m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
 }

@@ -16,13 +16,13 @@ const maxScanned = 1 << 16
 // rewritten returns hashes of the fields and whole components that were written again with the room's value. A restricted
 // client counts only for its own entities, because the correction of a refused edit looks the same.
 func (m *Merge) rewritten(answer *protocol.List, from Sender) (hashes []uint32) {
-	if _, lost := m.doc.Gaps.Agreed(float64(m.saw)); !lost || m.doc.Gaps[0].After >= m.since { // it needs two losses
+	if earlierLoss := len(m.doc.Gaps) > 0 && m.doc.Gaps[0].After < m.since; !earlierLoss || from.Restricted && !from.Trusted {
 		return nil
 	}
 	upto, author := m.latestUnnamed(answer), document.AuthorNamed(from.Subject)
 	for _, p := range patch.Entries(answer) {
 		c := m.doc.Get(p.Key)
-		if c == nil || from.Role != nil && (from.Role.Change == "" || author == document.NoAuthor || c.Author() != author) {
+		if c == nil || from.Restricted && (author == document.NoAuthor || c.Author() != author) {
 			continue
 		}
 		fields := p.Fields

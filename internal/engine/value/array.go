@@ -162,7 +162,7 @@ func (d *chunkBuilder) put(c *chunk, epoch uint64) *chunk {
 			return shared
 		}
 	}
-	if c.epoch != epoch {
+	if c.epoch != epoch || c == zeros || c == nulls {
 		c = &chunk{epoch: epoch}
 	}
 	return d.fill(c)

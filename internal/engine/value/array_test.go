@@ -168,3 +168,12 @@ func TestReplaceFreesMemory(t *testing.T) {
 		t.Errorf("one digit takes %d bytes", c)
 	}
 }
+
+// All rooms share the filler chunks, so no delta may write into them.
+func TestDeltaOnObjectLeavesOtherArraysAlone(t *testing.T) {
+	list, _ := Of("{}").ApplyToObject(&protocol.Delta{Len: 2, Runs: []protocol.Run{{Offset: 1, Values: [][]byte{[]byte("5")}}}})
+	other, _ := Value{}.ApplyDelta(&protocol.Delta{Len: 4}, MaxUnwritten, 1)
+	if got := string(other.AppendJSON(list)); got != "[0,5][0,0,0,0]" {
+		t.Errorf("the two lists are %s", got)
+	}
+}

@@ -72,7 +72,7 @@ async function revertSpan(story: Story, authors: string[], start: Moment, end: M
     const [fault] = revert.faults(after, skipped, repairs.map(({ key }) => key))
     if (fault) throw new Failure('a revert is right', fault)
     model.rewrite(differences(after, now.view).map(({ key }) => key), after)
-  })
+  }, start.index)
 }
 
 export const revert = move('the backend reverts {words} after line {moment} and up to line {moment}', revertSpan)

@@ -35,9 +35,10 @@ function movesArrow({ kind, author, snapshot: { state } }: Moment, earlier: Mome
 /**
  * Returns the values that a field may have once the selected effects are taken back, newest first, as far as no other
  * work stands in the way. Undone work and its undoing are nobody's work, so the search goes on from the state that was
- * brought back. Where several earlier states have that value, each gives an outcome.
+ * brought back. Where several earlier states have that value, each gives an outcome. A revert whose span begins before
+ * `start` may have brought back a state that no effect has.
  */
-function outcomes(all: Effect[], field: string): unknown[] {
+function outcomes(all: Effect[], field: string, start: Moment): unknown[] {
   const valueOf = (state?: Fields) => (field === '_exists' ? state !== undefined : state?.[field])
   const effects = all.filter(({ before, after, reshaped }) => !equal(valueOf(before), valueOf(after)) || (field !== '_exists' && reshaped.includes(field)))
   // results[i] is for the state after i effects.
@@ -47,7 +48,7 @@ function outcomes(all: Effect[], field: string): unknown[] {
       const undoes = isUndo(moment) || earlier.moment.author === moment.author
       return undoes && equal(valueOf(earlier.before), valueOf(after)) ? results[j] : []
     })
-    results.push([...new Set([...(selected ? results[i] : broughtBack.length === 0 || moment.kind !== 'revert' ? [valueOf(after)] : []), ...broughtBack, ...(geometry ? results[i] : [])])])
+    results.push([...new Set([...(selected ? results[i] : broughtBack.length === 0 || moment.kind !== 'revert' || moment.since! < start.index ? [valueOf(after)] : []), ...broughtBack, ...(geometry ? results[i] : [])])])
   }
   return results.at(-1)!
 }
@@ -106,7 +107,7 @@ export class Revert {
       const effects = this.#effects.get(key)
       for (const field of ['_exists', ...Object.keys(after[key] ?? {})]) {
         const [actual, had] = [valueIn(after, key, field), valueIn(before, key, field)]
-        let allowed = effects ? outcomes(effects, field) : [had]
+        let allowed = effects ? outcomes(effects, field, this.moments[0]) : [had]
         if (key === boardKey && this.moments.some(({ view, snapshot }) => !view[key] || !(field in snapshot.state[key]))) allowed = field === '_exists' ? [had] : this.moments.map(({ view }) => view[key]?.[field])
         if (field === '_exists' && had && effects && adopted(effects) && !effects.some(undoesWork)) allowed = [true]
         // A link that would come back to an entity whose creation was reverted becomes null.

@@ -33,6 +33,7 @@ export interface Return {
 export interface RoomFinding extends Difference {
   timeline: Timeline
   before: Moment
+  after: Snapshot
   cause: Cause
   mode: Mode
   /** Whether the field has kept its value. */
@@ -153,10 +154,10 @@ export class RoomOracle {
   }
 
   /** Judges the room after a backend's change, of which `expect` tells the model. */
-  async changed(kind: Cause['kind'], expect: (model: Model, after: Snapshot) => void): Promise<void> {
+  async changed(kind: Cause['kind'], expect: (model: Model, after: Snapshot) => void, since?: number): Promise<void> {
     const [before, after] = [this.now, await this.backend.document()]
     expect(this.model, after)
-    this.#judge(after, { kind, author: backendClient }, this.backend.node)
+    this.#judge(after, { kind, author: backendClient, since }, this.backend.node)
     // No client would resend a backend's change, so one node stores it before it answers.
     if (after.timestamp !== before.snapshot.timestamp && this.backend.site.mode.site !== 'cluster') this.timeline.stored()
   }
@@ -191,12 +192,12 @@ export class RoomOracle {
     if (rules) refute('the room obeys the rules', rules.breaches(view))
 
     const found = differences(view, expected)
-    const ruled = found.filter((difference) => rules && rules.callsFor(difference, expected, view))
+    const ruled = found.filter((difference) => rules && rules.callsFor(difference, expected, view, cause.kind === 'restore'))
     for (const difference of found) {
       const { returned } = context
       if (ruled.includes(difference) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected))) continue
       const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
-      this.#excuse({ ...difference, ...context, timeline: this.timeline, before, cause, mode, unchanged })
+      this.#excuse({ ...difference, ...context, timeline: this.timeline, before, after, cause, mode, unchanged })
     }
     if (found.length > 0) this.model.adopt(found.map(({ key }) => key), view, before.copy, cause.held?.copy)
     for (const { key, field } of ruled) if (field === 'parent') this.model.edit({ [key]: { parent: null } }, cause.held?.copy.latest)

@@ -41,9 +41,9 @@ export class RuledChange {
     ]
   }
 
-  /** Reports whether a rule calls for a difference from the view that the change would give without rules. */
-  callsFor({ key, field, actual }: Difference, unruled: View, view: View): boolean {
+  /** Reports whether a rule calls for a difference from the view that the change would give without rules. A restored document is repaired by itself. */
+  callsFor({ key, field, actual }: Difference, unruled: View, view: View, restored: boolean): boolean {
     if (field === 'parent') return actual === null && [unruled, { ...view, [key]: unruled[key] }].some((either) => inCycles(either).includes(key))
-    return field === '_exists' && key !== boardKey && !this.#has.has(idOf(key)) && !this.#had.has(idOf(key)) && this.#has.size >= this.#most
+    return field === '_exists' && key !== boardKey && !this.#has.has(idOf(key)) && (restored || !this.#had.has(idOf(key))) && this.#has.size >= this.#most
   }
 }

@@ -7,6 +7,9 @@ mode single
 6. Ada sets title/Note to {"x":6}
 7. the store is lost, and the export is imported
 8. Bob connects
-9. the store is lost, and the export is imported
-10. Ada connects
-11. Bob connects
+9. Bob sets title/Note to {"y":7}
+10. Bob sets title/Note to {"y":8}
+11. Bob sets title/Note to {"y":9}
+12. the store is lost, and the export is imported
+13. Ada connects
+14. Bob connects
