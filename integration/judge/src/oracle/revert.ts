@@ -28,7 +28,7 @@ const versionOf = ({ snapshot }: Moment, key: string) => snapshot.state[key]?._v
 /** Reports whether a client's edit has changed nothing but numbers, and filled in defaults, in an entity that is bound by the rules' follows. */
 function movesArrow({ kind, author, snapshot: { state } }: Moment, earlier: Moment, id: string): boolean {
   const was = earlier.snapshot.state
-  const onlyNumbers = (key: string) => Object.entries(state[key]).every(([name, value]) => equal(value, was[key]?.[name]) || (was[key]?._exists && !(name in was[key]) && !value) || [value].flat().every((part) => typeof part === 'number'))
+  const onlyNumbers = (key: string) => Object.entries(state[key]).every(([name, value]) => equal(value, was[key]?.[name]) || (was[key]?._exists && !(name in was[key]) && (!value || equal(value, earlier.view[key]?.[name]))) || [value].flat().every((part) => typeof part === 'number'))
   return kind === 'edit' && author !== backendClient && Boolean(state[`${id}/Pin`]?.to) && Object.keys(state).every((key) => idOf(key) !== id || onlyNumbers(key))
 }
 

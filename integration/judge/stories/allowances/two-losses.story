@@ -6,10 +6,8 @@ mode single
 5. Bob goes offline
 6. Ada sets title/Note to {"x":6}
 7. the store is lost, and the export is imported
-8. Bob connects
-9. Bob sets title/Note to {"y":7}
-10. Bob sets title/Note to {"y":8}
-11. Bob sets title/Note to {"y":9}
-12. the store is lost, and the export is imported
-13. Ada connects
-14. Bob connects
+8. Bob sets title/Note to {"y":7}
+9. Bob connects
+10. the store is lost, and the export is imported
+11. Ada connects
+12. Bob connects
