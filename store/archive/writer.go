@@ -33,6 +33,9 @@ type Update struct {
 	Final bool
 	// Recovered is the timestamp of a head that was ahead, and whose changes Snapshot now includes.
 	Recovered int64
+	// Loaded is the position at which the caller has loaded the room, until its first write or recovery. A head with a
+	// later position has lost changes, such as a ban, even if the room has moved on since. Loaded may be empty.
+	Loaded string
 
 	own      []room.Change // changes that are known to have led to Snapshot
 	evicting bool          // like Final, but a head that already has the document is not compacted
@@ -235,8 +238,8 @@ func isAhead(h *format.Head, u *Update) bool {
 	s, at := u.Snapshot, u.Place
 	// A room with many gaps merges two of them, and then no longer knows that it has had the timestamps in between.
 	follows := s.Follows(h.Timestamp) || slices.ContainsFunc(u.own, func(c room.Change) bool { return c.Before == h.Timestamp })
-	return !follows || s.Erased() < h.Erased ||
-		s.Timestamp() == h.Timestamp && at.Born == h.Born && later(h.Position, at.Position) && format.RecordSum(s) != h.Record
+	unseen := s.Timestamp() == h.Timestamp && later(h.Position, at.Position) || u.Loaded != "" && later(h.Position, u.Loaded)
+	return !follows || s.Erased() < h.Erased || unseen && at.Born == h.Born && format.RecordSum(s) != h.Record
 }
 
 // later reports whether the log position a follows b. Positions have the form "ms-seq"; other texts count as zero.

@@ -58,6 +58,7 @@ type tracked struct {
 	writebehind.Room[replog.ID]
 	delay    time.Duration // how long a change waits
 	resident bool          // the owner has the room in memory, or is loading it
+	loaded   string        // see [archive.Update.Loaded]
 	stored   state         // the last checkpoint; without a snapshot if that has to be read from Redis
 	tail     tail
 	write    writer // for the goroutine that has begun a write

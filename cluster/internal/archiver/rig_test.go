@@ -267,6 +267,7 @@ func (n *node) open(id string) *resident {
 	}
 	n.site.check(err)
 	r := &resident{node: n, id: id, state: engine.NewState(c.Snapshot, room.Limits{}.WithDefaults()), applied: must(replog.ParseID(c.Applied))}
+	n.Loaded(id, r.applied)
 	r.state.KeepChanges()
 	r.state.Apply(engine.Event{Kind: engine.Join, Session: "s", Client: "c"}) // so that the room exists
 	return r

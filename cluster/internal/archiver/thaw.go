@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,14 @@ func (p *Partition) Enter(name string) {
 	p.mu.Unlock()
 	r.redis.Lock() // a removal that has begun ends first
 	defer r.redis.Unlock()
+}
+
+// Loaded notes the position of the checkpoint from which the owner has loaded a room.
+func (p *Partition) Loaded(name string, applied replog.ID) {
+	p.with(name, func(r *tracked) bool {
+		r.loaded = cmp.Or(r.loaded, applied.String())
+		return true
+	})
 }
 
 // Thaw gives a room that has no checkpoint one, from the archive or empty. before is the partition

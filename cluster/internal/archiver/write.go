@@ -127,16 +127,19 @@ func (p *Partition) put(ctx context.Context, name string, r *tracked, c *state, 
 	ctx, cancel := context.WithTimeout(ctx, timeFor(writeTimeout, c.snapshot.Size()))
 	defer cancel()
 	p.mu.Lock()
-	place, recovered := archive.Place{Born: p.born, Position: c.applied.String()}, r.Recovered()
+	place, recovered, loaded := archive.Place{Born: p.born, Position: c.applied.String()}, r.Recovered(), r.loaded
 	p.mu.Unlock()
 	err := r.write(ctx, archive.Update{
-		Snapshot: c.snapshot, Place: place, Confirm: p.confirm, Final: final, Recovered: recovered,
+		Snapshot: c.snapshot, Place: place, Confirm: p.confirm, Final: final, Recovered: recovered, Loaded: loaded,
 		Changes: func(ctx context.Context, after int64) ([]room.Change, error) {
 			return p.changesAfter(ctx, name, r, after)
 		},
 	})
 	ahead, is := errors.AsType[*archive.AheadError](err)
 	if !is {
+		p.mu.Lock()
+		r.loaded = "" // even a write that has failed may have stored a later position
+		p.mu.Unlock()
 		if err == nil {
 			p.failure.Store(nil)
 			p.config.Counts.Writes.Add(1)
@@ -152,6 +155,7 @@ func (p *Partition) put(ctx context.Context, name string, r *tracked, c *state, 
 	p.env.Log.Warn("Redis has lost changes of a room; they were taken from the archive", "room", name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	r.loaded = ""
 	r.Ahead(ahead.Room.Snapshot.Timestamp())
 	p.changedLocked(r, r.Latest(), 0)
 	return errRecovered

@@ -252,6 +252,28 @@ func TestAnArchiveThatIsAheadGivesTheRoomItsChanges(t *testing.T) {
 	})
 }
 
+func TestABanThatOnlyTheArchiveHasOutlastsLaterEdits(t *testing.T) {
+	virtual(t, func(s *site) {
+		a := s.start("a")
+		a.leaveUnused("r")
+		r, old := a.open("r"), a.open("r")
+		r.apply(engine.NewBan("eve", time.Hour, ""))
+		r.save()
+		pass(interval)
+		old.save() // Redis goes back
+		a.kill()
+
+		b := s.start("b")
+		r = b.open("r")
+		r.draw("later/N")
+		r.save()
+		pass(interval)
+		if got := b.recovered.Load(); got == nil || engine.NewState(got, room.Limits{}).Bars("eve", room.Clock(time.Now())) == nil {
+			s.Fatal("the room is not given its ban")
+		}
+	})
+}
+
 func TestATailThatRedisHasLostIsWrittenAgain(t *testing.T) {
 	virtual(t, func(s *site) {
 		a := s.start("a")

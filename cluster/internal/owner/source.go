@@ -171,6 +171,7 @@ func (s *source) load(name string, afford func(stored int) error, failed func(),
 	if err != nil {
 		return nil, err
 	}
+	s.archive.Loaded(name, applied)
 	sent, err := replog.ParseSent(c.Sent)
 	if err != nil {
 		return nil, err

@@ -139,13 +139,13 @@ export const raiseBarriers = move('the backend bans a client, revokes another an
 })
 
 /** Returns an outage of a cluster with an archive. Clients that are shut out just before it must stay out. */
-function keepingBarriers(fault: (site: ProcessSite) => Promise<void>, expect?: (story: Story, site: ProcessSite) => Promise<void>) {
+function keepingBarriers(fault: (site: ProcessSite) => Promise<void>, expect?: (story: Story, site: ProcessSite, barriersHold: () => Promise<boolean>) => Promise<void>) {
   return async (story: Story) => {
     const site = clusterOf(story, true)
     const checkBarriers = await shutOut(story, site)
     await story.everybodyLeaves()
     await story.settle()
-    await interrupt(story, () => fault(site), expect && (() => expect(story, site)))
+    await interrupt(story, () => fault(site), expect && (() => expect(story, site, () => checkBarriers().then(() => true, () => false))))
     await checkBarriers()
   }
 }
@@ -165,9 +165,10 @@ export const crashBehindArchive = move(
   'every process is killed, and Redis loses writes that the archive has',
   keepingBarriers(
     (site) => site.archived().then(() => site.kill()),
-    async ({ backend, oracle, now }, site) => {
+    async ({ backend, oracle, now }, site, barriersHold) => {
       await site.archived()
       await site.eventually(async () => equal(viewOf((await backend.document()).state), now.view))
+      await site.eventually(barriersHold)
       await oracle.reopened()
     },
   ),

@@ -64,8 +64,8 @@ function undoesWork({ moment, fields, before, after }: Effect, i: number, effect
   return isUndo(moment) || effects.slice(0, i).some((earlier) => isBack(earlier.before))
 }
 
-/** Reports whether somebody else has replaced a value that the author's last selected change had written. */
-function overwritten(key: string, effects: Effect[]): boolean {
+/** Reports whether somebody else has replaced a value that the author's last selected change had written, and that is still in the revert's result. */
+function overwritten(key: string, effects: Effect[], result?: Fields): boolean {
   const { moment, geometry, fields, before, after } = effects.findLast(({ selected }) => selected)!
   const now = effects.at(-1)!.after
   if (geometry || !before || !after || !now || effects.some((later) => later.moment.index > moment.index && later.moment.author === moment.author)) return false
@@ -75,7 +75,7 @@ function overwritten(key: string, effects: Effect[]): boolean {
     return writes[writes.findLastIndex(({ selected }) => !selected) + 1].moment.parent!
   }
   const undoable = fields.filter((name) => key !== boardKey || storedFields(startOfRun(name), key).includes(name))
-  return undoable.some((name) => !equal(after[name], now[name]) && !equal(before[name], now[name]))
+  return undoable.some((name) => !equal(after[name], now[name]) && !equal(before[name], now[name]) && equal((result ?? now)[name], now[name]))
 }
 
 export class Revert {
@@ -153,7 +153,7 @@ export class Revert {
       yield describe(difference, 'the revert gives', 'and should give')
     }
     for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key)) yield `${key} is listed as skipped, but nobody has built on it`
-    for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(key, effects) && !skipped.includes(key)) yield `${key} is not listed as skipped`
+    for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(key, effects, after[key]) && !skipped.includes(key)) yield `${key} is not listed as skipped`
 
     const { view: before } = this.moments.at(-1)!
     for (const key in after) {
