@@ -38,6 +38,7 @@ type saver struct {
 	behind  writebehind.Room[revision]
 	timer   *time.Timer
 	hurried bool          // the timer no longer waits for the save interval
+	urgent  bool          // the changes since the last save began must not wait for the save interval
 	queued  bool          // waiting for its turn to be saved
 	took    time.Duration // duration of the last save
 	// running is the last commit to have begun, and waiting the one that follows it. Both may be nil.
@@ -98,6 +99,9 @@ func (s *saver) schedule() {
 	}
 	if s.timer == nil && !s.queued && !s.room.closed && s.behind.State() != writebehind.Writing {
 		s.timer = s.room.manager.after(s.interval(), s.due)
+		if s.urgent {
+			s.hurryLocked()
+		}
 	}
 }
 
@@ -124,6 +128,7 @@ func (s *saver) hurry() {
 // The caller holds the room's lock.
 func (s *saver) hurryAfterLoss(before int64) {
 	if s.room.log == nil && (engine.Merged(s.room.state) || before > 0 && before == s.resumed) {
+		s.urgent = true
 		s.hurryLocked()
 	}
 }
@@ -210,7 +215,7 @@ func (s *saver) write(ctx context.Context, leaving bool) (p Progress, at revisio
 	for range 2 {
 		r.mu.Lock()
 		p = Progress{Snapshot: r.state.Document().Snapshot(), Changes: s.behind.Changes.All(), Recovered: s.behind.Recovered(), Leaving: leaving}
-		at = s.behind.Latest()
+		at, s.urgent = s.behind.Latest(), false
 		r.keepAuthorsLocked()
 		position := r.log.Position()
 		r.mu.Unlock()

@@ -397,6 +397,22 @@ func TestChangesThatFollowALossAreSavedAtOnce(t *testing.T) {
 	})
 }
 
+func TestWorkThatIsResentDuringASaveIsSavedNext(t *testing.T) {
+	storage := &fakeStorage{rooms: map[string]*Snapshot{"r": new(Snapshot).Forget(100)}, busy: map[string]bool{}}
+	storage.save = func(context.Context, string, *Snapshot) error { time.Sleep(time.Second); return nil }
+	managed(t, Config{Storage: storage, SaveInterval: time.Hour}, func(t *testing.T, m *Manager) {
+		for _, client := range []string{"a", "b"} {
+			s, _ := connect(t, m, "r", client, ReadWrite)
+			receive(s, `{"type":"reconnect","protocolVersion":2,"lastTimestamp":50}`)
+			receive(s, `{"type":"patch","messageId":"`+client+`-resync-1","documentPatches":[{"`+client+`":{"_exists":true}}]}`)
+			pass(time.Second / 2)
+		}
+		if pass(time.Minute); storage.saved("r") != 101 {
+			t.Errorf("the storage has %d", storage.saved("r"))
+		}
+	})
+}
+
 func TestSavesAreSpread(t *testing.T) {
 	storage := &fakeStorage{}
 	managed(t, Config{Storage: storage, SaveInterval: 8 * time.Second}, func(t *testing.T, m *Manager) {

@@ -70,7 +70,7 @@ func beginsMarkup(part string, own []string, closed map[string]bool) bool {
 	case noAttributes.MatchString(rest):
 		// A lone tag that the sanitizer would remove is more likely a word, as in List<Object>.
 		return closed[name] || slices.Contains(formatting, name) || slices.Contains(own, name) || name == "wbr" ||
-			closed["table"] && slices.Contains(tableParts, name)
+			closed["table"] && slices.Contains(tableParts, name) || closed["dl"] && (name == "dt" || name == "dd")
 	}
 	first := firstAttribute.FindStringSubmatch(rest)
 	return first != nil && isStandard(name) && isStandard(first[1])

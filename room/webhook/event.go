@@ -57,7 +57,7 @@ type PayloadData struct {
 	Client      *string         `json:"clientId,omitempty" doc:"The session's client, or the last one that was refused."`
 	Subject     string          `json:"subject,omitempty" doc:"The subject of the session or of the last refused client, as in the history. Absent if it has none, or its token was refused."`
 	Permission  room.Permission `json:"permissions,omitempty" enum:"readonly,readwrite"`
-	Role        string          `json:"role,omitempty" doc:"The session's role. Absent if it has the default role."`
+	Role        string          `json:"role,omitempty" doc:"The session's role. Absent if none was named for the session."`
 	Metadata    json.RawMessage `json:"metadata,omitempty" doc:"What the authorizer granted the session, if anything."`
 	Cause       room.Cause      `json:"cause,omitempty" doc:"Why the session left: closed, kicked, refused, timeout, limit, drained or node_died."`
 	From        *int64          `json:"from,omitempty" doc:"The document's timestamp before the changes."`

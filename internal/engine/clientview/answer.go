@@ -25,7 +25,7 @@ func (v *View) ForgetRefused(w *patch.Write, patches []document.Parts) []documen
 	var lacking map[string]bool
 	for _, p := range refused {
 		unset := func(f protocol.Field) bool { return !patch.IsVersion(f) && d.Value(d.Live(p.Key), f.Name).IsZero() }
-		if !patch.IsSingleton(p.Key) && slices.ContainsFunc(p.Fields, unset) {
+		if !unset(patch.ExistsTrue) && slices.ContainsFunc(p.Fields, unset) {
 			lacking = patch.With(lacking, p.Key)
 		}
 	}
