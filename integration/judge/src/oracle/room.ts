@@ -244,8 +244,8 @@ export class RoomOracle {
       if (!known.has(id) && id !== idOf(boardKey) && kind === 'edit' && author !== backendClient) expected = author
       if (!known.has(id) && kind === 'resync') expected = held?.snapshot.authors?.[id]
       if (authors[id] === expected) continue
-      // A restored document names its authors.
-      if (!expected && (kind === 'restore' || kind === 'revert' || kind === 'create') && this.timeline.moments.some(({ snapshot }) => snapshot.authors?.[id] === authors[id])) continue
+      // A restored document names its authors. In a new room, they replace the deleted room's authors.
+      if ((kind === 'create' || (!expected && (kind === 'restore' || kind === 'revert'))) && this.timeline.moments.some(({ snapshot }) => snapshot.authors?.[id] === authors[id])) continue
       const failure = new Failure('authors', `${id} belongs to ${authors[id] ?? 'nobody'}, and was created by ${expected ?? 'nobody'}`)
       this.allowances.excuse('author', { resent: kind === 'resync' && !known.has(id), actual: authors[id] }, failure)
     }
