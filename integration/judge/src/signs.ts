@@ -43,10 +43,15 @@ export function cancelledDeletionLost({ page, key, field, expected }: ScreenFind
   return field === '_exists' && expected === true && page.cancelled.has(key) && page.log.some(({ type }) => type === 'resync')
 }
 
+/** Returns the moment at which a field was last written. */
+function lastWrite(moment: Moment, key: string, field: string): Moment {
+  const { parent, snapshot } = moment
+  return parent && parent.snapshot.timestamps?.[key]?.[field] === snapshot.timestamps?.[key]?.[field] ? lastWrite(parent, key, field) : moment
+}
+
 /** The field has its value from a page's edit. */
 export function writtenByPage(moment: Moment, key: string, field: string): boolean {
-  const { parent, snapshot, kind, author } = moment
-  if (parent && parent.snapshot.timestamps?.[key]?.[field] === snapshot.timestamps?.[key]?.[field]) return writtenByPage(parent, key, field)
+  const { kind, author } = lastWrite(moment, key, field)
   return kind === 'edit' && author !== 'server'
 }
 
@@ -98,9 +103,9 @@ export function suppliedUncorrectedEdit({ key, field, actual, returned, answer, 
 }
 
 /** The room has just taken such a refused offline edit from the page's storage, while the correction had already reset the page's screen. */
-export function suppliedUnshownEdit({ page, key, field, expected, timeline }: ScreenFinding): boolean {
-  const first = timeline.moments.find(({ view }) => equal(expected, valueIn(view, key, field)))
-  return equal(expected, page.returnedEarlierWith[key]?.[field]) && first?.kind === 'resync' && first.author === page.name
+export function suppliedUnshownEdit({ page, key, field, expected, room }: ScreenFinding): boolean {
+  const { kind, author } = lastWrite(room, key, field)
+  return equal(expected, page.returnedEarlierWith[key]?.[field]) && kind === 'resync' && author === page.name
 }
 
 /** The page has overwritten the lost value with an offline edit that was refused. */
@@ -112,7 +117,19 @@ export function hiddenByRefusedEdit({ key, field, actual, expected, unchanged, b
   return unchanged || (!before.view[key] && !equal(actual, refused[field]))
 }
 
-/** The same has happened to a page that saw more and has answered before, so this page's older value has won. */
+/** The page has cleared a lost lock offline, so the room has never learned of the lock, and has taken the page's edits. */
+export function hidLostLock({ key, field, actual, before, returned, answer }: RoomFinding): boolean {
+  if (returned?.pending[key]?.[field] === undefined || !equal(actual, answer?.[key]?.[field])) return false
+  return Object.entries(returned.pending).some(([layer, { locked }]) => locked === false && !before.view[layer] && returned.held?.view[layer]?.locked)
+}
+
+/** The page has supplied an earlier offline edit, for which it has ignored that field of a whole component. Its screen showed the default. */
+export function suppliedMaskingEdit({ key, field, actual, returned, answer }: RoomFinding): boolean {
+  const written = returned?.held?.snapshot.timestamps?.[key]
+  return Boolean(written && written[field] === written._exists && equal(actual, answer?.[key]?.[field]) && equal(actual, returned.page.returnedEarlierWith[key]?.[field]))
+}
+
+/** A refused edit has hidden the lost value on a page that saw more and has answered before, so this page's older value has won. */
 export function hiddenInEarlierAnswer({ key, field, actual, returned, timeline }: RoomFinding): boolean {
   const own = returned?.held
   if (!own || !equal(actual, valueIn(own.view, key, field))) return false

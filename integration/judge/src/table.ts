@@ -63,7 +63,7 @@ export const table = {
   },
   'singleton-undone': { limit: 'a page undoes its first edit of a singleton while it is offline' },
   tug: { limit: 'two people change one field within a fifth of a second', screen: signs.crossedInBuffer },
-  'offline-edit-masks': { limit: 'someone changes a field just as a page returns that changed it offline', screen: signs.maskedByOfflineEdit },
+  'offline-edit-masks': { limit: 'someone changes a field just as a page returns that changed it offline', screen: signs.maskedByOfflineEdit, room: signs.suppliedMaskingEdit },
   'deltas-cross': { limit: 'a page changes a buffer before it has the change that someone else has made', screen: signs.deltaMetOtherList },
   'frames-cross': { limit: 'two pages, or a page and a backend, put two frames into each other within one round trip', cycle: signs.linksCrossed },
   'correction-cut-off': {
@@ -85,7 +85,7 @@ export const table = {
   },
   'refused-edit-hides-loss': {
     limit: 'a page has overwritten a lost value with an offline edit that is refused',
-    room: (finding) => signs.hiddenByRefusedEdit(finding) || signs.hiddenInEarlierAnswer(finding),
+    room: (finding) => signs.hiddenByRefusedEdit(finding) || signs.hiddenInEarlierAnswer(finding) || signs.hidLostLock(finding),
   },
   'cycle-on-return': {
     limit: "a page returns with a parent that is lost or refused, and that forms a cycle with the room's links",

@@ -21,8 +21,10 @@ import (
 // danglingMark begins the JSON of a marked link.
 const danglingMark = `"weft:deleted:`
 
-// unmarkDangling takes the marks off the links that a client sends back.
-func (r *Room) unmarkDangling(l *protocol.List) {
+// unmarkDangling takes the marks off the links that a client sends back, as by an undo. The client is sent those
+// links again, because their entities may have come back.
+func (r *Room) unmarkDangling(w *patch.Write) {
+	l := &w.Document
 	if r.Rules == nil || !r.Exact || !bytes.Contains(l.Raw, []byte(danglingMark)) {
 		return
 	}
@@ -30,6 +32,7 @@ func (r *Room) unmarkDangling(l *protocol.List) {
 		for _, link := range r.Rules.Follows {
 			if f := patch.FieldIn(p.Fields, link.Quoted); f != nil && link.In(p.Key) && bytes.HasPrefix(f.Value, []byte(danglingMark)) {
 				f.Value = append([]byte{'"'}, f.Value[len(danglingMark):]...)
+				w.CorrectFields = patch.AppendUpdate(w.CorrectFields, p.Key, []protocol.Field{{Name: link.Quoted}})
 			}
 		}
 	}

@@ -134,7 +134,12 @@ func (v *View) findConcurrent(w *patch.Write) {
 func (v *View) findUnchanged(w *patch.Write) {
 	f, d := &v.inFlight, v.room.doc
 	for _, p := range patch.Entries(&w.Document) {
-		if f.sent == nil || f.sent[patch.Hash(p.Key, nil)] <= f.flushedAt || p.Exists != protocol.Updates {
+		onItsWay := f.sent != nil && f.sent[patch.Hash(p.Key, nil)] > f.flushedAt
+		if !onItsWay && v.room.Exact && d.Timestamp() > f.flushedUpto {
+			c := d.Live(p.Key)
+			onItsWay = c != nil && c.CreatedAfter(float64(f.flushedUpto))
+		}
+		if !onItsWay || p.Exists != protocol.Updates {
 			continue
 		}
 		differs := func(field protocol.Field) bool { return !d.Value(d.Live(p.Key), field.Name).EqualInJS(field.Value) }

@@ -67,7 +67,7 @@ func (v *View) Receive(w *patch.Write) (released protocol.ComponentPatches) {
 	if v == nil {
 		return nil
 	}
-	if v.room.unmarkDangling(&w.Document); w.Kind == protocol.Reconnect {
+	if v.room.unmarkDangling(w); w.Kind == protocol.Reconnect {
 		v.pending.noteOffline(&protocol.List{Patches: slices.Concat(w.Document.Patches, w.Correct.Patches)})
 	}
 	if v.selection == nil && !w.ReadOnly {

@@ -47,6 +47,7 @@ type Merge struct {
 	exact      bool     // see [Sender.Exact]
 	again      []uint32 // see rewritten.go
 	same       []uint32 // the fields in which this answer agrees with the room
+	confirms   bool     // no earlier answer covers some of those fields, as when that answer was refused
 	mismatches []mismatch
 }
 
@@ -128,9 +129,11 @@ func (m *Merge) roomWinsAny(c *document.Component, key []byte) bool {
 }
 
 // noteEqual notes that the answer has the room's value for a field. A refused edit says nothing about the lost state.
-func (m *Merge) noteEqual(key, field []byte) {
+func (m *Merge) noteEqual(key, field []byte, timestamp int64) {
 	if len(m.same) <= maxSame && !(m.exact && m.own[patch.Hash(key, field)]) {
-		m.same = append(m.same, uint32(patch.Hash(key, field)))
+		hash := uint32(patch.Hash(key, field))
+		_, known := m.confirmed[hash]
+		m.same, m.confirms = append(m.same, hash), m.confirms || m.exact && !known && !m.roomWins(key, field, timestamp)
 	}
 }
 
@@ -168,7 +171,7 @@ func (m *Merge) add(p *protocol.ComponentPatch) {
 			m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
 		}
 	case p.Exists == protocol.Deletes && c != nil && !alive:
-		m.noteEqual(p.Key, patch.ExistsTrue.Name)
+		m.noteEqual(p.Key, patch.ExistsTrue.Name, m.doc.WrittenAt(c, patch.ExistsTrue.Name))
 	case p.Exists != protocol.Updates && m.own[patch.Hash(p.Key, nil)]:
 		m.Edits = append(m.Edits, *p)
 	case m.mayReplace(c, p.Key) && (p.Exists != protocol.Updates || singleton):
@@ -218,7 +221,7 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 		}
 		switch {
 		case patch.IsExists(field) || m.doc.Value(c, field.Name).EqualInJS(field.Value):
-			if m.noteEqual(p.Key, field.Name); !patch.IsExists(field) && !m.roomWins(p.Key, field.Name, at) {
+			if m.noteEqual(p.Key, field.Name, at); !patch.IsExists(field) && !m.roomWins(p.Key, field.Name, at) {
 				equal = append(equal, field)
 			}
 		case m.own[patch.Hash(p.Key, field.Name)]:
@@ -271,7 +274,7 @@ func (m *Merge) Record(wrote bool) {
 	}
 	if wrote {
 		fill.At = m.doc.Timestamp()
-	} else if m.superseded || m.outranked && m.again == nil {
+	} else if m.superseded || m.outranked && m.again == nil && (!m.confirms || fill.All) {
 		return
 	}
 	r.Fills = append(slices.Clone(r.Fills[max(0, len(r.Fills)+1-maxFills):]), fill)
