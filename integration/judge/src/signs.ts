@@ -110,7 +110,7 @@ export function suppliedUnshownEdit({ page, key, field, expected, room }: Screen
 
 /** The page has overwritten the lost value with an offline edit that was refused. */
 export function hiddenByRefusedEdit({ key, field, actual, expected, unchanged, before, after, returned, answer, mode }: RoomFinding): boolean {
-  const forbidden = mode.roles && returned?.pending[key]?.[field] !== undefined && (returned.refused[key] || !equal(expected, answer?.[key]?.[field]))
+  const forbidden = mode.roles && returned?.pending[key]?.[field] !== undefined && (returned.refused[key] || field in (returned.refusedInAnswer?.[key] ?? {}) || !equal(expected, answer?.[key]?.[field]))
   if (forbidden && !before.view[key] && after.state[key]?._exists && !(field in after.state[key])) return true
   const refused = returned?.refused[key]
   if (!refused || !(field in refused || '_exists' in refused || (key === boardKey && field === '_exists'))) return false

@@ -27,6 +27,8 @@ export interface Return {
   pending: Patch
   /** Those that its role or the rules have refused. */
   refused: Patch
+  /** Those that were refused once the room had their lost components again. */
+  refusedInAnswer?: Patch
 }
 
 /** A field of the document that is not as the edits give it. */
@@ -138,7 +140,8 @@ export class RoomOracle {
       const whole = data._exists === false || (data._exists && !filled[key])
       return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || (name !== '_exists' && !equal(value, this.now.view[key]?.[name]))))
     })
-    this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), state), after)
+    const taken = this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), state), after)
+    returned.refusedInAnswer = mapValues(repeated, (data, key) => filtered(data, (_, name) => !(name in (taken[key] ?? {}))))
     this.taken.push(answer)
     this.#judge(after, { kind: 'resync', author: page.name, held, role: page.role, refused: returned.refused }, page.route.node, { returned, answer })
   }
