@@ -133,7 +133,9 @@ export class RoomOracle {
     const deleted = (key: string) => Math.max(0, ...supplied.map((earlier) => componentOf(earlier.copy, key)).filter((c) => !c.values).map(lastEdit))
     const dropped = mapValues(filtered(answer, ({ _exists }, key) => _exists === false && !(key in pending)), (_, key) => ({ edits: { _exists: Math.max(copy.replaced, deleted(key)) } }))
     this.model.fillIn({ ...copy, components: filtered({ ...dropped, ...filtered(components, (c) => lastEdit(c!) > 0) }, (_, key) => !refused(key)) })
-    const filled = this.model.view
+    // The answer may have replaced a wrong value, such as a link to a lock; see #excuse.
+    const settled = (key: string, name: string, value: unknown) => (this.#wrongValues.has(json([key, name, value])) && !(name in (pending[key] ?? {})) ? after.state[key]?.[name] : value)
+    const filled = mapValues(this.model.view, (fields, key) => mapValues(fields, (value, name) => settled(key, name, value)))
     const state = { ...mapValues(this.now.snapshot.state, () => ({ _exists: false })), ...filled }
     const repeated = mapValues(pending, (data, key) => {
       if (key === boardKey && this.now.view[key] && !this.now.snapshot.state[key]._exists) return {} // an update has created it, and so was taken
