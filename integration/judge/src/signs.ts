@@ -93,6 +93,12 @@ export function lostAField(moment: Moment, key: string): boolean {
   return parent !== undefined && (Object.keys(parent.snapshot.state[key] ?? {}).some((field) => lacks(moment, key, field)) || lostAField(parent, key))
 }
 
+/** A page that saw the field's removal has answered before, and the room has kept the field all the same. */
+export function removedInEarlierAnswer({ key, field, before, returned, timeline }: RoomFinding): boolean {
+  const own = returned?.held
+  return own !== undefined && field in (before.snapshot.state[key] ?? {}) && timeline.moments.some(({ lost, held }) => !lost && held && held.index > own.index && lacks(held, key, field))
+}
+
 export const leftUnjudged = ({ unjudged }: Page, key: string, field: string): boolean => unjudged.some((patch) => key in patch && (field in patch[key] || '_exists' in patch[key]))
 
 /** The room has taken a value from the page's answer, and the page's previous connection had ended before that value could be corrected. */

@@ -98,6 +98,9 @@ export const table = {
   'removed-field-stays': {
     limit: 'a restore takes a field from a component, and the room then loses changes',
     screen: signs.resentRemovedField,
-    room: ({ key, field, unchanged, before, returned }) => signs.lacks(returned?.held, key, field) || (returned && unchanged && signs.lostAField(before, key)),
+    room: (finding) => {
+      const { key, field, unchanged, before, returned } = finding
+      return signs.lacks(returned?.held, key, field) || (returned && unchanged && signs.lostAField(before, key)) || signs.removedInEarlierAnswer(finding)
+    },
   },
 } satisfies Record<string, Allowance>
