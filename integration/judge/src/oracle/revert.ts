@@ -110,6 +110,9 @@ export class Revert {
         let allowed = effects ? outcomes(effects, field, this.moments[0]) : [had]
         if (key === boardKey && this.moments.some(({ view, snapshot }) => !view[key] || !(field in snapshot.state[key]))) allowed = field === '_exists' ? [had] : this.moments.map(({ view }) => view[key]?.[field])
         if (field === '_exists' && had && effects && adopted(effects) && !effects.some(undoesWork)) allowed = [true]
+        // A restore of another version writes every field, even a field that has the restored value already.
+        const last = effects?.findLast(({ selected, reshaped }) => !selected && (reshaped.includes(field) || reshaped.includes('_version')))
+        if (last?.moment.kind === 'restore' && last.before && last.after && field !== '_exists') allowed = [...allowed, last.after[field]]
         // A link that would come back to an entity whose creation was reverted becomes null.
         if (isLink(field) && allowed.some((id) => this.#goneByRevert(id, after))) allowed = [...allowed, null]
         if (!allowed.some((value) => equal(value, actual))) yield { key, field, actual, expected: allowed[0] }
