@@ -232,12 +232,12 @@ export class RoomOracle {
     return imported >= 0 && !since.slice(imported).some((moment) => !moment.lost && moment.role === 'teacher' && moment.held === held)
   }
 
-  /** Reports whether a field is as it would be if the page had supplied a view by an ordinary edit. */
+  /** Reports whether a field is as it would be if the page had supplied a view by an ordinary edit, except that links to refused entities stay. */
   #isAsPermitted(page: Page, { key, field, actual }: Difference, supplied: View): boolean {
     const patch: Patch = {}
     for (const { key, field, actual } of differences(supplied, this.now.view)) patch[key] = { ...patch[key], ...(field === '_exists' && supplied[key]), [field]: actual }
     const permitted = this.permitted(page, patch)[key] ?? {}
-    return equal(actual, field in permitted ? permitted[field] : valueIn(this.now.view, key, field))
+    return equal(actual, field in permitted ? patch[key][field] : valueIn(this.now.view, key, field))
   }
 
   /** An entity belongs to the subject that first created it, for good. */
