@@ -50,10 +50,10 @@ func (u *Planner) resultOf(c *component, field string) result {
 	if creation = creation.origin(); creation.first > r.origin.first {
 		r.origin = creation
 	}
-	if !c.existence.isSet() && (undone == nil || deletion.first < undone.first) {
-		r.undone = deletion
-	} else if c.existence.isSet() && rest.equals(top) {
+	if c.existence.isSet() && rest.equals(top) {
 		r.undone = nil
+	} else if deletion != nil && (undone == nil || deletion.first < undone.first) {
+		r.undone = deletion
 	}
 	return r
 }
