@@ -32,7 +32,7 @@ NPM_LIBRARY := $(NPM_SOURCE)/dist/index.js
 INSTALL    := $(CURDIR)/integration/install.sh
 GO_MODULES  = $(dir $(shell git ls-files go.mod '*/go.mod' 2>/dev/null))
 GO_FILES    = $(wildcard $(shell git ls-files -co --exclude-standard '*.go' '*.lua' '*/reference.md' go.mod go.sum 2>/dev/null))
-WEB_FILES   = $(shell git ls-files '$(PLAYGROUND)' '$(ADMIN_PAGE)/src' 2>/dev/null | grep -v /dist/)
+WEB_FILES   = $(shell git ls-files '$(PLAYGROUND)' '$(ADMIN_PAGE)/src' '$(NPM_SOURCE)/src/browser' 2>/dev/null | grep -v /dist/)
 
 # The checkout's version (v1.2.3), commit and commit time. Builds report them, and builds of the same commit
 # are byte-identical.
@@ -97,7 +97,7 @@ $(OUT)/windows-%/weft.exe: $(BINARY_NEEDS)
 	GOOS=windows GOARCH=$* $(GO_BUILD) -o $@ ./cmd/weft
 
 # The library's API is generated from the program's OpenAPI description.
-$(NPM_LIBRARY): $(BIN) $(NPM_SOURCE)/node_modules/.package-lock.json $(filter-out %/generated.ts,$(wildcard $(NPM_SOURCE)/src/* $(NPM_SOURCE)/scripts/*))
+$(NPM_LIBRARY): $(BIN) $(NPM_SOURCE)/node_modules/.package-lock.json $(filter-out %/generated.ts,$(wildcard $(NPM_SOURCE)/src/* $(NPM_SOURCE)/src/browser/* $(NPM_SOURCE)/scripts/*))
 	cd $(NPM_SOURCE) && rm -rf dist && WEFT_BIN='$(abspath $(BIN))' npm run --silent build && chmod +x dist/cli.js
 
 npm_pack = npm --prefix $(NPM_SOURCE) run --silent tarballs $1 '$(VERSION)' '$(abspath $(DIST))'

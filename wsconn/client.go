@@ -151,6 +151,10 @@ func (c *client) receive(text []byte) {
 	if c.tracing() {
 		c.trace("a client has sent a message", session, "bytes", len(text))
 	}
+	if c.target.module && string(text) == modulePing {
+		c.greeting.Send(modulePong())
+		return
+	}
 	c.greeting.said(text)
 	session.Receive(text)
 }

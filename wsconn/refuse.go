@@ -145,11 +145,15 @@ func refusalForCloser(why protocol.Close, err error) *refusal {
 	return no
 }
 
-// refuse answers a request that is not upgraded.
-func (s *Server) refuse(w http.ResponseWriter, no *refusal, t admission) {
+func (s *Server) noteRefusal(no *refusal, t admission) {
 	s.metrics.refusals[no.reason].Inc()
 	s.entrance.refusals.note(no, t)
 	s.refused.note(no, t)
+}
+
+// refuse answers a request that is not upgraded.
+func (s *Server) refuse(w http.ResponseWriter, no *refusal, t admission) {
+	s.noteRefusal(no, t)
 	row := refusalTable[no.reason]
 	h := w.Header()
 	body := no.text + "\n"

@@ -143,14 +143,18 @@ func (s *Server) connect(w http.ResponseWriter, r *http.Request, t admission, fr
 			s.metrics.joins.Observe(time.Since(came).Seconds())
 		}
 	}
-	if no != nil || err != nil {
-		c.abandon()
-		s.arrived()
+	if no == nil && err == nil {
+		return
 	}
-	if no != nil {
-		if grant := granted.Load(); grant != nil {
-			t.subject = engine.AuthorOf(*grant)
-		}
+	c.abandon()
+	if grant := granted.Load(); grant != nil {
+		t.subject = engine.AuthorOf(*grant)
+	}
+	if no != nil && t.module && refusalTable[no.reason].retry == 0 {
+		s.refuseModule(w, r, no, t) // it counts as a connection meanwhile
+		no = nil
+	}
+	if s.arrived(); no != nil {
 		s.refuse(w, no, t)
 	}
 }
@@ -242,14 +246,7 @@ func (s *Server) upgrade(w http.ResponseWriter, r *http.Request, c *conn) error 
 		_ = nc.Close()
 		return ErrConnectionClosed
 	}
-	// The request is already validated. Pass a normalized copy, because the library reads only a
-	// header's first line.
-	plain := &http.Request{
-		Method: r.Method, ProtoMajor: r.ProtoMajor, ProtoMinor: r.ProtoMinor, Host: r.Host,
-		Header: http.Header{"Upgrade": {"websocket"}, "Connection": {"Upgrade"}, "Sec-Websocket-Version": {"13"}},
-	}
-	plain.Header.Set("Sec-WebSocket-Key", r.Header.Get("Sec-WebSocket-Key"))
-	if _, _, _, err := upgrader.Upgrade(plain, hijacked{w, nc, rw}); err != nil {
+	if _, _, _, err := upgrader.Upgrade(plainHandshake(r), hijacked{w, nc, rw}); err != nil {
 		_ = nc.Close() // to the reader, this looks like a client disconnect
 	}
 	early, _ := rw.Reader.Peek(rw.Reader.Buffered())
@@ -257,6 +254,16 @@ func (s *Server) upgrade(w http.ResponseWriter, r *http.Request, c *conn) error 
 	s.tasks.Go(c.read)
 	c.open()
 	return nil
+}
+
+// plainHandshake returns a normalized copy of a validated request, because the library reads only a header's first line.
+func plainHandshake(r *http.Request) *http.Request {
+	plain := &http.Request{
+		Method: r.Method, ProtoMajor: r.ProtoMajor, ProtoMinor: r.ProtoMinor, Host: r.Host,
+		Header: http.Header{"Upgrade": {"websocket"}, "Connection": {"Upgrade"}, "Sec-Websocket-Version": {"13"}},
+	}
+	plain.Header.Set("Sec-WebSocket-Key", r.Header.Get("Sec-WebSocket-Key"))
+	return plain
 }
 
 // hijacked is a ResponseWriter whose connection is already hijacked.

@@ -130,6 +130,7 @@ type Intake struct {
 	// The session's reader owns these.
 	reminder   reminder
 	identified identified
+	module     bool // the client has announced the browser module
 }
 
 // Receive parses and handles one message from a session. It does not retain text. If the message is
@@ -145,6 +146,7 @@ func (in *Inbound) Receive(s InboundSession, x *Intake, text []byte) (taken []by
 	}
 	m, err := in.parse(s, parser, text)
 	if err == nil && m.Kind != protocol.AuthRefresh && m.Kind != protocol.Ignored {
+		x.module = x.module || m.Module
 		text, m, err = in.vet(s, parser, text, m)
 		if set := rules.Current(in.config.Rules); err == nil && set != nil {
 			text, m, err = in.obey(s, x, set, parser, text, m)

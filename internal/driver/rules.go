@@ -19,6 +19,9 @@ import (
 func (in *Inbound) obey(s InboundSession, x *Intake, set *rules.Set, parser *protocol.Parser, text []byte, m *protocol.Message) ([]byte, *protocol.Message, error) {
 	document, presence := in.inspect(s, set, m, len(text))
 	if document != nil && !set.Report {
+		if x.module {
+			m.Refused = rules.EncodeRefusals(document)
+		}
 		m.Correct.Patches = append(m.Correct.Patches, set.LeaveOut(&m.Document, document)...)
 	}
 	if presence != nil && !set.Report {

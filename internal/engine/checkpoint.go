@@ -42,6 +42,9 @@ type LaterState struct {
 	Role string `json:"role,omitempty"`
 	// Measure is the grant to the session's subject, as the room last applied it.
 	Measure *meta.Measure `json:"measure,omitempty"`
+	// Module means that the client is the browser module, and Halted that the room takes no more of its edits.
+	Module bool `json:"module,omitempty"`
+	Halted bool `json:"halted,omitempty"`
 	// Holds is set once the room tracks the session's selection.
 	Holds *clientview.Holds `json:"holds,omitempty"`
 	// Resync is set while the session has yet to answer a resync.
@@ -97,6 +100,7 @@ func (x *session) checkpoint(presence []byte) SessionState {
 			Holds: view.Selection, Whole: view.Pending, WholeAll: view.PendingAll, Seen: view.FlushedUpto, Heard: view.FlushedAt,
 		},
 	}
+	stored.Later.Module, stored.Later.Halted = x.module, x.halted || x.module && x.cause != ""
 	if x.presenceKeys != nil {
 		stored.Keys = append([]string{}, patch.SortedKeys(x.presenceKeys)...)
 	}
@@ -114,6 +118,9 @@ func RestoreState(snapshot *document.Snapshot, sessions []SessionState, limits L
 		x := s.addSession(stored.ID, stored.Client, stored.Grant)
 		x.subject, x.excessBytes, x.suppressed = later.Subject, stored.ExcessBytes, stored.Suppressed
 		x.setMeasure(later.Measure)
+		if x.halted = later.Halted; later.Module {
+			x.becomeModule()
+		}
 		x.resync, x.erasure = (*resync.Pending)(later.Resync), erasureFilter{predates: later.Predates, toDrop: later.Void}
 		x.view.Restore(clientview.Checkpoint{
 			Selection: later.Holds, Pending: later.Whole, PendingAll: later.WholeAll, Stale: stored.Stale, FlushedUpto: later.Seen, FlushedAt: later.Heard,

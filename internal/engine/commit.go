@@ -27,7 +27,7 @@ func (w *write) commit() bool {
 		s.views.AfterCommit(&w.Write, w.commitForServer())
 	}
 	w.doubtHolds()
-	if w.refusal != nil && w.session != nil {
+	if w.refusal != nil && w.session != nil && !w.survivesRefusal() {
 		w.session.close(*w.refusal)
 	}
 	return w.refusal == nil

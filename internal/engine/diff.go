@@ -85,7 +85,7 @@ func (d *Diff) Same(other *Diff) bool {
 	case d.whole:
 		return d.snapshot == other.snapshot
 	default:
-		return d.snapshot.Timestamp() == other.snapshot.Timestamp() && a.Since == b.Since && a.Expired == b.Expired && a.links == b.links &&
+		return d.snapshot.Timestamp() == other.snapshot.Timestamp() && a.Since == b.Since && a.Expired == b.Expired && a.links == b.links && a.Whole == b.Whole &&
 			bytes.Equal(a.presence, b.presence)
 	}
 }

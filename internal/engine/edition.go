@@ -27,6 +27,7 @@ const (
 	withStrictRoles   edition = 4 // a lock covers its own entity, and following a shape gives only the right to move an arrow
 	withRightfulHolds edition = 4 // a session has presence only on entities that it may change
 	withNarrowReverts edition = 4 // a revert hides no lost edit of another field, and records several authors
+	withModule        edition = 4 // the browser module is recognized, and none of its edits is applied twice
 	withSubjects      edition = 4 // bans and grants of subjects, and observers learn who has made a change
 )
 

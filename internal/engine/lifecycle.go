@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/resync"
 	"github.com/weftsync/weft/room/protocol"
 )
@@ -31,6 +32,7 @@ func (c *call) create() {
 			record.Superseded = min(c.now, d.Record().Superseded)
 			if c.limits.has(withRankedAnswers) {
 				record.Fills = resync.ImportedFills(d.Record().Fills)
+				record.Receipts = meta.ImportedReceipts(d.Record().Receipts)
 			}
 			d.AddGap(c.now)
 		}

@@ -20,6 +20,10 @@ func (x *session) receive(m *protocol.Message) {
 		return
 	}
 	x.silent = false
+	if m.Kind == protocol.Reconnect && m.Module && x.room.limits.has(withModule) {
+		x.becomeModule()
+		x.greet()
+	}
 	w := &x.room.write
 	w.init(x, m)
 	foreign, released := x.room.presence.foreign(x.client, &m.Presence), x.view.Receive(&w.Write)
@@ -28,6 +32,8 @@ func (x *session) receive(m *protocol.Message) {
 		x.receiveReconnect(w)
 	case x.resync != nil && !w.ReadOnly && patch.AnswersResync(m) && len(m.Document.Patches) == 1 && x.room.limits.has(withResyncMerge):
 		x.receiveAnswer(w)
+	case x.isModule() && len(m.Document.Patches)+len(m.Correct.Patches) > 0:
+		x.receiveFromModule(w)
 	case m.HasPatches() || len(m.Correct.Patches) > 0:
 		x.receivePatch(w)
 	}
@@ -65,7 +71,9 @@ func (x *session) receiveReconnect(w *write) {
 	claim := resync.Claim{Timestamp: w.LastTimestamp, Writer: !w.ReadOnly, Restricted: w.role != nil, Strict: s.limits.has(withStrictTrust)}
 	agreed, lost := resync.Reconnect(s.doc, claim, s.now)
 	ahead := !w.ReadOnly && w.LastTimestamp > float64(before)
-	x.erasure.reconnected(s.doc, w.LastTimestamp)
+	if !x.isModule() || w.LastTimestamp > 0 { // the module keeps its undo history when it fetches the document anew
+		x.erasure.reconnected(s.doc, w.LastTimestamp)
+	}
 	if !w.ReadOnly && s.limits.has(withResyncMerge) {
 		if x.resync = nil; lost || ahead {
 			x.resync = &resync.Pending{Saw: int64(min(w.LastTimestamp, float64(s.doc.Next())))}
@@ -95,7 +103,7 @@ func (x *session) receiveReconnect(w *write) {
 
 // answerReconnect sends a client the changes that it has missed, its corrections, and the end of the reconnect.
 func (x *session) answerReconnect(w *write, agreed float64) {
-	s, c := x.room, catchUp{Missed: document.Missed{Since: w.Since}}
+	s, c := x.room, catchUp{Missed: document.Missed{Since: w.Since, Whole: x.isModule()}}
 	if !(w.LastTimestamp > 0) { // a new client has nothing to delete; the timestamp may be NaN
 		c.Expired = s.doc.ExpiredUpTo(s.now, s.limits.TombstoneTTL)
 	}

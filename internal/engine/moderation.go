@@ -136,6 +136,7 @@ func (s *State) bind(x *session) {
 	before := x.grant.rights
 	if x.setMeasure(m.binding[meta.Slot{Subject: x.subject}]); x.grant.rights != before {
 		m.regranted = append(m.regranted, x.id)
+		x.greet()
 	}
 }
 

@@ -114,7 +114,7 @@ func NewCreate(s *document.Snapshot) (*Request, error) {
 	}
 	var err error
 	record := document.RecordOf(s)
-	r.Text, err = document.WithRecord(s, meta.Record{Superseded: record.Superseded, Fills: record.Fills}).MarshalJSON() // the rest of the record is not about the document
+	r.Text, err = document.WithRecord(s, meta.Record{Superseded: record.Superseded, Fills: record.Fills, Receipts: record.Receipts}).MarshalJSON() // the rest of the record is not about the document
 	return r, err
 }
 

@@ -111,6 +111,7 @@ func (s *State) regrant(x *session, g *Grant) {
 	}
 	x.setMeasure(x.measure) // first, so that [Regranted] lists only the effect of another measure
 	s.bind(x)
+	x.greet()
 	if g.Metadata != nil {
 		if x.grant.Metadata = g.Metadata; len(g.Metadata) == 0 {
 			x.grant.Metadata = nil

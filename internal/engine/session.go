@@ -29,6 +29,8 @@ type session struct {
 	view         *clientview.View // nil if the session needs no workarounds
 	resync       *resync.Pending  // nil unless the session has yet to answer a resync
 	erasure      erasureFilter
+	module       bool // the client has announced the browser module
+	halted       bool // an earlier owner has closed that module's session
 
 	diffs       int   // the number of catch-up diffs so far; see maxInlineDiffs
 	silent      bool  // the client has sent no message yet

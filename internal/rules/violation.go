@@ -91,6 +91,22 @@ func (l *List) Add(found []Violation, more int) {
 	l.Items, l.More = append(l.Items, found[:n]...), l.More+more+len(found)-n
 }
 
+// MostRefusals is how many violations the ack of an edit names.
+const MostRefusals = 100
+
+// EncodeRefusals returns violations as an ack lists them, or nil if there are none.
+func EncodeRefusals(found []Violation) []byte {
+	if len(found) == 0 {
+		return nil
+	}
+	found = slices.Clone(found[:min(len(found), MostRefusals)])
+	for i := range found {
+		found[i].Example = nil
+	}
+	text, _ := json.Marshal(found) // strings cannot fail
+	return text
+}
+
 // ErrBroken is wrapped by every [*Error].
 var ErrBroken = errors.New("the change breaks the rules")
 

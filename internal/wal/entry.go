@@ -19,10 +19,11 @@ type entry struct {
 	keyed   int64
 	state   []byte // the whole document, if the changes cannot be replayed
 	changes []document.Change
+	receipt meta.Receipt // of the last change, without its timestamp; its number is 0 if there is none
 }
 
 func (e *entry) appendTo(b []byte) []byte {
-	b = varint.AppendText(varint.AppendText(varint.Append(b, e.before, e.after, e.keyed), e.extras), e.state)
+	b = varint.AppendText(varint.AppendText(varint.Append(b, e.before, e.after, e.keyed, e.receipt.Tab, e.receipt.Number), e.extras), e.state)
 	for i := range e.changes {
 		c := &e.changes[i]
 		b = varint.AppendText(varint.Append(b, c.Before-e.before, c.Timestamp-c.Before, c.Time), c.Kind)
@@ -34,7 +35,8 @@ func (e *entry) appendTo(b []byte) []byte {
 
 func parseEntry(body []byte) (e entry, err error) {
 	r := varint.Reader{Rest: body}
-	e.before, e.after, e.keyed, e.extras, e.state = r.Number(), r.Number(), r.Number(), r.Text(), r.Text()
+	e.before, e.after, e.keyed = r.Number(), r.Number(), r.Number()
+	e.receipt.Tab, e.receipt.Number, e.extras, e.state = r.Number(), r.Number(), r.Text(), r.Text()
 	for len(r.Rest) > 0 {
 		c := document.Change{Before: e.before + r.Number()}
 		c.Timestamp, c.Time, c.Kind = c.Before+r.Number(), r.Number(), document.ChangeKind(r.Text())
@@ -71,6 +73,9 @@ func (e *entry) apply(d *document.Document) (*document.Document, error) {
 		if err := d.Replay(&e.changes[i]); err != nil {
 			return nil, err
 		}
+	}
+	if e.receipt.Number > 0 {
+		d.AddReceipt(e.receipt)
 	}
 	if e.extras == nil {
 		return d, nil

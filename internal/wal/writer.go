@@ -90,7 +90,7 @@ func (w *Writer) Append(d *document.Document, changes []document.Change) {
 	if w == nil {
 		return
 	}
-	e := entry{before: w.timestamp, after: d.Timestamp(), changes: changes}
+	e := entry{before: w.timestamp, after: d.Timestamp(), changes: changes, receipt: d.LastReceipt()}
 	whole := len(changes) == 0 && e.before != e.after || slices.ContainsFunc(changes, func(c document.Change) bool { return c.Patches == nil })
 	if version := d.ExtrasVersion(); whole || w.extras == nil || version != *w.extras {
 		w.addSnapshot(&e, d, whole)

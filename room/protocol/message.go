@@ -32,6 +32,10 @@ type Message struct {
 	Correct List
 	// CorrectAll asks for the whole document after a patch, because Correct would be too long.
 	CorrectAll bool
+	// Module means that a reconnect comes from the browser module.
+	Module bool
+	// Refused says why something was removed from a message of that module, as JSON. Like Correct, only Weft adds it.
+	Refused []byte
 }
 
 // HasPatches reports whether the message changes anything.

@@ -56,7 +56,7 @@ func (p *Parser) Parse(data []byte) (*Message, error) {
 	m.Document.reset()
 	m.Presence.reset()
 	m.Correct.reset()
-	m.CorrectAll = false
+	m.CorrectAll, m.Module, m.Refused = false, false, nil
 	p.violation = nil
 	p.member, p.key = "", nil
 
@@ -104,6 +104,8 @@ var members = map[string]*memberOf{
 	`"ephemeralPatches"`: {"ephemeralPatches", (*Parser).readPresence, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"weft:tell"`:        {"weft:tell", (*Parser).readCorrect, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
 	`"weft:tellAll"`:     {"weft:tellAll", (*Parser).readCorrectAll, [...]bool{Patch: true, Reconnect: true, AuthRefresh: false}},
+	`"weft:refused"`:     {"weft:refused", (*Parser).readRefused, [...]bool{Patch: true, AuthRefresh: false}},
+	`"weft"`:             {"weft", (*Parser).readModule, [...]bool{Reconnect: true, AuthRefresh: false}},
 	`"lastTimestamp"`:    {"lastTimestamp", (*Parser).readLastTimestamp, [...]bool{Reconnect: true, AuthRefresh: false}},
 	`"protocolVersion"`:  {versionMember, (*Parser).readProtocolVersion, [...]bool{Reconnect: true, AuthRefresh: false}},
 	`"token"`:            {"token", (*Parser).readToken, [...]bool{AuthRefresh: true}},
@@ -274,6 +276,17 @@ func (p *Parser) readID(m *Message) (err error) {
 		return p.skipWrong("", "must be a string")
 	}
 	m.ID, err = p.value()
+	return err
+}
+
+func (p *Parser) readModule(m *Message) error {
+	raw, err := p.value()
+	m.Module = string(raw) == "1"
+	return err
+}
+
+func (p *Parser) readRefused(m *Message) (err error) {
+	m.Refused, err = p.value()
 	return err
 }
 

@@ -18,5 +18,5 @@
 // The package reads the document and returns patches to send. It changes no document and sends nothing itself.
 // Its interface is in two files: room.go has [Room], which the engine tells about each event and each commit, and
 // view.go has [View], which belongs to one session. A session without a View gets no workaround: every method of
-// View accepts nil, and then adds nothing. So far the engine gives every session a View.
+// View accepts nil, and then adds nothing. The sessions of the browser module have no View.
 package clientview

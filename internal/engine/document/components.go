@@ -72,6 +72,18 @@ type Missed struct {
 	Since     float64
 	Expired   int64           // tombstones up to this timestamp are left out
 	AsUpdates map[string]bool // the components with these keys are sent without _exists
+	Whole     bool            // a component that is sent with _exists has all of its fields
+}
+
+func (m *Missed) sinceFor(c *Component) float64 {
+	if m.Whole && m.Since > 0 && c.kind == live {
+		for f := range c.Fields() {
+			if f.Name == patch.ExistsName && float64(f.Timestamp) > m.Since {
+				return 0
+			}
+		}
+	}
+	return m.Since
 }
 
 // AppendDiff appends a patch with the changes that a client has missed, and reports whether it has any entry.
@@ -80,7 +92,7 @@ func (cs Components) AppendDiff(b []byte, m Missed) (_ []byte, some bool) {
 	for c := range cs.OnPagesAfter(m.Since) {
 		if !c.deletedBy(m.Expired) {
 			var added bool
-			b, added = c.appendDiff(b, m.Since, !some, c.kind == live && m.AsUpdates[c.Key])
+			b, added = c.appendDiff(b, m.sinceFor(c), !some, c.kind == live && m.AsUpdates[c.Key])
 			some = some || added
 		}
 	}

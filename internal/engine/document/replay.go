@@ -145,7 +145,7 @@ func (d *Document) SetExtras(text []byte) error {
 	return err
 }
 
-// ExtrasVersion changes whenever the extras do, apart from the time of the last change.
+// ExtrasVersion changes whenever the extras do, apart from the time of the last change and the receipts.
 type ExtrasVersion struct {
 	record        *meta.Record
 	gaps          *meta.Forgotten // the list is never changed in place
@@ -154,7 +154,7 @@ type ExtrasVersion struct {
 
 // ExtrasVersion returns the current version of the extras.
 func (d *Document) ExtrasVersion() ExtrasVersion {
-	v := ExtrasVersion{record: d.record, writtenBefore: d.writtenBefore}
+	v := ExtrasVersion{record: d.recordBeforeReceipts(), writtenBefore: d.writtenBefore}
 	if n := len(d.Gaps); n > 0 {
 		v.gaps = &d.Gaps[n-1]
 	}

@@ -4,6 +4,7 @@
 //	gaps.go     the ranges of timestamps that a room may have issued and then lost
 //	record.go   the Record: bans, idempotency keys, and marks of deletions, erasures and resyncs
 //	measure.go  bans and grants that hold for a time
+//	receipts.go the edits of the browser module that have been applied
 //	outcome.go  what a restore or a revert has changed, and where it took its values from
 //	authors.go  who made a change, and how far changes have been reported to the backend
 //
@@ -27,6 +28,8 @@ type Record struct {
 	Subjects []Measure `json:"subjects,omitempty"`
 	// Writes lists the writes that had an idempotency key, oldest first.
 	Writes []KeyedWrite `json:"writes,omitempty"`
+	// Receipts lists the last edits of the tabs that use the browser module, oldest first.
+	Receipts []Receipt `json:"receipts,omitempty"`
 	// Fills lists the latest answers to a resync, oldest first.
 	Fills []Fill `json:"fills,omitempty"`
 	// Superseded is the timestamp before which no lost change is taken back, because the room has been

@@ -57,6 +57,12 @@ func encodeMessage(m *protocol.Message, doc, presence, correct []byte) []byte {
 	if presence != nil {
 		b = pieces.Append(append(b, `,"ephemeralPatches":`...), presence)
 	}
+	if m.Module {
+		b = append(b, `,"weft":1`...)
+	}
+	if m.Refused != nil {
+		b = append(append(b, `,"weft:refused":`...), m.Refused...)
+	}
 	if m.CorrectAll {
 		b = append(b, correctAll...)
 	}

@@ -5,8 +5,8 @@ import { transformSync } from 'esbuild'
 
 const onlyForCommand = /^(aliases|cli|modules|schema)\./
 
-for (const name of readdirSync('dist')) {
-  if (onlyForCommand.test(name)) continue
+for (const name of readdirSync('dist', { recursive: true, encoding: 'utf8' })) {
+  if (onlyForCommand.test(name) || !name.includes('.')) continue
   const path = `dist/${name}`
   const text = readFileSync(path, 'utf8').replace(/(['"]\.\/[\w-]+)\.js(?=['"])/g, '$1.cjs')
   if (name.endsWith('.d.ts')) writeFileSync(path.replace(/ts$/, 'cts'), text)

@@ -153,6 +153,7 @@ func (r *roomRepair) carryOverRecord(doc *room.Snapshot) (_ *room.Snapshot, err 
 		record.Deleted = 1
 	}
 	record.Fills, record.Erased, record.Superseded = nil, max(record.Erased, h.Erased), max(record.Superseded, h.Erased)
+	record.Receipts = slices.DeleteFunc(slices.Clone(record.Receipts), func(r meta.Receipt) bool { return r.Timestamp > doc.Timestamp() })
 	record.Writes = slices.DeleteFunc(record.Writes, func(w meta.KeyedWrite) bool { return w.Timestamp > doc.Timestamp() })
 	record.Created = record.Deleted == 0 && (record.Created || doc.Timestamp() == 0 && (h.Exists || r.headless))
 	text, _ := json.Marshal(record) // encoding strings and numbers cannot fail

@@ -1,0 +1,63 @@
+// The room's document at one timestamp, exactly as the room has it: unmigrated, and without the page's pending edits.
+import { applied, deletion, equal, isEmpty, pick } from './patch.js'
+import type { Fields, Patch } from './patch.js'
+
+export interface Component {
+  /** Nothing for a tombstone. */
+  data?: Fields
+  /** For each field, the timestamp at which the page learned of its last write. */
+  stamps: Record<string, number>
+}
+
+export class Confirmed {
+  components = new Map<string, Component>()
+  timestamp = 0
+  /** Whether the document must be fetched again, because a server without the additions has supplied a part of it. */
+  inexact = false
+
+  constructor(readonly changed: (key: string) => void) {}
+
+  get(key: string): Fields | undefined {
+    return this.components.get(key)?.data
+  }
+
+  /** Applies a change. With `isState`, the patches describe the room, so an entry with `_exists` is all of its component. */
+  apply(patches: Patch[], timestamp: number, isState = false): void {
+    for (const [key, entry] of patches.flatMap((patch) => Object.entries(patch))) {
+      const whole = isState && '_exists' in entry
+      const old: Component | undefined = whole ? { data: {}, stamps: {} } : this.components.get(key)
+      const data = applied(key, old?.data, entry)
+      if (!data && entry._exists !== false) continue
+      const stamps = data && old?.data ? { ...old.stamps } : {}
+      for (const name in entry) stamps[name] = timestamp
+      this.components.set(key, { data, stamps })
+      this.changed(key)
+    }
+    this.timestamp = Math.max(this.timestamp, timestamp)
+  }
+
+  /** Takes the whole document. A value that the page already had at the timestamp `agreed` keeps its stamp. */
+  replace(patches: Patch[], timestamp: number, agreed: number): void {
+    const before = this.components
+    this.components = new Map()
+    this.timestamp = 0
+    this.apply(patches, timestamp, true)
+    for (const [key, old] of before) {
+      const { data, stamps = {} } = this.components.get(key) ?? {}
+      Object.assign(stamps, pick(old.stamps, (name, stamp) => name in stamps && stamp <= agreed && equal(old.data?.[name], data?.[name])))
+      this.changed(key)
+    }
+  }
+
+  /** Returns the part of a component that was written after a timestamp. */
+  writtenAfter(key: string, timestamp: number): Fields {
+    const { data = deletion, stamps = {} } = this.components.get(key) ?? {}
+    const isLater = (name: string) => (stamps[name] ?? 0) > timestamp
+    return isLater('_exists') ? data : pick(data, isLater)
+  }
+
+  /** Returns the answer to a resync. */
+  since(timestamp: number): Patch {
+    return pick(Object.fromEntries([...this.components.keys()].map((key) => [key, this.writtenAfter(key, timestamp)])), (_, entry) => !isEmpty(entry))
+  }
+}

@@ -1,0 +1,37 @@
+// @weftsync/weft/browser: connects a CanvasStore to a room. Start reading at client.ts.
+import { Client } from './client.js'
+import { browser } from './platform.js'
+import { lastUserKey, prefixOf } from './storage.js'
+import type { Options, Room } from './types.js'
+
+export type * from './types.js'
+
+/** Connects an initialized CanvasStore that has neither the option `websocket` nor `persistence`. */
+export function connect(store: object, options: Options): Room {
+  const client = new Client(store, { ...options }, browser())
+  return {
+    getSnapshot: () => client.state,
+    subscribe(listener) {
+      listener(client.state)
+      return client.on('state', listener)
+    },
+    on(type, listener) {
+      if (!['refused', 'event', 'error'].includes(type)) throw new TypeError(`weft: there is no event "${type}"; the events are refused, event and error`)
+      return client.on(type, listener)
+    },
+    saved: () => client.saved(),
+    refreshToken: () => client.link.renew(),
+    disconnect() {
+      client.flush()
+      if (!client.left) client.link.stop()
+    },
+    reconnect: () => void (client.left || client.link.start()),
+    close: () => client.close(),
+  }
+}
+
+/** Deletes a user's boards and unsent work from this browser, or those of all users. Close the user's rooms first. */
+export async function clearStorage(user?: string): Promise<void> {
+  const disk = await browser().disk().catch(() => undefined)
+  await disk?.update(lastUserKey, (last) => (user === undefined ? [[prefixOf()], [lastUserKey]] : [[prefixOf(user)], [lastUserKey, last === user ? undefined : last]]))
+}

@@ -1,0 +1,116 @@
+// All that the module needs of the private parts of canvas-store 2.0 and of its ECS world.
+import { isSingleton, entityOf } from './patch.js'
+import type { Fields, Patch } from './patch.js'
+import type { Def } from './schema.js'
+
+export interface Mutation {
+  patch: Patch
+  origin: number
+  syncBehavior: string
+}
+
+export const origins = { world: 1, room: 4 }
+
+interface Adapter {
+  pull(): Mutation[]
+  push(mutations: Mutation[]): void
+  close(): void
+}
+
+interface Context {
+  entityBuffer: { markDead(entity: number): void; hasComponent(entity: number, id: number): boolean; removeComponentFromEntity(entity: number, id: number): void }
+  eventBuffer: { pushRemoved(entity: number): void; pushComponentRemoved(entity: number, id: number): void }
+}
+
+interface WorldDef extends Def {
+  snapshot(ctx: Context, entity?: number): Fields
+  _getComponentId(ctx: Context): number
+}
+
+interface Store {
+  options?: { websocket?: unknown; persistence?: unknown }
+  adapters: Adapter[]
+  pendingInitialState: Patch | null
+  ecsAdapter: Adapter & {
+    ctx: Context
+    components: WorldDef[]
+    singletons: WorldDef[]
+    prevState: Patch
+    stableIdToEntity: Map<string, number>
+    entityToStableId: Map<number, string>
+    translateRefsOutbound(def: Def, data: Fields): Fields
+  }
+}
+
+const needed = ['components', 'singletons', 'prevState', 'stableIdToEntity', 'entityToStableId', 'translateRefsOutbound', 'bufferFieldsByName', 'pull', 'push'] as const
+
+function faultOf({ options, adapters, ecsAdapter, pendingInitialState }: Partial<Store>): string | undefined {
+  if (options?.websocket || options?.persistence) return 'create the store without the options websocket and persistence'
+  if (adapters?.length === 0) return 'await store.initialize() before connect()'
+  if (!Array.isArray(adapters) || pendingInitialState === undefined || !needed.every((name) => name in (ecsAdapter ?? {}))) {
+    return 'connect() needs a CanvasStore of @woven-ecs/canvas-store 2.0; install that version, or a newer @weftsync/weft'
+  }
+  return adapters[0] === ecsAdapter ? undefined : 'this store has been connected before; create a store for each room'
+}
+
+export type Insides = ReturnType<typeof insidesOf>
+
+export function insidesOf(canvasStore: object) {
+  const store = canvasStore as Store
+  const fault = faultOf(store ?? {})
+  if (fault) throw new TypeError(`weft: ${fault}`)
+  const { ecsAdapter: ecs, adapters } = store
+  const push = (patch: Patch) => ecs.push([{ patch, origin: origins.room, syncBehavior: 'document' }])
+  return {
+    defs: [...ecs.components, ...ecs.singletons] as Def[],
+    /** The components as the world had them after the last frame. */
+    state: ecs.prevState,
+    initialState: store.pendingInitialState,
+
+    /** Makes `store.sync` call `frame`, which then drives the store's adapters. So not even an undo reaches the world unchecked. */
+    takeOver(frame: () => void, close: () => void): void {
+      store.pendingInitialState = null
+      store.adapters = [{ pull: () => [], push: frame, close: () => [{ close }, ...adapters].forEach((adapter) => adapter.close()) }]
+    },
+
+    /** Returns the changes of the world and the undo history since the last call. */
+    pull(): Mutation[] {
+      if (!ecs.ctx) return []
+      const mutations = adapters.flatMap((adapter) => adapter.pull())
+      ecs.push([])
+      return mutations
+    },
+
+    tellHistory: (mutations: Mutation[]): void => adapters.slice(1).forEach((adapter) => adapter.push(mutations)),
+
+    /** Returns a singleton as the world has it. */
+    read: (def: Def): Fields => ecs.translateRefsOutbound(def, (def as WorldDef).snapshot(ecs.ctx)),
+
+    /** Writes an entry into the world. The world may round a value, which must not count as an edit later. */
+    write(key: string, def: Def, entry: Fields): void {
+      push({ [key]: entry })
+      const entity = ecs.stableIdToEntity.get(entityOf(key))
+      if (entry._exists !== false && (entity !== undefined || isSingleton(key))) ecs.prevState[key] = ecs.translateRefsOutbound(def, (def as WorldDef).snapshot(ecs.ctx, entity))
+    },
+
+    addEntity: (id: string): void => push({ [`${id}/`]: { _exists: true } }),
+
+    removeEntity(id: string): void {
+      const entity = ecs.stableIdToEntity.get(id)
+      if (entity === undefined) return
+      ecs.ctx.eventBuffer.pushRemoved(entity)
+      ecs.ctx.entityBuffer.markDead(entity)
+      ecs.stableIdToEntity.delete(id)
+      ecs.entityToStableId.delete(entity)
+    },
+
+    /** Removes a component as the application would, and reports whether the entity had it. */
+    strip(id: string, name: string): boolean {
+      const [entity, component] = [ecs.stableIdToEntity.get(id), ecs.components.find((def) => def.name === name)?._getComponentId(ecs.ctx)]
+      if (entity === undefined || component === undefined || !ecs.ctx.entityBuffer.hasComponent(entity, component)) return false
+      ecs.ctx.entityBuffer.removeComponentFromEntity(entity, component)
+      ecs.ctx.eventBuffer.pushComponentRemoved(entity, component)
+      return true
+    },
+  }
+}

@@ -1,0 +1,71 @@
+// Keys, components and patches, as the room understands them. No function changes its arguments.
+
+/** A component, or an entry of a patch. `_exists` creates or deletes; without it, an entry is an update. */
+export type Fields = Record<string, unknown>
+export type Patch = Record<string, Fields>
+
+interface Delta {
+  __buf: 1
+  len: number
+  runs: [number, unknown[]][]
+}
+
+export const deletion: Fields = { _exists: false }
+export const entityOf = (key: string): string => key.slice(0, key.indexOf('/'))
+export const nameOf = (key: string): string => key.slice(key.indexOf('/') + 1)
+export const isSingleton = (key: string): boolean => key.startsWith('SINGLETON/')
+export const isEmpty = (record: object): boolean => Object.keys(record).length === 0
+const isDelta = (value: unknown): value is Delta => (value as Delta | null)?.__buf === 1
+
+export function pick<T>(record: Record<string, T>, keep: (name: string, value: T) => unknown): Record<string, T> {
+  return Object.fromEntries(Object.entries(record).filter(([name, value]) => keep(name, value)))
+}
+
+export function equal(a: unknown, b: unknown): boolean {
+  if (Object.is(a, b) || a === b) return true
+  if (!a || !b || typeof a !== 'object' || typeof b !== 'object') return false
+  if (Array.isArray(a)) return Array.isArray(b) && a.length === b.length && a.every((item, i) => equal(item, b[i]))
+  return Object.keys({ ...a, ...b }).every((name) => equal((a as Fields)[name], (b as Fields)[name]))
+}
+
+/** Returns the fields of `next` that `base` lacks, or has with another value. */
+export const changes = (base: Fields, next: Fields): Fields => pick(next, (name, value) => !equal(base[name], value))
+
+/** Returns an entry with whole lists in place of its buffer deltas. */
+export function expanded(base: Fields | undefined, entry: Fields): Fields {
+  const result = { ...entry }
+  for (const [name, delta] of Object.entries(entry)) {
+    if (!isDelta(delta)) continue
+    const old: unknown[] = Array.isArray(base?.[name]) ? base[name] : []
+    const list = Array.from({ length: delta.len }, (_, i) => (i < old.length ? old[i] : 0))
+    for (const [offset, values] of delta.runs) for (const [i, value] of values.entries()) if (offset + i in list) list[offset + i] = value
+    result[name] = list
+  }
+  return result
+}
+
+/** Returns the delta from one list to the next, or the next list if that is shorter. */
+export function deltaOf(old: unknown, next: unknown): unknown {
+  if (!Array.isArray(old) || !Array.isArray(next)) return next
+  const runs: Delta['runs'] = []
+  let [end, size] = [-1, 1]
+  next.forEach((value, i) => {
+    if (value === old[i]) return
+    if (i === end) runs.at(-1)![1].push(value)
+    else runs.push([i, [value]])
+    size += i === end ? 1 : 3
+    end = i + 1
+  })
+  return size < next.length ? { __buf: 1, len: next.length, runs } : next
+}
+
+/** Returns a component after an entry. An update creates a missing singleton, but no other component. */
+export function applied(key: string, base: Fields | undefined, entry: Fields): Fields | undefined {
+  if (entry._exists === false || !(base || entry._exists === true || isSingleton(key))) return undefined
+  return { ...base, ...expanded(base, entry) }
+}
+
+/** Returns one entry with the effect of two entries that have no deltas. */
+export function joined(first: Fields | undefined, second: Fields): Fields {
+  return '_exists' in second ? second : first?._exists === false ? first : { ...first, ...second }
+}

@@ -1,0 +1,118 @@
+// The edits that the room has not acknowledged, in order, and the document that they give on top of the confirmed state.
+import type { Confirmed } from './confirmed.js'
+import { applied, deltaOf, equal, isEmpty, isSingleton, joined, nameOf, pick } from './patch.js'
+import type { Fields, Patch } from './patch.js'
+import { migrated, migratedEntry, upgradeFor } from './schema.js'
+import type { Schema } from './schema.js'
+
+export interface Edit {
+  /** The tab that made the edit, and a number that rises in that tab. The room applies no number twice. */
+  tab: string
+  number: number
+  /** It has whole lists, so that it fits any later state of the room. */
+  patch: Patch
+  /** The `_version` of its values, by the name of the component. */
+  versions: Record<string, string | null>
+  /** The confirmed timestamp when the edit was made, and when it was first sent. */
+  madeAt: number
+  sentAt?: number
+  /** Whether it was ever sent to a server that keeps no receipts. */
+  unreceipted?: boolean
+}
+
+export const idOf = ({ tab, number }: Edit): string => `${tab}.${number}`
+
+/** An edit with this many components takes no further frames, so that storing it stays cheap. */
+const mostKeys = 200
+
+export class Pending {
+  edits: Edit[] = []
+  /** The store's initial state, which stands in for the document until the room has been heard. */
+  placeholder: Patch = {}
+  #number = 0
+
+  constructor(
+    readonly tab: string,
+    readonly confirmed: Confirmed,
+    readonly schema: Schema,
+    readonly changed: (key: string) => void,
+  ) {}
+
+  /** Returns a component with the pending edits, up to `end` if that is given. It throws if the component cannot be migrated. */
+  view(key: string, end?: Edit): Fields | undefined {
+    const [stored, def] = [this.confirmed.timestamp ? this.confirmed.get(key) : this.placeholder[key], this.schema(key)?.def]
+    let data = stored && def ? migrated(def, stored) : stored
+    for (const edit of this.edits) {
+      if (edit === end) break
+      if (edit.patch[key]) data = applied(key, data, edit.patch[key])
+    }
+    return data
+  }
+
+  /** Adds the changes of a frame. They join the last edit if that is unsent, under a new number: another tab may have sent its stored form. */
+  add(patch: Patch): void {
+    let edit = this.edits.at(-1)
+    if (edit?.tab !== this.tab || edit.sentAt !== undefined || this.#isFull(edit, patch)) {
+      this.edits.push((edit = { tab: this.tab, number: 0, patch: {}, versions: {}, madeAt: this.confirmed.timestamp }))
+    }
+    edit.number = ++this.#number
+    for (const [key, entry] of Object.entries(patch)) {
+      edit.patch[key] = joined(edit.patch[key], entry)
+      edit.versions[nameOf(key)] = this.schema(key)?.def.currentVersion ?? null
+      this.changed(key)
+    }
+  }
+
+  #isFull(edit: Edit, patch: Patch): boolean {
+    return Object.keys(patch).some((key) => !edit.patch[key]) && Object.keys(edit.patch).length >= mostKeys
+  }
+
+  /** Takes edits from elsewhere, ahead of this tab's unsent edits. It throws if they are from a newer build. */
+  adopt(edits: Edit[]): void {
+    for (const { patch, versions } of edits) {
+      const madeIn = { ...versions }
+      for (const [key, entry] of Object.entries(patch)) {
+        const def = this.schema(key)?.def
+        if (!def) continue
+        versions[def.name] = def.currentVersion
+        patch[key] = migratedEntry(def, entry, def.name in madeIn ? madeIn[def.name] : def.currentVersion, this.confirmed.get(key))
+        this.changed(key)
+      }
+    }
+    this.edits.splice(this.edits.findLastIndex((edit) => edit.tab !== this.tab || edit.sentAt !== undefined) + 1, 0, ...edits)
+  }
+
+  remove(edit: Edit): void {
+    this.edits = this.edits.filter((other) => other !== edit)
+    Object.keys(edit.patch).forEach(this.changed)
+  }
+
+  /**
+   * Prepares an edit that may have been applied, for a room that cannot tell. The edit gives way wherever the room has been
+   * written since, unless the room's value is that of one of the `earlier` patches of the page itself.
+   */
+  giveWay(edit: Edit, earlier: Patch[]): void {
+    const kept: Patch = {}
+    for (const [key, entry] of Object.entries(edit.patch)) {
+      const written = this.confirmed.writtenAfter(key, edit.sentAt!)
+      const later = pick(written, (name, value) => !earlier.some((patch) => equal(patch[key]?.[name], value)))
+      const rest = '_exists' in entry && !isEmpty(later) ? {} : pick(entry, (name) => !(name in later))
+      if (!isEmpty(rest)) kept[key] = rest
+      this.changed(key)
+    }
+    edit.patch = kept
+  }
+
+  /** Returns an entry of an edit as the room needs it now, or nothing if the room needs none. It throws like `view`. */
+  encode(edit: Edit, key: string, withDeltas: boolean): Fields | undefined {
+    const [entry, kind, stored] = [edit.patch[key]!, this.schema(key), this.confirmed.get(key)]
+    const base = this.view(key, edit)
+    if (entry._exists === false && !base && !this.confirmed.components.has(key)) return undefined
+    if ('_exists' in entry || !kind) return entry
+    if (isSingleton(key) && !stored) return { ...kind.def.default(), ...base, ...entry }
+    const upgrade = stored && base ? upgradeFor(kind.def, stored, { ...base, ...entry }) : {}
+    const update = { ...upgrade, ...entry }
+    if (withDeltas && isEmpty(upgrade)) for (const name of kind.buffers) if (name in entry) update[name] = deltaOf(base?.[name], entry[name])
+    return update
+  }
+}

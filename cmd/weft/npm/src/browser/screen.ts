@@ -1,0 +1,141 @@
+// Makes the ECS world show the wanted components, but no cycle and no link to a missing entity. It looks only at changed keys.
+import type { Insides } from './insides.js'
+import { changes, deletion, entityOf, isEmpty, isSingleton, nameOf, pick } from './patch.js'
+import type { Fields, Patch } from './patch.js'
+import type { Schema } from './schema.js'
+
+/** Sets of keys, by entity. */
+class Index extends Map<unknown, Set<string>> {
+  note(id: unknown, key: string, present: unknown): void {
+    const keys = this.get(id) ?? new Set()
+    if (present) this.set(id, keys.add(key))
+    else if (keys.delete(key) && keys.size === 0) this.delete(id)
+  }
+}
+
+/** Returns the keys of the cycle that a component's link is part of, if there is such a cycle. */
+export function cycleOf(start: string, field: string, view: (key: string) => Fields | undefined): string[] | undefined {
+  const path = new Set<string>()
+  let key = start
+  while (!path.has(key)) {
+    const parent = view(key)?.[field]
+    if (typeof parent !== 'string') return undefined
+    path.add(key)
+    key = `${parent}/${nameOf(start)}`
+  }
+  return key === start ? [...path] : undefined
+}
+
+export class Screen {
+  /** The keys that may have to be drawn again. */
+  readonly dirty = new Set<string>()
+  /** The components as they were written into the world, or edited there. */
+  readonly shown = new Map<string, Fields>()
+  /** The components with their true links. */
+  readonly #wanted = new Map<string, Fields>()
+  readonly #parts = new Index()
+  readonly #linkers = new Index()
+  /** The keys with a link that is left out because of a cycle, and those links. */
+  readonly #cut = new Map<string, string[]>()
+  /** The values with which the application has started each singleton. */
+  readonly #blanks = new Map<string, Fields>()
+
+  constructor(
+    readonly world: Insides,
+    readonly schema: Schema,
+    readonly view: (key: string) => Fields | undefined,
+    readonly failed: (key: string, error: unknown) => void,
+  ) {}
+
+  /** Draws the dirty keys, and returns the document's components among them. A cycle is cut at a key that `isPending`, if it has any. */
+  draw(isPending: (key: string) => boolean): Patch {
+    const { dirty } = this
+    const drawn: Patch = {}
+    if (dirty.size === 0) return drawn
+    for (const key of this.#cut.keys()) dirty.add(key)
+    this.#cut.clear()
+    for (const key of dirty) this.#want(key)
+    for (const key of dirty) this.#cutCycles(key, isPending)
+    const emptied = new Set<string>()
+    for (const key of dirty) {
+      if (this.shown.has(key) && !this.#wanted.has(key)) emptied.add(entityOf(key))
+      this.#show(key)
+      if (this.schema(key)!.def.sync === 'document') drawn[key] = this.#wanted.get(key) ?? deletion
+    }
+    for (const id of emptied) if (!this.#parts.has(id)) this.world.removeEntity(id)
+    dirty.clear()
+    return drawn
+  }
+
+  #want(key: string): void {
+    const [{ def, links }, id, old] = [this.schema(key)!, entityOf(key), this.#wanted.get(key)]
+    let data = old
+    try {
+      data = this.view(key)
+      if (isSingleton(key)) {
+        if (!this.#blanks.has(key)) this.#blanks.set(key, this.shown.has(key) ? def.default() : this.world.read(def))
+        data = { ...this.#blanks.get(key), ...data }
+      }
+      data &&= { ...pick(data, (name) => Object.hasOwn(def.schema, name)), _exists: true, _version: def.currentVersion }
+      if (data && !this.shown.has(key)) this.world.addEntity(id)
+    } catch (error) {
+      data = old
+      this.failed(key, error)
+    }
+    if (data) this.#wanted.set(key, data)
+    else this.#wanted.delete(key)
+    this.#parts.note(id, key, data)
+    for (const name of links) this.#linkers.note(old?.[name], key, false)
+    for (const name of links) if (data?.[name]) this.#linkers.note(data[name], key, true)
+    if (!old === !data && this.shown.has(key) === !!data) return
+    // The entity may be another object of the world now, so its links are written even if its id is the same.
+    for (const linker of this.#linkers.get(id) ?? []) {
+      const shown = this.shown.get(linker)
+      for (const name of this.schema(linker)!.links) if (shown?.[name] === id && !(def.sync === 'ephemeral' && this.#isLinkable(id, 'document'))) shown[name] = undefined
+      this.dirty.add(linker)
+    }
+  }
+
+  /** Someone's selection may outlast its shape, and must not keep the document's links to that shape alive. */
+  #isLinkable(id: unknown, from: string): boolean {
+    return [...(this.#parts.get(id) ?? [])].some((key) => from !== 'document' || this.schema(key)!.def.sync !== 'ephemeral')
+  }
+
+  #cutCycles(key: string, isPending: (key: string) => boolean): void {
+    for (const field of this.schema(key)!.parents) {
+      const cycle = cycleOf(key, field, (key) => (this.#cut.get(key)?.includes(field) ? undefined : this.#wanted.get(key)))?.sort()
+      const weakest = cycle?.find(isPending) ?? cycle?.[0]
+      if (!weakest) continue
+      this.#cut.set(weakest, [...(this.#cut.get(weakest) ?? []), field])
+      this.dirty.add(weakest)
+    }
+  }
+
+  #show(key: string): void {
+    const [{ def, links }, old, wanted] = [this.schema(key)!, this.shown.get(key), this.#wanted.get(key)]
+    if (!wanted) {
+      if (this.shown.delete(key)) this.world.write(key, def, deletion)
+      return
+    }
+    const data = { ...wanted }
+    for (const name of links) if (!this.#isLinkable(data[name], def.sync) || this.#cut.get(key)?.includes(name)) data[name] = null
+    // Only a whole component resets a field.
+    const entry = old && Object.keys(old).every((name) => name in data) ? changes(old, data) : data
+    try {
+      if (!isEmpty(entry)) this.world.write(key, def, entry)
+    } catch (error) {
+      this.failed(key, error)
+      this.world.write(key, def, def.default())
+      for (const name in def.schema) this.#salvage(key, pick(data, (other) => other === name))
+    }
+    this.shown.set(key, data)
+  }
+
+  #salvage(key: string, field: Fields): void {
+    try {
+      this.world.write(key, this.schema(key)!.def, field)
+    } catch {
+      // The field keeps its default.
+    }
+  }
+}

@@ -1,0 +1,226 @@
+// The conversation on one socket: catch up, answer a resync, and only then send the pending edits. docs/browser.md lists the messages.
+import type { Link } from './link.js'
+import { isEmpty, pick } from './patch.js'
+import type { Fields, Patch } from './patch.js'
+import { idOf } from './pending.js'
+import type { Edit, Pending } from './pending.js'
+import type { Presence } from './presence.js'
+import { cycleOf } from './screen.js'
+
+/** A part of an edit that has snapped back. */
+export interface Refusal {
+  key: string
+  field?: string
+  /** The name of one of the server's rules, or `readonly`, `limit`, `erased` or `filter`. */
+  rule: string
+  problem?: string
+}
+
+/** The message in which a server with the additions describes the session. */
+export interface Greeting {
+  canWrite: boolean
+  role?: string
+  subject?: string
+  erased?: number
+  receiptsFrom?: number
+}
+
+export interface Message extends Greeting {
+  type: string
+  clientId?: string
+  messageId: string
+  timestamp: number
+  since: number
+  count: number
+  event: unknown
+  documentPatches?: Patch[]
+  ephemeralPatches?: Patch[]
+  /** In an ack, the patches that the room has applied, if they are not the patches that were sent. */
+  applied?: Patch[]
+  refused?: Refusal[]
+}
+
+export interface SessionOwner {
+  readonly link: Link
+  readonly pending: Pending
+  readonly presence: Presence
+  /** The confirmed state has been fetched anew. */
+  replaced(): void
+  joined(): void
+  refused(edit: Edit, refusals: Refusal[]): void
+}
+
+/** Further frames are merged into one edit while this many edits await their acks. */
+const mostInFlight = 32
+
+export class Session {
+  greeting?: Greeting
+  live = false
+  /** The answer to the current reconnect. It is applied at its end, so a broken join changes nothing. */
+  #missed: Patch[] = []
+  /** If the room has lost changes, the timestamp up to which the page agrees with it. */
+  #agreed?: number
+  #refetching = false
+  #count = 0
+  readonly #inFlight = new Map<string, { edit: Edit; patch: Patch; repeated: boolean }>()
+
+  constructor(readonly owner: SessionOwner) {
+    this.#ask(owner.pending.confirmed.timestamp)
+  }
+
+  #ask(lastTimestamp: number): void {
+    this.#missed = []
+    this.owner.link.send({ type: 'reconnect', protocolVersion: 2, lastTimestamp, weft: this.live ? undefined : 1 })
+  }
+
+  probe(): void {
+    if (this.greeting) this.owner.link.send({ type: 'ping' })
+    else this.#ask(this.owner.pending.confirmed.timestamp)
+  }
+
+  receive(m: Message): void {
+    const { pending, presence, link } = this.owner
+    if (m.ephemeralPatches) presence.receive(m.ephemeralPatches)
+    if (m.documentPatches && this.live) pending.confirmed.apply(m.documentPatches, m.timestamp, !m.clientId)
+    else if (m.documentPatches && !m.clientId) this.#missed.push(...m.documentPatches)
+    switch (m.type) {
+      case 'session':
+        this.greeting = m
+        this.#missed = []
+        return presence.announce() // the room has dropped the presence that the earlier rights did not allow
+      case 'resync':
+        this.live = false
+        this.#agreed = m.since
+        return
+      case 'synced':
+        return this.live ? link.answered() : this.#caughtUp(m.timestamp)
+      case 'pong':
+        return link.answered()
+      case 'ack':
+        return this.#acknowledged(m)
+      case 'version-mismatch':
+        return link.stop('old-build')
+    }
+  }
+
+  #caughtUp(timestamp: number): void {
+    const { pending, presence, link } = this.owner
+    const { confirmed } = pending
+    if (this.#refetching || !confirmed.timestamp) {
+      confirmed.replace(this.#missed, timestamp, this.#agreed ?? Infinity)
+      // The page's own answer is no later work.
+      if (this.#agreed !== undefined) for (const edit of pending.edits) edit.sentAt &&= timestamp
+      this.owner.replaced()
+    } else if (this.#agreed !== undefined) {
+      const lost = this.greeting?.canWrite === false ? {} : confirmed.since(this.#agreed)
+      if (!isEmpty(lost)) link.send({ type: 'patch', messageId: `${pending.tab}-resync-${++this.#count}`, documentPatches: [lost] })
+      return this.#refetch()
+    } else {
+      confirmed.inexact ||= this.#isErased(confirmed.timestamp)
+      confirmed.apply(this.#missed, timestamp, true)
+      if (confirmed.inexact) return this.#refetch()
+    }
+    confirmed.inexact = !this.greeting
+    this.#missed = []
+    this.#agreed = undefined
+    this.#refetching = false
+    this.live = true
+    presence.announce()
+    link.joined()
+    this.owner.joined()
+  }
+
+  /** Only the whole document shows how much of an answer the room has taken. */
+  #refetch(): void {
+    this.#refetching = true
+    this.#ask(0)
+  }
+
+  #isErased(timestamp: number): boolean {
+    return timestamp > 0 && timestamp < (this.greeting?.erased ?? 0)
+  }
+
+  #acknowledged({ messageId, timestamp, applied, refused }: Message): void {
+    const sent = this.#inFlight.get(messageId)
+    if (!sent) return
+    this.#inFlight.delete(messageId)
+    this.owner.link.answered()
+    if (this.live) this.owner.pending.confirmed.apply(applied ?? [sent.patch], timestamp)
+    this.owner.pending.remove(sent.edit)
+    if (refused) this.owner.refused(sent.edit, refused)
+  }
+
+  /** Sends the edits and the presence that are waiting, and reports whether there were any. */
+  flush(all = false): boolean {
+    if (!this.live) return false
+    const { pending, presence, link } = this.owner
+    const [count, earlier] = [this.#count, [] as Patch[]]
+    for (const edit of pending.edits) {
+      const [messageId, repeated, original] = [idOf(edit), edit.sentAt !== undefined, edit.patch]
+      if (this.#inFlight.has(messageId)) continue
+      if (this.#inFlight.size >= mostInFlight && !all && !repeated) break
+      if (this.#isErased(edit.madeAt)) {
+        this.#giveUp(edit, 'erased')
+        continue
+      }
+      if (repeated && (!this.greeting || edit.unreceipted || edit.sentAt! < (this.greeting.receiptsFrom ?? 0))) pending.giveWay(edit, earlier)
+      earlier.push(original)
+      const patch = this.#encode(edit)
+      if (isEmpty(patch)) {
+        pending.remove(edit)
+        continue
+      }
+      edit.sentAt ??= pending.confirmed.timestamp
+      edit.unreceipted ||= !this.greeting
+      this.#inFlight.set(messageId, { edit, patch: JSON.parse(JSON.stringify(patch)) as Patch, repeated })
+      this.#count++
+      link.send({ type: 'patch', messageId, documentPatches: [patch], ephemeralPatches: repeated ? undefined : presence.take() })
+    }
+    const ephemeralPatches = presence.take()
+    if (ephemeralPatches) link.send({ type: 'patch', messageId: `p${++this.#count}`, ephemeralPatches })
+    return this.#count > count
+  }
+
+  #encode(edit: Edit): Patch {
+    const patch: Patch = {}
+    // The room may skip a repeated edit, so no delta can build on it.
+    const withDeltas = ![...this.#inFlight.values()].some(({ repeated }) => repeated)
+    for (const key of Object.keys(edit.patch)) {
+      let entry: Fields | undefined
+      try {
+        this.#dropCycles(edit, key)
+        entry = this.owner.pending.encode(edit, key, withDeltas)
+      } catch {
+        this.owner.refused(edit, [{ key, rule: 'version' }])
+      }
+      if (entry && !isEmpty(entry)) patch[key] = entry
+    }
+    return patch
+  }
+
+  /** An undo or offline work may close a cycle, which a room without rules would store. */
+  #dropCycles(edit: Edit, key: string): void {
+    const { pending } = this.owner
+    for (const field of pending.schema(key)?.parents ?? []) {
+      const [entry, next] = [edit.patch[key]!, pending.edits[pending.edits.indexOf(edit) + 1]]
+      if (!entry[field] || !cycleOf(key, field, (key) => pending.view(key, next))) continue
+      edit.patch[key] = entry._exists ? { ...entry, [field]: null } : pick(entry, (name) => name !== field)
+      pending.changed(key)
+      this.owner.refused(edit, [{ key, field, rule: 'tree' }])
+    }
+  }
+
+  /** Gives up an edit over which the server has closed the socket, because it would close every further socket too. */
+  ended(code: number, text: string): void {
+    const sent = [...this.#inFlight.values()]
+    this.live = false
+    if (code === 1009) sent.sort((a, b) => JSON.stringify(b.patch).length - JSON.stringify(a.patch).length)
+    else if (code !== 1008 || !/^(documentPatches|document is full|(a|the) buffer delta)/.test(text)) return
+    if (sent[0]) this.#giveUp(sent[0].edit, 'limit', text)
+  }
+
+  #giveUp(edit: Edit, rule: string, problem?: string): void {
+    this.owner.pending.remove(edit)
+    this.owner.refused(edit, Object.keys(edit.patch).map((key) => ({ key, rule, problem })))
+  }
+}

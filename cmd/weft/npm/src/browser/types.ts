@@ -1,0 +1,67 @@
+// The module's public types.
+import type { Reason, Token } from './link.js'
+import type { Refusal } from './session.js'
+
+export type { Reason, Refusal, Token }
+
+export interface Options {
+  /** Where browsers reach Weft, such as `wss://canvas.example.com/?build=12`. */
+  url: string
+  room: string
+  /** Returns a fresh token. If it throws, the page is offline and asks again. If it returns nothing, the user has no access. */
+  getToken: () => Token | null | undefined | Promise<Token | null | undefined>
+  /** The Woven Canvas editor, if the store is that editor's. */
+  editor?: object
+  /** The name under which this browser keeps the user's data. By default it is the token's subject, which then must not change. */
+  user?: string
+  /** By default it is random. Each tab needs its own id. */
+  clientId?: string
+  /** The links that must form no cycle, such as `block.parentId`. By default, every `field.ref()` named `parent` or `parentId`. */
+  trees?: string[]
+}
+
+export interface State {
+  /** `saved` means that the page is connected, and that the room has answered all of its edits. */
+  readonly status: 'connecting' | 'saving' | 'saved' | 'offline' | 'closed'
+  /** Why the status is `closed`. */
+  readonly reason?: Reason
+  /** Why the last connection ended, in words, such as the reason of a ban. */
+  readonly detail?: string
+  /** It is true until the server says otherwise, and false while the status is `closed`. */
+  readonly canWrite: boolean
+  readonly role?: string
+  /** Whether edits wait for the room. */
+  readonly unsaved: boolean
+  /** Whether such edits outlast the tab. It is false if IndexedDB is missing or has failed. */
+  readonly persistent: boolean
+  /** The sessions in the room, including this page's session; 0 without a connection. */
+  readonly sessions: number
+}
+
+export interface Events {
+  /** A part of an edit has snapped back. */
+  refused: Refusal
+  /** The backend has sent this JSON to the room. */
+  event: unknown
+  /** A component cannot be shown as the room has it. */
+  error: { key: string; error: unknown }
+}
+
+/** No function needs its `this`. */
+export interface Room {
+  /** Returns the same object until the state changes. */
+  getSnapshot: () => State
+  /** Calls the listener now and after each change, until the result is called. */
+  subscribe: (listener: (state: State) => void) => () => void
+  on: <K extends keyof Events>(type: K, listener: (event: Events[K]) => void) => () => void
+  /** Waits until the room has answered the edits so far. It rejects if the status becomes `closed`. */
+  saved: () => Promise<void>
+  /** Calls `getToken` ahead of time, as after a change of the user's rights. */
+  refreshToken: () => Promise<void>
+  /** Works offline until `reconnect`. */
+  disconnect: () => void
+  /** Tries to connect now, even if the server has refused the page. */
+  reconnect: () => void
+  /** Sends and stores the last edits, and leaves for good. Closing the store does that too. */
+  close: () => Promise<void>
+}

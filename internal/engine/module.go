@@ -1,0 +1,132 @@
+package engine
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/weftsync/weft/internal/engine/meta"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/rules"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// The browser module keeps the room's state apart from its own pending edits. So its session needs no view and no
+// corrections: the ack of an edit says which patches the room has applied. docs/browser.md lists the messages.
+
+// isModule reports whether the session gets the module's additions in this event.
+func (x *session) isModule() bool { return x.module && x.room.limits.has(withModule) }
+
+func (x *session) becomeModule() {
+	x.view.Leave()
+	x.module, x.view = true, nil
+}
+
+// greet tells the module about its session.
+func (x *session) greet() {
+	if !x.isModule() {
+		return
+	}
+	l, record, role, writes := x.room.limits, x.room.doc.Record(), x.grant.Role, x.MayWrite()
+	if l.hasRoles() {
+		role = cmp.Or(role, l.rules.DefaultRole)
+		writes = writes && (l.rules.Report || l.rules.Role(role) != rules.Reader)
+	}
+	text, _ := json.Marshal(struct { // strings and numbers cannot fail
+		Type         string `json:"type"`
+		CanWrite     bool   `json:"canWrite"`
+		Role         string `json:"role,omitempty"`
+		Subject      string `json:"subject,omitempty"`
+		Erased       int64  `json:"erased,omitempty"`
+		ReceiptsFrom int64  `json:"receiptsFrom,omitempty"`
+	}{"session", writes, role, x.subject, record.Erased, meta.ReceiptsFrom(record.Receipts)})
+	x.send(protocol.Seal(append(protocol.Begin(len(text)), text...)))
+}
+
+// receiptFor returns the receipt for a message whose id is TAB.NUMBER. For another id, its number is 0.
+func (x *session) receiptFor(id []byte) meta.Receipt {
+	tab, digits, _ := bytes.Cut(bytes.TrimSuffix(id, []byte(`"`)), []byte("."))
+	number, _ := strconv.ParseUint(string(digits), 10, 53)
+	return meta.Receipt{Tab: int64(patch.Hash(protocol.AppendQuoted(nil, x.subject), tab) % (1 << 53)), Number: int64(number)}
+}
+
+// receiveFromModule handles an edit of the module.
+func (x *session) receiveFromModule(w *write) {
+	if x.cause != "" || x.halted { // a receipt for this edit would cover an earlier edit that was not applied
+		return
+	}
+	s, receipt, sent := x.room, x.receiptFor(w.ID), w.Document.Raw
+	var refused []rules.Violation
+	rewritten := len(w.Correct.Patches) > 0 || w.Refused != nil // by the client's node
+	switch {
+	case receipt.Number > 0 && meta.Covers(s.doc.Record().Receipts, receipt), patch.AnswersResync(w.Message):
+		w.Document, w.Correct = protocol.List{}, protocol.List{}
+	case w.ReadOnly:
+		refused = refuseAll("readonly", "", &w.Document, &w.Correct)
+	case json.Unmarshal(w.Refused, &refused) != nil:
+		refused = refuseAll("filter", "", &w.Correct)
+	}
+	if w.Origin, w.CorrectAll = patch.Edit, false; w.ReadOnly {
+		x.letGo(&w.Presence)
+	} else if w.check(); !w.commit() {
+		if x.cause != "" {
+			return
+		}
+		refused = refuseAll("limit", w.refusal.Reason, &w.Document)
+	}
+	if w.violations != nil && !s.limits.rules.Report {
+		refused = append(refused, w.violations...)
+	}
+
+	applied := []byte("[]")
+	if s.doc.Timestamp() != s.before {
+		if applied = w.Document.Raw; !rewritten && bytes.Equal(applied, sent) {
+			applied = nil
+		}
+		if receipt.Number > 0 {
+			s.doc.AddReceipt(receipt)
+		}
+	}
+	x.send(extendAck(protocol.Ack(w.ID, s.doc.Timestamp()), applied, rules.EncodeRefusals(refused)))
+}
+
+// survivesRefusal reports whether the session of a write that is over a limit stays open. The module can take back an
+// edit, but not its presence.
+func (w *write) survivesRefusal() bool {
+	return w.session.isModule() && w.Kind != protocol.Reconnect && len(w.Document.Patches) > 0 &&
+		(len(w.Presence.Patches) == 0 || strings.HasPrefix(w.refusal.Reason, "document is full"))
+}
+
+// refuseAll returns a refusal for each key in the lists.
+func refuseAll(rule, problem string, lists ...*protocol.List) (refused []rules.Violation) {
+	for _, l := range lists {
+		for _, p := range patch.Entries(l) {
+			if len(refused) == rules.MostRefusals {
+				return refused
+			}
+			v := rules.NewViolation(string(p.Key), "", rule, problem)
+			if !slices.ContainsFunc(refused, func(old rules.Violation) bool { return old.Key == v.Key }) {
+				refused = append(refused, v)
+			}
+		}
+	}
+	return refused
+}
+
+// extendAck adds the members that are not nil.
+func extendAck(ack protocol.Frame, applied, refused []byte) protocol.Frame {
+	if applied == nil && refused == nil {
+		return ack
+	}
+	b := append(protocol.Begin(ack.Len()+len(applied)+len(refused)+32), bytes.TrimSuffix(ack.Text(), []byte("}"))...)
+	if applied != nil {
+		b = append(append(b, `,"applied":`...), applied...)
+	}
+	if refused != nil {
+		b = append(append(b, `,"refused":`...), refused...)
+	}
+	return protocol.Seal(append(b, '}'))
+}

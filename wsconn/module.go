@@ -1,0 +1,51 @@
+package wsconn
+
+import (
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/gobwas/ws"
+
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// A page sees neither WebSocket pings nor the response to a failed upgrade. So the browser module, which has weft=1 in its
+// URL, gets both in another form.
+
+const (
+	modulePing = `{"type":"ping"}`
+	// codeRefused closes a socket that was upgraded only to say why it is refused.
+	codeRefused = 4000
+	// refusalLinger is the time for the page to read that close. A connection that is closed with unread input is reset.
+	refusalLinger = 500 * time.Millisecond
+)
+
+func modulePong() protocol.Frame {
+	const text = `{"type":"pong"}`
+	return protocol.Seal(append(protocol.Begin(len(text)), text...))
+}
+
+// refuseModule is [Server.refuse] by a close frame, which has the same label and text as the HTTP response.
+func (s *Server) refuseModule(w http.ResponseWriter, r *http.Request, no *refusal, t admission) {
+	s.noteRefusal(no, t)
+	nc, _, _, err := ws.HTTPUpgrader{Timeout: refusalLinger}.Upgrade(plainHandshake(r), w)
+	if nc == nil {
+		return
+	}
+	defer func() { _ = nc.Close() }()
+	_ = nc.SetDeadline(time.Now().Add(refusalLinger))
+	body := ws.NewCloseFrameBody(codeRefused, protocol.CutReason(refusalTable[no.reason].label+": "+no.text))
+	if err != nil || ws.WriteFrame(nc, ws.NewCloseFrame(body)) != nil {
+		return
+	}
+	for rest := io.LimitReader(nc, askingHead); ; {
+		header, err := ws.ReadHeader(rest)
+		if err == nil {
+			_, err = io.CopyN(io.Discard, rest, header.Length)
+		}
+		if err != nil || header.OpCode == ws.OpClose {
+			return
+		}
+	}
+}
