@@ -38,6 +38,7 @@ export class Allowances {
 
   /** Returns the first allowance that covers a finding, if any does. An allowance that applies comes before a lifted allowance. */
   covering<K extends keyof Findings>(kind: K, finding: Findings[K]): Entry | undefined {
+    if ('page' in finding && finding.page.traits.module) return undefined
     const covers = (entry: Allowance) => (entry[kind] as ((finding: Findings[K]) => unknown) | undefined)?.(finding)
     return entries.find((entry) => !this.lifted.includes(entry.name) && covers(entry)) ?? entries.find(covers)
   }

@@ -8,6 +8,8 @@ export interface Mode {
   /** Whether rules check values, trees and the number of entities. */
   rules?: boolean
   roles?: boolean
+  /** Which pages run the browser module: all pages, or those at the even or odd places of the cast. */
+  module?: 'all' | 'even' | 'odd'
   /** How many stories CI plays, from seed 0 on. */
   stories: number
 }
@@ -18,10 +20,15 @@ export const modes: Mode[] = [
   { name: 'rules', site: 'simulated', rules: true, stories: 30 },
   { name: 'roles', site: 'simulated', roles: true, stories: 40 },
   { name: 'all', site: 'simulated', archive: true, rules: true, roles: true, stories: 30 },
+  { name: 'module', site: 'simulated', module: 'all', stories: 6 },
+  { name: 'module-all', site: 'simulated', archive: true, rules: true, roles: true, module: 'all', stories: 6 },
+  { name: 'mixed', site: 'simulated', rules: true, module: 'even', stories: 6 },
+  { name: 'mixed-all', site: 'simulated', archive: true, rules: true, roles: true, module: 'odd', stories: 6 },
   { name: 'archive', site: 'cluster', archive: true, stories: 3 },
   { name: 'cluster', site: 'cluster', stories: 4 },
   { name: 'rules-cluster', site: 'cluster', rules: true, stories: 2 },
   { name: 'roles-cluster', site: 'cluster', roles: true, stories: 2 },
+  { name: 'mixed-cluster', site: 'cluster', roles: true, module: 'odd', stories: 1 },
   { name: 'binary', site: 'binary', stories: 2 },
 ]
 

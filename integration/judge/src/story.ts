@@ -3,6 +3,7 @@ import type { Allowances } from './allowances'
 import { template } from './app'
 import { Backend } from './backend'
 import { clock } from './browser/clock'
+import { ModulePage, promises } from './browser/module'
 import { Network } from './browser/network'
 import { Page } from './browser/page'
 import type { Traits } from './browser/page'
@@ -91,7 +92,8 @@ export class Story {
   }
 
   async #open(room: string, traits: Traits): Promise<Page> {
-    const page = new Page(room, traits)
+    const module = this.mode.module === 'all' || this.mode.module === (this.pages.length % 2 ? 'odd' : 'even')
+    const page = module ? new ModulePage(room, { ...traits, module }) : new Page(room, traits)
     await page.load(traits.initialState)
     page.frame()
     this.network.clients.set(page.clientId, page)
@@ -131,6 +133,7 @@ export class Story {
   async runUntil(holds: () => boolean): Promise<void> {
     for (const deadline = clock.now + quietWithin; !holds(); ) {
       if (clock.now > deadline) throw new Failure('pages come to rest', 'the pages and the server never come to rest')
+      if (this.mode.module) await promises()
       if (this.network.due) await this.network.deliver()
       this.#advance(frameTime)
       for (const page of this.pages) if (page.busy) page.frame()
@@ -152,6 +155,7 @@ export class Story {
 
   /** Waits until no page has anything to send or to receive. It sends nothing in a page's name. */
   async settle(): Promise<void> {
+    if (this.mode.module) await promises()
     if (this.#quiet) await this.site.drain()
     await this.runUntil(() => this.#quiet)
     this.oracle.settle()
@@ -241,7 +245,7 @@ export class Story {
     await this.runUntil(() => this.network.idle)
     await page.unload(keep)
     const { initialState, persistent } = page.traits
-    const unfit = initialState && (!persistent || Object.keys(initialState).some((key) => !(key in this.now.snapshot.state)))
+    const unfit = initialState && !page.traits.module && (!persistent || Object.keys(initialState).some((key) => !(key in this.now.snapshot.state)))
     await page.load(unfit && this.allowances.use(persistent ? 'initial-state-unsent' : 'initial-state') ? undefined : initialState)
   }
 

@@ -108,7 +108,7 @@ export class Socket {
   readonly #network = Socket.network
   readonly #client: Client
   readonly #route: Route
-  readonly #handlers: Record<string, ((event: { data: string }) => void) | undefined> = {}
+  readonly #handlers: Record<string, ((event: { data: string; code?: number }) => void) | undefined> = {}
   #link?: Link
   #lastArrival = 0
 
@@ -137,11 +137,11 @@ export class Socket {
   }
 
   /** Messages that have been sent still reach the server, but no more reach the client. */
-  close(): void {
+  close(code = 1006): void {
     if (this.readyState === Socket.CLOSED) return
     this.readyState = Socket.CLOSED
     this.#toServer(async () => this.#link?.close())
-    this.#network.toClients.add(clock.now, () => this.#handlers.close?.({ data: '' }))
+    this.#network.toClients.add(clock.now, () => this.#handlers.close?.({ data: '', code }))
   }
 
   #toServer(arrive: () => Promise<void>): void {
@@ -167,7 +167,7 @@ export class Socket {
 
   #ended(code: number, reason: string): void {
     if (blaming.includes(code)) throw new Failure('sockets stay open', `${this.#client.name} is closed with ${code}: ${reason}`)
-    this.close()
+    this.close(code)
   }
 }
 

@@ -38,6 +38,8 @@ export interface Traits {
   initialState?: Patch
   /** Whether it runs the careless build. */
   lax?: boolean
+  /** Whether it runs the browser module, for which no limit of the published client is allowed. */
+  module?: boolean
 }
 
 /** A frame that a page has sent or received. */
@@ -73,8 +75,8 @@ export class Page implements Client {
 
   #sentAt = 0
   #databases: Databases = new Map()
-  #store!: CanvasStore
-  #canvas!: Canvas
+  protected store!: CanvasStore
+  protected canvas!: Canvas
 
   constructor(
     readonly room: string,
@@ -94,40 +96,40 @@ export class Page implements Client {
   }
 
   get view(): View {
-    return this.#canvas.view
+    return this.canvas.view
   }
 
-  get #token(): string {
+  protected get token(): string {
     return token(this.room, this.writes, this.name, this.traits.role)
   }
 
-  get #insides(): Insides {
-    return this.#store as unknown as Insides
+  protected get insides(): Insides {
+    return this.store as unknown as Insides
   }
 
   /** The edits that the page will send when it returns. */
   get unsent(): Patch {
-    return this.#insides.websocketAdapter.offlineBuffer
+    return this.insides.websocketAdapter.offlineBuffer
   }
 
   /** The timestamp with which it will return. */
   get lastTimestamp(): number {
-    return this.#insides.websocketAdapter.lastTimestamp
+    return this.insides.websocketAdapter.lastTimestamp
   }
 
   /** The patch that an undo would write. */
   get nextUndo(): Patch | undefined {
-    return this.#insides.historyAdapter.undoStack.at(-1)?.inverse
+    return this.insides.historyAdapter.undoStack.at(-1)?.inverse
   }
 
   /** Whether an edit waits for the client's send interval. */
   get buffering(): boolean {
-    return this.online && this.#insides.websocketAdapter.documentSendBuffer.length > 0
+    return this.online && this.insides.websocketAdapter.documentSendBuffer.length > 0
   }
 
   /** Whether the page has anything left to show or to send, or has yet to reconnect. */
   get busy(): boolean {
-    const { websocketAdapter: adapter, historyAdapter } = this.#insides
+    const { websocketAdapter: adapter, historyAdapter } = this.insides
     if (this.hidden) return false
     if (historyAdapter.dirty || adapter.pendingDocumentPatches.length + adapter.pendingEphemeralPatches.length > 0) return true
     return this.online && (!adapter.isOnline || this.buffering || adapter.ephemeralSendBuffer.length > 0 || !isEmpty(this.unsent))
@@ -136,22 +138,22 @@ export class Page implements Client {
   /** Loads the page. It has run no frame yet, and is offline. */
   async load(initialState?: Patch): Promise<void> {
     const build = this.traits.lax ? laxComponents : components
-    this.#store = new CanvasStore({
+    this.store = new CanvasStore({
       history: { commitCheckpointAfterFrames: 1 },
       persistence: this.traits.persistent ? { documentId: this.room } : undefined,
       initialState: structuredClone(initialState),
-      websocket: { url: 'ws://127.0.0.1/', documentId: this.room, clientId: this.clientId, token: this.#token, startOffline: true },
+      websocket: { url: 'ws://127.0.0.1/', documentId: this.room, clientId: this.clientId, token: this.token, startOffline: true },
     })
     useDatabases(this.#databases) // the client opens its databases at once
-    await this.#store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
-    this.#canvas = new Canvas(build, this.#insides.ecsAdapter)
+    await this.store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
+    this.canvas = new Canvas(build, this.insides.ecsAdapter)
   }
 
   /** Closes a page that is offline. Its browser keeps all writes to IndexedDB, only the finished writes, or nothing. */
   async unload(keep: 'all' | 'finished' | 'nothing'): Promise<void> {
-    await this.#insides.persistenceAdapter?.writeChain
+    await this.insides.persistenceAdapter?.writeChain
     if (keep !== 'all') this.#databases = keep === 'finished' ? structuredClone(this.#databases) : new Map<never, never>()
-    this.#store.close()
+    this.store.close()
     if (keep !== 'nothing') return
     // No allowance follows a page that starts afresh.
     this.log = []
@@ -163,12 +165,12 @@ export class Page implements Client {
   /** Gives the page a token with another role, which it sends at once if it is connected. */
   renewToken(role: string): void {
     this.traits.role = role
-    this.#store.setToken(this.#token)
+    this.store.setToken(this.token)
   }
 
   connect(): void {
     this.online = true
-    this.#store.connect().catch(() => {}) // the client tries again
+    this.store.connect().catch(() => {}) // the client tries again
   }
 
   disconnect(): void {
@@ -176,14 +178,14 @@ export class Page implements Client {
     const edits = this.log.filter(({ sent, messageId }) => sent && (crossed || this.log.some((ack) => ack.type === 'ack' && ack.messageId === messageId)))
     this.unjudged.push(...edits.flatMap(({ documentPatches = [] }) => documentPatches))
     this.online = false
-    this.#store.disconnect()
+    this.store.disconnect()
   }
 
   frame(): void {
     if (this.hidden) return
     try {
-      this.#store.sync(this.#canvas.ctx)
-      if (this.#canvas.draw() && !this.traits.lax) for (const key of inCycles(this.view)) this.cycles.add(key)
+      this.store.sync(this.canvas.ctx)
+      if (this.canvas.draw() && (!this.traits.lax || this.traits.module)) for (const key of inCycles(this.view)) this.cycles.add(key)
     } catch (error) {
       throw new Failure('no page throws', `${this.name} throws ${String(error)}`)
     }
@@ -196,12 +198,12 @@ export class Page implements Client {
 
   /** Makes an edit, and runs the frame that takes it. */
   edit(change: (canvas: Canvas) => void): void {
-    change(this.#canvas)
+    change(this.canvas)
     this.frame()
   }
 
   undo(): void {
-    this.edit(() => this.#store.undo())
+    this.edit(() => this.store.undo())
   }
 
   moveCursor(): void {
@@ -217,7 +219,7 @@ export class Page implements Client {
   }
 
   received(frame: Frame): void {
-    const waiting = this.#insides.websocketAdapter.pendingDocumentPatches
+    const waiting = this.insides.websocketAdapter.pendingDocumentPatches
     for (const patch of frame.documentPatches ?? []) for (const key in patch) if (patch[key]._exists === false && waiting.some((earlier) => earlier[key]?._exists)) this.cancelled.add(key)
     this.log.push({ ...frame, sent: false, silence: clock.now - this.#sentAt, unsent: this.unsent })
   }

@@ -31,7 +31,7 @@ function avoidCancelledDeletion({ allowances }: Story, page: Page, keys: string[
 export const set = move('{page} sets {word} to {fields}', ({ allowances, oracle }, page, key, fields) => {
   needComponent(page, key)
   needWritable(page, { [key]: fields })
-  allowances.avoid('migrated-field', 'width' in fields && oracle.timeline.moments.some(({ view, snapshot }) => key in view && !snapshot.state[key]._version))
+  allowances.avoid('migrated-field', !page.traits.module && 'width' in fields && oracle.timeline.moments.some(({ view, snapshot }) => key in view && !snapshot.state[key]._version))
   page.edit((canvas) => canvas.set(key, fields))
 })
 
@@ -71,6 +71,7 @@ export const undo = move('{page} undoes', (story, page) => {
   const { nextUndo: patch, view } = page
   needShown(page)
   need(patch, `${page.name} has nothing to undo`)
+  if (page.traits.module) return page.undo()
   const keys = Object.keys(patch)
   avoidCancelledDeletion(story, page, keys.filter((key) => patch[key]._exists === false))
   story.allowances.avoid('undo-forgets-deletion', keys.some((key) => !('_exists' in patch[key]) && !(key in view)))
@@ -117,15 +118,15 @@ export const connectTogether = move('{pages} connect at the same time', connectA
 export const reload = move('{page} reloads', async (story, page) => {
   const { online } = page
   needShown(page)
-  await story.reload(page, page.traits.persistent && story.allowances.use('reload-loses-writes') ? 'all' : 'finished')
+  await story.reload(page, page.traits.persistent && !page.traits.module && story.allowances.use('reload-loses-writes') ? 'all' : 'finished')
   page.frame()
   if (online) page.connect()
 })
 
 export const reloadAndConnect = move('{page} reloads and connects at once', async (story, page) => {
   need(!page.online, `${page.name} is online`)
-  await story.reload(page, page.traits.persistent && story.allowances.use('reload-loses-writes') ? 'all' : 'finished')
-  if (!story.oracle.heldBy(page)?.lost || story.allowances.use('resync-before-first-frame')) page.frame()
+  await story.reload(page, page.traits.persistent && !page.traits.module && story.allowances.use('reload-loses-writes') ? 'all' : 'finished')
+  if (!story.oracle.heldBy(page)?.lost || (!page.traits.module && story.allowances.use('resync-before-first-frame'))) page.frame()
   page.connect()
 })
 

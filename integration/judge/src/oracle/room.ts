@@ -13,6 +13,7 @@ import type { Name } from '../table'
 import { describe, differences, equal, filtered, idOf, isEmpty, json, mapValues, valueIn, viewOf } from '../view'
 import type { Difference, Patch, View } from '../view'
 import { Model, componentOf, emptyCopy, lastEdit } from './model'
+import { Receipts } from './receipts'
 import { Permissions } from './roles'
 import { RuledChange, asStored, isLax } from './rules'
 import { Timeline } from './timeline'
@@ -52,6 +53,7 @@ export class RoomOracle {
   taken: Patch[] = []
   /** The room as each page showed it when it was last judged, and the page's timestamp then. */
   readonly #shown = new Map<Page, { moment: Moment; lastTimestamp: number }>()
+  readonly #receipts = new Receipts()
   readonly #returns = new Map<Client, Return>()
   readonly #wrongValues = new Map<string, Name>()
 
@@ -84,6 +86,8 @@ export class RoomOracle {
 
   /** Judges the room after a client's message. */
   async handled(client: Client, frame: Frame, answered: boolean): Promise<void> {
+    const module = client instanceof Page && client.traits.module
+    if (module && frame.lastTimestamp === 0) return // it has nothing to supply, or has just answered
     if (frame.type === 'reconnect' && client instanceof Page && client.writes && roles[client.role]) {
       this.#returns.set(client, { page: client, held: this.heldBy(client, frame.lastTimestamp), pending: {}, refused: {} })
     }
@@ -94,9 +98,10 @@ export class RoomOracle {
     if (returned && isAnswer(frame)) return this.#takeAnswer(returned, patch, after)
 
     const before = this.now
-    const taken = this.#edit(client, this.permitted(client, patch), after)
+    const taken = this.#edit(client, module && this.#receipts.cover(client, frame) ? {} : this.permitted(client, patch), after)
     this.#judge(after, { kind: 'edit', author: client.name }, client.route.node)
-    if (!returned) return
+    if (module && after.timestamp !== before.snapshot.timestamp) this.#receipts.add(client, frame, this.now)
+    if (!returned || module) return
     for (const [key, data] of Object.entries(patch)) {
       const missing = data._exists !== false && !(key in (data._exists ? this.now : before).view)
       const rest = filtered(data, (value, name) => missing || isBufferDelta(value) || !equal(taken[key]?.[name], value))

@@ -3,7 +3,7 @@ import { isBufferDelta } from '@woven-ecs/canvas-store'
 import { blankBoard, boardKey } from '../app'
 import type { Page } from '../browser/page'
 import type { Mode } from '../modes'
-import { differences, equal, hasEntity, idOf, isKnown, isLink, json, kindOf } from '../view'
+import { differences, equal, hasEntity, idOf, isKnown, isLink, json, kindOf, mapValues } from '../view'
 import type { Difference, Patch } from '../view'
 import type { Moment, Timeline } from './timeline'
 
@@ -15,11 +15,14 @@ export interface ScreenFinding extends Difference {
   mode: Mode
 }
 
+/** The module must show a link to a missing entity as null. */
+const withoutDanglingLinks = (view: Patch) => mapValues(view, (fields) => mapValues(fields, (value, name) => (isLink(name) && !hasEntity(view, value) ? null : value)))
+
 export function screenFindings(page: Page, timeline: Timeline, mode: Mode): ScreenFinding[] {
   const room = timeline.now
   // A missing entity is a finding of its own, and no page can link to it.
   const followsFromMissing = ({ field, actual, expected }: Difference) => isLink(field) && actual === null && hasEntity(room.view, expected) && !hasEntity(page.view, expected)
-  const found = differences(page.view, { [boardKey]: blankBoard, ...room.view }).filter((difference) => !followsFromMissing(difference))
+  const found = differences(page.view, { [boardKey]: blankBoard, ...(page.traits.module ? withoutDanglingLinks(room.view) : room.view) }).filter((difference) => !followsFromMissing(difference))
   return found.map((difference) => ({ ...difference, page, room, timeline, mode }))
 }
 

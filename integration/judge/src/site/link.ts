@@ -46,8 +46,10 @@ export class RealLink implements Link {
   async send(text: string): Promise<boolean> {
     const { type, messageId } = JSON.parse(text) as Frame
     await this.pace()
+    const answer = messageId ?? (type === 'ping' ? 'pong' : 'synced')
+    this.#arrived.delete(answer)
     this.#socket.send(text)
-    return type === 'auth-refresh' || this.gets(messageId ?? 'synced')
+    return type === 'auth-refresh' || this.gets(answer)
   }
 
   async close(): Promise<void> {

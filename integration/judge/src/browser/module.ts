@@ -1,0 +1,102 @@
+// A page with @weftsync/weft/browser in place of the published socket and persistence.
+import { CanvasStore } from '@woven-ecs/canvas-store'
+import { Client } from '../../../../cmd/weft/npm/src/browser/client'
+import type { Disk, Platform, Writes } from '../../../../cmd/weft/npm/src/browser/platform'
+import { Board, Cursor, components, defaultRole, laxComponents } from '../app'
+import { Failure } from '../failure'
+import type { Frame } from '../site/site'
+import type { Patch } from '../view'
+import { Canvas } from './canvas'
+import { Page } from './page'
+
+/** Waits for all promises that need neither the clock nor the network. */
+export const promises = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+
+function memoryDisk(): Disk {
+  const values = new Map<string, unknown>()
+  const below = (prefix: string) => [...values.keys()].filter((key) => key.startsWith(prefix)).sort()
+  function write(writes: Writes) {
+    for (const [key, value] of writes) {
+      if (value !== undefined) values.set(key, structuredClone(value))
+      else for (const gone of key.endsWith('/') ? below(key) : [key]) values.delete(gone)
+    }
+    return Promise.resolve()
+  }
+  return { write, read: (prefix) => Promise.resolve(below(prefix).map((key) => [key, structuredClone(values.get(key))])), update: (key, decide) => write(decide(values.get(key))) }
+}
+
+export class ModulePage extends Page {
+  #client!: Client
+  #disk = memoryDisk()
+  #loads = 0
+  #error?: string
+
+  override get unsent(): Patch {
+    return {}
+  }
+
+  override get lastTimestamp(): number {
+    return this.#client.pending.confirmed.timestamp
+  }
+
+  override get buffering(): boolean {
+    return false
+  }
+
+  override get busy(): boolean {
+    const { state, screen, pause } = this.#client
+    return (this.online && (state.status !== 'saved' || !!pause)) || (!this.hidden && (screen.dirty.size > 0 || this.insides.historyAdapter.dirty))
+  }
+
+  override async load(initialState?: Patch): Promise<void> {
+    const build = this.traits.lax ? laxComponents : components
+    this.store = new CanvasStore({ history: { commitCheckpointAfterFrames: 1 }, initialState: structuredClone(initialState) })
+    await this.store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
+    this.canvas = new Canvas(build, this.insides.ecsAdapter)
+    const platform: Platform = {
+      socket: (url) => new WebSocket(url),
+      random: () => 0.5,
+      id: () => `tab${1000 + this.#loads++}`,
+      disk: () => (this.traits.persistent ? Promise.resolve(this.#disk) : Promise.reject(new Error('no IndexedDB'))),
+      inherit: () => Promise.resolve(),
+      watch() {},
+    }
+    this.#client = new Client(this.store, { url: 'ws://127.0.0.1/', room: this.room, clientId: this.clientId, getToken: () => this.token }, platform)
+    this.#client.on('error', ({ key, error }) => (this.#error = `${String(key)}: ${String(error)}`))
+    this.#client.link.stop()
+    await promises()
+  }
+
+  override async unload(keep: Parameters<Page['unload']>[0]): Promise<void> {
+    await this.#client.close()
+    if (keep === 'nothing') this.#disk = memoryDisk()
+  }
+
+  override frame(): void {
+    if (this.#error) throw new Failure('no page throws', `${this.name} cannot show ${this.#error}`)
+    super.frame()
+  }
+
+  override renewToken(role: string): void {
+    this.traits.role = role
+    void this.#client.link.renew()
+  }
+
+  override connect(): void {
+    this.online = true
+    this.#client.link.start()
+  }
+
+  override disconnect(): void {
+    this.online = false
+    this.#client.link.stop()
+  }
+
+  override sent({ type }: Frame): void {
+    if (type === 'reconnect' || type === 'auth-refresh') this.role = this.traits.role ?? defaultRole
+  }
+
+  override received(frame: Frame): void {
+    this.log.push({ ...frame, sent: false, silence: 0, unsent: {} })
+  }
+}
