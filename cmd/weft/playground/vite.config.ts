@@ -6,6 +6,8 @@ import { defineConfig } from 'vite'
 // keeps the one file there that the repository needs.
 export default defineConfig({
   base: './',
+  // The npm package is built from the binary, which embeds this page. So the page takes the browser module's source.
+  resolve: { tsconfigPaths: true },
   build: {
     outDir: 'dist',
     emptyOutDir: true,

@@ -43,7 +43,7 @@ export async function startExample(t: TestContext, rules: string) {
     const document = await eventually(async () => {
       const document = shown((await weft.client.getDocument({ room })).state)
       check(document)
-      for (const person of people) assert.deepEqual(await person.document(), document, `${person.name} differs from the room`)
+      for (const person of people) assert.deepEqual(await person.document(document), document, `${person.name} differs from the room`)
       return document
     })
     for (const person of people) assert.deepEqual(person.errors, [], `the page of ${person.name} threw`)

@@ -6,6 +6,9 @@ import { type Components, installProbe } from './probe'
 type Role = 'writer' | 'teacher' | 'student' | 'viewer' | 'unaware viewer'
 export type Point = [x: number, y: number]
 
+/** The client of a page whose test names none: `published`, which needs the server's workarounds, or `module`. */
+const defaultClient = process.env.EDITOR_CLIENT ?? 'published'
+
 /** The positions of the toolbar's buttons, which have no names. */
 const tools = { select: 0, hand: 1, text: 2, embed: 4, shape: 5, frame: 6, arrow: 7, note: 8, tape: 9, pen: 10, eraser: 11 }
 
@@ -24,6 +27,7 @@ export class Person {
   private constructor(
     readonly name: string,
     readonly page: Page,
+    private readonly client: string,
   ) {
     page.on('pageerror', (error) => this.errors.push(error.stack ?? error.message))
     page.on('websocket', (socket) => {
@@ -37,21 +41,30 @@ export class Person {
   }
 
   /** Logs in to the example at site. The page of an unaware viewer is told that it may write, which its token does not allow. */
-  static async open(browser: Browser, name: string, site: string, role: Role, room = 'board'): Promise<Person> {
+  static async open(browser: Browser, name: string, site: string, role: Role, room = 'board', client = defaultClient): Promise<Person> {
     const context = await browser.newContext({ viewport: { width: 1000, height: 700 } })
     context.setDefaultTimeout(60_000)
     await context.route((url) => url.origin !== site, (route) => route.abort()) // the editor asks for web fonts
     await context.addInitScript(installProbe)
+    if (client === 'published') await context.route('**/main.js', (route) => route.fulfill({ path: '../editor/dist/published.js' }))
     if (role === 'unaware viewer') {
       await context.route('**/token', async (route) => {
         const response = await route.fetch()
         await route.fulfill({ response, body: (await response.text()).replace('"canWrite":false', '"canWrite":true') })
       })
     }
-    const person = new Person(name, await context.newPage())
+    const person = new Person(name, await context.newPage(), client)
     await person.page.goto(`${site}/login.html?room=${room}`)
     await person.page.getByLabel('Name').fill(name)
     await person.page.getByRole('button', { name: role.replace('unaware ', '') }).click()
+    await person.loaded()
+    return person
+  }
+
+  /** Opens the same board in another tab. */
+  async newTab(): Promise<Person> {
+    const person = new Person(this.name, await this.page.context().newPage(), this.client)
+    await person.page.goto(this.page.url())
     await person.loaded()
     return person
   }
@@ -61,20 +74,8 @@ export class Person {
     await this.loaded()
   }
 
-  /** Reloads just as the client's timer begins a write, and reports whether the write was stored. */
-  async reloadDuringWrite(): Promise<boolean> {
-    const mark = await this.page.evaluate(() => {
-      const { store } = window.board!.store.websocketAdapter
-      const mark = crypto.randomUUID()
-      window.probe.onLeaving = () => (store.put('mark', mark), void store.flush())
-      return mark
-    })
-    await this.reload()
-    return mark === (await this.page.evaluate(() => window.board!.store.websocketAdapter.store.get('mark')))
-  }
-
   async loaded() {
-    await this.page.waitForFunction(() => window.board?.store.isSynced, null, { polling: 100 })
+    await this.page.waitForFunction(() => window.board?.room.getSnapshot().status === 'saved', null, { polling: 100 })
     await this.page.locator('[class*=wov-loading]').first().waitFor({ state: 'detached' }) // it takes clicks while it fades
     await this.frames()
   }
@@ -92,19 +93,9 @@ export class Person {
   async sendAll() {
     await eventually(async () => {
       await this.frames()
-      assert.equal(await this.page.evaluate(() => window.board!.store.websocketAdapter.documentSendBuffer.length), 0, `${this.name} has more to send`)
+      assert.equal(await this.page.evaluate(() => window.board!.room.getSnapshot().unsaved), false, `${this.name} has more to send`)
     })
     await eventually(() => assert.equal(this.unanswered, 0, `${this.name} waits for an ack`))
-  }
-
-  /** Writes the page's edits to IndexedDB. The client does that on a timer, which a reload can outrun. */
-  async persist() {
-    await this.page.evaluate(async () => {
-      for (const { store } of window.board!.store.adapters) {
-        await store?.flush()
-        await store?.getAllEntries() // a read waits for the writes that the timer has begun
-      }
-    })
   }
 
   /** Ends a step of the undo history, for which the editor needs 60 quiet frames. */
@@ -152,9 +143,11 @@ export class Person {
     await this.drag([900, 560])
   }
 
-  /** The document's components that the page shows. */
-  async document(): Promise<Components> {
-    return shown(await this.page.evaluate(() => window.probe.state()))
+  /** The document's components that the page shows. With the module, the store also has the defaults of the fields that `room` lacks, which are left out. */
+  async document(room: Components = {}): Promise<Components> {
+    const document = shown(await this.page.evaluate(() => window.probe.state()))
+    if (this.client === 'module') for (const key in room) for (const field in document[key]) if (!(field in room[key])) delete document[key][field]
+    return document
   }
 }
 

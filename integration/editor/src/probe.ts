@@ -1,3 +1,5 @@
+import type { Room } from '../../../cmd/weft/npm/dist/browser'
+
 /** Components by key, as the client's store holds them. */
 export type Components = Record<string, Record<string, unknown>>
 
@@ -6,34 +8,21 @@ export interface Probe {
   state(): Components
   /** Runs one frame of the editor. Once a frame has failed, all later ones do. */
   frame(): Promise<void>
-  /** Runs when the page goes away, before the page's own listeners. */
-  onLeaving?: () => void
+  /** The page's first socket. */
+  socket?: WebSocket
 }
 
-/** The client's access to IndexedDB. Writes wait for a timer, which calls flush. */
-interface Database {
-  get(key: string): Promise<unknown>
-  put(key: string, value: unknown): void
-  flush(): Promise<void>
-  getAllEntries(): Promise<unknown>
-}
-
-/** The page's store, with some of its private parts. */
+/** The page's store, with one of its private parts. */
 interface Store {
-  isSynced: boolean
   getState(): Components
-  connect(): Promise<void>
-  disconnect(): void
-  adapters: { store?: Database }[]
   ecsAdapter: { entityToStableId: Map<number, string> }
-  websocketAdapter: { ws: WebSocket; documentSendBuffer: unknown[]; store: Database }
 }
 
 declare global {
   interface Window {
     probe: Probe
     /** Set by the example once its editor is ready. */
-    board?: { store: Store }
+    board?: { store: Store; room: Room }
   }
 }
 
@@ -57,7 +46,12 @@ export function installProbe() {
       return JSON.parse(JSON.stringify(store.getState(), stable)) as Components
     },
   }
-  addEventListener('pagehide', () => window.probe.onLeaving?.())
+  window.WebSocket = class extends WebSocket {
+    constructor(url: string | URL) {
+      super(url)
+      window.probe.socket ??= this
+    }
+  }
   const idle = () => void window.probe.frame().then(() => setTimeout(idle, 100))
   idle()
 }

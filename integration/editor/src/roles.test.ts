@@ -118,7 +118,7 @@ await test('a teacher and a student share a board', async (t) => {
 
   await t.test('the student cannot take the name of the teacher', async () => {
     await student.page.evaluate(() => {
-      const { ws } = window.board!.store.websocketAdapter
+      const ws = window.probe.socket!
       const user = { _exists: true, userId: 'tess', name: 'tess', sessionId: 'forged', color: '#000000', position: [400, 100] }
       ws.send(JSON.stringify({ type: 'patch', messageId: 'script', ephemeralPatches: [{ 'forged/user': user }] }))
     })
@@ -139,12 +139,12 @@ await test('a teacher and a student share a board', async (t) => {
 
   await t.test('what the student does to his own shape is taken back once its layer is locked', async () => {
     // The editor does not select a shape on a locked layer, so the lock comes while he is offline.
-    await student.page.evaluate(() => window.board!.store.disconnect())
+    await student.page.evaluate(() => window.board!.room.disconnect())
     await patch({ 'back/layer': { _exists: true, parentId: null, rank: 'a0', label: 'Background', locked: true, hidden: false }, [his]: { layerId: 'back' } })
     await move(student, his, 60)
     await student.deselect()
     assert.notDeepEqual((await student.document())[his].position, board[his].position)
-    await student.page.evaluate(() => window.board!.store.connect())
+    await student.page.evaluate(() => window.board!.room.reconnect())
     await rest((document) => {
       assert.deepEqual(document[his], { ...board[his], layerId: 'back' })
       bound(document)
@@ -178,7 +178,7 @@ await test('a teacher and a student share a board', async (t) => {
   })
 
   await t.test('a backend moves a shape, and the student, who may not move its arrow, stays quiet', async () => {
-    await teacher.page.evaluate(() => window.board!.store.disconnect())
+    await teacher.page.evaluate(() => window.board!.room.disconnect())
     await patch({ [his]: { position: [600, 320] } })
     await eventually(async () => assert.deepEqual((await student.document())[his].position, [600, 320]))
     await quiet()

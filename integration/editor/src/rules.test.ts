@@ -41,7 +41,7 @@ await test('the editor under the preset', async (t) => {
   function send({ page }: Person, patch: Components) {
     const message = JSON.stringify({ type: 'patch', messageId: 'script', documentPatches: [patch] })
     return page.evaluate((text) => {
-      const url = new URL(window.board!.store.websocketAdapter.ws.url)
+      const url = new URL(window.probe.socket!.url)
       url.searchParams.set('clientId', crypto.randomUUID())
       const socket = new WebSocket(url)
       socket.onopen = () => socket.send(text)
@@ -53,7 +53,7 @@ await test('the editor under the preset', async (t) => {
     const { page } = alice
     const received: string[] = []
     await page.exposeFunction('noteFrame', (text: string) => received.push(text))
-    await page.evaluate(`board.store.websocketAdapter.ws.addEventListener('message', (event) => noteFrame(event.data))`)
+    await page.evaluate(`probe.socket.addEventListener('message', (event) => noteFrame(event.data))`)
     async function click(selector: string, n = 0) {
       await page.locator(selector).nth(n).click({ force: true })
       await alice.frames()
@@ -133,7 +133,7 @@ await test('the editor under the preset', async (t) => {
     }
 
     await t.test('two frames are dragged into each other, one of them offline', async () => {
-      await bob.page.evaluate(() => window.board!.store.disconnect())
+      await bob.page.evaluate(() => window.board!.room.disconnect())
       await alice.drag([120, 188], [300, 240], [450, 260]) // by its label
       await alice.deselect()
       const hers = await agree('harm', [alice], (document) => assert.equal(document[left].parentId, idOf(right)))
@@ -141,7 +141,7 @@ await test('the editor under the preset', async (t) => {
       await bob.deselect()
       const his = await bob.document()
       assert.equal(his[right].parentId, idOf(left))
-      await bob.page.evaluate(() => window.board!.store.connect())
+      await bob.page.evaluate(() => window.board!.room.reconnect())
       const merged = await agree('harm', both, (document) => assert.deepEqual([document[left].parentId, document[right].parentId], [null, idOf(left)]))
       assert.deepEqual(place(merged, left), place(hers, left), "Alice's frame has moved")
       assert.deepEqual(merged[right].position, his[right].position, "Bob's frame has moved within its parent")

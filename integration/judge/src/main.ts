@@ -10,7 +10,7 @@ import { runAll } from './pool'
 import type { Play } from './pool'
 import { Report } from './report'
 import { parse } from './storyfile'
-import { table } from './table'
+import { despiteModule, table } from './table'
 
 type Task = (play: Play) => Promise<void>
 
@@ -47,7 +47,7 @@ function seedTask({ name: mode }: Mode, seed: number): Task {
   }
 }
 
-/** A saved story must pass. The story of an allowance must also fail without that allowance. */
+/** A saved story must pass. The story of an allowance must also fail without that allowance, but not if its pages run the browser module. */
 function fileTask(file: string, allowance?: string): Task {
   const source = { file, text: read(file) }
   parse(file, source.text)
@@ -59,6 +59,9 @@ function fileTask(file: string, allowance?: string): Task {
     const { failure } = await play({ source, lifted: [allowance] })
     const obsolete = `this story passes without the allowance ${allowance}. Take that out of src/table.ts, and move the story up to ${stories}`
     report.verdict(file, !failure ? obsolete : failure.unplayable ? failure.message : undefined)
+    if (despiteModule.includes(allowance)) return
+    const withModule = await play({ source, lifted: [allowance], module: true })
+    report.verdict(`${file}, with the browser module`, withModule.failure?.message, withModule.text)
   }
 }
 

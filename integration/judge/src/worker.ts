@@ -16,6 +16,8 @@ export interface Job {
   source: { mode: string; seed: number } | { file: string; text: string }
   /** The allowances that do not apply. */
   lifted?: string[]
+  /** Whether all pages run the browser module, whatever the mode says. */
+  module?: boolean
   shrink?: boolean
   traced?: boolean
 }
@@ -42,7 +44,8 @@ const unplayable = 'the story can be played'
 /** Real processes are slow, so their stories are shrunk for this many milliseconds at most. */
 const shrinkRealFor = 180_000
 
-async function play(mode: Mode, { lifted = [], traced }: Omit<Job, 'source'>, moves: (story: Story) => Promise<void>): Promise<Played> {
+async function play(mode: Mode, { lifted = [], traced, module }: Omit<Job, 'source'>, moves: (story: Story) => Promise<void>): Promise<Played> {
+  if (module) mode = { ...mode, module: 'all' }
   const site = mode.site === 'simulated' ? new SimulatedSite(mode) : new ProcessSite(mode, process.env.WEFT_BIN!)
   const [trace, close] = [[`mode ${mode.name}`], () => site.close()]
   const note = traced ? (line: string) => void trace.push(line) : undefined

@@ -53,11 +53,10 @@ async function start(): Promise<void> {
   const replay = new Replay(place, session, scene, painter, tools, selection)
   camera.onMove = () => painter.refresh()
   session.frame()
-  session.connect()
 
   const turn = (now: number): void => {
     session.frame()
-    scene.hide(session.wire.deleted)
+    scene.hide(session.deleted)
     notes.follow()
     presence.look()
     painter.paint()
@@ -73,13 +72,11 @@ async function start(): Promise<void> {
     if (document.hidden) session.frame()
   }, 500)
 
-  // The store's retries slow down to one in ten seconds, and someone may be waiting for a restore to show.
+  // A refusal is final for the module, but someone may be waiting for a restore or for the end of a ban.
   setInterval(() => {
-    if (session.wire.deleted && !document.hidden) session.networkFound()
-  }, 2000)
+    if (session.refusal && !document.hidden) session.connect()
+  }, 3000)
 
-  addEventListener('online', () => session.networkFound())
-  addEventListener('offline', () => session.networkLost())
   addEventListener('pagehide', () => session.close())
   addEventListener('pageshow', (event) => {
     // Restored from the browser's cache with the session closed: start over.

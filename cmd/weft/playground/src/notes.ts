@@ -166,7 +166,7 @@ export class Notes {
       Note.patch(ctx, note.id, { text, seen, h: Math.max(side, heightOf(this.measure, text, note.w)) })
     })
     // Flush now, or the client would let an incoming text replace the unsent one.
-    this.session.flush()
+    this.session.frame()
   }
 
   private place(note: Block): void {

@@ -28,11 +28,6 @@ export class Past {
     return response.ok
   }
 
-  /** True if the room is known to be deleted. */
-  endsInDeletion(): Promise<boolean> {
-    return this.read<Page>('history?limit=1').then(({ items }) => ['delete', 'erase'].includes(items[0]?.kind ?? ''), () => false)
-  }
-
   /** The moments before the present, oldest first. They are listed because timestamps may jump. */
   async moments(): Promise<Moment[]> {
     const times = new Map<number, number>()

@@ -46,7 +46,7 @@ export class People {
   /** Updates the panel; called once per frame. */
   refresh(): void {
     const { others, following } = this.presence
-    const count = this.session.wire.people
+    const count = Math.max(1, this.session.link.sessions)
     const now = JSON.stringify([count, following, this.me, others.map(({ id, name, colour }) => [id, name, colour])])
     if (now === this.shown) return
     this.shown = now

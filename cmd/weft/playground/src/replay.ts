@@ -50,7 +50,7 @@ export class Replay {
 
   /** Shows the slider once the room exists and the server has its history; called once a frame. */
   refresh(): void {
-    if (performance.now() < this.askAt || this.session.wire.state !== 'synced') return
+    if (performance.now() < this.askAt || this.session.link.sessions === 0) return
     this.askAt = Infinity
     this.past.exists().then(
       (exists) => (element('#replay').hidden = !exists),

@@ -1,11 +1,11 @@
 // The document: an ECS world, and the canvas-store that keeps it in step with
 // this browser's disk and with everyone else in the room.
+import { connect, type Room, type State } from '@weftsync/weft/browser'
 import { CanvasStore, Synced } from '@woven-ecs/canvas-store'
 import { type Context, defineSystem, World } from '@woven-ecs/core'
 import { components } from './components'
 import type { Place } from './place'
-import { noToken, tokenFor } from './token'
-import { Wire } from './wire'
+import { faultOf, noToken, tokenFor } from './token'
 
 /** A change to the world, made inside a frame. */
 export type Edit = (ctx: Context) => void
@@ -18,80 +18,70 @@ const neverByItself = Number.MAX_SAFE_INTEGER
 
 export class Session {
   readonly world = new World([...components, Synced], { maxEntities: mostEntities, threads: 1 })
-  readonly wire = new Wire()
   readonly clientId = crypto.randomUUID()
   /** True while the page shows an earlier moment. Changes by others still arrive. */
   replaying = false
   /** Called when an edit could not be made. */
   onTrouble: (message: string) => void = () => {}
-  private readonly store: CanvasStore
+  private readonly store = new CanvasStore({ history: { commitCheckpointAfterFrames: neverByItself } })
+  private room!: Room
   private readonly syncStore = defineSystem((ctx) => this.store.sync(ctx))
   private edits: Edit[] = []
-  private editedAt = Number.NEGATIVE_INFINITY
+  /** Whether a change of the document waits for the next frame. */
+  private edited = false
   private checkpoint: string | null = null
-  /** False while the person chose to work offline, or the browser lost its network. */
+  /** False while the person chose to work offline. */
   private wanted = true
-  /** The browser lost its network, and the user has not connected or disconnected since. */
-  private cutOff = false
-  /** True once the store was asked to connect; it then manages the connection. */
-  private started = false
-  /** A name that was chosen while a socket with the earlier one may have been connecting. */
-  private nameToSend: string | null = null
 
-  private constructor(private readonly place: Place, name: string) {
-    this.wire.watch(place)
-    this.wire.onChange(() => {
-      this.start()
-      if (this.nameToSend !== null && this.wire.state === 'synced') this.rename(this.nameToSend)
-    })
-    this.store = new CanvasStore({
-      // The store names its databases `<persistence id>` and `<room>-ws`; the
-      // prefix keeps room "a-ws" from sharing one with room "a".
-      persistence: { documentId: `weft:${place.room}` },
-      history: { commitCheckpointAfterFrames: neverByItself },
-      websocket: {
-        documentId: place.room,
-        url: withNewestBuild(place.server),
-        clientId: this.clientId,
-        token: place.token === noToken ? tokenFor(name) : place.token,
-        // What is on disk must show at once, not after a slow connection.
-        startOffline: true,
-        // A socket that was still connecting when the person went offline.
-        onConnectivityChange: (online) => {
-          if (online && !this.wanted) this.store.disconnect()
-        },
-        onVersionMismatch: (version) =>
-          this.onTrouble(`This server speaks version ${version} of the protocol; the page does not.`),
-      },
-    })
-  }
+  private constructor(private readonly place: Place, private name: string) {}
 
-  /**
-   * Opens the room from this browser's disk. Stored content arrives in the first frame, so
-   * subscribe before that, then call `connect`.
-   */
+  /** Opens the room. Its content arrives in a frame, so subscribe before the first frame. */
   static async open(place: Place, name: string): Promise<Session> {
     const session = new Session(place, name)
+    const named = place.token === noToken
     await session.store.initialize({ components, singletons: [] })
+    session.room = connect(session.store, {
+      url: withNewestBuild(place.server),
+      room: place.room,
+      clientId: session.clientId,
+      getToken: () => (named ? tokenFor(session.name) : place.token),
+      user: named ? 'playground' : undefined, // a new name is not a new user
+    })
+    session.room.on('refused', ({ rule }) => session.onTrouble(`The server has refused that edit (rule “${rule}”).`))
     return session
+  }
+
+  get link(): State {
+    return this.room.getSnapshot()
+  }
+
+  get deleted(): boolean {
+    return this.link.reason === 'deleted'
+  }
+
+  /** Why the server refuses this page, as a sentence, or nothing. */
+  get refusal(): string {
+    const { reason, detail = reason } = this.link
+    if (!reason || reason === 'left') return ''
+    const hint = reason === 'no-access' ? faultOf(this.place.token, this.place.room) || 'Is the token in the address right?' : ''
+    return `The server does not let this page in: ${detail}. ${hint}`.trim()
   }
 
   /** True if the document is read-only; edits are then ignored. */
   get reader(): boolean {
-    return this.place.reader || this.replaying || this.wire.deleted
+    return this.place.reader || this.replaying || this.deleted
   }
 
   /** Makes `name` the author of further edits, unless the address has brought a token. */
   rename(name: string): void {
-    if (this.place.token !== noToken) return
-    this.nameToSend = this.wire.state === 'synced' ? null : name
-    this.store.setToken(tokenFor(name))
+    this.name = name
+    void this.room.refreshToken()
   }
 
   /** Queues a document `change` for the next frame. */
   edit(change: Edit): void {
     if (this.reader) return
-    this.editedAt = performance.now()
+    this.edited = true
     this.edits.push(change)
   }
 
@@ -107,6 +97,7 @@ export class Session {
   frame(): void {
     const edits = this.edits
     this.edits = []
+    this.edited = false
     const make = (ctx: Context): void => {
       for (const edit of edits) {
         try {
@@ -146,13 +137,13 @@ export class Session {
 
   undo(): void {
     this.end()
-    if (!this.reader && this.store.undo()) this.editedAt = performance.now()
+    if (!this.reader) this.store.undo()
     this.frame()
   }
 
   redo(): void {
     this.end()
-    if (!this.reader && this.store.redo()) this.editedAt = performance.now()
+    if (!this.reader) this.store.redo()
     this.frame()
   }
 
@@ -171,11 +162,7 @@ export class Session {
 
   /** Connected, up to date, and everything drawn here is acknowledged. */
   get settled(): boolean {
-    if (this.wire.state !== 'synced' || this.wire.unacknowledged.size > 0) return false
-    // The client sends at most once per second while alone. A no-op edit is never sent, hence
-    // the time limit.
-    const unsent = this.editedAt > this.wire.sentAt
-    return !(unsent && performance.now() - this.editedAt < 1500)
+    return this.link.status === 'saved' && !this.edited
   }
 
   /** True if the page is connected or tries to be. */
@@ -186,56 +173,20 @@ export class Session {
   /** Connects, and stays connected as well as the network allows. */
   connect(): void {
     this.wanted = true
-    this.cutOff = false
-    this.start()
+    this.room.reconnect()
   }
 
   /** Works offline until `connect`. Edits are kept, and sent then. */
   disconnect(): void {
     this.wanted = false
-    this.cutOff = false
-    this.started = false
-    this.flush()
-    this.store.disconnect()
-    this.wire.giveUp()
-  }
-
-  /** The browser lost its network: a socket would not notice for minutes. */
-  networkLost(): void {
-    if (!this.wanted) return
-    this.disconnect()
-    this.cutOff = true
-  }
-
-  /** The network is back: reconnects now instead of waiting for the store's next retry. */
-  networkFound(): void {
-    if (this.cutOff) this.connect()
-    else if (this.wanted && this.started && !this.wire.busy) this.store.connect().catch(() => {})
-  }
-
-  /** Sends pending edits immediately. */
-  flush(): void {
     this.frame()
-    // Alone in a room the client gathers edits for up to a second, and forgets
-    // them if the page goes away meanwhile. It has no public flush.
-    const adapter = (this.store as unknown as { websocketAdapter: { flush?: () => void } | null }).websocketAdapter
-    adapter?.flush?.()
+    this.room.disconnect()
   }
 
   /** Sends and stores pending edits just before the page unloads. */
   close(): void {
     this.end()
-    this.flush()
-    this.wanted = false
     this.store.close()
-  }
-
-  private start(): void {
-    // Wait for a socket that `disconnect` is still closing, or the store would mistake its close
-    // event for the new socket's. Once started, the store reconnects by itself.
-    if (!this.wanted || this.started || this.wire.busy) return
-    this.started = true
-    this.store.connect().catch(() => {})
   }
 }
 

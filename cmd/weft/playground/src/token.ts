@@ -1,5 +1,4 @@
-// Reads a token's claims. Browsers hide why a server refused a socket, but the page can
-// detect a JWT that has expired or is for another room.
+// Reads a token's claims, to say when it has expired or which room it is for.
 
 interface Claims {
   roomId?: unknown

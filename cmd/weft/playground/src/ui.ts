@@ -10,9 +10,8 @@ import type { Scene } from './scene'
 import type { Session } from './session'
 import { noToken, readerToken } from './token'
 import { type Tool, type Tools, widths } from './tools'
-import type { LinkState } from './wire'
 
-const said: Record<LinkState | 'saving', [label: string, title: string]> = {
+const said: Record<'synced' | 'saving' | 'connecting' | 'offline', [label: string, title: string]> = {
   synced: ['Synced', 'Everything is shared. Click to work offline.'],
   saving: ['Saving…', 'Your latest edits are on their way to the server.'],
   connecting: ['Connecting', 'Reaching the server. Click to work offline.'],
@@ -126,8 +125,8 @@ export class UI {
   }
 
   private showLink(): void {
-    const { state, refusal, deleted } = this.session.wire
-    const shown = state === 'synced' && !this.session.settled ? 'saving' : state
+    const { link, refusal, deleted } = this.session
+    const shown = link.status === 'saved' ? 'synced' : link.status === 'closed' ? 'offline' : link.status
     const [label, title] = said[shown]
     const then = shown !== 'offline' ? '' : this.session.wantsConnection ? ' Trying to reach the server.' : ' Click to connect again.'
     const now = title + then + refusal + String(deleted)

@@ -4,11 +4,12 @@ import type { Output, Schemas } from '@weftsync/weft'
 import { h, ref } from 'vue'
 import type { Ticket } from '../server/app'
 import { authorOf } from '../server/author'
-import type { Undo } from '../server/history'
+import type { History, Undo } from '../server/history'
 import { call, room, roomUrl } from './backend'
 import { avatar, button, clock, day, notify, oneField, when } from './parts'
+import { statusBadge } from './status'
 
-type Item = Schemas['HistoryItem']
+type Item = History['items'][number]
 
 const deeds: Record<string, string> = {
   restore: 'restored an earlier state',
@@ -29,7 +30,7 @@ function summary({ created, changed, deleted }: Item['entities']): string {
 /** Returns the header and the panel as a Vue component. */
 export function historyPanel({ board, user }: Ticket) {
   const open = ref(false)
-  const list = ref<Output<'listHistory'>>()
+  const list = ref<History>()
   const versions = ref<Schemas['Version'][]>([])
   /** The moment that is previewed, and the row that was chosen for it. */
   const chosen = ref<{ at: number; row: string }>()
@@ -37,7 +38,7 @@ export function historyPanel({ board, user }: Ticket) {
 
   async function load(after?: string) {
     paged = Boolean(after)
-    const page = await call<Output<'listHistory'>>(`${roomUrl}/history${after ? `?after=${encodeURIComponent(after)}` : ''}`)
+    const page = await call<History>(`${roomUrl}/history${after ? `?after=${encodeURIComponent(after)}` : ''}`)
     if (!after) versions.value = (await call<Output<'listVersions'>>(`${roomUrl}/versions`)).versions
     list.value = { ...page, items: [...((after && list.value?.items) || []), ...page.items] }
   }
@@ -83,7 +84,7 @@ export function historyPanel({ board, user }: Ticket) {
 
   function moment(item: Item, n: number, items: Item[]) {
     const subject = authorOf(item)
-    const who = subject ?? 'Someone'
+    const who = item.author ?? 'Someone'
     const undo = subject ? button(`Undo ${who}’s changes from here`, () => change('/undo', { subject, from: item.from })) : undefined
     const what = [deeds[item.kind], summary(item.entities)].filter(Boolean).join(': ')
     const content = [avatar(who), h('span', [h('b', who), h('small', what || 'no visible change')]), h('time', { datetime: item.endedAt }, clock(item.endedAt))]
@@ -92,7 +93,7 @@ export function historyPanel({ board, user }: Ticket) {
     return [newDay && h('li', h('h2', day(item.endedAt))), row(`${item.from}`, item.kind === 'delete' ? item.from - 1 : item.to, content, undo)]
   }
 
-  function panel({ items, next }: Output<'listHistory'>) {
+  function panel({ items, next }: History) {
     return h('aside', { 'aria-label': 'History' }, [
       user.canManage && oneField(chosen.value ? 'Name this moment' : 'Name the present state', 'Save', saveVersion),
       versions.value.length > 0 && [h('h2', 'Versions'), h('ul', versions.value.map(version))],
@@ -107,6 +108,7 @@ export function historyPanel({ board, user }: Ticket) {
       h('header', [
         h('a', { href: '/' }, '‹ Boards'),
         h('input', { class: 'title', 'aria-label': 'Title', defaultValue: board.title, maxlength: 100, readonly: !user.canManage, onChange: rename }),
+        h(statusBadge),
         at !== undefined && button('Back to now', () => (chosen.value = undefined), { class: 'primary' }),
         button('History', toggle, { 'aria-expanded': open.value }),
       ]),

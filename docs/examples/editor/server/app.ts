@@ -12,6 +12,7 @@ import { type Board, Boards } from './boards'
 import { asUser, history } from './history'
 import { images, maxImageBytes } from './images'
 import { identify, login, type User } from './login'
+import { Names } from './names'
 
 export interface Config {
   /** Where browsers reach Weft. */
@@ -40,7 +41,6 @@ export interface Ticket {
   board: Board
 }
 
-/** A room's name is also that of its folder of images. */
 const roomName = /^[a-z0-9_-]{1,64}$/
 const isImage = /^\/api\/rooms\/[^/]+\/images\//
 
@@ -72,6 +72,7 @@ function answerError(error: Error, c: Context) {
 export function createApp(config: Config) {
   const weft = createClient({ url: config.apiUrl, key: config.apiKey, retries: 2 })
   const boards = new Boards(config.boardsFile)
+  const names = new Names(`${config.boardsFile}.names`)
 
   /** The list hears of a deletion or a restore a moment late, so Weft is asked. If it is away, the user can work offline. */
   async function isDeleted(room: string): Promise<boolean> {
@@ -97,7 +98,7 @@ export function createApp(config: Config) {
   app.get('/api/boards', async (c) => {
     const user = await admit(c)
     const visible = await Promise.all(boards.list().map(async (board) => ((await identify(c.req.raw, board.room)) ? [board] : [])))
-    return c.json({ user, boards: visible.flat() })
+    return c.json({ user, boards: visible.flat().map((board) => ({ ...board, editedBy: names.of(board.editedBy) })) })
   })
   app.post('/api/boards', async (c) => {
     const user = await admit(c)
@@ -112,6 +113,7 @@ export function createApp(config: Config) {
     if (!roomName.test(room)) throw new HTTPException(400, { message: 'A room name has 1 to 64 of a-z, 0-9, - and _.' })
     c.set('room', room)
     c.set('user', await admit(c, room))
+    names.note(c.var.user)
     await next()
   })
   const inRoom = new Hono<InRoom>()
@@ -134,7 +136,7 @@ export function createApp(config: Config) {
       if (last?.kind === 'delete') await weft.restoreRoom({ ...asUser(c.var), body: { at: last.from - 1 } })
       return c.json(boards.update(room, { deleted: false }))
     })
-  for (const routes of [inRoom, images(config.imageDir), history(weft)]) app.route('/api/rooms/:room', routes)
+  for (const routes of [inRoom, images(config.imageDir), history(weft, names)]) app.route('/api/rooms/:room', routes)
   app.use(serveStatic({ root: 'dist/page' }))
   return app
 }

@@ -1,4 +1,5 @@
-// Keeps each room's images in a folder. They are never changed or deleted, because the history refers to them.
+// Keeps images in a folder. They are never changed or deleted, because the history refers to them. All boards share the folder,
+// so a copy of a board keeps its images. A user needs an image's random id to read it, and learns that id only from a board.
 
 import { randomUUID } from 'node:crypto'
 import { link, mkdir, readFile, rm, writeFile } from 'node:fs/promises'
@@ -27,10 +28,9 @@ export function images(dir: string) {
     .put(route, async (c) => {
       const bytes = Buffer.from(await c.req.arrayBuffer())
       if (!imageType(bytes)) return c.text('An image must be a PNG, JPEG, GIF or WebP.', 415)
-      const folder = join(dir, c.var.room)
-      const file = join(folder, c.req.param('id'))
-      const draft = join(folder, `${randomUUID()}.tmp`)
-      await mkdir(folder, { recursive: true })
+      const file = join(dir, c.req.param('id'))
+      const draft = join(dir, `${randomUUID()}.tmp`)
+      await mkdir(dir, { recursive: true })
       try {
         await writeFile(draft, bytes, { flush: true })
         await link(draft, file) // appears whole, and replaces nothing
@@ -44,7 +44,8 @@ export function images(dir: string) {
     })
     .get(route, async (c) => {
       try {
-        const bytes = await readFile(join(dir, c.var.room, c.req.param('id')))
+        const id = c.req.param('id')
+        const bytes = await readFile(join(dir, id)).catch(() => readFile(join(dir, c.var.room, id))) // release 0.4 had a folder for each board
         return c.body(bytes, 200, { 'Content-Type': imageType(bytes) ?? 'application/octet-stream', 'Cache-Control': 'private, max-age=86400, immutable' })
       } catch (error) {
         if (hasCode(error, 'ENOENT')) return c.text('There is no such image.', 404)

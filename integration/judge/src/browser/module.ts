@@ -12,7 +12,7 @@ import { Page } from './page'
 /** Waits for all promises that need neither the clock nor the network. */
 export const promises = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
-function memoryDisk(): Disk {
+export function memoryDisk(): Disk {
   const values = new Map<string, unknown>()
   const below = (prefix: string) => [...values.keys()].filter((key) => key.startsWith(prefix)).sort()
   function write(writes: Writes) {

@@ -63,7 +63,7 @@ export class Client {
     this.pending = new Pending(tab, confirmed, schema, redraw)
     this.presence = new Presence(redraw)
     this.screen = new Screen(world, schema, (key) => this.#view(key), (key, error) => this.#emit('error', { key, error }))
-    this.keeper = new Keeper(platform, options.room, this.pending, () => !this.#session && !confirmed.timestamp, () => this.#update())
+    this.keeper = new Keeper(platform, options.room, this.pending, () => !!this.#session, () => this.#update())
     this.#guard = options.editor && new EditorGuard(world)
     this.link = new Link(platform, address, {
       getToken: async () => {

@@ -1,5 +1,5 @@
 // The room's document at one timestamp, exactly as the room has it: unmigrated, and without the page's pending edits.
-import { applied, deletion, equal, isEmpty, pick } from './patch.js'
+import { applied, deletion, equal, pick } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 
 export interface Component {
@@ -54,10 +54,5 @@ export class Confirmed {
     const { data = deletion, stamps = {} } = this.components.get(key) ?? {}
     const isLater = (name: string) => (stamps[name] ?? 0) > timestamp
     return isLater('_exists') ? data : pick(data, isLater)
-  }
-
-  /** Returns the answer to a resync. */
-  since(timestamp: number): Patch {
-    return pick(Object.fromEntries([...this.components.keys()].map((key) => [key, this.writtenAfter(key, timestamp)])), (_, entry) => !isEmpty(entry))
   }
 }

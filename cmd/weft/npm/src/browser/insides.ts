@@ -38,11 +38,12 @@ interface Store {
     prevState: Patch
     stableIdToEntity: Map<string, number>
     entityToStableId: Map<number, string>
+    translateRefsInbound(def: Def, data: Fields): Fields
     translateRefsOutbound(def: Def, data: Fields): Fields
   }
 }
 
-const needed = ['components', 'singletons', 'prevState', 'stableIdToEntity', 'entityToStableId', 'translateRefsOutbound', 'bufferFieldsByName', 'pull', 'push'] as const
+const needed = ['components', 'singletons', 'prevState', 'stableIdToEntity', 'entityToStableId', 'translateRefsOutbound', 'translateRefsInbound', 'pull', 'push'] as const
 
 function faultOf({ options, adapters, ecsAdapter, pendingInitialState }: Partial<Store>): string | undefined {
   if (options?.websocket || options?.persistence) return 'create the store without the options websocket and persistence'
@@ -88,7 +89,7 @@ export function insidesOf(canvasStore: object) {
 
     /** Writes an entry into the world. The world may round a value, which must not count as an edit later. */
     write(key: string, def: Def, entry: Fields): void {
-      push({ [key]: entry })
+      push({ [key]: isSingleton(key) ? ecs.translateRefsInbound(def, entry) : entry }) // the store resolves no link of a singleton
       const entity = ecs.stableIdToEntity.get(entityOf(key))
       if (entry._exists !== false && (entity !== undefined || isSingleton(key))) ecs.prevState[key] = ecs.translateRefsOutbound(def, (def as WorldDef).snapshot(ecs.ctx, entity))
     },

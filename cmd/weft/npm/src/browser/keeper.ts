@@ -27,8 +27,7 @@ export class Keeper {
     readonly platform: Platform,
     readonly room: string,
     readonly pending: Pending,
-    /** Reports whether the room has yet to be asked for its document. */
-    readonly isBlank: () => boolean,
+    readonly isConnected: () => boolean,
     readonly changed: () => void,
   ) {
     void this.#guard((this.#disk = platform.disk()))
@@ -87,7 +86,7 @@ export class Keeper {
     const storage = new Storage(this.platform, await this.#disk, prefixOf(user, this.room), this.pending)
     if (this.#closed) return
     this.storage = storage
-    for (const [key, data] of await storage.load(this.isBlank)) {
+    for (const [key, data] of await storage.load(() => !this.isConnected() && !this.pending.confirmed.timestamp)) {
       this.local.set(key, data)
       this.pending.changed(key)
     }
@@ -98,7 +97,7 @@ export class Keeper {
 
   #keepAdopting(): void {
     this.#later('adoption', async () => {
-      await this.storage?.adopt()
+      if (this.isConnected()) await this.storage?.adopt()
       this.changed()
       this.#keepAdopting()
     })

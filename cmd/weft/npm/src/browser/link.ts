@@ -39,6 +39,7 @@ export class Link {
   /** Rises whenever an attempt ends, so that the attempt's callbacks do nothing. */
   #attempt = 0
   #failures = 0
+  #shortJoins = 0
   /** Doubles with each time-out, since a long message on a slow line looks like silence. */
   #patience = 1
   #restartUntil = 0
@@ -186,7 +187,8 @@ export class Link {
     this.#drop(code, text)
 
     // A socket that ends right after each join must not be retried without a pause.
-    if (wasJoined && (now - this.#joinedAt > times.quiet || code === codes.restart)) this.#failures = 0
+    if (wasJoined && now - this.#joinedAt > times.quiet) this.#shortJoins = 0
+    if (wasJoined) this.#failures = this.#shortJoins++
     if (wasJoined) this.#restartUntil = code === codes.restart ? now + times.restart : 0
     const [restarting, failures] = [now < this.#restartUntil, this.#failures++]
     const pause = restarting ? Math.min(failures * 40, 400) : Math.min(250 * 2 ** failures, times.longestPause)

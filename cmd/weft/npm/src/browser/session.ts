@@ -5,6 +5,7 @@ import type { Fields, Patch } from './patch.js'
 import { idOf } from './pending.js'
 import type { Edit, Pending } from './pending.js'
 import type { Presence } from './presence.js'
+import { migrated } from './schema.js'
 import { cycleOf } from './screen.js'
 
 /** A part of an edit that has snapped back. */
@@ -112,7 +113,7 @@ export class Session {
       if (this.#agreed !== undefined) for (const edit of pending.edits) edit.sentAt &&= timestamp
       this.owner.replaced()
     } else if (this.#agreed !== undefined) {
-      const lost = this.greeting?.canWrite === false ? {} : confirmed.since(this.#agreed)
+      const lost = this.greeting?.canWrite === false ? {} : this.#answer(this.#agreed)
       if (!isEmpty(lost)) link.send({ type: 'patch', messageId: `${pending.tab}-resync-${++this.#count}`, documentPatches: [lost] })
       return this.#refetch()
     } else {
@@ -128,6 +129,21 @@ export class Session {
     presence.announce()
     link.joined()
     this.owner.joined()
+  }
+
+  /** Returns the confirmed state since a timestamp. The room merges all answers field by field, so like the published client's they are migrated. */
+  #answer(since: number): Patch {
+    const { confirmed, schema } = this.owner.pending
+    const answer: Patch = {}
+    for (const key of confirmed.components.keys()) {
+      const [entry, def] = [confirmed.writtenAfter(key, since), schema(key)?.def]
+      try {
+        if (!isEmpty(entry)) answer[key] = def ? migrated(def, entry) : entry
+      } catch {
+        answer[key] = entry // of a newer build
+      }
+    }
+    return answer
   }
 
   /** Only the whole document shows how much of an answer the room has taken. */

@@ -1,0 +1,52 @@
+// Tells the user whether their work is saved, and why an edit has snapped back.
+
+import type { Reason, Refusal, Room, State } from '@weftsync/weft/browser'
+import { h, shallowRef } from 'vue'
+import { notify } from './parts'
+
+const labels = { connecting: 'Connecting…', saving: 'Saving…', saved: 'Saved', offline: 'Offline', closed: 'Closed' }
+
+const reasons: Record<Reason, string> = {
+  banned: 'You are banned from this board',
+  deleted: 'This board is gone',
+  'old-build': 'There is a new version: reload the page',
+  'no-access': 'You have no access to this board',
+  'other-user': 'Someone else has logged in: reload the page',
+  left: 'Closed',
+}
+
+const rules: Record<string, string> = {
+  role: 'Your role may not change that.',
+  lock: 'That is locked.',
+  readonly: 'You can only view this board.',
+  tree: 'A frame cannot be inside itself.',
+  maxEntities: 'This board is full.',
+  limit: 'This board is full.',
+}
+
+const state = shallowRef<State>()
+
+function label({ status, reason, unsaved, persistent, canWrite }: State): string {
+  if (reason) return reasons[reason]
+  if (status === 'offline' && unsaved) return persistent ? 'Offline: kept on this device' : 'Offline: keep this tab open'
+  return status === 'saved' && !canWrite ? 'View only' : labels[status]
+}
+
+export const statusBadge = () => state.value && h('output', { class: state.value.status, title: state.value.detail }, label(state.value))
+
+export function showStatus(room: Room) {
+  // An idle editor computes arrows, which may be refused too. That needs no explanation.
+  let acted = false
+  let resting: number | undefined
+  function rest() {
+    clearTimeout(resting)
+    resting = window.setTimeout(() => (acted &&= room.getSnapshot().unsaved), 2000)
+  }
+  for (const type of ['pointerdown', 'pointerup', 'keydown']) addEventListener(type, () => ((acted = true), rest()), true)
+  room.subscribe((now) => {
+    state.value = now
+    acted ||= now.unsaved && now.status !== 'saving'
+    rest()
+  })
+  room.on('refused', ({ rule }: Refusal) => acted && notify(rules[rule] ?? `That change is not allowed here (rule “${rule}”).`))
+}

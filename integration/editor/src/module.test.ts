@@ -1,0 +1,111 @@
+// The browser module where it needs a browser: in the real editor, and with IndexedDB and several tabs. `go test -run TestEditor` in the parent folder runs it.
+
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { eventually } from './eventually'
+import { keysOf, startExample } from './example'
+import { Person, type Point } from './person'
+import type { Components } from './probe'
+
+const room = 'class'
+
+await test('the browser module in the editor', async (t) => {
+  const { weft, browser, site, agree } = await startExample(t, readFileSync('../../docs/examples/editor/rules.yaml', 'utf8'))
+  const [tess, sam] = await Promise.all([Person.open(browser, 'tess', site, 'teacher', room, 'module'), Person.open(browser, 'sam', site, 'student', room, 'module')])
+  const both = [tess, sam]
+  const patch = (components: Components) => weft.client.patchDocument({ room, body: { documentPatches: [components] } })
+  const has = (tag: string, count: number, people = both) => agree(room, people, (document) => assert.equal(keysOf(document, tag).length, count))
+  const goOffline = ({ page }: Person) => page.evaluate(() => window.board!.room.disconnect())
+  const picture = ({ page }: Person, name: string) => page.screenshot({ path: `../screenshots/module-${name}.png` })
+  const block = (tag: string, position: Point) => ({ _exists: true, _version: null, tag, position, size: [200, 200], rank: 'a1' })
+  const note = { 'note/block': block('sticky-note', [100, 100]), 'note/color': { _exists: true, red: 250, green: 220, blue: 90 }, 'note/text': { _exists: true }, 'note/verticalAlign': { _exists: true } }
+  async function draw(person: Person, tool: 'shape' | 'pen' | 'frame', x: number, y: number) {
+    await person.pick(tool)
+    await person.drag([x, y], [x + 50, y + 50], [x + 120, y + 120])
+  }
+
+  await t.test("a pupil's undo deletes the shape that the teacher has selected", async () => {
+    await draw(sam, 'shape', 400, 200)
+    await sam.deselect()
+    await has('shape', 1)
+    await eventually(async () => {
+      await tess.drag([460, 260])
+      assert.equal(await tess.page.locator('[data-selected]').count(), 1)
+    })
+    await sam.press('Control', 'z')
+    await has('shape', 0)
+  })
+
+  const { mouse } = tess.page
+  const uses = {
+    drags: [() => mouse.move(200, 250), () => mouse.down(), () => mouse.move(220, 270), () => mouse.move(240, 290)],
+    presses: [() => mouse.move(200, 250), () => mouse.down()],
+    resizes: [() => tess.drag([200, 250]), () => mouse.move(300, 352), () => mouse.down(), () => mouse.move(320, 370), () => mouse.move(340, 390)],
+    'writes on': [() => tess.drag([200, 250]), () => tess.drag([200, 250]), () => tess.type('Hi')],
+  }
+  for (const [use, steps] of Object.entries(uses)) {
+    await t.test(`a backend deletes a note while the teacher ${use} it`, async () => {
+      await patch(note)
+      await has('sticky-note', 1)
+      for (const step of steps) await step().then(() => tess.frames())
+      await patch(Object.fromEntries(Object.keys(note).map((key) => [key, { _exists: false }])))
+      await has('sticky-note', 0)
+      for (const step of [() => mouse.move(360, 400), () => mouse.move(380, 420), () => mouse.up()]) await step().then(() => tess.frames())
+      await has('sticky-note', 0)
+    })
+  }
+
+  await t.test('a refused edit snaps back, and the page says why', async () => {
+    await patch(note)
+    await has('sticky-note', 1)
+    await sam.drag([200, 250], [220, 270], [260, 300])
+    await sam.page.getByText('Your role may not change that.').waitFor()
+    await agree(room, both, (document) => assert.deepEqual(document['note/block'].position, [100, 100]))
+    await picture(sam, 'refused')
+  })
+
+  await t.test('two frames are put into each other', async () => {
+    await patch({ 'a/block': block('frame', [400, 100]), 'a/frame': { _exists: true }, 'b/block': block('frame', [700, 100]), 'b/frame': { _exists: true } })
+    await has('frame', 2)
+    await goOffline(tess)
+    await tess.drag([415, 142], [500, 200], [780, 250], [790, 260])
+    assert.equal((await tess.document())['a/block'].parentId, 'b')
+    await patch({ 'b/block': { parentId: 'a' } })
+    await tess.page.evaluate(() => (window.board!.room.reconnect(), window.board!.room.saved()))
+    await agree(room, both, (document) => assert.deepEqual([document['a/block'].parentId ?? null, document['b/block'].parentId], [null, 'a']))
+  })
+
+  await t.test('two tabs draw offline, and one of them is closed', async () => {
+    const tab = await sam.newTab()
+    for (const [i, person] of [sam, tab].entries()) await goOffline(person).then(() => draw(person, 'pen', 100 + 150 * i, 420))
+    await sam.page.getByText('Offline: kept on this device').waitFor()
+    await tab.page.goto('about:blank')
+    await sam.page.evaluate(() => window.board!.room.reconnect())
+    await has('pen-stroke', 2)
+  })
+
+  await t.test("on a shared computer, offline work waits for its author, who also sends the published client's work", async () => {
+    const logIn = (value: string) => sam.page.context().addCookies([{ name: 'name', value, url: site }]).then(() => sam.reload())
+    await goOffline(sam)
+    await draw(sam, 'pen', 400, 420)
+    await logIn('sue')
+    await has('pen-stroke', 2)
+    await sam.page.evaluate(async (unsent) => {
+      const request = indexedDB.open('class-ws', 1)
+      request.onupgradeneeded = () => request.result.createObjectStore('meta').put(unsent, 'offlineBuffer')
+      await new Promise((resolve) => (request.onsuccess = resolve))
+    }, { 'old/block': block('shape', [400, 100]), 'old/shape': { _exists: true }, 'old/text': { _exists: true }, 'old/verticalAlign': { _exists: true } })
+    await logIn('sam')
+    await has('pen-stroke', 3)
+    await has('shape', 1)
+    assert.deepEqual(new Set(Object.values((await weft.client.getDocument({ room })).authors!)), new Set(['sam']))
+  })
+
+  await t.test('a banned user is told so', async () => {
+    await weft.client.banSubject({ room, subject: 'sam', body: { ttl: '1h', reason: 'spam' } })
+    await sam.page.getByText('You are banned from this board').waitFor()
+    assert.equal(await sam.page.locator('output').getAttribute('title'), 'spam')
+    await picture(sam, 'banned')
+  })
+})

@@ -1,0 +1,76 @@
+// The browser module on the judge's clock, with a test in the server's place.
+import { CanvasStore } from '@woven-ecs/canvas-store'
+import { Client } from '../../../../cmd/weft/npm/src/browser/client'
+import type { Platform } from '../../../../cmd/weft/npm/src/browser/platform'
+import type { Options } from '../../../../cmd/weft/npm/src/browser/types'
+import { Board, Cursor, components, template } from '../app'
+import { token } from '../site/site'
+import type { Frame } from '../site/site'
+import type { Patch } from '../view'
+import { Canvas } from './canvas'
+import type { Ids } from './canvas'
+import { clock } from './clock'
+import { memoryDisk, promises } from './module'
+
+export async function pass(milliseconds: number): Promise<void> {
+  for (let left = milliseconds; left >= 0; left -= 50) {
+    clock.advance(Math.min(left, 50))
+    await promises()
+  }
+}
+
+/** Returns the parts of a browser that its tabs share. */
+export function newBrowser(): Pick<Platform, 'disk' | 'lock' | 'id'> {
+  const [disk, locks] = [memoryDisk(), new Set<string>()]
+  let tabs = 0
+  return { id: () => `tab${tabs++}`, disk: () => Promise.resolve(disk), lock: (name) => Promise.resolve(locks.has(name) ? undefined : locks.add(name) && (() => void locks.delete(name))) }
+}
+
+export async function openTab({ browser = newBrowser(), build = components, initialState = undefined as Patch | undefined } = {}, options: Partial<Options> = {}) {
+  const store = new CanvasStore({ history: { commitCheckpointAfterFrames: 1 }, initialState })
+  await store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
+  const canvas = new Canvas(build, (store as unknown as { ecsAdapter: Ids }).ecsAdapter)
+  const [sockets, sent, events] = [[] as (EventTarget & { at: number })[], [] as Frame[], [] as Record<string, unknown>[]]
+  let hide!: () => void
+  const client = new Client(store, { url: 'ws://127.0.0.1/', room: 'board', getToken: () => token('board', true, 'ada'), ...options }, {
+    ...browser,
+    random: () => 1,
+    inherit: () => Promise.resolve(),
+    watch: (leaving) => (hide = leaving),
+    socket() {
+      const socket = Object.assign(new EventTarget(), { at: clock.now, send: (text: string) => sent.push(JSON.parse(text) as Frame), close() {} })
+      sockets.push(socket)
+      return socket
+    },
+  })
+  for (const type of ['refused', 'event', 'error']) client.on(type, (event) => events.push(event))
+  const fire = (type: string, members = {}) => sockets.at(-1)!.dispatchEvent(Object.assign(new Event(type), members))
+  const hear = (message: object) => fire('message', { data: JSON.stringify(message) })
+  function frame() {
+    store.sync(canvas.ctx)
+    canvas.draw()
+    return canvas.view
+  }
+  await promises()
+  return {
+    store, canvas, client, sockets, sent, events, hide, hear, frame,
+    /** Returns the document patches that were sent since the last call. */
+    patches: () => sent.splice(0).flatMap(({ documentPatches = [] }) => documentPatches),
+    end: (code: number, reason = '') => fire('close', { code, reason }),
+    ack: (timestamp: number, more = {}) => hear({ type: 'ack', messageId: sent.at(-1)!.messageId, timestamp, ...more }),
+    async set(key: string, fields: Patch[string]) {
+      canvas.set(key, fields)
+      frame()
+      await pass(50)
+    },
+    /** Opens the socket and answers each reconnect. Without a greeting, the server is of release 0.4. */
+    async join(patch = template, timestamp = 1, greeting: object | null = {}) {
+      for (fire('open'); client.link.state !== 'joined'; hear({ type: 'synced', timestamp })) {
+        if (greeting) hear({ type: 'session', canWrite: true, ...greeting })
+        hear({ type: 'patch', clientId: '', documentPatches: [patch], timestamp })
+      }
+      await pass(50)
+      return frame()
+    },
+  }
+}
