@@ -347,7 +347,7 @@ test-attacks: build ## run the resource attacks briefly, and report their times 
 	$(INTEGRATION_TEST) -run $(ATTACKS) .
 
 .PHONY: judge
-judge: $(if $(JUDGE_MODE)$(JUDGE_STORY),build) $(JUDGE)/node_modules/.package-lock.json ## play 1000 stories from fresh seeds; integration/judge/README.md has the options
+judge: $(if $(JUDGE_MODE)$(JUDGE_STORY),build) $(JUDGE)/node_modules/.package-lock.json ## play 1800 stories from fresh seeds; integration/judge/README.md has the options
 	cd $(JUDGE) && WEFT_BIN=$${WEFT_BIN:-$(abspath $(BIN))} npm run --silent fresh
 
 .PHONY: attacks

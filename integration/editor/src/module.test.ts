@@ -66,14 +66,16 @@ await test('the browser module in the editor', async (t) => {
   })
 
   await t.test('two frames are put into each other', async () => {
-    await patch({ 'a/block': block('frame', [400, 100]), 'a/frame': { _exists: true }, 'b/block': block('frame', [700, 100]), 'b/frame': { _exists: true } })
-    await has('frame', 2)
+    for (const x of [400, 700]) await draw(tess, 'frame', x, 200)
+    await tess.deselect()
+    const drawn = await has('frame', 2)
+    const [left, right] = keysOf(drawn, 'frame').sort((a, b) => (drawn[a].position as Point)[0] - (drawn[b].position as Point)[0])
     await goOffline(tess)
-    await tess.drag([415, 142], [500, 200], [780, 250], [790, 260])
-    assert.equal((await tess.document())['a/block'].parentId, 'b')
-    await patch({ 'b/block': { parentId: 'a' } })
+    await tess.drag([420, 188], [600, 240], [750, 260]) // by its label
+    assert.equal((await tess.document())[left].parentId, right.split('/')[0])
+    await patch({ [right]: { parentId: left.split('/')[0] } })
     await tess.page.evaluate(() => (window.board!.room.reconnect(), window.board!.room.saved()))
-    await agree(room, both, (document) => assert.deepEqual([document['a/block'].parentId ?? null, document['b/block'].parentId], [null, 'a']))
+    await agree(room, both, (document) => assert.deepEqual(document[left], drawn[left]))
   })
 
   await t.test('two tabs draw offline, and one of them is closed', async () => {
@@ -99,7 +101,7 @@ await test('the browser module in the editor', async (t) => {
     await logIn('sam')
     await has('pen-stroke', 3)
     await has('shape', 1)
-    assert.deepEqual(new Set(Object.values((await weft.client.getDocument({ room })).authors!)), new Set(['sam']))
+    assert.deepEqual(new Set(Object.values((await weft.client.getDocument({ room })).authors!)), new Set(['sam', 'tess']))
   })
 
   await t.test('a banned user is told so', async () => {

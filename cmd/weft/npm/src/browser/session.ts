@@ -1,6 +1,6 @@
 // The conversation on one socket: catch up, answer a resync, and only then send the pending edits. docs/browser.md lists the messages.
 import type { Link } from './link.js'
-import { isEmpty, pick } from './patch.js'
+import { isEmpty } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import { idOf } from './pending.js'
 import type { Edit, Pending } from './pending.js'
@@ -71,9 +71,10 @@ export class Session {
 
   #ask(lastTimestamp: number): void {
     this.#missed = []
-    this.owner.link.send({ type: 'reconnect', protocolVersion: 2, lastTimestamp, weft: this.live ? undefined : 1 })
+    this.owner.link.send({ type: 'reconnect', protocolVersion: 2, lastTimestamp, weft: 1 })
   }
 
+  /** A server without the additions knows no ping. A reconnect also finds out when a cluster has got them. */
   probe(): void {
     if (this.greeting) this.owner.link.send({ type: 'ping' })
     else this.#ask(this.owner.pending.confirmed.timestamp)
@@ -220,7 +221,7 @@ export class Session {
     for (const field of pending.schema(key)?.parents ?? []) {
       const [entry, next] = [edit.patch[key]!, pending.edits[pending.edits.indexOf(edit) + 1]]
       if (!entry[field] || !cycleOf(key, field, (key) => pending.view(key, next))) continue
-      edit.patch[key] = entry._exists ? { ...entry, [field]: null } : pick(entry, (name) => name !== field)
+      edit.patch[key] = entry._exists ? { ...entry, [field]: null } : {} // its position is relative to the new parent
       pending.changed(key)
       this.owner.refused(edit, [{ key, field, rule: 'tree' }])
     }
