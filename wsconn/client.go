@@ -55,6 +55,7 @@ type client struct {
 	mu      sync.Mutex
 	session room.Session
 	closed  bool
+	module  bool          // fixed like target; it fills a gap here
 	old     atomic.Uint32 // countedAsOld and toldToRefresh; it needs no lock, and fills a gap here
 	expiry  *time.Timer
 	bearer  bearer
@@ -90,9 +91,9 @@ func (c *client) authorize(ctx context.Context, t admission, r *http.Request) (g
 }
 
 // enter adds an authorized client to its room.
-func (c *client) enter(ctx context.Context, t target, grant room.Grant) error {
+func (c *client) enter(ctx context.Context, t admission, grant room.Grant) error {
 	c.mu.Lock() // for CloseBearers
-	c.target = t
+	c.target, c.module = t.target, t.module
 	c.mu.Unlock()
 	if c.outdated() {
 		return ErrConnectionClosed
@@ -151,7 +152,7 @@ func (c *client) receive(text []byte) {
 	if c.tracing() {
 		c.trace("a client has sent a message", session, "bytes", len(text))
 	}
-	if c.target.module && string(text) == modulePing {
+	if c.module && string(text) == modulePing {
 		c.greeting.Send(modulePong())
 		return
 	}

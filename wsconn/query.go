@@ -27,7 +27,6 @@ type target struct {
 	build        int64  // of the page's application; see [client.outdated]
 	from         string // address and port, for the log
 	address      netip.Addr
-	module       bool // the client is the browser module
 }
 
 // admission is a client's request for access. It is kept only until the request is decided.
@@ -36,6 +35,7 @@ type admission struct {
 	token   string
 	subject string // empty until the token is accepted
 	refresh bool   // a connected client has sent a new token
+	module  bool   // the client is the browser module
 }
 
 // ParseURL returns the query parameters of a connect URL, or of its path and
@@ -55,7 +55,7 @@ func ParseURL(raw string) (roomID, clientID, token string, err error) {
 func parseQuery(query string) (admission, error) {
 	// Clone the ids so that they do not keep the query alive, most of which is the token.
 	has := values(query, "roomId", "clientId", "token", "build", "weft")
-	t := admission{target: target{room: strings.Clone(has[0]), client: strings.Clone(has[1]), build: parseBuild(has[3]), module: has[4] == "1"}, token: has[2]}
+	t := admission{target: target{room: strings.Clone(has[0]), client: strings.Clone(has[1]), build: parseBuild(has[3])}, token: has[2], module: has[4] == "1"}
 	switch {
 	case t.room == "":
 		return t, &ConnectError{"missing-room-id", "Missing roomId query parameter"}

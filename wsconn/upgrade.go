@@ -224,7 +224,7 @@ func (s *Server) ask(ctx context.Context, c *conn, t admission, r *http.Request,
 	if err := s.enroll(&c.part, t.target, grant.Subject); err != nil {
 		return err
 	}
-	return c.client.enter(ctx, t.target, grant)
+	return c.client.enter(ctx, t, grant)
 }
 
 // upgrade hijacks the connection from net/http, keeping only the bytes already read, and answers
