@@ -139,7 +139,8 @@ export class Session {
     for (const key of confirmed.components.keys()) {
       const [entry, def] = [confirmed.writtenAfter(key, since), schema(key)?.def]
       try {
-        if (!isEmpty(entry)) answer[key] = def ? migrated(def, entry) : entry
+        const older = def && '_version' in entry && entry._version !== def.currentVersion // only a whole component can be migrated
+        if (!isEmpty(entry)) answer[key] = def ? migrated(def, older ? confirmed.get(key)! : entry) : entry
       } catch {
         answer[key] = entry // of a newer build
       }
