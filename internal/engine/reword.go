@@ -126,14 +126,12 @@ func clientPartsAsUpdates(d *document.Document, w *patch.Write) {
 		if p.Exists == protocol.Deletes || !partial && !slices.ContainsFunc(p.Fields, patch.IsDelta) {
 			continue
 		}
-		version := patch.FieldIn(p.Fields, []byte(patch.VersionName))
-		migrates := version != nil && !value.SameVersion(d.Value(c, version.Name), value.Of(string(version.Value)))
 		for i := range p.Fields {
 			if f := &p.Fields[i]; f.IsDelta && !d.Value(c, f.Name).Accepts(&f.Delta, value.FewUnwritten) {
 				filled += f.Delta.Len * len("0,")
 			}
 		}
-		if filled <= maxCopied && (!alive || migrates && (c == nil || c.FieldsSize() <= maxCopied)) {
+		if filled <= maxCopied && (!alive || document.Migrates(d, c, p.Fields) && (c == nil || c.FieldsSize() <= maxCopied)) {
 			w.ResendWhole = append(w.ResendWhole, string(p.Key))
 		}
 		if reworded = append(reworded, protocol.ComponentPatch{Key: p.Key}); alive {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -75,9 +74,7 @@ func (v *View) findIgnoredLinks(answer *protocol.List) {
 	if len(regained) == 0 {
 		return
 	}
-	other := func(f protocol.Field) bool {
-		return len(f.Value) > value.MaxLink || !regained[patch.EntityIn(string(f.Value))]
-	}
+	other := func(f protocol.Field) bool { return !linksToAny(f, regained) }
 	for _, p := range patch.Entries(answer) {
 		v.room.echoes = patch.AppendUpdate(v.room.echoes, p.Key, slices.DeleteFunc(slices.Clone(p.Fields), other))
 	}

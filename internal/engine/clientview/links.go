@@ -103,13 +103,16 @@ func (v *View) deferOfflineLinks(w *patch.Write) {
 	var linking protocol.ComponentPatches
 	created := createdAfter(v.room.doc.Components(), w.Since)
 	for _, p := range patch.Entries(&w.Document) {
-		if slices.ContainsFunc(p.Fields, func(f protocol.Field) bool {
-			return len(f.Value) <= value.MaxLink && created[patch.EntityIn(string(f.Value))]
-		}) {
+		if slices.ContainsFunc(p.Fields, func(f protocol.Field) bool { return linksToAny(f, created) }) {
 			linking = append(linking, *p)
 		}
 	}
 	v.pending.add(linking, false)
+}
+
+// linksToAny reports whether a field is a link to any of the entities.
+func linksToAny(f protocol.Field, entities map[string]bool) bool {
+	return len(f.Value) <= value.MaxLink && entities[patch.EntityIn(string(f.Value))]
 }
 
 // createdAfter returns the entities of which a component was created after since.

@@ -160,3 +160,9 @@ func NamesAllFields(d *Document, p *protocol.ComponentPatch, c *Component) bool 
 	}
 	return n == 0
 }
+
+// Migrates reports whether the fields give a component another version.
+func Migrates(d *Document, c *Component, fields []protocol.Field) bool {
+	version := patch.FieldIn(fields, []byte(patch.VersionName))
+	return version != nil && !value.SameVersion(d.Value(c, version.Name), value.Of(string(version.Value)))
+}

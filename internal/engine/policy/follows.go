@@ -30,11 +30,9 @@ func (a *permissions) beyondMoving(p *protocol.ComponentPatch, c *document.Compo
 	if p.Exists != protocol.Updates && !document.NamesAllFields(a.doc, p, c) {
 		return p.Fields
 	}
-	migrates := false
+	migrates := document.Migrates(a.doc, c, p.Fields)
 	for _, f := range p.Fields {
-		if was := a.doc.Value(c, f.Name); patch.IsVersion(f) {
-			migrates = !value.SameVersion(was, value.Of(string(f.Value)))
-		} else if !patch.IsExists(f) && !a.onlyMoves(p.Key, f, was) {
+		if !patch.IsVersion(f) && !patch.IsExists(f) && !a.onlyMoves(p.Key, f, a.doc.Value(c, f.Name)) {
 			fields = append(fields, f)
 		}
 	}

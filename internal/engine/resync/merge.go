@@ -6,7 +6,6 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/engine/value"
 	"github.com/weftsync/weft/room/protocol"
 )
 
@@ -239,7 +238,7 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 			lost = append(lost, field)
 		}
 	}
-	if m.exact && m.migrates(c, lost) {
+	if m.exact && document.Migrates(m.doc, c, lost) {
 		lost = append(lost, equal...) // other clients show these values as migrated from the old version
 	}
 	if wrong.whole || wrong.fields != nil || edits != nil || c.WrittenAfter(m.since) {
@@ -248,18 +247,12 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 	m.Lost, m.Edits = patch.AppendUpdate(m.Lost, p.Key, lost), patch.AppendUpdate(m.Edits, p.Key, edits)
 }
 
-// migrates reports whether the fields give a component another version.
-func (m *Merge) migrates(c *document.Component, fields []protocol.Field) bool {
-	version := patch.FieldIn(fields, []byte(patch.VersionName))
-	return version != nil && !value.SameVersion(m.doc.Value(c, version.Name), value.Of(string(version.Value)))
-}
-
 // needsWhole reports whether no update can correct the client's copy of a component.
 func (m *Merge) needsWhole(c *document.Component, p *protocol.ComponentPatch, created int64) bool {
 	switch {
 	case created > max(m.asked, m.since): // the client may have taken a deletion, and ignored the creation
 		return true
-	case m.migrates(c, p.Fields) || p.Exists != protocol.Creates:
+	case document.Migrates(m.doc, c, p.Fields) || p.Exists != protocol.Creates:
 		return created > m.since
 	}
 	return !document.NamesAllFields(m.doc, p, c) || !slices.ContainsFunc(p.Fields, patch.IsVersion) && created > m.since
