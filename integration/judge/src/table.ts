@@ -29,7 +29,7 @@ export type Allowance = { [K in keyof Findings]?: (finding: Findings[K]) => unkn
 export type Name = keyof typeof table
 
 /** The entries whose stories also go wrong if all pages run the browser module. No entry excuses the screen of such a page. */
-export const despiteModule: string[] = ['older-version-unchecked', 'export-of-lost-edits', 'forged-resync-after-crash', 'resent-entity-has-no-author', 'two-losses', 'removed-field-stays']
+export const despiteModule: string[] = ['older-version-unchecked', 'forged-resync-after-crash', 'resent-entity-has-no-author', 'two-losses', 'removed-field-stays']
 
 export const table = {
   'dangling-link': {
