@@ -1,7 +1,7 @@
 // The only way in which the judge accepts or avoids a wrong outcome: by an entry of the table, and counted.
 import { Failure } from './failure'
 import { need } from './moves/move'
-import { table } from './table'
+import { despiteModule, table } from './table'
 import type { Allowance, Findings, Name } from './table'
 
 type Entry = Allowance & { name: Name }
@@ -39,7 +39,9 @@ export class Allowances {
   /** Returns the first allowance that covers a finding, if any does. An allowance that applies comes before a lifted allowance. */
   covering<K extends keyof Findings>(kind: K, finding: Findings[K]): Entry | undefined {
     if ('page' in finding && finding.page.traits.module) return undefined
-    const covers = (entry: Allowance) => (entry[kind] as ((finding: Findings[K]) => unknown) | undefined)?.(finding)
+    const onlyModules = 'mode' in finding && finding.mode.module === 'all'
+    const applies = ({ name }: Entry) => !onlyModules || despiteModule.includes(name) || name === 'singleton-stays' // the room takes a lost singleton from any page
+    const covers = (entry: Entry) => applies(entry) && (entry[kind] as ((finding: Findings[K]) => unknown) | undefined)?.(finding)
     return entries.find((entry) => !this.lifted.includes(entry.name) && covers(entry)) ?? entries.find(covers)
   }
 

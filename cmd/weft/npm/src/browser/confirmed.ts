@@ -36,15 +36,16 @@ export class Confirmed {
     this.timestamp = Math.max(this.timestamp, timestamp)
   }
 
-  /** Takes the whole document. A value that the page already had at the timestamp `agreed` keeps its stamp. */
-  replace(patches: Patch[], timestamp: number, agreed: number): void {
+  /** Takes the whole document. A value that the page already had at the timestamp `agreed` keeps its stamp, unless it was `rewritten` since. */
+  replace(patches: Patch[], timestamp: number, agreed: number, rewritten: Patch[]): void {
     const before = this.components
     this.components = new Map()
     this.timestamp = 0
     this.apply(patches, timestamp, true)
     for (const [key, old] of before) {
       const { data, stamps = {} } = this.components.get(key) ?? {}
-      Object.assign(stamps, pick(old.stamps, (name, stamp) => name in stamps && stamp <= agreed && equal(old.data?.[name], data?.[name])))
+      const isUntouched = (name: string) => equal(old.data?.[name], data?.[name]) && rewritten.every((patch) => patch[key]?.[name] === undefined)
+      Object.assign(stamps, pick(old.stamps, (name, stamp) => name in stamps && stamp <= agreed && isUntouched(name)))
       this.changed(key)
     }
   }

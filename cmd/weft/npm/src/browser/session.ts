@@ -61,7 +61,8 @@ export class Session {
   #missed: Patch[] = []
   /** If the room has lost changes, the timestamp up to which the page agrees with it. */
   #agreed?: number
-  #refetching = false
+  /** While the whole document is fetched, the changes that the room had reported before. */
+  #refetchingAfter?: Patch[]
   #count = 0
   readonly #inFlight = new Map<string, { edit: Edit; patch: Patch; repeated: boolean }>()
 
@@ -108,8 +109,8 @@ export class Session {
   #caughtUp(timestamp: number): void {
     const { pending, presence, link } = this.owner
     const { confirmed } = pending
-    if (this.#refetching || !confirmed.timestamp) {
-      confirmed.replace(this.#missed, timestamp, this.#agreed ?? Infinity)
+    if (this.#refetchingAfter || !confirmed.timestamp) {
+      confirmed.replace(this.#missed, timestamp, this.#agreed ?? Infinity, this.#refetchingAfter ?? [])
       // The page's own answer is no later work.
       if (this.#agreed !== undefined) for (const edit of pending.edits) edit.sentAt &&= timestamp
       this.owner.replaced()
@@ -124,8 +125,7 @@ export class Session {
     }
     confirmed.inexact = !this.greeting
     this.#missed = []
-    this.#agreed = undefined
-    this.#refetching = false
+    this.#agreed = this.#refetchingAfter = undefined
     this.live = true
     presence.announce()
     link.joined()
@@ -150,7 +150,7 @@ export class Session {
 
   /** Only the whole document shows how much of an answer the room has taken. */
   #refetch(): void {
-    this.#refetching = true
+    this.#refetchingAfter = this.#missed
     this.#ask(0)
   }
 
