@@ -42,7 +42,8 @@ func (x *session) greet() {
 		Subject      string `json:"subject,omitempty"`
 		Erased       int64  `json:"erased,omitempty"`
 		ReceiptsFrom int64  `json:"receiptsFrom,omitempty"`
-	}{"session", writes, role, x.subject, record.Erased, meta.ReceiptsFrom(record.Receipts)})
+		Timed        bool   `json:"timed,omitempty"`
+	}{"session", writes, role, x.subject, record.Erased, meta.ReceiptsFrom(record.Receipts), x.measure != nil})
 	x.send(protocol.Seal(append(protocol.Begin(len(text)), text...)))
 }
 

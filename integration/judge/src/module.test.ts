@@ -127,18 +127,106 @@ await test("a closed tab's edit is sent under its own id, by a tab of the same u
   assert.deepEqual([second.sent, bob.patches()], [first.sent.filter(({ messageId }) => messageId), []])
 })
 
-await test('a board opens without a token, and its new edits go to the user who turns out to be there', async () => {
+await test("without a token, only a named user's board opens, and only that user's token sends its edits", async () => {
   const browser = newBrowser()
   await (await joinedTab({ browser })).client.close()
   let online = false
   const getToken = () => (online ? token('board', true, 'bob') : Promise.reject(new Error('no network')))
-  const tab = await openTab({ browser }, { getToken })
-  assert.deepEqual([tab.frame()[note].text, tab.client.state.status], ['title', 'offline'])
+  const [stranger, tab] = [await openTab({ browser }, { getToken }), await openTab({ browser }, { getToken, user: 'ada' })]
+  assert.deepEqual([stranger.frame()[note], stranger.client.state.persistent], [undefined, false])
+  assert.deepEqual([tab.frame()[note].text, tab.client.state.persistent, tab.client.state.status], ['title', true, 'offline'])
   await tab.set(note, { x: 5 })
   online = true
   await pass(1000)
   assert.equal(tab.client.state.reason, 'other-user')
-  assert.deepEqual([(await joinedTab({ browser })).patches(), (await joinedTab({ browser }, { getToken })).patches()], [[], [{ [note]: { x: 5 } }]])
+  await tab.client.close()
+  assert.deepEqual([(await joinedTab({ browser }, { getToken })).patches(), (await joinedTab({ browser })).patches()], [[], [{ [note]: { x: 5 } }]])
+})
+
+await test('the offline work of all tabs is sent in the order in which it was done', async (t) => {
+  t.mock.method(Date, 'now', () => clock.now)
+  const browser = newBrowser()
+  const tabs = [await joinedTab({ browser }), await joinedTab({ browser }), await joinedTab({ browser })]
+  for (const { client } of tabs) client.link.stop()
+  for (const x of [2, 1, 0]) await tabs[x].set(note, { x: 10 + x })
+  for (const x of [0, 2]) await tabs[x].client.close()
+  tabs[1].client.link.start()
+  await pass(0)
+  await tabs[1].join({})
+  assert.deepEqual(tabs[1].patches().map((patch) => patch[note].x), [12, 11, 10])
+})
+
+await test('a tab that may only read leaves the work of a closed tab for a writer', async () => {
+  const browser = newBrowser()
+  const first = await joinedTab({ browser })
+  await first.set(note, { x: 5 })
+  await first.client.close()
+  const reader = await openTab({ browser })
+  assert.equal((await reader.join({}, 1, { canWrite: false }))[note].x, 1)
+  await pass(3000)
+  assert.deepEqual([reader.patches(), (await joinedTab({ browser })).patches()], [[], [{ [note]: { x: 5 } }]])
+})
+
+await test('a paste or an answer that is too long is sent in pieces', async () => {
+  const tab = await joinedTab()
+  const keys = () => tab.patches().map((patch) => Object.keys(patch).join())
+  for (const id of ['a', 'b']) tab.canvas.add({ [`${id}/Note`]: {} })
+  tab.frame()
+  assert.deepEqual(keys(), ['a/Note,b/Note'])
+  tab.end(1009)
+  await pass(500)
+  await tab.join({})
+  for (const [i, { messageId }] of tab.sent.entries()) tab.hear({ type: 'ack', messageId, timestamp: 2 + i })
+  assert.deepEqual([keys(), tab.client.state.status], [['a/Note', 'b/Note'], 'saved'])
+
+  for (const expected of [['a/Note,b/Note'], ['a/Note', 'b/Note']]) {
+    for (let n = 0; n < expected.length; n++) for (const type of ['resync', 'synced']) tab.hear({ type, since: 1, timestamp: 1 })
+    assert.deepEqual(keys(), expected)
+    tab.end(1009)
+    await pass(1000)
+    await tab.join({})
+  }
+})
+
+await test('a bad answer of getToken, or an expired token, is tried again', async () => {
+  const answers = [{ error: 'busy' }, undefined, 'expired', 'fresh']
+  const tab = await openTab({}, { getToken: () => answers.shift() as string })
+  assert.match(tab.client.state.detail!, /getToken has failed/)
+  await pass(1000)
+  tab.end(4000, 'expired_token: too old')
+  await pass(1000)
+  await tab.join()
+  assert.deepEqual([answers, tab.client.state.status], [[], 'saved'])
+})
+
+await test('an edit from before connect() is sent, and a closed store connects to its room again', async () => {
+  const tab = await joinedTab({ early: { 'early/Note': { text: 'early' } } })
+  assert.equal(tab.patches()[0]['early/Note'].text, 'early')
+  const options = { url: 'ws://127.0.0.1/', room: 'board', getToken: () => null }
+  void tab.client.close()
+  assert.throws(() => connect(tab.store, { ...options, room: 'other' }), /another room/)
+  const again = connect(tab.store, options)
+  assert.deepEqual([tab.frame()[note].text, again.getSnapshot().unsaved], ['title', false])
+  await again.close()
+})
+
+await test("a deleted room's document leaves the browser", async () => {
+  const browser = newBrowser()
+  const tab = await joinedTab({ browser })
+  await pass(500)
+  tab.end(1008, 'the room was deleted')
+  await pass(500)
+  assert.deepEqual(await (await browser.disk()).read(''), [])
+})
+
+await test('the stored form of a board and its unsent work opens', async () => {
+  const browser = newBrowser()
+  await (await browser.disk()).write([
+    ['users/ada/board/copy/head', { timestamp: 1, inexact: false }],
+    [`users/ada/board/copy/parts/"${note}"`, [note, { data: template[note], stamps: { _exists: 1 } }]],
+    ['users/ada/board/edits/old.3', { tab: 'old', number: 3, time: 1, patch: { [note]: { x: 5 } }, versions: { Note: null }, madeAt: 1 }],
+  ])
+  assert.deepEqual((await openTab({ browser })).frame()[note], { x: 5, y: 2, text: 'title' })
 })
 
 await test('without IndexedDB the page works, and says so', async () => {
@@ -154,6 +242,19 @@ await test('offline work of an older build is migrated, and takes its version to
   await old.set('frame/Box', { width: 4 })
   await old.client.close()
   assert.deepEqual((await joinedTab({ browser })).patches(), [{ 'frame/Box': { width: 40, _version: 'mm' } }])
+})
+
+await test("an old build's edit of a component that a newer build has changed waits for the reload", async () => {
+  const browser = newBrowser()
+  const Box = defineCanvasComponent({ name: 'Box', sync: 'document' }, { width: field.float64(), text: field.string() })
+  const old = await joinedTab({ browser, build: { ...components, Box } })
+  old.hear({ type: 'patch', clientId: 'bob', documentPatches: [{ 'frame/Box': { width: 50, _version: 'mm' } }], timestamp: 2 })
+  await old.set('frame/Box', { text: 'essay' })
+  assert.deepEqual([old.client.state.reason, old.patches()], ['old-build', []])
+  await old.client.close()
+  const reloaded = await openTab({ browser })
+  await reloaded.join({}, 2)
+  assert.deepEqual(reloaded.patches(), [{ 'frame/Box': { text: 'essay' } }])
 })
 
 await test('bad components cost nothing else, a stored cycle is cut, and a link waits for its entity', async () => {
@@ -199,5 +300,5 @@ await test('a wrong store or option is named', async () => {
   await store.initialize({ components: [], singletons: [] })
   for (const wrong of [{ url: '127.0.0.1' }, { room: '' }, { trees: ['no.parent'] }]) assert.throws(() => connect(store, { ...options, ...wrong }), new RegExp(Object.keys(wrong)[0]))
   const used = (await openTab()).store
-  assert.throws(() => connect(used, options), /connected before/)
+  assert.throws(() => connect(used, options), /still connected/)
 })

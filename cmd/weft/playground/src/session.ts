@@ -45,7 +45,8 @@ export class Session {
       room: place.room,
       clientId: session.clientId,
       getToken: () => (named ? tokenFor(session.name) : place.token),
-      user: named ? 'playground' : undefined, // a new name is not a new user
+      user: named ? 'playground' : undefined,
+      anySubject: named, // a new name is not a new user
     })
     session.room.on('refused', ({ rule }) => session.onTrouble(`The server has refused that edit (rule “${rule}”).`))
     return session

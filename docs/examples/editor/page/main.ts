@@ -48,11 +48,11 @@ async function edit() {
   async function getToken() {
     const next = await call<Ticket>(`${roomUrl}/token`)
     if (!next.credentials || next.url !== url || (next.user.canWrite && !user.canWrite)) location.reload()
-    return next.credentials
+    return next.credentials ?? null
   }
   createApp(historyPanel(ticket)).mount('#app')
   mount({ store: { history: true }, editor: { user: { userId: user.id, name: user.name }, readonly: !user.canWrite } }, (editor, store) => {
-    const connection = connect(store, { url, room, getToken, editor })
+    const connection = connect(store, { url, room, getToken, editor, user: user.id })
     showStatus(connection)
     connection.subscribe(({ reason }) => reason === 'deleted' && void getToken().catch(notify))
     return connection

@@ -45,6 +45,7 @@ export function showStatus(room: Room) {
   for (const type of ['pointerdown', 'pointerup', 'keydown']) addEventListener(type, () => ((acted = true), rest()), true)
   room.subscribe((now) => {
     state.value = now
+    document.querySelector<HTMLElement>('#editor')!.inert = now.status === 'closed'
     acted ||= now.unsaved && now.status !== 'saving'
     rest()
   })

@@ -26,10 +26,12 @@ export function newBrowser(): Pick<Platform, 'disk' | 'lock' | 'id'> {
   return { id: () => `tab${tabs++}`, disk: () => Promise.resolve(disk), lock: (name) => Promise.resolve(locks.has(name) ? undefined : locks.add(name) && (() => void locks.delete(name))) }
 }
 
-export async function openTab({ browser = newBrowser(), build = components, initialState = undefined as Patch | undefined } = {}, options: Partial<Options> = {}) {
+export async function openTab({ browser = newBrowser(), build = components, initialState = undefined as Patch | undefined, early = undefined as Patch | undefined } = {}, options: Partial<Options> = {}) {
   const store = new CanvasStore({ history: { commitCheckpointAfterFrames: 1 }, initialState })
   await store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
   const canvas = new Canvas(build, (store as unknown as { ecsAdapter: Ids }).ecsAdapter)
+  if (early) canvas.add(early)
+  if (early) store.sync(canvas.ctx)
   const [sockets, sent, events] = [[] as (EventTarget & { at: number })[], [] as Frame[], [] as Record<string, unknown>[]]
   let hide!: () => void
   const client = new Client(store, { url: 'ws://127.0.0.1/', room: 'board', getToken: () => token('board', true, 'ada'), ...options }, {
@@ -37,6 +39,7 @@ export async function openTab({ browser = newBrowser(), build = components, init
     random: () => 1,
     inherit: () => Promise.resolve(),
     watch: (leaving) => (hide = leaving),
+    watchClearing() {},
     socket() {
       const socket = Object.assign(new EventTarget(), { at: clock.now, send: (text: string) => sent.push(JSON.parse(text) as Frame), close() {} })
       sockets.push(socket)

@@ -60,8 +60,9 @@ export class ModulePage extends Page {
       disk: () => (this.traits.persistent ? Promise.resolve(this.#disk) : Promise.reject(new Error('no IndexedDB'))),
       inherit: () => Promise.resolve(),
       watch() {},
+      watchClearing() {},
     }
-    this.#client = new Client(this.store, { url: 'ws://127.0.0.1/', room: this.room, clientId: this.clientId, getToken: () => this.token }, platform)
+    this.#client = new Client(this.store, { url: 'ws://127.0.0.1/', room: this.room, clientId: this.clientId, user: this.name, getToken: () => this.token }, platform)
     this.#client.on('error', ({ key, error }) => (this.#error = `${String(key)}: ${String(error)}`))
     this.#client.link.stop()
     await promises()

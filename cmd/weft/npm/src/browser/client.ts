@@ -15,10 +15,14 @@ import { schemaOf } from './schema.js'
 import { Screen } from './screen.js'
 import { Session } from './session.js'
 import type { Greeting, Message } from './session.js'
+import { prefixOf } from './storage.js'
 import type { Events, Options, Refusal, State } from './types.js'
 
 /** The least time between two messages, in milliseconds. */
 const sendInterval = 30
+
+/** The latest client of each store. */
+const clients = new WeakMap<object, Client>()
 
 function addressOf({ url, room, getToken }: Options, clientId: string): URL {
   if (typeof room !== 'string' || !room) throw new TypeError("weft: connect() needs room, the room's id")
@@ -38,6 +42,7 @@ export class Client {
   readonly keeper: Keeper
   /** Set while the next message has to wait. */
   pause?: ReturnType<typeof setTimeout>
+  tooLong = Infinity
   readonly #world: Insides
   readonly #guard?: EditorGuard
   readonly #life = new AbortController()
@@ -45,6 +50,8 @@ export class Client {
   readonly #waiters = new Set<() => void>()
   #session?: Session
   #greeting?: Greeting
+  /** The session, once the stored work that it must send first has been read. */
+  #sender?: Session
   #sessions = 0
   #tokenNamesUser = false
 
@@ -53,8 +60,10 @@ export class Client {
     readonly options: Options,
     platform: Platform,
   ) {
+    const previous = clients.get(store)
+    if (previous?.left && previous.options.room === options.room) previous.#release()
     const [world, tab] = [(this.#world = insidesOf(store)), platform.id()]
-    const [address, schema] = [addressOf(options, options.clientId ?? tab), schemaOf(world.defs, options.trees)]
+    const [address, schema] = [addressOf(options, options.clientId || tab), schemaOf(world.defs, options.trees)]
     const redraw = (key: string) => void (schema(key) && this.screen.dirty.add(key))
     const confirmed = new Confirmed((key) => {
       this.keeper.storage?.touch(key)
@@ -63,11 +72,15 @@ export class Client {
     this.pending = new Pending(tab, confirmed, schema, redraw)
     this.presence = new Presence(redraw)
     this.screen = new Screen(world, schema, (key) => this.#view(key), (key, error) => this.#emit('error', { key, error }))
-    this.keeper = new Keeper(platform, options.room, this.pending, () => !!this.#session, () => this.#update())
+    this.keeper = new Keeper(platform, options.room, this.pending, {
+      isConnected: () => !!this.#session,
+      canSend: () => this.link.state === 'joined' && this.#greeting?.canWrite !== false,
+      changed: () => this.#update(),
+    })
     this.#guard = options.editor && new EditorGuard(world)
     this.link = new Link(platform, address, {
       getToken: async () => {
-        if (options.user !== undefined) await this.keeper.identify(options.user)
+        if (options.user) await this.keeper.open(String(options.user))
         return options.getToken()
       },
       identify: (subject) => {
@@ -79,26 +92,52 @@ export class Client {
       probe: () => this.#session?.probe(),
       ended: (code, text) => {
         this.#session?.ended(code, text)
-        this.#session = undefined
+        this.#session = this.#sender = undefined
         this.presence.forgetOthers()
       },
       changed: () => {
-        if (this.link.state === 'offline') this.keeper.guess()
+        if (this.link.reason === 'deleted') this.keeper.storage?.keepCopy(false)
         this.#update()
       },
     })
 
-    for (const [key, data] of Object.entries(world.state)) applyTo(this.screen.shown, key, data)
-    for (const [key, data] of Object.entries({ ...world.initialState, ...world.state })) if (data._exists) this.#route(key, data, this.pending.placeholder)
+    this.#takeWorld(previous)
     for (const def of world.defs) if (def.sync === 'document') redraw(`SINGLETON/${def.name}`)
     world.takeOver(() => this.#frame(), () => void this.close())
     platform.watch(() => this.flush(), () => this.link.hurry(), this.#life.signal)
+    platform.watchClearing((prefix) => this.#clearing(prefix), this.#life.signal)
+    clients.set(store, this)
     this.#update()
     this.link.start()
   }
 
+  /** Takes the components that the store has already. They are edits, unless they are its initial state or came from the room. */
+  #takeWorld(previous?: Client): void {
+    const [{ state, initialState }, early] = [this.#world, {} as Patch]
+    for (const [key, data] of Object.entries(state)) applyTo(this.screen.shown, key, data)
+    for (const [key, data] of Object.entries({ ...initialState, ...state })) {
+      if (data._exists) this.#route(key, data, previous || key in initialState || isSingleton(key) ? this.pending.placeholder : early)
+    }
+    if (!isEmpty(early)) this.pending.add(early)
+    if (previous && previous.keeper.user === undefined) for (const { patch } of previous.pending.edits) this.pending.add(patch) // no storage has them
+  }
+
+  /** Leaves the store to the next client, as when React runs an effect twice. */
+  #release(): void {
+    if (this.screen.shown.size > 0) this.#frame() // removes the presence of others
+    this.#world.release()
+  }
+
   async #identify(subject: string): Promise<void> {
-    await (this.keeper.identify(this.options.user ?? subject) ?? this.link.stop('other-user'))
+    const [{ user = subject }, { options }] = [this.keeper, this]
+    if (user === subject || (options.user && (!subject || options.anySubject))) return this.keeper.open(user)
+    this.link.stop('other-user', `this page has the work of "${user}", and the token's subject is "${subject}"`)
+  }
+
+  #clearing(prefix: string): void {
+    if (!prefixOf(this.keeper.user ?? '').startsWith(prefix)) return
+    this.keeper.discard()
+    void this.close()
   }
 
   #view(key: string): Fields | undefined {
@@ -117,6 +156,7 @@ export class Client {
   /** Gives an entry to the part that holds such components. The document's entries are gathered in `patch`. */
   #route(key: string, entry: Fields, patch: Patch): void {
     const sync = this.pending.schema(key)?.def.sync
+    if (!sync) this.#emit('error', { key, error: new Error('weft: this component cannot be synced; the id of an entity must have no "/"') })
     if (sync === 'document') patch[key] = joined(patch[key], entry)
     if (sync === 'ephemeral') this.presence.edit(key, entry)
     if (sync === 'local') this.keeper.editLocal(key, entry)
@@ -158,7 +198,7 @@ export class Client {
   flush(): void {
     const mutations = this.#capture()
     if (mutations.length > 0) this.#world.tellHistory(mutations)
-    this.#session?.flush(true)
+    this.#sender?.flush(true)
     void this.keeper.save()
     this.#update()
   }
@@ -181,9 +221,13 @@ export class Client {
     const { placeholder, confirmed, tab, changed } = this.pending
     this.pending.placeholder = {}
     Object.keys(placeholder).forEach(changed)
-    if (this.#greeting?.canWrite === false) return
-    if (!confirmed.timestamp && !isEmpty(placeholder)) this.pending.edits.unshift({ tab: `${tab}-initial`, number: 1, patch: placeholder, versions: {}, madeAt: 0 })
-    this.keeper.inherit()
+    const [session, canWrite] = [this.#session, this.#greeting?.canWrite !== false]
+    if (canWrite && !confirmed.timestamp && !isEmpty(placeholder)) this.pending.edits.unshift({ tab, piece: '-initial', number: 1, time: 0, patch: placeholder, versions: {}, madeAt: 0 })
+    this.keeper.storage?.keepCopy(true)
+    void this.keeper.joined(canWrite).then(() => {
+      if (session === this.#session) this.#sender = session
+      this.#update()
+    })
   }
 
   refused(edit: Edit, refusals: Refusal[]): void {
@@ -193,7 +237,7 @@ export class Client {
   }
 
   #send(): void {
-    if (this.pause || !this.#session?.flush()) return
+    if (this.pause || !this.#sender?.flush()) return
     this.pause = setTimeout(() => {
       this.pause = undefined
       this.#update()
@@ -205,9 +249,10 @@ export class Client {
     this.#send()
     this.keeper.saveSoon()
     const [{ state: link, reason, detail }, unsaved] = [this.link, this.pending.edits.length > 0]
-    const status = link !== 'joined' ? link : unsaved ? 'saving' : 'saved'
+    const status = link !== 'joined' ? link : !this.#sender ? 'connecting' : unsaved ? 'saving' : 'saved'
     const { canWrite = true, role } = this.#greeting ?? {}
-    const state: State = { status, reason, detail, canWrite: canWrite && !reason, role, unsaved, persistent: this.keeper.works, sessions: link === 'joined' ? this.#sessions : 0 }
+    const persistent = this.keeper.works ?? (status === 'connecting' && !unsaved)
+    const state: State = { status, reason, detail, canWrite: canWrite && !reason, role, unsaved, persistent, sessions: link === 'joined' ? this.#sessions : 0 }
     if (!equal(state, this.state)) this.#emit('state', (this.state = state))
     for (const check of this.#waiters) check()
   }
@@ -223,13 +268,14 @@ export class Client {
     for (const entry of this.#listeners) if (entry.type === type) queueMicrotask(() => this.#listeners.has(entry) && entry.listener(event as never))
   }
 
-  saved(): Promise<void> {
+  async saved(): Promise<void> {
     this.flush()
+    await this.keeper.adopt()
     let edits: Set<Edit> | undefined
     return new Promise((resolve, reject) => {
       const check = () => {
-        if (this.link.state === 'joined') edits ??= new Set(this.pending.edits)
-        if (edits && !this.pending.edits.some((edit) => edits!.has(edit))) resolve()
+        if (this.#sender) edits ??= new Set(this.pending.edits)
+        if (edits && !this.pending.edits.some((edit) => edits!.has(edit) || edit.piece)) resolve()
         else if (this.link.reason) reject(new Error(`weft: the room is closed: ${this.link.reason}`))
         else return
         this.#waiters.delete(check)

@@ -1,7 +1,7 @@
 // @weftsync/weft/browser: connects a CanvasStore to a room. Start reading at client.ts.
 import { Client } from './client.js'
-import { browser } from './platform.js'
-import { lastUserKey, prefixOf } from './storage.js'
+import { announceClearing, browser } from './platform.js'
+import { prefixOf } from './storage.js'
 import type { Options, Room } from './types.js'
 
 export type * from './types.js'
@@ -30,8 +30,10 @@ export function connect(store: object, options: Options): Room {
   }
 }
 
-/** Deletes a user's boards and unsent work from this browser, or those of all users. Close the user's rooms first. */
+/** Deletes a user's boards and unsent work from this browser, or those of all users. It closes their rooms in all tabs. */
 export async function clearStorage(user?: string): Promise<void> {
+  const prefix = user === undefined ? prefixOf() : prefixOf(user)
+  announceClearing(prefix)
   const disk = await browser().disk().catch(() => undefined)
-  await disk?.update(lastUserKey, (last) => (user === undefined ? [[prefixOf()], [lastUserKey]] : [[prefixOf(user)], [lastUserKey, last === user ? undefined : last]]))
+  await disk?.write([[prefix]])
 }

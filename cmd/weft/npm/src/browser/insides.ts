@@ -28,7 +28,7 @@ interface WorldDef extends Def {
 }
 
 interface Store {
-  options?: { websocket?: unknown; persistence?: unknown }
+  options?: { websocket?: unknown; persistence?: unknown; initialState?: Patch }
   adapters: Adapter[]
   pendingInitialState: Patch | null
   ecsAdapter: Adapter & {
@@ -51,7 +51,7 @@ function faultOf({ options, adapters, ecsAdapter, pendingInitialState }: Partial
   if (!Array.isArray(adapters) || pendingInitialState === undefined || !needed.every((name) => name in (ecsAdapter ?? {}))) {
     return 'connect() needs a CanvasStore of @woven-ecs/canvas-store 2.0; install that version, or a newer @weftsync/weft'
   }
-  return adapters[0] === ecsAdapter ? undefined : 'this store has been connected before; create a store for each room'
+  return adapters[0] === ecsAdapter ? undefined : 'this store is still connected, or has been connected to another room; close its room first, and create a store for each room'
 }
 
 export type Insides = ReturnType<typeof insidesOf>
@@ -66,13 +66,16 @@ export function insidesOf(canvasStore: object) {
     defs: [...ecs.components, ...ecs.singletons] as Def[],
     /** The components as the world had them after the last frame. */
     state: ecs.prevState,
-    initialState: store.pendingInitialState,
+    initialState: store.options?.initialState ?? {},
 
     /** Makes `store.sync` call `frame`, which then drives the store's adapters. So not even an undo reaches the world unchecked. */
     takeOver(frame: () => void, close: () => void): void {
       store.pendingInitialState = null
       store.adapters = [{ pull: () => [], push: frame, close: () => [{ close }, ...adapters].forEach((adapter) => adapter.close()) }]
     },
+
+    /** Undoes `takeOver`, unless the store has been closed. */
+    release: (): void => void (store.adapters.length > 0 && (store.adapters = adapters)),
 
     /** Returns the changes of the world and the undo history since the last call. */
     pull(): Mutation[] {

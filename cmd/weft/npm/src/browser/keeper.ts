@@ -4,21 +4,29 @@ import type { Fields } from './patch.js'
 import type { Pending } from './pending.js'
 import type { Disk, Platform } from './platform.js'
 import { applyTo } from './presence.js'
-import { Storage, lastUserKey, prefixOf } from './storage.js'
+import { Storage, prefixOf } from './storage.js'
 
 /** In milliseconds. */
-const times = { edits: 30, copy: 500, adoption: 2000, loading: 3000 }
+const times = { edits: 30, copy: 500, adoption: 2000, reading: 3000 }
+
+/** A storage that hangs must not keep the page out of its room. */
+function atMostBriefly(work: Promise<void>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, times.reading)
+    void work.then(() => clearTimeout(timer)).then(resolve)
+  })
+}
 
 export class Keeper {
   user?: string
   storage?: Storage
-  works = true
+  /** It is undefined until the user's storage has been opened or has failed. */
+  works?: boolean
   /** The components that are never sent. */
   readonly local = new Map<string, Fields>()
   #localChanged = false
-  /** Whether `user` is only the browser's last user, because the page has opened without a token. */
-  #guessed = false
-  #loaded?: Promise<void>
+  /** The end of the reads so far, which run one after the other. */
+  #read = Promise.resolve()
   #closed = false
   readonly #disk: Promise<Disk>
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>()
@@ -27,8 +35,7 @@ export class Keeper {
     readonly platform: Platform,
     readonly room: string,
     readonly pending: Pending,
-    readonly isConnected: () => boolean,
-    readonly changed: () => void,
+    readonly page: { isConnected(): boolean; canSend(): boolean; changed(): void },
   ) {
     void this.#guard((this.#disk = platform.disk()))
   }
@@ -39,7 +46,7 @@ export class Keeper {
     } catch {
       this.works = false
       this.storage = undefined // its locks stay, since this tab still sends the edits
-      this.changed()
+      this.page.changed()
     }
   }
 
@@ -48,77 +55,51 @@ export class Keeper {
     this.#timers.set(name, setTimeout(() => this.#timers.delete(name) && void this.#guard(work()), times[name]))
   }
 
-  /** Opens a user's storage. It returns nothing if the page has another user's data, and must not go on. */
-  identify(user: string): Promise<void> | undefined {
-    if (this.user !== user) void this.#guard(this.#disk.then((disk) => disk.write([[lastUserKey, user]])))
-    if ((this.user ?? user) === user) {
-      this.#guessed = false
-      return this.#open(user)
-    }
-    if (!this.#guessed) return undefined
-    void this.save()
-    void this.#guard(this.storage?.moveEdits(prefixOf(user, this.room)))
-    this.storage?.close()
-    this.storage = undefined
-    this.works = false
+  #readNext(read: () => Promise<void>): Promise<void> {
+    return (this.#read = atMostBriefly(this.#guard(this.#read.then(read)).then(() => this.page.changed())))
   }
 
-  /** Opens the storage of the browser's last user, unless the user is known. */
-  guess(): void {
-    const open = async (disk: Disk) => {
-      const [last] = await disk.read(lastUserKey)
-      if (!last || this.user !== undefined) return
-      this.#guessed = true
-      await this.#open(last[1] as string)
-    }
-    if (this.user === undefined && this.works) void this.#guard(this.#disk.then(open))
-  }
-
-  #open(user: string): Promise<void> {
+  /** Opens the storage of the first user that is named. */
+  open(user: string): Promise<void> {
+    if (this.user !== undefined) return this.#read
     this.user = user
-    return (this.#loaded ??= new Promise((resolve) => {
-      this.#later('loading', () => void resolve()) // a storage that hangs must not keep the page out of its room
-      void this.#guard(this.#load(user)).then(resolve)
-    }))
-  }
-
-  async #load(user: string): Promise<void> {
-    const storage = new Storage(this.platform, await this.#disk, prefixOf(user, this.room), this.pending)
-    if (this.#closed) return
-    this.storage = storage
-    for (const [key, data] of await storage.load(() => !this.isConnected() && !this.pending.confirmed.timestamp)) {
-      this.local.set(key, data)
-      this.pending.changed(key)
-    }
-    // Without locks an open tab looks like a closed tab, so only a page that loads takes over edits.
-    if (this.platform.lock) this.#keepAdopting()
-    this.changed()
-  }
-
-  #keepAdopting(): void {
-    this.#later('adoption', async () => {
-      if (this.isConnected()) await this.storage?.adopt()
-      this.changed()
-      this.#keepAdopting()
+    return this.#readNext(async () => {
+      const storage = new Storage(this.platform, await this.#disk, prefixOf(user, this.room), this.pending)
+      if (this.#closed || this.works === false) return
+      this.storage = storage
+      for (const [key, data] of await storage.load(() => !this.page.isConnected() && !this.pending.confirmed.timestamp)) {
+        this.local.set(key, data)
+        this.pending.changed(key)
+      }
+      this.works ??= true
     })
   }
 
+  /** Gathers the work that a new session has to send. A reader's session leaves the work of other tabs for a writer. */
+  joined(canWrite: boolean): Promise<void> {
+    void this.#readNext(async () => (canWrite ? this.#inherit() : this.storage?.disown()))
+    return this.adopt()
+  }
+
+  /** Takes over the edits of closed tabs, now and at intervals. Without locks an open tab looks closed, so only a page that loads does that. */
+  adopt(): Promise<void> {
+    if (!this.platform.lock) return this.#read
+    this.#later('adoption', () => this.adopt())
+    return this.#readNext(async () => (this.page.canSend() ? this.storage?.adopt() : undefined))
+  }
+
   /** Takes over the published client's unsent work. Its deltas need the room's document. */
-  inherit(): void {
-    const { pending, platform, room } = this
-    const take = async () => {
-      const { storage } = this
-      if (!storage || !(await storage.claim(`published/${room}`))) return
-      await platform.inherit(room, async (patch, madeAt) => {
-        const tab = platform.id()
-        await storage.claim(tab)
-        for (const [key, entry] of Object.entries(patch)) patch[key] = expanded(pending.confirmed.get(key), entry)
-        pending.adopt([{ tab, number: 1, patch, versions: {}, madeAt }])
-        await storage.saveEdits()
-        this.changed()
-      })
-    }
-    this.#loaded?.then(take).catch(() => {}) // the work stays where it is
+  async #inherit(): Promise<void> {
+    const { pending, platform, room, storage } = this
+    if (!storage || !(await storage.claim(`published/${room}`))) return
+    const inherited = platform.inherit(room, async (patch, madeAt) => {
+      const tab = platform.id()
+      await storage.claim(tab)
+      for (const [key, entry] of Object.entries(patch)) patch[key] = expanded(pending.confirmed.get(key), entry)
+      pending.adopt([{ tab, number: 1, patch, versions: {}, madeAt, time: 0 }])
+      await storage.saveEdits()
+    })
+    await inherited.catch(() => {}) // the work stays where it is
   }
 
   editLocal(key: string, entry: Fields): void {
@@ -132,13 +113,23 @@ export class Keeper {
     this.#later('copy', () => this.save())
   }
 
-  save(): Promise<void> {
+  async save(): Promise<void> {
+    if (!this.storage) return
     const local = this.#localChanged ? this.local : undefined
     this.#localChanged = false
-    return this.#guard(Promise.all([this.storage?.saveEdits(local), this.storage?.saveCopy()]))
+    await this.#guard(Promise.all([this.storage.saveEdits(local), this.storage.saveCopy()]))
+  }
+
+  /** Stores nothing more, and deletes the data that this tab has written while the user's storage was being cleared. */
+  discard(): void {
+    void this.#guard(this.storage?.disk.write([[this.storage.prefix]]))
+    this.storage?.close()
+    this.storage = undefined
+    this.works = false
   }
 
   async close(): Promise<void> {
+    if (this.works === undefined) await this.#read
     const [{ storage }, saved] = [this, this.save()]
     this.#closed = true
     this.storage = undefined

@@ -5,7 +5,7 @@ export type Token = string | { token: string; /** In milliseconds since 1970. By
 export type Reason = 'banned' | 'deleted' | 'old-build' | 'no-access' | 'other-user' | 'left'
 
 export interface LinkOwner {
-  getToken(): Token | null | undefined | Promise<Token | null | undefined>
+  getToken(): Token | null | Promise<Token | null>
   /** Called with a token's subject before the token is used. */
   identify(subject: string): Promise<void>
   opened(): void
@@ -57,6 +57,7 @@ export class Link {
   /** Connects now, or checks the connection if there is any. */
   start(): void {
     if (this.state === 'joined') return this.#probe()
+    if (this.state === 'closed') this.#become('connecting')
     if (!this.#socket) void this.#open()
   }
 
@@ -110,8 +111,9 @@ export class Link {
     const attempt = this.#attempt
     const answer = await this.owner.getToken()
     if (attempt !== this.#attempt) return
-    const { token, expiresAt } = typeof answer === 'string' ? { token: answer } : (answer ?? {})
-    if (!token) return void this.stop('no-access', 'getToken has returned no token')
+    if (answer === null) return void this.stop('no-access', 'getToken has returned null')
+    const { token, expiresAt } = typeof answer === 'object' ? answer : { token: answer }
+    if (!token || typeof token !== 'string') throw new TypeError('it must return a token, { token } or null')
     const { sub, exp = NaN, iat = NaN } = claimsOf(token)
     if (typeof sub === 'string' || typeof sub === 'number') await this.owner.identify(String(sub))
     if (attempt !== this.#attempt) return
@@ -182,7 +184,7 @@ export class Link {
     const [, label, detail = text] = (code === codes.refused && /^(\w+): (.*)/s.exec(text)) || []
     if (label === 'banned') return this.stop('banned', detail)
     if (refused && detail === 'the room was deleted') return this.stop('deleted', detail)
-    if (refused && this.#tokenIsNew) return this.stop('no-access', detail)
+    if (refused && this.#tokenIsNew && label !== 'expired_token') return this.stop('no-access', detail)
     if (refused) this.#token = undefined
     this.#drop(code, text)
 
@@ -194,7 +196,8 @@ export class Link {
     const pause = restarting ? Math.min(failures * 40, 400) : Math.min(250 * 2 ** failures, times.longestPause)
     this.#waiting = true
     this.#after((pause * (1 + this.platform.random())) / 2, () => void this.#open())
-    this.#become(restarting || refused || (wasJoined && code !== codes.dead) ? 'connecting' : 'offline', undefined, detail || undefined)
+    const hopeful = restarting || (refused && !this.#tokenIsNew) || (wasJoined && code !== codes.dead)
+    this.#become(hopeful ? 'connecting' : 'offline', undefined, detail || (this.#token ? `no connection to ${this.url.origin}` : 'getToken has not answered'))
   }
 
   #become(state: Link['state'], reason?: Reason, detail?: string): void {

@@ -15,6 +15,7 @@ export const entityOf = (key: string): string => key.slice(0, key.indexOf('/'))
 export const nameOf = (key: string): string => key.slice(key.indexOf('/') + 1)
 export const isSingleton = (key: string): boolean => key.startsWith('SINGLETON/')
 export const isEmpty = (record: object): boolean => Object.keys(record).length === 0
+export const sizeOf = (patch: Patch): number => JSON.stringify(patch).length
 const isDelta = (value: unknown): value is Delta => (value as Delta | null)?.__buf === 1
 
 export function pick<T>(record: Record<string, T>, keep: (name: string, value: T) => unknown): Record<string, T> {
@@ -68,4 +69,18 @@ export function applied(key: string, base: Fields | undefined, entry: Fields): F
 /** Returns one entry with the effect of two entries that have no deltas. */
 export function joined(first: Fields | undefined, second: Fields): Fields {
   return '_exists' in second ? second : first?._exists === false ? first : { ...first, ...second }
+}
+
+/** Divides a patch into pieces of whole entities, each far shorter than a message that was `tooLong`, unless it is one entity. */
+export function piecesOf(patch: Patch, tooLong: number): Patch[] {
+  const [entities, pieces] = [new Map<string, Patch>(), [] as Patch[]]
+  for (const [key, entry] of Object.entries(patch)) entities.set(entityOf(key), { ...entities.get(entityOf(key)), [key]: entry })
+  let size = 0
+  for (const entity of entities.values()) {
+    if (pieces.length === 0 || size + sizeOf(entity) > tooLong / 8) size = 0
+    if (size === 0) pieces.push({})
+    size += sizeOf(entity)
+    Object.assign(pieces.at(-1)!, entity)
+  }
+  return pieces
 }

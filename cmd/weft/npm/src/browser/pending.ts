@@ -1,6 +1,6 @@
 // The edits that the room has not acknowledged, in order, and the document that they give on top of the confirmed state.
 import type { Confirmed } from './confirmed.js'
-import { applied, deltaOf, equal, isEmpty, isSingleton, joined, nameOf, pick } from './patch.js'
+import { applied, deltaOf, equal, isEmpty, isSingleton, joined, nameOf, pick, sizeOf } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import { migrated, migratedEntry, upgradeFor } from './schema.js'
 import type { Schema } from './schema.js'
@@ -9,6 +9,12 @@ export interface Edit {
   /** The tab that made the edit, and a number that rises in that tab. The room applies no number twice. */
   tab: string
   number: number
+  /** Names a piece of an edit that was too long, or the initial state. The room takes each piece for a tab of its own. */
+  piece?: string
+  /** Whether such pieces have taken this edit's place. */
+  split?: boolean
+  /** The computer's time at the edit's last change, which orders the edits of different tabs. */
+  time: number
   /** It has whole lists, so that it fits any later state of the room. */
   patch: Patch
   /** The `_version` of its values, by the name of the component. */
@@ -20,10 +26,10 @@ export interface Edit {
   unreceipted?: boolean
 }
 
-export const idOf = ({ tab, number }: Edit): string => `${tab}.${number}`
+export const idOf = ({ tab, piece = '', number }: Edit): string => `${tab}${piece}.${number}`
 
-/** An edit with this many components takes no further frames, so that storing it stays cheap. */
-const mostKeys = 200
+/** A longer edit takes no further components, so that storing it stays cheap and a limit of the room refuses little. */
+const mostBytes = 32_000
 
 export class Pending {
   edits: Edit[] = []
@@ -52,10 +58,12 @@ export class Pending {
   /** Adds the changes of a frame. They join the last edit if that is unsent, under a new number: another tab may have sent its stored form. */
   add(patch: Patch): void {
     let edit = this.edits.at(-1)
-    if (edit?.tab !== this.tab || edit.sentAt !== undefined || this.#isFull(edit, patch)) {
-      this.edits.push((edit = { tab: this.tab, number: 0, patch: {}, versions: {}, madeAt: this.confirmed.timestamp }))
+    const time = Math.max(Date.now(), edit?.time ?? 0) // the clock may have been set back
+    if (edit?.tab !== this.tab || edit.piece || edit.sentAt !== undefined || this.#isFull(edit, patch)) {
+      this.edits.push((edit = { tab: this.tab, number: 0, time, patch: {}, versions: {}, madeAt: this.confirmed.timestamp }))
     }
     edit.number = ++this.#number
+    edit.time = time
     for (const [key, entry] of Object.entries(patch)) {
       edit.patch[key] = joined(edit.patch[key], entry)
       edit.versions[nameOf(key)] = this.schema(key)?.def.currentVersion ?? null
@@ -64,10 +72,10 @@ export class Pending {
   }
 
   #isFull(edit: Edit, patch: Patch): boolean {
-    return Object.keys(patch).some((key) => !edit.patch[key]) && Object.keys(edit.patch).length >= mostKeys
+    return Object.keys(patch).some((key) => !edit.patch[key]) && sizeOf(edit.patch) + sizeOf(patch) > mostBytes
   }
 
-  /** Takes edits from elsewhere, ahead of this tab's unsent edits. It throws if they are from a newer build. */
+  /** Takes the edits of another tab, and sorts them among the unsent edits. It throws if they are from a newer build. */
   adopt(edits: Edit[]): void {
     for (const { patch, versions } of edits) {
       const madeIn = { ...versions }
@@ -79,7 +87,19 @@ export class Pending {
         this.changed(key)
       }
     }
-    this.edits.splice(this.edits.findLastIndex((edit) => edit.tab !== this.tab || edit.sentAt !== undefined) + 1, 0, ...edits)
+    let at = this.edits.findLastIndex(({ sentAt }) => sentAt !== undefined) + 1
+    for (const edit of edits) {
+      const precedes = ({ tab, time }: Edit) => time < edit.time || (time === edit.time && tab !== this.tab)
+      while (this.edits[at] && precedes(this.edits[at]!)) at++
+      this.edits.splice(at++, 0, edit)
+    }
+  }
+
+  /** Replaces an edit that the room has not applied by its pieces. */
+  split(edit: Edit, patches: Patch[]): void {
+    const pieces = patches.map((patch, i) => ({ ...edit, patch, piece: `${edit.piece ?? ''}-${i.toString(36)}`, sentAt: undefined }))
+    this.edits.splice(this.edits.indexOf(edit), 1, ...pieces)
+    edit.split = true
   }
 
   remove(edit: Edit): void {
@@ -110,7 +130,7 @@ export class Pending {
     if (entry._exists === false && !base && !this.confirmed.components.has(key)) return undefined
     if ('_exists' in entry || !kind) return entry
     if (isSingleton(key) && !stored) return { ...kind.def.default(), ...base, ...entry }
-    const upgrade = stored && base ? upgradeFor(kind.def, stored, { ...base, ...entry }) : {}
+    const upgrade = stored && base ? upgradeFor(kind.def, stored, base, entry) : {}
     const update = { ...upgrade, ...entry }
     if (withDeltas && isEmpty(upgrade)) for (const name of kind.buffers) if (name in entry) update[name] = deltaOf(base?.[name], entry[name])
     return update

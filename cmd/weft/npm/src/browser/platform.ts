@@ -24,6 +24,16 @@ export interface Platform {
   inherit(room: string, take: (patch: Patch, timestamp: number) => Promise<void>): Promise<void>
   /** Reports that the tab is hidden or closing, and that the network or the user has come or gone. */
   watch(leaving: () => void, stirring: () => void, signal: AbortSignal): void
+  /** Reports that some tab is deleting the stored keys with a prefix. */
+  watchClearing(clearing: (prefix: string) => void, signal: AbortSignal): void
+}
+
+const packageName = '@weftsync/weft'
+
+export function announceClearing(prefix: string): void {
+  const channel = globalThis.BroadcastChannel && new BroadcastChannel(packageName)
+  channel?.postMessage(prefix)
+  channel?.close()
 }
 
 const below = (prefix: string) => IDBKeyRange.bound(prefix, `${prefix}\uffff`)
@@ -77,7 +87,7 @@ export const browser = (): Platform => ({
   socket: (url) => new WebSocket(url),
   random: Math.random,
   id: () => [Date.now(), ...crypto.getRandomValues(new Uint32Array(2))].map((n) => n.toString(36)).join(''),
-  disk: () => open('@weftsync/weft', 'rooms', true),
+  disk: () => open(packageName, 'rooms', true),
   lock: globalThis.navigator?.locks && lock,
 
   async inherit(room, take) {
@@ -97,5 +107,11 @@ export const browser = (): Platform => ({
     document.addEventListener('visibilitychange', () => (document.hidden ? leaving() : stirring()), { signal })
     addEventListener('pagehide', leaving, { signal })
     for (const event of ['online', 'offline']) addEventListener(event, stirring, { signal })
+  },
+
+  watchClearing(clearing, signal) {
+    const channel = globalThis.BroadcastChannel && new BroadcastChannel(packageName)
+    channel?.addEventListener('message', ({ data }: MessageEvent<string>) => clearing(data))
+    signal.addEventListener('abort', () => channel?.close())
   },
 })

@@ -67,13 +67,13 @@ export function migratedEntry(def: Def, entry: Fields, version: unknown, base: F
 
 /**
  * Returns the fields that must accompany an update, so that other pages read it as it is meant. There are none, unless the room
- * has an older version whose migration would change the update. `result` is the component with the update.
+ * has an older version whose migration would change the update. `base` is the component as the page had it before the update.
  */
-export function upgradeFor(def: Def, stored: Fields, result: Fields): Fields {
-  const current = migrated(def, stored)
+export function upgradeFor(def: Def, stored: Fields, base: Fields, update: Fields): Fields {
+  const [current, result] = [migrated(def, stored), { ...base, ...update }]
   if (current === stored) return {}
   try {
-    if (equal(migrated(def, { ...stored, ...changes(current, result) }), result)) return {}
+    if (equal(migrated(def, { ...stored, ...changes(current, result), ...update }), result)) return {}
   } catch {
     // The migration cannot read the new values.
   }

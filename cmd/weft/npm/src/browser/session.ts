@@ -1,6 +1,6 @@
 // The conversation on one socket: catch up, answer a resync, and only then send the pending edits. docs/browser.md lists the messages.
 import type { Link } from './link.js'
-import { isEmpty } from './patch.js'
+import { isEmpty, piecesOf, sizeOf } from './patch.js'
 import type { Fields, Patch } from './patch.js'
 import { idOf } from './pending.js'
 import type { Edit, Pending } from './pending.js'
@@ -12,7 +12,7 @@ import { cycleOf } from './screen.js'
 export interface Refusal {
   key: string
   field?: string
-  /** The name of one of the server's rules, or `readonly`, `limit`, `erased` or `filter`. */
+  /** The name of one of the server's rules, or `readonly`, `limit`, `erased`, `version` or `filter`. */
   rule: string
   problem?: string
 }
@@ -24,6 +24,7 @@ export interface Greeting {
   subject?: string
   erased?: number
   receiptsFrom?: number
+  timed?: boolean
 }
 
 export interface Message extends Greeting {
@@ -45,6 +46,9 @@ export interface SessionOwner {
   readonly link: Link
   readonly pending: Pending
   readonly presence: Presence
+  readonly state: { persistent: boolean }
+  /** The size of the last answer to a resync that the server has found too long. */
+  tooLong: number
   /** The confirmed state has been fetched anew. */
   replaced(): void
   joined(): void
@@ -63,6 +67,8 @@ export class Session {
   #agreed?: number
   /** While the whole document is fetched, the changes that the room had reported before. */
   #refetchingAfter?: Patch[]
+  /** The pieces of the answer to a resync. The first piece is on its way. */
+  #answers?: Patch[]
   #count = 0
   readonly #inFlight = new Map<string, { edit: Edit; patch: Patch; repeated: boolean }>()
 
@@ -77,6 +83,8 @@ export class Session {
 
   /** A server without the additions knows no ping. A reconnect also finds out when a cluster has got them. */
   probe(): void {
+    // A room notices the end of a grant only with a message, and no ping gets that far.
+    if (this.greeting?.timed) this.owner.link.send({ type: 'patch', messageId: `p${++this.#count}`, ephemeralPatches: [{}] })
     if (this.greeting) this.owner.link.send({ type: 'ping' })
     else this.#ask(this.owner.pending.confirmed.timestamp)
   }
@@ -115,9 +123,7 @@ export class Session {
       if (this.#agreed !== undefined) for (const edit of pending.edits) edit.sentAt &&= timestamp
       this.owner.replaced()
     } else if (this.#agreed !== undefined) {
-      const lost = this.greeting?.canWrite === false ? {} : this.#answer(this.#agreed)
-      if (!isEmpty(lost)) link.send({ type: 'patch', messageId: `${pending.tab}-resync-${++this.#count}`, documentPatches: [lost] })
-      return this.#refetch()
+      return this.#sendAnswer(this.#agreed)
     } else {
       confirmed.inexact ||= this.#isErased(confirmed.timestamp)
       confirmed.apply(this.#missed, timestamp, true)
@@ -125,11 +131,22 @@ export class Session {
     }
     confirmed.inexact = !this.greeting
     this.#missed = []
-    this.#agreed = this.#refetchingAfter = undefined
+    this.#agreed = this.#answers = this.#refetchingAfter = undefined
     this.live = true
     presence.announce()
     link.joined()
     this.owner.joined()
+  }
+
+  /** The room takes one answer for each reconnect. */
+  #sendAnswer(since: number): void {
+    const { pending, link, tooLong } = this.owner
+    this.#answers?.shift()
+    this.#answers ??= this.greeting?.canWrite === false ? [] : piecesOf(this.#answer(since), tooLong).filter((piece) => sizeOf(piece) < tooLong)
+    const [piece, next] = this.#answers
+    if (piece) link.send({ type: 'patch', messageId: `${pending.tab}-resync-${++this.#count}`, documentPatches: [piece] })
+    if (next) this.#ask(pending.confirmed.timestamp)
+    else this.#refetch()
   }
 
   /** Returns the confirmed state since a timestamp. The room merges all answers field by field, so like the published client's they are migrated. */
@@ -184,6 +201,10 @@ export class Session {
       if (repeated && (!this.greeting || edit.unreceipted || edit.sentAt! < (this.greeting.receiptsFrom ?? 0))) pending.giveWay(edit, earlier)
       earlier.push(original)
       const patch = this.#encode(edit)
+      if (!patch) {
+        link.stop('old-build', 'a newer build has changed a component that this page has edited')
+        return false
+      }
       if (isEmpty(patch)) {
         pending.remove(edit)
         continue
@@ -199,7 +220,8 @@ export class Session {
     return this.#count > count
   }
 
-  #encode(edit: Edit): Patch {
+  /** It returns nothing if the edit must wait for a reload, which brings a build that can migrate it. */
+  #encode(edit: Edit): Patch | undefined {
     const patch: Patch = {}
     // The room may skip a repeated edit, so no delta can build on it.
     const withDeltas = ![...this.#inFlight.values()].some(({ repeated }) => repeated)
@@ -209,6 +231,7 @@ export class Session {
         this.#dropCycles(edit, key)
         entry = this.owner.pending.encode(edit, key, withDeltas)
       } catch {
+        if (edit.tab === this.owner.pending.tab && this.owner.state.persistent) return undefined
         this.owner.refused(edit, [{ key, rule: 'version' }])
       }
       if (entry && !isEmpty(entry)) patch[key] = entry
@@ -228,13 +251,18 @@ export class Session {
     }
   }
 
-  /** Gives up an edit over which the server has closed the socket, because it would close every further socket too. */
+  /** Divides or gives up a message over which the server has closed the socket, because it would close every further socket too. */
   ended(code: number, text: string): void {
     const sent = [...this.#inFlight.values()]
     this.live = false
-    if (code === 1009) sent.sort((a, b) => JSON.stringify(b.patch).length - JSON.stringify(a.patch).length)
-    else if (code !== 1008 || !/^(documentPatches|document is full|(a|the) buffer delta)/.test(text)) return
-    if (sent[0]) this.#giveUp(sent[0].edit, 'limit', text)
+    if (code === 1008 && sent[0] && /^(documentPatches|document is full|(a|the) buffer delta)/.test(text)) this.#giveUp(sent[0].edit, 'limit', text)
+    if (code !== 1009) return
+    const [[answer] = [], [longest]] = [this.#answers, sent.sort((a, b) => sizeOf(b.patch) - sizeOf(a.patch))]
+    if (answer) this.owner.tooLong = sizeOf(answer)
+    if (answer || !longest) return
+    const pieces = piecesOf(longest.edit.patch, sizeOf(longest.edit.patch))
+    if (pieces.length > 1) this.owner.pending.split(longest.edit, pieces)
+    else this.#giveUp(longest.edit, 'limit', text)
   }
 
   #giveUp(edit: Edit, rule: string, problem?: string): void {

@@ -1,6 +1,6 @@
 // One user's data of one room in the browser. The keys below USER/ROOM/ are:
 //
-//   edits/TAB.NUMBER  a pending edit. It belongs to the tab that holds the lock TAB.
+//   edits/ID          a pending edit. It belongs to the tab that holds the lock named by its `tab`.
 //   copy/head         the timestamp of the confirmed document, which all tabs share
 //   copy/parts/KEY    a component of that document
 //   local             the components that are never sent, such as the camera
@@ -15,7 +15,6 @@ interface Head {
   inexact: boolean
 }
 
-export const lastUserKey = 'lastUser'
 export const prefixOf = (...names: string[]): string => `users/${names.map((name) => `${encodeURIComponent(name)}/`).join('')}`
 const mostPassed = 4096
 
@@ -25,6 +24,7 @@ export class Storage {
   /** The timestamps that the confirmed state has had since then. The dirty keys bring a copy of any of them up to date. */
   readonly #passed = new Set<number>()
   #replaced = false
+  #keepsCopy = true
   /** The stored form of each edit. */
   readonly #stored = new Map<Edit, Edit>()
   readonly #locks = new Map<string, (() => void) | undefined>()
@@ -60,18 +60,38 @@ export class Storage {
     return !!release && !this.#closed
   }
 
-  /** Takes over the edits of closed tabs. */
+  #release(name: string): void {
+    this.#locks.get(name)?.()
+    this.#locks.delete(name)
+  }
+
+  /** Takes over the edits of closed tabs. They may build on each other, so one tab takes them all. */
   async adopt(): Promise<void> {
     const read = async (start: string) => (await this.disk.read(`${this.prefix}edits/${start}`)).map(([, edit]) => edit as Edit)
-    for (const tab of new Set((await read('')).map((edit) => edit.tab))) {
-      if ([...this.#stored.keys()].some((edit) => edit.tab === tab) || !(await this.claim(tab))) continue
-      const edits = (await read(`${tab}.`)).sort((a, b) => a.number - b.number)
+    const tabs = new Set((await read('')).map(({ tab }) => tab).filter((tab) => !this.#locks.has(tab)))
+    if (tabs.size === 0 || !(await this.claim(this.prefix))) return
+    const left: Edit[][] = []
+    try {
+      for (const tab of tabs) if (await this.claim(tab)) left.push((await read(tab)).filter((edit) => edit.tab === tab).sort((a, b) => a.number - b.number))
+    } finally {
+      this.#release(this.prefix)
+    }
+    for (const edits of left) {
       try {
         this.pending.adopt(edits)
         for (const edit of edits) this.#stored.set(edit, { ...edit })
       } catch {
-        this.#locks.get(tab)?.() // for a tab with a newer build
+        this.#locks.get(edits[0]!.tab)?.() // for a tab with a newer build
       }
+    }
+  }
+
+  /** Gives back the edits of other tabs. */
+  disown(): void {
+    for (const edit of this.pending.edits.filter(({ tab }) => tab !== this.pending.tab)) {
+      this.pending.remove(edit)
+      this.#stored.delete(edit)
+      this.#release(edit.tab)
     }
   }
 
@@ -83,6 +103,12 @@ export class Storage {
   pass(replaced = false): void {
     if ((this.#replaced ||= replaced) || this.#passed.size >= mostPassed) this.#passed.clear()
     else this.#passed.add(this.pending.confirmed.timestamp)
+  }
+
+  /** The document of a deleted room must not stay in the browser. */
+  keepCopy(keeps: boolean): void {
+    if (keeps !== this.#keepsCopy) this.pass(true)
+    this.#keepsCopy = keeps
   }
 
   #keyOf(edit: Edit): string {
@@ -99,6 +125,7 @@ export class Storage {
       writes.push([this.#keyOf(edit), edit])
       this.#stored.set(edit, { ...edit })
     }
+    for (const [edit, old] of this.#stored) if (edit.split && this.#stored.delete(edit)) writes.push([this.#keyOf(old)])
     if (writes.length > 0) await this.disk.write(writes)
   }
 
@@ -115,6 +142,7 @@ export class Storage {
 
   #copyWrites(head?: Head): Writes {
     const [{ components, timestamp, inexact }, copy] = [this.pending.confirmed, `${this.prefix}copy/`]
+    if (!this.#keepsCopy) return [[copy]]
     if (head && head.timestamp > timestamp && !this.#replaced) return [] // another tab is ahead
     const continues = head?.inexact === inexact && this.#passed.has(head.timestamp)
     const writes: Writes = continues ? [] : [[copy]]
@@ -125,12 +153,6 @@ export class Storage {
     this.#replaced = false
     this.pass()
     return writes
-  }
-
-  /** Moves this tab's edits to another user. */
-  moveEdits(prefix: string): Promise<void> {
-    const own = this.pending.edits.filter(({ tab }) => tab === this.pending.tab)
-    return this.disk.write(own.flatMap((edit): Writes => [[this.#keyOf(edit)], [`${prefix}edits/${idOf(edit)}`, edit]]))
   }
 
   close(): void {

@@ -8,12 +8,14 @@ export interface Options {
   /** Where browsers reach Weft, such as `wss://canvas.example.com/?build=12`. */
   url: string
   room: string
-  /** Returns a fresh token. If it throws, the page is offline and asks again. If it returns nothing, the user has no access. */
-  getToken: () => Token | null | undefined | Promise<Token | null | undefined>
+  /** Returns a fresh token. If it throws, the page is offline and asks again. If it returns null, the user has no access. */
+  getToken: () => Token | null | Promise<Token | null>
   /** The Woven Canvas editor, if the store is that editor's. */
   editor?: object
-  /** The name under which this browser keeps the user's data. By default it is the token's subject, which then must not change. */
+  /** The subject that the tokens will have. With it, the user's board opens and is stored even if `getToken` fails. */
   user?: string
+  /** Lets tokens of any subject send the work of `user`, as when a guest may change their name. */
+  anySubject?: boolean
   /** By default it is random. Each tab needs its own id. */
   clientId?: string
   /** The links that must form no cycle, such as `block.parentId`. By default, every `field.ref()` named `parent` or `parentId`. */
@@ -32,7 +34,7 @@ export interface State {
   readonly role?: string
   /** Whether edits wait for the room. */
   readonly unsaved: boolean
-  /** Whether such edits outlast the tab. It is false if IndexedDB is missing or has failed. */
+  /** Whether such edits outlast the tab. It is false if IndexedDB is missing or has failed, or if the user is unknown. */
   readonly persistent: boolean
   /** The sessions in the room, including this page's session; 0 without a connection. */
   readonly sessions: number
@@ -43,7 +45,7 @@ export interface Events {
   refused: Refusal
   /** The backend has sent this JSON to the room. */
   event: unknown
-  /** A component cannot be shown as the room has it. */
+  /** A component cannot be shown as the room has it, or cannot be synced. */
   error: { key: string; error: unknown }
 }
 
