@@ -140,6 +140,9 @@ func (x *session) receiveAnswer(w *write) {
 	if accepted {
 		merge.Record(merge.Lost != nil && (w.role == nil && !s.limits.has(withRankedAnswers) || len(lost.Document.Patches) > 0))
 		s.doc.Journal.SetKind(document.ChangeEdit)
+		if merge.Kept != nil { // unchecked, since the room has these values: a new timestamp keeps other answers from replacing them
+			w.merged(merge.Kept).commit()
+		}
 		edits.check()
 		accepted = edits.commit()
 	}

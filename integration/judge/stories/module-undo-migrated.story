@@ -1,8 +1,8 @@
 # The undo sends the migrated width, which must bring its version along.
 mode module
-the backend creates the room from the template
-Bob connects
-Bob goes offline
-Bob sets frame/Box to {"width":29}
-Bob undoes
-Bob connects
+1. the backend creates the room from the template
+2. Bob connects
+3. Bob goes offline
+4. Bob sets frame/Box to {"width":29}
+5. Bob undoes
+6. Bob connects

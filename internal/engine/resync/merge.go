@@ -23,9 +23,10 @@ const (
 // So an answer never overrides a later edit or deletion, and of two answers the answer that saw more
 // wins, in either order.
 //
-// The room commits Lost, calls [Merge.Record], commits Edits, and sends the client [Merge.Corrections].
+// The room commits Lost, calls [Merge.Record], commits Kept and Edits, and sends the client [Merge.Corrections].
 type Merge struct {
 	Lost  protocol.ComponentPatches // the state that the room had lost
+	Kept  protocol.ComponentPatches // later edits by others that Lost repeats, if the client's role could keep them out of Edits
 	Edits protocol.ComponentPatches // the client's own edits of that state; see [Pending.Own]
 
 	doc   *document.Document
@@ -44,6 +45,7 @@ type Merge struct {
 	allConfirmed bool            // such an answer agreed in too many fields to list
 
 	exact      bool     // see [Sender.Exact]
+	exempt     bool     // Lost is exempt from the client's role, and Edits is not
 	again      []uint32 // see rewritten.go
 	same       []uint32 // the fields in which this answer agrees with the room
 	confirms   bool     // no earlier answer covers some of those fields, as when that answer was refused
@@ -70,7 +72,7 @@ type Sender struct {
 func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List, from Sender) *Merge {
 	m := newMerge(d, r)
 	if m.exact = from.Exact; m.exact {
-		m.again = m.rewritten(answer, from)
+		m.again, m.exempt = m.rewritten(answer, from), from.Restricted && from.Trusted
 	}
 	for _, p := range patch.Entries(answer) {
 		m.add(p)
@@ -201,6 +203,9 @@ func (m *Merge) completeSingleton(c *document.Component, p *protocol.ComponentPa
 	edits := c.AsFields()[1:]
 	p.Fields = slices.DeleteFunc(p.Fields, func(field protocol.Field) bool { return !m.doc.Value(c, field.Name).IsZero() })
 	m.Lost = append(m.Lost, protocol.ComponentPatch{Key: p.Key, Exists: protocol.Creates, Fields: slices.Concat(p.Fields, edits)})
+	if m.exempt {
+		m.Kept, edits = patch.AppendUpdate(m.Kept, p.Key, edits), nil
+	}
 	if m.exact {
 		edits = append(edits, m.ownFields(p)...)
 	}

@@ -137,7 +137,10 @@ export class RoomOracle {
     const supplied = this.timeline.moments.flatMap((moment) => (moment.author === page.name && moment.held) || [])
     const deleted = (key: string) => Math.max(0, ...supplied.map((earlier) => componentOf(earlier.copy, key)).filter((c) => !c.values).map(lastEdit))
     const dropped = mapValues(filtered(answer, ({ _exists }, key) => _exists === false && !(key in pending)), (_, key) => ({ edits: { _exists: Math.max(copy.replaced, deleted(key)) } }))
-    this.model.fillIn({ ...copy, components: filtered({ ...dropped, ...filtered(components, (c) => lastEdit(c!) > 0) }, (_, key) => !refused(key)) })
+    // A refused migration makes no difference now either, and the room cannot know that the migrated width equals its own.
+    const unmigrated = (key: string) => this.#distrusts(returned) && answer[key]?._version && after.state[key]?._exists && !after.state[key]._version
+    const offered = mapValues(filtered(components, (c) => lastEdit(c!) > 0), (c, key) => (unmigrated(key) ? { ...c, edits: { ...c!.edits, width: 0 } } : c))
+    this.model.fillIn({ ...copy, components: filtered({ ...dropped, ...offered }, (_, key) => !refused(key)) })
     // The answer may have replaced a wrong value, such as a link to a lock; see #excuse.
     const settled = (key: string, name: string, value: unknown) => (this.#wrongValues.has(json([key, name, value])) && !(name in (pending[key] ?? {})) ? after.state[key]?.[name] : value)
     const filled = mapValues(this.model.view, (fields, key) => mapValues(fields, (value, name) => settled(key, name, value)))
