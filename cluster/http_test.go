@@ -10,6 +10,7 @@ import (
 
 	"github.com/weftsync/weft/cluster/internal/clustertest"
 	"github.com/weftsync/weft/internal/poll"
+	"github.com/weftsync/weft/internal/search"
 	"github.com/weftsync/weft/room/roomhttp"
 )
 
@@ -18,8 +19,10 @@ func TestAPIWorksOnAnyNode(t *testing.T) {
 	t.Parallel()
 	redis := clustertest.StartRealRedis(t)
 	var nodes []string
+	var hosts []*Node
 	for _, name := range []string{"a", "b"} {
-		handler, err := roomhttp.New(roomhttp.Config{Host: startNode(t, redis, func(c *Config) { c.NodeName = name })})
+		hosts = append(hosts, startNode(t, redis, func(c *Config) { c.NodeName = name }))
+		handler, err := roomhttp.New(roomhttp.Config{Host: hosts[len(hosts)-1]})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -82,6 +85,20 @@ func TestAPIWorksOnAnyNode(t *testing.T) {
 		for lines.Scan() { // until the stream ends
 		}
 		is(do(1, "GET", id, ""), 404, "no such room")
+	}
+	is(do(0, "PUT", "/parts", ""), 201, "")
+	for node := range nodes { // the second request of each pair is a retry
+		is(do(node, "PATCH", "/parts/document", `{"documentPatches":[{"a/N":{"x":0}},{"a/N":{"_exists":true,"x":1},"a/T":{"_exists":true,"t":"Hi"},"b/N":{"_exists":true}}]}`, "Idempotency-Key", "k"),
+			200, `{"timestamp":1,"ignored":[{"key":"a/N","reason":"missing"`)
+		is(do(node, "GET", "/parts/entities?text=hi&fields=N.x", ""), 200, `{"timestamp":1,"items":[{"id":"a","components":{"N":{"x":1}}}],"next":null}`)
+		is(do(node, "GET", "/parts/entities?limit=1", ""), 200, `"next":"a"`)
+		if part, err := hosts[node].host().DocumentFor(t.Context(), "parts", &search.Query{IDs: search.NamesOf("b"), Limit: 1}); err != nil || part.Len() != 1 {
+			t.Errorf("the owner sends %v, %v; want one component", part, err)
+		}
+	}
+	for node := range nodes {
+		is(do(node, "DELETE", "/parts/entities/a", "", "Idempotency-Key", "k"), 200, `{"timestamp":2}`)
+		is(do(node, "GET", "/parts/entities/a", ""), 404, "no such entity")
 	}
 	large := `{"timestamp":1,"state":{"a":{"_exists":true,"text":"` + strings.Repeat("é", 1<<20) + `"}},"timestamps":{"a":{"_exists":1,"text":1}}}`
 	is(do(0, "PUT", "/large", large), 201, `"timestamp":1`)

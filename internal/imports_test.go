@@ -19,7 +19,7 @@ var layers = []string{
 	"internal/engine/ value",
 	"internal/engine/ document",
 	"internal/engine/ clientview policy resync undo",
-	"internal/engine",
+	"internal/engine internal/search",
 	"internal/ driver wal writebehind",
 	"room/history",
 	"room",

@@ -34,6 +34,7 @@ type Host struct {
 type (
 	subjectKey struct{}
 	userKey    struct{}
+	missingKey struct{}
 )
 
 // WithSubject returns a context whose requests the history attributes to subject.
@@ -44,6 +45,11 @@ func WithSubject(ctx context.Context, subject string) context.Context {
 // WithUser returns a context whose requests are made on behalf of a user, or of none if that is empty.
 func WithUser(ctx context.Context, user string) context.Context {
 	return context.WithValue(ctx, userKey{}, user)
+}
+
+// WithMissing returns a context under which a write stores its [engine.Answer.Missing].
+func WithMissing(ctx context.Context, to *meta.Positions) context.Context {
+	return context.WithValue(ctx, missingKey{}, to)
 }
 
 var errBadUser = fmt.Errorf("the subject on whose behalf a room is changed must be UTF-8 of at most %d bytes", protocol.MaxID)
@@ -96,6 +102,9 @@ func (h Host) Document(ctx context.Context, room string, keys []string) (*docume
 func (h Host) Write(ctx context.Context, room string, w engine.Write) (timestamp int64, err error) {
 	r, err := engine.NewWrite(w, h.Limits)
 	a, err := h.ask(ctx, room, r, err)
+	if to, ok := ctx.Value(missingKey{}).(*meta.Positions); ok {
+		*to = a.Missing
+	}
 	return a.Info.Timestamp, err
 }
 

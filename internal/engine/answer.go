@@ -24,6 +24,8 @@ type Answer struct {
 	Restored *meta.Restored `json:"restored,omitempty"`
 	// Skipped lists the keys, as canonical JSON strings, that a revert left because of changes after [Past.Upto].
 	Skipped []string `json:"skipped,omitempty"`
+	// Missing has the entries of a write that update or delete a component which does not exist, counted across its patches.
+	Missing meta.Positions `json:"missing,omitempty"`
 	// Violations has the violations for which the request was refused, or which the room has repaired.
 	Violations rules.List `json:"violations,omitzero"`
 	// Guarded is set if the room knew the guarded request or the [AskModerate]; see [GuardedOutcome].

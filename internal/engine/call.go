@@ -101,6 +101,9 @@ func (c *call) write(w *write, patches []byte) bool {
 		return false
 	}
 	w.Message, w.Origin, w.room = m, patch.Backend, c.room
+	if !w.restores && c.limits.has(withMissingKeys) {
+		c.answer.Missing = missingEntries(c.doc, &m.Document)
+	}
 	w.check()
 	accepted := w.commit()
 	if w.violations != nil && !c.limits.rules.Report {
@@ -115,6 +118,22 @@ func (c *call) write(w *write, patches []byte) bool {
 		c.answer.Patches = m.Document.RawOrNil()
 	}
 	return accepted
+}
+
+// missingEntries returns [Answer.Missing] for a list that is about to be applied. An update creates a singleton.
+func missingEntries(d *document.Document, l *protocol.List) meta.Positions {
+	var missing []int
+	exists, n := map[string]bool{}, 0 // after the earlier patches of the list
+	for i, p := range patch.Entries(l) {
+		alive, seen := exists[string(p.Key)]
+		if p.Exists != protocol.Creates && !alive && (seen || d.Live(p.Key) == nil) && !patch.IsSingleton(p.Key) {
+			missing = append(missing, n)
+		}
+		if n++; p.Exists != protocol.Updates && i < len(l.Patches)-1 {
+			exists[string(p.Key)] = p.Exists == protocol.Creates
+		}
+	}
+	return meta.PositionsOf(missing)
 }
 
 // repair carries out a write that repairs a room. A client that has thrown on a bad value has lost everything in the

@@ -21,7 +21,8 @@ type Diff struct {
 	// These are for DiffDocument.
 	snapshot *document.Snapshot
 	catchUp  catchUp
-	whole    bool // build the snapshot's JSON instead of a message
+	whole    bool                      // build the snapshot's JSON instead of a message
+	part     func() *document.Snapshot // if set, its JSON is built instead
 
 	// These are for the other kinds.
 	size, parts int
@@ -34,6 +35,11 @@ const smallDocument = 256 << 10
 
 // WholeDiff returns a Diff for a snapshot's JSON, so that it is built the same way as large diffs.
 func WholeDiff(s *document.Snapshot) *Diff { return &Diff{snapshot: s, whole: true} }
+
+// PartDiff is [WholeDiff] for a part of a snapshot. narrow runs at most once, when the diff is sized or built.
+func PartDiff(s *document.Snapshot, narrow func(*document.Snapshot) *document.Snapshot) *Diff {
+	return &Diff{snapshot: s, whole: true, part: sync.OnceValue(func() *document.Snapshot { return narrow(s) })}
+}
 
 // DiffKind is the purpose of a [Diff]. A client that joins may need one of each kind.
 type DiffKind uint8
@@ -53,6 +59,8 @@ func (d *Diff) Frame() protocol.Frame {
 	switch s := d.snapshot; {
 	case d.kind != DiffDocument:
 		return d.frame()
+	case d.part != nil:
+		return WholeDiff(d.part()).Frame()
 	case d.whole:
 		return protocol.Seal(document.AppendJSON(protocol.Begin(s.Size()+64), s))
 	default:
@@ -62,6 +70,9 @@ func (d *Diff) Frame() protocol.Frame {
 
 // Size estimates the message's size in bytes. It may overestimate.
 func (d *Diff) Size() int {
+	if d.part != nil {
+		return max(1, d.part().Size())
+	}
 	if d.kind != DiffDocument || d.whole {
 		return d.Bound()
 	}
@@ -80,7 +91,7 @@ func (d *Diff) Bound() int {
 // be built once.
 func (d *Diff) Same(other *Diff) bool {
 	switch a, b := &d.catchUp, &other.catchUp; {
-	case d.kind != DiffDocument, other.kind != DiffDocument, d.whole != other.whole, a.AsUpdates != nil, b.AsUpdates != nil:
+	case d.kind != DiffDocument, other.kind != DiffDocument, d.whole != other.whole, a.AsUpdates != nil, b.AsUpdates != nil, d.part != nil, other.part != nil:
 		return d == other
 	case d.whole:
 		return d.snapshot == other.snapshot

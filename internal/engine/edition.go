@@ -29,6 +29,7 @@ const (
 	withNarrowReverts edition = 4 // a revert hides no lost edit of another field, and records several authors
 	withModule        edition = 4 // the browser module is recognized, and none of its edits is applied twice
 	withSubjects      edition = 4 // bans and grants of subjects, and observers learn who has made a change
+	withMissingKeys   edition = 4 // a backend learns which entries of its write found no component, also on a retry
 )
 
 // InEdition returns limits under which events are applied in an edition. Otherwise they get the newest.

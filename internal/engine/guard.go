@@ -9,6 +9,8 @@ import (
 const (
 	// maxKeyed bounds the remembered requests with an idempotency key. The oldest request is evicted first.
 	maxKeyed = 4096
+	// keyedEntries is the number of a write's entries for which [Answer.Missing] is remembered.
+	keyedEntries = 1500
 	// keyedFor is how long a request is remembered, and keyedLeast is the minimum when there are
 	// many. It is better to refuse a new request than to forget a request that may still be retried.
 	keyedFor, keyedLeast = 24 * 3600 * meta.Second, 5 * 60 * meta.Second
@@ -31,7 +33,7 @@ func (c *call) answerRetry() bool {
 		if w.Created != nil {
 			a.Info = *w.Created
 		}
-		a.Info.Timestamp, a.Restored, c.repeated = w.Timestamp, w.Restored, true
+		a.Info.Timestamp, a.Restored, a.Missing, c.repeated = w.Timestamp, w.Restored, w.Missing, true
 		return true
 	}
 	return false
@@ -66,6 +68,7 @@ func (c *call) conditionHolds() bool {
 // remember keeps the outcome of the request under its idempotency key.
 func (c *call) remember() {
 	w := meta.KeyedWrite{Key: c.Key, Body: c.Body, Timestamp: c.doc.Timestamp(), Until: c.now + keyedFor, Restored: c.answer.Restored}
+	w.Missing = meta.PositionsBelow(c.answer.Missing, keyedEntries)
 	if c.Kind == AskGuardedCreate {
 		w.Created = new(c.room.info())
 	}

@@ -68,7 +68,7 @@ type RequestKind string
 // The kinds of request.
 const (
 	AskInfo    RequestKind = "info"
-	AskRead    RequestKind = "read"    // Keys or Whole
+	AskRead    RequestKind = "read"    // Keys or Whole; Text is a search.Query, which the engine leaves to its driver
 	AskWrite   RequestKind = "write"   // Client, If, Keys, Key, Body, Text
 	AskCreate  RequestKind = "create"  // Text
 	AskRestore RequestKind = "restore" // Client, If, Keys, Key, Body, DryRun, OnlyDeleted, Past, Text

@@ -41,6 +41,8 @@ type Def struct {
 	Within *[2]float64 `json:"-"`
 	// Rank makes a string a fractional index; see rank.go. Only a preset sets it.
 	Rank bool `json:"-"`
+	// Coded marks a string that only programs read, such as the name of a font. Only a preset sets it.
+	Coded bool `json:"-"`
 	// Preset is the preset's definition, if an application's schema repeats the component. A value of an
 	// older version must fit either definition.
 	Preset *Def `json:"-"`
@@ -81,8 +83,13 @@ func (d *Def) Validate() error {
 	return nil
 }
 
-// bounds returns the lowest and the highest value of a number.
-func (d *Def) bounds() [2]float64 {
+// IsCoded reports whether the field's strings are for programs, so that a search for text passes over them.
+func (d *Def) IsCoded() bool {
+	return d != nil && (d.Coded || d.Type == "enum" || d.Type == "ref" || d.ElementDef.IsCoded() || d.Preset.IsCoded())
+}
+
+// Bounds returns the lowest and the highest value of a number.
+func (d *Def) Bounds() [2]float64 {
 	r := ranges[d.Btype]
 	if d.Highest != 0 {
 		return [2]float64{0, min(r[1], d.Highest)}
@@ -201,7 +208,7 @@ func (d *Def) judgeNumber(v []byte) (rule string) {
 		return "" // most numbers need no parsing
 	}
 	n, err := strconv.ParseFloat(string(v), 64)
-	if r := d.bounds(); err != nil || n < r[0] || n > r[1] || whole && n != math.Trunc(n) {
+	if r := d.Bounds(); err != nil || n < r[0] || n > r[1] || whole && n != math.Trunc(n) {
 		return Range
 	}
 	return ""
@@ -299,7 +306,7 @@ func (d *Def) fallback() []byte {
 func (d *Def) wanted() string {
 	switch d.Type {
 	case "number":
-		if r := d.bounds(); d.whole() {
+		if r := d.Bounds(); d.whole() {
 			return fmt.Sprintf("a whole number from %.0f to %.0f", math.Ceil(r[0]), r[1])
 		} else if d.Within != nil {
 			return fmt.Sprintf("a number from %s to %.0f", strconv.FormatFloat(r[0], 'f', -1, 64), r[1])

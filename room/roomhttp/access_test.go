@@ -92,8 +92,13 @@ var rights = map[string]struct {
 	"repairRoom":    {RoomsWrite, aboutRoom},
 	"previewRepair": {RoomsWrite, false},
 
-	"getMe":    {anyScope, false},
-	"getRules": {anyScope, false}, // the counts need the scope nodes
+	"listEntities": {RoomsRead, aboutRoom},
+	"getEntity":    {RoomsRead, aboutRoom},
+	"deleteEntity": {RoomsWrite, aboutRoom},
+
+	"getSchema": {anyScope, false},
+	"getMe":     {anyScope, false},
+	"getRules":  {anyScope, false}, // the counts need the scope nodes
 }
 
 // bearer grants the scopes named in the key, for rooms that start with "a".
@@ -125,7 +130,7 @@ func TestEveryOperationChecksAccess(t *testing.T) {
 				continue
 			}
 			at := func(room string) string {
-				to := strings.NewReplacer("{room}", room, "{session}", "s", "{client}", "c", "{subject}", "u", "{node}", "none", "{id}", "jti:none").Replace(path)
+				to := strings.NewReplacer("{room}", room, "{entity}", "e", "{session}", "s", "{client}", "c", "{subject}", "u", "{node}", "none", "{id}", "jti:none").Replace(path)
 				for _, p := range o.Parameters {
 					if p.In == "query" && p.Name == "room" {
 						to += "?room=" + room

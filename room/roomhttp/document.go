@@ -1,18 +1,17 @@
 package roomhttp
 
 import (
-	"bytes"
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/driver"
+	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/room"
 	"github.com/weftsync/weft/room/budget"
 	"github.com/weftsync/weft/room/history"
@@ -20,8 +19,7 @@ import (
 )
 
 func (a *api) documentOperations() []operation {
-	keys := query("keys", "array", "Return only these keys. Repeat the parameter for each key.")
-	keys.Schema.Items = &huma.Schema{Type: "string"}
+	keys := listQuery("keys", "Return only these keys. Repeat the parameter for each key.")
 	return []operation{
 		{
 			method: "GET", path: "/v1/rooms/{room}/document", id: "getDocument", scope: RoomsRead,
@@ -69,35 +67,6 @@ type Change struct {
 // Changed is the result of a change.
 type Changed struct {
 	Timestamp int64 `json:"timestamp" doc:"The document's timestamp after the change."`
-}
-
-// changed is the whole response. Kept is not in Changed, which programs may compare.
-type changed struct {
-	Changed
-	Kept []string `json:"kept,omitempty" doc:"Singletons that the change would have deleted. They are kept, because open pages would keep them: set their fields instead."`
-}
-
-// singleton is how the keys of singletons begin.
-const singleton = "SINGLETON/"
-
-// deletedSingletons lists the singletons that a valid list of patches deletes.
-func (a *api) deletedSingletons(patches []byte) (keys []string) {
-	if !bytes.Contains(patches, []byte("SINGLETON")) {
-		return nil
-	}
-	m, err := patch.Parse(patches, a.config.Limits.Limits)
-	if err != nil {
-		return nil
-	}
-	for _, patch := range m.Document.Patches {
-		for _, p := range patch {
-			var key string
-			if p.Exists == protocol.Deletes && json.Unmarshal(p.Key, &key) == nil && strings.HasPrefix(key, singleton) {
-				keys = append(keys, key)
-			}
-		}
-	}
-	return keys
 }
 
 func (a *api) getDocument(x *exchange) error {
@@ -198,7 +167,10 @@ func (a *api) patchDocument(x *exchange) error {
 		return err
 	}
 	var w room.Write
-	write := func() (int64, error) { return a.config.Host.Write(x.r.Context(), x.room, w) }
+	var missing meta.Positions
+	write := func() (int64, error) {
+		return a.config.Host.Write(driver.WithMissing(x.r.Context(), &missing), x.room, w)
+	}
 	if mediaType(x.r) == jsonPatch {
 		var steps []Step
 		steps, err = parseSteps(text)
@@ -220,7 +192,9 @@ func (a *api) patchDocument(x *exchange) error {
 		return err
 	}
 	x.w.Header().Set("ETag", etag(timestamp))
-	return x.send(http.StatusOK, changed{Changed{timestamp}, a.deletedSingletons(w.Patches)})
+	answer := changed{Changed: Changed{timestamp}}
+	answer.listIgnored(w.Patches, missing)
+	return x.send(http.StatusOK, answer)
 }
 
 // readChange parses a [Change] without copying.

@@ -95,6 +95,13 @@ func query(name, kind, doc string) *huma.Param {
 	return &huma.Param{Name: name, In: "query", Description: doc, Schema: &huma.Schema{Type: kind}}
 }
 
+// listQuery describes a query parameter that may be repeated.
+func listQuery(name, doc string) *huma.Param {
+	p := query(name, "array", doc)
+	p.Schema.Items = &huma.Schema{Type: "string"}
+	return p
+}
+
 // header describes a header that an operation reads.
 func header(name, doc string) *huma.Param {
 	return &huma.Param{Name: name, In: "header", Description: doc, Schema: &huma.Schema{Type: "string"}}

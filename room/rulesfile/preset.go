@@ -60,7 +60,8 @@ func (r *reader) wovenCanvas() error {
 	return nil
 }
 
-// guardEditorValues rules out the values that have the right type and still stop the editor.
+// guardEditorValues rules out the values that have the right type and still stop the editor. It also marks the
+// strings that hold no prose.
 func (r *reader) guardEditorValues() {
 	guard := func(fields string, change func(*rules.Def)) {
 		for field := range strings.FieldsSeq(fields) {
@@ -77,6 +78,7 @@ func (r *reader) guardEditorValues() {
 	guard("penStroke.pointCount elbowArrow.pointCount", func(d *rules.Def) { d.Highest = 4096 })
 	// It derives new ranks from those of blocks, and only compares the ranks of layers.
 	guard("block.rank", func(d *rules.Def) { d.Rank = true })
+	guard("block.tag block.rank layer.rank shape.kind text.fontFamily asset.identifier", func(d *rules.Def) { d.Coded = true })
 	// To see whether a selection box touches a line, it walks along the line in steps of the line's thickness.
 	guard("penStroke.thickness", within(0.001, 1e9))
 	guard("block.position block.size penStroke.points", within(-1e9, 1e9))

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/weftsync/weft/internal/engine"
+	"github.com/weftsync/weft/internal/search"
 )
 
 // request executes a request that does not come from a session.
@@ -28,8 +29,12 @@ func (r *RoomReplica) request(f *Replica, id ID, b *Batch, it *Item) []Output {
 	a := r.answer
 	r.answer = nil
 	if a.Snapshot != nil {
+		diff := engine.WholeDiff(a.Snapshot)
+		if query := new(search.Query); json.Unmarshal(q.Text, query) == nil {
+			diff = engine.PartDiff(a.Snapshot, query.Narrow)
+		}
 		return append(out, Output{
-			ID: id, Edge: b.Edge, Room: r.name, To: DocumentFor(it.Ask), Diff: engine.WholeDiff(a.Snapshot), timestamp: r.timestamp(),
+			ID: id, Edge: b.Edge, Room: r.name, To: DocumentFor(it.Ask), Diff: diff, timestamp: r.timestamp(),
 		})
 	}
 	text, err := json.Marshal(a)

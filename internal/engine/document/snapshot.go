@@ -79,6 +79,13 @@ func SnapshotOf(components []*Component) *Snapshot {
 	return s
 }
 
+// Excerpt returns a snapshot with the timestamp of s and some of its components.
+func Excerpt(s *Snapshot, components []*Component) *Snapshot {
+	part := SnapshotOf(components)
+	part.timestamp, part.epoch = s.timestamp, s.epoch
+	return part
+}
+
 // AsRead returns what a read of the given keys would have returned when the document was s.
 func (s *Snapshot) AsRead(keys []string) *Snapshot { return Open(s).Only(patch.Quoted(keys)) }
 

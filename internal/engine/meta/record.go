@@ -6,6 +6,7 @@
 //	measure.go  bans and grants that hold for a time
 //	receipts.go the edits of the browser module that have been applied
 //	outcome.go  what a restore or a revert has changed, and where it took its values from
+//	positions.go a set of the entries of a write
 //	authors.go  who made a change, and how far changes have been reported to the backend
 //
 // Most of these types are stored as JSON and have a public alias in package room. Their names, JSON keys and
@@ -61,6 +62,8 @@ type KeyedWrite struct {
 	Restored *Restored `json:"r,omitempty"`
 	// Created is the result of creating the room.
 	Created *Info `json:"c,omitempty"`
+	// Missing has the entries of a write that found no component.
+	Missing Positions `json:"m,omitempty"`
 }
 
 // Fill records a merged answer to a resync. The values that the answer wrote have the timestamp At, but are only

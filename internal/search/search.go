@@ -1,0 +1,141 @@
+// Package search finds entities in a snapshot. A snapshot is immutable, so a search blocks no room.
+package search
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/room/protocol"
+)
+
+// Query selects the entities that meet all of its conditions. In a cluster it travels to the room's owner as JSON.
+type Query struct {
+	IDs        Names `json:"ids,omitempty"`        // the entity has one of these ids
+	Components Names `json:"components,omitempty"` // the entity has all of these components
+
+	// Text must occur in a field that In names, or in any field if In is empty, but not in a field of NotIn.
+	Text  string `json:"text,omitempty"`
+	In    Names  `json:"in,omitempty"`
+	NotIn Names  `json:"notIn,omitempty"`
+	HTML  Names  `json:"html,omitempty"` // the fields that are known to hold HTML
+
+	Fields Names  `json:"fields,omitempty"` // the fields to return; empty means all
+	After  string `json:"after,omitempty"`  // an [Entity.ID]
+	Limit  int    `json:"limit"`
+}
+
+// Names is a set of ids, components, or fields as COMPONENT.FIELD. Among fields, a component stands for all of its
+// fields. A name is spelled as in the document: a canonical JSON string, but without the quotes.
+type Names map[string]bool
+
+// NamesOf returns the set of the given names.
+func NamesOf(names ...string) Names {
+	set := Names{}
+	for _, name := range names {
+		set[unquoted(string(protocol.AppendQuoted(nil, name)))] = true
+	}
+	return set
+}
+
+func (n Names) hasField(c *document.Component, f *document.Field) bool {
+	_, name := split(c)
+	return len(n) > 0 && (n[name] || n[name+"."+unquoted(f.Name)])
+}
+
+func unquoted(s string) string { return s[1 : len(s)-1] }
+
+// split returns the two parts of a component's key. The name is empty if the key has no slash.
+func split(c *document.Component) (entity, name string) {
+	entity, name, _ = strings.Cut(unquoted(c.Key), "/")
+	return entity, name
+}
+
+// Entity is all live components whose keys begin with one id. The singletons form the entity SINGLETON.
+type Entity struct {
+	ID         string // spelled as in [Names]
+	Components []*document.Component
+}
+
+// Find returns the first entities that match, in the order of their ids.
+func (q *Query) Find(s *document.Snapshot) (found []Entity) {
+	candidates := map[string][]*document.Component{}
+	for c := range document.ComponentsOf(s).Live() {
+		if id, name := split(c); name != "" && id > q.After && (len(q.IDs) == 0 || q.IDs[id]) {
+			candidates[id] = append(candidates[id], c)
+		}
+	}
+	hasText := q.textMatcher()
+	for _, id := range slices.Sorted(maps.Keys(candidates)) {
+		if len(found) >= q.Limit {
+			break
+		}
+		if components := candidates[id]; q.hasComponents(components) && (q.Text == "" || slices.ContainsFunc(components, hasText)) {
+			found = append(found, Entity{id, components})
+		}
+	}
+	return found
+}
+
+func (q *Query) hasComponents(components []*document.Component) bool {
+	n := 0
+	for _, c := range components {
+		if _, name := split(c); q.Components[name] {
+			n++
+		}
+	}
+	return n == len(q.Components)
+}
+
+// Narrow returns a part of s in which the query gives the same result, so that only this part need go to another node.
+func (q *Query) Narrow(s *document.Snapshot) *document.Snapshot {
+	var needed []*document.Component
+	hasText := q.textMatcher()
+	for _, e := range q.Find(s) {
+		before := len(needed)
+		for _, c := range e.Components {
+			if _, name := split(c); q.Components[name] || q.chosen(c) != nil || q.Text != "" && hasText(c) {
+				needed = append(needed, c)
+			}
+		}
+		if len(needed) == before { // the entity is listed even without a chosen field
+			needed = append(needed, e.Components[0])
+		}
+	}
+	return document.Excerpt(s, needed)
+}
+
+// chosen returns the part of a component that the query asks for, without _exists, or nil.
+func (q *Query) chosen(c *document.Component) *document.Component {
+	if _, name := split(c); len(q.Fields) == 0 || q.Fields[name] {
+		return c.AsUpdate()
+	}
+	var fields []document.Field
+	for f := range c.Values() {
+		if q.Fields.hasField(c, f) {
+			fields = append(fields, *f)
+		}
+	}
+	if fields == nil {
+		return nil
+	}
+	return document.NewPart(c.Key, fields...)
+}
+
+// AppendJSON appends an entity with its id, its author and the chosen fields of its components.
+func (q *Query) AppendJSON(b []byte, e Entity) []byte {
+	b = append(b, `{"id":"`+e.ID+`"`...)
+	if author := e.Components[0].Author(); author != document.NoAuthor {
+		b = protocol.AppendQuoted(append(b, `,"author":`...), author.Value())
+	}
+	b = append(b, `,"components":{`...)
+	comma := ""
+	for _, c := range e.Components {
+		if part := q.chosen(c); part != nil {
+			_, name := split(c)
+			b, comma = part.AppendState(append(b, comma+`"`+name+`":`...)), ","
+		}
+	}
+	return append(b, "}}"...)
+}

@@ -1,0 +1,39 @@
+package search
+
+import (
+	"testing"
+
+	"github.com/weftsync/weft/internal/engine/document"
+)
+
+func TestNarrowKeepsOnlyWhatTheResultNeeds(t *testing.T) {
+	whole, err := document.ParseSnapshot([]byte(`{"timestamp":7,"authors":{"a":"ada"},"state":{
+		"a/box":{"_exists":true,"x":1},"a/ink":{"_exists":true,"points":[1]},"a/text":{"_exists":true,"content":"Hello"},
+		"b/box":{"_exists":true,"x":2},"b/ink":{"_exists":false},"c/text":{"_exists":true,"content":"hello"}}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for q, components := range map[*Query]int{
+		{Limit: 9}:             5,
+		{Limit: 1, After: "a"}: 1,
+		{Limit: 9, Text: "hello", Fields: NamesOf("box.x")}:             3,
+		{Limit: 9, Components: NamesOf("ink"), Fields: NamesOf("text")}: 2,
+		{Limit: 9, Fields: NamesOf("none")}:                             3,
+		{Limit: 9, IDs: NamesOf("none")}:                                0,
+	} {
+		result := func(s *document.Snapshot) string {
+			var b []byte
+			for _, e := range q.Find(s) {
+				b = q.AppendJSON(b, e)
+			}
+			return string(b)
+		}
+		part, err := document.ParseSnapshot(document.AppendJSON(nil, q.Narrow(whole)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if part.Timestamp() != 7 || part.Len() != components || result(part) != result(whole) {
+			t.Errorf("%+v: %d components at %d give %s, want %d that give %s", q, part.Len(), part.Timestamp(), result(part), components, result(whole))
+		}
+	}
+}

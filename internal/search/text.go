@@ -1,0 +1,74 @@
+package search
+
+import (
+	"bytes"
+	"strings"
+
+	"golang.org/x/net/html"
+	"golang.org/x/net/html/atom"
+
+	"github.com/weftsync/weft/internal/engine/document"
+	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/usertext"
+)
+
+// textMatcher returns a function that reports whether a component has the query's text.
+func (q *Query) textMatcher() func(*document.Component) bool {
+	wanted := folded(q.Text)
+	var value []byte
+	return func(c *document.Component) bool {
+		for f := range c.Values() {
+			if f.Name == patch.VersionName || len(q.In) > 0 && !q.In.hasField(c, f) || q.NotIn.hasField(c, f) {
+				continue
+			}
+			if value = f.Value.AppendJSON(value[:0]); bytes.IndexByte(value, '"') >= 0 && contains(value, wanted, q.HTML.hasField(c, f)) {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+// contains reports whether a string at any depth of a JSON value has the folded text. A server without rules does not
+// know which fields hold HTML, so a string that is enclosed in tags counts as HTML too.
+func contains(value []byte, wanted string, isHTML bool) bool {
+	for d := usertext.NewJSONDecoder(value); ; {
+		token, err := d.ReadToken()
+		if err != nil {
+			return false
+		}
+		if in, read := d.StackIndex(d.StackDepth()); token.Kind() != '"' || in == '{' && read%2 == 1 {
+			continue
+		}
+		text := token.String()
+		if isHTML || strings.HasPrefix(text, "<") && strings.HasSuffix(text, ">") && strings.Contains(text, "</") {
+			text = visible(text)
+		}
+		if strings.Contains(folded(text), wanted) {
+			return true
+		}
+	}
+}
+
+// folded returns a text in one case, with each run of white space as one space.
+func folded(text string) string {
+	return strings.Join(strings.Fields(strings.ToLower(strings.ToUpper(text))), " ")
+}
+
+// visible returns the text that a person sees of some HTML.
+func visible(source string) string {
+	var text []byte
+	for z := html.NewTokenizer(strings.NewReader(source)); z.Next() != html.ErrorToken; {
+		if token := z.Token(); token.Type == html.TextToken {
+			text = append(text, token.Data...)
+		} else if breaksLine[token.DataAtom] {
+			text = append(text, ' ')
+		}
+	}
+	return string(text)
+}
+
+var breaksLine = map[atom.Atom]bool{
+	atom.P: true, atom.Br: true, atom.Div: true, atom.Li: true, atom.Td: true, atom.Th: true, atom.Pre: true, atom.Blockquote: true,
+	atom.H1: true, atom.H2: true, atom.H3: true, atom.H4: true, atom.H5: true, atom.H6: true,
+}
