@@ -4,6 +4,7 @@ export { type Client, createClient, type Input, type Operation, type Output } fr
 export type { Change, FollowInput } from './follow.js'
 export { type CallOptions, type ClientOptions, WeftError } from './request.js'
 export { type Credentials, mintToken, type TokenOptions } from './token.js'
+export type { ComponentsOf, EntityOf, StateOf } from './typed.js'
 export { verifyWebhook, WebhookError, type WebhookEvent, type WebhookRequest } from './webhook.js'
 
 /** The API's types by name, such as `Schemas['Snapshot']`. */

@@ -13,6 +13,7 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { runInNewContext } from 'node:vm'
 import type * as library from '@weftsync/weft'
+import type * as editor from '@weftsync/weft/editor'
 import { build } from 'esbuild'
 
 const env = { ...process.env, PATH: `${resolve('node_modules/.bin')}:${process.env.PATH}`, WEFT_BIN: undefined }
@@ -65,9 +66,10 @@ await test('the packed package', { concurrency: true }, async (t) => {
 })
 
 await test('the library works in a sandbox that has only web APIs', async () => {
-  const { outputFiles } = await build({ stdin: { contents: "export * from '@weftsync/weft'", resolveDir: '.' }, bundle: true, write: false, globalName: 'weft' })
+  const { outputFiles } = await build({ stdin: { contents: "export * from '@weftsync/weft'; export * from '@weftsync/weft/editor'", resolveDir: '.' }, bundle: true, write: false, globalName: 'weft' })
   const globals = { AbortController, atob, btoa, clearTimeout, crypto, Headers, setTimeout, TextDecoder, TextEncoder, URL }
-  const weft = runInNewContext(`${outputFiles[0].text}; weft`, globals) as typeof library
+  const weft = runInNewContext(`${outputFiles[0].text}; weft`, globals) as typeof library & typeof editor
+  assert.equal(new weft.Board().add({ type: 'note', x: 0, y: 0, text: '<é>' }).text, '<é>')
 
   for (const secret of ['s', 'é🔑'.repeat(40)]) {
     const [header, claims, signature] = weft.mintToken({ secret, room: 'Zoë 🎨???>>>' }).token.split('.')
