@@ -226,7 +226,7 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
   const asOperator = (file: string, ...args: string[]) =>
     promisify(execFile)(file, args, { env: { PATH: process.env.PATH, WEFT_API_URL: setup.env.API_URL, WEFT_API_KEY: setup.env.API_KEY } })
 
-  await t.test("an agent's notes are shown, and one click undoes them", async () => {
+  await t.test("an agent's flow chart is shown, and one click undoes it", async () => {
     const before = await agree(() => {})
     const agent = asOperator(process.execPath, '../../docs/examples/editor/dist/scripts/agent.js', 'board', 'One <b>', 'Two')
     await Promise.all([agent, alice.page.locator('.wov-cursor-label', { hasText: 'Agent' }).waitFor()])
@@ -234,10 +234,10 @@ await test('two writers and a viewer draw on two nodes, and one node is killed',
     await panel.getByLabel('Name the present state').fill('With <i>notes')
     await panel.getByRole('button', { name: 'Save' }).click()
     await panel.getByRole('button', { name: 'With <i>notes' }).waitFor()
-    await panel.getByRole('button', { name: /Agent 2 shapes added/ }).click()
+    await panel.getByRole('button', { name: /Agent 6 shapes added/ }).click()
     await panel.getByRole('button', { name: /Undo Agent’s changes/ }).click()
     await agree((document) => assert.deepEqual(document, before))
-    await panel.getByRole('button', { name: /alice undid someone's changes: 2 shapes removed/ }).waitFor()
+    await panel.getByRole('button', { name: /alice undid someone's changes: 6 shapes removed/ }).waitFor()
   })
 
   await t.test('the first page lists the board, and a deleted board says so and comes back', async () => {
