@@ -42,7 +42,7 @@ await test("the agent's flow chart is seen, and one revert undoes it", async (t)
 
   // The arrow is bound: the editor routes it again when its shape moves.
   const [ship, arrow] = shapes.slice(5)
-  await weft.client.patchDocument({ room, 'Weft-On-Behalf-Of': 'Agent', body: { documentPatches: [{ [`${ship.id}/block`]: { position: [490, 25] } }] } })
+  await weft.client.patchDocument({ room, 'Weft-On-Behalf-Of': 'Agent', body: { documentPatches: [{ [`${ship.id}/block`]: { position: [550, 25] } }] } })
   await eventually(async () => {
     await ada.sendAll()
     assert.equal((await readBoard(weft.client, { room })).shapes().find(({ id }) => id === arrow.id)?.height, 60)

@@ -25,14 +25,14 @@ async function draw(wanted: NewShape): Promise<Shape> {
 }
 
 const top = Math.max(60, ...board.shapes().map(({ y, height }) => y + height)) + 60 // below all that is there
-const frame = await draw({ type: 'frame', text: 'Flow chart', x: 40, y: top, width: 230 * steps.length + 200, height: 230 })
+const frame = await draw({ type: 'frame', text: 'Flow chart', x: 40, y: top, width: 260 * steps.length + 120, height: 230 })
 await draw({ type: 'text', text: 'How we work', x: 70, y: top + 20, frame })
 let previous: Shape | undefined
 for (const [n, text] of steps.entries()) {
   const kind = text.endsWith('?') ? 'diamond' : 'rectangle'
-  const step = await draw({ type: 'shape', kind, text, fontSize: 20, color: '#99f6e4', x: 70 + 230 * n, y: top + 85, width: 150, height: 100, frame })
+  const step = await draw({ type: 'shape', kind, text, fontSize: 20, color: '#99f6e4', x: 70 + 260 * n, y: top + 85, width: 150, height: 100, frame })
   if (previous) await draw({ type: 'arrow', from: previous, to: step })
   previous = step
 }
-await draw({ type: 'note', text: 'Drag a step: its arrows follow.', fontSize: 18, x: 70 + 230 * steps.length, y: top + 65, width: 140, frame })
+await draw({ type: 'note', text: 'Drag a step: its arrows follow.', fontSize: 18, x: 260 * steps.length - 10, y: top + 65, width: 140, frame })
 console.log(`Undo this in the board's history, or with: weft revert ${room} --subject Agent --since ${firstChange}`)
