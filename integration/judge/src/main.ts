@@ -47,7 +47,7 @@ function seedTask({ name: mode }: Mode, seed: number): Task {
   }
 }
 
-/** A saved story must pass. The story of an allowance must also fail without that allowance, but not if its pages run the browser module. */
+/** A saved story must pass. The story of an allowance must also fail without that allowance, and with the browser module only if `despiteModule` says so. */
 function fileTask(file: string, allowance?: string): Task {
   const source = { file, text: read(file) }
   parse(file, source.text)
@@ -59,9 +59,9 @@ function fileTask(file: string, allowance?: string): Task {
     const { failure } = await play({ source, lifted: [allowance] })
     const obsolete = `this story passes without the allowance ${allowance}. Take that out of src/table.ts, and move the story up to ${stories}`
     report.verdict(file, !failure ? obsolete : failure.unplayable ? failure.message : undefined)
-    if (despiteModule.includes(allowance)) return
     const withModule = await play({ source, lifted: [allowance], module: true })
-    report.verdict(`${file}, with the browser module`, withModule.failure?.message, withModule.text)
+    const remains = !withModule.failure || withModule.failure.unplayable ? `the module no longer has this limit. Take ${allowance} out of despiteModule` : undefined
+    report.verdict(`${file}, with the browser module`, despiteModule.includes(allowance) ? remains : withModule.failure?.message, withModule.text)
   }
 }
 

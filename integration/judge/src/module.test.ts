@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { beforeEach, test } from 'node:test'
 import { CanvasStore, defineCanvasComponent } from '@woven-ecs/canvas-store'
 import { field } from '@woven-ecs/core'
-import { connect } from '../../../cmd/weft/npm/src/browser'
+import { clearStorage, connect } from '../../../cmd/weft/npm/src/browser'
 import { components, template } from './app'
 import { newBrowser, openTab, pass } from './browser/bench'
 import { clock } from './browser/clock'
@@ -217,6 +217,28 @@ await test("a deleted room's document leaves the browser", async () => {
   tab.end(1008, 'the room was deleted')
   await pass(500)
   assert.deepEqual(await (await browser.disk()).read(''), [])
+})
+
+await test("clearing a user's storage closes that user's rooms, which store nothing more", async () => {
+  const browser = newBrowser()
+  const tab = await joinedTab({ browser })
+  await tab.set(note, { x: 5 })
+  tab.clear('users/ad/')
+  assert.equal(tab.client.state.status, 'saving')
+  tab.clear('users/ada/')
+  await pass(1000)
+  assert.deepEqual([tab.client.state.reason, await (await browser.disk()).read('')], ['left', []])
+
+  const again = connect(tab.store, { url: 'ws://127.0.0.1/', room: 'board', user: 'ada', getToken: () => null })
+  await clearStorage('ada')
+  await new Promise<void>((resolve) => again.subscribe(({ reason }) => reason === 'left' && resolve()))
+})
+
+await test('under a grant that ends by itself, a quiet page keeps speaking to the room', async () => {
+  const tab = await openTab()
+  await tab.join(template, 1, { canWrite: false, timed: true })
+  await pass(2000)
+  assert.deepEqual(tab.sent.map(({ type }) => type), ['reconnect', 'patch', 'ping'])
 })
 
 await test('the stored form of a board and its unsent work opens', async () => {

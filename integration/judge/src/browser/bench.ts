@@ -34,12 +34,13 @@ export async function openTab({ browser = newBrowser(), build = components, init
   if (early) store.sync(canvas.ctx)
   const [sockets, sent, events] = [[] as (EventTarget & { at: number })[], [] as Frame[], [] as Record<string, unknown>[]]
   let hide!: () => void
+  let clear!: (prefix: string) => void
   const client = new Client(store, { url: 'ws://127.0.0.1/', room: 'board', getToken: () => token('board', true, 'ada'), ...options }, {
     ...browser,
     random: () => 1,
     inherit: () => Promise.resolve(),
     watch: (leaving) => (hide = leaving),
-    watchClearing() {},
+    watchClearing: (clearing) => (clear = clearing),
     socket() {
       const socket = Object.assign(new EventTarget(), { at: clock.now, send: (text: string) => sent.push(JSON.parse(text) as Frame), close() {} })
       sockets.push(socket)
@@ -56,7 +57,7 @@ export async function openTab({ browser = newBrowser(), build = components, init
   }
   await promises()
   return {
-    store, canvas, client, sockets, sent, events, hide, hear, frame,
+    store, canvas, client, sockets, sent, events, hide, clear, hear, frame,
     /** Returns the document patches that were sent since the last call. */
     patches: () => sent.splice(0).flatMap(({ documentPatches = [] }) => documentPatches),
     end: (code: number, reason = '') => fire('close', { code, reason }),
