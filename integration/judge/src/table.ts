@@ -50,11 +50,11 @@ export const table = {
   },
   'older-version-unchecked': { limit: 'a component of an older `_version` has a value outside its type' },
   'undo-forgets-deletion': { limit: 'a page undoes its edit of a component that someone has deleted since' },
-  'undo-makes-cycle': { limit: 'a page undoes a move, and the earlier parent is now inside the frame' },
+  'undo-makes-cycle': { limit: 'a page undoes the move of a frame whose earlier parent is now inside that frame' },
   'initial-state': { limit: 'a page without persistence has an `initialState`' },
   'initial-state-unsent': { limit: 'a page with persistence edits a component that it has only from `initialState`' },
   'reload-loses-writes': { limit: 'a page with persistence is reloaded within a second of a change' },
-  'resync-before-first-frame': { limit: 'a page is asked to resync before its first frame' },
+  'resync-before-first-frame': { limit: 'a page is asked to resync before its first `store.sync`' },
   'buffered-edit-overtaken': { limit: 'the connection ends while an edit waits to be sent' },
   'singleton-stays': {
     limit: 'a page shows a singleton that the room lacks',
@@ -66,19 +66,19 @@ export const table = {
   },
   'singleton-undone': { limit: 'a page undoes its first edit of a singleton while it is offline' },
   tug: { limit: 'two people change one field within a fifth of a second', screen: signs.crossedInBuffer },
-  'offline-edit-masks': { limit: 'someone changes a field just as a page returns that changed it offline', screen: signs.maskedByOfflineEdit, room: signs.suppliedMaskingEdit },
-  'deltas-cross': { limit: 'a page changes a buffer before it has the change that someone else has made', screen: signs.deltaMetOtherList },
+  'offline-edit-masks': { limit: 'a page reconnects with an offline edit just as someone else changes the same field', screen: signs.maskedByOfflineEdit, room: signs.suppliedMaskingEdit },
+  'deltas-cross': { limit: "a page changes a buffer before it has received someone else's change of that buffer", screen: signs.deltaMetOtherList },
   'frames-cross': { limit: 'two pages, or a page and a backend, put two frames into each other within one round trip', cycle: signs.linksCrossed },
   'correction-cut-off': {
-    limit: 'the connection ends before a refused or crossed edit is corrected',
+    limit: "the connection ends before Weft has corrected a page's refused or conflicting edit",
     screen: (finding) => signs.leftUnjudged(finding.page, finding.key, finding.field) || signs.suppliedUnshownEdit(finding),
     room: signs.suppliedUncorrectedEdit,
   },
-  'export-of-lost-edits': { limit: 'an export is put back that has edits which Redis lost right after the export' },
-  'forged-resync-after-crash': { limit: 'a program invents its answer to a `resync` within ten minutes of a loss' },
+  'export-of-lost-edits': { limit: 'you import an export with edits that Redis lost right after the export' },
+  'forged-resync-after-crash': { limit: 'a client forges lost edits within ten minutes after a room has lost changes' },
   'resent-entity-has-no-author': { limit: 'a page resends an entity that the room has lost', author: ({ resent, actual }) => resent && !actual },
   'deletion-unseen': {
-    limit: 'a page gets a component and its deletion between two frames, and the room then loses the deletion',
+    limit: 'a page receives a component and its deletion between two calls of `store.sync`, and the room then loses the deletion',
     screen: signs.cancelledDeletionLost,
     room: ({ key, field, actual, unchanged, returned, answer }) => field === '_exists' && actual && unchanged && returned?.page.cancelled.has(key) && !answer?.[key],
   },
@@ -91,15 +91,15 @@ export const table = {
     room: (finding) => signs.hiddenByRefusedEdit(finding) || signs.hiddenInEarlierAnswer(finding) || signs.hidLostLock(finding),
   },
   'cycle-on-return': {
-    limit: "a page returns with a parent that is lost or refused, and that forms a cycle with the room's links",
+    limit: 'a page reconnects with a lost or refused parent that forms a cycle with the parents in the room',
     cycle: signs.returnedIntoCycle,
   },
   'two-losses': {
-    limit: 'two pages resend one component after different losses',
+    limit: 'a room loses changes twice, and two pages resend the same component',
     room: signs.suppliedAfterTwoLosses,
   },
   'removed-field-stays': {
-    limit: 'a restore takes a field from a component, and the room then loses changes',
+    limit: 'a restore removes a field from a component, and the room then loses changes',
     screen: signs.resentRemovedField,
     room: (finding) => {
       const { key, field, unchanged, before, returned } = finding
