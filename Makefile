@@ -48,7 +48,7 @@ PLATFORMS         := linux-amd64 linux-arm64 darwin-arm64 darwin-amd64 windows-a
 program            = $(OUT)/$1/weft$(if $(filter windows-%,$1),.exe)
 
 # These patterns share the tests of a module among the stages.
-WITH_TOOLS := '^Test(AdminPage|Browser|Compression|Editor|Timeline|GeneratedSchemas|MakeCluster|QuickStart)'
+WITH_TOOLS := '^Test(AdminPage|Browser|Compression|Editor|Timeline|GeneratedSchemas|MakeCluster|QuickStart|WebhookExample)'
 WITH_REDIS := '^Test(ClientOnThreeNodes|RestoreDrill|StoresOfReleases|WebhooksOutliveNodesAndRedis)$$'
 MACOS      := '^TestCompilesForMacOS'
 GO_INSTALL := '^TestWithoutACheckout'

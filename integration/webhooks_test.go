@@ -22,7 +22,14 @@ func TestWebhookExample(t *testing.T) {
 	}
 	address, api := freeAddr(t), "http://"+freeAddr(t)
 	_, port, _ := net.SplitHostPort(address)
-	cmd := exec.Command(need(t, node), "node/example.mjs", "../docs/webhooks.md")
+	page, err := os.ReadFile("../docs/webhooks.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, code, _ := strings.Cut(string(page), "```js\n")
+	code, _, _ = strings.Cut(code, "```")
+	cmd := exec.Command(need(t, node), "--input-type=module", "--eval", code)
+	cmd.Dir = "../cmd/weft/npm" // the package, which `make test-deps` builds, can import itself
 	cmd.Env = append(program.Environment(), "PORT="+port, "WEBHOOK_SECRET="+secret, "WEFT_API_URL="+api)
 	app, err := program.Start("the example", cmd)
 	if err != nil {
@@ -35,14 +42,9 @@ func TestWebhookExample(t *testing.T) {
 	})
 
 	s := startWeft(t, t.TempDir(), "--webhook-url", "http://"+address+"/weft", "--webhook-secret-file", file, "--webhook-allow-private", "--api-listen", strings.TrimPrefix(api, "http://"))
-	c := join(t, s, "sketch", "ada")
-	c.mustPatch(t, "m", `[{}]`)
-	const want = "room.created sketch\nroom.occupied sketch\nsession.joined sketch\ndocument.changed sketch\n"
-	poll.Until(t, "the application to receive the events", func() bool { return strings.Count(app.Log.String(), "\n") >= 4 })
-	if app.Log.String() != want {
-		t.Errorf("the application received\n%s", app.Log.String())
-	}
-	if code, document, err := get(api + "/v1/rooms/sketch/document?keys=welcome/Note"); err != nil || code != 200 || !strings.Contains(document, "Welcome to sketch") {
-		t.Errorf("%d %s, error %v", code, document, err)
-	}
+	join(t, s, "sketch", "ada")
+	poll.Until(t, "the application to add its note", func() bool {
+		_, document, _ := get(api + "/v1/rooms/sketch/document?keys=welcome/note")
+		return strings.Contains(document, "Welcome")
+	})
 }

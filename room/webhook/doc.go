@@ -1,6 +1,6 @@
 // Package webhook sends room events to an application's endpoints. Every event is delivered at
 // least once and signed according to [Standard Webhooks]. Each room's events arrive in order as
-// long as the endpoint responds.
+// long as the endpoint responds. docs/webhooks.md lists the cases in which a queue loses events.
 //
 // An event first goes into a [Queue], and is removed only once it has been delivered or parked.
 // [File] is the queue for a single node, and the [room.NoticeLog] of its manager. A [Sender] holds

@@ -25,6 +25,7 @@ export class Session {
   onTrouble: (message: string) => void = () => {}
   private readonly store = new CanvasStore({ history: { commitCheckpointAfterFrames: neverByItself } })
   private room!: Room
+  private shown?: State
   private readonly syncStore = defineSystem((ctx) => this.store.sync(ctx))
   private edits: Edit[] = []
   /** Whether a change of the document waits for the next frame. */
@@ -52,8 +53,11 @@ export class Session {
     return session
   }
 
+  /** The room's state. A refusal stays while the page tries again, so that the notice does not flicker. */
   get link(): State {
-    return this.room.getSnapshot()
+    const now = this.room.getSnapshot()
+    if (now.status !== 'connecting' || !this.shown?.reason) this.shown = now
+    return this.shown
   }
 
   get deleted(): boolean {
@@ -62,7 +66,8 @@ export class Session {
 
   /** Why the server refuses this page, as a sentence, or nothing. */
   get refusal(): string {
-    const { reason, detail = reason } = this.link
+    const { status, reason, detail = reason } = this.link
+    if (status === 'offline' && this.wanted) return faultOf(this.place.token, this.place.room) // the module retries an expired token
     if (!reason || reason === 'left') return ''
     const hint = reason === 'no-access' ? faultOf(this.place.token, this.place.room) || 'Is the token in the address right?' : ''
     return `The server does not let this page in: ${detail}. ${hint}`.trim()
