@@ -19,7 +19,8 @@ type Query struct {
 	Text  string `json:"text,omitempty"`
 	In    Names  `json:"in,omitempty"`
 	NotIn Names  `json:"notIn,omitempty"`
-	HTML  Names  `json:"html,omitempty"` // the fields that are known to hold HTML
+	HTML  Names  `json:"html,omitempty"`  // the fields that are known to hold HTML
+	Exact Names  `json:"exact,omitempty"` // the fields whose value must equal Text, such as references
 
 	Fields Names  `json:"fields,omitempty"` // the fields to return; empty means all
 	After  string `json:"after,omitempty"`  // an [Entity.ID]

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/atom"
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -15,13 +16,23 @@ import (
 // textMatcher returns a function that reports whether a component has the query's text.
 func (q *Query) textMatcher() func(*document.Component) bool {
 	wanted := folded(q.Text)
+	has := func(c *document.Component, f *document.Field, text string) bool {
+		if q.Exact.hasField(c, f) {
+			return text == q.Text
+		}
+		// A server without rules does not know which fields hold HTML, so a string that is enclosed in tags counts as HTML too.
+		if q.HTML.hasField(c, f) || strings.HasPrefix(text, "<") && strings.HasSuffix(text, ">") && strings.Contains(text, "</") {
+			text = visible(text)
+		}
+		return strings.Contains(folded(text), wanted)
+	}
 	var value []byte
 	return func(c *document.Component) bool {
 		for f := range c.Values() {
 			if f.Name == patch.VersionName || len(q.In) > 0 && !q.In.hasField(c, f) || q.NotIn.hasField(c, f) {
 				continue
 			}
-			if value = f.Value.AppendJSON(value[:0]); bytes.IndexByte(value, '"') >= 0 && contains(value, wanted, q.HTML.hasField(c, f)) {
+			if value = f.Value.AppendJSON(value[:0]); bytes.IndexByte(value, '"') >= 0 && anyString(value, func(text string) bool { return has(c, f, text) }) {
 				return true
 			}
 		}
@@ -29,9 +40,8 @@ func (q *Query) textMatcher() func(*document.Component) bool {
 	}
 }
 
-// contains reports whether a string at any depth of a JSON value has the folded text. A server without rules does not
-// know which fields hold HTML, so a string that is enclosed in tags counts as HTML too.
-func contains(value []byte, wanted string, isHTML bool) bool {
+// anyString reports whether a string at any depth of a JSON value matches.
+func anyString(value []byte, matches func(string) bool) bool {
 	for d := usertext.NewJSONDecoder(value); ; {
 		token, err := d.ReadToken()
 		if err != nil {
@@ -40,19 +50,15 @@ func contains(value []byte, wanted string, isHTML bool) bool {
 		if in, read := d.StackIndex(d.StackDepth()); token.Kind() != '"' || in == '{' && read%2 == 1 {
 			continue
 		}
-		text := token.String()
-		if isHTML || strings.HasPrefix(text, "<") && strings.HasSuffix(text, ">") && strings.Contains(text, "</") {
-			text = visible(text)
-		}
-		if strings.Contains(folded(text), wanted) {
+		if matches(token.String()) {
 			return true
 		}
 	}
 }
 
-// folded returns a text in one case, with each run of white space as one space.
+// folded returns a text in one case and one normal form, with each run of white space as one space.
 func folded(text string) string {
-	return strings.Join(strings.Fields(strings.ToLower(strings.ToUpper(text))), " ")
+	return strings.Join(strings.Fields(strings.ToLower(strings.ToUpper(norm.NFC.String(text)))), " ")
 }
 
 // visible returns the text that a person sees of some HTML.

@@ -88,13 +88,16 @@ func (x *exchange) names(parameter string) search.Names {
 	var names []string
 	for _, value := range x.query(parameter) {
 		for name := range strings.SplitSeq(value, ",") {
-			names = append(names, strings.TrimSpace(name))
+			if name = strings.TrimSpace(name); name != "" || len(names) == 0 { // a comma may end the list
+				names = append(names, name)
+			}
 		}
 	}
 	return search.NamesOf(names...)
 }
 
-// describeText tells a query which fields hold HTML and, unless the caller has named the field, which hold no prose.
+// describeText tells a query which fields hold HTML and which hold no prose. Such a field is searched only if the
+// caller names it, and then for its whole value.
 func describeText(q *search.Query, set *rules.Set) {
 	var html, coded []string
 	for _, f := range set.HTML {
@@ -108,7 +111,9 @@ func describeText(q *search.Query, set *rules.Set) {
 		}
 	}
 	q.HTML, q.NotIn = search.NamesOf(html...), search.NamesOf(coded...)
+	q.Exact = search.Names{}
 	for name := range q.In {
+		q.Exact[name] = q.NotIn[name]
 		delete(q.NotIn, name)
 	}
 }
@@ -190,7 +195,7 @@ func (a *api) getEntity(x *exchange) error {
 	}
 	q := x.entityQuery()
 	q.Fields = x.names("fields")
-	found, _, free, err := a.find(x, q, at)
+	found, timestamp, free, err := a.find(x, q, at)
 	defer free()
 	if err != nil {
 		return err
@@ -198,6 +203,7 @@ func (a *api) getEntity(x *exchange) error {
 	if len(found) == 0 {
 		return errNoEntity
 	}
+	x.w.Header().Set("ETag", etag(timestamp))
 	x.sendJSON(q.AppendJSON(nil, found[0]))
 	return nil
 }

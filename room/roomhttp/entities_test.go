@@ -53,7 +53,7 @@ func TestEntitiesAreFound(t *testing.T) {
 		"component=text": "a b", "component=block,frame": "f", "component=text&component=frame": "",
 		"text=PLAN&limit=1": "b f", "text=r%26d+plan+%C3%BCber": "b", "text=plan&component=text": "b", "text=plan&in=frame": "f",
 		"text=center": "", "text=strong": "", "text=note": "", "text=tree": "a", "text=urgent": `q"`, "text=name": "",
-		"text=sticky-note&in=block.tag": "b", "text=f&in=block.parentId": "b",
+		"text=sticky-note&in=block.tag": "b", "text=f&in=block.parentId": "b", "text=sticky&in=block.tag": "", "text=u%CC%88ber&component=text,": "b",
 	} {
 		x.finds(query, want)
 	}

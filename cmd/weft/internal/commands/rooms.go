@@ -171,6 +171,10 @@ func (p program) patch() cli.Command {
 		}
 		body, kind := patchBody(text)
 		var answer struct {
+			Ignored []struct {
+				Key     string `json:"key"`
+				Problem string `json:"problem"`
+			} `json:"ignored"`
 			Timestamp int64 `json:"timestamp"`
 		}
 		if printed, err := p.call(ctx, &r, client.Request{
@@ -178,6 +182,9 @@ func (p program) patch() cli.Command {
 			Header: http.Header{"Content-Type": {kind}, "Idempotency-Key": {client.NewKey()}}, Again: true,
 		}, &answer); err != nil || printed {
 			return err
+		}
+		for _, entry := range answer.Ignored {
+			fmt.Fprintf(p.Stderr, "weft: %s was ignored: %s\n", printable(entry.Key), entry.Problem)
 		}
 		_, err = fmt.Fprintf(p.Stdout, "room %s is at timestamp %d\n", printable(args[0]), answer.Timestamp)
 		return err

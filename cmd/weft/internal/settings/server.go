@@ -81,7 +81,7 @@ func (o *Server) Table() Table {
 			{Name: "api-keys-file", Kind: Text(&o.files.apiKeys, "FILE"),
 				Usage: "YAML list of HTTP API keys, each with id, sha256, scopes, and optionally rooms and expires; `weft keys new` creates one. Reloaded when it changes. If unset, the API answers only programs on this machine"},
 			{Name: "api-keys", Kind: FileContent("YAML"), Secret: true,
-				Usage: "the content of an api-keys-file, where there are no files: [{id: ops, sha256: …, scopes: [rooms:read]}]"},
+				Usage: "the content of an api-keys-file, for platforms that cannot mount files: [{id: ops, sha256: …, scopes: [rooms:read]}]"},
 			{Name: "allowed-origins", Kind: List(&sockets.AllowedOrigins, "ORIGIN,…"), Field: "wsconn.Config.AllowedOrigins",
 				Usage: "origins of the pages that may connect, such as https://app.example.com, or https://*.example.com for all subdomains; empty allows any"},
 			{Name: "dev", Kind: Switch(&o.Dev), Default: "false",
@@ -91,7 +91,7 @@ func (o *Server) Table() Table {
 			{Name: "rules-file", Kind: Text(&o.files.rules, "FILE"),
 				Usage: "YAML file that says what a document may hold, such as `extends: woven-canvas`. Reloaded when it or its schema changes. If unset, nothing is checked"},
 			{Name: "rules", Kind: FileContent("YAML"),
-				Usage: "the content of a rules-file, where there are no files"},
+				Usage: "the content of a rules-file, for platforms that cannot mount files"},
 		}},
 		{"Storage", []*Setting{
 			{Name: "store", Kind: Choice(&o.Store, StoreFile, StoreMemory), Default: StoreFile, Only: OneNode,
@@ -112,7 +112,7 @@ func (o *Server) Table() Table {
 			&Setting{Name: "archive-interval", Kind: Duration(&shared.ArchiveInterval, shortest), Default: "10s", Only: WithArchive,
 				Usage: "how soon after a change a room is in the archive; on one node, it takes the place of save-interval"},
 			&Setting{Name: "history-retention", Kind: Retention(&o.HistoryRetention), Default: "30d", Only: WithArchive,
-				Usage: "how long every change of a room is kept, such as 90d or 3y; after that a state a day is, and after a year one a month. 0 keeps only the present and named versions"},
+				Usage: "how long every change of a room is kept, such as 90d or 3y; older history keeps one document for each day, and after a year one for each month. 0 keeps only the current document and named versions"},
 			&Setting{Name: "cold-after", Kind: Duration(&shared.ColdAfter, shortest), Default: "10m", Only: InClusterWithArchive,
 				Usage: "how long after its last use a room leaves Redis, and is only in the archive"},
 		)},
@@ -182,7 +182,7 @@ func (o *Server) Table() Table {
 			{Name: "max-connections", Kind: Count(&sockets.MaxConnections, 1), Default: "100000",
 				Usage: "maximum total sockets"},
 			{Name: "max-sessions-per-client", Kind: Count(&sockets.MaxSessionsPerClient, 0), Default: "20",
-				Usage: "maximum sockets per client in a room, on one node; further ones get 429; 0 means unlimited, here and below"},
+				Usage: "maximum sockets per client in a room, on one node; further sockets get 429; for this limit and the following limits, 0 means unlimited"},
 			{Name: "max-frames-per-second", Kind: Count(&sockets.MaxFramesPerSecond, 0), Default: "1000",
 				Usage: "messages per second that a client may send to a room, with bursts of up to ten seconds' worth; the published client sends 30. A client over the limit is disconnected and reconnects"},
 			{Name: "max-bytes-per-second", Kind: SizeOrNone(&sockets.MaxBytesPerSecond, 0), Default: "16MiB",
@@ -208,7 +208,7 @@ func (o *Server) Table() Table {
 		}},
 		{"Timing", []*Setting{
 			{Name: "gather", Kind: Duration(&sockets.GatherDelay, 0), Default: "4ms",
-				Usage: "approximate time to gather a client's messages into one write, after one that was sent immediately: no delay up to a total of 20,000 messages per second, the full delay from 40,000; 0 disables gathering"},
+				Usage: "how long a busy node may hold further messages for a client, to send them in one write. The delay starts when the node sends 20,000 messages per second, and is full from 40,000; 0 turns it off"},
 			{Name: "ping-interval", Kind: Duration(&sockets.PingInterval, shortest), Default: "25s",
 				Usage: "time between two pings"},
 			{Name: "pong-timeout", Kind: Duration(&sockets.PongTimeout, shortest), Default: "10s",
@@ -238,7 +238,7 @@ func (o *Server) Table() Table {
 			{Name: "log-format", Kind: Choice(&o.LogFormat, "text", "json"), Default: "text",
 				Usage: "format of the log, which goes to standard error"},
 		}},
-		{"Authorization (one of the first five)", o.Auth.settings()},
+		{"Authorization (choose one of the first five settings)", o.Auth.settings()},
 	}
 }
 

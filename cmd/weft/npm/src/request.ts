@@ -77,7 +77,9 @@ export function prepare(client: ClientOptions, route: Route, { body, ...input }:
   for (const [name, value] of Object.entries(input)) {
     const texts = [value ?? []].flat().map(String)
     // A URL cannot carry an empty list, and without the parameter the answer would have every entity.
-    if (name === 'id' && Array.isArray(value) && value.length === 0) throw new TypeError('id is an empty list; to list all entities, leave it out')
+    if (route.path.endsWith('/entities') && ['id', 'component', 'text'].includes(name) && value !== undefined && texts.length === 0) {
+      throw new TypeError(`${name} is an empty list or null; to list all entities, leave it out`)
+    }
     if (route.headers.includes(name)) for (const text of texts) headers.append(name, name === 'Weft-On-Behalf-Of' ? encodeURIComponent(text) : text)
     else if (route.query.includes(name)) for (const text of texts) url.searchParams.append(name, text)
     else throw new TypeError(`${route.method} ${route.path} has no parameter "${name}"; the request's JSON goes into body`)

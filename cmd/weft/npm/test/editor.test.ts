@@ -41,6 +41,7 @@ await test('shapes on a server with the rules of the editor', async (t) => {
     for (const text of [...texts, 'a\r\nb\0\ud83c']) board.add({ type: 'text', ...at, text })
     assert.deepEqual((await store('texts', board)).map(({ text }) => text), [...texts, 'a\nb\ufffd'])
     assert.equal(htmlToText('<p style="a: b"><a title="1>0">x</a>&#x41;<br>y</p><p></p><p>&#66;&#99999999;</p>'), 'xA\ny\n\nB&#99999999;')
+    assert.equal(htmlToText('<ul><li><p><my-formula>x</my-formula></p></li><li>y</li><li>z</li></ul>'), 'x\ny\nz')
   })
 
   await t.test('get valid ranks above all others', async () => {
@@ -72,4 +73,5 @@ await test('a wrong shape says what is allowed, and adds nothing', () => {
     [{ type: 'arrow', from: 'n', to: 'n' }, /different/],
   ] as const) assert.throws(() => board.add(shape as NewShape), message)
   assert.deepEqual(board.takePatch(), {})
+  assert.equal(board.add({ type: 'note', ...at, id: null, frame: null, kind: undefined } as unknown as NewShape).type, 'note')
 })

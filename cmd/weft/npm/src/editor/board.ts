@@ -16,7 +16,7 @@ export class Board {
   /** Takes the `state` of a document. Without it, the board is empty. */
   constructor(state: Record<string, object> = {}) {
     for (const [key, fields] of Object.entries(state)) {
-      if (typeof fields !== 'object') throw new TypeError("Board takes a document's state: new Board(document.state)")
+      if (typeof fields !== 'object' || Array.isArray(state)) throw new TypeError("Board takes a document's state: new Board(document.state)")
       const [id, name] = key.split(/\/(.*)/s)
       if (!('_exists' in fields) || fields._exists) this.entities.set(id, { ...this.entities.get(id), [name]: { ...fields } })
     }
@@ -32,7 +32,9 @@ export class Board {
   }
 
   /** Puts a shape on top of the others, and returns it. If the shape is wrong, it throws a `TypeError` and adds nothing. */
-  add(shape: NewShape): Shape {
+  add(given: NewShape): Shape {
+    // A language model often gives null for a member that it does not need.
+    const shape = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== null && value !== undefined)) as NewShape
     const { id = crypto.randomUUID() } = shape
     // A page keeps 36 bytes of an id.
     if (typeof id !== 'string' || !/^[\w.:-]{1,36}$/.test(id) || id === 'SINGLETON') throw new TypeError('id must have 1 to 36 ASCII letters, digits or the signs _ . : -, and must not be SINGLETON')

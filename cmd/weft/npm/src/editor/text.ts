@@ -19,7 +19,8 @@ function decode(reference: string, name: string): string {
 /** Returns the plain text of a `text.content`. The result may contain `<`, so never show it as HTML. */
 export function htmlToText(html: string): string {
   return html
-    .replace(/<(\/?[a-z][a-z\d]*)(?:[\s/](?:[^<>"]|"[^"]*")*)?>/gi, (_, tag: string) => (/^(br|\/(p|div|pre|h\d))$/i.test(tag) ? '\n' : ''))
+    .replace(/<\/p>(?=<\/(li|td|th)>)/gi, '')
+    .replace(/<(\/?[a-z][a-z\d-]*)(?:[\s/](?:[^<>"]|"[^"]*")*)?>/gi, (_, tag: string) => (/^(br|\/(p|div|pre|li|td|th|h\d))$/i.test(tag) ? '\n' : ''))
     .replace(/\n$/, '')
     .replace(/&(#\d+|#x[\da-f]+|[a-z]+);/gi, decode)
 }
