@@ -109,7 +109,8 @@ func TestPatch(t *testing.T) {
 	}
 	defer os.Stdin.Close()
 	contains(t, asks(t, url, 0, "patch", "r", "--file", "-"), "timestamp 4")
-	contains(t, patch(0, `[{"new/B":{"x":1}}]`), "new/B was ignored", "_exists: true")
+	_, _, warning := weft.Run(t, map[string]string{"WEFT_API_URL": url}, "patch", "r", "--file", clitest.WriteFile(t, `[{"new/B":{"x":1}}]`))
+	contains(t, warning, "new/B was ignored", "_exists: true")
 	contains(t, asks(t, url, 2, "patch", "r"), "is required: --file")
 	contains(t, asks(t, url, 1, "patch", "r", "--file", filepath.Join(t.TempDir(), "none")), "cannot be read")
 }
