@@ -6,12 +6,12 @@ import (
 
 	"github.com/weftsync/weft/internal/engine"
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/search"
 )
 
 // DocumentFor reads at least the part of a document that a query needs. An owner in a cluster sends only that part,
 // unless its release knows no queries. A single node returns the whole snapshot, which shares the room's memory.
-func (h Host) DocumentFor(ctx context.Context, room string, q *search.Query) (*document.Snapshot, error) {
+// q is a *search.Query, whose package must not become a dependency of package room.
+func (h Host) DocumentFor(ctx context.Context, room string, q any) (*document.Snapshot, error) {
 	text, err := json.Marshal(q)
 	a, err := h.ask(ctx, room, &engine.Request{Kind: engine.AskRead, Text: text}, err)
 	return a.Snapshot, err
