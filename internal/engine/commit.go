@@ -92,7 +92,7 @@ func (w *write) commitForServer() (applied bool) {
 // stays applied. Changes that the room had accepted before have no limit.
 func (w *write) applyWithinLimits() bool {
 	s := w.room
-	edit := document.Edit{Patches: &w.Document, Now: s.now, TombstoneTTL: s.limits.TombstoneTTL}
+	edit := document.Edit{Patches: &w.Document, Now: s.now, TombstoneTTL: s.limits.TombstoneTTL, OmitsUnknown: w.mayUpdateRejected()}
 	if s.limits.has(withAuthors) && len(w.Document.Patches) > 0 {
 		edit.Authors, edit.Reassigns = w.authors, w.authors != nil
 		edit.Authors.AddNew(s.doc, &w.Document, w.author)
@@ -101,6 +101,14 @@ func (w *write) applyWithinLimits() bool {
 		return w.applyOrRollBack(&edit)
 	}
 	return !w.DryRun && w.apply(&edit)
+}
+
+// mayUpdateRejected reports whether the write may update a component that the room lacks, and that another client has
+// been told to delete. Rules can reject a component that several clients have, and a restore keeps lost components out.
+func (w *write) mayUpdateRejected() bool {
+	l, x := w.room.limits, w.session
+	superseded := x != nil && x.resync != nil && x.resync.Saw < w.room.doc.Record().Superseded
+	return l.has(withExactMerges) && (l.rules != nil && !l.rules.Report || superseded)
 }
 
 func (w *write) mayExceedLimits() bool {

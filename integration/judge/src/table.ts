@@ -64,6 +64,10 @@ export const table = {
       return field === '_exists' ? !expected : expected === blankBoard[field] && (unchanged || !(field in (before.snapshot.state[key] ?? {})))
     },
   },
+  'singleton-unstored': {
+    limit: "a page with persistence edits a singleton of a deleted room, and is reloaded before Weft's correction",
+    screen: ({ page, key, field, actual }) => key === boardKey && page.loadedDeletedSingleton && actual === blankBoard[field],
+  },
   'singleton-undone': { limit: 'a page undoes its first edit of a singleton while it is offline' },
   tug: { limit: 'two people change one field within a fifth of a second', screen: signs.crossedInBuffer },
   'offline-edit-masks': { limit: 'a page reconnects with an offline edit just as someone else changes the same field', screen: signs.maskedByOfflineEdit, room: signs.suppliedMaskingEdit },

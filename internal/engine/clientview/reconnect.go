@@ -177,6 +177,9 @@ func (v *View) findRecreated(w *patch.Write) {
 		c := v.room.doc.Live(p.Key)
 		if c == nil && patch.IsSingleton(p.Key) && !v.pending.replaced[string(p.Key)] { // the client's own update creates it again
 			v.room.asUpdates = patch.With(v.room.asUpdates, p.Key)
+			if dead := v.room.doc.Get(p.Key); dead != nil && !dead.WrittenAfter(int64(w.Since)) { // the client has stored the deletion
+				v.pending.replaced = patch.With(v.pending.replaced, p.Key)
+			}
 		}
 		if c == nil || p.Exists != protocol.Updates || !(float64(v.room.doc.WrittenAt(c, patch.ExistsTrue.Name)) > w.Since) {
 			continue

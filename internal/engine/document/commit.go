@@ -17,6 +17,8 @@ type Edit struct {
 	// authors of existing components, which the replay of a ChangeEdit would not do.
 	Authors   Authors
 	Reassigns bool
+	// OmitsUnknown treats the components that the document has never had like deleted components; see [Document.Commit].
+	OmitsUnknown bool
 }
 
 // Commit applies an edit under the next timestamp, and records it in the journal. It removes updates to deleted
@@ -25,7 +27,7 @@ type Edit struct {
 func (d *Document) Commit(e *Edit) bool {
 	before, first := d.timestamp, d.Len()
 	d.noteWriteTime(e.Now, e.TombstoneTTL)
-	d.timestamp, d.updatedDead = d.Next(), false
+	d.timestamp, d.updatedDead, d.updatedUnknown = d.Next(), false, false
 	d.Journal.beginChange()
 	if !d.Apply(e.Patches, d.timestamp) {
 		return false
@@ -36,8 +38,8 @@ func (d *Document) Commit(e *Edit) bool {
 	if authors := d.assignAuthors(e.Authors, first, d.timestamp); d.Journal != nil {
 		d.Journal.applied(d, before, e.Patches, authors)
 	}
-	if d.updatedDead {
-		omitDeadUpdates(d, e.Patches)
+	if d.updatedDead || d.updatedUnknown && e.OmitsUnknown {
+		omitDeadUpdates(d, e)
 	}
 	d.changed = e.Now
 	d.undelete()
@@ -66,7 +68,7 @@ func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) boo
 			was = d.at(at).kind
 		}
 		if was != live && p.Exists == protocol.Updates {
-			d.updatedDead = d.updatedDead || was == tombstone
+			d.updatedDead, d.updatedUnknown = d.updatedDead || was == tombstone, d.updatedUnknown || was == absent
 			if d.Journal != nil {
 				d.Journal.dropped[p] = true
 			}
@@ -92,11 +94,11 @@ func (d *Document) apply(entries protocol.ComponentPatches, timestamp int64) boo
 	return true
 }
 
-// omitDeadUpdates takes the updates to deleted components out of a list that has been applied.
-func omitDeadUpdates(d *Document, l *protocol.List) {
-	patch.Omit(l, func(p protocol.ComponentPatch) bool {
+// omitDeadUpdates takes the updates to deleted components out of an edit that has been applied.
+func omitDeadUpdates(d *Document, e *Edit) {
+	patch.Omit(e.Patches, func(p protocol.ComponentPatch) bool {
 		c := d.Get(p.Key)
-		return p.Exists == protocol.Updates && c != nil && c.kind == tombstone
+		return p.Exists == protocol.Updates && (c != nil && c.kind == tombstone || e.OmitsUnknown && d.Live(p.Key) == nil)
 	})
 }
 

@@ -43,7 +43,8 @@ type Document struct {
 	links         *linkIndex   // nil until it is needed
 	authors       authorIndex
 
-	updatedDead bool // the last change had an update to a deleted component
+	updatedDead    bool // the last change had an update to a deleted component
+	updatedUnknown bool // the last change had an update to a component that the document has never had
 
 	inSavepoint bool    // may be rolled back
 	steps       int     // work since the savepoint; see charge

@@ -175,6 +175,9 @@ func (m *Merge) add(p *protocol.ComponentPatch) {
 		m.noteEqual(p.Key, patch.ExistsTrue.Name, m.doc.WrittenAt(c, patch.ExistsTrue.Name))
 	case p.Exists != protocol.Updates && m.own[patch.Hash(p.Key, nil)]:
 		m.Edits = append(m.Edits, *p)
+		if m.exact && p.Exists == protocol.Creates { // the client was sent a deletion when the room refused this creation before
+			m.mismatches = append(m.mismatches, mismatch{key: p.Key, whole: true})
+		}
 	case m.mayReplace(c, p.Key) && (p.Exists != protocol.Updates || singleton):
 		m.Lost = append(m.Lost, *p)
 		m.Edits = patch.AppendUpdate(m.Edits, p.Key, m.ownFields(p))

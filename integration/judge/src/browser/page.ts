@@ -1,11 +1,11 @@
 // A page: the whole published client, a CanvasStore on an ECS world. The judge reads its private state, and never writes it.
 import { CanvasStore } from '@woven-ecs/canvas-store'
-import { Board, Cursor, components, defaultRole, laxComponents } from '../app'
+import { Board, Cursor, boardKey, components, defaultRole, laxComponents } from '../app'
 import { Failure } from '../failure'
 import { token } from '../site/site'
 import type { Frame } from '../site/site'
 import { inCycles, isEmpty } from '../view'
-import type { Patch, View } from '../view'
+import type { Fields, Patch, View } from '../view'
 import { Canvas } from './canvas'
 import type { Ids } from './canvas'
 import { clock } from './clock'
@@ -72,7 +72,10 @@ export class Page implements Client {
   unjudged: Patch[] = []
   /** The keys whose deletion has arrived before a frame took their creation. */
   readonly cancelled = new Set<string>()
+  /** Whether it was loaded with the singleton's deletion, after a connection had ended right after an edit of the singleton. */
+  loadedDeletedSingleton = false
 
+  #singletonEditCutOff = false
   #sentAt = 0
   #databases: Databases = new Map()
   protected store!: CanvasStore
@@ -144,6 +147,8 @@ export class Page implements Client {
       initialState: structuredClone(initialState),
       websocket: { url: 'ws://127.0.0.1/', documentId: this.room, clientId: this.clientId, token: this.token, startOffline: true },
     })
+    const storedSingleton = this.#databases.get(this.room)?.get(boardKey) as Fields | undefined
+    this.loadedDeletedSingleton = this.#singletonEditCutOff &&= storedSingleton?._exists === false
     useDatabases(this.#databases) // the client opens its databases at once
     await this.store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
     this.canvas = new Canvas(build, this.insides.ecsAdapter)
@@ -177,6 +182,7 @@ export class Page implements Client {
     const crossed = this.log.some(({ sent, documentPatches }) => !sent && documentPatches)
     const edits = this.log.filter(({ sent, messageId }) => sent && (crossed || this.log.some((ack) => ack.type === 'ack' && ack.messageId === messageId)))
     this.unjudged.push(...edits.flatMap(({ documentPatches = [] }) => documentPatches))
+    this.#singletonEditCutOff ||= boardKey in this.returnedWith || this.log.some(({ sent, documentPatches }) => sent && documentPatches?.some((patch) => boardKey in patch))
     this.online = false
     this.store.disconnect()
   }

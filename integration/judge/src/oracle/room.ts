@@ -116,7 +116,7 @@ export class RoomOracle {
     if (this.backend.site.mode.rules) {
       const stored = asStored(patch, this.now.snapshot.timestamp, after)
       const mend = (key: string) => ({ ...stored[key], ...filtered(patch[key], (value, name) => !isLax(name, value)) })
-      patch = client.reckless ? stored : mapValues(patch, (_, key) => mend(key))
+      patch = client.reckless ? stored : filtered(mapValues(patch, (_, key) => mend(key)), (data) => !isEmpty(data))
     }
     // A whole component also writes the default of each field that neither it nor the room has.
     const defaults = (key: string) => filtered(this.now.view[key] ?? {}, (_, name) => key !== boardKey && !(name in (after.state[key] ?? {})))
