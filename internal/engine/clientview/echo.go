@@ -33,10 +33,10 @@ const (
 
 // inFlight tracks the values that a client may not have seen when it made its next edit.
 type inFlight struct {
-	flushedUpto  int64      // the document's timestamp after the client's last patch
-	flushedAt    int64      // the time of that patch
-	offlineEdits int64      // the timestamp of the client's own offline edits
-	overrides    []delivery // the overrides that were still on their way at flushedAt
+	flushedUpto   int64      // the document's timestamp after the client's last patch
+	flushedAt     int64      // the time of that patch
+	offlineEdits  int64      // the timestamp of the client's own offline edits
+	serverChanges []delivery // the server's changes that were still on their way at flushedAt
 
 	// sent has the hashes of the components and fields in corrections, each with the time by which it has arrived.
 	sent        map[uint64]int64
@@ -44,15 +44,14 @@ type inFlight struct {
 	lastArrival int64 // the latest of all these times
 }
 
-// delivery is an override, and the time by which all clients have it.
+// delivery is a change that came from no client, and the time by which all clients have it.
 type delivery struct{ timestamp, arrived int64 }
 
-// noteOverride notes that the document's latest change is an override: it came from no client, or it replaced a whole
-// component. Overrides are no part of a drag, so every edit that may have crossed an override is echoed.
-func (r *Room) noteOverride() {
+// noteServerChange notes that the document's latest change came from no client.
+func (r *Room) noteServerChange() {
 	if len(r.visible) > 0 {
-		recent := r.overrides[max(0, len(r.overrides)+1-maxTracked):]
-		r.overrides = append(onTheirWay(recent, r.Now), delivery{r.doc.Timestamp(), r.Now + maxLatency})
+		recent := r.serverChanges[max(0, len(r.serverChanges)+1-maxTracked):]
+		r.serverChanges = append(onTheirWay(recent, r.Now), delivery{r.doc.Timestamp(), r.Now + maxLatency})
 	}
 }
 
@@ -67,7 +66,7 @@ func onTheirWay(list []delivery, now int64) []delivery {
 // markFlushed notes that the client has emptied its buffer.
 func (v *View) markFlushed() {
 	f, r := &v.inFlight, v.room
-	f.flushedUpto, f.flushedAt, f.overrides = r.doc.Timestamp(), r.Now, onTheirWay(r.overrides, r.Now)
+	f.flushedUpto, f.flushedAt, f.serverChanges = r.doc.Timestamp(), r.Now, onTheirWay(r.serverChanges, r.Now)
 	if f.lastArrival < r.Now {
 		f.sent = nil
 	}
@@ -102,9 +101,10 @@ func (v *View) findConcurrent(w *patch.Write) {
 	if r.Now == 0 {
 		return
 	}
-	overridden := len(r.overrides) > 0 && r.overrides[len(r.overrides)-1].timestamp > f.flushedUpto
-	missed := r.doc.Timestamp() > f.flushedUpto && (overridden || r.Now-f.flushedAt > hiddenAfter && v.isBuffered(w.ID))
-	if !missed && f.overrides == nil && f.lastArrival <= f.flushedAt {
+	serverWrote := len(r.serverChanges) > 0 && r.serverChanges[len(r.serverChanges)-1].timestamp > f.flushedUpto
+	noDrag := r.Now-f.flushedAt > hiddenAfter || r.replacedAt > f.flushedUpto // a whole component resets the fields of an edit that it crosses
+	missed := r.doc.Timestamp() > f.flushedUpto && (serverWrote || noDrag && v.isBuffered(w.ID))
+	if !missed && f.serverChanges == nil && f.lastArrival <= f.flushedAt {
 		return
 	}
 	concurrent := func(c *document.Component, key, field []byte) bool {
@@ -118,7 +118,7 @@ func (v *View) findConcurrent(w *patch.Write) {
 			field = patch.ExistsTrue.Name
 		}
 		at := r.doc.WrittenAt(c, field)
-		_, onItsWay := slices.BinarySearchFunc(f.overrides, at, func(d delivery, at int64) int { return cmp.Compare(d.timestamp, at) })
+		_, onItsWay := slices.BinarySearchFunc(f.serverChanges, at, func(d delivery, at int64) int { return cmp.Compare(d.timestamp, at) })
 		return onItsWay || missed && at > f.flushedUpto && at != f.offlineEdits
 	}
 	for _, p := range patch.Entries(&w.Document) {

@@ -14,7 +14,8 @@ import (
 type Room struct {
 	doc           *document.Document
 	visible       map[*View]bool  // the views of the sessions that are sent follow-ups
-	overrides     []delivery      // see [Room.noteOverride]
+	serverChanges []delivery      // the latest changes that came from no client; see echo.go
+	replacedAt    int64           // the latest change with a whole component that clients had already; see echo.go
 	sentWhole     map[string]bool // the keys that were sent whole, whose deletion must be sent twice
 	returning     int             // the number of views that are returning; see redelete.go
 	selectionSize int             // of all sessions, in bytes; see withhold.go
@@ -45,7 +46,6 @@ type event struct {
 	// These concern all clients.
 	before    int64           // the document's timestamp before the event
 	reviving  map[string]bool // the entities that the current write brings back, if it is applied
-	replaces  bool            // the current write has a whole component that clients show already
 	revived   map[string]bool // the entities that the event has brought back
 	dangling  map[string]bool // the entities to which links may now dangle
 	redeleted []string        // the keys whose deletion by the event must be sent twice
@@ -63,7 +63,7 @@ func (r *Room) Begin(s Settings) { r.Settings, r.before = s, r.doc.Timestamp() }
 // BeforeCommit looks at a checked write while the document is still unchanged. writer may be nil. The write may get
 // more fields to correct.
 func (r *Room) BeforeCommit(w *patch.Write, writer *View) {
-	if r.reviving, r.replaces = nil, false; len(w.Document.Patches) == 0 {
+	if r.reviving = nil; len(w.Document.Patches) == 0 {
 		return
 	}
 	if writer != nil && w.From(patch.Edit) {
@@ -87,8 +87,8 @@ func (r *Room) AfterCommit(w *patch.Write, applied bool) {
 		maps.Copy(r.revived, r.reviving)
 	}
 	w.CorrectFields, r.undone = append(w.CorrectFields, r.doc.LinksTo(r.undone, r.doc.Timestamp())...), nil
-	if applied && (w.From(patch.Server) || r.replaces) {
-		r.noteOverride()
+	if applied && w.From(patch.Server) {
+		r.noteServerChange()
 	}
 }
 
