@@ -4,6 +4,7 @@ import { beforeEach, test } from 'node:test'
 import { CanvasStore, defineCanvasComponent } from '@woven-ecs/canvas-store'
 import { field } from '@woven-ecs/core'
 import { clearStorage, connect } from '../../../cmd/weft/npm/src/browser'
+import { Client } from '../../../cmd/weft/npm/src/browser/client'
 import { components, template } from './app'
 import { newBrowser, openTab, pass } from './browser/bench'
 import { clock } from './browser/clock'
@@ -15,6 +16,31 @@ async function joinedTab(...given: Parameters<typeof openTab>) {
   const tab = await openTab(...given)
   await tab.join()
   return tab
+}
+
+type Tab = Awaited<ReturnType<typeof openTab>>
+const noToken = { getToken: () => Promise.reject(new Error('no network')) }
+
+/** Connects a tab's closed store again, with the token of a user if there is one. */
+function connectAgain({ store, client }: Tab, user?: string) {
+  return new Client(store, { ...client.options, ...(user ? { getToken: () => token('board', true, user) } : noToken) }, client.keeper.platform)
+}
+
+/** Lets a user join with a tab's closed store, and leave. It returns the edits that were sent, each of which is acknowledged. */
+async function visit(tab: Tab, user: string, timestamp = 1) {
+  const client = connectAgain(tab, user)
+  await pass(4000)
+  tab.sockets.at(-1)!.dispatchEvent(new Event('open'))
+  tab.hear({ type: 'session', canWrite: true })
+  if (timestamp) tab.hear({ type: 'patch', clientId: '', documentPatches: [template], timestamp })
+  tab.hear({ type: 'synced', timestamp })
+  tab.sent.length = 0
+  for (let n = 0; n < 8; n++) await pass(1000).then(() => tab.hear({ type: 'pong' }))
+  const edits = tab.sent.filter(({ documentPatches }) => documentPatches)
+  for (const { messageId } of edits) tab.hear({ type: 'ack', messageId, timestamp: ++timestamp })
+  assert.equal(client.state.status, 'saved')
+  void client.close()
+  return edits
 }
 
 beforeEach(() => clock.reset())
@@ -208,6 +234,15 @@ await test('an edit from before connect() is sent, and a closed store connects t
   const again = connect(tab.store, options)
   assert.deepEqual([tab.frame()[note].text, again.getSnapshot().unsaved], ['title', false])
   await again.close()
+})
+
+await test('edits without a known user go to the next user of their store, unless all storage is cleared', async () => {
+  for (const cleared of [false, true]) {
+    const tab = await openTab({ early: { 'early/Note': {} } }, noToken)
+    if (cleared) tab.clear('users/')
+    await tab.client.close()
+    assert.equal((await visit(tab, 'bob')).length, cleared ? 0 : 1)
+  }
 })
 
 await test("a deleted room's document leaves the browser", async () => {

@@ -119,7 +119,7 @@ export class Client {
       if (data._exists) this.#route(key, data, previous || key in initialState || isSingleton(key) ? this.pending.placeholder : early)
     }
     if (!isEmpty(early)) this.pending.add(early)
-    if (previous && previous.keeper.user === undefined) for (const { patch } of previous.pending.edits) this.pending.add(patch) // no storage has them
+    if (previous && previous.keeper.user === undefined) for (const { patch } of previous.keeper.unstored) this.pending.add(patch)
   }
 
   /** Leaves the store to the next client, as when React runs an effect twice. */

@@ -1,7 +1,7 @@
 // Decides whose storage a page uses, and when it is written. If the storage fails, the page goes on without it.
 import { expanded } from './patch.js'
 import type { Fields } from './patch.js'
-import type { Pending } from './pending.js'
+import type { Edit, Pending } from './pending.js'
 import type { Disk, Platform } from './platform.js'
 import { applyTo } from './presence.js'
 import { Storage, prefixOf } from './storage.js'
@@ -28,6 +28,8 @@ export class Keeper {
   /** The end of the reads so far, which run one after the other. */
   #read = Promise.resolve()
   #closed = false
+  /** Set once the pending edits need no other client to send them. */
+  #settled = false
   readonly #disk: Promise<Disk>
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>()
 
@@ -126,6 +128,12 @@ export class Keeper {
     this.storage?.close()
     this.storage = undefined
     this.works = false
+    this.#settled = true
+  }
+
+  /** The edits that are lost unless the store's next client takes them. */
+  get unstored(): Edit[] {
+    return this.#settled ? [] : this.pending.edits
   }
 
   async close(): Promise<void> {
