@@ -245,6 +245,14 @@ await test('edits without a known user go to the next user of their store, unles
   }
 })
 
+await test("a store that connects again writes its initial state into an empty room, but not another user's work", async () => {
+  const tab = await openTab({ initialState: template })
+  tab.frame()
+  await tab.set(note, { text: 'of ada' })
+  await tab.client.close()
+  assert.deepEqual((await visit(tab, 'bob', 0)).map(({ documentPatches }) => documentPatches), [[template]])
+})
+
 await test("a deleted room's document leaves the browser", async () => {
   const browser = newBrowser()
   const tab = await joinedTab({ browser })

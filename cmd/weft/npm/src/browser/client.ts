@@ -45,6 +45,8 @@ export class Client {
   tooLong = Infinity
   readonly #world: Insides
   readonly #guard?: EditorGuard
+  /** What an empty room gets. The placeholder of a store that connects again has more, which may be another user's work. */
+  readonly #initial: Patch
   readonly #life = new AbortController()
   readonly #listeners = new Set<{ type: string; listener: (event: never) => void }>()
   readonly #waiters = new Set<() => void>()
@@ -102,6 +104,7 @@ export class Client {
     })
 
     this.#takeWorld(previous)
+    this.#initial = previous ? previous.#initial : this.pending.placeholder
     for (const def of world.defs) if (def.sync === 'document') redraw(`SINGLETON/${def.name}`)
     world.takeOver(() => this.#frame(), () => void this.close())
     platform.watch(() => this.flush(), () => this.link.hurry(), this.#life.signal)
@@ -219,10 +222,11 @@ export class Client {
 
   joined(): void {
     const { placeholder, confirmed, tab, changed } = this.pending
+    const initial = isEmpty(placeholder) ? {} : this.#initial // only at the first join
     this.pending.placeholder = {}
-    Object.keys(placeholder).forEach(changed)
+    Object.keys({ ...placeholder, ...initial }).forEach(changed)
     const [session, canWrite] = [this.#session, this.#greeting?.canWrite !== false]
-    if (canWrite && !confirmed.timestamp && !isEmpty(placeholder)) this.pending.edits.unshift({ tab, piece: '-initial', number: 1, time: 0, patch: placeholder, versions: {}, madeAt: 0 })
+    if (canWrite && !confirmed.timestamp && !isEmpty(initial)) this.pending.edits.unshift({ tab, piece: '-initial', number: 1, time: 0, patch: initial, versions: {}, madeAt: 0 })
     this.keeper.storage?.keepCopy(true)
     void this.keeper.joined(canWrite).then(() => {
       if (session === this.#session) this.#sender = session
