@@ -253,6 +253,26 @@ await test("a store that connects again writes its initial state into an empty r
   assert.deepEqual((await visit(tab, 'bob', 0)).map(({ documentPatches }) => documentPatches), [[template]])
 })
 
+for (const fault of ['works', 'is missing', 'never opens', 'opens only the next time', 'stops answering']) {
+  await test(`a store that connects again sends its unsent edits once, and as their author, if IndexedDB ${fault}`, async () => {
+    const [browser, never] = [newBrowser(), new Promise<never>(() => {})]
+    const disk = await browser.disk()
+    if (fault === 'is missing') browser.disk = () => Promise.reject(new Error('denied'))
+    if (fault === 'never opens') browser.disk = () => never
+    if (fault === 'opens only the next time') browser.disk = () => (clock.now > 0 ? Promise.resolve(disk) : never)
+    const tab = await openTab({ browser, initialState: template })
+    if (fault === 'stops answering') disk.read = disk.write = disk.update = () => never
+    tab.frame()
+    await tab.set(note, { x: 5 })
+    void tab.client.close()
+    void connectAgain(tab).close()
+    if (fault !== 'works') assert.deepEqual(await visit(tab, 'bob'), [])
+    const edits = await visit(tab, 'ada')
+    assert.deepEqual(edits.map(({ messageId, documentPatches }) => [messageId, documentPatches]), [['tab0.1', [{ [note]: { x: 5 } }]]])
+    assert.deepEqual(await visit(tab, 'ada', 2), [])
+  })
+}
+
 await test("a deleted room's document leaves the browser", async () => {
   const browser = newBrowser()
   const tab = await joinedTab({ browser })

@@ -78,7 +78,7 @@ export class Client {
       isConnected: () => !!this.#session,
       canSend: () => this.link.state === 'joined' && this.#greeting?.canWrite !== false,
       changed: () => this.#update(),
-    })
+    }, previous?.keeper.leftovers)
     this.#guard = options.editor && new EditorGuard(world)
     this.link = new Link(platform, address, {
       getToken: async () => {

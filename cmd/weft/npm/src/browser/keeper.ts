@@ -38,6 +38,8 @@ export class Keeper {
     readonly room: string,
     readonly pending: Pending,
     readonly page: { isConnected(): boolean; canSend(): boolean; changed(): void },
+    /** By user, the edits that the store's last client of that user could not store. All clients of a store share the map. */
+    readonly leftovers = new Map<string, Promise<Edit[]>>(),
   ) {
     void this.#guard((this.#disk = platform.disk()))
   }
@@ -65,6 +67,7 @@ export class Keeper {
   open(user: string): Promise<void> {
     if (this.user !== undefined) return this.#read
     this.user = user
+    this.#read = this.leftovers.get(user)?.then((edits) => this.pending.adopt(edits)) ?? this.#read
     return this.#readNext(async () => {
       const storage = new Storage(this.platform, await this.#disk, prefixOf(user, this.room), this.pending)
       if (this.#closed || this.works === false) return
@@ -137,12 +140,19 @@ export class Keeper {
   }
 
   async close(): Promise<void> {
+    const closed = atMostBriefly(this.#closeStorage())
+    if (this.user !== undefined) this.leftovers.set(this.user, Promise.all([closed, this.#read]).then(() => this.unstored))
+    await closed
+  }
+
+  async #closeStorage(): Promise<void> {
     if (this.works === undefined) await this.#read
     const [{ storage }, saved] = [this, this.save()]
     this.#closed = true
     this.storage = undefined
     this.#timers.forEach((timer) => clearTimeout(timer))
-    await saved
+    await Promise.all([saved, this.#guard(storage?.disk.write([]))]) // the empty write ends after all earlier writes
+    if (storage && this.works !== false) this.#settled = true
     storage?.close()
   }
 }

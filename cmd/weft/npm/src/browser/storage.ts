@@ -39,8 +39,9 @@ export class Storage {
 
   /** Reads the stored document, if it is still `wanted` by then, and the edits of closed tabs. It returns the local components. */
   async load(wanted: () => boolean): Promise<[string, Fields][]> {
-    const { confirmed, tab, changed } = this.pending
-    const [[head, ...parts], [local]] = await Promise.all([this.disk.read(`${this.prefix}copy/`), this.disk.read(`${this.prefix}local`), this.claim(tab)])
+    const { confirmed, tab, edits, changed } = this.pending
+    const claims = [...new Set([tab, ...edits.map((edit) => edit.tab)])].map((name) => this.claim(name))
+    const [[head, ...parts], [local]] = await Promise.all([this.disk.read(`${this.prefix}copy/`), this.disk.read(`${this.prefix}local`), ...claims])
     if (head && wanted()) {
       confirmed.components = new Map(parts.map(([, part]) => part as [string, Component]))
       Object.assign(confirmed, head[1])
