@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/near"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/internal/search"
 	"github.com/weftsync/weft/room"
@@ -63,6 +65,7 @@ type entity struct {
 type entityList struct {
 	Timestamp int64 `json:"timestamp" doc:"The timestamp of the document that was read."`
 	List[entity]
+	Warnings []string `json:"warnings,omitempty" nullable:"false" doc:"For people: the names in component, in and fields that the schema lacks, 10 at most. The search uses them all the same."`
 }
 
 var errNoEntity = problem(http.StatusNotFound, "there is no such entity; its id is the part of a key before the slash")
@@ -84,8 +87,7 @@ func (x *exchange) checkSearch() error {
 }
 
 // names reads a parameter that lists components or fields.
-func (x *exchange) names(parameter string) search.Names {
-	var names []string
+func (x *exchange) names(parameter string) (names []string) {
 	for _, value := range x.query(parameter) {
 		for name := range strings.SplitSeq(value, ",") {
 			if name = strings.TrimSpace(name); name != "" || len(names) == 0 { // a comma may end the list
@@ -93,7 +95,50 @@ func (x *exchange) names(parameter string) search.Names {
 			}
 		}
 	}
-	return search.NamesOf(names...)
+	return names
+}
+
+const maxWarnings = 10
+
+// unknownNames warns of the names in a search that the schema lacks. They are no error, because a room may hold such
+// components and fields.
+func (x *exchange) unknownNames(set *rules.Set) (warnings []string) {
+	if set == nil || len(set.Schema) == 0 {
+		return nil
+	}
+	for _, parameter := range []string{"component", "in", "fields"} {
+		for _, name := range x.names(parameter) {
+			if lack := lackOf(set, name, parameter != "component"); lack != "" {
+				if warnings = append(warnings, parameter+": "+lack); len(warnings) == maxWarnings {
+					return warnings
+				}
+			}
+		}
+	}
+	return warnings
+}
+
+// lackOf says which part of a name the schema lacks, if any.
+func lackOf(set *rules.Set, name string, takesFields bool) string {
+	if _, known := set.Schema[name]; known {
+		return ""
+	}
+	if dot := strings.LastIndex(name, "."); takesFields && dot >= 0 {
+		component, known := set.Schema[name[:dot]]
+		if !known {
+			return lackOf(set, name[:dot], false)
+		}
+		prefix := name[:dot+1]
+		fields := []string{prefix + "_version"}
+		for _, field := range slices.Sorted(maps.Keys(component.Fields)) {
+			fields = append(fields, prefix+field)
+		}
+		if slices.Contains(fields, name) {
+			return ""
+		}
+		return fmt.Sprintf("the schema has no field %.100q%s", name, near.Suggest(prefix, name, fields))
+	}
+	return fmt.Sprintf("the schema has no component %.100q%s", name, near.Suggest("", name, slices.Sorted(maps.Keys(set.Schema))))
 }
 
 // describeText tells a query which fields hold HTML and which hold no prose. Such a field is searched only if the
@@ -151,13 +196,14 @@ func (a *api) listEntities(x *exchange) error {
 		return err
 	}
 	q := &search.Query{
-		IDs: search.NamesOf(x.query("id")...), Components: x.names("component"), Text: x.text("text"), In: x.names("in"),
-		Fields: x.names("fields"), After: x.text("after"), Limit: limit + 1, // the extra entity shows that another page follows
+		IDs: search.NamesOf(x.query("id")...), Components: search.NamesOf(x.names("component")...), Text: x.text("text"), In: search.NamesOf(x.names("in")...),
+		Fields: search.NamesOf(x.names("fields")...), After: x.text("after"), Limit: limit + 1, // the extra entity shows that another page follows
 	}
 	if q.Text == "" && len(q.In) > 0 {
 		return problem(http.StatusBadRequest, "the parameter in says where to look for text, which is missing")
 	}
-	if set := rules.Current(a.driven.Rules); set != nil && q.Text != "" {
+	set := rules.Current(a.driven.Rules)
+	if set != nil && q.Text != "" {
 		describeText(q, set)
 	}
 	found, timestamp, free, err := a.find(x, q, at)
@@ -173,7 +219,15 @@ func (a *api) listEntities(x *exchange) error {
 	for i, e := range found {
 		b = q.AppendJSON(patch.Comma(b, i == 0), e)
 	}
-	x.sendJSON(fmt.Appendf(b, `],"next":%s}`, next))
+	b = fmt.Appendf(b, `],"next":%s`, next)
+	if warnings := x.unknownNames(set); len(warnings) > 0 {
+		b = append(b, `,"warnings":[`...)
+		for i, warning := range warnings {
+			b = protocol.AppendQuoted(patch.Comma(b, i == 0), warning)
+		}
+		b = append(b, ']')
+	}
+	x.sendJSON(append(b, '}'))
 	return nil
 }
 
@@ -194,7 +248,7 @@ func (a *api) getEntity(x *exchange) error {
 		return err
 	}
 	q := x.entityQuery()
-	q.Fields = x.names("fields")
+	q.Fields = search.NamesOf(x.names("fields")...)
 	found, timestamp, free, err := a.find(x, q, at)
 	defer free()
 	if err != nil {

@@ -72,6 +72,30 @@ func TestEntitiesAreFound(t *testing.T) {
 	foreign.finds("text=tree", "a b")
 }
 
+func TestSearchWarnsOfNamesThatTheSchemaLacks(t *testing.T) {
+	x := startEditor(t)
+	for query, want := range map[string]string{
+		"component=block,&text=a&in=text.content,frame&fields=block._version": "",
+		"component=Block":           `component: the schema has no component "Block", did you mean block?`,
+		"component=block.tag":       `component: the schema has no component "block.tag"`,
+		"text=a&in=text.contnet":    `in: the schema has no field "text.contnet", did you mean text.content?`,
+		"fields=block.qqq,blok.tag": `fields: the schema has no field "block.qqq"|fields: the schema has no component "blok", did you mean block?`,
+	} {
+		var page struct{ Warnings []string }
+		x.get("/v1/rooms/r/entities?" + query).decode(&page)
+		if got := strings.Join(page.Warnings, "|"); got != want {
+			t.Errorf("%s warns %q, want %q", query, got, want)
+		}
+	}
+	x.get("/v1/rooms/r/entities?component=tags").is(200, `{"timestamp":1,"next":null,"warnings":"*",
+		"items":[{"id":"q\"","components":{"tags":{"list":["urgent",{"name":1}]}}}]}`)
+	var page struct{ Warnings []string }
+	if x.get("/v1/rooms/r/entities?fields=a,b,c,d,e,f,g,h,i,j,k,l").decode(&page); len(page.Warnings) != 10 {
+		t.Errorf("there are %d warnings, want 10", len(page.Warnings))
+	}
+	serve(t, struct{ room.Host }{x.host}).get("/v1/rooms/r/entities?component=Block").is(200, `{"timestamp":1,"items":[],"next":null}`)
+}
+
 func TestEntitiesOfAnEarlierMoment(t *testing.T) {
 	x := startPast(t)
 	x.create("r2")
