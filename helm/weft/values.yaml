@@ -288,7 +288,8 @@ dashboard:
 
 # The volume of `mode: file`.
 persistence:
-  # -- Give the node a volume. With an archive it needs none.
+  # -- Give the node a volume. With an archive it can do without, but then has a write-ahead log only with
+  # `settings.wal: postgres` or a folder archive.
   enabled: true
   # -- Size of the volume.
   size: 8Gi

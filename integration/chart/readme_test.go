@@ -45,9 +45,6 @@ func TestReadmeIsCurrent(t *testing.T) {
 	if string(got) != string(want) {
 		t.Error("the chart's README is out of date: run `make chart-docs`")
 	}
-	if !strings.Contains(string(got), table()) {
-		t.Errorf("the README lacks the model's figures:\n%s", table())
-	}
 	for line := range strings.SplitSeq(string(got), "\n") {
 		if strings.HasPrefix(line, "| `") && strings.HasSuffix(line, "|  |") {
 			t.Errorf("not explained: %s", line)

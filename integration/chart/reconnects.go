@@ -121,7 +121,7 @@ func inPlace(n int) []event {
 	return events
 }
 
-// table formats the model's results for the chart's README.
+// table formats the model's results for the test's log.
 func table() string {
 	var b strings.Builder
 	b.WriteString("| | nodes | reconnects per client | fullest node | emptiest node |\n|---|--:|--:|--:|--:|\n")
