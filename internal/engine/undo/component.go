@@ -14,10 +14,12 @@ type component struct {
 	key       string
 	entity    *entity
 	existence *write
-	base      *document.Component // the values with which the histories begin; nil after [Planner.Shrink]
-	fields    map[string]*write   // only the fields that have changed
-	size      int                 // of the fields' earlier values
-	pin       int64
+	// resumed is the earlier life to which a foreign restore or revert has returned the component while it existed.
+	resumed *write
+	base    *document.Component // the values with which the histories begin; nil after [Planner.Shrink]
+	fields  map[string]*write   // only the fields that have changed
+	size    int                 // of the fields' earlier values
+	pin     int64
 }
 
 // history returns the latest write to a field.
@@ -37,6 +39,8 @@ func (c *component) names() []string {
 func (u *Planner) record(c *component, t *touch, by *change) {
 	if t.flips() {
 		u.recordExistence(c, t, by)
+	} else if by.undoes() && by.source != nil && !by.selected {
+		c.resumed = c.existence.then(by, exists, value.Value{}).broughtBack(u.gone)
 	}
 	if t.after == nil {
 		return
@@ -71,7 +75,7 @@ func (u *Planner) recordExistence(c *component, t *touch, by *change) {
 	if by.undoes() || c.existence.first > u.floor {
 		w.findBack(u.gone)
 	}
-	c.existence, u.size = w, u.size+document.PerField
+	c.existence, c.resumed, u.size = w, nil, u.size+document.PerField
 	if c.base == nil {
 		c.base = t.after
 	}

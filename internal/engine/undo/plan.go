@@ -125,6 +125,11 @@ func (u *Planner) skips(c *component) bool {
 		}
 		return !before.value.Equal(u.resultOf(c, field).value) && (before.isSet() || !singleton)
 	}
+	if c.resumed != nil && lives && !singleton {
+		if rest, undone := c.resumed.without(floor); undone != nil && !rest.isSet() {
+			return true // a selected change began that life
+		}
+	}
 	switch flip := c.existence.latestWork(max(0, floor-1)); {
 	case flip == nil:
 	case flip.isSet() && singleton && lives:
