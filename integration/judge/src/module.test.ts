@@ -8,6 +8,7 @@ import { Client } from '../../../cmd/weft/npm/src/browser/client'
 import { components, template } from './app'
 import { newBrowser, openTab, pass } from './browser/bench'
 import { clock } from './browser/clock'
+import { promises } from './browser/module'
 import { token } from './site/site'
 
 const note = 'title/Note'
@@ -243,6 +244,31 @@ await test('edits without a known user go to the next user of their store, unles
     await tab.client.close()
     assert.equal((await visit(tab, 'bob')).length, cleared ? 0 : 1)
   }
+})
+
+await test('a logout after close() drops the edits that the store holds in memory', async () => {
+  for (const [options, cleared, next, sent] of [[noToken, undefined, 'bob', 0], [{}, 'ada', 'ada', 0], [{}, 'bob', 'ada', 1]] as const) {
+    const tab = await openTab({ browser: { ...newBrowser(), disk: () => Promise.reject(new Error('denied')) }, early: { 'early/Note': {} } }, options)
+    await tab.client.close()
+    await clearStorage(cleared)
+    assert.equal((await visit(tab, next)).length, sent)
+  }
+})
+
+await test('a read-only visit keeps the edits that an earlier connection could not store', async () => {
+  const [browser, disk] = [newBrowser(), await newBrowser().disk()]
+  let opened = 0
+  browser.disk = () => (opened++ > 0 ? Promise.resolve(disk) : Promise.reject(new Error('denied')))
+  const tab = await openTab({ browser, early: { 'early/Note': {} } })
+  await tab.client.close()
+  const reader = connectAgain(tab, 'ada')
+  await promises()
+  tab.sockets.at(-1)!.dispatchEvent(new Event('open'))
+  tab.hear({ type: 'session', canWrite: false })
+  tab.hear({ type: 'synced', timestamp: 0 })
+  await pass(100)
+  await reader.close()
+  assert.equal((await visit(tab, 'ada')).length, 1)
 })
 
 await test("a store that connects again writes its initial state into an empty room, but not another user's work", async () => {

@@ -1,5 +1,6 @@
 // @weftsync/weft/browser: connects a CanvasStore to a room. Start reading at client.ts.
 import { Client } from './client.js'
+import { dropUnstored } from './keeper.js'
 import { announceClearing, browser } from './platform.js'
 import { prefixOf } from './storage.js'
 import type { Options, Room } from './types.js'
@@ -34,6 +35,7 @@ export function connect(store: object, options: Options): Room {
 export async function clearStorage(user?: string): Promise<void> {
   const prefix = user === undefined ? prefixOf() : prefixOf(user)
   announceClearing(prefix)
+  dropUnstored(prefix)
   const disk = await browser().disk().catch(() => undefined)
   await disk?.write([[prefix]])
 }

@@ -9,6 +9,15 @@ import { Storage, prefixOf } from './storage.js'
 /** In milliseconds. */
 const times = { edits: 30, copy: 500, adoption: 2000, reading: 3000 }
 
+/** When this page last cleared each prefix, as a count of its clearings. Closed clients hear of no clearing. */
+const clearedAt = new Map<string, number>()
+let clearings = 0
+
+/** Drops the edits that the closed clients of some users still hold in memory. */
+export function dropUnstored(prefix: string): void {
+  clearedAt.set(prefix, ++clearings)
+}
+
 /** A storage that hangs must not keep the page out of its room. */
 function atMostBriefly(work: Promise<void>): Promise<void> {
   return new Promise((resolve) => {
@@ -30,6 +39,7 @@ export class Keeper {
   #closed = false
   /** Set once the pending edits need no other client to send them. */
   #settled = false
+  readonly #openedAt = clearings
   readonly #disk: Promise<Disk>
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>()
 
@@ -38,8 +48,8 @@ export class Keeper {
     readonly room: string,
     readonly pending: Pending,
     readonly page: { isConnected(): boolean; canSend(): boolean; changed(): void },
-    /** By user, the edits that the store's last client of that user could not store. All clients of a store share the map. */
-    readonly leftovers = new Map<string, Promise<Edit[]>>(),
+    /** By user, the store's last keeper of that user, once it has stored what it could. All clients of a store share the map. */
+    readonly leftovers = new Map<string, Promise<Keeper>>(),
   ) {
     void this.#guard((this.#disk = platform.disk()))
   }
@@ -67,7 +77,7 @@ export class Keeper {
   open(user: string): Promise<void> {
     if (this.user !== undefined) return this.#read
     this.user = user
-    this.#read = this.leftovers.get(user)?.then((edits) => this.pending.adopt(edits)) ?? this.#read
+    this.#read = this.leftovers.get(user)?.then(({ unstored }) => this.pending.adopt(unstored)) ?? this.#read
     return this.#readNext(async () => {
       const storage = new Storage(this.platform, await this.#disk, prefixOf(user, this.room), this.pending)
       if (this.#closed || this.works === false) return
@@ -82,8 +92,14 @@ export class Keeper {
 
   /** Gathers the work that a new session has to send. A reader's session leaves the work of other tabs for a writer. */
   joined(canWrite: boolean): Promise<void> {
-    void this.#readNext(async () => (canWrite ? this.#inherit() : this.storage?.disown()))
+    void this.#readNext(() => (canWrite ? this.#inherit() : this.#disown()))
     return this.adopt()
+  }
+
+  /** The edits that an earlier client of the store has left in memory must be stored first. */
+  async #disown(): Promise<void> {
+    await this.storage?.saveEdits()
+    this.storage?.disown()
   }
 
   /** Takes over the edits of closed tabs, now and at intervals. Without locks an open tab looks closed, so only a page that loads does that. */
@@ -136,12 +152,13 @@ export class Keeper {
 
   /** The edits that are lost unless the store's next client takes them. */
   get unstored(): Edit[] {
-    return this.#settled ? [] : this.pending.edits
+    const cleared = [prefixOf(), prefixOf(this.user ?? '')].some((prefix) => (clearedAt.get(prefix) ?? 0) > this.#openedAt)
+    return this.#settled || cleared ? [] : this.pending.edits
   }
 
   async close(): Promise<void> {
     const closed = atMostBriefly(this.#closeStorage())
-    if (this.user !== undefined) this.leftovers.set(this.user, Promise.all([closed, this.#read]).then(() => this.unstored))
+    if (this.user !== undefined) this.leftovers.set(this.user, Promise.all([closed, this.#read]).then(() => this))
     await closed
   }
 
