@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/weftsync/weft/internal/engine/patch"
-	"github.com/weftsync/weft/internal/near"
 	"github.com/weftsync/weft/internal/rules"
 	"github.com/weftsync/weft/internal/search"
 	"github.com/weftsync/weft/room"
@@ -65,7 +63,7 @@ type entity struct {
 type entityList struct {
 	Timestamp int64 `json:"timestamp" doc:"The timestamp of the document that was read."`
 	List[entity]
-	Warnings []string `json:"warnings,omitempty" nullable:"false" doc:"For people: the names in component, in and fields that the schema lacks, 10 at most. The search uses them all the same."`
+	Warnings []string `json:"warnings,omitempty" nullable:"false" doc:"For people: likely mistakes in the search, such as names that the schema lacks, 10 at most. The search runs all the same."`
 }
 
 var errNoEntity = problem(http.StatusNotFound, "there is no such entity; its id is the part of a key before the slash")
@@ -96,49 +94,6 @@ func (x *exchange) names(parameter string) (names []string) {
 		}
 	}
 	return names
-}
-
-const maxWarnings = 10
-
-// unknownNames warns of the names in a search that the schema lacks. They are no error, because a room may hold such
-// components and fields.
-func (x *exchange) unknownNames(set *rules.Set) (warnings []string) {
-	if set == nil || len(set.Schema) == 0 {
-		return nil
-	}
-	for _, parameter := range []string{"component", "in", "fields"} {
-		for _, name := range x.names(parameter) {
-			if lack := lackOf(set, name, parameter != "component"); lack != "" {
-				if warnings = append(warnings, parameter+": "+lack); len(warnings) == maxWarnings {
-					return warnings
-				}
-			}
-		}
-	}
-	return warnings
-}
-
-// lackOf says which part of a name the schema lacks, if any.
-func lackOf(set *rules.Set, name string, takesFields bool) string {
-	if _, known := set.Schema[name]; known {
-		return ""
-	}
-	if dot := strings.LastIndex(name, "."); takesFields && dot >= 0 {
-		component, known := set.Schema[name[:dot]]
-		if !known {
-			return lackOf(set, name[:dot], false)
-		}
-		prefix := name[:dot+1]
-		fields := []string{prefix + "_version"}
-		for _, field := range slices.Sorted(maps.Keys(component.Fields)) {
-			fields = append(fields, prefix+field)
-		}
-		if slices.Contains(fields, name) {
-			return ""
-		}
-		return fmt.Sprintf("the schema has no field %.100q%s", name, near.Suggest(prefix, name, fields))
-	}
-	return fmt.Sprintf("the schema has no component %.100q%s", name, near.Suggest("", name, slices.Sorted(maps.Keys(set.Schema))))
 }
 
 // describeText tells a query which fields hold HTML and which hold no prose. Such a field is searched only if the
@@ -220,7 +175,7 @@ func (a *api) listEntities(x *exchange) error {
 		b = q.AppendJSON(patch.Comma(b, i == 0), e)
 	}
 	b = fmt.Appendf(b, `],"next":%s`, next)
-	if warnings := x.unknownNames(set); len(warnings) > 0 {
+	if warnings := x.searchWarnings(set, len(found) > 0); len(warnings) > 0 {
 		b = append(b, `,"warnings":[`...)
 		for i, warning := range warnings {
 			b = protocol.AppendQuoted(patch.Comma(b, i == 0), warning)

@@ -77,6 +77,9 @@ func TestSearchWarnsOfNamesThatTheSchemaLacks(t *testing.T) {
 	for query, want := range map[string]string{
 		"component=block,&text=a&in=text.content,frame&fields=block._version": "",
 		"component=Block":           `component: the schema has no component "Block", did you mean block?`,
+		"fields=position,position":  `fields: "position" is a field, so put its component in front, as in block.position`,
+		"fields=block.position.0":   `fields: the schema has no field "block.position.0", did you mean block.position?`,
+		"id=x,y":                    "id: an id is the part of a key before the slash; for several ids, repeat the parameter",
 		"component=block.tag":       `component: the schema has no component "block.tag"`,
 		"text=a&in=text.contnet":    `in: the schema has no field "text.contnet", did you mean text.content?`,
 		"fields=block.qqq,blok.tag": `fields: the schema has no field "block.qqq"|fields: the schema has no component "blok", did you mean block?`,
