@@ -61,6 +61,8 @@ func TestHistoryCommands(t *testing.T) {
 		`^--since '1h ago' is read as .*, 1 hour ago\nWHEN .*\n.* edit +"bob\\n" +c +\+0 ~1 -1 +0 +1 +1\n$`).MatchString(out) {
 		t.Error(out)
 	}
+	_, _, warned := weft.Run(t, map[string]string{"WEFT_API_URL": url}, "history", "r", "--subject", "bob", "--subject", "ada")
+	contains(t, warned, "subject: the flag is repeated, and only its last value counts")
 	_, want, _ := clitest.Get(t, s.Admin, "/v1/rooms/r/history?limit=1")
 	if got := asks(t, url, 0, "history", "r", "--limit", "1", "--json"); got != want {
 		t.Errorf("%s, want %s", got, want)

@@ -49,8 +49,12 @@ func (t Table) Read(from Sources) (rest []string, problems []error) {
 			panic(fmt.Sprintf("the default of %s %v", s.Name, err))
 		}
 	}
-	flags := t.Flags()
-	if err := flags.Parse(t.withTwoDashes(from.Args)); errors.Is(err, pflag.ErrHelp) {
+	flags, times := t.Flags(), map[string]int{}
+	count := func(f *pflag.Flag, value string) error {
+		times[f.Name]++
+		return flags.Set(f.Name, value)
+	}
+	if err := flags.ParseAll(t.withTwoDashes(from.Args), count); errors.Is(err, pflag.ErrHelp) {
 		return nil, []error{ErrHelp}
 	} else if err != nil {
 		return nil, []error{unread{t.flagError(from.Command, err)}}
@@ -63,6 +67,9 @@ func (t Table) Read(from Sources) (rest []string, problems []error) {
 		}
 		if err := s.take(text, source); err != nil {
 			problems = append(problems, err)
+		}
+		if s.FlagOnly && !s.Kind.repeats && !s.Kind.isSwitch && times[s.Name] > 1 { // a repeated setting is a usual way to override it
+			s.warnings = append(s.warnings, "the flag is repeated, and only its last value counts")
 		}
 		if s.Name == configName && text != "" {
 			var wrong []error
