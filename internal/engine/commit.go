@@ -105,6 +105,7 @@ func (w *write) applyWithinLimits() bool {
 
 // mayUpdateRejected reports whether the write may update a component that the room lacks, and that another client has
 // been told to delete. Rules can reject a component that several clients have, and a restore keeps lost components out.
+// Otherwise such an update is broadcast, as by the published server: clients may share the component as initial state.
 func (w *write) mayUpdateRejected() bool {
 	l, x := w.room.limits, w.session
 	superseded := x != nil && x.resync != nil && x.resync.Saw < w.room.doc.Record().Superseded

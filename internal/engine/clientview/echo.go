@@ -102,8 +102,8 @@ func (v *View) findConcurrent(w *patch.Write) {
 		return
 	}
 	serverWrote := len(r.serverChanges) > 0 && r.serverChanges[len(r.serverChanges)-1].timestamp > f.flushedUpto
-	noDrag := r.Now-f.flushedAt > hiddenAfter || r.replacedAt > f.flushedUpto // a whole component resets the fields of an edit that it crosses
-	missed := r.doc.Timestamp() > f.flushedUpto && (serverWrote || noDrag && v.isBuffered(w.ID))
+	replaced := r.replacedAt > f.flushedUpto // a whole component resets the fields of an edit that it crosses
+	missed := r.doc.Timestamp() > f.flushedUpto && (serverWrote || (replaced || r.Now-f.flushedAt > hiddenAfter) && v.isBuffered(w.ID))
 	if !missed && f.serverChanges == nil && f.lastArrival <= f.flushedAt {
 		return
 	}

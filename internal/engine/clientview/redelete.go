@@ -47,7 +47,8 @@ func (r *Room) findRedeleted(w *patch.Write) {
 		case p.Exists == protocol.Deletes && (r.sentWhole[string(p.Key)] || shown && r.returning > 0):
 			r.redeleted = append(r.redeleted, string(p.Key))
 		case p.Exists == protocol.Creates && (shown || c != nil && w.From(patch.Server) || w.From(patch.Merged|patch.Recovered)):
-			if r.noteSentWhole(string(p.Key)); shown && r.Exact {
+			r.noteSentWhole(string(p.Key))
+			if shown && r.Exact {
 				r.replacedAt = r.doc.Next()
 			}
 		}

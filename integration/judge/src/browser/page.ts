@@ -148,7 +148,8 @@ export class Page implements Client {
       websocket: { url: 'ws://127.0.0.1/', documentId: this.room, clientId: this.clientId, token: this.token, startOffline: true },
     })
     const storedSingleton = this.#databases.get(this.room)?.get(boardKey) as Fields | undefined
-    this.loadedDeletedSingleton = this.#singletonEditCutOff &&= storedSingleton?._exists === false
+    this.#singletonEditCutOff &&= storedSingleton?._exists === false
+    this.loadedDeletedSingleton = this.#singletonEditCutOff
     useDatabases(this.#databases) // the client opens its databases at once
     await this.store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
     this.canvas = new Canvas(build, this.insides.ecsAdapter)

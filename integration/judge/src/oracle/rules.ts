@@ -14,6 +14,12 @@ function isHarmful({ html, link }: Fields): boolean {
 
 export const isLax = (field: string, value: unknown): boolean => Object.hasOwn(laxValues, field) && laxValues[field].includes(value)
 
+/** Reports whether a value is a careless page's HTML with only its text and its harmless tags left. */
+export function isCleaned(field: string, lax: unknown, value: unknown): boolean {
+  const textOf = (html: unknown) => String(html).replace(/<script>.*<\/script>|<[^>]*>/g, '')
+  return field === 'html' && isLax(field, lax) && textOf(lax) === textOf(value)
+}
+
 /** Returns the part of a patch that the room has written since a timestamp, with the values that the rules have left. */
 export function asStored(patch: Patch, since: number, { state, timestamps = {} }: Snapshot): Patch {
   const stored = Object.keys(patch).map((key) => [key, filtered(state[key] ?? {}, (_, name) => name in patch[key] && timestamps[key][name] > since)] as const)
