@@ -144,10 +144,10 @@ func New(c Config) (http.Handler, error) {
 		return nil, fmt.Errorf("roomhttp: %w", err)
 	}
 	methods := map[string][]string{}
-	var described []*huma.Operation
+	var served []*operation
 	for _, o := range a.operations() {
 		o.declare()
-		described = append(described, a.describe(&o))
+		served = append(served, &o)
 		a.mux.HandleFunc(o.method+" "+o.path, func(w http.ResponseWriter, r *http.Request) {
 			for _, name := range inPath.FindAllStringSubmatch(o.path, -1) {
 				value, _ := url.PathUnescape(r.PathValue(name[1])) // came from a valid URL
@@ -168,7 +168,7 @@ func New(c Config) (http.Handler, error) {
 		})
 	}
 	a.mux.HandleFunc("/", nothing)
-	a.serveSpec(described)
+	a.serveSpec(served)
 	return http.HandlerFunc(a.route), nil
 }
 

@@ -111,13 +111,19 @@ func header(name, doc string) *huma.Param {
 var docsPage string
 
 // serveSpec serves the spec as JSON and as HTML. Neither needs a key: the spec holds no secrets,
-// and a browser could not send one. Each is rendered when it is first requested, since that costs
+// and a browser could not send one. The spec is built and rendered when it is first requested, since that costs
 // far more than the rest of [New].
-func (a *api) serveSpec(described []*huma.Operation) {
-	a.describeWebhooks()
-	for _, s := range a.spec.Components.Schemas.Map() {
-		s.AdditionalProperties = nil // huma forbids extra properties, but a later version may add some
-	}
+func (a *api) serveSpec(operations []*operation) {
+	described := sync.OnceValue(func() (list []*huma.Operation) {
+		for _, o := range operations {
+			list = append(list, a.describe(o))
+		}
+		a.describeWebhooks()
+		for _, s := range a.spec.Components.Schemas.Map() {
+			s.AdditionalProperties = nil // huma forbids extra properties, but a later version may add some
+		}
+		return list
+	})
 	serve := func(path string, header http.Header, render func() ([]byte, error)) {
 		render = sync.OnceValues(render)
 		a.mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
@@ -130,11 +136,14 @@ func (a *api) serveSpec(described []*huma.Operation) {
 			_, _ = w.Write(body)
 		})
 	}
-	serve("/v1/openapi.json", http.Header{"Content-Type": {"application/json"}}, func() ([]byte, error) { return json.Marshal(a.spec) })
+	serve("/v1/openapi.json", http.Header{"Content-Type": {"application/json"}}, func() ([]byte, error) {
+		described()
+		return json.Marshal(a.spec)
+	})
 	serve("/v1/docs", http.Header{
 		"Content-Type":            {"text/html; charset=utf-8"},
 		"Content-Security-Policy": {"default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"},
-	}, func() ([]byte, error) { return a.docs(described) })
+	}, func() ([]byte, error) { return a.docs(described()) })
 }
 
 // docs renders the spec as a self-contained page.
