@@ -103,6 +103,9 @@ func (v *View) deferOfflineLinks(w *patch.Write) {
 	var linking protocol.ComponentPatches
 	created := createdAfter(v.room.doc.Components(), w.Since)
 	for _, p := range patch.Entries(&w.Document) {
+		if p.Exists == protocol.Updates && v.room.doc.Get(p.Key) == nil {
+			continue // it would be sent as a deletion, although the client's answer to a resync may bring it back
+		}
 		if slices.ContainsFunc(p.Fields, func(f protocol.Field) bool { return linksToAny(f, created) }) {
 			linking = append(linking, *p)
 		}
