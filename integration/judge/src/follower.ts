@@ -35,7 +35,7 @@ export class Follower {
     if (event !== 'patch') return
     for (const [key, fields] of (JSON.parse(data) as { documentPatches: Patch[] }).documentPatches.flatMap((patch) => Object.entries(patch))) {
       if (fields._exists === false) delete this.state[key]
-      else if (fields._exists || this.state[key]) this.state[key] = materializeFields(fields._exists ? {} : this.state[key], fields)
+      else if (fields._exists || this.state[key] || key.startsWith('SINGLETON/')) this.state[key] = materializeFields(fields._exists ? {} : this.state[key], fields)
     }
   }
 
