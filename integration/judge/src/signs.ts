@@ -8,7 +8,7 @@ import { isCleaned } from './oracle/rules'
 import type { ScreenFinding } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
 import type { Findings } from './table'
-import { equal, idOf, valueIn } from './view'
+import { equal, idOf, seen, valueIn } from './view'
 
 /** Returns the frames that name the wrong field, each with its value. */
 function mentions({ page, key, field }: ScreenFinding): (Logged & { value: unknown })[] {
@@ -151,6 +151,6 @@ export function hiddenInEarlierAnswer({ key, field, actual, returned, timeline }
 /** The page shows a field as it was when the room lacked the field, and has supplied the value that its copy could not forget. */
 export function resentRemovedField(finding: ScreenFinding): boolean {
   const { key, field, actual, expected, timeline } = finding
-  const supplied = mentions(finding).some((frame) => isAnswer(frame) && equal(frame.value, expected))
+  const supplied = mentions(finding).some((frame) => isAnswer(frame) && equal(seen(key, { _version: 'mm', [field]: frame.value })[field], expected))
   return supplied && timeline.moments.some((moment) => lacks(moment, key, field) && equal(actual, valueIn(moment.view, key, field)))
 }
