@@ -98,6 +98,10 @@ export const table = {
     limit: 'a page reconnects with a lost or refused parent that forms a cycle with the parents in the room',
     cycle: signs.returnedIntoCycle,
   },
+  'cycle-in-stored-copy': {
+    limit: 'an offline page undoes the deletion of a frame, puts the frame into its former child, and is reloaded',
+    cycle: ({ page }) => [...page.cycles].every((key) => page.loadedCycles.includes(key)),
+  },
   'two-losses': {
     limit: 'a room loses changes twice, and two pages resend the same component',
     room: signs.suppliedAfterTwoLosses,

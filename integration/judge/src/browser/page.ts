@@ -5,7 +5,7 @@ import { Failure } from '../failure'
 import { token } from '../site/site'
 import type { Frame } from '../site/site'
 import { inCycles, isEmpty } from '../view'
-import type { Fields, Patch, View } from '../view'
+import type { Patch, View } from '../view'
 import { Canvas } from './canvas'
 import type { Ids } from './canvas'
 import { clock } from './clock'
@@ -74,6 +74,8 @@ export class Page implements Client {
   readonly cancelled = new Set<string>()
   /** Whether it was loaded with the singleton's deletion, after a connection had ended right after an edit of the singleton. */
   loadedDeletedSingleton = false
+  /** The keys of the frames that its stored copy had in a cycle, if the page had created one of those frames offline, as by an undo. */
+  loadedCycles: string[] = []
 
   #singletonEditCutOff = false
   #sentAt = 0
@@ -147,12 +149,13 @@ export class Page implements Client {
       initialState: structuredClone(initialState),
       websocket: { url: 'ws://127.0.0.1/', documentId: this.room, clientId: this.clientId, token: this.token, startOffline: true },
     })
-    const storedSingleton = this.#databases.get(this.room)?.get(boardKey) as Fields | undefined
-    this.#singletonEditCutOff &&= storedSingleton?._exists === false
+    const stored = Object.fromEntries(this.#databases.get(this.room) ?? []) as Patch
+    this.#singletonEditCutOff &&= stored[boardKey]?._exists === false
     this.loadedDeletedSingleton = this.#singletonEditCutOff
     useDatabases(this.#databases) // the client opens its databases at once
     await this.store.initialize({ components: [...Object.values(build), Cursor], singletons: [Board] })
     this.canvas = new Canvas(build, this.insides.ecsAdapter)
+    this.loadedCycles = inCycles(stored).some((key) => this.unsent[key]?._exists) ? inCycles(stored) : []
   }
 
   /** Closes a page that is offline. Its browser keeps all writes to IndexedDB, only the finished writes, or nothing. */
