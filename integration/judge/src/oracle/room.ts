@@ -56,6 +56,8 @@ export class RoomOracle {
   readonly #receipts = new Receipts()
   readonly #returns = new Map<Client, Return>()
   readonly #wrongValues = new Map<string, Name>()
+  /** The links that the rules have cleared in an answer to a resync, each with the timestamp of that change. */
+  readonly #clearedLinks = new Set<string>()
 
   constructor(
     readonly backend: Backend,
@@ -209,14 +211,22 @@ export class RoomOracle {
     const ruled = found.filter((difference) => rules && rules.callsFor(difference, expected, view, cause.kind === 'restore'))
     for (const difference of found) {
       const { returned } = context
-      if (ruled.includes(difference) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected))) continue
+      if (ruled.includes(difference) || this.#resendsClearedLink(difference, context.answer) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected))) continue
       const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
       this.#excuse({ ...difference, ...context, timeline: this.timeline, before, after, cause, mode, unchanged })
     }
     if (found.length > 0) this.model.adopt(found.map(({ key }) => key), view, before.copy, cause.held?.copy)
-    for (const { key, field } of ruled) if (field === 'parent') this.model.edit({ [key]: { parent: null } }, cause.held?.copy.latest)
+    for (const { key } of ruled.filter(({ field }) => field === 'parent')) {
+      this.model.edit({ [key]: { parent: null } }, cause.held?.copy.latest)
+      if (cause.kind === 'resync') this.#clearedLinks.add(json([key, after.timestamps?.[key].parent]))
+    }
     if (mode.roles && cause.author) this.#judgeAuthors(after, view, cause)
     this.timeline.add(after, view, this.model.room, cause)
+  }
+
+  /** A link that was cleared in one page's answer may come back with the next answer. The server then chooses again where to break the cycle. */
+  #resendsClearedLink({ key, field, actual }: Difference, answer?: Patch): boolean {
+    return field === 'parent' && actual === answer?.[key]?.parent && this.#clearedLinks.has(json([key, this.now.snapshot.timestamps?.[key]?.parent]))
   }
 
   /** A wrong value that the room has stored has no place in the order of edits, so its allowance also covers its fate in a later resync. */
