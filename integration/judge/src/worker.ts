@@ -3,6 +3,7 @@ import { Allowances } from './allowances'
 import { Failure } from './failure'
 import { modeNamed } from './modes'
 import type { Mode } from './modes'
+import { wouldBeCycle } from './moves/move'
 import type { Line } from './moves/move'
 import { shrink } from './shrink'
 import { ProcessSite } from './site/processes'
@@ -76,6 +77,8 @@ const strictly = (file: string, lines: Line[]) => async (story: Story) => {
   for (const line of lines) {
     const impossible = await story.play(line)
     if (impossible && file.endsWith(`allowances/${story.allowances.avoided}.story`)) return
+    // The module keeps the link that the published client has lost, so its user sees the cycle and cannot make it.
+    if (impossible?.message === wouldBeCycle && story.mode.module === 'all' && file.endsWith('allowances/cycle-in-stored-copy.story')) return
     if (impossible) throw new Failure(unplayable, `"${formatLine(line)}" cannot be played: ${impossible.message}`)
   }
 }

@@ -226,12 +226,15 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 		if at == document.NoTimestamp {
 			at = created
 		}
+		own := m.own[patch.Hash(p.Key, field.Name)]
 		switch {
+		case own && m.exact && !patch.IsExists(field) && !patch.IsVersion(field) && !m.roomWins(p.Key, field.Name, at):
+			edits = append(edits, field) // even if the room has that value, or a later answer would replace the edit
 		case patch.IsExists(field) || m.doc.Value(c, field.Name).EqualInJS(field.Value):
 			if m.noteEqual(p.Key, field.Name, at); !patch.IsExists(field) && !m.roomWins(p.Key, field.Name, at) {
 				equal = append(equal, field)
 			}
-		case m.own[patch.Hash(p.Key, field.Name)]:
+		case own:
 			edits = append(edits, field)
 		case patch.IsSingleton(p.Key) && absent: // no correction can remove a singleton's field
 			lost = append(lost, field)

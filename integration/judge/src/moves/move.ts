@@ -83,4 +83,6 @@ export function move<S extends string>(sentence: S, play: (story: Story, ...valu
   }
 }
 
+export const wouldBeCycle = 'that would be a cycle'
+
 export const nothing = move('nothing happens', () => {})

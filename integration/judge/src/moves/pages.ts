@@ -4,7 +4,7 @@ import type { Page } from '../browser/page'
 import type { Story } from '../story'
 import { hasEntity, idOf, inCycles, isKnown, isLink, kindOf } from '../view'
 import type { Patch } from '../view'
-import { move, need, needRole } from './move'
+import { move, need, needRole, wouldBeCycle } from './move'
 
 const needShown = (page: Page) => need(!page.hidden, `the tab of ${page.name} is hidden`)
 const needOnline = (page: Page) => need(page.online, `${page.name} is offline`)
@@ -21,7 +21,7 @@ function needWritable(page: Page, patch: Patch): void {
       need(!isLink(name) || value === null || hasEntity(page.view, value), `${page.name} does not show ${String(value)}`)
     }
   }
-  need(page.traits.lax || inCycles(view).length === 0, 'that would be a cycle')
+  need(page.traits.lax || inCycles(view).length === 0, wouldBeCycle)
 }
 
 function avoidCancelledDeletion({ allowances }: Story, page: Page, keys: string[]): void {

@@ -150,7 +150,7 @@ export class RoomOracle {
     const repeated = mapValues(pending, (data, key) => {
       if (key === boardKey && this.now.view[key] && !this.now.snapshot.state[key]._exists) return {} // an update has created it, and so was taken
       const whole = data._exists === false || (data._exists && !filled[key])
-      const changes = (name: string, value: unknown) => !equal(value, this.now.view[key]?.[name]) || (name in (filled[key] ?? {}) && !equal(value, filled[key][name]))
+      const changes = (name: string, value: unknown) => !equal(value, this.now.view[key]?.[name]) || (!(name in (returned.refused[key] ?? {})) && name in (filled[key] ?? {}) && !equal(value, filled[key][name]))
       return filtered(answer[key] ?? {}, (value, name) => name in data && !isBufferDelta(value) && (whole || (name !== '_exists' && changes(name, value))))
     })
     const taken = this.#edit({}, this.permitted(page, filtered(repeated, (data) => !isEmpty(data)), state), after)
