@@ -14,7 +14,7 @@
   labels:
     severity: critical
   annotations:
-    summary: 'A Weft node cannot reach Redis: its clients stay connected, but nothing is acknowledged.'
+    summary: 'A Weft node cannot reach Redis, so it acknowledges nothing.'
     runbook_url: '{{ .runbook }}#weftleaselost'
 - alert: WeftRedisFull
   expr: max by (namespace) (weft_cluster_redis_full{ {{ .ours }} }) > 0
