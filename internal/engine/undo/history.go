@@ -176,7 +176,7 @@ func (w *write) ownUndo() *write {
 // revertedTo retraces the way of the revert that has made w.
 func (w *write) revertedTo(s *meta.Source, gone func(entity string) bool) *write {
 	gives := func(then *write) bool { return then.equals(w) || w.value.IsClearedFrom(then.value, gone) }
-	var pinned *write // an edit on the way, at which a pin may have stopped the revert
+	var pinned *write // a write on the way, at which a pin may have stopped the revert; an edit is preferred
 	rest := w.previous
 	for undone := range rest.takeBack(func(w *write) bool {
 		return w.last >= s.From && (w.by.recomputed || w.first <= s.Last && s.Names(w.by.Author))
@@ -184,7 +184,7 @@ func (w *write) revertedTo(s *meta.Source, gone func(entity string) bool) *write
 		if undone.first < s.From {
 			return undone.until(s.From-1, w)
 		}
-		if !undone.by.undoes() && gives(undone) {
+		if gives(undone) && (!undone.by.undoes() || pinned == nil) {
 			pinned = undone
 		}
 		rest = undone.previous
