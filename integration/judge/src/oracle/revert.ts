@@ -69,6 +69,8 @@ function overwritten(key: string, effects: Effect[], result?: Fields): boolean {
   const { moment, geometry, fields, before, after } = effects.findLast(({ selected }) => selected)!
   const now = effects.at(-1)!.after
   if (geometry || !before || !after || !now || effects.some((later) => later.moment.index > moment.index && later.moment.author === moment.author)) return false
+  // Recomputed geometry does not keep a new component.
+  if (!result && effects.every((later) => later.moment.index <= moment.index || later.geometry)) return false
   // A singleton loses no field, and is not listed for that.
   const startOfRun = (name: string) => {
     const writes = effects.filter((effect) => effect.moment.index <= moment.index && (effect.selected || effect.fields.includes(name)))
