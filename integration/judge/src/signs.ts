@@ -4,7 +4,7 @@ import { boardKey } from './app'
 import { isAnswer } from './browser/page'
 import type { Logged, Page } from './browser/page'
 import type { RoomFinding } from './oracle/room'
-import { isCleaned } from './oracle/rules'
+import { isCleaned, isLax } from './oracle/rules'
 import type { ScreenFinding } from './oracle/screen'
 import type { Moment } from './oracle/timeline'
 import type { Findings } from './table'
@@ -102,11 +102,11 @@ export function removedInEarlierAnswer({ key, field, before, returned, timeline 
 
 export const leftUnjudged = ({ unjudged }: Page, key: string, field: string): boolean => unjudged.some((patch) => key in patch && (field in patch[key] || '_exists' in patch[key]))
 
-/** The room has taken a value from the page's answer, and the page's previous connection had ended before that value could be corrected. The rules may have cleaned it. */
-export function suppliedUncorrectedEdit({ key, field, actual, returned, answer, timeline }: RoomFinding): boolean {
+/** The room has taken a value from the page's answer, and the page's previous connection had ended before that value could be corrected. The rules may have cleaned it, or refused it again. */
+export function suppliedUncorrectedEdit({ key, field, actual, unchanged, returned, answer, timeline }: RoomFinding): boolean {
   const supplied = answer?.[key]?.[field]
-  if (!returned || !(equal(actual, supplied) || isCleaned(field, supplied, actual))) return false
-  const refusedOffline = equal(supplied, returned.page.returnedEarlierWith[key]?.[field]) && !timeline.moments.some(({ view }) => equal(actual, valueIn(view, key, field)))
+  if (!returned || !(equal(actual, supplied) || isCleaned(field, supplied, actual) || (unchanged && isLax(field, supplied)))) return false
+  const refusedOffline = equal(supplied, returned.page.returnedEarlierWith[key]?.[field]) && !timeline.moments.some(({ view }) => equal(supplied, valueIn(view, key, field)))
   return refusedOffline || leftUnjudged(returned.page, key, field)
 }
 
