@@ -108,10 +108,11 @@ func (p *play) step(s step) string {
 			return fmt.Sprintf("%s: %v\nso far: %v", side.srv.name(), err, got[i])
 		}
 	}
-	if p.hasRead[s.Slot] = reads || p.hasRead[s.Slot] && s.Kind != stepJoin; p.hasRead[s.Slot] {
-		got[1].frames[s.Slot] = withoutTruth(got[0].frames[s.Slot], got[1].frames[s.Slot])
-	}
+	p.hasRead[s.Slot] = reads || p.hasRead[s.Slot] && s.Kind != stepJoin
 	for slot := range slots {
+		if p.hasRead[slot] { // an idle client is corrected again after a second, which may be during another slot's step
+			got[1].frames[slot] = withoutTruth(got[0].frames[slot], got[1].frames[slot])
+		}
 		got[1].frames[slot] = withoutRepeats(got[0].frames[slot], got[1].frames[slot])
 		allowOmittedUpdates(got[0].frames[slot], got[1].frames[slot])
 	}
