@@ -102,18 +102,20 @@ export function removedInEarlierAnswer({ key, field, before, returned, timeline 
 
 export const leftUnjudged = ({ unjudged }: Page, key: string, field: string): boolean => unjudged.some((patch) => key in patch && (field in patch[key] || '_exists' in patch[key]))
 
-/** The room has taken a value from the page's answer, and the page's previous connection had ended before that value could be corrected. The rules may have cleaned it, or refused it again. */
+const wasCutOff = ({ cutOff }: Page, key: string, field: string, value: unknown) => cutOff.some((patch) => key in patch && equal(value, patch[key][field]))
+
+/** The room has taken a value from the page's answer, and an earlier connection of the page had ended before that value could be corrected. The rules may have cleaned it, or refused it again. */
 export function suppliedUncorrectedEdit({ key, field, actual, unchanged, returned, answer, timeline }: RoomFinding): boolean {
   const supplied = answer?.[key]?.[field]
   if (!returned || !(equal(actual, supplied) || isCleaned(field, supplied, actual) || (unchanged && isLax(field, supplied)))) return false
-  const refusedOffline = equal(supplied, returned.page.returnedEarlierWith[key]?.[field]) && !timeline.moments.some(({ view }) => equal(supplied, valueIn(view, key, field)))
+  const refusedOffline = wasCutOff(returned.page, key, field, supplied) && !timeline.moments.some(({ view }) => equal(supplied, valueIn(view, key, field)))
   return refusedOffline || leftUnjudged(returned.page, key, field)
 }
 
 /** The room has just taken such a refused offline edit from the page's storage, while the correction had already reset the page's screen. */
 export function suppliedUnshownEdit({ page, key, field, expected, room }: ScreenFinding): boolean {
   const { kind, author } = lastWrite(room, key, field)
-  return equal(expected, page.returnedEarlierWith[key]?.[field]) && kind === 'resync' && author === page.name
+  return wasCutOff(page, key, field, expected) && kind === 'resync' && author === page.name
 }
 
 /** The page has overwritten the lost value with an offline edit that was refused. */

@@ -5,7 +5,7 @@ import { Backend } from './backend'
 import { clock } from './browser/clock'
 import { ModulePage, promises } from './browser/module'
 import { Network } from './browser/network'
-import { Page } from './browser/page'
+import { Page, correctedWithin } from './browser/page'
 import type { Traits } from './browser/page'
 import { Failure, refute } from './failure'
 import { Follower } from './follower'
@@ -21,8 +21,6 @@ import { describe, differences, idOf, viewOf } from './view'
 
 /** The time from one frame of a page to the next, in milliseconds. */
 export const frameTime = 17
-/** How long an idle page may take to be corrected. */
-const correctedWithin = 2000
 /** How long pages and server may go on talking after a move. */
 const quietWithin = 60_000
 

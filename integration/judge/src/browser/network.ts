@@ -27,6 +27,7 @@ export interface Client {
   sent?(frame: Frame): void
   /** Called before the client handles the frame. */
   received?(frame: Frame): void
+  closed?(): void
 }
 
 /** Called when the server has handled a frame. Unless it is `answered`, it may have been lost instead. */
@@ -140,6 +141,7 @@ export class Socket {
   close(code = 1006): void {
     if (this.readyState === Socket.CLOSED) return
     this.readyState = Socket.CLOSED
+    this.#client.closed?.()
     this.#toServer(async () => this.#link?.close())
     this.#network.toClients.add(clock.now, () => this.#handlers.close?.({ data: '', code }))
   }

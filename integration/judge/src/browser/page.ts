@@ -51,6 +51,9 @@ export interface Logged extends Frame {
   unsent: Patch
 }
 
+/** How long an idle page may take to be corrected, in milliseconds. */
+export const correctedWithin = 2000
+
 export const isAnswer = ({ messageId }: Frame): boolean => messageId?.includes('-resync-') === true
 
 export class Page implements Client {
@@ -68,6 +71,8 @@ export class Page implements Client {
   returnedWith: Patch = {}
   /** The same for its previous connection, if that ended before a patch. */
   returnedEarlierWith: Patch = {}
+  /** The offline edits of the connections that ended before a patch, and before an idle page must be corrected. No later session knows of those edits. */
+  cutOff: Patch[] = []
   /** The edits that were acknowledged or crossed just before its connection ended, so that its screen was not judged after them. */
   unjudged: Patch[] = []
   /** The keys whose deletion has arrived before a frame took their creation. */
@@ -79,6 +84,7 @@ export class Page implements Client {
 
   #singletonEditCutOff = false
   #sentAt = 0
+  #returnedAt = 0
   #databases: Databases = new Map()
   protected store!: CanvasStore
   protected canvas!: Canvas
@@ -163,6 +169,7 @@ export class Page implements Client {
     await this.insides.persistenceAdapter?.writeChain
     if (keep !== 'all') this.#databases = keep === 'finished' ? structuredClone(this.#databases) : new Map<never, never>()
     this.store.close()
+    if (keep === 'nothing' || !this.traits.persistent) this.cutOff = []
     if (keep !== 'nothing') return
     // No allowance follows a page that starts afresh.
     this.log = []
@@ -224,8 +231,12 @@ export class Page implements Client {
     this.log.push({ ...frame, sent: true, silence: clock.now - this.#sentAt, unsent: this.unsent })
     this.#sentAt = clock.now
     if (frame.type !== 'patch') this.role = this.traits.role ?? defaultRole
-    if (frame.type === 'reconnect') [this.returnedEarlierWith, this.returnedWith] = [this.returnedWith, frame.documentPatches?.[0] ?? {}]
+    if (frame.type === 'reconnect') [this.returnedEarlierWith, this.returnedWith, this.#returnedAt] = [this.returnedWith, frame.documentPatches?.[0] ?? {}, clock.now]
     if (frame.type === 'patch' && !isAnswer(frame)) this.returnedWith = {}
+  }
+
+  closed(): void {
+    if (clock.now - this.#returnedAt < correctedWithin) this.cutOff.push(this.returnedWith)
   }
 
   received(frame: Frame): void {
