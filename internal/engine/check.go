@@ -53,6 +53,7 @@ func (w *write) enforceRules() {
 	input := policy.Write{
 		Document: &w.Document, Presence: &w.Presence, Role: w.role, Recovered: w.From(patch.Recovered),
 		KeepsRepeatedLinks: s.limits.has(withExactMerges), Resent: w.resent,
+		Older:    s.limits.has(withExactMerges) && (w.resent || w.reverts || w.From(patch.Recovered)),
 		Sanitize: !set.Report && (!w.From(patch.Backend) || w.restores), Strict: s.limits.has(withStrictRoles),
 	}
 	if w.session != nil {

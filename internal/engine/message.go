@@ -154,6 +154,9 @@ func (x *session) receiveAnswer(w *write) {
 	}
 
 	x.send(protocol.Ack(w.ID, s.doc.Timestamp()))
+	if patches := lost.Document.Patches; from.Exact && len(patches) > 1 { // they break the cycles that the next correction would close
+		x.sendParts(document.NamedFields(s.doc, slices.Concat(patches[1:]...)))
+	}
 	x.sendCorrection(x.view.AmendResync(merge.Edits, merge.Corrections()))
 	x.sendParts(x.view.Acknowledged(&w.Write))
 	x.correct(w)

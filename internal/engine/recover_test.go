@@ -60,5 +60,5 @@ func TestRecoveryThatRemovesAFieldBreaksItsCycle(t *testing.T) {
 	s := crashed(t, frames).under(rules.Logged{Trees: blockTree})
 	s.write(`{"b/b":{"parent":"a"}}`)
 	s.ask(r)
-	s.has(`{"a/b":{"parent":"b"},"b/b":{"parent":null,"at":[110,110]}}`)
+	s.has(`{"a/b":{"parent":null,"at":[10,10]},"b/b":{"parent":"a","at":[100,100]}}`)
 }

@@ -24,6 +24,7 @@ type write struct {
 	// These are for the server's write.
 	client   string                    // the client id that the broadcast shows
 	restores bool                      // it puts back earlier work, so violations are removed and do not fail it
+	reverts  bool                      // it is a revert, which must keep later work
 	repairs  bool                      // it repairs the room, and may delete a singleton to remove a field
 	removals protocol.ComponentPatches // unchecked deletions to apply first, so that recovered components lose fields
 

@@ -61,6 +61,8 @@ type Write struct {
 	Resent bool
 	// KeepsRepeatedLinks breaks a cycle at a link that the write does not name, if it can. Earlier editions lack it.
 	KeepsRepeatedLinks bool
+	// Older means that the write brings back links that are older than the room's, so a cycle is broken at the write's own link.
+	Older bool
 	// Strict means that a lock covers its own entity, and that following gives no right to bindings. Earlier editions lack it.
 	Strict bool
 }

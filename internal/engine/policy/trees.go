@@ -12,7 +12,8 @@ import (
 
 // breakCycles keeps the trees free of cycles. A write that closes a cycle is accepted, and an earlier link of the cycle
 // is cleared in the same change. Refusing the write would leave the cycle in a client that reconnects with it: that
-// client ignores corrections of its offline edits at first, and a cycle freezes its editor.
+// client ignores corrections of its offline edits at first, and a cycle freezes its editor. If the write is
+// [Write.Older], the earlier link is the write's own.
 func (c *Checker) breakCycles() {
 	for i := range c.rules.Trees {
 		if t, starts := treeAfter(c.doc, &c.rules.Trees[i], c.verdict.Document); len(starts) > 0 {
@@ -27,7 +28,8 @@ func (c *Checker) breakCyclesOf(t *tree, starts []string) {
 	}
 	var cleared protocol.ComponentPatches
 	for _, cycle := range t.cycles(starts) {
-		p := t.clearing(c.candidates(t, cycle, mayChange), mayChange)
+		child := t.weakest(c.candidates(t, cycle, mayChange), mayChange)
+		p := t.clearing(child, c.write.Older || !t.isNew(child) && !t.moved[child])
 		key := string(p.Key)
 		if cleared = append(cleared, p); !c.write.Sanitize { // the writer wants to know which of its own links is wrong
 			key = cycle[slices.IndexFunc(cycle, t.isNew)] + t.suffix
@@ -44,6 +46,9 @@ func (c *Checker) breakCyclesOf(t *tree, starts []string) {
 // candidates returns the entities of a cycle whose link may be cleared. A returning client ignores the correction of a
 // link that it has written too, even with the same value, so other links come first.
 func (c *Checker) candidates(t *tree, cycle []string, mayChange func(*document.Component) bool) []string {
+	if c.write.Older {
+		return slices.DeleteFunc(slices.Clone(cycle), func(entity string) bool { return !t.isNew(entity) })
+	}
 	unwritten := slices.DeleteFunc(slices.Clone(cycle), func(entity string) bool { return t.written[entity] != "" || !mayChange(t.component(entity)) })
 	if len(unwritten) > 0 && c.write.KeepsRepeatedLinks {
 		return unwritten
@@ -151,9 +156,9 @@ func (t *tree) isLeaf(entity string) bool {
 	return !t.parents[entity] && !t.doc.MayBeLinked(entity)
 }
 
-// clearing returns the entry that breaks a cycle. It clears the most recent stored link that the writer may change,
-// because the writer most likely had not seen that link. If there is none, it clears a link of the write itself.
-func (t *tree) clearing(cycle []string, mayChange func(*document.Component) bool) protocol.ComponentPatch {
+// weakest returns the entity at which to break a cycle. It has the most recent stored link that the writer may change,
+// because the writer most likely had not seen that link. If there is none, it has a link of the write itself.
+func (t *tree) weakest(cycle []string, mayChange func(*document.Component) bool) string {
 	child, latest := "", int64(document.NoTimestamp-1)
 	for _, entity := range cycle {
 		if c := t.component(entity); t.isNew(entity) && latest < document.NoTimestamp {
@@ -162,8 +167,13 @@ func (t *tree) clearing(cycle []string, mayChange func(*document.Component) bool
 			child, latest = entity, t.doc.WrittenAt(c, t.field)
 		}
 	}
+	return child
+}
+
+// clearing returns the entry that takes an entity out of its parent. With inPlace, the entity stays where it was before the write.
+func (t *tree) clearing(child string, inPlace bool) protocol.ComponentPatch {
 	p := protocol.ComponentPatch{Key: []byte(child + t.suffix), Fields: []protocol.Field{{Name: t.field, Value: []byte("null")}}}
-	if t.position != nil && !t.isNew(child) && !t.moved[child] {
+	if t.position != nil && inPlace && t.component(child) != nil {
 		if point := t.absolute(child); point != nil {
 			p.Fields = append(p.Fields, protocol.Field{Name: t.position, Value: point})
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/weftsync/weft/internal/engine/value"
 )
 
-// An arrow is an entity that is bound to its ends by the rules' follows. When the arrow or an end moves, every open
-// editor may recompute the arrow's geometry, and sends that like an edit. Such an edit is undone with its cause, and
-// keeps nothing from being undone.
+// An arrow is an entity that is bound to its ends by the rules' follows. When the arrow or an end moves, by itself or
+// with its frame, every open editor may recompute the arrow's geometry, and sends that like an edit. Such an edit is
+// undone with its cause, and keeps nothing from being undone.
 //
 // A person can drag the same fields. So an edit is a recomputation only if it comes promptly. A tab that was hidden or
 // closed comes late, but once any editor has recomputed the arrow, that tab finds nothing to change but rounding errors.
@@ -46,12 +46,13 @@ func (u *Planner) endsOf(name string) (ends []string) {
 }
 
 // attribute returns the change as it counts for one of the entities that it has touched.
-func (u *Planner) attribute(by *change, arrow *entity, parts []*touch, ends []string, touched map[string][]*touch) *change {
+func (u *Planner) attribute(by *change, name string, parts []*touch, ends []string, touched map[string][]*touch) *change {
 	if ends == nil || by.kind != document.ChangeEdit || by.Client == "server" || !u.onlyGeometry(parts) {
 		return by
 	}
+	arrow := u.entities[name]
 	cause, byHand := arrow.moved, arrow.edited.Client == by.Client
-	for _, end := range ends {
+	for _, end := range slices.Concat(ends, u.framesBetween(name, ends)) {
 		moved := u.entities[end].moved
 		if u.reroutes(touched[end]) {
 			moved = by

@@ -22,6 +22,11 @@ type component struct {
 	pin     int64
 }
 
+// componentAt returns the histories of a key of a known entity, or nil if the key has none.
+func (u *Planner) componentAt(key string) *component {
+	return u.entities[patch.GroupOf(key)].components[key]
+}
+
 // history returns the latest write to a field.
 func (u *Planner) history(c *component, field string) *write {
 	if w := c.fields[field]; w != nil {

@@ -15,6 +15,7 @@
 //	arrows.go      recognizes geometry that an editor has recomputed
 //	pins.go        the selected work that stays for foreign writes to the same entity
 //	references.go  the selected work that stays so that no reference between entities breaks
+//	trees.go       the frames that carry an arrow's ends, and the selected moves that stay so that no cycle closes
 //	plan.go        the plan's text, and the keys that it skips
 //	rebase.go      the selected work that stays because of changes after the plan
 //	updates.go     which components a revert writes whole

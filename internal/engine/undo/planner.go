@@ -47,7 +47,7 @@ type touch struct {
 
 func (t *touch) flips() bool { return (t.before == nil) != (t.after == nil) }
 
-// NewPlanner returns a planner that begins at the empty document. The rules, which may be nil, say what an arrow is.
+// NewPlanner returns a planner that begins at the empty document. The rules, which may be nil, define arrows and trees.
 func NewPlanner(set *rules.Set) *Planner {
 	return &Planner{doc: document.New(), rules: set, entities: map[string]*entity{}}
 }
@@ -144,7 +144,7 @@ func (u *Planner) note(by *change, touches map[string]*touch, refers bool) {
 		if parts = slices.DeleteFunc(slices.Clone(parts), func(t *touch) bool { return !u.compare(t) }); len(parts) == 0 {
 			continue
 		}
-		by := u.attribute(by, e, parts, ends, touched)
+		by := u.attribute(by, name, parts, ends, touched)
 		if !by.recomputed {
 			if !by.continues(e.edited) {
 				e.sealed = by.timestamp - 1

@@ -27,7 +27,7 @@ func references(v value.Value, at fieldRef) iter.Seq[string] {
 	}
 }
 
-// settling raises pins until no reference breaks and no versions mix. Pins only rise, so that ends.
+// settling raises pins until no reference breaks, no cycle closes and no versions mix. Pins only rise, so that ends.
 type settling struct {
 	*Planner
 	queue      []*component             // to be checked
@@ -40,7 +40,9 @@ func (u *Planner) settle(all []*component) {
 	for _, givesUp := range [...]bool{false, true} { // first find the entities that stay, because references to them can come back
 		for s.queue = slices.Clone(all); len(s.queue) > 0; s.queue = s.queue[1:] {
 			if c := s.queue[0]; c.lives() && !s.raise(c, u.versionPin(c)) {
-				s.checkReferences(c, givesUp)
+				if s.checkReferences(c, givesUp); givesUp {
+					s.avoidCycles(c)
+				}
 			}
 		}
 	}
@@ -70,7 +72,7 @@ func (s *settling) keepRemnants() {
 
 // stays reports whether the revert leaves a field of the document as it is.
 func (u *Planner) stays(at fieldRef) bool {
-	c := u.entities[patch.GroupOf(at.key)].components[at.key]
+	c := u.componentAt(at.key)
 	return c == nil || c.lives() && u.resultOf(c, at.field).undone == nil
 }
 

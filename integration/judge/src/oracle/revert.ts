@@ -153,7 +153,7 @@ export class Revert {
     for (const difference of this.#differences(after)) {
       const { key, field, actual } = difference
       const had = (actual === null && isLink(field)) || this.moments.some(({ view }) => equal(valueIn({ [boardKey]: blankBoard, ...view }, key, field), actual))
-      const isRepair = repaired.map(idOf).includes(idOf(key)) && (field === '_exists' || field === 'parent') && !actual
+      const isRepair = repaired.map(idOf).includes(idOf(key)) && (field === '_exists' || (field === 'parent' && touched(key))) && !actual
       if (isRepair || (had && touched(key) && skipped.includes(key) && !this.#isPlain(key))) continue
       yield describe(difference, 'the revert gives', 'and should give')
     }

@@ -208,7 +208,10 @@ export class RoomOracle {
     if (rules) refute('the room obeys the rules', rules.breaches(view))
 
     const found = differences(view, expected)
-    const ruled = found.filter((difference) => rules && rules.callsFor(difference, expected, view, cause.kind === 'restore'))
+    // A lost link is older than the room's links, and must clear none of them. A page's own offline edit may.
+    const onlyLostLinks = context.returned && !Object.values(context.returned.pending).some(({ parent }) => parent)
+    const mustStay = ({ key, field, expected }: Difference) => onlyLostLinks && field === 'parent' && expected === before.view[key]?.parent
+    const ruled = found.filter((difference) => rules && !mustStay(difference) && rules.callsFor(difference, expected, view, cause.kind === 'restore'))
     for (const difference of found) {
       const { returned } = context
       if (ruled.includes(difference) || this.#resendsClearedLink(difference, context.answer) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected))) continue
