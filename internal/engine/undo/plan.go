@@ -168,7 +168,7 @@ func (w *write) latestWork(floor int64) *write {
 		latest = latest.previous
 	}
 	for w = w.origin().previous; w != nil && w.first >= latest.first; w = w.origin().previous {
-		if _, undone := w.without(floor); undone != nil {
+		if before, undone := w.without(floor); undone != nil && !before.equals(w) {
 			return undone
 		}
 	}

@@ -21,8 +21,6 @@ interface Effect {
 const linksOf = (fields: Fields = {}) => Object.keys(fields).flatMap((name) => (isLink(name) && fields[name] ? [fields[name] as string] : []))
 const isUndo = ({ kind }: Moment) => kind === 'restore' || kind === 'revert'
 const storedFields = ({ snapshot }: Moment, key: string) => Object.keys(snapshot.state[key] ?? {}).sort()
-/** The parts of a stored component that a view hides: a missing field, and null for a number, which is shown as 0. */
-const shapeOf = (moment: Moment, key: string) => storedFields(moment, key).map((name) => [name, moment.snapshot.state[key][name] === null] as const)
 const versionOf = ({ snapshot }: Moment, key: string) => snapshot.state[key]?._version ?? null
 
 /** Reports whether a client's edit has changed nothing but numbers, and filled in defaults, in an entity that is bound by the rules' follows. */
@@ -91,7 +89,7 @@ export class Revert {
   ) {
     for (const [i, moment] of moments.slice(1).entries()) {
       const found = differences(moment.view, moments[i].view)
-      const recast = Object.keys(moment.view).filter((key) => versionOf(moment, key) !== versionOf(moments[i], key) || !equal(shapeOf(moment, key), shapeOf(moments[i], key)))
+      const recast = Object.keys(moment.view).filter((key) => !equal(moment.snapshot.state[key], moments[i].snapshot.state[key]))
       for (const key of new Set([...found.map(({ key }) => key), ...recast])) {
         const fields = found.filter((difference) => difference.key === key).map(({ field }) => field)
         const [was, is] = [moments[i], moment].map(({ snapshot }) => snapshot.state[key] ?? {})

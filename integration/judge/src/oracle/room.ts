@@ -209,18 +209,19 @@ export class RoomOracle {
 
     const found = differences(view, expected)
     // A lost link is older than the room's links, and must clear none of them. A page's own offline edit may.
-    const onlyLostLinks = context.returned && !Object.values(context.returned.pending).some(({ parent }) => parent)
-    const mustStay = ({ key, field, expected }: Difference) => onlyLostLinks && field === 'parent' && expected === before.view[key]?.parent
+    const { returned } = context
+    const moved = Object.keys(filtered(returned?.pending ?? {}, ({ parent }, key) => parent && !returned?.refusedInAnswer?.[key]?.parent))
+    const mustStay = ({ key, field, expected }: Difference) => returned && moved.length === 0 && field === 'parent' && expected === before.view[key]?.parent
     const ruled = found.filter((difference) => rules && !mustStay(difference) && rules.callsFor(difference, expected, view, cause.kind === 'restore'))
     for (const difference of found) {
-      const { returned } = context
       if (ruled.includes(difference) || this.#resendsClearedLink(difference, context.answer) || (returned && this.#distrusts(returned) && this.#isAsPermitted(returned.page, difference, expected))) continue
       const unchanged = equal(difference.actual, valueIn(before.view, difference.key, difference.field))
       this.#excuse({ ...difference, ...context, timeline: this.timeline, before, after, cause, mode, unchanged })
     }
     if (found.length > 0) this.model.adopt(found.map(({ key }) => key), view, before.copy, cause.held?.copy)
     for (const { key } of ruled.filter(({ field }) => field === 'parent')) {
-      this.model.edit({ [key]: { parent: null } }, cause.held?.copy.latest)
+      const byOfflineEdit = moved.some((own) => after.timestamps?.[own]?.parent === after.timestamps?.[key].parent)
+      this.model.edit({ [key]: { parent: null } }, byOfflineEdit ? undefined : cause.held?.copy.latest)
       if (cause.kind === 'resync') this.#clearedLinks.add(json([key, after.timestamps?.[key].parent]))
     }
     if (mode.roles && cause.author) this.#judgeAuthors(after, view, cause)
