@@ -76,6 +76,8 @@ async function impose() {
   await look()
 }
 
+// A pasted subject often has a space at its end. A subject from the list of sessions stays as it is.
+field('subject').addEventListener('change', () => (field('subject').value = field('subject').value.trim()))
 field('kind').addEventListener('change', showFields)
 byId('moderate-anyone').addEventListener('click', () => void open('').catch(showFailure))
 byId('moderate-cancel').addEventListener('click', () => dialog.close())
