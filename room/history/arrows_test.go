@@ -39,6 +39,7 @@ func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
 		"a move of an end's frame":             {before: "c" + drawing + framed, story: "a" + carried + "; wait; b" + routed},
 		"a move of the arrow's frame":          {before: "c" + drawing + framed + `; c {"r/block":{"parentId":"g"}}`, story: "a" + carried + "; wait; b" + nudged},
 		"a move of a new frame":                {story: "a" + drawing + strings.Replace(framed, "c", "a", 1) + "; c" + routed + "; wait; a" + carried + "; wait; b" + nudged},
+		"a drag of a frame and the arrow":      {story: "a" + drawing + framed + "; c" + routed + "; wait; b" + carried + "; b" + nudged, skipped: "mnr"},
 		"a new thickness":                      {story: "a" + drawing + `; b {"r/elbowArrow":{"thickness":9,"trimStart":0}}`, skipped: "mnr"},
 		"a recomputed arc":                     {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,2,2,3,3,4]}}`},
 		"a thicker arc":                        {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,1,1,2,2,12]}}`, skipped: "mnr"},
@@ -74,12 +75,12 @@ func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
 func TestDragOutlastsTheRevertOfAnEditThatLeftNothingToRecompute(t *testing.T) {
 	for _, edit := range []string{
 		`{"m/text":{"content":"y"}}`, `{"m/text":{"fontSizePx":9}}`, `{"m/block":{"rank":"a2"}}`, `{"r/color":{"red":9}}`,
-		`{"m/block":{"rotateZ":1},"r/block":{"size":[7,7]}}`, `{"f/block":{"position":[5,5]}}`,
+		`{"m/block":{"rotateZ":1},"r/block":{"size":[7,7]}}`, `{"f/block":{"position":[5,5]}}`, `{"g/block":{"size":[5,5]}}`,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSiteWith(t, room.Config{Rules: must(rulesfile.Parse([]byte("extends: woven-canvas"), ""))})
 			s.play(`c {"m/block":{+,"rank":"a1","rotateZ":0},"m/text":{+,"content":"x","fontSizePx":8},"r/block":{+,"size":[2,2]},"r/color":{+,"red":0},"r/connector":{+,"startBlock":"m"}}`)
-			s.tell(`c {"f/block":{+,"position":[0,0]},"m/block":{"parentId":"f"},"r/block":{"parentId":"f"}}`)
+			s.tell(`c {"f/block":{+,"position":[0,0]},"g/block":{+,"parentId":"f"},"m/block":{"parentId":"g"},"r/block":{"parentId":"f"}}`)
 			want := s.live()
 			s.tell(`c {"r/block":{"size":[1,1]}}; a ` + edit)
 			time.Sleep(time.Minute)

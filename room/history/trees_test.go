@@ -24,6 +24,15 @@ func TestRevertKeepsLaterMovesAndClosesNoCycle(t *testing.T) {
 		"the author has made both moves": {
 			`a {"m/f":{"in":null}}; a {"n/f":{"in":"m"}}`, `{"m/f":{"in":"n"},"n/f":{"in":null},"o/f":{"in":null}}`, "",
 		},
+		"the author has replaced the later move": {
+			`a {"m/f":{"in":null}}; b {"n/f":{"in":"m"}}; a {"n/f":{"in":null}}`, `{"m/f":{"in":null},"n/f":{"in":"m"},"o/f":{"in":null}}`, "m/f",
+		},
+		"the author has deleted both frames": {
+			`a {"m/f":{"in":null}}; b {"n/f":{"in":"m"}}; a {"m/f":{-},"n/f":{-}}`, `{"m/f":{"in":null},"n/f":{"in":"m"},"o/f":{"in":null}}`, "m/f",
+		},
+		"the same with the ids in the other order": {
+			`c {"o/f":{"in":"n"}}; a {"o/f":{"in":null}}; b {"n/f":{"in":"o"}}; a {"o/f":{-},"n/f":{-}}`, `{"m/f":{"in":"n"},"n/f":{"in":"o"},"o/f":{"in":null}}`, "o/f",
+		},
 		"a deleted frame comes back without its parent": {
 			`c {"o/f":{"in":"m"}}; a {"m/f":{-}}; b {"n/f":{"in":"o"}}`, `{"m/f":{"in":null},"n/f":{"in":"o"},"o/f":{"in":"m"}}`, "",
 		},

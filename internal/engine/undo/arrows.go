@@ -52,11 +52,7 @@ func (u *Planner) attribute(by *change, name string, parts []*touch, ends []stri
 	}
 	arrow := u.entities[name]
 	cause, byHand := arrow.moved, arrow.edited.Client == by.Client
-	for _, end := range slices.Concat(ends, u.framesBetween(name, ends)) {
-		moved := u.entities[end].moved
-		if u.reroutes(touched[end]) {
-			moved = by
-		}
+	for _, moved := range u.movesOfEnds(by, name, ends, touched) {
 		if moved.timestamp > cause.timestamp {
 			cause, byHand = moved, byHand && arrow.edited.timestamp >= moved.timestamp
 		}
@@ -73,6 +69,23 @@ func (u *Planner) attribute(by *change, name string, parts []*touch, ends []stri
 	recomputed := *by
 	recomputed.recomputed, recomputed.selected = true, by.selected || cause.selected
 	return &recomputed
+}
+
+// movesOfEnds returns the latest moves of an arrow's ends and of their frames, up to the change by. A client that moves
+// both a frame and the arrow may be dragging both, so its own move of a frame does not count.
+func (u *Planner) movesOfEnds(by *change, arrow string, ends []string, touched map[string][]*touch) (moves []*change) {
+	for _, end := range ends {
+		if u.reroutes(touched[end]) {
+			return []*change{by}
+		}
+		moves = append(moves, u.entities[end].moved)
+	}
+	for _, frame := range u.framesBetween(arrow, ends) {
+		if move := u.entities[frame].carried; move.Client != by.Client && !u.carries(touched[frame]) {
+			moves = append(moves, move)
+		}
+	}
+	return moves
 }
 
 func (c *change) soonAfter(earlier *change) bool {

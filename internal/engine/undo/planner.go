@@ -30,6 +30,7 @@ type entity struct {
 
 	edited     *change        // the latest change, other than a recomputation
 	moved      *change        // the latest of those changes that can reroute an arrow
+	carried    *change        // the latest of those changes that moves the entity's children too
 	recomputed *recomputation // nil unless the entity is an arrow
 	sealed     int64          // no edit is merged into a write up to this timestamp, because a pin may fall between them
 	restored   int64          // the planner's floor, if a restore has brought the entity over from the earlier room
@@ -159,14 +160,16 @@ func (u *Planner) note(by *change, touches map[string]*touch, refers bool) {
 
 func (u *Planner) noteEdit(e *entity, parts []*touch, by *change) {
 	if e.edited = by; u.reroutes(parts) {
-		e.moved = by
+		if e.moved = by; u.carries(parts) {
+			e.carried = by
+		}
 	}
 }
 
 func (u *Planner) noteExistence(name string, parts []*touch, by *change) {
 	e := u.entities[name]
 	if e == nil {
-		e = &entity{existence: absent, edited: unknownChange, moved: unknownChange}
+		e = &entity{existence: absent, edited: unknownChange, moved: unknownChange, carried: unknownChange}
 		u.entities[name] = e
 	}
 	for _, t := range parts {

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/internal/engine/value"
@@ -61,6 +62,20 @@ func (u *Planner) framesBetween(arrow string, ends []string) (frames []string) {
 	return frames
 }
 
+// carries reports whether a change of an entity has set its position or its parent.
+func (u *Planner) carries(parts []*touch) bool {
+	for i := range u.rules.Trees {
+		suffix, parent, position := u.rules.Trees[i].Quoted()
+		for _, t := range parts {
+			differs := func(field []byte) bool { return !u.doc.Value(t.before, field).Identical(u.doc.Value(t.after, field)) }
+			if position != nil && strings.HasSuffix(t.key, suffix) && (differs(parent) || differs(position)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // avoidCycles keeps a selected move if undoing it would put a component into a cycle. Other cycles are left to the room,
 // which clears a link: those that only an undone deletion closes, those beyond maxDepth, and those with changes after the plan.
 func (s *settling) avoidCycles(c *component) {
@@ -79,16 +94,25 @@ func (s *settling) avoidCycles(c *component) {
 	}
 }
 
-// keepMove pins the first component of a cycle whose parent the revert would change.
+// keepMove gives up the oldest link of a cycle that the revert would bring back, by keeping the move that has replaced the link.
 func (s *settling) keepMove(cycle []string, suffix, field string) {
+	var oldest *component
+	var linked, pin int64
 	for _, name := range cycle {
 		c := s.componentAt(name + suffix)
-		if c == nil || !c.existence.isSet() {
+		if c == nil {
 			continue
 		}
-		if _, move := s.history(c, field).without(c.pin); move != nil && !s.stays(fieldRef{c.key, field}) {
-			s.raise(c, move.last)
-			return
+		top := s.history(c, field)
+		link, move := top.without(c.pin)
+		if move == nil || link.equals(top) || oldest != nil && link.origin().first >= linked {
+			continue
 		}
+		if life, _ := c.existence.without(move.last); life.isSet() {
+			oldest, linked, pin = c, link.origin().first, move.last
+		}
+	}
+	if oldest != nil {
+		s.raise(oldest, pin)
 	}
 }
