@@ -40,6 +40,7 @@ func TestRecomputedGeometryIsNobodysWork(t *testing.T) {
 		"a move of the arrow's frame":          {before: "c" + drawing + framed + `; c {"r/block":{"parentId":"g"}}`, story: "a" + carried + "; wait; b" + nudged},
 		"a move of a new frame":                {story: "a" + drawing + strings.Replace(framed, "c", "a", 1) + "; c" + routed + "; wait; a" + carried + "; wait; b" + nudged},
 		"a drag of a frame and the arrow":      {story: "a" + drawing + framed + "; c" + routed + "; wait; b" + carried + "; b" + nudged, skipped: "mnr"},
+		"a frame that an editor overlooks":     {story: "a" + drawing + strings.Replace(framed, "c", "a", 1) + "; a" + carried + "; c" + routed + "; wait; b" + nudged},
 		"a new thickness":                      {story: "a" + drawing + `; b {"r/elbowArrow":{"thickness":9,"trimStart":0}}`, skipped: "mnr"},
 		"a recomputed arc":                     {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,2,2,3,3,4]}}`},
 		"a thicker arc":                        {story: "a" + drawing + arc + `; b {"r/arcArrow":{"value":[0,0,1,1,2,2,12]}}`, skipped: "mnr"},

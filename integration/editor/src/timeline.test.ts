@@ -280,6 +280,8 @@ await test('history in the pages', async (t) => {
     await pictures(desk, 'moderation')
 
     await desk.getByRole('button', { name: 'Moderate…' }).click()
+    const subject = desk.locator('#moderate-subject')
+    await subject.fill(`${await subject.inputValue()} `)
     await desk.getByLabel('Action').selectOption('ban')
     await desk.getByRole('button', { name: 'Apply' }).click()
     await desk.locator('#nobody').waitFor()

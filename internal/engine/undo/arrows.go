@@ -80,6 +80,10 @@ func (u *Planner) movesOfEnds(by *change, arrow string, ends []string, touched m
 		}
 		moves = append(moves, u.entities[end].moved)
 	}
+	// An open editor may overlook a frame's move. Its answer to another move must not count as the first reaction to the frame.
+	if by.soonAfter(u.entities[arrow].moved) || slices.ContainsFunc(moves, by.soonAfter) {
+		return moves
+	}
 	for _, frame := range u.framesBetween(arrow, ends) {
 		if move := u.entities[frame].carried; move.Client != by.Client && !u.carries(touched[frame]) {
 			moves = append(moves, move)
