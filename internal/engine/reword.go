@@ -167,7 +167,7 @@ func expandDeltasOnObjects(d *document.Document, l *protocol.List) {
 				if text, ok := earlier[string(f.Name)]; ok {
 					base = value.Of(string(text))
 				}
-				if base.IsZero() && p.Exists == protocol.Updates && d.Live(p.Key) != nil {
+				if base.IsZero() && p.Exists != protocol.Deletes && d.Live(p.Key) != nil {
 					base = value.Of("{}")
 				}
 				if list, ok := base.ApplyToObject(&f.Delta); ok {

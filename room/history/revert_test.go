@@ -35,6 +35,9 @@ func TestRevert(t *testing.T) {
 		"field by field": {
 			[]string{"b " + shape, `a {"e/P":{"x":1,"y":1}}`, `b {"e/P":{"y":2}}`}, `{"e/C":{"c":0},"e/P":{"x":0,"y":2}}`, "e/P",
 		},
+		"a reference and its target that have both come back": {
+			[]string{`b {"e/P":{+},"r/P":{+,"to":"e"}}`, `a {"r/P":{"to":null}}`, `b {"e/P":{-}}`, `a {"e/P":{+},"r/P":{"to":"e"}}`}, `{"e/P":{},"r/P":{"to":"e"}}`, "e/P",
+		},
 		"the author wrote again":      {[]string{`b {"k":{+,"x":0}}`, `a {"k":{"x":1}}`, `b {"k":{"x":2}}`, `a {"k":{"x":3}}`}, `{"k":{"x":2}}`, ""},
 		"a deletion of others' edits": {[]string{`b {"k":{+,"x":0,"y":0}}`, `a {"k":{"y":1}}`, `b {"k":{"x":2}}`, `a {"k":{-}}`}, `{"k":{"x":2,"y":0}}`, ""},
 		"a creation":                  {[]string{"a " + shape, `a {"e/P":{"x":1}}`, `b {"f/P":{+}}`}, `{"f/P":{}}`, ""},

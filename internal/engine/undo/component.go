@@ -22,9 +22,12 @@ type component struct {
 	pin     int64
 }
 
-// componentAt returns the histories of a key of a known entity, or nil if the key has none.
+// componentAt returns the histories of a key, or nil if the key has none.
 func (u *Planner) componentAt(key string) *component {
-	return u.entities[patch.GroupOf(key)].components[key]
+	if e := u.entities[patch.GroupOf(key)]; e != nil {
+		return e.components[key]
+	}
+	return nil
 }
 
 // history returns the latest write to a field.

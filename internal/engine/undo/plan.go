@@ -40,20 +40,23 @@ type result struct {
 	value  value.Value
 	origin *write // the edit or creation that has made the value
 	undone *write // the selected edit or deletion that has removed the value; nil if the value is still there
+	// If the value is there again, interrupted is the selected write that had removed it.
+	interrupted *write
 }
 
 func (u *Planner) resultOf(c *component, field string) result {
 	top := u.history(c, field)
 	rest, undone := top.without(c.pin)
 	creation, deletion := c.existence.without(c.pin)
-	r := result{rest.value, rest.origin(), undone}
+	r := result{value: rest.value, origin: rest.origin(), undone: undone}
 	if creation = creation.origin(); creation.first > r.origin.first {
 		r.origin = creation
 	}
-	if c.existence.isSet() && rest.equals(top) {
-		r.undone = nil
-	} else if deletion != nil && (undone == nil || deletion.first < undone.first) {
+	if deletion != nil && (undone == nil || deletion.first < undone.first) {
 		r.undone = deletion
+	}
+	if c.existence.isSet() && rest.equals(top) {
+		r.undone, r.interrupted = nil, r.undone
 	}
 	return r
 }

@@ -97,6 +97,9 @@ func (s *settling) checkReferences(c *component, givesUp bool) {
 			if r.origin.first > 0 && (!r.origin.by.selected || !patch.IsSingleton(c.key)) {
 				s.keep(target, r.origin)
 			}
+			if target.live > 0 && target.fateAfter(r.interrupted) != intact { // selected work has brought back both the reference and its target
+				s.keep(target, r.interrupted)
+			}
 			if givesUp && target.fateAfter(r.undone) == deleted {
 				s.giveUp(c, r.undone)
 				return
