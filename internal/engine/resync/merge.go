@@ -4,17 +4,8 @@ import (
 	"slices"
 
 	"github.com/weftsync/weft/internal/engine/document"
-	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
 	"github.com/weftsync/weft/room/protocol"
-)
-
-const (
-	// maxFills bounds [meta.Record.Fills]. The values from an evicted answer count as edits, so no later
-	// answer overrides them.
-	maxFills = 64
-	// maxSame bounds [meta.Fill.Same] and [meta.Fill.Again].
-	maxSame = 128
 )
 
 // Merge is an answer, split into lost state, the client's own edits, and mismatches.
@@ -40,9 +31,9 @@ type Merge struct {
 	erased     bool // the room has been erased since, so it takes nothing at all
 
 	// These describe the earlier answers about the same gap.
-	outranked    bool            // an earlier answer saw at least as much
-	confirmed    map[uint32]bool // the fields in which an answer that saw more agreed with the room
-	allConfirmed bool            // such an answer agreed in too many fields to list
+	outranked bool            // an earlier answer saw at least as much
+	confirmed map[uint32]bool // the fields in which an answer that saw more agreed with the room
+	allBut    [][]uint32      // for each such answer that agreed in too many fields to list, its [meta.Fill.Except]
 
 	exact      bool     // see [Sender.Exact]
 	exempt     bool     // Lost is exempt from the client's role, and Edits is not
@@ -96,7 +87,9 @@ func newMerge(d *document.Document, r *Pending) *Merge {
 			m.confirmed[h] = m.confirmed[h] || earlier.Saw > r.Saw
 		}
 		if theirs, _ := d.Gaps.Agreed(float64(earlier.Saw)); theirs == since && earlier.Saw >= r.Saw {
-			m.outranked, m.allConfirmed = true, m.allConfirmed || earlier.All && earlier.Saw > r.Saw
+			if m.outranked = true; earlier.All && earlier.Saw > r.Saw {
+				m.allBut = append(m.allBut, earlier.Except)
+			}
 			for _, h := range earlier.Same {
 				m.confirmed[h] = m.confirmed[h] || earlier.Saw > r.Saw
 			}
@@ -116,7 +109,7 @@ func (m *Merge) recency(timestamp int64) int64 {
 
 // roomWins reports whether a field that the room wrote at timestamp wins against the answer.
 func (m *Merge) roomWins(key, field []byte, timestamp int64) bool {
-	return m.superseded || m.recency(timestamp) >= m.saw || m.allConfirmed || m.confirmed[uint32(patch.Hash(key, field))] || m.confirmed[uint32(patch.Hash(key, nil))]
+	return m.superseded || m.recency(timestamp) >= m.saw || m.isConfirmed(key, field)
 }
 
 // roomWinsAny reports whether any field of a component wins against the answer.
@@ -267,27 +260,6 @@ func (m *Merge) needsWhole(c *document.Component, p *protocol.ComponentPatch, cr
 		return created > m.since
 	}
 	return !document.NamesAllFields(m.doc, p, c) || !slices.ContainsFunc(p.Fields, patch.IsVersion) && created > m.since
-}
-
-// Record adds the answer to the room's record, so that later answers are ranked against it. wrote says whether
-// the document's latest change is the commit of Lost.
-func (m *Merge) Record(wrote bool) {
-	r, fill := m.doc.Record(), meta.Fill{Saw: m.saw, Same: m.same, Again: m.again}
-	if len(m.same) > maxSame {
-		fill.Same, fill.All = nil, true
-	}
-	if wrote {
-		fill.At = m.doc.Timestamp()
-	} else if m.superseded || m.outranked && m.again == nil && (!m.confirms || fill.All) {
-		return
-	}
-	r.Fills = append(slices.Clone(r.Fills[max(0, len(r.Fills)+1-maxFills):]), fill)
-	m.doc.SetRecord(r)
-}
-
-// ImportedFills returns the answers that an export records, within the bounds of a room's record.
-func ImportedFills(fills []meta.Fill) []meta.Fill {
-	return slices.DeleteFunc(slices.Clone(fills[max(0, len(fills)-maxFills):]), func(f meta.Fill) bool { return max(len(f.Same), len(f.Again)) > maxSame })
 }
 
 // Corrections returns the state to send to the client once the answer has been committed.

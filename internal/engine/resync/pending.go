@@ -9,6 +9,7 @@
 //	trust.go     Reconnect: whether a client has seen lost changes, and whether its answer may bypass its role
 //	pending.go   what the room remembers while it waits for an answer
 //	merge.go     which values of an answer the room takes, and which the client must be corrected about
+//	record.go    what the room remembers of an answer, to rank later answers against it
 //	rewritten.go which values of an answer are later work, although the room has the same values
 //	archived.go  the same merge, for a lost state that the archive supplies
 //

@@ -1,6 +1,7 @@
 package resync
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/weftsync/weft/internal/engine/document"
@@ -36,5 +37,27 @@ func TestGapIsTrustedOnlyWithEvidenceAndForATime(t *testing.T) {
 	}
 	if pending.Trusted(d, now+TrustFor) {
 		t.Error("the trust does not end")
+	}
+}
+
+// Ada saw more than Bob, and agrees with the room in more fields than a record can list. The room refuses the rest of her answer.
+func TestLargeAnswerKeepsOutOnlyTheFieldsThatItHasSupplied(t *testing.T) {
+	fields := func(n, value int) (text string) {
+		for i := range n {
+			text += fmt.Sprintf(`,"f%d":%d`, i, value)
+		}
+		return text[1:]
+	}
+	for _, refused := range []int{1, 2 * maxSame} {
+		board := `"same":{"_exists":true,` + fields(2*maxSame, 0) + `}`
+		d := commit(t, document.New(), `{`+board+`,"moved":{"_exists":true,`+fields(refused, 0)+`},"gone":{"_exists":true},"edited":{"_exists":true,"x":0}}`)
+		d.AddGap(now)
+		ada := (&Pending{Saw: 9}).WithForbidden(&enginetest.Patches(t, `{"edited":{"x":7}}`).Patches[0][0])
+		answer := `{` + board + `,"moved":{` + fields(refused, 1) + `},"gone":{"_exists":false},"edited":{"x":7}}`
+		MergeAnswer(d, ada, enginetest.Patches(t, answer), Sender{Exact: true, Restricted: true}).Record(false)
+
+		const lost = `"moved":{"f0":1},"gone":{"_exists":false},"edited":{"x":1}`
+		bob := MergeAnswer(d, &Pending{Saw: 5}, enginetest.Patches(t, `{"same":{"f0":1},`+lost+`}`), Sender{Exact: true})
+		enginetest.Compare(t, fmt.Sprint(refused, " refused"), string(patch.Encode(patch.NonEmpty(bob.Lost))), `[{`+lost+`}]`)
 	}
 }
