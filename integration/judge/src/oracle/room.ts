@@ -143,10 +143,10 @@ export class RoomOracle {
     const unmigrated = (key: string) => this.#distrusts(returned) && answer[key]?._version && after.state[key]?._exists && !after.state[key]._version
     const offered = mapValues(filtered(components, (c) => lastEdit(c!) > 0), (c, key) => (unmigrated(key) ? { ...c, edits: { ...c!.edits, width: 0 } } : c))
     this.model.fillIn({ ...copy, components: filtered({ ...dropped, ...offered }, (_, key) => !refused(key)) })
-    // The answer may have replaced a wrong value, such as a link to a lock; see #excuse.
-    const settled = (key: string, name: string, value: unknown) => (this.#wrongValues.has(json([key, name, value])) && !(name in (pending[key] ?? {})) ? after.state[key]?.[name] : value)
-    const filled = mapValues(this.model.view, (fields, key) => mapValues(fields, (value, name) => settled(key, name, value)))
-    const state = { ...mapValues(this.now.snapshot.state, () => ({ _exists: false })), ...filled }
+    // A lost lock binds the pending edits only if the room has taken it. So they are judged by the room's other fields, which #judge checks.
+    const [filled, stored] = [this.model.view, viewOf(after.state)]
+    const unedited = mapValues(filtered(filled, (_, key) => key in pending), (fields, key) => ({ ...fields, ...filtered(stored[key] ?? {}, (_, name) => !(name in pending[key])) }))
+    const state = { ...mapValues(this.now.snapshot.state, () => ({ _exists: false })), ...filtered(stored, (_, key) => !(key in pending)), ...unedited }
     const repeated = mapValues(pending, (data, key) => {
       if (key === boardKey && this.now.view[key] && !this.now.snapshot.state[key]._exists) return {} // an update has created it, and so was taken
       const whole = data._exists === false || (data._exists && !filled[key])
