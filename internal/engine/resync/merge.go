@@ -224,7 +224,7 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 		case own && m.exact && !patch.IsExists(field) && !patch.IsVersion(field) && !m.roomWins(p.Key, field.Name, at):
 			edits = append(edits, field) // even if the room has that value, or a later answer would replace the edit
 		case patch.IsExists(field) || m.doc.Value(c, field.Name).EqualInJS(field.Value):
-			if m.noteEqual(p.Key, field.Name, at); !patch.IsExists(field) && !m.roomWins(p.Key, field.Name, at) {
+			if m.noteEqual(p.Key, field.Name, at); !patch.IsExists(field) && m.recency(at) < m.saw { // even if another answer has confirmed it
 				equal = append(equal, field)
 			}
 		case own:
