@@ -115,8 +115,9 @@ func (d *Diff) retained() int {
 // catchUp selects the content of the message that answers a reconnect.
 type catchUp struct {
 	document.Missed
-	links    bool   // see [clientview.AppendLinks]
-	presence []byte // an object, or nil
+	links     bool           // see [clientview.AppendLinks]
+	noParents document.Parts // see [clientview.View.MissingParents]; nil unless there are AsUpdates
+	presence  []byte         // an object, or nil
 }
 
 // frame builds the message. size is the expected size of its document patch.
@@ -127,6 +128,9 @@ func (c *catchUp) frame(components document.Components, timestamp int64, size in
 	b, some := components.AppendDiff(b, c.Missed)
 	if some && c.links {
 		b = clientview.AppendLinks(b, components, c.Since)
+	}
+	if some && c.noParents != nil {
+		b = c.noParents.AppendJSON(append(b, ','))
 	}
 	if some {
 		b = append(b, ']')

@@ -108,6 +108,7 @@ func (x *session) answerReconnect(w *write, agreed float64) {
 		c.Expired = s.doc.ExpiredUpTo(s.now, s.limits.TombstoneTTL)
 	}
 	c.AsUpdates, c.links = x.view.CatchUp(&w.Write, agreed)
+	c.noParents = x.view.MissingParents()
 	// A reader that gets no diff sends its offline edits again at once, and is corrected then.
 	if x.sendCatchUp(&c) || !w.ReadOnly {
 		x.correct(w)
@@ -124,6 +125,7 @@ func (x *session) receiveAnswer(w *write) {
 		x.view.Prepare(&w.Write)
 	}
 	from := resync.Sender{Subject: x.subject, Restricted: w.role != nil, Trusted: pending.Trusted(s.doc, s.now), Exact: s.limits.has(withExactMerges)}
+	from.Refused = slices.Concat(w.Correct.Patches...)
 	merge := resync.MergeAnswer(s.doc, pending, &w.Document, from)
 	if from.Restricted && from.Exact && !s.limits.rules.Report {
 		policy.OmitForbiddenEdits(s.doc, s.limits.rules, w.role, merge.Lost, merge.Edits)

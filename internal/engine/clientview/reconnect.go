@@ -3,6 +3,7 @@ package clientview
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/patch"
@@ -189,6 +190,24 @@ func (v *View) findRecreated(w *patch.Write) {
 		}
 	}
 	v.pending.add(recreated, false)
+}
+
+// MissingParents returns null for each parent that a component lacks, if the diff sends that component as an update. An update
+// removes no field, and the client's old parent could close a cycle.
+func (v *View) MissingParents() document.Parts {
+	if v == nil || v.room.Rules == nil || !v.room.Exact {
+		return nil
+	}
+	var entries protocol.ComponentPatches
+	for _, key := range patch.SortedKeys(v.room.asUpdates) {
+		c := v.room.doc.Live([]byte(key))
+		for i := range v.room.Rules.Trees {
+			if suffix, field, _ := v.room.Rules.Trees[i].Quoted(); c != nil && strings.HasSuffix(key, suffix) && v.room.doc.Value(c, field).IsZero() {
+				entries = patch.AppendUpdate(entries, []byte(key), []protocol.Field{{Name: field, Value: []byte("null")}})
+			}
+		}
+	}
+	return document.NamedFields(v.room.doc, entries)
 }
 
 // dropStaleDeltas leaves out the deltas whose list has been cut so short that they would exceed [value.MaxUnwritten],

@@ -75,8 +75,8 @@ type Fill struct {
 	// and changed back, so an answer that saw less must leave them alone. All stands for too many.
 	Same []uint32 `json:"same,omitempty"`
 	All  bool     `json:"all,omitempty"`
-	// Except holds hashes of the fields and components that All does not cover, because the room has not got their lost state
-	// from this answer.
+	// Except holds hashes of the fields and components whose lost state the room has not got from this answer. All does
+	// not cover them.
 	Except []uint32 `json:"except,omitempty"`
 	// Again holds hashes of those fields and components that were surely written again, and not only sent to the
 	// client. They also win against the answers about earlier losses.

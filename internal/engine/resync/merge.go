@@ -34,12 +34,14 @@ type Merge struct {
 	outranked bool            // an earlier answer saw at least as much
 	confirmed map[uint32]bool // the fields in which an answer that saw more agreed with the room
 	allBut    [][]uint32      // for each such answer that agreed in too many fields to list, its [meta.Fill.Except]
+	hidden    map[uint32]bool // the [meta.Fill.Except] of all answers that saw more
 
-	exact      bool     // see [Sender.Exact]
-	exempt     bool     // Lost is exempt from the client's role, and Edits is not
-	again      []uint32 // see rewritten.go
-	same       []uint32 // the fields in which this answer agrees with the room
-	confirms   bool     // no earlier answer covers some of those fields, as when that answer was refused
+	exact      bool                      // see [Sender.Exact]
+	exempt     bool                      // Lost is exempt from the client's role, and Edits is not
+	again      []uint32                  // see rewritten.go
+	same       []uint32                  // the fields in which this answer agrees with the room
+	confirms   bool                      // no earlier answer covers some of those fields, as when that answer was refused
+	refused    protocol.ComponentPatches // see [Sender.Refused]
 	mismatches []mismatch
 }
 
@@ -55,6 +57,8 @@ type Sender struct {
 	Subject    string
 	Restricted bool // its role forbids something
 	Trusted    bool // see [Pending.Trusted]
+	// Refused names the fields that the client's node has left out of the answer, because their values break the rules.
+	Refused protocol.ComponentPatches
 	// Exact tells the client's refused edits and its rewritten values from the rest. Earlier editions lack it.
 	Exact bool
 }
@@ -63,7 +67,7 @@ type Sender struct {
 func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List, from Sender) *Merge {
 	m := newMerge(d, r)
 	if m.exact = from.Exact; m.exact {
-		m.again, m.exempt = m.rewritten(answer, from), from.Restricted && from.Trusted
+		m.again, m.exempt, m.refused = m.rewritten(answer, from), from.Restricted && from.Trusted, from.Refused
 	}
 	for _, p := range patch.Entries(answer) {
 		m.add(p)
@@ -74,7 +78,7 @@ func MergeAnswer(d *document.Document, r *Pending, answer *protocol.List, from S
 func newMerge(d *document.Document, r *Pending) *Merge {
 	since, _ := d.Gaps.Agreed(float64(r.Saw))
 	record := d.Record()
-	m := &Merge{doc: d, saw: r.Saw, asked: r.Asked, since: min(int64(since), r.Saw-1), own: map[uint64]bool{}, sawOf: map[int64]int64{}, confirmed: map[uint32]bool{}}
+	m := &Merge{doc: d, saw: r.Saw, asked: r.Asked, since: min(int64(since), r.Saw-1), own: map[uint64]bool{}, sawOf: map[int64]int64{}, confirmed: map[uint32]bool{}, hidden: map[uint32]bool{}}
 	m.superseded, m.erased = r.Saw < record.Superseded, r.Saw < record.Erased
 	for _, h := range r.Own {
 		m.own[h] = true
@@ -85,6 +89,9 @@ func newMerge(d *document.Document, r *Pending) *Merge {
 		}
 		for _, h := range earlier.Again {
 			m.confirmed[h] = m.confirmed[h] || earlier.Saw > r.Saw
+		}
+		for _, h := range earlier.Except {
+			m.hidden[h] = m.hidden[h] || earlier.Saw > r.Saw
 		}
 		if theirs, _ := d.Gaps.Agreed(float64(earlier.Saw)); theirs == since && earlier.Saw >= r.Saw {
 			if m.outranked = true; earlier.All && earlier.Saw > r.Saw {
@@ -233,7 +240,7 @@ func (m *Merge) mergeFields(c *document.Component, p *protocol.ComponentPatch) {
 			lost = append(lost, field)
 		case m.exact && !m.superseded && m.sawOf[created] == m.saw && absent && !patch.IsVersion(field):
 			lost = append(lost, field) // the client that supplied the component had a forbidden edit in this field
-		case m.roomWins(p.Key, field.Name, at), m.exact && absent && m.roomWins(p.Key, patch.ExistsTrue.Name, at):
+		case m.roomWins(p.Key, field.Name, at), m.exact && absent && m.isConfirmedAbsent(p.Key, field.Name):
 			wrong.whole = wrong.whole || patch.IsVersion(field) || absent
 			wrong.fields = append(wrong.fields, field.Name)
 		case patch.IsVersion(field) && p.Exists == protocol.Creates && !document.NamesAllFields(m.doc, p, c):

@@ -20,13 +20,11 @@ const (
 // the document's latest change is the commit of Lost.
 func (m *Merge) Record(wrote bool) {
 	r, fill := m.doc.Record(), meta.Fill{Saw: m.saw, Same: m.same, Again: m.again}
-	large := len(m.same) > maxSame
-	if large {
-		if except := m.unsupplied(); len(except) <= maxSame {
-			fill.Same, fill.All, fill.Except = nil, true, except
-		} else {
-			fill.Same = m.same[:maxSame]
-		}
+	large, except := len(m.same) > maxSame, m.unsupplied()
+	if fill.Except = except[:min(len(except), maxSame)]; large && len(except) <= maxSame {
+		fill.Same, fill.All = nil, true
+	} else if large {
+		fill.Same = m.same[:maxSame]
 	}
 	if wrote {
 		fill.At = m.doc.Timestamp()
@@ -45,6 +43,11 @@ func (m *Merge) unsupplied() (hashes []uint32) {
 	}
 	for hash := range m.own {
 		hashes = append(hashes, uint32(hash))
+	}
+	for _, p := range m.refused {
+		for _, f := range p.Fields {
+			hashes = append(hashes, uint32(patch.Hash(p.Key, f.Name)))
+		}
 	}
 	for _, p := range m.Lost {
 		c := m.doc.Live(p.Key)
@@ -67,6 +70,11 @@ func (m *Merge) isConfirmed(key, field []byte) bool {
 	part, whole := uint32(patch.Hash(key, field)), uint32(patch.Hash(key, nil))
 	covers := func(except []uint32) bool { return !slices.Contains(except, part) && !slices.Contains(except, whole) }
 	return m.confirmed[part] || m.confirmed[whole] || slices.ContainsFunc(m.allBut, covers)
+}
+
+// isConfirmedAbsent reports whether an answer that saw more had the whole component without a field that the room lacks.
+func (m *Merge) isConfirmedAbsent(key, field []byte) bool {
+	return m.isConfirmed(key, patch.ExistsTrue.Name) && !m.hidden[uint32(patch.Hash(key, field))]
 }
 
 // ImportedFills returns the answers that an export records, within the bounds of a room's record.
