@@ -4,6 +4,7 @@ import (
 	"github.com/weftsync/weft/internal/engine/document"
 	"github.com/weftsync/weft/internal/engine/meta"
 	"github.com/weftsync/weft/internal/engine/patch"
+	"github.com/weftsync/weft/internal/engine/policy"
 	"github.com/weftsync/weft/internal/engine/undo"
 )
 
@@ -62,13 +63,30 @@ func (c *call) restore() {
 func (c *call) revert() {
 	wide := c.limits.has(withWideRestores)
 	recreated := c.Past.Revives && c.doc.Record().Deleted == 0 // a new room has the id of the deleted room
-	result, err := undo.Rebase(c.doc, c.Text, undo.Options{Upto: c.Past.Upto, KeepReferences: wide, SkipAll: wide && recreated})
+	result, err := undo.Rebase(c.doc, c.Text, undo.Options{Upto: c.Past.Upto, KeepReferences: wide, SkipAll: wide && recreated, Excess: c.excessOf})
 	if err != nil {
 		c.refuse("bad patch", err.Error())
 		return
 	}
 	c.answer.Skipped = result.Skipped
 	c.replace(document.ChangeRevert, result.From, result.To)
+}
+
+// excessOf returns the entities that the rules will leave out of a revert because the room is full.
+func (c *call) excessOf(r undo.Result) map[string]bool {
+	set := c.limits.rules
+	if set == nil || set.Report || set.MaxEntities == 0 || !c.limits.has(withNarrowReverts) {
+		return nil
+	}
+	patches, n := document.CountedDifference(r.From, r.To)
+	if n.Created == 0 || c.doc.Len()+n.Created <= set.MaxEntities {
+		return nil
+	}
+	m, err := patch.Parse(patches, patch.NoLimits)
+	if err != nil {
+		return nil // the write reports the error
+	}
+	return policy.ExcessEntities(c.doc, &m.Document, set.MaxEntities)
 }
 
 // replace turns from, which is a part of the document, into to, as one change. It reports whether the room has

@@ -16,7 +16,7 @@ func (c *Checker) limitEntities() {
 	if most == 0 || n == 0 || c.doc.Len()+n <= most || c.write.Recovered {
 		return
 	}
-	excess, reported := excessEntities(c.doc, l, most), map[string]bool{}
+	excess, reported := ExcessEntities(c.doc, l, most), map[string]bool{}
 	if excess == nil {
 		return
 	}
@@ -35,8 +35,8 @@ func (c *Checker) limitEntities() {
 	}
 }
 
-// excessEntities returns the new entities of a list that do not fit. The entities that the list deletes make room first.
-func excessEntities(d *document.Document, l *protocol.List, most int) (excess map[string]bool) {
+// ExcessEntities returns the new entities of a list that do not fit. The entities that the list deletes make room first.
+func ExcessEntities(d *document.Document, l *protocol.List, most int) (excess map[string]bool) {
 	index := d.Entities()
 	grown, order := growth(d, l)
 	free := most - index.Len()

@@ -18,6 +18,8 @@ type Options struct {
 	Upto           int64 // the last timestamp that the plan has taken into account
 	KeepReferences bool  // break no reference that was written after Upto
 	SkipAll        bool  // the plan is for another room that had the same id
+	// Excess, if set, returns the entities of a result that the room will leave out because it is full.
+	Excess func(Result) map[string]bool
 }
 
 // Result is a revert as a part of the document and the replacement for that part.
@@ -62,7 +64,26 @@ func Rebase(d *document.Document, plan []byte, options Options) (Result, error) 
 	if d.Timestamp() > since && options.KeepReferences {
 		keepReferences(d, outcomes, removed, since)
 	}
-	return resultOf(d, outcomes), nil
+	result := resultOf(d, outcomes)
+	for n := 0; n < maxRounds && options.Excess != nil && skipReferencesTo(d, outcomes, options.Excess(result)); n++ {
+		keepReferences(d, outcomes, removed, since)
+		result = resultOf(d, outcomes)
+	}
+	return result, nil
+}
+
+// maxRounds bounds the work in a full room, where each entity that stays for a reference keeps out another entity.
+const maxRounds = 8
+
+// skipReferencesTo leaves the existing components as they are that would get a reference to any of the entities. It reports
+// whether there were any.
+func skipReferencesTo(d *document.Document, outcomes []outcome, entities map[string]bool) (found bool) {
+	for i := range outcomes {
+		if o := &outcomes[i]; entities != nil && o.from != nil && slices.ContainsFunc(o.newTargets(d), func(name string) bool { return entities[name] }) {
+			o.to, o.skips, found = o.from, true, true
+		}
+	}
+	return found
 }
 
 func resultOf(d *document.Document, outcomes []outcome) (r Result) {
@@ -90,6 +111,19 @@ type outcome struct {
 	skips    bool
 }
 
+// newTargets returns the entities to which the changed fields refer.
+func (o *outcome) newTargets(d *document.Document) (names []string) {
+	if o.to == nil || o.to == o.from {
+		return nil
+	}
+	for f := range o.to.Values() {
+		if !f.Value.Equal(d.Value(o.from, []byte(f.Name))) {
+			names = slices.AppendSeq(names, references(f.Value, fieldRef{o.key, f.Name}))
+		}
+	}
+	return names
+}
+
 // keepReferences gives up the outcomes that would break a reference because of writes after since. An entity to
 // which such a write refers loses no component. An entity that would refer to a removed entity stays as it is.
 // Both rules spread along references.
@@ -106,17 +140,11 @@ func keepReferences(d *document.Document, outcomes []outcome, removed map[string
 	for i := range outcomes {
 		o, name := &outcomes[i], patch.GroupOf(outcomes[i].key)
 		parts[name] = append(parts[name], o)
-		switch {
-		case o.skips && o.to == o.from && o.to != nil:
+		if o.skips && o.to == o.from && o.to != nil {
 			keepTargets(o.to, document.NoTimestamp-1)
-		case o.to != nil:
-			for f := range o.to.Values() {
-				for target := range references(f.Value, fieldRef{o.key, f.Name}) {
-					if !f.Value.Equal(d.Value(o.from, []byte(f.Name))) {
-						dependents[target] = append(dependents[target], name)
-					}
-				}
-			}
+		}
+		for _, target := range o.newTargets(d) {
+			dependents[target] = append(dependents[target], name)
 		}
 	}
 	for c := range d.Components().OnPagesAfter(float64(since)) {

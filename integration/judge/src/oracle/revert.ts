@@ -124,11 +124,17 @@ export class Revert {
     return !hasEntity(after, id) && this.moments.findLast(({ parent }) => parent && hasEntity(parent.view, id))?.kind === 'revert'
   }
 
-  /** Returns the effects on each component of a key's entity, and of the entities that links have tied to it. */
-  #related(key: string): Effect[][] {
+  /** Returns a key's entity, and the entities that links have tied to it. */
+  #tiedTo(key: string): Set<string> {
     const ids = new Set([idOf(key)])
     const ties = this.moments.flatMap(({ view }) => Object.keys(view).flatMap((from) => linksOf(view[from]).map((to) => [idOf(from), to])))
     for (const id of ids) for (const tie of ties) if (tie.includes(id)) ids.add(tie[0]).add(tie[1])
+    return ids
+  }
+
+  /** Returns the effects on each component of those entities. */
+  #related(key: string): Effect[][] {
+    const ids = this.#tiedTo(key)
     return [...this.#effects].flatMap(([other, effects]) => (ids.has(idOf(other)) ? [effects] : []))
   }
 
@@ -155,7 +161,8 @@ export class Revert {
       if (isRepair || (had && touched(key) && skipped.includes(key) && !this.#isPlain(key))) continue
       yield describe(difference, 'the revert gives', 'and should give')
     }
-    for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key)) yield `${key} is listed as skipped, but nobody has built on it`
+    const needsLeftOut = (key: string) => key in after && repaired.map(idOf).some((id) => !hasEntity(after, id) && this.#tiedTo(key).has(id))
+    for (const key of skipped) if (this.#effects.has(key) && !this.#mayBeSkipped(key) && !needsLeftOut(key)) yield `${key} is listed as skipped, but nobody has built on it`
     for (const [key, effects] of this.#effects) if (touched(key) && !effects.some(undoesWork) && overwritten(key, effects, after[key]) && !skipped.includes(key)) yield `${key} is not listed as skipped`
 
     const { view: before } = this.moments.at(-1)!
