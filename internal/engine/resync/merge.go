@@ -34,6 +34,7 @@ type Merge struct {
 	outranked bool            // an earlier answer saw at least as much
 	confirmed map[uint32]bool // the fields in which an answer that saw more agreed with the room
 	allBut    [][]uint32      // for each such answer that agreed in too many fields to list, its [meta.Fill.Except]
+	peers     [][]uint32      // the same for the answers that saw just as much
 	hidden    map[uint32]bool // the [meta.Fill.Except] of all answers that saw more
 
 	exact      bool                      // see [Sender.Exact]
@@ -96,6 +97,8 @@ func newMerge(d *document.Document, r *Pending) *Merge {
 		if theirs, _ := d.Gaps.Agreed(float64(earlier.Saw)); theirs == since && earlier.Saw >= r.Saw {
 			if m.outranked = true; earlier.All && earlier.Saw > r.Saw {
 				m.allBut = append(m.allBut, earlier.Except)
+			} else if earlier.All {
+				m.peers = append(m.peers, earlier.Except)
 			}
 			for _, h := range earlier.Same {
 				m.confirmed[h] = m.confirmed[h] || earlier.Saw > r.Saw
@@ -131,10 +134,15 @@ func (m *Merge) roomWinsAny(c *document.Component, key []byte) bool {
 
 // noteEqual notes that the answer has the room's value for a field. A refused edit says nothing about the lost state.
 func (m *Merge) noteEqual(key, field []byte, timestamp int64) {
-	if len(m.same) <= maxSame && !(m.exact && m.own[patch.Hash(key, field)]) {
-		hash := uint32(patch.Hash(key, field))
-		_, known := m.confirmed[hash]
-		m.same, m.confirms = append(m.same, hash), m.confirms || m.exact && !known && !m.roomWins(key, field, timestamp)
+	hash := patch.Hash(key, field)
+	if m.exact && m.own[hash] {
+		return
+	}
+	if len(m.same) <= maxSame {
+		m.same = append(m.same, uint32(hash))
+	}
+	if _, known := m.confirmed[uint32(hash)]; m.exact && !m.confirms && !known {
+		m.confirms = !anyCovers(m.peers, key, field) && !m.roomWins(key, field, timestamp)
 	}
 }
 

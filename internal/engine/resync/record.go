@@ -28,7 +28,7 @@ func (m *Merge) Record(wrote bool) {
 	}
 	if wrote {
 		fill.At = m.doc.Timestamp()
-	} else if m.superseded || m.outranked && m.again == nil && (!m.confirms || large) {
+	} else if m.superseded || m.outranked && m.again == nil && !m.confirms {
 		return
 	}
 	r.Fills = append(slices.Clone(r.Fills[max(0, len(r.Fills)+1-maxFills):]), fill)
@@ -67,9 +67,14 @@ func (m *Merge) unsupplied() (hashes []uint32) {
 
 // isConfirmed reports whether an answer that saw more has agreed with the room in a field.
 func (m *Merge) isConfirmed(key, field []byte) bool {
-	part, whole := uint32(patch.Hash(key, field)), uint32(patch.Hash(key, nil))
-	covers := func(except []uint32) bool { return !slices.Contains(except, part) && !slices.Contains(except, whole) }
-	return m.confirmed[part] || m.confirmed[whole] || slices.ContainsFunc(m.allBut, covers)
+	return m.confirmed[uint32(patch.Hash(key, field))] || m.confirmed[uint32(patch.Hash(key, nil))] || anyCovers(m.allBut, key, field)
+}
+
+// anyCovers reports whether any of some large answers, each given by its [meta.Fill.Except], covers a field.
+func anyCovers(answers [][]uint32, key, field []byte) bool {
+	return slices.ContainsFunc(answers, func(except []uint32) bool {
+		return !slices.Contains(except, uint32(patch.Hash(key, field))) && !slices.Contains(except, uint32(patch.Hash(key, nil)))
+	})
 }
 
 // isConfirmedAbsent reports whether an answer that saw more had the whole component without a field that the room lacks.

@@ -61,3 +61,25 @@ func TestLargeAnswerKeepsOutOnlyTheFieldsThatItHasSupplied(t *testing.T) {
 		enginetest.Compare(t, fmt.Sprint(refused, " refused"), string(patch.Encode(patch.NonEmpty(bob.Lost))), `[{`+lost+`}]`)
 	}
 }
+
+// The room has lost a change of x, and the undo of that change. Sue has overwritten x in vain, so only Tess can confirm it.
+func TestSecondLargeAnswerIsRecordedOnlyIfItConfirmsMore(t *testing.T) {
+	board := `"same":{"_exists":true`
+	for i := range 2 * maxSame {
+		board += fmt.Sprintf(`,"f%d":0`, i)
+	}
+	answer := func(x int) string { return fmt.Sprintf(`{%s},"k":{"_exists":true,"x":%d}}`, board, x) }
+	d := commit(t, document.New(), answer(0))
+	d.AddGap(now)
+	sue, tess := (&Pending{Saw: 9}).WithForbidden(&enginetest.Patches(t, `{"k":{"x":7}}`).Patches[0][0]), &Pending{Saw: 9}
+	for range 2 {
+		MergeAnswer(d, sue, enginetest.Patches(t, answer(7)), Sender{Exact: true, Restricted: true}).Record(false)
+		MergeAnswer(d, tess, enginetest.Patches(t, answer(0)), Sender{Exact: true}).Record(false)
+	}
+	if n := len(d.Record().Fills); n != 2 {
+		t.Errorf("the room has recorded %d answers, want 2", n)
+	}
+	if bob := MergeAnswer(d, &Pending{Saw: 5}, enginetest.Patches(t, answer(1)), Sender{Exact: true}); bob.Lost != nil {
+		t.Errorf("the room takes the older %s", patch.Encode(patch.NonEmpty(bob.Lost)))
+	}
+}
