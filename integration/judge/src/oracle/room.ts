@@ -238,7 +238,7 @@ export class RoomOracle {
     const { key, field, actual, expected, unchanged, cause } = finding
     const replaced = field === '_exists' && expected ? Object.entries(finding.before.view[key] ?? {}) : [[field, expected]]
     const earlier = cause.kind === 'resync' && replaced.map((entry) => this.#wrongValues.get(json([key, ...entry]))).find(Boolean)
-    if (earlier && this.allowances.use(earlier)) return
+    if (earlier && !this.allowances.covering('room', finding) && this.allowances.use(earlier)) return
     const { name } = this.allowances.excuse('room', finding, new Failure(`the room is right after: ${cause.kind}`, describe(finding, 'the room has', 'the edits give')))
     if (!unchanged && field !== '_exists') this.#wrongValues.set(json([key, field, actual]), name)
   }
